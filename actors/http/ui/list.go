@@ -83,9 +83,9 @@ func harm(c *wire.HealthCheck) int {
 	return place
 }
 
-func worstFirst(checks wire.HealthChecks) {
-	slices.SortStableFunc(checks, func(a, b *wire.HealthCheck) int { return cmp.Compare(harm(a), harm(b)) })
-}
+func byHarm(a, b *wire.HealthCheck) int { return cmp.Compare(harm(a), harm(b)) }
+
+func worstFirst(checks wire.HealthChecks) { slices.SortStableFunc(checks, byHarm) }
 
 // tally counts the checks of something by their status.
 type tally struct{ Critical, Warning, Passing int }

@@ -12,14 +12,3 @@ func (r *pageRequest) MeshPages() (all []menuEntry) {
 	}
 	return all
 }
-
-// servicePages are the pages of a service.
-var servicePages = []struct{ path, name string }{{"instances", "Instances"}, {"topology", "Connections"}}
-
-// ServicePages returns the choices above the pages of a service.
-func (r *pageRequest) ServicePages(name string) (all []menuEntry) {
-	for _, p := range servicePages {
-		all = append(all, menuEntry{p.name, r.Link("services", name, p.path), r.page.path == "services/{name}/"+p.path})
-	}
-	return all
-}

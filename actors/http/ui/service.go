@@ -1,8 +1,11 @@
 package ui
 
 import (
+	"cmp"
+	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -10,7 +13,7 @@ import (
 
 // serviceView is a service with its instances.
 type serviceView struct {
-	Name string
+	Head serviceHead
 	Tabs []tab
 	List []InstanceRow
 	More more
@@ -23,6 +26,18 @@ type InstanceRow struct {
 	Port    int
 	Tally   tally
 	Since   time.Time // when it got its present status; zero: not known
+}
+
+// Endpoint returns the address with the port, if there is one.
+func (row InstanceRow) Endpoint() string {
+	return endpoint(cmp.Or(row.Address, row.Node.Address), row.Port)
+}
+
+func endpoint(host string, port int) string {
+	if port == 0 {
+		return host
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
 // newInstanceRow returns the row of an instance, with its worst checks first. changes are the last ones of
@@ -42,14 +57,14 @@ func newInstanceRow(n *wire.CheckServiceNode, changes []wire.StatusChange) Insta
 
 // service shows the instances of a service, the worst first.
 func service(r *pageRequest) (any, error) {
-	view := serviceView{Name: r.Part("name")}
-	var all []*wire.CheckServiceNode
-	if err := r.read(&all, "/v1/health/service/", view.Name); err != nil {
+	head, err := r.serviceHead()
+	if err != nil {
 		return nil, err
 	}
+	view, all := serviceView{Head: head}, head.Instances
 	if len(all) == 0 {
 		return nil, &Problem{
-			Status: http.StatusNotFound, Title: "No instances of " + view.Name,
+			Status: http.StatusNotFound, Title: "No instances of " + head.Name,
 			Text:   "Nothing is registered under this name, or you may not read it.",
 			Remedy: "The page shows the first instance as soon as it registers.",
 		}

@@ -1,0 +1,39 @@
+package ui
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// serviceHead is what all pages of a service begin with. The template of the same name shows it.
+type serviceHead struct {
+	Name      string
+	Instances []*wire.CheckServiceNode
+}
+
+// serviceHead reads the instances of the service that the address names.
+func (r *pageRequest) serviceHead() (serviceHead, error) {
+	head := serviceHead{Name: r.Part("name")}
+	err := r.read(&head.Instances, "/v1/health/service/", head.Name)
+	return head, err
+}
+
+// Share counts the instances by their state.
+func (h serviceHead) Share() share { return shareOf(h.Instances) }
+
+// servicePages are the pages of a service, with the addresses that they have in Consul.
+var servicePages = []struct{ path, name string }{
+	{"instances", "Instances"}, {"topology", "Connections"}, {"routing", "Routing"}, {"intentions", "Intentions"}, {"tags", "Metadata"},
+}
+
+// ServicePages returns the choices above the pages of a service.
+func (r *pageRequest) ServicePages(name string) (all []menuEntry) {
+	for _, part := range servicePages {
+		path := "services/{name}/" + part.path
+		if slices.ContainsFunc(r.ui.pages, func(p page) bool { return p.path == path }) {
+			all = append(all, menuEntry{part.name, r.Link("services", name, part.path), r.page.path == path})
+		}
+	}
+	return all
+}

@@ -1,0 +1,103 @@
+package ui
+
+import (
+	"fmt"
+	"html/template"
+	"slices"
+	"strings"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// inMaintenance is the state of an instance or a node that has no other critical check than its maintenance.
+const inMaintenance = "maintenance"
+
+// stateOf returns the state of an instance or a node with these checks: a status, or inMaintenance.
+func stateOf(checks wire.HealthChecks) string {
+	if len(checks) == 0 {
+		return wire.HealthPassing
+	}
+	worst := slices.MinFunc(checks, byHarm)
+	if badness(worst.Status) == 0 && isMaintenance(worst) {
+		return inMaintenance
+	}
+	return statuses[badness(worst.Status)]
+}
+
+// share counts the instances of a service by their state.
+type share struct{ Passing, Warning, Maintenance, Critical int }
+
+func shareOf(instances []*wire.CheckServiceNode) (s share) {
+	for _, n := range instances {
+		s.add(stateOf(n.Checks))
+	}
+	return s
+}
+
+func (s *share) add(state string) {
+	switch state {
+	case wire.HealthPassing:
+		s.Passing++
+	case wire.HealthWarning:
+		s.Warning++
+	case inMaintenance:
+		s.Maintenance++
+	default:
+		s.Critical++
+	}
+}
+
+// All returns the number of instances.
+func (s share) All() int { return s.Good() + s.Maintenance + s.Critical }
+
+// Good returns the number of instances that clients get. As in DNS, those with a warning are among them.
+func (s share) Good() int { return s.Passing + s.Warning }
+
+// Status returns the status of the service. It is critical if clients get no instance, unless all are in maintenance.
+func (s share) Status() string {
+	switch {
+	case s.Good() == 0 && (s.Critical > 0 || s.Maintenance == 0):
+		return wire.HealthCritical
+	case s.Passing < s.All():
+		return wire.HealthWarning
+	default:
+		return wire.HealthPassing
+	}
+}
+
+// serviceWords are the words for the status of a whole service.
+var serviceWords = map[string]string{wire.HealthCritical: "down", wire.HealthWarning: "impaired", wire.HealthPassing: "healthy"}
+
+// Word returns the status as a word.
+func (s share) Word() string { return serviceWords[s.Status()] }
+
+// Bar returns a picture of the share: a block for each instance, or a stripe for each state if there are many.
+func (s share) Bar() template.HTML {
+	const (
+		width      = 72.0
+		mostBlocks = 24
+		thinnest   = 3.0 // of a stripe: one instance of a thousand can be seen
+	)
+	counts := []int{s.Passing, s.Warning, s.Maintenance, s.Critical}
+	gap, least, step := 0.0, thinnest, width
+	var out strings.Builder
+	out.WriteString(`<svg class="bar" viewBox="0 -3 72 6" aria-hidden="true"`)
+	if all := s.All(); all > 1 && all <= mostBlocks {
+		gap, least = 1, 0
+		step = (width + gap) / float64(all)
+		fmt.Fprintf(&out, ` stroke-dasharray="%.4g 1"`, step-gap)
+	} else if all > 0 {
+		states := len(slices.DeleteFunc(slices.Clone(counts), func(n int) bool { return n == 0 }))
+		step = (width - least*float64(states)) / float64(all)
+	}
+	out.WriteString(">")
+	x := 0.0
+	for i, n := range counts {
+		if n > 0 {
+			length := least + step*float64(n)
+			fmt.Fprintf(&out, `<path class="%c" d="M%.4g 0h%.4g"/>`, "pwmc"[i], x, length-gap)
+			x += length
+		}
+	}
+	return template.HTML(out.String() + "</svg>") // made of numbers only
+}
