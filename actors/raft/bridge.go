@@ -34,7 +34,8 @@ type node struct {
 	dir    string    // DIR/raft
 	notify func(any) // sends a message to the actor; any goroutine may call it
 
-	disk       *disk // nil when the log is in memory
+	disk       *disk    // nil when the log is in memory
+	reserve    *reserve // likewise
 	journal    *journal
 	verified   *verified // nil: the log is not compared with the leader's
 	snapshots  raft.SnapshotStore
@@ -49,11 +50,13 @@ type node struct {
 	writeErr   error                 // why the log could not be written while the node was opened
 	unwritable atomic.Pointer[error] // why the log cannot be written now; nil: it can
 
-	requests chan any                // *messages.ApplyEntry, *messages.Barrier
+	requests chan any                // *messages.ApplyEntry, *messages.Barrier, *messages.AwaitEntries
 	pending  chan *pending           // passed to raft, in this order
 	current  atomic.Pointer[pending] // the one that complete is waiting for
 	inFlight atomic.Int64
 	bytes    atomic.Int64
+
+	configuring sync.Mutex // the library can only replace all its settings at once
 
 	observations  chan raft.Observation
 	leaderChanges chan bool
@@ -91,6 +94,9 @@ func (n *node) run() {
 		}
 	}))
 	n.running.Go(n.watchRole)
+	if n.reserve != nil {
+		n.running.Go(n.keepReserve)
+	}
 	n.applying.Go(n.submit)
 	n.applying.Go(n.complete)
 	if n.soleVoter() {
@@ -109,10 +115,17 @@ func (n *node) checkHeartbeatNow() {
 }
 
 func (n *node) setTiming(t timing) {
+	n.reconfigure(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = t.heartbeat, t.election })
+}
+
+// reconfigure changes settings of the running library.
+func (n *node) reconfigure(change func(*raft.ReloadableConfig)) {
+	n.configuring.Lock()
+	defer n.configuring.Unlock()
 	conf := n.raft.ReloadableConfig()
-	conf.HeartbeatTimeout, conf.ElectionTimeout = t.heartbeat, t.election
+	change(&conf)
 	if err := n.raft.ReloadConfig(conf); err != nil {
-		panic(fmt.Errorf("the library refuses our timing: %w", err))
+		panic(fmt.Errorf("the library refuses our settings: %w", err))
 	}
 }
 

@@ -28,6 +28,8 @@ type store interface {
 //
 // # A full disk
 //
+// The first write that finds no room gets that of the reserve.
+//
 // When a leader cannot write its log, the library makes it step down. That is right if
 // another server can lead. The only voter of a peer set would be elected and step down
 // again and again, and answer nothing. So its writes wait until the disk has room.
@@ -40,6 +42,7 @@ type journal struct {
 	store
 	soleVoter func() bool // reports whether this server is the only voter
 	report    func(error) // gets the error when writing begins to fail, and nil when it works again
+	reserve   *reserve    // nil: there is none
 
 	log, votes health        // of the writes to the log, and to the stable store
 	running    atomic.Bool   // raft has started; before that, no write waits for room
@@ -127,6 +130,9 @@ func (j *journal) writeWithRetry(h *health, mustRetry func() bool, write func() 
 		if err == nil {
 			j.succeeded(h)
 			return nil
+		}
+		if j.reserve.release(err) {
+			continue
 		}
 		j.failed(h, err)
 		if !j.running.Load() || !isDiskError(err) || !mustRetry() {

@@ -127,7 +127,11 @@ func (n *node) openDirectory() error {
 	}
 	_, err := os.Stat(filepath.Join(dir, metadb.FileName))
 	existed := !errors.Is(err, fs.ErrNotExist)
+	n.reserve = newReserve(n.dir, n.cfg.files)
 	disk, err := openDisk(dir, n.cfg)
+	if n.reserve.release(err) {
+		disk, err = openDisk(dir, n.cfg)
+	}
 	if err != nil {
 		return err
 	}
@@ -137,6 +141,7 @@ func (n *node) openDirectory() error {
 	}
 	n.removeUnfinishedSnapshots(filepath.Join(n.dir, "snapshots"))
 	n.journal = newJournal(disk, n.soleVoter, n.logWriteStatus)
+	n.journal.reserve = n.reserve
 	files, err := raft.NewFileSnapshotStoreWithLogger(n.dir, snapshotsKept, n.cfg.Library.Named("snapshot"))
 	if err != nil {
 		return err

@@ -79,3 +79,10 @@ func (g *Group) signal(sig syscall.Signal) error {
 	}
 	return nil
 }
+
+// FreeSpace returns how many bytes this user may still write to the file system of a directory.
+func FreeSpace(dir string) (uint64, error) {
+	var stat unix.Statfs_t
+	err := unix.Statfs(dir, &stat)
+	return uint64(max(stat.Bavail, 0)) * uint64(stat.Bsize), err
+}

@@ -128,3 +128,12 @@ func (g *Group) Kill() error {
 	defer runtime.KeepAlive(g) // the cleanup closes the handle
 	return windows.TerminateJobObject(g.job, 1)
 }
+
+// FreeSpace returns how many bytes this user may still write to the file system of a directory.
+func FreeSpace(dir string) (free uint64, err error) {
+	name, err := windows.UTF16PtrFromString(dir)
+	if err == nil {
+		err = windows.GetDiskFreeSpaceEx(name, &free, nil, nil)
+	}
+	return free, err
+}
