@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/hashicorp/cli"
 	"go.uber.org/zap"
@@ -77,6 +78,7 @@ func run(flags *config.FlagValues, ui cli.Ui, signals *signals) error {
 	log.Named("agent").Info(stopActions(rt), zap.String("node_id", files.nodeID),
 		zap.String("version", sup.Version.Own), zap.String("revision", sup.Version.Revision))
 	manager.ready()
+	time.AfterFunc(settleTime, releaseProgram)
 	go in.given.follow(agent)
 	go manager.signsOfLife(agent, log.Named("agent"))
 	return handleSignals(agent, signals, signalOptions{

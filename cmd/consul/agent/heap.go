@@ -18,6 +18,8 @@ const (
 	// calmAfter is how long after the last collection a busy agent returns its free memory to the
 	// system. Otherwise it would keep as much as its state takes.
 	calmAfter = 30 * time.Second
+	// settleTime is how long after its start an agent has run the code that it needs only once.
+	settleTime = time.Second
 
 	defaultGCPercent = 100
 )
