@@ -340,3 +340,13 @@ func (r *RaftConnAccepted) Refuse(error) { _ = r.Conn.Close() }
 type Barrier struct {
 	Asked[Unit]
 }
+
+// AwaitEntries waits until the entries that the actor has accepted before are applied or
+// have failed. Unlike Barrier, it writes nothing.
+//
+// From:  invoke
+// To:    raft
+// Reply: Unit
+type AwaitEntries struct {
+	Asked[Unit]
+}

@@ -180,6 +180,8 @@ func (s *testAgent) raft(ctx actor.Context) bool {
 			break
 		}
 		msg.Answer(messages.ReadIndex{Index: s.index})
+	case *messages.AwaitEntries:
+		msg.Answer(messages.Unit{})
 	case *messages.ApplyEntry:
 		s.index++
 		result := s.fsm.Apply(&raft.Log{Index: s.index, Data: msg.Entry})

@@ -41,12 +41,29 @@ func (a *raftActor) barrier(msg *messages.Barrier) {
 	}
 }
 
+func (a *raftActor) awaitEntries(msg *messages.AwaitEntries) {
+	switch {
+	case a.node.inFlight.Load() == 0:
+		msg.Answer(messages.Unit{})
+	case a.writeErr != nil:
+		msg.Refuse(a.writeErr)
+	case !a.node.enqueue(msg, 0):
+		a.refuseOverloaded("raft_entries", "too many entries wait for the log", msg)
+	}
+}
+
 // pending is an entry that was passed to raft and has no result yet.
 type pending struct {
 	future  raft.Future
 	apply   *messages.ApplyEntry // either apply or barrier is set
-	barrier *messages.Barrier
+	barrier *messages.Asked[messages.Unit]
 }
+
+// noEntry is the future of a request that only waits for those before it.
+type noEntry struct{}
+
+// Error implements raft.Future.
+func (noEntry) Error() error { return nil }
 
 func (p *pending) settle(err error) {
 	switch {
@@ -89,7 +106,9 @@ func (n *node) submit() {
 		case *messages.ApplyEntry:
 			n.pending <- &pending{future: n.raft.Apply(msg.Entry, 0), apply: msg}
 		case *messages.Barrier:
-			n.pending <- &pending{future: n.raft.Barrier(0), barrier: msg}
+			n.pending <- &pending{future: n.raft.Barrier(0), barrier: &msg.Asked}
+		case *messages.AwaitEntries:
+			n.pending <- &pending{future: noEntry{}, barrier: &msg.Asked}
 		}
 	}
 }

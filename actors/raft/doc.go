@@ -2,6 +2,7 @@
 // the committed entries to the state machine.
 //
 //	invoke ──ApplyEntry, ConfirmLeader──▶ raft ──FSM.Apply──▶ catalog
+//	       ──AwaitEntries──▶
 //	       ──SaveSnapshot, RestoreSnapshot──▶  ──StateRestored──▶ leader, local
 //	leader ──Barrier, LeaderReady──▶           ──LeadershipChanged──▶ leader, session, autopilot, replication
 //	autopilot ──PutPeer, RemovePeer──▶
@@ -30,6 +31,7 @@
 //
 //	wal/        the log, the current term and the last vote; raft-wal's format
 //	snapshots/  snapshots of the state; raft's format
+//	reserve     room that the server gives up when the disk is full; may be deleted
 //	peers.json  written by an operator to force a peer set; read and renamed at start
 //	peers.info  explains peers.json to the operator
 //

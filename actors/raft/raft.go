@@ -109,6 +109,8 @@ func (a *raftActor) handle(ctx actor.Context, msg any) {
 		a.apply(msg)
 	case *messages.Barrier:
 		a.barrier(msg)
+	case *messages.AwaitEntries:
+		a.awaitEntries(msg)
 	case *messages.ConfirmLeader:
 		a.confirm(msg)
 	case *messages.LeaderReady:

@@ -293,3 +293,18 @@ func TestRequestsWhileOpening(t *testing.T) {
 		t.Errorf("err = %v, want %v", r.Err, messages.ErrUnavailable)
 	}
 }
+
+func TestAwaitEntries(t *testing.T) {
+	s := newServer(t, "a", func(c *Config) { c.Bootstrap = true }).start().leads()
+	const entries = 100
+	for range entries {
+		m := &messages.ApplyEntry{Entry: []byte("w")}
+		m.Expect()
+		s.addr.Tell(m)
+	}
+	for range 2 { // with entries in flight, and without
+		if _, err := do(s, &messages.AwaitEntries{}); err != nil || len(s.words.get()) != entries {
+			t.Errorf("%d entries are applied, %v; want %d", len(s.words.get()), err, entries)
+		}
+	}
+}

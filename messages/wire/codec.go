@@ -49,12 +49,33 @@ func NewDecoder(r io.Reader) *codec.Decoder { return codec.NewDecoder(r, Handle)
 
 // Encode returns a log entry: the type byte, followed by msg as msgpack.
 func Encode(t MessageType, msg any) ([]byte, error) {
-	var body []byte
-	if err := codec.NewEncoderBytes(&body, Handle).Encode(msg); err != nil {
+	e := encoders.Get().(*entryEncoder)
+	e.ResetBytes(&e.body)
+	if err := e.Encode(msg); err != nil {
 		return nil, fmt.Errorf("encode %s entry: %w", t, err)
 	}
-	return append([]byte{byte(t)}, body...), nil
+	entry := append(append(make([]byte, 0, 1+len(e.body)), byte(t)), e.body...)
+	if cap(e.body) <= maxKeptBody {
+		encoders.Put(e)
+	}
+	return entry, nil
 }
+
+// entryEncoder is an encoder with the buffer that it writes to.
+type entryEncoder struct {
+	*codec.Encoder
+	body []byte
+}
+
+// maxKeptBody limits the buffer of an encoder that is used again.
+const maxKeptBody = 64 << 10
+
+// encoders has encoders that are not in use.
+var encoders = sync.Pool{New: func() any {
+	e := new(entryEncoder)
+	e.Encoder = codec.NewEncoderBytes(&e.body, Handle)
+	return e
+}}
 
 // Decode reads the msgpack in buf into out, a pointer to a zero value. It is safe for
 // data from the network. It returns ErrTooLarge, without reading, if buf is longer

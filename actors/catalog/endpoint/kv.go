@@ -64,6 +64,10 @@ func prepareKV(env *Env, args *wire.KVSRequest, reply *bool) (bool, error) {
 	if err := checkKV(env, args.Op, &args.DirEnt); err != nil {
 		return false, err
 	}
+	if args.Op == wire.KVSet && env.View.HasEntry(&args.DirEnt) {
+		*reply = true
+		return false, nil
+	}
 	return args.Op != wire.KVLock || !lockedByOther(env, &args.DirEnt) && !inLockDelay(env, &args.DirEnt), nil
 }
 

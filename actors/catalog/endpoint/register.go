@@ -53,7 +53,7 @@ func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, e
 	if err := checkNewNames(env, args); err != nil {
 		return false, err
 	}
-	return true, nil
+	return !env.View.HasRegistration(args), nil
 }
 
 // checkNewNames checks the names of what the catalog does not have yet.

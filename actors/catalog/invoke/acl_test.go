@@ -57,6 +57,8 @@ func newACLServerOf(t *testing.T, primary string, copies endpoint.ACLCopies) *ac
 		switch msg := ctx.Message().(type) {
 		case *messages.ConfirmLeader:
 			msg.Answer(messages.ReadIndex{Index: s.index})
+		case *messages.AwaitEntries:
+			msg.Answer(messages.Unit{})
 		case *messages.ApplyEntry:
 			msg.Answer(messages.Applied{Result: s.apply(msg.Entry)})
 		}

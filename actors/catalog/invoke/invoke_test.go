@@ -50,6 +50,8 @@ func newServer(t *testing.T) *server {
 			} else {
 				msg.Answer(messages.ReadIndex{Index: s.index})
 			}
+		case *messages.AwaitEntries:
+			msg.Answer(messages.Unit{})
 		case *messages.ApplyEntry:
 			if s.held != nil {
 				s.held(msg)

@@ -55,8 +55,12 @@ func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body 
 	if err != nil || body != nil {
 		return body, err
 	}
-	// The reply comes from the state, like that of a read. A new or a deposed leader may
-	// lack writes that other leaders have acknowledged.
+	// The reply comes from the state, like that of a read. An earlier write whose client has
+	// given up must not be applied after this one. A new or a deposed leader may lack writes
+	// that other leaders have acknowledged.
+	if _, err := ask.Do(ctx, r.cfg.Raft, &messages.AwaitEntries{}); err != nil {
+		return nil, err
+	}
 	if err := r.mayAnswer(ctx, &wire.QueryOptions{}); err != nil {
 		return nil, err
 	}

@@ -26,23 +26,11 @@ func (tx *Tx) KVSSet(e *wire.DirEntry) { tx.kvSet(e, false) }
 // e. A write that changes nothing leaves the index as it is.
 func (tx *Tx) kvSet(e *wire.DirEntry, withSession bool) {
 	existing := first[wire.DirEntry](tx.tx, tableKVs, byID, e.Key)
-	entry := *e
+	entry := tx.replacement(existing, e, withSession)
 	if existing == nil {
 		entry.CreateIndex = tx.idx
-		if !withSession {
-			entry.Session = ""
-		}
-	} else {
-		entry.CreateIndex = existing.CreateIndex
-		if !withSession {
-			entry.Session = existing.Session
-			if !tx.sharesLog() {
-				entry.LockIndex = existing.LockIndex
-			}
-		}
-		if sameEntry(existing, &entry) {
-			return
-		}
+	} else if sameEntry(existing, &entry) {
+		return
 	}
 	if before := lockOf(existing); before != lockOf(&entry) {
 		tx.changed(Locks, "")
@@ -50,6 +38,25 @@ func (tx *Tx) kvSet(e *wire.DirEntry, withSession bool) {
 	entry.ModifyIndex = tx.idx
 	insert(tx.tx, tableKVs, &entry)
 	tx.raiseIndexes(tableKVs)
+}
+
+// replacement returns the entry that a write of e stores. existing may be nil.
+func (q *Queries) replacement(existing, e *wire.DirEntry, withSession bool) wire.DirEntry {
+	entry := *e
+	if !withSession {
+		entry.Session = ""
+	}
+	if existing == nil {
+		return entry
+	}
+	entry.CreateIndex = existing.CreateIndex
+	if !withSession {
+		entry.Session = existing.Session
+		if !q.sharesLog() {
+			entry.LockIndex = existing.LockIndex
+		}
+	}
+	return entry
 }
 
 func sameEntry(a, b *wire.DirEntry) bool {

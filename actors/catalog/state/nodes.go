@@ -60,9 +60,9 @@ func nodeOf(req *wire.RegisterRequest) *wire.Node {
 }
 
 // hasService reports whether a service is registered with the same values.
-func (tx *Tx) hasService(node string, s *wire.NodeService) bool {
-	row := first[nodeService](tx.tx, tableServices, byID, node, s.ID)
-	return row != nil && s.Weights != nil && tx.sameService(row.Service, s)
+func (q *Queries) hasService(node string, s *wire.NodeService) bool {
+	row := first[nodeService](q.tx, tableServices, byID, node, s.ID)
+	return row != nil && s.Weights != nil && q.sameService(row.Service, s)
 }
 
 // EnsureNode adds or changes a node. A node with an ID is identified by it. If the ID is

@@ -1,0 +1,50 @@
+package state
+
+import "github.com/actor-consul/consul/messages/wire"
+
+// Programs that keep the catalog or a tree of keys up to date write the same again and again. The
+// queries in this file recognize such writes, so that they need no log entry. They may answer false
+// for a write that changes nothing, but never true for one that changes something or is refused.
+
+// HasEntry reports whether KVSSet would change nothing.
+func (q *Queries) HasEntry(e *wire.DirEntry) bool {
+	existing := first[wire.DirEntry](q.tx, tableKVs, byID, e.Key)
+	if existing == nil {
+		return false
+	}
+	entry := q.replacement(existing, e, false)
+	return sameEntry(existing, &entry)
+}
+
+// HasRegistration reports whether EnsureRegistration would change nothing.
+func (q *Queries) HasRegistration(req *wire.RegisterRequest) bool {
+	node := q.node(req.Node)
+	if node == nil || req.PeerName != "" || req.Check != nil {
+		return false
+	}
+	if !req.SkipNodeUpdate && !q.sameNode(node, nodeOf(req)) || req.Service != nil && !q.hasService(req.Node, req.Service) {
+		return false
+	}
+	for _, check := range req.Checks {
+		if !sameName(check.Node, req.Node) || !q.hasCheck(*check) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasCheck reports whether EnsureCheck would change nothing. A critical check also ends sessions.
+func (q *Queries) hasCheck(check wire.HealthCheck) bool {
+	if check.CheckID == "" || check.PeerName != "" || check.Status == "" || check.Status == wire.HealthCritical {
+		return false
+	}
+	if check.ServiceID != "" {
+		row := first[nodeService](q.tx, tableServices, byID, check.Node, check.ServiceID)
+		if row == nil {
+			return false
+		}
+		check.ServiceName, check.ServiceTags = row.Service.Service, row.Service.Tags
+	}
+	existing := first[wire.HealthCheck](q.tx, tableChecks, byID, check.Node, check.CheckID)
+	return existing != nil && q.sameCheck(existing, &check)
+}
