@@ -10,8 +10,12 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
+
+// Request is what the rules look at.
+type Request = match.Request
 
 // Way is what a chain says about a request.
 type Way struct {
@@ -27,29 +31,21 @@ type Way struct {
 }
 
 // Path returns the path that the target gets for the one of a request.
-func (w *Way) Path(path string) string {
-	if w.Route == nil || w.Route.Destination.PrefixRewrite == "" || w.Route.Match == nil || w.Route.Match.HTTP == nil {
-		return path
-	}
-	if m := w.Route.Match.HTTP; m.PathExact == "" && m.PathPrefix != "" && len(path) >= len(m.PathPrefix) {
-		return w.Route.Destination.PrefixRewrite + path[len(m.PathPrefix):]
-	}
-	return w.Route.Destination.PrefixRewrite
-}
+func (w *Way) Path(path string) string { return match.Rewrite(w.Route, path) }
 
 // chain is a discovery chain whose matches are prepared.
 type chain struct {
 	*wire.DiscoveryChain
-	matchers map[*wire.DiscoveryRoute]*matcher
+	matchers map[*wire.DiscoveryRoute]*match.Matcher
 }
 
 func newChain(c *wire.DiscoveryChain) *chain {
-	prepared := &chain{c, map[*wire.DiscoveryRoute]*matcher{}}
+	prepared := &chain{c, map[*wire.DiscoveryRoute]*match.Matcher{}}
 	for _, n := range c.Nodes {
 		for _, r := range n.Routes {
-			m := &matcher{}
+			m := &match.Matcher{}
 			if r.Definition != nil {
-				m = forRoute(r.Definition.Match)
+				m = match.ForRoute(r.Definition.Match)
 			}
 			prepared.matchers[r] = m
 		}
@@ -116,7 +112,7 @@ func (w *Way) end(r *wire.DiscoveryResolver) {
 // route returns the first route that fits, or nil.
 func (c *chain) route(node *wire.DiscoveryNode, r *Request) *wire.DiscoveryRoute {
 	for _, route := range node.Routes {
-		if c.matchers[route].matches(r) {
+		if c.matchers[route].Matches(r) {
 			return route
 		}
 	}

@@ -54,22 +54,10 @@ func hashed(p api.HashPolicy, r *Request, source string) (value string, found bo
 	case "query_parameter":
 		values = r.Query[p.FieldValue]
 	case "cookie":
-		values = r.cookies(p.FieldValue)
+		values = r.Cookies(p.FieldValue)
 	}
 	if len(values) == 0 {
 		return "", false
 	}
 	return values[0], true
-}
-
-// cookies returns the values of the cookies with a name.
-func (r *Request) cookies(name string) (values []string) {
-	for _, line := range r.Header.Values("Cookie") {
-		for part := range strings.SplitSeq(line, ";") {
-			if key, value, ok := strings.Cut(strings.TrimSpace(part), "="); ok && key == name {
-				values = append(values, strings.Trim(value, `"`))
-			}
-		}
-	}
-	return values
 }

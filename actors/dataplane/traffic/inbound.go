@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -18,20 +19,20 @@ type Inbound struct {
 	Providers   []*Provider // of the JSON web tokens that intentions demand
 	trustDomain string
 	intentions  []*wire.Intention
-	permissions map[*api.IntentionPermission]*matcher
+	permissions map[*api.IntentionPermission]*match.Matcher
 	deny        bool
 }
 
 func newInbound(d *proxy.Description, in *proxy.Inbound) *Inbound {
 	i := &Inbound{
 		Service: in.Service, trustDomain: d.Roots.TrustDomain, intentions: in.Intentions.List, deny: d.DefaultDeny,
-		permissions: map[*api.IntentionPermission]*matcher{},
+		permissions: map[*api.IntentionPermission]*match.Matcher{},
 	}
 	i.Providers = providersOf(i.intentions, d.Tokens)
 	for _, intention := range i.intentions {
 		for _, p := range intention.Permissions {
 			if p != nil {
-				i.permissions[p] = forPermission(p.HTTP)
+				i.permissions[p] = match.ForPermission(p.HTTP)
 			}
 		}
 	}
@@ -78,7 +79,7 @@ func (i *Inbound) MaySend(caller string, r *Request, tokens Shown) bool {
 // permitted reports whether the first permission that fits a request allows it.
 func (i *Inbound) permitted(all []*api.IntentionPermission, r *Request, tokens Shown) bool {
 	for _, p := range all {
-		if m := i.permissions[p]; m != nil && m.matches(r) && (p.JWT == nil || tokens.satisfy(p.JWT)) {
+		if m := i.permissions[p]; m != nil && m.Matches(r) && (p.JWT == nil || tokens.satisfy(p.JWT)) {
 			return p.Action == api.IntentionActionAllow
 		}
 	}

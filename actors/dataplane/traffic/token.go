@@ -97,7 +97,7 @@ func (p *Provider) Find(r *Request) (all []Place) {
 				all = append(all, Place{Token: value})
 			}
 		case l.Cookie != nil:
-			for _, value := range r.cookies(l.Cookie.Name) {
+			for _, value := range r.Cookies(l.Cookie.Name) {
 				all = append(all, Place{Token: value})
 			}
 		}

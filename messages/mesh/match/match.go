@@ -1,4 +1,6 @@
-package traffic
+// Package match says whether an HTTP request is one that a route or a permission is about. The built-in proxy decides with it, and
+// the web interface shows with it where a request would go.
+package match
 
 import (
 	"regexp"
@@ -15,8 +17,20 @@ type Request struct {
 	Header       interface{ Values(name string) []string }
 }
 
-// matcher is what a request must have, for a route or for a permission. Its zero value matches all.
-type matcher struct {
+// Cookies returns the values of the cookies with a name.
+func (r *Request) Cookies(name string) (values []string) {
+	for _, line := range r.Header.Values("Cookie") {
+		for part := range strings.SplitSeq(line, ";") {
+			if key, value, ok := strings.Cut(strings.TrimSpace(part), "="); ok && key == name {
+				values = append(values, strings.Trim(value, `"`))
+			}
+		}
+	}
+	return values
+}
+
+// Matcher is what a request must have, for a route or for a permission. Its zero value matches all.
+type Matcher struct {
 	path    func(path string) bool // nil: any
 	methods []string               // none: any
 	headers []headerMatcher
@@ -34,8 +48,8 @@ type paramMatcher struct {
 	fits func(value string) bool
 }
 
-// matches reports whether a request has everything.
-func (m *matcher) matches(r *Request) bool {
+// Matches reports whether a request has everything.
+func (m *Matcher) Matches(r *Request) bool {
 	if m.path != nil && !m.path(r.Path) || len(m.methods) > 0 && !slices.Contains(m.methods, r.Method) {
 		return false
 	}
@@ -53,13 +67,13 @@ func (m *matcher) matches(r *Request) bool {
 	return true
 }
 
-// forRoute returns the matcher of a route.
-func forRoute(match *api.ServiceRouteMatch) *matcher {
+// ForRoute returns the matcher of a route.
+func ForRoute(match *api.ServiceRouteMatch) *Matcher {
 	if match == nil || match.HTTP == nil {
-		return &matcher{}
+		return &Matcher{}
 	}
 	http := match.HTTP
-	m := &matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, http.CaseInsensitive), methods: http.Methods}
+	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, http.CaseInsensitive), methods: http.Methods}
 	for _, h := range http.Header {
 		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
 	}
@@ -69,12 +83,23 @@ func forRoute(match *api.ServiceRouteMatch) *matcher {
 	return m
 }
 
-// forPermission returns the matcher of a permission of an intention.
-func forPermission(http *api.IntentionHTTPPermission) *matcher {
-	if http == nil {
-		return &matcher{}
+// Rewrite returns the path that a service gets for the one of a request that takes a route. The route may be nil.
+func Rewrite(route *api.ServiceRoute, path string) string {
+	if route == nil || route.Destination == nil || route.Destination.PrefixRewrite == "" || route.Match == nil || route.Match.HTTP == nil {
+		return path
 	}
-	m := &matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, false), methods: http.Methods}
+	if m := route.Match.HTTP; m.PathExact == "" && m.PathPrefix != "" && len(path) >= len(m.PathPrefix) {
+		return route.Destination.PrefixRewrite + path[len(m.PathPrefix):]
+	}
+	return route.Destination.PrefixRewrite
+}
+
+// ForPermission returns the matcher of a permission of an intention.
+func ForPermission(http *api.IntentionHTTPPermission) *Matcher {
+	if http == nil {
+		return &Matcher{}
+	}
+	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, false), methods: http.Methods}
 	for _, h := range http.Header {
 		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, textRule(text{h.Present, h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex, h.IgnoreCase})})
 	}
