@@ -2,6 +2,7 @@ package messages
 
 import (
 	"context"
+	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -51,4 +52,22 @@ type Leaf struct {
 	// changed.
 	Cert *wire.IssuedCert
 	New  bool // it was issued for this request
+}
+
+// ListLeaves asks for the certificates of services that this agent keeps renewing.
+//
+// From:  http
+// To:    certs
+// Reply: a list, those that expire first at its beginning
+type ListLeaves struct {
+	Asked[[]LeafState]
+}
+
+// LeafState is the certificate of a service. GET /v1/agent/connect/ca/leaves has these fields.
+type LeafState struct {
+	Service     string // "": it is that of the mesh gateways
+	Datacenter  string
+	ValidBefore time.Time
+	RenewAt     time.Time // the next attempt
+	Overdue     bool      // the last attempt has failed
 }

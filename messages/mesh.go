@@ -68,12 +68,14 @@ type ConnectedProxy struct {
 
 // ProxyStream is the state of the stream over which a proxy gets its configuration.
 type ProxyStream struct {
+	Service      string        // for which the proxy stands; "": it is not known yet
 	EnvoyVersion string        // "": it is not known
 	Connected    time.Time     // since when
 	Described    time.Time     // since when the configuration is what it is; zero: there is none yet
 	Unknown      []string      // what the configuration lacks, and why
 	Problem      string        // what cannot be made of the settings; "": nothing
 	LastRefusal  *ProxyRefusal // nil: the proxy has refused nothing
+	Refusing     bool          // it has not accepted anything in the place of what it has refused
 }
 
 // ProxyRefusal says what a proxy has refused, and why. The proxy keeps what it had.

@@ -264,6 +264,7 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"PUT /v1/agent/reload":                {},
 		"GET /v1/agent/monitor":               {},
 		"GET /v1/agent/metrics":               {},
+		"GET /v1/agent/connect/ca/leaves":     {},
 		"GET /v1/agent/proxies":               {},
 		"GET /v1/agent/metrics/stream":        {},
 		"GET /v1/agent/services":              {},

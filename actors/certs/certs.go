@@ -149,6 +149,8 @@ func (a *certsActor) Receive(ctx actor.Context) {
 		a.apply(ctx, msg)
 	case *messages.GetLeaf:
 		a.getLeaf(ctx, msg)
+	case *messages.ListLeaves:
+		msg.Answer(a.loads.leaves.list(a.awaited, time.Now()))
 	case *issued:
 		a.leafIssued(ctx, msg)
 	case *leafDue:

@@ -1,6 +1,8 @@
 package certs
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +21,8 @@ const (
 	// maxLeaves limits the number of leaf certificates that no client waits to see renewed, since
 	// clients choose the names of the services.
 	maxLeaves = 16384
+	// expiredShown is how long a certificate that could not be renewed is listed after its end.
+	expiredShown = 24 * time.Hour
 )
 
 // leafKey identifies what a leaf certificate is for.
@@ -52,6 +56,7 @@ type leaf struct {
 	cert    *wire.IssuedCert
 	root    activeRoot // when it was issued
 	renewAt time.Time
+	overdue bool // a renewal has failed
 }
 
 // leaves has the newest certificate of each service.
@@ -94,7 +99,7 @@ func (l leaves) keep(key leafKey, rootIndex uint64, at time.Time) *leaf {
 		return nil
 	}
 	next := *have
-	next.renewAt = at.Round(0).Add(leafRetry)
+	next.renewAt, next.overdue = at.Round(0).Add(leafRetry), true
 	next.root.index = max(have.root.index, rootIndex) // otherwise each request would try again at once
 	l[key] = &next
 	return &next
@@ -113,4 +118,18 @@ func (l leaves) makeRoom(next leafKey, awaited func(leafKey) bool) {
 		}
 	}
 	delete(l, oldest)
+}
+
+// list returns the certificates that are in use at a time: clients wait for the next one, or its renewal has failed.
+func (l leaves) list(awaited func(leafKey) bool, at time.Time) []messages.LeafState {
+	all := []messages.LeafState{}
+	for key, have := range l {
+		if end := have.cert.ValidBefore; awaited(key) || have.overdue && at.Before(end.Add(expiredShown)) {
+			all = append(all, messages.LeafState{Service: key.service, Datacenter: key.datacenter, ValidBefore: end, RenewAt: have.renewAt, Overdue: have.overdue})
+		}
+	}
+	slices.SortFunc(all, func(a, b messages.LeafState) int {
+		return cmp.Or(a.ValidBefore.Compare(b.ValidBefore), strings.Compare(a.Service, b.Service))
+	})
+	return all
 }

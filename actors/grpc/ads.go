@@ -150,6 +150,9 @@ func (p *envoyStream) request(r *discovery.DeltaDiscoveryRequest) error {
 			s.LastRefusal = &messages.ProxyRefusal{Time: time.Now(), Resources: refused.Names, Reason: refused.Text}
 		})
 	}
+	if refusing := p.state.Refusing(); refusing != p.shown.Load().Refusing {
+		p.show(func(s *messages.ProxyStream) { s.Refusing = refusing })
+	}
 	return nil
 }
 

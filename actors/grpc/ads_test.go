@@ -175,7 +175,7 @@ func TestRefusalIsShown(t *testing.T) {
 		t.Fatalf("after the refusal, the proxy gets %v, %v", r, err)
 	}
 	shown := follow.Stream.Load()
-	if last := shown.LastRefusal; last == nil || last.Reason != "local_app is bad" || len(last.Resources) != 1 || last.Resources[0] != "local_app" || shown.Described.IsZero() {
+	if last := shown.LastRefusal; last == nil || last.Reason != "local_app is bad" || len(last.Resources) != 1 || last.Resources[0] != "local_app" || shown.Described.IsZero() || !shown.Refusing || shown.Service == "" {
 		t.Errorf("the stream is shown as %+v", shown)
 	}
 }

@@ -94,6 +94,8 @@ func (p *envoyStream) make(d *proxy.Description) error {
 		metric.XDSStreamStart.Since(p.shown.Load().Connected)
 	}
 	p.made = resources
-	p.show(func(s *messages.ProxyStream) { s.Described, s.Problem = time.Now(), problem })
+	p.show(func(s *messages.ProxyStream) {
+		s.Service, s.Described, s.Problem = servedBy(d.Service), time.Now(), problem
+	})
 	return nil
 }

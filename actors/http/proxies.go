@@ -16,3 +16,12 @@ func agentProxies(r *request) (*answer, error) {
 	}
 	return jsonAnswer(proxies), nil
 }
+
+// agentLeaves answers with the times of the certificates that this agent keeps renewing. Consul has no such route.
+func agentLeaves(r *request) (*answer, error) {
+	leaves, err := ask.Do(r.Context(), r.api.cfg.Certs, &messages.ListLeaves{})
+	if err != nil {
+		return nil, err
+	}
+	return jsonAnswer(leaves), nil
+}

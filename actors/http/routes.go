@@ -253,6 +253,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 
 		at("/v1/agent/connect/ca/roots", get(agentConnectRoots)),
 		at("/v1/agent/connect/ca/leaf/", get(agentConnectLeaf)),
+		at("/v1/agent/connect/ca/leaves", get(agentLeaves).needing(agentRead)),
 		at("/v1/agent/connect/authorize", withBody(post(agentConnectAuthorize), defaultBody).needing(anyone)),
 		at("/v1/connect/intentions", get(intentionList), withBody(post(intentionCreate), defaultBody)),
 		at("/v1/connect/intentions/match", get(intentionMatch)),

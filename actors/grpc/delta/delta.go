@@ -135,6 +135,11 @@ func (s *Stream) acknowledge(kind envoy.Kind, r *discovery.DeltaDiscoveryRequest
 	return refusal
 }
 
+// Refusing reports that the proxy has refused resources, and has not accepted others in their place.
+func (s *Stream) Refusing() bool {
+	return slices.ContainsFunc(s.kinds[:], func(k subscription) bool { return len(k.refused) > 0 })
+}
+
 // blamed returns the resources that the text of a refusal names, or all if it names none. Envoy uses the others.
 func blamed(names []string, text string) []string {
 	named := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.Contains(text, name) })

@@ -199,6 +199,11 @@ func TestRefusal(t *testing.T) {
 		if err != nil || got == nil || got.Kind != envoy.Cluster || got.Text != text || !slices.Equal(got.Names, want) {
 			t.Errorf("%q: %+v, %v, want %v", text, got, err, want)
 		}
+		refusing := s.Refusing()
+		s.Offer(step{offer: map[envoy.Kind]string{envoy.Cluster: "db@2 web@2"}}.resources(), true)
+		if _, err := s.Receive(step{kind: envoy.Cluster, nonce: s.Next().GetNonce()}.request()); err != nil || !refusing || s.Refusing() {
+			t.Errorf("%q: refusing is %t, and %t after other versions were accepted (%v)", text, refusing, s.Refusing(), err)
+		}
 	}
 }
 
