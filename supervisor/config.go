@@ -138,6 +138,7 @@ type Introductions struct {
 type Connect struct {
 	Enabled   bool
 	ClusterID string         // a UUID; empty: a new one
+	Provider  string         // consul or vault; empty: consul
 	Config    map[string]any // of the authority, such as the lifetime of certificates
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/audit"
+	"github.com/actor-consul/consul/actors/authority"
 	"github.com/actor-consul/consul/actors/autopilot"
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/catalog/acl"
@@ -102,6 +103,7 @@ type builder struct {
 
 	autopilot  messages.Published[wire.AutopilotState]
 	replicated messages.Published[wire.ACLReplicationStatus] // from the primary datacenter
+	authority  messages.Published[messages.AuthorityStatus]
 }
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
@@ -129,6 +131,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		GossipLAN:      b.address(lanName),
 		GossipWAN:      b.address(wanName),
 		Sessions:       b.address(session.Name),
+		Authority:      b.address(authority.Name),
 		Coordinates:    b.address(coordinate.Name),
 		Routes:         &b.routes,
 		WAN:            b.wanView(),
@@ -193,6 +196,8 @@ func (b *builder) has(name string) bool {
 	switch name {
 	case catalog.Name, serverrpc.Name, raft.Name, leader.Name, session.Name, autopilot.Name, replication.Name:
 		return b.cfg.Server
+	case authority.Name:
+		return b.cfg.Server && b.cfg.Connect.Enabled
 	case replica.Name:
 		return !b.cfg.Server
 	case wanName:
@@ -235,6 +240,7 @@ func (b *builder) tree() []child {
 		{name: session.Name, policy: oneForOne, build: b.sessions},
 		{name: autopilot.Name, policy: oneForOne, build: b.autopilotActor},
 		{name: replication.Name, policy: oneForOne, build: b.replication},
+		{name: authority.Name, policy: oneForOne, build: b.meshAuthority},
 		{name: local.Name, policy: oneForOne, build: b.localState, reconfigure: true},
 		{name: health.Name, policy: oneForOne, build: b.health},
 		{name: coordinate.Name, policy: oneForOne, build: b.coordinates},
@@ -373,7 +379,7 @@ func (b *builder) deregister(name string) func(context.Context, *wire.Deregister
 func (b *builder) datacenterDefaults() leader.Defaults {
 	d := leader.Defaults{Datacenter: b.cfg.Node.Datacenter, Autopilot: b.cfg.Autopilot}
 	if c := b.cfg.Connect; c.Enabled {
-		d.CA = &leader.CA{ClusterID: c.ClusterID, Config: c.Config}
+		d.CA = &leader.CA{ClusterID: c.ClusterID, Provider: c.Provider, Config: c.Config, Secondary: !b.primary()}
 	}
 	if a := b.cfg.ACL; a.Enabled {
 		d.ACL = &leader.ACL{

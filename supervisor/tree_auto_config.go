@@ -162,7 +162,7 @@ func (b *builder) signGiven(ctx context.Context, args *wire.AutoEncryptRequest) 
 	signed := &wire.SignedResponse{ManualCARoots: b.cfg.Given.Certificate.ManualCARoots}
 	var refused error
 	if b.keychain.Identified(time.Now()) {
-		refused = invoke.Write(ctx, b.access(certs.Name), endpoint.ConnectCASign, &wire.CASignRequest{Datacenter: args.Datacenter, CSR: args.CSR}, &signed.IssuedCert)
+		refused = invoke.Do(ctx, b.access(certs.Name), invoke.ConnectCASign, &wire.CASignRequest{Datacenter: args.Datacenter, CSR: args.CSR}, &signed.IssuedCert)
 		if refused == nil || !certs.LacksRights(refused) {
 			return signed, refused
 		}

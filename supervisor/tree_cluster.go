@@ -10,6 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/authority"
 	"github.com/actor-consul/consul/actors/autopilot"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
@@ -49,7 +50,7 @@ func (b *builder) raftNode() actor.Producer {
 		Pool:        &b.lan,
 		Leader:      b.address(leader.Name),
 		Local:       b.address(local.Name),
-		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name)},
+		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name)},
 		Dial:        b.dialer.Raft,
 		AskPeers:    b.pool.AskPeers,
 		AskLog:      b.askLog,

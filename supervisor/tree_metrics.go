@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/actor-consul/consul/actors/catalog/state"
 	"github.com/actor-consul/consul/messages"
@@ -44,16 +43,7 @@ func (b *builder) reportMetrics() {
 	b.reportRaft()
 	leads := b.raft.Load().Leads()
 	metric.ServerIsLeader.SetBool(leads)
-	if !leads {
-		metric.MeshRootExpiry.Withdraw()
-		return
-	}
-	_, roots, _ := view.CARoots(nil)
-	for _, r := range roots {
-		if r.Active {
-			metric.MeshRootExpiry.Set(time.Until(r.NotAfter).Seconds())
-		}
-	}
+	b.reportAuthority(view, leads)
 }
 
 var statuses = []string{wire.HealthPassing, wire.HealthWarning, wire.HealthCritical}

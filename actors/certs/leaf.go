@@ -288,7 +288,7 @@ func issue(ctx context.Context, a invoke.Access, datacenter string, request func
 		return nil, err
 	}
 	cert := new(wire.IssuedCert)
-	if err := invoke.Write(ctx, a, endpoint.ConnectCASign, &wire.CASignRequest{Datacenter: datacenter, CSR: csr}, cert); err != nil {
+	if err := invoke.Do(ctx, a, invoke.ConnectCASign, &wire.CASignRequest{Datacenter: datacenter, CSR: csr}, cert); err != nil {
 		return nil, err
 	}
 	cert.PrivateKeyPEM = key

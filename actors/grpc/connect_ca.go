@@ -46,7 +46,7 @@ func (s *services) Sign(ctx context.Context, req *pbconnectca.SignRequest) (*pbc
 		return nil, status.Error(codes.InvalidArgument, "no PEM-encoded data found")
 	}
 	cert := new(wire.IssuedCert)
-	if err := invoke.Write(ctx, s.access(ctx), endpoint.ConnectCASign, &wire.CASignRequest{Datacenter: s.cfg.Datacenter, CSR: req.GetCsr()}, cert); err != nil {
+	if err := invoke.Do(ctx, s.access(ctx), invoke.ConnectCASign, &wire.CASignRequest{Datacenter: s.cfg.Datacenter, CSR: req.GetCsr()}, cert); err != nil {
 		return nil, status.Error(codeOf(err, codes.InvalidArgument), err.Error())
 	}
 	return &pbconnectca.SignResponse{CertPem: cert.CertPEM}, nil

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/actortest"
+	"github.com/actor-consul/consul/actors/authority"
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/answers"
@@ -79,7 +80,10 @@ func newTestAgent(t testing.TB) *testAgent {
 		Logger: zap.New(core),
 		Invoker: invoke.New(invoke.Config{
 			Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: raft, WAN: &s.wan, QueryConfig: messages.QueryConfig{Hold: 50 * time.Millisecond},
-			ACL:      endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName}, // the routes need Facts.ACLs, too
+			ACL: endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName}, // the routes need Facts.ACLs, too
+			Authority: actortest.Spawn(t, s.sys, authority.New(authority.Config{
+				Logger: zap.NewNop(), Datacenter: "dc1", Raft: raft, Status: &s.status, View: s.fsm.View, Published: new(messages.Published[messages.AuthorityStatus]),
+			}), authority.Name),
 			Sessions: s.probe(t, "session"), Follow: func(q *answers.Query) { go q.Follow(t.Context()) },
 		}),
 		Raft:       raft,

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-uuid"
-
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
@@ -31,7 +29,9 @@ type Defaults struct {
 // CA is the configuration of the certificate authority of the service mesh.
 type CA struct {
 	ClusterID string         // default: a random one
-	Config    map[string]any // over the defaults of the built-in provider
+	Provider  string         // default: the built-in one
+	Config    map[string]any // over the defaults
+	Secondary bool           // the primary datacenter has the root, and names the cluster
 }
 
 // Initialize writes the defaults that the state in view lacks.
@@ -118,45 +118,23 @@ func initializeEntries(ctx context.Context, a invoke.Access, view *state.View, d
 // errCAInterrupted is returned when another leader has made the authority meanwhile.
 var errCAInterrupted = errors.New("the certificate authority has been made meanwhile")
 
-// initializeCA makes the certificate authority. Its secret is written before its root, so
-// that every root that others see can sign.
+// initializeCA writes the configuration of the certificate authority. The built-in one of a primary datacenter gets its root at
+// once, so that it works when the first node is in the catalog. The authority actor gives any other one its root.
 func initializeCA(ctx context.Context, a invoke.Access, view *state.View, d Defaults) error {
-	switch _, _, there := view.CARoots(nil); {
-	case d.CA == nil:
-		return nil
-	case there != nil && connectca.NeedsKey(there):
-		return a.ConfigureCA(ctx, there)
-	case there != nil:
+	if _, _, there := view.CARoots(nil); d.CA == nil || there != nil {
 		return nil
 	}
-	cluster := d.CA.ClusterID
-	if cluster == "" {
-		id, err := uuid.GenerateUUID()
-		if err != nil {
-			return fmt.Errorf("name the cluster: %w", err)
-		}
-		cluster = id
-	}
-	config := &wire.CAConfiguration{ClusterID: cluster, Provider: connectca.Provider, Config: map[string]any{
-		"LeafCertTTL": "72h", "IntermediateCertTTL": "8760h", "RootCertTTL": "87600h", // as Consul writes them
-	}}
-	for key, value := range connectca.Settings(d.CA.Config) {
-		config.Config[key] = value
-	}
-	root, secret, err := connectca.New(config, time.Now())
+	first, err := connectca.First(d.CA.ClusterID, d.CA.Provider, d.CA.Config, d.CA.Secondary, time.Now())
 	if err != nil {
 		return err
 	}
-	for _, r := range []*wire.CARequest{
-		{Op: wire.CASetProviderState, ProviderState: secret},
-		{Op: wire.CASetRootsAndConfig, Roots: []*wire.CARoot{root}, Config: config},
-	} {
+	for _, r := range connectca.Steps(new(connectca.State), first) {
 		r.Datacenter = d.Datacenter
 		var done bool
 		if err := invoke.Write(ctx, a, endpoint.ConnectCAApply, r, &done); err != nil {
 			return err
 		}
-		if !done {
+		if !done && r.Op != wire.CASetConfig { // the first configuration has no result
 			return errCAInterrupted
 		}
 	}

@@ -53,6 +53,14 @@ var (
 
 	AgentCertExpiry = gauge("agent.tls.cert.expiry", "s", "time until the TLS certificate of this agent ends", "less than 30 days: make another one, and reload")
 	MeshRootExpiry  = gauge("mesh.active-root-ca.expiry", "s", "time until the root certificate of the service mesh ends; only the leader reports it", "less than 30 days")
+
+	MeshSignerExpiry = gauge("mesh.active-signing-ca.expiry", "s", "time until the certificate ends that signs those of services: the root, or an intermediate one in a secondary datacenter and with Vault; only the leader reports it",
+		"less than a third of `IntermediateCertTTL`: it was due for renewal at a half")
+	MeshAuthorityStatus = gauge("mesh.authority.status", "", "1 if the authority of the service mesh is current, 0 if it cannot follow the primary datacenter or Vault; only the leader reports it",
+		"it stays 0: the log of the leader has the reason")
+	MeshLeafExpiry = gauge("mesh.leaf.expiry", "s", "time until the first of the certificates ends that this agent renews for its services and proxies",
+		"less than a tenth of `LeafCertTTL`: the agent cannot renew it, and its log says why")
+	AgentCAExpiry = gauge("agent.tls.ca.expiry", "s", "time until the last of the authorities ends with which this agent verifies other agents", "less than 30 days: change to a new authority")
 )
 
 func logVerifier(name, meaning, worry string) Counter {

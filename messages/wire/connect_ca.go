@@ -1,6 +1,10 @@
 package wire
 
-import "time"
+import (
+	"slices"
+	"strings"
+	"time"
+)
 
 // CAOp is an operation on the state of the certificate authority.
 type CAOp string
@@ -99,6 +103,35 @@ type IndexedCARoots struct {
 	TrustDomain  string
 	Roots        []*CARoot
 	QueryMeta    `json:"-"`
+}
+
+// TrustDomains returns the trust domains whose services belong to this mesh, sorted. There are two while a datacenter moves from
+// an authority of its own to that of the primary datacenter.
+func (r *IndexedCARoots) TrustDomains() []string {
+	all := []string{r.TrustDomain}
+	for _, root := range r.Roots {
+		if root.ExternalTrustDomain != "" {
+			all = append(all, root.ExternalTrustDomain+".consul")
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// InAllDomains returns SPIFFE IDs as they are in each of TrustDomains. Those of cluster peers stay as they are.
+func (r *IndexedCARoots) InAllDomains(ids ...string) (all []string) {
+	domains := r.TrustDomains()
+	for _, id := range ids {
+		path, ours := strings.CutPrefix(id, "spiffe://"+r.TrustDomain+"/")
+		if !ours {
+			all = append(all, id)
+			continue
+		}
+		for _, domain := range domains {
+			all = append(all, "spiffe://"+domain+"/"+path)
+		}
+	}
+	return all
 }
 
 // CASignRequest asks for a leaf certificate.

@@ -187,7 +187,16 @@ type PreparedQueryExecuteResponse struct {
 	Datacenter string // where the instances are
 	PeerName   string // or the peer that has them
 	Failovers  int    // number of other datacenters or peers that were asked
+	// Unanswered has the targets of the failover that gave no answer, in their order. Consul does not have it.
+	Unanswered []UnansweredTarget `json:",omitempty"`
 	QueryMeta
+}
+
+// UnansweredTarget is a datacenter or a peer that a query could not use, with the reason.
+type UnansweredTarget struct {
+	Datacenter string `json:",omitempty"`
+	Peer       string `json:",omitempty"`
+	Error      string
 }
 
 // PreparedQueryExplainResponse is a query as it would be executed: if it is a

@@ -34,7 +34,7 @@ func TestConfigureRefuses(t *testing.T) {
 		want *wire.CAConfiguration
 		why  string
 	}{
-		{"another_provider", &wire.CAConfiguration{Provider: "vault"}, `unknown CA provider "vault"`},
+		{"another_provider", &wire.CAConfiguration{Provider: "aws-pca"}, `unknown CA provider "aws-pca"`},
 		{"no_duration", with(map[string]any{"LeafCertTTL": "x"}), "LeafCertTTL: time: invalid duration"},
 		{"odd_duration", with(map[string]any{"RootCertTTL": true}), "RootCertTTL is a bool, want a duration"},
 		{"short_leaf", with(map[string]any{"LeafCertTTL": "1m"}), "leaf cert TTL must be greater or equal than 1h0m0s"},

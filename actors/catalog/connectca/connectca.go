@@ -1,14 +1,16 @@
-// Package connectca is the built-in certificate authority of the service mesh. It
+// Package connectca has the rules of the certificate authority of the service mesh, and its built-in provider. It
 // creates the root certificate of a cluster, and signs the certificates of services and of
 // client agents with it, and those of the authorities of other datacenters.
 //
 //	leader     ──New──▶ root and key, which the leader writes to the replicated state
-//	endpoint   ──Sign─▶ a leaf certificate
+//	authority  ──State──▶ the next State, and the Steps to it
+//	endpoint   ──Admit, Sign──▶ a leaf certificate
 //	certs      ──Request──▶ the key of a leaf certificate, and a signing request
 //
 // It is not an actor and has no state. A certificate identifies a service by a SPIFFE ID:
 // https://spiffe.io/docs/latest/spiffe-about/spiffe-concepts/#spiffe-id. There is one
-// active root, which signs leaf certificates directly. Configure replaces it.
+// active root. It signs leaf certificates directly, or by way of an intermediate certificate in a
+// secondary datacenter and with Vault.
 package connectca
 
 import (
@@ -34,8 +36,11 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Provider is Consul's name for the built-in authority.
-const Provider = "consul"
+// The providers, by Consul's names for them.
+const (
+	Provider = "consul" // the built-in one, which has its keys in the replicated state
+	Vault    = "vault"
+)
 
 // The default validity of certificates, as in Consul.
 const (
@@ -67,7 +72,7 @@ func newRoot(clusterID string, key crypto.Signer, now time.Time, ttl time.Durati
 	}
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(rootSerial),
-		Subject:               pkix.Name{CommonName: commonName(clusterID)},
+		Subject:               pkix.Name{CommonName: commonName("pri", Provider, clusterID)},
 		URIs:                  []*url.URL{{Scheme: "spiffe", Host: clusterID + ".consul"}},
 		BasicConstraintsValid: true,
 		IsCA:                  true,
@@ -84,12 +89,12 @@ func newRoot(clusterID string, key crypto.Signer, now time.Time, ttl time.Durati
 	return encode("CERTIFICATE", der), nil
 }
 
-// commonName returns a name for a root, made of the cluster ID and a random number.
-func commonName(clusterID string) string {
+// commonName returns a name for an authority, made of the cluster ID and a random number. role is pri or sec, for the datacenter.
+func commonName(role, provider, clusterID string) string {
 	var random [8]byte
 	rand.Read(random[:]) //nolint:errcheck // it never fails
 	id := strconv.FormatUint(binary.LittleEndian.Uint64(random[:]), 36)
-	return fmt.Sprintf("pri-%s.consul.ca.%s.consul", id[:min(8, len(id))], clusterID[:min(8, len(clusterID))])
+	return fmt.Sprintf("%s-%s.%s.ca.%s.consul", role, id[:min(8, len(id))], provider, clusterID[:min(8, len(clusterID))])
 }
 
 // Request creates a key for a service, and a signing request for its certificate, which is also for these DNS names.
@@ -116,11 +121,6 @@ func RequestForServer(trustDomain, datacenter string) (keyPEM, csrPEM string, er
 	return request(&x509.CertificateRequest{URIs: []*url.URL{id.uri()}, DNSNames: []string{id.peeringName()}})
 }
 
-// RequestForAuthority creates a key for the authority of another datacenter, and a signing request for its certificate.
-func RequestForAuthority(trustDomain string) (keyPEM, csrPEM string, err error) {
-	return request(&x509.CertificateRequest{URIs: []*url.URL{{Scheme: "spiffe", Host: trustDomain}}})
-}
-
 func request(template *x509.CertificateRequest) (keyPEM, csrPEM string, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -134,10 +134,15 @@ func request(template *x509.CertificateRequest) (keyPEM, csrPEM string, err erro
 	return keyPEM, encode("CERTIFICATE REQUEST", der), err
 }
 
-// Sign issues a certificate for a signing request, valid for ttl from now. The
-// request must be for a service, a client agent, the servers or the mesh gateways of the
+// Admitted is a signing request for a leaf certificate that this authority may sign.
+type Admitted struct {
+	csr *x509.CertificateRequest
+	id  subject
+}
+
+// Admit reads a signing request. It must be for a service, a client agent, the servers or the mesh gateways of the
 // given trust domain and datacenter.
-func Sign(csrPEM string, ca *wire.CAConsulProviderState, trustDomain, datacenter string, now time.Time, ttl time.Duration) (*wire.IssuedCert, error) {
+func Admit(csrPEM, trustDomain, datacenter string) (*Admitted, error) {
 	csr, id, err := readRequest(csrPEM)
 	if err != nil {
 		return nil, err
@@ -145,6 +150,37 @@ func Sign(csrPEM string, ca *wire.CAConsulProviderState, trustDomain, datacenter
 	if err := id.admit(csr, trustDomain, datacenter); err != nil {
 		return nil, err
 	}
+	return &Admitted{csr, id}, nil
+}
+
+// Subject returns the fields of the answer that say whose certificate it is.
+func (r *Admitted) Subject() *wire.IssuedCert {
+	cert := new(wire.IssuedCert)
+	r.id.describe(cert)
+	return cert
+}
+
+// issued returns the answer with a certificate.
+func (r *Admitted) issued(der []byte, cert *x509.Certificate) *wire.IssuedCert {
+	answer := r.Subject()
+	answer.SerialNumber, answer.CertPEM = hexadecimal(cert.SerialNumber.Bytes()), encode("CERTIFICATE", der)
+	answer.ValidAfter, answer.ValidBefore = cert.NotBefore.UTC(), cert.NotAfter.UTC()
+	return answer
+}
+
+// Sign admits a signing request, and signs it.
+func Sign(csrPEM string, ca *wire.CAConsulProviderState, trustDomain, datacenter string, now time.Time, ttl time.Duration) (*wire.IssuedCert, error) {
+	r, err := Admit(csrPEM, trustDomain, datacenter)
+	if err != nil {
+		return nil, err
+	}
+	return r.Sign(ca, now, ttl)
+}
+
+// Sign issues the certificate with the built-in provider. It is valid for ttl from now, but no longer than its signer, so that
+// its owner renews it in time.
+func (r *Admitted) Sign(ca *wire.CAConsulProviderState, now time.Time, ttl time.Duration) (*wire.IssuedCert, error) {
+	csr, id := r.csr, r.id
 	signer, key, err := readCA(ca)
 	if err == nil {
 		err = checkValid(signer, now)
@@ -171,17 +207,15 @@ func Sign(csrPEM string, ca *wire.CAConsulProviderState, trustDomain, datacenter
 		AuthorityKeyId:        signer.SubjectKeyId,
 		SubjectKeyId:          keyID,
 	}
+	if template.NotAfter.After(signer.NotAfter) {
+		template.NotAfter = signer.NotAfter
+	}
 	id.names(csr, template)
 	der, err := x509.CreateCertificate(rand.Reader, template, signer, csr.PublicKey, key)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate of %s: %w", id.uri(), err)
 	}
-	cert := &wire.IssuedCert{
-		SerialNumber: hexadecimal(serial.Bytes()), CertPEM: encode("CERTIFICATE", der),
-		ValidAfter: template.NotBefore.UTC(), ValidBefore: template.NotAfter.UTC(),
-	}
-	id.describe(cert)
-	return cert, nil
+	return r.issued(der, template), nil
 }
 
 // Identity identifies the service to which a certificate belongs.
@@ -228,7 +262,7 @@ func readCSR(csrPEM string) (*x509.CertificateRequest, error) {
 	return csr, nil
 }
 
-// readCA returns the certificate and the key that sign leaf certificates. That of a secondary datacenter of Consul is an
+// readCA returns the certificate and the key that sign leaf certificates. That of a secondary datacenter is an
 // intermediate certificate, which the primary datacenter has signed.
 func readCA(ca *wire.CAConsulProviderState) (*x509.Certificate, crypto.Signer, error) {
 	if ca == nil {
@@ -255,8 +289,11 @@ func checkValid(signer *x509.Certificate, now time.Time) error {
 	if !now.After(signer.NotAfter) {
 		return nil
 	}
-	return fmt.Errorf("the certificate of the authority %q has expired at %s: give the authority a new PrivateKey with `consul connect ca set-config -force-without-cross-signing`",
-		signer.Subject.CommonName, signer.NotAfter.UTC().Format(time.RFC3339))
+	remedy := "give the authority a new PrivateKey with `consul connect ca set-config -force-without-cross-signing`"
+	if signer.MaxPathLenZero {
+		remedy = "the primary datacenter has not renewed it, and the log of this datacenter's leader says why"
+	}
+	return fmt.Errorf("the certificate of the authority %q has expired at %s: %s", signer.Subject.CommonName, signer.NotAfter.UTC().Format(time.RFC3339), remedy)
 }
 
 func newSerial() (*big.Int, error) {

@@ -13,6 +13,8 @@ import (
 var settingNames = []string{
 	"PrivateKey", "RootCert", "PrivateKeyType", "PrivateKeyBits", "LeafCertTTL", "IntermediateCertTTL", "RootCertTTL",
 	"CSRMaxPerSecond", "CSRMaxConcurrent", "SkipValidate", "DisableCrossSigning",
+	"Address", "Token", "AuthMethod", "Namespace", "RootPKIPath", "RootPKINamespace", "IntermediatePKIPath", "IntermediatePKINamespace",
+	"CAFile", "CAPath", "CertFile", "KeyFile", "TLSServerName", "TLSSkipVerify",
 }
 
 // Settings returns a copy of the settings of an authority with the names that servers of Consul read. People also write
@@ -31,11 +33,12 @@ func Settings(given map[string]any) map[string]any {
 	return settings
 }
 
-// Shown returns a configuration without its private key, for clients.
+// Shown returns a configuration without its secrets, for clients.
 func Shown(c *wire.CAConfiguration) *wire.CAConfiguration {
 	shown := *c
 	shown.Config = Settings(c.Config)
 	delete(shown.Config, "PrivateKey")
+	hideVaultSecrets(shown.Config)
 	return &shown
 }
 
@@ -49,8 +52,8 @@ func RootTTLOf(c *wire.CAConfiguration) time.Duration {
 	return ttlOf(c, "RootCertTTL", RootTTL)
 }
 
-// intermediateTTLOf returns the validity of the certificates of other datacenters' authorities.
-func intermediateTTLOf(c *wire.CAConfiguration) time.Duration {
+// IntermediateTTLOf returns the validity of the intermediate certificates.
+func IntermediateTTLOf(c *wire.CAConfiguration) time.Duration {
 	return ttlOf(c, "IntermediateCertTTL", intermediateTTL)
 }
 

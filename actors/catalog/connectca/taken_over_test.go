@@ -105,7 +105,7 @@ func TestKeysOfConsul(t *testing.T) {
 // TestIntermediate has the authority of a second datacenter, whose certificate the first one has signed.
 func TestIntermediate(t *testing.T) {
 	primary := takenOver(t, keyKind{"rsa", 2048})
-	key, csr, err := RequestForAuthority(domain)
+	key, csr, err := RequestForAuthority(settings(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,10 +122,10 @@ func TestIntermediate(t *testing.T) {
 	if is, err := Configure(second, with(map[string]any{"LeafCertTTL": "24h"}), noon); err != nil || is.Secret != second.Secret {
 		t.Errorf("another TTL: %v", err)
 	}
-	if _, err := Configure(second, with(map[string]any{"PrivateKey": key, "RootCert": cert}), noon); err == nil || !strings.Contains(err.Error(), "change the key there") {
+	if _, err := Configure(second, with(map[string]any{"PrivateKey": key, "RootCert": cert}), noon); err == nil || !strings.Contains(err.Error(), "the key of its root is not on the servers") {
 		t.Errorf("another key: %v", err)
 	}
-	fresh, _, err := RequestForAuthority(domain)
+	fresh, _, err := RequestForAuthority(settings(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,10 +146,10 @@ func TestIntermediate(t *testing.T) {
 	}
 }
 
-// TestAnotherProvider leaves an authority that this agent does not have, such as Vault.
+// TestAnotherProvider leaves an authority that this agent does not have, such as that of AWS.
 func TestAnotherProvider(t *testing.T) {
 	was := takenOver(t, usualKey)
-	was.Secret, was.Config = nil, &wire.CAConfiguration{ClusterID: cluster, Provider: "vault", Config: map[string]any{"Address": "http://x", "PrivateKeyBits": 4096}}
+	was.Secret, was.Config = nil, &wire.CAConfiguration{ClusterID: cluster, Provider: "aws-pca", Config: map[string]any{"Address": "http://x", "PrivateKeyBits": 4096}}
 	if err := Foreign(was.Config); err == nil || !strings.Contains(err.Error(), "set-config") {
 		t.Errorf("the error is %v", err)
 	}

@@ -2,12 +2,12 @@ package endpoint
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/connectca"
+	"github.com/actor-consul/consul/actors/catalog/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,8 +19,8 @@ func connectCARoots(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCARo
 		return err
 	}
 	index, roots, config := env.View.CARoots(env.Watch)
-	if config == nil || config.ClusterID == "" {
-		return connectca.ErrNotReady
+	if config == nil || len(roots) == 0 {
+		return env.noAuthority()
 	}
 	reply.Index, reply.TrustDomain, reply.Roots = index, config.TrustDomain(), []*wire.CARoot{}
 	for _, r := range roots {
@@ -47,58 +47,93 @@ func connectCAConfigurationGet(env *Env, _ *wire.DCSpecificRequest, reply *wire.
 	return nil
 }
 
-// ConnectCASign signs the certificate of a service, or of an agent. It is a Write, so that the leader executes
-// it, but it never writes a log entry.
-var ConnectCASign = Write[wire.CASignRequest, wire.IssuedCert]{
-	"ConnectCA.Sign", wire.ConnectCALeafRequestType, connectCASign, resultErr[wire.IssuedCert],
+// noAuthority returns the error for a datacenter that has no root certificate yet.
+func (env *Env) noAuthority() error {
+	if env.ACL.IsPrimary(env.Datacenter) {
+		return connectca.ErrNotReady
+	}
+	return fmt.Errorf("%w: %s waits for the primary datacenter %s to sign its authority; the log of its leader says what is missing",
+		connectca.ErrNotReady, env.Datacenter, env.ACL.PrimaryDatacenter)
 }
 
-func connectCASign(env *Env, args *wire.CASignRequest, reply *wire.IssuedCert) (bool, error) {
-	ca, err := authority(env)
-	if err != nil {
-		return false, err
+// Authority returns the certificate authority with its secrets, for this server alone.
+func Authority(view *state.View) *connectca.State {
+	ca := new(connectca.State)
+	_, ca.Roots, ca.Config = view.CARoots(nil)
+	for _, r := range ca.Roots {
+		switch secret := view.CAProviderState(r); {
+		case r.Active:
+			ca.Secret = secret
+		case r.RotatedOutAt.IsZero() && secret != nil && secret.IntermediateCert == "":
+			ca.Next = secret
+		}
 	}
-	cert, err := connectca.Sign(args.CSR, ca.Secret, ca.Config.TrustDomain(), cmp.Or(args.Datacenter, env.Datacenter), env.Now, connectca.LeafTTLOf(ca.Config))
-	if err != nil {
-		return false, err
-	}
-	if err := env.may(rightTo(cert)); err != nil {
-		return false, err
-	}
-	for _, c := range ca.Active().IntermediateCerts {
-		cert.CertPEM += strings.TrimSpace(c) + "\n"
-	}
-	// A certificate is in no table. The index of the log grows with each, as clients expect.
-	cert.CreateIndex, cert.ModifyIndex = env.View.LastIndex(), env.View.LastIndex()
-	*reply = *cert
-	return false, nil
+	return ca
 }
 
 // authority returns the certificate authority, which can sign.
 func authority(env *Env) (*connectca.State, error) {
-	ca := new(connectca.State)
-	if _, ca.Roots, ca.Config = env.View.CARoots(nil); ca.Config == nil || ca.Active() == nil {
-		return nil, connectca.ErrNotReady
+	ca := Authority(env.View)
+	if ca.Active() == nil {
+		return nil, env.noAuthority()
 	}
-	ca.Secret = env.View.CAProviderState(ca.Active())
 	return ca, connectca.Foreign(ca.Config)
 }
 
-// ConnectCASignIntermediate signs the certificate of the authority of another datacenter. Servers of Consul there ask for it. It
-// is a Write for the same reason as ConnectCASign.
-var ConnectCASignIntermediate = Write[wire.CASignRequest, string]{
-	"ConnectCA.SignIntermediate", wire.ConnectCALeafRequestType, connectCASignIntermediate, resultErr[string],
+// InVault has Vault sign a request, and returns the certificates in PEM.
+type InVault func(csrPEM string) (string, error)
+
+// SignLeaf signs the certificate of a service, or of an agent.
+func SignLeaf(env *Env, args *wire.CASignRequest, vault InVault) (*wire.IssuedCert, error) {
+	ca, err := authority(env)
+	if err != nil {
+		return nil, err
+	}
+	request, err := connectca.Admit(args.CSR, ca.Config.TrustDomain(), cmp.Or(args.Datacenter, env.Datacenter))
+	if err != nil {
+		return nil, err
+	}
+	if err := env.may(rightTo(request.Subject())); err != nil {
+		return nil, err
+	}
+	var cert *wire.IssuedCert
+	if ca.Config.Provider == connectca.Vault {
+		cert, err = request.SignWith(vault)
+	} else {
+		cert, err = request.Sign(ca.Secret, env.Now, connectca.LeafTTLOf(ca.Config))
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range ca.Active().IntermediateCerts {
+		if c = strings.TrimSpace(c) + "\n"; !strings.Contains(cert.CertPEM, c) {
+			cert.CertPEM += c
+		}
+	}
+	// A certificate is in no table. The index of the log grows with each, as clients expect.
+	cert.CreateIndex, cert.ModifyIndex = env.View.LastIndex(), env.View.LastIndex()
+	return cert, nil
 }
 
-func connectCASignIntermediate(env *Env, args *wire.CASignRequest, reply *string) (bool, error) {
+// SignAuthority signs the certificate of the authority of another datacenter.
+func SignAuthority(env *Env, args *wire.CASignRequest, vault InVault) (string, error) {
 	if err := env.may(acl.OperatorWrite); err != nil {
-		return false, err
+		return "", err
+	}
+	if !env.ACL.IsPrimary(env.Datacenter) { // the text begins with Consul's
+		return "", fmt.Errorf("not the primary datacenter: the servers of %s have primary_datacenter = %q", env.Datacenter, env.ACL.PrimaryDatacenter)
 	}
 	ca, err := authority(env)
-	if err == nil {
-		*reply, err = connectca.SignAuthority(args.CSR, ca.Secret, ca.Config, env.Now)
+	if err != nil {
+		return "", err
 	}
-	return false, err
+	if ca.Config.Provider != connectca.Vault {
+		return connectca.SignAuthority(args.CSR, ca.Secret, ca.Config, env.Now)
+	}
+	if _, err := connectca.AdmitAuthority(args.CSR, ca.Config); err != nil {
+		return "", err
+	}
+	return vault(args.CSR)
 }
 
 // rightTo returns the right that the owner of a certificate must have, as in Consul.
@@ -129,38 +164,4 @@ var ConnectCAApply = Write[wire.CARequest, bool]{
 		}
 		return nil
 	},
-}
-
-// ConnectCASteps returns the requests that the leader must write, in this order, to put a
-// configuration into force. If the root changes, its secret comes first, and then the root
-// together with the configuration: a root that is visible can sign. The caller needs
-// operator:write.
-func ConnectCASteps(env *Env, config *wire.CAConfiguration) ([]*wire.CARequest, error) {
-	if err := env.may(acl.OperatorWrite); err != nil {
-		return nil, err
-	}
-	if config == nil {
-		return nil, errors.New("there is no configuration in the request")
-	}
-	was := &connectca.State{}
-	if _, was.Roots, was.Config = env.View.CARoots(nil); was.Active() != nil {
-		was.Secret = env.View.CAProviderState(was.Active())
-	}
-	is, err := connectca.Configure(was, config, env.Now)
-	if err != nil {
-		return nil, err
-	}
-	if is.Secret == was.Secret {
-		return []*wire.CARequest{{Op: wire.CASetConfig, Config: is.Config}}, nil
-	}
-	change := &wire.CARequest{Op: wire.CASetConfig, Config: is.Config}
-	if is.Active() != was.Active() {
-		index := was.Roots[0].ModifyIndex // all roots have the same: they are written together
-		change = &wire.CARequest{Op: wire.CASetRootsAndConfig, Index: index, Roots: is.Roots, Config: is.Config}
-	}
-	steps := []*wire.CARequest{{Op: wire.CASetProviderState, ProviderState: is.Secret}, change}
-	if was.Secret != nil && was.Secret.ID != is.Secret.ID {
-		steps = append(steps, &wire.CARequest{Op: wire.CADeleteProviderState, ProviderState: was.Secret})
-	}
-	return steps, nil
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/chain"
-	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -123,8 +122,8 @@ func discoveryChainGet(env *Env, args *wire.DiscoveryChainRequest, reply *wire.D
 		return errNoServiceName
 	}
 	_, _, ca := env.View.CARoots(env.Watch)
-	if ca == nil {
-		return connectca.ErrNotReady
+	if ca == nil || ca.ClusterID == "" {
+		return env.noAuthority()
 	}
 	reply.Chain, reply.Index, env.LastChange, err = env.View.DiscoveryChain(env.Watch, chain.Request{
 		Service: args.Name, Datacenter: cmp.Or(args.EvaluateInDatacenter, args.Datacenter), TrustDomain: ca.TrustDomain(),

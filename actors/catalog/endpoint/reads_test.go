@@ -248,8 +248,6 @@ func TestOperationsCheckRights(t *testing.T) {
 			equal(t, "known", known, tt.known)
 		})
 	}
-	_, err := ConnectCASteps(env(allowOnly{}), &wire.CAConfiguration{})
-	errorIs(t, err, "Permission denied")
 }
 
 func TestSessionRenew(t *testing.T) {

@@ -18,7 +18,7 @@ var Methods = []Method{
 	&TxnRead, &TxnApply,
 	&ConfigEntryGet, &ConfigEntryList, &ConfigEntryListAll, &ConfigEntryApply, &ConfigEntryDelete, &ResolveServiceConfig,
 	&IntentionList, &IntentionGet, &IntentionMatch, &IntentionCheck,
-	&ConnectCARoots, &ConnectCAConfigurationGet, &ConnectCASign, &ConnectCASignIntermediate,
+	&ConnectCARoots, &ConnectCAConfigurationGet,
 	&ACLExplain, &ACLTokenRead, &ACLTokenList, &ACLTokenBatchRead, &ACLTokenSet, &ACLTokenClone, &ACLTokenDelete,
 	&ACLPolicyRead, &ACLPolicyList, &ACLPolicyBatchRead, &ACLPolicyResolve, &ACLPolicySet, &ACLPolicyDelete,
 	&ACLRoleRead, &ACLRoleList, &ACLRoleBatchRead, &ACLRoleResolve, &ACLRoleSet, &ACLRoleDelete,

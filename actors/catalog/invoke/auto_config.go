@@ -73,7 +73,7 @@ func (a Access) certify(ctx context.Context, args *wire.AutoConfigRequest, answe
 		return nil
 	}
 	var cert wire.IssuedCert
-	if err := Write(ctx, a, endpoint.ConnectCASign, &wire.CASignRequest{Datacenter: a.cfg.Datacenter, CSR: args.CSR}, &cert); err != nil {
+	if err := Do(ctx, a, ConnectCASign, &wire.CASignRequest{Datacenter: a.cfg.Datacenter, CSR: args.CSR}, &cert); err != nil {
 		return err
 	}
 	switch {

@@ -36,7 +36,7 @@ func autoEncryptSign(ctx context.Context, a Access, args *wire.AutoEncryptReques
 		return err
 	}
 	sign := &wire.CASignRequest{Datacenter: args.Datacenter, CSR: args.CSR}
-	if err := Write(ctx, a, endpoint.ConnectCASign, sign, &reply.IssuedCert); err != nil {
+	if err := Do(ctx, a, ConnectCASign, sign, &reply.IssuedCert); err != nil {
 		return err
 	}
 	if reply.IssuedCert.AgentURI == "" {

@@ -89,6 +89,9 @@ type Config struct {
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:
 	// renewals fail.
 	Sessions ask.Address
+	// Authority changes the certificate authority of the mesh, and speaks to Vault, while this server leads. The zero Address:
+	// such requests fail.
+	Authority ask.Address
 
 	// Routes and Call reach other servers: Routes lists them, Call sends a method to the
 	// one at an address. Both nil: there is only this server.

@@ -15,7 +15,7 @@ var Operations = []endpoint.Method{
 	AutopilotState, ServerHealth, RaftGetConfiguration, RaftRemovePeerByAddress, RaftRemovePeerByID, TransferLeader,
 	SessionRenew, CoordinateUpdate,
 	PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
-	ConnectCAConfigurationSet, IntentionApply,
+	ConnectCAConfigurationSet, ConnectCASign, ConnectCASignIntermediate, IntentionApply,
 	ACLBootstrap, ACLLogin, AutoConfigure,
 }
 

@@ -170,15 +170,20 @@ func (q *Queries) CARoots(ws memdb.WatchSet) (uint64, []*wire.CARoot, *wire.CACo
 	return max(idx, config.ModifyIndex), roots, config
 }
 
-// CAProviderState returns the secrets that the built-in authority stores for a root, or
-// nil.
-func (q *Queries) CAProviderState(root *wire.CARoot) *wire.CAConsulProviderState {
+// CAProviderState returns the secrets that the built-in authority stores for a root, or nil. While an intermediate certificate
+// is replaced there are two; the root lists the one that is in force last.
+func (q *Queries) CAProviderState(root *wire.CARoot) (found *wire.CAConsulProviderState) {
+	same := func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
 	for s := range scan[wire.CAConsulProviderState](q.tx, tableConnectCABuiltin, byID+prefixOf) {
-		if strings.TrimSpace(s.RootCert) == strings.TrimSpace(root.RootCert) {
+		switch last := len(root.IntermediateCerts) - 1; {
+		case !same(s.RootCert, root.RootCert):
+		case last >= 0 && same(s.IntermediateCert, root.IntermediateCerts[last]):
 			return s
+		case found == nil || s.IntermediateCert == "":
+			found = s
 		}
 	}
-	return nil
+	return found
 }
 
 func (tx *Tx) restoreCARoot(r *wire.CARoot) error {

@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -17,7 +18,7 @@ import (
 type Inbound struct {
 	Service     string
 	Providers   []*Provider // of the JSON web tokens that intentions demand
-	trustDomain string
+	domains     []string    // the trust domains of this mesh
 	intentions  []*wire.Intention
 	permissions map[*api.IntentionPermission]*match.Matcher
 	deny        bool
@@ -25,7 +26,7 @@ type Inbound struct {
 
 func newInbound(d *proxy.Description, in *proxy.Inbound) *Inbound {
 	i := &Inbound{
-		Service: in.Service, trustDomain: d.Roots.TrustDomain, intentions: in.Intentions.List, deny: d.DefaultDeny,
+		Service: in.Service, domains: d.Roots.TrustDomains(), intentions: in.Intentions.List, deny: d.DefaultDeny,
 		permissions: map[*api.IntentionPermission]*match.Matcher{},
 	}
 	i.Providers = providersOf(i.intentions, d.Tokens)
@@ -45,7 +46,7 @@ func (i *Inbound) Caller(id *url.URL) (service string, ok bool) {
 		return "", false
 	}
 	who, err := connectca.ParseIdentity(id)
-	return who.Service, err == nil && strings.EqualFold(who.TrustDomain, i.trustDomain)
+	return who.Service, err == nil && slices.ContainsFunc(i.domains, func(ours string) bool { return strings.EqualFold(who.TrustDomain, ours) })
 }
 
 // MayConnect reports whether a service may open a connection whose requests nobody looks at. An intention with permissions for single

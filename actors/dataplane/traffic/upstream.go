@@ -94,6 +94,7 @@ func newTarget(d *proxy.Description, u *proxy.Upstream, id string, t *proxy.Targ
 		}
 	}
 	target.Pool = newPool(nodes, d.Datacenter, onlyPassing, checks, known)
+	target.Identities = d.Roots.InAllDomains(target.Identities...)
 	target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities)
 	return target
 }

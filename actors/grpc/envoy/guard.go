@@ -24,11 +24,11 @@ type guard struct {
 func (c *draft) guard(in *proxy.Inbound, http bool) (*guard, error) {
 	type inputs struct {
 		http, defaultDeny bool
-		trustDomain       string
+		domains           string
 		peers             string
 		tokens            *proxy.Tokens
 	}
-	r := &rules{http: http, defaultDeny: c.DefaultDeny, trustDomain: c.Roots.TrustDomain, peers: map[string]*proxy.Peer{}}
+	r := &rules{http: http, defaultDeny: c.DefaultDeny, domains: anyOf(c.Roots.TrustDomains()), peers: map[string]*proxy.Peer{}}
 	var peers strings.Builder
 	for _, p := range in.Peers {
 		r.peers[p.Name] = p
@@ -37,7 +37,7 @@ func (c *draft) guard(in *proxy.Inbound, http bool) (*guard, error) {
 	if c.Tokens != nil {
 		r.tokens = c.Tokens.Providers
 	}
-	g := proxy.Derive(&in.Intentions.Derived, inputs{http, r.defaultDeny, r.trustDomain, peers.String(), c.Tokens}, func() *guard { return r.guard(in.Intentions) })
+	g := proxy.Derive(&in.Intentions.Derived, inputs{http, r.defaultDeny, r.domains, peers.String(), c.Tokens}, func() *guard { return r.guard(in.Intentions) })
 	c.problem("intentions with "+in.Service, errors.Join(g.incomplete, g.err))
 	return g, g.err
 }

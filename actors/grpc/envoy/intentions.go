@@ -19,7 +19,7 @@ import (
 type rules struct {
 	http        bool // requests can be told apart, and not only connections
 	defaultDeny bool
-	trustDomain string
+	domains     string // the pattern of the trust domains of this mesh
 	peers       map[string]*proxy.Peer
 	tokens      map[string]*api.JWTProviderConfigEntry
 }
@@ -135,16 +135,28 @@ func (r *rules) permissions(list []*api.IntentionPermission) (differ []fields) {
 
 const anyPart = "[^/]+"
 
+// anyOf returns the pattern that matches each of the texts.
+func anyOf(texts []string) string {
+	quoted := make([]string, len(texts))
+	for i, text := range texts {
+		quoted[i] = regexp.QuoteMeta(text)
+	}
+	if len(quoted) == 1 {
+		return quoted[0]
+	}
+	return "(?:" + strings.Join(quoted, "|") + ")"
+}
+
 // identity returns the pattern of the identity that services of a source have in the mesh. Their datacenter does not count.
 func (r *rules) identity(source wire.IntentionSource) string {
-	domain, name := r.trustDomain, anyPart
+	domain, name := r.domains, anyPart
 	if source.Peer != "" {
-		domain = r.peers[source.Peer].TrustDomain
+		domain = regexp.QuoteMeta(r.peers[source.Peer].TrustDomain)
 	}
 	if source.Name != wire.WildcardName {
 		name = regexp.QuoteMeta(source.Name)
 	}
-	return spiffeID(regexp.QuoteMeta(domain), anyPart, name)
+	return spiffeID(domain, anyPart, name)
 }
 
 // caller returns the condition that a caller belongs to a source, and to none of the earlier ones that the source contains.
@@ -164,7 +176,7 @@ func (r *rules) caller(source wire.IntentionSource, earlier []wire.IntentionSour
 	}
 	caller := callers.all(conditions...)
 	if forwarded {
-		return callers.all(withIdentity("^spiffe://"+regexp.QuoteMeta(r.trustDomain)+"/gateway/mesh/dc/"+anyPart+"$"), caller)
+		return callers.all(withIdentity("^spiffe://"+r.domains+"/gateway/mesh/dc/"+anyPart+"$"), caller)
 	}
 	return caller
 }

@@ -100,7 +100,7 @@ func TestRules(t *testing.T) {
 		"a peer that is unknown": {list: []*wire.Intention{from("east/a", allow)}, deny: `{}`, open: `{action:DENY}`},
 	} {
 		for byDefault, want := range map[bool]string{true: c.deny, false: c.open} {
-			r := &rules{http: !c.tcp, defaultDeny: byDefault, trustDomain: "td.consul", tokens: map[string]*api.JWTProviderConfigEntry{"okta": {Name: "okta", Issuer: "issuer"}}}
+			r := &rules{http: !c.tcp, defaultDeny: byDefault, domains: anyOf([]string{"td.consul"}), tokens: map[string]*api.JWTProviderConfigEntry{"okta": {Name: "okta", Issuer: "issuer"}}}
 			if got := short(t, r.of(c.list)); got != want {
 				t.Errorf("%s, deny by default %v:\n got %s\nwant %s", name, byDefault, got, want)
 			}
@@ -113,7 +113,7 @@ func TestRules(t *testing.T) {
 
 func TestTokenOfUnknownProviderLetsNobodyIn(t *testing.T) {
 	list := []*wire.Intention{withToken(from("a", api.IntentionActionAllow))}
-	r := &rules{http: true, defaultDeny: true, trustDomain: "td.consul"}
+	r := &rules{http: true, defaultDeny: true, domains: anyOf([]string{"td.consul"})}
 	if got, want := short(t, r.of(list)), `{policies:{layer4:{may:[ANY],who:[AND([A,NOT(ANY}]}}]}}}`; got != want {
 		t.Errorf("the rules are %s, want %s", got, want)
 	}
@@ -123,7 +123,7 @@ func TestTokenOfUnknownProviderLetsNobodyIn(t *testing.T) {
 }
 
 func TestIdentityOfPeer(t *testing.T) {
-	r := &rules{http: true, trustDomain: "td.consul", peers: map[string]*proxy.Peer{"east": {Name: "east", TrustDomain: "east.consul"}}}
+	r := &rules{http: true, domains: anyOf([]string{"td.consul"}), peers: map[string]*proxy.Peer{"east": {Name: "east", TrustDomain: "east.consul"}}}
 	text := short(t, r.of([]*wire.Intention{from("east/x.y", api.IntentionActionDeny)}))
 	for _, want := range []string{`^spiffe://td\\.consul/gateway/mesh/dc/[^/]+$`, `^[^,]+;URI=spiffe://east\\.consul/ns/default/dc/[^/]+/svc/x\\.y(?:,.*)?$`} {
 		if !strings.Contains(text, want) {

@@ -48,13 +48,13 @@ type ofService struct {
 
 // variant has what makes the resources of one proxy differ from those of another one with the same upstreams.
 type variant struct {
-	trustDomain, tls string
-	fetchTimeoutMs   int // how long Envoy waits for endpoints and routes; below 0: as long as it does by itself
+	trustDomain, trusted, tls string
+	fetchTimeoutMs            int // how long Envoy waits for endpoints and routes; below 0: as long as it does by itself
 }
 
 // vary notes the variant of the proxy, whose settings have a time limit to fetch something.
 func (c *draft) vary(fetchTimeoutMs *int) {
-	c.variant = variant{trustDomain: c.Roots.TrustDomain, fetchTimeoutMs: -1}
+	c.variant = variant{trustDomain: c.Roots.TrustDomain, trusted: strings.Join(c.Roots.TrustDomains(), " "), fetchTimeoutMs: -1}
 	if c.Mesh != nil && c.Mesh.TLS != nil && c.Mesh.TLS.Outgoing != nil {
 		out := c.Mesh.TLS.Outgoing
 		c.variant.tls = strings.Join(append([]string{out.TLSMinVersion, out.TLSMaxVersion}, out.CipherSuites...), " ")

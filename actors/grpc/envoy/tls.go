@@ -52,7 +52,7 @@ func inline(text string) *corev3.DataSource {
 // peers with one of the identities are accepted; without any, all that the mesh has.
 func (c *draft) meshTLS(leaf string, identities ...string) *tlsv3.CommonTlsContext {
 	var names []*tlsv3.SubjectAltNameMatcher
-	for _, id := range identities {
+	for _, id := range c.Roots.InAllDomains(identities...) {
 		names = append(names, &tlsv3.SubjectAltNameMatcher{SanType: tlsv3.SubjectAltNameMatcher_URI, Matcher: exactly(id)})
 	}
 	return &tlsv3.CommonTlsContext{

@@ -143,7 +143,7 @@ func agentTokens(rt *config.Runtime) map[messages.TokenUse]string {
 // connect returns the settings for the certificate authority. Its keys may be written in
 // snake_case or in CamelCase.
 func connect(c config.Connect) supervisor.Connect {
-	s := supervisor.Connect{Enabled: c.Enabled, Config: map[string]any{}}
+	s := supervisor.Connect{Enabled: c.Enabled, Provider: c.CAProvider, Config: map[string]any{}}
 	for key, value := range c.CAConfig {
 		if strings.EqualFold(strings.ReplaceAll(key, "_", ""), "clusterid") {
 			s.ClusterID, _ = value.(string)

@@ -396,8 +396,8 @@ func (r *resolver) mesh() {
 	if p := r.DefaultIntentionPolicy; !slices.Contains([]string{"", "allow", "deny"}, p) {
 		r.bad("default_intention_policy", "cannot be %q. Must be allow or deny", p)
 	}
-	if r.Connect.Enabled && r.Connect.CAProvider != "consul" {
-		r.bad("connect.ca_provider", "cannot be %q. This agent has the authority that is built in, consul", r.Connect.CAProvider)
+	if r.Connect.Enabled && !slices.Contains([]string{"consul", "vault"}, r.Connect.CAProvider) {
+		r.bad("connect.ca_provider", "cannot be %q. Must be consul, the authority that is built in, or vault. This agent does not have aws-pca", r.Connect.CAProvider)
 	}
 }
 

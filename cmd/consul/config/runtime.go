@@ -194,7 +194,7 @@ type Ports struct {
 // Connect has the settings for the service mesh.
 type Connect struct {
 	Enabled    bool           `config:"enabled"`
-	CAProvider string         `config:"ca_provider"` // consul
+	CAProvider string         `config:"ca_provider"` // consul or vault
 	CAConfig   map[string]any `config:"ca_config"`   // cluster_id, leaf_cert_ttl, ...
 }
 

@@ -340,7 +340,7 @@ var table = []Key{
 	// Service mesh.
 	{"connect.enabled", Bool, "true", Supported, "service mesh"},
 	{"default_intention_policy", Text, "", Supported, "connections between services that no intention matches: allow or deny; acl.default_policy unless set"},
-	{"connect.ca_provider", Text, "consul", Supported, "certificate authority of the mesh; this agent has the one that is built in, consul"},
+	{"connect.ca_provider", Text, "consul", Supported, "certificate authority of the mesh in a new datacenter: consul, which is built in, or vault"},
 	{"connect.ca_config", Object, "", Supported, "settings of that authority"},
 	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", 0, "reach other datacenters by mesh gateways"},
 	{"connect.enable_serverless_plugin", Bool, "false", 0, "serverless plugin of the mesh"},

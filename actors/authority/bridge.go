@@ -1,0 +1,74 @@
+package authority
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/go-memdb"
+
+	"github.com/actor-consul/consul/actors/catalog/endpoint"
+	"github.com/actor-consul/consul/actors/catalog/follow"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const (
+	// askTime is how long a request for the roots of the primary datacenter waits for a change.
+	askTime = time.Minute
+	// lastAskRetry is the longest wait after such a request has failed.
+	lastAskRetry = 4 * time.Second
+)
+
+// watch waits until this server has applied what earlier leaders have committed. It then reports each change of the authority, and
+// of the roots of the primary datacenter, until ctx ends.
+func watch(ctx context.Context, cfg Config, changed func(), read func(primaryRoots)) {
+	for {
+		if _, err := ask.Do(ctx, cfg.Raft, &messages.Barrier{}); err == nil {
+			break
+		}
+		if !wallclock.Pause(ctx, firstRetry) {
+			return
+		}
+	}
+	if cfg.secondary() {
+		go followPrimary(ctx, cfg, read)
+	}
+	for {
+		view, ws := cfg.View(), memdb.NewWatchSet()
+		ws.Add(view.Abandoned())
+		view.CARoots(ws)
+		changed()
+		if ws.WatchCtx(ctx) != nil {
+			return
+		}
+	}
+}
+
+func followPrimary(ctx context.Context, cfg Config, read func(primaryRoots)) {
+	loop := follow.Loop[*wire.IndexedCARoots]{
+		Pause: firstRetry, Wait: askTime,
+		Ask: func(ctx context.Context, opts wire.QueryOptions) (*wire.IndexedCARoots, uint64, error) {
+			opts.AllowStale = false // a server that is behind would lead back to the root before
+			roots := new(wire.IndexedCARoots)
+			err := cfg.Invoke(ctx, &endpoint.ConnectCARoots, &wire.DCSpecificRequest{Datacenter: cfg.Primary, QueryOptions: opts}, roots)
+			return roots, roots.Index, err
+		},
+		Use: func(_ context.Context, roots *wire.IndexedCARoots, _ uint64) error {
+			read(primaryRoots{roots: roots})
+			return nil
+		},
+		Failed: func(_ context.Context, err error, inARow int) time.Duration {
+			if inARow == 1 || !errors.Is(err, wire.ErrNoDCPath) {
+				read(primaryRoots{err: err})
+			}
+			if errors.Is(err, wire.ErrNoDCPath) { // the WAN pool may find it at any time, and asking costs nothing
+				return firstRetry
+			}
+			return follow.Backoff(inARow, firstRetry, lastAskRetry)
+		},
+	}
+	loop.Run(ctx)
+}

@@ -1,0 +1,66 @@
+package connectca
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// stagedID is the ID under which a secret waits while the one that it replaces is still in force. Servers of Consul derive the ID
+// of a secret from the configuration, so that a renewed one has the same ID as the one before.
+const stagedID = "staged"
+
+// Steps returns the log entries that lead from one state to another. After each of them the active root can sign: a secret
+// comes before its root, and is deleted after it.
+func Steps(was, is *State) (steps []*wire.CARequest) {
+	var after []*wire.CARequest
+	set := func(s *wire.CAConsulProviderState) *wire.CARequest {
+		return &wire.CARequest{Op: wire.CASetProviderState, ProviderState: s}
+	}
+	remove := func(id string) *wire.CARequest {
+		return &wire.CARequest{Op: wire.CADeleteProviderState, ProviderState: &wire.CAConsulProviderState{ID: id}}
+	}
+	old, kept := was.secrets(), is.secrets()
+	for _, secret := range kept {
+		switch {
+		case slices.Contains(old, secret):
+		case was.Secret != nil && was.Secret.ID == secret.ID:
+			staged := *secret
+			staged.ID = stagedID
+			steps, after = append(steps, set(&staged)), append(after, set(secret), remove(stagedID))
+		default:
+			steps = append(steps, set(secret))
+		}
+	}
+	for _, secret := range old {
+		if !slices.ContainsFunc(kept, func(s *wire.CAConsulProviderState) bool { return s.ID == secret.ID }) {
+			after = append(after, remove(secret.ID))
+		}
+	}
+	switch {
+	case !slices.Equal(was.Roots, is.Roots):
+		change := &wire.CARequest{Op: wire.CASetRootsAndConfig, Roots: is.Roots, Config: is.Config}
+		if len(was.Roots) > 0 {
+			change.Index = was.Roots[0].ModifyIndex // all roots have the same: they are written together
+		}
+		steps = append(steps, change)
+	case was.Config != is.Config:
+		steps = append(steps, &wire.CARequest{Op: wire.CASetConfig, Config: is.Config})
+	}
+	return append(steps, after...)
+}
+
+func (s *State) secrets() []*wire.CAConsulProviderState {
+	return slices.DeleteFunc([]*wire.CAConsulProviderState{s.Secret, s.Next}, func(s *wire.CAConsulProviderState) bool { return s == nil })
+}
+
+// Unstaged returns the state with its secret under the right ID, if a leader has failed amid the Steps. Otherwise it returns s itself.
+func (s *State) Unstaged() *State {
+	if s.Secret == nil || s.Secret.ID != stagedID {
+		return s
+	}
+	is, secret := *s, *s.Secret
+	secret.ID = secretID(s.Config, secret.IntermediateCert == "")
+	is.Secret = &secret
+	return &is
+}

@@ -1,0 +1,50 @@
+package supervisor
+
+import (
+	"context"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/actor-consul/consul/actors/authority"
+	"github.com/actor-consul/consul/actors/catalog/endpoint"
+	"github.com/actor-consul/consul/actors/catalog/state"
+	"github.com/actor-consul/consul/actors/raft"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/metric"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func (b *builder) meshAuthority() actor.Producer {
+	return authority.New(authority.Config{
+		Logger:      b.cfg.Logger,
+		Datacenter:  b.cfg.Node.Datacenter,
+		Primary:     b.cfg.Node.PrimaryDatacenter,
+		Raft:        b.address(raft.Name),
+		Status:      &b.raft,
+		View:        b.fsm.View,
+		Published:   &b.authority,
+		Datacenters: b.invoker.Datacenters,
+		Invoke: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
+			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
+		},
+	})
+}
+
+// reportAuthority sets the gauges for the certificate authority of the mesh. Only the leader reports them.
+func (b *builder) reportAuthority(view *state.View, leads bool) {
+	if status := b.authority.Load(); leads && status != nil {
+		metric.MeshAuthorityStatus.SetBool(!status.Failing)
+	} else {
+		metric.MeshAuthorityStatus.Withdraw()
+	}
+	ca := endpoint.Authority(view)
+	signer := ca.Signer()
+	if !leads || signer == nil {
+		metric.MeshRootExpiry.Withdraw()
+		metric.MeshSignerExpiry.Withdraw()
+		return
+	}
+	metric.MeshRootExpiry.Set(time.Until(ca.Active().NotAfter).Seconds())
+	metric.MeshSignerExpiry.Set(time.Until(signer.NotAfter).Seconds())
+}
