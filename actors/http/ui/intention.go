@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -17,17 +19,9 @@ type intentionView struct {
 	Services    []string // names to choose from
 }
 
-// intentionByID leads to the page of an intention. Consul's interface names intentions by their IDs.
-func intentionByID(r *pageRequest) (any, error) {
-	i := new(wire.Intention)
-	if err := r.read(i, "/v1/connect/intentions/", r.Part("id")); err != nil {
-		return nil, err
-	}
-	return nil, redirect(r.Link("intentions", i.Source().String(), i.DestinationName))
-}
-
 func newIntention(r *pageRequest) (any, error) {
 	i := &wire.Intention{SourceName: r.Typed("source", r.Param("source")), DestinationName: r.Typed("destination", r.Param("destination"))}
+	i.Action = api.IntentionAction(r.Param("action"))
 	return intentionView{Intention: i, New: true, Services: r.serviceNames()}, nil
 }
 

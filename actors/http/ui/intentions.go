@@ -1,14 +1,19 @@
 package ui
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// intentionsView is the list of intentions, with the answer to whether one service may connect to another.
+// intentionsView has the intentions as a table and as a list, with the answer to whether one service may connect to another.
 type intentionsView struct {
-	List     []*wire.Intention
+	Table    *matrix // nil: the list is shown
+	List     []intentionRow
 	More     more
+	Tabs     []tab
 	Services []string // names to choose from
 
 	Source, Destination string // the question; empty: none
@@ -16,32 +21,140 @@ type intentionsView struct {
 	Matches             []*wire.Intention // the first one decides; none: the default does
 }
 
+// intentionRow is an intention with what the mesh makes of it.
+type intentionRow struct {
+	*wire.Intention
+	Use intentionUse
+}
+
+// intentionUse says whether a connection is made.
+type intentionUse string
+
+const (
+	useUnknown intentionUse = ""       // it is about several services, or the source can connect without being set up for it
+	useCalled  intentionUse = "called" // the source is set up to call the destination
+	useNone    intentionUse = "unused" // it is not, although its proxy must be
+)
+
+// Blocks reports that the intention denies a connection for which a service is set up.
+func (i intentionRow) Blocks() bool { return i.Use == useCalled && i.Action == "deny" }
+
+// Unused reports that the intention allows a connection that no service is set up for.
+func (i intentionRow) Unused() bool { return i.Use == useNone && i.Action != "deny" }
+
+// use says whether one service connects to another. Without a map, that is not known.
+func (m *meshMap) use(source wire.IntentionSource, destination string) intentionUse {
+	if m == nil || source.Peer != "" || destination == wire.WildcardName {
+		return useUnknown
+	}
+	s := m.byName[source.Name]
+	switch {
+	case s == nil:
+		return useUnknown
+	case slices.ContainsFunc(s.Calls, func(c *wire.MeshCall) bool { return c.To == destination && c.Source != wire.MeshCallIntention }):
+		return useCalled
+	case s.Transparent || s.HiddenCalls > 0:
+		return useUnknown
+	default:
+		return useNone
+	}
+}
+
 // ByRequest reports that the deciding intention looks at each request.
 func (v *intentionsView) ByRequest() bool {
 	return len(v.Matches) > 0 && len(v.Matches[0].Permissions) > 0
 }
 
-// intentions shows the intentions, those with the greatest precedence first.
+// Own reports that the deciding intention is about these two services only.
+func (v *intentionsView) Own() bool {
+	return len(v.Matches) > 0 && v.Matches[0].Source().String() == v.Source && v.Matches[0].DestinationName == v.Destination
+}
+
+// intentions shows the intentions: as a table if that is small enough, and else as a list with the greatest precedence first.
 func intentions(r *pageRequest) (any, error) {
-	var all, found []*wire.Intention
+	var all []*wire.Intention
 	if err := r.read(&all, "/v1/connect/intentions", ""); err != nil {
 		return nil, err
 	}
+	m, _ := r.mesh() // servers of Consul have no map; the list needs none
 	words := r.search()
-	for _, i := range all {
-		if words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i)) {
-			found = append(found, i)
-		}
+	found := m.intentionRows(all, func(i *wire.Intention) bool {
+		return words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i))
+	})
+	unused := slices.DeleteFunc(slices.Clone(found), func(i intentionRow) bool { return !i.Unused() })
+	view := &intentionsView{Source: r.Param("source"), Destination: r.Param("destination"), Services: r.serviceNames()}
+	wanted := r.Param("view")
+	if m != nil && len(found) > 0 && (wanted == "" || wanted == "table") {
+		view.Table = newMatrix(m, all, found, wanted == "table")
 	}
-	view := &intentionsView{Source: r.Param("source"), Destination: r.Param("destination")}
+	view.Tabs = []tab{
+		{Name: "Table", Link: r.With("view", "table"), Current: view.Table != nil},
+		{Name: "List", Link: r.With("view", "list"), Count: len(found), Current: view.Table == nil && wanted != "unused"},
+		{Name: "Not used", Link: r.With("view", "unused"), Count: len(unused), Current: wanted == "unused"},
+	}
+	if wanted == "unused" {
+		found = unused
+	}
+	if m == nil {
+		view.Tabs = nil
+	}
 	view.List, view.More = cut(r, found)
-	view.Services = r.serviceNames()
 	if view.Source != "" && view.Destination != "" {
 		if err := view.decide(r); err != nil {
 			r.problem = refused(err, "This cannot be answered")
 			view.Source = ""
 		}
 	}
+	return view, nil
+}
+
+// intentionRows returns the intentions that are wanted. Those that block a connection come first.
+func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(*wire.Intention) bool) []intentionRow {
+	var blocking, others []intentionRow
+	for _, i := range all {
+		if !wanted(i) {
+			continue
+		}
+		if row := (intentionRow{i, m.use(i.Source(), i.DestinationName)}); row.Blocks() {
+			blocking = append(blocking, row)
+		} else {
+			others = append(others, row)
+		}
+	}
+	return append(blocking, others...)
+}
+
+// serviceIntentionsView has the intentions that concern a service, in the order in which they count.
+type serviceIntentionsView struct {
+	Head            serviceHead
+	Default         string // allow or deny; empty: it is not known
+	Faults          []*meshFault
+	In, Out         []intentionRow
+	InMore, OutMore more
+}
+
+func serviceIntentions(r *pageRequest) (any, error) {
+	head, err := r.serviceHead()
+	if err != nil {
+		return nil, err
+	}
+	view := &serviceIntentionsView{Head: head}
+	var in, out map[string][]*wire.Intention
+	if err := cmp.Or(
+		r.read(&in, "/v1/connect/intentions/match", "", "by", "destination", "name", head.Name),
+		r.read(&out, "/v1/connect/intentions/match", "", "by", "source", "name", head.Name),
+	); err != nil {
+		return nil, err
+	}
+	m, _ := r.mesh() // as above
+	if m != nil {
+		view.Default = m.DefaultAction()
+		if s := m.byName[head.Name]; s != nil {
+			view.Faults = slices.DeleteFunc(m.faults(s), func(f *meshFault) bool { return f.Denied == nil })
+		}
+	}
+	view.In, view.InMore = cut(r, m.intentionRows(in[head.Name], func(*wire.Intention) bool { return true }))
+	view.Out, view.OutMore = cut(r, m.intentionRows(out[head.Name], func(i *wire.Intention) bool { return i.SourcePeer == "" }))
 	return view, nil
 }
 

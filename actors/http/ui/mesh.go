@@ -3,12 +3,15 @@ package ui
 import "strings"
 
 // meshPages are the pages of the section Mesh.
-var meshPages = []struct{ path, name string }{{"intentions", "Intentions"}, {"config", "Config entries"}}
+var meshPages = []struct{ path, name string }{
+	{"mesh", "Map"}, {"intentions", "Intentions"}, {"mesh/gateways", "Gateways"}, {"mesh/proxies", "Proxies"}, {"mesh/certificates", "Certificates"},
+	{"config", "Config entries"},
+}
 
 // MeshPages returns the choices above the pages of the service mesh.
 func (r *pageRequest) MeshPages() (all []menuEntry) {
 	for _, p := range meshPages {
-		all = append(all, menuEntry{p.name, r.Link(strings.Split(p.path, "/")...), strings.HasPrefix(r.page.path, p.path)})
+		all = append(all, menuEntry{p.name, r.Link(strings.Split(p.path, "/")...), r.page.path == p.path})
 	}
 	return all
 }

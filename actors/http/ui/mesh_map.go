@@ -2,7 +2,9 @@ package ui
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -19,15 +21,24 @@ type meshMap struct {
 type link struct {
 	*wire.MeshCall
 	From  *wire.MeshService
-	Ends  *wire.MeshService // the service of To; nil: it is elsewhere
-	Other *wire.MeshService // From or Ends, as seen from the service whose connections a page shows
-	Exit  string            // the terminating gateway on the way; empty: none
+	Ends  *meshHealth // the service of To; nil: it is elsewhere
+	Other *meshHealth // From or Ends, as seen from the service whose connections a page shows
+	Exit  string      // the terminating gateway on the way; empty: none
+}
+
+// noMap explains that the servers are Consul's.
+var noMap = &Problem{
+	Status: http.StatusNotImplemented, Title: "The servers have no map of the mesh", Text: "The server that has answered runs Consul, or an earlier version of this program.",
+	Remedy: "Intentions, routing, certificates, peers and config entries are shown all the same.",
 }
 
 // mesh reads the map of the mesh.
 func (r *pageRequest) mesh() (*meshMap, error) {
 	m := &meshMap{byName: map[string]*wire.MeshService{}, callers: map[string][]*link{}, exits: map[string]string{}}
 	if err := r.read(&m.MeshMap, "/v1/internal/ui/mesh", ""); err != nil {
+		if strings.Contains(err.Error(), "can't find method") {
+			return nil, noMap
+		}
 		return nil, err
 	}
 	for _, s := range m.Services {
@@ -41,7 +52,7 @@ func (r *pageRequest) mesh() (*meshMap, error) {
 	for _, s := range m.Services {
 		for _, l := range m.calls(s) {
 			if l.Ends != nil && s.Kind != wire.ServiceKindTerminatingGateway {
-				l.Other = s
+				l.Other = m.healthOf(s)
 				m.callers[l.To] = append(m.callers[l.To], l)
 			}
 		}
@@ -53,13 +64,35 @@ func (r *pageRequest) mesh() (*meshMap, error) {
 func (m *meshMap) calls(s *wire.MeshService) []*link {
 	all := make([]*link, len(s.Calls))
 	for i, c := range s.Calls {
-		all[i] = &link{MeshCall: c, From: s}
-		if c.Peer == "" && c.Datacenter == "" && !c.Query {
-			all[i].Ends, all[i].Exit = m.byName[c.To], m.exits[c.To]
-		}
-		all[i].Other = all[i].Ends
+		all[i] = m.link(s, c)
 	}
 	return all
+}
+
+// link returns a connection as its caller sees it.
+func (m *meshMap) link(from *wire.MeshService, c *wire.MeshCall) *link {
+	l := &link{MeshCall: c, From: from}
+	if l.Where() == "" {
+		l.Ends, l.Exit = m.healthOf(m.byName[c.To]), m.exits[c.To]
+	}
+	l.Other = l.Ends
+	return l
+}
+
+// healthOf returns how a service is, or nil for nil.
+func (m *meshMap) healthOf(s *wire.MeshService) *meshHealth {
+	if s == nil {
+		return nil
+	}
+	return &meshHealth{s, s.Instances == 0 && m.exits[s.Name] != ""}
+}
+
+// DefaultAction returns what happens to connections that no intention matches.
+func (m *meshMap) DefaultAction() string {
+	if m.DefaultAllow {
+		return "allow"
+	}
+	return "deny"
 }
 
 // rule names an intention.
@@ -82,28 +115,49 @@ func (l *link) Own() bool { return l.Precedence == wire.IntentionPrecedence(l.Fr
 // Denied reports that the connection does not work, although its caller is set up for it.
 func (l *link) Denied() bool { return l.Decision == "deny" }
 
-// meshHealth is how a service of the mesh is, in instances.
-type meshHealth struct{ *wire.MeshService }
+// broken reports that the connection is denied, or that no instance is there to take it.
+func (l *link) broken() bool { return l.Denied() || l.Ends.down() }
 
-// Good returns the number of instances that can be reached.
-func (h meshHealth) Good() int { return h.Instances - h.Critical }
-
-// Status returns the status of the service: it is critical if no instance can be reached.
-func (h meshHealth) Status() string {
+// Class returns how the arrow of the connection looks.
+func (l *link) Class() string {
 	switch {
-	case h.Good() == 0:
-		return wire.HealthCritical
-	case h.Critical+h.Warning > 0:
-		return wire.HealthWarning
+	case l.Denied():
+		return "deny"
+	case l.Ends.down():
+		return "down"
+	case l.Decision == "permissions":
+		return "some"
 	default:
-		return wire.HealthPassing
+		return ""
+	}
+}
+
+// harm orders connections, the worst first.
+func (l *link) harm() int {
+	if l.Denied() {
+		return -1
+	}
+	return l.Ends.harm()
+}
+
+// Where says where the called service is, if it is not one of this datacenter.
+func (l *link) Where() string {
+	switch {
+	case l.Query:
+		return "prepared query"
+	case l.Peer != "":
+		return "of the peer " + l.Peer
+	case l.Datacenter != "":
+		return "in " + l.Datacenter
+	default:
+		return ""
 	}
 }
 
 // meshFault is a connection that is denied, or a service that is called and cannot be reached.
 type meshFault struct {
 	Denied  *link // nil: the service is down
-	Service meshHealth
+	Service *meshHealth
 	Callers []*link
 }
 
@@ -122,9 +176,9 @@ func (f *meshFault) Key() string {
 // nil, or the service that the faults must concern.
 func (m *meshMap) faults(about *wire.MeshService) (all []*meshFault) {
 	for _, s := range m.Services {
-		callers, h := m.callers[s.Name], meshHealth{s}
+		callers, h := m.callers[s.Name], m.healthOf(s)
 		concerned := about == nil || about == s || slices.ContainsFunc(callers, func(l *link) bool { return l.From == about })
-		if h.Good() > 0 || len(callers) == 0 || !concerned || s.Instances == 0 && m.exits[s.Name] != "" {
+		if !h.down() || len(callers) == 0 || !concerned {
 			continue
 		}
 		all = append(all, &meshFault{Service: h, Callers: callers})
@@ -132,10 +186,21 @@ func (m *meshMap) faults(about *wire.MeshService) (all []*meshFault) {
 	slices.SortStableFunc(all, func(a, b *meshFault) int { return cmp.Compare(len(b.Callers), len(a.Callers)) })
 	for _, s := range m.Services {
 		for _, l := range m.calls(s) {
-			if l.Denied() && (about == nil || about == s || about == l.Ends) {
+			if l.Denied() && (about == nil || about == s || l.Ends != nil && about == l.Ends.MeshService) {
 				all = append(all, &meshFault{Denied: l})
 			}
 		}
 	}
 	return all
+}
+
+// maxFaults is how many faults a page shows, unless the user asks for all.
+const maxFaults = 6
+
+// FirstFaults returns the faults to show.
+func (r *pageRequest) FirstFaults(all []*meshFault) []*meshFault {
+	if r.Param("faults") != "" || len(all) <= maxFaults+1 {
+		return all
+	}
+	return all[:maxFaults]
 }

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"html"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -30,21 +31,40 @@ func withMesh(api *fakeAPI, name string) *fakeAPI {
 			api.answers[path] = []any{}
 		}
 	}
+	maps.Copy(api.answers, meshParts(name))
 	api.answers["/v1/config/jwt-provider"] = "500 invalid config entry kind: jwt-provider"
 	return api
 }
 
 // meshTests has the texts that each page shows, in this order. NAME is the name in the address.
 var meshTests = map[string]string{
-	"intentions":                            `aria-current="page">Intentions|allow</span> <a href="/ui/dc1/intentions/web/db">web to db|deny</span>`,
-	"intentions?filter=db+ALLOW":            `web to db`,
-	"intentions?source=NAME&destination=db": `yes</span> web to db|This intention decides|web to db|count less|* to db`,
-	"intentions/create?source=NAME":         `value="web" list="services"`,
-	"intentions/NAME/db":                    `value="allow" required checked|value="web"|Precedence 9`,
-	"intentions/NAME/db/delete":             `Delete the intention web to db?|It says: allow`,
-	"services/NAME/topology": `3 of 4|aria-current="page">Connections|down</span><a href="/ui/dc1/services/db/instances|0 of 2 instances healthy; called by|denied|as bill, but|intentions/%2A/pay">* → pay|source=web&amp;destination=pay">Allow…` +
-		`|Called by|gate</a>|allowed by the default policy|Calls|0 of 2|peer deny|3 of 3|far</b>|in the datacenter dc2|old</a>|through|out</a>|some requests`,
-	"services/pay/topology":                     `Called by|deny|as bill|+ 2 that you may not see|It calls nothing`,
+	"intentions":                                        `aria-current="page">Intentions|<table class="matrix|all others|>db</a>|>pay</a>|<tr data-key="*">|class="deny own"|<tr data-key="web">|class="allow own" href="?source=web&amp;destination=db#verdict" title="web → db: allowed"|class="deny blocked"|web → pay: denied by a wider rule, but set up`,
+	"intentions?filter=db+ALLOW":                        `web → db`,
+	"intentions?source=NAME&destination=db":             `yes</span> web → db|This intention decides|web → db|Would decide next|* → db|Change…`,
+	"intentions/create?source=NAME":                     `value="web" list="services"`,
+	"intentions/NAME/db":                                `value="allow" required checked|value="web"|Precedence 9`,
+	"intentions/NAME/db/delete":                         `Delete the intention web to db?|It says: allow`,
+	"intentions?view=list":                              `allow</span>|/ui/dc1/intentions/web/db">web → db|in use|deny</span>|* → db`,
+	"intentions?source=NAME&destination=db&view=unused": `yes</span>|No intention matches.`,
+	"services/NAME/intentions":                          `aria-current="page">Intentions|denied</span>|Who may connect to web|?destination=web">Create|web → db|Where web may connect|decides: <b>deny`,
+	"services/NAME/topology": `aria-current="page">Connections|down</span><b><a href="/ui/dc1/services/db/instances|0 of 2 instances healthy; called by|denied|as bill, but|intentions/%2A/pay">* → pay|source=web&amp;destination=pay&amp;action=allow">Allow…` +
+		`|Envoy web-proxy refuses|Called by|gate</a>|allowed by the default policy|This service|3 of 4|Calls|3 of 3|denied|0 of 2|old</a>|some requests|through|out</a>|far</b> <small>in dc2`,
+	"services/pay/topology": `Called by|denied|bill</a>|+ 2 that you may not see|It calls nothing`,
+	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy refuses its configuration|cluster-1: web|cannot renew 1 certificate` +
+		`|<g class="down">|<g class="deny">|Entry|?service=gate"|1 step in|?service=web"|2 steps in|is-critical|?service=db"|behind out|<b>far</b> <small>in dc2|Also in the mesh|<b>out</b>`,
+	"mesh?service=db":         `<h2>db</h2>|called by 1, calls 0|down</span>|faint" data-key="gate |chosen" data-key="db "><a href="/ui/dc1/services/db/topology"`,
+	"mesh?filter=GAT&to=NAME": `<h2>gate</h2>|?service=web`,
+	"mesh/proxies":            `refuses</span>|web-proxy|It has refused <code>cluster-1</code>|>web</pre>|up to date|cured|has accepted another version`,
+	"mesh/certificates":       `cannot renew 1 certificate|That of web expires in|trust.consul|Active root|expires in 10 years|Rotate the root|1 renewed in time|1 overdue`,
+	"mesh/gateways": `Into the mesh|>edge</a>|no instance|http-route r: web|:443 http, TLS|<code>h.example|>db</a>|0 of 2|:9000 tcp|no route|>gate</a>|:8080 http<|<code>web.ingress.*|3 of 4|allowed by` +
+		`|Out of the mesh|old.example|>old</a>|TLS, trusts ca.pem|To other datacenters|dc2|1 of 1|198.51.100.1:443`,
+	"mesh/gateways?filter=8080": `Into the mesh</h2><section class="gateway" data-key="gate">`,
+	"services/NAME/routing": `Requests to v1 go to db|No instance matches its filter|No request takes route 2|Route 1 comes before` +
+		`|path begins with /admin|rewritten to /v1|GET, path is /admin/x|never taken|header x-v is 2|all others|Split|90 %|Instances|Failover|name="weight-1" value="10"`,
+	"services/NAME/routing?request=post+/admin/users": `<code>POST /admin/users</code> takes <b>route 1</b>|<b>v1</b>, which is down, and so to <b>db</b>, as <code>/v1/users</code>|<g class="spare taken">`,
+	"services/NAME/routing?header=X-V:+2":             `<code>GET /</code> takes <b>route 3</b>|<b>db</b>`,
+	"services/NAME/routing?request=/":                 `matches no route|<b>db</b> (90 %), <b>v1</b> (10 %)`,
+	"services/NAME/routing?request=GET+admin":         `Write a method and a path`,
 	"config":                                    `service-defaults <span|service-defaults/web">web</a>`,
 	"config?filter=service-defaults":            `service-defaults/web">web</a>`,
 	"config?kind=service-defaults":              `aria-current="true">service-defaults <b>1</b>|service-defaults/web">web</a>`,
@@ -92,6 +112,7 @@ func TestMeshChanges(t *testing.T) {
 		{"intentions/web/db", url.Values{"index": {"allow: web"}, "action": {"deny"}, "description": {"d"}}, `exact?|destination=db&source=web|"Action":"deny"|"Description":"d"`, "intentions/web/db"},
 		{"intentions/web/db/delete", nil, `DELETE /v1/connect/intentions/exact?|destination=db&source=web`, "intentions"},
 		{"config/service-defaults/web/edit", url.Values{"index": {"7"}, "text": {entry}}, `PUT /v1/config?cas=7|` + entry, "config/service-defaults/web"},
+		{"services/web/routing", url.Values{"index": {"7"}, "weight-0": {"33.33"}, "weight-1": {" 66.67"}}, `PUT /v1/config?cas=7|"Weight":33.33,"Service":"db"|"Weight":66.67|"Meta":{"kept":"yes"}`, "services/web/routing"},
 		{"config/create", url.Values{"index": {"0"}, "text": {`{"kind": "mesh"}`}}, `PUT /v1/config?cas=0`, "config/mesh/mesh"},
 	}
 	for _, tt := range tests {
@@ -125,10 +146,13 @@ func TestRefusedMesh(t *testing.T) {
 		"name":      {edit, "", url.Values{"index": {"7"}, "text": {`{"Kind": "service-defaults", "Name": "db"}`}}, `The kind and the name stay|"Name": "db"`},
 		"field": {edit, `400 Request decoding failed: invalid config key "A[0].Acton"; did you mean Action?`, url.Values{"index": {"7"}, "text": {"{\"Kind\": \"service-defaults\", \"Name\": \"web\",\n\"Acton\": 1}"}},
 			"did you mean Action?|2: \"Acton\": 1}\n    ^"},
-		"race":     {edit, "false", url.Values{"index": {"5"}, "text": {entry}}, `Somebody else was faster|"Protocol": "web"|value="7"`},
-		"delete":   {"config/service-defaults/web/delete", "false", url.Values{"index": {"5"}}, `Somebody else was faster`},
-		"existing": {"intentions/create", "", url.Values{"source": {"web"}, "destination": {"db"}, "action": {"deny"}}, `There is an intention for these services|/ui/dc1/intentions/web/db">Change it|value="web"|value="deny" checked`},
-		"changed":  {"intentions/web/db", "", url.Values{"index": {"deny: web"}, "action": {"deny"}}, `Somebody else was faster|allow: web|value="allow: web"`},
+		"race":        {edit, "false", url.Values{"index": {"5"}, "text": {entry}}, `Somebody else was faster|"Protocol": "web"|value="7"`},
+		"delete":      {"config/service-defaults/web/delete", "false", url.Values{"index": {"5"}}, `Somebody else was faster`},
+		"sum":         {"services/web/routing", "", url.Values{"index": {"7"}, "weight-0": {"80"}, "weight-1": {"10"}}, `The weights are 90 % together|value="80"`},
+		"weight":      {"services/web/routing", "", url.Values{"index": {"7"}, "weight-0": {"NaN"}, "weight-1": {"10"}}, `The weight of db is not a number`},
+		"old weights": {"services/web/routing", "", url.Values{"index": {"5"}, "weight-0": {"50"}, "weight-1": {"50"}}, `Somebody else was faster|90 % db, 10 % v1`},
+		"existing":    {"intentions/create", "", url.Values{"source": {"web"}, "destination": {"db"}, "action": {"deny"}}, `There is an intention for these services|/ui/dc1/intentions/web/db">Change it|value="web"|value="deny" checked`},
+		"changed":     {"intentions/web/db", "", url.Values{"index": {"deny: web"}, "action": {"deny"}}, `Somebody else was faster|allow: web|value="allow: web"`},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -90,6 +90,11 @@ func pagesOfAccess() []page {
 // pagesOfMesh returns the pages of the service mesh, also those of single services.
 func pagesOfMesh() []page {
 	return []page{
+		{path: "mesh", section: "Mesh", template: "mesh", view: meshPage},
+		{path: "mesh/gateways", section: "Mesh", template: "mesh_gateways", view: gateways},
+		{path: "mesh/proxies", section: "Mesh", template: "mesh_proxies", view: proxiesPage},
+		{path: "mesh/certificates", section: "Mesh", template: "mesh_certificates", view: certificates},
+
 		{path: "intentions", section: "Mesh", template: "intentions", view: intentions},
 		{path: "intentions/create", section: "Mesh", template: "intention", view: newIntention, change: createIntention},
 		{path: "intentions/{id}", section: "Mesh", template: "empty", view: intentionByID},
@@ -97,6 +102,12 @@ func pagesOfMesh() []page {
 		{path: "intentions/{source}/{destination}/delete", section: "Mesh", template: "removal", view: removeIntention, change: deleteIntention},
 
 		{path: "services/{name}/topology", section: "Services", template: "topology", view: topology},
+		{path: "services/{name}/routing", section: "Services", template: "routing", view: routing, change: saveWeights},
+		{path: "services/{name}/intentions", section: "Services", template: "service_intentions", view: serviceIntentions},
+		{path: "services/{name}/intentions/{id}", section: "Services", template: "empty", view: intentionByID},
+		{path: "services/{name}/upstreams", section: "Services", template: "empty", view: toService("topology")}, // of an ingress gateway
+		{path: "services/{name}/services", section: "Services", template: "empty", view: toService("topology")},  // of a terminating gateway
+		{path: "routing-config/{name}", section: "Services", template: "empty", view: toService("routing")},
 
 		{path: "config", section: "Mesh", template: "config_entries", view: configEntries},
 		{path: "config/create", section: "Mesh", template: "config_entry_form", view: newConfigEntry, change: saveConfigEntry},

@@ -3,8 +3,7 @@ package ui
 import (
 	"cmp"
 	"slices"
-
-	"github.com/actor-consul/consul/messages/wire"
+	"strings"
 )
 
 // maxLinks is how many services a column of connections shows, apart from those with a fault, unless the user asks for all.
@@ -12,58 +11,87 @@ const maxLinks = 10
 
 // topologyView shows which services call a service, and which it calls.
 type topologyView struct {
-	Name    string
-	Service *meshHealth // nil: the service is not in the mesh
-	Faults  []*meshFault
-	Callers linkColumn
-	Calls   linkColumn
+	Head     serviceHead
+	Service  *meshHealth // nil: the service is not in the mesh
+	Findings []finding
+	Faults   []*meshFault
+	Diagram  *diagram
+	Many     bool // a search helps
 }
 
-// linkColumn has the services on one side of a service.
-type linkColumn struct {
-	List   []*link
+// topologyNote is a box that stands for services which a column does not show.
+type topologyNote struct {
 	More   more
-	Hidden int // services that the user may not see
+	Hidden int    // services that the user may not see
+	Text   string // there are none at all
 }
 
 func topology(r *pageRequest) (any, error) {
-	view := &topologyView{Name: r.Part("name")}
+	head, err := r.serviceHead()
+	if err != nil {
+		return nil, err
+	}
+	view := &topologyView{Head: head}
 	m, err := r.mesh()
 	if err != nil {
 		return nil, err
 	}
-	s := m.byName[view.Name]
+	s := m.byName[head.Name]
 	if s == nil {
 		return view, nil
 	}
-	view.Service, view.Faults = &meshHealth{s}, m.faults(s)
-	view.Callers, view.Calls = r.column(m.callers[s.Name], s.HiddenCallers), r.column(m.calls(s), s.HiddenCalls)
+	view.Service, view.Faults = m.healthOf(s), m.faults(s)
+	view.Findings = proxyFindings(slices.DeleteFunc(r.proxies(), func(p proxyRow) bool { return p.Service != s.Name }))
+	callers, calls := m.callers[s.Name], m.calls(s)
+	view.Many = max(len(callers), len(calls)) > maxLinks
+
+	d := newDiagram("Called by", "This service", "Calls")
+	own := d.add(1, "", "own chosen "+view.Service.class(), view.Service)
+	side := func(column int, links []*link, note topologyNote) {
+		if len(links)+note.Hidden > 0 {
+			note.Text = ""
+		}
+		links, note.More = r.worstLinks(links)
+		for _, l := range links {
+			from, to := own, d.add(column, strings.Join([]string{l.OtherName(), l.Where(), l.Via}, " "), "link "+l.Other.class(), l)
+			if column == 0 {
+				from, to = to, from
+			}
+			d.connect(from, to, l.Class())
+		}
+		if note.More.Some() || note.Hidden > 0 || note.Text != "" {
+			d.add(column, "+", "rest", note)
+		}
+	}
+	side(0, callers, topologyNote{Hidden: s.HiddenCallers, Text: "Nothing calls it."})
+	side(2, calls, topologyNote{Hidden: s.HiddenCalls, Text: "It calls nothing."})
+	view.Diagram = d.draw()
 	return view, nil
 }
 
-// column returns the connections that match the search, those with a fault first.
-func (r *pageRequest) column(all []*link, hidden int) linkColumn {
+// worstLinks returns the connections that match the search: those with a fault, and the first of the others.
+func (r *pageRequest) worstLinks(all []*link) ([]*link, more) {
 	words := r.search()
 	found := slices.DeleteFunc(slices.Clone(all), func(l *link) bool { return !words.matches(l.OtherName(), l.Via) })
-	slices.SortStableFunc(found, func(a, b *link) int { return cmp.Compare(a.harm(), b.harm()) })
-	c := linkColumn{found, more{len(found), len(found)}, hidden}
-	good := slices.IndexFunc(found, func(l *link) bool { return l.harm() == len(statuses)-1 })
-	if good >= 0 && r.Param("all") == "" && len(found) > good+maxLinks+2 {
-		c.List, c.More.Shown = found[:good+maxLinks], good+maxLinks
-	}
-	return c
+	return cutWorst(r, found, (*link).otherHarm)
 }
 
-// harm orders connections, the worst first.
-func (l *link) harm() int {
-	switch {
-	case l.Denied():
-		return 0
-	case l.Other == nil:
-		return len(statuses) - 1
-	default:
-		return badness(meshHealth{l.Other}.Status())
+// cutWorst returns the entries to show, the worst first: those whose harm is critical or worse, and maxLinks of the others.
+func cutWorst[T any](r *pageRequest, all []T, harm func(T) int) ([]T, more) {
+	slices.SortStableFunc(all, func(a, b T) int { return cmp.Compare(harm(a), harm(b)) })
+	bad, _ := slices.BinarySearchFunc(all, 1, func(entry T, limit int) int { return cmp.Compare(harm(entry), limit) })
+	if most := min(bad+maxLinks, maxStacked); r.Param("all") == "" && len(all) > most+1 {
+		return all[:most], more{most, len(all)}
 	}
+	return all, more{len(all), len(all)}
+}
+
+// otherHarm orders the connections of a service by how the other end is: denied ones first, and then those to services that are down.
+func (l *link) otherHarm() int {
+	if l.Denied() {
+		return -1
+	}
+	return l.Other.harm()
 }
 
 // OtherName returns the name of the other service.
@@ -73,14 +101,3 @@ func (l *link) OtherName() string {
 	}
 	return l.To
 }
-
-// Health returns the health of the other service, or nil if it is not known here.
-func (l *link) Health() *meshHealth {
-	if l.Other == nil {
-		return nil
-	}
-	return &meshHealth{l.Other}
-}
-
-// IsGateway reports that the service lets clients from outside in.
-func (h meshHealth) IsGateway() bool { return h.Kind != wire.ServiceKindTypical }

@@ -99,7 +99,7 @@ func TestMesh(t *testing.T) {
 	b.do(chromedp.Click(chromedp.CSS("input[value=deny]")), chromedp.Click(chromedp.CSS(".form button")))
 	b.shows("Saved the intention of web to db")
 	b.visit("dc1/intentions?source=web&destination=db")
-	b.shows("This intention decides: deny web to db")
+	b.shows("This intention decides: deny web → db")
 
 	b.visit("dc1/config/service-intentions/db/edit")
 	b.do(chromedp.Click(chromedp.CSS(".form button")))

@@ -1,0 +1,118 @@
+package ui
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+
+	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// maxMatrix is how many sources and how many destinations the table of intentions has. With more, the list is the default.
+const maxMatrix = 40
+
+// matrix says for each source and each destination what intentions decide. Only services that an intention names have a row or a column.
+// The first row and the first column stand for all others.
+type matrix struct {
+	Destinations []string
+	Rows         []matrixRow
+	Cut          bool   // it has not all rows or columns
+	Default      string // allow or deny
+}
+
+type matrixRow struct {
+	Source wire.IntentionSource
+	Cells  []matrixCell
+}
+
+type matrixCell struct {
+	Destination string
+	Action      string // allow, deny or some
+	Own         bool   // an intention for exactly this row and column decides
+	Use         intentionUse
+}
+
+// newMatrix returns the table for the services of some intentions. It is nil if it would be too large, unless the user insists.
+func newMatrix(m *meshMap, all []*wire.Intention, about []intentionRow, insist bool) *matrix {
+	sources, destinations := map[wire.IntentionSource]bool{}, map[string]bool{}
+	for _, i := range about {
+		sources[i.Source()], destinations[i.DestinationName] = true, true
+	}
+	if len(about) == len(all) { // without a search, the services of denied connections are there, too
+		sources[wire.IntentionSource{Name: wire.WildcardName}], destinations[wire.WildcardName] = true, true
+		for _, f := range m.faults(nil) {
+			if f.Denied != nil {
+				sources[wire.IntentionSource{Name: f.Denied.From.Name}], destinations[f.Denied.To] = true, true
+			}
+		}
+	}
+	t := &matrix{Cut: max(len(sources), len(destinations)) > maxMatrix, Default: m.DefaultAction()}
+	if t.Cut && !insist {
+		return nil
+	}
+	t.Destinations = slices.Sorted(maps.Keys(destinations))[:min(len(destinations), maxMatrix)] // * comes before letters and digits
+	rows := slices.SortedFunc(maps.Keys(sources), func(a, b wire.IntentionSource) int {
+		return cmp.Or(cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Name, b.Name))
+	})
+	decisions := mesh.NewDecisions(all, !m.DefaultAllow)
+	for _, source := range rows[:min(len(rows), maxMatrix)] {
+		row := matrixRow{Source: source}
+		for _, destination := range t.Destinations {
+			d := decisions.Decide(source, destination)
+			c := matrixCell{Destination: destination, Action: "deny", Use: m.use(source, destination)}
+			c.Own = d.By != nil && d.By.Source() == source && d.By.DestinationName == destination
+			switch {
+			case d.Allowed:
+				c.Action = "allow"
+			case d.AllowsSome():
+				c.Action = "some"
+			}
+			row.Cells = append(row.Cells, c)
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+// Class returns how the cell looks.
+func (c matrixCell) Class() string {
+	class := c.Action
+	if c.Own {
+		class += " own"
+	}
+	switch {
+	case c.Use == useCalled && c.Action == "deny":
+		class += " blocked"
+	case c.Use == useNone && c.Own && c.Action != "deny":
+		class += " unused"
+	}
+	return class
+}
+
+// Words says what the look of the cell says.
+func (c matrixCell) Words() string {
+	words := map[string]string{"allow": "allowed", "deny": "denied", "some": "by request"}[c.Action]
+	if !c.Own {
+		words += " by a wider rule"
+	}
+	switch {
+	case c.Use == useCalled && c.Action == "deny":
+		words += ", but set up"
+	case c.Use == useNone && c.Own && c.Action != "deny":
+		words += ", not used"
+	}
+	return words
+}
+
+// MatrixQuery returns how the address of a cell begins: the table stays as it is.
+func (r *pageRequest) MatrixQuery() string {
+	query := "?"
+	for _, name := range []string{"view", "filter"} {
+		if value := r.Param(name); value != "" {
+			query += name + "=" + url.QueryEscape(value) + "&"
+		}
+	}
+	return query
+}

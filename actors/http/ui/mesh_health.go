@@ -1,0 +1,75 @@
+package ui
+
+import (
+	"strings"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// meshHealth is how a service of the mesh is, in instances. It is nil for a service of which nothing is known here.
+type meshHealth struct {
+	*wire.MeshService
+	Unwatched bool // it is behind a terminating gateway, and known by its host names only
+}
+
+// healthOfInstances counts instances. strict says that a warning is as bad as a failure.
+func healthOfInstances(name string, all wire.CheckServiceNodes, strict bool) *meshHealth {
+	s := &wire.MeshService{Name: name, Instances: len(all)}
+	for _, n := range all {
+		switch status := tallyOf(n.Checks).Status(); {
+		case status == wire.HealthCritical, status == wire.HealthWarning && strict:
+			s.Critical++
+		case status == wire.HealthWarning:
+			s.Warning++
+		}
+	}
+	return &meshHealth{MeshService: s}
+}
+
+// Good returns the number of instances that can be reached.
+func (h *meshHealth) Good() int { return h.Instances - h.Critical }
+
+// Status returns the status of the service: it is critical if no instance can be reached, and empty if that is not known.
+func (h *meshHealth) Status() string {
+	switch {
+	case h == nil || h.Unwatched:
+		return ""
+	case h.Good() == 0:
+		return wire.HealthCritical
+	case h.Critical+h.Warning > 0:
+		return wire.HealthWarning
+	default:
+		return wire.HealthPassing
+	}
+}
+
+// Share returns the instances by their state.
+func (h *meshHealth) Share() share {
+	return share{Passing: h.Good() - h.Warning, Warning: h.Warning, Critical: h.Critical}
+}
+
+// IsGateway reports that the service leads across the border of the mesh.
+func (h *meshHealth) IsGateway() bool { return h.Kind != wire.ServiceKindTypical }
+
+// KindText returns the kind of a gateway in words.
+func (h *meshHealth) KindText() string {
+	return strings.NewReplacer("api-", "API ", "-", " ").Replace(string(h.Kind))
+}
+
+func (h *meshHealth) down() bool { return h.Status() == wire.HealthCritical }
+
+// harm orders services, the worst first.
+func (h *meshHealth) harm() int {
+	if h.Status() == "" {
+		return len(statuses)
+	}
+	return badness(h.Status())
+}
+
+// class returns how the box of the service looks.
+func (h *meshHealth) class() string {
+	if h.Status() == "" {
+		return "far"
+	}
+	return "is-" + h.Status()
+}

@@ -1,0 +1,225 @@
+package ui
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// meshParts has the answers about the proxies, certificates, gateways and routes of the mesh of shop.
+func meshParts(name string) map[string]any {
+	now := time.Now()
+	raw := func(text string) json.RawMessage {
+		quoted, _ := json.Marshal(name)
+		return json.RawMessage(strings.ReplaceAll(text, "NAME", string(quoted)))
+	}
+	refusal := &messages.ProxyRefusal{Time: now, Resources: []string{"cluster-1"}, Reason: name}
+	return map[string]any{
+		"/v1/agent/proxies": []messages.ConnectedProxy{
+			{ID: "cured", ProxyStream: &messages.ProxyStream{Service: "db", Described: now, LastRefusal: refusal}},
+			{ID: name + "-proxy", ProxyStream: &messages.ProxyStream{Service: name, Described: now, LastRefusal: refusal, Refusing: true}},
+		},
+		"/v1/connect/ca/roots":         wire.IndexedCARoots{TrustDomain: "trust.consul", Roots: []*wire.CARoot{{Name: name, Active: true, NotBefore: now, NotAfter: now.AddDate(10, 0, 0)}}},
+		"/v1/connect/ca/configuration": wire.CAConfiguration{Provider: "consul"},
+		"/v1/agent/connect/ca/leaves":  []messages.LeafState{{Service: name, ValidBefore: now.Add(5 * time.Hour), Overdue: true}, {Service: "db", ValidBefore: now.Add(70 * time.Hour)}},
+
+		"/v1/config/ingress-gateway":     raw(`[{"Name": "gate", "Listeners": [{"Port": 8080, "Protocol": "http", "Services": [{"Name": NAME}]}]}]`),
+		"/v1/config/terminating-gateway": raw(`[{"Name": "out", "Services": [{"Name": "old", "CAFile": "ca.pem", "SNI": "old.example"}]}]`),
+		"/v1/config/api-gateway":         raw(`[{"Name": "edge", "Listeners": [{"Port": 443, "Protocol": "http", "TLS": {"Certificates": [{"Name": "c"}]}}, {"Port": 9000, "Protocol": "tcp"}]}]`),
+		"/v1/config/http-route": raw(`[{"Name": "r", "Parents": [{"Name": "edge"}], "Hostnames": ["h.example"], "Rules": [{"Services": [{"Name": "db"}]}],
+			"Status": {"Conditions": [{"Type": "Accepted", "Status": "True"}, {"Type": "Bound", "Status": "False", "Message": NAME}]}}]`),
+		"/v1/internal/federation-states": raw(`[{"Datacenter": "dc1"}, {"Datacenter": "dc2", "MeshGateways": [{"Node": {}, "Service": {"Address": "198.51.100.1", "Port": 443}}]}]`),
+
+		"/v1/health/service/pay":              raw(`[]`),
+		"/v1/health/connect/" + name:          raw(`[]`),
+		"/v1/health/connect/db":               raw(`[{"Service": {}}]`),
+		"/v1/config/service-splitter/" + name: raw(`{"Name": NAME, "Splits": [{"Weight": 90, "Service": "db"}, {"Weight": 10, "ServiceSubset": "v1"}], "Meta": {"kept": "yes"}, "ModifyIndex": 7}`),
+		"/v1/discovery-chain/" + name: raw(`{"Chain": {"Protocol": "http", "StartNode": "router", "Nodes": {
+			"router": {"Type": "router", "Routes": [
+				{"Definition": {"Match": {"HTTP": {"PathPrefix": "/admin"}}, "Destination": {"PrefixRewrite": "/v1"}}, "NextNode": "v1"},
+				{"Definition": {"Match": {"HTTP": {"PathExact": "/admin/x", "Methods": ["GET"]}}}, "NextNode": "db"},
+				{"Definition": {"Match": {"HTTP": {"Header": [{"Name": "x-v", "Exact": "2"}]}}}, "NextNode": "db"},
+				{"Definition": {"Match": {"HTTP": {"PathPrefix": "/"}}}, "NextNode": "split"}]},
+			"split": {"Type": "splitter", "Name": "web.default.default", "Splits": [{"Weight": 90, "NextNode": "db"}, {"Weight": 10, "NextNode": "v1"}]},
+			"v1": {"Resolver": {"ConnectTimeout": "5s", "Target": "v1", "Failover": {"Targets": ["db"]}}}, "db": {"Resolver": {"Target": "db", "Default": true}}},
+			"Targets": {"v1": {"ID": "v1", "Service": NAME, "ServiceSubset": "v1", "Datacenter": "dc1", "Subset": {"Filter": NAME}}, "db": {"ID": "db", "Service": "db", "Datacenter": "dc1"}}}}`),
+	}
+}
+
+// TestMeshAddresses follows the addresses of Consul's interface.
+func TestMeshAddresses(t *testing.T) {
+	h := handler(withMesh(cluster("web"), "web"))
+	for from, to := range map[string]string{
+		"intentions/:default:reports::default:payments":            "intentions/reports/payments",
+		"intentions/default:default:%252A:default:default:a%253Ab": "intentions/%2A/a:b",
+		"intentions/default:a:default:b":                           "intentions/a/b",
+		"intentions/peer:east:default:a::default:b":                "intentions/peer:east%2Fa/b",
+		"services/db/intentions/:default:a::default:db":            "intentions/a/db",
+		"services/db/intentions/old":                               "intentions/%2A/db",
+		"services/db/intentions/create":                            "intentions/create?destination=db",
+		"services/gate/upstreams":                                  "services/gate/topology",
+		"services/out/services":                                    "services/out/topology",
+		"routing-config/db":                                        "services/db/routing",
+	} {
+		if got := get(h, "/ui/dc1/"+from); got.Code != http.StatusFound || got.Header().Get("Location") != "/ui/dc1/"+to {
+			t.Errorf("%s: %d to %q, want %q", from, got.Code, got.Header().Get("Location"), to)
+		}
+	}
+}
+
+// TestServersWithoutMap: intentions are listed although the servers are Consul's.
+func TestServersWithoutMap(t *testing.T) {
+	fake := withMesh(cluster("web"), "web")
+	fake.answers["/v1/internal/ui/mesh"] = "500 rpc: can't find method Internal.MeshMap"
+	for target, want := range map[string]string{"mesh": "no map of the mesh", "intentions": "web → db", "services/web/intentions": "web → db"} {
+		shows(t, get(handler(fake), "/ui/dc1/"+target).Body.String(), target, want)
+	}
+}
+
+// meshOf returns a mesh with calls such as "a>b b>c".
+func meshOf(calls string) *wire.MeshMap {
+	m, byName := new(wire.MeshMap), map[string]*wire.MeshService{}
+	for call := range strings.FieldsSeq(calls) {
+		from, to, _ := strings.Cut(call, ">")
+		for _, name := range []string{from, to} {
+			if byName[name] == nil {
+				byName[name] = &wire.MeshService{Name: name, Instances: 1}
+				m.Services = append(m.Services, byName[name])
+			}
+		}
+		byName[from].Calls = append(byName[from].Calls, &wire.MeshCall{To: to, Decision: "allow"})
+	}
+	return m
+}
+
+func mapOf(t *testing.T, m *wire.MeshMap, query string) *mapView {
+	t.Helper()
+	var view any
+	p := page{path: "x", template: "empty", view: func(r *pageRequest) (_ any, err error) {
+		if view, err = meshPage(r); err != nil {
+			t.Fatal(err)
+		}
+		return nil, nil
+	}}
+	get(newUI(Config{API: &fakeAPI{answers: map[string]any{"/v1/internal/ui/mesh": m}}, Datacenter: "dc1"}, []page{p}), "/ui/dc1/x"+query)
+	return view.(*mapView)
+}
+
+// TestMapColumns compares the columns of maps. A dash is a lane for arrows, and a dot an empty track.
+func TestMapColumns(t *testing.T) {
+	for calls, want := range map[string]string{
+		"a>b b>c a>c":             "a.|b-|.c",
+		"a>y b>x c>y":             "acb|.y.x",
+		"a>b b>c c>b":             "a|b|c",
+		"a>b b>a a>a":             "a|b",
+		"a>b b>c c>d d>e e>f f>g": "..a..|..b..|..c..|..d..|efg",
+	} {
+		var columns []string
+		for _, c := range mapOf(t, meshOf(calls), "").Diagram.Columns {
+			text := ""
+			for _, b := range c.Boxes {
+				if text += strings.Repeat(".", b.Gap); b.Of == nil {
+					text += "-"
+				} else {
+					text += b.Of.(*spot).Name
+				}
+			}
+			columns = append(columns, text+strings.Repeat(".", c.Below))
+		}
+		if got := strings.Join(columns, "|"); got != want {
+			t.Errorf("%s: %s, want %s", calls, got, want)
+		}
+	}
+}
+
+// TestLargeMap: a large mesh shows the connections that are broken, or those of one service, and no column grows without a limit.
+func TestLargeMap(t *testing.T) {
+	calls := ""
+	for i := range 200 {
+		calls += fmt.Sprintf("gate>s%d s%d>db ", i, i)
+	}
+	m := meshOf(calls)
+	m.Services[0].Calls[150].Decision = "deny"
+	for query, want := range map[string]string{
+		"": "1 of 400, 51 boxes from s150", "?all=1": "1 of 400, 200 boxes from s150", "?service=s199": "2 of 400, 51 boxes from s199",
+		"?service=gate": "36 of 400, 51 boxes from s150", "?filter=19": "0 of 400, 12 boxes from s19",
+	} {
+		v := mapOf(t, m, query)
+		boxes := v.Diagram.Columns[1].Boxes
+		if got := fmt.Sprintf("%d of %d, %d boxes from %s", len(v.Diagram.Lines), v.Connections, len(boxes), boxes[0].Of.(*spot).Name); got != want {
+			t.Errorf("%q: %s, want %s", query, got, want)
+		}
+	}
+}
+
+func TestShadows(t *testing.T) {
+	type m = api.ServiceRouteHTTPMatch
+	header := []api.ServiceRouteHTTPMatchHeader{{Name: "a", Present: true}}
+	for _, tt := range []struct {
+		earlier, later m
+		want           bool
+	}{
+		{m{}, m{PathRegex: "/a.*"}, true},
+		{m{PathPrefix: "/a"}, m{PathExact: "/ab", Header: header}, true},
+		{m{PathPrefix: "/ab"}, m{PathPrefix: "/a"}, false},
+		{m{PathExact: "/a"}, m{PathPrefix: "/a"}, false},
+		{m{PathPrefix: "/a"}, m{PathPrefix: "/ab", CaseInsensitive: true}, false},
+		{m{PathPrefix: "/A", CaseInsensitive: true}, m{PathPrefix: "/ab"}, true},
+		{m{Header: header}, m{PathPrefix: "/a"}, false},
+		{m{Methods: []string{"GET"}}, m{}, false},
+		{m{Methods: []string{"GET", "PUT"}}, m{Methods: []string{"PUT"}}, true},
+	} {
+		if got := shadows(tt.earlier, tt.later); got != tt.want {
+			t.Errorf("%v before %v: %t", routeConditions(tt.earlier), routeConditions(tt.later), got)
+		}
+	}
+}
+
+// TestCertificatesThatEnd: only the certificates in use are warned of, and a short-lived intermediate only when its renewal is overdue.
+func TestCertificatesThatEnd(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Now()
+	public, key, _ := ed25519.GenerateKey(nil)
+	certificate := func(id byte, age, left time.Duration) string {
+		c := &x509.Certificate{SerialNumber: big.NewInt(1), SubjectKeyId: []byte{id, id}, NotBefore: now.Add(-age), NotAfter: now.Add(left)}
+		der, err := x509.CreateCertificate(rand.Reader, c, c, public, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	}
+	for _, tt := range []struct {
+		root          time.Duration
+		intermediates []string
+		want          string
+	}{
+		{900 * day, []string{certificate(2, 300*day, -day), certificate(1, 300*day, day), certificate(1, day, 300*day), "garbage"}, ""},
+		{900 * day, []string{certificate(1, 4*day, 5*day)}, ""},
+		{900 * day, []string{certificate(1, 8*day, day)}, "warning The intermediate certificate of the service mesh expires in 24 hours"},
+		{20 * day, nil, "warning The root certificate of the service mesh expires in 20 days"},
+		{-day, nil, "critical The root certificate of the service mesh has expired"},
+	} {
+		root := &wire.CARoot{SigningKeyID: "01:01", IntermediateCerts: tt.intermediates}
+		a := authority{Certs: append(intermediatesOf(root), &authorityCert{Root: true, InUse: true, NotAfter: now.Add(tt.root)}, &authorityCert{Root: true, NotAfter: now})}
+		got := ""
+		for _, f := range a.findings() {
+			got += f.Status + " " + f.Title
+		}
+		if got != tt.want {
+			t.Errorf("%q, want %q", got, tt.want)
+		}
+	}
+}

@@ -1,0 +1,271 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// routingView shows where the requests to a service go.
+type routingView struct {
+	Head     serviceHead
+	Protocol string
+	Plain    bool // no config entry changes the way
+	Routes   []*route
+	Diagram  *diagram
+	Findings []finding
+	Weights  *weightsForm // nil: the service has no splitter
+
+	Request string   // what the user asks about, such as GET /admin; empty: nothing
+	Headers []string // of the request, and an empty one for another
+	Mistake string   // why what was typed is no request
+	Taken   *route   // by the request
+	Path    string   // that the service gets, if the route changes it
+}
+
+// IsHTTP reports that proxies look at each request.
+func (v *routingView) IsHTTP() bool { return v.Protocol != "tcp" }
+
+// discoveryChain has what a page needs of the answer of /v1/discovery-chain.
+type discoveryChain struct {
+	Protocol, StartNode string
+	Default             bool
+	Nodes               map[string]*chainNode
+	Targets             map[string]*target
+}
+
+type chainNode struct {
+	Type, Name string
+	Routes     []*wire.DiscoveryRoute
+	Splits     []*wire.DiscoverySplit
+	Resolver   *struct {
+		Default  bool
+		Target   string
+		Failover *wire.DiscoveryFailover
+	}
+}
+
+// route is a rule of a router, or stands for all requests to a service without one.
+type route struct {
+	Number     int // in the config entry, from 1; 0: it takes what is left
+	Conditions []string
+	Options    []string
+	Shares     []*portion // at least one
+	ShadowedBy int        // the number of an earlier route that takes all its requests; 0: none
+
+	rule api.ServiceRoute
+}
+
+// portion is a part of the requests of a route.
+type portion struct {
+	Weight   float32 // per cent
+	Splitter string  // the name of the config entry; empty: there is no split
+	Target   *target
+}
+
+// routing shows the discovery chain of a service.
+func routing(r *pageRequest) (any, error) {
+	head, err := r.serviceHead()
+	if err != nil {
+		return nil, err
+	}
+	view := &routingView{Head: head}
+	var answer struct{ Chain *discoveryChain }
+	if err := r.read(&answer, "/v1/discovery-chain/", head.Name); err != nil {
+		return nil, err
+	}
+	c := answer.Chain
+	view.Protocol, view.Plain, view.Routes = c.Protocol, c.Default, c.routes()
+	r.countTargets(c, head.Name)
+	view.ask(r)
+	view.Diagram, view.Findings, view.Weights = view.draw(), view.findings(), r.weights(head.Name)
+	return view, nil
+}
+
+// routes returns the routes of a chain in their order.
+func (c *discoveryChain) routes() (all []*route) {
+	start := c.Nodes[c.StartNode]
+	if start.Type != "router" {
+		return []*route{{Shares: c.shares(start)}}
+	}
+	for i, next := range start.Routes {
+		one := &route{Shares: c.shares(c.Nodes[next.NextNode])}
+		if next.Definition != nil && i < len(start.Routes)-1 { // the compiler adds the last one
+			one.Number, one.rule = i+1, *next.Definition
+			one.Conditions, one.Options = routeConditions(one.http()), routeOptions(one.rule.Destination)
+			if j := slices.IndexFunc(all, func(earlier *route) bool { return shadows(earlier.http(), one.http()) }); j >= 0 {
+				one.ShadowedBy = j + 1
+			}
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+func (r *route) http() api.ServiceRouteHTTPMatch {
+	if r.rule.Match == nil || r.rule.Match.HTTP == nil {
+		return api.ServiceRouteHTTPMatch{}
+	}
+	return *r.rule.Match.HTTP
+}
+
+// shares returns where a splitter or a resolver leads. The compiler has joined splitters that lead to splitters.
+func (c *discoveryChain) shares(n *chainNode) (all []*portion) {
+	if n.Resolver != nil {
+		return []*portion{{Weight: 100, Target: c.resolve(n)}}
+	}
+	for _, s := range n.Splits {
+		all = append(all, &portion{s.Weight, strings.TrimSuffix(n.Name, ".default.default"), c.resolve(c.Nodes[s.NextNode])})
+	}
+	return all
+}
+
+func (c *discoveryChain) resolve(n *chainNode) *target {
+	t := c.Targets[n.Resolver.Target]
+	t.Resolved, t.Failover = !n.Resolver.Default, nil
+	if f := n.Resolver.Failover; f != nil {
+		for _, id := range f.Targets {
+			t.Failover = append(t.Failover, c.Targets[id])
+		}
+	}
+	return t
+}
+
+// ask finds the route of the request that the user has typed.
+func (v *routingView) ask(r *pageRequest) {
+	request := &match.Request{Method: http.MethodGet}
+	headers := http.Header{}
+	v.Headers = append(slices.DeleteFunc(r.http.URL.Query()["header"], func(h string) bool { return strings.TrimSpace(h) == "" }), "")
+	for _, h := range v.Headers[:len(v.Headers)-1] {
+		name, value, _ := strings.Cut(h, ":")
+		headers.Add(strings.TrimSpace(name), strings.TrimSpace(value))
+	}
+	words := strings.Fields(r.Param("request"))
+	if len(words)+len(headers) == 0 {
+		return
+	}
+	if len(words) > 0 && !strings.Contains(words[0], "/") {
+		request.Method, words = strings.ToUpper(words[0]), words[1:]
+	}
+	u, err := url.ParseRequestURI(cmp.Or(strings.Join(words, " "), "/"))
+	if err != nil || len(words) > 1 {
+		v.Mistake = "Write a method and a path that begins with a slash, such as GET /admin/users?page=2"
+		return
+	}
+	request.Path, request.Query, request.Header = cmp.Or(u.Path, "/"), u.Query(), headers
+	v.Request = request.Method + " " + u.RequestURI()
+	v.Taken = v.Routes[slices.IndexFunc(v.Routes, func(one *route) bool { return match.ForRoute(one.rule.Match).Matches(request) })] // the last one takes all
+	if path := match.Rewrite(&v.Taken.rule, request.Path); path != request.Path {
+		v.Path = path
+	}
+}
+
+// routingDiagram makes the diagram of a chain. Routes with the same splitter share its boxes.
+type routingDiagram struct {
+	*diagram
+	boxes   map[string]*box // by column and key
+	joined  map[[2]*box]bool
+	targets int // their column
+}
+
+func (v *routingView) draw() *diagram {
+	var split, failover bool
+	for _, r := range v.Routes {
+		for _, s := range r.Shares {
+			split, failover = split || s.Splitter != "", failover || len(s.Target.Failover) > 0
+		}
+	}
+	titles := []string{"Request"}
+	if !v.IsHTTP() {
+		titles[0] = "Connection"
+	}
+	if split {
+		titles = append(titles, "Split")
+	}
+	d := &routingDiagram{boxes: map[string]*box{}, joined: map[[2]*box]bool{}, targets: len(titles)}
+	if titles = append(titles, "Instances"); failover {
+		titles = append(titles, "Failover")
+	}
+	d.diagram = newDiagram(titles...)
+	for i, r := range v.Routes {
+		d.boxOf(0, fmt.Sprint(i), "route", r)
+	}
+	if v.Taken != nil {
+		d.addRoute(slices.Index(v.Routes, v.Taken), v.Taken, true)
+	}
+	for i, r := range v.Routes {
+		d.addRoute(i, r, false)
+	}
+	slices.Reverse(d.arrows) // those of the request on top
+	d.untangle(1)
+	return d.draw()
+}
+
+// addRoute adds the way of a route. taken says that the request of the user goes this way.
+func (d *routingDiagram) addRoute(number int, r *route, taken bool) {
+	start := d.boxOf(0, fmt.Sprint(number), "route", r)
+	for i, s := range r.Shares {
+		from, on := start, taken && s.Weight > 0
+		if s.Splitter != "" {
+			from = d.join(from, d.boxOf(1, fmt.Sprint(s.Splitter, " ", i), "portion", s), "", on)
+		}
+		t := s.Target
+		from = d.join(from, d.boxOf(d.targets, t.ID, "target "+t.class(), t), t.arrowClass(), on)
+		for _, other := range t.Failover {
+			d.join(from, d.boxOf(d.targets+1, other.ID, "target "+other.class(), other), "spare", on && t.Spare() == other)
+		}
+	}
+}
+
+func (d *routingDiagram) boxOf(column int, key, class string, of any) *box {
+	id := fmt.Sprint(column, " ", key)
+	if d.boxes[id] == nil {
+		d.boxes[id] = d.add(column, key, class, of)
+	}
+	return d.boxes[id]
+}
+
+// join adds an arrow unless there is one, and returns its end.
+func (d *routingDiagram) join(from, to *box, class string, taken bool) *box {
+	if d.joined[[2]*box{from, to}] {
+		return to
+	}
+	if d.joined[[2]*box{from, to}] = true; taken {
+		class += " taken"
+		for _, b := range []*box{from, to} {
+			b.Class = strings.TrimSuffix(b.Class, " taken") + " taken"
+		}
+	}
+	d.connect(from, to, class)
+	return to
+}
+
+// findings returns the routes that no request takes, and the targets that requests cannot reach.
+func (v *routingView) findings() (all []finding) {
+	seen := map[*target]bool{}
+	for _, r := range v.Routes {
+		if r.ShadowedBy > 0 {
+			all = append(all, finding{
+				Status: wire.HealthWarning, Title: fmt.Sprintf("No request takes route %d", r.Number), Page: []string{"config", "service-router", v.Head.Name},
+				Text: fmt.Sprintf("Route %d comes before it, and takes all its requests.", r.ShadowedBy), Remedy: "Put the more exact route first.",
+			})
+			continue
+		}
+		for _, s := range r.Shares {
+			if t := s.Target; t.Down() && s.Weight > 0 && !seen[t] {
+				seen[t] = true
+				all = append(all, t.finding())
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(badness(a.Status), badness(b.Status)) })
+	return all
+}

@@ -1,0 +1,81 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/consul/api"
+)
+
+const splitterPath = "/v1/config/" + api.ServiceSplitter + "/"
+
+// weightsForm changes the weights of the splitter of a service.
+type weightsForm struct {
+	Version string
+	Splits  []weightField
+}
+
+type weightField struct{ Field, Title, Weight string }
+
+func newWeightsForm(e *api.ServiceSplitterConfigEntry) *weightsForm {
+	form := &weightsForm{Version: version(e.ModifyIndex)}
+	for i, s := range e.Splits {
+		t := target{Service: cmp.Or(s.Service, e.Name), ServiceSubset: s.ServiceSubset}
+		form.Splits = append(form.Splits, weightField{"weight-" + strconv.Itoa(i), t.title(e.Name), fmt.Sprint(s.Weight)})
+	}
+	return form
+}
+
+// String returns the weights as a text: "90 % v4, 10 % v3".
+func (f *weightsForm) String() string {
+	var all []string
+	for _, s := range f.Splits {
+		all = append(all, s.Weight+" % "+s.Title)
+	}
+	return strings.Join(all, ", ")
+}
+
+// weights returns the form for the splitter of a service, or nil if it has none.
+func (r *pageRequest) weights(service string) *weightsForm {
+	e := new(api.ServiceSplitterConfigEntry)
+	if r.read(e, splitterPath, service) != nil || len(e.Splits) < 2 {
+		return nil
+	}
+	return newWeightsForm(e)
+}
+
+// saveWeights changes the weights of a splitter, and nothing else of it.
+func saveWeights(r *pageRequest) (string, error) {
+	name, e := r.Part("name"), new(api.ServiceSplitterConfigEntry)
+	if err := r.current(e, splitterPath, name); err != nil {
+		return "", err
+	}
+	was := newWeightsForm(e)
+	if err := r.unchanged(was.Version, "splitter", was.String()); err != nil {
+		return "", err
+	}
+	sum := 0.0
+	for i, s := range was.Splits {
+		weight, err := strconv.ParseFloat(strings.TrimSpace(r.http.PostFormValue(s.Field)), 32)
+		if err != nil || !(weight >= 0 && weight <= 100) {
+			return "", &Problem{Status: http.StatusBadRequest, Title: "The weight of " + s.Title + " is not a number from 0 to 100", Text: "Nothing was saved."}
+		}
+		e.Splits[i].Weight, sum = float32(weight), sum+math.Round(weight*100)
+	}
+	if sum != 100*100 {
+		return "", &Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("The weights are %v %% together", sum/100), Text: "They must be 100 %. Nothing was saved."}
+	}
+	var saved bool
+	if err := r.write(http.MethodPut, &saved, e, "/v1/config", "", "cas", was.Version); err != nil {
+		return "", refused(err, "The weights were not saved")
+	}
+	if !saved {
+		return "", r.changedEntry(api.ServiceSplitter, name)
+	}
+	r.done("Saved the weights: " + newWeightsForm(e).String())
+	return r.With("", ""), nil
+}
