@@ -56,7 +56,7 @@ func TestMay(t *testing.T) {
 				_ = json.NewEncoder(w).Encode(answers)
 			})
 			u := newUI(tt.config, []page{{path: "x", template: "empty", view: func(*pageRequest) (any, error) { return true, nil }}})
-			template.Must(u.templates["empty"].New("page").Parse(text))
+			template.Must(u.templates["empty"]().New("page").Parse(text))
 			got := get(u, "/ui/dc1/x").Body.String()
 			if !strings.Contains(got, "\n"+tt.want+"\n") || batches != tt.batches {
 				t.Errorf("want %q after %d requests, got %d requests and\n%s", tt.want, tt.batches, batches, got)

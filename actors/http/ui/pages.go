@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
+	"sync"
 )
 
 // A page is an address with what it shows. Its template is a file in the folder templates.
@@ -120,22 +121,25 @@ func pagesOfMesh() []page {
 //go:embed templates/*.html
 var templateFiles embed.FS
 
-// parseTemplates parses the template of each page, together with the frame (layout.html) and the parts
-// that pages share (parts.html).
-func parseTemplates(pages []page) map[string]*template.Template {
-	shared := template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/layout.html", "templates/parts*.html"))
-	all := map[string]*template.Template{}
+// sharedTemplates are the frame (layout.html) and the parts that pages share (parts*.html).
+var sharedTemplates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/layout.html", "templates/parts*.html"))
+})
+
+// parseTemplates returns the template of each page. It is parsed when the page is first shown: each has a copy of the shared ones,
+// which would take megabytes in agents that no browser visits.
+func parseTemplates(pages []page) map[string]func() *template.Template {
+	all := map[string]func() *template.Template{}
 	for _, p := range slices.Concat(pages, kvPages, []page{{template: "login"}, {template: "empty"}, {template: "typed"}}) {
-		if all[p.template] != nil {
-			continue
-		}
-		text, err := templateFiles.ReadFile("templates/" + p.template + ".html")
-		if err != nil {
-			panic(err) // a page without a template
-		}
-		t := template.Must(shared.Clone())
-		template.Must(t.New("page").Parse(string(text)))
-		all[p.template] = t
+		all[p.template] = sync.OnceValue(func() *template.Template {
+			text, err := templateFiles.ReadFile("templates/" + p.template + ".html")
+			if err != nil {
+				panic(err) // a page without a template
+			}
+			t := template.Must(sharedTemplates().Clone())
+			template.Must(t.New("page").Parse(string(text)))
+			return t
+		})
 	}
 	return all
 }

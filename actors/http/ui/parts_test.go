@@ -41,3 +41,12 @@ func TestMenu(t *testing.T) {
 		t.Errorf("the menu has %s, want %s", got, want)
 	}
 }
+
+// TestTemplatesParse parses the template of every page, which an agent does only when a browser asks for it.
+func TestTemplatesParse(t *testing.T) {
+	for name, parse := range parseTemplates(pages()) {
+		if parse().Lookup("page") == nil {
+			t.Errorf("%s has no page", name)
+		}
+	}
+}

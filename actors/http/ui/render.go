@@ -48,7 +48,7 @@ func (f *frame) render(part string) {
 	var out bytes.Buffer
 	for again := true; again; again = f.settle() {
 		out.Reset()
-		if err := f.ui.templates[f.page.template].ExecuteTemplate(&out, part, f); err != nil {
+		if err := f.ui.templates[f.page.template]().ExecuteTemplate(&out, part, f); err != nil {
 			panic(err) // a mistake in a template; the API logs it and answers with status 500
 		}
 	}

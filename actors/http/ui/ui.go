@@ -47,7 +47,7 @@ type ui struct {
 	cfg       Config
 	pages     []page
 	mux       *http.ServeMux
-	templates map[string]*template.Template
+	templates map[string]func() *template.Template
 	origins   *http.CrossOriginProtection
 	sealer    *sealer
 }
