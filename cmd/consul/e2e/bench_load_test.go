@@ -189,7 +189,7 @@ func skipAnswer(in *bufio.Reader) error {
 		if bytes.Equal(line, []byte("Transfer-Encoding: chunked\r\n")) {
 			return skipChunked(in)
 		}
-		if n, ok := bytes.CutPrefix(line, []byte("Content-Length: ")); ok {
+		if name, n, _ := bytes.Cut(line, []byte(":")); bytes.EqualFold(name, []byte("Content-Length")) {
 			if length, err = strconv.Atoi(string(bytes.TrimSpace(n))); err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-var envoyBinary = flag.String("envoy", "", "run TestEnvoy with the Envoy in this file; see make envoy")
+var envoyBinary = flag.String("envoy", "", "also run the tests of the mesh with the Envoy in this file; see make envoy")
 
 // mesh is an agent with the Envoys that it configures.
 type mesh struct {
@@ -27,7 +28,18 @@ type mesh struct {
 	agent  *agenttest.Agent
 	grpc   int
 	client *http.Client
-	ports  []int // free ones
+	ports  []int                // free ones
+	runAs  *syscall.SysProcAttr // the user of the proxies; nil: that of the test
+}
+
+// startMesh starts an agent for a mesh that needs some ports.
+func startMesh(t *testing.T, ports int, args ...string) *mesh {
+	t.Helper()
+	m := &mesh{t: t, ports: freePorts(t, ports), client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
+	m.grpc = m.port()
+	m.agent = agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap(append(args, "-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", "-1")...)})
+	m.agent.AwaitLeader()
+	return m
 }
 
 // freePorts returns ports of 127.0.0.1. All are held open until the last one is found, so that they differ.
@@ -51,20 +63,20 @@ func (m *mesh) port() int {
 	return port
 }
 
-// envoy starts an Envoy with `consul connect envoy`.
-func (m *mesh) envoy(args ...string) {
+// envoy starts an Envoy with `consul connect envoy`, and returns its process ID.
+func (m *mesh) envoy(args ...string) int {
 	m.t.Helper()
 	args = append([]string{"envoy", "-envoy-binary", *envoyBinary, "-grpc-addr", at(m.grpc), "-admin-bind", at(m.port())}, args...)
-	m.run(append(args, "--", "--log-level", "warning", "--concurrency", "1")...)
+	return m.run(append(args, "--", "--log-level", "warning", "--concurrency", "1")...)
 }
 
-// run runs a command below `consul connect` until the test ends.
-func (m *mesh) run(args ...string) {
+// run runs a command below `consul connect` until the test ends, and returns its process ID.
+func (m *mesh) run(args ...string) int {
 	m.t.Helper()
 	cmd := exec.Command("consul", append([]string{"connect"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "CONSUL_HTTP_ADDR="+m.agent.HTTPAddr)
 	var out strings.Builder
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &out, &out, m.runAs
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}
@@ -75,6 +87,7 @@ func (m *mesh) run(args ...string) {
 			m.t.Logf("output of consul connect %s:\n%s", strings.Join(args, " "), out.String())
 		}
 	})
+	return cmd.Process.Pid
 }
 
 func at(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
@@ -151,10 +164,7 @@ func TestEnvoy(t *testing.T) {
 	if *envoyBinary == "" {
 		return // see make envoy
 	}
-	m := &mesh{t: t, ports: freePorts(t, 12), client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
-	m.grpc = m.port()
-	m.agent = agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap("-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", "-1")})
-	m.agent.AwaitLeader()
+	m := startMesh(t, 12)
 
 	entrance, toDB, toBank := m.port(), m.port(), m.port()
 	m.outside("bank", m.serve("bank", 0))

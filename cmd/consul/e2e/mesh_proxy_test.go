@@ -6,14 +6,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/consul/api"
-
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // instance starts a service that answers with a text and the path of the request, and returns its port.
@@ -43,10 +39,7 @@ func (m *mesh) get(port int, path string) string {
 // TestBuiltInProxies sends requests through the built-in proxies while nearly everything changes that they depend on. No request fails
 // but those that an intention refuses.
 func TestBuiltInProxies(t *testing.T) {
-	m := &mesh{t: t, ports: freePorts(t, 8), client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
-	m.grpc = m.port()
-	m.agent = agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap("-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", "-1")})
-	m.agent.AwaitLeader()
+	m := startMesh(t, 8)
 	m.write(&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": "http"}})
 
 	toAPI := m.port()

@@ -1,0 +1,241 @@
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+	"google.golang.org/grpc/health/grpc_health_v1"
+)
+
+const (
+	benchSidecars = 20
+	benchTransfer = 1_000_000_000 // bytes through one connection
+)
+
+// TestBenchProxies measures the way through two sidecars, and the memory of many. With -envoy, it measures Envoy in turns with the
+// built-in proxy. It asserts nothing.
+func TestBenchProxies(t *testing.T) {
+	if !*bench {
+		return // it needs an idle machine
+	}
+	out := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
+	defer out.Flush()
+	for _, protocol := range []string{"http", "http2", "grpc", "tcp"} {
+		t.Run(protocol, func(t *testing.T) { benchProtocol(t, protocol, out) })
+	}
+	t.Run("memory", func(t *testing.T) {
+		for _, plane := range dataPlanes() {
+			t.Run(plane, func(t *testing.T) { benchSidecarMemory(t, plane, out) })
+		}
+	})
+}
+
+// benchPair are the sidecars of a client and of a service.
+type benchPair struct {
+	*mesh
+	entrance int // the port of the upstream
+	pprof    int // the port with the profiles of the service's built-in proxy
+	pids     [2]int
+}
+
+func (p *benchPair) cpu() time.Duration { return cpuTime(p.pids[0]) + cpuTime(p.pids[1]) }
+
+// passage is the result of a measurement.
+type passage struct {
+	rate      float64 // operations a second
+	cost, p99 time.Duration
+}
+
+func benchProtocol(t *testing.T, protocol string, out io.Writer) {
+	m := startMesh(t, 16, "-log-level", "warn")
+	m.write(&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": protocol}})
+	service := m.benchService(protocol)
+	var pairs []*benchPair
+	for _, plane := range dataPlanes() {
+		p := &benchPair{mesh: m, entrance: m.port()}
+		m.sidecar(plane+"-api", api.AgentServiceConnectProxyConfig{LocalServicePort: service})
+		m.sidecar(plane+"-web", api.AgentServiceConnectProxyConfig{LocalServicePort: 1, Upstreams: []api.Upstream{{DestinationName: plane + "-api", LocalBindPort: p.entrance}}})
+		args := []string{"-proxy-id", plane + "-api"}
+		if plane == builtIn && *benchProfile != "" {
+			p.pprof = m.port()
+			args = append(args, "-pprof-addr", at(p.pprof))
+		}
+		p.pids = [2]int{m.start(plane, args...), m.start(plane, "-proxy-id", plane+"-web")}
+		pairs = append(pairs, p)
+	}
+	results := make([][]passage, len(pairs))
+	for _, p := range pairs {
+		m.agent.Await("let a request through", func() bool { return p.works(protocol) })
+	}
+	for range benchRounds {
+		for i, p := range pairs {
+			results[i] = append(results[i], p.measure(protocol))
+		}
+	}
+	for i, all := range results {
+		slices.SortFunc(all, func(a, b passage) int { return cmp.Compare(a.cost, b.cost) })
+		if r := all[len(all)/2]; protocol == "tcp" {
+			fmt.Fprintf(out, "tcp\t%s\t%.0f MB/s\t%.2f s of CPU for 1 GB\t\t\n", dataPlanes()[i], r.rate/1e6, r.cost.Seconds())
+		} else {
+			fmt.Fprintf(out, "%s\t%s\t%.0f/s\t%d µs of CPU\tp99 %.1f ms\t\n", protocol, dataPlanes()[i], r.rate, r.cost.Microseconds(), r.p99.Seconds()*1000)
+		}
+	}
+	if pairs[0].pprof != 0 {
+		pairs[0].profile(protocol)
+	}
+}
+
+// benchService starts a service with a protocol. One for tcp answers a number with as many bytes.
+func (m *mesh) benchService(protocol string) int {
+	switch protocol {
+	case "grpc":
+		return m.serveGRPC()
+	case "tcp":
+		return m.listen(func(ln net.Listener) {
+			block := make([]byte, 256<<10)
+			for c, err := ln.Accept(); err == nil; c, err = ln.Accept() {
+				left := 0
+				for _, err = fmt.Fscanln(c, &left); left > 0 && err == nil; left -= len(block) {
+					_, err = c.Write(block[:min(left, len(block))])
+				}
+				c.Close()
+			}
+		})
+	}
+	reply := []byte(strings.Repeat("x", 1024))
+	return m.serveHTTP(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(reply) })
+}
+
+// clients returns those for a protocol with requests. With HTTP/2, they share one connection.
+func (p *benchPair) clients(protocol string) func(int) (op, func()) {
+	var shared op
+	switch protocol {
+	case "http":
+		return overHTTP(p.t, at(p.entrance), getting("/"))
+	case "grpc":
+		client := p.healthAt(p.entrance)
+		shared = func() error {
+			_, err := client.Check(p.t.Context(), &grpc_health_v1.HealthCheckRequest{})
+			return err
+		}
+	default:
+		client := p.http2Client()
+		shared = func() error {
+			resp, err := client.Get("http://" + at(p.entrance))
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			if n, err := io.Copy(io.Discard, resp.Body); err != nil || n != 1024 {
+				return fmt.Errorf("%s with %d bytes: %w", resp.Status, n, err)
+			}
+			return nil
+		}
+	}
+	return func(int) (op, func()) { return shared, func() {} }
+}
+
+func (p *benchPair) works(protocol string) bool {
+	switch protocol {
+	case "tcp":
+		return p.download(1) == nil
+	case "http":
+		return len(p.get(p.entrance, "/")) == 1024
+	}
+	request, _ := p.clients(protocol)(0)
+	return request() == nil
+}
+
+// download has the service for tcp send some bytes.
+func (p *benchPair) download(size int) error {
+	c, err := net.Dial("tcp", at(p.entrance))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	fmt.Fprintln(c, size)
+	for block := make([]byte, 256<<10); size > 0; {
+		n, err := c.Read(block)
+		if size -= n; err != nil && size > 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *benchPair) measure(protocol string) passage {
+	before, began := p.cpu(), time.Now()
+	if protocol == "tcp" {
+		p.must(p.download(benchTransfer))
+		return passage{rate: benchTransfer / time.Since(began).Seconds(), cost: p.cpu() - before}
+	}
+	connect, took := p.clients(protocol), make([][]time.Duration, benchReaders)
+	s := drive(p.t, 0, benchReaders, func(client int) (op, func()) {
+		request, end := connect(client)
+		return func() error {
+			defer func(began time.Time) { took[client] = append(took[client], time.Since(began)) }(time.Now())
+			return request()
+		}, end
+	})
+	all := slices.Concat(took...)
+	slices.Sort(all)
+	return passage{rate: s.rate, cost: (p.cpu() - before) / time.Duration(len(all)), p99: all[len(all)*99/100]}
+}
+
+// profile saves a profile of the CPU of the service's proxy under load.
+func (p *benchPair) profile(protocol string) {
+	saved := make(chan string, 1)
+	go func() { saved <- p.get(p.pprof, "/debug/pprof/profile?seconds=3") }()
+	for len(saved) == 0 {
+		p.measure(protocol)
+	}
+	p.must(os.WriteFile(filepath.Join(*benchProfile, "proxy-"+protocol+".pprof"), []byte(<-saved), 0o600))
+}
+
+// benchSidecarMemory measures the memory of sidecars in a ring, each of which has passed on some requests to the next.
+func benchSidecarMemory(t *testing.T, plane string, out io.Writer) {
+	m := startMesh(t, 3*benchSidecars+1, "-log-level", "warn")
+	m.write(&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": "http"}})
+	service := m.benchService("http")
+	var entrances, pids []int
+	for i := range benchSidecars {
+		entrances = append(entrances, m.port())
+		m.sidecar(fmt.Sprint("s", i), api.AgentServiceConnectProxyConfig{
+			LocalServicePort: service, Upstreams: []api.Upstream{{DestinationName: fmt.Sprint("s", (i+1)%benchSidecars), LocalBindPort: entrances[i]}},
+		})
+		if plane == envoyPlane {
+			pids = append(pids, m.start(plane, "-proxy-id", fmt.Sprint("s", i)))
+		}
+	}
+	if plane == builtIn {
+		pids = append(pids, m.start(plane, "-all"))
+	}
+	for range 10 {
+		for _, port := range entrances {
+			m.agent.Await("let a request through", func() bool { return len(m.get(port, "/")) == 1024 })
+		}
+	}
+	var resident, own float64
+	for _, pid := range pids {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		m.must(err)
+		var all, anonymous float64
+		for line := range strings.Lines(string(status)) {
+			fmt.Sscanf(line, "VmRSS: %f kB", &all)
+			fmt.Sscanf(line, "RssAnon: %f kB", &anonymous)
+		}
+		resident, own = resident+all/1024, own+anonymous/1024
+	}
+	fmt.Fprintf(out, "%d sidecars\t%s\t%.0f MiB resident\t%.0f MiB without the program\t\t\n", benchSidecars, plane, resident, own)
+}
