@@ -47,6 +47,7 @@ var layers = []struct{ dir, may, why string }{
 	{"actors/serverrpc/frame", "messages", "a framing knows nobody who uses it"},
 	{"actors/serverrpc/client", "messages actors/catalog/invoke actors/memory actors/serverrpc/frame", "a client is no actor"},
 	{"actors/serverrpc/subscribe", "messages/wire", "events are values"},
+	{"actors/dataplane/http1", "", "a connection knows no mesh"},
 	{"actors/dataplane/traffic", "messages/mesh messages/wire actors/catalog/connectca actors/catalog/identity", "where a request goes is a function of the description of the proxy"},
 	{"actors/grpc/envoy", "messages/mesh messages/wire", "Envoy's configuration is a function of the description of a proxy"},
 	{"actors/grpc/delta", "actors/grpc/envoy", "a stream knows resources, and nothing of where they come from"},

@@ -2,8 +2,11 @@ package dataplane
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -14,7 +17,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// accessLog has a line for each request.
+// accessLog has a line for each request, and for each connection without requests.
 type accessLog struct {
 	settings wire.AccessLogsConfig
 	format   traffic.LogFormat
@@ -45,28 +48,23 @@ func newAccessLog(s wire.AccessLogsConfig, last *accessLog) (*accessLog, error) 
 	return l, nil
 }
 
-// access is what the log says about a request.
+// access is what the log says about a request, or about a connection without requests.
 type access struct {
 	begun             time.Time
-	request           *http.Request
-	from              string
+	conn              net.Conn
+	request           *http.Request // nil: it is about the connection
 	status            int
 	received          atomic.Int64
 	sent              int64
-	upstream, cluster atomic.Value // texts: a try that was given up may still set them
+	upstream, cluster string
+	err               error // why it was not passed on
 }
 
-type accessKey struct{}
-
-// goesTo notes where a request is sent.
-func goesTo(ctx context.Context, address, cluster string) {
-	if a, ok := ctx.Value(accessKey{}).(*access); ok {
-		a.upstream.Store(address)
-		a.cluster.Store(cluster)
+func (l *accessLog) write(a *access) {
+	if l != nil {
+		_, _ = l.out.Write(l.format.Line(a.value))
 	}
 }
-
-func (l *accessLog) write(a *access) { _, _ = l.out.Write(l.format.Line(a.value)) }
 
 // value returns what an operator of Envoy stands for, or nil.
 func (a *access) value(name, argument string) any {
@@ -77,22 +75,75 @@ func (a *access) value(name, argument string) any {
 		return time.Since(a.begun).Milliseconds()
 	case "RESPONSE_CODE":
 		return a.status
+	case "RESPONSE_FLAGS":
+		return a.flag()
 	case "BYTES_RECEIVED":
 		return a.received.Load()
 	case "BYTES_SENT":
 		return a.sent
 	case "UPSTREAM_HOST":
-		return a.upstream.Load()
+		return known(a.upstream)
 	case "UPSTREAM_CLUSTER":
-		return a.cluster.Load()
+		return known(a.cluster)
 	case "DOWNSTREAM_REMOTE_ADDRESS":
-		return a.from
-	case "PROTOCOL":
-		return a.request.Proto
-	case "REQ":
-		return a.header(argument)
+		return a.conn.RemoteAddr().String()
+	case "DOWNSTREAM_LOCAL_ADDRESS":
+		return a.conn.LocalAddr().String()
+	case "REQUESTED_SERVER_NAME":
+		if secure, ok := layer[*tls.Conn](a.conn); ok {
+			return known(secure.ConnectionState().ServerName)
+		}
+	case "DOWNSTREAM_PEER_URI_SAN":
+		if certs := certsOf(a.conn); certs != nil {
+			return certs[0].URIs[0].String()
+		}
+	case "UPSTREAM_TRANSPORT_FAILURE_REASON":
+		if errors.As(a.err, new(notConnected)) {
+			return a.err.Error()
+		}
+	case "CONNECTION_TERMINATION_DETAILS", "RESPONSE_CODE_DETAILS":
+		if errors.Is(a.err, errDenied) && (a.request == nil) == (name == "CONNECTION_TERMINATION_DETAILS") {
+			return "rbac_access_denied_matched_policy[none]"
+		}
+	case "PROTOCOL", "REQ":
+		return a.ofRequest(name, argument)
 	}
 	return nil
+}
+
+func (a *access) ofRequest(name, argument string) any {
+	switch {
+	case a.request == nil:
+		return nil
+	case name == "PROTOCOL":
+		return a.request.Proto
+	}
+	return a.header(argument)
+}
+
+func known(text string) any {
+	if text == "" {
+		return nil
+	}
+	return text
+}
+
+// flags are Envoy's, for what has gone wrong.
+var flags = map[error]string{errNoWay: "NR", errUnhealthy: "UH", errOverloaded: "UO", errTooLate: "UT", errIdle: "SI", context.Canceled: "DC", errDenied: "-"}
+
+func (a *access) flag() string {
+	for err, flag := range flags {
+		if errors.Is(a.err, err) {
+			return flag
+		}
+	}
+	switch {
+	case errors.As(a.err, new(notConnected)):
+		return "UF"
+	case a.err != nil:
+		return "UC"
+	}
+	return "-"
 }
 
 // header returns a header of a request, or another one if that is missing: "X-A?:PATH".
@@ -114,38 +165,4 @@ func (a *access) header(names string) any {
 		}
 	}
 	return nil
-}
-
-// receivedBody counts the bytes of a request.
-type receivedBody struct {
-	io.ReadCloser
-	bytes *atomic.Int64
-}
-
-// Read implements io.Reader.
-func (b *receivedBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	b.bytes.Add(int64(n))
-	return n, err
-}
-
-// logged writes a line for each request to a handler.
-func (p *sidecar) logged(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		l := p.active.Load().access
-		if l == nil {
-			next.ServeHTTP(w, r)
-			return
-		}
-		a, o := &access{begun: time.Now(), request: r, from: r.RemoteAddr}, &observed{ResponseWriter: w}
-		defer func() {
-			a.status, a.sent = o.status, o.bytes
-			l.write(a)
-		}()
-		r = r.WithContext(context.WithValue(r.Context(), accessKey{}, a))
-		if r.Body != nil && r.Body != http.NoBody {
-			r.Body = &receivedBody{r.Body, &a.received}
-		}
-		next.ServeHTTP(o, r)
-	})
 }

@@ -18,12 +18,7 @@ import (
 // admin shows to the people on the machine what the proxies work with.
 type admin struct {
 	log     *zap.Logger
-	proxies sync.Map // shown, by name
-}
-
-type shown struct {
-	*proxy.Description
-	stats *stats
+	proxies sync.Map // *sidecar, by name
 }
 
 // serve shows the proxies until the listener is closed:
@@ -31,6 +26,7 @@ type shown struct {
 //	/             their names
 //	/NAME         the description in force, without the private key
 //	/NAME/metrics
+//	/NAME/report  a proxy.Report; with ?try=UPSTREAM, the proxy connects to that upstream
 func (a *admin) serve(ln net.Listener) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
@@ -41,21 +37,31 @@ func (a *admin) serve(ln net.Listener) {
 		})
 		writeJSON(w, slices.Sorted(maps.Keys(names)))
 	})
-	mux.HandleFunc("GET /{name}", a.of(func(w http.ResponseWriter, _ *http.Request, s shown) { writeJSON(w, withoutKeys(s.Description)) }))
-	mux.HandleFunc("GET /{name}/metrics", a.of(func(w http.ResponseWriter, r *http.Request, s shown) { s.stats.ServeHTTP(w, r) }))
+	mux.HandleFunc("GET /{name}", a.of(func(w http.ResponseWriter, _ *http.Request, p *sidecar) {
+		writeJSON(w, withoutKeys(p.active.Load().Description))
+	}))
+	mux.HandleFunc("GET /{name}/metrics", a.of(func(w http.ResponseWriter, r *http.Request, p *sidecar) { p.stats.ServeHTTP(w, r) }))
+	mux.HandleFunc("GET /{name}/report", a.of(func(w http.ResponseWriter, r *http.Request, p *sidecar) {
+		writeJSON(w, p.report(r.Context(), r.FormValue("try")))
+	}))
 	server := &http.Server{Handler: local(mux), ReadHeaderTimeout: handshakeTime, ErrorLog: log.New(debugWriter{a.log}, "", 0)}
 	defer server.Close()
 	_ = server.Serve(ln)
 }
 
-func (a *admin) of(show func(http.ResponseWriter, *http.Request, shown)) http.HandlerFunc {
+func (a *admin) of(show func(http.ResponseWriter, *http.Request, *sidecar)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		found, ok := a.proxies.Load(r.PathValue("name"))
 		if !ok {
 			http.Error(w, "there is no such proxy; / lists them", http.StatusNotFound)
 			return
 		}
-		show(w, r, found.(shown))
+		p := found.(*sidecar)
+		if p.active.Load() == nil {
+			http.Error(w, "the agent has not described this proxy: it is not registered there, or its token lacks service:write; its log says which", http.StatusServiceUnavailable)
+			return
+		}
+		show(w, r, p)
 	}
 }
 

@@ -1,19 +1,18 @@
 package dataplane
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"strconv"
 	"strings"
 
-	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 )
 
 // The texts of answers that the proxy gives itself. Envoy's are the same.
 const (
 	textDenied      = "RBAC: access denied"
+	textIdle        = "stream timeout"
 	textTooLate     = "upstream request timeout"
 	textUnreachable = "upstream connect error or disconnect/reset before headers"
 	textUnhealthy   = "no healthy upstream"
@@ -41,12 +40,6 @@ func answer(w http.ResponseWriter, r *http.Request, status int, text string) {
 	_, _ = w.Write([]byte(text))
 }
 
-// answerOverloaded says that a limit of connections or requests is reached.
-func answerOverloaded(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set(overloadedHeader, "true")
-	answer(w, r, http.StatusServiceUnavailable, textUnreachable+". reset reason: overflow")
-}
-
 const overloadedHeader = "X-Envoy-Overloaded"
 
 // grpcCodes has the status of gRPC that clients take a status of HTTP for.
@@ -56,24 +49,26 @@ var grpcCodes = map[int]codes.Code{
 	http.StatusServiceUnavailable: codes.Unavailable, http.StatusGatewayTimeout: codes.Unavailable,
 }
 
-// failed returns the handler for requests that get no answer.
-func (p *sidecar) failed(from string) func(http.ResponseWriter, *http.Request, error) {
-	return func(w http.ResponseWriter, r *http.Request, err error) {
-		status, text := http.StatusServiceUnavailable, textUnreachable
-		switch {
-		case errors.Is(err, errNoWay):
-			status, text = http.StatusNotFound, ""
-		case errors.Is(err, errOverloaded):
-			answerOverloaded(w, r)
-			return
-		case errors.Is(err, errUnhealthy):
-			text = textUnhealthy
-		case errors.Is(context.Cause(r.Context()), errTooLate):
-			status, text = http.StatusGatewayTimeout, textTooLate
-		case r.Context().Err() != nil:
-			panic(http.ErrAbortHandler) // the client is gone; returning would be an answer
-		}
-		p.log.Debug("a request got no answer", zap.String("from", from), zap.String("path", r.URL.Path), zap.Error(err))
-		answer(w, r, status, text)
+// fail answers a request that got no answer from where it was to go.
+func (x *exchange) fail(err error) {
+	status, text := http.StatusServiceUnavailable, textUnreachable
+	switch x.err = err; {
+	case errors.Is(err, errDenied):
+		status, text = http.StatusForbidden, textDenied
+	case errors.Is(err, errNoWay):
+		status, text = http.StatusNotFound, ""
+	case errors.Is(err, errOverloaded):
+		x.w.Header().Set(overloadedHeader, "true")
+		text += ". reset reason: overflow"
+	case errors.Is(err, errUnhealthy):
+		text = textUnhealthy
+	case errors.Is(err, errTooLate):
+		status, text = http.StatusGatewayTimeout, textTooLate
+	case errors.Is(err, errIdle):
+		status, text = http.StatusGatewayTimeout, textIdle
+	case x.r.Context().Err() != nil:
+		panic(http.ErrAbortHandler) // the client is gone; returning would be an answer
 	}
+	x.status, x.sent = status, int64(len(text))
+	answer(x.w, x.r, status, text)
 }

@@ -3,12 +3,12 @@
 //	agent ──proxy.Description──▶ dataplane ──one child for each proxy──▶ listeners
 //	a service ──▶ listener of an upstream ──mutual TLS──▶ listener for a service ──▶ the service
 //
-// A child (sidecar.go) prepares each description as a plan (package traffic), publishes it, and opens and closes listeners.
-// Connections run on goroutines, which read the newest plan (inbound*.go, outbound*.go). While the agent is away, the last plan stays
-// in force.
+// A child (sidecar.go) prepares each description as a plan (package traffic), publishes it, and opens and closes listeners (door.go).
+// Connections run on goroutines, which read the newest plan. They are passed on as a whole (tcp.go), or request by request (web.go, then
+// inbound.go or outbound.go, then relay.go). While the agent is away, the last plan stays in force.
 //
-// The actor stops in order: the listeners are closed, requests that are under way are answered within the drain time, and then the
-// rest is closed. A panic in one connection ends that connection.
+// The actor stops in order: the listeners are closed, requests and connections that are under way have the drain time to end, and then
+// the rest is closed. A panic in one connection ends that connection.
 package dataplane
 
 import (
@@ -38,7 +38,7 @@ type Config struct {
 	// Describe calls deliver with the description of a proxy, and with each newer one until ctx ends. Required.
 	Describe func(ctx context.Context, wanted proxy.Followed, deliver func(*proxy.Description))
 
-	Drain time.Duration // how long open connections have when the proxy stops
+	Drain time.Duration // how long open connections have when the proxy stops, or when an intention forbids them
 	// Certificates is the directory with the certificates that an ingress gateway would get from a secret service: NAME.crt and NAME.key.
 	Certificates string
 

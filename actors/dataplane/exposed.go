@@ -3,34 +3,24 @@ package dataplane
 import (
 	"cmp"
 	"net"
-	"net/http"
-	"net/http/httputil"
 
 	"github.com/actor-consul/consul/actors/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// exposedHandler passes on the requests for one path to the service.
-func (p *sidecar) exposedHandler(e traffic.Exposed) http.Handler {
-	forward := &httputil.ReverseProxy{
-		Transport: localTransport{p.stats.local, p.targets.local(p, proxy.UsesHTTP2(e.Protocol))}, FlushInterval: -1, BufferPool: buffers,
-		Rewrite: func(r *httputil.ProxyRequest) {
-			host := cmp.Or(p.active.Load().Service.Proxy.LocalServiceAddress, "127.0.0.1")
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", hostPort(host, e.LocalPathPort)
-			keep(r)
-		},
-		ErrorHandler: p.failed("an exposed path"),
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// exposedHandler passes on the requests for one path to the service. They do not count for local_limits: a check must get through.
+func (p *sidecar) exposedHandler(e traffic.Exposed) func(*exchange) {
+	return func(x *exchange) {
 		switch {
-		case e.AgentOnly && !p.fromAgent(r.RemoteAddr):
-			answer(w, r, http.StatusForbidden, textDenied)
-		case r.URL.Path != e.Path:
-			answer(w, r, http.StatusNotFound, "")
+		case e.AgentOnly && !p.fromAgent(x.r.RemoteAddr):
+			x.fail(errDenied)
+		case x.r.URL.Path != e.Path:
+			x.fail(errNoWay)
 		default:
-			forward.ServeHTTP(w, r)
+			delete(x.r.Header, traffic.CertHeader)
+			address := hostPort(cmp.Or(x.plan.Service.Proxy.LocalServiceAddress, "127.0.0.1"), e.LocalPathPort)
+			p.passToService(x, patience{answer: localTimeout}, nil, address, e.Protocol)
 		}
-	})
+	}
 }
 
 // fromAgent reports whether a client may be the agent of the proxy: it is on the same machine.

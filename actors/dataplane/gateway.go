@@ -2,15 +2,9 @@ package dataplane
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
-	"errors"
-	"log"
 	"net"
 	"net/http"
-	"strings"
-
-	"go.uber.org/zap"
+	"sync"
 
 	"github.com/actor-consul/consul/actors/dataplane/traffic"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -43,61 +37,19 @@ func gatewayOpenings(a *active) (all []opening) {
 	return all
 }
 
-// readyServer returns the server of the listener that says that a gateway runs.
-func (p *sidecar) readyServer() *http.Server {
+// readyPages returns those of the listener that says that a gateway runs.
+func readyPages() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("LIVE\n")) })
-	return &http.Server{Handler: mux, ReadHeaderTimeout: p.cfg.headTime(), IdleTimeout: idleTime, ErrorLog: log.New(debugWriter{p.log}, "", 0)}
+	return mux
 }
 
-// frontServer returns the server of requests to a front of a gateway.
-func (p *sidecar) frontServer(front string) *http.Server {
-	s := &http.Server{
-		ReadHeaderTimeout: p.cfg.headTime(), IdleTimeout: idleTime, MaxHeaderBytes: maxHeadBytes,
-		ErrorLog: log.New(debugWriter{p.log}, "", 0), Protocols: &http.Protocols{}, Handler: p.logged(p.frontHandler(front)),
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(ctx, visitorKey{}, &visitor{clientOf(c, nil), serverNameOf(c)})
-		},
-	}
-	s.Protocols.SetHTTP1(true)
-	s.Protocols.SetHTTP2(true) // ALPN decides
-	s.Protocols.SetUnencryptedHTTP2(true)
-	return s
-}
-
-// visitor is a client of a gateway.
-type visitor struct {
-	client        // empty if it has no certificate of the mesh
-	server string // the name for which it has asked
-}
-
-type visitorKey struct{}
-
-func serverNameOf(c net.Conn) string {
-	if secure, ok := c.(*tls.Conn); ok {
-		return secure.ConnectionState().ServerName
-	}
-	return ""
-}
-
-// serveFront accepts the clients of a front until the listener is closed.
-func (p *sidecar) serveFront(d *door, ln net.Listener) {
-	web := newHanded(ln.Addr())
-	go func() {
-		if err := d.web.Serve(web); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			p.log.Error("a listener serves no more requests", zap.String("address", d.address), zap.Error(err))
-		}
-	}()
-	defer web.Close()
-	p.acceptClients(ln, func(c net.Conn) bool { return p.enter(d.front, c, web) })
-}
-
-// enter finds the entrance for a client, and passes on its connection, or hands it to the server of requests.
-func (p *sidecar) enter(name string, c net.Conn, web *handed) bool {
+// enter finds the entrance for a client, and passes on its connection or its requests.
+func (p *sidecar) enter(name string, c net.Conn, web *web) {
 	now := p.active.Load()
 	front := now.Fronts[name]
 	if front == nil {
-		return false
+		return
 	}
 	some, all := front.Secure()
 	if some && !all {
@@ -105,89 +57,63 @@ func (p *sidecar) enter(name string, c net.Conn, web *handed) bool {
 		some = speaksTLS(opened, p.cfg.headTime())
 		c = opened
 	}
-	server := ""
+	from := &visitor{}
 	if some {
 		secure := p.secure(c, now.frontTLS(front))
 		if secure == nil {
-			return false
+			return
 		}
-		c, server = secure, secure.ConnectionState().ServerName
+		defer secure.Close()
+		c, from.server, from.secure, from.client = secure, secure.ConnectionState().ServerName, true, clientOf(secure, nil)
 	}
-	at := front.At(server)
-	switch {
+	switch at := front.At(from.server); {
 	case at == nil || (at.TLS == nil) == some:
-		return false
-	case at.Hosts != nil || at.Exit != nil && proxy.IsHTTP(at.Exit.Protocol):
-		return web.hand(c)
+	case at.Hosts != nil:
+		web.serve(c, from)
 	case at.To != nil:
-		p.outbound(at.To.ID, c)
+		p.outbound(at.To, c)
 	case at.Exit != nil:
-		p.leave(at.Exit, c)
+		p.leave(name, at.Exit, c, web, from)
 	}
-	return false
+}
+
+// entrance returns where the clients of a front get that ask for a server name. It is empty if there is none.
+func (a *active) entrance(front, server string) *traffic.Entrance {
+	if f := a.Fronts[front]; f != nil {
+		return cmp.Or(f.At(server), &traffic.Entrance{})
+	}
+	return &traffic.Entrance{}
 }
 
 // frontHandler passes on the requests of a gateway's clients.
-func (p *sidecar) frontHandler(name string) http.Handler {
-	forward := p.forwarder("the gateway's port " + name)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		from := r.Context().Value(visitorKey{}).(*visitor)
-		var at *traffic.Entrance
-		if front := p.active.Load().Fronts[name]; front != nil {
-			at = front.At(from.server)
-		}
-		switch {
-		case at != nil && at.Exit != nil:
-			p.leaveRequest(at.Exit, from, w, r, forward)
-		case at != nil && at.Hosts != nil:
-			if to := at.Hosts.Find(r.Host); to != nil {
-				passTo(to, w, r, forward)
-				return
+func (p *sidecar) frontHandler(name string) func(*exchange) {
+	side := sync.OnceValue(func() *side { return p.stats.http.side("ingress_upstream_"+name, "", "", "", "") })
+	return func(x *exchange) {
+		switch at := x.plan.entrance(name, x.from.server); {
+		case at.Exit != nil:
+			x.count(p.stats.through(p.stats.http, at.Exit, x.plan.Datacenter))
+			if request, ok := p.admitRequest(x, at.Exit.In, at.Exit.Protocol); ok {
+				p.pass(x, request, at.Exit.Way(), at.Exit.Target)
 			}
-			fallthrough
+		case at.Hosts != nil:
+			x.count(side())
+			p.passTo(x, at.Hosts.Find(x.r.Host))
 		default:
-			answer(w, r, http.StatusNotFound, "")
+			x.fail(errNoWay)
 		}
-	})
+	}
 }
 
-// leave passes on a connection to a service outside of the mesh, if its client may connect.
-func (p *sidecar) leave(e *traffic.Exit, c net.Conn) {
-	id := certsOf(c)[0].URIs[0] // the handshake has verified it
-	if caller, ok := e.In.Caller(id); !ok || !e.In.MayConnect(caller) {
-		p.log.Info("refused a connection: no intention allows it", zap.Stringer("source", id), zap.String("destination", e.In.Service))
+// leave passes on what a client sends to a service outside of the mesh, if the intentions of that service allow it.
+func (p *sidecar) leave(front string, e *traffic.Exit, c net.Conn, web *web, from *visitor) {
+	service := func(a *active) *traffic.Inbound {
+		return cmp.Or(a.entrance(front, from.server).Exit, &traffic.Exit{}).In
+	}
+	if proxy.IsHTTP(e.Protocol) {
+		defer p.supervise(c, from.id, service, (*traffic.Inbound).MaySendSome).end()
+		web.serve(c, from)
 		return
 	}
-	client := p.stats.tcp.side(toUpstream, e.In.Service, p.active.Load().Datacenter, "default", "default").measure(c)
-	defer client.Close()
-	remote, end, err := p.connectTo(e.Way(), e.Target)
-	if err != nil {
-		client.side.noRoute.Inc()
-		p.log.Info("a service outside of the mesh cannot be reached", zap.String("service", e.In.Service), zap.Error(err))
-		return
-	}
-	defer end()
-	defer remote.Close()
-	join(client, remote)
-}
-
-// leaveRequest passes on a request to a service outside of the mesh, if its client may send it.
-func (p *sidecar) leaveRequest(e *traffic.Exit, from *visitor, w http.ResponseWriter, r *http.Request, forward http.Handler) {
-	caller, ok := e.In.Caller(from.id)
-	request := requestOf(r)
-	if !ok || !e.In.MaySend(caller, request, p.tokensOf(e.In, r, request)) {
-		answer(w, r, http.StatusForbidden, textDenied)
-		return
-	}
-	p.nameCaller(r, from.client)
-	pass(w, r, request, e.Way(), e.Target, forward)
-}
-
-// nameCaller tells a service whose request it gets, unless the mesh must not say so.
-func (p *sidecar) nameCaller(r *http.Request, from client) {
-	if mesh := p.active.Load().Mesh; mesh != nil && mesh.HTTP != nil && mesh.HTTP.SanitizeXForwardedClientCert {
-		r.Header.Del(certHeader)
-		return
-	}
-	r.Header.Set(certHeader, strings.Join(append(r.Header.Values(certHeader), from.header), ",")) // one header: many services only read the first
+	side := p.stats.through(p.stats.tcp, e, p.active.Load().Datacenter)
+	p.carryFrom(c, from.id, service, side, e.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(e.Way(), e.Target) })
 }

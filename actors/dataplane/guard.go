@@ -28,22 +28,24 @@ type guard struct {
 	open       atomic.Int64
 	mu         sync.Mutex
 	handshakes map[netip.Addr]int
+	admitted   map[*admission]bool
 }
 
-// admit counts a connection, and returns false if there are too many. Closing the result ends it.
-func (p *sidecar) admit(c net.Conn) (*guarded, bool) {
-	now := p.active.Load()
-	stall := stallTime
-	if !proxy.IsHTTP(now.Own.Protocol) {
-		stall = stallTimeOfRows
+// limited has a handler get only the connections that are within the limits for clients.
+func (p *sidecar) limited(handle func(net.Conn)) func(net.Conn) {
+	return func(c net.Conn) {
+		now := p.active.Load()
+		stall := stallTime
+		if !proxy.IsHTTP(now.Own.Protocol) {
+			stall = stallTimeOfRows
+		}
+		defer p.guard.open.Add(-1)
+		if limit := cmp.Or(now.Own.MaxInboundConnections, maxConnections); p.guard.open.Add(1) > int64(limit) {
+			p.log.Warn("refused a connection: the proxy has as many as max_inbound_connections allows", zap.Stringer("from", c.RemoteAddr()), zap.Int("limit", limit))
+			return
+		}
+		handle(&guarded{Conn: c, stall: stall})
 	}
-	limit := cmp.Or(now.Own.MaxInboundConnections, maxConnections)
-	if p.guard.open.Add(1) > int64(limit) {
-		p.guard.open.Add(-1)
-		p.log.Warn("refused a connection: the proxy has as many as max_inbound_connections allows", zap.Stringer("from", c.RemoteAddr()), zap.Int("limit", limit))
-		return nil, false
-	}
-	return &guarded{Conn: c, stall: stall, closed: sync.OnceFunc(func() { p.guard.open.Add(-1) })}, true
 }
 
 // shake counts the handshake with a client, and returns false if its address has too many.
@@ -73,9 +75,8 @@ func (g *guard) shake(c net.Conn) (done func(), ok bool) {
 // guarded is a connection that ends when its client takes no data for a long time.
 type guarded struct {
 	net.Conn
-	stall  time.Duration
-	fixed  atomic.Bool // somebody else has set a time limit
-	closed func()
+	stall time.Duration
+	fixed atomic.Bool // somebody else has set a time limit
 }
 
 // Write implements io.Writer.
@@ -98,8 +99,5 @@ func (c *guarded) SetDeadline(t time.Time) error {
 	return c.Conn.SetDeadline(t)
 }
 
-// Close implements io.Closer.
-func (c *guarded) Close() error {
-	c.closed()
-	return c.Conn.Close()
-}
+// NetConn returns the connection below.
+func (c *guarded) NetConn() net.Conn { return c.Conn }

@@ -12,8 +12,7 @@ func TestStalledClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		us, client := net.Pipe()
 		defer client.Close()
-		ended := 0
-		c := &guarded{Conn: us, stall: time.Minute, closed: func() { ended++ }}
+		c := &guarded{Conn: us, stall: time.Minute}
 		begun := time.Now()
 		if _, err := c.Write([]byte("x")); err == nil || time.Since(begun) != time.Minute {
 			t.Errorf("a write that nobody reads ends after %s with %v, want a minute", time.Since(begun), err)
@@ -22,9 +21,6 @@ func TestStalledClient(t *testing.T) {
 		begun = time.Now()
 		if _, err := c.Write([]byte("x")); err == nil || time.Since(begun) != time.Second {
 			t.Errorf("a write with a time limit ends after %s with %v, want a second", time.Since(begun), err)
-		}
-		if err := c.Close(); err != nil || ended != 1 {
-			t.Errorf("Close: %v, counted %d times", err, ended)
 		}
 	})
 }

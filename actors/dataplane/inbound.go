@@ -2,72 +2,57 @@ package dataplane
 
 import (
 	"net/http"
-	"net/http/httputil"
+	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/actors/dataplane/traffic"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // localTimeout is how long the service may take until it answers, as Envoy's default is.
 const localTimeout = 15 * time.Second
 
 // inboundHandler passes on requests to the service, if their client may send them.
-func (p *sidecar) inboundHandler(http2 bool) http.Handler {
-	forward := &httputil.ReverseProxy{
-		Transport: localTransport{p.stats.local, p.targets.local(p, http2)}, FlushInterval: -1, BufferPool: buffers,
-		Rewrite: func(r *httputil.ProxyRequest) {
-			_, address := p.active.Load().local()
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", connectionsTo(address)
-			keep(r)
-		},
-		ErrorHandler: p.failed("the service"),
+func (p *sidecar) inboundHandler() func(*exchange) {
+	return func(x *exchange) {
+		x.count(p.stats.inbound)
+		x.count(p.stats.inList)
+		own := &x.plan.Own
+		if _, ok := p.admitRequest(x, x.plan.In, own.Protocol); ok {
+			limits := patience{millisecondsOr(own.LocalRequestTimeoutMs, localTimeout), millisecondsOr(own.LocalIdleTimeoutMs, 0)}
+			p.passToService(x, limits, x.plan.Gate, x.plan.local(), own.Protocol)
+		}
 	}
-	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		now := p.active.Load()
-		client, _ := r.Context().Value(clientKey{}).(client)
-		caller, ok := now.In.Caller(client.id)
-		request := requestOf(r)
-		if !ok || !now.In.MaySend(caller, request, p.tokensOf(now.In, r, request)) {
-			answer(w, r, http.StatusForbidden, textDenied)
-			return
-		}
-		leave, ok := now.Gate.Enter(r.Context().Done())
-		if !ok {
-			p.stats.local.refused.Inc()
-			answerOverloaded(w, r)
-			return
-		}
-		defer leave()
-		_, address := now.local()
-		goesTo(r.Context(), address, "local_app")
-		limit := localTimeout
-		if ms := now.Own.LocalRequestTimeoutMs; ms != nil {
-			limit = time.Duration(*ms) * time.Millisecond
-		}
-		if now.Own.Protocol == "grpc" {
-			r.Header.Del(certHeader)
-		} else {
-			p.nameCaller(r, client)
-		}
-		r, answered := within(r, limit)
-		defer answered()
-		forward.ServeHTTP(onHeader{w, answered}, r)
+}
+
+func millisecondsOr(ms *int, otherwise time.Duration) time.Duration {
+	if ms == nil {
+		return otherwise
+	}
+	return time.Duration(*ms) * time.Millisecond
+}
+
+// passToService passes on a request to an address of the service of the proxy.
+func (p *sidecar) passToService(x *exchange, limits patience, gate *traffic.Gate, address, protocol string) {
+	x.upstream, x.cluster = address, localCluster
+	x.relay(limits, gate, p.stats.local, func(r *http.Request) (*reply, error) {
+		body, _ := repeatable(r, false)()
+		return p.targets.local(p).send(addressed(r, address, body), proxy.UsesHTTP2(protocol), p.stats.local)
 	})
-	sides := []*side{p.stats.inbound, p.stats.inList}
-	return observe(handler, func() []*side { return sides })
 }
 
-// onHeader calls a function when the answer begins.
-type onHeader struct {
-	http.ResponseWriter
-	begun func()
-}
-
-// WriteHeader implements http.ResponseWriter.
-func (w onHeader) WriteHeader(status int) {
-	if status >= 200 || status == http.StatusSwitchingProtocols {
-		w.begun()
+// admitRequest checks the intentions of a service, and tells the service whose request it gets. If ok is false, it has answered.
+func (p *sidecar) admitRequest(x *exchange, in *traffic.Inbound, protocol string) (request *traffic.Request, ok bool) {
+	request = requestOf(x.r)
+	if sender, ok := in.Sender(x.from.id, request); !ok || !in.MaySend(sender, request, p.tokensOf(in, x.r, request)) {
+		x.fail(errDenied)
+		return nil, false
 	}
-	w.ResponseWriter.WriteHeader(status)
+	h := x.r.Header
+	if mesh := x.plan.Mesh; protocol == "grpc" || mesh != nil && mesh.HTTP != nil && mesh.HTTP.SanitizeXForwardedClientCert {
+		delete(h, traffic.CertHeader)
+	} else { // one header: many services only read the first
+		h[traffic.CertHeader] = []string{strings.Join(append(h[traffic.CertHeader], x.from.header), ",")}
+	}
+	return request, true
 }
-
-// Unwrap lets http.ResponseController find what the writer can do.
-func (w onHeader) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -39,9 +39,10 @@ func (m *meshKit) dial(as string, port int) *tls.Conn {
 // and other clients notice nothing.
 func TestBadRequests(t *testing.T) {
 	local := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.Contains(r.URL.Path, "secret") {
-			t.Errorf("the service gets %s %s", r.Method, r.URL)
+		if strings.Contains(r.URL.Path, "secret") || r.Header["Upgrade"] != nil || r.Header["X-Forwarded-Client-Cert"] == nil {
+			t.Errorf("the service gets %s %s %v", r.Method, r.URL, r.Header)
 		}
+		_, _ = io.Copy(io.Discard, r.Body)
 		fmt.Fprint(w, "ok")
 	}, false)
 	free := ports(t, 3)
@@ -60,18 +61,24 @@ func TestBadRequests(t *testing.T) {
 	const last = "GET /last HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 	for name, tt := range map[string]struct{ input, want string }{
 		"two lengths":           {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nContent-Length: 40\r\n\r\nabc" + hidden, "400"},
-		"a length and chunks":   {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + hidden + last, "200 403 200"},
+		"a length and chunks":   {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + hidden + last, "400"},
 		"unknown encoding":      {"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: xchunked\r\n\r\n0\r\n\r\n" + hidden, "501"},
-		"folded header":         {"GET / HTTP/1.1\r\nHost: a\r\nX-A: b\r\n GET /secret HTTP/1.1\r\n\r\n" + last, "200 200"},
+		"folded header":         {"GET / HTTP/1.1\r\nHost: a\r\nX-A: b\r\n GET /secret HTTP/1.1\r\n\r\n" + last, "400"},
 		"folded first header":   {"GET / HTTP/1.1\r\n Host: a\r\n\r\n", "400"},
-		"obsolete line ends":    {"GET / HTTP/1.1\nHost: a\n\n" + hidden + last, "200 403 200"},
+		"obsolete line ends":    {"GET / HTTP/1.1\nHost: a\n\n" + hidden + last, "400"},
 		"carriage return alone": {"GET / HTTP/1.1\r\nHost: a\r\nX-A: b\rX-B: c\r\n\r\n" + hidden, "400"},
 		"space before a colon":  {"POST / HTTP/1.1\r\nHost: a\r\nContent-Length : 3\r\n\r\nabc" + hidden, "400"},
 		"oversized head":        {"GET / HTTP/1.1\r\nHost: a\r\nX-A: " + strings.Repeat("a", 80<<10) + "\r\n\r\n", "431"},
 		"no host":               {"GET / HTTP/1.1\r\n\r\n", "400"},
 		"slow head":             {"GET / HTTP/1.1\r\nHost: a\r\n", ""},
 		"no request":            {"\x00\x01\x02", ""},
-		"a tunnel":              {"CONNECT /secret HTTP/1.1\r\nHost: a\r\n\r\n" + last, "403 200"},
+		"a tunnel":              {"CONNECT /secret HTTP/1.1\r\nHost: a\r\n\r\n" + last, "400"},
+		"many headers":          {"GET / HTTP/1.1\r\nHost: a\r\n" + strings.Repeat("A: b\r\n", 300) + "\r\n", "431"},
+		"a broken chunk":        {"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\na\r\n0\r\n\r\n" + hidden, ""},
+		"a request in a body":   {"POST /secret HTTP/1.1\r\nHost: a\r\nContent-Length: 33\r\n\r\n" + hidden + last, "403 200"},
+		"a whole URL":           {"GET http://a/secret HTTP/1.1\r\nHost: a\r\n\r\n" + last, "403 200"},
+		"an upgrade to HTTP/2":  {"GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n" + hidden + last, "200 403 200"},
+		"removing the caller":   {"GET / HTTP/1.1\r\nHost: a\r\nConnection: X-Forwarded-Client-Cert\r\n\r\n" + last, "200 200"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := m.dial("web", free[0])

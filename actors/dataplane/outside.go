@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"net/http"
 	"time"
 
 	"github.com/actor-consul/consul/actors/dataplane/traffic"
@@ -18,19 +17,16 @@ func (p *sidecar) dialOutside(ctx context.Context, to *traffic.Target, address s
 			Enable: true, Idle: time.Duration(k.KeepAliveTime) * time.Second, Interval: time.Duration(k.KeepAliveInterval) * time.Second, Count: k.KeepAliveProbes,
 		}
 	}
-	side := p.stats.to(to)
 	plain, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
-		side.failed.Inc()
 		return nil, err
 	}
-	conn := side.measure(plain)
+	conn := p.stats.to(to).measure(plain)
 	if to.Outside.Link.CAFile == "" {
 		return conn, nil
 	}
 	secure, err := p.secureOutside(ctx, to, conn)
 	if err != nil {
-		side.failed.Inc()
 		conn.Close()
 		return nil, err
 	}
@@ -69,21 +65,4 @@ func (p *sidecar) secureOutside(ctx context.Context, to *traffic.Target, conn ne
 type outsideFiles struct {
 	ca  authorities
 	own keyPair
-}
-
-// transportOutside returns the connections for requests to instances outside of the mesh.
-func (p *sidecar) transportOutside(to *traffic.Target) *http.Transport {
-	made := &http.Transport{
-		Protocols: &http.Protocols{}, DisableCompression: true, MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: keptTime,
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			conn, err := p.dial(ctx, to, address)
-			if err != nil {
-				return nil, notConnected{err}
-			}
-			return conn, nil
-		},
-	}
-	made.Protocols.SetHTTP1(!to.Outside.HTTP2)
-	made.Protocols.SetUnencryptedHTTP2(to.Outside.HTTP2) // TLS, if there is any, is the business of dialOutside
-	return made
 }

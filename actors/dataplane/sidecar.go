@@ -1,10 +1,8 @@
 package dataplane
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"runtime/debug"
 	"sync"
@@ -31,12 +29,15 @@ type sidecar struct {
 	stats   *stats         // set before the first listener is open
 	files   sync.Map       // *outsideFiles, by their paths
 
+	connections listener.InFlight
+	unbound     messages.Published[[]string] // why listeners are not open
+	ctx         context.Context              // ends when the proxy has stopped
+
 	// ----
 
 	name     string
 	admin    *admin
 	followed proxy.Followed
-	ctx      context.Context // ends when the proxy stops
 	cancel   context.CancelFunc
 	doors    map[string]*door // by what they are for, see opening
 	retry    listener.Retry
@@ -63,16 +64,17 @@ func (p *sidecar) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		p.ctx, p.cancel = context.WithCancel(context.Background())
+		p.admin.proxies.Store(p.name, p)
 		root, self := ctx.ActorSystem().Root, ctx.Self()
 		p.cfg.Describe(p.ctx, p.followed, func(d *proxy.Description) { root.Send(self, &described{d}) })
 	case *described:
 		p.use(ctx, msg.description)
 	case *retryBind:
 		p.open(ctx)
-	case *actor.Stopping, *actor.Restarting:
-		p.retry.Stop()
-		p.admin.proxies.Delete(p.name)
-		p.close()
+	case *actor.Stopping:
+		p.close()()
+	case *actor.Restarting:
+		go p.close()() // the successor listens meanwhile
 	case *actor.Stopped, *actor.DeadLetterResponse:
 	default:
 		p.log.Warn("unexpected message", zap.String("type", fmt.Sprintf("%T", msg)))
@@ -103,125 +105,29 @@ func (p *sidecar) use(ctx actor.Context, d *proxy.Description) {
 		p.log.Warn("a part of the configuration is left out", zap.Error(problem))
 	}
 	p.active.Publish(next)
-	p.admin.proxies.Store(p.name, shown{d, p.stats})
+	p.review(next)
 	if last == nil {
 		p.log.Info("the proxy is configured", zap.String("service", next.Name()), zap.Int("upstreams", len(next.Upstreams)))
 	}
 	p.open(ctx)
 }
 
-// door is an open listener.
-type door struct {
-	opening
-	ln    net.Listener
-	serve func(net.Listener) // until the listener is closed
-	web   *http.Server       // nil: it passes on connections
-}
-
-// opening says what a listener is for. Another value needs another listener.
-type opening struct {
-	upstream string // the ID; "": it is the one for the service
-	network  string
-	address  string
-	protocol string
-	exposed  traffic.Exposed // set if it is for one path of the service
-	front    string          // set if it is a listener of a gateway: its name in the plan
-}
-
-// metricsProtocol marks the listener that shows metrics.
-const metricsProtocol = "metrics"
-
-// openings returns the listeners that a plan needs.
-func openings(a *active) []opening {
-	if a.In == nil {
-		return gatewayOpenings(a)
-	}
-	host := cmp.Or(a.Own.BindAddress, a.Service.Address, "0.0.0.0")
-	all := []opening{{network: "tcp", address: hostPort(host, cmp.Or(a.Own.BindPort, a.Service.Port)), protocol: a.Own.Protocol}}
-	if a.Own.BindPort == 0 && a.Service.Port == 0 {
-		all = nil // it only has upstreams
-	}
-	for _, e := range a.Exposed {
-		all = append(all, opening{network: "tcp", address: hostPort(host, e.ListenerPort), protocol: e.Protocol, exposed: e})
-	}
-	if at := a.Own.PrometheusBindAddr; at != "" {
-		all = append(all, opening{network: "tcp", address: at, protocol: metricsProtocol})
-	}
-	for id, u := range a.Upstreams {
-		switch s := u.Settings; {
-		case s.LocalBindSocketPath != "":
-			all = append(all, opening{upstream: id, network: "unix", address: s.LocalBindSocketPath, protocol: u.Protocol})
-		case s.LocalBindPort != 0:
-			all = append(all, opening{upstream: id, network: "tcp", address: hostPort(cmp.Or(s.LocalBindAddress, "127.0.0.1"), s.LocalBindPort), protocol: u.Protocol})
-		}
-	}
-	return all
-}
-
-// open opens the listeners that the newest plan needs and that are not open, and closes the others.
-func (p *sidecar) open(ctx actor.Context) {
-	needed := map[string]bool{}
-	var failure error
-	for _, o := range openings(p.active.Load()) {
-		key := o.network + " " + o.address
-		needed[key] = true
-		if d := p.doors[key]; d != nil && d.opening == o {
-			continue
-		} else if d != nil {
-			p.shut(key)
-		}
-		ln, err := listener.Listen(messages.Listener{Network: o.network, Address: o.address}, listener.SocketFile{})
-		if err != nil {
-			failure = fmt.Errorf("%s cannot be bound: %w", o.address, err)
-			continue
-		}
-		p.log.Info("listening", zap.String("address", o.address), zap.String("for", cmp.Or(o.upstream, o.front, "the service")), zap.String("protocol", o.protocol))
-		d := p.newDoor(o, ln)
-		p.doors[key] = d
-		go d.serve(ln)
-	}
+// close ends the proxy. The result waits until its connections have ended or the drain time is over, and closes the rest.
+func (p *sidecar) close() (drain func()) {
+	p.retry.Stop()
+	p.admin.proxies.CompareAndDelete(p.name, p)
 	for key := range p.doors {
-		if !needed[key] {
-			p.shut(key)
+		p.shut(key)
+	}
+	return func() {
+		_, ended := p.connections.Idle()
+		select {
+		case <-ended:
+		case <-time.After(p.cfg.Drain):
 		}
+		p.cancel()
+		p.targets.close()
 	}
-	if failure != nil {
-		p.log.Warn("an address cannot be bound; trying again", zap.Duration("every", bindRetry), zap.Error(failure))
-		p.retry.Schedule(ctx, &retryBind{})
-	}
-}
-
-// shut closes a listener. Its open connections go on, but take no further request.
-func (p *sidecar) shut(key string) {
-	d := p.doors[key]
-	delete(p.doors, key)
-	_ = d.ln.Close()
-	if d.web != nil {
-		go p.drain(d.web)
-	}
-}
-
-func (p *sidecar) drain(web *http.Server) {
-	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.Drain)
-	defer cancel()
-	if web.Shutdown(ctx) != nil {
-		_ = web.Close()
-	}
-}
-
-// close ends the proxy, and returns when its connections have ended or the drain time is over.
-func (p *sidecar) close() {
-	var ended sync.WaitGroup
-	for key, d := range p.doors {
-		delete(p.doors, key)
-		_ = d.ln.Close()
-		if d.web != nil {
-			ended.Go(func() { p.drain(d.web) })
-		}
-	}
-	ended.Wait()
-	p.cancel()
-	p.targets.close()
 }
 
 // protect ends only the connection that panics.

@@ -1,7 +1,7 @@
 package dataplane
 
 import (
-	"log"
+	"cmp"
 	"net"
 	"net/http"
 	"strconv"
@@ -22,6 +22,8 @@ type stats struct {
 	cluster                *family // by where requests and connections go
 	local, inbound, inList *side   // the service, and the listener for it
 	clusters, upstreams    sync.Map
+	// The connections without HTTP: to the service from the mesh, and from outside of it; from the service to addresses outside of the mesh.
+	accepted, permitted, escaped func() *side
 }
 
 var (
@@ -47,8 +49,12 @@ func newStats(service, datacenter string) *stats {
 	s.listener = newFamily(r, "envoy_listener_http_downstream", []string{"envoy_http_conn_manager_prefix"})
 	s.tcp = newFamily(r, "envoy_tcp_downstream", append([]string{"envoy_tcp_prefix"}, upstreamLabels...))
 	s.cluster = newFamily(r, "envoy_cluster_upstream", clusterLabels)
-	s.local = s.cluster.side("local_app", "", "", "", "", "", "", "", "")
+	s.local = s.cluster.side(localCluster, "", "", "", "", "", "", "", "")
 	s.inbound, s.inList = s.http.side(publicListener, "", "", "", ""), s.listener.side(publicListener)
+	listener := func(name string) func() *side {
+		return sync.OnceValue(func() *side { return s.tcp.side(name, "", "", "", "") })
+	}
+	s.accepted, s.permitted, s.escaped = listener(publicListener), listener("permissive_"+publicListener), listener(toUpstream)
 	live := prometheus.NewGauge(prometheus.GaugeOpts{Name: "envoy_server_live", Help: "1 while the proxy runs"})
 	live.Set(1)
 	r.MustRegister(live)
@@ -60,11 +66,11 @@ func (s *stats) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
-// metricsServer returns the server of the listener that only shows metrics.
-func (p *sidecar) metricsServer() *http.Server {
+// metricsPages returns those of the listener that only shows metrics.
+func (p *sidecar) metricsPages() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", p.stats)
-	return &http.Server{Handler: mux, ReadHeaderTimeout: p.cfg.headTime(), IdleTimeout: idleTime, ErrorLog: log.New(debugWriter{p.log}, "", 0)}
+	return mux
 }
 
 // to returns the metrics of a target. Its server name is SERVICE.NAMESPACE.DATACENTER.internal.TRUSTDOMAIN, after a subset if there is one.
@@ -72,34 +78,49 @@ func (s *stats) to(t *traffic.Target) *side {
 	if have, ok := s.clusters.Load(t.SNI); ok {
 		return have.(*side)
 	}
-	target, domain, _ := strings.Cut(t.SNI, ".internal.")
+	target, routing, domain := t.SNI, "", ""
+	for _, kind := range []string{"internal", "external", "query"} {
+		if before, after, found := strings.Cut(t.SNI, "."+kind+"."); found {
+			target, routing, domain = before, kind, after
+		}
+	}
 	parts := strings.Split(target, ".")
 	subset := ""
-	if len(parts) > 3 {
-		subset, parts = parts[0], parts[1:]
+	switch {
+	case len(parts) < 4:
+	case routing == "external": // SERVICE.NAMESPACE.PARTITION.PEER
+		parts[2] = ""
+	default:
+		subset, parts = strings.Join(parts[:len(parts)-3], "."), parts[len(parts)-3:]
 	}
-	for len(parts) < 3 { // a prepared query has no name
+	for len(parts) < 3 {
 		parts = append(parts, "")
 	}
 	trust, _, _ := strings.Cut(domain, ".")
-	made := s.cluster.side(parts[0], parts[0], subset, parts[1], parts[2], "internal", trust, target, target+".internal."+trust)
+	made := s.cluster.side(parts[0], parts[0], subset, parts[1], parts[2], routing, trust, target, target+"."+routing+"."+trust)
 	kept, _ := s.clusters.LoadOrStore(t.SNI, made)
 	return kept.(*side)
 }
 
 // by returns the metrics of the listener for an upstream.
 func (s *stats) by(f *family, u *traffic.Upstream, datacenter string) *side {
+	return s.upstream(f, u.Settings.DestinationName, cmp.Or(u.Settings.Datacenter, datacenter))
+}
+
+// through returns the metrics of a terminating gateway for a service behind it.
+func (s *stats) through(f *family, e *traffic.Exit, datacenter string) *side {
+	return s.upstream(f, e.In.Service, datacenter)
+}
+
+func (s *stats) upstream(f *family, service, datacenter string) *side {
 	type key struct {
 		*family
-		id string
+		service, datacenter string
 	}
-	if have, ok := s.upstreams.Load(key{f, u.ID}); ok {
-		return have.(*side)
+	kept, known := s.upstreams.Load(key{f, service, datacenter})
+	if !known {
+		kept, _ = s.upstreams.LoadOrStore(key{f, service, datacenter}, f.side(toUpstream, service, datacenter, "default", "default"))
 	}
-	if u.Settings.Datacenter != "" {
-		datacenter = u.Settings.Datacenter
-	}
-	kept, _ := s.upstreams.LoadOrStore(key{f, u.ID}, f.side(toUpstream, u.Settings.DestinationName, datacenter, "default", "default"))
 	return kept.(*side)
 }
 
@@ -146,6 +167,7 @@ type side struct {
 	classes      [6]prometheus.Counter // by the first digit of the status
 	codes        *prometheus.CounterVec
 	values       []string
+	byStatus     sync.Map // the counters of codes
 }
 
 func (f *family) side(values ...string) *side {
@@ -171,10 +193,18 @@ func (s *side) begin() (end func(status int)) {
 		if class := status / 100; class > 0 && class < len(s.classes) {
 			s.completed.Inc()
 			s.classes[class].Inc()
-			s.codes.WithLabelValues(append([]string{strconv.Itoa(status)}, s.values...)...).Inc()
+			s.code(status).Inc()
 			s.time.Observe(float64(time.Since(begun).Microseconds()) / 1000)
 		}
 	}
+}
+
+func (s *side) code(status int) prometheus.Counter {
+	counter, known := s.byStatus.Load(status)
+	if !known {
+		counter, _ = s.byStatus.LoadOrStore(status, s.codes.WithLabelValues(append([]string{strconv.Itoa(status)}, s.values...)...))
+	}
+	return counter.(prometheus.Counter)
 }
 
 // measure counts a connection until it is closed, and its bytes.
@@ -204,82 +234,11 @@ func (m *measured) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// CloseWrite ends what is written, and lets the other side go on.
-func (m *measured) CloseWrite() error {
-	if w, ok := m.Conn.(closeWriter); ok {
-		return w.CloseWrite()
-	}
-	return m.Close()
-}
+// NetConn returns the connection below.
+func (m *measured) NetConn() net.Conn { return m.Conn }
 
 // Close implements io.Closer.
 func (m *measured) Close() error {
 	m.closed()
 	return m.Conn.Close()
-}
-
-// observed notes the status of an answer and its length.
-type observed struct {
-	http.ResponseWriter
-	status int
-	bytes  int64
-}
-
-// WriteHeader implements http.ResponseWriter.
-func (o *observed) WriteHeader(status int) {
-	if o.status < 200 {
-		o.status = status
-	}
-	o.ResponseWriter.WriteHeader(status)
-}
-
-// Write implements io.Writer.
-func (o *observed) Write(data []byte) (int, error) {
-	if o.status < 200 {
-		o.status = http.StatusOK
-	}
-	n, err := o.ResponseWriter.Write(data)
-	o.bytes += int64(n)
-	return n, err
-}
-
-// Unwrap lets http.ResponseController find what the writer can do.
-func (o *observed) Unwrap() http.ResponseWriter { return o.ResponseWriter }
-
-// observe counts the requests to a handler.
-func observe(next http.Handler, sides func() []*side) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		o := &observed{ResponseWriter: w}
-		for _, s := range sides() {
-			end := s.begin()
-			defer func() { end(o.status) }()
-		}
-		next.ServeHTTP(o, r)
-		if o.status == 0 {
-			o.status = http.StatusOK // the server says that for a handler that says nothing
-		}
-	})
-}
-
-// counted sends a request, and counts it for where it goes.
-func counted(s *side, send func() (*http.Response, error)) (*http.Response, error) {
-	end := s.begin()
-	resp, err := send()
-	if err != nil {
-		end(http.StatusServiceUnavailable)
-		return nil, err
-	}
-	resp.Body = &countedBody{resp.Body, sync.OnceFunc(func() { end(resp.StatusCode) })}
-	return resp, nil
-}
-
-// localTransport sends requests to the service.
-type localTransport struct {
-	*side
-	http.RoundTripper
-}
-
-// RoundTrip implements http.RoundTripper.
-func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	return counted(t.side, func() (*http.Response, error) { return t.RoundTripper.RoundTrip(r) })
 }

@@ -5,20 +5,15 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/dataplane/traffic"
-	"github.com/actor-consul/consul/actors/listener"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 const (
@@ -28,84 +23,34 @@ const (
 	maxTries = 3
 )
 
-func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
-
-// newDoor returns a listener with what it does.
-func (p *sidecar) newDoor(o opening, ln net.Listener) *door {
-	d := &door{opening: o, ln: ln}
-	switch {
-	case o.front != "":
-		d.web = p.frontServer(o.front)
-		d.serve = func(ln net.Listener) { p.serveFront(d, ln) }
-	case o.protocol == readyProtocol:
-		d.web = p.readyServer()
-		d.serve = func(ln net.Listener) { _ = d.web.Serve(ln) }
-	case o.protocol == metricsProtocol:
-		d.web = p.metricsServer()
-		d.serve = func(ln net.Listener) { _ = d.web.Serve(ln) } // until it is closed
-	case o.protocol != "tcp" && proxy.IsHTTP(o.protocol):
-		d.web = p.webServer(o)
-		d.serve = func(ln net.Listener) { p.serveWeb(d, ln) }
-	case o.upstream == "":
-		d.serve = func(ln net.Listener) { p.acceptClients(ln, p.inbound) }
-	default:
-		d.serve = func(ln net.Listener) {
-			p.accept(ln, func(c net.Conn) bool {
-				p.outbound(o.upstream, c)
-				return false
-			})
+// inbound serves a client of the service. web is nil if the service takes no requests. A client that sends none is served as if the
+// protocol was tcp: its connection is passed on as a whole, if that is allowed.
+func (p *sidecar) inbound(c net.Conn, web *web) {
+	now := p.active.Load()
+	if port := now.Permissive(); port != 0 && int(originalDestination(c).Port()) == port {
+		p.carry(c, p.stats.permitted(), localCluster, p.connectLocal)
+		return
+	}
+	secure, id := p.handshake(c)
+	if secure == nil {
+		return
+	}
+	defer secure.Close()
+	service := func(a *active) *traffic.Inbound { return a.In }
+	if c = secure; web != nil {
+		opened := peek(secure)
+		if c = opened; speaksHTTP(opened, p.cfg.headTime()) {
+			defer p.supervise(c, id, service, (*traffic.Inbound).MaySendSome).end()
+			web.serve(c, &visitor{client: clientOf(c, now.id)})
+			return
 		}
 	}
-	return d
-}
-
-// acceptClients does what accept does, for the clients of the service. Those beyond the limits are closed.
-func (p *sidecar) acceptClients(ln net.Listener, handle func(net.Conn) (handed bool)) {
-	p.accept(ln, func(c net.Conn) bool {
-		client, ok := p.admit(c)
-		if !ok {
-			return false
-		}
-		handed := false
-		defer func() {
-			if !handed {
-				client.Close()
-			}
-		}()
-		handed = handle(client)
-		return handed
-	})
-}
-
-// accept calls handle for each connection, on a goroutine of its own. handle returns true if somebody else goes on with the connection.
-func (p *sidecar) accept(ln net.Listener, handle func(net.Conn) (handed bool)) {
-	listener.Accept(p.ctx, ln, p.log, func(c net.Conn) {
-		go func() {
-			defer p.protect()
-			stop := context.AfterFunc(p.ctx, func() { c.Close() })
-			handed := false
-			defer func() {
-				stop()
-				if !handed {
-					c.Close()
-				}
-			}()
-			handed = handle(c)
-		}()
-	})
-}
-
-// inbound passes on a connection to the service, if its client may connect.
-func (p *sidecar) inbound(c net.Conn) bool {
-	if secure, id := p.handshake(c); secure != nil {
-		p.admitConnection(secure, id)
-	}
-	return false
+	p.carryFrom(c, id, service, p.stats.accepted(), localCluster, p.connectLocal)
 }
 
 // handshake returns the connection to a client, and its identity, or nil if it has none in this mesh.
 func (p *sidecar) handshake(c net.Conn) (*tls.Conn, *url.URL) {
-	secure := p.secure(c, p.serverTLS())
+	secure := p.secure(c, p.active.Load().inboundTLS)
 	if secure == nil {
 		return nil, nil
 	}
@@ -120,7 +65,7 @@ func (p *sidecar) secure(c net.Conn, config *tls.Config) *tls.Conn {
 		return nil
 	}
 	defer done()
-	secure := tls.Server(c, config)
+	secure := tls.Server(&gathering{Conn: c}, config)
 	ctx, cancel := context.WithTimeout(p.ctx, handshakeTime)
 	defer cancel()
 	if err := secure.HandshakeContext(ctx); err != nil {
@@ -130,92 +75,129 @@ func (p *sidecar) secure(c net.Conn, config *tls.Config) *tls.Conn {
 	return secure
 }
 
-// admitConnection passes on a connection whose requests nobody looks at, if its client may connect.
-func (p *sidecar) admitConnection(c net.Conn, id *url.URL) {
-	in := p.active.Load().In
-	caller, ok := in.Caller(id)
-	if !ok || !in.MayConnect(caller) {
-		p.log.Info("refused a connection: no intention allows it", zap.Stringer("source", id), zap.String("destination", in.Service))
-		return
-	}
-	leave, ok := p.active.Load().Gate.Enter(p.ctx.Done())
-	if !ok {
-		p.log.Info("refused a connection: the service has the maximum of local_limits", zap.Stringer("source", id))
-		return
-	}
-	defer leave()
-	local, err := p.dialLocal(p.ctx, "", "")
-	if err != nil {
-		p.log.Warn("the service does not accept connections", zap.Error(err))
-		return
-	}
-	defer local.Close()
-	client := p.stats.tcp.side(publicListener, "", "", "", "").measure(c)
+// connector opens the connection to which that of a client is passed on. end has to be called after it.
+type connector func() (conn net.Conn, end func(), err error)
+
+// carry passes on a connection whose requests nobody looks at. cluster is the name of where it goes, for logs.
+func (p *sidecar) carry(c net.Conn, side *side, cluster string, connect connector) {
+	client, line := side.measure(c), &access{begun: time.Now(), conn: c, cluster: cluster}
 	defer client.Close()
-	join(client, local)
+	defer func() { p.active.Load().access.write(line) }()
+	remote, end, err := connect()
+	if line.err = err; err != nil {
+		if !errors.Is(err, errDenied) {
+			side.noRoute.Inc()
+			p.log.Info("a connection cannot be passed on", zap.String("to", cluster), zap.Error(err))
+		}
+		return
+	}
+	defer end()
+	defer remote.Close()
+	defer context.AfterFunc(p.ctx, func() { remote.Close() })()
+	line.upstream = remote.RemoteAddr().String()
+	received, sent := join(client, remote)
+	line.received.Store(received)
+	line.sent = sent
 }
 
-// dialLocal connects to the service of the proxy, or to another port of it. The arguments are those of http.Transport.
-func (p *sidecar) dialLocal(ctx context.Context, network, address string) (net.Conn, error) {
+// carryFrom does what carry does for a client of the mesh, as long as the intentions of a service allow it.
+func (p *sidecar) carryFrom(c net.Conn, id *url.URL, service func(*active) *traffic.Inbound, side *side, cluster string, connect connector) {
+	admitted := p.supervise(c, id, service, (*traffic.Inbound).MayConnect)
+	defer admitted.end()
+	if !admitted.atFirst {
+		p.log.Info("refused a connection: no intention allows it", zap.Stringer("source", id), zap.String("to", cluster))
+		connect = refusing(errDenied)
+	}
+	p.carry(c, side, cluster, connect)
+}
+
+func refusing(err error) connector {
+	return func() (net.Conn, func(), error) { return nil, nil, err }
+}
+
+// localCluster is the name of the service of the proxy in logs and metrics, as in Envoy.
+const localCluster = "local_app"
+
+// connectLocal connects to the service of the proxy, within local_limits.
+func (p *sidecar) connectLocal() (net.Conn, func(), error) {
 	now := p.active.Load()
-	if address == "" || address == onlyService+":80" {
-		network, address = now.local()
+	leave, ok := now.Gate.Enter(p.ctx.Done())
+	if !ok {
+		return nil, nil, errOverloaded
+	}
+	conn, err := p.dialLocal(p.ctx, now.local())
+	if err != nil {
+		leave()
+		return nil, nil, err
+	}
+	return conn, leave, nil
+}
+
+// dialLocal connects to a port of the service of the proxy, or to its socket.
+func (p *sidecar) dialLocal(ctx context.Context, address string) (net.Conn, error) {
+	now, network := p.active.Load(), "tcp"
+	if address == localSocket {
+		network, address = "unix", now.Service.Proxy.LocalServiceSocketPath
 	}
 	d := net.Dialer{Timeout: time.Duration(now.Own.LocalConnectTimeoutMs) * time.Millisecond}
 	conn, err := d.DialContext(ctx, network, address)
 	if err != nil {
 		p.stats.local.failed.Inc()
-		return nil, err
+		return nil, notConnected{err}
 	}
 	return p.stats.local.measure(conn), nil
 }
 
+// localSocket stands for the address of a service that has no port, but a socket.
+const localSocket = "socket:0"
+
 // local returns the address of the service of the proxy.
-func (a *active) local() (network, address string) {
-	config := a.Service.Proxy
+func (a *active) local() string {
+	config := &a.Service.Proxy
 	if config.LocalServiceSocketPath != "" {
-		return "unix", config.LocalServiceSocketPath
+		return localSocket
 	}
-	return "tcp", hostPort(cmp.Or(config.LocalServiceAddress, "127.0.0.1"), config.LocalServicePort)
+	return hostPort(cmp.Or(config.LocalServiceAddress, "127.0.0.1"), config.LocalServicePort)
 }
 
-// outbound passes on a connection of the service to an instance of an upstream.
-func (p *sidecar) outbound(upstream string, c net.Conn) {
-	now := p.active.Load()
-	u := now.Upstreams[upstream]
+// outboundOrRequests serves a connection to an upstream whose protocol has requests, also if the client sends none.
+func (p *sidecar) outboundOrRequests(u *traffic.Upstream, c net.Conn, web *web, from *visitor) {
+	if opened := peek(c); speaksHTTP(opened, p.cfg.headTime()) {
+		web.serve(opened, from)
+	} else {
+		p.outbound(u, opened)
+	}
+}
+
+// outbound passes on a connection to an instance of an upstream. u is nil if the upstream was removed just now.
+func (p *sidecar) outbound(u *traffic.Upstream, c net.Conn) {
 	if u == nil {
 		return
 	}
-	side := p.stats.by(p.stats.tcp, u, now.Datacenter)
-	client := side.measure(c)
-	defer client.Close()
-	remote, end, err := p.connect(u)
-	if err != nil {
-		side.noRoute.Inc()
-		p.log.Info("an upstream cannot be reached", zap.String("upstream", upstream), zap.Error(err))
+	side := p.stats.by(p.stats.tcp, u, p.active.Load().Datacenter)
+	way, ok := u.Way(&traffic.Request{Header: http.Header{}}, rand.IntN)
+	target := u.Target(way, time.Now())
+	if !ok || target == nil {
+		p.carry(c, side, u.ID, refusing(errNoWay))
 		return
 	}
-	defer end()
-	defer remote.Close()
-	join(client, remote)
+	p.carry(c, side, target.SNI, func() (net.Conn, func(), error) { return p.connectTo(way, target) })
 }
 
 var (
+	errDenied     = errors.New("no intention allows it")
 	errNoWay      = errors.New("no route leads to a target")
 	errUnhealthy  = errors.New("no instance is healthy")
-	errOverloaded = errors.New("there are as many connections or requests as the limits of the upstream allow")
+	errOverloaded = errors.New("there are as many connections or requests as the limits allow")
 )
 
-// connect connects to an instance of an upstream, and tries others if that fails. end has to be called after the connection.
-func (p *sidecar) connect(u *traffic.Upstream) (conn net.Conn, end func(), err error) {
-	way, ok := u.Way(&traffic.Request{Header: http.Header{}}, rand.IntN)
-	if !ok {
-		return nil, nil, errNoWay
-	}
-	return p.connectTo(way, u.Target(way, time.Now()))
-}
+// notConnected says that there was no connection, so that an instance has got nothing.
+type notConnected struct{ error }
 
-// connectTo connects to an instance of a target, as connect does.
+// Unwrap returns why.
+func (e notConnected) Unwrap() error { return e.error }
+
+// connectTo connects to an instance of a target, and tries others if that fails. end has to be called after the connection.
 func (p *sidecar) connectTo(way traffic.Way, target *traffic.Target) (conn net.Conn, end func(), err error) {
 	if target == nil {
 		return nil, nil, errNoWay
@@ -253,45 +235,31 @@ func choiceOf(way traffic.Way, target *traffic.Target) traffic.Choice {
 
 // dial connects to an instance of a target, and checks who answers. protocols are those that it may choose from.
 func (p *sidecar) dial(ctx context.Context, target *traffic.Target, address string, protocols ...string) (net.Conn, error) {
+	conn, err := p.dialTarget(ctx, target, address, protocols)
+	if err != nil {
+		p.stats.to(target).failed.Inc()
+		return nil, notConnected{err}
+	}
+	return conn, nil
+}
+
+func (p *sidecar) dialTarget(ctx context.Context, target *traffic.Target, address string, protocols []string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, target.ConnectTimeout)
 	defer cancel()
 	if target.Outside != nil {
 		return p.dialOutside(ctx, target, address)
 	}
 	var d net.Dialer
-	side := p.stats.to(target)
 	plain, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
-		side.failed.Inc()
 		return nil, err
 	}
-	conn, config := side.measure(plain), p.clientTLS(target)
+	conn, config := p.stats.to(target).measure(plain), p.active.Load().clientTLS(target)
 	config.NextProtos = protocols
-	secure := tls.Client(conn, config)
+	secure := tls.Client(&gathering{Conn: conn}, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		side.failed.Inc()
 		conn.Close()
 		return nil, err
 	}
 	return secure, nil
-}
-
-// closeWriter is a connection of which one direction can end.
-type closeWriter interface{ CloseWrite() error }
-
-// join copies both ways until both have ended.
-func join(a, b net.Conn) {
-	var both sync.WaitGroup
-	pass := func(to, from net.Conn) {
-		_, err := io.Copy(to, from)
-		if w, ok := to.(closeWriter); ok && err == nil {
-			_ = w.CloseWrite()
-			return
-		}
-		to.Close()
-		from.Close()
-	}
-	both.Go(func() { pass(a, b) })
-	pass(b, a)
-	both.Wait()
 }

@@ -1,144 +1,111 @@
 package dataplane
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"log"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/dataplane/http1"
 	"github.com/actor-consul/consul/actors/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// The limits for clients.
-const (
-	idleTime     = 5 * time.Minute
-	maxHeadBytes = 60 << 10 // as Envoy
-)
+// idleTime is how long a client may send nothing: between its requests, and within a body.
+const idleTime = 5 * time.Minute
 
-// webServer returns the server of a listener for requests: for those to the service, or for those to an upstream.
-func (p *sidecar) webServer(o opening) *http.Server {
-	s := &http.Server{
-		ReadHeaderTimeout: p.cfg.headTime(), IdleTimeout: idleTime, MaxHeaderBytes: maxHeadBytes,
-		ErrorLog: log.New(debugWriter{p.log}, "", 0), Protocols: &http.Protocols{},
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			if o.upstream != "" {
-				return ctx
-			}
-			return context.WithValue(ctx, clientKey{}, clientOf(c, p.active.Load().id))
-		},
-	}
-	s.Protocols.SetHTTP1(true)
-	s.Protocols.SetHTTP2(proxy.UsesHTTP2(o.protocol))
-	s.Protocols.SetUnencryptedHTTP2(proxy.UsesHTTP2(o.protocol))
-	switch {
-	case o.exposed.ListenerPort != 0:
-		s.Handler = p.exposedHandler(o.exposed)
-	case o.upstream != "":
-		s.Handler = p.outboundHandler(o.upstream)
-	default:
-		s.Handler = p.inboundHandler(proxy.UsesHTTP2(o.protocol))
-	}
-	s.Handler = p.logged(s.Handler)
-	return s
+// web serves the requests of a listener, in the version of HTTP that each client speaks.
+type web struct {
+	ctx context.Context // ends when the proxy has stopped
+	one *http1.Server
+	two func() *handed // starts the server for HTTP/2 when the first client needs it
 }
 
-// serveWeb serves requests. A client that speaks something else is served as if the protocol was tcp: its connection is passed on as a
-// whole, if that is allowed.
-func (p *sidecar) serveWeb(d *door, ln net.Listener) {
-	web := newHanded(ln.Addr())
+// visitor is what is known about the connection of a request.
+type visitor struct {
+	client   // empty if it has no certificate of the mesh
+	conn     net.Conn
+	secure   bool           // it has TLS to a gateway
+	server   string         // the name for which it has asked there
+	original netip.AddrPort // where it went before it was redirected to the proxy
+}
+
+type visitorKey struct{}
+
+// newWeb returns the server of requests that are passed on. open ends with the listener.
+func (p *sidecar) newWeb(open context.Context, handle func(*exchange)) *web {
+	return p.newPages(open, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		from := r.Context().Value(visitorKey{}).(*visitor)
+		x := &exchange{w: w, r: r, from: from, plan: p.active.Load(), access: access{begun: time.Now(), conn: from.conn, request: r}}
+		defer x.end(p.log)
+		if x.prepare() {
+			handle(x)
+		}
+	}))
+}
+
+// newPages returns the server of a handler.
+func (p *sidecar) newPages(open context.Context, handler http.Handler) *web {
+	return &web{
+		ctx: p.ctx, one: &http1.Server{Handler: handler, Draining: open, HeadTime: p.cfg.headTime(), IdleTime: idleTime},
+		two: sync.OnceValue(func() *handed { return p.serveHTTP2(open, handler) }),
+	}
+}
+
+func (p *sidecar) serveHTTP2(open context.Context, handler http.Handler) *handed {
+	s := &http.Server{
+		Handler: handler, ReadHeaderTimeout: p.cfg.headTime(), IdleTimeout: idleTime, MaxHeaderBytes: http1.MaxHeadBytes,
+		ErrorLog: log.New(debugWriter{p.log}, "", 0), Protocols: &http.Protocols{}, HTTP2: &http.HTTP2Config{MaxReadFrameSize: bufferSize},
+		ConnContext: func(_ context.Context, c net.Conn) context.Context { return c.(*guest).ctx },
+	}
+	s.Protocols.SetUnencryptedHTTP2(true) // TLS, if there is any, has ended below
+	conns := &handed{conns: make(chan net.Conn), closed: make(chan struct{})}
 	go func() {
-		if err := d.web.Serve(web); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			p.log.Error("a listener serves no more requests", zap.String("address", d.address), zap.Error(err))
+		if err := s.Serve(conns); !errors.Is(err, http.ErrServerClosed) {
+			p.log.Error("a listener serves no more requests with HTTP/2", zap.Error(err))
 		}
 	}()
-	defer web.Close()
-	if d.exposed.ListenerPort != 0 {
-		p.acceptClients(ln, func(c net.Conn) bool { return web.hand(c) })
-		return
-	}
-	if d.upstream == "" {
-		p.acceptClients(ln, func(c net.Conn) bool { return p.admitRequests(c, web) })
-		return
-	}
-	p.accept(ln, func(c net.Conn) bool {
-		if c = peek(c); speaksHTTP(c, p.cfg.headTime()) {
-			return web.hand(c)
+	context.AfterFunc(open, func() { _ = s.Shutdown(p.ctx) })
+	return conns
+}
+
+// guest is a connection at the server for HTTP/2.
+type guest struct {
+	*batching
+	ctx context.Context
+}
+
+// serveAnybody serves a connection of which nothing is known.
+func (w *web) serveAnybody(c net.Conn) { w.serve(c, &visitor{}) }
+
+// serve serves a connection until it is to be closed.
+func (w *web) serve(c net.Conn, from *visitor) {
+	opened := peek(c)
+	from.conn = c
+	ctx := context.WithValue(w.ctx, visitorKey{}, from)
+	switch begin := opened.first(len("PRI"), w.one.HeadTime); string(begin) {
+	case "":
+	case "PRI": // the preface of HTTP/2
+		g := &guest{batch(opened), ctx}
+		if !w.two().hand(g) {
+			g.Close()
 		}
-		p.outbound(d.upstream, c)
-		return false
-	})
-}
-
-// admitRequests makes the handshake with a client of the service, and hands the connection to the server of requests. It returns false if
-// the connection has ended.
-func (p *sidecar) admitRequests(c net.Conn, web *handed) bool {
-	secure, id := p.handshake(c)
-	switch {
-	case secure == nil:
-		return false
-	case secure.ConnectionState().NegotiatedProtocol == "h2":
-		return web.hand(secure)
+		<-g.ended
+	default:
+		w.one.Serve(ctx, opened, opened.in)
 	}
-	opened := peek(secure)
-	if speaksHTTP(opened, p.cfg.headTime()) {
-		return web.hand(opened)
-	}
-	p.admitConnection(opened, id)
-	return false
-}
-
-// peeked is a connection whose first bytes were looked at.
-type peeked struct {
-	net.Conn
-	in *bufio.Reader
-}
-
-func peek(c net.Conn) *peeked { return &peeked{c, bufio.NewReader(c)} }
-
-// Read implements io.Reader.
-func (c *peeked) Read(b []byte) (int, error) { return c.in.Read(b) }
-
-// CloseWrite ends what is written, and lets the other side go on.
-func (c *peeked) CloseWrite() error {
-	if w, ok := c.Conn.(closeWriter); ok {
-		return w.CloseWrite()
-	}
-	return c.Close()
-}
-
-// speaksTLS waits for the first byte of a client, which is always the same with TLS.
-func speaksTLS(c *peeked, within time.Duration) bool {
-	_ = c.SetReadDeadline(time.Now().Add(within))
-	defer c.SetReadDeadline(time.Time{})
-	first, err := c.in.Peek(1)
-	return err == nil && first[0] == 0x16
-}
-
-// speaksHTTP waits for the first byte of a client. Requests begin with the name of their method, in capital letters.
-func speaksHTTP(c net.Conn, within time.Duration) bool {
-	_ = c.SetReadDeadline(time.Now().Add(within))
-	defer c.SetReadDeadline(time.Time{})
-	first, err := c.(*peeked).in.Peek(1)
-	return err != nil || 'A' <= first[0] && first[0] <= 'Z'
 }
 
 // handed is a listener whose connections others accept.
 type handed struct {
-	addr   net.Addr
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
-}
-
-func newHanded(addr net.Addr) *handed {
-	return &handed{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
 // hand gives a connection to the server. It returns false if that has ended.
@@ -161,16 +128,14 @@ func (l *handed) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. The server and the proxy may close it at the same time.
+// Close implements net.Listener.
 func (l *handed) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (l *handed) Addr() net.Addr { return l.addr }
-
-type clientKey struct{}
+func (l *handed) Addr() net.Addr { return &net.TCPAddr{} }
 
 // debugWriter takes the notes of net/http about clients, which concern nobody in normal operation.
 type debugWriter struct{ log *zap.Logger }
@@ -183,7 +148,11 @@ func (w debugWriter) Write(text []byte) (int, error) {
 
 // requestOf returns what the rules look at.
 func requestOf(r *http.Request) *traffic.Request {
-	return &traffic.Request{Method: r.Method, Path: r.URL.Path, Query: r.URL.Query(), Header: header{r}}
+	request := &traffic.Request{Method: r.Method, Path: r.URL.Path, Header: header{r}}
+	if r.URL.RawQuery != "" {
+		request.Query = r.URL.Query()
+	}
+	return request
 }
 
 // header is the header of a request, with the host name.
@@ -191,8 +160,13 @@ type header struct{ *http.Request }
 
 // Values returns all values of a header.
 func (h header) Values(name string) []string {
-	if name = http.CanonicalHeaderKey(name); name == "Host" || name == ":authority" {
+	switch name = http.CanonicalHeaderKey(name); name {
+	case "Host", ":authority":
 		return []string{h.Host}
+	case ":method":
+		return []string{h.Method}
+	case ":path":
+		return []string{h.URL.RequestURI()}
 	}
-	return h.Header.Values(name)
+	return h.Header[name]
 }

@@ -2,8 +2,10 @@ package dataplane
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,7 +19,8 @@ func TestWithin(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		uploaded, answered := within(r, time.Second)
+		r.ContentLength = -1
+		uploaded, clock := within(r, patience{answer: time.Second}, new(atomic.Int64))
 		go func() {
 			time.Sleep(time.Minute)
 			in.Close()
@@ -29,14 +32,21 @@ func TestWithin(t *testing.T) {
 		if context.Cause(uploaded.Context()) != errTooLate { //nolint:errorlint // it is this value
 			t.Error("a request without an answer goes on")
 		}
-		answered()
+		clock.stop()
 
-		r.Body = http.NoBody
-		streamed, answered := within(r, time.Second)
-		answered()
+		r.Body, r.ContentLength = http.NoBody, 0
+		streamed, clock := within(r, patience{answer: time.Second, idle: 90 * time.Second}, new(atomic.Int64))
+		defer clock.stop()
+		clock.answered()
+		time.Sleep(time.Minute)
+		clock.moved()
 		time.Sleep(time.Minute)
 		if streamed.Context().Err() != nil {
 			t.Errorf("a long answer has ended: %v", context.Cause(streamed.Context()))
+		}
+		time.Sleep(time.Minute)
+		if !errors.Is(context.Cause(streamed.Context()), errIdle) {
+			t.Error("an answer that rests goes on")
 		}
 	})
 }

@@ -11,13 +11,10 @@ import (
 	"strings"
 )
 
-// certHeader tells a service who has sent a request.
-const certHeader = "X-Forwarded-Client-Cert"
-
 // client is who has opened a connection to the service.
 type client struct {
 	id     *url.URL
-	header string // the value of certHeader
+	header string // the value of traffic.CertHeader
 }
 
 // clientOf returns the client of a connection. own is the identity of the service.
@@ -31,10 +28,7 @@ func clientOf(c net.Conn, own *url.URL) client {
 
 // certsOf returns the certificates of a client, which were verified in the handshake. The first one has an identity.
 func certsOf(c net.Conn) []*x509.Certificate {
-	if p, ok := c.(*peeked); ok {
-		c = p.Conn
-	}
-	secure, ok := c.(*tls.Conn)
+	secure, ok := layer[*tls.Conn](c)
 	if !ok {
 		return nil
 	}
@@ -67,5 +61,6 @@ func certDetails(certs []*x509.Certificate, own *url.URL) string {
 }
 
 func quotedPEM(c *x509.Certificate) string {
-	return url.QueryEscape(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})))
+	escaped := url.QueryEscape(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})))
+	return strings.ReplaceAll(escaped, "+", "%20")
 }

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/pprof"
 	"os"
 	"os/signal"
 	"strconv"
@@ -22,6 +24,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/actor-consul/consul/actors/logs"
+	"github.com/actor-consul/consul/cmd/consul/agent"
 	"github.com/actor-consul/consul/cmd/consul/envoy"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wallclock"
@@ -40,6 +43,7 @@ type connectProxyCommand struct {
 	certificates string
 	drain        time.Duration
 	admin        string
+	pprof        string
 	level        string
 	json         bool
 }
@@ -74,8 +78,9 @@ $ consul connect proxy -gateway=ingress -register -service=edge -address=10.0.0.
 	f.StringVar(&c.gateway.name, "gateway", "", "run a gateway of the `KIND` api, ingress or terminating")
 	c.gateway.addAddresses(f)
 	f.StringVar(&c.certificates, "certificates", "", "an ingress gateway finds the certificates that its entry wants from a secret service (SDS) in `DIR`, as NAME.crt and NAME.key")
-	f.DurationVar(&c.drain, "drain-time", 10*time.Second, "when the proxy ends, requests have `DURATION` to be answered")
+	f.DurationVar(&c.drain, "drain-time", 10*time.Second, "requests and connections have `DURATION` to end when the proxy stops, or when a new intention forbids them")
 	f.StringVar(&c.admin, "admin-bind", "", "show at `ADDR`, such as localhost:19000, what the proxies know, and their metrics")
+	f.StringVar(&c.pprof, "pprof-addr", "", "serve the profiles of Go at `ADDR`, below /debug/pprof/, to all who can reach it")
 	f.StringVar(&c.level, "log-level", "info", "log lines of this `LEVEL` and above: trace, debug, info, warn or error")
 	f.BoolVar(&c.json, "log-json", false, "write each log line as a JSON object")
 	return c
@@ -98,6 +103,9 @@ func (c *connectProxyCommand) Run(args []string) int {
 	log, _ := logs.NewLogger(logs.Options{Level: level, JSON: c.json, Sinks: []io.Writer{os.Stdout}})
 	ctx, stop := signal.NotifyContext(context.Background(), endSignals...) // also those that a shell ignores for a process in the background
 	defer stop()
+	if err := c.prepareProcess(); err != nil {
+		return c.failed("%s", err)
+	}
 	proxies, err := c.proxies(agent, log)
 	if err != nil {
 		return c.failed("%s", c.http.explain(err))
@@ -131,6 +139,24 @@ func (c *connectProxyCommand) Run(args []string) int {
 		return c.failed("%s", err)
 	}
 	return 0
+}
+
+// prepareProcess sets up the garbage collector, and the profiles.
+func (c *connectProxyCommand) prepareProcess() error {
+	agent.TuneProxyHeap()
+	if c.pprof == "" {
+		return nil
+	}
+	ln, err := net.Listen("tcp", c.pprof)
+	if err != nil {
+		return fmt.Errorf("-pprof-addr: %w", err)
+	}
+	pages := http.NewServeMux()
+	pages.HandleFunc("/debug/pprof/", pprof.Index)
+	pages.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	pages.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	go func() { _ = (&http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second}).Serve(ln) }() // until the process ends
+	return nil
 }
 
 // check finds flags that contradict each other.

@@ -27,6 +27,7 @@ type Way struct {
 	Requests, Answers []*api.HTTPHeaderModifiers
 	OwnHost           bool              // an instance with a host name gets requests for that name
 	Timeout           time.Duration     // 0: none
+	Idle              time.Duration     // how long a request and its answer may rest; 0: any time
 	Balancer          *api.LoadBalancer // nil: the default
 }
 
@@ -82,7 +83,7 @@ func (c *chain) way(r *Request, chance func(n int) int) (way Way, ok bool) {
 				return way, false
 			}
 			if d := route.Definition; d != nil && d.Destination != nil {
-				way.Route, way.Timeout = d, d.Destination.RequestTimeout
+				way.Route, way.Timeout, way.Idle = d, d.Destination.RequestTimeout, d.Destination.IdleTimeout
 			}
 			node = c.Nodes[route.NextNode]
 		}

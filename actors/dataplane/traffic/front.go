@@ -253,7 +253,7 @@ func (p *Plan) exits(in *proxy.Inbound, settings proxy.Gateway, protocol string)
 		outside.KeepAlive = &settings
 	}
 	add := func(sni string, pool *Pool, r *api.ServiceResolverConfigEntry) {
-		e := &Exit{Target: &Target{Pool: pool, SNI: sni, ConnectTimeout: time.Duration(settings.ConnectTimeoutMs) * time.Millisecond, Outside: outside}}
+		e := &Exit{Target: &Target{Pool: pool, SNI: sni, ConnectTimeout: time.Duration(settings.ConnectTimeoutMs) * time.Millisecond, Outside: outside, HTTP2: outside.HTTP2}}
 		if r != nil {
 			e.balancer, e.timeout = r.LoadBalancer, r.RequestTimeout
 			e.Target.ConnectTimeout = cmp.Or(r.ConnectTimeout, e.Target.ConnectTimeout)

@@ -46,8 +46,11 @@ func newGate(l proxy.Limits, protocol string, last *Gate) *Gate {
 func or(value *int, otherwise int) int { return max(*cmp.Or(value, &otherwise), 0) }
 
 // Enter lets a connection or a request in, which ends with a call of leave. A request may have to wait until done is closed. ok is false if
-// there are too many.
+// there are too many. A nil gate lets all in.
 func (g *Gate) Enter(done <-chan struct{}) (leave func(), ok bool) {
+	if g == nil {
+		return func() {}, true
+	}
 	if !g.connect(done) {
 		return nil, false
 	}

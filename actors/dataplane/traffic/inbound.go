@@ -1,13 +1,8 @@
 package traffic
 
 import (
-	"net/url"
-	"slices"
-	"strings"
-
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -19,18 +14,19 @@ type Inbound struct {
 	Service     string
 	Providers   []*Provider // of the JSON web tokens that intentions demand
 	domains     []string    // the trust domains of this mesh
-	intentions  []*wire.Intention
+	peers       []*proxy.Peer
+	decisions   *mesh.Decisions
 	permissions map[*api.IntentionPermission]*match.Matcher
 	deny        bool
 }
 
 func newInbound(d *proxy.Description, in *proxy.Inbound) *Inbound {
 	i := &Inbound{
-		Service: in.Service, domains: d.Roots.TrustDomains(), intentions: in.Intentions.List, deny: d.DefaultDeny,
-		permissions: map[*api.IntentionPermission]*match.Matcher{},
+		Service: in.Service, domains: d.Roots.TrustDomains(), peers: in.Peers, deny: d.DefaultDeny,
+		decisions: mesh.NewDecisions(in.Intentions.List, d.DefaultDeny), permissions: map[*api.IntentionPermission]*match.Matcher{},
 	}
-	i.Providers = providersOf(i.intentions, d.Tokens)
-	for _, intention := range i.intentions {
+	i.Providers = providersOf(in.Intentions.List, d.Tokens)
+	for _, intention := range in.Intentions.List {
 		for _, p := range intention.Permissions {
 			if p != nil {
 				i.permissions[p] = match.ForPermission(p.HTTP)
@@ -40,24 +36,18 @@ func newInbound(d *proxy.Description, in *proxy.Inbound) *Inbound {
 	return i
 }
 
-// Caller returns the service to which a SPIFFE ID belongs. ok is false if it is not one of this mesh.
-func (i *Inbound) Caller(id *url.URL) (service string, ok bool) {
-	if id == nil {
-		return "", false
-	}
-	who, err := connectca.ParseIdentity(id)
-	return who.Service, err == nil && slices.ContainsFunc(i.domains, func(ours string) bool { return strings.EqualFold(who.TrustDomain, ours) })
-}
-
 // MayConnect reports whether a service may open a connection whose requests nobody looks at. An intention with permissions for single
 // requests, or one that wants a token, counts as a refusal: neither can be checked.
-func (i *Inbound) MayConnect(caller string) bool {
+func (i *Inbound) MayConnect(caller wire.IntentionSource) bool {
 	d := i.decide(caller)
 	return d.Allowed && (d.By == nil || d.By.JWT == nil)
 }
 
+// MaySendSome reports whether a service may send any request.
+func (i *Inbound) MaySendSome(caller wire.IntentionSource) bool { return i.decide(caller).AllowsSome() }
+
 // MaySend reports whether a service may send a request.
-func (i *Inbound) MaySend(caller string, r *Request, tokens Shown) bool {
+func (i *Inbound) MaySend(caller wire.IntentionSource, r *Request, tokens Shown) bool {
 	d := i.decide(caller)
 	switch {
 	case d.By == nil:
@@ -87,6 +77,6 @@ func (i *Inbound) permitted(all []*api.IntentionPermission, r *Request, tokens S
 	return !i.deny
 }
 
-func (i *Inbound) decide(caller string) mesh.Decision {
-	return mesh.Decide(i.intentions, wire.IntentionSource{Name: caller}, i.Service, i.deny)
+func (i *Inbound) decide(caller wire.IntentionSource) mesh.Decision {
+	return i.decisions.Decide(caller, i.Service)
 }

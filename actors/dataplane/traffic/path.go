@@ -11,6 +11,9 @@ import (
 // A rule about paths has to allow each of them, or a client could reach /secret as /a/../secret, //secret or /%2573ecret.
 func readings(given string) []string {
 	all := []string{given}
+	if !strings.ContainsAny(given, `.%;\`) && !strings.Contains(given, "//") && strings.HasPrefix(given, "/") {
+		return all
+	}
 	for _, next := range []string{given, strings.ReplaceAll(given, `\`, "/")} {
 		for range 3 {
 			if clean := cleaned(next); !slices.Contains(all, clean) {

@@ -17,6 +17,7 @@ type Plan struct {
 	Gate      *Gate                // to the service
 	Upstreams map[string]*Upstream // by ID
 	Exposed   []Exposed
+	Redirects *Redirects           // nil: the proxy is not transparent
 	Fronts    map[string]*Front    // the listeners of a gateway
 	Problems  []error              // what of the description cannot be used
 	instances map[string]*Instance // by address
@@ -76,6 +77,8 @@ func New(d *proxy.Description, last *Plan) *Plan {
 	}
 	if p.In == nil {
 		p.addFronts()
+	} else {
+		p.addRedirects()
 	}
 	return p
 }

@@ -68,6 +68,14 @@ func newPool(nodes wire.CheckServiceNodes, datacenter string, onlyPassing bool, 
 // Empty reports whether there is no healthy instance.
 func (p *Pool) Empty() bool { return len(p.all) == 0 }
 
+// Addresses returns those of the healthy instances.
+func (p *Pool) Addresses() (all []string) {
+	for _, w := range p.all {
+		all = append(all, w.Address)
+	}
+	return all
+}
+
 // Works reports whether there is an instance that is healthy and not ejected.
 func (p *Pool) Works(now time.Time) bool {
 	return slices.ContainsFunc(p.all, func(w weighted) bool { return w.outTill.Load() <= now.UnixNano() })

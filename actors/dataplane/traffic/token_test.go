@@ -80,11 +80,11 @@ func TestTokens(t *testing.T) {
 		if claims, err := in.Providers[0].Verify(found[0].Token, in.Providers[0].Keys, now); err == nil {
 			shown["okta"] = append(shown["okta"], claims)
 		}
-		if got := in.MaySend("web", r, shown); got != tt.want {
+		if got := in.MaySend(wire.IntentionSource{Name: "web"}, r, shown); got != tt.want {
 			t.Errorf("%s: allowed %t", name, got)
 		}
 	}
-	if in.MaySend("web", &Request{Path: "/", Header: http.Header{}}, Shown{}) || in.MayConnect("web") {
+	if in.MaySend(wire.IntentionSource{Name: "web"}, &Request{Path: "/", Header: http.Header{}}, Shown{}) || in.MayConnect(wire.IntentionSource{Name: "web"}) {
 		t.Error("a request without a token, or a connection, is allowed")
 	}
 }

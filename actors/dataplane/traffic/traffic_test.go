@@ -34,7 +34,7 @@ func TestPathRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := in.MaySend("web", &Request{Method: "GET", Path: path, Header: r.Header}, nil); got != want {
+		if got := in.MaySend(wire.IntentionSource{Name: "web"}, &Request{Method: "GET", Path: path, Header: r.Header}, nil); got != want {
 			t.Errorf("GET %s: allowed %t, want %t", path, got, want)
 		}
 	}

@@ -3,7 +3,9 @@ package traffic
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +21,8 @@ type Upstream struct {
 	ID       string
 	Settings *wire.Upstream
 	Protocol string // of the requests; "tcp": only connections are known
+	// Addresses are those by which the service of a transparent proxy reaches it.
+	Addresses []string
 
 	chain   *chain
 	targets map[string]*Target
@@ -28,9 +32,12 @@ type Upstream struct {
 
 // Target is where connections go, and who must be there.
 type Target struct {
-	Key  string // targets with the same key share their connections
-	Pool *Pool
-	SNI  string
+	Key           string // targets with the same key share their connections
+	Service, Peer string
+	Registered    int  // how many instances there are, healthy or not
+	HTTP2         bool // requests share a connection
+	Pool          *Pool
+	SNI           string
 	// Identities are those that an instance may have in the mesh.
 	Identities     []string
 	ConnectTimeout time.Duration
@@ -46,57 +53,102 @@ func newTurn() *atomic.Uint64 { return new(atomic.Uint64) }
 // Turn counts the connections and requests to a target, for Choice.Turn.
 func (t *Target) Turn() uint64 { return t.turn.Add(1) - 1 }
 
-// defaultConnectTimeout applies where no chain says one.
-const defaultConnectTimeout = 5 * time.Second
+// DefaultConnectTimeout applies where no chain says one.
+const DefaultConnectTimeout = 5 * time.Second
 
 // newUpstream prepares an upstream. last is what it was before, or nil. known has the instances by address.
 func newUpstream(d *proxy.Description, u *proxy.Upstream, last *Upstream, known func(string) *Instance) *Upstream {
 	own, _ := proxy.ToUpstreamOf(u.Settings.Config)
-	up := &Upstream{ID: u.ID, Settings: u.Settings, Protocol: cmp.Or(own.Protocol, "tcp"), targets: map[string]*Target{}}
+	up := &Upstream{ID: u.ID, Settings: u.Settings, Protocol: cmp.Or(own.Protocol, protocolOf(u), "tcp"), targets: map[string]*Target{}}
 	if u.Chain != nil {
 		up.chain = newChain(u.Chain.DiscoveryChain)
-		up.Protocol = cmp.Or(own.Protocol, u.Chain.Protocol, "tcp")
 	}
 	for id, t := range u.Targets {
-		target, before := newTarget(d, u, id, t, own.PassiveHealthCheck, known), &Target{turn: newTurn()}
+		target, before := newTarget(d, u, id, own, known), &Target{turn: newTurn()}
 		if last != nil && last.targets[id] != nil {
 			before = last.targets[id]
 		}
-		target.turn, target.Gate = before.turn, newGate(own.Limits, up.Protocol, before.Gate)
+		target.identify(d, u, id, nodesOf(t.Instances))
+		target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities)
+		target.turn, target.Gate, target.HTTP2 = before.turn, newGate(own.Limits, up.Protocol, before.Gate), proxy.UsesHTTP2(up.Protocol)
 		up.targets[id] = target
 	}
 	return up
 }
 
-func newTarget(d *proxy.Description, u *proxy.Upstream, id string, t *proxy.Target, checks proxy.PassiveHealthCheck, known func(string) *Instance) *Target {
-	target := &Target{ConnectTimeout: defaultConnectTimeout}
-	onlyPassing := false
+// protocolOf returns the protocol that the service of an upstream has, or "".
+func protocolOf(u *proxy.Upstream) string {
+	switch t := u.Targets[""]; {
+	case u.Destination != nil:
+		return u.Destination.Protocol
+	case u.Chain != nil:
+		return u.Chain.Protocol
+	case t != nil && t.Peer != nil:
+		return exported(nodesOf(t.Instances)).Protocol
+	}
+	return ""
+}
+
+func nodesOf(found *proxy.Instances) wire.CheckServiceNodes {
+	if found == nil {
+		return nil
+	}
+	return found.Nodes
+}
+
+// exported returns what a cluster peer says about the way to its instances.
+func exported(nodes wire.CheckServiceNodes) *wire.PeeringServiceMeta {
+	for i := range nodes {
+		if meta := nodes[i].Service.Connect.PeerMeta; meta != nil && len(meta.SNI) > 0 {
+			return meta
+		}
+	}
+	return &wire.PeeringServiceMeta{}
+}
+
+func newTarget(d *proxy.Description, u *proxy.Upstream, id string, own proxy.ToUpstream, known func(string) *Instance) *Target {
+	t, timeout := u.Targets[id], time.Duration(own.ConnectTimeoutMs)*time.Millisecond
+	nodes, onlyPassing := nodesOf(t.Instances), false
+	target := &Target{Service: u.Settings.DestinationName, Registered: len(nodes)}
 	if u.Chain != nil {
 		to := u.Chain.Targets[id]
-		target.SNI, target.ConnectTimeout = to.SNI, cmp.Or(to.ConnectTimeout, defaultConnectTimeout)
-		target.Identities = []string{identityOf(d.Roots.TrustDomain, cmp.Or(to.Datacenter, d.Datacenter), to.Service)}
-		onlyPassing = to.Subset.OnlyPassing
+		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
 	}
-	var nodes wire.CheckServiceNodes
-	if t.Instances != nil {
-		nodes = t.Instances.Nodes
+	if t.Peer != nil {
+		target.Peer = t.Peer.Name
 	}
-	if u.Chain == nil { // a prepared query: any service that it returns
-		for i := range nodes {
-			target.Identities = append(target.Identities, identityOf(d.Roots.TrustDomain, cmp.Or(nodes[i].Node.Datacenter, d.Datacenter), serviceOf(nodes[i].Service)))
-		}
+	target.ConnectTimeout, target.Pool = cmp.Or(timeout, DefaultConnectTimeout), newPool(nodes, d.Datacenter, onlyPassing, own.PassiveHealthCheck, known)
+	if t.Gateways != nil && !target.Pool.Empty() { // they pass on by the name of the server; the health is that of the instances
+		target.Pool = newPool(t.Gateways.Nodes, d.Datacenter, false, own.PassiveHealthCheck, known)
 	}
-	if t.Gateways != nil { // they pass on by the name of the server; the health is that of the instances
-		if newPool(nodes, d.Datacenter, onlyPassing, checks, known).Empty() {
-			nodes = nil
-		} else {
-			nodes, onlyPassing = t.Gateways.Nodes, false
-		}
-	}
-	target.Pool = newPool(nodes, d.Datacenter, onlyPassing, checks, known)
-	target.Identities = d.Roots.InAllDomains(target.Identities...)
-	target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities)
 	return target
+}
+
+// identify sets the server name of a target, and who may answer.
+func (t *Target) identify(d *proxy.Description, u *proxy.Upstream, id string, nodes wire.CheckServiceNodes) {
+	switch {
+	case u.Targets[id].Peer != nil:
+		if meta := exported(nodes); meta.SNI != nil {
+			t.SNI = meta.SNI[0]
+			t.Identities = slices.DeleteFunc(slices.Clone(meta.SpiffeID), func(identity string) bool {
+				return !strings.HasPrefix(identity, "spiffe://"+u.Targets[id].Peer.TrustDomain+"/")
+			})
+		}
+		return
+	case u.Chain != nil:
+		to := u.Chain.Targets[id]
+		t.SNI, t.Identities = to.SNI, []string{identityOf(d.Roots.TrustDomain, cmp.Or(to.Datacenter, d.Datacenter), to.Service)}
+	case u.Destination != nil: // the server name is that of a host, see addDestination
+		t.Identities = []string{identityOf(d.Roots.TrustDomain, d.Datacenter, t.Service)}
+	default: // a prepared query: any service that it returns
+		t.SNI = t.Service + ".default." + cmp.Or(u.Settings.Datacenter, d.Datacenter) + ".query." + d.Roots.TrustDomain
+		for i := range nodes {
+			t.Identities = append(t.Identities, identityOf(d.Roots.TrustDomain, cmp.Or(nodes[i].Node.Datacenter, d.Datacenter), serviceOf(nodes[i].Service)))
+		}
+		slices.Sort(t.Identities)
+		t.Identities = slices.Compact(t.Identities)
+	}
+	t.Identities = d.Roots.InAllDomains(t.Identities...)
 }
 
 // identityOf returns the SPIFFE ID of a service.
@@ -106,6 +158,14 @@ func identityOf(trustDomain, datacenter, service string) string {
 
 // serviceOf returns the service for which an instance stands.
 func serviceOf(s *wire.NodeService) string { return cmp.Or(s.Proxy.DestinationServiceName, s.Service) }
+
+// Targets returns all targets, sorted by their IDs.
+func (u *Upstream) Targets() (all []*Target) {
+	for _, id := range slices.Sorted(maps.Keys(u.targets)) {
+		all = append(all, u.targets[id])
+	}
+	return all
+}
 
 // Way returns where a request goes. ok is false if the chain leads nowhere, for example because no route fits.
 func (u *Upstream) Way(r *Request, chance func(n int) int) (way Way, ok bool) {

@@ -1,0 +1,350 @@
+// Package http1 has the connections of the built-in proxy that speak HTTP/1, behind the interfaces of net/http.
+//
+//	a client ──▶ Server.Serve ──▶ an http.Handler ──▶ Client.RoundTrip ──▶ a server
+//
+// One goroutine carries a request and its answer all the way. net/http needs four, and passing the request from one to the other is
+// half of what a proxy costs; docs/PERFORMANCE.md has the figures.
+//
+// The server accepts less than net/http does: it refuses each request that two programs could read in two ways. What it accepts, net/http
+// reads in the same way; FuzzRequest compares them.
+package http1
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// The limits of a head, and of trailers.
+const (
+	MaxHeadBytes = 60 << 10 // as in Envoy
+	maxHeaders   = 256
+)
+
+// malformed is a message that cannot be accepted, with the status that a client gets for it.
+type malformed struct {
+	status int
+	reason string
+}
+
+// Error implements error.
+func (m *malformed) Error() string { return m.reason }
+
+var (
+	errTooLarge  = &malformed{http.StatusRequestHeaderFieldsTooLarge, "the headers are too large, or too many"}
+	errLineEnd   = &malformed{http.StatusBadRequest, "a line does not end with CR LF"}
+	errFirstLine = &malformed{http.StatusBadRequest, "the first line is not one of HTTP/1"}
+	errHeader    = &malformed{http.StatusBadRequest, "a header is folded, or has a character that is not allowed"}
+	errHost      = &malformed{http.StatusBadRequest, "the request needs one valid Host header"}
+	errLength    = &malformed{http.StatusBadRequest, "the length of the body is ambiguous, or no number"}
+	errEncoding  = &malformed{http.StatusNotImplemented, "the only Transfer-Encoding is chunked"}
+)
+
+// readLines returns the lines before the next empty one. Unless strict, a line may end with LF alone.
+func readLines(in *bufio.Reader, strict bool) (string, error) {
+	var scratch [1024]byte
+	for lines, start := scratch[:0], 0; ; {
+		part, err := in.ReadSlice('\n')
+		if len(lines)+len(part) > MaxHeadBytes {
+			return "", errTooLarge
+		}
+		lines = append(lines, part...)
+		switch line := lines[start:]; {
+		case errors.Is(err, bufio.ErrBufferFull):
+			continue
+		case err != nil:
+			return "", err
+		case strict && (len(line) < 2 || line[len(line)-2] != '\r'):
+			return "", errLineEnd
+		case string(line) == "\r\n" || string(line) == "\n":
+			return string(lines[:start]), nil
+		}
+		start = len(lines)
+	}
+}
+
+func cutLine(lines string) (line, rest string) {
+	line, rest, _ = strings.Cut(lines, "\n")
+	return strings.TrimSuffix(line, "\r"), rest
+}
+
+// parseHeader reads lines with a name and a value.
+func parseHeader(lines string) (http.Header, error) {
+	count := strings.Count(lines, "\n")
+	if count > maxHeaders {
+		return nil, errTooLarge
+	}
+	h, values := make(http.Header, count), make([]string, count) // one allocation for all values
+	for i := range values {
+		var line string
+		line, lines = cutLine(lines)
+		name, value, found := strings.Cut(line, ":")
+		if !found || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
+			return nil, errHeader
+		}
+		name, values[i] = http.CanonicalHeaderKey(name), strings.Trim(value, " \t")
+		if earlier := h[name]; earlier != nil {
+			h[name] = append(earlier, values[i])
+		} else {
+			h[name] = values[i : i+1 : i+1]
+		}
+	}
+	return h, nil
+}
+
+// versions has the minor version of each protocol.
+var versions = map[string]int{"HTTP/1.0": 0, "HTTP/1.1": 1}
+
+// The lengths of bodies that no Content-Length announces.
+const (
+	chunked = -1
+	unsaid  = -2 // a request has no body, and that of an answer ends with the connection
+)
+
+// lengthOf returns the length of a body.
+func lengthOf(h http.Header, minor int) (int64, error) {
+	lengths, encodings := h["Content-Length"], h["Transfer-Encoding"]
+	switch {
+	case encodings == nil && lengths == nil:
+		return unsaid, nil
+	case encodings == nil:
+		n, err := strconv.ParseUint(lengths[0], 10, 63)
+		if err != nil || slices.ContainsFunc(lengths, func(other string) bool { return other != lengths[0] }) {
+			return 0, errLength
+		}
+		h["Content-Length"] = lengths[:1]
+		return int64(n), nil
+	case lengths != nil || minor == 0:
+		return 0, errLength
+	case len(encodings) > 1 || len(encodings[0]) != len("chunked") || !strings.EqualFold(encodings[0], "chunked"): // the length rules out the Kelvin sign
+		return 0, errEncoding
+	}
+	delete(h, "Transfer-Encoding")
+	return chunked, nil
+}
+
+// closes reports whether a message is the last one of its connection.
+func closes(h http.Header, minor int) bool {
+	return httpguts.HeaderValuesContainsToken(h["Connection"], "close") || minor == 0 && !httpguts.HeaderValuesContainsToken(h["Connection"], "keep-alive")
+}
+
+// readRequest reads the head of a request. The result has no Body yet.
+func readRequest(in *bufio.Reader) (*http.Request, error) {
+	lines, err := readLines(in, true)
+	if err == nil && lines == "" { // old clients end a body with an empty line
+		lines, err = readLines(in, true)
+	}
+	if err != nil {
+		return nil, err
+	}
+	first, lines := cutLine(lines)
+	r, err := parseRequestLine(first)
+	if err != nil {
+		return nil, err
+	}
+	if r.Header, err = parseHeader(lines); err != nil {
+		return nil, err
+	}
+	hosts := r.Header["Host"]
+	if r.Host = r.URL.Host; r.Host == "" && hosts != nil {
+		r.Host = hosts[0]
+	}
+	if len(hosts) > 1 || hosts == nil && r.ProtoMinor == 1 || !httpguts.ValidHostHeader(r.Host) {
+		return nil, errHost
+	}
+	delete(r.Header, "Host")
+	if r.ContentLength, err = lengthOf(r.Header, r.ProtoMinor); err != nil {
+		return nil, err
+	}
+	switch r.ContentLength {
+	case unsaid:
+		r.ContentLength = 0
+	case chunked:
+		r.Trailer, err = announced(r.Header)
+	}
+	r.Close = closes(r.Header, r.ProtoMinor)
+	return r, err
+}
+
+func parseRequestLine(line string) (*http.Request, error) {
+	method, rest, _ := strings.Cut(line, " ")
+	target, version, _ := strings.Cut(rest, " ")
+	minor, known := versions[version]
+	u, err := url.ParseRequestURI(target)
+	if err != nil || !known || !httpguts.ValidHeaderFieldName(method) || method == http.MethodConnect || u.Opaque != "" {
+		return nil, errFirstLine
+	}
+	return &http.Request{Method: method, URL: u, RequestURI: target, Proto: version, ProtoMajor: 1, ProtoMinor: minor}, nil
+}
+
+// announced returns the trailers that a header announces, without values. nil: there are none.
+func announced(h http.Header) (trailer http.Header, err error) {
+	for _, list := range h["Trailer"] {
+		for name := range strings.SplitSeq(list, ",") {
+			if name = http.CanonicalHeaderKey(strings.Trim(name, " \t")); !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidTrailerHeader(name) {
+				return nil, errHeader
+			}
+			if trailer == nil {
+				trailer = http.Header{}
+			}
+			trailer[name] = nil
+		}
+	}
+	delete(h, "Trailer")
+	return trailer, nil
+}
+
+// readResponse reads the head of an answer. The result has no Body yet, and its ContentLength may be chunked or unsaid.
+func readResponse(in *bufio.Reader) (*http.Response, error) {
+	lines, err := readLines(in, false)
+	if err != nil {
+		return nil, err
+	}
+	first, lines := cutLine(lines)
+	version, status, _ := strings.Cut(first, " ")
+	digits, _, _ := strings.Cut(status, " ")
+	code, err := strconv.Atoi(digits)
+	minor, known := versions[version]
+	if err != nil || !known || code < 100 || code > 999 {
+		return nil, errFirstLine
+	}
+	resp := &http.Response{Status: status, StatusCode: code, Proto: version, ProtoMajor: 1, ProtoMinor: minor}
+	if resp.Header, err = parseHeader(lines); err != nil {
+		return nil, err
+	}
+	resp.Close = closes(resp.Header, minor)
+	resp.ContentLength, err = lengthOf(resp.Header, minor)
+	return resp, err
+}
+
+// bodiless reports whether an answer has no body, whatever its headers say.
+func bodiless(method string, status int) bool {
+	return method == http.MethodHead || status < http.StatusOK || status == http.StatusNoContent || status == http.StatusNotModified
+}
+
+// body reads the body of a message. It returns io.EOF together with the last bytes if it can.
+type body struct {
+	in      *bufio.Reader
+	left    int64 // bytes, or chunked, or unsaid
+	chunks  io.Reader
+	trailer http.Header // gets the trailers; nil: they are dropped
+	ended   bool
+}
+
+// Read implements io.Reader.
+func (b *body) Read(p []byte) (n int, err error) {
+	switch {
+	case b.ended || b.left == 0:
+		err = io.EOF
+	case b.left == chunked:
+		n, err = b.readChunks(p)
+	case b.left == unsaid:
+		n, err = b.in.Read(p)
+	default:
+		n, err = b.in.Read(p[:min(int64(len(p)), b.left)])
+		if b.left -= int64(n); b.left == 0 {
+			err = io.EOF
+		} else {
+			err = unexpected(err)
+		}
+	}
+	b.ended = errors.Is(err, io.EOF)
+	return n, err
+}
+
+func (b *body) readChunks(p []byte) (int, error) {
+	if b.chunks == nil {
+		b.chunks = httputil.NewChunkedReader(b.in)
+	}
+	n, err := b.chunks.Read(p)
+	if !errors.Is(err, io.EOF) {
+		return n, err
+	}
+	lines, err := readLines(b.in, true)
+	if err != nil {
+		return n, unexpected(err)
+	}
+	trailer, err := parseHeader(lines)
+	if err != nil {
+		return n, err
+	}
+	for name, values := range trailer {
+		if b.trailer != nil && httpguts.ValidTrailerHeader(name) {
+			b.trailer[name] = values
+		}
+	}
+	return n, io.EOF
+}
+
+func unexpected(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// writer writes messages. The first error stays, and Flush returns it.
+type writer struct{ *bufio.Writer }
+
+func (w writer) text(parts ...string) {
+	for _, part := range parts {
+		_, _ = w.WriteString(part)
+	}
+}
+
+func (w writer) number(n int64, base int) {
+	_, _ = w.Write(strconv.AppendInt(w.AvailableBuffer(), n, base))
+}
+
+// header writes all headers but those that frame the body. It leaves out what would begin another line: config entries add headers, too.
+func (w writer) header(h http.Header) {
+	for name, values := range h {
+		if name == "Content-Length" || name == "Transfer-Encoding" || !httpguts.ValidHeaderFieldName(name) {
+			continue
+		}
+		for _, value := range values {
+			if strings.IndexByte(value, '\n') < 0 && strings.IndexByte(value, '\r') < 0 {
+				w.text(name, ": ", value, "\r\n")
+			}
+		}
+	}
+}
+
+// length writes the header that frames a body.
+func (w writer) length(n int64) {
+	switch n {
+	case unsaid:
+	case chunked:
+		w.text("Transfer-Encoding: chunked\r\n")
+	default:
+		w.text("Content-Length: ")
+		w.number(n, 10)
+		w.text("\r\n")
+	}
+}
+
+// part writes a part of a body of a length.
+func (w writer) part(p []byte, length int64) (int, error) {
+	if length != chunked || len(p) == 0 {
+		return w.Write(p)
+	}
+	w.number(int64(len(p)), 16)
+	w.text("\r\n")
+	defer w.text("\r\n")
+	return w.Write(p)
+}
+
+// lastChunk ends a chunked body.
+func (w writer) lastChunk(trailer http.Header) {
+	w.text("0\r\n")
+	w.header(trailer)
+	w.text("\r\n")
+}

@@ -1,0 +1,307 @@
+package http1
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// watchAfter is how long a request runs before a goroutine watches whether its client is still there. Most are answered earlier.
+	watchAfter = 200 * time.Millisecond
+	// lastCall is how long an idle connection is still served when the server drains: a request may be on its way.
+	lastCall = 200 * time.Millisecond
+	// lingerTime is how long input is discarded after the last answer. Closing a socket with unread input would destroy the answer.
+	lingerTime = 500 * time.Millisecond
+	// maxDiscarded is the longest body that is discarded to keep its connection, if the handler does not want it.
+	maxDiscarded = 256 << 10
+)
+
+// Server serves the requests of connections. All fields are required.
+type Server struct {
+	Handler http.Handler
+	// Draining ends when connections are to be closed after the request that is under way.
+	Draining context.Context
+
+	HeadTime time.Duration // until the head of a request must be complete
+	IdleTime time.Duration // how long a client may send nothing: between requests, and within a body
+}
+
+// Serve serves a connection until it is to be closed. in reads from c. The context of requests comes from ctx, and ends when the client
+// is gone. A panic of the handler goes to the caller.
+func (s *Server) Serve(ctx context.Context, c net.Conn, in *bufio.Reader) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	sc := &serverConn{Server: s, conn: c, in: in, out: writer{bufio.NewWriter(c)}, remote: c.RemoteAddr().String(), gone: cancel}
+	defer context.AfterFunc(s.Draining, func() {
+		if sc.idle.Load() {
+			sc.readWithin(lastCall)
+		}
+	})()
+	for wait := s.HeadTime; sc.await(wait); wait = s.IdleTime {
+		sc.readWithin(s.HeadTime)
+		r, err := readRequest(in)
+		if err != nil {
+			sc.refuse(err)
+			return
+		}
+		if !sc.serve(r.WithContext(ctx)) {
+			return
+		}
+	}
+}
+
+// serverConn is a connection of a client.
+type serverConn struct {
+	*Server
+	conn   net.Conn
+	in     *bufio.Reader
+	out    writer
+	remote string
+	gone   context.CancelFunc
+	idle   atomic.Bool
+}
+
+func (c *serverConn) readWithin(d time.Duration) { _ = c.conn.SetReadDeadline(time.Now().Add(d)) }
+
+// await waits for the first byte of a request.
+func (c *serverConn) await(d time.Duration) bool {
+	c.readWithin(d)
+	c.idle.Store(true)
+	defer c.idle.Store(false)
+	if c.Draining.Err() != nil {
+		c.readWithin(lastCall)
+	}
+	_, err := c.in.Peek(1)
+	return err == nil
+}
+
+// refuse tells a client why its request is not accepted.
+func (c *serverConn) refuse(err error) {
+	var bad *malformed
+	if !errors.As(err, &bad) {
+		return
+	}
+	c.statusLine(bad.status)
+	c.out.length(int64(len(bad.reason)))
+	c.out.text("Content-Type: text/plain\r\nConnection: close\r\n\r\n", bad.reason)
+	if c.out.Flush() == nil {
+		c.linger()
+	}
+}
+
+func (c *serverConn) statusLine(status int) {
+	c.out.text("HTTP/1.1 ")
+	c.out.number(int64(status), 10)
+	c.out.text(" ", http.StatusText(status), "\r\n")
+}
+
+func (c *serverConn) linger() {
+	if half, ok := c.conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		c.readWithin(lingerTime)
+		_, _ = io.Copy(io.Discard, c.in)
+	}
+}
+
+// serve has the handler answer a request. It returns false if the connection takes no other one.
+func (c *serverConn) serve(r *http.Request) bool {
+	in := &input{conn: c, body: body{in: c.in, left: r.ContentLength, trailer: r.Trailer}}
+	r.RemoteAddr, r.Body = c.remote, in
+	if r.ContentLength == 0 {
+		r.Body = http.NoBody
+		in.ended.Store(true)
+	}
+	if expect := r.Header["Expect"]; expect != nil && strings.EqualFold(expect[0], "100-continue") {
+		if delete(r.Header, "Expect"); r.ProtoMinor == 1 {
+			c.out.text("HTTP/1.1 100 Continue\r\n\r\n")
+			_ = c.out.Flush()
+		}
+	}
+	w := &response{in: in, header: http.Header{}, method: r.Method, minor: r.ProtoMinor, last: r.Close, small: 0 <= r.ContentLength && r.ContentLength <= maxDiscarded}
+	watch := time.AfterFunc(watchAfter, in.watch)
+	defer in.takeBack() // also after a panic
+	c.Handler.ServeHTTP(w, r)
+	watch.Stop()
+	if w.hijacked || !w.finish() {
+		return false
+	}
+	switch in.takeBack(); {
+	case in.ended.Load():
+		return !w.last
+	case w.last:
+		c.linger()
+		return false
+	}
+	c.readWithin(c.HeadTime)
+	_, err := io.Copy(io.Discard, &in.body)
+	return err == nil
+}
+
+// input is the body of a request. Other goroutines read it, and watch the client, until the connection takes back its reader.
+type input struct {
+	conn               *serverConn
+	body               body
+	reading            sync.Mutex
+	begun, ended, over atomic.Bool
+	once               sync.Once
+}
+
+// borrow lets a goroutine read from the connection, unless it was taken back.
+func (in *input) borrow(deadline time.Time, read func()) {
+	in.reading.Lock()
+	defer in.reading.Unlock()
+	if in.over.Load() {
+		return
+	}
+	if _ = in.conn.conn.SetReadDeadline(deadline); !in.over.Load() { // this may have replaced the deadline of takeBack
+		read()
+	}
+}
+
+// takeBack interrupts the goroutine that reads, and lets no other one begin.
+func (in *input) takeBack() {
+	in.once.Do(func() {
+		in.over.Store(true)
+		if !in.reading.TryLock() {
+			in.conn.readWithin(-time.Second)
+			in.reading.Lock()
+		}
+		in.reading.Unlock()
+	})
+}
+
+// Read implements io.Reader.
+func (in *input) Read(p []byte) (n int, err error) {
+	if in.ended.Load() {
+		return 0, io.EOF
+	}
+	in.begun.Store(true)
+	err = http.ErrBodyReadAfterClose
+	in.borrow(time.Now().Add(in.conn.IdleTime), func() {
+		n, err = in.body.Read(p)
+		in.ended.Store(in.body.ended)
+		if err != nil && !in.body.ended && !in.over.Load() {
+			in.conn.gone()
+		}
+	})
+	return n, err
+}
+
+// Close implements io.Closer. It interrupts a Read.
+func (in *input) Close() error {
+	if !in.ended.Load() {
+		in.takeBack()
+	}
+	return nil
+}
+
+// watch ends the context of the request when its client closes the connection.
+func (in *input) watch() {
+	if !in.ended.Load() && !in.over.Load() {
+		time.AfterFunc(watchAfter, in.watch)
+		return
+	}
+	in.borrow(time.Time{}, func() {
+		if _, err := in.conn.in.Peek(1); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			in.conn.gone()
+		}
+	})
+}
+
+// response writes an answer. Trailers are headers whose names begin with http.TrailerPrefix.
+type response struct {
+	in     *input
+	header http.Header
+	method string
+	minor  int
+	small  bool // the body of the request may be discarded
+
+	begun, last, hijacked bool
+	left                  int64 // bytes of the body, or chunked, or unsaid
+}
+
+// Header implements http.ResponseWriter.
+func (w *response) Header() http.Header { return w.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (w *response) WriteHeader(status int) {
+	if w.begun {
+		return
+	}
+	c, empty := w.in.conn, bodiless(w.method, status)
+	w.begun, w.left = true, unsaid
+	if said := w.header["Content-Length"]; said != nil {
+		if n, err := strconv.ParseUint(said[0], 10, 63); err == nil {
+			w.left = int64(n)
+		}
+	}
+	if w.left == unsaid && !empty && w.minor == 1 {
+		w.left = chunked
+	}
+	unread := !w.in.ended.Load() && (w.in.begun.Load() || !w.small)
+	w.last = w.last || unread || w.left == unsaid && !empty || c.Draining.Err() != nil
+	c.statusLine(status)
+	c.out.header(w.header)
+	c.out.length(w.left)
+	switch {
+	case status == http.StatusSwitchingProtocols:
+	case w.last:
+		c.out.text("Connection: close\r\n")
+	case w.minor == 0:
+		c.out.text("Connection: keep-alive\r\n")
+	}
+	c.out.text("\r\n")
+	if empty {
+		w.left = 0
+	}
+}
+
+// Write implements http.ResponseWriter.
+func (w *response) Write(p []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	if w.left >= 0 {
+		if int64(len(p)) > w.left {
+			return 0, http.ErrContentLength
+		}
+		w.left -= int64(len(p))
+	}
+	return w.in.conn.out.part(p, w.left)
+}
+
+// FlushError is for http.ResponseController.
+func (w *response) FlushError() error {
+	w.WriteHeader(http.StatusOK)
+	return w.in.conn.out.Flush()
+}
+
+// Hijack implements http.Hijacker. The connection is the handler's until it returns.
+func (w *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c := w.in.conn
+	w.hijacked = true
+	w.in.takeBack()
+	return c.conn, bufio.NewReadWriter(c.in, c.out.Writer), errors.Join(c.out.Flush(), c.conn.SetReadDeadline(time.Time{}))
+}
+
+// finish ends the answer, and reports whether it is complete.
+func (w *response) finish() bool {
+	w.WriteHeader(http.StatusOK)
+	if w.left == chunked {
+		trailer := http.Header{}
+		for name, values := range w.header {
+			if name, ok := strings.CutPrefix(name, http.TrailerPrefix); ok {
+				trailer[name] = values
+			}
+		}
+		w.in.conn.out.lastChunk(trailer)
+	}
+	return w.FlushError() == nil && w.left <= 0
+}

@@ -1,0 +1,165 @@
+package dataplane
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"sync"
+)
+
+// A direction of a connection reads into a small buffer. While that is filled by each read, it takes a large one.
+const (
+	smallBuffer = 4 << 10
+	largeBuffer = 128 << 10
+)
+
+// large is a large buffer, with room for what TLS adds.
+type large [largeBuffer + largeBuffer/32]byte
+
+// largeBuffers has those that are not in use.
+var largeBuffers = sync.Pool{New: func() any { return new(large) }}
+
+// join copies both ways until both have ended, and returns how many bytes each side has sent.
+func join(a, b net.Conn) (fromA, fromB int64) {
+	pass := func(to, from net.Conn) int64 {
+		n, err := pump(to, from)
+		if errors.Is(err, io.EOF) {
+			_ = closeWrite(to)
+		} else {
+			to.Close()
+			from.Close()
+		}
+		return n
+	}
+	var other sync.WaitGroup
+	other.Go(func() { fromA = pass(b, a) })
+	fromB = pass(a, b)
+	other.Wait()
+	return fromA, fromB
+}
+
+// pump copies one direction. It returns io.EOF if that has ended in order.
+func pump(to, from net.Conn) (total int64, err error) {
+	small := make([]byte, smallBuffer)
+	for err == nil {
+		var n int
+		n, err = from.Read(small)
+		if total += int64(n); n > 0 {
+			if _, err := to.Write(small[:n]); err != nil {
+				return total, err
+			}
+		}
+		if n == len(small) && err == nil {
+			var more int64
+			more, err = pumpMuch(to, from)
+			total += more
+		}
+	}
+	return total, err
+}
+
+// pumpMuch copies with few system calls, until the sender becomes slow.
+func pumpMuch(to, from net.Conn) (total int64, err error) {
+	buf := largeBuffers.Get().(*large)
+	defer largeBuffers.Put(buf)
+	in, _ := layer[*gathering](from)
+	out, _ := layer[*gathering](to)
+	for n := smallBuffer; n >= smallBuffer && err == nil; total += int64(n) {
+		if n, err = in.readMuch(from, buf[:largeBuffer]); n > 0 {
+			if err := out.writeMuch(to, buf[:n]); err != nil {
+				return total, err
+			}
+		}
+	}
+	return total, err
+}
+
+// gathering is the layer below TLS. TLS reads and writes each record of 16 KiB by itself; this layer makes one system call for many.
+type gathering struct {
+	net.Conn
+
+	// These belong to the reader.
+	ahead      *large // what was read ahead is in it
+	unread     []byte
+	much, only bool // read ahead; read only what was read ahead
+
+	mu      sync.Mutex // the reader of TLS may write, too
+	written []byte     // nil: nothing is gathered
+}
+
+// NetConn returns the connection below.
+func (g *gathering) NetConn() net.Conn { return g.Conn }
+
+// readMuch reads from c, which is above g, all that has arrived. g may be nil.
+func (g *gathering) readMuch(c net.Conn, p []byte) (n int, err error) {
+	if g == nil {
+		return c.Read(p)
+	}
+	defer func() { g.much, g.only = false, false }()
+	for g.much = true; n < len(p) && err == nil; g.only = true {
+		var more int
+		more, err = c.Read(p[n:])
+		if n += more; g.only && errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, nil
+		}
+	}
+	return n, err
+}
+
+// Read implements io.Reader.
+func (g *gathering) Read(p []byte) (int, error) {
+	switch {
+	case g.ahead != nil:
+	case g.only:
+		return 0, os.ErrDeadlineExceeded // the only error after which TLS goes on
+	case !g.much:
+		return g.Conn.Read(p)
+	default:
+		buf := largeBuffers.Get().(*large)
+		n, err := g.Conn.Read(buf[:largeBuffer])
+		if n == 0 {
+			largeBuffers.Put(buf)
+			return 0, err
+		}
+		g.ahead, g.unread = buf, buf[:n]
+	}
+	n := copy(p, g.unread)
+	if g.unread = g.unread[n:]; len(g.unread) == 0 {
+		largeBuffers.Put(g.ahead)
+		g.ahead, g.unread = nil, nil
+	}
+	return n, nil
+}
+
+// writeMuch writes to c, which is above g. g may be nil.
+func (g *gathering) writeMuch(c net.Conn, p []byte) error {
+	if g == nil {
+		_, err := c.Write(p)
+		return err
+	}
+	buf := largeBuffers.Get().(*large)
+	defer largeBuffers.Put(buf)
+	g.mu.Lock()
+	g.written = buf[:0]
+	g.mu.Unlock()
+	_, err := c.Write(p)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err == nil {
+		_, err = g.Conn.Write(g.written)
+	}
+	g.written = nil
+	return err
+}
+
+// Write implements io.Writer.
+func (g *gathering) Write(p []byte) (int, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.written == nil {
+		return g.Conn.Write(p)
+	}
+	g.written = append(g.written, p...)
+	return len(p), nil
+}

@@ -1,0 +1,115 @@
+package traffic
+
+import (
+	"cmp"
+	"net/netip"
+	"strings"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+)
+
+// Redirects says where a transparent proxy sends the connections of its service, by the address that they were opened to.
+type Redirects struct {
+	upstreams map[netip.AddrPort]*Upstream // the port 0 stands for all
+	direct    map[netip.Addr]*Target
+	names     map[uint16]map[string]*Upstream
+	hosts     map[uint16]*Hosts
+	outside   bool
+}
+
+// Redirect is where one connection goes. The first field that is set, and that fits the connection, counts.
+type Redirect struct {
+	To      *Upstream
+	Direct  *Target              // the address is that of an instance
+	Names   map[string]*Upstream // by the server name in TLS, in lower case
+	Hosts   *Hosts               // by the host in requests
+	Outside bool                 // to the address itself, without TLS
+}
+
+// Find returns where a connection goes that was opened to an address.
+func (r *Redirects) Find(address netip.AddrPort) Redirect {
+	ip, port := address.Addr().Unmap(), address.Port()
+	if to := cmp.Or(r.upstreams[netip.AddrPortFrom(ip, port)], r.upstreams[netip.AddrPortFrom(ip, 0)]); to != nil {
+		return Redirect{To: to}
+	}
+	if to := r.direct[ip]; to != nil {
+		return Redirect{Direct: to}
+	}
+	return Redirect{Names: r.names[port], Hosts: r.hosts[port], Outside: r.outside}
+}
+
+// Permissive returns the port of the service that takes connections from outside of the mesh, or 0.
+func (p *Plan) Permissive() int {
+	if p.Redirects == nil || p.Service.Proxy.MutualTLSMode != string(api.MutualTLSModePermissive) {
+		return 0
+	}
+	return p.Service.Proxy.LocalServicePort
+}
+
+// addRedirects prepares a transparent proxy. An address belongs to the first upstream that has it.
+func (p *Plan) addRedirects() {
+	if p.Service.Proxy.Mode != string(api.ProxyModeTransparent) {
+		return
+	}
+	p.Redirects = &Redirects{
+		upstreams: map[netip.AddrPort]*Upstream{}, direct: map[netip.Addr]*Target{}, names: map[uint16]map[string]*Upstream{}, hosts: map[uint16]*Hosts{},
+		outside: p.Mesh == nil || !p.Mesh.TransparentProxy.MeshDestinationsOnly,
+	}
+	for _, u := range p.Description.Upstreams {
+		switch to := p.Upstreams[u.ID]; {
+		case u.Destination != nil:
+			p.addDestination(to, u.Destination)
+		case u.Implicit && u.Chain != nil:
+			to.Addresses = u.VirtualAddresses()
+			for _, address := range to.Addresses {
+				p.Redirects.add(address, 0, to)
+			}
+		}
+	}
+	for _, s := range p.DialedDirectly() {
+		to := &Target{
+			Service: s.Service, SNI: s.SNI, Identities: p.Roots.InAllDomains(identityOf(p.Roots.TrustDomain, s.Datacenter, s.Service)),
+			ConnectTimeout: cmp.Or(s.ConnectTimeout, DefaultConnectTimeout),
+		}
+		for _, address := range s.Addresses {
+			if ip, err := netip.ParseAddr(address); err == nil {
+				p.Redirects.direct[ip.Unmap()] = to
+			}
+		}
+	}
+}
+
+func (r *Redirects) add(address string, port uint16, to *Upstream) {
+	ip, err := netip.ParseAddr(address)
+	if key := netip.AddrPortFrom(ip.Unmap(), port); err == nil && r.upstreams[key] == nil {
+		r.upstreams[key] = to
+	}
+}
+
+// addDestination adds the hosts outside of the mesh for which an upstream stands. The terminating gateways know each by a server name.
+func (p *Plan) addDestination(u *Upstream, d *proxy.Destination) {
+	r, port := p.Redirects, uint16(d.Port)
+	u.Addresses = d.Addresses
+	for _, address := range d.Addresses {
+		to, target, name := *u, *u.targets[""], strings.ToLower(address)
+		target.SNI = p.DestinationSNI(address, u.Settings.DestinationName)
+		target.Key += target.SNI
+		to.targets = map[string]*Target{"": &target}
+		switch {
+		case proxy.IsHTTP(u.Protocol):
+			r.hosts[port] = cmp.Or(r.hosts[port], &Hosts{exact: map[string]*Upstream{}})
+			if r.hosts[port].Find(name) == nil {
+				r.hosts[port].add(name, &to)
+				r.hosts[port].add(proxy.HostPort(name, d.Port), &to)
+			}
+		case proxy.IsIP(address):
+			r.add(address, port, &to)
+		case r.names[port] == nil:
+			r.names[port] = map[string]*Upstream{name: &to}
+		case r.names[port][name] == nil:
+			r.names[port][name] = &to
+		}
+	}
+}
