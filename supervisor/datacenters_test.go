@@ -22,7 +22,7 @@ var agentRoutes = []string{
 // ignoresDatacenter reports whether a route ignores ?dc.
 func ignoresDatacenter(route string) bool {
 	_, path, _ := strings.Cut(route, " ")
-	if strings.HasPrefix(path, "/v1/agent/connect/ca/") {
+	if strings.HasPrefix(path, "/v1/agent/connect/ca/") && !strings.HasSuffix(path, "/leaves") {
 		return false
 	}
 	return path == "/" || slices.ContainsFunc(agentRoutes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })

@@ -30,6 +30,8 @@ type answer struct {
 
 	// onSent is called after the whole answer has been sent.
 	onSent func()
+
+	datacenter string // that has answered, if it is another one or a query has chosen it
 }
 
 // raw is a body with its own content type, such as a value of the KV store.

@@ -130,7 +130,7 @@ func showExecuted(r *request, reply *wire.PreparedQueryExecuteResponse) (*answer
 		translate(reply) // the query may have failed over to another datacenter
 	}
 	reply.Nodes = orEmpty(reply.Nodes) // their tags may be null, as in Consul
-	ans := &answer{json: reply, meta: &reply.QueryMeta, consistency: reply.ConsistencyLevel}
+	ans := &answer{json: reply, meta: &reply.QueryMeta, consistency: reply.ConsistencyLevel, datacenter: reply.Datacenter}
 	if r.flag("cached") {
 		ans.header = cacheMissHeaders()
 	}

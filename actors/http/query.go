@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
@@ -132,6 +133,10 @@ func (q query[A, R]) answer(r *request, opts *wire.QueryOptions, result invoke.R
 		if !q.noConsistencyHeader {
 			ans.consistency = ans.meta.ConsistencyLevel
 		}
+	}
+	// A secondary datacenter may leave a read of ACLs to the primary one.
+	if dc := r.datacenter(); dc != r.api.cfg.Facts.Datacenter && !strings.HasPrefix(q.read.Name(), "ACL.") {
+		ans.datacenter = dc
 	}
 	if q.agentCache && opts.UseCache {
 		ans.header = cacheMissHeaders()

@@ -59,6 +59,9 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	if ans.meta != nil {
 		setMeta(h, ans.meta, ans.consistency)
 	}
+	if ans.datacenter != "" {
+		h.Set("X-Consul-Datacenter", ans.datacenter)
+	}
 	maps.Copy(h, ans.header)
 	if ans.stream != nil {
 		ans.stream(w)

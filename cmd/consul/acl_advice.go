@@ -28,6 +28,10 @@ func refusalAdvice(refused api.StatusError) string {
 	switch {
 	case strings.Contains(text, "HTTP request to an HTTPS server"):
 		return "The agent speaks HTTPS there: begin the address with https://."
+	case strings.Contains(text, "No path to datacenter"):
+		return "No server of that datacenter is in the WAN pool. `consul catalog datacenters` lists the known ones, and `consul join -wan` adds another."
+	case strings.Contains(text, "in a secondary datacenter"):
+		return ""
 	case strings.Contains(text, "ACL support disabled"):
 		return "Set acl.enabled = true in the configuration of all servers and of this agent, and restart them."
 	case strings.HasPrefix(text, "ACL system must be bootstrapped"):

@@ -18,7 +18,7 @@ func (env *Env) mayLogins(right acl.Right) error {
 		return err
 	}
 	if !env.primary() && !env.ACL.Copied().Tokens {
-		return ErrNoTokenCopies
+		return fmt.Errorf("%w %s", ErrNoTokenCopies, env.ACL.PrimaryDatacenter)
 	}
 	return nil
 }
@@ -84,7 +84,7 @@ func prepareACLAuthMethod(env *Env, args *wire.ACLAuthMethodSetRequest, reply *w
 	case m.TokenLocality != "" && m.TokenLocality != "local" && m.TokenLocality != "global":
 		return nil, errors.New("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'")
 	case m.TokenLocality == "global" && !env.primary():
-		return nil, errors.New("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter")
+		return nil, fmt.Errorf("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter %s", env.ACL.PrimaryDatacenter)
 	}
 	if _, err := identity.Parse(&m); err != nil {
 		return nil, fmt.Errorf("Invalid Auth Method: %w", err)

@@ -49,7 +49,7 @@ func connectCAConfigurationGet(env *Env, _ *wire.DCSpecificRequest, reply *wire.
 
 // noAuthority returns the error for a datacenter that has no root certificate yet.
 func (env *Env) noAuthority() error {
-	if env.ACL.IsPrimary(env.Datacenter) {
+	if env.primary() {
 		return connectca.ErrNotReady
 	}
 	return fmt.Errorf("%w: %s waits for the primary datacenter %s to sign its authority; the log of its leader says what is missing",
@@ -120,7 +120,7 @@ func SignAuthority(env *Env, args *wire.CASignRequest, vault InVault) (string, e
 	if err := env.may(acl.OperatorWrite); err != nil {
 		return "", err
 	}
-	if !env.ACL.IsPrimary(env.Datacenter) { // the text begins with Consul's
+	if !env.primary() { // the text begins with Consul's
 		return "", fmt.Errorf("not the primary datacenter: the servers of %s have primary_datacenter = %q", env.Datacenter, env.ACL.PrimaryDatacenter)
 	}
 	ca, err := authority(env)

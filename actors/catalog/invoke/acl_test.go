@@ -318,7 +318,7 @@ func TestPrimaryDatacenter(t *testing.T) {
 		want   string
 	}{
 		{&endpoint.ACLPolicyList, `No path to datacenter`}, {&endpoint.ACLTokenSet, `No path to datacenter`}, {&endpoint.ACLRoleDelete, `No path to datacenter`},
-		{invoke.ACLBootstrap, "ACL support disabled"}, {&endpoint.ACLReplicationStatus, ""}, {&endpoint.ACLAuthorize, ""},
+		{invoke.ACLBootstrap, "ACL support disabled for a bootstrap in a secondary datacenter: send it to an agent of the primary one, main"}, {&endpoint.ACLReplicationStatus, ""}, {&endpoint.ACLAuthorize, ""},
 		{&endpoint.ACLAuthMethodList, "Token replication is required for auth methods to function"},
 	} {
 		if got := s.call(c.method, c.method.NewArgs(), c.method.NewReply()); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
@@ -330,7 +330,7 @@ func TestPrimaryDatacenter(t *testing.T) {
 // TestCopiesOfPrimary checks which requests a server answers from its copies of the ACLs of the primary
 // datacenter, and which tokens it writes itself.
 func TestCopiesOfPrimary(t *testing.T) {
-	const away, local, global = "No path to datacenter", "11111111-1111-1111-1111-111111111111", "22222222-2222-2222-2222-222222222222"
+	const away, local, global = "No path to datacenter (only the primary datacenter main can do this, and dc1 has asked it)", "11111111-1111-1111-1111-111111111111", "22222222-2222-2222-2222-222222222222"
 	s := newACLServerOf(t, "main", endpoint.ACLCopies{Policies: true, Tokens: true})
 	entry, err := wire.Encode(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{
 		{AccessorID: local, SecretID: "l", Local: true}, {AccessorID: global, SecretID: "g"},
@@ -362,11 +362,11 @@ func TestCopiesOfPrimary(t *testing.T) {
 		{"delete a global token", &endpoint.ACLTokenDelete, &wire.ACLTokenDeleteRequest{TokenID: global}, away},
 		{"delete a local token", &endpoint.ACLTokenDelete, &wire.ACLTokenDeleteRequest{TokenID: local}, ""},
 		{"read auth methods", &endpoint.ACLAuthMethodList, &wire.ACLAuthMethodListRequest{}, ""},
-		{"logins for all datacenters", &endpoint.ACLAuthMethodSet, globalMethod, "Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter"},
+		{"logins for all datacenters", &endpoint.ACLAuthMethodSet, globalMethod, "Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter main"},
 		{"write a config entry", &endpoint.ConfigEntryApply, defaults, away},
 		{"delete a config entry", &endpoint.ConfigEntryDelete, defaults, away},
 		{"write an intention", invoke.IntentionApply, &wire.IntentionRequest{}, away},
-		{"export services", &endpoint.ConfigEntryApply, exported, "exported-services writes must not target secondary datacenters."},
+		{"export services", &endpoint.ConfigEntryApply, exported, "exported-services writes must not target secondary datacenters. Write it in the primary datacenter, with -datacenter=main"},
 	} {
 		if got := s.call(c.method, c.args, c.method.NewReply()); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)

@@ -115,14 +115,14 @@ func (inv *Invoker) noServers() error {
 func (r *invocation) forwardToDatacenter(ctx context.Context, dc string) error {
 	servers, err := r.serversOf(dc)
 	if err != nil {
-		return err
+		return r.explainAbsence(dc, err)
 	}
 	if len(servers) == 0 {
 		return r.forwardToServer(ctx) // a server of this datacenter forwards it
 	}
 	r.hideLocalToken()
 	metric.RPCCrossDC.With(dc).Add(1)
-	return unavailable(r.tryServers(ctx, servers))
+	return r.explainAbsence(dc, unavailable(r.tryServers(ctx, servers)))
 }
 
 // serversOf returns the servers of another datacenter that this agent can call. A client agent

@@ -277,7 +277,8 @@ type invocation struct {
 	args   wire.Request
 	reply  any // a pointer to a zero reply, to be filled in
 
-	forAgent bool // another agent has forwarded it, and can ask other servers itself
+	redirected bool // the client has not asked for the primary datacenter, which owns what the request is about
+	forAgent   bool // another agent has forwarded it, and can ask other servers itself
 
 	// shares says that the requester accepts a reply that other requesters use, too. If there is one, shared is set
 	// instead of reply.

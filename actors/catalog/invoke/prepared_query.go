@@ -3,6 +3,7 @@ package invoke
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -56,11 +57,18 @@ func executeQuery(ctx context.Context, a Access, args *wire.PreparedQueryExecute
 // the others, and a connection takes three times as long to notice that it is.
 const failoverPatience = 5 * time.Second
 
+var errNoFailoverAnswer = fmt.Errorf("no answer within %s", failoverPatience)
+
 // failOver asks one target after the other until one has an instance. The reply is that of
-// the last target that answered, with the number of targets that were asked.
+// the last target that answered, with the number of targets that were asked, and the reason of each that did not answer.
 func (a Access) failOver(ctx context.Context, q *wire.PreparedQuery, args *wire.PreparedQueryExecuteRequest, reply *wire.PreparedQueryExecuteResponse) {
-	asked := 0
-	for _, target := range failoverTargets(&q.Service.Failover, a.Datacenters()) {
+	asked, known := 0, a.Datacenters()
+	var unanswered []wire.UnansweredTarget
+	for _, target := range failoverTargets(&q.Service.Failover, known) {
+		if target.Peer == "" && !slices.Contains(known, target.Datacenter) { // it does not count, as in Consul
+			unanswered = append(unanswered, wire.UnansweredTarget{Datacenter: target.Datacenter, Error: ErrNoPath.Error()})
+			continue
+		}
 		asked++
 		remote := &wire.PreparedQueryExecuteRemoteRequest{
 			Datacenter: target.Datacenter, Query: *q, Limit: q.Service.MaxInstances(args.Limit), Connect: args.Connect, QueryOptions: args.QueryOptions,
@@ -72,23 +80,24 @@ func (a Access) failOver(ctx context.Context, q *wire.PreparedQuery, args *wire.
 			remote.Datacenter = a.cfg.Datacenter
 		}
 		var there wire.PreparedQueryExecuteResponse
-		ctx, cancel := context.WithTimeout(ctx, failoverPatience)
+		ctx, cancel := context.WithTimeoutCause(ctx, failoverPatience, errNoFailoverAnswer)
 		err := Do(ctx, a, PreparedQueryExecuteRemote, remote, &there)
 		cancel()
 		if err != nil {
+			unanswered = append(unanswered, wire.UnansweredTarget{Datacenter: target.Datacenter, Peer: target.Peer, Error: err.Error()})
 			continue // the next target may answer
 		}
 		if *reply = there; len(reply.Nodes) > 0 {
 			break
 		}
 	}
-	reply.Failovers = asked
+	reply.Failovers, reply.Unanswered = asked, unanswered
 }
 
 // failoverTargets returns the targets in order: the nearest datacenters, then the
-// datacenters and peers that the query names. A datacenter that is both comes once; unknown
-// datacenters are left out. So is that of this agent, which was asked already, unless it was skipped or the target is
-// another service. known lists the datacenter of this agent first, then the nearest.
+// datacenters and peers that the query names. A datacenter that is both comes once. That of this agent,
+// which was asked already, is left out, unless it was skipped or the target is another service.
+// known lists the datacenter of this agent first, then the nearest.
 func failoverTargets(f *wire.QueryFailoverOptions, known []string) (targets []wire.QueryFailoverTarget) {
 	others := known[1:]
 	nearest := others[:min(max(f.NearestN, 0), len(others))]
@@ -104,7 +113,7 @@ func failoverTargets(f *wire.QueryFailoverOptions, known []string) (targets []wi
 		if target.Datacenter == known[0] {
 			isNew = f.SkipLocalDatacenter || target.IsOther()
 		}
-		if target.Peer != "" || isNew && slices.Contains(known, target.Datacenter) {
+		if target.Peer != "" || isNew && target.Datacenter != "" {
 			targets = append(targets, target)
 		}
 	}

@@ -3,6 +3,7 @@ package invoke_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -118,6 +119,18 @@ func TestPreparedQueryFailsOver(t *testing.T) {
 				}
 				if reply.Datacenter+reply.PeerName != tt.where || reply.Failovers != tt.fails || len(reply.Nodes) > 0 != tt.found {
 					t.Errorf("%d instances of %s%s after %d", len(reply.Nodes), reply.Datacenter, reply.PeerName, reply.Failovers)
+				}
+				var want []wire.UnansweredTarget
+				if slices.Contains(tt.f.Datacenters, "dc9") {
+					want = append(want, wire.UnansweredTarget{Datacenter: "dc9", Error: "No path to datacenter"})
+				}
+				if slices.Contains(asked, "dc2") {
+					want = append(want, wire.UnansweredTarget{Datacenter: "dc2", Error: "no answer within 5s"})
+				}
+				if !slices.EqualFunc(reply.Unanswered, want, func(got, want wire.UnansweredTarget) bool {
+					return got.Datacenter == want.Datacenter && strings.Contains(got.Error, want.Error)
+				}) {
+					t.Errorf("without an answer: %v, want %v", reply.Unanswered, want)
 				}
 				var explained wire.PreparedQueryExplainResponse
 				if err := invoke.Do(t.Context(), inv.As(anonymous), invoke.PreparedQueryExplain, args, &explained); err != nil || explained.Query.ID != "q" {

@@ -2,11 +2,13 @@ package invoke
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,7 +32,7 @@ var (
 	tokenReads  = []string{"ACL.TokenRead", "ACL.TokenList", "ACL.TokenBatchRead", "ACL.PolicyResolve", "ACL.RoleResolve"}
 )
 
-// errExportedServices has Consul's text.
+// errExportedServices is Consul's text.
 var errExportedServices = errors.New("exported-services writes must not target secondary datacenters.")
 
 // errLocalTokens begins with Consul's text.
@@ -44,13 +46,27 @@ func (r *invocation) redirectToPrimary() error {
 	}
 	primary := r.cfg.ACL.PrimaryDatacenter
 	if args, ok := r.args.(*wire.ConfigEntryRequest); ok && args.Entry != nil && args.Entry.GetKind() == "exported-services" && args.Datacenter != primary {
-		return errExportedServices
+		return fmt.Errorf("%w Write it in the primary datacenter, with -datacenter=%s or ?dc=%[2]s; it exports the services there", errExportedServices, primary)
 	}
 	if args, ok := r.args.(*wire.ACLTokenSetRequest); ok && args.ACLToken.Local && r.method.Name() == endpoint.ACLTokenSet.Name() {
-		return errLocalTokens // it would be valid in the primary datacenter, and not here
+		return fmt.Errorf("%w %s", errLocalTokens, primary) // it would be valid in the primary datacenter, and not here
 	}
 	reflect.ValueOf(r.args).Elem().FieldByName("Datacenter").SetString(primary)
+	r.redirected = true
 	return nil
+}
+
+// explainAbsence adds to the error of another datacenter what its text leaves open: which one has no leader, or why a request went
+// to the primary one. Clients match the beginning of the text.
+func (r *invocation) explainAbsence(dc string, err error) error {
+	leaderless := errors.Is(err, messages.ErrNoLeader)
+	switch {
+	case r.redirected && (leaderless || errors.Is(err, ErrNoPath) || errors.Is(err, ErrUnavailable)):
+		return fmt.Errorf("%w (only the primary datacenter %s can do this, and %s has asked it)", err, dc, r.cfg.Datacenter)
+	case leaderless:
+		return fmt.Errorf("%w (in the datacenter %s)", err, dc)
+	}
+	return err
 }
 
 func (r *invocation) belongsToPrimary() bool {
