@@ -254,11 +254,19 @@ func (a *certsActor) reportReady(ctx actor.Context) {
 	a.checkExpiry(ctx)
 }
 
-// checkExpiry updates the metric and warns of certificates that expire soon.
+// checkExpiry updates the metrics and warns of certificates that expire soon.
 func (a *certsActor) checkExpiry(ctx actor.Context) {
 	now, s := time.Now(), a.cfg.Keychain.newest.Load()
 	if s.rpc.cert != nil {
 		metric.AgentCertExpiry.Set(s.rpc.info.until.Sub(now).Truncate(time.Second).Seconds())
+	}
+	if end, ok := lastAuthorityEnd(s.certs); ok {
+		metric.AgentCAExpiry.Set(end.Sub(now).Truncate(time.Second).Seconds())
+	}
+	if end, ok := a.loads.leaves.firstEnd(a.awaited); ok {
+		metric.MeshLeafExpiry.Set(end.Sub(now).Truncate(time.Second).Seconds())
+	} else {
+		metric.MeshLeafExpiry.Withdraw()
 	}
 	for _, n := range a.notices.due(s.certs, now) {
 		fields := []zap.Field{zap.String("file", n.file), zap.Time("valid_until", n.until)}

@@ -3,6 +3,7 @@ package certs
 import (
 	"crypto/x509"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -53,6 +54,20 @@ func (d *certInfo) check(now time.Time) error {
 // soon reports whether it is time to warn about the end of the certificate.
 func (d *certInfo) soon(now time.Time) bool {
 	return d.until.Sub(now) < min(warnBefore, d.until.Sub(d.from)/lifeFraction)
+}
+
+// lastAuthorityEnd returns until when each file of authorities has a valid one. A file may still have one that was replaced.
+func lastAuthorityEnd(all []certInfo) (end time.Time, ok bool) {
+	last := map[string]time.Time{}
+	for _, d := range all {
+		if !d.own && d.until.After(last[d.file]) {
+			last[d.file] = d.until
+		}
+	}
+	if len(last) == 0 {
+		return end, false
+	}
+	return slices.MinFunc(slices.Collect(maps.Values(last)), time.Time.Compare), true
 }
 
 // distinct removes duplicates: sections often use the same files.

@@ -133,3 +133,13 @@ func (l leaves) list(awaited func(leafKey) bool, at time.Time) []messages.LeafSt
 	})
 	return all
 }
+
+// firstEnd returns when the first certificate ends of those for which clients wait.
+func (l leaves) firstEnd(awaited func(leafKey) bool) (end time.Time, ok bool) {
+	for key, have := range l {
+		if awaited(key) && (!ok || have.cert.ValidBefore.Before(end)) {
+			end, ok = have.cert.ValidBefore, true
+		}
+	}
+	return end, ok
+}

@@ -25,3 +25,22 @@ func TestListedLeaves(t *testing.T) {
 		}
 	}
 }
+
+// TestEndsInMetrics: a leaf certificate that no client uses does not count, nor does an authority that another one in its file outlives.
+func TestEndsInMetrics(t *testing.T) {
+	day := func(n int) time.Time { return time.Unix(2e9, 0).AddDate(0, 0, n) }
+	l := leaves{}
+	for i, name := range []string{"unused", "first", "second"} {
+		l.add(leafKey{service: name}, &wire.IssuedCert{ValidAfter: day(0), ValidBefore: day(i + 1)}, activeRoot{}, day(0), 0)
+	}
+	if end, ok := l.firstEnd(func(key leafKey) bool { return key.service != "unused" }); !ok || !end.Equal(day(2)) {
+		t.Errorf("the first leaf ends at %v, %t", end, ok)
+	}
+	files := []certInfo{{file: "own", own: true, until: day(1)}, {file: "rpc", until: day(2)}, {file: "rpc", until: day(4)}, {file: "https", until: day(5)}}
+	if end, ok := lastAuthorityEnd(files); !ok || !end.Equal(day(4)) {
+		t.Errorf("the authorities end at %v, %t", end, ok)
+	}
+	if _, ok := lastAuthorityEnd(files[:1]); ok {
+		t.Error("an agent without authorities reports their end")
+	}
+}

@@ -150,6 +150,37 @@ groups:
           description: "Afterwards other agents refuse this one. Put a new one in its place with `consul tls cert create`, then systemctl reload consul"
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/SECURITY.md#rotate
 
+      - alert: ConsulAuthorityEnds
+        # Another authority has to reach every agent and every proxy first, which takes longer than a new certificate.
+        expr: >-
+          (consul_mesh_active_root_ca_expiry{job="consul"} < 30 * 86400 or consul_agent_tls_ca_expiry{job="consul"} < 30 * 86400) != 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: a root certificate ends in {{ $value | humanizeDuration }}"
+          description: "Afterwards no certificate below it is accepted. `consul connect ca status` shows that of the mesh; the other one is in ca_file"
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/DATACENTERS.md#change-the-root
+
+      - alert: ConsulMeshAuthorityBehind
+        # Services get their certificates meanwhile. A rotation or a renewal would not reach this datacenter.
+        expr: consul_mesh_authority_status{job="consul"} == 0 and consul_server_isLeader{job="consul"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.dc }}: the authority of the mesh cannot follow the primary datacenter, or Vault"
+          description: "The log of {{ $labels.instance }} has the reason, and until when it can sign"
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/DATACENTERS.md#when-something-is-wrong
+
+      - alert: ConsulMeshCertificateEnds
+        # With the default times, an intermediate certificate is renewed half a year before its end, and that of a service seven hours before.
+        expr: >-
+          (consul_mesh_active_signing_ca_expiry{job="consul"} < 7 * 86400 or consul_mesh_leaf_expiry{job="consul"} < 6 * 3600) != 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: a certificate of the mesh was not renewed, and ends in {{ $value | humanizeDuration }}"
+          description: "Afterwards services cannot connect to each other. The log of this agent has the reason"
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/DATACENTERS.md#when-something-is-wrong
+
       - alert: ConsulDiskSlow
         # In milliseconds, for a write with its fsync. A solid-state disk needs about one, a spinning one about ten.
         expr: >-

@@ -143,6 +143,25 @@ tests:
           - { labels: '{alertname="ConsulDiskFull"}', value: 1 }
           - { labels: '{alertname="ConsulMemoryFull"}', value: 1 }
 
+  - name: a secondary datacenter has lost the primary one long ago, and two roots end
+    interval: 1m
+    input_series:
+      - { series: 'consul_server_isLeader{job="consul",instance="s1",dc="dc2"}', values: 1x30 }
+      - { series: 'consul_mesh_authority_status{job="consul",instance="s1",dc="dc2"}', values: 0x30 }
+      - { series: 'consul_mesh_active_signing_ca_expiry{job="consul",instance="s1",dc="dc2"}', values: 500000x30 }
+      - { series: 'consul_mesh_active_root_ca_expiry{job="consul",instance="s1",dc="dc2"}', values: 2000000x30 }
+      - { series: 'consul_agent_tls_ca_expiry{job="consul",instance="c1",dc="dc2"}', values: 2000000x30 }
+      - { series: 'consul_mesh_leaf_expiry{job="consul",instance="c1",dc="dc2"}', values: 20000x30 }
+      - { series: 'consul_mesh_leaf_expiry{job="consul",instance="renewed",dc="dc2"}', values: 30000x30 }
+      - { series: 'consul_mesh_leaf_expiry{job="consul",instance="without-proxies",dc="dc2"}', values: NaN NaN NaN }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~".*(Mesh|Authority).*"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="ConsulAuthorityEnds"}', value: 2 }
+          - { labels: '{alertname="ConsulMeshAuthorityBehind"}', value: 1 }
+          - { labels: '{alertname="ConsulMeshCertificateEnds"}', value: 2 }
+
   - name: the storage refuses each archive that the servers send
     interval: 1m
     input_series:
