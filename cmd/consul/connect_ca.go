@@ -27,6 +27,8 @@ func newConnectCACommand(ui cli.Ui) cli.Command {
 		about: `
 Shows and changes the authority that signs the certificates of services.`,
 		example: `
+$ consul connect ca status
+
 $ consul connect ca get-config
 
 $ consul connect ca set-config -config-file=ca.json
@@ -43,7 +45,7 @@ func newCAGetCommand(ui cli.Ui) cli.Command {
 		synopsis: "Display the current Connect Certificate Authority (CA) configuration",
 		about: `
 Prints the configuration as JSON, which "consul connect ca set-config" reads. It has
-no private key.`,
+no private key, and no secret for Vault.`,
 		example: `
 $ consul connect ca get-config
 {

@@ -127,6 +127,7 @@ var commands = map[string]func(cli.Ui) cli.Command{
 
 	"connect ca":               newConnectCACommand,
 	"connect ca get-config":    newCAGetCommand,
+	"connect ca status":        newCAStatusCommand,
 	"connect ca set-config":    newCASetCommand,
 	"connect envoy":            newConnectEnvoyCommand,
 	"connect expose":           newConnectExposeCommand,

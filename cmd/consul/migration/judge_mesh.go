@@ -2,13 +2,10 @@ package migration
 
 import (
 	"context"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/consul/api"
 
@@ -59,33 +56,19 @@ func judgeAuthority(c *cluster, answer struct{ Roots []wire.CARoot }) {
 	root := answer.Roots[at]
 	provider, _, _ := strings.Cut(root.Name, " CA ")
 	switch {
+	case strings.EqualFold(provider, connectca.Vault):
+		c.add(Differs, subject+": signed by Vault", "Vault signs as before, with the same paths and policies. The auth methods aws, azure, gcp, alicloud, oci and kerberos are missing",
+			"if `consul connect ca get-config` shows one of them, change to another one or to a Token first")
 	case !strings.EqualFold(provider, connectca.Provider):
-		c.add(Blocks, subject+": signed by "+provider, "this program has the built-in authority only: no certificate is renewed",
-			fmt.Sprintf("switch Consul to it with `consul connect ca set-config` and Provider = %q; the old root stays trusted", connectca.Provider))
+		c.add(Blocks, subject+": signed by "+provider, "this program has the built-in authority and Vault only: no certificate is renewed",
+			fmt.Sprintf("switch Consul to one of them with `consul connect ca set-config` and Provider = %q; the old root stays trusted", connectca.Provider))
 	case c.several && c.primary != c.datacenter:
-		c.add(Blocks, subject+" of a datacenter that is not the primary one", "they are signed as before with the certificate that the primary datacenter "+c.primary+
-			" has issued for this one. That is not renewed"+validUntil(root), "return to Consul before it ends, or have the services connect without these certificates")
+		c.add(Fine, subject+" of a secondary datacenter", "they are signed as before, below the root of the primary datacenter "+c.primary, "")
 	case c.several:
 		c.add(Fine, subject+" of several datacenters", "the root stays, and signs as before, also for servers of Consul in the other datacenters", "")
 	default:
 		c.add(Fine, subject, "the root stays, and signs as before", "")
 	}
-}
-
-// validUntil says when the certificate ends with which a datacenter signs others.
-func validUntil(root wire.CARoot) string {
-	if len(root.IntermediateCerts) == 0 {
-		return ""
-	}
-	block, _ := pem.Decode([]byte(root.IntermediateCerts[len(root.IntermediateCerts)-1]))
-	if block == nil {
-		return ""
-	}
-	cert, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		return ""
-	}
-	return ", and ends on " + cert.NotAfter.UTC().Format(time.DateOnly)
 }
 
 // peerKinds are the config entries that concern other clusters alone.

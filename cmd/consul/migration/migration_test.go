@@ -10,12 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/consul/api"
 	"go.uber.org/goleak"
 
-	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/actors/catalog/identity"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/wire"
@@ -164,7 +162,8 @@ func TestAuthority(t *testing.T) {
 		want                           Outcome // empty: nothing is said
 	}{
 		{"built_in", native, `"Name":"Consul CA Primary Cert","PrivateKeyType":"ec"`, `["dc1"]`, Fine},
-		{"vault", native, `"Name":"Vault CA Primary Cert","PrivateKeyType":"ec"`, `["dc1"]`, Blocks},
+		{"vault", native, `"Name":"Vault CA Primary Cert","PrivateKeyType":"ec"`, `["dc1"]`, Differs},
+		{"aws", native, `"Name":"Aws-Pca CA Primary Cert","PrivateKeyType":"ec"`, `["dc1"]`, Blocks},
 		{"rsa", native, `"Name":"Consul CA Primary Cert","PrivateKeyType":"rsa"`, `["dc1"]`, Fine},
 		{"several_datacenters", native, `"Name":"Consul CA Primary Cert","PrivateKeyType":"ec"`, `["dc1","dc2"]`, Fine},
 		{"vault_without_a_mesh", none, `"Name":"Vault CA Primary Cert","PrivateKeyType":"ec"`, `["dc1"]`, ""},
@@ -190,16 +189,11 @@ func TestAuthority(t *testing.T) {
 	}
 }
 
-// TestSecondDatacenter checks that the end of the certificate is named with which a datacenter signs that is not the primary one.
+// TestSecondDatacenter checks that a secondary datacenter can move before the primary one.
 func TestSecondDatacenter(t *testing.T) {
-	root, secret, err := connectca.New(&wire.CAConfiguration{ClusterID: "c"}, time.Date(2030, 1, 2, 3, 0, 0, 0, time.UTC))
-	if err != nil {
-		t.Fatal(err)
-	}
-	root.IntermediateCerts = []string{secret.RootCert}
 	c := &cluster{datacenter: "dc2", primary: "dc1", several: true, certificates: true}
-	judgeAuthority(c, struct{ Roots []wire.CARoot }{[]wire.CARoot{*root}})
-	if f := c.findings[0]; f.Outcome != Blocks || !strings.Contains(f.Effect, "not renewed, and ends on 2039-12-31") {
+	judgeAuthority(c, struct{ Roots []wire.CARoot }{[]wire.CARoot{{Name: "Consul CA Primary Cert", Active: true}}})
+	if f := c.findings[0]; f.Outcome != Fine || !strings.Contains(f.Effect, "primary datacenter dc1") {
 		t.Errorf("%+v", f)
 	}
 }
