@@ -47,8 +47,8 @@ func withAccess(api *fakeAPI, name string) *fakeAPI {
 }
 
 var accessTests = map[string]string{ // the texts that a page shows in this order
-	"acls/tokens":                                   `aria-current="page">Tokens|web</a>|role |service |node |builtin/dns|ends in 3 hours`,
-	"acls/tokens?filter=WEB+dns":                    `ends in`,
+	"acls/tokens":                                   `aria-current="page">Tokens|web</a>|role |service |node |builtin/dns|expires |in 3 hours`,
+	"acls/tokens?filter=WEB+dns":                    `expires `,
 	"acls/tokens?filter=db":                         `No token matches`,
 	"acls/tokens/t":                                 `<h1>web|/edit">Edit|?secret=show">Show</a>|<pre>web</pre>|is refused`,
 	"acls/tokens/t?secret=show":                     `s3cret`,

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"html"
 	"maps"
 	"net/http"
@@ -99,7 +100,7 @@ func staysText(t *testing.T, page string) {
 func TestNode(t *testing.T) {
 	h := handler(agents("web"))
 	inOrder(t, get(h, "/ui/dc1/nodes/web").Body.String(),
-		`<h1>web|critical|does not answer|consul force-leave web|failed, server at|1 check|instances">web|web:81|instances">good|web|TTL 30s|longest |to far|near|far|web`)
+		`<h1>web|impaired|does not answer|consul force-leave web|failed, server at|Metadata|instances">web|web:81|instances">good|1 check|TTL 30s|longest |to far|near|far`)
 	if got := get(h, "/ui/dc1/nodes/web").Body.String(); strings.Contains(got, "other segment") || strings.Contains(got, "broken") {
 		t.Errorf("there are round-trip times to nodes that cannot be compared:\n%s", got)
 	}
@@ -116,8 +117,8 @@ func TestSessions(t *testing.T) {
 	api := agents("web")
 	h := handler(api)
 	inOrder(t, get(h, "/ui/dc1/sessions").Body.String(),
-		`Sessions and locks|web|2 keys|/ui/dc1/kv/a/web">a/web|nodes/web|1m after its last renewal, or when a check fails|are deleted|15s|idle|Holds no keys|when it is destroyed`)
-	inOrder(t, get(h, "/ui/dc1/sessions?filter=b").Body.String(), `web|2 keys`)
+		`Sessions and locks|web|/ui/dc1/kv/a/web">a/web|and 1 more|>b<|nodes/web|1m after a renewal, or if web fails|deleted, delay 15s|idle|no keys|if serfHealth fails|free`)
+	inOrder(t, get(h, "/ui/dc1/sessions?filter=b").Body.String(), `web|and 1 more`)
 	inOrder(t, get(h, "/ui/dc1/sessions?filter=nope").Body.String(), `No session matches`)
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/sessions").Body.String())
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/sessions/s1/destroy").Body.String())
@@ -184,22 +185,9 @@ func TestFindings(t *testing.T) {
 		"no tolerance":       {health{peers: &peers{Leader: "a", Watched: true, List: []*peer{server("a", nil), server("b", nil)}}}, "warning No other server may fail: "},
 		"a failed agent":     {health{peers: three(nil), members: failed("it's")}, `critical The agent of it's does not answer: consul force-leave 'it'\''s'`},
 		"many failed agents": {health{peers: three(nil), members: failed(many...)}, "critical 3 more agents do not answer: "},
-		"a failed agent elsewhere": {health{peers: three(nil), critical: wire.HealthChecks{{Node: "n", CheckID: wire.SerfCheckID}}},
+		"a failed agent elsewhere": {health{peers: three(nil), failing: newFailing(wire.HealthChecks{{Node: "n", CheckID: wire.SerfCheckID}})},
 			"critical The agent of n does not answer: consul force-leave n"},
-		"checks": {
-			health{peers: three(nil), critical: wire.HealthChecks{
-				{Node: "n", CheckID: "_service_maintenance:web-1", ServiceName: "web", Notes: "new disks"}, {Node: "n", CheckID: "_node_maintenance"},
-				{Node: "m", CheckID: "disk"}, {Node: "n", CheckID: "c", ServiceName: "db"}, {Node: "m", CheckID: "c", ServiceName: "db"},
-			}},
-			"critical Service db is critical: |critical Node m is critical: |warning Service web is in maintenance: consul maint -disable -service=web-1|warning Node n is in maintenance: consul maint -disable",
-		},
-		"an outage with an instance in maintenance": {
-			health{peers: three(nil), critical: wire.HealthChecks{
-				{Node: "n", CheckID: "_service_maintenance:web-1", ServiceName: "web"}, {Node: "n", CheckID: "c", ServiceName: "db"},
-				{Node: "n", CheckID: "c", ServiceName: "web"}, {Node: "m", CheckID: "c", ServiceName: "web"},
-			}},
-			"critical Service web is critical: |critical Service db is critical: ",
-		},
+		"a lost datacenter": {health{peers: three(nil), lost: []string{"dc2"}}, "critical Datacenter dc2 cannot be reached: consul members -wan"},
 		"certificates": {
 			health{peers: three(nil), certs: []cert{{Name: "A", Left: 72 * time.Hour, Code: "x"}, {Name: "B", Left: -1, Code: "y"}, {Name: "C", Left: 2 * certSoon}}},
 			"critical B has expired: y|warning A expires in 3 days: x",
@@ -207,6 +195,7 @@ func TestFindings(t *testing.T) {
 	}
 	for name, tt := range tests {
 		var got []string
+		tt.health.failing = cmp.Or(tt.health.failing, newFailing(nil))
 		for _, f := range tt.health.findings() {
 			got = append(got, f.Status+" "+f.Title+": "+f.Code)
 		}
@@ -216,36 +205,22 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// TestOutageBehindMaintenance checks that many services in maintenance do not hide one that has failed.
-func TestOutageBehindMaintenance(t *testing.T) {
-	h := &health{peers: &peers{Refused: &Problem{}}}
-	for i := range maxFindings + 1 {
-		id := strconv.Itoa(i)
-		h.critical = append(h.critical, &wire.HealthCheck{Node: "n", CheckID: wire.ServiceMaintPrefix + id, ServiceName: id})
-	}
-	h.critical = append(h.critical, &wire.HealthCheck{Node: "n", CheckID: "c", ServiceName: "web"})
-	all := h.findings()
-	if first, last := all[0].Title, all[len(all)-1].Title; first != "Service web is critical" || last != "2 more in maintenance" {
-		t.Errorf("the findings begin with %q and end with %q", first, last)
-	}
-}
-
 func TestOverview(t *testing.T) {
 	api := agents("web")
 	h := handler(api)
 	inOrder(t, get(h, "/ui/dc1/overview").Body.String(),
-		`This needs attention|Server web|does not answer|remove-peer -id=p2|Service web is critical|web on web: web|expires in 2 days|consul tls cert create`+
-			`|Leader|nodes/lead">lead|Voters|2|May fail|1 server|5|Servers|lead|leader|, zone east|lacks 7 entries`)
+		`<title>Overview|This needs attention|Services|>1<|1 impaired|Nodes|>5<|Servers|can lose 1 server|Server web|does not answer|remove-peer -id=p2|1 of 2|web is impaired`+
+			`|expires in 2 days|consul tls cert create|Servers|lead|leader|, zone east|lacks 7 entries`)
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/overview").Body.String())
 
 	api.answers["/v1/operator/raft/configuration"] = "403 Permission denied: token with AccessorID 'a' lacks permission 'operator:read'"
 	api.answers["/v1/operator/usage"] = "403 Permission denied"
-	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `Service web is critical|Servers|Not allowed|operator = "read"`)
+	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `web is impaired|Servers|Not allowed|operator = "read"`)
 
 	api.answers["/v1/operator/raft/configuration"] = wire.RaftConfigurationResponse{NoLeaderBecause: "two of three are missing", Servers: []*wire.RaftServer{{ID: "p1", Node: "lead", Voter: true}}}
 	api.answers["/v1/operator/usage"] = "500 No cluster leader"
-	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `There is no leader|two of three are missing|raft recover|Leader|none`)
-	if strings.Contains(get(h, "/ui/dc1/overview").Body.String(), "May fail") {
+	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `no leader|There is no leader|two of three are missing|<details open>|raft recover`)
+	if strings.Contains(get(h, "/ui/dc1/overview").Body.String(), "can lose") {
 		t.Error("without a leader, the page says how many servers may fail")
 	}
 }
@@ -256,8 +231,10 @@ func TestOverviewWithoutRights(t *testing.T) {
 	api := &fakeAPI{answers: map[string]any{
 		"/v1/operator/raft/configuration": refused, "/v1/operator/usage": refused,
 		"/v1/health/state/critical": wire.HealthChecks{}, "/v1/health/state/warning": wire.HealthChecks{},
+		summariesPath: []any{}, "/v1/acl/token/self": map[string]string{"AccessorID": "a1"},
 	}}
-	inOrder(t, get(handler(api), "/ui/dc1/overview").Body.String(), `<h1>Nothing is wrong in what you may see`)
+	inOrder(t, get(handler(api), "/ui/dc1/overview").Body.String(), `<h1>Log in|value="/ui/dc1/overview"|type="password"|acls/bootstrap`)
+	inOrder(t, get(handler(api), "/ui/dc1/overview", "Cookie", "consul-token=x").Body.String(), `<h1>Nothing is wrong in what you may see`)
 	leaderless := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Consul-KnownLeader", "false")
 		api.ServeHTTP(w, r)

@@ -51,8 +51,8 @@ func (r *pageRequest) read(into any, path, name string, params ...string) error 
 
 // glance reads like read, but a change of the answer does not update the page. It is for figures that change all
 // the time.
-func (r *pageRequest) glance(into any, path string) error {
-	err := r.read(into, path, "")
+func (r *pageRequest) glance(into any, path string, params ...string) error {
+	err := r.read(into, path, "", params...)
 	r.reads[len(r.reads)-1].index = 0
 	return err
 }

@@ -66,6 +66,9 @@ type entryRow struct {
 	Meta       map[string]string
 }
 
+// Pairs returns the metadata as texts.
+func (e entryRow) Pairs() []string { return slices.Sorted(slices.Values(metaTexts(e.Meta))) }
+
 func configEntries(r *pageRequest) (any, error) {
 	words := r.search()
 	var found []entryRow

@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,28 +14,48 @@ import (
 
 const (
 	// maxFindings is how many findings of a kind the overview has. One more says how many others there are.
-	maxFindings = 8
+	maxFindings = 6
 	// certSoon is how long before the end of a certificate the overview warns.
 	certSoon = 30 * 24 * time.Hour
 )
 
 // finding is something that is wrong: what, why, and what to do.
 type finding struct {
-	Status string // critical or warning
-	Title  string
-	Page   []string // the parts of the address of the page about it
-	List   bool     // the page is a list with all that is critical
-	Text   string
-	Remedy string
-	Code   string // the command for the remedy
+	Status  string // critical, warning or inMaintenance
+	Down    bool   // something does not work at all
+	Title   string
+	Page    []string    // the parts of the address of the page about it
+	List    bool        // the page is a list with all that has the status
+	Service *serviceRow // what it is about. Optional.
+	Text    string
+	Remedy  string
+	Code    string // the command for the remedy
+}
+
+// Key identifies the finding on its page.
+func (f finding) Key() string {
+	if f.Service != nil {
+		return f.Service.Name
+	}
+	return f.Title
+}
+
+// place orders findings, the worst first.
+func (f finding) place() int {
+	if f.Down {
+		return -1
+	}
+	return slices.Index(states, f.Status)
 }
 
 // health is what the overview judges.
 type health struct {
 	peers    *peers
 	members  []*member
-	critical wire.HealthChecks
+	failing  *failing
+	services []serviceRow // the worst first
 	certs    []cert
+	lost     []string // datacenters
 }
 
 // cert is a certificate that the agent or the datacenter uses.
@@ -45,17 +66,22 @@ type cert struct {
 
 // findings returns what is wrong, the worst first.
 func (h *health) findings() (all []finding) {
-	all = append(h.servers(), h.agents()...)
-	all = append(all, h.services()...)
+	all = slices.Concat(h.servers(), h.ofServices(), h.agents(), h.nodes())
+	for _, name := range h.lost {
+		all = append(all, finding{
+			Status: wire.HealthCritical, Down: true, Title: "Datacenter " + name + " cannot be reached", Text: "None of its servers answers.",
+			Remedy: "Start its servers, or repair the network. This shows which have failed:", Code: "consul members -wan",
+		})
+	}
 	for _, c := range h.certs {
 		switch {
 		case c.Left <= 0:
-			all = append(all, finding{Status: wire.HealthCritical, Title: c.Name + " has expired", Remedy: c.Remedy, Code: c.Code})
+			all = append(all, finding{Status: wire.HealthCritical, Down: true, Title: c.Name + " has expired", Remedy: c.Remedy, Code: c.Code})
 		case c.Left < certSoon:
 			all = append(all, finding{Status: wire.HealthWarning, Title: fmt.Sprintf("%s expires in %s", c.Name, days(c.Left)), Remedy: c.Remedy, Code: c.Code})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(badness(a.Status), badness(b.Status)) })
+	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(a.place(), b.place()) })
 	return all
 }
 
@@ -74,7 +100,7 @@ func (h *health) servers() (all []finding) {
 	}
 	if p.Leader == "" {
 		all = append(all, finding{
-			Status: wire.HealthCritical, Title: "There is no leader", Text: cmp.Or(p.Reason, "More than half of the voters must reach each other. Until then, nothing can be changed."),
+			Status: wire.HealthCritical, Down: true, Title: "There is no leader", Text: cmp.Or(p.Reason, "More than half of the voters must reach each other. Until then, nothing can be changed."),
 			Remedy: "Start the servers that are missing. If they are lost for good, go on with the others:", Code: "consul operator raft recover",
 		})
 	}
@@ -124,7 +150,7 @@ func (h *health) agents() (all []finding) {
 			failed = append(failed, m.Name)
 		}
 	}
-	for _, c := range h.critical { // datacenters of which this agent knows the servers only
+	for _, c := range h.failing.all { // datacenters of which this agent knows the servers only
 		known := slices.ContainsFunc(h.members, func(m *member) bool { return m.Name == c.Node })
 		if c.CheckID == wire.SerfCheckID && !known {
 			failed = append(failed, c.Node)
@@ -143,58 +169,73 @@ func (h *health) agents() (all []finding) {
 	return all
 }
 
-// services judges the checks, by service or node.
-func (h *health) services() (all []finding) {
-	type subject struct{ service, node string }
-	var subjects []subject
-	checks := map[subject]wire.HealthChecks{}
-	for _, c := range h.critical {
-		s := subject{service: c.ServiceName}
-		if s.service == "" {
-			s.node = c.Node
+// ofServices judges the services that clients do not get all instances of. A warning of a check takes no instance away.
+func (h *health) ofServices() []finding {
+	var down, impaired, resting []finding
+	for i, s := range h.services {
+		f := finding{Status: s.Share.Status(), Page: []string{"services", s.Name, "instances"}, Service: &h.services[i]}
+		switch {
+		case f.Status == wire.HealthCritical:
+			f.Down, f.Title = true, s.Name+" is down"
+			down = append(down, f)
+		case s.Share.Critical > 0:
+			f.Title = s.Name + " is impaired"
+			impaired = append(impaired, f)
+		case s.Share.Maintenance > 0 && (s.Share.Good() == 0 || s.Reasons[0].Check.ServiceID != ""): // a node has its own finding
+			f.Status, f.Title = inMaintenance, s.Name+" is in maintenance"
+			f.Remedy, f.Code = endOfMaintenance(s.Reasons[0].Check)
+			resting = append(resting, f)
 		}
-		if c.CheckID == wire.SerfCheckID {
-			continue
-		}
-		if checks[s] == nil {
-			subjects = append(subjects, s)
-		}
-		checks[s] = append(checks[s], c)
 	}
-	for _, s := range subjects { // one check that fails counts more than any maintenance
-		worstFirst(checks[s])
+	services := []string{"services"}
+	return slices.Concat(
+		firstOf(down, "down", finding{Status: wire.HealthCritical, Down: true, Page: services, List: true}),
+		firstOf(impaired, "impaired", finding{Status: wire.HealthWarning, Page: services, List: true}),
+		firstOf(resting, "in maintenance", finding{Status: inMaintenance, Page: services}),
+	)
+}
+
+// nodes judges the checks of the nodes whose agents answer.
+func (h *health) nodes() []finding {
+	var critical, resting []finding
+	for _, name := range slices.Sorted(maps.Keys(h.failing.ofNode)) {
+		checks := h.failing.ofNode[name]
+		c := worstOf(checks)
+		f := finding{Status: stateOf(checks), Page: []string{"nodes", name}}
+		switch {
+		case slices.ContainsFunc(checks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID }):
+		case f.Status == wire.HealthCritical:
+			f.Title, f.Text = "Node "+name+" is down", cmp.Or(c.Name, c.CheckID)+": "+gist(c)
+			critical = append(critical, f)
+		case f.Status == inMaintenance:
+			f.Title, f.Text = "Node "+name+" is in maintenance", firstLine(c.Notes)
+			f.Remedy, f.Code = endOfMaintenance(c)
+			resting = append(resting, f)
+		}
 	}
-	slices.SortStableFunc(subjects, func(a, b subject) int {
-		return cmp.Or(cmp.Compare(harm(checks[a][0]), harm(checks[b][0])), cmp.Compare(len(checks[b]), len(checks[a])))
-	})
-	for i, s := range subjects {
-		c := checks[s][0]
-		if i == maxFindings {
-			more := finding{Status: wire.HealthCritical, Title: count(len(subjects)-i, "more problem") + " of services and nodes", Page: []string{"services"}, List: true}
-			if isMaintenance(c) {
-				more.Status, more.Title = wire.HealthWarning, fmt.Sprintf("%d more in maintenance", len(subjects)-i)
-			}
-			return append(all, more)
-		}
-		f := finding{Status: wire.HealthCritical, Title: "Service " + s.service + " is critical", Page: []string{"services", s.service, "instances"}}
-		if s.service == "" {
-			f.Title, f.Page = "Node "+s.node+" is critical", []string{"nodes", s.node}
-		}
-		f.Text = fmt.Sprintf("%s on %s: %s", cmp.Or(c.Name, c.CheckID), c.Node, cmp.Or(firstLine(c.Output), "no output"))
-		if more := len(checks[s]) - 1; more > 0 {
-			f.Text += " (and " + count(more, "more check") + ")"
-		}
-		if isMaintenance(c) {
-			f.Status, f.Title = wire.HealthWarning, strings.TrimSuffix(f.Title, "critical")+"in maintenance"
-			f.Text = fmt.Sprintf("On %s: %s", c.Node, cmp.Or(firstLine(c.Notes), "no reason given"))
-			f.Remedy, f.Code = "When the work is done, run there:", "consul maint -disable"
-			if id, ok := strings.CutPrefix(c.CheckID, wire.ServiceMaintPrefix); ok {
-				f.Code += " -service=" + shellWord(id)
-			}
-		}
-		all = append(all, f)
+	nodes := []string{"nodes"}
+	return slices.Concat(
+		firstOf(critical, "down", finding{Status: wire.HealthCritical, Page: nodes, List: true}),
+		firstOf(resting, "in maintenance", finding{Status: inMaintenance, Page: nodes, List: true}),
+	)
+}
+
+// firstOf returns the first findings of a kind. If there are more, rest says how many are in which state, and leads to their list.
+func firstOf(all []finding, state string, rest finding) []finding {
+	if len(all) <= maxFindings+1 {
+		return all
 	}
-	return all
+	rest.Title = fmt.Sprintf("%d more %s are %s", len(all)-maxFindings, rest.Page[0], state)
+	return append(all[:maxFindings], rest)
+}
+
+// endOfMaintenance says how to end the maintenance that a check stands for.
+func endOfMaintenance(c *wire.HealthCheck) (remedy, code string) {
+	code = "consul maint -disable"
+	if c.ServiceID != "" {
+		code += " -service=" + shellWord(c.ServiceID)
+	}
+	return "When the work is done, run on " + c.Node + ":", code
 }
 
 // shellWord returns a text as one word of a command, which users copy into a shell.

@@ -19,9 +19,9 @@ func at(node string, api *fakeAPI) *fakeAPI {
 func TestInstance(t *testing.T) {
 	const page = "/ui/dc1/services/web/instances/web/b"
 	h := handler(at("web", cluster("web")))
-	shows(t, get(h, page).Body.String(), "an instance of this agent", `<h1>b</h1>|/b/remove">Remove|10.0.0.2|Begin the maintenance`)
+	shows(t, get(h, page).Body.String(), "an instance of this agent", `<h1>b |/b/remove">Remove|10.0.0.2|Begin the maintenance`)
 	h = handler(at("other", cluster("web")))
-	shows(t, get(h, page).Body.String(), "an instance of another agent", `<h1>b</h1>|consul maint -enable -service=b`)
+	shows(t, get(h, page).Body.String(), "an instance of another agent", `<h1>b |consul maint -enable -service=b`)
 	if got := get(h, "/ui/dc1/services/web/instances/web/x"); got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), "All instances of web") {
 		t.Errorf("an instance that does not exist: %d %s", got.Code, got.Body)
 	}

@@ -110,7 +110,7 @@ func (r *pageRequest) hasLeader(ctx context.Context) bool {
 	got, err := r.call(ctx, http.MethodGet, address("/v1/status/leader", "", r.query([]string{"stale", ""})), nil)
 	var e *apiError
 	if errors.As(err, &e) {
-		return e.status < http.StatusInternalServerError || strings.Contains(e.text, "No path to datacenter")
+		return e.status < http.StatusInternalServerError || isUnreachable(err)
 	}
 	return got.decode(&leader) != nil || leader != ""
 }

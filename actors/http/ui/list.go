@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -121,34 +122,68 @@ type tab struct {
 	Name, Link string
 	Count      int
 	Current    bool
+	Word       string // what the choice is called. Default: Name.
 }
 
-// byStatus returns the entries of a list that have the status which the user has chosen, the worst first, and the
-// choices.
-func byStatus[T any](r *pageRequest, all []T, status func(T) string) (chosen []T, choices []tab) {
-	var found []string
-	wanted := r.Param("status")
+// states are the states of an instance or a node, in the order of lists.
+var states = []string{wire.HealthCritical, wire.HealthWarning, inMaintenance, wire.HealthPassing}
+
+// byStatus returns the entries of a list that have the state which the user has chosen, the worst first, and the
+// choices. Addresses of Consul's interface may have several states, separated by commas.
+func byStatus[T any](r *pageRequest, all []T, state func(T) string) (chosen []T, choices []tab) {
+	wanted := commas(r.Param("status"))
+	choices = []tab{{Name: "all", Link: r.With("status", ""), Count: len(all), Current: len(wanted) == 0}}
+	of := map[string][]T{}
 	for _, entry := range all {
-		found = append(found, status(entry))
-		if wanted == "" || wanted == status(entry) {
-			chosen = append(chosen, entry)
+		s := state(entry)
+		of[s] = append(of[s], entry)
+	}
+	for _, s := range states {
+		t := tab{Name: s, Link: r.With("status", s), Count: len(of[s]), Current: slices.Contains(wanted, s)}
+		if t.Current || len(wanted) == 0 {
+			chosen = append(chosen, of[s]...)
+		}
+		if t.Current || t.Count > 0 || s != inMaintenance {
+			choices = append(choices, t)
 		}
 	}
-	slices.SortStableFunc(chosen, func(a, b T) int { return cmp.Compare(badness(status(a)), badness(status(b))) })
-	return chosen, r.tabs(found)
+	return chosen, choices
 }
 
-// tabs returns the choices of a status for a list whose entries have these.
-func (r *pageRequest) tabs(found []string) []tab {
-	all := []tab{{"all", r.With("status", ""), len(found), r.Param("status") == ""}}
-	for _, status := range statuses {
-		t := tab{Name: status, Link: r.With("status", status), Current: r.Param("status") == status}
-		for _, s := range found {
-			if s == status {
-				t.Count++
-			}
-		}
-		all = append(all, t)
+// worded gives choices the words for whole services and nodes.
+func worded(choices []tab) []tab {
+	for i, t := range choices {
+		choices[i].Word = word(t.Name)
 	}
-	return all
+	return choices
+}
+
+// Few returns as many of some texts as fit into a cell of a table, and says how many others there are: "a, b +37". Those that the
+// user searches for come first.
+func (r *pageRequest) Few(texts []string) string {
+	const room = 26 // characters
+	var wanted, others []string
+	words := r.search()
+	for _, text := range texts {
+		if slices.ContainsFunc(words, func(word string) bool { return search{word}.matches(text) }) {
+			wanted = append(wanted, text)
+		} else {
+			others = append(others, text)
+		}
+	}
+	var line []rune
+	for i, text := range append(wanted, others...) {
+		next := []rune(text)
+		switch {
+		case i == 0 && len(next) > room:
+			line = append(next[:room-1], '…')
+		case i == 0:
+			line = next
+		case len(line)+len(", ")+len(next) > room:
+			return fmt.Sprintf("%s +%d", string(line), len(texts)-i)
+		default:
+			line = slices.Concat(line, []rune(", "), next)
+		}
+	}
+	return string(line)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/actor-consul/consul/messages/wallclock"
 )
 
 const (
@@ -14,6 +16,8 @@ const (
 	maxWait = 50 * time.Second
 	// retryAfter is how soon a page with a problem is tried again.
 	retryAfter = 3 * time.Second
+	// leaderWatch is how often an open page asks whether there is a leader.
+	leaderWatch = 2 * time.Second
 )
 
 // state identifies what a page shows: the index of each of its reads. The browser sends it back to be told
@@ -25,6 +29,9 @@ func (f *frame) state() string {
 	indexes := make([]string, len(f.reads))
 	for i, read := range f.reads {
 		indexes[i] = strconv.FormatUint(read.index, 10)
+	}
+	if f.leaderless {
+		indexes = append(indexes, "leaderless")
 	}
 	return strings.Join(indexes, ".")
 }
@@ -44,7 +51,7 @@ func (u *ui) serveLive(r *pageRequest, p *page) {
 }
 
 // wait repeats the reads of a page as blocking queries, and returns when the first of them has another
-// answer.
+// answer, or when the leader is lost or back.
 func (f *frame) wait() {
 	limit := maxWait
 	if f.every > 0 {
@@ -66,7 +73,11 @@ func (f *frame) wait() {
 			}
 		})
 	}
-	<-ctx.Done()
+	for wallclock.Pause(ctx, leaderWatch) {
+		if f.problem == nil && f.hasLeader(ctx) == f.leaderless { // no index changes without a leader
+			cancel()
+		}
+	}
 	waiting.Wait()
 }
 

@@ -1,7 +1,9 @@
 package ui
 
 import (
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -21,7 +23,7 @@ var readOnly = &Problem{
 //
 //	{{if $.May "key" "write" .Key}}<a href="…">Edit</a>{{end}}
 //
-// The API decides in any case. All questions of a page are one request: see settle.
+// The API decides in any case. The questions of a page are asked together: see settle.
 func (f *frame) May(resource, access string, name ...string) bool {
 	if f.ui.cfg.ReadOnly && access == "write" {
 		return false
@@ -42,26 +44,44 @@ func (f *frame) May(resource, access string, name ...string) bool {
 	return allowed
 }
 
+// MayWriteSome reports whether the user may write a resource, service or intention, for all services or for one that is registered.
+// Of very many services, it asks about the first ones.
+func (f *frame) MayWriteSome(resource string) bool {
+	const most = 16 * wire.MaxACLAuthorizations
+	if all := f.May(resource, "write", ""); all || f.ReadOnly() {
+		return all
+	}
+	var services wire.Services
+	got, err := f.call(f.http.Context(), http.MethodGet, address("/v1/catalog/services", "", f.query([]string{"stale", ""})), nil)
+	if err != nil || got.decode(&services) != nil {
+		return true // the API decides
+	}
+	some := false
+	for _, name := range slices.Sorted(maps.Keys(services))[:min(most, len(services))] {
+		some = f.May(resource, "write", name) || some // all questions at once
+	}
+	return some
+}
+
 // ReadOnly reports that nothing can be changed here. Templates with a form ask May, which also knows that.
 func (f *frame) ReadOnly() bool { return f.ui.cfg.ReadOnly }
 
 // settle gets the answers to the questions that the template has asked. It returns true if the page looks different
 // with them.
 func (f *frame) settle() (again bool) {
-	if len(f.open) == 0 {
-		return false
-	}
-	var answers []wire.ACLAuthorizationResponse
-	err := f.write(http.MethodPost, &answers, f.open, "/v1/internal/acl/authorize", "")
-	if err != nil && strings.Contains(err.Error(), restricted) {
-		for _, q := range f.open {
-			answers = append(answers, wire.ACLAuthorizationResponse{ACLAuthorizationRequest: q, Allow: q.Access != "write"})
+	for questions := range slices.Chunk(f.open, wire.MaxACLAuthorizations) {
+		var answers []wire.ACLAuthorizationResponse
+		err := f.write(http.MethodPost, &answers, questions, "/v1/internal/acl/authorize", "")
+		if err != nil && strings.Contains(err.Error(), restricted) {
+			for _, q := range questions {
+				answers = append(answers, wire.ACLAuthorizationResponse{ACLAuthorizationRequest: q, Allow: q.Access != "write"})
+			}
+		}
+		for _, a := range answers { // none if the API does not answer
+			f.rights[a.ACLAuthorizationRequest] = a.Allow
+			again = again || !a.Allow
 		}
 	}
 	f.open = nil
-	for _, a := range answers { // none if the API does not answer
-		f.rights[a.ACLAuthorizationRequest] = a.Allow
-		again = again || !a.Allow
-	}
 	return again
 }

@@ -65,7 +65,7 @@ var meshTests = map[string]string{
 	"services/NAME/routing?header=X-V:+2":             `<code>GET /</code> takes <b>route 3</b>|<b>db</b>`,
 	"services/NAME/routing?request=/":                 `matches no route|<b>db</b> (90 %), <b>v1</b> (10 %)`,
 	"services/NAME/routing?request=GET+admin":         `Write a method and a path`,
-	"config":                                    `service-defaults <span|service-defaults/web">web</a>`,
+	"config":                                    `<td>service-defaults|service-defaults/web">web</a>|protocol, limits`,
 	"config?filter=service-defaults":            `service-defaults/web">web</a>`,
 	"config?kind=service-defaults":              `aria-current="true">service-defaults <b>1</b>|service-defaults/web">web</a>`,
 	"config/service-defaults/NAME":              `<h1>service-defaults web|&#34;Protocol&#34;: &#34;web&#34;`,

@@ -15,7 +15,7 @@ import (
 // nodeView is a node with all that is on it.
 type nodeView struct {
 	*wire.NodeInfo
-	Tally     tally
+	State     string
 	Own       wire.HealthChecks // the checks of the node itself, the worst first
 	Instances []nodeInstance    // the worst first
 	Sessions  wire.Sessions
@@ -27,8 +27,14 @@ type nodeView struct {
 // nodeInstance is an instance of a service on the node.
 type nodeInstance struct {
 	*wire.NodeService
-	Checks wire.HealthChecks
+	Checks wire.HealthChecks // its own, and those of the node
 }
+
+// State returns one of states.
+func (n nodeInstance) State() string { return stateOf(n.Checks) }
+
+// Reason returns the worst check, or nil if all pass.
+func (n nodeInstance) Reason() *wire.HealthCheck { return worstOf(n.Checks) }
 
 // trip is the estimated time of a packet to another node and back.
 type trip struct {
@@ -75,17 +81,16 @@ func node(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	worstFirst(view.Checks)
-	view.Tally = tallyOf(view.Checks)
 	of := map[string]wire.HealthChecks{}
 	for _, c := range view.Checks {
 		of[c.ServiceID] = append(of[c.ServiceID], c)
 	}
-	view.Own = of[""]
+	view.Own, view.State = of[""], nodeState(of[""], view.Checks)
 	for _, s := range view.Services {
-		view.Instances = append(view.Instances, nodeInstance{s, of[s.ID]})
+		view.Instances = append(view.Instances, nodeInstance{s, slices.Concat(of[s.ID], view.Own)})
 	}
 	slices.SortStableFunc(view.Instances, func(a, b nodeInstance) int {
-		return cmp.Compare(badness(tallyOf(a.Checks).Status()), badness(tallyOf(b.Checks).Status()))
+		return cmp.Compare(slices.Index(states, a.State()), slices.Index(states, b.State()))
 	})
 	if err := r.read(&view.Sessions, "/v1/session/node/", name); err != nil {
 		return nil, err
@@ -126,6 +131,8 @@ func compatible(a, b *coordinate.Coordinate) bool { return b != nil && a.IsCompa
 // that part of the page.
 func nodePart(r *pageRequest) (any, error) {
 	switch part := r.Part("part"); part {
+	case "round-trip-time":
+		return nil, redirect(r.Link("nodes", r.Part("name")) + "#rtt")
 	case "health-checks", "service-instances", "rtt", "lock-sessions", "metadata":
 		return nil, redirect(r.Link("nodes", r.Part("name")) + "#" + part)
 	default:

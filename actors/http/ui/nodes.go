@@ -1,54 +1,106 @@
 package ui
 
-import "github.com/actor-consul/consul/messages/wire"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // nodesView is the list of nodes.
 type nodesView struct {
 	Tabs []tab
-	List []nodeRow
+	List []*nodeRow
 	More more
 }
 
+// nodeRow is a node with the health of the instances on it.
 type nodeRow struct {
 	*wire.Node
-	Failing wire.HealthChecks // of the node and of its services, the worst first
+	Services []string
+	Share    share
+	Own      wire.HealthChecks // the failing checks of the node itself
+	Failing  wire.HealthChecks // those of its instances
 }
 
 // Version returns the version that the agent of the node reports.
-func (n nodeRow) Version() string { return n.Meta["consul-version"] }
+func (n *nodeRow) Version() string { return n.Meta["consul-version"] }
 
-// Status returns the worst status of the checks on the node.
-func (n nodeRow) Status() string { return tallyOf(n.Failing).Status() }
+// State returns one of states.
+func (n *nodeRow) State() string { return nodeState(n.Own, n.Failing) }
 
-// nodes shows the nodes with their failing checks, the worst first. It does not read the checks that pass:
-// there are many, and each change of their output would change the page.
+// nodeState returns the state of a node. It is critical only by a check of its own: a failing instance gives it a warning.
+func nodeState(own, ofInstances wire.HealthChecks) string {
+	if state := stateOf(own); state != wire.HealthPassing || worstOf(ofInstances) == nil {
+		return state
+	}
+	return wire.HealthWarning
+}
+
+// Reason returns the check that explains the state, or nil.
+func (n *nodeRow) Reason() *wire.HealthCheck { return cmp.Or(worstOf(n.Own), worstOf(n.Failing)) }
+
+// add adds an instance with its failing checks.
+func (n *nodeRow) add(service string, checks wire.HealthChecks) {
+	n.Share.add(stateOf(checks))
+	n.Failing = append(n.Failing, checks...)
+	if !slices.Contains(n.Services, service) {
+		n.Services = append(n.Services, service)
+	}
+}
+
+// nodes shows the nodes with their services, the worst first.
 func nodes(r *pageRequest) (any, error) {
 	var all wire.Nodes
 	if err := r.read(&all, "/v1/catalog/nodes", ""); err != nil {
 		return nil, err
 	}
-	failing := map[string]wire.HealthChecks{}
-	for _, status := range []string{wire.HealthCritical, wire.HealthWarning} {
-		var checks wire.HealthChecks
-		if err := r.read(&checks, "/v1/health/state/", status); err != nil {
-			return nil, err
-		}
-		for _, c := range checks {
-			failing[c.Node] = append(failing[c.Node], c)
-		}
+	// The summaries change with the output of each check, the names of the services only with a registration.
+	if err := r.read(new([]byte), "/v1/catalog/services", ""); err != nil {
+		return nil, err
 	}
-	for _, checks := range failing {
-		worstFirst(checks)
+	var summaries []*wire.ServiceSummary
+	if err := r.glance(&summaries, summariesPath); err != nil {
+		return nil, err
 	}
-	var rows []nodeRow
-	words := r.search()
-	for _, n := range all {
-		if words.matches(append(metaTexts(n.Meta), n.Node, n.Address, n.ID)...) {
-			rows = append(rows, nodeRow{n, failing[n.Node]})
-		}
+	f, err := r.failing()
+	if err != nil {
+		return nil, err
 	}
+	var tags []string
+	for _, s := range summaries {
+		tags = append(tags, s.Tags...)
+	}
+	words, instances := r.search(), r.instancesWith(tags)
+	rows := slices.DeleteFunc(nodeRows(all, summaries, f), func(n *nodeRow) bool {
+		return !words.matches(slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})...)
+	})
 	var view nodesView
-	rows, view.Tabs = byStatus(r, rows, nodeRow.Status)
+	rows, view.Tabs = byStatus(r, rows, (*nodeRow).State)
+	view.Tabs = worded(view.Tabs)
 	view.List, view.More = cut(r, rows)
 	return view, nil
+}
+
+// nodeRows returns the nodes, those with the worst instances first.
+func nodeRows(all wire.Nodes, summaries []*wire.ServiceSummary, f *failing) []*nodeRow {
+	rows, byName := make([]*nodeRow, len(all)), map[string]*nodeRow{}
+	for i, n := range all {
+		rows[i] = &nodeRow{Node: n, Own: f.ofNode[n.Node]}
+		byName[n.Node] = rows[i]
+	}
+	for _, s := range summaries {
+		if !f.listed(s) {
+			continue
+		}
+		for node, checks := range f.instances(s) {
+			if row := byName[node]; row != nil {
+				row.add(s.Name, checks)
+			}
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b *nodeRow) int {
+		return cmp.Or(cmp.Compare(len(b.Own), len(a.Own)), cmp.Compare(b.Share.Critical, a.Share.Critical))
+	})
+	return rows
 }

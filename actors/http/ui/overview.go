@@ -1,8 +1,6 @@
 package ui
 
 import (
-	"errors"
-	"net/http"
 	"strings"
 	"time"
 
@@ -11,15 +9,14 @@ import (
 
 // overviewView says whether all is well.
 type overviewView struct {
-	Findings []finding
-	Peers    *peers
-	Warnings int                 // checks with a warning
-	Usage    *wire.ServiceUsage  // nil: the user may not see it
-	Changes  []wire.StatusChange // the last ones
+	Findings                 []finding
+	Peers                    *peers
+	Services, Down, Impaired int
+	Instances                share
+	NodesDown                int
+	Usage                    *wire.ServiceUsage // nil: the user may not see it
+	Changes                  []*changeRow
 }
-
-// maxChanges is how many changes the overview shows.
-const maxChanges = 8
 
 // Critical reports that something is critical.
 func (v *overviewView) Critical() bool {
@@ -34,36 +31,45 @@ func overview(r *pageRequest) (any, error) {
 	if h.peers, err = r.peers(h.members); err != nil {
 		return nil, err
 	}
-	if err := r.read(&h.critical, "/v1/health/state/", wire.HealthCritical); err != nil {
+	if h.failing, err = r.failing(); err != nil {
 		return nil, err
 	}
-	var warnings wire.HealthChecks
-	if err := r.read(&warnings, "/v1/health/state/", wire.HealthWarning); err != nil {
+	var summaries []*wire.ServiceSummary
+	if err := r.glance(&summaries, summariesPath); err != nil {
 		return nil, err
 	}
-	h.certs = r.certs()
-	view := &overviewView{Findings: h.findings(), Peers: h.peers, Warnings: len(warnings)}
-	view.Changes = r.changes()
-	view.Changes = view.Changes[:min(maxChanges, len(view.Changes))]
+	h.services, h.certs, h.lost = serviceRows(summaries, h.failing), r.certs(), r.lostDatacenters()
+	r.alarm = r.alarmAbout(h.services)
+	view := &overviewView{Findings: h.findings(), Peers: h.peers, Changes: latest(r.changes())}
+	view.count(&h)
+	r.refresh(5 * time.Second)
+	if r.leaderless {
+		return view, nil // the usage is known to the leader only
+	}
 	var usage struct{ Usage map[string]*wire.ServiceUsage }
-	var refused *apiError
 	switch err := r.glance(&usage, "/v1/operator/usage"); {
 	case err == nil:
 		view.Usage = usage.Usage[r.Datacenter()]
-	case errors.As(err, &refused) && refused.status == http.StatusForbidden, h.peers.Leader == "":
-	default:
+	case !isRefusal(err) && h.peers.Leader != "":
 		return nil, err
 	}
-	r.refresh(5 * time.Second)
 	return view, nil
 }
 
-// changes returns the last changes of checks, the newest first. Servers of Consul do not know them.
-func (r *pageRequest) changes() (all []wire.StatusChange) {
-	if r.read(&all, "/v1/health/changes", "") != nil {
-		return nil
+// count counts services, instances and nodes as their lists do.
+func (v *overviewView) count(h *health) {
+	v.Services, v.Down = len(h.services), countDown(h.services)
+	for _, s := range h.services {
+		v.Instances = v.Instances.plus(s.Share)
+		if s.Share.Status() == wire.HealthWarning {
+			v.Impaired++
+		}
 	}
-	return all
+	for _, checks := range h.failing.ofNode {
+		if stateOf(checks) == wire.HealthCritical {
+			v.NodesDown++
+		}
+	}
 }
 
 // certs returns the certificates whose end the API tells. Users who may not read them see none.

@@ -28,12 +28,14 @@ type page struct {
 func pages() []page {
 	return slices.Concat([]page{
 		{path: "overview", section: "Overview", template: "overview", view: overview},
+		{path: "alarm", template: "empty", view: alarmText},
 
 		{path: "services", section: "Services", template: "services", view: services},
 		{path: "services/{name}", section: "Services", template: "empty", view: func(r *pageRequest) (any, error) {
 			return nil, redirect(r.Link("services", r.Part("name"), "instances"))
 		}},
 		{path: "services/{name}/instances", section: "Services", template: "service", view: service},
+		{path: "services/{name}/tags", section: "Services", template: "service_tags", view: serviceTags},
 		{path: "services/{name}/instances/{node}/{id}", section: "Services", template: "instance", view: instance, change: maintainInstance},
 		{path: "services/{name}/instances/{node}/{id}/remove", section: "Services", template: "removal", view: removeInstance, change: deregisterInstance},
 		{path: "services/{name}/instances/{node}/{id}/{part}", section: "Services", template: "empty", view: func(r *pageRequest) (any, error) {

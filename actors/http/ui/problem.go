@@ -69,9 +69,13 @@ var known = []struct {
 		Title: "The datacenter has no leader", Text: "Less than half of its servers can reach each other, or they are electing a leader now.",
 		Remedy: "This page tries again by itself. If it lasts, see which servers are missing:", Code: "consul members -status=failed",
 	}},
-	{"No path to datacenter", Problem{
+	{wire.ErrNoDCPath.Error(), Problem{
 		Title: "The datacenter cannot be reached", Text: "No server of this name is known, or none answers.",
 		Remedy: "See which servers this datacenter knows:", Code: "consul members -wan",
+	}},
+	{wire.ErrDCNotAvailable.Error(), Problem{
+		Title: "The datacenter cannot be reached", Text: "None of its servers answers. This agent and its own datacenter work.",
+		Remedy: "Start its servers, or repair the network. This shows which have failed:", Code: "consul members -wan",
 	}},
 	{"blocked by agent configuration", Problem{
 		Title: "The agent does not serve this", Text: "Its configuration blocks a part of the API that this page needs.",

@@ -114,34 +114,6 @@ func (f *frame) Menu() (all []menuEntry) {
 	return all
 }
 
-// Datacenters returns the datacenters. They lead to the first page of the same section.
-func (f *frame) Datacenters() []menuEntry {
-	if f.datacenters == nil {
-		f.datacenters = f.findDatacenters()
-	}
-	return f.datacenters
-}
-
-func (f *frame) findDatacenters() (all []menuEntry) {
-	var names []string
-	u := address("/v1/catalog/datacenters", "", nil)
-	got, err := f.call(f.http.Context(), http.MethodGet, u, nil)
-	if err != nil || got.decode(&names) != nil || len(names) == 0 {
-		names = []string{f.Datacenter()}
-	}
-	section := f.ui.pages[0].path
-	for _, p := range f.ui.pages {
-		if p.section == f.page.section && f.page.section != "" {
-			section = p.path
-			break
-		}
-	}
-	for _, name := range names {
-		all = append(all, menuEntry{name, f.ui.link(name, strings.Split(section, "/")...), name == f.Datacenter()})
-	}
-	return all
-}
-
 // functions are for all templates.
 var functions = template.FuncMap{
 	"count": count,
@@ -150,10 +122,12 @@ var functions = template.FuncMap{
 	"first": firstLine, "ago": ago, "span": span,
 	"time": func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"name": visibleName, "size": size, "crumbs": crumbs,
-	"add":   func(a, b int) int { return a + b },
-	"rows":  func(text string) int { return min(strings.Count(text, "\n")+1, 18) },
-	"rest":  func(some []kvRow, all int) int { return all - len(some) },
-	"last":  func(name string) string { _, last := splitKey(name); return last },
+	"add":  func(a, b int) int { return a + b },
+	"rows": func(text string) int { return min(strings.Count(text, "\n")+1, 18) },
+	"rest": func(some []kvRow, all int) int { return all - len(some) },
+	"last": func(name string) string { _, last := splitKey(name); return last },
+	"gist": gist, "word": word, "endpoint": endpoint, "kind": kindWord,
+	"since": func(t time.Time) string { return lasted(time.Since(t)) },
 	"tally": func(checks wire.HealthChecks) tally { return tallyOf(checks) },
 }
 

@@ -20,6 +20,7 @@ type pageRequest struct {
 	reads   []read   // what the page has read, for live updates
 	newest  bool     // read from the leader, because the user will change what the page shows
 	every   time.Duration
+	alarm   *alarm // nil: the page does not know whether something is down
 
 	hidden     bool // the API has left out what the user may not read
 	leaderless bool // the API has answered without a leader

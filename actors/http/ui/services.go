@@ -1,11 +1,15 @@
 package ui
 
 import (
-	"cmp"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
+
+// summariesPath answers with a summary of each service.
+const summariesPath = "/v1/internal/ui/services"
 
 // servicesView is the list of services.
 type servicesView struct {
@@ -15,57 +19,71 @@ type servicesView struct {
 	Any  bool // there are services, although the search may find none
 }
 
+// serviceRow is a service with the health of its instances.
 type serviceRow struct {
 	*wire.ServiceSummary
-	Checks tally
-	Reason *wire.HealthCheck // the worst check; nil: none is critical, or the user may not read it
+	Share   share
+	Reasons []*reason[wire.HealthChecks] // the worst first
 }
 
-// outage returns the share of the checks that are critical.
-func (row serviceRow) outage() float64 {
-	t := row.Checks
-	return float64(t.Critical) / float64(max(1, t.Critical+t.Warning+t.Passing))
-}
-
-// services shows the services with their health, the worst first. The proxies of the mesh are left out, as in
-// Consul.
-func services(r *pageRequest) (any, error) {
-	var all []*wire.ServiceSummary
-	if err := r.read(&all, "/v1/internal/ui/services", ""); err != nil {
-		return nil, err
-	}
-	var critical []*wire.HealthCheck
-	if err := r.read(&critical, "/v1/health/state/", wire.HealthCritical); err != nil {
-		return nil, err
-	}
-	worstFirst(critical)
-	slices.Reverse(critical) // the last one counts
-	byService, byNode := map[string]*wire.HealthCheck{}, map[string]*wire.HealthCheck{}
-	for _, c := range critical {
-		if c.ServiceName == "" {
-			byNode[c.Node] = c
-		} else {
-			byService[c.ServiceName] = c
-		}
-	}
-	view, words := servicesView{}, r.search()
-	var rows []serviceRow
+// serviceRows returns the services that lists have, the worst first.
+func serviceRows(all []*wire.ServiceSummary, f *failing) (rows []serviceRow) {
 	for _, s := range all {
-		if s.Kind == wire.ServiceKindConnectProxy {
+		if !f.listed(s) {
 			continue
 		}
-		view.Any = true
-		if !words.matches(slices.Concat([]string{s.Name}, s.Tags, s.Nodes, s.ExternalSources)...) {
-			continue
+		row := serviceRow{ServiceSummary: s}
+		var instances []wire.HealthChecks
+		for _, checks := range f.instances(s) {
+			row.Share.add(stateOf(checks))
+			instances = append(instances, checks)
 		}
-		row := serviceRow{ServiceSummary: s, Checks: tally{s.ChecksCritical, s.ChecksWarning, s.ChecksPassing}, Reason: byService[s.Name]}
-		for i := 0; i < len(s.Nodes) && row.Reason == nil && len(byNode) > 0; i++ {
-			row.Reason = byNode[s.Nodes[i]]
-		}
+		row.Reasons = reasonsOf(instances, func(checks wire.HealthChecks) wire.HealthChecks { return checks })
 		rows = append(rows, row)
 	}
-	slices.SortStableFunc(rows, func(a, b serviceRow) int { return cmp.Compare(b.outage(), a.outage()) })
-	rows, view.Tabs = byStatus(r, rows, func(row serviceRow) string { return row.Checks.Status() })
+	slices.SortStableFunc(rows, func(a, b serviceRow) int { return a.Share.compare(b.Share) })
+	return rows
+}
+
+// services shows the services with their health.
+func services(r *pageRequest) (any, error) {
+	var all []*wire.ServiceSummary
+	if err := r.read(&all, summariesPath, ""); err != nil {
+		return nil, err
+	}
+	f, err := r.failing()
+	if err != nil {
+		return nil, err
+	}
+	rows := serviceRows(all, f)
+	r.alarm = r.alarmAbout(rows)
+	view := servicesView{Any: len(rows) > 0}
+	words, meta := r.search(), r.instancesWith(nil)
+	rows = slices.DeleteFunc(rows, func(row serviceRow) bool {
+		return !words.matches(slices.Concat([]string{row.Name}, row.Tags, row.Nodes, row.ExternalSources, meta.services[row.Name])...)
+	})
+	rows, view.Tabs = byStatus(r, rows, func(row serviceRow) string { return row.Share.Status() })
+	view.Tabs = worded(view.Tabs)
 	view.List, view.More = cut(r, rows)
 	return view, nil
+}
+
+// Onward returns the end of a link from the list of services to one of them. The page of the service goes on with the words of the
+// search that are about instances, and leads back to the whole search.
+func (r *pageRequest) Onward(service string) string {
+	typed := r.Param("filter")
+	if typed == "" {
+		return ""
+	}
+	query := url.Values{"from": {typed}}
+	rest := slices.DeleteFunc(strings.Fields(typed), func(word string) bool { return search{strings.ToLower(word)}.matches(service) })
+	if len(rest) > 0 {
+		query.Set("filter", strings.Join(rest, " "))
+	}
+	return "?" + query.Encode()
+}
+
+// kindWord returns what a service of a special kind is: a gateway or a proxy.
+func kindWord(kind wire.ServiceKind) string {
+	return string(kind[strings.LastIndex(string(kind), "-")+1:])
 }

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
 	"html/template"
 	"slices"
@@ -47,6 +48,11 @@ func (s *share) add(state string) {
 	}
 }
 
+// plus returns the sum of two shares.
+func (s share) plus(o share) share {
+	return share{s.Passing + o.Passing, s.Warning + o.Warning, s.Maintenance + o.Maintenance, s.Critical + o.Critical}
+}
+
 // All returns the number of instances.
 func (s share) All() int { return s.Good() + s.Maintenance + s.Critical }
 
@@ -65,11 +71,34 @@ func (s share) Status() string {
 	}
 }
 
-// serviceWords are the words for the status of a whole service.
-var serviceWords = map[string]string{wire.HealthCritical: "down", wire.HealthWarning: "impaired", wire.HealthPassing: "healthy"}
-
 // Word returns the status as a word.
-func (s share) Word() string { return serviceWords[s.Status()] }
+func (s share) Word() string { return word(s.Status()) }
+
+// word returns the word for the state of a whole service or node, which is not that of its worst check.
+func word(state string) string {
+	switch state {
+	case wire.HealthCritical:
+		return "down"
+	case wire.HealthWarning:
+		return "impaired"
+	case wire.HealthPassing:
+		return "healthy"
+	default:
+		return state
+	}
+}
+
+// compare orders services, the worst first: by their status, and then by the part of their instances that is in a bad state.
+func (s share) compare(o share) int {
+	larger := func(mine, theirs int) int { return cmp.Compare(theirs*s.All(), mine*o.All()) }
+	return cmp.Or(
+		cmp.Compare(badness(s.Status()), badness(o.Status())),
+		cmp.Compare(min(1, o.Critical), min(1, s.Critical)),
+		larger(s.Critical+s.Maintenance, o.Critical+o.Maintenance),
+		larger(s.Warning, o.Warning),
+		cmp.Compare(o.All()-o.Passing, s.All()-s.Passing),
+	)
+}
 
 // Bar returns a picture of the share: a block for each instance, or a stripe for each state if there are many.
 func (s share) Bar() template.HTML {

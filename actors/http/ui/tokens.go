@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -24,6 +25,11 @@ func (t tokenRow) Sources() []string { return sources(t.Policies, t.Roles, &t.AC
 // Manages reports that the token may do everything.
 func (t tokenRow) Manages() bool {
 	return slices.ContainsFunc(t.Policies, func(l wire.ACLLink) bool { return l.ID == wire.ACLPolicyGlobalManagementID })
+}
+
+// ExpiresSoon reports that the token expires within a week.
+func (t tokenRow) ExpiresSoon() bool {
+	return t.Expires() && time.Until(*t.ExpirationTime) < 7*24*time.Hour
 }
 
 // tokens shows the tokens that match the search, the newest first.

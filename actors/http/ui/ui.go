@@ -74,15 +74,9 @@ func newUI(cfg Config, pages []page) *ui {
 	}
 	u.mux.HandleFunc("GET "+cfg.Path+"{$}", home)
 	u.mux.HandleFunc("GET "+cfg.Path+"{dc}/{$}", home)
+	u.mux.HandleFunc("GET "+cfg.Path+"settings", home) // Consul's page; there is nothing to set here
 	u.mux.HandleFunc("/", func(w http.ResponseWriter, hr *http.Request) { u.serve(w, hr, &page{view: noPage, template: "empty"}) })
 	return u
-}
-
-func noPage(r *pageRequest) (any, error) {
-	return nil, &Problem{
-		Status: http.StatusNotFound, Title: "There is no such page", Text: "The address " + r.http.URL.Path + " leads to nothing.",
-		Remedy: "Choose a page from the menu.",
-	}
 }
 
 // policy is the Content-Security-Policy: only the files of the interface itself, nothing inline.

@@ -59,6 +59,7 @@ func cluster(name string) *fakeAPI {
 		"/v1/health/state/critical":  wire.HealthChecks{bad},
 		"/v1/health/service/" + name: instances,
 		"/v1/health/state/warning":   wire.HealthChecks{},
+		"/v1/catalog/services":       wire.Services{name: nil},
 		"/v1/catalog/nodes":          wire.Nodes{node},
 		"/v1/catalog/datacenters":    []string{"dc1", "dc2"},
 		"/v1/acl/token/self":         map[string]string{"AccessorID": "a1", "Description": name},
@@ -95,12 +96,12 @@ func TestPages(t *testing.T) {
 		status int
 		want   string // texts of the page in this order, separated by |
 	}{
-		"/ui/dc1/services":                             {200, `Services · dc1|aria-current="page">Services|2 instances|on web: web`},
-		"/ui/dc1/services?filter=WEB":                  {200, `value="WEB"|2 instances`},
+		"/ui/dc1/services":                             {200, `Services · dc1|aria-current="page">Services|1 of 2|>web</a>|>web</td>`},
+		"/ui/dc1/services?filter=WEB":                  {200, `value="WEB"|1 of 2`},
 		"/ui/dc1/services?filter=db":                   {200, `No service matches`},
 		"/ui/dc1/services?status=passing":              {200, `No service matches`},
-		"/ui/dc1/services/web/instances":               {200, `<h1>web|>b</a></h2>|10.0.0.2|>a</a></h2>|10.0.0.1:80`},
-		"/ui/dc1/services/web/instances?filter=web=we": {200, `>b</a></h2>`},
+		"/ui/dc1/services/web/instances":               {200, `<h1>web|>b</a>|10.0.0.2|>a</a>|10.0.0.1:80`},
+		"/ui/dc1/services/web/instances?filter=web=we": {200, `>b</a>`},
 		"/ui/dc1/services/none/instances":              {404, `There is nothing here`},
 		"/ui/dc2/nodes":                                {200, `Nodes · dc2|10.0.0.1`},
 		"/ui/dc1/nope":                                 {404, `There is no such page`},
@@ -139,7 +140,7 @@ func TestRedirects(t *testing.T) {
 // TestHostileTexts checks that what users store is text on every page.
 func TestHostileTexts(t *testing.T) {
 	h := handler(cluster(hostile))
-	for _, target := range []string{"/ui/dc1/services", "/ui/dc1/services/" + url.PathEscape(hostile) + "/instances", "/ui/dc1/nodes", "/ui/dc1/" + url.PathEscape(hostile), "/ui/dc1/services?filter=" + url.QueryEscape(hostile)} {
+	for _, target := range []string{"/ui/dc1/services", "/ui/dc1/services/" + url.PathEscape(hostile) + "/instances", "/ui/dc1/services/" + url.PathEscape(hostile) + "/tags", "/ui/dc1/nodes", "/ui/dc1/" + url.PathEscape(hostile), "/ui/dc1/services?filter=" + url.QueryEscape(hostile)} {
 		got := get(h, target, "Cookie", "consul-token=x").Body.String()
 		if strings.Contains(got, "<script>") || strings.Contains(got, "<img src=x") || strings.Contains(got, `"'>`) {
 			t.Errorf("%s has markup of a user:\n%s", target, got)
@@ -209,6 +210,7 @@ func TestProblems(t *testing.T) {
 		`404 Requested role does not exist: ACL not found`: `There is nothing here`,
 		`500 No cluster leader`:                            `has no leader`,
 		`500 No path to datacenter`:                        `cannot be reached`,
+		`500 Remote DC has no server currently reachable`:  `The datacenter cannot be reached`,
 		`429 too many requests`:                            `Try again in a moment`,
 		`500 rpc error making call: something else`:        `something else`,
 		`403 Endpoint is blocked by agent configuration`:   `http_config.block_endpoints`,

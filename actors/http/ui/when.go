@@ -1,6 +1,9 @@
 package ui
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // day returns a time as people read it. It takes a time.Time, or a pointer to one.
 func day(at any) string {
@@ -28,4 +31,18 @@ func within(t *time.Time) string {
 		return "in " + count(int(left/time.Minute)+1, "minute")
 	}
 	return "now"
+}
+
+// lasted returns a duration in one unit.
+func lasted(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		return "< 1 min"
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h", int(d.Hours()))
+	default:
+		return count(int(d.Hours()/24), "day")
+	}
 }

@@ -36,6 +36,7 @@
       try {
         const next = await load(location.href, state);
         if (mine !== turn) return;
+        if (first) release(); // a search has other rows
         show(main, next);
         first = false;
         failures = 0;
@@ -43,10 +44,8 @@
         await pause(minPause);
       } catch (error) {
         if (mine !== turn) return;
-        const wait = Math.min(maxPause, 500 * 2 ** failures++) * (0.75 + Math.random() / 2);
-        lost.textContent = 'The agent does not answer. What you see may be out of date. Next try in ' + Math.ceil(wait / 1000) + ' s.';
         lost.hidden = false;
-        await pause(wait);
+        await pause(Math.min(maxPause, 500 * 2 ** failures++) * (0.75 + Math.random() / 4));
       }
     }
   }
@@ -55,9 +54,58 @@
   // scroll position, open details, and what was typed.
   function show(main, next) {
     const focus = document.activeElement;
+    const top = held && held.row.getBoundingClientRect().top;
     change(main, next);
     remember();
+    if (held && held.row.isConnected) shift(held.shift + top - held.row.getBoundingClientRect().top);
+    else release();
+    document.dispatchEvent(new Event('updated'));
     if (focus && focus !== document.activeElement && focus.isConnected) focus.focus({ preventScroll: true });
+  }
+
+  // A list does not move while the user points at it, or goes through it with the keyboard. Its rows change in their places, new
+  // ones come last, and those that are gone are struck out. If something above the list grows or shrinks, the page is shifted.
+  const rows = 'main :is(tbody, .rows, .findings) > [data-key]';
+  const heldFor = 30000; // milliseconds after the last move: a pointer that nobody uses holds nothing
+  const note = document.getElementById('held');
+  let held, idle;        // the row of the user, its list, and by how many pixels the page is shifted
+
+  function shift(pixels) {
+    if (held) held.shift = pixels;
+    document.documentElement.style.setProperty('--shift', pixels + 'px');
+  }
+
+  // release ends the hold. It returns true if the list is out of order.
+  function release() {
+    const changed = note.textContent !== '';
+    held = undefined;
+    note.textContent = '';
+    shift(0);
+    return changed;
+  }
+
+  function hold(target) {
+    const row = target && target.closest(rows);
+    clearTimeout(idle);
+    if (held && !(target && held.list.contains(target)) && release()) follow(true);
+    if (row) held = { shift: 0, ...held, row, list: row.parentElement };
+    if (held) idle = setTimeout(hold, heldFor);
+  }
+  document.addEventListener('pointermove', (event) => { if (event.pointerType !== 'touch') hold(event.target); });
+  document.addEventListener('focusin', (event) => { if (event.target.matches(':focus-visible')) hold(event.target); });
+  document.documentElement.addEventListener('pointerleave', () => hold());
+
+  // keepOrder gives the next version of a list the order of the present one.
+  function keepOrder(from, to) {
+    const order = () => [...to.children].map(key).join('\n');
+    const wanted = order(), next = new Map([...to.children].map((e) => [key(e), e]));
+    const gone = (e) => {
+      const copy = e.cloneNode(true);
+      copy.classList.add('gone');
+      return copy;
+    };
+    to.prepend(...[...from.children].map((e) => next.get(key(e)) || gone(e)));
+    note.textContent = order() === wanted ? '' : 'This list has changed. It is sorted again when you leave it.';
   }
 
   // key names an element among its siblings, in this version of the page and in the next one.
@@ -96,6 +144,7 @@
   // changeChildren keeps the children that go on, removes the others, and inserts what is new. An element that is moved or made
   // anew would lose its focus, its scroll position and what was typed.
   function changeChildren(from, to) {
+    if (held && from === held.list) keepOrder(from, to);
     const pairs = pair([...from.children], [...to.children]);
     const going = new Set(pairs.values());
     for (const child of [...from.children]) if (!going.has(child) && !stays(child)) child.remove();
@@ -199,11 +248,17 @@
   // "/" goes to the search.
   document.addEventListener('keydown', (event) => {
     if (event.key !== '/' || event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, select')) return;
-    const field = document.querySelector('form[data-search] input[type=search]');
+    const field = document.querySelector('main input[type=search]');
     if (!field) return;
     event.preventDefault();
     field.focus();
     field.select();
+  });
+
+  // The pointer shows the whole text of a cell that is cut off.
+  document.addEventListener('pointerover', (event) => {
+    const cell = event.target.closest('.dense td, .why');
+    if (cell && cell.scrollWidth > cell.clientWidth && !cell.title) cell.title = cell.textContent.trim();
   });
 
   const stop = () => {
@@ -215,6 +270,10 @@
   document.addEventListener('sending', stop);
   document.addEventListener('sent', () => follow());
   addEventListener('online', () => wake());
+  lost.querySelector('button').addEventListener('click', () => wake());
+  // The interface of Consul 0.x has its addresses behind "#/".
+  const old = /^#\/([\w-]+\/.*)/.exec(location.hash);
+  if (old) location.replace(new URL('../' + old[1], document.querySelector('.brand').href));
   document.documentElement.classList.add('live');
   if (!document.hidden) follow();
 })();

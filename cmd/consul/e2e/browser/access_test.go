@@ -3,9 +3,11 @@
 package browser
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/hashicorp/consul/api"
 )
 
 // TestAccess opens a new cluster: the first token, a policy with a mistake, a token with the policy, and what the token
@@ -47,6 +49,35 @@ func TestAccess(t *testing.T) {
 	b.shows(hostile)
 	click("Delete")
 	b.shows("Deleted the policy")
+}
+
+// TestReader logs in with a token that may read everything, and with one that may also write one service.
+func TestReader(t *testing.T) {
+	t.Parallel()
+	a := start(t, "-hcl", accessControl)
+	fill(t, a)
+	client := a.Client()
+	client.AddHeader("X-Consul-Token", management)
+	b := open(t, a)
+	for rules, offered := range map[string]bool{``: false, `service "web" { policy = "write" intentions = "write" }`: true} {
+		policy, _, err := client.ACL().PolicyCreate(&api.ACLPolicy{Name: fmt.Sprint(offered), Rules: `service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } ` + rules}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		token, _, err := client.ACL().TokenCreate(&api.ACLToken{Policies: []*api.ACLLink{{ID: policy.ID}}}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.visit("dc1/overview") // it asks for the login
+		b.do(chromedp.SendKeys(chromedp.CSS("#token"), token.SecretID+"\r"))
+		b.shows("db is down")
+		for _, page := range []string{"dc1/intentions", "dc1/config"} {
+			b.visit(page)
+			b.has("the button to create at "+page, `!!document.querySelector('.head a[href$="/create"]')`, fmt.Sprint(offered))
+		}
+		b.do(chromedp.Click(chromedp.CSS(".account button")))
+		b.shows("Logged out")
+	}
 }
 
 // TestAuthMethod creates an auth method with a binding rule, and deletes both.

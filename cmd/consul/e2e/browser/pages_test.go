@@ -66,10 +66,11 @@ func TestPages(t *testing.T) {
 	b.visit("dc1/agent/log?level=debug&filter=leader")
 	b.shows("cluster leadership acquired")
 	b.visit("dc1/nodes/oak")
-	b.shows(hostile + "\nmore")
+	b.shows(hostile)
 	b.visit("dc1/services")
-	b.do(chromedp.Click(chromedp.CSS(".rows a")))
+	eval[bool](b, `document.querySelector('.services a').click(), true`) // the middle of so long a name is cut off
 	b.shows("10.1.10.1:80")
+	eval[bool](b, `document.querySelector('.instances a').click(), true`)
 	b.shows(hostile + "\nmore")
 }
 
@@ -79,11 +80,21 @@ func TestUpdates(t *testing.T) {
 	a := start(t)
 	register(t, a, "web", api.HealthPassing, "fine")
 	b := open(t, a)
-	b.visit("dc1/services/web/instances")
-	b.do(chromedp.Click(chromedp.CSS("summary")))
-	b.shows("fine")
-	register(t, a, "web", api.HealthCritical, "connection refused")
-	b.shows("connection refused")
+	ofNode := func(output string) {
+		t.Helper()
+		_, err := a.Client().Catalog().Register(&api.CatalogRegistration{
+			Node: "oak", SkipNodeUpdate: true, Check: &api.AgentCheck{CheckID: "disk", Status: api.HealthPassing, Output: output},
+		}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ofNode("41 % used")
+	b.visit("dc1/nodes/oak")
+	b.do(chromedp.Click(chromedp.CSS("main summary")))
+	b.shows("41 % used")
+	ofNode("42 % used")
+	b.shows("42 % used")
 	if !eval[bool](b, `document.querySelector('details').open`) {
 		t.Error("the update has closed what the user has opened")
 	}
@@ -107,7 +118,7 @@ func TestHistory(t *testing.T) {
 	b.visit("dc1/services")
 	b.do(chromedp.SendKeys(chromedp.CSS("input[name=filter]"), "we"))
 	b.hides("consul\n")
-	b.do(chromedp.Click(chromedp.CSS(".rows a")))
+	b.do(chromedp.Click(chromedp.CSS(".services a")))
 	b.shows("10.1.10.1:80")
 
 	b.do(chromedp.NavigateBack())
@@ -128,15 +139,12 @@ func TestKeyboard(t *testing.T) {
 	register(t, a, "web", api.HealthPassing, "all is fine")
 	b := open(t, a)
 	b.visit("dc1/services")
-	b.do(chromedp.Func(func(ctx context.Context, t *chromedp.Target) error { // KeyEvent would also type it into the field
-		_, err := cdp.Call(ctx, t, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyDown, Key: "/", Text: "/"})
-		return err
-	}), chromedp.KeyEvent("web"))
+	b.do(press("/"), chromedp.KeyEvent("web"))
 	b.hides("consul\n")
-	b.tabTo(`a[href$="/services/web/instances"]`)
+	b.tabTo(`a[href*="/services/web/instances"]`)
 	b.do(chromedp.KeyEvent("\r"))
 	b.shows("10.1.10.1:80")
-	b.tabTo(`summary`)
+	b.tabTo(`.instances a`)
 	b.do(chromedp.KeyEvent("\r"))
 	b.shows("all is fine")
 	b.visit("dc1/services")
@@ -144,6 +152,30 @@ func TestKeyboard(t *testing.T) {
 	if got := eval[string](b, `document.activeElement.id`); got != "main" {
 		t.Errorf("the first link leads to %q, not to the content", got)
 	}
+}
+
+// press presses a key. KeyEvent would also type it into a field that gets the focus by it.
+func press(key string) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyDown, Key: key, Text: key})
+		return err
+	})
+}
+
+// paste pastes the clipboard into the field with the focus.
+func paste() chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyDown, Commands: []string{"paste"}})
+		return err
+	})
+}
+
+// point moves the pointer.
+func point(x, y float64) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: input.DispatchMouseEventTypeMouseMoved, X: x, Y: y})
+		return err
+	})
 }
 
 // tabTo presses the key Tab until an element has the focus.
@@ -172,9 +204,19 @@ func TestLostConnection(t *testing.T) {
 	if _, err := chromedp.Run(b.ctx, chromedp.Poll[bool](lost, chromedp.WithPollingTimeout(deadline))); err != nil {
 		t.Fatalf("the page does not say that the agent is away: %v", err)
 	}
+	// Pauses end at once, until the tenth. That one is as long as they get, and only the button ends it.
+	const longestPause = `new Promise((done) => {
+		const real = setTimeout;
+		let n = 0;
+		window.setTimeout = (f, ms) => { if (++n < 10) return real(f); window.setTimeout = real; done(ms); };
+	})`
+	if ms := eval[float64](b, longestPause); ms > 5000 {
+		t.Errorf("the page waits %v ms before it tries again", ms)
+	}
 	a.Restart()
 	a.AwaitLeader()
 	register(t, a, "after", api.HealthPassing, "")
+	b.do(chromedp.Click(chromedp.CSS("#lost button")))
 	b.shows("after")
 	if eval[bool](b, lost) {
 		t.Error("the page still says that the agent is away")

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -33,7 +34,7 @@ func TestPicture(t *testing.T) {
 	a := start(t)
 	fillShop(t, a)
 	b := open(t, a)
-	b.do(chromedp.EmulateViewport(1120, 590), prefer("light"))
+	b.do(chromedp.EmulateViewport(1180, 590), prefer("light"))
 	b.visit("dc1/services")
 	b.shows("connection refused")
 	shot, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
@@ -54,34 +55,37 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-// fillShop registers the services of a shop. The database of one of them is down.
+// fillShop registers the services of a shop. One is down, and some instances of others fail.
 func fillShop(t *testing.T, a *agenttest.Agent) {
 	t.Helper()
 	for _, s := range []struct {
-		name, tag string
-		count     int
-		failing   string // the output of the check of the last instance
+		name, tags     string
+		count, failing int
+		status, output string // of the instances that fail
 	}{
-		{"checkout", "v42", 3, "GET http://10.1.10.13:8080/health: connection refused"},
-		{"postgres", "replica", 2, "replication lag is 94 s, more than 60 s"},
-		{"api", "v118", 6, ""}, {"catalog", "v77", 4, ""}, {"grafana", "internal", 1, ""}, {"mail", "v9", 2, ""},
-		{"rabbitmq", "quorum", 3, ""}, {"redis", "primary", 2, ""}, {"search", "v31", 3, ""}, {"web", "v205", 8, ""},
+		{"search", "v31 elastic", 6, 6, api.HealthCritical, "HTTP GET http://10.1.10.13:8080/health: 503 Service Unavailable Output: 12 shards unassigned"},
+		{"payments", "v42 pci", 12, 4, api.HealthCritical, `Get "http://10.1.10.13:8080/health": dial tcp 10.1.10.13:8080: connect: connection refused`},
+		{"mail", "v9", 4, 1, api.HealthCritical, "TTL expired"},
+		{"postgres", "primary replica", 3, 1, api.HealthWarning, "replication lag is 94 s, more than 60 s"},
+		{name: "api", tags: "v118 public", count: 16}, {name: "cart", tags: "v56", count: 8}, {name: "catalog", tags: "v77", count: 10},
+		{name: "checkout", tags: "v42", count: 8}, {name: "grafana", tags: "internal", count: 1}, {name: "identity", tags: "v12", count: 6},
+		{name: "rabbitmq", tags: "quorum", count: 3}, {name: "redis", tags: "primary replica", count: 2}, {name: "web", tags: "v205 public", count: 20},
 	} {
+		var ops api.TxnOps
 		for i := range s.count {
-			check := &api.AgentCheck{CheckID: fmt.Sprintf("%s-%d", s.name, i), Name: "HTTP", Status: api.HealthPassing, ServiceID: fmt.Sprintf("%s-%d", s.name, i)}
-			if s.failing != "" && i == s.count-1 {
-				check.Status, check.Output = api.HealthCritical, s.failing
-				if s.name == "postgres" {
-					check.Name, check.Status = "replication", api.HealthWarning
-				}
+			node := api.Node{Node: fmt.Sprintf("app-%02d", i+1), Address: fmt.Sprintf("10.1.10.%d", 11+i), Meta: map[string]string{"zone": "eu-" + string("abc"[i%3])}}
+			id := fmt.Sprintf("%s-%d", s.name, i+1)
+			check := api.HealthCheck{Node: node.Node, CheckID: id, Name: "HTTP", Status: api.HealthPassing, ServiceID: id}
+			if i%3*s.count/3+i/3 < s.failing { // zone by zone
+				check.Status, check.Output = s.status, s.output
 			}
-			_, err := a.Client().Catalog().Register(&api.CatalogRegistration{
-				Node: fmt.Sprintf("rack%d-%02d", i%2+1, i+1), Address: fmt.Sprintf("10.1.10.%d", 11+i), SkipNodeUpdate: true,
-				Service: &api.AgentService{ID: check.CheckID, Service: s.name, Port: 8080, Tags: []string{s.tag}}, Check: check,
-			}, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			ops = append(ops,
+				&api.TxnOp{Node: &api.NodeTxnOp{Verb: api.NodeSet, Node: node}},
+				&api.TxnOp{Service: &api.ServiceTxnOp{Verb: api.ServiceSet, Node: node.Node, Service: api.AgentService{ID: id, Service: s.name, Port: 8080, Tags: strings.Fields(s.tags), Meta: map[string]string{"version": fmt.Sprint("2.", i/10)}}}},
+				&api.TxnOp{Check: &api.CheckTxnOp{Verb: api.CheckSet, Check: check}})
+		}
+		if ok, answer, _, err := a.Client().Txn().Txn(ops, nil); !ok {
+			t.Fatal(answer, err)
 		}
 	}
 }

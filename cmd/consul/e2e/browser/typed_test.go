@@ -167,8 +167,8 @@ func TestOutage(t *testing.T) {
 	}
 	b := open(t, a)
 	b.visit("dc1/overview")
-	b.shows("Service search is critical")
-	if text := b.text(); strings.Contains(text, "in maintenance") || strings.Index(text, "Service search") > strings.Index(text, "Service db") {
+	b.shows("search is down")
+	if text := b.text(); strings.Contains(text, "in maintenance") || strings.Index(text, "search is down") > strings.Index(text, "db is down") {
 		t.Errorf("the outage does not come first:\n%s", text)
 	}
 }

@@ -1,0 +1,48 @@
+package ui
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// alarm says in the title and the icon of the window that something is down.
+type alarm struct{ Text string } // empty: nothing is
+
+// alarmAbout returns the alarm for a datacenter with these services.
+func (r *pageRequest) alarmAbout(services []serviceRow) *alarm {
+	switch down := countDown(services); {
+	case r.leaderless:
+		return &alarm{"no leader"}
+	case down > 0:
+		return &alarm{fmt.Sprint(down, " down")}
+	default:
+		return &alarm{}
+	}
+}
+
+// countDown returns how many of the services are down. The worst are first.
+func countDown(services []serviceRow) int {
+	if i := slices.IndexFunc(services, func(s serviceRow) bool { return s.Share.Status() != wire.HealthCritical }); i >= 0 {
+		return i
+	}
+	return len(services)
+}
+
+// Alarm returns the alarm, or nil if the page has not read the health of all services. assets/alarm.js then asks for alarmText.
+func (r *pageRequest) Alarm() *alarm { return r.alarm }
+
+// alarmText answers with the text of the alarm. A user who may not read the services gets none.
+func alarmText(r *pageRequest) (any, error) {
+	var all []*wire.ServiceSummary
+	var services []serviceRow
+	if f, err := r.failing(); err == nil && len(f.all) > 0 && r.glance(&all, summariesPath) == nil {
+		services = serviceRows(all, f)
+	}
+	r.out.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	r.out.WriteHeader(http.StatusOK)
+	_, _ = r.out.Write([]byte(r.alarmAbout(services).Text)) // the browser may have gone
+	return nil, errAnswered
+}

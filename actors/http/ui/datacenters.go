@@ -1,0 +1,69 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Datacenters returns the datacenters. They lead to the first page of the same section.
+func (r *pageRequest) Datacenters() []menuEntry {
+	if r.datacenters == nil {
+		r.datacenters = r.findDatacenters()
+	}
+	return r.datacenters
+}
+
+func (r *pageRequest) findDatacenters() (all []menuEntry) {
+	var names []string
+	u := address("/v1/catalog/datacenters", "", nil)
+	got, err := r.call(r.http.Context(), http.MethodGet, u, nil)
+	if err != nil || got.decode(&names) != nil || len(names) == 0 {
+		names = []string{r.Datacenter()}
+	}
+	section := r.ui.pages[0].path
+	for _, p := range r.ui.pages {
+		if p.section == r.page.section && r.page.section != "" {
+			section = p.path
+			break
+		}
+	}
+	for _, name := range names {
+		all = append(all, menuEntry{name, r.ui.link(name, strings.Split(section, "/")...), name == r.Datacenter()})
+	}
+	return all
+}
+
+// isUnreachable reports that the API could not pass a request on to another datacenter.
+func isUnreachable(err error) bool {
+	var e *apiError
+	return errors.As(err, &e) && (strings.Contains(e.text, wire.ErrNoDCPath.Error()) || strings.Contains(e.text, wire.ErrDCNotAvailable.Error()))
+}
+
+// lostDatacenters returns the other datacenters of which no server can be reached. A slow one is not lost.
+func (r *pageRequest) lostDatacenters() []string {
+	ctx, cancel := context.WithTimeout(r.http.Context(), leaderPatience)
+	defer cancel()
+	all := r.Datacenters()
+	lost := make([]string, len(all))
+	var asking sync.WaitGroup
+	for i, dc := range all {
+		if dc.Current {
+			continue
+		}
+		asking.Go(func() {
+			_, err := r.call(ctx, http.MethodGet, address("/v1/status/leader", "", url.Values{"dc": {dc.Name}, "stale": {""}}), nil)
+			if isUnreachable(err) {
+				lost[i] = dc.Name
+			}
+		})
+	}
+	asking.Wait()
+	return slices.DeleteFunc(lost, func(name string) bool { return name == "" })
+}

@@ -1,0 +1,46 @@
+package ui
+
+import (
+	"maps"
+	"slices"
+)
+
+// serviceTagsView has the tags and the metadata of a service.
+type serviceTagsView struct {
+	Head serviceHead
+	List []traitRow
+	More more
+}
+
+// traitRow is a tag or a value of metadata, with the health of the instances that have it.
+type traitRow struct {
+	trait
+	Share share
+}
+
+// serviceTags shows which tags and metadata the instances of a service have, and how those with each are.
+func serviceTags(r *pageRequest) (any, error) {
+	head, err := r.registeredService()
+	if err != nil {
+		return nil, err
+	}
+	shares := map[trait]share{}
+	for _, n := range head.Instances {
+		state := stateOf(n.Checks)
+		for _, t := range traitsOf(n) {
+			s := shares[t]
+			s.add(state)
+			shares[t] = s
+		}
+	}
+	var rows []traitRow
+	words := r.search()
+	for _, t := range slices.SortedFunc(maps.Keys(shares), trait.compare) {
+		if t.Kind != "node" && words.matches(t.Text) {
+			rows = append(rows, traitRow{t, shares[t]})
+		}
+	}
+	view := serviceTagsView{Head: head}
+	view.List, view.More = cut(r, rows)
+	return view, nil
+}
