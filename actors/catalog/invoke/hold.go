@@ -4,13 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wallclock"
 )
 
-// holdPause is the time between two tries of a request that is held.
-const holdPause = 20 * time.Millisecond
+// holdPause returns the time until the next try of a request that has been held for so long. For a client agent that has called
+// servers in vain it grows, and a part of it is random: all agents of a datacenter call the same servers.
+func (inv *Invoker) holdPause(held time.Duration, err error) time.Duration {
+	const least = 20 * time.Millisecond
+	if !inv.cfg.Client || errors.Is(err, ErrNoServers) {
+		return least
+	}
+	return max(least, held/8+rand.N(held/8+1))
+}
 
 // hold retries a request for a limited time while there is no leader, no server can be
 // reached, or no server is known yet. If ctx ends first, the error also says what the request has
@@ -28,23 +37,16 @@ func (inv *Invoker) hold(ctx context.Context, do func() error) error {
 	if !transient(err) || errors.Is(err, ErrNoServers) && inv.aloneFor() >= inv.cfg.Hold {
 		return err
 	}
-	until := time.NewTimer(inv.cfg.Hold)
-	defer until.Stop()
-	for {
-		pause := time.NewTimer(holdPause)
-		select {
-		case <-pause.C:
-		case <-until.C:
-			pause.Stop()
-			return inv.holdExpired(err)
-		case <-ctx.Done():
-			pause.Stop()
+	began := time.Now()
+	for held := time.Duration(0); held < inv.cfg.Hold; held = time.Since(began) {
+		if !wallclock.Pause(ctx, min(inv.holdPause(held, err), inv.cfg.Hold-held)) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), inv.holdExpired(err))
 		}
 		if err = try(); !transient(err) {
 			return err
 		}
 	}
+	return inv.holdExpired(err)
 }
 
 // noteServers records since when this agent has known no server that it could ask.

@@ -16,30 +16,53 @@ const (
 	backoffMax = 5 * time.Second
 )
 
+// The pause before the next attempt to connect to a server that cannot be reached. It is short, because the server is wanted as soon as
+// it is back. Without it, each request that waits would make attempts of its own.
+const (
+	freeAttempts   = 10 // in a row, before the first pause
+	unreachedStep  = 10 * time.Millisecond
+	unreachedPause = 500 * time.Millisecond // the longest
+)
+
 // refusals counts the connections that a server has refused in a row. The server was reachable,
 // but ended the connection before it answered anything: it may want TLS, or not trust the
 // certificate of this agent. Many requests wait for a server at the same time, and each tries
 // again and again. Without a pause the server would log dozens of refused connections a second.
 type refusals struct {
-	count int
-	until time.Time // no connection is made before
-	last  error
+	count     int
+	unreached int       // attempts since then that have not reached the server
+	until     time.Time // no connection is made before
+	last      error
 }
 
 // refused counts a refused connection to address.
 func (p *Pool) refused(address string, why error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.refusals[address]
-	if r == nil {
-		r = &refusals{}
-		p.refusals[address] = r
-	}
+	r := p.refusalsOf(address)
 	r.count++
-	r.last = why
+	r.last, r.unreached = why, 0
 	if r.count > 1 {
 		r.until = time.Now().Add(min(backoffMin<<min(r.count-2, 10), backoffMax))
 	}
+}
+
+// unreached counts an attempt to connect that has not reached the server at address.
+func (p *Pool) unreached(address string, why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.refusalsOf(address)
+	if r.unreached++; r.unreached > freeAttempts {
+		r.last, r.until = why, time.Now().Add(min(time.Duration(r.unreached-freeAttempts)*unreachedStep, unreachedPause))
+	}
+}
+
+// refusalsOf is called with mu locked.
+func (p *Pool) refusalsOf(address string) *refusals {
+	if p.refusals[address] == nil {
+		p.refusals[address] = &refusals{}
+	}
+	return p.refusals[address]
 }
 
 // accepted forgets the refusals of the server at address.
@@ -52,10 +75,14 @@ func (p *Pool) accepted(address string) {
 // backoff returns an error if no connection to address should be made yet. It is called with mu
 // locked.
 func (p *Pool) backoff(address string) error {
-	if r := p.refusals[address]; r != nil && time.Now().Before(r.until) {
+	switch r := p.refusals[address]; {
+	case r == nil || !time.Now().Before(r.until):
+		return nil
+	case r.unreached > 0:
+		return fmt.Errorf("connect to the server at %s: %w", address, r.last)
+	default:
 		return fmt.Errorf("the server at %s has refused the last %d connections, and the next attempt follows in a moment: %w", address, r.count, r.last)
 	}
-	return nil
 }
 
 // isRefusal reports whether a server that was reached has ended the attempt to connect to it.

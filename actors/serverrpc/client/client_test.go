@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -454,4 +455,26 @@ func TestRefusingServer(t *testing.T) {
 	if n := conns.Load(); n > 50 || paused == 0 {
 		t.Errorf("%d connections for 1000 calls, of which %d were not sent because of a pause", n, paused)
 	}
+}
+
+// TestUnreachedServer checks that waiting requests do not each try to connect, and that their error stays the same.
+func TestUnreachedServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var attempts atomic.Int32
+		p := newPool(t, func(c *Config) {
+			c.Dial = func(context.Context, string) (net.Conn, error) {
+				attempts.Add(1)
+				return nil, &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("no route")}
+			}
+		})
+		for range 2000 {
+			if err := put(t.Context(), p, "10.0.0.1:8300"); !unsent(err) || !strings.HasSuffix(err.Error(), "connect to the server at 10.0.0.1:8300: dial tcp: no route") {
+				t.Fatalf("a call: %v", err)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		if n := attempts.Load(); n < 40 || n > 80 {
+			t.Errorf("%d attempts to connect in 20 s, want at least two a second, and not many more", n)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -44,6 +45,8 @@ func (c *serverConn) dial() {
 	if c.mux, c.err = c.connect(ctx); c.err != nil {
 		if isRefusal(c.err) {
 			c.pool.refused(c.address, c.err)
+		} else if !errors.As(c.err, new(notDialed)) {
+			c.pool.unreached(c.address, c.err)
 		}
 		c.err = fmt.Errorf("connect to the server at %s: %w", c.address, c.err)
 		c.pool.remove(c)
