@@ -69,7 +69,7 @@ func (r *reader) request(ctx context.Context, opts wire.QueryOptions) (*update, 
 		r.loaded = false
 		return r.requestPages(ctx, opts.AllowStale)
 	}
-	last := opts.MinQueryIndex
+	last := max(opts.MinQueryIndex, changes.UpTo)
 	if n := len(changes.Indexes); n > 0 {
 		last = max(last, changes.Indexes[n-1])
 	}

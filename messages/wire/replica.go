@@ -42,8 +42,11 @@ func (r *ReplicaChangesRequest) RequestDatacenter() string { return r.Datacenter
 type ReplicaChanges struct {
 	// TooOld reports that the server no longer has all the changes since
 	// MinQueryIndex. The client must start again with a ReplicaSnapshotRequest.
-	TooOld  bool
-	More    bool // there are newer changes already
+	TooOld bool
+	More   bool // there are newer changes already
+	// UpTo is an index up to which there are no other changes than these; 0: not known. A replica that asks for what is newer
+	// can go on with a server that has started from a snapshot.
+	UpTo    uint64
 	Indexes []uint64
 	Entries [][]byte
 	QueryMeta

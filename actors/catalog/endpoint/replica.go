@@ -38,7 +38,9 @@ func replicaChanges(env *Env, args *wire.ReplicaChangesRequest, reply *wire.Repl
 		return nil
 	}
 	_, more, _ := env.View.ChangesSince(nil, last, 0)
-	reply.More = len(more) > 0
+	if reply.More = len(more) > 0; !reply.More {
+		reply.UpTo = max(env.View.LastIndex(), 1) - 1 // the newest entry may not be among the changes yet
+	}
 	for _, c := range changes {
 		reply.Indexes = append(reply.Indexes, c.Index)
 		reply.Entries = append(reply.Entries, c.Entry)
