@@ -214,10 +214,13 @@ func (s *callStream) execute(call *call) (reply any, err error) {
 		defer stop()
 	}
 	reply = call.method.newReply()
-	err = call.method.run(ctx, call.args, reply)
+	shared, err := call.method.run(ctx, call.args, reply)
 	s.srv.noteToken(s.nc, call.args, err)
 	replaceNil(reply)
-	return reply, err
+	if err != nil {
+		return reply, err
+	}
+	return encodedOnce(shared, reply), nil
 }
 
 // replaceNil replaces a reply that is a nil list by an empty one. Consul's agents cannot read nil

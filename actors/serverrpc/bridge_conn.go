@@ -205,7 +205,7 @@ func (s *server) serveMux(ctx context.Context, nc net.Conn, client *clientInfo) 
 func (s *server) serveStream(ctx context.Context, nc net.Conn, client *clientInfo) {
 	defer nc.Close()
 	defer s.recoverPanic(nc)
-	r := bufio.NewReader(nc)
+	r := bufio.NewReaderSize(nc, 16) // only to look at the first byte
 	first, err := r.Peek(1)
 	switch {
 	case err != nil:

@@ -299,7 +299,7 @@ func FuzzMethods(f *testing.F) {
 			if err := in.Decode(one, args); err != nil {
 				return "", err
 			}
-			if err := m.run(ctx, args, reply); err != nil {
+			if _, err := m.run(ctx, args, reply); err != nil {
 				return "", err
 			}
 			answer, err := frame.Marshal(&frame.ResponseHeader{ServiceMethod: m.name}, reply)

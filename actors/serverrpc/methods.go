@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/actors/catalog/answers"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages"
@@ -21,7 +22,7 @@ type method struct {
 	name        string
 	newArgs     func() wire.Request
 	newReply    func() any
-	run         func(ctx context.Context, args wire.Request, reply any) error
+	run         func(ctx context.Context, args wire.Request, reply any) (shared *answers.Answer, err error)
 	serversOnly bool // refused to clients that may not act as a server
 }
 
@@ -31,10 +32,11 @@ func methods(cfg Config) map[string]method {
 	local := &localMethods{cfg}
 	all := map[string]method{}
 	for _, m := range slices.Concat(endpoint.Methods, invoke.Operations, invoke.Reports) {
-		all[m.Name()] = method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, args wire.Request, reply any) error {
-			return callerOf(cfg, args).InvokeForAgent(ctx, m, args, reply)
+		all[m.Name()] = method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, args wire.Request, reply any) (*answers.Answer, error) {
+			return callerOf(cfg, args).AnswerForAgent(ctx, m, args, reply)
 		}}
 	}
+	all[endpoint.ReplicaChanges.Name()] = paced(cfg, all[endpoint.ReplicaChanges.Name()])
 	for _, m := range []method{
 		newLocalMethod(local, "Status.Ping", acl.Anyone, local.ping),
 		// Servers send no tokens to each other. Their certificates identify them.
@@ -74,14 +76,14 @@ type argsPointer[A any] interface {
 // request for another datacenter is forwarded there.
 func newLocalMethod[A, R any, P argsPointer[A]](local *localMethods, name string, right acl.Right, run func(context.Context, *A, *R) error) method {
 	m := method{name: name, newArgs: func() wire.Request { return P(new(A)) }, newReply: func() any { return new(R) }}
-	m.run = func(ctx context.Context, args wire.Request, reply any) error {
+	m.run = func(ctx context.Context, args wire.Request, reply any) (*answers.Answer, error) {
 		if dc := args.RequestDatacenter(); dc != "" && !strings.EqualFold(dc, local.cfg.Datacenter) {
-			return callerOf(local.cfg, args).Invoke(ctx, forwardedMethod{m}, args, reply)
+			return nil, callerOf(local.cfg, args).Invoke(ctx, forwardedMethod{m}, args, reply)
 		}
 		if err := callerOf(local.cfg, args).May(right); err != nil {
-			return err
+			return nil, err
 		}
-		return run(ctx, (*A)(args.(P)), reply.(*R))
+		return nil, run(ctx, (*A)(args.(P)), reply.(*R))
 	}
 	return m
 }

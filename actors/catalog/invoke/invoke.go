@@ -258,16 +258,23 @@ var errOpen = fmt.Errorf("%w, and checks no tokens, while other servers of this 
 // larger one: what they wrote to a server of the smaller one would be nowhere else. For them,
 // such a server executes only Reports and RaftGetConfiguration.
 func (a Access) InvokeForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
+	_, err := a.AnswerForAgent(ctx, m, args, reply)
+	return err
+}
+
+// AnswerForAgent is InvokeForAgent. It also returns the answer of which the reply is a copy, if other requesters share that.
+func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) (*answers.Answer, error) {
 	if a.cfg.Autopilot != nil && !answeredAnywhere(m) && m.Name() != RaftGetConfiguration.Name() {
 		if s := a.cfg.Autopilot.Load(); s != nil && s.Outnumbered {
-			return errOutnumbered
+			return nil, errOutnumbered
 		}
 	}
 	if args.AllowStaleRead() && a.Rights() == acl.OnlyOpen && !answeredAnywhere(m) && !a.cfg.Status.Load().Leads() {
-		return errOpen
+		return nil, errOpen
 	}
 	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true}
-	return r.dispatch(ctx)
+	err := r.dispatch(ctx)
+	return r.copied, err
 }
 
 // invocation is the call of one method, on its way to the server that executes it.
@@ -284,6 +291,8 @@ type invocation struct {
 	// instead of reply.
 	shares bool
 	shared *LocalRead
+	// copied is the shared answer of which reply is a copy, if there is one.
+	copied *answers.Answer
 	// cacheable has the answer cached even if the request does not block.
 	cacheable bool
 }

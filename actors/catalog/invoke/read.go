@@ -136,6 +136,9 @@ func (r *invocation) read(ctx context.Context, m endpoint.ReadMethod, opts *wire
 	if reply, ok := r.reply.(wire.Reply); ok {
 		l.fillIn(reply.Meta())
 	}
+	if l.shared {
+		r.copied = l.last
+	}
 	return nil
 }
 

@@ -22,6 +22,9 @@ var (
 // MaxHeader is the maximum length of a RequestHeader or a ResponseHeader, in bytes.
 const MaxHeader = 64 << 10
 
+// BufferSize is how many bytes a Reader reads ahead. A server has one for each query that waits, and most requests are shorter.
+const BufferSize = 1 << 10
+
 const (
 	// readChunk is how much memory is allocated at a time for a long value. The next chunk
 	// is allocated when the last one is full, so a false length costs little memory.
@@ -51,7 +54,7 @@ type Reader struct {
 // NewReader returns a reader whose bodies are subject to limits. It buffers: it may read more
 // from r than was asked for.
 func NewReader(r io.Reader, limits Limits) *Reader {
-	return &Reader{r: bufio.NewReader(r), limits: limits}
+	return &Reader{r: bufio.NewReaderSize(r, BufferSize), limits: limits}
 }
 
 // Await waits until the first byte of the next value has arrived. It does not consume it.
