@@ -27,7 +27,33 @@ const (
 	sideSeconds = 2
 	// sidePrefix begins the names of what the test writes, and removes afterwards.
 	sidePrefix = "side-by-side"
+	sideNodes  = 1000 // on which it registers instances
 )
+
+// The paths and bodies of writes, in Lua. n counts the requests, and unique is another text for each.
+const (
+	someKey   = `"/v1/kv/` + sidePrefix + `/" .. (n % 1000)`
+	newValue  = `string.rep("v", 100 - #unique) .. unique`
+	sameValue = `string.rep("v", 100)`
+
+	registerPath = `"/v1/catalog/register"`
+	newInstance  = `instance(n % nodes, unique)`
+	sameInstance = `instance(n % 100, "same")`
+)
+
+// putScript is a script for wrk.
+const putScript = `n, nodes = 0, %d
+setup = function(thread) thread:set("begun", tostring(thread):sub(-6) .. os.time()) end
+function instance(node, id)
+  return '{"Node": "%s-load-' .. node .. '", "Address": "10.0.0.2", "Service": {"ID": "' .. id .. '", "Service": "load-' .. (n %% 100) ..
+    '", "Port": 80}, "Check": {"CheckID": "' .. id .. '", "Name": "c", "Status": "passing", "ServiceID": "' .. id .. '"}}'
+end
+request = function()
+  n = n + 1
+  local unique = begun .. "-" .. n
+  return wrk.format("PUT", %s, nil, %s)
+end
+`
 
 // side is one of the two agents.
 type side struct {
@@ -49,6 +75,8 @@ func TestSideBySide(t *testing.T) {
 		t.Fatalf("-side-by-side is %q, want two addresses with a comma between them", *sideBySide)
 	}
 	sides := []*side{newSide(t, a), newSide(t, b)}
+	bare := new(side)
+	bare.http, bare.pid = startBare(t, bareAnswer{Body: []byte("true")})
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(w, "work\t%s\t%s\tratio\tCPU\tCPU\tratio\t\n", a, b)
@@ -60,9 +88,11 @@ func TestSideBySide(t *testing.T) {
 		{"health/service, 20 instances", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/health/service/"+sidePrefix+"?passing")) }},
 		{"catalog/services", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/catalog/services")) }},
 		{"catalog/nodes", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/catalog/nodes")) }},
-		{"KV PUT, 64 clients", func(s *side) sideLoad {
-			return s.wrk(t, 64, "-s", script(t, "PUT", "/v1/kv/"+sidePrefix+"/"), "http://"+s.http)
-		}},
+		{"KV PUT, 1 client", func(s *side) sideLoad { return s.put(t, 1, someKey, newValue) }},
+		{"KV PUT, 64 clients", func(s *side) sideLoad { return s.put(t, 64, someKey, newValue) }},
+		{"KV PUT of the same value, 64 clients", func(s *side) sideLoad { return s.put(t, 64, someKey, sameValue) }},
+		{"catalog/register, 16 clients", func(s *side) sideLoad { return s.put(t, 16, registerPath, newInstance) }},
+		{"catalog/register of the same, 16 clients", func(s *side) sideLoad { return s.put(t, 16, registerPath, sameInstance) }},
 		{"DNS A, 20 instances", func(s *side) sideLoad { return s.dnsperf(t, sidePrefix+".service.consul. A") }},
 	} {
 		var all [2][]sideLoad
@@ -74,6 +104,8 @@ func TestSideBySide(t *testing.T) {
 		x, y := medianLoad(all[0]), medianLoad(all[1])
 		fmt.Fprintf(w, "%s\t%s /s\t%s /s\t%.2f\t%.1f µs\t%.1f µs\t%.2f\t\n", work.name, number(x.rate), number(y.rate), x.rate/y.rate, x.cost, y.cost, x.cost/y.cost)
 	}
+	least := bare.put(t, 64, someKey, newValue)
+	fmt.Fprintf(w, "PUT to a bare server, 64 clients\t%s /s\t\t\t%.1f µs\t\t\t\n", number(least.rate), least.cost)
 	w.Flush()
 	fmt.Println(out.String())
 }
@@ -109,7 +141,12 @@ func newSide(t *testing.T, addr string) *side {
 	if _, err := client.KV().Put(&api.KVPair{Key: sidePrefix, Value: make([]byte, 100)}, nil); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _, _ = client.KV().DeleteTree(sidePrefix, nil) })
+	t.Cleanup(func() {
+		_, _ = client.KV().DeleteTree(sidePrefix, nil)
+		for i := range sideNodes {
+			_, _ = client.Catalog().Deregister(&api.CatalogDeregistration{Node: fmt.Sprintf("%s-load-%d", sidePrefix, i)}, nil)
+		}
+	})
 	return s
 }
 
@@ -144,17 +181,16 @@ var wrkRequests = regexp.MustCompile(`(\d+) requests in`)
 
 // wrk runs wrk with a number of connections.
 func (s *side) wrk(t *testing.T, conns int, args ...string) sideLoad {
-	return s.measure(t, wrkRequests, "wrk", append([]string{"-t2", fmt.Sprint("-c", conns), fmt.Sprintf("-d%ds", sideSeconds)}, args...)...)
+	return s.measure(t, wrkRequests, "wrk", append([]string{fmt.Sprint("-t", min(conns, 2)), fmt.Sprint("-c", conns), fmt.Sprintf("-d%ds", sideSeconds)}, args...)...)
 }
 
-// script writes a script for wrk that sends 100 bytes to a thousand paths in turns.
-func script(t *testing.T, method, path string) string {
+// put runs wrk with writes.
+func (s *side) put(t *testing.T, conns int, path, body string) sideLoad {
 	file := filepath.Join(t.TempDir(), "requests.lua")
-	text := fmt.Sprintf("n = 0\nrequest = function() n = n + 1; return wrk.format(%q, %q .. (n %% 1000), nil, string.rep('v', 100)) end\n", method, path)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, putScript, sideNodes, sidePrefix, path, body), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return file
+	return s.wrk(t, conns, "-s", file, "http://"+s.http)
 }
 
 var perfCompleted = regexp.MustCompile(`Queries completed:\s+(\d+)`)

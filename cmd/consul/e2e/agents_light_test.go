@@ -1,0 +1,231 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/serf/coordinate"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/actors/catalog/endpoint"
+	"github.com/actor-consul/consul/actors/catalog/follow"
+	"github.com/actor-consul/consul/actors/catalog/invoke"
+	"github.com/actor-consul/consul/actors/replica"
+	"github.com/actor-consul/consul/actors/serverrpc/client"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// What each light agent does.
+const (
+	lightQueries   = 10               // blocking queries, one of them for markerService
+	lightInstances = 20               // of each service; an agent has one
+	flapInterval   = 20 * time.Minute // between two changes of its check
+	// coordinateRate is how many coordinates all agents together send in a second, as sync_coordinate_rate_target has it.
+	coordinateRate = 64
+	// markerService has one instance, which the test changes to see when all agents have a change.
+	markerService = "marker"
+)
+
+// lightAgent does to the servers what a client agent does, with the code of a client agent: its connections, its retries and
+// its replica. It keeps nothing of what it receives.
+type lightAgent struct {
+	*datacenter
+	number int
+	access invoke.Access
+	routes messages.Published[messages.Routes]
+	pool   *client.Pool
+
+	mu    sync.Mutex
+	conns []net.Conn
+
+	copied, queried atomic.Uint64 // the newest index of the replica, and of the query for markerService
+}
+
+var errPartitioned = errors.New("the network is partitioned")
+
+// newLightAgent starts an agent whose replica has the catalog up to an index.
+func (d *datacenter) newLightAgent(number int, index uint64) *lightAgent {
+	a := &lightAgent{datacenter: d, number: number}
+	a.route(d.alive)
+	a.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Dial: a.dial})
+	a.access = invoke.New(invoke.Config{
+		Datacenter: "dc1", Client: true, View: d.empty.View, Status: new(messages.Published[messages.RaftStatus]), Routes: &a.routes, Call: a.call,
+	}).As(acl.Token(""))
+	a.startReplica(index)
+	d.running.Go(func() { a.query(markerService, &a.queried) })
+	for range lightQueries - 1 {
+		d.running.Go(func() { a.query(serviceName(rand.N(d.count/lightInstances)), new(atomic.Uint64)) })
+	}
+	a.every(time.Duration(d.count)*time.Second/coordinateRate, a.sendCoordinate)
+	a.every(d.syncInterval(), a.compare)
+	failing := false
+	a.every(flapInterval, func() error {
+		failing = !failing
+		return invoke.Write(d.ctx, a.access, endpoint.Register, lightRegistration(number, failing), new(struct{}))
+	})
+	return a
+}
+
+// route gives the agent an order of the servers of its own.
+func (a *lightAgent) route(servers []messages.Server) {
+	own := slices.Clone(servers)
+	rand.Shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+	a.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": own}})
+}
+
+// dial connects from an address that no other agent has.
+func (a *lightAgent) dial(ctx context.Context, address string) (net.Conn, error) {
+	a.dials.Add(1)
+	if a.partitioned.Load() {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: errPartitioned}
+	}
+	from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(a.number/250), byte(1+a.number%250))}}
+	conn, err := from.DialContext(ctx, "tcp", address)
+	if err == nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.conns = append(a.conns, conn)
+	}
+	return conn, err
+}
+
+// cut ends the connections of the agent.
+func (a *lightAgent) cut() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, conn := range a.conns {
+		_ = conn.Close()
+	}
+	a.conns = nil
+}
+
+// call does not decode the large part of a reply: the agents share the processors with the servers.
+func (a *lightAgent) call(ctx context.Context, address, method string, args wire.Request, reply any) error {
+	var light struct {
+		Next string
+		wire.QueryMeta
+	}
+	switch full := reply.(type) {
+	case *wire.IndexedCheckServiceNodes:
+		defer func() { full.QueryMeta = light.QueryMeta }()
+		reply = &light
+	case *wire.ReplicaSnapshot:
+		defer func() { full.Next, full.QueryMeta = light.Next, light.QueryMeta }()
+		reply = &light
+	}
+	return a.pool.Call(ctx, address, method, args, reply)
+}
+
+// startReplica starts a replica actor. Its first copy of the catalog is given to it, since the agents of a datacenter do not all
+// start in the same minute.
+func (a *lightAgent) startReplica(index uint64) {
+	given := &wire.ReplicaSnapshot{QueryMeta: wire.QueryMeta{Index: index}}
+	child := actor.PropsFromProducer(replica.New(replica.Config{
+		Logger: zap.NewNop(), Contact: new(replica.Contact), Index: func() uint64 { return 0 },
+		Snapshot: func(ctx context.Context, args *wire.ReplicaSnapshotRequest) (page *wire.ReplicaSnapshot, err error) {
+			if page, given = given, nil; page != nil {
+				return page, nil
+			}
+			if args.After == "" {
+				a.reloads.Add(1)
+			}
+			page = new(wire.ReplicaSnapshot)
+			return page, invoke.Read(ctx, a.access, endpoint.ReplicaSnapshot, args, page)
+		},
+		Changes: func(ctx context.Context, args *wire.ReplicaChangesRequest) (*wire.ReplicaChanges, error) {
+			changes := new(wire.ReplicaChanges)
+			return changes, invoke.Read(ctx, a.access, endpoint.ReplicaChanges, args, changes)
+		},
+		Load:  func(index uint64, _ []*wire.ReplicaSnapshot) error { a.copied.Store(index); return nil },
+		Apply: func(index uint64, _ []byte) error { a.copied.Store(index); return nil },
+	}))
+	pid := a.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) { // the actor needs a parent
+		if _, started := ctx.Message().(*actor.Started); started {
+			ctx.Spawn(child)
+		}
+	}))
+	context.AfterFunc(a.ctx, func() {
+		a.system.Root.Stop(pid)
+		a.pool.Close()
+	})
+}
+
+// query waits for changes of a service, as a program does that asks its agent again within five seconds after an error.
+func (a *lightAgent) query(service string, seen *atomic.Uint64) {
+	for failures := 0; a.ctx.Err() == nil; {
+		args := &wire.ServiceSpecificRequest{Datacenter: "dc1", ServiceName: service}
+		args.MinQueryIndex, args.AllowStale = seen.Load(), true
+		var reply wire.IndexedCheckServiceNodes
+		if err := a.access.Invoke(a.ctx, &endpoint.HealthServiceNodes, args, &reply); err != nil {
+			failures++
+			wallclock.Pause(a.ctx, follow.Backoff(failures, time.Second, 5*time.Second))
+			continue
+		}
+		if failures = 0; seen.Swap(reply.Index) == 0 {
+			a.begun.Add(1)
+		}
+	}
+}
+
+// every calls do in an interval, the first time at a random moment. It tries again after an error, as the local actor does.
+func (a *lightAgent) every(interval time.Duration, do func() error) {
+	var next func()
+	failures := 0
+	next = func() {
+		if a.ctx.Err() != nil {
+			return
+		}
+		pause := interval
+		if failures++; do() != nil {
+			pause = follow.Backoff(failures, time.Second, 15*time.Second)
+		} else {
+			failures = 0
+		}
+		time.AfterFunc(pause, next)
+	}
+	time.AfterFunc(rand.N(interval), next)
+}
+
+func (a *lightAgent) sendCoordinate() error {
+	args := &wire.CoordinateUpdateRequest{Datacenter: "dc1", Node: nodeName(a.number), Coord: coordinate.NewCoordinate(coordinate.DefaultConfig())}
+	args.Coord.Vec[0] = rand.Float64() / 1000
+	_ = a.access.Invoke(a.ctx, invoke.CoordinateUpdate, args, new(struct{})) // an agent does not send one again
+	return nil
+}
+
+// compare makes the reads of anti-entropy.
+func (a *lightAgent) compare() error {
+	node := func() *wire.NodeSpecificRequest {
+		return &wire.NodeSpecificRequest{Datacenter: "dc1", Node: nodeName(a.number)}
+	}
+	return errors.Join(
+		invoke.Read(a.ctx, a.access, endpoint.NodeServiceList, node(), new(wire.IndexedNodeServiceList)),
+		invoke.Read(a.ctx, a.access, endpoint.NodeChecks, node(), new(wire.IndexedHealthChecks)))
+}
+
+// lightRegistration returns the node of an agent, with its service and its check.
+func lightRegistration(number int, failing bool) *wire.RegisterRequest {
+	node, service, status := nodeName(number), serviceName(number/lightInstances), wire.HealthPassing
+	if failing {
+		status = wire.HealthCritical
+	}
+	return &wire.RegisterRequest{
+		Datacenter: "dc1", Node: node, Address: nodeAddress(number),
+		Service: &wire.NodeService{ID: service, Service: service, Tags: []string{"v1"}, Port: 8080},
+		Checks: wire.HealthChecks{{
+			Node: node, CheckID: "service:" + service, Name: "HTTP", ServiceID: service, Status: status,
+			Output: fmt.Sprintf("HTTP GET http://%s:8080/health: %s", nodeAddress(number), status),
+		}},
+	}
+}

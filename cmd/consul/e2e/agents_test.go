@@ -1,0 +1,269 @@
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"math"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/consul/api"
+	"github.com/hashicorp/serf/serf"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/actortest"
+	"github.com/actor-consul/consul/actors/catalog/state"
+	"github.com/actor-consul/consul/actors/gossip"
+	"github.com/actor-consul/consul/actors/serverrpc/client"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/messages"
+)
+
+var (
+	agentCounts  = flag.String("agents", "", "the numbers of light agents for TestAgents, such as 1000,10000")
+	agentMembers = flag.Int("agents-members", 100, "how many members gossip meanwhile")
+	agentServers = flag.String("agents-servers", "1,3", "the numbers of servers")
+)
+
+const (
+	steadyTime    = 20 * time.Second // for which the steady state is measured
+	partitionTime = 15 * time.Second
+	herdPatience  = 2 * time.Minute
+)
+
+// TestAgents measures servers with thousands of light agents: in the steady state, and when all come back at once. It fails only
+// if a member that is well is taken for failed, or if agents do not come back. docs/PERFORMANCE.md explains the table.
+func TestAgents(t *testing.T) {
+	if *agentCounts == "" {
+		return // it takes ten minutes, and needs an idle machine
+	}
+	var all []*scaled
+	for _, count := range numbers(t, *agentCounts) {
+		s := &scaled{factor: float64(count) / 1000, size: population{nodes: count, instances: count}, values: map[string]float64{}}
+		all = append(all, s)
+		for _, servers := range numbers(t, *agentServers) {
+			t.Run(fmt.Sprintf("%d_agents_%d_servers", count, servers), func(t *testing.T) {
+				s.t = t
+				if d := newDatacenter(s, servers, count); servers == 1 {
+					d.oneServer()
+				} else {
+					d.loseLeader()
+				}
+			})
+		}
+	}
+	fmt.Println(scaleTable(all))
+}
+
+func numbers(t *testing.T, list string) (all []int) {
+	for text := range strings.SplitSeq(list, ",") {
+		n, err := strconv.Atoi(text)
+		check(t, err)
+		all = append(all, n)
+	}
+	return all
+}
+
+// datacenter has servers, light agents, and members that do nothing but gossip.
+type datacenter struct {
+	*scaled
+	count   int
+	servers []*agenttest.Agent
+	alive   []messages.Server
+	agents  []*lightAgent
+	before  float64 // the heap of the leader without agents, in MiB
+
+	ctx     context.Context
+	running sync.WaitGroup
+	system  *actor.ActorSystem
+	empty   *state.Store
+
+	partitioned           atomic.Bool
+	begun, dials, reloads atomic.Int64 // queries with a first answer, attempts to connect, copies of the whole catalog
+	falseFailures         atomic.Int64
+	killed                atomic.Value // the name of the server that the test has killed
+}
+
+func newDatacenter(s *scaled, servers, count int) *datacenter {
+	d := &datacenter{scaled: s, count: count, system: actortest.System(s.t), empty: state.NewStore()}
+	for i := range servers {
+		args := []string{"-server", "-bootstrap-expect", fmt.Sprint(servers), "-log-level", "warn", "-hcl", "enable_debug = true"}
+		if i > 0 {
+			args = append(args, "-retry-join", d.servers[0].LANAddr)
+		}
+		a := agenttest.Start(s.t, agenttest.Options{Name: fmt.Sprint("s", i), Addr: loopback(1 + i), Binary: *benchBinary, Args: args})
+		d.servers = append(d.servers, a)
+		d.alive = append(d.alive, messages.Server{Name: a.Name, Datacenter: "dc1", Addr: netip.MustParseAddrPort(a.ServerAddr)})
+	}
+	leader := d.servers[0].AwaitLeader()
+	s.agent = d.servers[slices.IndexFunc(d.servers, func(a *agenttest.Agent) bool { return a.ServerAddr == leader })]
+	d.register()
+	d.gossip()
+	d.before = s.heap()
+
+	ctx, cancel := context.WithCancel(context.Background())
+	d.ctx = ctx
+	s.t.Cleanup(func() {
+		cancel()
+		d.running.Wait()
+		if n := d.falseFailures.Load(); n > 0 {
+			s.t.Errorf("members that are well were taken for failed %d times", n)
+		}
+	})
+	index := d.mark()
+	for len(d.agents) < count {
+		for range min(200, count-len(d.agents)) {
+			d.agents = append(d.agents, d.newLightAgent(len(d.agents), index))
+		}
+		s.agent.Await("answer the queries of new agents", func() bool { return d.begun.Load() == int64(len(d.agents)*lightQueries) })
+	}
+	d.awaitAll(d.mark())
+	return d
+}
+
+// syncInterval returns the interval of anti-entropy, which grows with the datacenter.
+func (d *datacenter) syncInterval() time.Duration {
+	return time.Minute * time.Duration(max(1, math.Ceil(math.Log2(float64(d.count)))-6))
+}
+
+// register puts the nodes of the agents into the catalog.
+func (d *datacenter) register() {
+	pool := client.NewPool(client.Config{Logger: zap.NewNop()})
+	defer pool.Close()
+	var writers sync.WaitGroup
+	var next atomic.Int64
+	for range 64 {
+		writers.Go(func() {
+			for n := int(next.Add(1)) - 1; n < d.count; n = int(next.Add(1)) - 1 {
+				if err := pool.Call(d.t.Context(), d.agent.ServerAddr, "Catalog.Register", lightRegistration(n, false), new(struct{})); err != nil {
+					d.t.Error(err)
+				}
+			}
+		})
+	}
+	writers.Wait()
+}
+
+// gossip starts members of the LAN pool. The first one counts the members that it is told have failed.
+func (d *datacenter) gossip() {
+	events := make(chan serf.Event, 1024)
+	for i := range *agentMembers {
+		conf := serf.DefaultConfig()
+		conf.NodeName, conf.LogOutput = fmt.Sprint("member-", i), io.Discard
+		conf.Tags = gossip.ClientTags(gossip.Identity{Datacenter: "dc1", NodeID: fmt.Sprintf("00000000-0000-4000-8000-%012d", i+1), Build: "1.19.2:"})
+		conf.MemberlistConfig.BindAddr, conf.MemberlistConfig.BindPort, conf.MemberlistConfig.LogOutput = "127.0.0.1", 0, io.Discard
+		if i == 0 {
+			conf.EventCh = events
+		}
+		member, err := serf.Create(conf)
+		check(d.t, err)
+		d.t.Cleanup(func() { _ = member.Shutdown() })
+		_, err = member.Join([]string{d.agent.LANAddr}, true)
+		check(d.t, err)
+	}
+	ended := d.t.Context().Done()
+	go func() {
+		for {
+			select {
+			case e := <-events:
+				if m, ok := e.(serf.MemberEvent); ok && m.Type == serf.EventMemberFailed && !d.isKilled(m.Members[0].Name) {
+					d.falseFailures.Add(1)
+				}
+			case <-ended:
+				return
+			}
+		}
+	}()
+}
+
+// mark changes the instance of markerService, and returns the index of the change.
+func (d *datacenter) mark() (index uint64) {
+	catalog := d.agent.Client().Catalog()
+	marker := &api.CatalogRegistration{Node: markerService, Address: "10.255.0.1", Service: &api.AgentService{Service: markerService, Tags: []string{time.Now().Format("150405.000000")}}}
+	d.agent.Await("accept a write", func() bool {
+		if _, err := catalog.Register(marker, nil); err != nil {
+			return false
+		}
+		found, _, _ := catalog.Service(markerService, "", nil)
+		if len(found) > 0 {
+			index = found[0].ModifyIndex
+		}
+		return index > 0
+	})
+	return index
+}
+
+// awaitAll waits until the replica and the query of each agent have a change.
+func (d *datacenter) awaitAll(index uint64) {
+	until := time.Now().Add(herdPatience)
+	for _, a := range d.agents {
+		for a.copied.Load() < index || a.queried.Load() < index {
+			if <-time.After(10 * time.Millisecond); time.Now().After(until) {
+				d.t.Fatalf("agent %d lacks change %d: its replica has %d, its query %d", a.number, index, a.copied.Load(), a.queried.Load())
+			}
+		}
+	}
+}
+
+// herd records how long it takes after an event until all agents have a change that is made after it, and what that costs.
+func (d *datacenter) herd(what string, event func()) {
+	dials, reloads := d.dials.Load(), d.reloads.Load()
+	event()
+	stop := d.profile(fmt.Sprint(what, d.count))
+	d.spend(what, func() { d.awaitAll(d.mark()) })
+	stop()
+	d.record(what+", attempts to connect of an agent", float64(d.dials.Load()-dials)/float64(d.count))
+	d.record(what+", copies of the catalog", float64(d.reloads.Load()-reloads))
+}
+
+func (d *datacenter) oneServer() {
+	d.record("heap for each agent (KiB)", (d.heap()-d.before)*1024/float64(d.count))
+	stop := d.profile(fmt.Sprint("steady", d.count))
+	cpu := cpuTime(d.agent.Pid())
+	<-time.After(steadyTime)
+	d.record("steady state (cores)", (cpuTime(d.agent.Pid())-cpu).Seconds()/steadyTime.Seconds())
+	stop()
+	d.record("resident (MiB)", d.memory())
+	d.spend("a change reaches all", func() { d.awaitAll(d.mark()) })
+
+	d.herd("after a restart", func() {
+		d.get("/v1/snapshot") // the server starts from a snapshot that is newer than what the agents have
+		d.kill(d.agent)
+		d.agent.Restart()
+	})
+	d.herd("after a partition", func() {
+		d.partitioned.Store(true)
+		for _, a := range d.agents {
+			a.cut()
+		}
+		<-time.After(partitionTime)
+		d.partitioned.Store(false)
+	})
+}
+
+func (d *datacenter) loseLeader() {
+	d.herd("after the death of the leader", func() {
+		dead := slices.Index(d.servers, d.agent)
+		d.kill(d.agent)
+		d.agent = d.servers[(dead+1)%len(d.servers)]
+		for _, a := range d.agents {
+			a.route(slices.Delete(slices.Clone(d.alive), dead, dead+1))
+		}
+	})
+}
+
+func (d *datacenter) kill(a *agenttest.Agent) {
+	d.killed.Store(a.Name)
+	a.Kill()
+}
+
+func (d *datacenter) isKilled(name string) bool { return d.killed.Load() == name }
