@@ -1,15 +1,25 @@
 package ui
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/http"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
+
+// agentPages are the pages of the section Agent.
+var agentPages = []struct{ path, name string }{{"agent", "This agent"}, {"agent/members", "Members"}, {"agent/servers", "Servers"}, {"agent/log", "Log"}}
+
+// AgentPages returns the choices above these pages.
+func (r *pageRequest) AgentPages() (all []menuEntry) {
+	for _, p := range agentPages {
+		all = append(all, menuEntry{p.name, r.Link(strings.Split(p.path, "/")...), r.page.path == p.path})
+	}
+	return all
+}
 
 // agentView is the agent that serves the page.
 type agentView struct {
@@ -20,10 +30,6 @@ type agentView struct {
 	DebugConfig map[string]any
 
 	Maintenance *wire.HealthCheck // nil: the node is in use
-	Members     []*member         // the failed ones first
-	More        more              // of Members
-	Peers       *peers
-	Autopilot   *autopilotRules // nil: the user may not see it, or there is no leader
 	Actors      []messages.ActorInfo
 }
 
@@ -33,13 +39,6 @@ func (v *agentView) Failures() (n int) {
 		n += a.Restarts
 	}
 	return n
-}
-
-// autopilotRules says when autopilot finds a server healthy, and what it does with the others.
-type autopilotRules struct {
-	CleanupDeadServers                            bool
-	LastContactThreshold, ServerStabilizationTime string
-	MaxTrailingLogs, MinQuorum                    int
 }
 
 // essentials are the settings that the page shows, with their names in DebugConfig.
@@ -110,18 +109,6 @@ func agent(r *pageRequest) (any, error) {
 	if err := r.read(&view.Actors, "/v1/agent/actors", ""); err != nil {
 		return nil, err
 	}
-	members, err := r.members()
-	if err != nil {
-		return nil, err
-	}
-	if view.Peers, err = r.peers(members); err != nil {
-		return nil, err
-	}
-	if r.read(&view.Autopilot, "/v1/operator/autopilot/configuration", "") != nil {
-		view.Autopilot = nil
-	}
-	slices.SortStableFunc(members, func(a, b *member) int { return cmp.Compare(b.badness(), a.badness()) })
-	view.Members, view.More = cut(r, members)
 	r.refresh(5 * time.Second)
 	return view, nil
 }

@@ -215,7 +215,8 @@ func TestOverview(t *testing.T) {
 
 	api.answers["/v1/operator/raft/configuration"] = "403 Permission denied: token with AccessorID 'a' lacks permission 'operator:read'"
 	api.answers["/v1/operator/usage"] = "403 Permission denied"
-	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `web is impaired|Servers|Not allowed|operator = "read"`)
+	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `web is impaired|The servers are not shown`)
+	inOrder(t, get(h, "/ui/dc1/agent/servers").Body.String(), `Not allowed|operator = "read"`)
 
 	api.answers["/v1/operator/raft/configuration"] = wire.RaftConfigurationResponse{NoLeaderBecause: "two of three are missing", Servers: []*wire.RaftServer{{ID: "p1", Node: "lead", Voter: true}}}
 	api.answers["/v1/operator/usage"] = "500 No cluster leader"
@@ -246,7 +247,11 @@ func TestAgent(t *testing.T) {
 	api := agents("web")
 	h := handler(api)
 	inOrder(t, get(h, "/ui/dc1/agent").Body.String(),
-		`<h1>web|server|1.19.2|HTTP|tcp://127.0.0.1:8500, web|Access control|off|All settings|Members|failed|web|Raft peers|lead|Autopilot|200ms|Actors|2 restarts|web|Begin the maintenance`)
+		`<h1>web|server|1.19.2|HTTP|tcp://127.0.0.1:8500, web|Access control|off|All settings|2 restarts|web|Begin the maintenance`)
+	inOrder(t, get(h, "/ui/dc1/agent/members").Body.String(), `aria-current="page">Members|failed|>web<|server|10.0.0.1:8301|1.19.2|alive`)
+	inOrder(t, get(h, "/ui/dc1/agent/members?filter=client").Body.String(), `No member matches`)
+	inOrder(t, get(h, "/ui/dc1/agent/servers").Body.String(), `2 voters|can lose 1 server|>lead<|>web<|Autopilot|200ms`)
+	staysText(t, get(handler(agents(hostile)), "/ui/dc1/agent/members").Body.String())
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/agent").Body.String())
 	if got := get(h, "/ui/dc2/agent"); got.Header().Get("Location") != "/ui/dc2/overview" {
 		t.Errorf("the agent in another datacenter leads to %q", got.Header().Get("Location"))

@@ -3,6 +3,7 @@ package ui
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -205,6 +206,12 @@ func TestAlarm(t *testing.T) {
 		t.Errorf("the alarm is %q", got)
 	}
 	inOrder(t, get(h, "/ui/dc1/services").Body.String(), `<title>✗ 1 down · Services|rel="icon" href="/ui/~/icon-down.svg|>1 down</a>|data-alarm="1 down"`)
+	notice := post(h, "/ui/~/logout", nil).Result().Cookies()
+	r := httptest.NewRequest(http.MethodGet, "/ui/dc1/alarm", nil)
+	r.AddCookie(notice[len(notice)-1])
+	if got := send(h, r).Result().Cookies(); len(got) > 0 {
+		t.Errorf("the alarm uses up the text for the next page: %v", got)
+	}
 	api.answers["/v1/health/state/critical"] = "403 ACL not found"
 	if got := get(h, "/ui/dc1/alarm"); got.Code != http.StatusOK || got.Body.Len() > 0 {
 		t.Errorf("without a right, the alarm is %d %q", got.Code, got.Body)

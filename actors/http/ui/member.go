@@ -55,8 +55,13 @@ func (m *member) Health() string {
 // Word returns the name as a word of a command.
 func (m *member) Word() string { return shellWord(m.Name) }
 
-// Server reports that it is a server.
-func (m *member) Server() bool { return m.Tags["role"] == "consul" }
+// Role returns server or client.
+func (m *member) Role() string {
+	if m.Tags["role"] == "consul" {
+		return "server"
+	}
+	return "client"
+}
 
 // Version returns the version of its agent.
 func (m *member) Version() string {

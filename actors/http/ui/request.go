@@ -101,9 +101,9 @@ func (r *pageRequest) done(text string) {
 	r.keep(noticeCookie, text, noticeTime*time.Second, noticeTime)
 }
 
-// takeNotice returns the text of done, once.
+// takeNotice returns the text of done, once. Updates and addresses without a page of their own leave it to the next page.
 func (r *pageRequest) takeNotice() string {
-	if r.http.Method != http.MethodGet || r.http.URL.Query().Has("live") {
+	if r.http.Method != http.MethodGet || r.http.URL.Query().Has("live") || r.page.template == "empty" {
 		return ""
 	}
 	text, err := r.kept(noticeCookie)

@@ -75,19 +75,25 @@
     document.documentElement.style.setProperty('--shift', pixels + 'px');
   }
 
-  // release ends the hold. It returns true if the list is out of order.
   function release() {
-    const changed = note.textContent !== '';
     held = undefined;
     note.textContent = '';
     shift(0);
-    return changed;
+  }
+
+  // leave ends the hold, and asks for the page anew if the list is out of order.
+  function leave() {
+    const main = document.getElementById('main'), unsorted = note.textContent && main.contains(held.list);
+    release();
+    if (!unsorted) return;
+    main.dataset.live = '';
+    if (!document.hidden) follow();
   }
 
   function hold(target) {
     const row = target && target.closest(rows);
     clearTimeout(idle);
-    if (held && !(target && held.list.contains(target)) && release()) follow(true);
+    if (held && !(target && held.list.contains(target))) leave();
     if (row) held = { shift: 0, ...held, row, list: row.parentElement };
     if (held) idle = setTimeout(hold, heldFor);
   }

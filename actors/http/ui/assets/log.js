@@ -6,6 +6,7 @@
   const form = document.getElementById('log-form');
   const text = document.getElementById('log-text');
   const state = document.getElementById('log-state');
+  const notable = /leader|EventMember/i; // among the lines of the level INFO: who leads, joins, leaves or fails
   let request;
 
   function add(lines) {
@@ -13,7 +14,7 @@
     for (const line of lines.slice(-most)) {
       const row = document.createElement('div');
       row.textContent = line;
-      row.className = (/\[(ERR|WARN)/.exec(line) || [''])[0].slice(1).toLowerCase();
+      row.className = (/\[(ERR|WARN|DEBUG|TRACE)/.exec(line) || [''])[0].slice(1).toLowerCase() || (notable.test(line) ? 'notable' : '');
       log.append(row);
     }
     while (log.childElementCount > most) log.firstChild.remove();

@@ -61,8 +61,8 @@ func TestPages(t *testing.T) {
 	}
 	b.visit("dc1/sessions")
 	b.shows(hostile)
-	b.visit("dc1/agent")
-	b.shows("Raft peers")
+	b.visit("dc1/agent/servers")
+	b.shows("Autopilot")
 	b.visit("dc1/agent/log?level=debug&filter=leader")
 	b.shows("cluster leadership acquired")
 	b.visit("dc1/nodes/oak")
