@@ -90,6 +90,9 @@ type Server struct {
 	Consul     bool // it runs HashiCorp's Consul, which lacks the methods that only this program has
 }
 
+// OwnTag is the tag that tells the servers of this program from those of Consul, which ignores it.
+const OwnTag = "actors"
+
 // Server reads the tags of a member. It returns false if the member is not a server
 // or its tags are invalid: they come from the network.
 func (m Member) Server() (Server, bool) {
@@ -117,7 +120,7 @@ func (m Member) Server() (Server, bool) {
 		Version:    build,
 		NonVoter:   has("nonvoter") || has("read_replica"),
 		TLS:        has("use_tls"),
-		Consul:     has("ft_fs"), // federation states, which servers of this program do not have
+		Consul:     has("ft_fs") && !has(OwnTag), // earlier releases of this program have neither tag
 	}, true
 }
 

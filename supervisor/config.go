@@ -53,6 +53,8 @@ type Config struct {
 	Sockets   messages.SocketFile
 	Version   Version
 
+	Federation messages.FederationConfig
+
 	// Introductions says which new client agents get their configuration from this server (auto_config). nil: none.
 	Introductions *Introductions
 	// Given is what this client agent has got from the servers in the same way. nil: nothing.

@@ -496,6 +496,7 @@ func methodRequests(t *testing.T, ids map[string]string) map[string]wire.Request
 		"Catalog.NodeServiceList":                onNode(),
 		"Catalog.ServiceNodes":                   ofService(),
 		"Catalog.GatewayServices":                &wire.ServiceSpecificRequest{ServiceName: "gate"},
+		"FederationState.Apply":                  &wire.FederationStateRequest{Op: wire.FederationStateDelete, State: &wire.FederationState{Datacenter: "dc9"}},
 		"Internal.ServiceTopology":               ofService(),
 		"Internal.ExportedServicesForPeer":       &wire.ServiceDumpRequest{PeerName: "x"},
 		"Internal.GatewayIntentions":             &wire.IntentionQueryRequest{Match: &wire.IntentionMatch{Entries: []wire.IntentionMatchEntry{{Name: "gate"}}}},

@@ -23,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/coordinate"
 	"github.com/actor-consul/consul/actors/dns"
 	"github.com/actor-consul/consul/actors/event"
+	"github.com/actor-consul/consul/actors/federation"
 	"github.com/actor-consul/consul/actors/files"
 	"github.com/actor-consul/consul/actors/grpc"
 	"github.com/actor-consul/consul/actors/handler"
@@ -104,6 +105,8 @@ type builder struct {
 	autopilot  messages.Published[wire.AutopilotState]
 	replicated messages.Published[wire.ACLReplicationStatus] // from the primary datacenter
 	authority  messages.Published[messages.AuthorityStatus]
+
+	primaryGateways messages.Published[[]string]
 }
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
@@ -117,6 +120,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	if a := cfg.Settings.TLS.AutoEncrypt; a.Request || a.Introduce {
 		pool.DialUnverified = b.dialer.DialUnverified
 	}
+	pool.Gateways = b.gatewayDial()
 	b.pool = client.NewPool(pool)
 	b.invoker = invoke.New(invoke.Config{
 		Datacenter:     cfg.Node.Datacenter,
@@ -137,6 +141,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		WAN:            b.wanView(),
 		Call:           b.pool.Call,
 		Snapshot:       b.pool.Snapshot,
+		Locate:         b.locate,
 		Failed:         b.address(router.Name),
 		Client:         !cfg.Server,
 		ReplicaAge:     b.replicaContact.Age,
@@ -196,7 +201,7 @@ func (b *builder) has(name string) bool {
 	switch name {
 	case catalog.Name, serverrpc.Name, raft.Name, leader.Name, session.Name, autopilot.Name, replication.Name:
 		return b.cfg.Server
-	case authority.Name:
+	case authority.Name, federation.Name:
 		return b.cfg.Server && b.cfg.Connect.Enabled
 	case replica.Name:
 		return !b.cfg.Server
@@ -241,6 +246,7 @@ func (b *builder) tree() []child {
 		{name: autopilot.Name, policy: oneForOne, build: b.autopilotActor},
 		{name: replication.Name, policy: oneForOne, build: b.replication},
 		{name: authority.Name, policy: oneForOne, build: b.meshAuthority},
+		{name: federation.Name, policy: oneForOne, build: b.federation},
 		{name: local.Name, policy: oneForOne, build: b.localState, reconfigure: true},
 		{name: health.Name, policy: oneForOne, build: b.health},
 		{name: coordinate.Name, policy: oneForOne, build: b.coordinates},

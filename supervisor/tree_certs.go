@@ -66,7 +66,7 @@ func (b *builder) meshRoots() (index uint64, pems []string) {
 // datacenterOf returns the datacenter of a server. It is our own, unless the server is
 // known to be in another one.
 func (b *builder) datacenterOf(address string) string {
-	if r := b.routes.Load(); r != nil {
+	if r := b.routes.Load(); r != nil && !b.cfg.Federation.ThroughGateways { // else only our own servers have their addresses dialed
 		for dc, servers := range r.Servers {
 			if dc != b.cfg.Node.Datacenter && slices.ContainsFunc(servers, func(s messages.Server) bool { return s.Addr.String() == address }) {
 				return dc

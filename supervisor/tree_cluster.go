@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/event"
+	"github.com/actor-consul/consul/actors/federation"
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/grpc"
 	"github.com/actor-consul/consul/actors/leader"
@@ -50,7 +51,7 @@ func (b *builder) raftNode() actor.Producer {
 		Pool:        &b.lan,
 		Leader:      b.address(leader.Name),
 		Local:       b.address(local.Name),
-		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name)},
+		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name), b.address(federation.Name)},
 		Dial:        b.dialer.Raft,
 		AskPeers:    b.pool.AskPeers,
 		AskLog:      b.askLog,
@@ -160,6 +161,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Memory:            b.memory,
 		Datacenter:        b.cfg.Node.Datacenter,
 		Security:          b.keychain,
+		Gateways:          b.gatewayEntry(),
 		MaxConnsPerClient: b.cfg.ServerRPC.MaxConnsPerClient,
 		MaxRequest:        b.maxRequest(),
 		MaxRequests:       b.waiting(2*serverrpc.DefaultMaxRequests) / 2, // one client agent leaves room for others
@@ -200,7 +202,9 @@ func (b *builder) replica() actor.Producer {
 func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
 	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
+	var gateways messages.GatewayDial
 	if pool == messages.WAN {
+		gateways = b.gatewayDial()
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
 	return gossip.New(gossip.Config{
@@ -220,6 +224,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		Events:           events,
 		View:             view,
 		Deregister:       forget,
+		Gateways:         gateways,
 	})
 }
 

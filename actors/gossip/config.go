@@ -66,6 +66,9 @@ type Config struct {
 	// is forced to leave, if the pool does not know it as alive. It may block. Optional.
 	Deregister func(ctx context.Context, node string) (found bool, err error)
 
+	// Gateways is set if the members of other datacenters are reached through mesh gateways. WAN pool only.
+	Gateways messages.GatewayDial
+
 	// network opens the sockets. The default is memberlist's; tests use a network in
 	// memory.
 	network func(*memberlist.NetTransportConfig) (network, error)

@@ -193,6 +193,8 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 		a.setTags(msg)
 	case *messages.ConnectionLost:
 		a.connectionLost(msg)
+	case *messages.GossipConnAccepted:
+		a.connAccepted(msg)
 	case *messages.LeavePool:
 		a.leave(ctx, msg)
 	case *messages.Reconfigure:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -25,6 +26,10 @@ const (
 // join joins the addresses that another actor asks for. Serf does that on a goroutine, and the requester gets the result.
 func (a *gossipActor) join(msg *messages.JoinPool) {
 	if !a.inPool(msg) {
+		return
+	}
+	if a.cfg.Gateways != nil && slices.ContainsFunc(msg.Addresses, func(address string) bool { return !strings.Contains(address, "/") }) {
+		msg.Refuse(errNoName)
 		return
 	}
 	level := zap.InfoLevel
@@ -74,7 +79,7 @@ func (a *gossipActor) rejoinAfterRestart() {
 	peers := a.beforeRestart.toContact()
 	var addrs []string
 	for _, m := range peers[:min(len(peers), peerSample)] {
-		addrs = append(addrs, address(m))
+		addrs = append(addrs, a.cfg.joinAddress(m.Name, address(m)))
 	}
 	if len(addrs) > 0 {
 		a.contact(restartJoin, addrs)

@@ -121,6 +121,9 @@ func openFiles(p openOptions, lib *library) (stored keyring, err error) {
 		lib.warn(warning)
 		if data, err := os.ReadFile(snapshot); err == nil { // an error is fine here: there may be no snapshot yet
 			lib.snapshotPeers = parseSnapshotPeers(data, p.cfg.NodeName, p.cfg.RejoinAfterLeave)
+			for name, address := range lib.snapshotPeers {
+				lib.snapshotPeers[name] = p.cfg.joinAddress(name, address)
+			}
 		}
 	}
 	stored, err = loadKeyring(p.cfg)
@@ -161,6 +164,9 @@ func listen(p openOptions, logger *log.Logger, plaintext bool) (*transport, erro
 			MetricLabels: metricLabels(p.cfg),
 		})
 		if err == nil {
+			if p.cfg.Gateways != nil {
+				net = newTunnel(net, p.cfg, logger)
+			}
 			return newTransport(net, newStreamLimiter(logger, plaintext)), nil
 		}
 		if tries == 0 {

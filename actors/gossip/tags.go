@@ -52,8 +52,10 @@ func ServerTags(id Identity) map[string]string {
 		"build":    id.Build,
 		"port":     strconv.Itoa(int(id.RPCPort)),
 		"acls":     "0",
+		"ft_fs":    "1", // federation states
 		"ft_si":    "1", // intentions are config entries
 	}
+	tags[messages.OwnTag] = "1"
 	if id.Bootstrap {
 		tags["bootstrap"] = "1"
 	}

@@ -19,15 +19,12 @@ var (
 		return jsonAnswer(all), nil
 	})
 
-	federationGateways = federationQuery(func(_ *request, reply *wire.IndexedFederationStates) (*answer, error) {
-		all := map[string]wire.CheckServiceNodes{}
-		for _, s := range reply.States {
-			if len(s.MeshGateways) > 0 {
-				all[s.Datacenter] = s.MeshGateways
-			}
-		}
-		return jsonAnswer(all), nil
-	})
+	federationGateways = query[wire.DCSpecificRequest, wire.DatacenterIndexedCheckServiceNodes]{
+		noConsistencyHeader: true, read: endpoint.FederationGateways, args: datacenterArgs,
+		show: func(_ *request, reply *wire.DatacenterIndexedCheckServiceNodes) (*answer, error) {
+			return jsonAnswer(reply.DatacenterNodes), nil
+		},
+	}.handle
 
 	federationState = federationQuery(func(r *request, reply *wire.IndexedFederationStates) (*answer, error) {
 		i := slices.IndexFunc(reply.States, func(s *wire.FederationState) bool { return s.Datacenter == r.pathSuffix })

@@ -47,6 +47,10 @@ func (s *server) serveConn(raw net.Conn) {
 		s.refuseInsecure(nc, text, why)
 		return
 	}
+	if kind == frame.Gossip && state != nil && state.NegotiatedProtocol != "" {
+		s.serveGossip(nc, state, stop)
+		return
+	}
 	switch kind {
 	case frame.Raft:
 		if stop() { // otherwise the server is closed, and so is the connection
@@ -96,13 +100,15 @@ type clientInfo struct {
 // a certificate sends no byte inside TLS; the kind is then frame.TLSInsecure.
 //
 // The first byte may also be that of the TLS handshake itself: tools that show certificates, such as
-// openssl, know nothing of Consul's byte before it.
+// openssl, know nothing of Consul's byte before it, and mesh gateways need the server name first.
 func (s *server) handshake(nc net.Conn) (net.Conn, frame.Kind, *tls.ConnectionState, error) {
 	kind, err := readKind(nc)
 	var conf *tls.Config
 	switch kind {
-	case frame.TLS, frame.NativeTLS:
+	case frame.TLS:
 		conf = s.cfg.Security.Incoming()
+	case frame.NativeTLS:
+		conf = s.nativeTLS()
 	case frame.TLSInsecure:
 		conf = s.cfg.Security.IncomingUnverified()
 	}
@@ -121,6 +127,9 @@ func (s *server) handshake(nc net.Conn) (net.Conn, frame.Kind, *tls.ConnectionSt
 	state := tlsConn.ConnectionState()
 	if kind == frame.TLSInsecure {
 		return tlsConn, kind, &state, nil
+	}
+	if state.NegotiatedProtocol != "" {
+		return tlsConn, kindOf(state.NegotiatedProtocol), &state, nil
 	}
 	if kind, err = readKind(tlsConn); kind == frame.TLSInsecure {
 		err = errNestedTLS

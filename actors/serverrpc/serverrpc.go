@@ -9,6 +9,7 @@
 // The first byte of a connection selects the protocol (package frame):
 //
 //   - raft: the connection is handed to the raft actor, which owns it from then on
+//   - WAN gossip that has come through mesh gateways: the same, to the WAN pool (bridge_gateways.go)
 //   - a snapshot: one request and an archive (bridge_snapshot.go)
 //   - gRPC: client agents of Consul subscribe to changes (bridge_subscribe.go)
 //   - RPC, with or without multiplexing: each request runs on a goroutine of its own, in
@@ -72,6 +73,9 @@ type Config struct {
 
 	// Security has the rules for TLS. Default: no TLS.
 	Security Security
+
+	// Gateways is set if other datacenters reach this server through mesh gateways.
+	Gateways *Gateways
 
 	// NoSubscriptions refuses the subscriptions of Consul's client agents, as if there were none.
 	NoSubscriptions bool

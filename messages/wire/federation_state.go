@@ -1,6 +1,9 @@
 package wire
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // FederationState lists the mesh gateways of a datacenter, for all other datacenters.
 type FederationState struct {
@@ -36,4 +39,34 @@ func (r *FederationStateRequest) RequestDatacenter() string { return r.Datacente
 type IndexedFederationStates struct {
 	States []*FederationState
 	QueryMeta
+}
+
+// FederationStateQuery asks for the state of Datacenter, as TargetDatacenter has it.
+type FederationStateQuery struct {
+	Datacenter       string
+	TargetDatacenter string
+	QueryOptions
+}
+
+// RequestDatacenter implements Request.
+func (q *FederationStateQuery) RequestDatacenter() string { return q.TargetDatacenter }
+
+// FederationStateResponse answers FederationState.Get.
+type FederationStateResponse struct {
+	State *FederationState // nil: there is none
+	QueryMeta
+}
+
+// DatacenterIndexedCheckServiceNodes answers FederationState.ListMeshGateways.
+type DatacenterIndexedCheckServiceNodes struct {
+	DatacenterNodes map[string]CheckServiceNodes
+	QueryMeta
+}
+
+// FederatesServers reports whether a mesh gateway also passes on the connections between servers.
+func (s *NodeService) FederatesServers() bool { return s.Meta[MetaWANFederationKey] == "1" }
+
+// Complete reports whether an instance has all of its parts. One from another datacenter may lack any.
+func (n *CheckServiceNode) Complete() bool {
+	return n.Node != nil && n.Service != nil && !slices.Contains(n.Checks, nil)
 }

@@ -55,17 +55,6 @@ func serviceGateways(env *Env, args *wire.ServiceSpecificRequest, reply *wire.In
 	return nil
 }
 
-// FederationStateList returns the states that datacenters of Consul publish for each other.
-var FederationStateList = Read[wire.DCSpecificRequest, wire.IndexedFederationStates]{"FederationState.List", federationStateList}
-
-func federationStateList(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedFederationStates) error {
-	if err := env.may(acl.OperatorRead); err != nil {
-		return err
-	}
-	reply.Index, reply.States = env.View.FederationStates(env.Watch, cmp.Or(args.Datacenter, env.Datacenter))
-	return nil
-}
-
 // PeeringList returns the peerings that servers of Consul have stored. Those have this method behind
 // gRPC only.
 var PeeringList = Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.List", peeringList}

@@ -100,7 +100,7 @@ func (inv *Invoker) replacementGrace(server messages.Server) time.Duration {
 func (inv *Invoker) call(ctx context.Context, dc, address, method string, args wire.Request, reply any) error {
 	ctx, cancel := inv.patience(ctx, args)
 	defer cancel()
-	err := inv.cfg.Call(ctx, address, method, args, reply)
+	err := inv.cfg.Call(ctx, inv.locate(dc, address), method, args, reply)
 	if err == nil {
 		return nil
 	}
@@ -110,6 +110,14 @@ func (inv *Invoker) call(ctx context.Context, dc, address, method string, args w
 		return retriable{err}
 	}
 	return mapRemoteError(err)
+}
+
+// locate returns the address that Call and Snapshot get for a server.
+func (inv *Invoker) locate(dc, address string) string {
+	if inv.cfg.Locate == nil {
+		return address
+	}
+	return inv.cfg.Locate(dc, address)
 }
 
 // retriable is an error after which nothing was done. Another server may be asked.

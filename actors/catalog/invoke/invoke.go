@@ -101,6 +101,8 @@ type Config struct {
 	// returns the archive that was saved; the requester closes it. nil: only the leader
 	// itself saves and restores snapshots.
 	Snapshot func(ctx context.Context, address string, args *wire.SnapshotRequest, in io.Reader, reply *wire.SnapshotResponse) (io.ReadCloser, error)
+	// Locate returns the address that Call and Snapshot get for a server of a datacenter. nil: its own.
+	Locate func(datacenter, address string) string
 	// WAN is the pool of the servers of all datacenters. nil: this agent is not in it.
 	WAN *messages.Published[messages.PoolView]
 	// Failed receives a message about each server that could not be reached. Optional.

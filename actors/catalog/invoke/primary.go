@@ -71,6 +71,9 @@ func (r *invocation) explainAbsence(dc string, err error) error {
 
 func (r *invocation) belongsToPrimary() bool {
 	name := r.method.Name()
+	if name == endpoint.FederationStateApply.Name() {
+		return true
+	}
 	if slices.Contains(configWrites, name) {
 		_, isToken := r.caller.Secret()
 		return isToken // the agent itself writes entries of its own datacenter only

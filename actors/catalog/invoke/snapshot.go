@@ -147,7 +147,7 @@ func (inv *Invoker) snapshotOfOne(ctx context.Context, servers []messages.Server
 // once.
 func (inv *Invoker) snapshotOf(ctx context.Context, dc, address string, args *wire.SnapshotRequest, in io.Reader) (*SavedSnapshot, error) {
 	var reply wire.SnapshotResponse
-	archive, err := inv.cfg.Snapshot(ctx, address, args, in, &reply)
+	archive, err := inv.cfg.Snapshot(ctx, inv.locate(dc, address), args, in, &reply)
 	var unsent *Unsent
 	switch {
 	case errors.As(err, &unsent):

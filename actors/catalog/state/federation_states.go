@@ -3,9 +3,38 @@ package state
 import (
 	"errors"
 	"fmt"
+	"slices"
+
+	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
+
+// FederationStates returns the states of all datacenters, sorted by name.
+func (q *Queries) FederationStates(ws memdb.WatchSet) (uint64, []*wire.FederationState) {
+	ch, all := scanWatch[wire.FederationState](q.tx, tableFederationStates, byID+prefixOf)
+	watch(ws, ch)
+	return q.maxIndex(tableFederationStates), slices.Collect(all)
+}
+
+// FederationState returns the state of a datacenter, or nil.
+func (q *Queries) FederationState(ws memdb.WatchSet, datacenter string) (uint64, *wire.FederationState) {
+	ch, s := firstWatch[wire.FederationState](q.tx, tableFederationStates, byID, datacenter)
+	watch(ws, ch)
+	return q.maxIndex(tableFederationStates), s
+}
+
+// MeshGateways returns the mesh gateways of this datacenter with their health, sorted by node and ID.
+func (q *Queries) MeshGateways(ws memdb.WatchSet) (all wire.CheckServiceNodes) {
+	ch, rows := scanWatch[nodeService](q.tx, tableServices, byKind, string(wire.ServiceKindMeshGateway))
+	watch(ws, ch)
+	for row := range rows {
+		ch, instance := firstWatch[wire.CheckServiceNode](q.tx, tableInstances, byID, row.Service.Service, row.Node, row.Service.ID)
+		watch(ws, ch)
+		all = append(all, *instance)
+	}
+	return all
+}
 
 // FederationStateApply applies a request to the federation states.
 func (tx *Tx) FederationStateApply(r *wire.FederationStateRequest) error {

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -12,32 +10,6 @@ import (
 )
 
 // What servers of Consul have stored about other datacenters and clusters, for those who list it.
-
-// FederationStates returns the states of all datacenters, sorted by name. Servers of Consul store that of their own one, and those of
-// others. Where none has, the state of our own datacenter is computed.
-func (q *Queries) FederationStates(ws memdb.WatchSet, datacenter string) (uint64, []*wire.FederationState) {
-	ch, stored := scanWatch[wire.FederationState](q.tx, tableFederationStates, byID+prefixOf)
-	watch(ws, ch)
-	index, all := q.maxIndex(tableFederationStates), slices.Collect(stored)
-	if slices.ContainsFunc(all, func(s *wire.FederationState) bool { return sameName(s.Datacenter, datacenter) }) {
-		return index, all
-	}
-	own, changed := &wire.FederationState{Datacenter: datacenter}, uint64(0)
-	ch, gateways := scanWatch[nodeService](q.tx, tableServices, byKind, string(wire.ServiceKindMeshGateway))
-	watch(ws, ch)
-	for row := range gateways {
-		if row.Service.Meta["consul-wan-federation"] == "1" {
-			own.MeshGateways = append(own.MeshGateways, wire.CheckServiceNode{Node: q.node(row.Node), Service: row.Service})
-			changed = max(changed, row.Service.ModifyIndex)
-		}
-	}
-	if len(own.MeshGateways) > 0 {
-		own.RaftIndex = wire.RaftIndex{CreateIndex: changed, ModifyIndex: changed}
-		all = append(all, own)
-		slices.SortFunc(all, func(a, b *wire.FederationState) int { return strings.Compare(a.Datacenter, b.Datacenter) })
-	}
-	return max(index, q.maxIndex(tableServices)), all
-}
 
 // Peerings returns the peerings with other clusters, sorted by ID.
 func (q *Queries) Peerings(ws memdb.WatchSet) (uint64, []*api.Peering) {

@@ -29,7 +29,7 @@ func TestMeshLists(t *testing.T) {
 	s.must(func(tx *Tx) error {
 		return tx.FederationStateApply(&wire.FederationStateRequest{Op: wire.FederationStateUpsert, State: &wire.FederationState{Datacenter: "dc1"}})
 	})
-	if index, states := s.View().FederationStates(nil, "dc1"); len(states) != 1 || states[0].Datacenter != "dc1" || index != 2 {
+	if index, states := s.View().FederationStates(nil); len(states) != 1 || states[0].Datacenter != "dc1" || index != 2 {
 		t.Errorf("%v at index %d, want the state of dc1 at 2", states, index)
 	}
 }

@@ -68,12 +68,8 @@ func (c *serverConn) reportLoss() {
 }
 
 func (c *serverConn) connect(ctx context.Context) (*frame.Mux, error) {
-	conn, err := c.pool.cfg.Dial(ctx, c.address)
+	conn, err := c.pool.dialKind(ctx, c.address, frame.MultiplexV2)
 	if err != nil {
-		return nil, err
-	}
-	if err := sendKind(ctx, conn, frame.MultiplexV2); err != nil {
-		_ = conn.Close()
 		return nil, err
 	}
 	mux := frame.NewClient(conn, c.pool.log)

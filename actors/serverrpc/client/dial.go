@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
@@ -79,10 +80,21 @@ func (d *Dialer) Raft(ctx context.Context, address string) (net.Conn, error) {
 	return conn, nil
 }
 
+const throughGateways = " (through mesh gateways)"
+
+// BehindGateways returns the address of a server that is reached through mesh gateways.
+func BehindGateways(server, datacenter string) string {
+	return server + "." + datacenter + throughGateways
+}
+
 // dialKind opens a connection of its own for a protocol.
 func (p *Pool) dialKind(ctx context.Context, address string, kind frame.Kind) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.DialTimeout)
 	defer cancel()
+	if name, far := strings.CutSuffix(address, throughGateways); far && p.cfg.Gateways != nil {
+		dot := strings.LastIndexByte(name, '.')
+		return p.cfg.Gateways(ctx, name[:dot], name[dot+1:], kind.Protocol())
+	}
 	conn, err := p.cfg.Dial(ctx, address)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/memory"
+	"github.com/actor-consul/consul/messages"
 )
 
 // The defaults of Config.
@@ -32,6 +33,9 @@ type Config struct {
 	// Dial opens a connection to port 8300 of a server, with or without TLS. The pool sends
 	// the first byte. Default: TCP without TLS.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+
+	// Gateways opens the connections to the addresses of BehindGateways. Optional.
+	Gateways messages.GatewayDial
 
 	// Token returns the secret that the agent's own requests carry. Optional.
 	Token func() string

@@ -37,5 +37,11 @@ func (k Kind) String() string {
 	return fmt.Sprintf("0x%02x", byte(k))
 }
 
+// Protocol returns the name that a kind has in a TLS handshake (ALPN), where no first byte can be sent. It is "" for a kind that never
+// crosses mesh gateways.
+func (k Kind) Protocol() string { return kindProtocols[k] }
+
+var kindProtocols = map[Kind]string{RPC: "consul/rpc-single", MultiplexV2: "consul/rpc-multi", Snapshot: "consul/rpc-snapshot", GRPC: "consul/rpc-grpc"}
+
 // BeginsRequest reports whether a RequestHeader can begin with b. A RequestHeader is a msgpack map.
 func BeginsRequest(b byte) bool { return b&0xf0 == 0x80 || b == 0xde || b == 0xdf }

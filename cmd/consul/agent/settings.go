@@ -76,6 +76,9 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config { //nolint:fu
 		ConfigEntries: rt.BootstrapEntries,
 
 		Introductions: introductions(rt),
+		Federation: messages.FederationConfig{
+			ThroughGateways: rt.Connect.ThroughGateways, PrimaryGateways: discover.Agents(rt.PrimaryGateways), Interval: rt.PrimaryGatewaysInterval,
+		},
 
 		ACL:     rt.ACL.ACLConfig,
 		Connect: connect(rt.Connect),

@@ -105,6 +105,7 @@ func (r *Runtime) derived() map[string]any {
 		"RPCBindAddr":                                 "tcp://" + r.ServerBind,
 		"RaftLogStoreConfig.WAL.SegmentSize":          r.RaftSegmentSizeMB << 20,
 		"RequestLimitsMode":                           slices.Index([]string{"disabled", "permissive", "enforcing"}, r.Limits.Requests.Mode),
+		"PrimaryGateways":                             ShownJoins(r.PrimaryGateways),
 		"RetryJoinLAN":                                ShownJoins(r.RetryJoin),
 		"RetryJoinWAN":                                ShownJoins(r.RetryJoinWAN),
 		"SegmentLimit":                                0,

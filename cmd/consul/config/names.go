@@ -43,7 +43,7 @@ func (r *resolver) join(key string, field *[]string) {
 		switch {
 		case err != nil:
 			bad(i, "looks like a query to a cloud provider, and %v", err)
-		case query != nil && !strings.HasPrefix(key, "retry_join"):
+		case query != nil && strings.HasPrefix(key, "start_join"):
 			bad(i, "asks a cloud provider, which only retry_join can do")
 		case query != nil && !query.Supported():
 			unsupported = append(unsupported, fmt.Sprintf("%s[%d] asks the provider %s, which this program cannot do: it knows aws and k8s", key, i, query.Provider))

@@ -80,6 +80,10 @@ type Runtime struct {
 	RetryJoin    []string `config:"retry_join"`
 	RetryJoinWAN []string `config:"retry_join_wan"`
 
+	// The same for the mesh gateways of the primary datacenter.
+	PrimaryGateways         []string      `config:"primary_gateways"`
+	PrimaryGatewaysInterval time.Duration `config:"primary_gateways_interval"`
+
 	RejoinAfterLeave   bool          `config:"rejoin_after_leave"`
 	ServerRejoinAgeMax time.Duration `config:"server_rejoin_age_max"`
 
@@ -196,6 +200,8 @@ type Connect struct {
 	Enabled    bool           `config:"enabled"`
 	CAProvider string         `config:"ca_provider"` // consul or vault
 	CAConfig   map[string]any `config:"ca_config"`   // cluster_id, leaf_cert_ttl, ...
+
+	ThroughGateways bool `config:"enable_mesh_gateway_wan_federation"`
 }
 
 // ACL has the settings of access control.

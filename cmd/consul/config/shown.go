@@ -9,19 +9,17 @@ import (
 
 // Unused is a group of keys that a running agent of Consul uses, and that have no effect here.
 type Unused struct {
-	Keys  []string
-	Why   string
-	Vital bool // without these keys the agent does not find the others, or does not start
+	Keys []string
+	Why  string
 }
 
 // shownAs has the name of a key in the answer of /v1/agent/self, where it is another one than that of the key.
 var shownAs = map[string]string{
-	"connect.enable_mesh_gateway_wan_federation": "ConnectMeshGatewayWANFederationEnabled",
-	"performance.leave_drain_time":               "LeaveDrainTime",
-	"raft_logstore.backend":                      "RaftLogStoreConfig.Backend",
-	"raft_logstore.boltdb.no_freelist_sync":      "RaftLogStoreConfig.BoltDB.NoFreelistSync",
-	"segment":                                    "SegmentName",
-	"xds.update_max_per_second":                  "XDSUpdateRateLimit",
+	"performance.leave_drain_time":          "LeaveDrainTime",
+	"raft_logstore.backend":                 "RaftLogStoreConfig.Backend",
+	"raft_logstore.boltdb.no_freelist_sync": "RaftLogStoreConfig.BoltDB.NoFreelistSync",
+	"segment":                               "SegmentName",
+	"xds.update_max_per_second":             "XDSUpdateRateLimit",
 }
 
 // unasked has the values that agents of Consul have without having been asked for them. An agent on which
@@ -30,9 +28,6 @@ var unasked = map[string]string{
 	"peering.enabled":       "true",
 	"raft_logstore.backend": "boltdb",
 }
-
-// vital has the keys that make an Unused vital, or what they begin with.
-var vital = []string{"primary_gateways", "connect.enable_mesh_gateway_wan_federation"}
 
 // UnusedBy returns which keys an agent of Consul uses that have no effect here. shown is its DebugConfig, from
 // /v1/agent/self. Secrets are hidden there, so keys that are secret are never returned.
@@ -53,7 +48,6 @@ func UnusedBy(shown map[string]any) (all []Unused) {
 			at, all = len(all), append(all, Unused{Why: why})
 		}
 		all[at].Keys = append(all[at].Keys, k.Path)
-		all[at].Vital = all[at].Vital || slices.ContainsFunc(vital, func(begin string) bool { return strings.HasPrefix(k.Path, begin) })
 	}
 	return all
 }

@@ -38,6 +38,8 @@ var shownSections = []shownSection{
 
 // shownAlone has the names of single keys, like shownSections.
 var shownAlone = map[string]string{
+	"connect.enable_mesh_gateway_wan_federation": "ConnectMeshGatewayWANFederationEnabled",
+
 	"acl.default_policy":                           "ACLResolverSettings.ACLDefaultPolicy",
 	"acl.down_policy":                              "ACLResolverSettings.ACLDownPolicy",
 	"acl.enable_token_persistence":                 "ACLTokens.EnablePersistence",

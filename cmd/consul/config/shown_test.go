@@ -26,10 +26,9 @@ func defaultsOfConsul(t *testing.T) map[string]any {
 func TestUnusedBy(t *testing.T) {
 	type object = map[string]any
 	tests := []struct {
-		name  string
-		set   object // in the DebugConfig of a server with defaults
-		want  string // the keys
-		vital bool
+		name string
+		set  object // in the DebugConfig of a server with defaults
+		want string // the keys
 	}{
 		{name: "defaults"},
 		{name: "a_number", set: object{"XDSUpdateRateLimit": 100.0}, want: "xds.update_max_per_second"},
@@ -37,8 +36,7 @@ func TestUnusedBy(t *testing.T) {
 		{name: "nested", set: object{"Telemetry": object{"CirconusAPIApp": "x", "CirconusAPIToken": "hidden"}}, want: "telemetry.circonus_api_app"},
 		{name: "no_limit", set: object{"Cache": object{"EntryFetchRate": 1.7976931348623157e+308}}},
 		{name: "limit", set: object{"Cache": object{"EntryFetchRate": 5.0, "EntryFetchMaxBurst": 3.0}}, want: "cache.entry_fetch_max_burst cache.entry_fetch_rate"},
-		{name: "list", set: object{"PrimaryGateways": []any{"x"}}, want: "primary_gateways", vital: true},
-		{name: "empty_list", set: object{"PrimaryGateways": []any{}}},
+		{name: "with_effect", set: object{"PrimaryGateways": []any{"x"}}},
 		{name: "enterprise", set: object{"SegmentName": "alpha"}, want: "segment"},
 		{name: "another_type", set: object{"XDSUpdateRateLimit": "all of them"}},
 	}
@@ -49,16 +47,14 @@ func TestUnusedBy(t *testing.T) {
 				shown[name] = value
 			}
 			var keys []string
-			vital := false
 			for _, u := range UnusedBy(shown) {
 				if u.Why == "" {
 					t.Errorf("no reason for %v", u.Keys)
 				}
 				keys = append(keys, u.Keys...)
-				vital = vital || u.Vital
 			}
-			if got := strings.Join(keys, " "); got != tt.want || vital != tt.vital {
-				t.Errorf("%q, vital: %v", got, vital)
+			if got := strings.Join(keys, " "); got != tt.want {
+				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})
 	}

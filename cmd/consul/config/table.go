@@ -74,8 +74,8 @@ var table = []Key{
 	{"leave_on_terminate", Bool, "", Supported, "SIGTERM leaves; true for clients, false for servers"},
 	{"skip_leave_on_interrupt", Bool, "false", Supported, "SIGINT stops without leaving; false for clients and for servers"},
 	{"server_rejoin_age_max", Duration, "168h", Supported, "a server that was away for longer does not start, except with bootstrap; at least 6h"},
-	{"primary_gateways", Texts, "", 0, "mesh gateways of the primary datacenter"},
-	{"primary_gateways_interval", Duration, "30s", 0, "pause between two tries of primary_gateways"},
+	{"primary_gateways", Texts, "", Supported, "mesh gateways of the primary datacenter, through which a server of another one first reaches it; like retry_join"},
+	{"primary_gateways_interval", Duration, "30s", Supported | Positive, "pause between two queries to the cloud providers of primary_gateways"},
 
 	// Gossip.
 	{"encrypt", Secret, "", Supported, "gossip key: 16, 24 or 32 bytes in base64"},
@@ -342,7 +342,7 @@ var table = []Key{
 	{"default_intention_policy", Text, "", Supported, "connections between services that no intention matches: allow or deny; acl.default_policy unless set"},
 	{"connect.ca_provider", Text, "consul", Supported, "certificate authority of the mesh in a new datacenter: consul, which is built in, or vault"},
 	{"connect.ca_config", Object, "", Supported, "settings of that authority"},
-	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", 0, "reach other datacenters by mesh gateways"},
+	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", Supported, "servers reach those of other datacenters only through mesh gateways"},
 	{"connect.enable_serverless_plugin", Bool, "false", 0, "serverless plugin of the mesh"},
 	{"connect.test_ca_leaf_root_change_spread", Duration, "", Ignored, "internal to Consul's tests"},
 	{"peering.enabled", Bool, "true", 0, "peering of clusters"},

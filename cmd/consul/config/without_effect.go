@@ -20,7 +20,6 @@ var reasons = []reason{
 	{"ports.proxy_", "Consul has removed managed proxies, too"},
 	{"xds.", "one processor core makes no configurations for proxies, whatever changes, so that raft goes on"},
 	{"connect.enable_serverless_plugin", "this agent has no such plugin; use the extension builtin/lua or builtin/wasm"},
-	{"primary_gateways primary_gateways_interval connect.enable_mesh_gateway_wan_federation", "this agent uses no mesh gateways; servers reach those of other datacenters directly, with retry_join_wan"},
 	{"peering.enabled", "this agent cannot peer clusters; join the servers of several datacenters with retry_join_wan"},
 	{"raft_logstore.backend raft_logstore.boltdb.", "this agent has one format for the log of raft, which is wal"},
 	{"cache.", "client agents have no cache that they must fill; servers answer clients that wait for the same data together"},

@@ -57,11 +57,7 @@ func judgeLog(c *cluster, shown map[string]any) {
 func judgeKeys(c *cluster, shown map[string]any) {
 	unused := config.UnusedBy(shown)
 	for _, u := range unused {
-		outcome, advice := Differs, ""
-		if u.Vital {
-			outcome, advice = Blocks, "change the configuration of the agents that have it"
-		}
-		c.add(outcome, "configuration: "+strings.Join(u.Keys, ", "), "no effect: "+u.Why, advice)
+		c.add(Differs, "configuration: "+strings.Join(u.Keys, ", "), "no effect: "+u.Why, "")
 	}
 	if len(unused) == 0 && len(shown) > 0 {
 		c.add(Fine, "configuration", "all keys of the agent that was asked have their effect; `consul validate` checks the files of the others", "")

@@ -93,7 +93,6 @@ func TestCheck(t *testing.T) {
 		{name: "raft_log_that_stays", path: "/v1/agent/self", answer: self(`"ServerMode":true,"RaftLogStoreConfig":{"Backend":"wal"}`, ""), outcome: Fine, subject: "raft log"},
 		{name: "this_program", path: "/v1/agent/self", answer: self("", `"own_version":"0.2.0"`), outcome: Fine, subject: "agent"},
 		{name: "key_without_effect", path: "/v1/agent/self", answer: self(`"Cache":{"EntryFetchRate":5}`, ""), outcome: Differs, subject: "configuration: cache.entry_fetch_rate"},
-		{name: "vital_key", path: "/v1/agent/self", answer: self(`"PrimaryGateways":["10.0.0.1:443"]`, ""), outcome: Blocks, subject: "configuration: primary_gateways"},
 		{name: "cloud_join", path: "/v1/agent/self", answer: self(`"RetryJoinLAN":["provider=gce tag_value=hidden"]`, ""), outcome: Blocks, subject: "configuration: retry_join with provider=gce"},
 		{name: "resources", path: "/v1/agent/self", answer: self(`"Experiments":["resource-apis"]`, ""), outcome: Blocks, subject: "resource API"},
 
@@ -219,8 +218,8 @@ func TestTables(t *testing.T) {
 		}
 	}
 	c := &cluster{}
-	judgeKeys(c, map[string]any{"AutopilotMinQuorum": 3.0, "AutoConfig": map[string]any{"Enabled": true}, "PrimaryGateways": []any{"10.0.0.1"}})
-	if unused := config.UnusedBy(map[string]any{"PrimaryGateways": []any{"10.0.0.1"}}); len(c.findings) != len(unused) || c.findings[0].Outcome != Blocks {
+	judgeKeys(c, map[string]any{"AutopilotMinQuorum": 3.0, "AutoConfig": map[string]any{"Enabled": true}, "SegmentName": "alpha"})
+	if unused := config.UnusedBy(map[string]any{"SegmentName": "alpha"}); len(c.findings) != len(unused) || c.findings[0].Outcome != Differs {
 		t.Errorf("%+v, want %+v", c.findings, unused)
 	}
 }

@@ -1,0 +1,97 @@
+package federation
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// outcome is the result of one attempt at a task.
+type outcome struct {
+	task     string // completes "cannot …"
+	err      error
+	harmless bool // no gateway depends on the task
+}
+
+// problems has the tasks that failed at their last attempt, and whether that was harmless.
+type problems map[string]bool
+
+// note records an outcome, and reports whether it is news for the log.
+func (p problems) note(o *outcome) bool {
+	harmless, failed := p[o.task]
+	if o.err == nil {
+		delete(p, o.task)
+		return failed && !harmless
+	}
+	p[o.task] = o.harmless
+	return !failed || harmless != o.harmless
+}
+
+func stateOf(states []*wire.FederationState, datacenter string) *wire.FederationState {
+	if i := slices.IndexFunc(states, func(s *wire.FederationState) bool { return strings.EqualFold(s.Datacenter, datacenter) }); i >= 0 {
+		return states[i]
+	}
+	return nil
+}
+
+// mustReport reports whether the states lack the present gateways of a datacenter. A primary datacenter that is alone and has no
+// gateways writes nothing.
+func mustReport(states []*wire.FederationState, gateways wire.CheckServiceNodes, datacenter string, primary bool) bool {
+	if stored := stateOf(states, datacenter); stored != nil {
+		return !slices.EqualFunc(stored.MeshGateways, gateways, sameGateway)
+	}
+	return !primary || len(states) > 0 || len(gateways) > 0
+}
+
+// sameGateway reports whether a gateway has neither been registered anew nor changed its health. The output of checks does not count.
+func sameGateway(a, b wire.CheckServiceNode) bool {
+	return a.Complete() && a.Node.Node == b.Node.Node && a.Node.ModifyIndex == b.Node.ModifyIndex &&
+		a.Service.ID == b.Service.ID && a.Service.ModifyIndex == b.Service.ModifyIndex &&
+		slices.EqualFunc(a.Checks, b.Checks, func(a, b *wire.HealthCheck) bool { return a.CheckID == b.CheckID && a.Status == b.Status })
+}
+
+// differences returns the requests that make the states of this datacenter equal to those of the primary one.
+func differences(local, original []*wire.FederationState) (all []*wire.FederationStateRequest) {
+	for _, s := range local {
+		if stateOf(original, s.Datacenter) == nil {
+			all = append(all, deletion(s))
+		}
+	}
+	for _, s := range original {
+		if have := stateOf(local, s.Datacenter); have == nil || have.PrimaryModifyIndex != s.ModifyIndex || !have.UpdatedAt.Equal(s.UpdatedAt) {
+			copied := *s
+			copied.PrimaryModifyIndex = s.ModifyIndex
+			all = append(all, &wire.FederationStateRequest{Op: wire.FederationStateUpsert, State: &copied})
+		}
+	}
+	return all
+}
+
+func deletion(s *wire.FederationState) *wire.FederationStateRequest {
+	return &wire.FederationStateRequest{Op: wire.FederationStateDelete, State: &wire.FederationState{Datacenter: s.Datacenter}}
+}
+
+// obsolete returns the requests that delete the states of datacenters of which no server is known, not even a failed one.
+func obsolete(states []*wire.FederationState, routes *messages.Routes, own string) (all []*wire.FederationStateRequest) {
+	for _, s := range states {
+		if s.Datacenter != own && len(routes.Servers[s.Datacenter])+len(routes.Failed[s.Datacenter]) == 0 {
+			all = append(all, deletion(s))
+		}
+	}
+	return all
+}
+
+// unjoined returns the datacenters that a gateway could lead to, and of which no live server is known.
+func unjoined(states []*wire.FederationState, routes *messages.Routes, own, primary string) []string {
+	all := map[string]bool{primary: true}
+	for _, s := range states {
+		if slices.ContainsFunc(s.MeshGateways, leadsToServers) {
+			all[s.Datacenter] = true
+		}
+	}
+	maps.DeleteFunc(all, func(name string, _ bool) bool { return name == own || len(routes.Servers[name]) > 0 })
+	return slices.Sorted(maps.Keys(all))
+}

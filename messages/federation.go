@@ -1,0 +1,41 @@
+package messages
+
+import (
+	"context"
+	"net"
+	"time"
+)
+
+// FederationConfig says whether a server reaches the servers of other datacenters through mesh gateways.
+type FederationConfig struct {
+	ThroughGateways bool
+	// PrimaryGateways are the mesh gateways of the primary datacenter, for a server that has not learned of them yet.
+	PrimaryGateways RetryJoin
+	Interval        time.Duration // how often the sources of PrimaryGateways are asked
+}
+
+// AnyServer stands for the name of a server if each one of its datacenter will do.
+const AnyServer = "*"
+
+// GatewayDial opens a TLS connection to port 8300 of a server in another datacenter, through mesh gateways. The protocol is
+// named in the handshake (ALPN), so no first byte follows.
+type GatewayDial func(ctx context.Context, server, datacenter, protocol string) (net.Conn, error)
+
+// The protocols of the WAN pool on port 8300, with Consul's names.
+const (
+	GossipPackets = "consul/wan-gossip/packet" // packets, each after its length in four bytes
+	GossipStream  = "consul/wan-gossip/stream" // one stream of memberlist
+)
+
+// GossipConnAccepted hands over a connection that a server of another datacenter has opened through mesh gateways.
+//
+// From:  serverrpc
+// To:    gossip
+// Reply: none
+type GossipConnAccepted struct {
+	Conn     net.Conn
+	Protocol string // GossipPackets or GossipStream
+}
+
+// Refuse closes the connection, since no actor has taken it.
+func (g *GossipConnAccepted) Refuse(error) { _ = g.Conn.Close() }

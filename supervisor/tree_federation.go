@@ -1,0 +1,66 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/actor-consul/consul/actors/catalog/endpoint"
+	"github.com/actor-consul/consul/actors/federation"
+	"github.com/actor-consul/consul/actors/raft"
+	"github.com/actor-consul/consul/actors/serverrpc"
+	"github.com/actor-consul/consul/actors/serverrpc/client"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func (b *builder) federation() actor.Producer {
+	return federation.New(federation.Config{
+		Logger: b.cfg.Logger, Datacenter: b.cfg.Node.Datacenter, Primary: b.primaryName(),
+		Raft: b.address(raft.Name), Status: &b.raft, Routes: &b.routes, View: b.fsm.View,
+		Call: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
+			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
+		},
+		FederationConfig: b.cfg.Federation, Pool: b.address(wanName), Seeds: &b.primaryGateways,
+	})
+}
+
+// primaryName returns the name of the primary datacenter.
+func (b *builder) primaryName() string {
+	return cmp.Or(b.cfg.Node.PrimaryDatacenter, b.cfg.Node.Datacenter)
+}
+
+// gatewayDial returns how this server reaches those of other datacenters, or nil if it connects to their addresses.
+func (b *builder) gatewayDial() messages.GatewayDial {
+	if !b.cfg.Federation.ThroughGateways {
+		return nil
+	}
+	d := &federation.Dialer{
+		Datacenter: b.cfg.Node.Datacenter, Primary: b.primaryName(), View: b.fsm.View, Seeds: &b.primaryGateways, TLS: b.keychain.ThroughGateways,
+	}
+	return d.Dial
+}
+
+// gatewayEntry returns what port 8300 needs for connections that come through mesh gateways, or nil if none do.
+func (b *builder) gatewayEntry() *serverrpc.Gateways {
+	if !b.cfg.Federation.ThroughGateways {
+		return nil
+	}
+	return &serverrpc.Gateways{Gossip: b.address(wanName), AuthorizeServer: b.keychain.AuthorizeAnyServer}
+}
+
+// locate returns the address under which the pool of connections has a server. Behind gateways, the servers of several datacenters may
+// have the same IP address.
+func (b *builder) locate(datacenter, address string) string {
+	if !b.cfg.Federation.ThroughGateways || datacenter == b.cfg.Node.Datacenter {
+		return address
+	}
+	name := messages.AnyServer // it has failed or left just now
+	for _, s := range b.routes.Load().Servers[datacenter] {
+		if s.Addr.String() == address {
+			name = s.Name
+		}
+	}
+	return client.BehindGateways(name, datacenter)
+}
