@@ -26,16 +26,3 @@ const (
 	GossipPackets = "consul/wan-gossip/packet" // packets, each after its length in four bytes
 	GossipStream  = "consul/wan-gossip/stream" // one stream of memberlist
 )
-
-// GossipConnAccepted hands over a connection that a server of another datacenter has opened through mesh gateways.
-//
-// From:  serverrpc
-// To:    gossip
-// Reply: none
-type GossipConnAccepted struct {
-	Conn     net.Conn
-	Protocol string // GossipPackets or GossipStream
-}
-
-// Refuse closes the connection, since no actor has taken it.
-func (g *GossipConnAccepted) Refuse(error) { _ = g.Conn.Close() }

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"context"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -186,9 +187,22 @@ type ConnectionLost struct {
 	Address string // host:port, as it was dialled
 }
 
+// GossipConnAccepted hands over a connection that a server of another datacenter has opened through mesh gateways.
+//
+// From:  serverrpc
+// To:    gossip
+// Reply: none
+type GossipConnAccepted struct {
+	Conn     net.Conn
+	Protocol string // GossipPackets or GossipStream
+}
+
+// Refuse closes the connection, since no actor has taken it.
+func (g *GossipConnAccepted) Refuse(error) { _ = g.Conn.Close() }
+
 // JoinPool asks a pool to contact agents that it may not know yet.
 //
-// From:  http, rpc, router, supervisor
+// From:  http, rpc, router, federation, supervisor
 // To:    gossip
 // Reply: int, the number of agents reached; an error if it is 0
 type JoinPool struct {

@@ -51,6 +51,10 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 	if front == nil {
 		return
 	}
+	if front.Passages != nil {
+		p.passOn(front, c)
+		return false
+	}
 	some, all := front.Secure()
 	if some && !all {
 		opened := peek(c)

@@ -40,7 +40,8 @@ func (b *bridge) tell(ctx context.Context, task string, err error) {
 	if err != nil && strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) {
 		err = fmt.Errorf("%w; the token in acl.tokens.replication needs operator = \"write\"", err)
 	}
-	b.send(&outcome{task: task, err: err, harmless: err != nil && !b.ThroughGateways && len(b.View().MeshGateways(nil)) == 0})
+	_, gateways := b.View().MeshGateways(nil)
+	b.send(&outcome{task: task, err: err, harmless: !b.ThroughGateways && len(gateways) == 0})
 }
 
 // lead does the work of a leader until ctx ends.
@@ -70,7 +71,7 @@ func (b *bridge) reportGateways(ctx context.Context) {
 		view, changes := b.View(), memdb.NewWatchSet()
 		changes.Add(view.Abandoned())
 		_, states := view.FederationStates(changes)
-		if gateways := view.MeshGateways(changes); mustReport(states, gateways, b.Datacenter, b.Datacenter == b.Primary) {
+		if _, gateways := view.MeshGateways(changes); mustReport(states, gateways, b.Datacenter, b.Datacenter == b.Primary) {
 			err := b.report(ctx, gateways)
 			b.tell(ctx, "report the mesh gateways of this datacenter to the primary datacenter "+b.Primary, err)
 			if err != nil {

@@ -75,7 +75,8 @@ func (d *Dialer) Dial(ctx context.Context, server, datacenter, protocol string) 
 
 func (d *Dialer) entrancesTo(datacenter string) entrances {
 	view := d.View()
-	e := entrances{datacenter: d.Datacenter, local: view.MeshGateways(nil)}
+	e := entrances{datacenter: d.Datacenter}
+	_, e.local = view.MeshGateways(nil)
 	if datacenter != d.Primary {
 		return e
 	}

@@ -50,6 +50,19 @@ func (q serviceSettingsOf) follow(ctx context.Context, s *source, deliver func(a
 	read(ctx, s, s.caller, endpoint.ResolveServiceConfig, &wire.ServiceConfigRequest{Name: q.service, Datacenter: s.Datacenter}, nil, deliver)
 }
 
+// federatedGateways asks for the mesh gateways that the datacenters have reported. The answer has them by datacenter.
+type federatedGateways struct{}
+
+func (federatedGateways) follow(ctx context.Context, s *source, deliver func(any, error)) {
+	read(ctx, s, s.caller, endpoint.FederationGateways, &wire.DCSpecificRequest{Datacenter: s.Datacenter}, func(reply *wire.DatacenterIndexedCheckServiceNodes) any {
+		all := map[string]*proxy.Instances{}
+		for name, nodes := range reply.DatacenterNodes {
+			all[name] = &proxy.Instances{Nodes: nodes}
+		}
+		return &all
+	}, deliver)
+}
+
 // datacenters asks for the names of all datacenters. The answer is a list of names in their order.
 type datacenters struct{}
 

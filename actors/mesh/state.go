@@ -79,7 +79,7 @@ func (f *facts) describe(s settings, key proxyKey) *proxy.Description {
 	case wire.ServiceKindAPIGateway:
 		able = f.describeAPI(d) && able
 	case wire.ServiceKindMeshGateway:
-		able = f.describeMeshGateway(d) && able
+		able = f.describeMeshGateway(d, s.domains) && able
 	}
 	if !able {
 		return nil

@@ -1,18 +1,23 @@
 package mesh
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // describeMeshGateway describes a gateway through which proxies reach the services of other datacenters, and those of other
-// datacenters the services of this one.
-func (f *facts) describeMeshGateway(d *proxy.Description) bool {
+// datacenters the services of this one. domains are those of DNS.
+func (f *facts) describeMeshGateway(d *proxy.Description, domains string) bool {
 	names := learn[wire.IndexedServiceList](f, services{})
 	if names == nil {
 		return false
 	}
-	d.Mesher = &proxy.MeshGateway{}
+	domain, _, _ := strings.Cut(domains, " ")
+	d.Mesher = &proxy.MeshGateway{Domain: strings.TrimSuffix(domain, "."), Datacenters: f.otherDatacenters(d)}
 	for _, s := range names.Services {
 		b := f.backend(s.Name, func(filter string) question {
 			return instancesOf{service: s.Name, datacenter: d.Datacenter, filter: filter}
@@ -21,15 +26,46 @@ func (f *facts) describeMeshGateway(d *proxy.Description) bool {
 			d.Mesher.Services = append(d.Mesher.Services, &proxy.MeshService{Name: s.Name, Backend: b})
 		}
 	}
-	if others := learn[[]string](f, datacenters{}); others != nil {
-		for _, name := range *others {
+	if d.Service.FederatesServers() || d.PeersThroughGateways() {
+		d.Mesher.Servers = learn[proxy.Instances](f, plainInstancesOf{service: wire.ConsulServiceName, datacenter: d.Datacenter})
+	}
+	return true
+}
+
+// otherDatacenters returns those that have mesh gateways. Each datacenter is asked for its own. But if servers depend on this gateway,
+// that question needs its own answer. The federation states then tell, too, and the newer of both counts.
+func (f *facts) otherDatacenters(d *proxy.Description) (all []*proxy.MeshDatacenter) {
+	found := map[string]*proxy.Instances{}
+	if d.Service.FederatesServers() {
+		if reported := learn[map[string]*proxy.Instances](f, federatedGateways{}); reported != nil {
+			maps.Copy(found, *reported)
+		}
+	}
+	if names := learn[[]string](f, datacenters{}); names != nil {
+		for _, name := range *names {
 			if name == d.Datacenter {
 				continue
 			}
-			if gateways := learn[proxy.Instances](f, gatewaysOf{name}); gateways != nil && len(gateways.Nodes) > 0 {
-				d.Mesher.Datacenters = append(d.Mesher.Datacenters, &proxy.MeshDatacenter{Name: name, Gateways: gateways})
+			asked := learn[proxy.Instances](f, gatewaysOf{name})
+			if asked != nil && len(asked.Nodes) > 0 && (found[name] == nil || lastChange(asked) >= lastChange(found[name])) {
+				found[name] = asked
 			}
 		}
 	}
-	return true
+	delete(found, d.Datacenter)
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		all = append(all, &proxy.MeshDatacenter{Name: name, Gateways: found[name]})
+	}
+	return all
+}
+
+// lastChange returns the greatest index of some instances, which is one of their own datacenter.
+func lastChange(found *proxy.Instances) (index uint64) {
+	for _, n := range found.Nodes {
+		index = max(index, n.Node.ModifyIndex, n.Service.ModifyIndex)
+		for _, c := range n.Checks {
+			index = max(index, c.ModifyIndex)
+		}
+	}
+	return index
 }

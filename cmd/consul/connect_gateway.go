@@ -38,7 +38,6 @@ func (g *gatewayFlags) add(f *flag.FlagSet) {
 	f.BoolVar(&g.register, "register", false, "register the gateway first")
 	f.StringVar(&g.service, "service", "", "its name is `NAME`"+forRegister+" (default its kind, such as ingress-gateway)")
 	g.addAddresses(f)
-	f.BoolVar(&g.exposeServers, "expose-servers", false, "the servers of other datacenters reach ours through this mesh gateway"+forRegister)
 }
 
 const forRegister = ", with -register"
@@ -48,6 +47,7 @@ func (g *gatewayFlags) addAddresses(f *flag.FlagSet) {
 	f.Var(&g.lan, "address", "others reach it at `ADDR`, IP:PORT"+forRegister)
 	f.Var(&g.wan, "wan-address", "other datacenters reach it at `ADDR`"+forRegister)
 	f.Var(&g.bind, "bind-address", "it listens at `NAME=IP:PORT` instead of its address"+forRegister+"; may be given several times")
+	f.BoolVar(&g.exposeServers, "expose-servers", false, "the servers of other datacenters reach ours through this mesh gateway"+forRegister)
 	f.StringVar(&g.removeAfter, "deregister-after-critical", "6h", "remove it when its check has failed for `DURATION`"+forRegister)
 }
 

@@ -60,7 +60,8 @@ goes on while the agent is away.
 The proxy is registered beside its service, or made of the flags -service, -upstream,
 -listen and -service-addr. With -all, one process runs the proxies of all services that
 are registered with the agent, and follows each change. With -gateway, it lets clients
-into the mesh, or leads out of it; -register and -service then are those of the gateway.`,
+into the mesh, leads out of it, or joins datacenters; -register and -service then are
+those of the gateway.`,
 		example: `
 $ consul connect proxy -sidecar-for=web
 
@@ -75,7 +76,7 @@ $ consul connect proxy -gateway=ingress -register -service=edge -address=10.0.0.
 	c.proxy.add(f)
 	c.grpc.add(f)
 	c.given.add(f)
-	f.StringVar(&c.gateway.name, "gateway", "", "run a gateway of the `KIND` api, ingress or terminating")
+	f.StringVar(&c.gateway.name, "gateway", "", "run a gateway of the `KIND` api, ingress, mesh or terminating")
 	c.gateway.addAddresses(f)
 	f.StringVar(&c.certificates, "certificates", "", "an ingress gateway finds the certificates that its entry wants from a secret service (SDS) in `DIR`, as NAME.crt and NAME.key")
 	f.DurationVar(&c.drain, "drain-time", 10*time.Second, "requests and connections have `DURATION` to end when the proxy stops, or when a new intention forbids them")
@@ -186,11 +187,8 @@ func (c *connectProxyCommand) check() error {
 func (c *connectProxyCommand) checkGateway() error {
 	c.gateway.register, c.gateway.service = c.given.enrol, c.given.service
 	c.given = givenProxy{}
-	switch {
-	case c.all || c.proxy.sidecarFor != "":
+	if c.all || c.proxy.sidecarFor != "" {
 		return errors.New("-gateway cannot be used with -all and -sidecar-for: run the gateway in a process of its own")
-	case c.gateway.name == "mesh":
-		return errors.New("the built-in proxy cannot be a mesh gateway. Use `consul connect envoy -gateway=mesh`")
 	}
 	return c.gateway.check(&c.proxy)
 }

@@ -25,7 +25,7 @@ func (q *Queries) FederationState(ws memdb.WatchSet, datacenter string) (uint64,
 }
 
 // MeshGateways returns the mesh gateways of this datacenter with their health, sorted by node and ID.
-func (q *Queries) MeshGateways(ws memdb.WatchSet) (all wire.CheckServiceNodes) {
+func (q *Queries) MeshGateways(ws memdb.WatchSet) (index uint64, all wire.CheckServiceNodes) {
 	ch, rows := scanWatch[nodeService](q.tx, tableServices, byKind, string(wire.ServiceKindMeshGateway))
 	watch(ws, ch)
 	for row := range rows {
@@ -33,7 +33,7 @@ func (q *Queries) MeshGateways(ws memdb.WatchSet) (all wire.CheckServiceNodes) {
 		watch(ws, ch)
 		all = append(all, *instance)
 	}
-	return all
+	return q.maxIndex(tableServices, tableNodes, tableChecks), all
 }
 
 // FederationStateApply applies a request to the federation states.

@@ -19,6 +19,7 @@ import (
 type Front struct {
 	Addresses []string // host:port
 	Protocol  string   // "": the entrances say it
+	Passages  Passages // of a mesh gateway
 	entrances []*Entrance
 }
 
@@ -81,6 +82,8 @@ func (p *Plan) addFronts() {
 	switch {
 	case p.Service.Kind == wire.ServiceKindTerminatingGateway:
 		p.addExits(settings)
+	case p.Mesher != nil:
+		p.addPassages(settings)
 	case p.Ingress != nil && p.Ingress.Entry != nil:
 		p.addIngress(settings)
 	case p.API != nil && p.API.Entry != nil:

@@ -1,8 +1,11 @@
 package envoy
 
 import (
+	"slices"
+
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -21,25 +24,47 @@ func (g *gateway) mesh() {
 			})
 		}
 	}
-	for _, other := range g.Mesher.Datacenters {
-		name := g.datacenterSNI(other.Name)
-		g.addPool(proxy.Pool{SNI: name, Instances: other.Gateways}, nil, func() *clusterv3.Cluster {
-			cluster := g.poolCluster(name, nil)
-			g.keepAlive(cluster)
-			return cluster
-		})
+	passages := g.Passages()
+	for _, p := range passages {
+		g.addPassage(p)
 	}
 	for _, at := range g.Bindings(g.Gateway) {
 		chains := []*listenerv3.FilterChain{{Filters: g.toNamedCluster("mesh_gateway_local." + at.Name)}}
-		for _, other := range g.Mesher.Datacenters {
-			name := g.datacenterSNI(other.Name)
-			chains = append(chains, &listenerv3.FilterChain{
-				FilterChainMatch: forNames("*." + name), Filters: []*listenerv3.Filter{g.toCluster(name, "mesh_gateway_remote."+at.Name+"."+other.Name)},
-			})
+		for _, p := range passages {
+			if len(p.Names) > 0 {
+				filter := g.toCluster(p.SNI, "mesh_gateway_"+p.Kind+"."+at.Name+"."+p.Place)
+				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(p.Names...), Filters: []*listenerv3.Filter{filter}})
+			}
 		}
 		g.add(Listener, nameOf(at), g.bySNI(at, corev3.TrafficDirection_UNSPECIFIED, chains...))
 	}
 }
 
-// datacenterSNI returns the last part of the server names of a datacenter's services. The cluster of its gateways has it as its name.
-func (g *gateway) datacenterSNI(name string) string { return name + ".internal." + g.Roots.TrustDomain }
+// addPassage adds the cluster of a passage, with its instances or hosts.
+func (g *gateway) addPassage(p proxy.Passage) {
+	produce := func() *clusterv3.Cluster {
+		cluster := g.poolCluster(p.SNI, nil)
+		if p.Remote {
+			g.keepAlive(cluster)
+		}
+		return cluster
+	}
+	if p.Instances != nil {
+		g.addPool(p.Pool, nil, produce)
+		return
+	}
+	hosts := &endpointv3.LocalityLbEndpoints{}
+	for _, h := range p.Hosts {
+		hosts.LbEndpoints = append(hosts.LbEndpoints, &endpointv3.LbEndpoint{
+			HostIdentifier: &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: tcpAddress(h.Address, h.Port)}},
+		})
+	}
+	cluster := produce()
+	if slices.ContainsFunc(p.Hosts, func(h proxy.Host) bool { return !proxy.IsIP(h.Address) }) {
+		g.resolve(cluster, assignment(p.SNI, hosts), false)
+		g.add(Cluster, p.SNI, cluster)
+		return
+	}
+	g.add(Cluster, p.SNI, cluster, p.SNI)
+	g.add(Endpoint, p.SNI, assignment(p.SNI, hosts))
+}

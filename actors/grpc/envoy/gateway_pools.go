@@ -65,14 +65,16 @@ func (g *gateway) namedHost(p proxy.Pool) (best *endpointv3.LbEndpoint) {
 
 // byDNS has Envoy resolve the name of a cluster's only host.
 func (g *gateway) byDNS(cluster *clusterv3.Cluster, host *endpointv3.LbEndpoint) {
-	config, err := made("clusters.dns.v3.DnsCluster", fields{
-		"dns_refresh_rate": "10s", "dns_lookup_family": "V4_ONLY",
-		"all_addresses_in_single_endpoint": g.DNSDiscoveryType != "strict_dns", // Envoy then connects to one address at a time
-	})
-	g.warn(cluster.GetName(), err)
+	g.resolve(cluster, static(cluster.Name, host), g.DNSDiscoveryType != "strict_dns")
+}
+
+// resolve has Envoy resolve the names of a cluster's hosts. With oneAtATime, it connects to one address of its only host at a time.
+func (c *draft) resolve(cluster *clusterv3.Cluster, hosts *endpointv3.ClusterLoadAssignment, oneAtATime bool) {
+	config, err := made("clusters.dns.v3.DnsCluster", fields{"dns_refresh_rate": "10s", "dns_lookup_family": "V4_ONLY", "all_addresses_in_single_endpoint": oneAtATime})
+	c.warn(cluster.GetName(), err)
 	cluster.EdsClusterConfig = nil
 	cluster.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{Name: "envoy.clusters.dns", TypedConfig: config}}
-	cluster.LoadAssignment = static(cluster.Name, host)
+	cluster.LoadAssignment = hosts
 }
 
 // static returns a host that does not change.

@@ -46,6 +46,9 @@ type Behind struct {
 type MeshGateway struct {
 	Services    []*MeshService    // of this datacenter that are in the mesh, sorted by name
 	Datacenters []*MeshDatacenter // the others that have mesh gateways, sorted by name
+
+	Servers *Instances // of this datacenter; nil: no other servers reach them through this gateway
+	Domain  string     // in which the names of servers end
 }
 
 // MeshDatacenter is another datacenter, which can be reached through its mesh gateways.

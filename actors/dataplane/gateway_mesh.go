@@ -1,0 +1,105 @@
+package dataplane
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/dataplane/traffic"
+)
+
+// A mesh gateway reads the server name in the first message of TLS, and passes on the connection with that message. It has no key with
+// which it could read further.
+
+// passOn serves a client of a mesh gateway.
+func (p *sidecar) passOn(front *traffic.Front, c net.Conn) {
+	c, name, err := p.readServerName(c)
+	if err != nil {
+		if !errors.Is(err, io.EOF) { // the check of the gateway sends nothing
+			p.log.Debug("closed a connection that does not begin with TLS", zap.Stringer("from", c.RemoteAddr()), zap.Error(err))
+		}
+		return
+	}
+	passage := front.Passages.For(name)
+	if passage == nil {
+		p.log.Debug("closed a connection: nothing has its server name", zap.Stringer("from", c.RemoteAddr()), zap.String("name", name))
+		return
+	}
+	remote, end, err := p.connectTo(passage.Way, passage.Target)
+	if err != nil {
+		p.log.Info("a connection cannot be passed on", zap.String("to", passage.Target.SNI), zap.Error(err))
+		return
+	}
+	defer end()
+	defer remote.Close()
+	join(c, remote)
+}
+
+var (
+	errManyHandshakes = errors.New("its address has too many handshakes")
+	errNameRead       = errors.New("the server name is known")
+)
+
+// readServerName returns the name for which a client asks, and a connection from which all can be read again.
+func (p *sidecar) readServerName(c net.Conn) (_ net.Conn, name string, err error) {
+	done, ok := p.guard.shake(c)
+	if !ok {
+		return c, "", errManyHandshakes
+	}
+	defer done()
+	_ = c.SetReadDeadline(time.Now().Add(handshakeTime))
+	defer c.SetReadDeadline(time.Time{}) //nolint:errcheck // fails only on a broken connection
+	var read bytes.Buffer
+	err = tls.Server(mute{c, io.TeeReader(io.LimitReader(c, maxHelloBytes), &read)}, &tls.Config{
+		MinVersion: tls.VersionTLS12,
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			name = hello.ServerName
+			return nil, errNameRead
+		},
+	}).Handshake()
+	if !errors.Is(err, errNameRead) {
+		return c, "", err
+	}
+	return &reread{c, io.MultiReader(&read, c)}, name, nil
+}
+
+// maxHelloBytes limits the first message of TLS, as in Envoy.
+const maxHelloBytes = 64 << 10
+
+// mute is a connection to which nothing is written.
+type mute struct {
+	net.Conn
+	in io.Reader
+}
+
+// Read implements io.Reader.
+func (c mute) Read(b []byte) (int, error) { return c.in.Read(b) }
+
+// Write implements io.Writer.
+func (mute) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+// reread is a connection whose beginning is read once more.
+type reread struct {
+	net.Conn
+	in io.Reader
+}
+
+// Read implements io.Reader.
+func (c *reread) Read(b []byte) (int, error) { return c.in.Read(b) }
+
+// CloseWrite ends what is written, and lets the client go on.
+func (c *reread) CloseWrite() error {
+	under := c.Conn
+	if g, ok := under.(*guarded); ok {
+		under = g.Conn
+	}
+	if w, ok := under.(closeWriter); ok {
+		return w.CloseWrite()
+	}
+	return c.Close()
+}
