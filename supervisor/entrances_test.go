@@ -132,6 +132,7 @@ func farm(t *testing.T, change ...func(*Config)) (*site, *witness, map[string]st
 		{path: "agent/check/register", body: `{"Name": "n", "TTL": "1h", "Status": "passing"}`},
 		{path: "catalog/register", body: `{"Node": "site", "SkipNodeUpdate": true, "Service": {"Kind": "connect-proxy", "ID": "p", "Service": "p", "Port": 1, "Proxy": {"DestinationServiceName": "web"}}}`},
 		{path: "catalog/register", body: `{"Node": "site", "SkipNodeUpdate": true, "Service": {"Kind": "ingress-gateway", "ID": "gate", "Service": "gate", "Port": 1}}`},
+		{path: "catalog/register", body: `{"Node": "site", "SkipNodeUpdate": true, "Service": {"Kind": "mesh-gateway", "ID": "mgw", "Service": "mgw", "Port": 2}}`},
 		{path: "kv/k", body: secret},
 		{path: "config", body: `{"Kind": "service-intentions", "Name": "web", "Sources": [{"Name": "a", "Action": "allow"}]}`},
 		{path: "config", body: `{"Kind": "ingress-gateway", "Name": "gate", "Listeners": [{"Port": 1, "Protocol": "tcp", "Services": [{"Name": "web"}]}]}`},
@@ -155,6 +156,10 @@ func farm(t *testing.T, change ...func(*Config)) (*site, *witness, map[string]st
 			ids[put.id], _, _ = strings.Cut(id, `"`)
 		}
 	}
+	s.await("the leader to report the mesh gateway", func() bool {
+		_, body := s.ask(t, http.MethodGet, "/v1/internal/federation-states", "", "admin")
+		return strings.Contains(body, "mgw")
+	})
 	if status, body := s.ask(t, http.MethodPut, "/v1/kv/locked?acquire="+ids["session"], "", "admin"); status != http.StatusOK || body != "true" {
 		t.Fatalf("locking a key: %d %s", status, body)
 	}

@@ -122,7 +122,7 @@ func explain(err error, name string) error {
 	case errors.As(err, new(x509.HostnameError)):
 		return fmt.Errorf("%w; give that server a certificate of `consul tls cert create -server -node NAME`", err)
 	case errors.Is(err, io.EOF), errors.Is(err, platform.ErrConnReset):
-		return fmt.Errorf("it has no way to %s; both datacenters need a gateway that runs with -expose-servers", name)
+		return fmt.Errorf("it has not reached %s; check that both datacenters have a running gateway with -expose-servers", name)
 	}
 	return err
 }

@@ -35,15 +35,20 @@ var FederationGateways = Read[wire.DCSpecificRequest, wire.DatacenterIndexedChec
 
 func federationGateways(env *Env, _ *wire.DCSpecificRequest, reply *wire.DatacenterIndexedCheckServiceNodes) error {
 	index, states := env.View.FederationStates(env.Watch)
-	reply.Index, reply.DatacenterNodes = index, map[string]wire.CheckServiceNodes{}
-	hidden := false
-	for _, s := range states {
-		if seen := visible(env, &reply.QueryMeta, s.MeshGateways, canReadInstance); len(seen) > 0 {
-			reply.DatacenterNodes[s.Datacenter] = seen
-		}
-		hidden = hidden || reply.ResultsFilteredByACLs
+	type gateway struct {
+		datacenter string
+		wire.CheckServiceNode
 	}
-	reply.ResultsFilteredByACLs = hidden
+	var all []gateway
+	for _, s := range states {
+		for _, g := range s.MeshGateways {
+			all = append(all, gateway{s.Datacenter, g})
+		}
+	}
+	reply.Index, reply.DatacenterNodes = index, map[string]wire.CheckServiceNodes{}
+	for _, g := range visible(env, &reply.QueryMeta, all, func(a acl.Rights, g gateway) bool { return canReadInstance(a, g.CheckServiceNode) }) {
+		reply.DatacenterNodes[g.datacenter] = append(reply.DatacenterNodes[g.datacenter], g.CheckServiceNode)
+	}
 	return nil
 }
 
