@@ -34,7 +34,9 @@ func fakeGateway(t *testing.T, serve func(net.Conn)) string {
 func TestDialer(t *testing.T) {
 	ca := catest.New(t, "agents")
 	serverTLS, clientTLS := ca.Config(ca.Server()), ca.Config(ca.Server())
-	serverTLS.NextProtos = []string{messages.GossipStream}
+	pair, _ := serverTLS.GetClientCertificate(nil)
+	serverTLS = &tls.Config{Certificates: []tls.Certificate{*pair}, NextProtos: []string{messages.GossipStream}}
+	clientTLS.InsecureSkipVerify = false
 	working := fakeGateway(t, func(c net.Conn) { _ = tls.Server(c, serverTLS).Handshake() })
 	closing := fakeGateway(t, func(c net.Conn) { c.Close() })
 	silent := fakeGateway(t, func(net.Conn) {})

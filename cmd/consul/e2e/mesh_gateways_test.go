@@ -48,7 +48,7 @@ func newFarSide(t *testing.T, ca *catest.CA, name string, ports []int, more map[
 }
 
 // gateway registers a mesh gateway without a check, so that it is healthy at once, and stays so when it is killed.
-func (s *farSide) gateway(id string, port int) (kill func()) {
+func (s *farSide) gateway(id string, port int) (pid int) {
 	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
 		Kind: api.ServiceKindMeshGateway, ID: id, Name: "gateway", Address: "127.0.0.1", Port: port, Meta: map[string]string{"consul-wan-federation": "1"},
 	}))
@@ -58,18 +58,13 @@ func (s *farSide) gateway(id string, port int) (kill func()) {
 // web runs a service that answers with the name of its datacenter, and has an upstream.
 func (s *farSide) web(upstream api.Upstream) {
 	upstream.DestinationName, upstream.LocalBindPort = "web", s.toOther
-	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: s.instance(s.name)}))
+	port := s.instance(s.name)
+	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: port}))
 	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
 		Kind: api.ServiceKindConnectProxy, Name: "web-proxy", Address: "127.0.0.1", Port: s.port(),
-		Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: "web", LocalServicePort: s.portOf("web"), Upstreams: []api.Upstream{upstream}},
+		Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: "web", LocalServicePort: port, Upstreams: []api.Upstream{upstream}},
 	}))
 	s.run("proxy", "-proxy-id", "web-proxy", "-grpc-addr", at(s.grpc))
-}
-
-func (s *farSide) portOf(id string) int {
-	service, _, err := s.agent.Client().Agent().Service(id, nil)
-	s.must(err)
-	return service.Port
 }
 
 // reads waits until the server reads from the other datacenter.
@@ -95,7 +90,7 @@ func TestFederationThroughGateways(t *testing.T) {
 	two := newFarSide(t, ca, "dc2", ports[6:], map[string]any{"primary_gateways": []string{at(ports[0])}})
 	one.gateway("a", ports[0])
 	two.reads(one) // it has no gateway of its own yet
-	kill := two.gateway("b", ports[1])
+	pid := two.gateway("b", ports[1])
 	one.reads(two)
 	for _, s := range []*farSide{one, two} {
 		s.agent.Await("list both servers as alive", func() bool {
@@ -112,7 +107,9 @@ func TestFederationThroughGateways(t *testing.T) {
 	one.calls(two)
 	two.calls(one)
 
-	kill() // dc1 can learn of the next gateway only from the federation state
+	first, err := os.FindProcess(pid)
+	two.must(err)
+	two.must(first.Kill()) // dc1 can learn of the next gateway only from the federation state
 	two.must(two.agent.Client().Agent().ServiceDeregister("b"))
 	two.gateway("c", ports[2])
 	one.reads(two)
