@@ -53,7 +53,7 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 	}
 	if front.Passages != nil {
 		p.passOn(front, c)
-		return false
+		return
 	}
 	some, all := front.Secure()
 	if some && !all {

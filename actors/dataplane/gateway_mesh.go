@@ -30,14 +30,8 @@ func (p *sidecar) passOn(front *traffic.Front, c net.Conn) {
 		p.log.Debug("closed a connection: nothing has its server name", zap.Stringer("from", c.RemoteAddr()), zap.String("name", name))
 		return
 	}
-	remote, end, err := p.connectTo(passage.Way, passage.Target)
-	if err != nil {
-		p.log.Info("a connection cannot be passed on", zap.String("to", passage.Target.SNI), zap.Error(err))
-		return
-	}
-	defer end()
-	defer remote.Close()
-	join(c, remote)
+	side := p.stats.tcp.side("mesh_gateway_local", "", "", "", "")
+	p.carry(c, side, passage.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(passage.Way, passage.Target) })
 }
 
 var (
@@ -92,14 +86,5 @@ type reread struct {
 // Read implements io.Reader.
 func (c *reread) Read(b []byte) (int, error) { return c.in.Read(b) }
 
-// CloseWrite ends what is written, and lets the client go on.
-func (c *reread) CloseWrite() error {
-	under := c.Conn
-	if g, ok := under.(*guarded); ok {
-		under = g.Conn
-	}
-	if w, ok := under.(closeWriter); ok {
-		return w.CloseWrite()
-	}
-	return c.Close()
-}
+// NetConn returns the connection below.
+func (c *reread) NetConn() net.Conn { return c.Conn }
