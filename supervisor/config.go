@@ -67,6 +67,7 @@ type Config struct {
 
 	Audit       io.Writer // the file of the audit log; nil: there is none
 	RemoteExec  bool      // run the programs of consul exec
+	Peering     bool      // exchange services with other clusters
 	HostMetrics bool      // report the memory, the processors and the disk
 
 	TranslateWANAddrs bool // answer with WAN addresses for other datacenters

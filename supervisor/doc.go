@@ -4,7 +4,7 @@
 // This is the tree of a server, in start order. The agent stops in the opposite order,
 // after the leave plan (plan.go). A client agent has no catalog, serverrpc,
 // gossip-wan, raft, leader, session, autopilot and replication, but a replica of the catalog
-// before dns. An agent has authority, federation, mesh, audit, job, files and host only if their features are on. TestDoc
+// before dns. An agent has authority, federation, peering, mesh, audit, job, files and host only if their features are on. TestDoc
 // compares this list with the code.
 //
 //	logs        the recent log lines, for those who monitor the agent
@@ -23,6 +23,7 @@
 //	replication copies of data of the primary datacenter, while this server leads
 //	authority   the certificate authority of the service mesh, while this server leads
 //	federation  the mesh gateways of all datacenters, and the way to their servers
+//	peering     the connections to other clusters, while this server leads
 //	local       the services and checks that are registered at this agent
 //	health      the checks of this agent, with one child actor for each
 //	coordinate  the network coordinates of the agents

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -91,6 +92,12 @@ func TestEveryCallAsksForRights(t *testing.T) {
 			}
 		}
 		t.Logf("%s: %v", method, err)
+		if strings.Contains(method, wire.PeerStreamService) { // a cluster peer has the secret of its peering instead of a token
+			if err == nil {
+				t.Errorf("%s answers a caller without a secret", method)
+			}
+			continue
+		}
 		w.judge(t, method, caller, slices.Contains(openCalls, method))
 	}
 }

@@ -100,7 +100,7 @@ var openRoutes = []string{
 // openMethods are the methods of port 8300 that need no right. Those about raft are for
 // servers, who show a certificate where there is TLS.
 var openMethods = []string{
-	"Internal.PeeredUpstreams", // it is empty
+	"Peering.ExchangeSecret", // the secret of a peering token is the proof
 	"Status.Leader", "Status.Peers", "Status.Ping", "Status.RaftStats", "Peer.Remove",
 	"Catalog.ListDatacenters", "Coordinate.ListDatacenters", "ConnectCA.Roots",
 	// The secret of a token is proof enough to read it, and what it links to.
@@ -114,7 +114,7 @@ func farm(t *testing.T, change ...func(*Config)) (*site, *witness, map[string]st
 	s := newSite(t)
 	w := &witness{asked: map[acl.Caller][]acl.Right{}, denied: map[acl.Caller]bool{}}
 	s.cfg.Rights, s.cfg.HTTP.EnableDebug = w.rights, true
-	s.cfg.Connect.Enabled, s.cfg.ACL.Enabled = true, true
+	s.cfg.Connect.Enabled, s.cfg.Peering, s.cfg.ACL.Enabled = true, true, true
 	s.cfg.Settings.Tokens = map[messages.TokenUse]string{messages.TokenForDNS: "dns"}
 	s.cfg.Settings.TLS.AutoEncrypt.Allow = true
 	for _, c := range change {
@@ -137,6 +137,7 @@ func farm(t *testing.T, change ...func(*Config)) (*site, *witness, map[string]st
 		{path: "config", body: `{"Kind": "service-intentions", "Name": "web", "Sources": [{"Name": "a", "Action": "allow"}]}`},
 		{path: "config", body: `{"Kind": "ingress-gateway", "Name": "gate", "Listeners": [{"Port": 1, "Protocol": "tcp", "Services": [{"Name": "web"}]}]}`},
 		{path: "config", body: `{"Kind": "exported-services", "Name": "default", "Services": [{"Name": "web", "Consumers": [{"Peer": "x"}]}]}`},
+		{path: "peering/token", body: `{"PeerName": "x", "ServerExternalAddresses": ["127.0.0.1:1"]}`},
 		{path: "event/fire/e"},
 		{path: "catalog/register", body: `{"Node": "other", "Address": "10.0.0.8", "Check": {"CheckID": "disk", "Status": "passing"}}`},
 		{path: "catalog/register", body: `{"Node": "other", "Address": "10.0.0.8", "Check": {"CheckID": "disk", "Status": "warning"}}`},
@@ -145,7 +146,7 @@ func farm(t *testing.T, change ...func(*Config)) (*site, *witness, map[string]st
 		{path: "connect/intentions", body: `{"SourceName": "b", "DestinationName": "web", "Action": "allow"}`, id: "intention"},
 	} {
 		method := http.MethodPut
-		if put.id == "query" || put.id == "intention" {
+		if put.id == "query" || put.id == "intention" || put.path == "peering/token" {
 			method = http.MethodPost
 		}
 		status, body := s.ask(t, method, "/v1/"+put.path, put.body, "admin")
@@ -422,8 +423,8 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"PUT /v1/internal/service-virtual-ip":              {body: `{"Service": "web", "ManualVIPs": ["1.2.3.4"]}`},
 		"GET /v1/peering/":                                 {rest: "x"},
 		"DELETE /v1/peering/":                              {rest: "x"},
-		"POST /v1/peering/token":                           {body: `{"PeerName": "x"}`},
-		"POST /v1/peering/establish":                       {body: `{"PeerName": "x"}`},
+		"POST /v1/peering/token":                           {body: `{"PeerName": "x", "ServerExternalAddresses": ["127.0.0.1:1"]}`},
+		"POST /v1/peering/establish":                       {body: `{"PeerName": "x", "PeeringToken": "e30="}`},
 		"GET /v1/discovery-chain/":                         {rest: "web"},
 		"POST /v1/discovery-chain/":                        {rest: "web", body: `{}`},
 		"GET /v1/peerings":                                 {},

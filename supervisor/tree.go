@@ -37,6 +37,7 @@ import (
 	"github.com/actor-consul/consul/actors/logs"
 	"github.com/actor-consul/consul/actors/memory"
 	"github.com/actor-consul/consul/actors/mesh"
+	"github.com/actor-consul/consul/actors/peering"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/replica"
 	"github.com/actor-consul/consul/actors/replication"
@@ -107,6 +108,7 @@ type builder struct {
 	authority  messages.Published[messages.AuthorityStatus]
 
 	primaryGateways messages.Published[[]string]
+	peerStreams     messages.Published[map[string]wire.PeerStream]
 }
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
@@ -137,6 +139,8 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		Sessions:       b.address(session.Name),
 		Authority:      b.address(authority.Name),
 		Coordinates:    b.address(coordinate.Name),
+		Peering:        b.address(peering.Name),
+		PeerStreams:    &b.peerStreams,
 		Routes:         &b.routes,
 		WAN:            b.wanView(),
 		Call:           b.pool.Call,
@@ -211,6 +215,8 @@ func (b *builder) has(name string) bool {
 		return len(b.cfg.GRPC.Plain.Listeners)+len(b.cfg.GRPC.Secure.Listeners) > 0
 	case mesh.Name:
 		return b.cfg.Connect.Enabled && b.has(grpc.Name)
+	case peering.Name:
+		return b.cfg.Server && b.cfg.Peering
 	case audit.Name:
 		return b.cfg.Audit != nil
 	case job.Name:
@@ -247,6 +253,7 @@ func (b *builder) tree() []child {
 		{name: replication.Name, policy: oneForOne, build: b.replication},
 		{name: authority.Name, policy: oneForOne, build: b.meshAuthority},
 		{name: federation.Name, policy: oneForOne, build: b.federation},
+		{name: peering.Name, policy: oneForOne, build: b.peering},
 		{name: local.Name, policy: oneForOne, build: b.localState, reconfigure: true},
 		{name: health.Name, policy: oneForOne, build: b.health},
 		{name: coordinate.Name, policy: oneForOne, build: b.coordinates},

@@ -21,6 +21,7 @@ import (
 	"github.com/actor-consul/consul/actors/leader"
 	"github.com/actor-consul/consul/actors/local"
 	"github.com/actor-consul/consul/actors/logs"
+	"github.com/actor-consul/consul/actors/peering"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/replica"
 	"github.com/actor-consul/consul/actors/replication"
@@ -51,7 +52,7 @@ func (b *builder) raftNode() actor.Producer {
 		Pool:        &b.lan,
 		Leader:      b.address(leader.Name),
 		Local:       b.address(local.Name),
-		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name), b.address(federation.Name)},
+		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name), b.address(federation.Name), b.address(peering.Name)},
 		Dial:        b.dialer.Raft,
 		AskPeers:    b.pool.AskPeers,
 		AskLog:      b.askLog,

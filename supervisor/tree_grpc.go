@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/actors/certs"
 	"github.com/actor-consul/consul/actors/grpc"
 	"github.com/actor-consul/consul/actors/mesh"
+	"github.com/actor-consul/consul/actors/peering"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -31,6 +32,7 @@ func (b *builder) grpc() actor.Producer {
 		Follower:   b.follower,
 		DNS:        &b.responder,
 		Mesh:       b.address(mesh.Name),
+		Peering:    b.address(peering.Name),
 		Bound:      cfg.GRPC.Bound,
 	}
 	if cfg.Server {

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/actor-consul/consul/actors/catalog/state"
+	"github.com/actor-consul/consul/actors/peering"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/metric"
 	"github.com/actor-consul/consul/messages/wire"
@@ -15,6 +16,7 @@ func (b *builder) reportMetrics() {
 		g.With(append([]string{b.cfg.Node.Datacenter}, labels...)...).Set(float64(value))
 	}
 	view := b.fsm.View()
+	peering.ReportMetrics(view, b.peerStreams.Load())
 	counts := countCatalog(b.counted.Load(), view)
 	b.counted.Store(counts)
 	usage := counts.usage

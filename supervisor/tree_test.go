@@ -28,6 +28,7 @@ func newTestBuilder(t *testing.T) *builder {
 // withAllActors turns on the features that have an actor of their own.
 func withAllActors(cfg Config) Config {
 	cfg.Audit, cfg.RemoteExec, cfg.HostMetrics, cfg.Connect.Enabled = io.Discard, true, true, true
+	cfg.Peering = true
 	cfg.WatchFiles = func() ([]string, error) { return nil, nil }
 	cfg.GRPC.Plain.Listeners = []messages.Listener{{Network: "tcp", Address: "127.0.0.1:0"}}
 	return cfg

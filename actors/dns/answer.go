@@ -165,7 +165,7 @@ func (z *zone) find(q *query, l lookup) *response {
 	if l.kind == kindVirtual {
 		return z.virtual(q, l)
 	}
-	if l.kind == kindInvalid || l.peer != "" {
+	if l.kind == kindInvalid || l.peer != "" && (l.kind == kindQuery || l.kind == kindIngress) {
 		return z.nxDomain(q)
 	}
 	own := *q
@@ -213,19 +213,22 @@ func (z *zone) useRemote(q *query, l lookup) *response {
 	return nil
 }
 
-// useLeader makes the leader the source of q if the view is too old, or missing. If the
-// leader cannot be asked, it returns the response.
+// useLeader makes the leader the source of q if the view is too old or missing, or the name is that of a
+// cluster peer. If the leader cannot be asked, it returns the response.
 func (z *zone) useLeader(q *query, l lookup) *response {
 	ask := q.tooOld
 	switch l.kind {
 	case kindNode, kindService, kindConnect:
-		ask = ask || q.asksServers
+		ask = ask || q.asksServers || l.peer != ""
 	case kindIngress:
 		ask = ask || q.ofClient
 	default:
 		ask = false
 	}
-	if !ask || q.askRemote == nil {
+	switch {
+	case ask && q.askRemote == nil && l.peer != "":
+		return z.nxDomain(q)
+	case !ask || q.askRemote == nil:
 		return nil
 	}
 	q.deps.uncacheable, q.deps.remote = true, true

@@ -210,12 +210,20 @@ func (z *zone) srv(q *query, instances []*wire.CheckServiceNode, ttl uint32) *re
 		r.targets = append(r.targets, records)
 		if q.set.NodeMetaTXT && !described[inst.Node.Node] {
 			described[inst.Node.Node] = true
-			if name, ok := nodeName(inst.Node.Node, q.datacenter, q.domain); ok {
+			if name, ok := nodeName(inst.Node.Node, placeOf(q, inst.Node), q.domain); ok {
 				r.meta = append(r.meta, metaRecords(name, inst.Node, ttl)...)
 			}
 		}
 	}
 	return r
+}
+
+// placeOf returns the labels that say where a node is: in a datacenter, or at a cluster peer.
+func placeOf(q *query, n *wire.Node) string {
+	if n.PeerName != "" {
+		return n.PeerName + ".peer"
+	}
+	return q.datacenter
 }
 
 // hostRecords returns the address records for the target of an SRV record. If addr is not
@@ -242,7 +250,7 @@ func (z *zone) srvTarget(q *query, inst *wire.CheckServiceNode) (string, netip.A
 		return name, netip.Addr{}
 	}
 	if own := serviceHost(q, inst.Service); own == "" || host != own {
-		if name, ok := nodeName(inst.Node.Node, q.datacenter, q.domain); ok {
+		if name, ok := nodeName(inst.Node.Node, placeOf(q, inst.Node), q.domain); ok {
 			return name, addr
 		}
 	}

@@ -101,14 +101,14 @@ func parse(labels []string) lookup {
 }
 
 // parseEmpty parses the names without records that have longer names below them: the zone
-// itself, dc, [dc] and [dc].dc. These names must exist: a resolver may ask for one more
+// itself, dc, [dc], [dc].dc, peer and [peer].peer. These names must exist: a resolver may ask for one more
 // label at a time, and stops at a name that does not exist (RFC 8020, RFC 9156).
 func parseEmpty(labels []string) lookup {
 	l := lookup{kind: kindEmpty}
 	switch {
-	case len(labels) == 0, len(labels) == 1 && labels[0] == "dc":
+	case len(labels) == 0, len(labels) == 1 && (labels[0] == "dc" || labels[0] == "peer"):
 		return l
-	case l.locate(labels) && l.peer == "":
+	case l.locate(labels):
 		return l
 	default:
 		return lookup{}

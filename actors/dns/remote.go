@@ -216,7 +216,7 @@ func (c *remoteClient) ask(ctx context.Context, l lookup, set *settings) (*remot
 		return answer, err
 	}
 	if l.kind == kindNode {
-		node, err := c.cfg.Remote.Node(ctx, &wire.NodeSpecificRequest{Datacenter: l.datacenter, Node: l.name, QueryOptions: opts})
+		node, err := c.cfg.Remote.Node(ctx, &wire.NodeSpecificRequest{Datacenter: l.datacenter, Node: l.name, PeerName: l.peer, QueryOptions: opts})
 		return &remoteAnswer{foundNode: node}, err
 	}
 	args := &wire.ServiceSpecificRequest{

@@ -50,7 +50,7 @@ func newServer(cfg Config, log *zap.Logger) *server {
 			grpc.ReadBufferSize(connBuffer), grpc.WriteBufferSize(connBuffer),
 			grpc.KeepaliveParams(ping), grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPing}),
 			grpc.StatsHandler(s.young),
-			grpc.UnaryInterceptor(s.services.serveCall), grpc.StreamInterceptor(s.services.serveStream), grpc.UnknownServiceHandler(s.services.unknown),
+			grpc.UnaryInterceptor(s.services.serveCall), grpc.StreamInterceptor(s.services.serveStream), grpc.UnknownServiceHandler(unknown),
 		}
 		if i == secure && cfg.TLS != nil {
 			options = append(options, grpc.Creds(credentials.NewTLS(cfg.TLS)))

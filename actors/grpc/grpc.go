@@ -3,6 +3,7 @@
 //	clients ──call──▶ google.golang.org/grpc ──▶ services ──invoke, follow──▶ the state, the leader
 //	                                                      ──published────────▶ dns
 //	Envoy   ──ads──▶ delta ◀── envoy ◀──ProxyUpdate── mesh
+//	peers   ──stream──▶ grpc ──ServePeer──▶ peering
 //	grpc ──SetTags──▶ gossip-lan, gossip-wan
 //	grpc ◀──Drain── leave
 //
@@ -64,6 +65,7 @@ type Config struct {
 	Follower *follow.Follower                           // required on servers
 	DNS      *messages.Published[messages.DNSResponder] // required
 	Mesh     ask.Address                                // tells what proxies must know; required with Connect
+	Peering  ask.Address                                // takes the streams of cluster peers; the zero Address: peering is turned off
 	Pools    []ask.Address                              // the gossip pools whose members learn the ports; client agents tell nobody
 
 	// Bound receives the addresses of the sockets, without TLS and with, before the actor reports that it is ready. Optional.

@@ -213,15 +213,17 @@ func TestPeer(t *testing.T) {
 	roots.AppendCertsFromPEM([]byte(root.RootCert))
 	peer := f.dial(secure, credentials.NewTLS(&tls.Config{RootCAs: roots, ServerName: "server.dc1.peering." + cluster + ".consul"}))
 	other := f.dial(plain, insecure.NewCredentials())
+	const peerStream = "/" + wire.PeerStreamService + "/" + wire.PeerStreamMethod // peering is turned off
+	open := wire.Opaque(wire.PeerMessageFormat.Marshal(&wire.PeerMessage{Open: &wire.PeerOpen{}}))
 	for _, tt := range []struct {
 		conn   *grpc.ClientConn
 		method string
 		want   codes.Code
 	}{
-		{peer, peerService + "StreamResources", codes.FailedPrecondition},
+		{peer, peerStream, codes.FailedPrecondition},
 		{peer, "/hashicorp.consul.dataplane.DataplaneService/GetSupportedDataplaneFeatures", codes.PermissionDenied},
 		{peer, "/x/y", codes.PermissionDenied},
-		{other, peerService + "StreamResources", codes.FailedPrecondition},
+		{other, peerStream, codes.FailedPrecondition},
 		{other, "/x/y", codes.Unimplemented},
 	} {
 		stream, err := tt.conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, tt.method)
@@ -230,10 +232,10 @@ func TestPeer(t *testing.T) {
 		}
 		n := 1
 		if tt.want == codes.FailedPrecondition {
-			n = firstMessages
+			n = 1 + subscriptions
 		}
 		for range n {
-			if err := stream.SendMsg(&emptypb.Empty{}); err != nil && !errors.Is(err, io.EOF) { // EOF: the status is there already
+			if err := stream.SendMsg(open); err != nil && !errors.Is(err, io.EOF) { // EOF: the status is there already
 				t.Errorf("%s: a peer cannot write its first messages: %v", tt.method, err)
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
-	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"github.com/hashicorp/consul/proto-public/pbacl"
@@ -24,12 +23,12 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/listener"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // services has the methods that clients call, on goroutines of the library.
@@ -71,6 +70,7 @@ func (s *services) register(r *grpc.Server) {
 		pbconnectca.RegisterConnectCAServiceServer(r, s)
 		pbdataplane.RegisterDataplaneServiceServer(r, s)
 		pbserverdiscovery.RegisterServerDiscoveryServiceServer(r, s)
+		r.RegisterService(&peerStreams, s)
 	}
 	healthpb.RegisterHealthServer(r, s.health)
 	reflection.Register(r)
@@ -163,9 +163,6 @@ func (s *services) ended(ctx context.Context, method string, err error) error {
 	return result.Err()
 }
 
-// peerService begins the methods with which servers of Consul exchange services of peered clusters.
-const peerService = "/hashicorp.consul.internal.peerstream.PeerStreamService/"
-
 // mayCall refuses a client that has asked for the certificate for cluster peers. It needs none of its own, and may therefore
 // call nothing else.
 func mayCall(ctx context.Context, method string) error {
@@ -174,44 +171,16 @@ func mayCall(ctx context.Context, method string) error {
 		return nil
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
-	if ok && connectca.IsPeeringName(info.State.ServerName) && !strings.HasPrefix(method, peerService) {
+	if ok && connectca.IsPeeringName(info.State.ServerName) && !strings.HasPrefix(method, "/"+wire.PeerStreamService+"/") {
 		return status.Errorf(codes.PermissionDenied, "the server name %s is for cluster peers only: use another one to call %s", info.State.ServerName, method)
 	}
 	return nil
 }
 
-// The patience with cluster peers.
-const (
-	// firstMessages is how many messages a peer writes before it reads: its name, and a request for each of four kinds of data.
-	firstMessages = 5
-	speakTime     = time.Second
-)
-
 // unknown refuses methods that this agent does not have.
-//
-// A cluster peer has the addresses of all servers, and asks the next one within seconds when it gets FailedPrecondition, as from
-// a follower of Consul. A peer that is refused while it still writes its first messages may not see the status: it then waits for a
-// minute.
-func (s *services) unknown(_ any, stream grpc.ServerStream) error {
+func unknown(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
-	if !strings.HasPrefix(method, peerService) {
-		return status.Error(codes.Unimplemented, "this agent has no method "+method)
-	}
-	spoken := make(chan struct{})
-	go func() {
-		defer close(spoken)
-		for range firstMessages {
-			if stream.RecvMsg(new(emptypb.Empty)) != nil {
-				return
-			}
-		}
-	}()
-	select {
-	case <-spoken:
-	case <-time.After(speakTime):
-	case <-s.leaving:
-	}
-	return status.Error(codes.FailedPrecondition, "this server exchanges nothing with cluster peers: ask another server")
+	return status.Error(codes.Unimplemented, "this agent has no method "+method)
 }
 
 // errLeaving ends the streams of a server that leaves. Clients take ResourceExhausted as a wish to use another server.

@@ -13,6 +13,7 @@ import (
 var flags = map[string]func(text string, err error) error{
 	"cached":                  nil,
 	"consistent":              nil,
+	"explain":                 nil,
 	"force":                   nil,
 	"global":                  nil,
 	"keys":                    nil,

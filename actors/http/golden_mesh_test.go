@@ -64,7 +64,7 @@ var meshSteps = []exchange{
 	{name: "federation_states", request: "GET /v1/internal/federation-states", want: `[]`, headers: noLevel},
 	{name: "peering_unknown", request: "GET /v1/peering/x", status: 404, want: `Peering not found for "x"`},
 	{name: "peering_delete_unknown", request: "DELETE /v1/peering/x"},
-	{name: "peering_token", request: "POST /v1/peering/token", body: `{"PeerName":"x"}`, status: 501, want: errNoPeering.text},
+	{name: "peering_token", request: "POST /v1/peering/token", body: `{"PeerName":"x"}`, status: 500, want: "peering must be enabled to use this endpoint: set peering.enabled on the servers"},
 	{name: "virtual_ip_of_nothing", request: "PUT /v1/internal/service-virtual-ip", body: `{"Service":"nope","ManualVIPs":["1.2.3.4"]}`, want: `{"Found":false,"UnassignedFrom":null}`},
 	{name: "virtual_ip_v6", request: "PUT /v1/internal/service-virtual-ip", body: `{"Service":"web","ManualVIPs":["::1"]}`, status: 500, want: `"::1" is not a valid IPv4 address`},
 	{name: "virtual_ips", request: "PUT /v1/internal/service-virtual-ip", body: `{"Service":"web","ManualVIPs":["1","2","3","4","5","6","7","8","9"]}`, status: 500,

@@ -1,72 +1,145 @@
 package http
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
-	consul "github.com/hashicorp/consul/api"
-
-	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The routes about peerings with other clusters: https://developer.hashicorp.com/consul/api-docs/peering.
-// This agent makes none. It shows those that servers of Consul have stored.
 
-var errNoPeering = newError(http.StatusNotImplemented, "this agent cannot peer with other clusters: ask a server that runs Consul")
-
-// peeringArgs reads the arguments of a read of peerings, which never blocks, as in Consul.
-func peeringArgs(r *request, args *wire.DCSpecificRequest) error {
-	args.Datacenter, args.MinQueryIndex = r.datacenter(), 0
-	return nil
-}
-
-var (
-	peeringList = query[wire.DCSpecificRequest, wire.IndexedPeerings]{
-		plainErrors: true, noConsistencyHeader: true, read: endpoint.PeeringList, args: peeringArgs,
-		show: func(_ *request, reply *wire.IndexedPeerings) (*answer, error) {
-			return jsonAnswer(orEmpty(reply.Peerings)), nil
-		},
-	}.handle
-
-	peeringRead = query[wire.DCSpecificRequest, wire.IndexedPeerings]{
-		plainErrors: true, noConsistencyHeader: true, read: endpoint.PeeringList, args: peeringArgs,
-		show: func(r *request, reply *wire.IndexedPeerings) (*answer, error) {
-			if r.pathSuffix == "" {
-				return nil, newError(http.StatusBadRequest, "Must specify a name to fetch.")
-			}
-			if p := peeringNamed(reply.Peerings, r.pathSuffix); p != nil {
-				return jsonAnswer(p), nil
-			}
-			return nil, newError(http.StatusNotFound, fmt.Sprintf("Peering not found for %q", r.pathSuffix))
-		},
-	}.handle
-)
-
-func peeringNamed(all []*consul.Peering, name string) *consul.Peering {
-	if i := slices.IndexFunc(all, func(p *consul.Peering) bool { return strings.EqualFold(p.Name, name) }); i >= 0 {
-		return all[i]
-	}
-	return nil
-}
-
-// peeringDelete succeeds if there is no peering with the name, as in Consul.
-func peeringDelete(r *request) (*answer, error) {
-	if err := r.mayThere(acl.PeeringWrite); err != nil {
-		return nil, err
-	}
+// peerings reads all peerings. It never blocks, as in Consul. Only the leader knows their connections. If that cannot tell, any server
+// says what is stored.
+func (r *request) peerings() ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
 	args, reply := &wire.DCSpecificRequest{Datacenter: r.datacenter()}, new(wire.IndexedPeerings)
-	if err := invoke.Read(r.Context(), r.access(), endpoint.PeeringList, args, reply); err != nil {
+	if err := r.checkTenancy(refuseTenancy); err != nil {
+		return nil, nil, err
+	}
+	if err := r.options(&args.QueryOptions); err != nil {
+		return nil, nil, err
+	}
+	stale := args.AllowStale
+	args.AllowStale, args.MinQueryIndex = false, 0
+	err := invoke.Do(r.Context(), r.access(), invoke.PeeringDescribe, args, reply)
+	var unknown *wire.PeeringExplanation
+	if err != nil && (stale && errors.Is(err, messages.ErrNoLeader) || lacksDescribe(err)) {
+		unknown = &wire.PeeringExplanation{Reason: "Only the leader knows whether the peer is connected, and it cannot be asked: " + err.Error() + "."}
+		args.AllowStale, args.RequireConsistent = true, false
+		err = invoke.Read(r.Context(), r.access(), endpoint.PeeringList, args, reply)
+	}
+	all := make([]wire.ExplainedPeering, len(reply.Peerings))
+	for i, p := range reply.Peerings {
+		if all[i].Peering = p; r.flag("explain") {
+			all[i].Explanation = cmp.Or(unknown, reply.Explanations[p.ID])
+		}
+	}
+	return all, &reply.QueryMeta, err
+}
+
+// lacksDescribe reports whether the leader is a server of Consul, or of an earlier release.
+func lacksDescribe(err error) bool {
+	return strings.Contains(err.Error(), invoke.ErrPeeringAtConsul.Error()) || strings.Contains(err.Error(), "rpc: can't find ")
+}
+
+func peeringList(r *request) (*answer, error) {
+	all, meta, err := r.peerings()
+	if err != nil {
 		return nil, err
 	}
-	if peeringNamed(reply.Peerings, r.pathSuffix) != nil {
-		return nil, errNoPeering
+	ans := jsonAnswer(all)
+	ans.meta = meta
+	return ans, nil
+}
+
+func peeringRead(r *request) (*answer, error) {
+	if r.pathSuffix == "" {
+		return nil, newError(http.StatusBadRequest, "Must specify a name to fetch.")
+	}
+	all, meta, err := r.peerings()
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(p wire.ExplainedPeering) bool { return strings.EqualFold(p.Name, r.pathSuffix) })
+	if i < 0 {
+		return nil, newError(http.StatusNotFound, fmt.Sprintf("Peering not found for %q", r.pathSuffix))
+	}
+	ans := jsonAnswer(all[i])
+	ans.meta = meta
+	return ans, nil
+}
+
+// peeringBody reads the body of a request for a new peering. doing is part of the error about a missing name.
+func (r *request) peeringBody(doing string) (*wire.PeeringRequest, error) {
+	var body struct {
+		PeerName, PeeringToken, Partition string
+		Meta                              map[string]string
+		ServerExternalAddresses           []string
+	}
+	if err := r.checkTenancy(refuseTenancy); err != nil {
+		return nil, err
+	}
+	if err := r.decodeWithPrefix("Body decoding failed", &body); err != nil {
+		return nil, err
+	}
+	switch {
+	case body.PeerName == "":
+		return nil, newError(http.StatusBadRequest, "PeerName is required in the payload when "+doing+".")
+	case body.Partition != "" && body.Partition != "default":
+		return nil, errors.New("Partitions are a Consul Enterprise feature")
+	}
+	return &wire.PeeringRequest{
+		Datacenter: r.datacenter(), PeerName: body.PeerName, PeeringToken: body.PeeringToken, Meta: body.Meta, ServerExternalAddresses: body.ServerExternalAddresses,
+	}, nil
+}
+
+func peeringToken(r *request) (*answer, error) {
+	args, err := r.peeringBody("generating a new peering token")
+	if err != nil {
+		return nil, err
+	}
+	var reply struct{ PeeringToken string }
+	if err := r.access().Invoke(r.Context(), &endpoint.PeeringGenerateToken, args, &reply.PeeringToken); err != nil {
+		return nil, err
+	}
+	return jsonAnswer(reply), nil
+}
+
+func peeringEstablish(r *request) (*answer, error) {
+	args, err := r.peeringBody("establishing a peering")
+	if err != nil {
+		return nil, err
+	}
+	if args.PeeringToken == "" {
+		return nil, newError(http.StatusBadRequest, "PeeringToken is required in the payload when establishing a peering.")
+	}
+	switch err := invoke.Do(r.Context(), r.access(), invoke.PeeringEstablish, args, new(struct{})); {
+	case err == nil:
+		return jsonAnswer(struct{}{}), nil
+	case strings.Contains(err.Error(), endpoint.ErrTokenUsed.Error()):
+		return nil, newError(http.StatusForbidden, err.Error())
+	default:
+		return nil, err
+	}
+}
+
+// peeringDelete also succeeds if there is no peering with the name, as in Consul.
+func peeringDelete(r *request) (*answer, error) {
+	if r.pathSuffix == "" {
+		return nil, newError(http.StatusBadRequest, "Must specify a name to fetch.")
+	}
+	if err := r.checkTenancy(refuseTenancy); err != nil {
+		return nil, err
+	}
+	if err := r.access().Invoke(r.Context(), &endpoint.PeeringDelete, &wire.PeeringRequest{Datacenter: r.datacenter(), PeerName: r.pathSuffix}, new(struct{})); err != nil {
+		return nil, err
 	}
 	return emptyAnswer, nil
 }
-
-func peeringRefused(*request) (*answer, error) { return nil, errNoPeering }

@@ -338,8 +338,8 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 
 		at("/v1/peerings", get(peeringList)),
 		at("/v1/peering/", get(peeringRead), del(peeringDelete)),
-		at("/v1/peering/token", post(peeringRefused).needing(fixedRight(acl.PeeringWrite))),
-		at("/v1/peering/establish", post(peeringRefused).needing(fixedRight(acl.PeeringWrite))),
+		at("/v1/peering/token", withBody(post(peeringToken), defaultBody)),
+		at("/v1/peering/establish", withBody(post(peeringEstablish), defaultBody)),
 		at("/v1/exported-services", get(exportedServices)),
 
 		at("/v1/snapshot", streams(get(snapshotSave)), streams(streamedBody(put(snapshotRestore)))),

@@ -2,6 +2,7 @@ package http
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
@@ -16,23 +17,30 @@ var (
 			return nil
 		},
 		show: func(_ *request, reply *wire.IndexedNodesWithGateways) (*answer, error) {
-			return jsonAnswer(orEmpty(wire.ListServices(reply.Nodes, reply.Gateways))), nil
+			if len(reply.Nodes) > 0 && reply.Nodes[0].Service.PeerName != "" { // the request names a peer
+				return jsonAnswer(wire.ListImported(reply.Nodes)), nil
+			}
+			return jsonAnswer(orEmpty(append(wire.ListServices(reply.Nodes, reply.Gateways), wire.ListImported(reply.ImportedNodes)...))), nil
 		},
 	}.handle
 
 	uiNodes = query[wire.DCSpecificRequest, wire.IndexedNodeDump]{
 		read: endpoint.NodeDump, args: datacenterArgs, cacheable: true, encodingName: encodedAs("node infos"), tenancy: refusePartition, noConsistencyHeader: true,
 		show: func(_ *request, reply *wire.IndexedNodeDump) (*answer, error) {
-			all := make([]*wire.NodeInfo, len(reply.Dump))
-			for i, n := range reply.Dump {
+			all := slices.Concat(reply.Dump, reply.ImportedDump)
+			for i, n := range all {
 				all[i] = withLists(n)
 			}
-			return jsonAnswer(all), nil
+			return jsonAnswer(orEmpty(all)), nil
 		},
 	}.handle
 
 	uiNode = query[wire.NodeSpecificRequest, wire.IndexedNodeDump]{
-		read: endpoint.NodeInfo, args: nodeArgs, cacheable: true, tenancy: refusePartition, noConsistencyHeader: true,
+		read: endpoint.NodeInfo, cacheable: true, tenancy: refusePartition, noConsistencyHeader: true,
+		args: func(r *request, args *wire.NodeSpecificRequest) error {
+			args.PeerName = r.param("peer")
+			return nodeArgs(r, args)
+		},
 		show: func(_ *request, reply *wire.IndexedNodeDump) (*answer, error) {
 			if len(reply.Dump) == 0 {
 				return &answer{status: http.StatusNotFound, withoutMeta: true}, nil

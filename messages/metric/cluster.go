@@ -37,6 +37,10 @@ var (
 	ReplicationStatus = gauges("leader.replication.<subject>.status", "", "1 if the last attempt to copy has succeeded, 0 if not",
 		"it stays 0: the log has the reason")
 
+	PeeringHealthy = gauge("peering.healthy", "", "1 if the leader is connected to the peer and can use all that it sends, 0 if not",
+		"it stays 0: `consul peering read` says why", "peer_name", "peer_id")
+	PeeringExported = gauge("peering.exported_services", "", "services that are exported to the peer", "", "peer_name", "peer_id")
+
 	RaftLastIndex    = gauge("raft.last_index", "", "index of the last entry in the log of this server", "")
 	RaftAppliedIndex = gauge("raft.applied_index", "", "index of the last entry that this server has applied to its state",
 		"it stays behind `consul_raft_last_index` of the leader: the server cannot keep up, and its stale answers are old")

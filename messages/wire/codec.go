@@ -49,6 +49,9 @@ func NewDecoder(r io.Reader) *codec.Decoder { return codec.NewDecoder(r, Handle)
 
 // Encode returns a log entry: the type byte, followed by msg as msgpack.
 func Encode(t MessageType, msg any) ([]byte, error) {
+	if body, ok := msg.(*ProtoEntry); ok {
+		return append([]byte{byte(t)}, *body...), nil
+	}
 	e := encoders.Get().(*entryEncoder)
 	e.ResetBytes(&e.body)
 	if err := e.Encode(msg); err != nil {

@@ -18,7 +18,7 @@ type NodeDump []*NodeInfo
 
 // IndexedNodeDump answers Internal.NodeInfo and Internal.NodeDump.
 type IndexedNodeDump struct {
-	ImportedDump NodeDump // from peers: always empty here
+	ImportedDump NodeDump // from all peers, unless the request names one
 	Dump         NodeDump
 	QueryMeta
 }
@@ -46,7 +46,7 @@ func (r *ServiceDumpRequest) Peer() string { return r.PeerName }
 
 // IndexedNodesWithGateways answers Internal.ServiceDump.
 type IndexedNodesWithGateways struct {
-	ImportedNodes CheckServiceNodes // from peers: always empty here
+	ImportedNodes CheckServiceNodes // from all peers, unless the request names one
 	Nodes         CheckServiceNodes
 	Gateways      []*GatewayService // the services behind all gateways
 	QueryMeta

@@ -39,25 +39,22 @@ func (m ProtoMessage) decode(data []byte, depth int) (map[string]any, error) {
 		return nil, errProtobuf
 	}
 	fields := map[string]any{}
-	for len(data) > 0 {
-		number, kind, n := protowire.ConsumeTag(data)
-		if n < 0 {
-			return nil, errProtobuf
-		}
-		size := protowire.ConsumeFieldValue(number, kind, data[n:])
-		if size < 0 {
-			return nil, errProtobuf
-		}
+	err := eachProtoField(data, func(number protowire.Number, kind protowire.Type, value []byte) error {
 		f, known := m[number]
 		if !known {
 			rest, _ := fields[unknownProto].([]byte)
-			fields[unknownProto] = append(rest, data[:n+size]...)
-		} else if v, err := f.decode(kind, data[n:][:size], depth); err == nil {
-			f.add(fields, v)
-		} else {
-			return nil, fmt.Errorf("%s: %w", f.Name, err)
+			fields[unknownProto] = append(protowire.AppendTag(rest, number, kind), value...)
+			return nil
 		}
-		data = data[n+size:]
+		v, err := f.decode(kind, value, depth)
+		if err != nil {
+			return fmt.Errorf("%s: %w", f.Name, err)
+		}
+		f.add(fields, v)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return fields, nil
 }

@@ -22,6 +22,7 @@ type ServiceSummary struct {
 	GatewayConfig    GatewaySummary
 	TransparentProxy bool // all its proxies are
 	ConnectNative    bool
+	PeerName         string `json:",omitempty"` // from which it is imported
 }
 
 // GatewaySummary is what gateways add to the summary of a service.
@@ -141,6 +142,21 @@ func ListServices(instances CheckServiceNodes, gateways []*GatewayService) []*Li
 		if service != nil && service.InstanceCount > 0 {
 			service.ConnectedWithGateway = true
 		}
+	}
+	return list
+}
+
+// ListImported is ListServices for instances of peers, which are sorted by peer. So is the result.
+func ListImported(instances CheckServiceNodes) (list []*ListedService) {
+	for len(instances) > 0 {
+		peer, n := instances[0].Service.PeerName, 1
+		for n < len(instances) && instances[n].Service.PeerName == peer {
+			n++
+		}
+		for _, s := range ListServices(instances[:n], nil) {
+			s.PeerName, list = peer, append(list, s)
+		}
+		instances = instances[n:]
 	}
 	return list
 }

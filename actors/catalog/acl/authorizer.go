@@ -200,6 +200,8 @@ func (a *Authorizer) check(r Right) (allowed bool, by grant) {
 	switch {
 	case r.Access == ReadAll:
 		by = s.findEvery(need)
+	case r.Access == WriteAny:
+		by = s.findAny(need)
 	case set != keySet && r.Access != Read && r.Access != Write:
 		return false, grant{}
 	case r.Access == WritePrefix:

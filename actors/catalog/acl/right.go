@@ -45,6 +45,9 @@ const (
 	// ReadAll reads all objects of a resource, whatever their names are.
 	ReadAll Access = "read-all"
 
+	// WriteAny changes at least one object of a resource.
+	WriteAny Access = "write-any"
+
 	// ListPrefix lists the keys below a prefix. It needs List only if the option
 	// Options.KeyList is set: else every caller may ask, and sees the keys that it may read.
 	ListPrefix Access = "list-prefix"
@@ -97,6 +100,8 @@ func (r Right) describe(quote string) string {
 		access = List
 	case ReadAll:
 		access = Read
+	case WriteAny:
+		return quote + string(r.Resource) + ":" + string(Write) + quote + ` on "any ` + string(r.Resource) + `"`
 	}
 	text := quote + string(r.Resource) + ":" + string(access) + quote
 	if r.Access == ReadAll {
@@ -123,6 +128,8 @@ var (
 
 	NodeReadAll    = Right{Resource: NodeResource, Access: ReadAll}
 	ServiceReadAll = Right{Resource: ServiceResource, Access: ReadAll}
+	// ServiceWriteAny is what every proxy has.
+	ServiceWriteAny = Right{Resource: ServiceResource, Access: WriteAny}
 )
 
 // The rights to objects with names. A right to an agent or to a session has the name of the

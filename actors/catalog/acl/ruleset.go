@@ -25,7 +25,7 @@ func gradeOf(a Access) grade {
 		return readable
 	case List, ListPrefix:
 		return listable
-	case Write, WritePrefix:
+	case Write, WritePrefix, WriteAny:
 		return writable
 	}
 	return noGrade

@@ -83,7 +83,7 @@ func serviceList(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedServ
 }
 
 // ServiceNodes lists the instances of a service with their nodes.
-var ServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedServiceNodes]{"Catalog.ServiceNodes", withoutPeers(serviceNodes)}
+var ServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedServiceNodes]{"Catalog.ServiceNodes", withPeers(serviceNodes)}
 
 func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedServiceNodes) error {
 	if args.ServiceName == "" && args.ServiceAddress == "" {
@@ -95,14 +95,14 @@ func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Index
 	}
 	switch {
 	case args.Connect:
-		reply.Index, reply.ServiceNodes = env.View.ConnectServiceNodes(env.Watch, args.ServiceName)
+		reply.Index, reply.ServiceNodes = env.catalog().ConnectServiceNodes(env.Watch, args.ServiceName)
 		if len(reply.ServiceNodes) == 0 {
 			env.changedWith(state.LostInstances, args.ServiceName)
 		}
-	case args.ServiceAddress != "":
+	case args.ServiceAddress != "" && args.PeerName == "":
 		reply.Index, reply.ServiceNodes = env.View.ServiceAddressNodes(env.Watch, args.ServiceAddress)
 	default:
-		reply.Index, reply.ServiceNodes = env.View.ServiceNodes(env.Watch, args.ServiceName, args.Tags())
+		reply.Index, reply.ServiceNodes = env.catalog().ServiceNodes(env.Watch, args.ServiceName, args.Tags())
 		env.changedWith(state.Instances, args.ServiceName)
 	}
 	if len(args.NodeMetaFilters) > 0 {
@@ -124,7 +124,7 @@ func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Index
 }
 
 // NodeServices returns a node with its services by ID.
-var NodeServices = Read[wire.NodeSpecificRequest, wire.IndexedNodeServices]{"Catalog.NodeServices", withoutPeers(nodeServices)}
+var NodeServices = Read[wire.NodeSpecificRequest, wire.IndexedNodeServices]{"Catalog.NodeServices", withPeers(nodeServices)}
 
 func nodeServices(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeServices) error {
 	if args.Node == "" {
@@ -134,7 +134,7 @@ func nodeServices(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedN
 	if err != nil {
 		return err
 	}
-	idx, ns := env.View.NodeServices(env.Watch, args.Node)
+	idx, ns := env.catalog().NodeServices(env.Watch, args.Node)
 	reply.Index = idx
 	if ns == nil {
 		env.missingNode(args.Node)

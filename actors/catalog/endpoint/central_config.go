@@ -12,7 +12,7 @@ import (
 // withCentralConfig returns an instance with the settings of config entries. The index of the reply grows when
 // they change.
 func withCentralConfig(env *Env, meta *wire.QueryMeta, s *wire.NodeService) *wire.NodeService {
-	if s.Kind == wire.ServiceKindTypical {
+	if s.Kind == wire.ServiceKindTypical || env.peer != "" {
 		return s
 	}
 	changed := env.LastChange

@@ -49,6 +49,10 @@ type Env struct {
 	DenyIntentions bool
 	// Datacenter is that of this agent; prepared queries need it.
 	Datacenter string
+	// NoPeering refuses new peerings with other clusters.
+	NoPeering bool
+	// peer is the cluster peer whose services the method reads; empty: those of this cluster.
+	peer string
 	// ACL has the settings of access control.
 	ACL ACLSettings
 	// Shuffle puts the n instances that a prepared query has found into a random order; nil

@@ -59,7 +59,7 @@ func nodeChecks(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedHea
 }
 
 // ServiceChecks lists the checks of a service.
-var ServiceChecks = Read[wire.ServiceSpecificRequest, wire.IndexedHealthChecks]{"Health.ServiceChecks", withoutPeers(serviceChecks)}
+var ServiceChecks = Read[wire.ServiceSpecificRequest, wire.IndexedHealthChecks]{"Health.ServiceChecks", withPeers(serviceChecks)}
 
 func serviceChecks(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedHealthChecks) error {
 	if args.TagFilter {
@@ -69,7 +69,7 @@ func serviceChecks(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Inde
 		if !env.View.ServiceExists(args.ServiceName) {
 			env.changedWith(state.Instances, args.ServiceName)
 		}
-		return env.View.ServiceChecks(env.Watch, args.ServiceName, args.NodeMetaFilters)
+		return env.catalog().ServiceChecks(env.Watch, args.ServiceName, args.NodeMetaFilters)
 	})
 	sortNear(env, args.Datacenter, &args.Source, reply.HealthChecks, nodeOfCheck)
 	return err
@@ -77,7 +77,7 @@ func serviceChecks(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Inde
 
 // HealthServiceNodes lists the instances of a service with their nodes and checks. Without a
 // HealthFilterType it lists them all, healthy or not.
-var HealthServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{"Health.ServiceNodes", withoutPeers(healthServiceNodes)}
+var HealthServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{"Health.ServiceNodes", withPeers(healthServiceNodes)}
 
 func healthServiceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedCheckServiceNodes) error {
 	if args.ServiceName == "" {
@@ -94,14 +94,15 @@ func healthServiceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire
 	}
 	switch {
 	case args.Connect:
-		reply.Index, reply.Nodes = env.View.CheckConnectServiceNodes(env.Watch, args.ServiceName)
+		reply.Index, reply.Nodes = env.catalog().CheckConnectServiceNodes(env.Watch, args.ServiceName)
 		if len(reply.Nodes) == 0 {
 			env.changedWith(state.LostInstances, args.ServiceName)
 		}
+	case args.Ingress && args.PeerName != "": // gateways are not exported
 	case args.Ingress:
 		reply.Index, reply.Nodes = env.View.CheckIngressServiceNodes(env.Watch, args.ServiceName)
 	default:
-		reply.Index, reply.Nodes = env.View.CheckServiceTagNodes(env.Watch, args.ServiceName, args.Tags())
+		reply.Index, reply.Nodes = env.catalog().CheckServiceTagNodes(env.Watch, args.ServiceName, args.Tags())
 		if len(reply.Nodes) == 0 {
 			env.changedWith(state.Instances, args.ServiceName)
 		}

@@ -7,10 +7,10 @@ import (
 )
 
 // NodeInfo returns a node with its services and checks.
-var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", withoutPeers(nodeInfo)}
+var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", withPeers(nodeInfo)}
 
 func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeDump) error {
-	idx, dump := env.View.NodeInfo(env.Watch, args.Node)
+	idx, dump := env.catalog().NodeInfo(env.Watch, args.Node)
 	if len(dump) == 0 {
 		env.changedWith(state.DeletedNode, args.Node)
 	}
@@ -19,15 +19,19 @@ func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeD
 }
 
 // NodeDump returns all nodes with their services and checks.
-var NodeDump = Read[wire.DCSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeDump", withoutPeers(nodeDump)}
+var NodeDump = Read[wire.DCSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeDump", withPeers(nodeDump)}
 
 func nodeDump(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodeDump) error {
 	filter, err := compile[*wire.NodeInfo](env, args.Filter)
 	if err != nil {
 		return err
 	}
-	idx, dump := env.View.NodeDump(env.Watch)
+	idx, dump := env.catalog().NodeDump(env.Watch)
 	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, filter.slice(dump))
+	if args.PeerName == "" {
+		idx, dump = env.View.Imported("").NodeDump(env.Watch)
+		reply.Index, reply.ImportedDump = max(reply.Index, idx), visibleImports(env, &reply.QueryMeta, filter.slice(dump))
+	}
 	return nil
 }
 
@@ -47,7 +51,7 @@ func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump) wire.NodeDu
 }
 
 // ServiceDump returns every instance of every service with its node and checks.
-var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"Internal.ServiceDump", withoutPeers(serviceDump)}
+var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"Internal.ServiceDump", withPeers(serviceDump)}
 
 func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
 	filter, err := compile[wire.CheckServiceNode](env, args.Filter)
@@ -58,8 +62,15 @@ func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNod
 	if args.UseServiceKind {
 		kind = &args.ServiceKind
 	}
-	reply.Index, reply.Nodes = env.View.ServiceDump(env.Watch, kind)
+	reply.Index, reply.Nodes = env.catalog().ServiceDump(env.Watch, kind)
 	reply.Nodes = visible(env, &reply.QueryMeta, filter.slice(reply.Nodes), canReadInstance)
+	if args.PeerName != "" {
+		return nil
+	}
+	if kind == nil {
+		index, imported := env.View.Imported("").ServiceDump(env.Watch, nil)
+		reply.Index, reply.ImportedNodes = max(reply.Index, index), visibleImports(env, &reply.QueryMeta, filter.slice(imported))
+	}
 	index, gateways := env.View.AllGatewayServices(env.Watch)
 	reply.Index = max(reply.Index, index)
 	reply.Gateways = visible(env, &reply.QueryMeta, gateways, canReadGatewayService)

@@ -55,18 +55,6 @@ func serviceGateways(env *Env, args *wire.ServiceSpecificRequest, reply *wire.In
 	return nil
 }
 
-// PeeringList returns the peerings that servers of Consul have stored. Those have this method behind
-// gRPC only.
-var PeeringList = Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.List", peeringList}
-
-func peeringList(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPeerings) error {
-	if err := env.may(acl.PeeringRead); err != nil {
-		return err
-	}
-	reply.Index, reply.Peerings = env.View.Peerings(env.Watch)
-	return nil
-}
-
 // maxManualVIPs is how many virtual addresses a user may choose for a service.
 const maxManualVIPs = 8
 

@@ -177,17 +177,6 @@ func typed[A, R any](method string, args wire.Request, reply any) (*A, *R, error
 	return a, out, nil
 }
 
-// withoutPeers wraps the Eval of a read whose requests may name a cluster peer. The reply to
-// such a request is empty, because this agent imports nothing from peers.
-func withoutPeers[A, R any](eval func(*Env, *A, *R) error) func(*Env, *A, *R) error {
-	return func(env *Env, args *A, reply *R) error {
-		if p, ok := any(args).(interface{ Peer() string }); ok && p.Peer() != "" {
-			return nil
-		}
-		return eval(env, args, reply)
-	}
-}
-
 // resultErr is the Result of a write without a reply. It returns the error of the state, if
 // there is one.
 func resultErr[R any](_ *Env, result any, _ *R) error {

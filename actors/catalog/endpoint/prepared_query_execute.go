@@ -63,13 +63,13 @@ func findInstances(env *Env, q *wire.PreparedQuery, connect bool, reply *wire.Pr
 	reply.Service, reply.DNS, reply.Datacenter = s.Service, q.DNS, env.Datacenter
 	if s.Peer != "" {
 		reply.PeerName, reply.Datacenter = s.Peer, ""
-		return // this agent imports nothing from peers
+		defer env.usePeer(s.Peer, &reply.QueryMeta)()
 	}
 	var found wire.CheckServiceNodes
 	if s.Connect || connect {
-		_, found = env.View.CheckConnectServiceNodes(env.Watch, s.Service)
+		_, found = env.catalog().CheckConnectServiceNodes(env.Watch, s.Service)
 	} else {
-		_, found = env.View.CheckServiceNodes(env.Watch, s.Service)
+		_, found = env.catalog().CheckServiceTagNodes(env.Watch, s.Service, nil)
 	}
 	tags := newTagFilter(s.Tags)
 	found = slices.DeleteFunc(found, func(n wire.CheckServiceNode) bool {

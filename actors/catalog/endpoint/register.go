@@ -82,7 +82,7 @@ func checkNewNames(env *Env, args *wire.RegisterRequest) error {
 
 func checkNode(args *wire.RegisterRequest) error {
 	if args.PeerName != "" {
-		return errors.New("services of peers are not supported")
+		return errPeerName
 	}
 	if args.Node == "" {
 		return errNoNode
@@ -215,6 +215,9 @@ var Deregister = Write[wire.DeregisterRequest, struct{}]{
 func prepareDeregister(env *Env, args *wire.DeregisterRequest, _ *struct{}) (bool, error) {
 	if args.Node == "" {
 		return false, errNoNode
+	}
+	if args.PeerName != "" {
+		return false, errPeerName
 	}
 	if err := mayDeregister(env, args); err != nil {
 		return false, err

@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
@@ -184,19 +183,5 @@ func gatewayIntentions(env *Env, args *wire.IntentionQueryRequest, reply *wire.I
 		})
 	})
 	reply.Intentions = visible(env, &reply.QueryMeta, concerned, canReadIntention)
-	return nil
-}
-
-// ExportedServicesForPeer returns the names of the services that a cluster peer gets.
-var ExportedServicesForPeer = Read[wire.ServiceDumpRequest, wire.IndexedServiceList]{"Internal.ExportedServicesForPeer", exportedServicesForPeer}
-
-func exportedServicesForPeer(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedServiceList) error {
-	if args.PeerName == "" {
-		return fmt.Errorf("must provide PeerName")
-	}
-	reply.Index, reply.Services = env.View.ExportedTo(env.Watch, args.PeerName)
-	if !env.allows(acl.MeshWrite) { // operators see the whole list
-		reply.Services = visible(env, &reply.QueryMeta, reply.Services, func(a acl.Rights, s wire.ServiceName) bool { return a.Allows(acl.ServiceRead(s.Name)) })
-	}
 	return nil
 }

@@ -112,6 +112,8 @@ func prepareOp(env *Env, op *wire.TxnOp) error {
 		return nil // the state refuses it
 	case op.KV != nil:
 		return prepareKeyOp(env, op.KV)
+	case op.Node != nil && op.Node.Node.PeerName != "":
+		return errPeerName
 	case op.Node != nil && op.Node.Verb != wire.CatalogGet:
 		return prepareNodeOp(env, &op.Node.Node)
 	case op.Service != nil && op.Service.Verb != wire.CatalogGet:

@@ -13,7 +13,7 @@ var (
 	IntentionUpstreams = Read[wire.ServiceSpecificRequest, wire.IndexedServiceList]{"Internal.IntentionUpstreams", intentionUpstreams}
 	// IntentionUpstreamsDestination lists such hosts outside of the catalog.
 	IntentionUpstreamsDestination = Read[wire.ServiceSpecificRequest, wire.IndexedServiceList]{"Internal.IntentionUpstreamsDestination", intentionDestinations}
-	// PeeredUpstreams lists the services of cluster peers. This agent imports none.
+	// PeeredUpstreams lists the services of cluster peers that have a virtual address.
 	PeeredUpstreams = Read[wire.DCSpecificRequest, wire.IndexedPeeredServiceList]{"Internal.PeeredUpstreams", peeredUpstreams}
 )
 
@@ -50,6 +50,9 @@ func answerUpstreams(env *Env, args *wire.ServiceSpecificRequest, reply *wire.In
 }
 
 func peeredUpstreams(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPeeredServiceList) error {
-	reply.Index = 1
-	return env.may(acl.Anyone) // it tells nothing
+	if err := env.may(acl.ServiceWriteAny); err != nil {
+		return err
+	}
+	reply.Index, reply.Services = env.View.ImportedMeshServices(env.Watch)
+	return nil
 }

@@ -69,6 +69,9 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 			return r.noServers()
 		}
 		if servers = serversWith(r.method, servers); len(servers) == 0 {
+			if aboutPeerings(r.method) {
+				return ErrPeeringAtConsul
+			}
 			return wire.ErrNoReplicas
 		}
 		return r.tryServers(ctx, servers)
@@ -90,9 +93,9 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 }
 
 // serversWith returns the servers that have a method. Consul's servers lack those for
-// replicas. They log each request for a method that they lack, and close its stream.
+// replicas and peerings. They log each request for a method that they lack, and close its stream.
 func serversWith(m endpoint.Method, servers []messages.Server) []messages.Server {
-	if m.Name() != endpoint.ReplicaSnapshot.Name() && m.Name() != endpoint.ReplicaChanges.Name() {
+	if m.Name() != endpoint.ReplicaSnapshot.Name() && m.Name() != endpoint.ReplicaChanges.Name() && !aboutPeerings(m) {
 		return servers
 	}
 	return slices.DeleteFunc(slices.Clone(servers), func(s messages.Server) bool { return s.Consul })

@@ -93,6 +93,10 @@ type Config struct {
 	// such requests fail.
 	Authority ask.Address
 
+	// Peering connects to other clusters while this server leads, and publishes PeerStreams. The zero Address: peering is turned off.
+	Peering     ask.Address
+	PeerStreams *messages.Published[map[string]wire.PeerStream]
+
 	// Routes and Call reach other servers: Routes lists them, Call sends a method to the
 	// one at an address. Both nil: there is only this server.
 	Routes *messages.Published[messages.Routes]
@@ -191,7 +195,7 @@ func (inv *Invoker) envOf(ctx context.Context, rights acl.Rights) *endpoint.Env 
 		View: inv.cfg.View(), Rights: rights, Now: time.Now(), Ended: FilterTime(ctx),
 		RightsOf:      inv.rightsOf,
 		SessionTTLMin: inv.cfg.SessionTTLMin, ServiceMaxMeta: inv.cfg.ServiceMaxMeta, Datacenter: inv.cfg.Datacenter, ACL: inv.cfg.ACL, Shuffle: rand.Shuffle,
-		DenyIntentions: inv.cfg.DenyIntentions,
+		DenyIntentions: inv.cfg.DenyIntentions, NoPeering: inv.cfg.Peering.PID() == nil,
 	}
 }
 
@@ -321,6 +325,9 @@ func (r *invocation) dispatch(ctx context.Context) error {
 	}
 	return r.hold(ctx, func() error {
 		if leader := r.otherLeader(); leader != "" {
+			if r.leaderLacks(leader) {
+				return ErrPeeringAtConsul
+			}
 			return r.callUntilReplaced(ctx, r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
 		}
 		if servers := r.staleReadServers(); len(servers) > 0 {

@@ -16,6 +16,7 @@ var Operations = []endpoint.Method{
 	SessionRenew, CoordinateUpdate,
 	PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
 	ConnectCAConfigurationSet, ConnectCASign, ConnectCASignIntermediate, IntentionApply,
+	PeeringEstablish, PeeringDescribe,
 	ACLBootstrap, ACLLogin, AutoConfigure,
 }
 

@@ -56,6 +56,9 @@ func (r *invocation) replicaMayAnswer() bool {
 	if r.otherDatacenter(r.args.RequestDatacenter()) != "" {
 		return false
 	}
+	if p, ok := r.args.(interface{ Peer() string }); ok && p.Peer() != "" {
+		return false // the replica has only the catalog of this cluster
+	}
 	if s, ok := r.args.(*wire.ServiceSpecificRequest); ok && (s.Connect || s.Ingress) {
 		return false // these reads need config entries, which the replica does not have
 	}

@@ -7,9 +7,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Servers of Consul store the services that a peer of the cluster exports beside those of the
-// cluster. This version serves no peerings. It keeps these registrations, for servers of
-// Consul in the same cluster and for snapshots, and no query returns them.
+// The services that peers export to this cluster are registered in a table of their own. This file changes it;
+// imported_queries.go reads it.
 
 // importedRow is a node of a peer, or a service or check on it: of Service and Check one is
 // set at most.
@@ -38,18 +37,84 @@ func (r *importedRow) key() []string {
 	}
 }
 
+func (r *importedRow) isNode() bool { return r.Service == nil && r.Check == nil }
+
+func (r *importedRow) uuidKey() []string {
+	if !r.isNode() || r.Node.ID == "" {
+		return nil
+	}
+	return []string{r.Peer, r.Node.ID}
+}
+
+func (r *importedRow) serviceKey() []string {
+	if r.Service == nil {
+		return nil
+	}
+	return []string{r.Peer, r.Service.Service}
+}
+
+func (r *importedRow) connectKey() []string {
+	if r.Service == nil || connectName(r.Service) == nil {
+		return nil
+	}
+	return []string{r.Peer, connectName(r.Service)[0]}
+}
+
+// importedExtinction is the index row with the last deletion of the last instance of an imported service.
+const importedExtinction = "imported_last_extinction"
+
+// importedIndex returns the index row of an imported service. It has the last change of its instances, their nodes or their checks.
+func importedIndex(peer, service string) string {
+	return "peer." + peer + ":" + servicePrefix + service
+}
+
+// putImported adds or replaces a row, which was changed at an index.
+func (tx *Tx) putImported(row *importedRow, index uint64) {
+	insert(tx.tx, tableImported, row)
+	tx.touchImported(row, index)
+}
+
+func (tx *Tx) removeImported(row *importedRow) {
+	remove(tx.tx, tableImported, row)
+	tx.touchImported(row, tx.idx)
+}
+
+// touchImported updates the index rows after a row was added, changed or deleted.
+func (tx *Tx) touchImported(row *importedRow, index uint64) {
+	tx.raiseIndexesTo(index, tableImported)
+	var concerned []*importedRow
+	switch {
+	case row.Service != nil:
+		concerned = append(concerned, row)
+	case row.Check == nil || row.Check.ServiceID == "":
+		concerned = scanAll[importedRow](tx.tx, tableImported, byID+prefixOf, row.Peer, row.Node.Node, importedService, "")
+	default:
+		if s := tx.imported(row.Peer, row.Node.Node, importedService, row.Check.ServiceID); s != nil {
+			concerned = append(concerned, s)
+		}
+	}
+	for _, s := range concerned {
+		if key := importedIndex(s.Peer, s.Service.Service); tx.isImported(s.Peer, s.Service.Service) {
+			tx.raiseIndexesTo(index, key)
+		} else {
+			tx.deleteIndex(key)
+			tx.raiseIndexesTo(index, importedExtinction)
+		}
+	}
+}
+
+// isImported reports whether a service of a peer has an instance.
+func (q *Queries) isImported(peer, service string) bool {
+	return first[importedRow](q.tx, tableImported, byService, peer, service) != nil
+}
+
 func (q *Queries) imported(peer, node, what, id string) *importedRow {
 	return first[importedRow](q.tx, tableImported, byID, peer, node, what, id)
 }
 
 // importedByID returns the node of a peer with that ID, or nil.
 func (q *Queries) importedByID(peer, id string) *importedRow {
-	for row := range scan[importedRow](q.tx, tableImported, byID+prefixOf, peer, "") {
-		if id != "" && row.Service == nil && row.Check == nil && sameName(row.Node.ID, id) {
-			return row
-		}
-	}
-	return nil
+	return first[importedRow](q.tx, tableImported, byUUID, peer, id)
 }
 
 var errPeerNames = errors.New("Cannot register services and checks for multiple peer names in one registration request")
@@ -129,7 +194,7 @@ func (tx *Tx) registerImportedNode(node *wire.Node, holder *importedRow) (*impor
 		node.CreateIndex, node.ModifyIndex = tx.idx, tx.idx
 	}
 	row := &importedRow{Peer: node.PeerName, Node: node}
-	insert(tx.tx, tableImported, row)
+	tx.putImported(row, node.ModifyIndex)
 	return row, nil
 }
 
@@ -153,7 +218,10 @@ func (tx *Tx) registerImportedService(node *importedRow, s *wire.NodeService) er
 	case !tx.restoring || stored.CreateIndex == 0:
 		stored.CreateIndex, stored.ModifyIndex = tx.idx, tx.idx
 	}
-	insert(tx.tx, tableImported, &importedRow{Peer: node.Peer, Node: node.Node, Service: stored})
+	tx.putImported(&importedRow{Peer: node.Peer, Node: node.Node, Service: stored}, stored.ModifyIndex)
+	if existing != nil && !sameName(existing.Service.Service, stored.Service) {
+		tx.touchImported(existing, tx.idx)
+	}
 	return nil
 }
 
@@ -183,7 +251,7 @@ func (tx *Tx) registerImportedCheck(node *importedRow, hc *wire.HealthCheck) err
 	case !tx.restoring || check.CreateIndex == 0:
 		check.CreateIndex, check.ModifyIndex = tx.idx, tx.idx
 	}
-	insert(tx.tx, tableImported, &importedRow{Peer: node.Peer, Node: node.Node, Check: &check})
+	tx.putImported(&importedRow{Peer: node.Peer, Node: node.Node, Check: &check}, check.ModifyIndex)
 	return nil
 }
 
@@ -195,22 +263,22 @@ func (tx *Tx) DeregisterImported(req *wire.DeregisterRequest) {
 		if row == nil {
 			return
 		}
-		remove(tx.tx, tableImported, row)
+		tx.removeImported(row)
 		for _, other := range scanAll[importedRow](tx.tx, tableImported, byID+prefixOf, req.PeerName, req.Node, importedCheck, "") {
 			if sameName(other.Check.ServiceID, req.ServiceID) {
-				remove(tx.tx, tableImported, other)
+				tx.removeImported(other)
 			}
 		}
 		tx.freeImportedIP(row)
 	case req.CheckID != "":
 		if row := tx.imported(req.PeerName, req.Node, importedCheck, req.CheckID); row != nil {
-			remove(tx.tx, tableImported, row)
+			tx.removeImported(row)
 		}
 	default:
 		services := scanAll[importedRow](tx.tx, tableImported, byID+prefixOf, req.PeerName, req.Node, importedService, "")
 		for _, what := range []string{importedNode, importedService, importedCheck} {
 			for _, row := range scanAll[importedRow](tx.tx, tableImported, byID+prefixOf, req.PeerName, req.Node, what, "") {
-				remove(tx.tx, tableImported, row)
+				tx.removeImported(row)
 			}
 		}
 		for _, row := range services {
@@ -222,10 +290,8 @@ func (tx *Tx) DeregisterImported(req *wire.DeregisterRequest) {
 // freeImportedIP frees the virtual address of a service of a peer, after one of its instances
 // was deleted.
 func (tx *Tx) freeImportedIP(deleted *importedRow) {
-	for row := range scan[importedRow](tx.tx, tableImported, byID+prefixOf, deleted.Peer, "") {
-		if row.Service != nil && sameName(row.Service.Service, deleted.Service.Service) {
-			return
-		}
+	if tx.isImported(deleted.Peer, deleted.Service.Service) {
+		return
 	}
 	tx.freeVirtualIP(wire.PeeredServiceName{Peer: deleted.Peer, ServiceName: wire.ServiceName{Name: deleted.Service.Service}}, "")
 }
@@ -234,7 +300,7 @@ func (tx *Tx) freeImportedIP(deleted *importedRow) {
 // of its services, and these before its checks.
 func (v *View) importedRecords(yield func(wire.MessageType, any) bool) bool {
 	for _, of := range []func(*importedRow) bool{
-		func(r *importedRow) bool { return r.Service == nil && r.Check == nil },
+		(*importedRow).isNode,
 		func(r *importedRow) bool { return r.Service != nil },
 		func(r *importedRow) bool { return r.Check != nil },
 	} {

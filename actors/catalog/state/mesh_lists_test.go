@@ -22,7 +22,7 @@ func TestMeshLists(t *testing.T) {
 	if len(list) != 1 || index != 1 {
 		t.Fatalf("%v at index %d, want one peering at 1", list, index)
 	}
-	p := list[0]
+	p := list[0].Shown()
 	if p.Name != "friend" || p.State != "ACTIVE" || p.Remote.Datacenter != "dc9" || !slices.Equal(p.PeerServerAddresses, []string{"10.0.0.1:8502"}) || p.DeletedAt != nil {
 		t.Errorf("the peering is %+v", p)
 	}

@@ -10,8 +10,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Peerings connect clusters. This version serves none. It applies their log entries, so that a
-// server of Consul that leads later, or restores a snapshot, finds them.
+// Peerings connect clusters. This file applies their log entries; peering_queries.go reads the result.
 
 // peerRow is a peering, the certificates of a peer, or the secrets of a peering. It has all
 // fields of the snapshot record, also those that only other versions know.
@@ -73,6 +72,12 @@ func (q *Queries) peeringNamed(name string) *peerRow {
 
 func (tx *Tx) putPeering(t wire.MessageType, id string, fields map[string]any) {
 	insert(tx.tx, tablePeerings, &peerRow{Type: t, ID: id, Fields: fields})
+	tx.raiseIndexesTo(peerNumber(fields, "ModifyIndex"), tablePeerings)
+}
+
+func (tx *Tx) removePeering(row *peerRow) {
+	remove(tx.tx, tablePeerings, row)
+	tx.raiseIndexes(tablePeerings)
 }
 
 // PeeringWrite adds or changes a peering, and its secrets.
@@ -87,7 +92,7 @@ func (tx *Tx) PeeringWrite(req map[string]any) error {
 	case peerState(p) == wire.PeeringDeleting && !isDeleted(p):
 		return errors.New("Missing deletion time for peering in deleting state")
 	case peerState(p) != wire.PeeringDeleting && isDeleted(p):
-		return errors.New("Unexpected state for peering with deletion time: " + peeringStates[peerState(p)])
+		return fmt.Errorf("Unexpected state for peering with deletion time: %s", peerState(p).Shown())
 	}
 	p["CreateIndex"], p["ModifyIndex"] = tx.idx, tx.idx
 	if existing := tx.peeringNamed(name); existing != nil {
@@ -115,8 +120,6 @@ func (tx *Tx) PeeringWrite(req map[string]any) error {
 	}
 	return nil
 }
-
-var peeringStates = map[wire.PeeringState]string{0: "UNDEFINED", 1: "PENDING", 2: "ESTABLISHING", 3: "ACTIVE", 4: "FAILING", 5: "DELETING", 6: "TERMINATED"}
 
 // replacePeering completes p, which replaces was. done is true if the write changes nothing.
 func replacePeering(p, was map[string]any) (done bool, err error) {
@@ -149,7 +152,7 @@ func (tx *Tx) PeeringDelete(req map[string]any) error {
 	if isActivePeering(row.Fields) {
 		return errors.New("cannot delete a peering without first marking for deletion")
 	}
-	remove(tx.tx, tablePeerings, row)
+	tx.removePeering(row)
 	return nil
 }
 
@@ -199,7 +202,7 @@ func (tx *Tx) TrustBundleWrite(req map[string]any) error {
 // TrustBundleDelete deletes the certificates of a peer.
 func (tx *Tx) TrustBundleDelete(req map[string]any) error {
 	if row := tx.peerRow(wire.PeeringTrustBundleWriteType, peerText(req, "Name")); row != nil {
-		remove(tx.tx, tablePeerings, row)
+		tx.removePeering(row)
 	}
 	return nil
 }

@@ -210,7 +210,7 @@ func ownTables() []tableSchema {
 	}
 }
 
-// keptTables returns the tables of what matters to servers of Consul only.
+// keptTables returns the tables about other datacenters and clusters, and of what matters to servers of Consul only.
 func keptTables() []tableSchema {
 	return []tableSchema{
 		table(tableFederationStates,
@@ -226,7 +226,10 @@ func keptTables() []tableSchema {
 		table(tableResources,
 			unique(byID, exact(func(r *resource) []string { return r.ID }))),
 		table(tableImported,
-			unique(byID, fold((*importedRow).key))),
+			unique(byID, fold((*importedRow).key)),
+			nonUnique(byUUID, fold((*importedRow).uuidKey)),
+			nonUnique(byService, fold((*importedRow).serviceKey)),
+			nonUnique(byConnect, fold((*importedRow).connectKey))),
 		table(tableKeptRecords,
 			unique(byID, exact((*KeptRecord).key))),
 	}

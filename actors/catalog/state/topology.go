@@ -1,7 +1,6 @@
 package state
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -151,50 +150,4 @@ func parentsOf(route wire.ConfigEntry) []api.ResourceReference {
 	default:
 		return nil
 	}
-}
-
-// ExportedTo returns the services that a cluster peer gets, sorted by name: those that exist, or that have config entries about where
-// connections to them go.
-func (q *Queries) ExportedTo(ws memdb.WatchSet, peer string) (uint64, []wire.ServiceName) {
-	index := max(q.maxIndexWatch(ws, tableServices, tableConfigEntries), 1)
-	export := chain.Find[*api.ExportedServicesConfigEntry](q.findEntry, api.ExportedServices, "default")
-	if export == nil {
-		return index, nil
-	}
-	routed := map[string]bool{}
-	for _, kind := range []string{api.ServiceRouter, api.ServiceSplitter, api.ServiceResolver} {
-		for row := range scan[configEntry](q.tx, tableConfigEntries, byKind, kind) {
-			routed[row.GetName()] = true
-		}
-	}
-	exported := map[string]bool{}
-	for _, s := range export.Services {
-		switch {
-		case !slices.ContainsFunc(s.Consumers, func(c api.ServiceConsumer) bool { return c.Peer == peer }):
-		case s.Name != wire.WildcardName:
-			exported[s.Name] = routed[s.Name] || q.isPlainService(s.Name)
-		default:
-			maps.Copy(exported, routed)
-			for row := range q.servicesOfKind(wire.ServiceKindTypical) {
-				exported[row.Service.Service] = true
-			}
-		}
-	}
-	var names []wire.ServiceName
-	for _, name := range slices.Sorted(maps.Keys(exported)) {
-		if exported[name] && name != wire.ConsulServiceName {
-			names = append(names, wire.ServiceName{Name: name})
-		}
-	}
-	return index, names
-}
-
-// isPlainService reports whether a service has an instance that is neither a proxy nor a gateway.
-func (q *Queries) isPlainService(name string) bool {
-	for row := range scan[nodeService](q.tx, tableServices, byService, name) {
-		if row.Service.Kind == wire.ServiceKindTypical {
-			return true
-		}
-	}
-	return false
 }

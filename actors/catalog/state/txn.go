@@ -200,6 +200,10 @@ func (tx *Tx) txnKV(op *wire.TxnKVOp) (wire.TxnResults, error) {
 
 func (tx *Tx) txnNodeWrite(op *wire.TxnNodeOp) (wire.TxnResults, error) {
 	n := &op.Node
+	if n.PeerName != "" && op.Verb == wire.CatalogDelete { // so a leader of Consul removes what a deleted peering has imported
+		tx.DeregisterImported(&wire.DeregisterRequest{PeerName: n.PeerName, Node: n.Node})
+		return nil, nil
+	}
 	existing := tx.node(n.Node)
 	var current uint64
 	if existing != nil {

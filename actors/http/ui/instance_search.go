@@ -28,7 +28,7 @@ func (r *pageRequest) instancesWith(tags []string) instanceWords {
 			continue // the word is searched in the names only
 		}
 		for _, s := range having {
-			if s.InstanceCount > 0 {
+			if s.InstanceCount > 0 && s.PeerName == "" {
 				found.services[s.Name] = append(found.services[s.Name], word)
 			}
 			for _, node := range s.Nodes {

@@ -181,7 +181,7 @@ func (r *pageRequest) serviceNames() (names []string) {
 		return nil
 	}
 	for _, s := range all {
-		if s.Kind == wire.ServiceKindTypical {
+		if s.Kind == wire.ServiceKindTypical && s.PeerName == "" {
 			names = append(names, s.Name)
 		}
 	}

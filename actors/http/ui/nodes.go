@@ -63,6 +63,7 @@ func nodes(r *pageRequest) (any, error) {
 	if err := r.glance(&summaries, summariesPath); err != nil {
 		return nil, err
 	}
+	summaries = slices.DeleteFunc(summaries, func(s *wire.ServiceSummary) bool { return s.PeerName != "" }) // a peer has other nodes
 	f, err := r.failing()
 	if err != nil {
 		return nil, err

@@ -108,6 +108,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config { //nolint:fu
 		Version:           supervisor.Version{Compat: version.Compat, Own: build.Version, Revision: build.Revision, Date: build.Date},
 		Coordinates:       rt.Coordinates,
 		RemoteExec:        !rt.DisableRemoteExec,
+		Peering:           rt.Peering,
 		HostMetrics:       rt.Telemetry.EnableHostMetrics,
 		TranslateWANAddrs: rt.TranslateWANAddrs,
 		RejoinAfterLeave:  rt.RejoinAfterLeave,

@@ -53,7 +53,6 @@ var done = map[string]any{
 	"cloud":                           map[string]any{},
 	"disable_anonymous_signature":     true,
 	"disable_update_check":            true,
-	"peering.enabled":                 false,
 	"performance.leave_drain_time":    time.Duration(0),
 	"raft_logstore.backend":           "wal",
 	"raft_logstore.disable_log_cache": true,

@@ -29,7 +29,7 @@ var differs = map[string][]string{
 		"Telemetry.PrometheusOpts.Registerer",
 	},
 	"known to the running agent only":   {"BuildDate", "NodeID", "Version"},
-	"absent here":                       {"AutoConfig.Authorizer.*", "Cloud.*", "PeeringEnabled", "SegmentLimit", "SegmentNameLimit", "UseStreamingBackend"},
+	"absent here":                       {"AutoConfig.Authorizer.*", "Cloud.*", "SegmentLimit", "SegmentNameLimit", "UseStreamingBackend"},
 	"done in another way here":          {"DisableAnonymousSignature", "EnableCentralServiceConfig", "LeaveDrainTime", "RaftLogStoreConfig.*"},
 	"another default here":              {"SkipLeaveOnInt", "Telemetry.BlockedPrefixes"},
 	"the default here, and empty there": {"ACLResolverSettings.ACLRoleTTL", "ConnectCAProvider", "Logging.Log*", "ReconnectTimeout*", "SessionTTLMin"},

@@ -318,7 +318,6 @@ func TestSDKConfig(t *testing.T) {
 	}
 	want := []string{
 		"Bootstrap mode enabled! Do not enable unless necessary",
-		"testdata/sdk.json:7: peering.enabled has no effect: " + reasonFor("peering.enabled").why,
 	}
 	if got := slices.Sorted(slices.Values(warningsOf(t, file...))); !slices.Equal(got, want) {
 		t.Errorf("warnings are\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

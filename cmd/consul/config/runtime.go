@@ -139,6 +139,7 @@ type Runtime struct {
 	Coordinates messages.CoordinateConfig `config:"."`
 
 	Connect                Connect `config:"connect"`
+	Peering                bool    `config:"peering.enabled"`
 	DefaultIntentionPolicy string  `config:"default_intention_policy"` // allow, deny or ""
 
 	Limits Limits `config:"limits"`

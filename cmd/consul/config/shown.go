@@ -25,7 +25,6 @@ var shownAs = map[string]string{
 // unasked has the values that agents of Consul have without having been asked for them. An agent on which
 // nobody has set a key would otherwise be reported for what its cluster may not use at all.
 var unasked = map[string]string{
-	"peering.enabled":       "true",
 	"raft_logstore.backend": "boltdb",
 }
 

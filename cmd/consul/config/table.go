@@ -345,7 +345,7 @@ var table = []Key{
 	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", Supported, "servers reach those of other datacenters only through mesh gateways"},
 	{"connect.enable_serverless_plugin", Bool, "false", 0, "serverless plugin of the mesh"},
 	{"connect.test_ca_leaf_root_change_spread", Duration, "", Ignored, "internal to Consul's tests"},
-	{"peering.enabled", Bool, "true", 0, "peering of clusters"},
+	{"peering.enabled", Bool, "true", Supported, "exchange services with other clusters"},
 	{"peering.test_allow_peer_registrations", Bool, "", Ignored, "internal to Consul's tests"},
 	{"xds.update_max_per_second", Number, "250", 0, "updates a second to the proxies"},
 	{"config_entries.bootstrap", Objects, "", Supported, "config entries to write where they are missing"},

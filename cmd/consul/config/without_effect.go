@@ -20,7 +20,6 @@ var reasons = []reason{
 	{"ports.proxy_", "Consul has removed managed proxies, too"},
 	{"xds.", "one processor core makes no configurations for proxies, whatever changes, so that raft goes on"},
 	{"connect.enable_serverless_plugin", "this agent has no such plugin; use the extension builtin/lua or builtin/wasm"},
-	{"peering.enabled", "this agent cannot peer clusters; join the servers of several datacenters with retry_join_wan"},
 	{"raft_logstore.backend raft_logstore.boltdb.", "this agent has one format for the log of raft, which is wal"},
 	{"cache.", "client agents have no cache that they must fill; servers answer clients that wait for the same data together"},
 	{"use_streaming_backend", "a client agent does not subscribe; a server answers clients that wait for the same data together"},
@@ -32,7 +31,6 @@ var reasons = []reason{
 // unnoticed has the values, as text, with which a key asks for nothing but what the agent does. For a
 // key that is not here, that is its default.
 var unnoticed = map[string][]string{
-	"peering.enabled":       {"false"},
 	"raft_logstore.backend": {"default", "wal"},
 	"use_streaming_backend": {"true", "false"}, // clients cannot tell the difference
 }

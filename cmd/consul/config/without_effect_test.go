@@ -34,8 +34,6 @@ func TestWithoutEffect(t *testing.T) {
 		`telemetry { circonus_api_token = "" }`:                              "",
 		`ports { proxy_min_port = 20000 }`:                                   "",
 		`ports { proxy_min_port = 20001 }`:                                   "ports.proxy_min_port has",
-		`peering { enabled = true }`:                                         "peering.enabled has",
-		`peering { enabled = false }`:                                        "",
 		`raft_logstore { backend = "wal" }`:                                  "",
 		`raft_logstore { backend = "boltdb" }`:                               "raft_logstore.backend has",
 		`cache { entry_fetch_rate = 5 }`:                                     "cache.entry_fetch_rate has",

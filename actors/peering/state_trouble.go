@@ -1,0 +1,94 @@
+package peering
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Why a peering does not work, in words for its operator.
+
+const (
+	newToken     = "Make a new token at the peer with `consul peering generate-token`, and pass it to `consul peering establish` here."
+	checkNetwork = "Check that the servers of the peer run, that they listen for gRPC with TLS on an address that other machines reach " +
+		"(addresses.grpc_tls, ports.grpc_tls), and that no firewall is in between."
+	checkGateways = "Check that the mesh gateways of both clusters run and reach each other, and that their tokens have `peering:read`."
+)
+
+// attempt is a failed try to reach the leader of a peer.
+type attempt struct {
+	address string
+	gateway bool // the address is that of a mesh gateway of this cluster
+	err     error
+}
+
+// atFollower reports whether a server was reached that does not lead. That says little about why the leader was not.
+func (a attempt) atFollower() bool { return status.Code(a.err) == codes.FailedPrecondition }
+
+// better returns the one of two attempts that says more. The first one may be zero.
+func (a attempt) better(other attempt) attempt {
+	rank := func(a attempt) int {
+		switch code := status.Code(a.err); {
+		case a.err == nil:
+			return 0
+		case a.atFollower():
+			return 1
+		case code == codes.Unknown || code == codes.Unavailable:
+			return 2
+		default:
+			return 3 // the leader has refused
+		}
+	}
+	if rank(other) > rank(a) {
+		return other
+	}
+	return a
+}
+
+// textOf returns what an error says, which may come from the peer.
+func textOf(err error) string { return fmt.Sprintf("%.300s", status.Convert(err).Message()) }
+
+func (a attempt) explain() *wire.PeeringExplanation {
+	trouble := func(remedy, format string, args ...any) *wire.PeeringExplanation {
+		return &wire.PeeringExplanation{Reason: fmt.Sprintf(format, args...), Remedy: remedy}
+	}
+	switch code, text := status.Code(a.err), textOf(a.err); {
+	case errors.As(a.err, new(*tls.CertificateVerificationError)):
+		return trouble(newToken, "The server at %s has a certificate that the known authorities of the peer have not signed: %s.", a.address, text)
+	case code == codes.PermissionDenied:
+		return trouble(newToken, "The peer does not accept the secret of this cluster: another cluster has used a newer token, or one of the two was restored from an older snapshot.")
+	case code == codes.Aborted || strings.Contains(text, unknownPeering):
+		return trouble("Delete it here, too, with `consul peering delete`. Or connect again: "+newToken,
+			"The peer no longer has this peering: it was deleted there, or the peer was restored from an older snapshot.")
+	case a.atFollower():
+		return trouble("If this lasts, check that the peer has a leader, and that peering.enabled is set there.", "No server of the peer accepts the stream. The one at %s says: %s.", a.address, text)
+	case code == codes.ResourceExhausted:
+		return trouble("Export fewer instances under one name, or raise the request limits of the peer.", "A limit is exceeded at %s: %s.", a.address, text)
+	case a.gateway:
+		return trouble(checkGateways, "The peer cannot be reached through the mesh gateway at %s: %s.", a.address, text)
+	default:
+		return trouble(checkNetwork, "The peer cannot be reached at %s: %s.", a.address, text)
+	}
+}
+
+// explainLoss says why the stream has ended that a peer had opened.
+func explainLoss(err error) *wire.PeeringExplanation {
+	return &wire.PeeringExplanation{
+		Reason: fmt.Sprintf("The connection from the peer has ended (%s), and the peer has not opened another one.", textOf(err)),
+		Remedy: "The peer dials this cluster: run `consul peering read` there to see why it fails.",
+	}
+}
+
+// explainRejected says that a resource of the peer could not be used.
+func explainRejected(id string, err error) *wire.PeeringExplanation {
+	return &wire.PeeringExplanation{
+		Reason: fmt.Sprintf("This cluster cannot use what the peer has sent about %.100q: %s.", id, textOf(err)),
+		Remedy: "Correct its registration at the peer. Until then, this cluster keeps what it had.",
+	}
+}

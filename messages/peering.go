@@ -1,0 +1,31 @@
+package messages
+
+import "github.com/actor-consul/consul/messages/wire"
+
+// EstablishPeering asks to exchange the secret of a token at the peer, and to store the peering.
+//
+// From:  invoke
+// To:    peering
+// Reply: Unit, when the peering is stored. Its stream opens afterwards
+type EstablishPeering struct {
+	Asked[Unit]
+	Peering *wire.Peering
+	Secret  string
+}
+
+// ServePeer hands over a stream that a peer has opened.
+//
+// From:  grpc
+// To:    peering
+// Reply: Unit, when the stream has to end. An error is ErrNotLeader, and the stream is then unused, or has the status for the peer
+type ServePeer struct {
+	Asked[Unit]
+	Open   *wire.PeerOpen // the first message
+	Stream PeerStream
+}
+
+// PeerStream carries encoded messages between two peered clusters. One goroutine may send while another one receives.
+type PeerStream interface {
+	Send([]byte) error
+	Receive() ([]byte, error)
+}

@@ -1,0 +1,20 @@
+package supervisor
+
+import (
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/actor-consul/consul/actors/peering"
+	"github.com/actor-consul/consul/actors/raft"
+)
+
+func (b *builder) peering() actor.Producer {
+	return peering.New(peering.Config{
+		Logger:     b.cfg.Logger,
+		Datacenter: b.cfg.Node.Datacenter,
+		Raft:       b.address(raft.Name),
+		Status:     &b.raft,
+		View:       b.fsm.View,
+		Follower:   b.follower,
+		Streams:    &b.peerStreams,
+	})
+}
