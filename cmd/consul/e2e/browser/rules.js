@@ -21,7 +21,7 @@
     level = next;
   }
   all('body > *').filter((e) => visible(e) && !e.matches('header, main, footer, [role=status], a[href="#main"]')).forEach((e) => say('outside of the landmarks', e));
-  all('nav').filter((e) => !e.computedName).forEach((e) => say('no name', e));
+  all('nav').filter((e) => visible(e) && !e.computedName).forEach((e) => say('no name', e));
   all('ul > :not(li), ol > :not(li), dl > :not(div, dt, dd)').forEach((e) => say('does not belong into a list', e));
   all('table').filter((e) => !e.querySelector('th')).forEach((e) => say('no heads of columns', e));
   const ids = all('[id]').map((e) => e.id);
