@@ -38,8 +38,8 @@ const Name = "authority"
 const (
 	// The wait after a failure doubles from firstRetry to lastRetry.
 	firstRetry, lastRetry = 500 * time.Millisecond, 15 * time.Second
-	// quietFailures is how many failures in a row are not logged: datacenters that start together find each other a moment later.
-	quietFailures = 3
+	// quietTime is how long failures are not logged: datacenters that start together find each other a moment later.
+	quietTime = 5 * time.Second
 	// maxQueued limits the changes of the configuration that wait for their turn.
 	maxQueued = 16
 )
@@ -84,8 +84,9 @@ type leadership struct {
 	due       bool // the keeper has to look at the authority again
 	queued    []*messages.ConfigureAuthority
 	stopTimer func()
-	failures  int    // in a row
-	logged    string // the last failure in the log; empty after a success
+	failures  int       // in a row
+	failing   time.Time // since when
+	logged    string    // the last failure in the log; empty after a success
 }
 
 // Messages that the actor sends to itself. It ignores those of an earlier leadership.
@@ -242,7 +243,9 @@ func (a *authorityActor) kept(ctx actor.Context, msg *kept) {
 		}
 		l.failures, l.logged = 0, ""
 	} else {
-		l.failures++
+		if l.failures++; l.failures == 1 {
+			l.failing = time.Now()
+		}
 		msg.again, pause = time.Time{}, follow.Backoff(l.failures, firstRetry, lastRetry)
 		a.logFailure(l, msg.err)
 	}
@@ -254,7 +257,7 @@ func (a *authorityActor) kept(ctx actor.Context, msg *kept) {
 
 // logFailure logs a failure that lasts, once for each cause.
 func (a *authorityActor) logFailure(l *leadership, err error) {
-	if l.failures <= quietFailures || causeOf(err) == l.logged {
+	if time.Since(l.failing) < quietTime || causeOf(err) == l.logged {
 		return
 	}
 	l.logged = causeOf(err)

@@ -93,7 +93,7 @@ func (k *keeper) signInVault(ctx context.Context, r *messages.SignInVault) (stri
 	case err != nil:
 		return "", err
 	case r.Authority:
-		return v.SignAuthority(ctx, r.CSR, connectca.IntermediateTTLOf(config))
+		return v.SignAuthority(ctx, r.CSR, connectca.VaultKey(config, true), connectca.IntermediateTTLOf(config))
 	}
 	return v.SignLeaf(ctx, r.CSR, connectca.LeafTTLOf(config))
 }

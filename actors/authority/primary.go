@@ -127,7 +127,7 @@ func (k *keeper) lacking(ctx context.Context, ca *connectca.State, root *wire.CA
 // belowOwn returns a root in Vault with a new intermediate certificate.
 func (k *keeper) belowOwn(ctx context.Context, config *wire.CAConfiguration, v *inVault, root *wire.CARoot) (*wire.CARoot, error) {
 	root, _, err := k.newSigner(ctx, config, v, root, func(csr string) (string, error) {
-		return v.SignAuthority(ctx, csr, connectca.IntermediateTTLOf(config))
+		return v.SignAuthority(ctx, csr, connectca.VaultKey(config, false), connectca.IntermediateTTLOf(config))
 	})
 	return root, err
 }

@@ -167,9 +167,12 @@ func (c *Client) SignLeaf(ctx context.Context, csrPEM string, ttl time.Duration)
 	return got.Certificate + got.Issuer, err
 }
 
-// SignAuthority has the root sign an intermediate certificate, which may sign leaf certificates only.
-func (c *Client) SignAuthority(ctx context.Context, csrPEM string, ttl time.Duration) (string, error) {
-	got, err := c.sign(ctx, c.root, "root/sign-intermediate", fields{"csr": csrPEM, "use_csr_values": true, "max_path_length": 0, "ttl": ttl.String()})
+// SignAuthority has the root sign an intermediate certificate, which may sign leaf certificates only. It gets the given names: Consul's
+// requests have no subject, and OpenSSL does not find such a signer.
+func (c *Client) SignAuthority(ctx context.Context, csrPEM string, names connectca.KeyFor, ttl time.Duration) (string, error) {
+	got, err := c.sign(ctx, c.root, "root/sign-intermediate", fields{
+		"csr": csrPEM, "common_name": names.CommonName, "exclude_cn_from_sans": true, "uri_sans": names.URI, "max_path_length": 0, "ttl": ttl.String(),
+	})
 	return got.Certificate, err
 }
 
