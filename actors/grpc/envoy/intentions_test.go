@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -128,6 +129,18 @@ func TestIdentityOfPeer(t *testing.T) {
 	for _, want := range []string{`^spiffe://td\\.consul/gateway/mesh/dc/[^/]+$`, `^[^,]+;URI=spiffe://east\\.consul/ns/default/dc/[^/]+/svc/x\\.y(?:,.*)?$`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the rules are %s, want %s in them", text, want)
+		}
+	}
+}
+
+// TestTwoTrustDomains: while a datacenter moves to another trust domain, an intention is about the service in both.
+func TestTwoTrustDomains(t *testing.T) {
+	roots := &wire.IndexedCARoots{TrustDomain: "new.consul", Roots: []*wire.CARoot{{ExternalTrustDomain: "old"}, {ExternalTrustDomain: "new"}}}
+	r := &rules{domains: anyOf(roots.TrustDomains())}
+	pattern := regexp.MustCompile("^" + r.identity(wire.IntentionSource{Name: "web"}) + "$")
+	for domain, want := range map[string]bool{"old.consul": true, "new.consul": true, "other.consul": false, "oldxconsul": false} {
+		if got := pattern.MatchString(spiffeID(domain, "dc2", "web")); got != want {
+			t.Errorf("%s matches %s: %t", pattern, domain, got)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -24,12 +25,13 @@ var envoyBinary = flag.String("envoy", "", "also run the tests of the mesh with 
 
 // mesh is an agent with the Envoys that it configures.
 type mesh struct {
-	t      *testing.T
-	agent  *agenttest.Agent
-	grpc   int
-	client *http.Client
-	ports  []int                // free ones
-	runAs  *syscall.SysProcAttr // the user of the proxies; nil: that of the test
+	t       *testing.T
+	agent   *agenttest.Agent
+	grpc    int
+	client  *http.Client
+	ports   []int                // free ones
+	program string               // that has the proxies; empty: ours
+	runAs   *syscall.SysProcAttr // the user of the proxies; nil: that of the test
 }
 
 // startMesh starts an agent for a mesh that needs some ports.
@@ -73,7 +75,7 @@ func (m *mesh) envoy(args ...string) int {
 // run runs a command below `consul connect` until the test ends, and returns its process ID.
 func (m *mesh) run(args ...string) int {
 	m.t.Helper()
-	cmd := exec.Command("consul", append([]string{"connect"}, args...)...)
+	cmd := exec.Command(cmp.Or(m.program, "consul"), append([]string{"connect"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "CONSUL_HTTP_ADDR="+m.agent.HTTPAddr)
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &out, &out, m.runAs

@@ -1,0 +1,215 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+)
+
+// meshSite is a datacenter with a service and its proxy on a client agent. The service calls that of another datacenter.
+type meshSite struct {
+	*cluster
+	mesh     *mesh
+	name     string
+	next     int // the last byte of the address of the next agent
+	upstream int // the port that leads to the other datacenter
+}
+
+// newMeshSite starts the agents of a datacenter whose primary one is dc1. theirs: they and the proxy are Consul's.
+func newMeshSite(t *testing.T, name, other string, theirs bool, servers, first int) *meshSite {
+	s := &meshSite{name: name, next: first, cluster: &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}, args: []string{
+		"-datacenter", name, "-hcl", `primary_datacenter = "dc1", connect { enabled = true }, autopilot { server_stabilization_time = "1s" }`,
+	}}}
+	for range servers {
+		s.addServer(theirs, "-bootstrap-expect", strconv.Itoa(servers))
+	}
+	s.awaitLeader(s.servers...)
+	m := &mesh{t: t, ports: freePorts(t, 3), client: &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
+	s.mesh, s.upstream, m.grpc = m, m.port(), m.port()
+	s.client = s.start(theirs, "-grpc-port", strconv.Itoa(m.grpc))
+	m.agent = s.client
+	m.must(s.client.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
+		Name: "web", Address: "127.0.0.1", Port: m.instance(name),
+		Connect: &api.AgentServiceConnect{SidecarService: &api.AgentServiceRegistration{
+			Address: "127.0.0.1", Port: m.port(), Check: &api.AgentServiceCheck{Name: "up", TTL: "1h", Status: api.HealthPassing},
+			Proxy: &api.AgentServiceConnectProxyConfig{Upstreams: []api.Upstream{{DestinationName: "web", Datacenter: other, LocalBindPort: s.upstream}}},
+		}},
+	}))
+	if theirs {
+		m.program = *consulBinary
+	}
+	return s
+}
+
+func (s *meshSite) start(theirs bool, args ...string) *agenttest.Agent {
+	s.next++
+	a := interopAgent(s.t, theirs, fmt.Sprint(s.name, "-", s.next), s.next, slices.Concat(args, s.args, retryJoin(s.addresses()))...)
+	a.Await("answer over HTTP", func() bool { _, err := s.api(a).Agent().Self(); return err == nil })
+	return a
+}
+
+func (s *meshSite) addServer(theirs bool, args ...string) {
+	s.servers = append(s.servers, s.start(theirs, append(args, "-server")...))
+}
+
+// meshPair has two datacenters whose services call each other all the time.
+type meshPair struct {
+	t                  *testing.T
+	primary, secondary *meshSite
+	sites              []*meshSite
+}
+
+func newMeshPair(t *testing.T, primary, secondary *meshSite) *meshPair {
+	p := &meshPair{t, primary, secondary, []*meshSite{primary, secondary}}
+	secondary.mesh.must(secondary.servers[0].Client().Agent().Join(primary.servers[0].WANAddr, true))
+	p.awaitRoot("")
+	for _, s := range p.sites {
+		if s.mesh.program == "" {
+			s.mesh.run("proxy", "-sidecar-for", "web", "-grpc-addr", s.client.Addr+":"+strconv.Itoa(s.mesh.grpc))
+		} else {
+			s.mesh.run("proxy", "-sidecar-for", "web")
+		}
+	}
+	for i, s := range p.sites {
+		s.client.Await("reach the service of the other datacenter", func() bool { return s.mesh.get(s.upstream, "/") == p.sites[1-i].name+"/" })
+	}
+	return p
+}
+
+// during sends requests both ways while something is done. None may fail.
+func (p *meshPair) during(what string, do func()) {
+	p.t.Helper()
+	var ends []func() *load
+	for _, s := range p.sites {
+		ends = append(ends, s.repeat(func(context.Context, int) error {
+			_, err := s.mesh.ask(s.upstream)
+			return err
+		}))
+	}
+	do()
+	for i, s := range p.sites {
+		s.report(fmt.Sprintf("%s, from %s", what, s.name), ends[i](), true)
+	}
+}
+
+// awaitRoot waits until both services have certificates below the same root, which is not the given one, and returns its ID.
+func (p *meshPair) awaitRoot(not string) (id string) {
+	p.t.Helper()
+	for _, s := range p.sites {
+		s.client.Await("have a certificate below the new root", func() bool {
+			roots, _, err := s.client.Client().Agent().ConnectCARoots(nil)
+			if err != nil || roots.ActiveRootID == not || s == p.secondary && roots.ActiveRootID != id {
+				return false
+			}
+			id = roots.ActiveRootID
+			leaf, _, err := s.client.Client().Agent().ConnectCALeaf("web", nil)
+			return err == nil && leadsTo(leaf.CertPEM, roots.Roots[slices.IndexFunc(roots.Roots, func(r *api.CARoot) bool { return r.Active })].RootCertPEM)
+		})
+	}
+	return id
+}
+
+// leadsTo reports whether a root has signed a leaf certificate, directly or by way of one intermediate certificate.
+func leadsTo(chainPEM, rootPEM string) bool {
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+	block, rest := pem.Decode([]byte(chainPEM))
+	options.Roots.AppendCertsFromPEM([]byte(rootPEM))
+	leaf, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return false
+	}
+	for block, rest = pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && cert.MaxPathLenZero { // not a cross-signed root
+			options.Intermediates.AddCert(cert)
+		}
+	}
+	_, err = leaf.Verify(options)
+	return err == nil
+}
+
+// rotate changes the root to one with a key of so many bits, and waits until both services have new certificates.
+func (p *meshPair) rotate(bits int) {
+	p.t.Helper()
+	before := p.awaitRoot("")
+	_, err := p.primary.client.Client().Connect().CASetConfig(&api.CAConfig{Provider: "consul", Config: map[string]any{"PrivateKeyType": "ec", "PrivateKeyBits": bits}}, nil)
+	p.primary.mesh.must(err)
+	p.awaitRoot(before)
+}
+
+// TestInteropAuthority has a datacenter of Consul and one of ours share an authority. Consul's servers are then replaced by ours.
+func TestInteropAuthority(t *testing.T) {
+	if *consulBinary == "" {
+		return
+	}
+	for role, theirs := range map[string]int{"their_primary": 0, "their_secondary": 1} {
+		t.Run(role, func(t *testing.T) {
+			p := newMeshPair(t, newMeshSite(t, "dc1", "dc2", theirs == 0, 3-2*theirs, 170), newMeshSite(t, "dc2", "dc1", theirs == 1, 1+2*theirs, 180))
+			p.during("a rotation", func() { p.rotate(384) })
+			s := p.sites[theirs]
+			p.during("new servers", func() {
+				leader := s.awaitLeader(s.servers...)
+				for _, old := range append(s.others(leader), leader) {
+					s.addServer(false)
+					s.awaitVoters(s.servers...)
+					s.mesh.must(old.Client().Agent().Leave())
+					old.Wait()
+					s.servers = s.others(old)
+					s.awaitVoters(s.servers...)
+				}
+			})
+			p.during("a rotation afterwards", func() { p.rotate(256) })
+		})
+	}
+}
+
+// TestClusterAuthority sends requests between two datacenters while their servers fail and are restored.
+func TestClusterAuthority(t *testing.T) {
+	if !*clusters {
+		return
+	}
+	p := newMeshPair(t, newMeshSite(t, "dc1", "dc2", false, 3, 170), newMeshSite(t, "dc2", "dc1", false, 3, 180))
+	p.during("no answer from the primary datacenter", func() {
+		for _, s := range p.primary.servers {
+			s.Pause()
+			defer s.Resume()
+		}
+		p.secondary.awaitLeader(p.secondary.servers...).AwaitOutput("cannot be kept current")
+		_, _, err := p.secondary.client.Client().Agent().ConnectCALeaf("late", nil)
+		p.secondary.mesh.must(err)
+	})
+	for i, s := range p.sites {
+		archive, _, err := s.client.Client().Snapshot().Save(nil)
+		s.mesh.must(err)
+		saved, err := io.ReadAll(archive)
+		s.mesh.must(errors.Join(err, archive.Close()))
+		p.during("a new leader in "+s.name+", and a rotation", func() {
+			leader := s.awaitLeader(s.servers...)
+			leader.Kill()
+			s.awaitLeader(s.others(leader)...)
+			p.rotate([]int{384, 521}[i])
+			leader.Restart()
+			delete(s.apis, leader)
+		})
+		p.during("a restore in "+s.name, func() {
+			gone := p.awaitRoot("")
+			s.mesh.must(s.client.Client().Snapshot().Restore(nil, bytes.NewReader(saved)))
+			if s == p.secondary {
+				gone = "" // it returns to the root of the primary datacenter
+			}
+			p.awaitRoot(gone)
+		})
+	}
+}
