@@ -3,6 +3,9 @@ package messages
 // EventPrefix is what Consul puts before the name of a user event in the gossip pool.
 const EventPrefix = "consul:event:"
 
+// OrderEvent is the name of the user event that makes an agent read its orders in the catalog: see wire.MaintenanceOrderType.
+const OrderEvent = "_order"
+
 // UserEvent is an event that a user fired in the datacenter. The gossip pool carries
 // it as msgpack, with Consul's keys; the HTTP API shows it as JSON.
 type UserEvent struct {
@@ -27,7 +30,7 @@ type EventView struct {
 // FireEvent asks to spread an event in a datacenter. The event actor sets its ID,
 // Version and LTime.
 //
-// From:  http
+// From:  http, invoke
 // To:    event
 // Reply: UserEvent, as it was fired
 type FireEvent struct {

@@ -103,6 +103,13 @@ type AwaitSync struct {
 	Asked[Unit]
 }
 
+// ReadOrders makes the agent compare its registrations with the catalog now, which has an order for it.
+//
+// From:  event
+// To:    local
+// Reply: none
+type ReadOrders struct{}
+
 // ReplaceDefinitions replaces the definitions of the configuration files, all in one
 // step. Checks that are defined before and after keep their results. Definitions that
 // are no longer in the files are deregistered.

@@ -36,6 +36,8 @@ type Config struct {
 	Memory int64
 	// RequestMemory is how many bytes large requests and answers may use together; 0: the default.
 	RequestMemory int64
+	// KeyHistory is how many bytes a server uses for earlier versions of keys; 0: none.
+	KeyHistory int
 
 	LAN, WAN  messages.PoolConfig // only servers have a WAN pool
 	Encrypt   messages.EncryptConfig

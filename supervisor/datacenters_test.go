@@ -91,7 +91,7 @@ func askElsewhere(t *testing.T, s *site, w *witness, route string, r routeReques
 	if strings.Contains(r.rest, "?") {
 		query = "&dc=dc1"
 	}
-	if strings.HasPrefix(path, "/v1/catalog/") && method == http.MethodPut { // as in Consul, the body has the datacenter
+	if strings.HasPrefix(path, "/v1/catalog/") && r.body != "" { // as in Consul, the body has the datacenter
 		r.body = `{"Datacenter": "dc1", ` + r.body[1:]
 	}
 	w.forget()

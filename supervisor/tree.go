@@ -114,6 +114,9 @@ type builder struct {
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b := &builder{cfg: cfg, sys: sys, ownConns: make(chan net.Conn), fsm: catalog.NewFSM(), keychain: certs.NewKeychain(cfg.Node.Datacenter, cfg.DNS.Domain)}
 	b.life, b.end = context.WithCancel(context.Background())
+	if cfg.Server {
+		b.fsm.KeepHistory(cfg.KeyHistory)
+	}
 	b.memory = memory.New(cfg.RequestMemory, cfg.Memory)
 	b.keychain.MeshRoots = b.meshRoots
 	b.dialer = &client.Dialer{TLS: b.outgoingTLS, Unverified: b.unverifiedTLS}
@@ -141,6 +144,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		Coordinates:    b.address(coordinate.Name),
 		Peering:        b.address(peering.Name),
 		PeerStreams:    &b.peerStreams,
+		Events:         b.address(event.Name),
 		Routes:         &b.routes,
 		WAN:            b.wanView(),
 		Call:           b.pool.Call,
@@ -334,6 +338,14 @@ func (b *builder) leader() actor.Producer {
 		Gateways:      b.gatewayUpdates(),
 		InvalidChains: b.invalidChains(),
 		Report:        b.reportMetrics,
+
+		CriticalChecks: func(ws memdb.WatchSet) wire.HealthChecks {
+			_, critical := b.fsm.View().ChecksInState(ws, wire.HealthCritical, nil)
+			return critical
+		},
+		Maintain: func(ctx context.Context, args *wire.MaintenanceRequest) error {
+			return invoke.Do(ctx, b.access(leader.Name), invoke.Maintenance, args, new(struct{}))
+		},
 
 		ReconnectTimeout: b.cfg.LAN.ReconnectTimeout,
 	})

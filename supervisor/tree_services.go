@@ -65,6 +65,7 @@ func (b *builder) event() actor.Producer {
 		Local:    &b.local,
 		Events:   &b.events,
 		Jobs:     b.address(job.Name),
+		Orders:   b.address(local.Name),
 
 		Datacenter: b.cfg.Node.Datacenter,
 		FireRemote: func(ctx context.Context, args *wire.EventFireRequest) error {

@@ -17,6 +17,9 @@ type entry struct {
 	now   time.Time
 	body  []byte
 
+	appended time.Time // to the log, by the clock of the leader
+	token    string    // of a write of keys, for their history
+
 	addressed []state.Addressed // by this entry
 }
 
@@ -95,6 +98,7 @@ func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 func (e *entry) update(fn func(*state.Tx) error) error {
 	return e.to.Update(e.index, e.now, func(tx *state.Tx) error {
 		defer func() { e.addressed = tx.Addressed() }()
+		tx.SetOrigin(e.appended, e.token)
 		return fn(tx)
 	})
 }
@@ -123,6 +127,7 @@ func (e *entry) deregister(req *wire.DeregisterRequest) (any, error) {
 }
 
 func (e *entry) kvs(req *wire.KVSRequest) (any, error) {
+	e.token = req.Token
 	done := true
 	err := e.update(func(tx *state.Tx) (err error) {
 		ent := &req.DirEnt
@@ -202,6 +207,7 @@ func (e *entry) query(req *wire.PreparedQueryRequest) (any, error) {
 var errTxnRefused = errors.New("the transaction has errors")
 
 func (e *entry) txn(req *wire.TxnRequest) (any, error) {
+	e.token = req.Token
 	var reply wire.TxnResponse
 	err := e.update(func(tx *state.Tx) error {
 		tx.AllowManyMeta(req.ManyMeta)

@@ -32,6 +32,7 @@ type FSM struct {
 	chunks       chunks                    // of incomplete entries
 	replayEnd    uint64                    // index of the last entry that was in the log when raft started
 	restoreIndex uint64                    // log index at which the next restored snapshot takes effect
+	prepare      func(*state.Store)        // is called for each new store; may be nil
 
 	loaded []loadedPage // of a replica; belongs to the actor that follows the catalog
 }
@@ -43,6 +44,13 @@ func NewFSM() *FSM {
 	f := &FSM{skipped: map[wire.MessageType]bool{}}
 	f.store.Store(state.NewStore())
 	return f
+}
+
+// KeepHistory makes the state remember the health of instances, and earlier versions of keys up to a number of bytes. It is called
+// before raft starts.
+func (f *FSM) KeepHistory(keyBytes int) {
+	f.prepare = func(s *state.Store) { s.KeepHistory(keyBytes) }
+	f.prepare(f.store.Load())
 }
 
 // View returns the newest state. It costs two atomic loads. The Abandoned channel of a
@@ -103,6 +111,9 @@ func (f *FSM) Apply(log *raft.Log) (result any) {
 func (f *FSM) write(to writer, do applier, t wire.MessageType, log *raft.Log, body []byte) (result any, err error) {
 	defer durations[t&^wire.IgnoreUnknownTypeFlag].Since(time.Now())
 	e := &entry{to: to, index: log.Index, now: f.timeOf(log, time.Now()), body: body}
+	if e.appended = log.AppendedAt; e.appended.IsZero() {
+		e.appended = e.now
+	}
 	if result, err = do(e); err == nil {
 		e.recordChange(t, result)
 	}

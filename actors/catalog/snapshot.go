@@ -99,6 +99,9 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 
 func (f *FSM) replaceState(by *state.Store, result *restored) {
 	f.chunks = result.chunks
+	if f.prepare != nil {
+		f.prepare(by)
+	}
 	by.TakeOverAt(f.restoreIndex)
 	f.store.Swap(by).Abandon()
 	f.notify(result)

@@ -5,6 +5,7 @@
 //	                    event ◀──UserEventReceived── gossip (LAN)
 //	                    event ──EventView (published)──▶ http
 //	                    event ──RunJob──▶ job
+//	                    event ──ReadOrders──▶ local
 //
 // The actor owns a ring of the last 256 events that match this agent. An event selects
 // its agents by regular expressions on node, service and tag.
@@ -45,6 +46,8 @@ type Config struct {
 
 	// Jobs receives the events of `consul exec`. Optional: without it they are ignored.
 	Jobs ask.Address
+	// Orders is told when the catalog has an order for this agent. Optional.
+	Orders ask.Address
 
 	// Datacenter is the datacenter of this agent. Required if FireRemote is set.
 	Datacenter string
@@ -146,6 +149,8 @@ func (a *eventActor) receive(msg *messages.UserEventReceived) {
 	case err != nil:
 		a.log.Error("dropped a user event", zap.String("event", e.Name), zap.Error(err))
 	case !mine:
+	case e.Name == messages.OrderEvent:
+		a.cfg.Orders.Tell(&messages.ReadOrders{})
 	case e.Name == remoteExec && a.cfg.Jobs.PID() != nil:
 		a.cfg.Jobs.Tell(&messages.RunJob{EventID: e.ID, Payload: e.Payload})
 	case e.Name == remoteExec:

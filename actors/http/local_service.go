@@ -190,12 +190,7 @@ func agentServiceMaintenance(r *request) (*answer, error) {
 	if s == nil {
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("%s %q. Ensure that the service ID is passed, not the service name.", messages.ErrUnknownService, r.pathSuffix))
 	}
-	return r.setMaintenance(on, &wire.HealthCheck{
-		CheckID:   wire.ServiceMaintPrefix + s.ID,
-		Name:      "Service Maintenance Mode",
-		Notes:     cmp.Or(r.param("reason"), "Maintenance mode is enabled for this service, but no reason was provided. This is a default message."),
-		ServiceID: s.ID,
-	})
+	return r.setMaintenance(on, wire.MaintenanceCheck(s.ID, r.param("reason")))
 }
 
 // agentMaintenance turns the maintenance mode of the node on or off.
@@ -204,11 +199,7 @@ func agentMaintenance(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.setMaintenance(on, &wire.HealthCheck{
-		CheckID: wire.NodeMaint,
-		Name:    "Node Maintenance Mode",
-		Notes:   cmp.Or(r.param("reason"), "Maintenance mode is enabled for this node, but no reason was provided. This is a default message."),
-	})
+	return r.setMaintenance(on, wire.MaintenanceCheck("", r.param("reason")))
 }
 
 // enableParam reads the parameter ?enable.
@@ -229,7 +220,6 @@ func (r *request) setMaintenance(on bool, check *wire.HealthCheck) (*answer, err
 	case !on:
 		return changeLocal(r, &messages.DeregisterCheck{ID: check.CheckID})
 	default:
-		check.Status, check.Type = wire.HealthCritical, "maintenance"
 		return changeLocal(r, &messages.RegisterCheck{
 			CheckDefinition: messages.CheckDefinition{Check: check}, Token: r.token(),
 		})

@@ -265,6 +265,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 
 		at("/v1/catalog/register", put(counted("catalog_register", register))),
 		at("/v1/catalog/deregister", put(counted("catalog_deregister", deregister))),
+		at("/v1/catalog/maintenance/", put(catalogMaintenance)),
 		at("/v1/catalog/datacenters", get(counted("catalog_datacenters", catalogDatacenters))),
 		at("/v1/catalog/nodes", get(counted("catalog_nodes", catalogNodes))),
 		at("/v1/catalog/services", get(counted("catalog_services", catalogServices))),
@@ -280,9 +281,11 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/health/connect/", get(healthConnect)),
 		at("/v1/health/ingress/", get(healthIngress)),
 		at("/v1/health/changes", get(healthChanges)),
+		at("/v1/health/history", get(healthHistory)),
 		at("/v1/health/state/", get(healthState)),
 
 		at("/v1/kv/", get(kvRead), withBody(put(kvPut), valueBody), del(kvDelete)),
+		at("/v1/kv-history", get(keyHistory)),
 
 		at("/v1/txn", withBody(put(txn), txnBody)),
 
@@ -322,6 +325,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/internal/ui/services", get(uiServices)),
 		at("/v1/internal/ui/nodes", get(uiNodes)),
 		at("/v1/internal/ui/node/", get(uiNode)),
+		at("/v1/internal/ui/search", get(uiSearch)),
 
 		at("/v1/internal/ui/catalog-overview", get(uiOverview)),
 		at("/v1/internal/ui/gateway-services-nodes/", get(uiGatewayServices)),

@@ -1,6 +1,6 @@
 // Package leader does the work that only the leader of a datacenter does: it reconciles
 // the catalog with the members of the LAN pool, reaps old tombstones of the key-value store,
-// deletes expired tokens, and writes which routes API gateways serve.
+// deletes expired tokens, ends each maintenance at its time, and writes which routes API gateways serve.
 //
 //	raft   ──LeadershipChanged, NewLeader──▶ leader ──LeaderReady, Barrier, ApplyEntry (reap)──▶ raft
 //	raft   ──StateRestored─────────────────▶        ──register, deregister──▶ the log
@@ -97,6 +97,11 @@ type Config struct {
 	// InvalidChains returns what does not work because config entries do not fit together, and why. It adds to the watch set what
 	// can change that. It is called on a goroutine. nil: another datacenter writes them.
 	InvalidChains func(ws memdb.WatchSet) (names string, err error)
+
+	// CriticalChecks returns the critical checks, and adds to the watch set what can change them. Maintain ends a maintenance. Both are
+	// called on goroutines. nil: no maintenance ends by itself.
+	CriticalChecks func(ws memdb.WatchSet) wire.HealthChecks
+	Maintain       func(context.Context, *wire.MaintenanceRequest) error
 
 	// Report emits the gauges that count what is in the state. It is called on a
 	// goroutine every nine seconds, on followers too. Optional.
@@ -327,6 +332,9 @@ func (a *leaderActor) established(ctx actor.Context, msg *established) {
 	if !a.leadership.entries {
 		a.leadership.entries = true
 		a.followEntries()
+		if a.cfg.Maintain != nil {
+			go endMaintenance(a.leadership.ctx, a.cfg, a.log)
+		}
 	}
 	if !a.leadership.expiring && a.cfg.ExpiredTokens != nil {
 		a.leadership.expiring = true

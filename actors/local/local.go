@@ -4,6 +4,7 @@
 //	http, health ──RegisterService, SetCheckStatus──▶ local ──register, deregister──▶ the catalog
 //	raft, replica ─NewLeader, StateRestored───────▶        ◀──services and checks of this node──
 //	leave        ──Withdraw───────────────────────▶        ──ChecksChanged──▶ health
+//	event        ──ReadOrders─────────────────────▶
 //
 // The agent is authoritative for its own node, the catalog for the cluster. The actor
 // compares the two when a registration changes, when a new leader is known, when a
@@ -244,7 +245,7 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 		a.awaitSync(msg)
 	case *messages.NewLeader:
 		a.newLeader(ctx, msg)
-	case *messages.StateRestored:
+	case *messages.StateRestored, *messages.ReadOrders:
 		a.sync(ctx)
 	case *messages.Reconfigure:
 		a.reconfigure(ctx, msg)

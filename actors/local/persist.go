@@ -267,7 +267,9 @@ func decode(k kind, text []byte) (record, error) {
 		if file.Check == nil || file.Check.CheckID == "" {
 			return record{}, errors.New("it lacks an ID")
 		}
-		file.Check.Status, file.Check.Output = wire.HealthCritical, ""
+		if !file.Check.MarksMaintenance() { // whose output says when it ends
+			file.Check.Status, file.Check.Output = wire.HealthCritical, ""
+		}
 		return record{recordKey: recordKey{k, file.Check.CheckID}, check: file.Check, run: file.ChkType, token: file.Token}, nil
 	}
 }

@@ -117,6 +117,11 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 		a.finishSync(ctx, false) // the deregistration starts the next one
 		return
 	}
+	if len(a.state.takeOrders(msg.has)) > 0 {
+		a.followOrders(ctx, msg.has)
+		a.finishSync(ctx, false) // the change starts the next one
+		return
+	}
 	if a.state.applyRemote(msg.has) {
 		a.publish()
 	}
@@ -140,6 +145,16 @@ func (a *localActor) deregisterMarked(ctx actor.Context, id string) {
 			a.log.Warn("cannot deregister a service", zap.String("service", id), zap.Error(err))
 		}
 	}, func() ([]record, error) { return a.state.deregisterService(id) })
+}
+
+// followOrders begins and ends maintenance as the catalog says.
+func (a *localActor) followOrders(ctx actor.Context, has remoteState) {
+	a.log.Info("a maintenance begins or ends, as another agent was asked to do")
+	a.change(ctx, func(_ messages.Unit, err error) {
+		if err != nil {
+			a.log.Warn("cannot begin or end a maintenance", zap.Error(err))
+		}
+	}, func() ([]record, error) { return a.state.takeOrders(has), nil })
 }
 
 // tokensCreated is the number of failed syncs after which a new cluster has its tokens.

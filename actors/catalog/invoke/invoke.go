@@ -84,6 +84,8 @@ type Config struct {
 	// the pool.
 	GossipLAN, GossipWAN ask.Address
 
+	// Events fires user events. The zero Address: agents do not learn at once of orders for them.
+	Events ask.Address
 	// Coordinates collects the coordinates of nodes. The zero Address: updates fail.
 	Coordinates ask.Address
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:

@@ -13,7 +13,7 @@ import (
 // most cases of the leader, answers them.
 var Operations = []endpoint.Method{
 	AutopilotState, ServerHealth, RaftGetConfiguration, RaftRemovePeerByAddress, RaftRemovePeerByID, TransferLeader,
-	SessionRenew, CoordinateUpdate,
+	SessionRenew, CoordinateUpdate, Maintenance,
 	PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
 	ConnectCAConfigurationSet, ConnectCASign, ConnectCASignIntermediate, IntentionApply,
 	PeeringEstablish, PeeringDescribe,

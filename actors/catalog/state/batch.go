@@ -14,19 +14,20 @@ type Batch struct {
 	txn     *tables.Txn
 	last    uint64 // index of the newest write
 	changes *changes
+	history history
 }
 
 // Batch returns an empty batch. It must be ended with Commit or Abort.
 func (s *Store) Batch() *Batch {
 	before := s.View()
-	return &Batch{store: s, txn: s.db.Write(), last: before.index, changes: before.changes}
+	return &Batch{store: s, txn: s.db.Write(), last: before.index, changes: before.changes, history: s.history}
 }
 
 // Update applies fn as the write with raft index idx at the time now. It sees the earlier
 // writes of the batch. If fn returns an error or panics, part of its write may remain.
 // The batch must then be aborted, and its writes repeated.
 func (b *Batch) Update(idx uint64, now time.Time, fn func(tx *Tx) error) error {
-	tx := &Tx{Queries: Queries{tx: b.txn}, idx: idx, now: now}
+	tx := &Tx{Queries: Queries{tx: b.txn}, idx: idx, now: now, history: &b.history}
 	if err := fn(tx); err != nil {
 		return err
 	}
@@ -44,6 +45,7 @@ func (b *Batch) AddChange(idx uint64, entry []byte) {
 // Commit publishes the new view.
 func (b *Batch) Commit() {
 	b.txn.Commit()
+	b.store.history = b.history
 	before := b.store.View().changes
 	b.store.publishChanges(b.last, b.changes)
 	if b.changes != before {

@@ -31,6 +31,9 @@ func (tx *Tx) markStale(node, service string) {
 func (tx *Tx) deleteInstance(row *nodeService) {
 	if joined := first[wire.CheckServiceNode](tx.tx, tableInstances, byID, row.Service.Service, row.Node, row.Service.ID); joined != nil {
 		remove(tx.tx, tableInstances, joined)
+		if tx.keepsHealth() {
+			tx.instanceChanged(joined, nil)
+		}
 	}
 }
 
@@ -55,6 +58,9 @@ func (tx *Tx) refreshInstance(row *nodeService) {
 	joined := &wire.CheckServiceNode{Node: tx.node(row.Node), Service: row.Service}
 	for _, service := range []string{"", row.Service.ID} { // the node's own checks come first
 		joined.Checks = slices.AppendSeq(joined.Checks, scan[wire.HealthCheck](tx.tx, tableChecks, byNodeService, row.Node, service))
+	}
+	if tx.keepsHealth() {
+		tx.instanceChanged(tx.instance(row), joined)
 	}
 	insert(tx.tx, tableInstances, joined)
 }

@@ -37,6 +37,7 @@ func (tx *Tx) kvSet(e *wire.DirEntry, withSession bool) {
 	}
 	entry.ModifyIndex = tx.idx
 	insert(tx.tx, tableKVs, &entry)
+	tx.keyChanged(entry.Key, existing, &entry)
 	tx.raiseIndexes(tableKVs)
 }
 
@@ -87,6 +88,7 @@ func (tx *Tx) KVSDelete(key string) {
 		tx.changed(Locks, "")
 	}
 	remove(tx.tx, tableKVs, e)
+	tx.keyChanged(e.Key, e, nil)
 	tx.addTombstone(key)
 }
 
@@ -115,6 +117,7 @@ func (tx *Tx) KVSDeleteTree(prefix string) {
 	deleted := scanAll[wire.DirEntry](tx.tx, tableKVs, byID+prefixOf, prefix)
 	for _, e := range deleted {
 		remove(tx.tx, tableKVs, e)
+		tx.keyChanged(e.Key, e, nil)
 	}
 	if slices.ContainsFunc(deleted, func(e *wire.DirEntry) bool { return e.Session != "" }) {
 		tx.changed(Locks, "")

@@ -20,6 +20,8 @@ type Store struct {
 	replaced indexes
 
 	chains chains
+
+	history history // belongs to the writer
 }
 
 // indexes is a range without its ends.
@@ -62,7 +64,7 @@ func (s *Store) Abandon() { close(s.abandon) }
 func (s *Store) publish(idx uint64) { s.publishChanges(idx, s.View().changes) }
 
 func (s *Store) publishChanges(idx uint64, changes *changes) {
-	next := &View{Queries: Queries{tx: s.db.Read()}, index: idx, abandon: s.abandon, replaced: s.replaced, changes: changes, next: make(chan struct{}), chains: &s.chains}
+	next := &View{Queries: Queries{tx: s.db.Read()}, index: idx, abandon: s.abandon, replaced: s.replaced, changes: changes, next: make(chan struct{}), chains: &s.chains, history: s.history}
 	if before := s.view.Swap(next); before != nil {
 		close(before.next)
 	}
@@ -80,6 +82,7 @@ type View struct {
 	index   uint64
 	abandon <-chan struct{}
 	changes *changes
+	history history
 	next    chan struct{}
 
 	replaced indexes
@@ -114,6 +117,8 @@ type Tx struct {
 	manyMeta  bool                   // see AllowManyMeta
 	stale     map[staleInstance]bool // rows of the instances table to update
 	addressed []Addressed
+	history   *history // nil while a snapshot is restored
+	origin    origin
 }
 
 // AllowManyMeta follows ManyMeta of a log entry.

@@ -55,6 +55,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config { //nolint:fu
 		Server:        rt.Server,
 		DataDir:       rt.DataDir,
 		RequestMemory: int64(rt.Limits.RequestMemory),
+		KeyHistory:    rt.Limits.KVHistorySize,
 		LAN:           rt.LAN,
 		WAN:           rt.WAN,
 		Encrypt:       rt.EncryptConfig,

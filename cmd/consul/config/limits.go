@@ -21,6 +21,7 @@ type Limits struct {
 	Requests             messages.RequestLimits `config:"."`
 	RequestMemory        int                    `config:"request_memory"`    // bytes; 0 means the default
 	KVMaxValueSize       int                    `config:"kv_max_value_size"` // bytes
+	KVHistorySize        int                    `config:"kv_history_size"`   // bytes
 	TxnMaxReqLen         int                    `config:"txn_max_req_len"`   // bytes; the limit is KVMaxValueSize if that is more
 	TxnMaxOps            int                    `config:"txn_max_ops"`       // 1 to wire.MaxTxnOps
 }

@@ -167,6 +167,7 @@ var table = []Key{
 	{"limits.http_max_conns_per_client", Count, "200", Supported | Reloadable, "HTTP connections from one address; 0 for no limit"},
 	{"limits.https_handshake_timeout", Duration, "5s", Supported | Positive, "time for a TLS handshake of HTTPS, and for the headers of a request"},
 	{"limits.kv_max_value_size", Count, "524288", Supported, "bytes of a value in the KV store"},
+	{"limits.kv_history_size", Count, "8388608", Supported, "bytes of memory in which a server keeps earlier versions of keys; 0 keeps none"},
 	{"limits.request_memory", Count, "0", Supported, "bytes that large requests and answers may use together; 0 for a quarter of the memory, and at most 256 MiB"},
 	{"limits.txn_max_req_len", Count, "524288", Supported, "bytes of a transaction, without what base64 adds; kv_max_value_size if that is more"},
 	{"limits.txn_max_ops", Count, "128", Supported | Positive, "operations of a transaction, up to 8192"},

@@ -1,0 +1,104 @@
+package state
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const (
+	// maxInstanceChanges is how many changes of instances a server remembers.
+	maxInstanceChanges = 8192
+	// maxKeptOutput is how many bytes of the output of a check a change has.
+	maxKeptOutput = 200
+)
+
+// healthHistory has the changes of the status of instances, the oldest first.
+type healthHistory struct {
+	on      bool
+	since   time.Time // it has all changes after this time; zero: there was no write yet
+	changes []wire.InstanceChange
+}
+
+// keepsHealth reports whether instanceChanged must be called.
+func (tx *Tx) keepsHealth() bool { return tx.history != nil && tx.history.health.on }
+
+// instanceChanged records it if an instance has another status than before. Either may be nil.
+func (tx *Tx) instanceChanged(before, after *wire.CheckServiceNode) {
+	from, _ := StatusOf(before)
+	to, worst := StatusOf(after)
+	if from == to {
+		return
+	}
+	if after == nil {
+		after = before
+	}
+	c := wire.InstanceChange{Time: tx.origin.at, Node: after.Node.Node, Service: after.Service.Service, ServiceID: after.Service.ID, From: from, To: to}
+	if worst != nil {
+		text := worst.Output
+		if worst.MarksMaintenance() {
+			text = worst.Notes
+		}
+		c.Check, c.Output = worst.Name, strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxKeptOutput)], ""))
+	}
+	h := &tx.history.health
+	if h.changes = append(h.changes, c); len(h.changes) >= maxInstanceChanges {
+		h.shrink(c.Time)
+	}
+}
+
+// StatusOf returns the status of an instance, and its worst check unless all pass. nil has the status "".
+func StatusOf(n *wire.CheckServiceNode) (status string, worst *wire.HealthCheck) {
+	if n == nil {
+		return "", nil
+	}
+	status = wire.HealthPassing
+	for _, c := range n.Checks {
+		switch {
+		case c.Status == wire.HealthCritical:
+			return c.Status, c
+		case c.Status == wire.HealthWarning && worst == nil:
+			status, worst = c.Status, c
+		}
+	}
+	return status, worst
+}
+
+// shrink keeps the changes of the last hour, and at most half of the limit. Of the changes of an instance to the same status in one
+// minute it keeps the last, so that a flapping check does not evict the others.
+func (h *healthHistory) shrink(now time.Time) {
+	type instance struct{ node, id string }
+	type inMinute struct {
+		instance
+		minute int64
+		to     string
+	}
+	var kept []wire.InstanceChange
+	seen, oldest := map[inMinute]bool{}, map[instance]int{}
+	for _, c := range slices.Backward(h.changes) {
+		if len(kept) == maxInstanceChanges/2 || now.Sub(c.Time) > time.Hour {
+			h.since = c.Time
+			break
+		}
+		key := inMinute{instance{c.Node, c.ServiceID}, c.Time.Unix() / 60, c.To}
+		if seen[key] {
+			kept[oldest[key.instance]].From = c.From // each change begins where the one before it ends
+			continue
+		}
+		seen[key], oldest[key.instance], kept = true, len(kept), append(kept, c)
+	}
+	slices.Reverse(kept)
+	h.changes = kept
+}
+
+// InstanceChanges yields the changes of the status of instances, the newest first. They are complete after the time since; zero: no
+// time is known.
+func (v *View) InstanceChanges() (since time.Time, all iter.Seq2[int, wire.InstanceChange]) {
+	return v.history.health.since, slices.Backward(v.history.health.changes)
+}
+
+// HealthIndex returns the index of the last write of a node, a service or a check.
+func (q *Queries) HealthIndex() uint64 { return q.maxIndex(tableChecks, tableServices, tableNodes) }

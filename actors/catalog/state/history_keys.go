@@ -1,0 +1,136 @@
+package state
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-memdb"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const (
+	// maxKeyChanges is how many changes of one key are kept, so that a key that changes all the time does not evict the others.
+	maxKeyChanges = 10
+	// keyChangeBytes is the memory of a change without its texts.
+	keyChangeBytes = 256
+)
+
+// keyChange is a write that has changed the value or the flags of a key. It has the version that the write has replaced. The version
+// that it has made is in the next change of the key, or else in the table.
+type keyChange struct {
+	key    string
+	before *wire.DirEntry // nil: the write has created the key
+	index  uint64
+	at     int64 // Unix time in milliseconds
+	author wire.Author
+}
+
+func (c *keyChange) size() int {
+	n := keyChangeBytes + len(c.key) + len(c.author.Description)
+	if c.before != nil {
+		n += len(c.before.Key) + len(c.before.Value)
+	}
+	return n
+}
+
+// keyHistory has the last changes of keys, the oldest first. If it has a change of a key, it has all later ones of that key.
+type keyHistory struct {
+	changes      []keyChange
+	bytes, limit int
+}
+
+// keyChanged records a write that replaces one version of a key by another. Either may be nil. Locks are not versions.
+func (tx *Tx) keyChanged(key string, before, after *wire.DirEntry) {
+	if tx.history == nil || tx.history.keys.limit <= 0 ||
+		before != nil && after != nil && before.Flags == after.Flags && bytes.Equal(before.Value, after.Value) {
+		return
+	}
+	c := keyChange{key: key, before: before, index: tx.idx, at: tx.origin.at.UnixMilli()}
+	if tx.origin.secret != "" {
+		if t := first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(tx.origin.secret)); t != nil {
+			c.author = wire.Author{AccessorID: t.AccessorID, Description: t.Description}
+		}
+	}
+	h := &tx.history.keys
+	h.changes = append(h.changes, c)
+	if h.bytes += c.size(); h.bytes > h.limit {
+		h.shrink()
+	}
+}
+
+// shrink keeps the newest changes of each key, in half of the limit, so that it is rarely needed.
+func (h *keyHistory) shrink() {
+	kept, ofKey := make([]keyChange, 0, len(h.changes)+1), make(map[string]int, len(h.changes)/2)
+	h.bytes = 0
+	for i := len(h.changes) - 1; i >= 0 && h.bytes+keyChangeBytes < h.limit/2; i-- {
+		c := &h.changes[i]
+		switch n := ofKey[c.key]; {
+		case n == maxKeyChanges:
+		case h.bytes+c.size() > h.limit/2:
+			ofKey[c.key] = maxKeyChanges // older ones would leave a gap
+		default:
+			ofKey[c.key], h.bytes, kept = n+1, h.bytes+c.size(), append(kept, *c)
+		}
+	}
+	slices.Reverse(kept)
+	h.changes = kept
+}
+
+// version returns the version that the change has made. after is nil if it has deleted the key.
+func (c *keyChange) version(after *wire.DirEntry) wire.KeyVersion {
+	v := wire.KeyVersion{Key: c.key, Deleted: true}
+	if after != nil {
+		v = versionOf(after)
+	}
+	v.Index, v.Time, v.Created = c.index, time.UnixMilli(c.at).UTC(), c.before == nil
+	if author := c.author; author.AccessorID != "" {
+		v.Author = &author
+	}
+	return v
+}
+
+func versionOf(e *wire.DirEntry) wire.KeyVersion {
+	return wire.KeyVersion{Key: e.Key, Index: e.ModifyIndex, Size: len(e.Value), Flags: e.Flags, Value: e.Value}
+}
+
+// KeyVersions returns the versions of a key, the newest first. The last one has no time if its write is not remembered.
+func (v *View) KeyVersions(ws memdb.WatchSet, key string) (all []wire.KeyVersion) {
+	_, e := v.KVSGet(ws, key)
+	changes := v.history.keys.changes
+	for i := len(changes) - 1; i >= 0 && len(all) < maxKeyChanges; i-- {
+		c := &changes[i]
+		if c.key != key {
+			continue
+		}
+		if len(all) == 0 || all[len(all)-1].Index != c.index { // a transaction may write a key twice
+			all = append(all, c.version(e))
+		}
+		e = c.before
+	}
+	if e != nil && (len(all) == 0 || e.ModifyIndex < all[len(all)-1].Index) {
+		all = append(all, versionOf(e))
+	}
+	return all
+}
+
+// ChangedKeys yields the last change of each key with a prefix, the newest first. That includes deleted keys.
+func (v *View) ChangedKeys(ws memdb.WatchSet, prefix string) iter.Seq[wire.KeyVersion] {
+	below, _ := scanWatch[wire.DirEntry](v.tx, tableKVs, byID+prefixOf, prefix)
+	watch(ws, below)
+	return func(yield func(wire.KeyVersion) bool) {
+		seen := map[string]bool{}
+		for _, c := range slices.Backward(v.history.keys.changes) {
+			if !strings.HasPrefix(c.key, prefix) || seen[c.key] {
+				continue
+			}
+			seen[c.key] = true
+			if !yield(c.version(first[wire.DirEntry](v.tx, tableKVs, byID, c.key))) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,32 @@
+package http
+
+import (
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/actors/catalog/invoke"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// catalogMaintenance begins or ends the maintenance of any node, or of an instance on it. Consul has no such route.
+func catalogMaintenance(r *request) (*answer, error) {
+	args := &wire.MaintenanceRequest{Datacenter: r.datacenter(), Node: r.pathSuffix, ServiceID: r.param("service"), Reason: r.param("reason")}
+	if args.Node == "" {
+		return nil, missing("node name")
+	}
+	var err error
+	if args.Enable, err = r.enableParam(); err != nil {
+		return nil, err
+	}
+	if text := r.param("duration"); text != "" {
+		if args.Duration, err = time.ParseDuration(text); err != nil || args.Duration <= 0 {
+			return nil, newError(http.StatusBadRequest, "Invalid duration: it must be a time such as 30m or 2h")
+		}
+	}
+	err = invoke.Do(r.Context(), r.access(), invoke.Maintenance, args, new(struct{}))
+	if err != nil && (strings.Contains(err.Error(), "Unknown node") || strings.Contains(err.Error(), "Unknown service ID")) { // an error of another server is only text
+		err = newError(http.StatusNotFound, err.Error())
+	}
+	return emptyAnswer, err
+}
