@@ -235,7 +235,7 @@ func endOfMaintenance(c *wire.HealthCheck) (remedy, code string) {
 	if c.ServiceID != "" {
 		code += " -service=" + shellWord(c.ServiceID)
 	}
-	return "When the work is done, run on " + c.Node + ":", code
+	return "When the work is done, end it on its page, or run on " + c.Node + ":", code
 }
 
 // shellWord returns a text as one word of a command, which users copy into a shell.

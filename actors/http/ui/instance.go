@@ -10,8 +10,7 @@ import (
 // instanceView is an instance of a service.
 type instanceView struct {
 	InstanceRow
-	Here        bool              // it is registered at the agent that shows the page
-	Maintenance *wire.HealthCheck // nil: it is in use
+	Here bool // it is registered at the agent that shows the page
 }
 
 func instance(r *pageRequest) (any, error) {
@@ -28,9 +27,6 @@ func instance(r *pageRequest) (any, error) {
 		}
 	}
 	view := instanceView{InstanceRow: newInstanceRow(all[i], r.changes())}
-	if j := slices.IndexFunc(view.Checks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.ServiceMaintPrefix+id }); j >= 0 {
-		view.Maintenance = view.Checks[j]
-	}
 	view.Here = r.isHere(node)
 	return view, nil
 }
@@ -40,18 +36,6 @@ func (r *pageRequest) isHere(node string) bool {
 	var self struct{ Config struct{ NodeName string } }
 	err := r.glance(&self, "/v1/agent/self") // without the right to read the agent, it cannot be commanded either
 	return err == nil && r.isOwn() && self.Config.NodeName == node
-}
-
-func maintainInstance(r *pageRequest) (string, error) {
-	id, enable, text := r.Part("id"), r.http.PostFormValue("enable"), "is in maintenance"
-	if enable != "true" {
-		enable, text = "false", "is in use again"
-	}
-	if err := r.write(http.MethodPut, nil, nil, "/v1/agent/service/maintenance/", id, "enable", enable, "reason", r.http.PostFormValue("reason")); err != nil {
-		return "", err
-	}
-	r.done(id + " " + text + ".")
-	return r.Link("services", r.Part("name"), "instances", r.Part("node"), id), nil
 }
 
 func removeInstance(r *pageRequest) (any, error) {

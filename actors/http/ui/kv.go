@@ -17,6 +17,8 @@ var kvPages = []page{
 	{path: kvEdit, template: "kv_edit", view: editKey, change: updateKey},
 	{path: kvCreate, template: "kv_edit", view: newKey, change: createKey},
 	{path: kvDownload, template: "empty", view: downloadKey},
+	{path: kvHistory, template: "kv_history", view: keyHistory, change: restoreKey},
+	{path: "changes", template: "kv_changes", view: folderChanges},
 	{path: "delete", template: "kv_delete", view: askDeleteKey, change: deleteKey},
 	{path: "clear", template: "kv_delete", view: askDeleteFolder, change: deleteFolder},
 	{path: "move", template: "kv_move", view: askMoveFolder, change: moveFolder},
@@ -30,6 +32,7 @@ const (
 	kvEdit     = "edit"
 	kvCreate   = "create"
 	kvDownload = "download"
+	kvHistory  = "history"
 )
 
 // kvPage returns the page for an address below kv/.

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -24,11 +25,19 @@ type editView struct {
 	Hex    bool // the text is hexadecimal numbers
 	CRLF   bool // the lines end as on Windows; browsers send that for all texts
 	Max    string
+	Minify string // the value is JSON in one line, and is edited indented: "line" with an end of line, else "bare"
+	Base   string // the value that the user has begun with, in base64, for a merge
 
-	Fault  *fault // the value that was sent is not saved because of it
-	Theirs bool   // the key has changed since the user began to edit
-	Diff   []diffRow
+	Written *wire.KeyVersion // the last write; nil: it is not remembered
+
+	Fault  *fault    // the value that was sent is not saved because of it
+	Theirs bool      // the key has changed since the user began to edit
+	Diff   []diffRow // from their value to that of the user
+	Merge  *merge    // nil: the changes of both do not fit together
 }
+
+// merge has the changes of two users to the same value, which fit together.
+type merge struct{ Theirs, Mine []diffRow }
 
 // editKey shows the form for a key. After a save that was refused, it has what the user has typed.
 func editKey(r *pageRequest) (any, error) {
@@ -41,7 +50,9 @@ func editKey(r *pageRequest) (any, error) {
 	if e == nil && r.http.Method != http.MethodPost {
 		return nil, r.noKey(name)
 	}
-	return r.editForm(name, e), nil
+	view := r.editForm(name, e)
+	view.Written = lastWrite(r.versions(name))
+	return view, nil
 }
 
 func (r *pageRequest) editForm(name string, e *wire.DirEntry) editView {
@@ -51,13 +62,26 @@ func (r *pageRequest) editForm(name string, e *wire.DirEntry) editView {
 		stored, view.Index, view.Flags = e.Value, e.ModifyIndex, strconv.FormatUint(e.Flags, 10)
 	}
 	view.Hex, view.CRLF = !editable(stored), bytes.Contains(stored, []byte("\r\n"))
-	if view.Text = string(stored); view.Hex {
-		view.Text = hexLines(stored)
+	view.Text, view.Base = string(readable(stored)), base64.StdEncoding.EncodeToString(stored)
+	switch {
+	case view.Hex:
+		view.Text, view.Base = hexLines(stored), ""
+	case !isMinified(stored):
+	case bytes.HasSuffix(stored, []byte("\n")):
+		view.Minify = "line"
+	default:
+		view.Minify = "bare"
 	}
-	if r.http.Method != http.MethodPost {
-		return view
+	if r.http.Method == http.MethodPost {
+		r.retypeKey(&view, stored)
 	}
+	return view
+}
+
+// retypeKey puts what the user has sent into the form, and finds out what is wrong with it.
+func (r *pageRequest) retypeKey(view *editView, stored []byte) {
 	now := view.Index
+	view.Minify, view.Base = r.Typed("minify", ""), r.Typed("base", "")
 	view.Index = r.typedIndex() // if the key has changed since, saving it is a conflict
 	mine, err := r.typedValue()
 	view.Hex, view.CRLF = r.http.PostFormValue("hex") != "" || !editable(mine), r.http.PostFormValue("crlf") != ""
@@ -65,18 +89,37 @@ func (r *pageRequest) editForm(name string, e *wire.DirEntry) editView {
 	switch {
 	case err != nil:
 		view.Text = r.Typed("value", "")
-		return view
+		return
 	case view.Hex:
 		view.Text = hexLines(mine)
+	case view.Minify != "":
+		view.Text = string(readable(mine))
 	default:
 		view.Text = string(mine)
 	}
-	if r.problem != nil && r.problem.Status == http.StatusConflict && view.Index != now {
-		view.Theirs, view.Index, view.Diff = true, now, diffRows(stored, mine)
-		return view
+	if r.problem != nil && r.problem.Status == http.StatusConflict && (view.Index != now || r.Typed("merge", "") != "") {
+		view.Theirs, view.Index, view.Diff = true, now, compare(stored, mine)
+		if merged := r.merged(view.Name, mine, stored); merged != nil && view.Entry != nil {
+			view.Merge = &merge{Theirs: compare(r.typedBase(), stored), Mine: compare(stored, merged)}
+			r.problem.Remedy = "You have changed different lines, so both changes can be kept."
+		}
+		return
 	}
-	view.Fault = findFault(expectedFormat(name, stored, mine), mine)
-	return view
+	view.Fault = findFault(expectedFormat(view.Name, stored, mine), mine)
+}
+
+// typedBase returns the value that the user has begun with. It is empty if the form does not have it.
+func (r *pageRequest) typedBase() []byte {
+	base, _ := base64.StdEncoding.DecodeString(r.http.PostFormValue("base")) // a damaged one matches neither value
+	return base
+}
+
+// merged returns the value with the changes of the user and of another client, or nil.
+func (r *pageRequest) merged(name string, mine, theirs []byte) []byte {
+	if base := r.typedBase(); len(base) > 0 {
+		return mergeValues(name, base, mine, theirs)
+	}
+	return nil
 }
 
 // newKey shows the form for a key in a folder.
@@ -138,6 +181,14 @@ func (r *pageRequest) save(name string, before []byte, index uint64) (string, er
 	if err != nil {
 		return "", err
 	}
+	if r.http.PostFormValue("merge") != "" {
+		if value = r.merged(name, value, before); value == nil {
+			return "", &Problem{
+				Status: http.StatusConflict, Title: "The changes no longer fit together", Text: "Both are about the same lines now. Nothing of yours was saved yet.",
+				Remedy: "Save yours over the other one, also after changes, or keep the other one.",
+			}
+		}
+	}
 	flags, err := flagsOf(r)
 	if err != nil {
 		return "", err
@@ -172,6 +223,9 @@ func (r *pageRequest) typedValue() ([]byte, error) {
 	}
 	if r.http.PostFormValue("crlf") == "" {
 		text = strings.ReplaceAll(text, "\r\n", "\n")
+	}
+	if how := r.http.PostFormValue("minify"); how != "" {
+		return minified([]byte(text), how == "line"), nil
 	}
 	return []byte(text), nil
 }

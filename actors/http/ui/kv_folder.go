@@ -172,10 +172,14 @@ func (r *pageRequest) preview(rows []kvRow) error {
 	})
 }
 
-// beginning returns the first line of a value, shortened. It is empty if the value is not text.
+// beginning returns the first line of a value, shortened; the lines of JSON count as one. It is empty if the value is not text.
 func beginning(e *wire.DirEntry) string {
 	if !isText(e.Value) {
 		return ""
 	}
-	return firstLine(strings.ToValidUTF8(string(e.Value[:min(len(e.Value), 1<<10)]), ""))
+	text := strings.TrimSpace(strings.ToValidUTF8(string(e.Value[:min(len(e.Value), 1<<10)]), ""))
+	if strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") || strings.HasPrefix(text, "---") {
+		text = strings.Join(strings.Fields(text), " ")
+	}
+	return firstLine(text)
 }

@@ -3,7 +3,6 @@ package ui
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,6 +21,9 @@ type keyView struct {
 	Tidied bool   // the best way is not how the value is stored
 	Cut    bool   // the dump has only the first bytes
 	Holder *wire.Session
+
+	Versions int              // how many the server knows
+	Written  *wire.KeyVersion // nil: the last write is not remembered
 }
 
 // maxDump is how many bytes of a value a page shows as hexadecimal numbers, unless the user asks for all.
@@ -35,15 +37,13 @@ func readKey(r *pageRequest) (any, error) {
 	}
 	view := keyView{DirEntry: e, Format: formatOf(e.Value), As: r.Param("as")}
 	view.Text = string(e.Value)
-	if view.Format == formatJSON {
-		var tidy bytes.Buffer
-		if json.Indent(&tidy, bytes.TrimSpace(e.Value), "", "  ") == nil && !bytes.Equal(tidy.Bytes(), bytes.TrimSpace(e.Value)) {
-			view.Tidied = true
-			if view.As == "" {
-				view.Text = tidy.String()
-			}
+	if tidy := indented(e.Value); tidy != nil && !bytes.Equal(tidy, bytes.TrimSpace(e.Value)) {
+		if view.Tidied = true; view.As == "" {
+			view.Text = string(tidy)
 		}
 	}
+	versions := r.versions(e.Key)
+	view.Versions, view.Written = len(versions), lastWrite(versions)
 	if view.Format == formatBinary || view.As == "hex" {
 		some := e.Value
 		if len(some) > maxDump && r.Param("all") == "" {
@@ -81,6 +81,9 @@ func (r *pageRequest) noKey(name string) error {
 	p := &Problem{
 		Status: http.StatusNotFound, Title: "There is no key " + visibleName(name),
 		Text: "It was deleted, or it never was there, or you may not read it.", Remedy: "The page shows the key as soon as it exists.",
+	}
+	if w := lastWrite(r.versions(name)); w != nil && w.Deleted {
+		p.Text, p.Next = "It was deleted "+ago(w.Time)+".", &menuEntry{Name: "See its history, or restore it", Link: r.Key(name, kvHistory)}
 	}
 	if strings.ContainsRune(name, '\ufffd') {
 		p.Remedy = "If the name has bytes that are not UTF-8, lists show each of them as \ufffd. Such a key can be read on the command line:"

@@ -60,11 +60,12 @@ func (r *pageRequest) rightsForm(policies, roles []wire.ACLLink, ids *wire.ACLId
 	return f, nil
 }
 
+// chosen reports whether a policy or a role is chosen. The address may name one: ?policy=ID.
 func (r *pageRequest) chosen(field, id string, links []wire.ACLLink) bool {
 	if r.http.Method == http.MethodPost {
 		return slices.Contains(r.http.PostForm[field], id)
 	}
-	return slices.ContainsFunc(links, func(l wire.ACLLink) bool { return l.ID == id })
+	return r.Param(field) == id || slices.ContainsFunc(links, func(l wire.ACLLink) bool { return l.ID == id })
 }
 
 // identityTexts returns identities as the flags of consul acl token create have them: web:dc1,dc2 and alder:dc1.

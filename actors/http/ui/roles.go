@@ -102,7 +102,7 @@ func saveRole(r *pageRequest) (string, error) {
 		}
 	}
 	saved := new(wire.ACLRole)
-	if err := r.write(http.MethodPut, saved, role, path, name); err != nil {
+	if err := r.withGrants(role.Name, &role.Policies, func() error { return r.write(http.MethodPut, saved, role, path, name) }); err != nil {
 		return "", refused(err, "The role was not saved")
 	}
 	r.done("Saved the role " + saved.Name)

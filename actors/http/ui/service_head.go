@@ -24,7 +24,7 @@ func (h serviceHead) Share() share { return shareOf(h.Instances) }
 
 // servicePages are the pages of a service, with the addresses that they have in Consul.
 var servicePages = []struct{ path, name string }{
-	{"instances", "Instances"}, {"topology", "Connections"}, {"routing", "Routing"}, {"intentions", "Intentions"}, {"tags", "Metadata"},
+	{"instances", "Instances"}, {"history", "Last hour"}, {"topology", "Connections"}, {"routing", "Routing"}, {"intentions", "Intentions"}, {"tags", "Metadata"},
 }
 
 // ServicePages returns the choices above the pages of a service.

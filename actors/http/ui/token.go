@@ -100,7 +100,7 @@ func saveToken(r *pageRequest) (string, error) {
 		t.Local = was.Local
 	}
 	saved := new(wire.ACLToken)
-	if err := r.write(http.MethodPut, saved, t, path, name); err != nil {
+	if err := r.withGrants(t.Description, &t.Policies, func() error { return r.write(http.MethodPut, saved, t, path, name) }); err != nil {
 		return "", refused(err, "The token was not saved")
 	}
 	if name != "" {

@@ -17,7 +17,7 @@ type typedField struct {
 }
 
 // unseen are the fields that are not typed. Those of tokens and policies are choices, whose values are IDs.
-var unseen = []string{"index", "count", "seen", "hex", "crlf", "anyway", "move", "enable", "policy", "role", "local", "type", "locality", "action"}
+var unseen = []string{"index", "count", "seen", "hex", "crlf", "anyway", "base", "merge", "minify", "version", "access", "resource", "move", "enable", "policy", "role", "local", "type", "locality", "action"}
 
 // retype shows what the user has typed in a form of all its fields, if the page of the form cannot be shown. The form has the
 // same address and fields, and can be sent again.

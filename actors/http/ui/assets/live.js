@@ -251,15 +251,6 @@
     clearTimeout(typing);
     search(event.target);
   });
-  // "/" goes to the search.
-  document.addEventListener('keydown', (event) => {
-    if (event.key !== '/' || event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, select')) return;
-    const field = document.querySelector('main input[type=search]');
-    if (!field) return;
-    event.preventDefault();
-    field.focus();
-    field.select();
-  });
 
   // The pointer shows the whole text of a cell that is cut off.
   document.addEventListener('pointerover', (event) => {

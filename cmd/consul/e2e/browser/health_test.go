@@ -183,7 +183,7 @@ func confirmationStays(b *tab) {
 
 func searchInLog(b *tab) {
 	b.visit("dc1/agent/log")
-	b.do(press("/"))
+	b.do(press("/"), press("/"))
 	b.has("the focus", `document.activeElement.type`, "search")
 }
 

@@ -72,7 +72,7 @@ func TestKeys(t *testing.T) {
 	}
 
 	b.visit("dc1/kv/app/")
-	b.do(chromedp.Click(chromedp.Search(`//a[.="Rename or copy"]`)))
+	b.do(chromedp.Click(chromedp.CSS(".dropdown summary")), chromedp.Click(chromedp.Search(`//a[.="Rename or copy"]`)))
 	b.shows("app/ with 3 keys")
 	b.do(chromedp.Clear(chromedp.CSS("#name")), chromedp.SendKeys(chromedp.CSS("#name"), "web"), chromedp.Click(chromedp.CSS("button[name=move]")))
 	b.shows("Renamed app/ to web/ with 3 keys")

@@ -139,7 +139,7 @@ func TestKeyboard(t *testing.T) {
 	register(t, a, "web", api.HealthPassing, "all is fine")
 	b := open(t, a)
 	b.visit("dc1/services")
-	b.do(press("/"), chromedp.KeyEvent("web"))
+	b.do(press("/"), press("/"), chromedp.KeyEvent("web")) // the first one opens the search over everything
 	b.hides("consul\n")
 	b.tabTo(`a[href*="/services/web/instances"]`)
 	b.do(chromedp.KeyEvent("\r"))

@@ -1,0 +1,39 @@
+package ui
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func TestTokenInOneForm(t *testing.T) {
+	api, sent := withAccess(cluster("web"), "web"), ""
+	api.answers["/v1/acl/policies"] = []*wire.ACLPolicyStub{{ID: "p", Name: "team-search"}}
+	api.answers["/v1/acl/policy"], api.answers["/v1/acl/token"] = &wire.ACLPolicy{ID: "new"}, &wire.ACLToken{AccessorID: "t"}
+	h := handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPut || r.Method == http.MethodDelete {
+			sent += r.Method + " " + r.URL.Path + " " + string(body) + "\n"
+		}
+		api.ServeHTTP(w, r)
+	}))
+	const form = "/ui/dc1/acls/tokens/create"
+	shows(t, get(h, form+"?policy=p&keys=a/").Body.String(), "the form for a policy and a folder", `name="object" value="a/"|value="p" checked`)
+	typed := url.Values{
+		"description": {"Team Search!"}, "access": {"write", "read", "deny"}, "resource": {"key_prefix", "service", "key"},
+		"object": {"/config/prod/search", `a"b`, " "}, "rules": {`operator = "read"`},
+	}
+	post(h, form, typed)
+	shows(t, sent, "a token with new rights", `PUT /v1/acl/policy |"team-search-2"|"operator = \"read\"\nkey_prefix \"config/prod/search/\" { policy = \"write\" }\n`+
+		`service \"a\\\"b\" { policy = \"read\" }\n"|PUT /v1/acl/token |"Policies":[{"ID":"new"`)
+	if strings.Contains(sent, "DELETE") {
+		t.Errorf("the policy is deleted: %s", sent)
+	}
+
+	api.answers["/v1/acl/token"] = "400 no such time"
+	shows(t, post(h, form, typed).Body.String(), "a token that is refused", `The token was not saved|value="/config/prod/search"|<details open>|value="read" selected`)
+	shows(t, sent, "its policy", `DELETE /v1/acl/policy/new`)
+}

@@ -1,0 +1,170 @@
+package ui
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// hour is the health of a service or an instance in the last hour. The template of the same name draws it.
+type hour struct {
+	wire.HealthHour
+	start time.Time
+	link  func(from, to time.Time) string // the address of the changes in a time; nil: the picture has no links
+}
+
+// period is a run of minutes with the same state.
+type period struct {
+	Class       string // a letter of wire.HealthHour.Minutes
+	X, Width    int    // in minutes
+	Y           int    // of its top, from 0 to 6: the worse, the higher, so that colour is not the only sign
+	Title, Link string
+}
+
+// minuteLooks say how the states of minutes look, and what they are called for a service and for an instance.
+var minuteLooks = map[byte]struct {
+	height            int
+	service, instance string
+}{
+	wire.MinutePassing: {2, "healthy", "passing"}, wire.MinuteWarning: {4, "impaired", "warning"}, wire.MinuteCritical: {6, "down", "critical"},
+}
+
+func (h hour) word(letter byte) string {
+	if h.ServiceID == "" {
+		return minuteLooks[letter].service
+	}
+	return minuteLooks[letter].instance
+}
+
+// Linked reports that the picture has links.
+func (h hour) Linked() bool { return h.link != nil }
+
+// Periods returns the parts of the picture. Minutes that are unknown, or without instances, have none.
+func (h hour) Periods() (all []period) {
+	for rest := h.Minutes; rest != ""; {
+		letter, x := rest[0], len(h.Minutes)-len(rest)
+		rest = strings.TrimLeft(rest, rest[:1])
+		look, drawn := minuteLooks[letter]
+		if !drawn {
+			continue
+		}
+		p := period{Class: string(letter), X: x, Width: len(h.Minutes) - len(rest) - x, Y: 6 - look.height}
+		if from := h.start.Add(time.Duration(x) * time.Minute); h.link != nil && letter != wire.MinutePassing {
+			to := from.Add(time.Duration(p.Width) * time.Minute)
+			p.Title, p.Link = fmt.Sprintf("%s, %s to %s UTC", h.word(letter), from.Format("15:04"), to.Format("15:04")), h.link(from, to)
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// Summary says in words what the picture shows.
+func (h hour) Summary() string {
+	var parts []string
+	for _, letter := range []byte{wire.MinuteCritical, wire.MinuteWarning} {
+		if n := strings.Count(h.Minutes, string(letter)); n > 0 {
+			parts = append(parts, h.word(letter)+" in "+count(n, "minute"))
+		}
+	}
+	if len(parts) == 0 && !strings.Contains(h.Minutes, string(wire.MinutePassing)) {
+		return "not registered"
+	} else if len(parts) == 0 {
+		return "always " + h.word(wire.MinutePassing)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// hours has the last hour of all services.
+type hours struct {
+	wire.HealthHistory
+	changed map[string]string // the minutes, by service
+}
+
+// Hours returns the last hour of all services, for their list. It is nil if the servers do not know it. The page is made again when
+// the health changes, so this read is not repeated for live updates.
+func (r *pageRequest) Hours() *hours {
+	h := &hours{changed: map[string]string{}}
+	got, err := r.call(r.http.Context(), http.MethodGet, address("/v1/health/history", "", r.query([]string{"stale", ""})), nil)
+	if err != nil || got.decode(&h.HealthHistory) != nil {
+		return nil
+	}
+	for _, s := range h.Services {
+		h.changed[s.Service] = s.Minutes
+	}
+	return h
+}
+
+// Of returns the hour of a service, given its instances now.
+func (h *hours) Of(service string, now share) hour {
+	minutes, ok := h.changed[service]
+	if status := now.Status(); !ok {
+		if now.Good() == 0 { // for clients, it is down in a maintenance, too
+			status = wire.HealthCritical
+		}
+		minutes = strings.Repeat(string(wire.MinuteUnknown), h.Unknown) + strings.Repeat(status[:1], wire.HourMinutes-h.Unknown)
+	}
+	return hour{HealthHour: wire.HealthHour{Service: service, Minutes: minutes}, start: h.Start}
+}
+
+// hourView is the last hour of a service.
+type hourView struct {
+	Head      serviceHead
+	Marks     []string  // the times below the pictures
+	Since     time.Time // the server does not know what was before; zero: it knows the whole hour
+	Service   hour
+	Instances []hour // that have changed
+	Changes   []wire.InstanceChange
+	More      more
+	Chosen    bool // the user has chosen a period
+}
+
+func lastHour(r *pageRequest) (any, error) {
+	head, err := r.serviceHead()
+	if err != nil {
+		return nil, err
+	}
+	var h wire.HealthHistory
+	if err := r.read(&h, "/v1/health/history", "", "service", head.Name); err != nil {
+		return nil, withoutHistory(err)
+	}
+	view := hourView{Head: head, Service: r.linkedHour(h.Services[0], h.Start), Chosen: r.Param("from") != ""}
+	for minute := 0; minute <= wire.HourMinutes; minute += 15 {
+		view.Marks = append(view.Marks, h.Start.Add(time.Duration(minute)*time.Minute).Format("15:04"))
+	}
+	if h.Unknown > 0 {
+		view.Since = h.Start.Add(time.Duration(h.Unknown) * time.Minute)
+	}
+	for _, instance := range h.Instances[:min(len(h.Instances), maxShown)] {
+		view.Instances = append(view.Instances, r.linkedHour(instance, h.Start))
+	}
+	slices.SortFunc(view.Instances, func(a, b hour) int { return strings.Compare(a.ServiceID+" "+a.Node, b.ServiceID+" "+b.Node) })
+	if view.Chosen {
+		h.Changes = slices.DeleteFunc(h.Changes, func(c wire.InstanceChange) bool { return !r.choseChange(c) })
+	}
+	view.Changes, view.More = cut(r, h.Changes)
+	return view, nil
+}
+
+// linkedHour returns an hour whose periods lead to their changes.
+func (r *pageRequest) linkedHour(h wire.HealthHour, start time.Time) hour {
+	return hour{h, start, func(from, to time.Time) string {
+		query := url.Values{"from": {strconv.FormatInt(from.Unix(), 10)}, "to": {strconv.FormatInt(to.Unix(), 10)}}
+		if h.ServiceID != "" {
+			query.Set("instance", h.Node+"/"+h.ServiceID)
+		}
+		return "?" + query.Encode() + "#changes"
+	}}
+}
+
+// choseChange reports whether a change is in the period that the address names.
+func (r *pageRequest) choseChange(c wire.InstanceChange) bool {
+	from, _ := strconv.ParseInt(r.Param("from"), 10, 64) // a period that cannot be read has no changes
+	to, _ := strconv.ParseInt(r.Param("to"), 10, 64)
+	return from <= c.Time.Unix() && c.Time.Unix() < to && (r.Param("instance") == "" || r.Param("instance") == c.Node+"/"+c.ServiceID)
+}

@@ -1,0 +1,129 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const historyPath = "/v1/kv-history"
+
+// versions returns the versions of a key without their values, the newest first. It returns none if the servers keep none.
+func (r *pageRequest) versions(name string) (all []wire.KeyVersion) {
+	if r.read(&all, historyPath, "", "key", name) != nil {
+		return nil
+	}
+	return all
+}
+
+// lastWrite returns the write that has made the newest of some versions, or nil if it is not remembered.
+func lastWrite(versions []wire.KeyVersion) *wire.KeyVersion {
+	if len(versions) == 0 || versions[0].Time.IsZero() {
+		return nil
+	}
+	return &versions[0]
+}
+
+// historyView has the versions of a key, and what the chosen one has changed.
+type historyView struct {
+	Name     string
+	Versions []wire.KeyVersion // the newest first
+	Values   bool              // the user may see earlier values
+	Index    uint64            // ModifyIndex of the key now; 0: it is deleted
+
+	Chosen  *wire.KeyVersion
+	Before  *wire.KeyVersion // the version that it has replaced; nil: there was none, or it is not known
+	Changed []diffRow        // from Before to Chosen
+	Restore *wire.KeyVersion // Chosen, or Before if Chosen is the present one; nil: there is nothing to restore
+	Undoes  []diffRow        // from the present version to Chosen
+}
+
+func keyHistory(r *pageRequest) (any, error) {
+	_, name := kvTarget(r.http)
+	view := historyView{Name: name, Values: true}
+	err := r.read(&view.Versions, historyPath, "", "key", name, "values", "")
+	if err != nil && lacks.MatchString(err.Error()) {
+		view.Values, err = false, r.read(&view.Versions, historyPath, "", "key", name)
+	}
+	switch {
+	case err != nil:
+		return nil, withoutHistory(err)
+	case len(view.Versions) == 0:
+		return nil, r.noKey(name)
+	}
+	all := view.Versions
+	at := max(slices.IndexFunc(all, func(v wire.KeyVersion) bool { return version(v.Index) == r.Param("version") }), 0)
+	if view.Chosen = &all[at]; !view.Values {
+		return view, nil
+	}
+	if at+1 < len(all) && !view.Chosen.Created {
+		view.Before = &all[at+1]
+		view.Changed = compare(view.Before.Value, view.Chosen.Value)
+	} else if view.Chosen.Created {
+		view.Changed = compare(nil, view.Chosen.Value)
+	}
+	if view.Restore = view.Before; at > 0 {
+		view.Restore, view.Undoes = view.Chosen, compare(all[0].Value, view.Chosen.Value)
+	}
+	if view.Restore != nil && view.Restore.Deleted {
+		view.Restore = nil
+	}
+	e, err := r.entry(name) // a lock changes the index without making a version
+	if e != nil {
+		view.Index = e.ModifyIndex
+	}
+	if (e == nil) != all[0].Deleted || e != nil && string(e.Value) != string(all[0].Value) {
+		view.Index = all[0].Index // it has changed between the two reads
+	}
+	return view, err
+}
+
+// withoutHistory explains the error of servers that keep no history.
+func withoutHistory(err error) error {
+	if serversLack(err) {
+		return &Problem{Status: http.StatusNotImplemented, Title: "The servers keep no history", Text: "They are Consul's, or of an earlier release."}
+	}
+	return err
+}
+
+// restoreKey saves an earlier version as a new one, if the key is still as the user has seen it.
+func restoreKey(r *pageRequest) (string, error) {
+	_, name := kvTarget(r.http)
+	var all []wire.KeyVersion
+	if err := r.read(&all, historyPath, "", "key", name, "values", "", "stale", ""); err != nil { // from the server that has shown it
+		return "", withoutHistory(err)
+	}
+	at := slices.IndexFunc(all, func(v wire.KeyVersion) bool { return version(v.Index) == r.http.PostFormValue("version") && !v.Deleted })
+	if at < 0 {
+		return "", &Problem{Status: http.StatusConflict, Title: "This version is no longer kept", Text: "Newer changes have taken its place. Nothing was changed."}
+	}
+	_, err := r.transact([]keyOp{{Verb: wire.KVCAS, Key: name, Value: all[at].Value, Flags: all[at].Flags, Index: r.typedIndex()}})
+	var old *outdated
+	if errors.As(err, &old) {
+		return "", changedMeanwhile(name)
+	} else if err != nil {
+		return "", err
+	}
+	r.done(fmt.Sprintf("Restored %s as it was at index %d", visibleName(name), all[at].Index))
+	return r.Key(name, kvRead), nil
+}
+
+// changesView has the last change of each key below a folder, also of the deleted ones.
+type changesView struct {
+	Name string
+	List []wire.KeyVersion
+}
+
+func folderChanges(r *pageRequest) (any, error) {
+	_, name := kvTarget(r.http)
+	view := changesView{Name: name}
+	return view, withoutHistory(r.read(&view.List, historyPath, "", "key", name, "recurse", ""))
+}
+
+// Version returns the address of a version of a key.
+func (r *pageRequest) Version(v wire.KeyVersion) string {
+	return r.Key(v.Key, kvHistory) + "&version=" + version(v.Index)
+}

@@ -1,0 +1,154 @@
+package ui
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// upkeep is the maintenance of a node or of an instance, or the lack of one.
+type upkeep struct {
+	Node, Service, ID string            // the last two are empty for a node
+	Link              string            // of the page that changes it
+	Check             *wire.HealthCheck // nil: it is in use
+	wire.MaintenanceTerms
+}
+
+// Maintenance returns the maintenance of an instance with these checks, or that of the node if service and id are empty.
+func (r *pageRequest) Maintenance(node, service, id string, checks wire.HealthChecks) upkeep {
+	u := upkeep{Node: node, Service: service, ID: id, Link: r.Link("nodes", node, "maintenance")}
+	if id != "" {
+		u.Link = r.Link("services", service, "instances", node, id, "maintenance")
+	}
+	if i := slices.IndexFunc(checks, func(c *wire.HealthCheck) bool { return c.MarksMaintenance() && c.ServiceID == id }); i >= 0 {
+		u.Check, u.MaintenanceTerms = checks[i], wire.ParseMaintenanceTerms(checks[i].Output)
+	}
+	return u
+}
+
+// MayMaintain reports whether the user may begin and end a maintenance.
+func (f *frame) MayMaintain(u upkeep) bool {
+	if u.ID == "" {
+		return f.May("node", "write", u.Node)
+	}
+	return u.ID != wire.ConsulServiceID && f.May("service", "write", u.Service)
+}
+
+// Name returns the name of the node or the instance.
+func (u upkeep) Name() string { return cmp.Or(u.ID, u.Node) }
+
+// Back returns the address of the page of the node or the instance.
+func (u upkeep) Back() string { return strings.TrimSuffix(u.Link, "/maintenance") }
+
+// Reason returns the reason. It is empty if the check has the text for a maintenance without one.
+func (u upkeep) Reason() string {
+	if u.Check == nil || u.Check.Notes == wire.MaintenanceCheck(u.ID, "").Notes {
+		return ""
+	}
+	return u.Check.Notes
+}
+
+// Ends says when the maintenance ends, such as "in 2 hours".
+func (u upkeep) Ends() string { return within(&u.End) }
+
+// Waits reports that the agent of the node does not know of the maintenance yet.
+func (u upkeep) Waits() bool { return u.Check.Type == wire.MaintenanceOrderType }
+
+// maintenanceView is the form that begins or changes a maintenance.
+type maintenanceView struct {
+	upkeep
+	Last []string // the services that would have no usable instance left
+}
+
+// Subject returns what the form is about.
+func (v maintenanceView) Subject() upkeep { return v.upkeep }
+
+// maintenanceEnds are the durations to choose from.
+var maintenanceEnds = []struct{ Value, Name string }{
+	{"", "when it is ended by hand"}, {"15m", "in 15 minutes"}, {"1h", "in 1 hour"}, {"2h", "in 2 hours"}, {"4h", "in 4 hours"},
+	{"12h", "in 12 hours"}, {"24h", "in 1 day"}, {"72h", "in 3 days"}, {"168h", "in 7 days"},
+}
+
+// Choices returns the ends to choose from. The first one leaves the end as it is.
+func (v maintenanceView) Choices() []struct{ Value, Name string } {
+	if v.End.IsZero() {
+		return maintenanceEnds
+	}
+	return slices.Insert(slices.Clone(maintenanceEnds), 0, struct{ Value, Name string }{time.Until(v.End).Round(time.Second).String(), v.Ends() + ", as before"})
+}
+
+// maintained returns the node and the ID of the instance that the address names.
+func (r *pageRequest) maintained() (node, id string) {
+	return cmp.Or(r.Part("node"), r.Part("name")), r.Part("id")
+}
+
+func maintenancePage(r *pageRequest) (any, error) {
+	name, id := r.maintained()
+	var node wire.NodeInfo
+	if err := r.read(&node, "/v1/internal/ui/node/", name); err != nil {
+		return nil, err
+	}
+	service, affected := "", map[string]bool{}
+	var view maintenanceView
+	for _, s := range node.Services {
+		if s.ID == id {
+			service = s.Service
+		}
+		if (id == "" || s.ID == id) && s.Kind != wire.ServiceKindConnectProxy && !affected[s.Service] && len(affected) < maxAffected {
+			if affected[s.Service] = true; r.isLastUsable(s.Service, node.Node, id) {
+				view.Last = append(view.Last, s.Service)
+			}
+		}
+	}
+	if id != "" && service == "" {
+		return nil, &Problem{Status: http.StatusNotFound, Title: name + " has no instance " + id, Text: "It was removed, or you may not read it."}
+	}
+	view.upkeep = r.Maintenance(name, service, id, node.Checks)
+	return view, nil
+}
+
+// maxAffected is of how many services of a node the form looks for other instances.
+const maxAffected = 32
+
+// isLastUsable reports that clients get instances of a service, and only those on a node, or only the one with an ID there.
+func (r *pageRequest) isLastUsable(service, node, id string) bool {
+	var usable []*wire.CheckServiceNode
+	err := r.read(&usable, "/v1/health/service/", service, "not-critical", "")
+	return err == nil && len(usable) > 0 &&
+		!slices.ContainsFunc(usable, func(n *wire.CheckServiceNode) bool { return n.Node.Node != node || id != "" && n.Service.ID != id })
+}
+
+// changeMaintenance begins or ends a maintenance. If the servers cannot do that, the agent that shows the page can still do it for its
+// own node.
+func changeMaintenance(r *pageRequest) (string, error) {
+	node, id := r.maintained()
+	form := r.http.PostForm
+	enable, text := "true", " is in maintenance."
+	if form.Get("enable") != "true" {
+		enable, text = "false", " is in use again."
+	}
+	params := []string{"enable", enable, "reason", strings.TrimSpace(form.Get("reason"))}
+	err := r.write(http.MethodPut, nil, nil, "/v1/catalog/maintenance/", node, append(params, "service", id, "duration", form.Get("duration"))...)
+	if err != nil && (serversLack(err) || r.leader == leaderLost) && form.Get("duration") == "" && r.isHere(node) {
+		path := "/v1/agent/maintenance"
+		if id != "" {
+			path = "/v1/agent/service/maintenance/"
+		}
+		err = r.write(http.MethodPut, nil, nil, path, id, params...)
+	}
+	switch {
+	case serversLack(err):
+		return "", &Problem{
+			Status: http.StatusNotImplemented, Title: "The servers cannot do this", Text: "Their leader is Consul's, or of an earlier release. Nothing was changed.",
+			Remedy: "Choose no end in the interface of the agent on " + node + ", or see there:", Code: "consul maint -help",
+		}
+	case err != nil:
+		return "", refused(err, "The maintenance was not changed")
+	}
+	r.done(cmp.Or(id, node) + text)
+	return r.Maintenance(node, r.Part("name"), id, nil).Back(), nil
+}

@@ -1,0 +1,145 @@
+package ui
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const (
+	// fewFound is how many matches of each kind the search shows, unless the user asks for one kind.
+	fewFound = 5
+	// maxSearchText is how many bytes of a text the API searches for.
+	maxSearchText = 256
+)
+
+// searchView is what a search over everything has found. assets/search.js shows the same groups in a box over any page.
+type searchView struct {
+	Text    string
+	Groups  []foundGroup // the one with the best match first
+	Failure string       // why only pages were searched
+}
+
+// foundGroup has the best matches of a kind.
+type foundGroup struct {
+	Title      string
+	List       []foundThing
+	Count      int
+	All        string // the address of all matches; empty: the list has them
+	Incomplete bool
+	rank       int
+}
+
+// foundThing is a match with the address of its page.
+type foundThing struct{ Name, Detail, Link string }
+
+var kindTitles = map[wire.SearchKind]string{
+	wire.SearchServices: "Services", wire.SearchNodes: "Nodes", wire.SearchKeys: "Keys", wire.SearchInstances: "Instances",
+	wire.SearchConfigEntries: "Config entries", wire.SearchTokens: "Tokens", wire.SearchPolicies: "Policies", wire.SearchRoles: "Roles",
+}
+
+func searchAll(r *pageRequest) (any, error) {
+	text, kind, limit := r.Param("filter"), wire.SearchKind(r.Param("kind")), fewFound
+	view := searchView{Text: strings.ToValidUTF8(text[:min(len(text), maxSearchText)], "")}
+	if kind != "" {
+		limit = maxShown
+	}
+	var groups []wire.SearchGroup
+	if view.Text != "" {
+		switch err := r.read(&groups, "/v1/internal/ui/search", "", "text", view.Text, "limit", strconv.Itoa(limit)); {
+		case serversLack(err):
+			view.Failure = "The servers cannot search: they are Consul's, or of an earlier release. Each list has a search of its own."
+		case err != nil:
+			return nil, err
+		}
+		r.reads[len(r.reads)-1].index = 0 // each write would repeat the search
+	}
+	for _, g := range groups {
+		if kind == "" || kind == g.Kind {
+			view.Groups = append(view.Groups, r.foundGroup(g, kind == ""))
+		}
+	}
+	if pages := r.foundPages(groups); len(pages.List) > 0 && kind == "" {
+		view.Groups = append(view.Groups, pages)
+	}
+	slices.SortStableFunc(view.Groups, func(a, b foundGroup) int { return cmp.Compare(a.rank, b.rank) })
+	return view, nil
+}
+
+// serversLack reports that the servers do not have a method of this release.
+func serversLack(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "rpc: can't find")
+}
+
+func (r *pageRequest) foundGroup(g wire.SearchGroup, offerAll bool) foundGroup {
+	shown := foundGroup{Title: kindTitles[g.Kind], Count: g.Count, Incomplete: g.Incomplete, rank: maxShown}
+	for _, m := range g.Matches {
+		shown.rank = min(shown.rank, m.Rank)
+		shown.List = append(shown.List, r.foundThing(g.Kind, m))
+	}
+	if offerAll && g.Count > len(g.Matches) {
+		shown.All = r.Link("search") + "?" + url.Values{"filter": {r.Param("filter")}, "kind": {string(g.Kind)}}.Encode()
+	}
+	return shown
+}
+
+func (r *pageRequest) foundThing(kind wire.SearchKind, m wire.SearchMatch) foundThing {
+	thing, id := foundThing{Name: m.Name, Detail: firstLine(m.Detail)}, m.Path[0]
+	switch kind {
+	case wire.SearchServices:
+		thing.Link = r.Link("services", id, "instances")
+	case wire.SearchNodes:
+		thing.Link = r.Link("nodes", id)
+	case wire.SearchKeys:
+		if thing.Name, thing.Link = visibleName(id), r.Key(id, kvRead); strings.HasSuffix(id, "/") {
+			thing.Link = r.Key(id, kvList)
+		}
+	case wire.SearchInstances:
+		node := m.Path[1]
+		if thing.Link = r.Link("services", id, "instances", node, m.Path[2]); m.Detail == "" || m.Detail == node {
+			thing.Detail = "on " + node
+		} else {
+			thing.Detail = "on " + node + " · " + thing.Detail
+		}
+	case wire.SearchConfigEntries:
+		thing.Detail, thing.Link = id, r.Link("config", id, m.Path[1])
+	case wire.SearchTokens:
+		thing.Link = r.Link("acls", "tokens", id)
+	case wire.SearchPolicies:
+		thing.Link = r.Link("acls", "policies", id)
+	case wire.SearchRoles:
+		thing.Link = r.Link("acls", "roles", id)
+	}
+	return thing
+}
+
+// foundPages returns the pages whose names match. The pages of a service are among them if it is the only one that was found, or has
+// exactly this name.
+func (r *pageRequest) foundPages(groups []wire.SearchGroup) foundGroup {
+	all := slices.Concat((&frame{pageRequest: r}).Menu(), r.MeshPages(), []menuEntry{{Name: "Log of the agent", Link: r.Link("agent", "log")}})
+	if r.ui.cfg.ACLs {
+		all = append(all, r.AccessPages()...)
+	}
+	g, words := foundGroup{Title: "Pages", rank: 2}, r.search()
+	for _, p := range all {
+		if words.matches(p.Name) {
+			g.List = append(g.List, foundThing{Name: p.Name, Link: p.Link})
+		}
+		if strings.EqualFold(p.Name, r.Param("filter")) {
+			g.rank = 0
+		}
+	}
+	if len(groups) > 0 && groups[0].Kind == wire.SearchServices && len(groups[0].Matches) > 0 {
+		if best := groups[0].Matches[0]; best.Rank == 0 || groups[0].Count == 1 {
+			g.rank = max(g.rank, best.Rank)
+			for _, p := range r.ServicePages(best.Name)[1:] { // the service itself leads to the first one
+				g.List = append(g.List, foundThing{Name: best.Name + " › " + p.Name, Link: p.Link})
+			}
+		}
+	}
+	return g
+}
