@@ -323,7 +323,7 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"GET /v1/health/changes":              {},
 		"GET /v1/health/history":              {rest: "?service=web"},
 		"GET /v1/kv-history":                  {rest: "?key=k", or: []routeRequest{{rest: "?key=k&values"}}},
-		"GET /v1/internal/ui/search":          {rest: "?text=web"},
+		"GET /v1/internal/ui/search":          {rest: "?text=e"},
 		"PUT /v1/catalog/maintenance/":        {rest: "site?enable=true", or: []routeRequest{{rest: "site?enable=true&service=web"}}},
 		"GET /v1/health/state/":               {rest: "any"},
 		"GET /v1/kv/":                         {rest: "k"},

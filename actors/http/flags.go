@@ -26,6 +26,7 @@ var flags = map[string]func(text string, err error) error{
 	"recurse":                 nil,
 	"replace-existing-checks": nil,
 	"stale":                   nil,
+	"values":                  nil,
 	"wan":                     nil,
 
 	"connect": func(_ string, err error) error { return fmt.Errorf("Error parsing 'connect' value: %w", err) },
