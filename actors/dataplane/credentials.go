@@ -56,6 +56,13 @@ func newActive(p *traffic.Plan, certificates string) (*active, error) {
 			a.trust(t.Peer)
 		}
 	}
+	if p.Mesher != nil {
+		for _, e := range p.Mesher.Exports {
+			for _, peer := range e.Peers {
+				a.trust(peer)
+			}
+		}
+	}
 	a.inboundTLS = a.serviceTLS()
 	a.prepareFronts(certificates)
 	return a, nil

@@ -52,8 +52,9 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 		return
 	}
 	if front.Passages != nil {
-		p.passOn(front, c)
-		return
+		if c = p.passOn(front, c); c == nil {
+			return
+		}
 	}
 	some, all := front.Secure()
 	if some && !all {
@@ -72,7 +73,7 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 	}
 	switch at := front.At(from.server); {
 	case at == nil || (at.TLS == nil) == some:
-	case at.Hosts != nil:
+	case at.Hosts != nil || at.Export != nil:
 		web.serve(c, from)
 	case at.To != nil:
 		p.outbound(at.To, c)
@@ -99,6 +100,8 @@ func (p *sidecar) frontHandler(name string) func(*exchange) {
 			if request, ok := p.admitRequest(x, at.Exit.In, at.Exit.Protocol); ok {
 				p.pass(x, request, at.Exit.Way(), at.Exit.Target)
 			}
+		case at.Export != nil:
+			p.passExported(x, at.Export)
 		case at.Hosts != nil:
 			x.count(side())
 			p.passTo(x, at.Hosts.Find(x.r.Host))

@@ -14,24 +14,36 @@ import (
 )
 
 // A mesh gateway reads the server name in the first message of TLS, and passes on the connection with that message. It has no key with
-// which it could read further.
+// which it could read further. Only the requests that cluster peers send to an exported service end here.
 
-// passOn serves a client of a mesh gateway.
-func (p *sidecar) passOn(front *traffic.Front, c net.Conn) {
+// passOn serves a client of a mesh gateway. If the gateway itself has to answer its handshake, passOn returns the connection instead.
+func (p *sidecar) passOn(front *traffic.Front, c net.Conn) net.Conn {
 	c, name, err := p.readServerName(c)
-	if err != nil {
-		if !errors.Is(err, io.EOF) { // the check of the gateway sends nothing
-			p.log.Debug("closed a connection that does not begin with TLS", zap.Stringer("from", c.RemoteAddr()), zap.Error(err))
-		}
-		return
-	}
-	passage := front.Passages.For(name)
-	if passage == nil {
+	switch passage := front.Passages.For(name); {
+	case errors.Is(err, io.EOF): // the check of the gateway sends nothing
+	case err != nil:
+		p.log.Debug("closed a connection that does not begin with TLS", zap.Stringer("from", c.RemoteAddr()), zap.Error(err))
+	case passage != nil:
+		side := p.stats.tcp.side("mesh_gateway_local", "", "", "", "")
+		p.carry(c, side, passage.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(passage.Way, passage.Target) })
+	case front.At(name) != nil:
+		return c
+	default:
 		p.log.Debug("closed a connection: nothing has its server name", zap.Stringer("from", c.RemoteAddr()), zap.String("name", name))
+	}
+	return nil
+}
+
+// passExported passes on a request of a cluster peer. The proxy of the service learns from a header who has sent it, and applies the
+// intentions.
+func (p *sidecar) passExported(x *exchange, e *traffic.Export) {
+	x.count(p.stats.by(p.stats.http, e.To, x.plan.Datacenter))
+	if !e.Admits(x.from.id) {
+		x.fail(errDenied)
 		return
 	}
-	side := p.stats.tcp.side("mesh_gateway_local", "", "", "", "")
-	p.carry(c, side, passage.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(passage.Way, passage.Target) })
+	x.r.Header[traffic.CertHeader] = []string{x.from.header}
+	p.route(x, e.To)
 }
 
 var (

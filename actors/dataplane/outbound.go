@@ -35,6 +35,11 @@ func (p *sidecar) passTo(x *exchange, u *traffic.Upstream) {
 		return
 	}
 	delete(x.r.Header, traffic.CertHeader) // only proxies may write it
+	p.route(x, u)
+}
+
+// route passes on a request to where the chain of an upstream leads it.
+func (p *sidecar) route(x *exchange, u *traffic.Upstream) {
 	request := requestOf(x.r)
 	if way, ok := u.Way(request, rand.IntN); ok {
 		p.pass(x, request, way, u.Target(way, time.Now()))

@@ -223,6 +223,8 @@ func compareInstances(a, b wire.CheckServiceNode) int {
 type leafOf struct {
 	service string
 	names   string // DNS names that it is for, too, separated by blanks
+
+	meshGateway bool // it is for the mesh gateways, and for no service
 }
 
 const (
@@ -253,7 +255,11 @@ func (q leafOf) follow(ctx context.Context, s *source, deliver func(any, error))
 // next returns the certificate, or waits for another one than that with the index seen.
 func (q leafOf) next(ctx context.Context, s *source, seen uint64) (*wire.IssuedCert, error) {
 	access := s.Invoker.As(s.caller)
-	if err := access.May(acl.ServiceWrite(q.service)); err != nil {
+	needed := acl.ServiceWrite(q.service)
+	if q.meshGateway {
+		needed = acl.MeshWrite
+	}
+	if err := access.May(needed); err != nil {
 		return nil, err
 	}
 	var roots wire.IndexedCARoots
@@ -266,6 +272,7 @@ func (q leafOf) next(ctx context.Context, s *source, seen uint64) (*wire.IssuedC
 	secret, _ := s.caller.Secret()
 	leaf, err := ask.Do(ctx, s.Certs, &messages.GetLeaf{
 		Service: q.service, Names: strings.Fields(q.names), Datacenter: s.Datacenter, Token: secret, RootID: roots.ActiveRootID, RootIndex: roots.Index, Seen: seen, Wait: wait,
+		MeshGateway: q.meshGateway,
 	})
 	return leaf.Cert, err
 }

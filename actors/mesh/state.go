@@ -123,6 +123,7 @@ func (f *facts) describeSidecar(d *proxy.Description, key proxyKey) bool {
 	own := d.Service.Proxy.DestinationServiceName
 	in := &proxy.Inbound{
 		Service: own, Leaf: learn[wire.IssuedCert](f, leafOf{service: own}), Intentions: learn[proxy.Intentions](f, intentionsTo{own}),
+		Peers: f.peers(own),
 	}
 	if key.node == "" {
 		in.Checks = learn[localProxy](f, localProxyOf{key.service}).checks
@@ -131,7 +132,7 @@ func (f *facts) describeSidecar(d *proxy.Description, key proxyKey) bool {
 	d.Tokens = learn[proxy.Tokens](f, tokens{})
 	d.Upstreams = f.registeredUpstreams(d)
 	if d.Service.Proxy.Mode == string(api.ProxyModeTransparent) {
-		d.Upstreams = append(d.Upstreams, f.implicitUpstreams(d)...)
+		d.Upstreams = slices.Concat(d.Upstreams, f.implicitUpstreams(d), f.implicitImports(d))
 	}
 	slices.SortFunc(d.Upstreams, func(a, b *proxy.Upstream) int { return compareID(a, b) })
 	return in.Leaf != nil && in.Intentions != nil && d.Tokens != nil

@@ -29,6 +29,7 @@ func (f *facts) describeMeshGateway(d *proxy.Description, domains string) bool {
 	if d.Service.FederatesServers() || d.PeersThroughGateways() {
 		d.Mesher.Servers = learn[proxy.Instances](f, plainInstancesOf{service: wire.ConsulServiceName, datacenter: d.Datacenter})
 	}
+	f.describePeering(d)
 	return true
 }
 

@@ -27,7 +27,7 @@ func (f *facts) implicitUpstreams(d *proxy.Description) (all []*proxy.Upstream) 
 				continue
 			}
 			delete(outside, s.Name)
-			settings := f.implicitSettings(d, s.Name)
+			settings := f.implicitSettings(d, s.Name, "")
 			if hasListener(settings) {
 				continue
 			}
@@ -55,27 +55,27 @@ func hasListener(u *wire.Upstream) bool { return u.LocalBindPort != 0 || u.Local
 
 // implicitSettings returns the settings of an upstream that is not registered, or registered without a listener: its own ones, or else
 // those for all upstreams.
-func (f *facts) implicitSettings(d *proxy.Description, service string) *wire.Upstream {
+func (f *facts) implicitSettings(d *proxy.Description, service, peer string) *wire.Upstream {
 	p := &d.Service.Proxy
 	var defaults *wire.Upstream
 	for i := range p.Upstreams {
 		u := &p.Upstreams[i]
-		if u.DestinationPeer != "" || u.Datacenter != "" || u.DestinationType == string(api.UpstreamDestTypePreparedQuery) {
+		if u.Datacenter != "" || u.DestinationType == string(api.UpstreamDestTypePreparedQuery) {
 			continue
 		}
-		switch u.DestinationName {
-		case service:
+		switch {
+		case u.DestinationName == service && u.DestinationPeer == peer:
 			return u
-		case wire.WildcardName:
+		case u.DestinationName == wire.WildcardName && u.DestinationPeer == "":
 			defaults = u
 		}
 	}
 	type inputs struct {
-		of      *wire.NodeService
-		service string
+		of            *wire.NodeService
+		service, peer string
 	}
-	return keep(f, inputs{d.Service, service}, func() *wire.Upstream {
-		u := &wire.Upstream{DestinationName: service, MeshGateway: p.MeshGateway}
+	return keep(f, inputs{d.Service, service, peer}, func() *wire.Upstream {
+		u := &wire.Upstream{DestinationName: service, DestinationPeer: peer, MeshGateway: p.MeshGateway}
 		if defaults != nil {
 			u.Config, u.MeshGateway = defaults.Config, defaults.MeshGateway
 		}
@@ -95,7 +95,7 @@ func (f *facts) destination(d *proxy.Description, service string) *proxy.Upstrea
 		return nil
 	}
 	return &proxy.Upstream{
-		ID: service, Settings: f.implicitSettings(d, service), Implicit: true,
+		ID: service, Settings: f.implicitSettings(d, service, ""), Implicit: true,
 		Destination: &proxy.Destination{Protocol: strings.ToLower(entry.Protocol), DestinationConfig: entry.Destination},
 		Targets:     map[string]*proxy.Target{"": {Instances: gateways}},
 	}

@@ -46,7 +46,8 @@ func (f *facts) forgetErrors() {
 	}
 }
 
-// unknown returns for people what is unknown, and why. partial is true unless the proxy has no right to know more.
+// unknown returns for people what is unknown, and why. partial is true unless the proxy has no right to know more, or the
+// servers lack the method, as those of Consul do for the authorities of peers.
 func (f *facts) unknown() (texts []string, partial bool) {
 	for q := range f.asked {
 		known := f.answers[q]
@@ -58,7 +59,8 @@ func (f *facts) unknown() (texts []string, partial bool) {
 		} else {
 			texts = append(texts, textOf(q)+": "+known.err.Error())
 		}
-		partial = partial || !strings.Contains(known.err.Error(), wire.ErrPermissionDenied.Error())
+		text := known.err.Error()
+		partial = partial || !strings.Contains(text, wire.ErrPermissionDenied.Error()) && !strings.Contains(text, "rpc: can't find ")
 	}
 	slices.Sort(texts)
 	return texts, partial

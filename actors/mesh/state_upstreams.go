@@ -13,13 +13,19 @@ import (
 
 func compareID(a, b *proxy.Upstream) int { return strings.Compare(a.ID, b.ID) }
 
-// registeredUpstreams returns the upstreams in the registration of a proxy. One whose chain is not known yet is left out.
+// registeredUpstreams returns the upstreams in the registration of a proxy. One whose chain or peer is not known yet is left out.
 func (f *facts) registeredUpstreams(d *proxy.Description) []*proxy.Upstream {
 	var all []*proxy.Upstream
 	for i := range d.Service.Proxy.Upstreams {
 		settings := &d.Service.Proxy.Upstreams[i]
-		if !hasListener(settings) || settings.DestinationPeer != "" {
-			continue // settings of implicit upstreams, or a peer, from which this agent imports nothing
+		if !hasListener(settings) {
+			continue // settings of implicit upstreams
+		}
+		if settings.DestinationPeer != "" {
+			if u := f.peerUpstream(d, settings); u != nil {
+				all = append(all, u)
+			}
+			continue
 		}
 		if settings.DestinationType == string(api.UpstreamDestTypePreparedQuery) {
 			found := learn[proxy.Instances](f, queryOf{name: settings.DestinationName, datacenter: cmp.Or(settings.Datacenter, d.Datacenter)})
@@ -74,7 +80,7 @@ var noInstances = &proxy.Instances{}
 // target returns the instances to which a chain leads, and the gateways on the way there.
 func (f *facts) target(d *proxy.Description, t *wire.DiscoveryTarget) *proxy.Target {
 	if t.Peer != "" {
-		return &proxy.Target{} // this agent imports nothing from peers
+		return f.imported(d, t.Service, t.Peer, t.MeshGateway.Mode)
 	}
 	there := cmp.Or(t.Datacenter, d.Datacenter)
 	found := &proxy.Target{Instances: learn[proxy.Instances](f, instancesOf{service: t.Service, datacenter: there, filter: t.Subset.Filter})}

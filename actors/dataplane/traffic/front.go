@@ -28,9 +28,10 @@ type Entrance struct {
 	names []string // without: all others
 	TLS   *ServerTLS
 	// One of these is set. Without any, clients are refused.
-	Hosts *Hosts    // where requests go
-	To    *Upstream // where connections go
-	Exit  *Exit     // where both go out of the mesh
+	Hosts  *Hosts    // where requests go
+	To     *Upstream // where connections go
+	Exit   *Exit     // where both go out of the mesh
+	Export *Export   // where the requests of cluster peers go
 }
 
 // ServerTLS is what clients of an entrance see of the gateway. nil: they speak without TLS.

@@ -2,6 +2,8 @@ package traffic
 
 import (
 	"cmp"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,7 +55,45 @@ func (p *Plan) addPassages(settings proxy.Gateway) {
 			f.Passages[strings.ToLower(name)] = made
 		}
 	}
+	for _, e := range p.Mesher.Exports {
+		p.addExport(f, e, settings)
+	}
 	p.Fronts[passagesName] = f
+}
+
+// Export is a service whose requests a mesh gateway takes from cluster peers.
+type Export struct {
+	To    *Upstream
+	peers []*proxy.Peer
+}
+
+// Admits reports whether a SPIFFE ID belongs to one of the peers that get the service.
+func (e *Export) Admits(id *url.URL) bool {
+	return id != nil && slices.ContainsFunc(e.peers, func(p *proxy.Peer) bool { return strings.EqualFold(p.TrustDomain, id.Host) })
+}
+
+// addExport adds an entrance for the requests to an exported service, or a passage for its connections.
+func (p *Plan) addExport(f *Front, e *proxy.Export, settings proxy.Gateway) {
+	u, names := p.Upstream(e.Upstream), make([]string, len(e.Names))
+	for i, name := range e.Names {
+		names[i] = strings.ToLower(name)
+	}
+	if proxy.IsHTTP(u.Chain.Protocol) {
+		f.entrances = append(f.entrances, &Entrance{
+			names: names, TLS: &ServerTLS{Leaf: p.Mesher.Leaf, FromMesh: true, Protocols: proxy.ALPN[u.Chain.Protocol]}, Export: &Export{p.Upstreams[u.ID], e.Peers},
+		})
+		return
+	}
+	node := u.Chain.Nodes[u.Chain.StartNode]
+	to := u.Chain.Targets[node.Resolver.Target]
+	if to.Peer != "" {
+		return // a service of a peer is not passed on to others
+	}
+	pool := proxy.Pool{SNI: "exported~" + to.SNI, Instances: u.Targets[to.ID].Instances, OnlyPassing: to.Subset.OnlyPassing}
+	made := p.newPassage(proxy.Passage{Pool: pool}, &api.ServiceResolverConfigEntry{ConnectTimeout: to.ConnectTimeout, LoadBalancer: node.LoadBalancer}, settings)
+	for _, name := range names {
+		f.Passages[name] = made
+	}
 }
 
 // newPassage prepares a passage. resolver may be nil.

@@ -98,6 +98,8 @@ func (p *Plan) Leaf() *wire.IssuedCert {
 		return p.Ingress.Leaf
 	case p.API != nil:
 		return p.API.Leaf
+	case p.Mesher != nil:
+		return p.Mesher.Leaf
 	case p.In != nil:
 		return p.Inbound[0].Leaf
 	}

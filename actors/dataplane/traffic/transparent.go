@@ -61,7 +61,7 @@ func (p *Plan) addRedirects() {
 		switch to := p.Upstreams[u.ID]; {
 		case u.Destination != nil:
 			p.addDestination(to, u.Destination)
-		case u.Implicit && u.Chain != nil:
+		case u.Implicit:
 			to.Addresses = u.VirtualAddresses()
 			for _, address := range to.Addresses {
 				p.Redirects.add(address, 0, to)

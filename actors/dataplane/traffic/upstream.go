@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -84,7 +83,7 @@ func protocolOf(u *proxy.Upstream) string {
 	case u.Chain != nil:
 		return u.Chain.Protocol
 	case t != nil && t.Peer != nil:
-		return exported(nodesOf(t.Instances)).Protocol
+		return t.Offer().Protocol
 	}
 	return ""
 }
@@ -94,16 +93,6 @@ func nodesOf(found *proxy.Instances) wire.CheckServiceNodes {
 		return nil
 	}
 	return found.Nodes
-}
-
-// exported returns what a cluster peer says about the way to its instances.
-func exported(nodes wire.CheckServiceNodes) *wire.PeeringServiceMeta {
-	for i := range nodes {
-		if meta := nodes[i].Service.Connect.PeerMeta; meta != nil && len(meta.SNI) > 0 {
-			return meta
-		}
-	}
-	return &wire.PeeringServiceMeta{}
 }
 
 func newTarget(d *proxy.Description, u *proxy.Upstream, id string, own proxy.ToUpstream, known func(string) *Instance) *Target {
@@ -128,12 +117,8 @@ func newTarget(d *proxy.Description, u *proxy.Upstream, id string, own proxy.ToU
 func (t *Target) identify(d *proxy.Description, u *proxy.Upstream, id string, nodes wire.CheckServiceNodes) {
 	switch {
 	case u.Targets[id].Peer != nil:
-		if meta := exported(nodes); meta.SNI != nil {
-			t.SNI = meta.SNI[0]
-			t.Identities = slices.DeleteFunc(slices.Clone(meta.SpiffeID), func(identity string) bool {
-				return !strings.HasPrefix(identity, "spiffe://"+u.Targets[id].Peer.TrustDomain+"/")
-			})
-		}
+		offer := u.Targets[id].Offer()
+		t.SNI, t.Identities = offer.SNI, offer.Identities
 		return
 	case u.Chain != nil:
 		to := u.Chain.Targets[id]

@@ -49,15 +49,27 @@ func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
 func clusterOf(u *proxy.Upstream) func(target string) string {
 	return func(id string) string {
 		to := u.Chain.Targets[id]
-		if to == nil || to.Peer != "" {
-			return ""
+		switch t := u.Targets[id]; {
+		case to != nil && to.Peer == "":
+			return clusterName(u.Chain.CustomizationHash, to.Name)
+		case to != nil && t != nil && t.Peer != nil:
+			return clusterName(u.Chain.CustomizationHash, importedName(to.Service, t.Peer))
 		}
-		return clusterName(u.Chain.CustomizationHash, to.Name)
+		return ""
 	}
 }
 
 // targetCluster adds the cluster of a target, and its instances.
 func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string) {
+	if u.Chain.Targets[id].Peer != "" {
+		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain))
+	} else {
+		c.ownCluster(u, s, name, node, id, true)
+	}
+}
+
+// ownCluster does so for a target in our own mesh. Without withTLS, connections go there as they come.
+func (c *draft) ownCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string, withTLS bool) {
 	to := u.Chain.Targets[id]
 	type inputs struct {
 		settings string
@@ -66,7 +78,9 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name strin
 	c.share(&u.Chain.Derived, Cluster, name, inputs{s.text, c.variant}, func() proto.Message {
 		cluster := c.instanceCluster(name, node.Resolver.ConnectTimeout, s.ToUpstream)
 		cluster.AltStatName, cluster.CommonLbConfig = name, neverDead()
-		cluster.TransportSocket = c.toMesh(to.SNI, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
+		if withTLS {
+			cluster.TransportSocket = c.toMesh(to.SNI, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
+		}
 		spread(cluster, node.LoadBalancer)
 		if proxy.UsesHTTP2(s.protocolOf(u.Chain)) {
 			speakHTTP2(cluster)

@@ -104,7 +104,7 @@ func (g *gateway) certified(l *proxy.APIListener, parameters *tlsv3.TlsParameter
 		add(c.Name, &tlsv3.CommonTlsContext{TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{{Name: secret, SdsConfig: ads()}}}, match)
 	}
 	if len(l.Certificates) != 1 {
-		add(defaultCertificate, g.meshTLS(leafSecret), nil)
+		add(defaultCertificate, g.meshTLS(leafSecret, rootsSecret), nil)
 	}
 	return chains
 }

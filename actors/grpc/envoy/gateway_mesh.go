@@ -11,7 +11,8 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// mesh makes the configuration of a gateway between datacenters. It does not decrypt, so it knows nothing but the server name.
+// mesh makes the configuration of a gateway between datacenters. It decrypts only requests for exported services. Of
+// the rest, it knows nothing but the server name.
 func (g *gateway) mesh() {
 	for _, s := range g.Mesher.Services {
 		for _, p := range g.Pools(s.Name, &s.Backend) {
@@ -28,15 +29,20 @@ func (g *gateway) mesh() {
 	for _, p := range passages {
 		g.addPassage(p)
 	}
+	exported, routes := g.exports()
 	for _, at := range g.Bindings(g.Gateway) {
 		chains := []*listenerv3.FilterChain{{Filters: g.toNamedCluster("mesh_gateway_local." + at.Name)}}
 		for _, p := range passages {
 			if len(p.Names) > 0 {
-				filter := g.toCluster(p.SNI, "mesh_gateway_"+p.Kind+"."+at.Name+"."+p.Place)
+				label := p.SNI
+				if p.Place != "" {
+					label = at.Name + "." + p.Place
+				}
+				filter := g.toCluster(p.SNI, "mesh_gateway_"+p.Kind+"."+label)
 				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(p.Names...), Filters: []*listenerv3.Filter{filter}})
 			}
 		}
-		g.add(Listener, nameOf(at), g.bySNI(at, corev3.TrafficDirection_UNSPECIFIED, chains...))
+		g.add(Listener, nameOf(at), g.bySNI(at, corev3.TrafficDirection_UNSPECIFIED, append(chains, exported...)...), routes...)
 	}
 }
 

@@ -50,13 +50,13 @@ func (g *gateway) addPool(p proxy.Pool, of any, produce func() *clusterv3.Cluste
 }
 
 // namedHost returns the first healthy instance with a host name, or else the last one. It is nil if all have IP addresses.
-func (g *gateway) namedHost(p proxy.Pool) (best *endpointv3.LbEndpoint) {
+func (c *draft) namedHost(p proxy.Pool) (best *endpointv3.LbEndpoint) {
 	for i := range p.Instances.Nodes {
 		n := &p.Instances.Nodes[i]
-		if address, _ := proxy.AddressOf(n, g.Datacenter); proxy.IsIP(address) {
+		if address, _ := proxy.AddressOf(n, c.Datacenter); proxy.IsIP(address) {
 			continue
 		}
-		if best = endpoint(n, g.Datacenter, p.OnlyPassing); best.HealthStatus == corev3.HealthStatus_HEALTHY {
+		if best = endpoint(n, c.Datacenter, p.OnlyPassing); best.HealthStatus == corev3.HealthStatus_HEALTHY {
 			break
 		}
 	}

@@ -30,7 +30,7 @@ func (g *gateway) ingressTLS(l *api.IngressListener) (*corev3.TransportSocket, e
 	case tls.SDS.CertResource != "":
 		common = certificateFrom(tls.SDS)
 	case tls.Enabled:
-		common = g.meshTLS(leafSecret)
+		common = g.meshTLS(leafSecret, rootsSecret)
 	default:
 		return nil, nil
 	}

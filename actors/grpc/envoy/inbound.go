@@ -23,7 +23,7 @@ func (c *draft) publicListener(own proxy.Sidecar, in *proxy.Inbound) {
 		c.ownListener(own, in)
 		return
 	}
-	chain := &listenerv3.FilterChain{TransportSocket: c.fromMesh(leafSecret, own.Protocol)}
+	chain := &listenerv3.FilterChain{TransportSocket: c.fromPeers(in.Service, own.Protocol, in.Peers)}
 	g, err := c.guard(in, proxy.IsHTTP(own.Protocol))
 	if err != nil {
 		return
@@ -37,7 +37,7 @@ func (c *draft) publicListener(own proxy.Sidecar, in *proxy.Inbound) {
 		chain.Filters = append(chain.Filters, &listenerv3.Filter{Name: "envoy.filters.network.connection_limit", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: limit}})
 	}
 	if proxy.IsHTTP(own.Protocol) {
-		chain.Filters = append(chain.Filters, networkFilter(httpManager, c.inboundRequests(own, g)))
+		chain.Filters = append(chain.Filters, networkFilter(httpManager, c.inboundRequests(own, g, len(in.Peers) > 0)))
 		c.keyClusters(g.providers)
 	} else {
 		chain.Filters = append(chain.Filters, c.toCluster(c.app, publicListenerID))
@@ -70,7 +70,7 @@ func (c *draft) balance(key, how string) *listenerv3.Listener_ConnectionBalanceC
 }
 
 // inboundRequests returns the filter that passes on the requests for the service of the proxy.
-func (c *draft) inboundRequests(own proxy.Sidecar, g *guard) *httpv3.HttpConnectionManager {
+func (c *draft) inboundRequests(own proxy.Sidecar, g *guard, exported bool) *httpv3.HttpConnectionManager {
 	m := c.manager(own.Protocol, publicListenerID)
 	m.RouteSpecifier = builtInRoute(publicListenerID, publicListenerID, c.app)
 	route := m.GetRouteConfig().GetVirtualHosts()[0].GetRoutes()[0].GetRoute()
@@ -83,6 +83,9 @@ func (c *draft) inboundRequests(own proxy.Sidecar, g *guard) *httpv3.HttpConnect
 	insert(m, g.requests...)
 	if own.Protocol != "grpc" && c.nameCaller(m) {
 		insert(m, callerToMetadata())
+	} else if exported { // the service does not get the header, but the intentions with peers need it
+		m.ForwardClientCertDetails = httpv3.HttpConnectionManager_FORWARD_ONLY
+		m.GetRouteConfig().RequestHeadersToRemove = []string{clientCert}
 	}
 	return m
 }
@@ -93,8 +96,13 @@ func (c *draft) nameCaller(m *httpv3.HttpConnectionManager) bool {
 		return false
 	}
 	m.ForwardClientCertDetails = httpv3.HttpConnectionManager_APPEND_FORWARD
-	m.SetCurrentClientCertDetails = &httpv3.HttpConnectionManager_SetCurrentClientCertDetails{Subject: boolean(true), Cert: true, Chain: true, Dns: true, Uri: true}
+	m.SetCurrentClientCertDetails = allCertDetails()
 	return true
+}
+
+// allCertDetails has a filter tell all that it knows about the certificate of a client.
+func allCertDetails() *httpv3.HttpConnectionManager_SetCurrentClientCertDetails {
+	return &httpv3.HttpConnectionManager_SetCurrentClientCertDetails{Subject: boolean(true), Cert: true, Chain: true, Dns: true, Uri: true}
 }
 
 // permit has a proxy of a service that is moving into the mesh also pass on connections to the service's own port as they are.
@@ -126,7 +134,7 @@ func (c *draft) ownListener(own proxy.Sidecar, in *proxy.Inbound) {
 			c.problem("envoy_public_listener_json", err)
 			return
 		}
-		chain.TransportSocket = c.fromMesh(leafSecret, own.Protocol)
+		chain.TransportSocket = c.fromPeers(in.Service, own.Protocol, in.Peers)
 	}
 	c.public = l.GetName()
 	c.add(Listener, c.public, l)

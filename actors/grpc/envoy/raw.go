@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 
@@ -55,9 +56,14 @@ func (c *draft) rawCluster(u *upstream, t *proxy.Target, sni string, identities 
 	if u.own.Cluster == "" {
 		return false
 	}
+	socket := func() *corev3.TransportSocket { return c.toMesh(sni, identities...) }
+	if t != nil && t.Peer != nil {
+		c.trustPeer(t.Peer)
+		identities, socket = append(t.Offer().Identities, t.Offer().SNI), func() *corev3.TransportSocket { return c.toPeer(t) }
+	}
 	r := rawOf(c, u, "envoy_cluster_json", u.own.Cluster, new(clusterv3.Cluster), identities, func(cluster *clusterv3.Cluster) raw {
 		cluster.Name = cmp.Or(cluster.GetName(), u.cluster)
-		cluster.TransportSocket = c.toMesh(sni, identities...)
+		cluster.TransportSocket = socket()
 		return raw{name: cluster.GetName(), eds: cluster.GetType() == clusterv3.Cluster_EDS}
 	})
 	if r == nil {

@@ -110,12 +110,13 @@ type inboundInputs struct {
 	intentions  *proxy.Intentions
 	tokens      *proxy.Tokens
 	mesh        *api.MeshConfigEntry
+	roots       *wire.IndexedCARoots
 	peers       list[*proxy.Peer]
 	checks      list[*wire.CheckType]
 }
 
 func (c *draft) inboundInputsOf(in *proxy.Inbound) inboundInputs {
-	return inboundInputs{c.variant, c.DefaultDeny, c.Node, c.Service, in.Intentions, c.Tokens, c.Mesh, listOf(in.Peers), listOf(in.Checks)}
+	return inboundInputs{c.variant, c.DefaultDeny, c.Node, c.Service, in.Intentions, c.Tokens, c.Mesh, c.Roots, listOf(in.Peers), listOf(in.Checks)}
 }
 
 // list identifies a list of the description, which does not change.

@@ -25,14 +25,33 @@ const (
 
 // secrets adds the authorities of the mesh, and certificates by their names.
 func (c *draft) secrets(leaves map[string]*wire.IssuedCert) {
-	var pem strings.Builder
-	for _, r := range c.Roots.Roots {
-		pem.WriteString(withNewline(r.RootCert))
-	}
-	c.add(Secret, rootsSecret, &tlsv3.Secret{Name: rootsSecret, Type: &tlsv3.Secret_ValidationContext{ValidationContext: &tlsv3.CertificateValidationContext{TrustedCa: inline(pem.String())}}})
+	c.authorities(rootsSecret, &tlsv3.CertificateValidationContext{TrustedCa: inline(c.ownRoots())})
 	for name, leaf := range leaves {
 		c.keep(Secret, name, leaf, func() proto.Message { return certificate(name, leaf.CertPEM, leaf.PrivateKeyPEM) })
 	}
+}
+
+// authorities adds a secret that says which certificates are accepted.
+func (c *draft) authorities(name string, accepted *tlsv3.CertificateValidationContext) {
+	c.add(Secret, name, &tlsv3.Secret{Name: name, Type: &tlsv3.Secret_ValidationContext{ValidationContext: accepted}})
+}
+
+// ownRoots returns the authorities of the mesh in PEM.
+func (c *draft) ownRoots() string {
+	var pems []string
+	for _, r := range c.Roots.Roots {
+		pems = append(pems, r.RootCert)
+	}
+	return bundle(pems)
+}
+
+// bundle joins certificates in PEM.
+func bundle(pems []string) string {
+	var all strings.Builder
+	for _, pem := range pems {
+		all.WriteString(withNewline(pem))
+	}
+	return all.String()
 }
 
 // certificate returns the secret with a certificate and its key, both in PEM.
@@ -48,9 +67,9 @@ func inline(text string) *corev3.DataSource {
 	return &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: text}}
 }
 
-// meshTLS returns what both directions have in common: a certificate, by the name of its secret, and the authorities of the mesh. Only
-// peers with one of the identities are accepted; without any, all that the mesh has.
-func (c *draft) meshTLS(leaf string, identities ...string) *tlsv3.CommonTlsContext {
+// meshTLS returns what both directions have in common: a certificate and authorities, by the names of their secrets. The other side
+// needs one of the identities; without any, all are accepted.
+func (c *draft) meshTLS(leaf, roots string, identities ...string) *tlsv3.CommonTlsContext {
 	var names []*tlsv3.SubjectAltNameMatcher
 	for _, id := range c.Roots.InAllDomains(identities...) {
 		names = append(names, &tlsv3.SubjectAltNameMatcher{SanType: tlsv3.SubjectAltNameMatcher_URI, Matcher: exactly(id)})
@@ -59,7 +78,7 @@ func (c *draft) meshTLS(leaf string, identities ...string) *tlsv3.CommonTlsConte
 		TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{{Name: leaf, SdsConfig: ads()}},
 		ValidationContextType: &tlsv3.CommonTlsContext_CombinedValidationContext{CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{
 			DefaultValidationContext:         &tlsv3.CertificateValidationContext{MatchTypedSubjectAltNames: names},
-			ValidationContextSdsSecretConfig: &tlsv3.SdsSecretConfig{Name: rootsSecret, SdsConfig: ads()},
+			ValidationContextSdsSecretConfig: &tlsv3.SdsSecretConfig{Name: roots, SdsConfig: ads()},
 		}},
 	}
 }
@@ -70,7 +89,10 @@ func exactly(text string) *matcherv3.StringMatcher {
 
 // fromMesh returns the TLS of a listener that only services of the mesh may use.
 func (c *draft) fromMesh(leaf, protocol string) *corev3.TransportSocket {
-	common := c.meshTLS(leaf)
+	return c.incomingTLS(protocol, c.meshTLS(leaf, rootsSecret))
+}
+
+func (c *draft) incomingTLS(protocol string, common *tlsv3.CommonTlsContext) *corev3.TransportSocket {
 	common.AlpnProtocols = proxy.ALPN[protocol]
 	if c.Mesh != nil && c.Mesh.TLS != nil {
 		common.TlsParams = tlsParameters(c.Mesh.TLS.Incoming)
@@ -80,7 +102,10 @@ func (c *draft) fromMesh(leaf, protocol string) *corev3.TransportSocket {
 
 // toMesh returns the TLS of connections to instances with one of the identities.
 func (c *draft) toMesh(sni string, identities ...string) *corev3.TransportSocket {
-	common := c.meshTLS(leafSecret, identities...)
+	return c.outgoingTLS(sni, c.meshTLS(leafSecret, rootsSecret, identities...))
+}
+
+func (c *draft) outgoingTLS(sni string, common *tlsv3.CommonTlsContext) *corev3.TransportSocket {
 	if c.Mesh != nil && c.Mesh.TLS != nil {
 		common.TlsParams = tlsParameters(c.Mesh.TLS.Outgoing)
 	}

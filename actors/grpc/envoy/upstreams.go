@@ -21,6 +21,12 @@ type upstream struct {
 	*proxy.Upstream
 	own     *upstreamSettings
 	cluster string // to which connections go, unless there are routes
+	offered string // the protocol that a peer names for its service
+}
+
+// protocol returns the protocol of the upstream.
+func (u *upstream) protocol() string {
+	return cmp.Or(u.own.Protocol, u.offered, u.own.protocolOf(u.Chain))
 }
 
 // outbound adds what the proxy of an instance needs to connect to its upstreams.
@@ -33,6 +39,8 @@ func (c *draft) outbound() {
 			c.chainUpstream(u)
 		case u.Settings.DestinationType == preparedQuery:
 			c.queryUpstream(u)
+		case u.Settings.DestinationPeer != "":
+			c.peerUpstream(u)
 		default:
 			continue
 		}
@@ -106,7 +114,7 @@ func (c *draft) chainRoute(u *proxy.Upstream) {
 	if !hasRoutes(u.Chain) {
 		return
 	}
-	c.share(&u.Chain.Derived, Route, u.ID, nil, func() proto.Message {
+	c.share(&u.Chain.Derived, Route, u.ID, peerDomains(u), func() proto.Message {
 		return &routev3.RouteConfiguration{Name: u.ID, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{
 			{Name: u.ID, Domains: []string{"*"}, Routes: chainRoutes(u.Chain.DiscoveryChain, clusterOf(u))},
 		}}
@@ -135,10 +143,10 @@ func (c *draft) upstreamListener(u *upstream) {
 		return
 	}
 	type inputs struct {
-		settings, mode string
+		settings, mode, cluster string
 		variant
 	}
-	c.share(&u.Chain.Derived, Listener, name, inputs{u.own.text, u.Settings.LocalBindSocketMode, c.variant}, produce, needs...)
+	c.share(&u.Chain.Derived, Listener, name, inputs{u.own.text, u.Settings.LocalBindSocketMode, u.cluster, c.variant}, produce, needs...)
 }
 
 // exactBalance has the threads of Envoy get the same number of connections.
@@ -150,14 +158,15 @@ func exactBalance() *listenerv3.Listener_ConnectionBalanceConfig {
 
 // filterInputs has that on which the filter of an upstream depends.
 type filterInputs struct {
-	of       *wire.NodeService
-	settings *wire.Upstream
-	chain    *proxy.Chain
+	of               *wire.NodeService
+	settings         *wire.Upstream
+	chain            *proxy.Chain
+	cluster, offered string
 	variant
 }
 
 func (c *draft) inputsOf(u *upstream) filterInputs {
-	return filterInputs{c.Service, u.Settings, u.Chain, c.variant}
+	return filterInputs{c.Service, u.Settings, u.Chain, u.cluster, u.offered, c.variant}
 }
 
 // upstreamAddress returns the name and the address of the listener of an upstream.
@@ -178,7 +187,10 @@ func upstreamAddress(u *proxy.Upstream) (name string, address func() *corev3.Add
 
 // upstreamFilter returns the filter that passes on what is meant for an upstream.
 func (c *draft) upstreamFilter(u *upstream) *listenerv3.Filter {
-	protocol := u.own.protocolOf(u.Chain)
+	protocol := u.protocol()
+	if peer := u.Settings.DestinationPeer; peer != "" {
+		return c.filterFor("upstream_peered.", protocol, u.Settings.DestinationName+".default."+peer, u.ID, u.cluster)
+	}
 	if u.Chain == nil {
 		return c.outboundFilter(protocol, u.ID, u.ID, u.cluster)
 	}
@@ -192,7 +204,12 @@ func (c *draft) upstreamFilter(u *upstream) *listenerv3.Filter {
 // outboundFilter returns a filter for outgoing connections. label stands for it in metrics. Without a cluster, the requests follow the
 // routes with a name.
 func (c *draft) outboundFilter(protocol, label, route, cluster string) *listenerv3.Filter {
-	prefix := "upstream." + strings.ReplaceAll(label, ":", "_") // as Envoy writes the names of clusters in metrics
+	return c.filterFor("upstream.", protocol, label, route, cluster)
+}
+
+// filterFor is outboundFilter with the beginning of the names of its metrics.
+func (c *draft) filterFor(kind, protocol, label, route, cluster string) *listenerv3.Filter {
+	prefix := kind + strings.ReplaceAll(label, ":", "_") // as Envoy writes the names of clusters in metrics
 	if !proxy.IsHTTP(protocol) {
 		return c.toCluster(cluster, prefix)
 	}

@@ -2,10 +2,10 @@ package e2e
 
 import (
 	"encoding/json"
-	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,26 +25,31 @@ type farSide struct {
 	toOther int // the port of its upstream in the other datacenter
 }
 
-// newFarSide starts the server of a datacenter. Its address in the WAN pool has no listener, and is the same in all datacenters.
-func newFarSide(t *testing.T, ca *catest.CA, name string, ports []int, more map[string]any) *farSide {
+// newFarSide starts the server of a datacenter. It needs four ports.
+func newFarSide(t *testing.T, name string, ports []int, config map[string]any) *farSide {
 	m := &mesh{t: t, ports: ports, client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
 	m.grpc = m.port()
-	cert := ca.Issue(agentca.Template{Role: agentca.Server, Datacenter: name, Domain: "consul", Node: "s"})
-	config := map[string]any{
-		"datacenter": name, "primary_datacenter": "dc1", "advertise_addr_wan": "127.0.0.254",
+	text, err := json.Marshal(config)
+	m.must(err)
+	file := filepath.Join(t.TempDir(), "server.json")
+	m.must(os.WriteFile(file, text, 0o600))
+	args := agenttest.Bootstrap("-config-file", file, "-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", strconv.Itoa(m.port()))
+	m.agent = agenttest.Start(t, agenttest.Options{Name: "s", Args: args})
+	m.agent.AwaitLeader()
+	return &farSide{mesh: m, name: name, toOther: m.port()}
+}
+
+// federated returns the configuration of a server behind gateways. Its address in the WAN pool has no listener, and is the same in all
+// datacenters.
+func federated(ca *catest.CA, name string, primaryGateways ...string) map[string]any {
+	cert := ca.Issue(agentca.Template{Role: agentca.Server, Datacenter: name, Node: "s"})
+	return map[string]any{
+		"datacenter": name, "primary_datacenter": "dc1", "primary_gateways": append([]string{}, primaryGateways...), "advertise_addr_wan": "127.0.0.254",
 		"connect": map[string]any{"enable_mesh_gateway_wan_federation": true},
 		"tls": map[string]any{"internal_rpc": map[string]any{
 			"ca_file": ca.File, "cert_file": cert.Cert, "key_file": cert.Key, "verify_incoming": true, "verify_outgoing": true, "verify_server_hostname": true,
 		}},
 	}
-	maps.Copy(config, more)
-	text, err := json.Marshal(config)
-	m.must(err)
-	file := filepath.Join(t.TempDir(), "server.json")
-	m.must(os.WriteFile(file, text, 0o600))
-	m.agent = agenttest.Start(t, agenttest.Options{Name: "s", Args: agenttest.Bootstrap("-config-file", file, "-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", "-1")})
-	m.agent.AwaitLeader()
-	return &farSide{mesh: m, name: name, toOther: m.port()}
 }
 
 // gateway registers a mesh gateway without a check, so that it is healthy at once, and stays so when it is killed.
@@ -85,9 +90,9 @@ func (s *farSide) calls(other *farSide) {
 // TestFederationThroughGateways has two datacenters reach each other through built-in mesh gateways only, also after one is replaced.
 func TestFederationThroughGateways(t *testing.T) {
 	t.Parallel()
-	ca, ports := catest.New(t, "agents"), freePorts(t, 9)
-	one := newFarSide(t, ca, "dc1", ports[3:6], nil)
-	two := newFarSide(t, ca, "dc2", ports[6:], map[string]any{"primary_gateways": []string{at(ports[0])}})
+	ca, ports := catest.New(t, "agents"), freePorts(t, 11)
+	one := newFarSide(t, "dc1", ports[3:7], federated(ca, "dc1"))
+	two := newFarSide(t, "dc2", ports[7:], federated(ca, "dc2", at(ports[0])))
 	one.gateway("a", ports[0])
 	two.reads(one) // it has no gateway of its own yet
 	pid := two.gateway("b", ports[1])
@@ -114,4 +119,43 @@ func TestFederationThroughGateways(t *testing.T) {
 	two.gateway("c", ports[2])
 	one.reads(two)
 	one.calls(two)
+}
+
+// TestPeersThroughGateways has the servers and the services of two peered clusters reach each other through built-in mesh gateways. One
+// service has requests, the other one only connections. Both clusters have the same name for their datacenter.
+func TestPeersThroughGateways(t *testing.T) {
+	t.Parallel()
+	ports, config := freePorts(t, 10), map[string]any{"default_intention_policy": "deny"}
+	east, west := newFarSide(t, "east", ports[2:6], config), newFarSide(t, "west", ports[6:], config)
+	east.write(&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "web", Protocol: "http"})
+	allow := func(s, from *farSide, action api.IntentionAction) {
+		s.write(&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "web", Sources: []*api.SourceIntention{{Name: "web", Peer: from.name, Action: action}}})
+	}
+	for i, s := range []*farSide{east, west} {
+		other := []*farSide{west, east}[i]
+		s.write(&api.MeshConfigEntry{Peering: &api.PeeringMeshConfig{PeerThroughMeshGateways: true}})
+		s.write(&api.ExportedServicesConfigEntry{Name: "default", Services: []api.ExportedService{{Name: "web", Consumers: []api.ServiceConsumer{{Peer: other.name}}}}})
+		allow(s, other, api.IntentionActionAllow)
+		s.gateway("a", ports[i])
+	}
+	east.web(api.Upstream{DestinationPeer: "west", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeLocal}})
+	west.web(api.Upstream{DestinationPeer: "east"})
+	west.agent.Await("establish the peering", func() bool {
+		token, _, err := east.agent.Client().Peerings().GenerateToken(t.Context(), api.PeeringGenerateTokenRequest{PeerName: "west"}, nil)
+		if err == nil {
+			_, _, err = west.agent.Client().Peerings().Establish(t.Context(), api.PeeringEstablishRequest{PeerName: "east", PeeringToken: token.PeeringToken}, nil)
+		}
+		return err == nil
+	})
+	east.calls(west)
+	west.calls(east)
+	peering, _, err := west.agent.Client().Peerings().Read(t.Context(), "east", nil)
+	if err != nil || !slices.Equal(peering.PeerServerAddresses, []string{at(ports[0])}) {
+		t.Errorf("the peering is %+v, %v; want the address of the gateway", peering, err)
+	}
+
+	allow(east, west, api.IntentionActionDeny)
+	allow(west, east, api.IntentionActionDeny)
+	west.agent.Await("refuse a request", func() bool { return strings.HasPrefix(west.get(west.toOther, "/"), "403") })
+	east.agent.Await("refuse a connection", func() bool { return east.get(east.toOther, "/") != "west/" })
 }

@@ -49,6 +49,11 @@ type MeshGateway struct {
 
 	Servers *Instances // of this datacenter; nil: no other servers reach them through this gateway
 	Domain  string     // in which the names of servers end
+
+	Exports     []*Export        // sorted by name; they are the upstreams of the gateway
+	Leaf        *wire.IssuedCert // nil: no export has requests
+	Imports     []*Target        // services of peers, for proxies whose gateway mode is local
+	PeerServers []PeerServers
 }
 
 // MeshDatacenter is another datacenter, which can be reached through its mesh gateways.

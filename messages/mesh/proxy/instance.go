@@ -10,7 +10,7 @@ import (
 // AddressOf returns the address at which a proxy in a datacenter reaches an instance.
 func AddressOf(n *wire.CheckServiceNode, datacenter string) (host string, port int) {
 	host, port = n.Service.Address, n.Service.Port
-	if n.Node.Datacenter != datacenter {
+	if n.Node.Datacenter != datacenter || n.Node.PeerName != "" { // a peer may have the same name for its datacenter
 		if wan := n.Service.TaggedAddresses["wan"]; wan.Address != "" {
 			return wan.Address, wan.Port
 		}

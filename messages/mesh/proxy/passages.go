@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -13,7 +14,7 @@ type Passage struct {
 	Hosts []Host
 	// Names are the server names, which may begin with "*.". Clients may always ask for the SNI of the pool.
 	Names []string
-	// Kind and Place describe a passage with Names in metrics.
+	// Kind and Place describe a passage with Names in metrics. Without a Place, its SNI does.
 	Kind, Place string
 	Remote      bool // it leaves this network
 }
@@ -24,7 +25,7 @@ type Host struct {
 	Port    int
 }
 
-// Passages returns where a mesh gateway leads, apart from the services of its own datacenter.
+// Passages returns where a mesh gateway leads, apart from the services of its own datacenter and its exports.
 func (d *Description) Passages() (all []Passage) {
 	for _, other := range d.Mesher.Datacenters {
 		names := []string{other.Name + ".internal." + d.Roots.TrustDomain}
@@ -41,7 +42,11 @@ func (d *Description) Passages() (all []Passage) {
 	if d.Mesher.Servers != nil && d.PeersThroughGateways() {
 		all = append(all, d.fromPeers()...)
 	}
-	return all
+	taken := map[string]bool{} // two peerings may lead to one cluster; of two passages with one name, the first counts
+	return slices.DeleteFunc(append(all, d.toPeers()...), func(p Passage) bool {
+		defer func() { taken[p.SNI] = true }()
+		return taken[p.SNI]
+	})
 }
 
 // PeersThroughGateways reports whether the servers of cluster peers reach each other through mesh gateways.

@@ -23,17 +23,24 @@ const kubernetesAddress = "virtual"
 
 // VirtualAddresses returns the addresses that stand for an upstream.
 func (u *Upstream) VirtualAddresses() []string {
-	all := slices.Concat(u.Chain.AutoVirtualIPs, u.Chain.ManualVirtualIPs)
+	var all []string
+	service := u.Settings.DestinationName
+	if u.Chain != nil {
+		all, service = slices.Concat(u.Chain.AutoVirtualIPs, u.Chain.ManualVirtualIPs), u.Chain.ServiceName
+	}
 	if u.Addressed == nil {
 		return all
 	}
 	type key struct{ service string }
-	return append(all, Derive(&u.Addressed.Derived, key{u.Chain.ServiceName}, func() (tagged []string) {
+	return append(all, Derive(&u.Addressed.Derived, key{service}, func() (tagged []string) {
 		for i := range u.Addressed.Nodes {
 			s := u.Addressed.Nodes[i].Service
 			tags := []string{wire.TaggedAddressVirtualIP, kubernetesAddress}
-			if s.Kind == wire.ServiceKindTerminatingGateway {
-				tags = []string{wire.TaggedAddressVirtualIP + ":" + u.Chain.ServiceName}
+			switch {
+			case s.PeerName != "": // an address in the peer's Kubernetes means nothing here
+				tags = tags[:1]
+			case s.Kind == wire.ServiceKindTerminatingGateway:
+				tags = []string{wire.TaggedAddressVirtualIP + ":" + service}
 			}
 			for _, tag := range tags {
 				if a := s.TaggedAddresses[tag].Address; a != "" {

@@ -1,0 +1,55 @@
+package envoy
+
+import (
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// exports adds the clusters and the routes of the services that peers reach through a mesh gateway. It returns their filter chains, and
+// the names of the routes that these need.
+func (g *gateway) exports() (chains []*listenerv3.FilterChain, routes []string) {
+	if g.Mesher.Leaf != nil {
+		g.secrets(map[string]*wire.IssuedCert{leafSecret: g.Mesher.Leaf})
+	}
+	for _, e := range g.Mesher.Exports {
+		u := g.Upstream(e.Upstream)
+		cluster := g.exportedClusters(u)
+		prefix := "mesh_gateway_local_peered." + u.Chain.ServiceName + ".default.default." + u.Chain.Datacenter
+		chain := &listenerv3.FilterChain{FilterChainMatch: forNames(e.Names...)}
+		chains = append(chains, chain)
+		if !proxy.IsHTTP(u.Chain.Protocol) {
+			chain.Filters = []*listenerv3.Filter{g.toCluster(cluster(u.Chain.Nodes[u.Chain.StartNode].Resolver.Target), prefix)}
+			continue
+		}
+		g.add(Route, u.ID, &routev3.RouteConfiguration{Name: u.ID, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{
+			{Name: u.ID, Domains: []string{"*"}, Routes: chainRoutes(u.Chain.DiscoveryChain, cluster)},
+		}})
+		routes = append(routes, u.ID)
+		m := g.manager(u.Chain.Protocol, prefix)
+		m.RouteSpecifier = &httpv3.HttpConnectionManager_Rds{Rds: &httpv3.Rds{RouteConfigName: u.ID, ConfigSource: g.fetched()}}
+		m.ForwardClientCertDetails, m.SetCurrentClientCertDetails = httpv3.HttpConnectionManager_SANITIZE_SET, allCertDetails()
+		chain.Filters, chain.TransportSocket = []*listenerv3.Filter{networkFilter(httpManager, m)}, g.fromPeers(u.ID, u.Chain.Protocol, e.Peers)
+	}
+	return chains, routes
+}
+
+// exportedClusters adds a cluster for each resolver of an exported chain, and returns the function that names the cluster of a target.
+// As in Consul, the gateway follows no failover.
+func (g *gateway) exportedClusters(u *proxy.Upstream) func(target string) string {
+	nameOf := func(id string) string {
+		if to := u.Chain.Targets[id]; to != nil && to.Peer == "" {
+			return "exported~" + clusterOf(u)(id)
+		}
+		return "" // a service of a peer is not passed on to others
+	}
+	for _, node := range u.Chain.Nodes {
+		if node.Resolver != nil && nameOf(node.Resolver.Target) != "" {
+			g.ownCluster(u, noSettings, nameOf(node.Resolver.Target), node, node.Resolver.Target, proxy.IsHTTP(u.Chain.Protocol))
+		}
+	}
+	return nameOf
+}

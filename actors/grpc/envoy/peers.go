@@ -1,0 +1,105 @@
+package envoy
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+)
+
+// importedName returns the name of the cluster for a service of a peer.
+func importedName(service string, peer *proxy.Peer) string {
+	return service + ".default." + peer.Name + ".external." + peer.TrustDomain
+}
+
+// peerDomains returns the trust domains of the peers to which an upstream leads. The names of its clusters depend on them.
+func peerDomains(u *proxy.Upstream) string {
+	var all []string
+	for id, t := range u.Targets {
+		if t != nil && t.Peer != nil {
+			all = append(all, id+" "+t.Peer.TrustDomain)
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
+}
+
+// peerUpstream adds the cluster of an upstream that is a service of a peer.
+func (c *draft) peerUpstream(u *upstream) {
+	t := u.Targets[""]
+	offer := t.Offer()
+	u.cluster, u.offered = importedName(u.Settings.DestinationName, t.Peer), offer.Protocol
+	if !c.rawCluster(u, t, offer.SNI, offer.Identities...) {
+		timeout := time.Duration(cmp.Or(u.own.ConnectTimeoutMs, defaultConnectTimeoutMs)) * time.Millisecond
+		c.peerCluster(u.cluster, "", t, u.own, timeout, u.protocol())
+	}
+}
+
+// peerCluster adds a cluster that leads to the gateways of a peer, or to ours, and its instances. statName may be empty.
+func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamSettings, timeout time.Duration, protocol string) {
+	cluster := c.instanceCluster(name, timeout, s.ToUpstream)
+	cluster.AltStatName, cluster.CommonLbConfig, cluster.TransportSocket = statName, neverDead(), c.toPeer(t)
+	cluster.OutlierDetection.MaxEjectionPercent = number(100) // the health of a gateway says little about the instances behind it
+	if proxy.UsesHTTP2(protocol) {
+		speakHTTP2(cluster)
+	}
+	c.trustPeer(t.Peer)
+	if t.Gateways == nil && t.Instances != nil {
+		if host := c.namedHost(proxy.Pool{Instances: t.Instances}); host != nil {
+			c.resolve(cluster, static(name, host), true)
+			c.add(Cluster, name, cluster)
+			return
+		}
+	}
+	c.add(Cluster, name, cluster, name)
+	c.endpoints(name, t, false)
+}
+
+// peerSecret returns the name of the secret with the authorities of a peer.
+func peerSecret(peer *proxy.Peer) string { return rootsSecret + "?peer=" + peer.Name }
+
+// trustPeer adds that secret.
+func (c *draft) trustPeer(peer *proxy.Peer) {
+	c.authorities(peerSecret(peer), &tlsv3.CertificateValidationContext{TrustedCa: inline(bundle(peer.Roots))})
+}
+
+// toPeer returns the TLS of connections to a service of a peer.
+func (c *draft) toPeer(t *proxy.Target) *corev3.TransportSocket {
+	offer := t.Offer()
+	if len(offer.Identities) == 0 {
+		offer.Identities = []string{"spiffe://" + t.Peer.TrustDomain} // no service has it; without any, all would be accepted
+	}
+	return c.outgoingTLS(offer.SNI, c.meshTLS(leafSecret, peerSecret(t.Peer), offer.Identities...))
+}
+
+// fromPeers returns the TLS of a listener for a service that the mesh and some peers may use, and adds the secret with their
+// authorities. Each authority counts for its own trust domain only.
+func (c *draft) fromPeers(service, protocol string, peers []*proxy.Peer) *corev3.TransportSocket {
+	if len(peers) == 0 {
+		return c.fromMesh(leafSecret, protocol)
+	}
+	roots := map[string]string{}
+	for _, p := range peers {
+		roots[p.TrustDomain] += bundle(p.Roots) // two datacenters of one mesh may both be peers
+	}
+	for _, domain := range c.Roots.TrustDomains() {
+		roots[domain] = c.ownRoots()
+	}
+	var domains []fields
+	for _, name := range slices.Sorted(maps.Keys(roots)) {
+		domains = append(domains, fields{"name": name, "trust_bundle": fields{"inline_string": roots[name]}})
+	}
+	validator, err := made("transport_sockets.tls.v3.SPIFFECertValidatorConfig", fields{"trust_domains": domains})
+	c.problem("the authorities of the peers of "+service, err)
+	secret := rootsSecret + "?exported=" + service
+	c.authorities(secret, &tlsv3.CertificateValidationContext{
+		CustomValidatorConfig: &corev3.TypedExtensionConfig{Name: "envoy.tls.cert_validator.spiffe", TypedConfig: validator},
+	})
+	return c.incomingTLS(protocol, c.meshTLS(leafSecret, secret))
+}
