@@ -25,7 +25,7 @@ func (t *Target) Offer() Offer {
 			continue
 		}
 		foreign := func(id string) bool { return !strings.HasPrefix(id, "spiffe://"+t.Peer.TrustDomain+"/") }
-		return Offer{meta.SNI[0], slices.DeleteFunc(slices.Clone(meta.SpiffeID), foreign), meta.Protocol}
+		return Offer{meta.SNI[0], slices.DeleteFunc(slices.Sorted(slices.Values(meta.SpiffeID)), foreign), meta.Protocol}
 	}
 	return Offer{}
 }
