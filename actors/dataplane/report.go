@@ -19,7 +19,7 @@ const maxTrials = 5
 // report says what the proxy works with. It makes handshakes with instances of the upstream whose ID is try.
 func (p *sidecar) report(ctx context.Context, try string) *proxy.Report {
 	now := p.active.Load()
-	r := &proxy.Report{Service: now.Name(), TrustDomain: now.Roots.TrustDomain}
+	r := &proxy.Report{Service: now.Name()}
 	if len(now.certs) > 0 {
 		r.Expires = now.certs[0].Leaf.NotAfter
 	}
@@ -58,6 +58,9 @@ func (p *sidecar) trial(ctx context.Context, t *traffic.Target, address string) 
 		return proxy.Trial{Address: address, Error: err.Error(), Expired: errors.As(err, &invalid) && invalid.Reason == x509.Expired}
 	}
 	defer conn.Close()
+	if t.Native {
+		return proxy.Trial{Address: address}
+	}
 	chosen := conn.(*tls.Conn).ConnectionState().NegotiatedProtocol // upstreams are in the mesh
 	return proxy.Trial{Address: address, Protocol: map[string]string{"": "tcp", "http/1.1": "http", "h2": "http2"}[chosen]}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/cli"
+	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/envoy/admin"
 )
@@ -19,11 +20,10 @@ import (
 // adminEndpointEnv is the environment variable with the address of Envoy's admin interface.
 const adminEndpointEnv = "ENVOY_ADMIN_ENDPOINT"
 
-// envoyCommand is a command that asks a running Envoy. It has the flags of an httpCommand, because scripts give them, and needs
-// no agent.
+// envoyCommand is a command that asks a running Envoy, or built-in proxies. Only for these does it need an agent.
 type envoyCommand struct {
 	httpCommand
-	endpoint string
+	endpoint, service string
 }
 
 func newEnvoyCommand(ui cli.Ui, u usage) envoyCommand {
@@ -33,7 +33,8 @@ func newEnvoyCommand(ui cli.Ui, u usage) envoyCommand {
 }
 
 func (c *envoyCommand) endpointFlag() {
-	c.flags.StringVar(&c.endpoint, "envoy-admin-endpoint", "", "Envoy's admin interface is at `ADDR` (default $"+adminEndpointEnv+", else localhost:19000)")
+	c.flags.StringVar(&c.endpoint, "envoy-admin-endpoint", "", "the admin interface of the proxy is at `ADDR` (default $"+adminEndpointEnv+", else localhost:19000)")
+	c.flags.StringVar(&c.service, "service", "", "of the built-in proxies there, ask only those of the service `NAME`")
 }
 
 // envoy returns the admin interface. If ok is false, it has printed the error.
@@ -51,7 +52,8 @@ func (c *envoyCommand) envoy() (e *admin.Envoy, ok bool) {
 	return admin.New(net.JoinHostPort(ip.String(), port)), true
 }
 
-const adminAdvice = "Does Envoy run here? `consul connect envoy` has its admin interface at the address in -admin-bind; give it with -envoy-admin-endpoint."
+const adminAdvice = "Does Envoy run here? `consul connect envoy` has its admin interface at the address in -admin-bind; give it with -envoy-admin-endpoint.\n" +
+	"The built-in proxy has one if it is started with -admin-bind=localhost:19000."
 
 // troubleshootUpstreamsCommand lists what an Envoy can reach.
 type troubleshootUpstreamsCommand struct{ envoyCommand }
@@ -61,7 +63,7 @@ func newTroubleshootUpstreamsCommand(ui cli.Ui) cli.Command {
 		name:     "troubleshoot upstreams",
 		synopsis: "Get upstream envoy identifiers for the current envoy instance",
 		about: `
-Asks the Envoy on this machine which services it can reach. "consul troubleshoot
+Asks the proxy on this machine which services it can reach. "consul troubleshoot
 proxy" follows the way to one of them.`,
 		example: `
 $ consul troubleshoot upstreams
@@ -85,6 +87,9 @@ func (c *troubleshootUpstreamsCommand) Run(args []string) int {
 	}
 	ctx, cancel := signalContext()
 	defer cancel()
+	if all, ok := e.BuiltIn(ctx); ok {
+		return c.listBuiltIn(all)
+	}
 	all, err := e.Upstreams(ctx)
 	if err != nil {
 		c.failed("error calling GetUpstreams: %s", err)
@@ -124,8 +129,11 @@ func newTroubleshootProxyCommand(ui cli.Ui) cli.Command {
 		name:     "troubleshoot proxy",
 		synopsis: "Troubleshoots service mesh issues from the current envoy instance",
 		about: `
-Asks the Envoy on this machine about the way to another service: certificates,
-configuration, and healthy instances. It says what is wrong, and what to do.`,
+Asks the proxy on this machine about the way to another service: certificates,
+configuration, and healthy instances. It says what is wrong, and what to do.
+
+For a built-in proxy, it also checks the intentions, and has the proxy connect to some
+instances, which shows their certificates and their protocol.`,
 		example: `
 $ consul troubleshoot proxy -upstream-envoy-id=db
 
@@ -159,17 +167,27 @@ func (c *troubleshootProxyCommand) Run(args []string) int {
 	}
 	ctx, cancel := signalContext()
 	defer cancel()
+	if all, ok := e.BuiltIn(ctx); ok {
+		agent, err := api.NewClient(c.http.config())
+		if err != nil {
+			return c.failed("%s", err)
+		}
+		return c.checkBuiltIn(ctx, e, all, agent, ip)
+	}
 	found, err := e.Check(ctx, c.id, ip, time.Now())
 	if err != nil {
 		c.failed("Error running the tests: %s", err)
 		return c.failed("%s", adminAdvice)
 	}
-	c.ui.Output(findingsText(found))
+	c.ui.Output(findingsText("Validation", found,
+		"Check intentions to ensure the upstream allows traffic from this source",
+		"If using transparent proxy, ensure DNS resolution is to the same IP you have verified here"))
 	return 0
 }
 
-func findingsText(found []admin.Finding) string {
-	lines, well := []string{"==> Validation"}, true
+// findingsText returns findings with their advice. otherwise is the advice if all are good.
+func findingsText(title string, found []admin.Finding, otherwise ...string) string {
+	lines, well := []string{"==> " + title}, true
 	for _, f := range found {
 		mark := " ! "
 		if f.OK {
@@ -178,13 +196,11 @@ func findingsText(found []admin.Finding) string {
 		well = well && f.OK
 		lines = append(lines, mark+printable(f.Text))
 		for _, advice := range f.Advice {
-			lines = append(lines, "  -> "+advice)
+			lines = append(lines, "  -> "+printable(advice))
 		}
 	}
 	if well {
-		lines = append(lines, "If you are still experiencing issues, you can:",
-			"  -> Check intentions to ensure the upstream allows traffic from this source",
-			"  -> If using transparent proxy, ensure DNS resolution is to the same IP you have verified here")
+		lines = append(lines, "If you are still experiencing issues, you can:", "  -> "+strings.Join(otherwise, "\n  -> "))
 	}
 	return strings.Join(lines, "\n")
 }

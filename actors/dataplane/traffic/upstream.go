@@ -34,6 +34,7 @@ type Target struct {
 	Key           string // targets with the same key share their connections
 	Service, Peer string
 	Registered    int  // how many instances there are, healthy or not
+	Native        bool // some have no proxy, and speak TLS themselves
 	HTTP2         bool // requests share a connection
 	Pool          *Pool
 	SNI           string
@@ -103,6 +104,7 @@ func newTarget(d *proxy.Description, u *proxy.Upstream, id string, own proxy.ToU
 		to := u.Chain.Targets[id]
 		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
 	}
+	target.Native = slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool { return n.Service.Connect.Native })
 	if t.Peer != nil {
 		target.Peer = t.Peer.Name
 	}

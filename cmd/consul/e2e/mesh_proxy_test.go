@@ -39,7 +39,7 @@ func (m *mesh) get(port int, path string) string {
 // TestBuiltInProxies sends requests through the built-in proxies while nearly everything changes that they depend on. No request fails
 // but those that an intention refuses.
 func TestBuiltInProxies(t *testing.T) {
-	m := startMesh(t, 8)
+	m := startMesh(t, 9)
 	m.write(&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": "http"}})
 
 	toAPI := m.port()
@@ -58,7 +58,8 @@ func TestBuiltInProxies(t *testing.T) {
 	sidecar("api-2", "api", "2", two)
 	sidecar("backup", "backup", "1", spare)
 	sidecar("web", "web", "1", 1, api.Upstream{DestinationName: "api", LocalBindPort: toAPI})
-	m.run("proxy", "-all", "-grpc-addr", at(m.grpc))
+	admin := at(m.port())
+	m.start(builtIn, "-all", "-admin-bind", admin)
 
 	becomes := func(what, path, want string) {
 		t.Helper()
@@ -99,4 +100,18 @@ func TestBuiltInProxies(t *testing.T) {
 	}
 	m.write(&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "backup", Sources: []*api.SourceIntention{{Name: "web", Action: api.IntentionActionDeny}}})
 	becomes("refuse a service", "/d", "403 RBAC: access denied")
+
+	for command, all := range map[string][]string{
+		"upstreams -service=web": {"==> Upstreams of web-sidecar-proxy", "api  http      yes"},
+		"proxy -upstream-envoy-id=api": {
+			`! There is no instance of the subset "none" of "api"`, "! The intention web => backup (deny) forbids", `✓ "backup" answers at 127.0.0.1:`, "decides about each request",
+		},
+	} {
+		out, errs, _ := m.agent.Consul(strings.Fields("troubleshoot " + command + " -envoy-admin-endpoint=" + admin)...)
+		for _, want := range all {
+			if !strings.Contains(out, want) {
+				t.Errorf("troubleshoot %s does not say %s:\n%s%s", command, want, out, errs)
+			}
+		}
+	}
 }

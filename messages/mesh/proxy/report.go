@@ -4,10 +4,10 @@ import "time"
 
 // Report is what a running built-in proxy says about itself, for `consul troubleshoot`.
 type Report struct {
-	Service, TrustDomain string
-	Expires              time.Time // of its certificate; zero: it has none
-	Problems             []string  // what of its configuration it leaves out, and listeners that it cannot open
-	Upstreams            []UpstreamReport
+	Service   string
+	Expires   time.Time // of its certificate; zero: it has none
+	Problems  []string  // what of its configuration it leaves out, and listeners that it cannot open
+	Upstreams []UpstreamReport
 }
 
 // UpstreamReport is about one upstream of a proxy.
@@ -29,5 +29,5 @@ type Trial struct {
 	Address  string
 	Error    string // "": it has succeeded
 	Expired  bool   // the certificate of the instance
-	Protocol string // that of the instance's proxy: tcp, http or http2, which stands for grpc, too
+	Protocol string // that of the instance's proxy: tcp, http or http2, which stands for grpc, too; "": it has none
 }

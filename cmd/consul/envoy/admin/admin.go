@@ -1,4 +1,4 @@
-// Package admin reads the admin interface of a running Envoy, and says what is wrong with the way to an upstream.
+// Package admin reads the admin interface of a running Envoy or of built-in proxies, and says what is wrong with the way to an upstream.
 package admin
 
 import (
