@@ -18,7 +18,7 @@ import (
 type active struct {
 	*traffic.Plan
 	certs []tls.Certificate         // that of the service, if it has one
-	id    *url.URL                  // the identity in it
+	id    string                    // the identity in it
 	roots map[string]*x509.CertPool // the authorities, by their trust domain
 
 	inboundTLS *tls.Config
@@ -40,7 +40,7 @@ func newActive(p *traffic.Plan, certificates string) (*active, error) {
 		}
 		a.certs = []tls.Certificate{cert}
 		if len(cert.Leaf.URIs) > 0 {
-			a.id = cert.Leaf.URIs[0]
+			a.id = cert.Leaf.URIs[0].String()
 		}
 	}
 	for _, r := range p.Roots.Roots {
@@ -127,6 +127,9 @@ func (a *active) meshTLS(incoming bool) *tls.Config {
 func (a *active) serviceTLS() *tls.Config {
 	config := a.meshTLS(true)
 	config.NextProtos, config.Certificates = proxy.ALPN[a.Own.Protocol], a.certs
+	if a.Own.Protocol == "http" { // an upstream may have another protocol than its service, and crypto/tls wants a common one
+		config.NextProtos = []string{"http/1.1", "h2"}
+	}
 	config.ClientAuth = tls.RequireAnyClientCert // VerifyConnection checks it
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		_, err := a.verify(state)

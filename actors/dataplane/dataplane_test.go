@@ -2,6 +2,7 @@ package dataplane_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -36,7 +37,9 @@ type meshKit struct {
 	domain string
 
 	headTime time.Duration // 0: the default
+	drain    time.Duration // 0: a second
 	admin    string
+	wanted   func(map[string]proxy.Followed) // changes which proxies run
 
 	certificates string
 
@@ -104,8 +107,11 @@ func (m *meshKit) run() {
 		all[name] = proxy.Followed{ID: name}
 	}
 	actortest.Spawn(m, actortest.System(m), dataplane.New(dataplane.Config{
-		Logger: zaptest.NewLogger(m), Drain: time.Second, HeadTime: m.headTime, Admin: m.admin, Certificates: m.certificates,
-		Proxies: func(_ context.Context, deliver func(map[string]proxy.Followed)) { deliver(all) },
+		Logger: zaptest.NewLogger(m), Drain: cmp.Or(m.drain, time.Second), HeadTime: m.headTime, Admin: m.admin, Certificates: m.certificates,
+		Proxies: func(_ context.Context, deliver func(map[string]proxy.Followed)) {
+			m.wanted = deliver
+			deliver(all)
+		},
 		Describe: func(_ context.Context, wanted proxy.Followed, deliver func(*proxy.Description)) {
 			m.mu.Lock()
 			defer m.mu.Unlock()

@@ -69,7 +69,7 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 			return
 		}
 		defer secure.Close()
-		c, from.server, from.secure, from.client = secure, secure.ConnectionState().ServerName, true, clientOf(secure, nil)
+		c, from.server, from.secure = secure, secure.ConnectionState().ServerName, true
 	}
 	switch at := front.At(from.server); {
 	case at == nil || (at.TLS == nil) == some:
@@ -78,6 +78,7 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 	case at.To != nil:
 		p.outbound(at.To, c)
 	case at.Exit != nil:
+		from.client = clientOf(c, at.TLS.Leaf.ServiceURI)
 		p.leave(name, at.Exit, c, web, from)
 	}
 }

@@ -52,12 +52,17 @@ var (
 )
 
 // readServerName returns the name for which a client asks, and a connection from which all can be read again.
-func (p *sidecar) readServerName(c net.Conn) (_ net.Conn, name string, err error) {
+func (p *sidecar) readServerName(c net.Conn) (net.Conn, string, error) {
 	done, ok := p.guard.shake(c)
 	if !ok {
 		return c, "", errManyHandshakes
 	}
 	defer done()
+	return askedName(c)
+}
+
+// askedName does what readServerName does, for any number of clients.
+func askedName(c net.Conn) (_ net.Conn, name string, err error) {
 	_ = c.SetReadDeadline(time.Now().Add(handshakeTime))
 	defer c.SetReadDeadline(time.Time{}) //nolint:errcheck // fails only on a broken connection
 	var read bytes.Buffer
@@ -68,10 +73,10 @@ func (p *sidecar) readServerName(c net.Conn) (_ net.Conn, name string, err error
 			return nil, errNameRead
 		},
 	}).Handshake()
-	if !errors.Is(err, errNameRead) {
-		return c, "", err
+	if errors.Is(err, errNameRead) {
+		err = nil
 	}
-	return &reread{c, io.MultiReader(&read, c)}, name, nil
+	return &reread{c, io.MultiReader(&read, c)}, name, err
 }
 
 // maxHelloBytes limits the first message of TLS, as in Envoy.

@@ -21,7 +21,11 @@ import (
 // dial connects to a proxy with the certificate of a service.
 func (m *meshKit) dial(as string, port int) *tls.Conn {
 	m.Helper()
-	leaf := m.proxies[as].Inbound[0].Leaf
+	return m.dialWith(m.proxies[as].Inbound[0].Leaf, port)
+}
+
+func (m *meshKit) dialWith(leaf *wire.IssuedCert, port int) *tls.Conn {
+	m.Helper()
 	cert, err := tls.X509KeyPair([]byte(leaf.CertPEM), []byte(leaf.PrivateKeyPEM))
 	if err != nil {
 		m.Fatal(err)

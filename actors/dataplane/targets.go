@@ -57,7 +57,7 @@ func (t *targets) of(key string, dial dialer) *connections {
 			Protocols: &http.Protocols{}, DisableCompression: true, IdleConnTimeout: keptTime, MaxResponseHeaderBytes: http1.MaxHeadBytes,
 			HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, MaxReadFrameSize: bufferSize},
 			DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-				conn, err := dial(ctx, address, "h2", "http/1.1")
+				conn, err := dial(ctx, address, "h2")
 				if err != nil {
 					return nil, err
 				}

@@ -1,12 +1,6 @@
 package dataplane
 
 import (
-	"bufio"
-	"bytes"
-	"crypto/tls"
-	"encoding/binary"
-	"errors"
-	"io"
 	"net"
 	"net/netip"
 	"strings"
@@ -33,9 +27,11 @@ func (p *sidecar) redirected(c net.Conn, web *web) {
 	}
 	to := redirects.Find(from.original)
 	if to.Names != nil || to.Hosts != nil {
-		opened := peekHello(c)
+		opened := peek(c)
 		if c = opened; speaksTLS(opened, p.cfg.headTime()) {
-			to.To, to.Hosts = to.Names[strings.ToLower(serverNameIn(opened, p.cfg.headTime()))], nil
+			var name string
+			c, name, _ = askedName(opened)
+			to.To, to.Hosts = to.Names[strings.ToLower(name)], nil
 		}
 	}
 	switch address := from.original.String(); {
@@ -84,35 +80,3 @@ func originalDestination(c net.Conn) netip.AddrPort {
 	}
 	return askDestination(socket)
 }
-
-// The first record of TLS has the server name.
-const recordHeader, maxRecord = 5, 16 << 10
-
-// peekHello returns a connection of which that record can be looked at.
-func peekHello(c net.Conn) *peeked { return &peeked{c, bufio.NewReaderSize(c, recordHeader+maxRecord)} }
-
-// serverNameIn returns the server name for which a client asks with TLS, or "". It takes nothing from the connection.
-func serverNameIn(c *peeked, within time.Duration) (name string) {
-	header := c.first(recordHeader, within)
-	if len(header) < recordHeader {
-		return ""
-	}
-	record := c.first(recordHeader+min(int(binary.BigEndian.Uint16(header[3:])), maxRecord), within)
-	_ = tls.Server(recorded{c, bytes.NewReader(record)}, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		name = hello.ServerName
-		return nil, errors.ErrUnsupported // that is all
-	}}).Handshake()
-	return name
-}
-
-// recorded is a connection that repeats what a client has sent, and answers nothing.
-type recorded struct {
-	net.Conn
-	in io.Reader
-}
-
-// Read implements io.Reader.
-func (r recorded) Read(p []byte) (int, error) { return r.in.Read(p) }
-
-// Write implements io.Writer.
-func (recorded) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }

@@ -92,7 +92,9 @@ func TestStream(t *testing.T) {
 		in := bufio.NewScanner(r.Body)
 		for in.Scan() {
 			fmt.Fprintln(w, "got", in.Text())
-			_ = http.NewResponseController(w).Flush()
+			if _ = http.NewResponseController(w).Flush(); in.Text() == "two" {
+				break // before the client has ended its request
+			}
 		}
 		w.Header().Set("Grpc-Status", "0")
 	}, true)
@@ -108,6 +110,7 @@ func TestStream(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		out, in := io.Pipe()
+		defer in.Close()
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprint("http://127.0.0.1:", free[2], "/s/m"), out)
 		if err != nil {
 			return err.Error()
@@ -123,10 +126,7 @@ func TestStream(t *testing.T) {
 		if err != nil {
 			return fmt.Sprint(resp.Status, err)
 		}
-		go func() {
-			fmt.Fprintln(in, "two") // after the first answer
-			in.Close()
-		}()
+		go fmt.Fprintln(in, "two") // after the first answer
 		rest, err := io.ReadAll(answers)
 		if err != nil {
 			return err.Error()

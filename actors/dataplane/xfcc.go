@@ -17,8 +17,8 @@ type client struct {
 	header string // the value of traffic.CertHeader
 }
 
-// clientOf returns the client of a connection. own is the identity of the service.
-func clientOf(c net.Conn, own *url.URL) client {
+// clientOf returns the client of a connection. own is the identity of the service, or "".
+func clientOf(c net.Conn, own string) client {
 	certs := certsOf(c)
 	if certs == nil {
 		return client{}
@@ -40,7 +40,7 @@ func certsOf(c net.Conn) []*x509.Certificate {
 }
 
 // certDetails describes a certificate in the form of Envoy.
-func certDetails(certs []*x509.Certificate, own *url.URL) string {
+func certDetails(certs []*x509.Certificate, own string) string {
 	first := certs[0]
 	sum := sha256.Sum256(first.Raw)
 	var chain strings.Builder
@@ -48,8 +48,8 @@ func certDetails(certs []*x509.Certificate, own *url.URL) string {
 		chain.WriteString(quotedPEM(c))
 	}
 	parts := []string{"Hash=" + hex.EncodeToString(sum[:]), `Cert="` + quotedPEM(first) + `"`, `Chain="` + chain.String() + `"`, `Subject="` + first.Subject.String() + `"`}
-	if own != nil {
-		parts = append([]string{"By=" + own.String()}, parts...)
+	if own != "" {
+		parts = append([]string{"By=" + own}, parts...)
 	}
 	for _, uri := range first.URIs {
 		parts = append(parts, "URI="+uri.String())

@@ -29,7 +29,7 @@ func newInbound(d *proxy.Description, in *proxy.Inbound) *Inbound {
 	for _, intention := range in.Intentions.List {
 		for _, p := range intention.Permissions {
 			if p != nil {
-				i.permissions[p] = match.ForPermission(p.HTTP)
+				i.permissions[p] = match.ForPermission(p)
 			}
 		}
 	}
@@ -67,11 +67,12 @@ func (i *Inbound) MaySend(caller wire.IntentionSource, r *Request, tokens Shown)
 	return true
 }
 
-// permitted reports whether the first permission that fits a request allows it.
+// permitted reports whether the first permission that fits a request allows it. If that one demands a token, no later one makes
+// up for it.
 func (i *Inbound) permitted(all []*api.IntentionPermission, r *Request, tokens Shown) bool {
 	for _, p := range all {
-		if m := i.permissions[p]; m != nil && m.Matches(r) && (p.JWT == nil || tokens.satisfy(p.JWT)) {
-			return p.Action == api.IntentionActionAllow
+		if m := i.permissions[p]; m != nil && m.Matches(r) {
+			return p.Action == api.IntentionActionAllow && (p.JWT == nil || tokens.satisfy(p.JWT))
 		}
 	}
 	return !i.deny

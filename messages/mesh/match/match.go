@@ -40,6 +40,7 @@ type Matcher struct {
 type headerMatcher struct {
 	name   string
 	invert bool
+	absent bool // a request without the header matches
 	fits   func(value string) bool
 }
 
@@ -55,7 +56,7 @@ func (m *Matcher) Matches(r *Request) bool {
 	}
 	for _, h := range m.headers {
 		values := r.Header.Values(h.name)
-		if (len(values) > 0 && h.fits(strings.Join(values, ","))) == h.invert { // several headers of one name are a list
+		if len(values) == 0 && !h.absent || len(values) > 0 && h.fits(strings.Join(values, ",")) == h.invert { // several headers of one name are a list
 			return false
 		}
 	}
@@ -75,7 +76,7 @@ func ForRoute(match *api.ServiceRouteMatch) *Matcher {
 	http := match.HTTP
 	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, http.CaseInsensitive), methods: http.Methods}
 	for _, h := range http.Header {
-		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
+		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, h.Invert && h.Present, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
 	}
 	for _, q := range http.QueryParam {
 		m.params = append(m.params, paramMatcher{q.Name, textRule(text{present: q.Present, exact: q.Exact, regex: q.Regex})})
@@ -94,14 +95,17 @@ func Rewrite(route *api.ServiceRoute, path string) string {
 	return route.Destination.PrefixRewrite
 }
 
-// ForPermission returns the matcher of a permission of an intention.
-func ForPermission(http *api.IntentionHTTPPermission) *Matcher {
+// ForPermission returns the matcher of a permission of an intention. In Envoy, an inverted rule about the value of a header fits no request
+// without that header. Here it does if the permission denies: a client must not get in by leaving out a header.
+func ForPermission(p *api.IntentionPermission) *Matcher {
+	http := p.HTTP
 	if http == nil {
 		return &Matcher{}
 	}
 	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, false), methods: http.Methods}
 	for _, h := range http.Header {
-		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, textRule(text{h.Present, h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex, h.IgnoreCase})})
+		absent := h.Invert && (h.Present || p.Action == api.IntentionActionDeny)
+		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, absent, textRule(text{h.Present, h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex, h.IgnoreCase})})
 	}
 	return m
 }
