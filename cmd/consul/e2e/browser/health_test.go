@@ -21,7 +21,7 @@ func TestEverydayJobs(t *testing.T) {
 	b := open(t, a)
 	b.do(chromedp.EmulateViewport(1280, 800))
 	for _, job := range []func(*tab){
-		outageFirst, manyTags, searchGoesOn, copyAddress, listHoldsStill, flapping, alarm, bookmarks, confirmationStays, searchInLog, phone, wrongWeights,
+		outageFirst, manyTags, longNames, searchGoesOn, copyAddress, listHoldsStill, flapping, alarm, bookmarks, confirmationStays, searchInLog, phone, wrongWeights,
 	} {
 		job(b)
 	}
@@ -81,6 +81,23 @@ func manyTags(b *tab) {
 	b.shows("all\n15") // proxies count neither here nor on the overview
 	b.visit("dc1/overview")
 	b.has("the number of services", `document.querySelector('.figures a').textContent`, "15")
+}
+
+func longNames(b *tab) {
+	_, err := b.agent.Client().Catalog().Register(&api.CatalogRegistration{
+		Node: long, Address: "fd00:1234:5678:9abc:def0:1234:5678:9abc",
+		Service: &api.AgentService{ID: long, Service: "routed", Port: 28000, Meta: map[string]string{"version": long}},
+	}, nil)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for _, page := range []string{"dc1/services/routed/instances", "dc1/nodes"} {
+		b.visit(page)
+		for _, width := range []int64{740, 980, 1280} {
+			b.do(chromedp.EmulateViewport(width, 800))
+			b.has(fmt.Sprint(page, " fits into ", width, " px"), `document.documentElement.scrollWidth <= innerWidth`, "true")
+		}
+	}
 }
 
 func searchGoesOn(b *tab) {
