@@ -53,7 +53,7 @@ func outageFirst(b *tab) {
 	b.visit("dc1/services")
 	b.has("the first services", names(5), "search payments mail postgres api")
 	b.shows("0 of 6")
-	b.shows("6 × 503 Service Unavailable: 12 shards unassigned")
+	b.shows("6 × 503 Service Unavailable: index is red")
 	b.has("21 services fit on the screen", `((row) => row.top + 21 * row.height <= innerHeight)(document.querySelector('tbody tr').getBoundingClientRect())`, "true")
 	b.visit("dc1/services/payments/instances")
 	b.shows("All are on nodes with zone=eu-a, but none of the 8 that pass")

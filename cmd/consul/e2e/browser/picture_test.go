@@ -63,7 +63,7 @@ func fillShop(t *testing.T, a *agenttest.Agent) {
 		count, failing int
 		status, output string // of the instances that fail
 	}{
-		{"search", "v31 elastic", 6, 6, api.HealthCritical, "HTTP GET http://10.1.10.13:8080/health: 503 Service Unavailable Output: 12 shards unassigned"},
+		{"search", "v31 elastic", 6, 6, api.HealthCritical, "HTTP GET http://10.1.10.13:8080/health: 503 Service Unavailable Output: index is red"},
 		{"payments", "v42 pci", 12, 4, api.HealthCritical, `Get "http://10.1.10.13:8080/health": dial tcp 10.1.10.13:8080: connect: connection refused`},
 		{"mail", "v9", 4, 1, api.HealthCritical, "TTL expired"},
 		{"postgres", "primary replica", 3, 1, api.HealthWarning, "replication lag is 94 s, more than 60 s"},
