@@ -84,3 +84,23 @@ type ProxyRefusal struct {
 	Resources []string
 	Reason    string
 }
+
+// KeepTroubles gives the leader the troubles of the Envoys at an agent. They replace those before.
+//
+// From:  invoke
+// To:    mesh
+// Reply: nothing but that they are kept
+type KeepTroubles struct {
+	Asked[struct{}]
+	Agent    string
+	Troubles []wire.ProxyTrouble
+}
+
+// ListTroubles asks the leader for the troubles that agents have reported lately.
+//
+// From:  invoke
+// To:    mesh
+// Reply: a list of the requester's own, sorted by agent
+type ListTroubles struct {
+	Asked[[]wire.ProxyTrouble]
+}

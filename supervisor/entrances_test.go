@@ -417,6 +417,7 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"GET /v1/internal/ui/gateway-services-nodes/": {rest: "gate"},
 		"GET /v1/internal/ui/gateway-intentions/":     {rest: "gate"},
 		"GET /v1/internal/ui/service-topology/":       {rest: "web?kind="},
+		"GET /v1/internal/ui/proxy-troubles":          {},
 		"GET /v1/internal/ui/mesh":                    {},
 		"GET /v1/internal/ui/exported-services":       {rest: "?peer=x"},
 		"GET /v1/internal/ui/metrics-proxy/":          {rest: "api/v1/query"},

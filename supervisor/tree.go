@@ -141,6 +141,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		GossipWAN:      b.address(wanName),
 		Sessions:       b.address(session.Name),
 		Authority:      b.address(authority.Name),
+		Mesh:           b.address(mesh.Name),
 		Coordinates:    b.address(coordinate.Name),
 		Peering:        b.address(peering.Name),
 		PeerStreams:    &b.peerStreams,

@@ -1,8 +1,10 @@
 package http
 
 import (
+	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // agentProxies answers with the proxies that get their configuration from this agent. Consul has no such route.
@@ -25,3 +27,11 @@ func agentLeaves(r *request) (*answer, error) {
 	}
 	return jsonAnswer(leaves), nil
 }
+
+// proxyTroubles answers with the Envoys of all agents that refuse their configuration. Consul has no such route.
+var proxyTroubles = operation[wire.DCSpecificRequest, wire.ProxyTroubles]{
+	do: invoke.ProxyTroubles, args: leaderArgs,
+	show: func(_ *request, reply *wire.ProxyTroubles) (*answer, error) {
+		return jsonAnswer(orEmpty(reply.Troubles)), nil
+	},
+}.handle

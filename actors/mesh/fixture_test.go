@@ -34,12 +34,13 @@ type fixture struct {
 	index uint64
 	reach atomic.Pointer[connection]
 
-	local  messages.Published[messages.LocalView]
-	change chan struct{} // closed with the next view
-	sys    *actor.ActorSystem
-	mesh   ask.Address
-	actor  *meshActor             // must not be read before synctest.Wait
-	breaks atomic.Pointer[string] // the type of message on which an actor fails
+	local   messages.Published[messages.LocalView]
+	change  chan struct{} // closed with the next view
+	sys     *actor.ActorSystem
+	mesh    ask.Address
+	actor   *meshActor             // must not be read before synctest.Wait
+	reports atomic.Int32           // of troubles
+	breaks  atomic.Pointer[string] // the type of message on which an actor fails
 }
 
 func newFixture(t *testing.T, client bool) *fixture {
@@ -110,6 +111,11 @@ func newFixture(t *testing.T, client bool) *fixture {
 	node := &wire.Node{Node: "here", Datacenter: "dc1"}
 	produce := New(Config{
 		Logger: zap.NewNop(), Server: !client, Node: node, Datacenter: "dc1", CentralConfig: true, Local: &f.local, Follower: follow.New(inv), Invoker: inv, Certs: certs.Address(f.sys), Guard: f.breakable,
+		Report: func(ctx context.Context, r *wire.ProxyTroublesRequest) error {
+			f.reports.Add(1)
+			_, err := ask.Do(ctx, f.mesh, &messages.KeepTroubles{Agent: r.Agent, Troubles: r.Troubles})
+			return err
+		},
 	})
 	f.mesh, _ = actortest.Parent(t, f.sys, f.breakable(func() actor.Actor {
 		f.actor = produce().(*meshActor)

@@ -11,6 +11,8 @@
 // A proxy never loses what it has. While an answer cannot be had, the last one stays in force. The first description, and one
 // with new questions, waits until each question has an answer or an error (but see patience).
 //
+// Envoys that refuse their configuration are reported to the leader, where this actor keeps the reports (troubles.go).
+//
 // Nothing survives a restart: those who follow proxies are told to ask again. A child that fails is stopped, for the same effect.
 package mesh
 
@@ -54,6 +56,9 @@ type Config struct {
 	Invoker  *invoke.Invoker                         // required
 	Certs    ask.Address                             // issues the certificates of services
 
+	// Report tells the leader the troubles of the Envoys at this agent. It is called on a goroutine, and may block. Optional.
+	Report func(context.Context, *wire.ProxyTroublesRequest) error
+
 	// Guard wraps a child as the supervisor wraps this actor. Optional.
 	Guard func(actor.Producer) actor.Producer
 
@@ -67,7 +72,7 @@ func New(cfg Config) actor.Producer {
 	}
 	cfg.alike = new(alike)
 	return func() actor.Actor {
-		return &meshActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), children: map[proxyKey]*child{}, byPID: map[string]*child{}}
+		return &meshActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), children: map[proxyKey]*child{}, byPID: map[string]*child{}, reports: reports{}}
 	}
 }
 
@@ -112,6 +117,8 @@ type meshActor struct {
 	streams  int // of Envoys that follow their proxies
 	spread   spread
 	drain    *time.Timer // until the next proxy is sent to another server; nil: none has to go
+	reporter reporter
+	reports  reports // of all agents, while this server leads
 }
 
 var (
@@ -129,8 +136,18 @@ func (a *meshActor) Receive(ctx actor.Context) {
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.FollowProxy:
 		a.follow(ctx, msg)
+		a.planReport(ctx, troubleInterval)
 	case *messages.ListProxies:
 		msg.Answer(a.list())
+	case *messages.KeepTroubles:
+		a.reports.keep(msg.Agent, msg.Troubles, time.Now())
+		msg.Answer(struct{}{})
+	case *messages.ListTroubles:
+		msg.Answer(a.reports.list(time.Now()))
+	case *reportDue:
+		a.report(ctx, msg)
+	case *reportSent:
+		a.reportSent(ctx, msg)
 	case *unfollow:
 		a.unfollow(ctx, msg)
 	case *localChanged:
@@ -148,8 +165,10 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	case *actor.Stopping, *actor.Restarting:
 		a.stopping = true // the framework stops the children now, and tells of the end of each
 		a.stop()
-		if a.drain != nil {
-			a.drain.Stop()
+		for _, timer := range []*time.Timer{a.drain, a.reporter.timer} {
+			if timer != nil {
+				timer.Stop()
+			}
 		}
 	case *actor.Stopped, *actor.DeadLetterResponse:
 	default:

@@ -88,6 +88,8 @@ type Config struct {
 	Events ask.Address
 	// Coordinates collects the coordinates of nodes. The zero Address: updates fail.
 	Coordinates ask.Address
+	// Mesh keeps the troubles of proxies that agents report. The zero Address: reports fail.
+	Mesh ask.Address
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:
 	// renewals fail.
 	Sessions ask.Address

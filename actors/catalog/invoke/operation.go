@@ -13,7 +13,7 @@ import (
 // most cases of the leader, answers them.
 var Operations = []endpoint.Method{
 	AutopilotState, ServerHealth, RaftGetConfiguration, RaftRemovePeerByAddress, RaftRemovePeerByID, TransferLeader,
-	SessionRenew, CoordinateUpdate, Maintenance,
+	SessionRenew, CoordinateUpdate, Maintenance, ReportProxyTroubles, ProxyTroubles,
 	PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
 	ConnectCAConfigurationSet, ConnectCASign, ConnectCASignIntermediate, IntentionApply,
 	PeeringEstablish, PeeringDescribe,
