@@ -117,8 +117,8 @@ transparent: ## Transparent proxies, in a network namespace of their own (needs 
 	go mod download
 	PATH=$$PATH:/usr/sbin go test -exec 'unshare --net' -run '^TestTransparent$$' -count=1 -v ./cmd/consul/e2e -args -transparent $(ARGS)
 
-picture: ## Make the picture of the web interface in the README anew (needs Chromium)
-	go test -tags browser -count=1 -run '^TestPicture$$' ./cmd/consul/e2e/browser -args -picture $(CURDIR)/docs/web-interface.png
+picture: ## Make the pictures of the web interface in the README anew (needs Chromium)
+	go test -tags browser -count=1 -run '^Test(Picture|MeshPages)$$' ./cmd/consul/e2e/browser -args -picture $(CURDIR)/docs
 
 # With ARGS="-consul-binary PATH", a Consul of HashiCorp's takes part, too.
 interop: ## DNS through unbound, bind9, dnsmasq and haproxy (installs Debian's packages)

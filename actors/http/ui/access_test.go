@@ -125,7 +125,7 @@ func TestHostileAccess(t *testing.T) {
 func recorded(api *fakeAPI) (http.Handler, *string) {
 	sent := new(string)
 	return handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPut || r.Method == http.MethodDelete {
+		if r.Method != http.MethodGet && !isLocal(r.URL.Path) || r.Method == http.MethodPut {
 			body, _ := io.ReadAll(r.Body)
 			*sent = r.Method + " " + r.URL.RequestURI() + " " + string(body)
 		}

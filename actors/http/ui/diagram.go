@@ -76,7 +76,7 @@ func (d *diagram) add(column int, key, class string, of any) *box {
 }
 
 // connect adds an arrow. Later ones are drawn over earlier ones.
-func (d *diagram) connect(from, to *box, class string) {
+func (d *diagram) connect(from, to *box, class string) *arrow {
 	a, step := &arrow{[]*box{from}, class}, cmp.Compare(to.column, from.column)
 	for c := from.column + step; c != to.column; c += step {
 		id := lane{c, to, class}
@@ -96,6 +96,7 @@ func (d *diagram) connect(from, to *box, class string) {
 		}
 	}
 	d.arrows = append(d.arrows, a)
+	return a
 }
 
 // untangle orders the columns so that few arrows cross, apart from the first ones that are fixed. Boxes without arrows come last.

@@ -55,10 +55,11 @@ type health struct {
 	failing  *failing
 	services []serviceRow // the worst first
 	certs    []cert
+	mesh     []finding
 	lost     []string // datacenters
 }
 
-// cert is a certificate that the agent or the datacenter uses.
+// cert is a certificate that the agent uses.
 type cert struct {
 	Name, Remedy, Code string
 	Left               time.Duration
@@ -66,7 +67,7 @@ type cert struct {
 
 // findings returns what is wrong, the worst first.
 func (h *health) findings() (all []finding) {
-	all = slices.Concat(h.servers(), h.ofServices(), h.agents(), h.nodes())
+	all = slices.Concat(h.servers(), h.ofServices(), h.agents(), h.nodes(), h.mesh)
 	for _, name := range h.lost {
 		all = append(all, finding{
 			Status: wire.HealthCritical, Down: true, Title: "Datacenter " + name + " cannot be reached", Text: "None of its servers answers.",

@@ -5,7 +5,7 @@ import "strings"
 // meshPages are the pages of the section Mesh.
 var meshPages = []struct{ path, name string }{
 	{"mesh", "Map"}, {"intentions", "Intentions"}, {"mesh/gateways", "Gateways"}, {"mesh/proxies", "Proxies"}, {"mesh/certificates", "Certificates"},
-	{"config", "Config entries"},
+	{"peers", "Peers"}, {"config", "Config entries"},
 }
 
 // MeshPages returns the choices above the pages of the service mesh.

@@ -12,6 +12,9 @@ func toService(page string) func(*pageRequest) (any, error) {
 	return func(r *pageRequest) (any, error) { return nil, redirect(r.Link("services", r.Part("name"), page)) }
 }
 
+// peeringPart leads to the page of a peer, which Consul has in parts: imported-services, exported-services and addresses.
+func peeringPart(r *pageRequest) (any, error) { return nil, redirect(r.Link("peers", r.Part("name"))) }
+
 // intentionByID leads to the page of an intention. Consul's interface names an intention by its ID, or by its services.
 func intentionByID(r *pageRequest) (any, error) {
 	id := r.Part("id")

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,9 @@ func meshParts(name string) map[string]any {
 			{ID: "cured", ProxyStream: &messages.ProxyStream{Service: "db", Described: now, LastRefusal: refusal}},
 			{ID: name + "-proxy", ProxyStream: &messages.ProxyStream{Service: name, Described: now, LastRefusal: refusal, Refusing: true}},
 		},
+		"/v1/internal/ui/proxy-troubles": []wire.ProxyTrouble{
+			{Agent: "here", ID: "cured", Refused: now, Reason: "an old report"}, {Agent: "elm", ID: "far-proxy", Service: "pay", Refused: now, Resources: "l", Reason: "port in use"},
+		},
 		"/v1/connect/ca/roots":         wire.IndexedCARoots{TrustDomain: "trust.consul", Roots: []*wire.CARoot{{Name: name, Active: true, NotBefore: now, NotAfter: now.AddDate(10, 0, 0)}}},
 		"/v1/connect/ca/configuration": wire.CAConfiguration{Provider: "consul"},
 		"/v1/agent/connect/ca/leaves":  []messages.LeafState{{Service: name, ValidBefore: now.Add(5 * time.Hour), Overdue: true}, {Service: "db", ValidBefore: now.Add(70 * time.Hour)}},
@@ -42,6 +46,12 @@ func meshParts(name string) map[string]any {
 		"/v1/config/http-route": raw(`[{"Name": "r", "Parents": [{"Name": "edge"}], "Hostnames": ["h.example"], "Rules": [{"Services": [{"Name": "db"}]}],
 			"Status": {"Conditions": [{"Type": "Accepted", "Status": "True"}, {"Type": "Bound", "Status": "False", "Message": NAME}]}}]`),
 		"/v1/internal/federation-states": raw(`[{"Datacenter": "dc1"}, {"Datacenter": "dc2", "MeshGateways": [{"Node": {}, "Service": {"Address": "198.51.100.1", "Port": 443}}]}]`),
+
+		"/v1/peerings": raw(`[{"Name": "east", "State": "ACTIVE", "StreamStatus": {"ImportedServices": ["gone"], "ExportedServices": ["db"]}},
+			{"Name": "west", "State": "FAILING", "Explanation": {"Reason": NAME, "Remedy": "Open the port."}}]`),
+		"/v1/config/exported-services/default": raw(`{"Name": "default", "ModifyIndex": 7, "Services": [
+			{"Name": NAME, "Consumers": [{"Peer": "east"}, {"Peer": "west"}]}, {"Name": "db", "Consumers": [{"Peer": "east"}]}]}`),
+		"/v1/peering/token": map[string]string{"PeeringToken": "t0ken"}, "/v1/peering/establish": struct{}{}, "/v1/peering/east": struct{}{},
 
 		"/v1/health/service/pay":              raw(`[]`),
 		"/v1/health/connect/" + name:          raw(`[]`),
@@ -72,6 +82,7 @@ func TestMeshAddresses(t *testing.T) {
 		"services/db/intentions/create":                            "intentions/create?destination=db",
 		"services/gate/upstreams":                                  "services/gate/topology",
 		"services/out/services":                                    "services/out/topology",
+		"peers/east/imported-services":                             "peers/east",
 		"routing-config/db":                                        "services/db/routing",
 	} {
 		if got := get(h, "/ui/dc1/"+from); got.Code != http.StatusFound || got.Header().Get("Location") != "/ui/dc1/"+to {
@@ -222,4 +233,21 @@ func TestCertificatesThatEnd(t *testing.T) {
 			t.Errorf("%q, want %q", got, tt.want)
 		}
 	}
+}
+
+// TestPeeringToken: the token is in the answer to the form, and on no page that an address leads to.
+func TestPeeringToken(t *testing.T) {
+	h, sent := recorded(withMesh(cluster("web"), "web"))
+	got := post(h, "/ui/dc1/peers/~/create", url.Values{"name": {"north"}, "addresses": {"a:1, b:2"}})
+	shows(t, got.Body.String(), "the token", `The token for north|>t0ken</pre>|/ui/dc1/peers/north"`)
+	shows(t, *sent, "the request", `POST /v1/peering/token|"PeerName":"north"|["a:1","b:2"]`)
+	if text := get(h, "/ui/dc1/peers/~/create").Body.String(); strings.Contains(text, "t0ken") || len(got.Result().Cookies()) > 0 {
+		t.Errorf("the token is kept: %v\n%s", got.Result().Cookies(), text)
+	}
+}
+
+// TestMeshOnOverview: refusals, peerings and certificates are on the first page, too.
+func TestMeshOnOverview(t *testing.T) {
+	text := get(handler(withMesh(agents("web"), "web")), "/ui/dc1/overview").Body.String()
+	shows(t, text, "overview", `Envoy web-proxy refuses its configuration|cluster-1: web|Peering west is not active|cannot renew 1 certificate`)
 }

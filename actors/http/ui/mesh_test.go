@@ -50,11 +50,11 @@ var meshTests = map[string]string{
 	"services/NAME/topology": `aria-current="page">Connections|down</span><b><a href="/ui/dc1/services/db/instances|0 of 2 instances healthy; called by|denied|as bill, but|intentions/%2A/pay">* → pay|source=web&amp;destination=pay&amp;action=allow">Allow…` +
 		`|Envoy web-proxy refuses|Called by|gate</a>|allowed by the default policy|This service|3 of 4|Calls|3 of 3|denied|0 of 2|old</a>|some requests|through|out</a>|far</b> <small>in dc2`,
 	"services/pay/topology": `Called by|denied|bill</a>|+ 2 that you may not see|It calls nothing`,
-	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy refuses its configuration|cluster-1: web|cannot renew 1 certificate` +
+	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy refuses its configuration|cluster-1: web|Envoy far-proxy on elm refuses|Peering west is not active: lost|web <small>Open the port.|cannot renew 1 certificate` +
 		`|<g class="down">|<g class="deny">|Entry|?service=gate"|1 step in|?service=web"|2 steps in|is-critical|?service=db"|behind out|<b>far</b> <small>in dc2|Also in the mesh|<b>out</b>`,
 	"mesh?service=db":         `<h2>db</h2>|called by 1, calls 0|down</span>|faint" data-key="gate |chosen" data-key="db "><a href="/ui/dc1/services/db/topology"`,
 	"mesh?filter=GAT&to=NAME": `<h2>gate</h2>|?service=web`,
-	"mesh/proxies":            `refuses</span>|web-proxy|It has refused <code>cluster-1</code>|>web</pre>|up to date|cured|has accepted another version`,
+	"mesh/proxies":            `refuses</span>|web-proxy|It has refused <code>cluster-1</code>|>web</pre>|refuses</span>|far-proxy|>elm</a>|port in use|up to date|cured|has accepted another version`,
 	"mesh/certificates":       `cannot renew 1 certificate|That of web expires in|trust.consul|Active root|expires in 10 years|Rotate the root|1 renewed in time|1 overdue`,
 	"mesh/gateways": `Into the mesh|>edge</a>|no instance|http-route r: web|:443 http, TLS|<code>h.example|>db</a>|0 of 2|:9000 tcp|no route|>gate</a>|:8080 http<|<code>web.ingress.*|3 of 4|allowed by` +
 		`|Out of the mesh|old.example|>old</a>|TLS, trusts ca.pem|To other datacenters|dc2|1 of 1|198.51.100.1:443`,
@@ -63,9 +63,12 @@ var meshTests = map[string]string{
 		`|path begins with /admin|rewritten to /v1|GET, path is /admin/x|never taken|header x-v is 2|all others|Split|90 %|Instances|Failover|name="weight-1" value="10"`,
 	"services/NAME/routing?request=post+/admin/users": `<code>POST /admin/users</code> takes <b>route 1</b>|<b>v1</b>, which is down, and so to <b>db</b>, as <code>/v1/users</code>|<g class="spare taken">`,
 	"services/NAME/routing?header=X-V:+2":             `<code>GET /</code> takes <b>route 3</b>|<b>db</b>`,
-	"services/NAME/routing?request=/":                 `matches no route|<b>db</b> (90 %), <b>v1</b> (10 %)`,
+	"services/NAME/routing?request=/":                 `matches no route|<b>db</b> (90 %) or <b>v1</b> (10 %)`,
 	"services/NAME/routing?request=GET+admin":         `Write a method and a path`,
 	"config":                                    `<td>service-defaults|service-defaults/web">web</a>|protocol, limits`,
+	"peers":                                     `Add a peer|lost</span>|>west</a>|>web</td>|never|active</span>|>east</a>|1 service|1 service`,
+	"peers/east":                                `active</span>|We get|gone|no instance|web|1 of 2|They get|>db</a>|no instance|>web</a>|1 of 2|stop?service=web|Export a service`,
+	"peers/west/stop?service=NAME":              `Stop exporting web to west?|name="stop" value="web"`,
 	"config?filter=service-defaults":            `service-defaults/web">web</a>`,
 	"config?kind=service-defaults":              `aria-current="true">service-defaults <b>1</b>|service-defaults/web">web</a>`,
 	"config/service-defaults/NAME":              `<h1>service-defaults web|&#34;Protocol&#34;: &#34;web&#34;`,
@@ -80,8 +83,8 @@ func TestMeshPages(t *testing.T) {
 	for target, want := range meshTests {
 		text := get(h, "/ui/dc1/"+strings.ReplaceAll(target, "NAME", "web")).Body.String()
 		shows(t, text, target, want)
-		if strings.Contains(text, "CreateIndex") {
-			t.Errorf("%s shows the fields of servers", target)
+		if strings.Contains(text, "CreateIndex") || strings.Contains(text, "an old report") {
+			t.Errorf("%s shows the fields of servers, or what is over", target)
 		}
 	}
 	if got := get(h, "/ui/dc1/intentions/old"); got.Header().Get("Location") != "/ui/dc1/intentions/%2A/db" {
@@ -113,6 +116,11 @@ func TestMeshChanges(t *testing.T) {
 		{"intentions/web/db/delete", nil, `DELETE /v1/connect/intentions/exact?|destination=db&source=web`, "intentions"},
 		{"config/service-defaults/web/edit", url.Values{"index": {"7"}, "text": {entry}}, `PUT /v1/config?cas=7|` + entry, "config/service-defaults/web"},
 		{"services/web/routing", url.Values{"index": {"7"}, "weight-0": {"33.33"}, "weight-1": {" 66.67"}}, `PUT /v1/config?cas=7|"Weight":33.33,"Service":"db"|"Weight":66.67|"Meta":{"kept":"yes"}`, "services/web/routing"},
+		{"peers/west", url.Values{"export": {"db"}}, `PUT /v1/config?cas=7|"Kind":"exported-services"|"Name":"db","Consumers":[{"Peer":"east"},{"Peer":"west"}]`, "peers/west"},
+		{"peers/west", url.Values{"export": {"new"}}, `"Name":"web"|"Name":"db"|"Name":"new","Consumers":[{"Peer":"west"}]`, "peers/west"},
+		{"peers/east/stop", url.Values{"stop": {"db"}}, `"Services":[{"Name":"web","Consumers":[{"Peer":"east"},{"Peer":"west"}]}]`, "peers/east"},
+		{"peers/~/create", url.Values{"name": {"north"}, "token": {"ab\r\ncd "}}, `POST /v1/peering/establish|"PeerName":"north","PeeringToken":"abcd"`, "peers/north"},
+		{"peers/east/delete", nil, `DELETE /v1/peering/east`, "peers"},
 		{"config/create", url.Values{"index": {"0"}, "text": {`{"kind": "mesh"}`}}, `PUT /v1/config?cas=0`, "config/mesh/mesh"},
 	}
 	for _, tt := range tests {

@@ -39,6 +39,7 @@ func overview(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	h.services, h.certs, h.lost = serviceRows(summaries, h.failing), r.certs(), r.lostDatacenters()
+	h.mesh = r.meshFindings()
 	r.alarm = r.alarmAbout(h.services)
 	view := &overviewView{Findings: h.findings(), Peers: h.peers, Changes: latest(r.changes())}
 	view.count(&h)
@@ -72,7 +73,7 @@ func (v *overviewView) count(h *health) {
 	}
 }
 
-// certs returns the certificates whose end the API tells. Users who may not read them see none.
+// certs returns the certificates of the agent whose end the API tells. Users who may not read them see none.
 func (r *pageRequest) certs() (all []cert) {
 	var metrics struct {
 		Gauges []struct {
@@ -86,22 +87,6 @@ func (r *pageRequest) certs() (all []cert) {
 				all = append(all, cert{
 					Name: "The TLS certificate of this agent", Left: time.Duration(g.Value) * time.Second,
 					Remedy: "Make another one, put it in the place of the old one, and reload:", Code: "consul tls cert create\nconsul reload",
-				})
-			}
-		}
-	}
-	var roots struct {
-		Roots []struct {
-			Active   bool
-			NotAfter time.Time
-		}
-	}
-	if r.glance(&roots, "/v1/connect/ca/roots") == nil { // refused if there is no service mesh
-		for _, root := range roots.Roots {
-			if root.Active {
-				all = append(all, cert{
-					Name: "The root certificate of the service mesh", Left: time.Until(root.NotAfter),
-					Remedy: "Change its configuration, which makes another one:", Code: "consul connect ca set-config -config-file=ca.json",
 				})
 			}
 		}

@@ -118,6 +118,13 @@ func pagesOfMesh() []page {
 		{path: "services/{name}/services", section: "Services", template: "empty", view: toService("topology")},  // of a terminating gateway
 		{path: "routing-config/{name}", section: "Services", template: "empty", view: toService("routing")},
 
+		{path: "peers", section: "Mesh", template: "peerings", view: peeringsPage},
+		{path: "peers/~/create", section: "Mesh", template: "peering_form", view: newPeering, change: createPeering}, // no peer has the name ~
+		{path: "peers/{name}", section: "Mesh", template: "peering", view: peeringPage, change: changeExports},
+		{path: "peers/{name}/stop", section: "Mesh", template: "peering_stop", view: func(r *pageRequest) (any, error) { return r.peering() }, change: changeExports},
+		{path: "peers/{name}/delete", section: "Mesh", template: "removal", view: removePeering, change: deletePeering},
+		{path: "peers/{name}/{part}", section: "Mesh", template: "empty", view: peeringPart},
+
 		{path: "config", section: "Mesh", template: "config_entries", view: configEntries},
 		{path: "config/create", section: "Mesh", template: "config_entry_form", view: newConfigEntry, change: saveConfigEntry},
 		{path: "config/{kind}/{name}", section: "Mesh", template: "config_entry", view: configEntry},

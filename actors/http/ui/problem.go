@@ -81,6 +81,12 @@ var known = []struct {
 		Title: "The agent does not serve this", Text: "Its configuration blocks a part of the API that this page needs.",
 		Remedy: "Remove the path from this key:", Code: "http_config.block_endpoints",
 	}},
+	{"Connect must be enabled", Problem{
+		Title: "The service mesh is off", Text: "It has no certificates, and no proxy gets a configuration.", Remedy: "Turn it on in the configuration of the agents:", Code: "connect { enabled = true }",
+	}},
+	{"peering must be enabled", Problem{
+		Title: "Peering is off", Text: "This cluster exchanges no services with others.", Remedy: "Turn it on in the configuration of the servers:", Code: "peering { enabled = true }",
+	}},
 	{restricted, Problem{
 		Title: "No changes from here", Text: "The agent accepts changes only from some networks, and your address is in none of them.",
 		Remedy: "Add the network to this key:", Code: "http_config.allow_write_http_from",

@@ -13,9 +13,10 @@ import (
 // meshRefresh is how often a page reads again what has no index: proxies, leaf certificates and the streams of peerings.
 const meshRefresh = 10 * time.Second
 
-// proxyRow is an Envoy that gets its configuration from this agent.
+// proxyRow is an Envoy.
 type proxyRow struct {
 	ID, Node string
+	Agent    string // that configures it; empty: this one
 	messages.ProxyStream
 }
 
@@ -31,54 +32,77 @@ func (p proxyRow) Status() string {
 	}
 }
 
-// readProxies returns the Envoys of this agent, the worst first. There are none in other datacenters.
-func (r *pageRequest) readProxies() (all []proxyRow, err error) {
-	if !r.isOwn() {
-		return nil, nil
+// proxies returns the Envoys of this agent, and those of other agents that have a trouble, the worst first. The errors say why the
+// first or the latter are missing.
+func (r *pageRequest) proxies() (all []proxyRow, own, others error) {
+	if r.isOwn() {
+		own = r.glance(&all, "/v1/agent/proxies")
 	}
-	if err = r.glance(&all, "/v1/agent/proxies"); len(all) > 0 && r.every == 0 {
+	var troubles []wire.ProxyTrouble
+	others = r.ofLeader(func() error { return r.glance(&troubles, "/v1/internal/ui/proxy-troubles") })
+	here := all
+	for _, t := range troubles {
+		if slices.ContainsFunc(here, func(p proxyRow) bool { return p.ID == t.ID && p.Connected.Equal(t.Connected) }) {
+			continue // this agent knows better
+		}
+		p := proxyRow{ID: t.ID, Agent: t.Agent, ProxyStream: messages.ProxyStream{Service: t.Service, Connected: t.Connected, Problem: t.Problem}}
+		if p.Refusing = !t.Refused.IsZero(); p.Refusing {
+			p.LastRefusal = &messages.ProxyRefusal{Time: t.Refused, Resources: []string{t.Resources}, Reason: t.Reason}
+		}
+		all = append(all, p)
+	}
+	if r.every == 0 {
 		r.refresh(meshRefresh)
 	}
 	slices.SortStableFunc(all, func(a, b proxyRow) int { return cmp.Compare(badness(a.Status()), badness(b.Status())) })
-	return all, err
+	return all, own, others
 }
 
-// proxies is readProxies for pages that are about something else: a user who may not read the agent sees none.
-func (r *pageRequest) proxies() []proxyRow {
-	all, _ := r.readProxies()
-	return all
-}
-
-// proxiesView is the list of the Envoys of this agent.
+// proxiesView is the list of Envoys.
 type proxiesView struct {
-	List []proxyRow
-	More more
-	Own  bool // the page is about the datacenter of the agent
+	List        []proxyRow
+	More        more
+	Own, Others *Problem // why those of this agent, or the troubles at other agents, are missing
 }
 
 func proxiesPage(r *pageRequest) (any, error) {
-	all, err := r.readProxies()
-	if err != nil {
-		return nil, err
+	all, own, others := r.proxies()
+	if others != nil && (own != nil || !r.isOwn()) {
+		return nil, others
 	}
-	words, view := r.search(), proxiesView{Own: r.isOwn()}
-	view.List, view.More = cut(r, slices.DeleteFunc(all, func(p proxyRow) bool { return !words.matches(p.ID, p.Node, p.Service, p.EnvoyVersion) }))
-	r.refresh(meshRefresh)
+	var view proxiesView
+	if own != nil {
+		view.Own = explain(own)
+	}
+	if others != nil {
+		view.Others = explain(others)
+	}
+	words := r.search()
+	view.List, view.More = cut(r, slices.DeleteFunc(all, func(p proxyRow) bool { return !words.matches(p.ID, p.Node, p.Agent, p.Service, p.EnvoyVersion) }))
 	return view, nil
 }
 
-// proxyFindings returns the proxies that do not have the configuration that they should have.
-func proxyFindings(proxies []proxyRow) (all []finding) {
+// proxyFindings returns the proxies that do not have the configuration that they should have: those of a service, or all if its name is
+// empty. What the user may not read is left out.
+func (r *pageRequest) proxyFindings(service string) (all []finding) {
+	proxies, _, _ := r.proxies()
 	page := []string{"mesh", "proxies"}
-	proxies = slices.DeleteFunc(proxies, func(p proxyRow) bool { return !p.Refusing && p.Problem == "" })
+	proxies = slices.DeleteFunc(proxies, func(p proxyRow) bool { return !p.Refusing && p.Problem == "" || service != "" && p.Service != service })
 	for i, p := range proxies {
 		if i == maxFindings {
 			return append(all, finding{Status: wire.HealthWarning, Title: "Proxies with a wrong configuration: " + count(len(proxies)-i, "other"), Page: page})
 		}
-		f := finding{Status: wire.HealthWarning, Title: "The settings of " + p.ID + " cannot be used", Page: page, Text: firstLine(p.Problem)}
+		name := p.ID
+		if node := cmp.Or(p.Node, p.Agent); node != "" {
+			name += " on " + node
+		}
+		f := finding{Status: wire.HealthWarning, Title: "The settings of " + name + " cannot be used", Page: page, Text: firstLine(p.Problem)}
 		if refusal := p.LastRefusal; p.Refusing && refusal != nil {
-			f.Status, f.Title = wire.HealthCritical, "Envoy "+p.ID+" refuses its configuration"
-			f.Text = firstLine(strings.Join(refusal.Resources, ", ")) + ": " + firstLine(refusal.Reason)
+			f.Status, f.Title = wire.HealthCritical, "Envoy "+name+" refuses its configuration"
+			f.Text = firstLine(refusal.Reason)
+			if resources := strings.Join(refusal.Resources, ", "); !strings.Contains(f.Text, resources) {
+				f.Text = firstLine(resources) + ": " + f.Text
+			}
 		}
 		f.Remedy = "It goes on with what it had. Correct its registration or the config entries."
 		all = append(all, f)

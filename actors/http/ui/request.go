@@ -17,6 +17,7 @@ type pageRequest struct {
 
 	problem *Problem // why the change that a form asked for has failed
 	notice  string   // what the last change has done
+	made    string   // a secret that the change has made, which the page shows once
 	reads   []read   // what the page has read, for live updates
 	newest  bool     // read from the leader, because the user will change what the page shows
 	every   time.Duration

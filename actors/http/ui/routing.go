@@ -172,7 +172,7 @@ func (v *routingView) ask(r *pageRequest) {
 type routingDiagram struct {
 	*diagram
 	boxes   map[string]*box // by column and key
-	joined  map[[2]*box]bool
+	joined  map[[2]*box]*arrow
 	targets int // their column
 }
 
@@ -190,21 +190,14 @@ func (v *routingView) draw() *diagram {
 	if split {
 		titles = append(titles, "Split")
 	}
-	d := &routingDiagram{boxes: map[string]*box{}, joined: map[[2]*box]bool{}, targets: len(titles)}
+	d := &routingDiagram{boxes: map[string]*box{}, joined: map[[2]*box]*arrow{}, targets: len(titles)}
 	if titles = append(titles, "Instances"); failover {
 		titles = append(titles, "Failover")
 	}
 	d.diagram = newDiagram(titles...)
 	for i, r := range v.Routes {
-		d.boxOf(0, fmt.Sprint(i), "route", r)
+		d.addRoute(i, r, r == v.Taken)
 	}
-	if v.Taken != nil {
-		d.addRoute(slices.Index(v.Routes, v.Taken), v.Taken, true)
-	}
-	for i, r := range v.Routes {
-		d.addRoute(i, r, false)
-	}
-	slices.Reverse(d.arrows) // those of the request on top
 	d.untangle(1)
 	return d.draw()
 }
@@ -235,16 +228,15 @@ func (d *routingDiagram) boxOf(column int, key, class string, of any) *box {
 
 // join adds an arrow unless there is one, and returns its end.
 func (d *routingDiagram) join(from, to *box, class string, taken bool) *box {
-	if d.joined[[2]*box{from, to}] {
-		return to
+	ends := [2]*box{from, to}
+	if d.joined[ends] == nil {
+		d.joined[ends] = d.connect(from, to, class)
 	}
-	if d.joined[[2]*box{from, to}] = true; taken {
-		class += " taken"
-		for _, b := range []*box{from, to} {
-			b.Class = strings.TrimSuffix(b.Class, " taken") + " taken"
+	if taken {
+		for _, class := range []*string{&from.Class, &to.Class, &d.joined[ends].class} {
+			*class = strings.TrimSuffix(*class, " taken") + " taken"
 		}
 	}
-	d.connect(from, to, class)
 	return to
 }
 

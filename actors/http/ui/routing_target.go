@@ -13,7 +13,7 @@ import (
 const (
 	// maxCounted is for how many targets a page counts the instances. Each is a read.
 	maxCounted = 24
-	// farPatience is how long a page waits for other datacenters, all together.
+	// farPatience is how long a page waits for what it can do without: all other datacenters together, or the leader.
 	farPatience = 2 * time.Second
 )
 
@@ -31,7 +31,8 @@ type target struct {
 
 // countTargets names the targets of the chain of a service, and counts their instances.
 func (r *pageRequest) countTargets(c *discoveryChain, service string) {
-	until := r.until
+	until, leaderless := r.until, r.leaderless
+	defer func() { r.leaderless = leaderless }() // that another datacenter has no leader is not said of this one
 	farUntil := time.Now().Add(farPatience)
 	for i, id := range slices.Sorted(maps.Keys(c.Targets)) {
 		t := c.Targets[id]

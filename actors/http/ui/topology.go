@@ -41,7 +41,7 @@ func topology(r *pageRequest) (any, error) {
 		return view, nil
 	}
 	view.Service, view.Faults = m.healthOf(s), m.faults(s)
-	view.Findings = proxyFindings(slices.DeleteFunc(r.proxies(), func(p proxyRow) bool { return p.Service != s.Name }))
+	view.Findings = r.proxyFindings(s.Name)
 	callers, calls := m.callers[s.Name], m.calls(s)
 	view.Many = max(len(callers), len(calls)) > maxLinks
 

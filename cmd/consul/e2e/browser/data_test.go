@@ -64,6 +64,8 @@ func fill(t *testing.T, a *agenttest.Agent) []string {
 	must(err)
 	_, _, err = client.ConfigEntries().Set(&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "web", Protocol: "http"}, nil)
 	must(err)
+	fillMesh(t, client)
+	fillPeer(t, client)
 	return []string{"/ui/dc1/acls/tokens/" + token.AccessorID, "/ui/dc1/acls/policies/" + web.ID}
 }
 

@@ -13,6 +13,7 @@ import (
 	"image/png"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,12 +24,12 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-var picture = flag.String("picture", "", "write the picture of the README to this file")
+var picture = flag.String("picture", "", "write the pictures of the README into this folder")
 
 // maxPicture is how many bytes the picture may have.
 const maxPicture = 60_000
 
-// TestPicture checks that the picture of the interface is small, and writes it with -picture.
+// TestPicture takes the picture of the list of services.
 func TestPicture(t *testing.T) {
 	t.Parallel()
 	a := start(t)
@@ -37,6 +38,13 @@ func TestPicture(t *testing.T) {
 	b.do(chromedp.EmulateViewport(1180, 590), prefer("light"))
 	b.visit("dc1/services")
 	b.shows("connection refused")
+	b.picture("web-interface.png")
+}
+
+// picture checks that a picture of the page is small, and writes it with -picture.
+func (b *tab) picture(name string) {
+	t := b.t
+	t.Helper()
 	shot, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +57,7 @@ func TestPicture(t *testing.T) {
 		t.Errorf("the picture has %d bytes, at most %d are wanted", len(small), maxPicture)
 	}
 	if *picture != "" {
-		if err := os.WriteFile(*picture, small, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(*picture, name), small, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -90,7 +98,7 @@ func fillShop(t *testing.T, a *agenttest.Agent) {
 	}
 }
 
-// reduce makes a PNG smaller: it keeps the 64 colours that are most frequent.
+// reduce makes a PNG smaller: it keeps the 256 colours that are most frequent.
 func reduce(shot []byte) ([]byte, error) {
 	full, err := png.Decode(bytes.NewReader(shot))
 	if err != nil {
@@ -103,7 +111,7 @@ func reduce(shot []byte) ([]byte, error) {
 		}
 	}
 	colours := slices.SortedFunc(maps.Keys(counts), func(a, b color.Color) int { return cmp.Compare(counts[b], counts[a]) })
-	small := image.NewPaletted(box, colours[:min(64, len(colours))])
+	small := image.NewPaletted(box, colours[:min(256, len(colours))])
 	draw.Draw(small, box, full, box.Min, draw.Src)
 	var out bytes.Buffer
 	err = (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, small)

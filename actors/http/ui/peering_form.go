@@ -1,0 +1,35 @@
+package ui
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/hashicorp/consul/api"
+)
+
+// peeringForm begins a peering: one cluster makes a token, and the other one connects with it.
+type peeringForm struct {
+	Token string // that was made for the peer just now; it is shown once
+}
+
+func newPeering(r *pageRequest) (any, error) { return peeringForm{r.made}, nil }
+
+// createPeering connects to a peer with its token, or makes a token for the peer if the form has none.
+func createPeering(r *pageRequest) (string, error) {
+	form := r.http.PostForm
+	name := strings.TrimSpace(form.Get("name"))
+	if !form.Has("token") {
+		request, answer := api.PeeringGenerateTokenRequest{PeerName: name, ServerExternalAddresses: commas(form.Get("addresses"))}, api.PeeringGenerateTokenResponse{}
+		if err := r.write(http.MethodPost, &answer, request, "/v1/peering/token", ""); err != nil {
+			return "", refused(err, "The token was not made")
+		}
+		r.made = answer.PeeringToken
+		return "", nil
+	}
+	request := api.PeeringEstablishRequest{PeerName: name, PeeringToken: strings.Join(strings.Fields(form.Get("token")), "")}
+	if err := r.write(http.MethodPost, nil, request, "/v1/peering/establish", ""); err != nil {
+		return "", refused(err, "The peering was not established")
+	}
+	r.done("Established the peering with " + name)
+	return r.Link("peers", name), nil
+}

@@ -1,0 +1,97 @@
+package ui
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// peering is the link to another cluster, which is called a peer.
+type peering struct {
+	api.Peering
+	Explanation struct { // servers of Consul give none
+		Reason, Remedy string
+		Since          time.Time
+	}
+}
+
+// peeringWords say what the states of peerings mean.
+var peeringWords = map[api.PeeringState]string{
+	api.PeeringStateActive: "active", api.PeeringStatePending: "waiting for the peer", api.PeeringStateEstablishing: "connecting",
+	api.PeeringStateFailing: "lost", api.PeeringStateDeleting: "being deleted", api.PeeringStateTerminated: "ended by the peer",
+}
+
+// Words returns the state in words.
+func (p *peering) Words() string { return cmp.Or(peeringWords[p.State], "unknown") }
+
+// Status returns how bad the state is.
+func (p *peering) Status() string {
+	switch p.State {
+	case api.PeeringStateActive:
+		return wire.HealthPassing
+	case api.PeeringStateFailing:
+		return wire.HealthCritical
+	default:
+		return wire.HealthWarning
+	}
+}
+
+// Heard returns when the peer has last sent something; zero: never.
+func (p *peering) Heard() (last time.Time) {
+	for _, t := range []*time.Time{p.StreamStatus.LastHeartbeat, p.StreamStatus.LastReceive} {
+		if t != nil && t.After(last) {
+			last = *t
+		}
+	}
+	return last
+}
+
+// peerings reads the peerings, the worst first. The API cannot wait for their changes.
+func (r *pageRequest) peerings() (all []*peering, err error) {
+	err = r.read(&all, "/v1/peerings", "", "explain", "")
+	if r.reads[len(r.reads)-1].index = 0; r.every == 0 {
+		r.refresh(meshRefresh)
+	}
+	slices.SortFunc(all, func(a, b *peering) int {
+		return cmp.Or(cmp.Compare(badness(a.Status()), badness(b.Status())), strings.Compare(a.Name, b.Name))
+	})
+	return all, err
+}
+
+// peeringFindings returns the peerings that are not active.
+func peeringFindings(peerings []*peering) (all []finding) {
+	peerings = slices.DeleteFunc(slices.Clone(peerings), func(p *peering) bool { return p.State == api.PeeringStateActive || p.State == api.PeeringStateDeleting })
+	for i, p := range peerings {
+		if i == maxFindings {
+			return append(all, finding{Status: wire.HealthWarning, Title: "Peerings that are not active: " + count(len(peerings)-i, "other"), Page: []string{"peers"}})
+		}
+		all = append(all, finding{
+			Status: p.Status(), Title: "Peering " + p.Name + " is not active: " + p.Words(), Page: []string{"peers", p.Name}, Text: p.Explanation.Reason, Remedy: p.Explanation.Remedy,
+		})
+	}
+	return all
+}
+
+// peeringsView is the list of peers.
+type peeringsView struct {
+	List []*peering
+	More more
+}
+
+func peeringsPage(r *pageRequest) (any, error) {
+	all, err := r.peerings()
+	if err != nil {
+		return nil, err
+	}
+	var view peeringsView
+	words := r.search()
+	view.List, view.More = cut(r, slices.DeleteFunc(all, func(p *peering) bool {
+		return !words.matches(slices.Concat([]string{p.Name, p.Words()}, metaTexts(p.Meta), p.StreamStatus.ImportedServices, p.StreamStatus.ExportedServices)...)
+	}))
+	return view, nil
+}
