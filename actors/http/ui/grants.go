@@ -32,10 +32,10 @@ func (grant) Accesses() [][2]string { return grantAccesses }
 // Resources returns the choices for Resource.
 func (grant) Resources() [][2]string { return grantResources }
 
-// Grants returns the rows of the form. The parameter "keys" of the address fills in the first one.
+// Grants returns the rows of the form. The parameter "folder" of the address fills in the first one.
 func (r *pageRequest) Grants() []grant {
 	rows := make([]grant, grantRows)
-	rows[0].Name = r.Param("keys")
+	rows[0].Name = r.Param("folder")
 	form := r.http.PostForm
 	for i := range min(grantRows, len(form["access"]), len(form["resource"]), len(form["object"])) {
 		rows[i] = grant{form["access"][i], form["resource"][i], strings.TrimSpace(form["object"][i])}

@@ -21,7 +21,7 @@ func TestTokenInOneForm(t *testing.T) {
 		api.ServeHTTP(w, r)
 	}))
 	const form = "/ui/dc1/acls/tokens/create"
-	shows(t, get(h, form+"?policy=p&keys=a/").Body.String(), "the form for a policy and a folder", `name="object" value="a/"|value="p" checked`)
+	shows(t, get(h, form+"?policy=p&folder=a/").Body.String(), "the form for a policy and a folder", `name="object" value="a/"|value="p" checked`)
 	typed := url.Values{
 		"description": {"Team Search!"}, "access": {"write", "read", "deny"}, "resource": {"key_prefix", "service", "key"},
 		"object": {"/config/prod/search", `a"b`, " "}, "rules": {`operator = "read"`},

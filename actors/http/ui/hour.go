@@ -69,7 +69,7 @@ func (h hour) Summary() string {
 	var parts []string
 	for _, letter := range []byte{wire.MinuteCritical, wire.MinuteWarning} {
 		if n := strings.Count(h.Minutes, string(letter)); n > 0 {
-			parts = append(parts, h.word(letter)+" in "+count(n, "minute"))
+			parts = append(parts, fmt.Sprintf("%s for %d min", h.word(letter), n))
 		}
 	}
 	if len(parts) == 0 && !strings.Contains(h.Minutes, string(wire.MinutePassing)) {

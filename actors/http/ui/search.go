@@ -135,7 +135,7 @@ func (r *pageRequest) foundPages(groups []wire.SearchGroup) foundGroup {
 	}
 	if len(groups) > 0 && groups[0].Kind == wire.SearchServices && len(groups[0].Matches) > 0 {
 		if best := groups[0].Matches[0]; best.Rank == 0 || groups[0].Count == 1 {
-			g.rank = max(g.rank, best.Rank)
+			g.rank = best.Rank
 			for _, p := range r.ServicePages(best.Name)[1:] { // the service itself leads to the first one
 				g.List = append(g.List, foundThing{Name: best.Name + " › " + p.Name, Link: p.Link})
 			}

@@ -71,7 +71,7 @@
   });
   field.addEventListener('keydown', (event) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key], all = [...list.querySelectorAll('a')];
-    if (event.isComposing) return;
+    if (event.isComposing || !box.open) return;
     if (step) choose(all.at((all.indexOf(chosen()) + step) % all.length));
     else if (event.key === 'Enter' && shown === field.value) chosen()?.click();
     else if (event.key === 'Enter') {
@@ -92,8 +92,9 @@
   });
   document.addEventListener('keydown', (event) => {
     const command = event.ctrlKey || event.metaKey;
-    const slash = event.key === '/' && !command && !event.altKey && !event.target.closest('input, textarea, select');
-    if (!slash && !(command && event.key === 'k')) return;
+    const typing = event.target === field ? box.open : event.target.closest('input, textarea, select'); // a closed box keeps the focus for a moment
+    const wanted = command ? event.key === 'k' : event.key === '/' && !event.altKey && !typing;
+    if (!wanted || event.defaultPrevented) return;
     event.preventDefault();
     open();
   });
