@@ -110,7 +110,8 @@ func createSessionArgs(r *request, args *wire.SessionRequest) error {
 		}
 	}
 	mergeSessionChecks(&args.Session)
-	if args.Datacenter != own.Datacenter && !own.Server {
+	// The node of this agent does not exist there. Consul also refuses a session that names another node, and with it `consul exec`.
+	if args.Datacenter != own.Datacenter && !own.Server && args.Session.Node == own.NodeName {
 		return errors.New("cross datacenter lock must be created at server agent")
 	}
 	return nil

@@ -27,7 +27,7 @@ func TestWAN(t *testing.T) {
 	fast := []string{"-hcl", `sync_coordinate_interval_min = "100ms"`, "-hcl", `gossip_wan { probe_interval = "500ms" }`}
 	p := &pair{t: t}
 	p.near = agenttest.Start(t, agenttest.Options{Name: "near", Addr: loopback(91), Args: agenttest.Bootstrap(fast...)})
-	p.far = agenttest.Start(t, agenttest.Options{Name: "far", Addr: loopback(92), Args: agenttest.Bootstrap("-datacenter", "dc2", "-retry-join-wan", p.near.WANAddr)})
+	p.far = agenttest.Start(t, agenttest.Options{Name: "far", Addr: loopback(92), Args: agenttest.Bootstrap("-datacenter", "dc2", "-retry-join-wan", p.near.WANAddr, "-hcl", "disable_remote_exec = false")})
 	p.client = agenttest.Start(t, agenttest.Options{Name: "client", Addr: loopback(93), Args: append(retryJoin([]string{p.near.LANAddr}), fast...)})
 	for _, a := range []*agenttest.Agent{p.near, p.far, p.client} {
 		a.AwaitLeader()
@@ -40,6 +40,7 @@ func TestWAN(t *testing.T) {
 	}
 	p.knowEachOther()
 	p.fire()
+	p.exec()
 	p.resolve()
 	p.roundTrips()
 	p.snapshots()
@@ -86,6 +87,24 @@ func (p *pair) fire() {
 	_, _, err := p.near.Client().Event().Fire(&api.UserEvent{Name: "x"}, &api.WriteOptions{Datacenter: "nope"})
 	if err == nil || !strings.Contains(err.Error(), "No path to datacenter") {
 		p.t.Errorf("an event for an unknown datacenter: %v", err)
+	}
+}
+
+// exec runs a program in the other datacenter through the client agent, which has no node there, and reads there.
+func (p *pair) exec() {
+	p.client.Await("run a program in dc2", func() bool { // on a busy machine, the command may end before the agent has answered
+		stdout, _, status := p.client.Consul("exec", "-datacenter=dc2", "-wait=500ms", "echo", "hello")
+		return status == 0 && strings.Contains(stdout, "far: hello")
+	})
+	for dc, want := range map[string]string{"dc1": "", "DC2": "dc2"} {
+		resp, err := p.client.HTTPClient().Get("http://" + p.client.HTTPAddr + "/v1/catalog/nodes?dc=" + dc)
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		resp.Body.Close()
+		if got := resp.Header.Get("X-Consul-Datacenter"); got != want {
+			p.t.Errorf("a read in %s was answered by %q, want %q", dc, got, want)
+		}
 	}
 }
 
