@@ -25,7 +25,7 @@ func TestMaintenanceOfAnyNode(t *testing.T) {
 	instances := api.answers["/v1/health/service/web"].(wire.CheckServiceNodes)
 	instances[1].Checks = node.Checks
 	page := get(h, "/ui/dc1/services/web/instances/web/b").Body.String()
-	shows(t, page, "an instance in maintenance", `In maintenance|just now</time> by CI|It ends in 3 hours|action="`+ofInstance+`"|End the maintenance`)
+	shows(t, page, "an instance in maintenance", `In maintenance|just now</time> by CI|UTC, in 3 hours|action="`+ofInstance+`"|End the maintenance`)
 	staysText(t, page)
 	shows(t, get(h, ofInstance).Body.String(), "its form", `Change the maintenance of b|in 3 hours, as before`)
 

@@ -22,11 +22,12 @@ func TestTools(t *testing.T) {
 	b.logIn()
 	click := func(text string) {
 		t.Helper()
-		b.do(chromedp.Click(chromedp.Search(`//main//*[self::a or self::button or self::summary][normalize-space()="` + text + `"]`)))
+		b.gets(`document.readyState === 'complete' && [...document.querySelectorAll('main :is(a, button, summary)')]
+			.filter((e) => e.checkVisibility() && e.textContent.trim() === ` + strconv.Quote(text) + `).some((e) => !e.click())`)
 	}
 	loaded := func() {
 		t.Helper()
-		a.Await("run the scripts", func() bool { return eval[bool](b, `document.readyState === 'complete'`) })
+		b.gets(`document.readyState === 'complete'`)
 	}
 	put := func(value string) {
 		t.Helper()
@@ -55,7 +56,7 @@ func TestTools(t *testing.T) {
 	click("End the maintenance")
 	b.shows("oak is in use again")
 	b.visit("dc1/services/web/history")
-	b.do(chromedp.Click(chromedp.CSS(".whole .hour a")))
+	eval[bool](b, `document.querySelector('.whole .hour a').dispatchEvent(new MouseEvent('click'))`)
 	b.shows("of the chosen period")
 	b.shows("Node Maintenance Mode new disk")
 
@@ -89,11 +90,13 @@ func TestTools(t *testing.T) {
 	b.visit("dc1/kv/app/")
 	click("Folder")
 	click("Create a token for it")
+	b.shows("New rights")
 	b.do(chromedp.SendKeys(chromedp.CSS("#description"), "Team app\r"))
 	b.shows("Copy its SecretID")
 	b.shows(`key_prefix "app/" { policy = "write" }`)
 	click("team-app")
 	click("Create a token with it")
+	b.shows("New rights")
 	b.do(chromedp.SendKeys(chromedp.CSS("#description"), "Second\r"))
 	b.shows("Copy its SecretID")
 	b.shows(`key_prefix "app/" { policy = "write" }`)
