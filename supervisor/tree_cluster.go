@@ -162,7 +162,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Memory:            b.memory,
 		Datacenter:        b.cfg.Node.Datacenter,
 		Security:          b.keychain,
-		Gateways:          b.gatewayEntry(),
+		Gossip:            b.address(wanName),
 		MaxConnsPerClient: b.cfg.ServerRPC.MaxConnsPerClient,
 		MaxRequest:        b.maxRequest(),
 		MaxRequests:       b.waiting(2*serverrpc.DefaultMaxRequests) / 2, // one client agent leaves room for others

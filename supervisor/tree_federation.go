@@ -9,7 +9,6 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/federation"
 	"github.com/actor-consul/consul/actors/raft"
-	"github.com/actor-consul/consul/actors/serverrpc"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -40,14 +39,6 @@ func (b *builder) gatewayDial() messages.GatewayDial {
 		Datacenter: b.cfg.Node.Datacenter, Primary: b.primaryName(), View: b.fsm.View, Seeds: &b.primaryGateways, TLS: b.keychain.ThroughGateways,
 	}
 	return d.Dial
-}
-
-// gatewayEntry returns what port 8300 needs for connections that come through mesh gateways, or nil if none do.
-func (b *builder) gatewayEntry() *serverrpc.Gateways {
-	if !b.cfg.Federation.ThroughGateways {
-		return nil
-	}
-	return &serverrpc.Gateways{Gossip: b.address(wanName), AuthorizeServer: b.keychain.AuthorizeAnyServer}
 }
 
 // locate returns the address under which the pool of connections has a server. Behind gateways, the servers of several datacenters may

@@ -164,7 +164,7 @@ func listen(p openOptions, logger *log.Logger, plaintext bool) (*transport, erro
 			MetricLabels: metricLabels(p.cfg),
 		})
 		if err == nil {
-			if p.cfg.Gateways != nil {
+			if p.cfg.Pool == messages.WAN {
 				net = newTunnel(net, p.cfg, logger)
 			}
 			return newTransport(net, newStreamLimiter(logger, plaintext)), nil

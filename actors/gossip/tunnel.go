@@ -31,15 +31,15 @@ const (
 // errNoName is returned for the address of a member without its name. It begins with Consul's text.
 var errNoName = errors.New("WAN join is disabled when wan federation via mesh gateways is enabled: secondary datacenters join by primary_gateways")
 
-// tunnel is the network of a WAN pool whose datacenters reach each other through mesh gateways. Packets and streams for servers of
-// other datacenters go over TLS to their port 8300. The name of a member, NODE.DATACENTER, decides where; its address means nothing
-// here, and may be that of a member in this datacenter, too.
+// tunnel is the network of the WAN pool. It receives what other datacenters send through mesh gateways. With dial, it also sends that
+// way: packets and streams for their servers go over TLS to port 8300. The name of a member, NODE.DATACENTER, then decides where; its
+// address means nothing here, and may be that of a member in this datacenter, too.
 //
 // It has a lock because memberlist sends on several goroutines.
 type tunnel struct {
-	network    // for the servers of this datacenter
+	network    // the sockets
 	datacenter string
-	dial       messages.GatewayDial
+	dial       messages.GatewayDial // nil: all members are reached at their addresses
 	logger     *log.Logger
 
 	packets chan *memberlist.Packet
@@ -84,22 +84,25 @@ func (t *tunnel) Shutdown() error {
 	return t.network.Shutdown()
 }
 
-// splitName returns the node and the datacenter of a member.
-func splitName(name string) (node, datacenter string, err error) {
-	i := strings.LastIndexByte(name, '.')
-	if i < 0 {
+// behindGateways returns the node and the datacenter of a member. Both are empty if the member is reached at its address.
+func (t *tunnel) behindGateways(name string) (node, datacenter string, err error) {
+	switch i := strings.LastIndexByte(name, '.'); {
+	case t.dial == nil:
+	case i < 0:
 		return "", "", errNoName
+	case name[i+1:] != t.datacenter:
+		return name[:i], name[i+1:], nil
 	}
-	return name[:i], name[i+1:], nil
+	return "", "", nil
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
 func (t *tunnel) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	node, datacenter, err := splitName(a.Name)
+	node, datacenter, err := t.behindGateways(a.Name)
 	switch {
 	case err != nil:
 		return nil, err
-	case datacenter == t.datacenter:
+	case datacenter == "":
 		return t.network.DialAddressTimeout(a, timeout)
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
@@ -110,11 +113,11 @@ func (t *tunnel) DialAddressTimeout(a memberlist.Address, timeout time.Duration)
 // WriteToAddress implements memberlist.NodeAwareTransport. It does not wait for a connection: memberlist would meanwhile answer no ping of
 // any member.
 func (t *tunnel) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	node, datacenter, err := splitName(a.Name)
+	node, datacenter, err := t.behindGateways(a.Name)
 	switch {
 	case err != nil:
 		return time.Time{}, err
-	case datacenter == t.datacenter:
+	case datacenter == "":
 		return t.network.WriteToAddress(b, a)
 	}
 	framed := append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(b)), uint32(len(b))), b...)

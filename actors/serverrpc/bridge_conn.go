@@ -129,7 +129,7 @@ func (s *server) handshake(nc net.Conn) (net.Conn, frame.Kind, *tls.ConnectionSt
 		return tlsConn, kind, &state, nil
 	}
 	if state.NegotiatedProtocol != "" {
-		return tlsConn, kindOf(state.NegotiatedProtocol), &state, nil
+		return tlsConn, kinds[state.NegotiatedProtocol], &state, nil
 	}
 	if kind, err = readKind(tlsConn); kind == frame.TLSInsecure {
 		err = errNestedTLS

@@ -1,8 +1,11 @@
 package serverrpc
 
 import (
+	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
+	"slices"
 
 	"go.uber.org/zap"
 
@@ -11,48 +14,39 @@ import (
 	"github.com/actor-consul/consul/messages/ask"
 )
 
-// Gateways is what a server needs that the servers of other datacenters reach through mesh gateways. A gateway needs the server name
-// of TLS, so their connections begin with the handshake, and name their protocol in it (ALPN).
-type Gateways struct {
-	Gossip ask.Address // the WAN pool
-	// AuthorizeServer returns nil if the client is a server of any datacenter, and otherwise the reason why not.
-	AuthorizeServer func(*tls.ConnectionState) error
+// A mesh gateway needs the server name of TLS. The connections that servers of other datacenters open through gateways therefore begin
+// with the handshake, and name their protocol in it (ALPN). Each server accepts them, so that servers can switch to gateways one by one.
+
+// kinds has the protocols that a client may name in the handshake.
+var kinds = map[string]frame.Kind{
+	frame.RPC.Protocol(): frame.RPC, frame.MultiplexV2.Protocol(): frame.MultiplexV2, frame.Snapshot.Protocol(): frame.Snapshot, frame.GRPC.Protocol(): frame.GRPC,
+	messages.GossipPackets: frame.Gossip, messages.GossipStream: frame.Gossip,
 }
 
-// protocols are those that a client may name in the handshake.
-var protocols = []string{
-	frame.RPC.Protocol(), frame.MultiplexV2.Protocol(), frame.Snapshot.Protocol(), frame.GRPC.Protocol(), messages.GossipPackets, messages.GossipStream,
-}
-
-// nativeTLS returns the configuration for a connection that begins with the handshake. Gateways pass on such connections from anywhere,
-// so a server behind them requires a certificate, whatever verify_incoming says.
+// nativeTLS returns the configuration for a connection that begins with the handshake, or nil without TLS. Gateways pass on such
+// connections from anywhere, so the client needs a certificate, whatever verify_incoming says.
 func (s *server) nativeTLS() *tls.Config {
 	conf := s.cfg.Security.Incoming()
-	if conf == nil || s.cfg.Gateways == nil {
-		return conf
+	if conf == nil {
+		return nil
 	}
 	conf = conf.Clone()
-	conf.ClientAuth, conf.NextProtos = tls.RequireAndVerifyClientCert, protocols
-	return conf
-}
-
-// kindOf returns the kind of a connection whose protocol was named in the handshake.
-func kindOf(protocol string) frame.Kind {
-	for _, k := range []frame.Kind{frame.RPC, frame.MultiplexV2, frame.Snapshot, frame.GRPC} {
-		if k.Protocol() == protocol {
-			return k
-		}
-	}
-	return frame.Gossip
+	conf.ClientAuth, conf.ClientCAs = tls.RequireAndVerifyClientCert, cmp.Or(conf.ClientCAs, x509.NewCertPool()) // nil would trust the authorities of the system
+	return &tls.Config{MinVersion: conf.MinVersion, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		// A tool that names only other protocols still sees the certificate.
+		conf.NextProtos = slices.DeleteFunc(slices.Clone(hello.SupportedProtos), func(p string) bool { _, known := kinds[p]; return !known })
+		return conf, nil
+	}}
 }
 
 // serveGossip hands a connection to the WAN pool if its client is a server. keep keeps the connection from being closed here.
 func (s *server) serveGossip(nc net.Conn, state *tls.ConnectionState, keep func() bool) {
-	if err := s.cfg.Gateways.AuthorizeServer(state); err != nil {
+	switch err := s.cfg.Security.AuthorizeAnyServer(state); {
+	case err != nil:
 		s.refuseInsecure(nc, "closed a connection for WAN gossip: the client is not a server", zap.Error(err))
-		return
-	}
-	if keep() {
-		s.cfg.Gateways.Gossip.Tell(&messages.GossipConnAccepted{Conn: nc, Protocol: state.NegotiatedProtocol})
+	case s.cfg.Gossip == (ask.Address{}):
+		s.warn(nc, "closed a connection for WAN gossip: this server is not in the WAN pool; see ports.serf_wan")
+	case keep():
+		s.cfg.Gossip.Tell(&messages.GossipConnAccepted{Conn: nc, Protocol: state.NegotiatedProtocol})
 	}
 }

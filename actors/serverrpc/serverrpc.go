@@ -74,8 +74,8 @@ type Config struct {
 	// Security has the rules for TLS. Default: no TLS.
 	Security Security
 
-	// Gateways is set if other datacenters reach this server through mesh gateways.
-	Gateways *Gateways
+	// Gossip is the WAN pool, for what other datacenters send it through mesh gateways. Optional.
+	Gossip ask.Address
 
 	// NoSubscriptions refuses the subscriptions of Consul's client agents, as if there were none.
 	NoSubscriptions bool
@@ -107,6 +107,8 @@ type Security interface {
 	// AuthorizeServer returns nil if the client may act as a server, and otherwise the
 	// reason why not. The state is nil without TLS.
 	AuthorizeServer(*tls.ConnectionState) error
+	// AuthorizeAnyServer is like AuthorizeServer, and accepts the servers of other datacenters, too.
+	AuthorizeAnyServer(*tls.ConnectionState) error
 }
 
 // insecure is the Security of a port without TLS.
@@ -125,6 +127,9 @@ func (insecure) AllowsPlain() bool { return true }
 
 // AuthorizeServer implements Security.
 func (insecure) AuthorizeServer(*tls.ConnectionState) error { return nil }
+
+// AuthorizeAnyServer implements Security.
+func (insecure) AuthorizeAnyServer(*tls.ConnectionState) error { return nil }
 
 // New returns the producer of a listener on port 8300.
 func New(cfg Config) actor.Producer {
