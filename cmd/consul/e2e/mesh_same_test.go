@@ -69,17 +69,19 @@ func playAll(t *testing.T, script string, runAs *syscall.SysProcAttr) {
 //	put PATH JSON              a request to the agent; post and delete likewise
 //	serve NAME [KIND]          starts a service at $NAME; see echo. KIND is grpc, socket, or for all addresses outside or tls
 //	sidecar ID JSON [TAG]      registers a proxy; the JSON is its Proxy, without spaces
-//	run callers|callees ARGS   starts a proxy of one of the two data planes
+//	run callers|callees ARGS   starts a proxy of one of the two data planes; the last argument of a callee is its ID
+//	virtual NAME               has $virtual_NAME be the virtual address of a service
 //	exec COMMAND               runs a program
 //	REQUEST => ANSWER          see answerTo
 //
 // A line that begins with a tab continues the one before. $NAME is a free port, or one of the values of the stage.
 type stage struct {
 	*mesh
-	planes map[string]string
-	values map[string]string
-	asked  [][2]string // the requests since the last change, with their answers
-	tries  sync.Map    // how often a service has seen a request, by its ID
+	planes  map[string]string
+	values  map[string]string
+	callees []string    // their IDs
+	asked   [][2]string // the requests since the last change, with their answers
+	tries   sync.Map    // how often a service has seen a request, by its ID
 }
 
 func play(t *testing.T, script string, planes map[string]string, runAs *syscall.SysProcAttr) {
@@ -138,15 +140,45 @@ func (s *stage) do(line string) {
 		fields := strings.Fields(s.expand(more))
 		s.must(json.Unmarshal([]byte(fields[0]), &config))
 		s.sidecar(name, config, fields[1:]...)
+	case "virtual":
+		s.agent.Await("have a virtual address", func() bool {
+			proxies, _, _ := s.agent.Client().Catalog().Connect(name, "", nil)
+			for _, p := range proxies {
+				s.values["virtual_"+name] = p.ServiceTaggedAddresses["consul-virtual"].Address
+			}
+			return s.values["virtual_"+name] != ""
+		})
 	case "exec":
 		if out, err := exec.Command(name, strings.Fields(s.expand(more))...).CombinedOutput(); err != nil {
 			s.t.Fatalf("%s: %v: %s", line, err, out)
 		}
 	case "run":
-		s.start(s.planes[name], strings.Fields(s.expand(more))...)
+		s.runProxy(name, strings.Fields(s.expand(more)))
 	default:
 		s.t.Fatalf("unknown: %s", line)
 	}
+}
+
+// runProxy starts a proxy. Callers begin when the callees listen: they would leave out for a while an instance that refuses them.
+func (s *stage) runProxy(role string, args []string) {
+	if role == "callees" {
+		s.callees = append(s.callees, args[len(args)-1])
+	} else {
+		for _, id := range s.callees {
+			s.agent.Await("have the proxy "+id+" listen", func() bool { return s.listens(id) })
+		}
+	}
+	s.start(s.planes[role], args...)
+}
+
+// listens reports whether a proxy is in the catalog, and accepts connections.
+func (s *stage) listens(id string) bool {
+	node, _, err := s.agent.Client().Catalog().Node("agent", nil)
+	if err != nil || node == nil || node.Services[id] == nil {
+		return false
+	}
+	c, err := net.Dial("tcp", net.JoinHostPort(node.Services[id].Address, strconv.Itoa(node.Services[id].Port)))
+	return err == nil && c.Close() == nil
 }
 
 func (s *stage) serveKind(name, kind string) string {
@@ -242,7 +274,7 @@ func callersOf(r *http.Request) (all []string) {
 }
 
 // answerTo sends a request: [TIMESx] METHOD [IP:]PORT[/PATH] [HEADER:VALUE ...]. The answer is status, body, and the headers that Want names.
-// The different answers of several times are sorted, or counted if TIMES ends with n. The header Via chooses http2, tls or a unix socket;
+// The different answers of several times are sorted; TIMESn counts them instead. The header Via chooses http2, tls or a unix socket;
 // GRPC asks for the health of the service in the path, and UPGRADE opens a WebSocket.
 func (s *stage) answerTo(request string) string {
 	fields := strings.Fields(request)
