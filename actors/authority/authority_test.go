@@ -55,7 +55,7 @@ func TestSecondaryComesFirst(t *testing.T) {
 func TestRotation(t *testing.T) {
 	pair(t, func(w *world, dc1, dc2 *datacenter) {
 		before := w.sidecars(nil, dc1, dc2)
-		dc1.rotate(224)
+		dc1.rotate()
 		w.connected(2, time.Second, before, dc1, dc2)
 		dc2.follows(dc1)
 		w.connected(5, 40*time.Minute, nil, dc1, dc2)
@@ -93,7 +93,7 @@ func TestInterruptedChange(t *testing.T) {
 				before, id := w.sidecars(nil, dc1, dc2), dc2.ca().Secret.ID
 				time.Sleep(time.Second)
 				dc2.crashIn.Store(entry + 1)
-				dc1.rotate(224)
+				dc1.rotate()
 				synctest.Wait()
 				before = w.sidecars(before, dc1, dc2)
 				w.start("dc2", "dc1", nil)
@@ -173,7 +173,7 @@ func TestRestore(t *testing.T) {
 			pair(t, func(w *world, dc1, dc2 *datacenter) {
 				d := w.all[name]
 				restore := d.snapshot()
-				dc1.rotate(224)
+				dc1.rotate()
 				before := w.connected(1, time.Minute, nil, dc1, dc2)
 				index := d.index.Load()
 				restore()
@@ -189,7 +189,7 @@ func TestRestore(t *testing.T) {
 
 func TestConfigureSecondary(t *testing.T) {
 	pair(t, func(w *world, dc1, dc2 *datacenter) {
-		dc2.rotate(224)
+		dc2.rotate()
 		if signer := dc2.ca().Signer(); len(signer.RawSubjectPublicKeyInfo) == len(dc1.ca().Signer().RawSubjectPublicKeyInfo) {
 			t.Error("dc2 has no other kind of key")
 		}
@@ -216,7 +216,7 @@ func TestFollower(t *testing.T) {
 		dc2.status.Publish(&messages.RaftStatus{State: messages.Follower})
 		dc2.actor.Tell(&messages.LeadershipChanged{})
 		index := dc2.index.Load()
-		dc1.rotate(224)
+		dc1.rotate()
 		time.Sleep(time.Minute)
 		_, configured := ask.Do(w.Context(), dc2.actor, &messages.ConfigureAuthority{Config: &wire.CAConfiguration{}})
 		_, signed := ask.Do(w.Context(), dc2.actor, &messages.SignInVault{})

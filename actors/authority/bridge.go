@@ -3,6 +3,7 @@ package authority
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-memdb"
@@ -47,13 +48,22 @@ func watch(ctx context.Context, cfg Config, changed func(), read func(primaryRoo
 	}
 }
 
+// rootsOf asks another datacenter for its roots.
+func (c *Config) rootsOf(ctx context.Context, datacenter string, opts wire.QueryOptions) (*wire.IndexedCARoots, error) {
+	roots := new(wire.IndexedCARoots)
+	err := c.Invoke(ctx, &endpoint.ConnectCARoots, &wire.DCSpecificRequest{Datacenter: datacenter, QueryOptions: opts}, roots)
+	if err == nil && slices.Contains(roots.Roots, nil) {
+		err = errors.New("the answer has an empty root")
+	}
+	return roots, err
+}
+
 func followPrimary(ctx context.Context, cfg Config, read func(primaryRoots)) {
 	loop := follow.Loop[*wire.IndexedCARoots]{
 		Pause: firstRetry, Wait: askTime,
 		Ask: func(ctx context.Context, opts wire.QueryOptions) (*wire.IndexedCARoots, uint64, error) {
 			opts.AllowStale = false // a server that is behind would lead back to the root before
-			roots := new(wire.IndexedCARoots)
-			err := cfg.Invoke(ctx, &endpoint.ConnectCARoots, &wire.DCSpecificRequest{Datacenter: cfg.Primary, QueryOptions: opts}, roots)
+			roots, err := cfg.rootsOf(ctx, cfg.Primary, opts)
 			return roots, roots.Index, err
 		},
 		Use: func(_ context.Context, roots *wire.IndexedCARoots, _ uint64) error {

@@ -76,7 +76,7 @@ func (d *datacenter) answerAsRaft(ctx actor.Context) bool {
 			break
 		}
 		msg.Answer(messages.Applied{Result: d.fsm.Apply(&hraft.Log{Index: d.index.Add(1), Data: msg.Entry})})
-		if ca := d.ca(); ca.Active() != nil && ca.Config.Provider == connectca.Provider && !(ca.CanSign() && ca.SignsWith(ca.Secret.IntermediateCert+ca.Secret.RootCert)) {
+		if ca := d.ca(); ca.Active() != nil && ca.Config.Provider == connectca.Provider && (!ca.CanSign() || !ca.SignsWith(ca.Secret.IntermediateCert+ca.Secret.RootCert)) {
 			d.Errorf("%s cannot sign after a log entry", d.name)
 		}
 	}
@@ -152,10 +152,10 @@ func (d *datacenter) configure(config *wire.CAConfiguration) error {
 	return invoke.Do(d.Context(), d.access(), invoke.ConnectCAConfigurationSet, &wire.CARequest{Datacenter: d.name, Config: config}, new(struct{}))
 }
 
-// rotate asks for a root with a key of so many bits.
-func (d *datacenter) rotate(bits int) {
+// rotate asks for a root with another kind of key.
+func (d *datacenter) rotate() {
 	d.Helper()
-	d.must(d.configure(&wire.CAConfiguration{Config: map[string]any{"PrivateKeyBits": bits, "LeafCertTTL": "1h", "IntermediateCertTTL": "3h"}}))
+	d.must(d.configure(&wire.CAConfiguration{Config: map[string]any{"PrivateKeyBits": 224, "LeafCertTTL": "1h", "IntermediateCertTTL": "3h"}}))
 }
 
 // sidecar is what a proxy has at some moment.

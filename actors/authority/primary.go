@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog/connectca"
-	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -45,12 +44,11 @@ func (k *keeper) keepPrimary(ctx context.Context, was *connectca.State) error {
 	}
 	switch {
 	case active == nil:
+	case active.ID != root.ID && was.Root(root.ID) == nil:
+		is := was.Announce(append(slices.Clone(was.Roots), root)...) // those that the former primary datacenter trusted stay
+		is.Config, is.Next = config, secret
+		return k.write(ctx, was, is)
 	case active.ID != root.ID:
-		if was.Root(root.ID) == nil {
-			is := was.Announce(append(slices.Clone(was.Roots), root)...)
-			is.Config, is.Next = config, secret
-			return k.write(ctx, was, is)
-		}
 		if !k.settled(ctx, was, root) {
 			return nil
 		}
@@ -58,9 +56,9 @@ func (k *keeper) keepPrimary(ctx context.Context, was *connectca.State) error {
 		if needed, err := k.needsSigner(ctx, was, v); !needed {
 			return err
 		}
-		root = active
+		root = active // with its cross-signed certificate
 	case secret == was.Secret:
-		return k.write(ctx, was, was.Announce()) // the roots that a former primary datacenter had announced
+		return k.write(ctx, was, was.Announce()) // it was a secondary datacenter for a moment, and has announced roots that it does not need
 	}
 	if v != nil {
 		if root, err = k.belowOwn(ctx, config, v, root); err != nil {
@@ -112,9 +110,8 @@ func (k *keeper) lacking(ctx context.Context, ca *connectca.State, root *wire.CA
 		if dc == k.Datacenter {
 			continue
 		}
-		var there wire.IndexedCARoots
 		ctx, cancel := context.WithTimeout(ctx, askOthersEvery)
-		err := k.Invoke(ctx, &endpoint.ConnectCARoots, &wire.DCSpecificRequest{Datacenter: dc, QueryOptions: wire.QueryOptions{AllowStale: true}}, &there)
+		there, err := k.rootsOf(ctx, dc, wire.QueryOptions{AllowStale: true})
 		cancel()
 		if err == nil && there.TrustDomain == ca.Config.TrustDomain() && (&connectca.State{Roots: there.Roots}).Root(root.ID) == nil {
 			names = append(names, dc)

@@ -136,21 +136,22 @@ func request(template *x509.CertificateRequest) (keyPEM, csrPEM string, err erro
 
 // Admitted is a signing request for a leaf certificate that this authority may sign.
 type Admitted struct {
-	csr *x509.CertificateRequest
-	id  subject
+	csr    *x509.CertificateRequest
+	id     subject
+	others []string // the other datacenters
 }
 
 // Admit reads a signing request. It must be for a service, a client agent, the servers or the mesh gateways of the
-// given trust domain and datacenter.
-func Admit(csrPEM, trustDomain, datacenter string) (*Admitted, error) {
+// given trust domain and datacenter. others are the datacenters that may share the authority.
+func Admit(csrPEM, trustDomain, datacenter string, others ...string) (*Admitted, error) {
 	csr, id, err := readRequest(csrPEM)
 	if err != nil {
 		return nil, err
 	}
-	if err := id.admit(csr, trustDomain, datacenter); err != nil {
+	if err := id.admit(csr, trustDomain, datacenter, others); err != nil {
 		return nil, err
 	}
-	return &Admitted{csr, id}, nil
+	return &Admitted{csr, id, others}, nil
 }
 
 // Subject returns the fields of the answer that say whose certificate it is.
@@ -210,7 +211,7 @@ func (r *Admitted) Sign(ca *wire.CAConsulProviderState, now time.Time, ttl time.
 	if template.NotAfter.After(signer.NotAfter) {
 		template.NotAfter = signer.NotAfter
 	}
-	id.names(csr, template)
+	id.names(csr, template, r.others)
 	der, err := x509.CreateCertificate(rand.Reader, template, signer, csr.PublicKey, key)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate of %s: %w", id.uri(), err)

@@ -253,3 +253,29 @@ func TestNamesOfServers(t *testing.T) {
 		}
 	}
 }
+
+// TestServersOfOtherDatacenters: they trust the same root, so no service and no client agent gets the name of one of their servers.
+func TestServersOfOtherDatacenters(t *testing.T) {
+	_, secret := made(t)
+	_, csr, err := RequestForClient("dc2", "n", []string{"server.dc1.consul"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Admit(csr, domain, "dc2", "dc1"); err == nil {
+		t.Error("a client agent gets the name of a server")
+	}
+	if _, csr, err = Request(domain, "dc2", "edge", "*.dc1.consul", "server.dc1.peering."+domain, "*.ingress.dc1.consul"); err != nil {
+		t.Fatal(err)
+	}
+	request, err := Admit(csr, domain, "dc2", "dc1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf, err := request.Sign(secret, noon, LeafTTL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if cert, err := readCertificate(leaf.CertPEM); err != nil || len(cert.DNSNames) != 1 || cert.DNSNames[0] != "*.ingress.dc1.consul" {
+		t.Errorf("a service gets %+v, %v", cert, err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -101,7 +102,7 @@ func matchPath(form, parts []string) (s subject, ok bool) {
 
 // admit checks that this authority may issue a certificate for the subject of a request. It
 // changes the subject of a client agent, which does not know the trust domain yet.
-func (s *subject) admit(csr *x509.CertificateRequest, trustDomain, datacenter string) error {
+func (s *subject) admit(csr *x509.CertificateRequest, trustDomain, datacenter string, others []string) error {
 	if s.kind == client {
 		s.trustDomain = trustDomain
 	}
@@ -109,7 +110,7 @@ func (s *subject) admit(csr *x509.CertificateRequest, trustDomain, datacenter st
 		return fmt.Errorf("the certificate is for %s of datacenter %s, and this is %s of datacenter %s", s.trustDomain, s.datacenter, trustDomain, datacenter)
 	}
 	for _, name := range csr.DNSNames {
-		if (s.kind == client || s.kind == server) && !s.mayHave(name) {
+		if (s.kind == client || s.kind == server) && !s.mayHave(name, others) {
 			return fmt.Errorf("the certificate of this subject must not be for the name %q", name)
 		}
 	}
@@ -118,17 +119,17 @@ func (s *subject) admit(csr *x509.CertificateRequest, trustDomain, datacenter st
 
 // mayHave reports whether a certificate of the subject may be for a DNS name. Client agents use
 // theirs for HTTPS, too, and gateways for the host names of services. With a name that begins with
-// server.DATACENTER, other agents would take them for a server.
-func (s *subject) mayHave(name string) bool {
+// server.DATACENTER, other agents would take them for a server. That also holds for the other datacenters, which trust the same root.
+func (s *subject) mayHave(name string, others []string) bool {
 	name = strings.ToLower(name)
 	switch s.kind {
 	case client:
-		return !strings.Contains(name, "*") && !s.isServer(name)
+		return !strings.Contains(name, "*") && !s.isServer(name, others)
 	case service:
 		if host, wildcard := strings.CutPrefix(name, "*."); wildcard {
 			name = "server." + host // it is one of those that the wildcard stands for
 		}
-		return !strings.Contains(name, "*") && !s.isServer(name)
+		return !strings.Contains(name, "*") && !s.isServer(name, others)
 	case server:
 		return name == s.peeringName()
 	default:
@@ -136,9 +137,12 @@ func (s *subject) mayHave(name string) bool {
 	}
 }
 
-// isServer reports whether a DNS name is one of a server of the datacenter.
-func (s *subject) isServer(name string) bool {
-	return strings.Contains("."+name+".", ".server."+strings.ToLower(s.datacenter)+".")
+// isServer reports whether a DNS name is one of a server of this datacenter, or of the others.
+func (s *subject) isServer(name string, others []string) bool {
+	isIn := func(datacenter string) bool {
+		return strings.Contains("."+name+".", ".server."+strings.ToLower(datacenter)+".")
+	}
+	return isIn(s.datacenter) || slices.ContainsFunc(others, isIn)
 }
 
 // IsPeeringName reports whether a server name is one under which cluster peers know the servers.
@@ -152,9 +156,9 @@ func (s *subject) peeringName() string {
 }
 
 // names copies the DNS names and addresses of a request into a certificate, except those that the subject must not have.
-func (s *subject) names(csr *x509.CertificateRequest, into *x509.Certificate) {
+func (s *subject) names(csr *x509.CertificateRequest, into *x509.Certificate, others []string) {
 	for _, name := range csr.DNSNames {
-		if s.mayHave(name) {
+		if s.mayHave(name, others) {
 			into.DNSNames = append(into.DNSNames, name)
 		}
 	}

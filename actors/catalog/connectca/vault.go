@@ -37,7 +37,7 @@ func (r *Admitted) SignWith(vault func(csrPEM string) (string, error)) (*wire.Is
 	if err != nil {
 		return nil, fmt.Errorf("the certificate from Vault cannot be read: %w", err)
 	}
-	if i := slices.IndexFunc(cert.DNSNames, func(name string) bool { return !r.id.mayHave(name) }); i >= 0 {
+	if i := slices.IndexFunc(cert.DNSNames, func(name string) bool { return !r.id.mayHave(name, r.others) }); i >= 0 {
 		return nil, fmt.Errorf("the certificate of this subject must not be for the name %q", cert.DNSNames[i])
 	}
 	if cert.IsCA || len(cert.IPAddresses) > 0 && r.id.kind != client && r.id.kind != server {

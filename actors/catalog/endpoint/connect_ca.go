@@ -83,13 +83,13 @@ func authority(env *Env) (*connectca.State, error) {
 // InVault has Vault sign a request, and returns the certificates in PEM.
 type InVault func(csrPEM string) (string, error)
 
-// SignLeaf signs the certificate of a service, or of an agent.
-func SignLeaf(env *Env, args *wire.CASignRequest, vault InVault) (*wire.IssuedCert, error) {
+// SignLeaf signs the certificate of a service, or of an agent. datacenters are all that this server knows.
+func SignLeaf(env *Env, args *wire.CASignRequest, datacenters []string, vault InVault) (*wire.IssuedCert, error) {
 	ca, err := authority(env)
 	if err != nil {
 		return nil, err
 	}
-	request, err := connectca.Admit(args.CSR, ca.Config.TrustDomain(), cmp.Or(args.Datacenter, env.Datacenter))
+	request, err := connectca.Admit(args.CSR, ca.Config.TrustDomain(), cmp.Or(args.Datacenter, env.Datacenter), datacenters...)
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func caSign(ctx context.Context, a Access, args *wire.CASignRequest, reply *wire
 	if err := a.mayUseAuthority(ctx); err != nil {
 		return err
 	}
-	cert, err := endpoint.SignLeaf(a.env(ctx), args, func(csr string) (string, error) {
+	cert, err := endpoint.SignLeaf(a.env(ctx), args, a.Datacenters(), func(csr string) (string, error) {
 		return ask.Do(ctx, a.cfg.Authority, &messages.SignInVault{CSR: csr})
 	})
 	if err == nil {
