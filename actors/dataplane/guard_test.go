@@ -1,11 +1,44 @@
 package dataplane
 
 import (
+	"errors"
+	"io"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 )
+
+// broken is a connection that panics when it is read.
+type broken struct{ net.Conn }
+
+func (broken) Read([]byte) (int, error) { panic("a bug") }
+
+// TestPanic has each direction of a connection panic. Both sides are closed, and the proxy goes on.
+func TestPanic(t *testing.T) {
+	for _, first := range []bool{true, false} {
+		a, client := net.Pipe()
+		b, service := net.Pipe()
+		if first {
+			a = broken{a}
+		} else {
+			b = broken{b}
+		}
+		core, logged := observer.New(zap.ErrorLevel)
+		func() {
+			defer (&sidecar{log: zap.New(core)}).protect()
+			join(a, b)
+		}()
+		for _, c := range []net.Conn{client, service} {
+			if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || logged.Len() != 1 {
+				t.Errorf("the other end reads %v, and the log has %d errors", err, logged.Len())
+			}
+		}
+	}
+}
 
 // TestStalledClient writes to clients that read nothing.
 func TestStalledClient(t *testing.T) {

@@ -20,22 +20,32 @@ type large [largeBuffer + largeBuffer/32]byte
 // largeBuffers has those that are not in use.
 var largeBuffers = sync.Pool{New: func() any { return new(large) }}
 
-// join copies both ways until both have ended, and returns how many bytes each side has sent.
-func join(a, b net.Conn) (fromA, fromB int64) {
-	pass := func(to, from net.Conn) int64 {
-		n, err := pump(to, from)
-		if errors.Is(err, io.EOF) {
-			_ = closeWrite(to)
-		} else {
-			to.Close()
-			from.Close()
-		}
+// join copies both ways until both have ended, and returns how many bytes each side has sent. A panic in either direction goes to the
+// caller.
+func join(a, b net.Conn) (int64, int64) {
+	var fromA int64
+	pass := func(to, from net.Conn) (n int64) {
+		var err error
+		defer func() {
+			if errors.Is(err, io.EOF) {
+				_ = closeWrite(to)
+			} else {
+				to.Close()
+				from.Close()
+			}
+		}()
+		n, err = pump(to, from)
 		return n
 	}
-	var other sync.WaitGroup
-	other.Go(func() { fromA = pass(b, a) })
-	fromB = pass(a, b)
-	other.Wait()
+	panicked := make(chan any, 1)
+	go func() {
+		defer func() { panicked <- recover() }()
+		fromA = pass(b, a)
+	}()
+	fromB := pass(a, b)
+	if reason := <-panicked; reason != nil {
+		panic(reason)
+	}
 	return fromA, fromB
 }
 

@@ -72,9 +72,11 @@ func (p *sidecar) Receive(ctx actor.Context) {
 	case *retryBind:
 		p.open(ctx)
 	case *actor.Stopping:
-		p.close()()
+		p.close()
+		p.drain()
 	case *actor.Restarting:
-		go p.close()() // the successor listens meanwhile
+		p.close()
+		go p.drain() // the successor listens meanwhile
 	case *actor.Stopped, *actor.DeadLetterResponse:
 	default:
 		p.log.Warn("unexpected message", zap.String("type", fmt.Sprintf("%T", msg)))
@@ -112,22 +114,24 @@ func (p *sidecar) use(ctx actor.Context, d *proxy.Description) {
 	p.open(ctx)
 }
 
-// close ends the proxy. The result waits until its connections have ended or the drain time is over, and closes the rest.
-func (p *sidecar) close() (drain func()) {
+// close closes the listeners.
+func (p *sidecar) close() {
 	p.retry.Stop()
 	p.admin.proxies.CompareAndDelete(p.name, p)
 	for key := range p.doors {
 		p.shut(key)
 	}
-	return func() {
-		_, ended := p.connections.Idle()
-		select {
-		case <-ended:
-		case <-time.After(p.cfg.Drain):
-		}
-		p.cancel()
-		p.targets.close()
+}
+
+// drain waits until the connections have ended or the drain time is over, and closes the rest.
+func (p *sidecar) drain() {
+	_, ended := p.connections.Idle()
+	select {
+	case <-ended:
+	case <-time.After(p.cfg.Drain):
 	}
+	p.cancel()
+	p.targets.close()
 }
 
 // protect ends only the connection that panics.

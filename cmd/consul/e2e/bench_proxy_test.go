@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	benchSidecars = 20
-	benchTransfer = 1_000_000_000 // bytes through one connection
+	benchSidecars     = 20
+	benchWarmRequests = 2000          // until the heap has its size
+	benchTransfer     = 1_000_000_000 // bytes through one connection
 )
 
 // TestBenchProxies measures the way through two sidecars, and the memory of many. With -envoy, it measures Envoy in turns with the
@@ -53,6 +54,7 @@ func (p *benchPair) cpu() time.Duration { return cpuTime(p.pids[0]) + cpuTime(p.
 
 // passage is the result of a measurement.
 type passage struct {
+	requests  int
 	rate      float64 // operations a second
 	cost, p99 time.Duration
 }
@@ -77,6 +79,9 @@ func benchProtocol(t *testing.T, protocol string, out io.Writer) {
 	results := make([][]passage, len(pairs))
 	for _, p := range pairs {
 		m.agent.Await("let a request through", func() bool { return p.works(protocol) })
+		for done := 0; protocol != "tcp" && done < benchWarmRequests; {
+			done += p.measure(protocol).requests
+		}
 	}
 	for range benchRounds {
 		for i, p := range pairs {
@@ -190,7 +195,7 @@ func (p *benchPair) measure(protocol string) passage {
 	})
 	all := slices.Concat(took...)
 	slices.Sort(all)
-	return passage{rate: s.rate, cost: (p.cpu() - before) / time.Duration(len(all)), p99: all[len(all)*99/100]}
+	return passage{requests: len(all), rate: s.rate, cost: (p.cpu() - before) / time.Duration(len(all)), p99: all[len(all)*99/100]}
 }
 
 // profile saves a profile of the CPU of the service's proxy under load.

@@ -58,8 +58,8 @@ func TestBuiltInProxies(t *testing.T) {
 	sidecar("api-2", "api", "2", two)
 	sidecar("backup", "backup", "1", spare)
 	sidecar("web", "web", "1", 1, api.Upstream{DestinationName: "api", LocalBindPort: toAPI})
-	admin := at(m.port())
-	m.start(builtIn, "-all", "-admin-bind", admin)
+	admin := m.port()
+	m.start(builtIn, "-all", "-admin-bind", at(admin))
 
 	becomes := func(what, path, want string) {
 		t.Helper()
@@ -89,6 +89,9 @@ func TestBuiltInProxies(t *testing.T) {
 	config.Config["PrivateKeyBits"] = 384
 	_, err = m.agent.Client().Connect().CASetConfig(config, nil)
 	m.must(err)
+	for _, id := range []string{"web", "api-1", "backup"} {
+		m.agent.Await("give the proxies the new root", func() bool { return strings.Count(m.get(admin, "/"+id+"-sidecar-proxy"), `"RootCert"`) == 2 })
+	}
 	_, err = m.agent.Client().ConfigEntries().Delete(api.ServiceSplitter, "api", nil)
 	m.must(err)
 	m.write(&api.ServiceResolverConfigEntry{
@@ -107,7 +110,7 @@ func TestBuiltInProxies(t *testing.T) {
 			`! There is no instance of the subset "none" of "api"`, "! The intention web => backup (deny) forbids", `✓ "backup" answers at 127.0.0.1:`, "decides about each request",
 		},
 	} {
-		out, errs, _ := m.agent.Consul(strings.Fields("troubleshoot " + command + " -envoy-admin-endpoint=" + admin)...)
+		out, errs, _ := m.agent.Consul(strings.Fields("troubleshoot " + command + " -envoy-admin-endpoint=" + at(admin))...)
 		for _, want := range all {
 			if !strings.Contains(out, want) {
 				t.Errorf("troubleshoot %s does not say %s:\n%s%s", command, want, out, errs)
