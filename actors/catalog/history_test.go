@@ -12,13 +12,13 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-const writerSecret = "bbbbbbbb-0000-0000-0000-000000000002"
+const writerAccessor, writerSecret = "bbbbbbbb-0000-0000-0000-000000000001", "bbbbbbbb-0000-0000-0000-000000000002"
 
 // withWriter returns an FSM with a history of keys, and with a token.
 func withWriter(t testing.TB, keyBytes int) *testFSM {
 	a := newTestFSM(t)
 	a.KeepHistory(keyBytes)
-	token := &wire.ACLToken{AccessorID: "bbbbbbbb-0000-0000-0000-000000000001", SecretID: writerSecret, Description: "CI"}
+	token := &wire.ACLToken{AccessorID: writerAccessor, SecretID: writerSecret, Description: "CI"}
 	if err := a.apply(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{token}}); err != nil {
 		t.Fatal(err)
 	}
@@ -51,6 +51,12 @@ func TestHistoryComesFromTheLog(t *testing.T) {
 	}
 	if v := a.View().KeyVersions(nil, "k"); len(v) != 2 || !v[0].Time.Equal(then) || v[0].Author.Description != "CI" || v[1].Author != nil {
 		t.Errorf("versions: %+v", v)
+	}
+	a.idx = 3
+	a.apply(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{{AccessorID: writerAccessor, SecretID: writerSecret, Description: "renamed"}}})
+	a.applyBytes(keyEntry(t, "k", "c", writerSecret))
+	if v := a.View().KeyVersions(nil, "k"); v[0].Author.Description != "renamed" || v[1].Author.Description != "CI" {
+		t.Errorf("authors after a change of the token: %+v, %+v", v[0].Author, v[1].Author)
 	}
 	if err := a.Restore(io.NopCloser(&snapshots[1])); err != nil {
 		t.Fatal(err)

@@ -110,6 +110,7 @@ func (tx *Tx) checkToken(t *wire.ACLToken, opts *wire.ACLTokenBatchSet) error {
 
 // insertToken stores a token. As in Consul, it replaces another token with the same secret.
 func (tx *Tx) insertToken(t *wire.ACLToken) {
+	tx.tokenChanged()
 	if other := first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(t.SecretID)); other != nil && !sameName(other.AccessorID, t.AccessorID) {
 		remove(tx.tx, tableACLTokens, other)
 	}
@@ -131,6 +132,7 @@ func (tx *Tx) ACLTokenDelete(req *wire.ACLTokenBatchDelete) error {
 }
 
 func (tx *Tx) deleteToken(t *wire.ACLToken) {
+	tx.tokenChanged()
 	remove(tx.tx, tableACLTokens, t)
 	tx.raiseIndexes(tableACLTokens)
 }

@@ -41,6 +41,8 @@ func (c *keyChange) size() int {
 type keyHistory struct {
 	changes      []keyChange
 	bytes, limit int
+
+	writer *wire.ACLToken // of the last change, and probably of the next one; nil after a change of any token
 }
 
 // keyChanged records a write that replaces one version of a key by another. Either may be nil. Locks are not versions.
@@ -49,16 +51,32 @@ func (tx *Tx) keyChanged(key string, before, after *wire.DirEntry) {
 		before != nil && after != nil && before.Flags == after.Flags && bytes.Equal(before.Value, after.Value) {
 		return
 	}
-	c := keyChange{key: key, before: before, index: tx.idx, at: tx.origin.at.UnixMilli()}
-	if tx.origin.secret != "" {
-		if t := first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(tx.origin.secret)); t != nil {
-			c.author = wire.Author{AccessorID: t.AccessorID, Description: t.Description}
-		}
-	}
+	c := keyChange{key: key, before: before, index: tx.idx, at: tx.origin.at.UnixMilli(), author: tx.author()}
 	h := &tx.history.keys
 	h.changes = append(h.changes, c)
 	if h.bytes += c.size(); h.bytes > h.limit {
 		h.shrink()
+	}
+}
+
+// author returns the token of this write.
+func (tx *Tx) author() wire.Author {
+	h, secret := &tx.history.keys, tx.origin.secret
+	if secret == "" {
+		return wire.Author{}
+	}
+	if h.writer == nil || h.writer.SecretID != secret { // the leader has checked the secret, so the time of this tells nothing
+		if h.writer = first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(secret)); h.writer == nil {
+			return wire.Author{}
+		}
+	}
+	return wire.Author{AccessorID: h.writer.AccessorID, Description: h.writer.Description}
+}
+
+// tokenChanged makes the next change of a key look for its token again.
+func (tx *Tx) tokenChanged() {
+	if tx.history != nil {
+		tx.history.keys.writer = nil
 	}
 }
 
