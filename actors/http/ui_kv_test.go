@@ -136,7 +136,7 @@ func TestSaveKey(t *testing.T) {
 
 	// Another client is faster.
 	conflict := submit(t, a, page, "value", "mine\n", "index", "1")
-	shows(t, "a conflict", conflict, http.StatusConflict, `Another client was faster|class="left">new</td>|class="right">mine</td>|mine|Save mine|Keep the other one`)
+	shows(t, "a conflict", conflict, http.StatusConflict, `Another client was faster|<del>new</del>|<ins>mine</ins>|mine|Save mine|Keep the other one`)
 	index := hiddenField.FindStringSubmatch(conflict.Body.String())
 	if got := submit(t, a, page, "value", "mine\n", "index", index[2]); got.Code != http.StatusSeeOther || value(a, "a/b") != "200 mine\n" {
 		t.Errorf("the user's choice is not saved: %d %s", got.Code, value(a, "a/b"))
