@@ -14,7 +14,8 @@ type intentionsView struct {
 	List     []intentionRow
 	More     more
 	Tabs     []tab
-	Services []string // names to choose from
+	Faults   []*meshFault // connections that are denied
+	Services []string     // names to choose from
 
 	Source, Destination string // the question; empty: none
 	Allowed             bool
@@ -41,6 +42,14 @@ func (i intentionRow) Blocks() bool { return i.Use == useCalled && i.Action == "
 
 // Unused reports that the intention allows a connection that no service is set up for.
 func (i intentionRow) Unused() bool { return i.Use == useNone && i.Action != "deny" }
+
+// place orders a long list: intentions that block a connection come first, and then the few that are about many services.
+func (i intentionRow) place() int {
+	if i.Blocks() {
+		return 0
+	}
+	return i.Precedence
+}
 
 // use says whether one service connects to another. Without a map, that is not known.
 func (m *meshMap) use(source wire.IntentionSource, destination string) intentionUse {
@@ -70,7 +79,7 @@ func (v *intentionsView) Own() bool {
 	return len(v.Matches) > 0 && v.Matches[0].Source().String() == v.Source && v.Matches[0].DestinationName == v.Destination
 }
 
-// intentions shows the intentions: as a table if that is small enough, and else as a list with the greatest precedence first.
+// intentions shows the intentions: as a table if that is small enough, and else as a list.
 func intentions(r *pageRequest) (any, error) {
 	var all []*wire.Intention
 	if err := r.read(&all, "/v1/connect/intentions", ""); err != nil {
@@ -81,6 +90,7 @@ func intentions(r *pageRequest) (any, error) {
 	found := m.intentionRows(all, func(i *wire.Intention) bool {
 		return words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i))
 	})
+	slices.SortStableFunc(found, func(a, b intentionRow) int { return cmp.Compare(a.place(), b.place()) })
 	unused := slices.DeleteFunc(slices.Clone(found), func(i intentionRow) bool { return !i.Unused() })
 	view := &intentionsView{Source: r.Param("source"), Destination: r.Param("destination"), Services: r.serviceNames()}
 	wanted := r.Param("view")
@@ -97,6 +107,8 @@ func intentions(r *pageRequest) (any, error) {
 	}
 	if m == nil {
 		view.Tabs = nil
+	} else if len(words) == 0 && wanted != "unused" {
+		view.Faults = m.denials(nil)
 	}
 	view.List, view.More = cut(r, found)
 	if view.Source != "" && view.Destination != "" {
@@ -108,20 +120,14 @@ func intentions(r *pageRequest) (any, error) {
 	return view, nil
 }
 
-// intentionRows returns the intentions that are wanted. Those that block a connection come first.
-func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(*wire.Intention) bool) []intentionRow {
-	var blocking, others []intentionRow
+// intentionRows returns the intentions that are wanted.
+func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(*wire.Intention) bool) (rows []intentionRow) {
 	for _, i := range all {
-		if !wanted(i) {
-			continue
-		}
-		if row := (intentionRow{i, m.use(i.Source(), i.DestinationName)}); row.Blocks() {
-			blocking = append(blocking, row)
-		} else {
-			others = append(others, row)
+		if wanted(i) {
+			rows = append(rows, intentionRow{i, m.use(i.Source(), i.DestinationName)})
 		}
 	}
-	return append(blocking, others...)
+	return rows
 }
 
 // serviceIntentionsView has the intentions that concern a service, in the order in which they count.
@@ -150,7 +156,7 @@ func serviceIntentions(r *pageRequest) (any, error) {
 	if m != nil {
 		view.Default = m.DefaultAction()
 		if s := m.byName[head.Name]; s != nil {
-			view.Faults = slices.DeleteFunc(m.faults(s), func(f *meshFault) bool { return f.Denied == nil })
+			view.Faults = m.denials(s)
 		}
 	}
 	view.In, view.InMore = cut(r, m.intentionRows(in[head.Name], func(*wire.Intention) bool { return true }))

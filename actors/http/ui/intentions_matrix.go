@@ -37,27 +37,32 @@ type matrixCell struct {
 // newMatrix returns the table for the services of some intentions. It is nil if it would be too large, unless the user insists.
 func newMatrix(m *meshMap, all []*wire.Intention, about []intentionRow, insist bool) *matrix {
 	sources, destinations := map[wire.IntentionSource]bool{}, map[string]bool{}
-	for _, i := range about {
-		sources[i.Source()], destinations[i.DestinationName] = true, true
+	t := &matrix{Default: m.DefaultAction()}
+	add := func(source wire.IntentionSource, destination string) {
+		if !sources[source] && len(sources) == maxMatrix || !destinations[destination] && len(destinations) == maxMatrix {
+			t.Cut = true
+			return
+		}
+		sources[source], destinations[destination] = true, true
 	}
 	if len(about) == len(all) { // without a search, the services of denied connections are there, too
-		sources[wire.IntentionSource{Name: wire.WildcardName}], destinations[wire.WildcardName] = true, true
-		for _, f := range m.faults(nil) {
-			if f.Denied != nil {
-				sources[wire.IntentionSource{Name: f.Denied.From.Name}], destinations[f.Denied.To] = true, true
-			}
+		add(wire.IntentionSource{Name: wire.WildcardName}, wire.WildcardName)
+		for _, f := range m.denials(nil) {
+			add(wire.IntentionSource{Name: f.Denied.From.Name}, f.Denied.To)
 		}
 	}
-	t := &matrix{Cut: max(len(sources), len(destinations)) > maxMatrix, Default: m.DefaultAction()}
+	for _, i := range about {
+		add(i.Source(), i.DestinationName)
+	}
 	if t.Cut && !insist {
 		return nil
 	}
-	t.Destinations = slices.Sorted(maps.Keys(destinations))[:min(len(destinations), maxMatrix)] // * comes before letters and digits
+	t.Destinations = slices.Sorted(maps.Keys(destinations)) // * comes before letters and digits
 	rows := slices.SortedFunc(maps.Keys(sources), func(a, b wire.IntentionSource) int {
 		return cmp.Or(cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Name, b.Name))
 	})
 	decisions := mesh.NewDecisions(all, !m.DefaultAllow)
-	for _, source := range rows[:min(len(rows), maxMatrix)] {
+	for _, source := range rows {
 		row := matrixRow{Source: source}
 		for _, destination := range t.Destinations {
 			d := decisions.Decide(source, destination)

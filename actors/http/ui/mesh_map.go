@@ -184,6 +184,11 @@ func (m *meshMap) faults(about *wire.MeshService) (all []*meshFault) {
 		all = append(all, &meshFault{Service: h, Callers: callers})
 	}
 	slices.SortStableFunc(all, func(a, b *meshFault) int { return cmp.Compare(len(b.Callers), len(a.Callers)) })
+	return append(all, m.denials(about)...)
+}
+
+// denials returns the faults that are denied connections.
+func (m *meshMap) denials(about *wire.MeshService) (all []*meshFault) {
 	for _, s := range m.Services {
 		for _, l := range m.calls(s) {
 			if l.Denied() && (about == nil || about == s || l.Ends != nil && about == l.Ends.MeshService) {

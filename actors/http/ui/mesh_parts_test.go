@@ -251,3 +251,20 @@ func TestMeshOnOverview(t *testing.T) {
 	text := get(handler(withMesh(agents("web"), "web")), "/ui/dc1/overview").Body.String()
 	shows(t, text, "overview", `Envoy web-proxy refuses its configuration|cluster-1: web|Peering west is not active|cannot renew 1 certificate`)
 }
+
+// TestManyIntentions: with too many services the list is the default. The table then has those that matter most, and a search brings it back.
+func TestManyIntentions(t *testing.T) {
+	fake := withMesh(cluster("web"), "web")
+	var all []*wire.Intention
+	for i := range 2 * maxMatrix {
+		all = append(all, &wire.Intention{SourceName: fmt.Sprint("a", i), DestinationName: fmt.Sprint("b", i), Action: "allow", Precedence: 9})
+	}
+	fake.answers["/v1/connect/intentions"] = all
+	for query, want := range map[string]string{
+		"":            `aria-current="true">List <b>80</b>|a79 → b79`,
+		"?view=table": `a0 → b0: allowed|web → pay: denied by a wider rule, but set up|only 40 sources and 40 destinations`,
+		"?filter=a79": `aria-current="true">Table|a79 → b79: allowed`,
+	} {
+		shows(t, get(handler(fake), "/ui/dc1/intentions"+query).Body.String(), query, want)
+	}
+}

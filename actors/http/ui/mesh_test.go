@@ -44,7 +44,7 @@ var meshTests = map[string]string{
 	"intentions/create?source=NAME":                     `value="web" list="services"`,
 	"intentions/NAME/db":                                `value="allow" required checked|value="web"|Precedence 9`,
 	"intentions/NAME/db/delete":                         `Delete the intention web to db?|It says: allow`,
-	"intentions?view=list":                              `allow</span>|/ui/dc1/intentions/web/db">web → db|in use|deny</span>|* → db`,
+	"intentions?view=list":                              `denied</span>|Allow…|deny</span>|* → db|allow</span>|/ui/dc1/intentions/web/db">web → db|in use`,
 	"intentions?source=NAME&destination=db&view=unused": `yes</span>|No intention matches.`,
 	"services/NAME/intentions":                          `aria-current="page">Intentions|denied</span>|Who may connect to web|?destination=web">Create|web → db|Where web may connect|decides: <b>deny`,
 	"services/NAME/topology": `aria-current="page">Connections|down</span><b><a href="/ui/dc1/services/db/instances|0 of 2 instances healthy; called by|denied|as bill, but|intentions/%2A/pay">* → pay|source=web&amp;destination=pay&amp;action=allow">Allow…` +
