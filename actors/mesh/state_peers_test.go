@@ -1,0 +1,52 @@
+package mesh
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// TestImplicitImports gives a transparent proxy the services of peers, without those that have a listener or whose peer is unknown.
+func TestImplicitImports(t *testing.T) {
+	of := func(service, peer string) wire.PeeredServiceName {
+		return wire.PeeredServiceName{ServiceName: wire.ServiceName{Name: service}, Peer: peer}
+	}
+	theirs := &proxy.Instances{Nodes: wire.CheckServiceNodes{{Service: &wire.NodeService{PeerName: "p", TaggedAddresses: map[string]wire.ServiceAddress{
+		wire.TaggedAddressVirtualIP: {Address: "240.0.0.1"}, "virtual": {Address: "10.96.0.1"},
+	}}}}}
+	ours := &proxy.Instances{}
+	f := told(map[question]any{
+		imports{}: &wire.IndexedPeeredServiceList{Services: []wire.PeeredServiceName{of("bound", "p"), of("db", "p"), of("db", "unknown")}},
+		peersOf{}: &[]*proxy.Peer{{Name: "p"}}, importedInstancesOf{"db", "p"}: theirs, gatewaysOf{"dc1"}: ours,
+	})
+	found := f.implicitImports(sidecarWith(
+		wire.Upstream{DestinationName: "bound", DestinationPeer: "p", LocalBindPort: 1}, wire.Upstream{DestinationName: "db", LocalBindPort: 2},
+		wire.Upstream{DestinationName: "*", MeshGateway: wire.MeshGatewayConfig{Mode: "local"}},
+	))
+	if len(found) != 1 || found[0].ID != "db?peer=p" || found[0].Targets[""].Gateways != ours {
+		t.Fatalf("the upstreams are %+v", found)
+	}
+	if got := found[0].VirtualAddresses(); !slices.Equal(got, []string{"240.0.0.1"}) {
+		t.Errorf("the addresses are %q", got)
+	}
+}
+
+// TestNewestGateways has a gateway for servers choose between what a datacenter has answered and what it has reported.
+func TestNewestGateways(t *testing.T) {
+	at := func(index uint64) *proxy.Instances {
+		return &proxy.Instances{Nodes: wire.CheckServiceNodes{{Node: &wire.Node{}, Service: &wire.NodeService{RaftIndex: wire.RaftIndex{ModifyIndex: index}}}}}
+	}
+	f := told(map[question]any{
+		federatedGateways{}: &map[string]*proxy.Instances{"dc1": at(1), "dc2": at(2), "dc3": at(7), "dc4": at(4)},
+		datacenters{}:       &[]string{"dc1", "dc2", "dc3"}, gatewaysOf{"dc2"}: at(6), gatewaysOf{"dc3"}: at(3),
+	})
+	var got []uint64
+	for _, other := range f.otherDatacenters(&proxy.Description{Datacenter: "dc1", Service: &wire.NodeService{Meta: map[string]string{wire.MetaWANFederationKey: "1"}}}) {
+		got = append(got, lastChange(other.Gateways))
+	}
+	if want := []uint64{6, 7, 4}; !slices.Equal(got, want) {
+		t.Errorf("the gateways have the indexes %v, want %v", got, want)
+	}
+}
