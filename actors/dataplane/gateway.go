@@ -73,7 +73,10 @@ func (p *sidecar) enter(name string, c net.Conn, web *web) {
 	}
 	switch at := front.At(from.server); {
 	case at == nil || (at.TLS == nil) == some:
-	case at.Hosts != nil || at.Export != nil:
+	case at.Hosts != nil:
+		web.serve(c, from)
+	case at.Export != nil:
+		from.client = clientOf(c, at.TLS.Leaf.ServiceURI)
 		web.serve(c, from)
 	case at.To != nil:
 		p.outbound(at.To, c)

@@ -57,7 +57,7 @@ func (s *farSide) gateway(id string, port int) (pid int) {
 	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
 		Kind: api.ServiceKindMeshGateway, ID: id, Name: "gateway", Address: "127.0.0.1", Port: port, Meta: map[string]string{"consul-wan-federation": "1"},
 	}))
-	return s.run("proxy", "-gateway", "mesh", "-log-level", "debug", "-proxy-id", id, "-grpc-addr", at(s.grpc))
+	return s.run("proxy", "-gateway", "mesh", "-proxy-id", id, "-grpc-addr", at(s.grpc))
 }
 
 // web runs a service that answers with the name of its datacenter, and has an upstream.
@@ -69,7 +69,7 @@ func (s *farSide) web(upstream api.Upstream) {
 		Kind: api.ServiceKindConnectProxy, Name: "web-proxy", Address: "127.0.0.1", Port: s.port(),
 		Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: "web", LocalServicePort: port, Upstreams: []api.Upstream{upstream}},
 	}))
-	s.run("proxy", "-proxy-id", "web-proxy", "-log-level", "debug", "-grpc-addr", at(s.grpc))
+	s.run("proxy", "-proxy-id", "web-proxy", "-grpc-addr", at(s.grpc))
 }
 
 // reads waits until the server reads from the other datacenter.
