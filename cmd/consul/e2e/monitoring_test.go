@@ -29,8 +29,9 @@ import (
 
 var runMonitoring = flag.Bool("monitoring", false, "run TestMonitoring, which needs prometheus")
 
-// onlyWhenBad has the series that exist only after something has gone wrong, with what that is.
+// onlyWhenBad has the series that exist only after something has gone wrong, or with something that this cluster lacks, and what that is.
 var onlyWhenBad = map[string]string{
+	`consul_mesh_leaf_expiry{job="consul"}`:                         "a proxy of the mesh",
 	`consul_rpc_rate_limit_exceeded{job="consul",mode="enforcing"}`: "requests beyond limits.request_limits, which are off by default",
 }
 
