@@ -82,6 +82,7 @@ func TestTypedWithoutAgent(t *testing.T) {
 	b.do(chromedp.SendKeys(chromedp.CSS("#name"), "motd"), chromedp.SendKeys(chromedp.CSS("#value"), "mine"))
 	a.Kill()
 	b.button()
+	b.do(chromedp.WaitVisible(chromedp.CSS("main > .problem"))) // shows waits only while the agent runs
 	b.shows("What you have typed is still here")
 	a.Restart()
 	a.AwaitLeader()
