@@ -33,15 +33,13 @@ func (m *mesh) start(plane string, args ...string) int {
 	return m.run(append([]string{"proxy", "-grpc-addr", at(m.grpc)}, args...)...)
 }
 
-// sidecar registers a proxy without a check, and returns its port. Its ID is also the name of its service, unless config has another.
-func (m *mesh) sidecar(id string, config api.AgentServiceConnectProxyConfig, tags ...string) int {
+// sidecar registers a proxy without a check. Its ID is also the name of its service, unless config has another.
+func (m *mesh) sidecar(id string, config api.AgentServiceConnectProxyConfig, tags ...string) {
 	m.t.Helper()
-	port := m.port()
 	config.DestinationServiceName = cmp.Or(config.DestinationServiceName, id)
 	m.must(m.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
-		Kind: api.ServiceKindConnectProxy, ID: id, Name: config.DestinationServiceName + "-proxy", Address: "127.0.0.1", Port: port, Tags: tags, Proxy: &config,
+		Kind: api.ServiceKindConnectProxy, ID: id, Name: config.DestinationServiceName + "-proxy", Address: "127.0.0.1", Port: m.port(), Tags: tags, Proxy: &config,
 	}))
-	return port
 }
 
 // serveHTTP starts a service that speaks HTTP/1.1 and HTTP/2, and returns its port.

@@ -92,7 +92,7 @@ func play(t *testing.T, script string, planes map[string]string, runAs *syscall.
 	if hcl, ok := strings.CutPrefix(lines[0], "agent "); ok {
 		args, lines = []string{"-hcl", hcl}, lines[1:]
 	}
-	dir, err := os.MkdirTemp("", "planes") // the name of a socket must be short
+	dir, err := os.MkdirTemp("", "planes") //nolint:usetesting // the path of a socket must be short
 	check(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	s := &stage{mesh: startMesh(t, 80, args...), planes: planes, values: credentialsOfStage(t)}
