@@ -30,7 +30,7 @@ func (r *request) peerings() ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
 	args.AllowStale, args.MinQueryIndex = false, 0
 	err := invoke.Do(r.Context(), r.access(), invoke.PeeringDescribe, args, reply)
 	var unknown *wire.PeeringExplanation
-	if err != nil && (stale && errors.Is(err, messages.ErrNoLeader) || lacksDescribe(err)) {
+	if stale && errors.Is(err, messages.ErrNoLeader) || invoke.LacksPeering(err) {
 		unknown = &wire.PeeringExplanation{Reason: "Only the leader knows whether the peer is connected, and it cannot be asked: " + err.Error() + "."}
 		args.AllowStale, args.RequireConsistent = true, false
 		err = invoke.Read(r.Context(), r.access(), endpoint.PeeringList, args, reply)
@@ -42,11 +42,6 @@ func (r *request) peerings() ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
 		}
 	}
 	return all, &reply.QueryMeta, err
-}
-
-// lacksDescribe reports whether the leader is a server of Consul, or of an earlier release.
-func lacksDescribe(err error) bool {
-	return strings.Contains(err.Error(), invoke.ErrPeeringAtConsul.Error()) || strings.Contains(err.Error(), "rpc: can't find ")
 }
 
 func peeringList(r *request) (*answer, error) {

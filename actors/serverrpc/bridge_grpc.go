@@ -30,7 +30,7 @@ const (
 	maxGRPCHeaders = 16 << 10
 )
 
-// subscribeMethod is the method for subscriptions. The only other one is frame.TransferLeader.
+// subscribeMethod is the method for subscriptions. The others are frame.TransferLeader and peeringCalls.
 const subscribeMethod = "/subscribe.StateChangeSubscription/Subscribe"
 
 // newHTTP2Server returns the server for gRPC connections. gRPC is HTTP/2 with the status of a
@@ -155,7 +155,8 @@ func (s *server) executeCall(r *http.Request, resp *callResponse) (err error) {
 			err = messages.ErrCrashed
 		}
 	}()
-	if r.URL.Path != frame.TransferLeader && (r.URL.Path != subscribeMethod || s.cfg.NoSubscriptions) {
+	aboutPeering := peeringCalls[r.URL.Path] != nil
+	if !aboutPeering && r.URL.Path != frame.TransferLeader && (r.URL.Path != subscribeMethod || s.cfg.NoSubscriptions) {
 		return &status{codeUnimplemented, "unknown method " + r.URL.Path}
 	}
 	_ = resp.ctl.SetReadDeadline(time.Now().Add(requestTimeout))
@@ -168,6 +169,9 @@ func (s *server) executeCall(r *http.Request, resp *callResponse) (err error) {
 		return messages.ErrLeaving
 	}
 	defer s.inFlight.Leave()
+	if aboutPeering {
+		return s.servePeeringCall(r, b, resp)
+	}
 	if r.URL.Path == frame.TransferLeader {
 		return s.transferLeader(r, b, resp)
 	}

@@ -52,9 +52,9 @@ $ consul operator migrate check -token-file=management.token 10.0.0.1:8500
 Consul 1.16.1, datacenter dc1
 
 In the way:
-  peerings: west
-    What happens: this program shows them but exchanges nothing with the other cluster: its services cannot be reached
-    Before:       join the servers of both clusters as two datacenters, with retry_join_wan
+  namespaces: team
+    What happens: this program has none: ...
+    Before:       give each a cluster of its own
 ...`,
 		}),
 		format: choice{word: "pretty", options: []string{"pretty", "json"}},

@@ -43,7 +43,7 @@ Do what is said under "In the way" before the move, and run this command again.`
 // TestMigrateStatus checks the exit statuses that scripts rely on.
 func TestMigrateStatus(t *testing.T) {
 	t.Setenv("CONSUL_NAMESPACE", "team")
-	for path, want := range map[string]int{"/v1/peerings": exitBlocked, "/v1/nothing": exitNotAllRead} {
+	for path, want := range map[string]int{"/v1/acl/auth-methods": exitBlocked, "/v1/nothing": exitNotAllRead} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Has("ns") {
 				t.Errorf("%s asks for one namespace", r.URL)
@@ -52,7 +52,7 @@ func TestMigrateStatus(t *testing.T) {
 				http.Error(w, "No cluster leader", http.StatusInternalServerError)
 				return
 			}
-			if _, err := io.WriteString(w, `[{"Name":"west"}]`); err != nil {
+			if _, err := io.WriteString(w, `[{"Name":"staff","Type":"oidc"}]`); err != nil {
 				t.Error(err)
 			}
 		}))

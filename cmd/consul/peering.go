@@ -1,9 +1,14 @@
 package main
 
 import (
+	"net/http"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/cli"
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func newPeeringCommand(ui cli.Ui) cli.Command {
@@ -11,8 +16,8 @@ func newPeeringCommand(ui cli.Ui) cli.Command {
 		name:     "peering",
 		synopsis: "Create and manage peering connections between Consul clusters and admin partitions",
 		about: `
-Connects this cluster with others, which then share services. Servers of this program
-list and read peerings; to make or end one, ask a server that runs Consul.`,
+Connects this cluster with others, which then share services. One cluster makes a token
+with generate-token, and the other one passes it to establish.`,
 		example: `
 $ consul peering list
 Name  State   Imported Svcs  Exported Svcs  Meta
@@ -54,4 +59,39 @@ func (c *peeringCommand) checkFormat() bool {
 		return false
 	}
 	return true
+}
+
+// explanations returns why the peerings have their states, by name. It has none for those that simply work, and none at all if the agent
+// cannot say it, like one of Consul.
+func (c *peeringCommand) explanations() map[string]*wire.PeeringExplanation {
+	cfg := c.http.config()
+	agent, ok := c.connect(cfg)
+	if !ok {
+		return nil
+	}
+	cfg.HttpClient.Transport = &changingTransport{cfg.HttpClient.Transport, func(r *http.Request) { r.URL.RawQuery += "&explain" }}
+	var all []wire.ExplainedPeering
+	_, _ = agent.Raw().Query("/v1/peerings", &all, c.query())
+	byName := map[string]*wire.PeeringExplanation{}
+	for _, p := range all {
+		if why := p.Explanation; p.Peering != nil && why != nil && (p.State != api.PeeringStateActive || why.Remedy != "") {
+			byName[p.Name] = why
+		}
+	}
+	return byName
+}
+
+// formatExplanation returns the lines of an explanation, or nothing for nil.
+func formatExplanation(why *wire.PeeringExplanation) string {
+	if why == nil {
+		return ""
+	}
+	text := "Reason:       " + printable(why.Reason) + "\n"
+	if why.Since != nil {
+		text += "Since:        " + why.Since.Format(time.RFC3339) + "\n"
+	}
+	if why.Remedy != "" {
+		text += "What to do:   " + printable(why.Remedy) + "\n"
+	}
+	return text
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/cli"
 	"github.com/hashicorp/consul/api"
@@ -46,8 +47,19 @@ func (c *peeringListCommand) Run(args []string) int {
 		c.ui.Output("There are no peering connections.")
 	default:
 		c.ui.Output(align(peeringRows(all)))
+		c.warnOfFailing(all)
 	}
 	return 0
+}
+
+// warnOfFailing says why peerings do not work that were established. It writes to the standard error, so that the table stays as it is.
+func (c *peeringListCommand) warnOfFailing(all []*api.Peering) {
+	explanations := c.explanations()
+	for _, p := range all {
+		if why := explanations[p.Name]; why != nil && p.State != api.PeeringStatePending {
+			c.ui.Warn("\nPeering:      " + printable(p.Name) + "\n" + strings.TrimSuffix(formatExplanation(why), "\n"))
+		}
+	}
 }
 
 func peeringRows(all []*api.Peering) [][]string {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/cli"
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // peeringReadCommand shows a peering.
@@ -21,8 +23,9 @@ func newPeeringReadCommand(ui cli.Ui) cli.Command {
 		required: "-name NAME",
 		synopsis: "Read a peering connection",
 		about: `
-Shows the state of a peering, and how many services the clusters share. Exits with 1
-if there is none with this name.`,
+Shows the state of a peering, and how many services the clusters share. If it does not
+work, the output says why, since when, and what to do. Exits with 1 if there is none
+with this name.`,
 		example: `
 $ consul peering read -name=west
 Name:         west
@@ -50,12 +53,12 @@ func (c *peeringReadCommand) Run(args []string) int {
 	case c.format == "json":
 		c.ui.Output(toJSON(p))
 	default:
-		c.ui.Output(formatPeering(p))
+		c.ui.Output(formatPeering(p, c.explanations()[p.Name]))
 	}
 	return 0
 }
 
-func formatPeering(p *api.Peering) string {
+func formatPeering(p *api.Peering, why *wire.PeeringExplanation) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { b.WriteString(printable(fmt.Sprintf(format, args...)) + "\n") }
 	line("Name:         %s", p.Name)
@@ -64,6 +67,7 @@ func formatPeering(p *api.Peering) string {
 		line("DeletedAt:    %s", p.DeletedAt.Format(time.RFC3339))
 	}
 	line("State:        %s", p.State)
+	b.WriteString(formatExplanation(why))
 	if len(p.Meta) > 0 {
 		line("Meta:")
 	}

@@ -33,6 +33,8 @@ func (*PeeringSecretRequest) RequestDatacenter() string { return "" }
 // IndexedPeerings answers Peering.List and Peering.Describe.
 type IndexedPeerings struct {
 	Peerings []*api.Peering
+	// ManualAddresses has the addresses that were put into the token of a peering, by its ID.
+	ManualAddresses map[string][]string
 	// Explanations has one for each peering, by its ID. Only Peering.Describe fills it in.
 	Explanations map[string]*PeeringExplanation
 	QueryMeta

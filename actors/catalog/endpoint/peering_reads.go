@@ -27,9 +27,9 @@ func peeringList(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPeering
 		return err
 	}
 	index, all := env.View.Peerings(env.Watch)
-	reply.Index = index
+	reply.Index, reply.ManualAddresses = index, map[string][]string{}
 	for _, p := range all {
-		reply.Peerings = append(reply.Peerings, p.Shown())
+		reply.Peerings, reply.ManualAddresses[p.ID] = append(reply.Peerings, p.Shown()), p.ManualServerAddresses
 	}
 	return nil
 }

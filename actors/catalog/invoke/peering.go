@@ -45,6 +45,11 @@ func describePeerings(ctx context.Context, a Access, args *wire.DCSpecificReques
 // ErrPeeringAtConsul is returned for a request about peerings that a server of Consul would have to execute.
 var ErrPeeringAtConsul = errors.New("a server of Consul leads, and takes requests about peerings only from agents of Consul: ask one of these")
 
+// LacksPeering reports whether a request about peerings has failed at a server of Consul, or of an earlier release.
+func LacksPeering(err error) bool {
+	return err != nil && (strings.Contains(err.Error(), ErrPeeringAtConsul.Error()) || strings.Contains(err.Error(), "rpc: can't find "))
+}
+
 func aboutPeerings(m endpoint.Method) bool { return strings.HasPrefix(m.Name(), "Peering.") }
 
 // leaderLacks reports whether the leader, which has that address, lacks the method of the request.

@@ -36,13 +36,12 @@ func judgeServices(c *cluster, services map[string][]string) {
 func judgeQueries(c *cluster, queries []wire.PreparedQuery) {
 	var others []string
 	for _, q := range queries {
-		ofPeer := slices.ContainsFunc(q.Service.Failover.Targets, func(t wire.QueryFailoverTarget) bool { return t.Peer != "" })
-		if ofPeer || q.Service.Peer != "" || q.Service.SamenessGroup != "" {
+		if q.Service.SamenessGroup != "" {
 			others = append(others, q.Name)
 		}
 	}
 	if len(others) > 0 {
-		c.add(Differs, "prepared queries that ask a peer: "+some(others), "they find no instances of the peer", "let them ask datacenters")
+		c.add(Differs, "prepared queries that ask a sameness group: "+some(others), "they find no instances of its members", "let them ask peers or datacenters")
 	}
 	c.add(Fine, "prepared queries", fmt.Sprintf("%d are answered as before", len(queries)-len(others)), "")
 }

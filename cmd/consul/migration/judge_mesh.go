@@ -90,8 +90,8 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 		subject := fmt.Sprintf("config entries: %d %s", len(entries), kind)
 		switch {
 		case len(entries) == 0:
-		case slices.Contains(peerKinds, kind):
-			c.add(Differs, subject, "are kept, also for the way back; they concern cluster peers, with which this program exchanges nothing", advice)
+		case kind == api.SamenessGroup:
+			c.add(Differs, subject, "are kept, also for the way back, and have no effect", advice)
 		default:
 			c.add(Fine, subject, "in force as before", advice)
 		}
@@ -108,6 +108,6 @@ func judgePeerings(c *cluster, peerings []*api.Peering) {
 	for _, p := range peerings {
 		names = append(names, p.Name)
 	}
-	c.add(Blocks, "peerings: "+some(names), "this program exchanges nothing with the other cluster: its services cannot be reached until the servers are those of Consul again. Then the peers find them by themselves",
-		"join the servers of both clusters as two datacenters, with retry_join_wan")
+	c.add(Fine, "peerings: "+some(names), "stay connected, and imported services stay while the leader changes",
+		"replace the servers before the client agents: proxies at client agents of this program learn about peers only from servers of this program")
 }

@@ -1,0 +1,34 @@
+package serverrpc
+
+import (
+	"errors"
+	"net/http"
+	"testing"
+
+	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/actors/catalog/invoke"
+	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// TestPeeringCallsCheckRights calls each method about peerings as an agent of Consul does. The reads answer with an index.
+func TestPeeringCallsCheckRights(t *testing.T) {
+	s := startCatalogServerWith(t, "dc1", func(cfg *invoke.Config) {
+		cfg.Rights = func(c acl.Caller) acl.Rights {
+			if c == acl.Token("operator") {
+				return acl.Everything
+			}
+			return acl.Nothing
+		}
+	}, nil)
+	for method, serve := range peeringCalls {
+		call := &peeringCall{ctx: t.Context(), cfg: s.cfg, in: http.Header{}, out: http.Header{}}
+		if _, err := serve(call); !errors.Is(err, wire.ErrPermissionDenied) {
+			t.Errorf("%s without a token: %v", method, err)
+		}
+		call.in.Set(frame.TokenHeader, "operator")
+		if _, err := serve(call); errors.Is(err, wire.ErrPermissionDenied) || err == nil && call.out.Get("Index") == "" && method != "/"+wire.PeeringService+"/PeeringDelete" {
+			t.Errorf("%s with a token: %v, %v", method, err, call.out)
+		}
+	}
+}
