@@ -21,6 +21,7 @@ type entry struct {
 	token    string    // of a write of keys, for their history
 
 	addressed []state.Addressed // by this entry
+	imported  bool              // the entry is about the catalog of a peer
 }
 
 // writer receives the writes of an entry: it is the store, or a batch.
@@ -104,6 +105,7 @@ func (e *entry) update(fn func(*state.Tx) error) error {
 }
 
 func (e *entry) register(req *wire.RegisterRequest) (any, error) {
+	e.imported = req.PeerName != ""
 	return nil, e.update(func(tx *state.Tx) error {
 		tx.AllowManyMeta(req.ManyMeta)
 		return tx.EnsureRegistration(req)
@@ -111,6 +113,7 @@ func (e *entry) register(req *wire.RegisterRequest) (any, error) {
 }
 
 func (e *entry) deregister(req *wire.DeregisterRequest) (any, error) {
+	e.imported = req.PeerName != ""
 	return nil, e.update(func(tx *state.Tx) error {
 		switch {
 		case req.PeerName != "":

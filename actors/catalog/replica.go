@@ -12,10 +12,10 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// recordChange adds an entry to the change history if it has changed the catalog. The
+// recordChange adds an entry to the change history if it has changed the catalog of this cluster. The
 // replicas on client agents follow that history.
 func (e *entry) recordChange(t wire.MessageType, result any) {
-	if _, refused := result.(error); refused {
+	if _, refused := result.(error); refused || e.imported {
 		return
 	}
 	switch {

@@ -25,6 +25,7 @@ func (f *facts) behind(d *proxy.Description, link *wire.GatewayService) *proxy.I
 	name := link.Service.Name
 	b := &proxy.Behind{Link: link, Settings: learn[wire.ServiceConfigResponse](f, serviceSettingsOf{name})}
 	in := &proxy.Inbound{Service: name, Leaf: learn[wire.IssuedCert](f, leafOf{service: name}), Intentions: learn[proxy.Intentions](f, intentionsTo{name}), Behind: b}
+	in.Peers = f.peers(name)
 	if link.ServiceKind != wire.GatewayServiceDestination {
 		b.Backend = f.backend(name, func(filter string) question { return plainInstancesOf{name, d.Datacenter, filter} })
 		if b.Instances == nil {

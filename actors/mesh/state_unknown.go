@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -60,7 +61,7 @@ func (f *facts) unknown() (texts []string, partial bool) {
 			texts = append(texts, textOf(q)+": "+known.err.Error())
 		}
 		text := known.err.Error()
-		partial = partial || !strings.Contains(text, wire.ErrPermissionDenied.Error()) && !strings.Contains(text, "rpc: can't find ")
+		partial = partial || !strings.Contains(text, wire.ErrPermissionDenied.Error()) && !invoke.LacksPeering(known.err)
 	}
 	slices.Sort(texts)
 	return texts, partial

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-memdb"
@@ -42,6 +43,8 @@ func TestRightsToImports(t *testing.T) {
 // TestWaitForImports checks which writes wake a client that waits for a service of a peer.
 func TestWaitForImports(t *testing.T) {
 	s := testStore(t)
+	importInstance(t, s, "west", "db", wire.HealthCritical)
+	importInstance(t, s, "north", "web", wire.HealthPassing)
 	for _, step := range []struct {
 		name  string
 		do    func()
@@ -88,7 +91,9 @@ func TestPeeringRefusals(t *testing.T) {
 		"server name value is empty":      {PeerName: "a", PeeringToken: "eyJTZXJ2ZXJBZGRyZXNzZXMiOlsiYToxIl19"},
 	} {
 		_, _, err := PeeringToEstablish(&Env{View: testStore(t).View(), Rights: acl.Everything}, &args)
-		errorIs(t, err, want)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
 	}
 	_, err := prepareExchange(&Env{View: testStore(t).View(), Rights: acl.Everything}, &wire.PeeringSecretRequest{}, new(string))
 	errorIs(t, err, ErrPeeringSecret.Error())

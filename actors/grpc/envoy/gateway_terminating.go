@@ -165,7 +165,7 @@ func file(path string) *corev3.DataSource {
 
 // exitChain returns the filters for connections to one cluster of a service.
 func (g *gateway) exitChain(in *proxy.Inbound, guard *guard, protocol, cluster string) *listenerv3.FilterChain {
-	chain := &listenerv3.FilterChain{FilterChainMatch: forNames(cluster), TransportSocket: g.fromMesh(secretOf(in.Service), "")}
+	chain := &listenerv3.FilterChain{FilterChainMatch: forNames(cluster), TransportSocket: g.fromPeers(secretOf(in.Service), in.Service, "", in.Peers)}
 	prefix := "upstream." + in.Service + ".default.default." + g.Datacenter
 	if !proxy.IsHTTP(protocol) {
 		chain.Filters = []*listenerv3.Filter{guard.connection, g.toCluster(cluster, prefix)}

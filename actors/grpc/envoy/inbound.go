@@ -23,7 +23,7 @@ func (c *draft) publicListener(own proxy.Sidecar, in *proxy.Inbound) {
 		c.ownListener(own, in)
 		return
 	}
-	chain := &listenerv3.FilterChain{TransportSocket: c.fromPeers(in.Service, own.Protocol, in.Peers)}
+	chain := &listenerv3.FilterChain{TransportSocket: c.fromPeers(leafSecret, in.Service, own.Protocol, in.Peers)}
 	g, err := c.guard(in, proxy.IsHTTP(own.Protocol))
 	if err != nil {
 		return
@@ -134,7 +134,7 @@ func (c *draft) ownListener(own proxy.Sidecar, in *proxy.Inbound) {
 			c.problem("envoy_public_listener_json", err)
 			return
 		}
-		chain.TransportSocket = c.fromPeers(in.Service, own.Protocol, in.Peers)
+		chain.TransportSocket = c.fromPeers(leafSecret, in.Service, own.Protocol, in.Peers)
 	}
 	c.public = l.GetName()
 	c.add(Listener, c.public, l)

@@ -80,9 +80,9 @@ func (c *draft) toPeer(t *proxy.Target) *corev3.TransportSocket {
 
 // fromPeers returns the TLS of a listener for a service that the mesh and some peers may use, and adds the secret with their
 // authorities. Each authority counts for its own trust domain only.
-func (c *draft) fromPeers(service, protocol string, peers []*proxy.Peer) *corev3.TransportSocket {
+func (c *draft) fromPeers(leaf, service, protocol string, peers []*proxy.Peer) *corev3.TransportSocket {
 	if len(peers) == 0 {
-		return c.fromMesh(leafSecret, protocol)
+		return c.fromMesh(leaf, protocol)
 	}
 	roots := map[string]string{}
 	for _, p := range peers {
@@ -101,5 +101,5 @@ func (c *draft) fromPeers(service, protocol string, peers []*proxy.Peer) *corev3
 	c.authorities(secret, &tlsv3.CertificateValidationContext{
 		CustomValidatorConfig: &corev3.TypedExtensionConfig{Name: "envoy.tls.cert_validator.spiffe", TypedConfig: validator},
 	})
-	return c.incomingTLS(protocol, c.meshTLS(leafSecret, secret))
+	return c.incomingTLS(protocol, c.meshTLS(leaf, secret))
 }
