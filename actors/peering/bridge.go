@@ -30,6 +30,7 @@ type worker struct {
 	log     *zap.Logger
 	peering *wire.Peering // as it was when the job began
 	report  func(event)
+	silent  string // the address at which a stream last fell silent
 }
 
 // awaitLog waits until the state has all entries that were sent to raft before. It returns false if ctx ends first.

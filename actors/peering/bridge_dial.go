@@ -38,6 +38,9 @@ func (w *worker) tryAll(ctx context.Context, p *wire.Peering, failingFor time.Du
 	if len(gateways) == 0 || failingFor > gatewayTime {
 		addresses = slices.Concat(gateways, p.Addresses())
 	}
+	if i := slices.Index(addresses, w.silent); i >= len(gateways) { // a server that stands still would take its time to fail again
+		addresses = slices.Concat(addresses[:i], addresses[i+1:], []string{w.silent})
+	}
 	for i, address := range addresses {
 		done := false
 		conn, err := w.Dial(ctx, address, p)
@@ -76,6 +79,9 @@ func (w *worker) dial(ctx context.Context, secret string) {
 		})
 		if errors.Is(failed.err, errTerminated) || ctx.Err() != nil {
 			return
+		}
+		if errors.Is(failed.err, errSilent) {
+			w.silent = failed.address
 		}
 		w.report(event{lost: true, trouble: failed.explain()})
 		wallclock.Pause(ctx, pause)
