@@ -178,9 +178,15 @@ func keepAsking(t *testing.T, ask func() (problem string)) (end func() (asked in
 func keepsImports(t *testing.T, sides ...*peerSide) (end func() int) {
 	return keepAsking(t, func() string {
 		for _, s := range sides {
-			if found, ok := s.imported("probe"); ok && len(found) == 0 {
-				return "the imported service has vanished in " + s.name
+			if found, ok := s.imported("probe"); !ok || len(found) > 0 {
+				continue
 			}
+			// A server that is behind may never have had it.
+			found, meta, err := s.agent.Client().Health().Service("probe", "", false, &api.QueryOptions{Peer: s.peer, RequireConsistent: true})
+			if err == nil && len(found) == 0 {
+				return fmt.Sprint("the imported service has vanished in ", s.name, " at index ", meta.LastIndex)
+			}
+			t.Logf("a server in %s is behind", s.name)
 		}
 		return ""
 	})
