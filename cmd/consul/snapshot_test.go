@@ -231,7 +231,7 @@ func TestConsulRecords(t *testing.T) {
 	summary := &archive.Summary{Types: []archive.Usage{
 		{Type: byte(wire.PeeringWriteType), Count: 2}, {Type: byte(wire.KVSRequestType), Count: 9}, {Type: 99, Count: 1}, {Type: byte(wire.ResourceOperationType), Count: 3},
 	}}
-	if got, want := consulRecords(summary), "Peering (2), Resource (3), Unknown(99) (1)"; got != want {
+	if got, want := consulRecords(summary), "Resource (3), Unknown(99) (1)"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

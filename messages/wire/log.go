@@ -116,10 +116,5 @@ func (t MessageType) String() string {
 // UsedByConsulOnly reports whether snapshot records of this type have no effect here. They are
 // kept for servers of Consul.
 func (t MessageType) UsedByConsulOnly() bool {
-	switch t {
-	case PeeringWriteType, PeeringTrustBundleWriteType, PeeringSecretsWriteType, ResourceOperationType:
-		return true
-	default:
-		return t > UpdateVirtualIPRequestType
-	}
+	return t == ResourceOperationType || t > UpdateVirtualIPRequestType
 }
