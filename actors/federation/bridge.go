@@ -46,22 +46,22 @@ func (b *bridge) tell(ctx context.Context, task string, err error) {
 
 // lead does the work of a leader until ctx ends.
 func (b *bridge) lead(ctx context.Context) {
-	for !b.ready() { // only then does the state have all that earlier leaders have committed
+	go b.whenReady(ctx, b.reportGateways)
+	if b.Datacenter == b.Primary {
+		b.whenReady(ctx, b.prune)
+	} else {
+		b.whenReady(ctx, b.copyStates)
+	}
+}
+
+// whenReady calls work when the state has all that earlier leaders have committed.
+func (b *bridge) whenReady(ctx context.Context, work func(context.Context)) {
+	for s := b.Status.Load(); !s.Leads() || !s.Ready; s = b.Status.Load() {
 		if !wallclock.Pause(ctx, pause) {
 			return
 		}
 	}
-	go b.reportGateways(ctx)
-	if b.Datacenter == b.Primary {
-		b.prune(ctx)
-	} else {
-		b.copyStates(ctx)
-	}
-}
-
-func (b *bridge) ready() bool {
-	s := b.Status.Load()
-	return s.Leads() && s.Ready
+	work(ctx)
 }
 
 // reportGateways keeps the state of this datacenter equal to its catalog. A secondary datacenter compares with its copy, so it also
