@@ -14,9 +14,10 @@ func PeeringListWith(streams map[string]wire.PeerStream) *Read[wire.DCSpecificRe
 		}
 		reply.Explanations = map[string]*wire.PeeringExplanation{}
 		for _, shown := range reply.Peerings {
-			stream, why := streams[shown.ID], wire.PeeringExplanation{}
-			shown.StreamStatus = stream.PeeringStreamStatus
-			if shown.State, why = explainPeering(env, env.View.Peering(shown.ID), stream); !stream.Since.IsZero() {
+			stream := streams[shown.ID]
+			state, why := explainPeering(env, env.View.Peering(shown.ID), stream)
+			shown.State, shown.StreamStatus = state, stream.PeeringStreamStatus
+			if !stream.Since.IsZero() {
 				why.Since = &stream.Since
 			}
 			reply.Explanations[shown.ID] = &why
