@@ -123,7 +123,7 @@ picture: ## Make the pictures of the web interface in the README anew (needs Chr
 # With ARGS="-consul-binary PATH", a Consul of HashiCorp's takes part, too.
 interop: ## DNS through unbound, bind9, dnsmasq and haproxy (installs Debian's packages)
 	for p in unbound named dnsmasq haproxy; do PATH=$$PATH:/usr/sbin command -v $$p >/dev/null || apt-get install -y -q $(RESOLVERS) || exit 1; done
-	PATH=$$PATH:/usr/sbin go test -run '^Test(Resolvers|Interop|InteropServers|InteropAnswers|InteropRights|InteropExec|InteropAuthority)$$' -count=1 -v -timeout 20m ./cmd/consul/e2e -args -resolvers $(ARGS)
+	PATH=$$PATH:/usr/sbin go test -run '^Test(Resolvers|Interop|InteropServers|InteropAnswers|InteropRights|InteropExec|InteropAuthority|InteropPeering)$$' -count=1 -v -timeout 20m ./cmd/consul/e2e -args -resolvers $(ARGS)
 
 monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed (installs Debian's package)
 	command -v promtool >/dev/null || apt-get install -y -q --no-install-recommends prometheus

@@ -62,6 +62,9 @@ func (f *fakeDatacenter) catalog() *RemoteCatalog {
 			return map[string]string{"10.2.0.1": "far"}[addr.String()], map[string]string{"10.2.0.2": "web"}[addr.String()], f.err
 		},
 		Instances: func(ctx context.Context, args *wire.ServiceSpecificRequest) (wire.CheckServiceNodes, error) {
+			if args.PeerName != "" { // a cluster peer is no datacenter, and this one has exported nothing
+				return nil, reply(ctx, "dc2")
+			}
 			if err := reply(ctx, args.Datacenter); err != nil || args.ServiceName != "web" || args.Connect || args.TagFilter && args.ServiceTags[0] != "v1" {
 				return nil, err
 			}

@@ -266,7 +266,7 @@ func TestRefusedCalls(t *testing.T) {
 	s := startCatalogServer(t, "dc1", nil)
 	s.put(t, "a", "web", 80)
 	c := s.grpcClient(t, nil)
-	other := "/hashicorp.consul.internal.peering.PeeringService/PeeringList"
+	other := "/hashicorp.consul.resource.ResourceService/List"
 	for _, tt := range []struct {
 		name, path string
 		body       []byte

@@ -17,6 +17,7 @@ import (
 func TestFailingRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t, nil)
+		s.put("other", "x") // a server without a state would fail for another reason
 		var told []string
 		args := &wire.ProxyRequest{Datacenter: "dc1", Node: "n", ServiceID: "web"}
 		follow.Read(t.Context(), follow.New(s.inv), acl.Agent("test"), endpoint.Proxy, args, func(u follow.Update[wire.ProxyResponse]) {
