@@ -15,7 +15,7 @@ var transparent = flag.Bool("transparent", false, "run TestTransparent; see make
 // nobody is the user whose connections are not redirected. The script names it, too.
 const nobody = 65534
 
-// TestTransparent plays testdata/transparent.txt as TestSameAnswers plays its scripts, with the rules of `consul connect redirect-traffic`.
+// TestTransparent plays testdata/namespace/transparent.txt as TestSameAnswers plays its scripts, with the rules of `consul connect redirect-traffic`.
 func TestTransparent(t *testing.T) {
 	if !*transparent {
 		return // it needs root
@@ -31,5 +31,5 @@ func TestTransparent(t *testing.T) {
 	program, err := exec.LookPath("consul")
 	check(t, err)
 	check(t, os.Chmod(filepath.Dir(program), 0o755))
-	playAll(t, filepath.Join("testdata", "transparent.txt"), &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}})
+	playAll(t, filepath.Join("testdata", "namespace", "transparent.txt"), &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}})
 }
