@@ -187,6 +187,16 @@ func TestRestore(t *testing.T) {
 	}
 }
 
+// TestProviderState: the tests of the official client write a state with the configuration, and read it.
+func TestProviderState(t *testing.T) {
+	pair(t, func(_ *world, dc1, _ *datacenter) {
+		err := dc1.configure(&wire.CAConfiguration{Config: map[string]any{"test_state": map[string]any{"foo": "bar"}}})
+		if got := dc1.ca().Config.State; err != nil || got["foo"] != "bar" {
+			t.Errorf("the state is %v, %v", got, err)
+		}
+	})
+}
+
 func TestConfigureSecondary(t *testing.T) {
 	pair(t, func(w *world, dc1, dc2 *datacenter) {
 		dc2.rotate()

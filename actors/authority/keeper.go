@@ -176,7 +176,7 @@ func (k *keeper) configure(ctx context.Context, want *wire.CAConfiguration, prim
 	if k.secondary() {
 		is, err = k.configureSecondary(ctx, was, config, v, primary)
 	} else {
-		is, err = k.configurePrimary(ctx, was, config, v)
+		is, err = k.configurePrimary(ctx, was, want, config, v)
 	}
 	if err == nil {
 		err = k.write(ctx, was, is)

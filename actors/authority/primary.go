@@ -129,14 +129,15 @@ func (k *keeper) belowOwn(ctx context.Context, config *wire.CAConfiguration, v *
 	return root, err
 }
 
-// configurePrimary returns the state with another configuration, and with another root if it asks for one.
-func (k *keeper) configurePrimary(ctx context.Context, was *connectca.State, config *wire.CAConfiguration, v *inVault) (*connectca.State, error) {
+// configurePrimary returns the state with another configuration, and with another root if it asks for one. config is the normal
+// form of want.
+func (k *keeper) configurePrimary(ctx context.Context, was *connectca.State, want, config *wire.CAConfiguration, v *inVault) (*connectca.State, error) {
 	now, from := time.Now(), *was
 	if was.Config.Provider == connectca.Vault {
 		from.CrossSign = func(rootPEM string) (string, error) { return k.crossSignInVault(ctx, was, rootPEM) }
 	}
 	if v == nil {
-		return connectca.Configure(&from, config, now)
+		return connectca.Configure(&from, want, now)
 	}
 	root, err := v.root(ctx, config)
 	if err != nil {
