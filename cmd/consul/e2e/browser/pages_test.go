@@ -46,6 +46,14 @@ func register(t *testing.T, a *agenttest.Agent, service, status, output string) 
 	}
 }
 
+// listsOnly waits until the list of services has no other service.
+func (b *tab) listsOnly(service string) {
+	b.t.Helper()
+	b.agent.Await("list only "+service+" in the browser", func() bool {
+		return eval[string](b, `[...document.querySelectorAll('.services td.main a')].map((a) => a.textContent).join()`) == service
+	})
+}
+
 // TestPages opens each page with a hostile text in it.
 func TestPages(t *testing.T) {
 	t.Parallel()
@@ -101,7 +109,7 @@ func TestUpdates(t *testing.T) {
 
 	b.visit("dc1/services")
 	b.do(chromedp.SendKeys(chromedp.CSS("input[name=filter]"), "we"))
-	b.hides("consul\n")
+	b.listsOnly("web")
 	register(t, a, "wear", api.HealthPassing, "")
 	b.shows("wear")
 	if got := eval[string](b, `document.activeElement.value + location.search`); got != "we?filter=we" {
@@ -117,7 +125,7 @@ func TestHistory(t *testing.T) {
 	b := open(t, a)
 	b.visit("dc1/services")
 	b.do(chromedp.SendKeys(chromedp.CSS("input[name=filter]"), "we"))
-	b.hides("consul\n")
+	b.listsOnly("web")
 	b.do(chromedp.Click(chromedp.CSS(".services a")))
 	b.shows("10.1.10.1:80")
 
@@ -140,7 +148,7 @@ func TestKeyboard(t *testing.T) {
 	b := open(t, a)
 	b.visit("dc1/services")
 	b.do(press("/"), press("/"), chromedp.KeyEvent("web")) // the first one opens the search over everything
-	b.hides("consul\n")
+	b.listsOnly("web")
 	b.tabTo(`a[href*="/services/web/instances"]`)
 	b.do(chromedp.KeyEvent("\r"))
 	b.shows("10.1.10.1:80")
