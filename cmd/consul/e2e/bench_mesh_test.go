@@ -32,16 +32,21 @@ const (
 
 // TestBenchMesh connects many proxies to one server, each with a token of its own and some upstreams, and measures what they cost:
 // memory, the time until all have an intention that concerns all, and the CPU time for an instance that changes. It asserts nothing.
+// With -consul-binary it measures a Consul of HashiCorp's.
 func TestBenchMesh(t *testing.T) {
 	if !*bench {
 		return // it takes minutes, and needs an idle machine
 	}
 	port := agenttest.Reserve(t, "127.0.0.1").HTTP
 	b := &meshBenchmark{benchmark: benchmark{t: t}}
-	b.agent = agenttest.Start(t, agenttest.Options{Name: "bench", Binary: *benchBinary, Args: agenttest.Bootstrap("-log-level", "warn",
+	o := agenttest.Options{Name: "bench", Addr: "127.0.0.1", Binary: *benchBinary, Args: agenttest.Bootstrap("-log-level", "warn",
 		"-hcl", "enable_debug = true", "-hcl", "limits { http_max_conns_per_client = 0 }", "-hcl", "connect { enabled = true, ca_config { csr_max_per_second = 0 } }",
 		"-hcl", fmt.Sprintf("ports { grpc = %d, grpc_tls = -1 }", port),
-		"-hcl", fmt.Sprintf(`acl { enabled = true, default_policy = "deny", tokens { initial_management = %[1]q, default = %[1]q } }`, secretOf(*benchProxies)))})
+		"-hcl", fmt.Sprintf(`acl { enabled = true, default_policy = "deny", tokens { initial_management = %[1]q, default = %[1]q } }`, secretOf(*benchProxies)))}
+	if o.Ports = agenttest.Reserve(t, o.Addr); *consulBinary != "" {
+		o.Binary, o.Ports.RPC = *consulBinary, agenttest.Default
+	}
+	b.agent = agenttest.Launch(t, o)
 	b.awaitLeader()
 	b.agent.Await("the first token", func() bool {
 		_, err := b.agent.Client().Agent().Self()
