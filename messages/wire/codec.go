@@ -1,10 +1,12 @@
 package wire
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -39,8 +41,21 @@ func newHandle() *codec.MsgpackHandle {
 	return h
 }
 
+// Encoder writes msgpack to a writer.
+type Encoder struct{ w io.Writer }
+
 // NewEncoder returns an encoder that writes msgpack to w.
-func NewEncoder(w io.Writer) *codec.Encoder { return codec.NewEncoder(w, Handle) }
+func NewEncoder(w io.Writer) *Encoder { return &Encoder{w} }
+
+// Encode writes v. It writes a long list in parts, so it needs little memory. After an
+// error, a part of v may have been written.
+func (enc *Encoder) Encode(v any) error {
+	e := encoders.Get().(*planEncoder)
+	e.w = enc.w
+	buf := e.flush(e.message(e.spare, v))
+	defer e.release(buf)
+	return e.err
+}
 
 // NewDecoder returns a decoder that reads msgpack from a trusted source. It allocates
 // whatever length the data states, up to gigabytes for five bytes. Use ReadValue and
@@ -52,33 +67,14 @@ func Encode(t MessageType, msg any) ([]byte, error) {
 	if body, ok := msg.(*ProtoEntry); ok {
 		return append([]byte{byte(t)}, *body...), nil
 	}
-	e := encoders.Get().(*entryEncoder)
-	e.ResetBytes(&e.body)
-	if err := e.Encode(msg); err != nil {
-		return nil, fmt.Errorf("encode %s entry: %w", t, err)
+	e := encoders.Get().(*planEncoder)
+	buf := e.message(append(e.spare, byte(t)), msg)
+	defer e.release(buf)
+	if e.err != nil {
+		return nil, fmt.Errorf("encode %s entry: %w", t, e.err)
 	}
-	entry := append(append(make([]byte, 0, 1+len(e.body)), byte(t)), e.body...)
-	if cap(e.body) <= maxKeptBody {
-		encoders.Put(e)
-	}
-	return entry, nil
+	return slices.Clip(bytes.Clone(buf)), nil
 }
-
-// entryEncoder is an encoder with the buffer that it writes to.
-type entryEncoder struct {
-	*codec.Encoder
-	body []byte
-}
-
-// maxKeptBody limits the buffer of an encoder that is used again.
-const maxKeptBody = 64 << 10
-
-// encoders has encoders that are not in use.
-var encoders = sync.Pool{New: func() any {
-	e := new(entryEncoder)
-	e.Encoder = codec.NewEncoderBytes(&e.body, Handle)
-	return e
-}}
 
 // Decode reads the msgpack in buf into out, a pointer to a zero value. It is safe for
 // data from the network. It returns ErrTooLarge, without reading, if buf is longer
@@ -88,17 +84,23 @@ func Decode(buf []byte, limit int, out any) error {
 	if len(buf) > limit {
 		return fmt.Errorf("%w: %d bytes, the limit is %d", ErrTooLarge, len(buf), limit)
 	}
-	_, _, err := skip(buf)
-	if err == nil {
-		err = decode(buf, out)
+	if decodeByPlan(buf, out) {
+		return nil
 	}
-	if err == nil {
-		err = checkJSON(reflect.ValueOf(out))
-	}
-	if err != nil {
+	if err := decodeByLibrary(buf, out); err != nil {
 		return fmt.Errorf("decode %T: %w", out, err)
 	}
 	return nil
+}
+
+func decodeByLibrary(buf []byte, out any) error {
+	if _, _, err := skip(buf); err != nil {
+		return err
+	}
+	if err := decode(buf, out); err != nil {
+		return err
+	}
+	return checkJSON(reflect.ValueOf(out))
 }
 
 // decoders has decoders that are not in use: making one takes as long as decoding a small value.

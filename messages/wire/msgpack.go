@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -24,11 +23,15 @@ func skip(buf []byte) (rest []byte, containers int, err error) {
 		if missing > int64(len(buf)) { // each takes at least one byte
 			return nil, 0, errTruncated
 		}
+		tag := buf[0]
+		if size := 1 + int(tag&31); tag&0xe0 == 0xa0 && size <= len(buf) { // a short text, as most elements are
+			buf, afterNil = buf[size:], false
+			continue
+		}
 		elements, size := element(buf)
 		if size > int64(len(buf)) {
 			return nil, 0, errTruncated
 		}
-		tag := buf[0]
 		isNil := tag == 0xc0
 		if tag >= 0x80 && tag < 0xa0 || tag >= 0xdc && tag < 0xe0 || isNil && afterNil {
 			containers++
@@ -91,15 +94,21 @@ func element(buf []byte) (elements, size int64) {
 	case tag < 0xc0: // a short text
 		return 0, 1 + int64(tag&31)
 	default:
-		f := formats[tag-0xc0]
+		f := &formats[tag-0xc0]
 		if 1+f.lengthSize > int64(len(buf)) {
 			return 0, 1 + f.lengthSize
 		}
-		var wide [8]byte
-		copy(wide[8-f.lengthSize:], buf[1:1+f.lengthSize])
-		n := int64(binary.BigEndian.Uint64(wide[:]))
+		n := int64(bigEndian(buf[1 : 1+f.lengthSize]))
 		return n * f.elements, 1 + f.lengthSize + n*f.bytes + f.fixed
 	}
+}
+
+// bigEndian returns the number in up to 8 bytes.
+func bigEndian(buf []byte) (n uint64) {
+	for _, b := range buf {
+		n = n<<8 | uint64(b)
+	}
+	return n
 }
 
 // A format says what follows the first byte of a value: a length n, which takes

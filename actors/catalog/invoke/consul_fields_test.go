@@ -211,7 +211,9 @@ func packedParts(typ string) []string {
 func encode(values ...any) []byte {
 	var b bytes.Buffer
 	for _, v := range values {
-		wire.NewEncoder(&b).MustEncode(v)
+		if err := wire.NewEncoder(&b).Encode(v); err != nil {
+			panic(err)
+		}
 	}
 	return b.Bytes()
 }

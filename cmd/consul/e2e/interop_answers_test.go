@@ -89,8 +89,11 @@ func interopCall(t *testing.T, s *agenttest.Agent, method, body string) (reply a
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	var request bytes.Buffer
 	request.WriteByte(0) // msgpack RPC
-	wire.NewEncoder(&request).MustEncode(map[string]any{"ServiceMethod": method, "Seq": 1})
-	wire.NewEncoder(&request).MustEncode(args)
+	for _, v := range []any{map[string]any{"ServiceMethod": method, "Seq": 1}, args} {
+		if err := wire.NewEncoder(&request).Encode(v); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if _, err := request.WriteTo(conn); err != nil {
 		t.Fatal(err)
 	}
