@@ -22,7 +22,7 @@ func (q *Queries) HasRegistration(req *wire.RegisterRequest) bool {
 	if node == nil || req.PeerName != "" || req.Check != nil {
 		return false
 	}
-	if !req.SkipNodeUpdate && !q.sameNode(node, nodeOf(req)) || req.Service != nil && !q.hasService(req.Node, req.Service) {
+	if !req.SkipNodeUpdate && !q.sameNode(node, nodeOf(req)) || req.Service != nil && !q.keepsService(req.Node, req.Service) {
 		return false
 	}
 	for _, check := range req.Checks {
@@ -31,6 +31,15 @@ func (q *Queries) HasRegistration(req *wire.RegisterRequest) bool {
 		}
 	}
 	return true
+}
+
+// keepsService reports whether registering a service would change nothing. Without weights, a service of the mesh may get
+// virtual addresses, too.
+func (q *Queries) keepsService(node string, s *wire.NodeService) bool {
+	if s.Weights == nil && s.Kind == wire.ServiceKindTypical && !s.Connect.Native {
+		s = storedService(s)
+	}
+	return q.hasService(node, s)
 }
 
 // hasCheck reports whether EnsureCheck would change nothing. A critical check also ends sessions.

@@ -55,7 +55,7 @@ func someRegistration(r *rand.Rand) *wire.RegisterRequest {
 		Node: node, Address: oneOf(r, "10.0.0.1", "10.0.0.2"), SkipNodeUpdate: oneOf(r, false, true),
 		Service: &wire.NodeService{
 			ID: "web", Service: oneOf(r, "web", "api"), Tags: oneOf(r, nil, []string{}, []string{"a"}),
-			Weights: &wire.Weights{Passing: 1, Warning: 1}, PeerName: oneOf(r, "", "cloud"),
+			Weights: oneOf(r, nil, &wire.Weights{Passing: 1, Warning: 1}, &wire.Weights{Passing: 2}), PeerName: oneOf(r, "", "cloud"),
 		},
 		Checks: wire.HealthChecks{{
 			Node: oneOf(r, node, "m"), CheckID: "c", ServiceID: oneOf(r, "web", "", "none"),
