@@ -1,10 +1,9 @@
 package http
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -50,113 +49,108 @@ var otherNames = map[reflect.Type][]string{
 }
 
 // unknownFields returns the fields of a body that decoding into a value of type t ignores. The body
-// is valid JSON.
+// begins with valid JSON.
 func unknownFields(body []byte, t reflect.Type) []*unknownField {
-	in := json.NewDecoder(bytes.NewReader(body))
-	in.UseNumber() // a number in an unknown field may be too large for a float64
-	var value any
-	if in.Decode(&value) != nil {
-		return nil
-	}
-	return unknownIn(value, t)
+	return unknownIn(&jsonCursor{rest: body}, t)
 }
 
-func unknownIn(value any, t reflect.Type) (found []*unknownField) {
+// unknownIn returns the unknown fields of the value at the cursor, and moves behind it.
+func unknownIn(in *jsonCursor, t reflect.Type) (found []*unknownField) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	switch v := value.(type) {
-	case []any:
-		if t.Kind() != reflect.Slice && t.Kind() != reflect.Array {
-			return nil
+	switch begin, kind := in.peek(), t.Kind(); {
+	case begin == '{' && kind == reflect.Struct:
+		return unknownInStruct(in, t)
+	case begin == '{' && kind == reflect.Map:
+		for in.next() {
+			in.name()
+			found = append(found, unknownIn(in, t.Elem())...)
 		}
-		for _, element := range v {
-			found = append(found, unknownIn(element, t.Elem())...)
+	case begin == '[' && (kind == reflect.Slice || kind == reflect.Array):
+		for in.next() {
+			found = append(found, unknownIn(in, t.Elem())...)
 		}
-	case map[string]any:
-		switch t.Kind() {
-		case reflect.Map:
-			for _, key := range slices.Sorted(maps.Keys(v)) {
-				found = append(found, unknownIn(v[key], t.Elem())...)
-			}
-		case reflect.Struct:
-			return unknownInStruct(v, t)
-		}
+	default:
+		in.skip()
 	}
 	return found
 }
 
-func unknownInStruct(v map[string]any, t reflect.Type) (found []*unknownField) {
-	defer func() {
-		if t == reflect.TypeFor[wire.Node]() || t == reflect.TypeFor[wire.NodeService]() || t == reflect.TypeFor[wire.HealthCheck]() {
-			for _, f := range found {
-				f.ofRegistration = true
-			}
+func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*unknownField) {
+	fields := jsonFieldsOf(t)
+	for in.next() {
+		key := in.name()
+		field, ok := fields.byName[string(key)]
+		name := ""
+		if !ok {
+			name = fields.fold(string(key))
+			field, ok = fields.byName[name]
 		}
-	}()
-	fields := jsonFields(t)
-	var known []string
-	for _, key := range slices.Sorted(maps.Keys(v)) {
-		name := strings.ToLower(key)
-		if acceptsSnakeCase(t) {
-			name = strings.ReplaceAll(name, "_", "")
-		}
-		field, ok := fields[name]
 		switch {
-		case ok && field.t != nil:
-			found = append(found, unknownIn(v[key], field.t)...)
+		case ok && field != nil:
+			found = append(found, unknownIn(in, field)...)
 		case ok:
+			in.skip()
 		case name == "namespace" || name == "partition":
-			if otherTenant(v[key]) {
-				found = append(found, &unknownField{name: key, tenant: strings.ToUpper(name[:1]) + name[1:] + "s"})
+			var tenant any
+			if json.Unmarshal(in.skip(), &tenant) != nil || otherTenant(tenant) {
+				found = append(found, &unknownField{name: string(key), tenant: strings.ToUpper(name[:1]) + name[1:] + "s"})
 			}
 		default:
-			if known == nil {
-				for _, f := range fields {
-					known = append(known, f.name)
-				}
-				slices.Sort(known)
-			}
-			found = append(found, &unknownField{name: key, known: known})
+			in.skip()
+			found = append(found, &unknownField{name: string(key), known: fields.names})
+		}
+	}
+	if t == reflect.TypeFor[wire.Node]() || t == reflect.TypeFor[wire.NodeService]() || t == reflect.TypeFor[wire.HealthCheck]() {
+		for _, f := range found {
+			f.ofRegistration = true
 		}
 	}
 	return found
 }
 
-// acceptsSnakeCase reports whether the type also accepts service_id for ServiceID. Its own method
-// UnmarshalJSON does that.
-func acceptsSnakeCase(t reflect.Type) bool {
-	return t != reflect.TypeFor[wire.Session]() && t != reflect.TypeFor[autopilotJSON]() &&
-		reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
+// jsonFields are the fields of a struct that package json fills in.
+type jsonFields struct {
+	names  []string                // sorted
+	byName map[string]reflect.Type // by their names, and by these in lower case; nil for otherNames
+	snake  bool                    // the type's own UnmarshalJSON also accepts service_id for ServiceID
 }
 
-type jsonField struct {
-	name string
-	t    reflect.Type // nil for otherNames
+// fold returns a name of a body as byName has it.
+func (f *jsonFields) fold(name string) string {
+	if f.snake {
+		name = strings.ReplaceAll(name, "_", "")
+	}
+	return strings.ToLower(name)
 }
 
-// knownFields has the results of jsonFields by type: a body may have thousands of objects.
+// knownFields has the results of jsonFieldsOf by type.
 var knownFields sync.Map
 
-// jsonFields returns the fields that package json fills in, by their name in lower case.
-func jsonFields(t reflect.Type) map[string]jsonField {
+func jsonFieldsOf(t reflect.Type) *jsonFields {
 	if known, ok := knownFields.Load(t); ok {
-		return known.(map[string]jsonField)
+		return known.(*jsonFields)
 	}
-	fields := map[string]jsonField{}
+	fields := &jsonFields{
+		byName: map[string]reflect.Type{},
+		snake: t != reflect.TypeFor[wire.Session]() && t != reflect.TypeFor[autopilotJSON]() &&
+			reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()),
+	}
+	add := func(name string, t reflect.Type) {
+		fields.byName[name], fields.byName[strings.ToLower(name)] = t, t
+		fields.names = append(fields.names, name)
+	}
 	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || f.Anonymous && name == "" || name == "-" {
-			continue
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); f.IsExported() && name != "-" && (name != "" || !f.Anonymous) {
+			add(cmp.Or(name, f.Name), f.Type)
 		}
-		if name == "" {
-			name = f.Name
-		}
-		fields[strings.ToLower(name)] = jsonField{name, f.Type}
 	}
 	for _, name := range otherNames[t] {
-		fields[strings.ToLower(name)] = jsonField{name: name}
+		add(name, nil)
 	}
+	slices.Sort(fields.names)
+	fields.names = slices.Compact(fields.names)
 	knownFields.Store(t, fields)
 	return fields
 }
