@@ -53,8 +53,8 @@ func TestPrepare(t *testing.T) {
 		{name: "no_address", method: reg, args: &wire.RegisterRequest{Node: "n"}, err: "Must provide address if SkipNodeUpdate is not set"},
 		{name: "no_address_needed", method: reg, args: &wire.RegisterRequest{Node: "n", SkipNodeUpdate: true}},
 		{name: "node_forbidden", method: reg, args: &wire.RegisterRequest{Node: "n", Address: "a"}, rights: allowOnly{}, err: "Permission denied"},
-		{name: "known_node_needs_no_right", method: reg, rights: allowOnly{"db": true}, args: &wire.RegisterRequest{Node: "n2", SkipNodeUpdate: true, Service: &wire.NodeService{ID: "d", Service: "db"}}},
-		{name: "unchanged_node_needs_no_right", method: reg, rights: allowOnly{"db": true}, args: &wire.RegisterRequest{Datacenter: "dc1", Node: "n2", Address: "10.0.0.2", Service: &wire.NodeService{ID: "d", Service: "db"}}},
+		{name: "known_node_needs_no_right", method: reg, rights: allowOnly{"db": true}, args: &wire.RegisterRequest{Node: "n2", SkipNodeUpdate: true, Service: &wire.NodeService{ID: "d", Service: "db", Port: 1}}},
+		{name: "unchanged_node_needs_no_right", method: reg, rights: allowOnly{"db": true}, args: &wire.RegisterRequest{Datacenter: "dc1", Node: "n2", Address: "10.0.0.2", Service: &wire.NodeService{ID: "d", Service: "db", Port: 1}}},
 		{name: "service_id_from_its_name", method: reg, args: service(wire.NodeService{Service: "web"}), want: func(t *testing.T, args any) {
 			equal(t, "ID", args.(*wire.RegisterRequest).Service.ID, "web")
 		}},

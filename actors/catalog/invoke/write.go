@@ -51,7 +51,8 @@ func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, keys []st
 
 // prepare returns the body of the entry for the log, or nil if the reply is complete without one.
 func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body any, err error) {
-	body, err = m.PrepareAny(r.env(ctx), r.args, r.reply)
+	env := r.env(ctx)
+	body, err = m.PrepareAny(env, r.args, r.reply)
 	if err != nil || body != nil {
 		return body, err
 	}
@@ -63,6 +64,9 @@ func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body 
 	}
 	if err := r.mayAnswer(ctx, &wire.QueryOptions{}); err != nil {
 		return nil, err
+	}
+	if r.cfg.View() == env.View {
+		return nil, nil
 	}
 	return m.PrepareAny(r.env(ctx), r.args, r.reply)
 }
