@@ -43,5 +43,11 @@ type raw struct {
 // emptyAnswer is status 200 without a body.
 var emptyAnswer = &answer{}
 
+// Most writes answer true. respond has that encoded already.
+var (
+	trueAnswer   = jsonAnswer(true)
+	trueEncoding = &encoding{contentType: typeJSON, body: []byte("true")}
+)
+
 // jsonAnswer returns an answer whose body is v as JSON.
 func jsonAnswer(v any) *answer { return &answer{json: v} }

@@ -30,4 +30,4 @@ func (c command[A, R]) handle(r *request) (*answer, error) {
 }
 
 // answerTrue is the show of a command that answers true when it has been executed.
-func answerTrue[A, R any](*A, *R) *answer { return jsonAnswer(true) }
+func answerTrue[A, R any](*A, *R) *answer { return trueAnswer }

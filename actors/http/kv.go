@@ -48,7 +48,7 @@ var (
 		write: endpoint.KVApply, args: putArgs,
 		show: func(args *wire.KVSRequest, changed *bool) *answer {
 			if args.Op == wire.KVSet {
-				return jsonAnswer(true)
+				return trueAnswer
 			}
 			return jsonAnswer(*changed)
 		},
@@ -60,7 +60,7 @@ var (
 			if args.Op == wire.KVDeleteCAS {
 				return jsonAnswer(*changed)
 			}
-			return jsonAnswer(true)
+			return trueAnswer
 		},
 	}.handle
 )

@@ -68,7 +68,11 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 		return
 	}
 	e := ans.encoding
-	if e == nil {
+	switch {
+	case e != nil:
+	case ans == trueAnswer && !r.flag("pretty"):
+		e = trueEncoding
+	default:
 		e = newEncoding(r.Context(), r, func() (*answer, error) { return ans, nil })
 	}
 	if e.err != nil {
@@ -98,22 +102,21 @@ func (a *api) respondText(w *writer, status int, text string) {
 // is lost if the listener closes next. The write fails if the client reads nothing for
 // Limits.BodyTimeout.
 func (a *api) writeBody(w *writer, status int, body []byte) {
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	control := http.NewResponseController(w)
-	part := len(body)
-	if !transport.CanWait(w) { // otherwise the connection limits the time, and takes the body as a whole
-		part = maxPart
-	}
+	w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
+	w.WriteHeader(status)
 	// Errors are ignored: tests have no connection to set a deadline on, and a client that has
 	// closed its connection cannot get an error.
-	_ = control.SetWriteDeadline(time.Now().Add(a.cfg.Limits.BodyTimeout))
-	w.WriteHeader(status)
+	if transport.CanWait(w) { // the connection limits the time, and takes the body as a whole
+		_, _ = w.Write(body)
+		return
+	}
+	control := http.NewResponseController(w)
 	for {
-		n, err := w.Write(body[:min(part, len(body))])
+		_ = control.SetWriteDeadline(time.Now().Add(a.cfg.Limits.BodyTimeout))
+		n, err := w.Write(body[:min(maxPart, len(body))])
 		if body = body[n:]; len(body) == 0 || err != nil {
 			break
 		}
-		_ = control.SetWriteDeadline(time.Now().Add(a.cfg.Limits.BodyTimeout))
 	}
 	_ = control.Flush()
 	_ = control.SetWriteDeadline(time.Time{})

@@ -2,8 +2,7 @@ package endpoint
 
 import (
 	"reflect"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -23,12 +22,12 @@ func CacheKey(m ReadMethod, args wire.Request) (string, bool) {
 	if !ok {
 		return "", false
 	}
-	key := append(make([]byte, 0, 256), m.Name()...)
-	var body []byte
-	if err := codec.NewEncoderBytes(&body, wire.Handle).Encode(plain); err != nil {
+	var key strings.Builder
+	key.WriteString(m.Name() + "\x00")
+	if err := wire.NewEncoder(&key).Encode(plain); err != nil {
 		return "", false
 	}
-	return string(append(append(key, 0), body...)), true
+	return key.String(), true
 }
 
 // CacheArgs returns a copy of the arguments of a read without the fields that do not change

@@ -25,6 +25,7 @@ type Conn struct {
 	in         []byte        // received, and not yet used
 	buffer     *[]byte       // the memory of in; nil while a request waits
 	head       string        // of the current request
+	header     http.Header   // of its response, used again for the next one; nil while a request waits
 	kept       *keptResponse // the response to head, see Keep; nil: none
 	answered   bool          // this connection has had a request already
 	afterPost  bool          // line breaks may follow the body of that request
@@ -72,7 +73,7 @@ func (c *Conn) serve() {
 			c.end()
 			return
 		}
-		out := &response{conn: c, header: make(http.Header, 16), isHead: r.Method == http.MethodHead, close: r.Close, repeated: repeated}
+		out := &response{conn: c, header: c.emptyHeader(), isHead: r.Method == http.MethodHead, close: r.Close, repeated: repeated}
 		switch ctx := r.Context().(*requestContext); {
 		case !c.handle(ctx, func() { c.server.handler.ServeHTTP(out, r) }):
 			c.end()
@@ -91,6 +92,15 @@ func (c *Conn) serve() {
 	}
 }
 
+// emptyHeader returns the header for a response. A new one would be a quarter of the memory that a request allocates.
+func (c *Conn) emptyHeader() http.Header {
+	if c.header == nil {
+		c.header = http.Header{}
+	}
+	clear(c.header)
+	return c.header
+}
+
 // handle calls a function of the Handler, and reports whether it has returned without a panic.
 func (c *Conn) handle(ctx *requestContext, f func()) (ok bool) {
 	c.opened.begun = false // nothing else uses it between two requests
@@ -107,7 +117,7 @@ func (c *Conn) handle(ctx *requestContext, f func()) (ok bool) {
 
 // wait answers a request later, and then serves the next ones.
 func (c *Conn) wait(out *response) {
-	c.head, c.kept = "", nil
+	c.head, c.header, c.kept = "", nil, nil
 	if len(c.in) == 0 {
 		c.releaseBuffer()
 	}
@@ -137,7 +147,7 @@ func (c *Conn) end() {
 
 // handToNetHTTP gives the connection to net/http, which first reads in.
 func (c *Conn) handToNetHTTP(in []byte) {
-	c.in, c.head, c.kept = slices.Clone(in), "", nil
+	c.in, c.head, c.header, c.kept = slices.Clone(in), "", nil, nil
 	if c.buffer != nil {
 		inputs.Put(c.buffer)
 		c.buffer = nil

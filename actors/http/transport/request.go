@@ -73,7 +73,7 @@ func parseHeaders(r *http.Request, lines string) bool {
 		var line string
 		line, lines, _ = strings.Cut(lines, "\r\n")
 		name, value, found := strings.Cut(line, ":")
-		if value = strings.Trim(value, " \t"); !found || !isToken(name) || !isText(value) {
+		if value = strings.Trim(value, " \t"); !found || !tokenChars.covers(name) || !isText(value) {
 			return false
 		}
 		name = textproto.CanonicalMIMEHeaderKey(name)
@@ -100,7 +100,7 @@ func parseSpecial(r *http.Request, name, value string) bool {
 	case "Host":
 		again := r.Host != ""
 		r.Host = value
-		return !again && value != "" && strings.Trim(value, hostChars) == ""
+		return !again && hostChars.covers(value)
 	case "Content-Length":
 		n, err := strconv.ParseUint(value, 10, 31)
 		again := r.Header[name] != nil
@@ -115,20 +115,31 @@ func parseSpecial(r *http.Request, name, value string) bool {
 	return true
 }
 
-// hostChars are the characters of names, addresses and ports.
-const hostChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]"
+// charSet says for each byte whether it belongs to the set.
+type charSet [256]bool
 
-// isToken reports whether text can be the name of a header (RFC 9110, section 5.6.2).
-func isToken(text string) bool {
+// alphanumericAnd returns the set of the letters, the digits, and some more characters.
+func alphanumericAnd(more string) (set charSet) {
+	for _, c := range "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789" + more {
+		set[c] = true
+	}
+	return set
+}
+
+// covers reports whether a text is not empty, and has only characters of the set.
+func (s *charSet) covers(text string) bool {
 	for i := range len(text) {
-		c := text[i]
-		letter, digit := 'a' <= c|0x20 && c|0x20 <= 'z', '0' <= c && c <= '9'
-		if !letter && !digit && !strings.Contains("!#$%&'*+-.^_`|~", text[i:i+1]) {
+		if !s[text[i]] {
 			return false
 		}
 	}
 	return text != ""
 }
+
+var (
+	hostChars  = alphanumericAnd("-._:[]")          // of names, addresses and ports
+	tokenChars = alphanumericAnd("!#$%&'*+-.^_`|~") // of the names of headers (RFC 9110, section 5.6.2)
+)
 
 // isText reports whether text is printable ASCII and tabs.
 func isText(text string) bool {

@@ -1,9 +1,9 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"net/http"
+	"net/textproto"
 	"slices"
 	"strconv"
 	"strings"
@@ -124,7 +124,7 @@ func (r *response) appendHead(b, body []byte) []byte {
 	var names [24]string
 	sorted := names[:0]
 	for name := range r.header {
-		if isToken(name) && name != "Connection" && !aboutMissingBody(r.status, name) {
+		if tokenChars.covers(name) && name != "Connection" && !aboutMissingBody(r.status, name) {
 			sorted = append(sorted, name)
 		}
 	}
@@ -165,12 +165,10 @@ func statusLine(status int) string {
 func appendHeader(b []byte, name, value string) []byte {
 	b = append(append(b, name...), ": "...)
 	from := len(b)
-	b = append(b, strings.Trim(value, " \t\r\n")...)
-	if bytes.ContainsAny(b[from:], "\r\n") {
-		for i := from; i < len(b); i++ {
-			if b[i] == '\r' || b[i] == '\n' {
-				b[i] = ' '
-			}
+	b = append(b, textproto.TrimString(value)...)
+	for i := from; i < len(b); i++ {
+		if b[i] == '\r' || b[i] == '\n' {
+			b[i] = ' '
 		}
 	}
 	return append(b, "\r\n"...)
