@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -9,29 +10,45 @@ import (
 )
 
 const (
-	// headroom is how much a busy agent may at least allocate before the next collection. Without it,
-	// the collector runs many times a second for a heap of a few MiB, which takes a fifth of the
-	// time of a request. It is less where memory is scarce, see headroomIn.
-	headroom = 64 << 20
-	// busyInterval is the longest time between two collections of a busy agent.
-	busyInterval = 2 * time.Second
-	// calmAfter is how long after the last collection a busy agent returns its free memory to the
-	// system. Otherwise it would keep as much as its state takes.
+	// collectorShare is how much of a processor the garbage collector should take. It marks the whole state each time, so
+	// a busy agent lets its heap grow further than Go would. With Go's pace, it takes a fifth of the time of a request.
+	collectorShare = 0.03
+	// maxHeadroom is by how much more than its own size the heap may grow for that. It is less where memory is scarce.
+	maxHeadroom = 256 << 20
+	// calmAfter is how long the next collection of a busy agent may be overdue. Then the load has ended, and the agent
+	// returns its free memory to the system.
 	calmAfter = 30 * time.Second
 	// settleTime is how long after its start an agent has run the code that it needs only once.
 	settleTime = time.Second
 
 	defaultGCPercent = 100
+	maxGCPercent     = 1600
 )
 
 // heapTuner adapts the garbage collector to the load. It is no actor: the runtime calls it after
 // each collection.
 type heapTuner struct {
 	headroom uint64
-	last     time.Time // of the last collection
+	last     collection
 	percent  int
 	calm     *time.Timer
-	live     []metrics.Sample
+}
+
+// collection describes the process after a collection.
+type collection struct {
+	at        time.Time
+	live      uint64  // bytes that the collector has marked, stacks and global variables included
+	allocated uint64  // bytes since the start
+	spent     float64 // seconds of processor time that the collector has taken since the start
+}
+
+func lastCollection() collection {
+	s := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"},
+		{Name: "/gc/heap/allocs:bytes"}, {Name: "/cpu/classes/gc/total:cpu-seconds"},
+	}
+	metrics.Read(s)
+	return collection{time.Now(), s[0].Value.Uint64() + s[1].Value.Uint64() + s[2].Value.Uint64(), s[3].Value.Uint64(), s[4].Value.Float64()}
 }
 
 // tuneHeap starts a heapTuner, unless the environment sets the pace of the collector. memory is the result
@@ -40,7 +57,7 @@ func tuneHeap(memory int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	t := &heapTuner{headroom: headroomIn(memory), last: time.Now(), percent: defaultGCPercent, live: []metrics.Sample{{Name: "/gc/heap/live:bytes"}}}
+	t := &heapTuner{headroom: headroomIn(memory), last: lastCollection(), percent: defaultGCPercent}
 	t.calm = time.AfterFunc(calmAfter, func() {
 		debug.FreeOSMemory()
 		releaseProgram()
@@ -56,26 +73,32 @@ func (t *heapTuner) afterNextCollection() {
 }
 
 func (t *heapTuner) collected() {
-	now := time.Now()
-	metrics.Read(t.live)
-	since := now.Sub(t.last)
-	percent := gcPercent(t.live[0].Value.Uint64(), t.headroom, since)
+	now := lastCollection()
+	p := paceAfter(t.last, now, t.headroom)
 	t.last = now
-	if percent > t.percent*5/4 || percent < t.percent*4/5 { // a change stops all goroutines for a moment
-		debug.SetGCPercent(percent)
-		t.percent = percent
+	if p.percent > t.percent*5/4 || p.percent < t.percent*4/5 { // a change stops all goroutines for a moment
+		debug.SetGCPercent(p.percent)
+		t.percent = p.percent
 	}
-	if t.percent > defaultGCPercent || since <= busyInterval {
-		t.calm.Reset(calmAfter)
+	if p.next > 0 {
+		t.calm.Reset(p.next + calmAfter)
 	}
 	t.afterNextCollection()
 }
 
-// gcPercent returns by how many percent the heap may grow before the next collection. live is the
-// size of what this collection has left, and since the time after the one before.
-func gcPercent(live, headroom uint64, since time.Duration) int {
-	if since > busyInterval {
-		return defaultGCPercent
+// pace says when the next collection begins.
+type pace struct {
+	percent int           // by which the heap may grow until then
+	next    time.Duration // how long that takes a busy agent; 0: the agent is not busy, and Go's own pace is enough
+}
+
+// paceAfter returns the pace at which the collector takes its collectorShare, if the agent goes on as between two collections.
+func paceAfter(before, now collection, headroom uint64) pace {
+	rate := float64(now.allocated-before.allocated) / max(now.at.Sub(before.at), time.Millisecond).Seconds()
+	live, wanted := float64(max(now.live, 1)), rate*(now.spent-before.spent)/collectorShare
+	if wanted <= live {
+		return pace{percent: defaultGCPercent}
 	}
-	return max(defaultGCPercent, int(100*headroom/max(live, headroom/16)))
+	growth := min(wanted, live+float64(headroom), live*maxGCPercent/100)
+	return pace{int(math.Round(100 * growth / live)), time.Duration(growth / rate * float64(time.Second))}
 }

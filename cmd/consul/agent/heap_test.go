@@ -5,19 +5,28 @@ import (
 	"time"
 )
 
-func TestGCPercent(t *testing.T) {
+func TestPace(t *testing.T) {
+	const ms = time.Millisecond
 	for _, tt := range []struct {
-		live  uint64 // MiB
-		since time.Duration
-		want  int
+		name                 string
+		live, rate, headroom uint64 // MiB, and MiB a second
+		spent                time.Duration
+		want                 pace
 	}{
-		{8, 10 * time.Millisecond, 800}, {40, time.Second, 160},
-		{64, time.Second, 100}, {500, time.Second, 100}, // large heaps grow as usual
-		{8, time.Minute, 100},       // so do those of idle agents
-		{0, time.Millisecond, 1600}, // no more than sixteen times
+		{"an idle agent", 8, 1, 256, 15 * ms, pace{100, 0}},
+		{"many requests", 8, 100, 256, 15 * ms, pace{625, 500 * ms}},
+		{"a state that takes longer to mark", 16, 100, 256, 60 * ms, pace{1250, 2000 * ms}},
+		{"no more than the headroom", 128, 100, 256, 400 * ms, pace{300, 3840 * ms}},
+		{"a large heap grows nearly as usual", 2560, 64, 256, 5000 * ms, pace{110, 44000 * ms}},
+		{"a large state with few requests", 2560, 1, 256, 5000 * ms, pace{100, 0}},
+		{"scarce memory", 8, 100, 2, 15 * ms, pace{125, 100 * ms}},
+		{"no more than sixteen times", 1, 100, 256, 15 * ms, pace{1600, 160 * ms}},
 	} {
-		if got := gcPercent(tt.live<<20, headroom, tt.since); got != tt.want {
-			t.Errorf("%d MiB, %s after the last collection: %d %%, want %d", tt.live, tt.since, got, tt.want)
+		before := collection{at: time.Now(), allocated: 1 << 30}
+		now := collection{before.at.Add(2 * time.Second), tt.live << 20, before.allocated + 2*tt.rate<<20, tt.spent.Seconds()}
+		got := paceAfter(before, now, tt.headroom<<20)
+		if got.next = got.next.Round(ms); got != tt.want {
+			t.Errorf("%s: %+v, want %+v", tt.name, got, tt.want)
 		}
 	}
 }

@@ -44,5 +44,7 @@ func goLimit(container int64) int64 {
 	return max(container-min(max(container/5, least), most), container/2)
 }
 
-// headroomIn returns the headroom of an agent that can plan with so many bytes; 0: not known.
-func headroomIn(memory int64) uint64 { return uint64(min(headroom, cmp.Or(memory, math.MaxInt64)/8)) }
+// headroomIn returns the maxHeadroom of an agent that can plan with so many bytes; 0: not known.
+func headroomIn(memory int64) uint64 {
+	return uint64(min(maxHeadroom, cmp.Or(memory, math.MaxInt64)/8))
+}
