@@ -69,9 +69,10 @@ scale: build ## A server with 10,000 nodes, 100,000 instances and a million keys
 agents: build ## Servers with 1,000 and 10,000 simulated client agents, and the herds after failures
 	go test -run '^TestAgents$$' -count=1 -v -timeout 1h ./cmd/consul/e2e -args -agents 1000,10000 $(ARGS)
 
+# B may be a list with commas.
 sidebyside: ## Load two running agents in turns: A=127.0.0.1:8500 B=127.0.0.2:8500
 	for p in wrk dnsperf; do command -v $$p >/dev/null || apt-get install -y -q $$p || exit 1; done
-	go test -run '^TestSideBySide$$' -count=1 -v -timeout 10m ./cmd/consul/e2e -args -side-by-side $(A),$(B)
+	go test -run '^TestSideBySide$$' -count=1 -v -timeout 20m ./cmd/consul/e2e -args -side-by-side $(A),$(B)
 
 dnsperf: build ## DNS as dnsperf sees it, beside a bare server (installs Debian's package)
 	command -v dnsperf >/dev/null || apt-get install -y -q dnsperf

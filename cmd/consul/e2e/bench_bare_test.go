@@ -3,6 +3,7 @@ package e2e
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -24,6 +25,53 @@ type bareAnswer struct {
 	DNS    []byte // a packet; or
 	Header http.Header
 	Body   []byte
+	Log    string // a file that has the body of each request on disk before the answer; optional
+
+	log bareLog
+}
+
+// bareLog appends to a file. Writes that wait together share one fsync.
+type bareLog chan bareWrite
+
+type bareWrite struct {
+	data []byte
+	done chan error
+}
+
+func openBareLog(t *testing.T, path string) bareLog {
+	file, err := os.Create(path)
+	check(t, err)
+	check(t, file.Truncate(1<<30)) // an fsync costs more if the file grows
+	writes := make(bareLog, 256)
+	go func() {
+		var data []byte
+		for first := range writes {
+			group := []bareWrite{first}
+			for range len(writes) {
+				group = append(group, <-writes)
+			}
+			data = data[:0]
+			for _, w := range group {
+				data = append(data, w.data...)
+			}
+			_, err := file.Write(data)
+			err = errors.Join(err, file.Sync())
+			for _, w := range group {
+				w.done <- err
+			}
+		}
+	}()
+	return writes
+}
+
+func (l bareLog) append(body io.Reader) error {
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	l <- bareWrite{data, done}
+	return <-done
 }
 
 // TestBareServer is not a test, but the process of a bare server, which TestBench compares the agent with. It
@@ -36,6 +84,9 @@ func TestBareServer(t *testing.T) {
 	var answer bareAnswer
 	if err := json.Unmarshal([]byte(text), &answer); err != nil {
 		t.Fatal(err)
+	}
+	if answer.Log != "" {
+		answer.log = openBareLog(t, answer.Log)
 	}
 	var addr net.Addr
 	if answer.DNS != nil {
@@ -67,7 +118,12 @@ func (b bareAnswer) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 
 // ServeHTTP implements http.Handler.
 func (b bareAnswer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	io.Copy(io.Discard, r.Body) //nolint:errcheck // as above
+	if b.log == nil {
+		io.Copy(io.Discard, r.Body) //nolint:errcheck // as above
+	} else if err := b.log.append(r.Body); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
 	h := w.Header()
 	for name, values := range b.Header {
 		h[name] = values

@@ -107,6 +107,23 @@ func median(measure ...func() speed) []speed {
 	return out
 }
 
+// mean is median for a cost that a single turn may miss, such as that of the garbage collector. The cost is that of all operations
+// of all turns.
+func mean(rounds int, measure ...func() speed) []speed {
+	sum := make([]speed, len(measure))
+	for range rounds {
+		for i, m := range measure {
+			got := m()
+			sum[i].rate += got.rate
+			sum[i].cost += got.cost * got.rate
+		}
+	}
+	for i, s := range sum {
+		sum[i] = speed{rate: s.rate / float64(rounds), cost: s.cost / s.rate}
+	}
+	return sum
+}
+
 // overHTTP returns clients that send HTTP requests, each over its own connection. They use as little CPU time as
 // possible, since load and agent share a machine. next returns the function that appends the next request of a
 // client to a buffer.

@@ -15,6 +15,7 @@ const (
 	benchTokens     = 10000
 	benchPolicies   = 20
 	benchUsedTokens = 1000 // the clients use these in turns
+	rightsRounds    = 20   // the difference is a few percent, and single turns differ by more
 )
 
 // TestBenchRights measures what access control costs: the same reads at an agent without it, and at one that denies by
@@ -32,7 +33,7 @@ func TestBenchRights(t *testing.T) {
 
 	fmt.Printf("\n%-36s %12s %12s %10s %10s\n", "with 1,000 of 10,000 tokens", "no ACLs", "deny", "CPU", "CPU")
 	row := func(work string, of func(b *benchmark) speed) {
-		got := median(func() speed { return of(open) }, func() speed { return of(closed) })
+		got := mean(rightsRounds, func() speed { return of(open) }, func() speed { return of(closed) })
 		fmt.Printf("%-36s %10s/s %10s/s %7.1f µs %7.1f µs  %+.1f %%\n", work, number(got[0].rate), number(got[1].rate), got[0].cost, got[1].cost, 100*(got[1].cost/got[0].cost-1))
 	}
 	for _, q := range []struct{ work, path string }{
@@ -46,6 +47,7 @@ func TestBenchRights(t *testing.T) {
 	row("DNS A, 20 instances", func(b *benchmark) speed {
 		return drive(t, b.agent.Pid(), benchReaders, overDNS(t, b.agent.DNSAddr, packet))
 	})
+	fmt.Printf("%-36s %8.0f MiB %8.0f MiB\n", "resident", open.memory(), closed.memory())
 	for _, b := range []*benchmark{open, closed} {
 		b.watch()
 		b.agent.Kill()

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"net"
@@ -20,10 +19,10 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-var sideBySide = flag.String("side-by-side", "", "the HTTP addresses of two running agents, A,B, which TestSideBySide compares with wrk and dnsperf")
+var sideBySide = flag.String("side-by-side", "", "the HTTP addresses of two or more running agents, A,B, which TestSideBySide compares with wrk and dnsperf")
 
 const (
-	sideRounds  = 3
+	sideRounds  = 5
 	sideSeconds = 2
 	// sidePrefix begins the names of what the test writes, and removes afterwards.
 	sidePrefix = "side-by-side"
@@ -55,68 +54,59 @@ request = function()
 end
 `
 
-// side is one of the two agents.
+// side is one of the agents, or a bare server.
 type side struct {
 	http, dns string
 	pid       int // 0 if the agent runs on another machine
 	client    *api.Client
 }
 
-// sideLoad is what wrk or dnsperf measured: requests a second, and the time of the agent's processor for each, in µs.
-type sideLoad struct{ rate, cost float64 }
-
-// TestSideBySide loads two running agents in turns, and prints how they compare. DNS is asked at port 8600.
+// TestSideBySide loads running agents in turns, and prints how they compare. DNS is asked at port 8600. For writes, a bare server
+// takes its turns, too.
 func TestSideBySide(t *testing.T) {
 	if *sideBySide == "" {
 		return
 	}
-	a, b, ok := strings.Cut(*sideBySide, ",")
-	if !ok {
-		t.Fatalf("-side-by-side is %q, want two addresses with a comma between them", *sideBySide)
+	var sides []*side
+	for addr := range strings.SplitSeq(*sideBySide, ",") {
+		sides = append(sides, newSide(t, addr))
 	}
-	sides := []*side{newSide(t, a), newSide(t, b)}
-	bare := new(side)
+	if len(sides) < 2 {
+		t.Fatalf("-side-by-side is %q, want addresses with commas between them", *sideBySide)
+	}
+	bare, durable := new(side), new(side)
 	bare.http, bare.pid = startBare(t, bareAnswer{Body: []byte("true")})
+	durable.http, durable.pid = startBare(t, bareAnswer{Body: []byte("true"), Log: filepath.Join(t.TempDir(), "log")})
+
 	var out strings.Builder
 	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "work\t%s\t%s\tratio\tCPU\tCPU\tratio\t\n", a, b)
-	for _, work := range []struct {
-		name string
-		run  func(*side) sideLoad
-	}{
-		{"KV GET", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/kv/"+sidePrefix)) }},
-		{"health/service, 20 instances", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/health/service/"+sidePrefix+"?passing")) }},
-		{"catalog/services", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/catalog/services")) }},
-		{"catalog/nodes", func(s *side) sideLoad { return s.wrk(t, 16, s.get("/v1/catalog/nodes")) }},
-		{"KV PUT, 1 client", func(s *side) sideLoad { return s.put(t, 1, someKey, newValue) }},
-		{"KV PUT, 64 clients", func(s *side) sideLoad { return s.put(t, 64, someKey, newValue) }},
-		{"KV PUT of the same value, 64 clients", func(s *side) sideLoad { return s.put(t, 64, someKey, sameValue) }},
-		{"catalog/register, 16 clients", func(s *side) sideLoad { return s.put(t, 16, registerPath, newInstance) }},
-		{"catalog/register of the same, 16 clients", func(s *side) sideLoad { return s.put(t, 16, registerPath, sameInstance) }},
-		{"DNS A, 20 instances", func(s *side) sideLoad { return s.dnsperf(t, sidePrefix+".service.consul. A") }},
-	} {
-		var all [2][]sideLoad
-		for range sideRounds {
-			for i, s := range sides {
-				all[i] = append(all[i], work.run(s))
+	fmt.Fprintf(w, "requests a second, CPU for each, and that of the last agent divided by it\t%s\tbare server\t\n", strings.ReplaceAll(*sideBySide, ",", "\t"))
+	row := func(work string, ceiling *side, run func(*side) speed) {
+		var turns []func() speed
+		for _, s := range append(slices.Clip(sides), ceiling) {
+			if s != nil {
+				turns = append(turns, func() speed { return run(s) })
 			}
 		}
-		x, y := medianLoad(all[0]), medianLoad(all[1])
-		fmt.Fprintf(w, "%s\t%s /s\t%s /s\t%.2f\t%.1f µs\t%.1f µs\t%.2f\t\n", work.name, number(x.rate), number(y.rate), x.rate/y.rate, x.cost, y.cost, x.cost/y.cost)
+		got := mean(sideRounds, turns...)
+		fmt.Fprint(w, work, "\t")
+		for _, g := range got {
+			fmt.Fprintf(w, "%s /s, %.1f µs, %.1fx\t", number(g.rate), g.cost, got[len(sides)-1].cost/g.cost)
+		}
+		fmt.Fprintln(w, strings.Repeat("\t", len(sides)+1-len(got)))
 	}
-	least := bare.put(t, 64, someKey, newValue)
-	fmt.Fprintf(w, "PUT to a bare server, 64 clients\t%s /s\t\t\t%.1f µs\t\t\t\n", number(least.rate), least.cost)
+	row("KV GET", nil, func(s *side) speed { return s.wrk(t, 16, s.get("/v1/kv/"+sidePrefix)) })
+	row("health/service, 20 instances", nil, func(s *side) speed { return s.wrk(t, 16, s.get("/v1/health/service/"+sidePrefix+"?passing")) })
+	row("catalog/services", nil, func(s *side) speed { return s.wrk(t, 16, s.get("/v1/catalog/services")) })
+	row("catalog/nodes", nil, func(s *side) speed { return s.wrk(t, 16, s.get("/v1/catalog/nodes")) })
+	row("DNS A, 20 instances", nil, func(s *side) speed { return s.dnsperf(t, sidePrefix+".service.consul. A") })
+	row("KV PUT, 1 client", durable, func(s *side) speed { return s.put(t, 1, someKey, newValue) })
+	row("KV PUT, 64 clients", durable, func(s *side) speed { return s.put(t, 64, someKey, newValue) })
+	row("KV PUT of the same value, 64 clients", bare, func(s *side) speed { return s.put(t, 64, someKey, sameValue) })
+	row("catalog/register of the same, 16 clients", bare, func(s *side) speed { return s.put(t, 16, registerPath, sameInstance) })
+	row("catalog/register, 16 clients", durable, func(s *side) speed { return s.put(t, 16, registerPath, newInstance) })
 	w.Flush()
 	fmt.Println(out.String())
-}
-
-// medianLoad returns the medians of the rates and of the costs.
-func medianLoad(all []sideLoad) (m sideLoad) {
-	slices.SortFunc(all, func(a, b sideLoad) int { return cmp.Compare(a.rate, b.rate) })
-	m.rate = all[len(all)/2].rate
-	slices.SortFunc(all, func(a, b sideLoad) int { return cmp.Compare(a.cost, b.cost) })
-	m.cost = all[len(all)/2].cost
-	return m
 }
 
 // newSide registers a service with 20 instances, and writes a key. Both are removed after the test.
@@ -180,12 +170,12 @@ func (s *side) get(path string) string { return "http://" + s.http + path }
 var wrkRequests = regexp.MustCompile(`(\d+) requests in`)
 
 // wrk runs wrk with a number of connections.
-func (s *side) wrk(t *testing.T, conns int, args ...string) sideLoad {
+func (s *side) wrk(t *testing.T, conns int, args ...string) speed {
 	return s.measure(t, wrkRequests, "wrk", append([]string{fmt.Sprint("-t", min(conns, 2)), fmt.Sprint("-c", conns), fmt.Sprintf("-d%ds", sideSeconds)}, args...)...)
 }
 
 // put runs wrk with writes.
-func (s *side) put(t *testing.T, conns int, path, body string) sideLoad {
+func (s *side) put(t *testing.T, conns int, path, body string) speed {
 	file := filepath.Join(t.TempDir(), "requests.lua")
 	if err := os.WriteFile(file, fmt.Appendf(nil, putScript, sideNodes, sidePrefix, path, body), 0o600); err != nil {
 		t.Fatal(err)
@@ -196,7 +186,7 @@ func (s *side) put(t *testing.T, conns int, path, body string) sideLoad {
 var perfCompleted = regexp.MustCompile(`Queries completed:\s+(\d+)`)
 
 // dnsperf runs dnsperf with a single query.
-func (s *side) dnsperf(t *testing.T, query string) sideLoad {
+func (s *side) dnsperf(t *testing.T, query string) speed {
 	file := filepath.Join(t.TempDir(), "queries")
 	if err := os.WriteFile(file, []byte(query+"\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -206,7 +196,7 @@ func (s *side) dnsperf(t *testing.T, query string) sideLoad {
 }
 
 // measure runs a program that loads the agent. count finds the number of requests in its output.
-func (s *side) measure(t *testing.T, count *regexp.Regexp, program string, args ...string) sideLoad {
+func (s *side) measure(t *testing.T, count *regexp.Regexp, program string, args ...string) speed {
 	t.Helper()
 	before, began := s.used(), time.Now()
 	out, err := exec.Command(program, args...).CombinedOutput()
@@ -219,7 +209,7 @@ func (s *side) measure(t *testing.T, count *regexp.Regexp, program string, args 
 		t.Errorf("%s: %s", s.http, bad)
 	}
 	n, _ := strconv.ParseFloat(string(found[1]), 64)
-	return sideLoad{rate: n / took.Seconds(), cost: float64((after - before).Microseconds()) / n}
+	return speed{rate: n / took.Seconds(), cost: float64((after - before).Microseconds()) / n}
 }
 
 // used returns the time of the processor that the agent has used.
