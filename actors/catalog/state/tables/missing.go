@@ -1,7 +1,5 @@
 package tables
 
-import "hash/crc32"
-
 // missing has a node for each group of keys that have no row. It is there for readers who watch for a row to appear: without it,
 // they would watch the nearest node of the tree, which changes with each row around it. In a small table, these are all.
 // It is immutable after the commit of the write that has created it.
@@ -19,7 +17,14 @@ func newMissing() *missing {
 	return m
 }
 
-func groupOf(key []byte) uint32 { return crc32.ChecksumIEEE(key) % uint32(len(missing{}.groups)) }
+// groupOf hashes a key with FNV-1a. Package hash would move the key of each lookup to the heap.
+func groupOf[K string | []byte](key K) uint32 {
+	hash := uint32(2166136261)
+	for i := range len(key) {
+		hash = (hash ^ uint32(key[i])) * 16777619
+	}
+	return (hash ^ hash>>16) % uint32(len(missing{}.groups))
+}
 
 // watch returns the Watch for the first row whose key begins with whole fields.
 func (m *missing) watch(fields []byte) Watch { return Watch{m.groups[groupOf(fields)], false} }
@@ -34,7 +39,7 @@ func (w *writer) appears(m *missing, key string) *missing {
 	}
 	for i, b := range []byte(key) {
 		if b == 0 { // the end of a field
-			group := &m.groups[groupOf([]byte(key[:i+1]))]
+			group := &m.groups[groupOf(key[:i+1])]
 			w.replaced = append(w.replaced, replaced{node: *group})
 			*group = &node{}
 		}

@@ -1,7 +1,7 @@
 package tables
 
 import (
-	"cmp"
+	"math/bits"
 	"slices"
 	"sync/atomic"
 )
@@ -15,22 +15,72 @@ type node struct {
 	watch atomic.Pointer[watch]
 }
 
-// below has the nodes below a node, sorted by the byte that follows the key of that node.
+// below has the nodes below a node. The label of each is the byte that follows the key of that node.
 type below struct {
-	writer uint64 // the write that has created it, and may change it
-	edges  []edge
+	writer uint64    // the write that has created it, and may change it
+	labels [4]uint64 // a bit for each label that is there
+	nodes  []*node   // sorted by label
 }
 
-type edge struct {
-	label byte
-	to    *node
+// branch is a node with all that it needs to have nodes below it. It is one object, which is cheaper than three to allocate,
+// to read and to mark. A is an array of *node.
+type branch[A any] struct {
+	node  node
+	below below
+	nodes A
 }
 
+// newBranch returns an empty node with room for at least size nodes below it.
+func newBranch(size int) *node {
+	switch {
+	case size <= 2:
+		b := new(branch[[2]*node])
+		return b.with(b.nodes[:])
+	case size <= 4:
+		b := new(branch[[4]*node])
+		return b.with(b.nodes[:])
+	case size <= 10:
+		b := new(branch[[10]*node])
+		return b.with(b.nodes[:])
+	case size <= 16:
+		b := new(branch[[16]*node])
+		return b.with(b.nodes[:])
+	default:
+		return new(branch[struct{}]).with(make([]*node, size+size/4))
+	}
+}
+
+func (b *branch[A]) with(room []*node) *node {
+	b.node.below, b.below.nodes = &b.below, room[:0]
+	return &b.node
+}
+
+// find returns the position that the node with a label has below n, or would have.
 func (n *node) find(label byte) (at int, found bool) {
 	if n.below == nil {
 		return 0, false
 	}
-	return slices.BinarySearchFunc(n.below.edges, label, func(e edge, label byte) int { return cmp.Compare(e.label, label) })
+	word, bit := label/64, uint64(1)<<(label%64)
+	for _, smaller := range n.below.labels[:word] {
+		at += bits.OnesCount64(smaller)
+	}
+	labels := n.below.labels[word]
+	return at + bits.OnesCount64(labels&(bit-1)), labels&bit != 0
+}
+
+// link adds a node below n, which has room for it.
+func (n *node) link(to *node) {
+	label := to.key[len(n.key)]
+	at, _ := n.find(label)
+	n.below.labels[label/64] |= 1 << (label % 64)
+	n.below.nodes = slices.Insert(n.below.nodes, at, to)
+}
+
+// unlink deletes the node with a label below n.
+func (n *node) unlink(label byte) {
+	at, _ := n.find(label)
+	n.below.labels[label/64] &^= 1 << (label % 64)
+	n.below.nodes = slices.Delete(n.below.nodes, at, at+1)
 }
 
 // common returns the length of what two keys have in common. They are equal up to from.
@@ -56,8 +106,8 @@ func (n *node) get(key []byte) (any, Watch) {
 		if !found {
 			return nil, Watch{n, false}
 		}
-		n = n.below.edges[i].to
-		if at = common(n.key, key, at); at < len(n.key) {
+		n = n.below.nodes[i]
+		if at = common(n.key, key, at+1); at < len(n.key) {
 			return nil, Watch{n, false}
 		}
 	}
@@ -71,8 +121,8 @@ func (n *node) seek(prefix []byte) (rows *node, w Watch) {
 		if !found {
 			return nil, Watch{n, false}
 		}
-		n = n.below.edges[i].to
-		if at = common(n.key, prefix, at); at < len(n.key) && at < len(prefix) {
+		n = n.below.nodes[i]
+		if at = common(n.key, prefix, at+1); at < len(n.key) && at < len(prefix) {
 			return nil, Watch{n, false}
 		}
 	}
@@ -92,17 +142,25 @@ func (n *node) longest(text []byte) (row any) {
 		if !found {
 			return row
 		}
-		n = n.below.edges[i].to
-		if at = common(n.key, text, at); at < len(n.key) {
+		n = n.below.nodes[i]
+		if at = common(n.key, text, at+1); at < len(n.key) {
 			return row
 		}
 	}
 }
 
+// first returns the row with the smallest key, or nil.
+func (n *node) first() any {
+	for n.row == nil && n.below != nil {
+		n = n.below.nodes[0]
+	}
+	return n.row
+}
+
 // last returns the row with the greatest key, or nil.
 func (n *node) last() any {
 	for n.below != nil {
-		n = n.below.edges[len(n.below.edges)-1].to
+		n = n.below.nodes[len(n.below.nodes)-1]
 	}
 	return n.row
 }
@@ -115,8 +173,8 @@ func (n *node) each(yield func(any) bool) bool {
 	if n.below == nil {
 		return true
 	}
-	for _, e := range n.below.edges {
-		if !e.to.each(yield) {
+	for _, next := range n.below.nodes {
+		if !next.each(yield) {
 			return false
 		}
 	}
@@ -133,8 +191,8 @@ func (n *node) from(key []byte, yield func(any) bool) bool {
 		return true // all keys here are less
 	}
 	first, _ := n.find(key[at])
-	for _, e := range n.below.edges[first:] {
-		if !e.to.from(key, yield) {
+	for _, next := range n.below.nodes[first:] {
+		if !next.from(key, yield) {
 			return false
 		}
 	}

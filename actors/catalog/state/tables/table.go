@@ -9,27 +9,32 @@ import (
 // DB has the newest state of the tables.
 type DB struct {
 	tables map[string]*table
-	trees  atomic.Pointer[[]tree]
-	writes uint64 // the number of writes that have begun
+	state  atomic.Pointer[[]*content] // by table.number
+	writer writer                     // its buffers serve one write after the other
 }
 
-// tree is the tree of an index.
-type tree struct {
-	root    *node
-	rows    int      // only for the index of the IDs
+// maxTrees is the number of trees that a table can have.
+const maxTrees = 8
+
+// content is one state of a table. It is immutable after the commit of the write that has created it.
+type content struct {
+	writer  uint64
+	rows    int
 	missing *missing // nil: see Index.Awaited
+	roots   [maxTrees]*node
 }
 
-// table says where the trees of a table are.
+// table describes a table.
 type table struct {
-	indexes []*Index
-	first   int // position of the first index in the list of trees
-	byName  map[string]position
+	number    int
+	indexes   []*Index // one for each tree
+	positions []position
 }
 
 // position says where and how to look for the keys of an index.
 type position struct {
 	*Index
+	name   string // by which a query asks for it
 	tree   int
 	whole  bool // the arguments are the whole key of a single row
 	prefix bool // the last argument may be the beginning of a field
@@ -38,26 +43,26 @@ type position struct {
 // New returns empty tables.
 func New(schema Schema) *DB {
 	db := &DB{tables: make(map[string]*table, len(schema))}
-	var trees []tree
+	var state []*content
 	for name, indexes := range schema {
-		t := &table{first: len(trees), byName: make(map[string]position, 2*len(indexes))}
+		t, c := &table{number: len(state)}, &content{}
 		for _, ix := range indexes {
 			if ix.Leading {
-				t.byName[ix.Name] = position{Index: indexes[0], tree: t.first}
+				t.positions = append(t.positions, position{Index: indexes[0], name: ix.Name})
 				continue
 			}
-			t.byName[ix.Name] = position{Index: ix, tree: len(trees), whole: ix.Unique}
-			t.byName[ix.Name+Prefix] = position{Index: ix, tree: len(trees), prefix: true}
-			t.indexes = append(t.indexes, ix)
-			next := tree{root: &node{}}
-			if ix.Awaited {
-				next.missing = newMissing()
-			}
-			trees = append(trees, next)
+			tree := len(t.indexes)
+			t.positions = append(t.positions,
+				position{Index: ix, name: ix.Name, tree: tree, whole: ix.Unique},
+				position{Index: ix, name: ix.Name + Prefix, tree: tree, prefix: true})
+			t.indexes, c.roots[tree] = append(t.indexes, ix), &node{}
 		}
-		db.tables[name] = t
+		if indexes[0].Awaited {
+			c.missing = newMissing()
+		}
+		db.tables[name], state = t, append(state, c)
 	}
-	db.trees.Store(&trees)
+	db.state.Store(&state)
 	return db
 }
 
@@ -65,20 +70,18 @@ func New(schema Schema) *DB {
 // read with the same Txn, if it does not write.
 type Txn struct {
 	db      *DB
-	before  *[]tree // what the write began with
-	trees   []tree
+	state   []*content
 	writer  *writer // nil: it cannot write, or has ended
 	reading int     // how many iterators are in use while it writes
 }
 
 // Read returns the newest state.
-func (db *DB) Read() *Txn { return &Txn{db: db, trees: *db.trees.Load()} }
+func (db *DB) Read() *Txn { return &Txn{db: db, state: *db.state.Load()} }
 
 // Write begins a write. There is only one at a time, and it must end with Commit or Abort.
 func (db *DB) Write() *Txn {
-	db.writes++
-	before := db.trees.Load()
-	return &Txn{db: db, before: before, trees: slices.Clone(*before), writer: &writer{id: db.writes}}
+	db.writer.begin()
+	return &Txn{db: db, state: slices.Clone(*db.state.Load()), writer: &db.writer}
 }
 
 // Fill is Write for tables that nobody has read yet. It is faster, and notifies nobody.
@@ -94,58 +97,62 @@ func (t *Txn) Commit() {
 	if t.writer == nil {
 		return
 	}
-	trees := t.trees
-	if !t.db.trees.CompareAndSwap(t.before, &trees) {
-		panic("tables: two writes at a time")
-	}
+	state := t.state
+	t.db.state.Store(&state)
 	for _, r := range t.writer.replaced {
 		r.notify()
 	}
-	t.writer = nil
+	t.Abort()
 }
 
 // Abort discards the write. It has no effect after the end of the write.
-func (t *Txn) Abort() { t.writer = nil }
-
-func (t *Txn) at(table, index string) position {
-	p, ok := t.db.tables[table].byName[index]
-	if !ok {
-		panic("tables: there is no index " + index + " of the table " + table)
+func (t *Txn) Abort() {
+	if t.writer != nil {
+		t.writer.end()
+		t.writer = nil
 	}
-	return p
+}
+
+func (t *Txn) at(table, index string) (*content, *position) {
+	tab := t.db.tables[table]
+	for i := range tab.positions {
+		if p := &tab.positions[i]; p.name == index {
+			return t.state[tab.number], p
+		}
+	}
+	panic("tables: there is no index " + index + " of the table " + table)
 }
 
 // First returns the first row that matches args in an index, or nil.
 func (t *Txn) First(table, index string, args ...string) (any, Watch) {
-	p := t.at(table, index)
+	c, p := t.at(table, index)
 	var buf [keySize]byte
 	key := p.appendKey(buf[:0], args...)
 	if p.whole {
-		row, watch := t.trees[p.tree].root.get(key)
-		if m := t.trees[p.tree].missing; m != nil && row == nil {
-			watch = m.watch(key)
+		row, watch := c.roots[p.tree].get(key)
+		if row == nil && p.Awaited {
+			watch = c.missing.watch(key)
 		}
 		return row, watch
 	}
-	rows, watch := t.seek(p, key)
-	var first any
-	if rows != nil {
-		rows.each(func(row any) bool { first = row; return false })
+	rows, watch := c.seek(p, key)
+	if rows == nil {
+		return nil, watch
 	}
-	return first, watch
+	return rows.first(), watch
 }
 
 // seek returns the subtree with the rows whose keys begin with key.
-func (t *Txn) seek(p position, key []byte) (rows *node, w Watch) {
-	rows, w = t.trees[p.tree].root.seek(p.cut(key))
-	if m := t.trees[p.tree].missing; m != nil && rows == nil && !p.prefix {
-		w = m.watch(key)
+func (c *content) seek(p *position, key []byte) (rows *node, w Watch) {
+	rows, w = c.roots[p.tree].seek(p.cut(key))
+	if rows == nil && p.Awaited && !p.prefix {
+		w = c.missing.watch(key)
 	}
 	return rows, w
 }
 
 // cut removes the end of the last field if the key is the beginning of others.
-func (p position) cut(key []byte) []byte {
+func (p *position) cut(key []byte) []byte {
 	if p.prefix && !p.Open && len(key) > 0 {
 		return key[:len(key)-1]
 	}
@@ -155,9 +162,9 @@ func (p position) cut(key []byte) []byte {
 // Get returns the rows that match args in an index, in the order of their keys. A write may
 // change rows while it iterates: the iterator yields those from before.
 func (t *Txn) Get(table, index string, args ...string) (iter.Seq[any], Watch) {
-	p := t.at(table, index)
+	c, p := t.at(table, index)
 	var buf [keySize]byte
-	rows, watch := t.seek(p, p.appendKey(buf[:0], args...))
+	rows, watch := c.seek(p, p.appendKey(buf[:0], args...))
 	return func(yield func(any) bool) {
 		if rows == nil {
 			return
@@ -173,79 +180,88 @@ func (t *Txn) Get(table, index string, args ...string) (iter.Seq[any], Watch) {
 // From returns the rows whose IDs are not less than args, in order.
 func (t *Txn) From(table string, args ...string) iter.Seq[any] {
 	tab := t.db.tables[table]
-	root, key := t.trees[tab.first].root, tab.indexes[0].appendKey(nil, args...)
+	root, key := t.state[tab.number].roots[0], tab.indexes[0].appendKey(nil, args...)
 	return func(yield func(any) bool) { root.from(key, yield) }
 }
 
 // Longest returns the row whose key in an open index is the longest that text begins with,
 // or nil.
 func (t *Txn) Longest(table, index, text string) any {
-	p := t.at(table, index)
-	return t.trees[p.tree].root.longest(p.appendKey(nil, text))
+	c, p := t.at(table, index)
+	return c.roots[p.tree].longest(p.appendKey(nil, text))
 }
 
 // Last returns the row with the greatest ID, or nil.
-func (t *Txn) Last(table string) any { return t.trees[t.db.tables[table].first].root.last() }
+func (t *Txn) Last(table string) any { return t.state[t.db.tables[table].number].roots[0].last() }
 
 // Len returns the number of rows.
-func (t *Txn) Len(table string) int { return t.trees[t.db.tables[table].first].rows }
+func (t *Txn) Len(table string) int { return t.state[t.db.tables[table].number].rows }
 
 // Insert adds a row, or replaces the one with the same ID.
 func (t *Txn) Insert(table string, row any) {
-	tab, w := t.db.tables[table], t.changing()
-	rows, others := &t.trees[tab.first], t.trees[tab.first+1:]
-	id := tab.indexes[0].keys(row, "")[0]
-	old, _ := rows.root.get([]byte(id))
-	if old == nil {
-		rows.rows++
-		rows.missing = w.appears(rows.missing, id)
+	tab, w := t.db.tables[table], t.writer
+	c, ids := t.changing(tab), tab.indexes[0]
+	fields := ids.Fields(row)
+	w.keys.set(tab.indexes, row, fields)
+	var id, text string
+	if ids.Open && !ids.Fold && len(w.keys.keys) == 1 {
+		id = fields[0] // as it is, without another copy in memory
+	} else {
+		text = string(w.keys.text)
+		id = text[:w.keys.keys[0].end]
 	}
-	rows.root = w.insert(rows.root, id, row)
-	for i, ix := range tab.indexes[1:] {
-		root, keys := &others[i].root, ix.keys(row, id)
-		if old != nil {
-			t.unlink(root, old, ix.keys(old, id), keys)
-		}
-		for _, key := range keys {
-			*root = w.insert(*root, key, row)
-		}
+	switch old := w.insert(&c.roots[0], id, row); {
+	case old == nil:
+		c.rows++
+		c.missing = w.appears(c.missing, id)
+	case len(tab.indexes) > 1:
+		w.oldKeys.set(tab.indexes, old, fields)
+		w.unlink(c, old, &w.oldKeys, &w.keys)
+	}
+	for _, k := range w.keys.keys[1:] {
+		w.insert(&c.roots[k.tree], text[k.begin:k.end], row)
 	}
 }
 
 // Delete deletes a row, if it exists.
 func (t *Txn) Delete(table string, row any) {
-	tab, w := t.db.tables[table], t.changing()
-	rows, others := &t.trees[tab.first], t.trees[tab.first+1:]
-	id := tab.indexes[0].keys(row, "")[0]
-	old, _ := rows.root.get([]byte(id))
+	tab, w := t.db.tables[table], t.writer
+	c, ids := t.changing(tab), tab.indexes[0]
+	fields := ids.Fields(row)
+	var buf [keySize]byte
+	id := ids.appendKey(buf[:0], fields...)
+	old, _ := c.roots[0].get(id)
 	if old == nil {
 		return
 	}
-	rows.rows--
-	rows.root = w.remove(rows.root, id)
-	for i, ix := range tab.indexes[1:] {
-		t.unlink(&others[i].root, old, ix.keys(old, id), nil)
-	}
+	c.rows--
+	c.roots[0] = w.remove(c.roots[0], id)
+	w.oldKeys.set(tab.indexes, old, fields)
+	w.unlink(c, old, &w.oldKeys, &keyList{})
 }
 
-// unlink deletes the keys of a row from an index, except for those that are kept.
-func (t *Txn) unlink(root **node, row any, keys, kept []string) {
-	for _, key := range keys {
-		if slices.Contains(kept, key) {
+// unlink deletes the keys of a row, except for its ID and those that are kept.
+func (w *writer) unlink(c *content, row any, all, kept *keyList) {
+	for _, k := range all.keys[1:] {
+		key, root := all.bytes(k), &c.roots[k.tree]
+		if kept.has(k.tree, key) {
 			continue
 		}
-		if there, _ := (*root).get([]byte(key)); there == row {
-			*root = t.writer.remove(*root, key)
+		if there, _ := (*root).get(key); there == row {
+			*root = w.remove(*root, key)
 		}
 	}
 }
 
-// changing returns the writer. While an iterator is in use, the writer must not change the
+// changing returns the content of a table for the writer to change. While an iterator is in use, the writer must not change the
 // nodes that it has created before.
-func (t *Txn) changing() *writer {
+func (t *Txn) changing(tab *table) *content {
 	if t.reading > 0 {
-		t.db.writes++
-		t.writer.id = t.db.writes
+		t.writer.id++
 	}
-	return t.writer
+	if c := t.state[tab.number]; c.writer != t.writer.id {
+		next := *c
+		next.writer, t.state[tab.number] = t.writer.id, &next
+	}
+	return t.state[tab.number]
 }

@@ -3,6 +3,8 @@ package tables
 import (
 	"fmt"
 	"iter"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -244,7 +246,7 @@ func TestChangeWhileIterating(t *testing.T) {
 func TestTwoWrites(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("the second of two writes at a time was committed")
+			t.Error("there were two writes at a time")
 		}
 	}()
 	db := newDB()
@@ -252,4 +254,58 @@ func TestTwoWrites(t *testing.T) {
 	one.Insert(things, &row{"a", ""})
 	one.Commit()
 	two.Commit()
+}
+
+// TestAllLabels adds and deletes a row for each byte below one node, which goes through all sizes of branches.
+func TestAllLabels(t *testing.T) {
+	db, order := newDB(), rand.New(rand.NewPCG(1, 2)).Perm(256)
+	var want []string
+	states := map[*Txn][]string{}
+	for step, b := range slices.Concat(order, order) {
+		id := "k" + string([]byte{byte(b)})
+		if at, _ := slices.BinarySearch(want, id); step < len(order) {
+			write(db, &row{id: id})
+			want = slices.Insert(want, at, id)
+		} else {
+			remove(db, &row{id: id})
+			want = slices.Delete(want, at, at+1)
+		}
+		states[db.Read()] = slices.Clone(want)
+	}
+	for tx, want := range states {
+		rows, _ := tx.Get(things, byOpen+Prefix, "k")
+		expect(t, "rows", ids(rows), want)
+		for _, id := range want {
+			if found, _ := tx.First(things, byOpen, id); found == nil || found.(*row).id != id {
+				t.Fatalf("%q finds %v", id, found)
+			}
+		}
+	}
+}
+
+func TestKeys(t *testing.T) {
+	for _, c := range []struct {
+		ix   Index
+		want string
+	}{
+		{Index{}, "AZ@[\x00AÄ\x00A\x01\x01\x01\x02\x00"},
+		{Index{Fold: true}, "az@[\x00aä\x00a\x01\x01\x01\x02\x00"},
+		{Index{Open: true}, "AZ@[AÄA\x00\x01"},
+		{Index{Open: true, Fold: true}, "az@[aäa\x00\x01"},
+	} {
+		if got := string(c.ix.appendKey(nil, "AZ@[", "AÄ", "A\x00\x01")); got != c.want {
+			t.Errorf("%+v: %q, want %q", c.ix, got, c.want)
+		}
+	}
+}
+
+func TestLookupsAllocateNothing(t *testing.T) {
+	db := newDB()
+	write(db, &row{"a/1", "Red"})
+	tx := db.Read()
+	expect(t, "allocations", testing.AllocsPerRun(10, func() {
+		tx.First(things, byID, "a", "1")
+		tx.First(things, byID, "not", "there")
+		tx.First(things, byName, "RED")
+	}), 0)
 }

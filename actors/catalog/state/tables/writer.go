@@ -1,17 +1,56 @@
 package tables
 
-import "slices"
-
 // writer changes trees. It copies the nodes that readers can see, and changes its own.
 type writer struct {
-	id       uint64
+	id       uint64     // of the current write
+	busy     bool       // a write has begun and not ended
 	filling  bool       // nobody has read the tables yet, so nobody watches them
 	replaced []replaced // nodes to notify when the write is committed
+
+	keys, oldKeys keyList // of the row that is being written, and of the row that it replaces
 }
 
-// copyOf returns a copy of a node, which replaces it. It has the same row.
-func (w *writer) copyOf(n *node) *node {
-	next := &node{key: n.key, row: n.row, below: n.below}
+// The limits of the buffers that the next write uses again.
+const (
+	maxKeptReplaced = 4096
+	maxKeptKeys     = 4096 // bytes
+)
+
+func (w *writer) begin() {
+	if w.busy {
+		panic("tables: two writes at a time")
+	}
+	w.id++
+	w.busy, w.filling = true, false
+}
+
+func (w *writer) end() {
+	clear(w.replaced)
+	w.busy, w.replaced = false, w.replaced[:0]
+	if cap(w.replaced) > maxKeptReplaced || cap(w.keys.text)+cap(w.oldKeys.text) > maxKeptKeys {
+		*w = writer{id: w.id}
+	}
+}
+
+// shape returns a node without a key and a row that has the same nodes below it as n, and room for more.
+func (w *writer) shape(n *node, more int) *node {
+	if n.below == nil && more == 0 {
+		return new(node)
+	}
+	var from below
+	if n.below != nil {
+		from = *n.below
+	}
+	next := newBranch(len(from.nodes) + more)
+	next.below.writer, next.below.labels = w.id, from.labels
+	next.below.nodes = append(next.below.nodes, from.nodes...)
+	return next
+}
+
+// copyOf returns a copy of a node, which replaces it. It has the same row, and room for more nodes below it.
+func (w *writer) copyOf(n *node, more int) *node {
+	next := w.shape(n, more)
+	next.key, next.row = n.key, n.row
 	if w.filling {
 		return next
 	}
@@ -24,17 +63,12 @@ func (w *writer) copyOf(n *node) *node {
 	return next
 }
 
-// own returns a node whose edges the writer may change: n, or a copy.
-func (w *writer) own(n *node) *node {
-	switch {
-	case n.below == nil:
-		n = w.copyOf(n)
-		n.below = &below{writer: w.id}
-	case n.below.writer != w.id:
-		n = w.copyOf(n)
-		n.below = &below{w.id, slices.Clone(n.below.edges)}
+// own returns n or a copy of it. The writer may change the nodes below the result, and add more of them.
+func (w *writer) own(n *node, more int) *node {
+	if b := n.below; b != nil && b.writer == w.id && len(b.nodes)+more <= cap(b.nodes) {
+		return n
 	}
-	return n
+	return w.copyOf(n, more)
 }
 
 // withRow returns a node that replaces n and has another row. row may be nil. The key is equal
@@ -43,69 +77,74 @@ func (w *writer) withRow(n *node, key string, row any) *node {
 	if !w.filling {
 		w.replaced = append(w.replaced, replaced{node: n})
 	}
-	return &node{key: key, row: row, below: n.below}
+	next := w.shape(n, 0)
+	next.key, next.row = key, row
+	return next
 }
 
-// insert adds or replaces the row with a key below n, whose own key the key begins with.
-// It returns n or the node that replaces it.
-func (w *writer) insert(n *node, key string, row any) *node {
-	if len(key) == len(n.key) {
-		return w.withRow(n, key, row)
+// insert adds a row to the tree whose root is at place. It returns the row that had the key before, or nil.
+func (w *writer) insert(place **node, key string, row any) (old any) {
+	for same := 0; ; same++ {
+		n := *place
+		switch same = common(n.key, key, same); {
+		case same < len(n.key):
+			*place = w.fork(n, same, key, row)
+			return nil
+		case same == len(key):
+			*place = w.withRow(n, key, row)
+			return n.row
+		}
+		i, found := n.find(key[same])
+		if !found {
+			*place = w.own(n, 1)
+			(*place).link(&node{key: key, row: row})
+			return nil
+		}
+		if own := w.own(n, 0); own != n {
+			n, *place = own, own
+		}
+		place = &n.below.nodes[i]
 	}
-	label := key[len(n.key)]
-	i, found := n.find(label)
-	if !found {
-		n = w.own(n)
-		n.below.edges = slices.Insert(n.below.edges, i, edge{label, &node{key: key, row: row}})
-		return n
-	}
-	next := w.insertAt(n.below.edges[i].to, len(n.key), key, row)
-	n = w.own(n)
-	n.below.edges[i].to = next
-	return n
 }
 
-// insertAt is insert for a node whose key has only the first bytes in common with the key.
-func (w *writer) insertAt(n *node, same int, key string, row any) *node {
-	same = common(n.key, key, same)
-	if same == len(n.key) {
-		return w.insert(n, key, row)
-	}
+// fork returns a node that has n and a new row. Their keys have only the first bytes in common.
+func (w *writer) fork(n *node, same int, key string, row any) *node {
 	if !w.filling {
-		n = w.copyOf(n) // so that those who watch the keys with a shorter beginning are notified
+		n = w.copyOf(n, 0) // so that readers who watch the keys with a shorter beginning are notified
 	}
-	old := edge{n.key[same], n}
+	both := newBranch(2)
+	both.key, both.below.writer = key[:same], w.id
+	both.link(n)
 	if same == len(key) {
-		return &node{key: key, row: row, below: &below{w.id, []edge{old}}}
+		both.row = row
+	} else {
+		both.link(&node{key: key, row: row})
 	}
-	edges := []edge{old, {key[same], &node{key: key, row: row}}}
-	if edges[0].label > edges[1].label {
-		edges[0], edges[1] = edges[1], edges[0]
-	}
-	return &node{key: key[:same], below: &below{w.id, edges}}
+	return both
 }
 
 // remove deletes the row with a key, which exists, below n. It returns n or the node that
 // replaces it, or nil if nothing is left.
-func (w *writer) remove(n *node, key string) *node {
+func (w *writer) remove(n *node, key []byte) *node {
 	if len(key) == len(n.key) {
-		return w.without(w.withRow(n, n.key, nil))
+		return w.withRow(n, n.key, nil).pruned()
 	}
-	i, _ := n.find(key[len(n.key)])
-	next := w.remove(n.below.edges[i].to, key)
-	n = w.own(n)
+	label := key[len(n.key)]
+	i, _ := n.find(label)
+	next := w.remove(n.below.nodes[i], key)
+	n = w.own(n, 0)
 	if next != nil {
-		n.below.edges[i].to = next
+		n.below.nodes[i] = next
 		return n
 	}
-	n.below.edges = slices.Delete(n.below.edges, i, i+1)
-	return w.without(n)
+	n.unlink(label)
+	return n.pruned()
 }
 
-// without returns a node that has lost a row or an edge, or what takes its place if it is
+// pruned returns a node that has lost its row or a node below it, or what takes its place if it is
 // not needed any more. The root is always needed.
-func (w *writer) without(n *node) *node {
-	if n.below != nil && len(n.below.edges) == 0 {
+func (n *node) pruned() *node {
+	if n.below != nil && len(n.below.nodes) == 0 {
 		n.below = nil
 	}
 	switch {
@@ -113,8 +152,8 @@ func (w *writer) without(n *node) *node {
 		return n
 	case n.below == nil:
 		return nil
-	case len(n.below.edges) == 1:
-		return n.below.edges[0].to
+	case len(n.below.nodes) == 1:
+		return n.below.nodes[0]
 	default:
 		return n
 	}
