@@ -15,7 +15,7 @@ type entry struct {
 	to    writer
 	index uint64
 	now   time.Time
-	body  []byte
+	data  []byte // the type byte and the body; it never changes
 
 	appended time.Time // to the log, by the clock of the leader
 	token    string    // of a write of keys, for their history
@@ -85,7 +85,7 @@ var durations = map[wire.MessageType]metric.Timer{
 func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 	return func(e *entry) (any, error) {
 		req := new(T)
-		if err := wire.Decode(e.body, MaxEntry, req); err != nil {
+		if err := e.decode(req); err != nil {
 			return nil, err
 		}
 		result, err := do(e, req)
@@ -95,6 +95,10 @@ func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 		return result, nil
 	}
 }
+
+func (e *entry) body() []byte { return e.data[1:] }
+
+func (e *entry) decode(req any) error { return wire.Decode(e.body(), MaxEntry, req) }
 
 func (e *entry) update(fn func(*state.Tx) error) error {
 	return e.to.Update(e.index, e.now, func(tx *state.Tx) error {

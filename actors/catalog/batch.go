@@ -22,14 +22,14 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 }
 
 // applyTogether applies the longest possible prefix of logs in one batch, and returns its
-// results. The prefix ends before the first entry that is not batchable or fails. If it
-// has fewer than two entries, applyTogether applies nothing.
+// results. The prefix ends before the first entry that is not batchable or fails, and may be
+// empty. A batch pays even for one entry: its write and its change are published as one view.
 func (f *FSM) applyTogether(logs []*raft.Log) []any {
 	n := 0
 	for n < len(logs) && isBatchable(logs[n]) {
 		n++
 	}
-	for n > 1 && f.Err() == nil {
+	for n > 0 && f.Err() == nil {
 		results := f.applyBatch(logs[:n])
 		if len(results) == n {
 			return results
@@ -73,8 +73,8 @@ func (f *FSM) applyInBatch(to writer, log *raft.Log) (result any, ok bool) {
 			ok = false
 		}
 	}()
-	t, body, _ := wire.Split(log.Data) // isBatchable has checked the error
-	result, err := f.write(to, appliers[t&^wire.IgnoreUnknownTypeFlag], t, log, body)
+	t, _, _ := wire.Split(log.Data) // isBatchable has checked the error
+	result, err := f.write(to, appliers[t&^wire.IgnoreUnknownTypeFlag], t, log, log.Data)
 	_, refused := result.(error)
 	return result, err == nil && !refused
 }

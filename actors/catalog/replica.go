@@ -21,12 +21,12 @@ func (e *entry) recordChange(t wire.MessageType, result any) {
 	switch {
 	case t == wire.RegisterRequestType && len(e.addressed) > 0:
 		var req wire.RegisterRequest
-		if err := wire.Decode(e.body, MaxEntry, &req); err == nil {
+		if err := e.decode(&req); err == nil {
 			req.Service = e.addressed[0].Service
 			e.addChange(t, &req)
 		}
 	case t == wire.RegisterRequestType, t == wire.DeregisterRequestType:
-		e.to.AddChange(e.index, append([]byte{byte(t)}, e.body...))
+		e.to.AddChange(e.index, e.data)
 	case t == wire.TxnRequestType:
 		if reply, ok := result.(wire.TxnResponse); ok && len(reply.Errors) == 0 {
 			e.recordTxn()
@@ -50,7 +50,7 @@ func (e *entry) addChange(t wire.MessageType, msg any) {
 // only servers may see.
 func (e *entry) recordTxn() {
 	var req wire.TxnRequest
-	if err := wire.Decode(e.body, MaxEntry, &req); err != nil {
+	if err := e.decode(&req); err != nil {
 		return
 	}
 	part := wire.TxnRequest{Datacenter: req.Datacenter}

@@ -47,10 +47,13 @@ func (b *Batch) Commit() {
 	b.txn.Commit()
 	b.store.history = b.history
 	before := b.store.View().changes
-	b.store.publishChanges(b.last, b.changes)
-	if b.changes != before {
-		close(before.newer)
+	if b.changes == before {
+		b.store.publish(b.last)
+		return
 	}
+	b.changes.newer = make(chan struct{})
+	b.store.publishChanges(b.last, b.changes)
+	close(before.newer)
 }
 
 // Abort discards the batch. It has no effect after Commit.

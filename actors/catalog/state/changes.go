@@ -27,7 +27,7 @@ type changes struct {
 	since   uint64   // the history contains all changes after this index
 	entries []Change // oldest first
 	bytes   int
-	newer   chan struct{} // closed when there is a newer value
+	newer   chan struct{} // closed when there is a newer value; nil until it is published
 }
 
 func newChanges(since uint64) *changes { return &changes{since: since, newer: make(chan struct{})} }
@@ -35,7 +35,7 @@ func newChanges(since uint64) *changes { return &changes{since: since, newer: ma
 // add returns the history with one more change. If it is too long, add drops the oldest
 // quarter at once, so that it rarely copies.
 func (c *changes) add(change Change) *changes {
-	next := &changes{since: c.since, entries: append(c.entries, change), bytes: c.bytes + len(change.Entry), newer: make(chan struct{})}
+	next := &changes{since: c.since, entries: append(c.entries, change), bytes: c.bytes + len(change.Entry)}
 	if len(next.entries) > maxChanges || next.bytes > maxChangeBytes {
 		drop := max(1, len(next.entries)/4)
 		next.since = next.entries[drop-1].Index

@@ -1,8 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-memdb"
 
@@ -21,10 +23,12 @@ type staleInstance struct{ node, service string }
 
 // markStale records that a row of the instances table is out of date.
 func (tx *Tx) markStale(node, service string) {
-	if tx.stale == nil {
-		tx.stale = map[staleInstance]bool{}
+	if tx.restoring {
+		return // Restorer.Commit joins all instances
 	}
-	tx.stale[staleInstance{folded(node), folded(service)}] = true
+	if stale := (staleInstance{folded(node), folded(service)}); len(tx.stale) == 0 || tx.stale[len(tx.stale)-1] != stale {
+		tx.stale = append(tx.stale, stale)
+	}
 }
 
 // deleteInstance deletes the row of an instance from the instances table.
@@ -39,13 +43,18 @@ func (tx *Tx) deleteInstance(row *nodeService) {
 
 // refreshInstances updates the stale rows of the instances table.
 func (tx *Tx) refreshInstances() {
-	for stale := range tx.stale {
+	slices.SortFunc(tx.stale, func(a, b staleInstance) int {
+		return cmp.Or(strings.Compare(a.node, b.node), strings.Compare(a.service, b.service))
+	})
+	var whole *staleInstance // the last node whose instances were all updated
+	for i, stale := range slices.Compact(tx.stale) {
 		switch {
 		case stale.service == "":
-			for row := range scan[nodeService](tx.tx, tableServices, byNode, stale.node) {
+			whole = &tx.stale[i]
+			for _, row := range scanAll[nodeService](tx.tx, tableServices, byNode, stale.node) {
 				tx.refreshInstance(row)
 			}
-		case tx.stale[staleInstance{stale.node, ""}]: // updated with all instances on its node
+		case whole != nil && whole.node == stale.node:
 		default:
 			if row := first[nodeService](tx.tx, tableServices, byID, stale.node, stale.service); row != nil {
 				tx.refreshInstance(row)

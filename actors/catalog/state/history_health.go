@@ -76,8 +76,8 @@ func (h *healthHistory) shrink(now time.Time) {
 		minute int64
 		to     string
 	}
-	var kept []wire.InstanceChange
-	seen, oldest := map[inMinute]bool{}, map[instance]int{}
+	kept := make([]wire.InstanceChange, 0, maxInstanceChanges)
+	seen, oldest := make(map[inMinute]bool, maxInstanceChanges/2), make(map[instance]int, maxInstanceChanges/2)
 	for _, c := range slices.Backward(h.changes) {
 		if len(kept) == maxInstanceChanges/2 || now.Sub(c.Time) > time.Hour {
 			h.since = c.Time

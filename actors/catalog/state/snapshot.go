@@ -110,6 +110,8 @@ type Restorer struct {
 	store *Store
 	tx    *Tx
 	kept  int // records that Add does not know
+
+	newestKey *wire.DirEntry // Commit raises the index of the table to it
 }
 
 // NewRestorer returns a Restorer for the state after the log entry lastIndex.
@@ -153,7 +155,7 @@ func (r *Restorer) Decode(t wire.MessageType, decode func(any) error) (add func(
 	case wire.SessionRequestType:
 		return decoded(decode, func(s *wire.Session) error { r.tx.insertSession(s); return nil })
 	case wire.KVSRequestType:
-		return decoded(decode, r.tx.restoreKV)
+		return decoded(decode, r.restoreKV)
 	case wire.TombstoneRequestType:
 		return decoded(decode, r.tx.restoreTombstone)
 	case wire.PreparedQueryRequestType:
@@ -199,9 +201,11 @@ func decoded[T any](decode func(any) error, add func(*T) error) (func() error, e
 	return func() error { return add(v) }, nil
 }
 
-func (tx *Tx) restoreKV(e *wire.DirEntry) error {
-	insert(tx.tx, tableKVs, e)
-	tx.raiseIndexesTo(e.ModifyIndex, tableKVs)
+func (r *Restorer) restoreKV(e *wire.DirEntry) error {
+	insert(r.tx.tx, tableKVs, e)
+	if r.newestKey == nil || r.newestKey.ModifyIndex < e.ModifyIndex {
+		r.newestKey = e
+	}
 	return nil
 }
 
@@ -249,7 +253,12 @@ func (r *Restorer) Commit() *Store {
 	if first[wire.Coordinate](r.tx.tx, tableCoordinates, byID+prefixOf) != nil && r.tx.maxIndex(tableCoordinates) == 0 {
 		r.tx.raiseIndexes(tableCoordinates) // the records of coordinates have no index
 	}
-	r.tx.refreshInstances()
+	if r.newestKey != nil {
+		r.tx.raiseIndexesTo(r.newestKey.ModifyIndex, tableKVs)
+	}
+	for _, row := range scanAll[nodeService](r.tx.tx, tableServices, byService+prefixOf) { // in the order of the instances table
+		r.tx.refreshInstance(row)
+	}
 	r.tx.changedAt(r.tx.idx, restored, "")
 	r.tx.tx.Commit()
 	r.store.publishChanges(r.tx.idx, newChanges(r.tx.idx))

@@ -113,9 +113,9 @@ type Tx struct {
 	Queries
 	idx       uint64
 	now       time.Time
-	restoring bool                   // keep the indexes that the records of a snapshot have
-	manyMeta  bool                   // see AllowManyMeta
-	stale     map[staleInstance]bool // rows of the instances table to update
+	restoring bool            // keep the indexes that the records of a snapshot have
+	manyMeta  bool            // see AllowManyMeta
+	stale     []staleInstance // rows of the instances table to update
 	addressed []Addressed
 	history   *history // nil while a snapshot is restored
 	origin    origin
