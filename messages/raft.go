@@ -70,6 +70,31 @@ type RaftStatus struct {
 
 	// Unwritable returns why this server cannot write its log, such as a full disk. nil: it can.
 	Unwritable func() error
+
+	replaced chan struct{} // closed when PublishRaftStatus publishes a newer status
+}
+
+// PublishRaftStatus replaces the published status, and wakes the callers of AwaitReady.
+func PublishRaftStatus(at *Published[RaftStatus], next *RaftStatus) {
+	before := at.Load()
+	next.replaced = make(chan struct{})
+	at.Publish(next)
+	if before != nil && before.replaced != nil {
+		close(before.replaced)
+	}
+}
+
+// AwaitReady waits until this server is a leader that has applied everything that earlier leaders
+// had committed. It returns false if ctx ends first. A status must have been published.
+func AwaitReady(ctx context.Context, at *Published[RaftStatus]) bool {
+	for s := at.Load(); !s.Leads() || !s.Ready; s = at.Load() {
+		select {
+		case <-s.replaced:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // WhyUnwritable calls Unwritable. It returns nil for a nil status.
@@ -344,7 +369,7 @@ type Barrier struct {
 // AwaitEntries waits until the entries that the actor has accepted before are applied or
 // have failed. Unlike Barrier, it writes nothing.
 //
-// From:  invoke
+// From:  invoke, peering
 // To:    raft
 // Reply: Unit
 type AwaitEntries struct {

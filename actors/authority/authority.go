@@ -1,6 +1,6 @@
 // Package authority keeps the certificate authority of the service mesh current, while its server leads.
 //
-//	raft   ──LeadershipChanged──────────────▶ authority ──Barrier, ApplyEntry──────────────────────────▶ raft
+//	raft   ──LeadershipChanged──────────────▶ authority ──ApplyEntry───────────────────────────────────▶ raft
 //	invoke ──ConfigureAuthority, SignInVault──▶         ──ConnectCA.Roots, ConnectCA.SignIntermediate──▶ the primary datacenter
 //	                                                    ──HTTP─────────────────────────────────────────▶ Vault
 //

@@ -11,8 +11,6 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/follow"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -26,13 +24,8 @@ const (
 // watch waits until this server has applied what earlier leaders have committed. It then reports each change of the authority, and
 // of the roots of the primary datacenter, until ctx ends.
 func watch(ctx context.Context, cfg Config, changed func(), read func(primaryRoots)) {
-	for {
-		if _, err := ask.Do(ctx, cfg.Raft, &messages.Barrier{}); err == nil {
-			break
-		}
-		if !wallclock.Pause(ctx, firstRetry) {
-			return
-		}
+	if !messages.AwaitReady(ctx, cfg.Status) {
+		return
 	}
 	if cfg.secondary() {
 		go followPrimary(ctx, cfg, read)

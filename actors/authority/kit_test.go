@@ -66,8 +66,6 @@ func newWorld(t *testing.T, names ...string) *world {
 
 func (d *datacenter) answerAsRaft(ctx actor.Context) bool {
 	switch msg := ctx.Message().(type) {
-	case *messages.Barrier:
-		msg.Answer(messages.Unit{})
 	case *messages.ConfirmLeader:
 		msg.Answer(messages.ReadIndex{Index: d.index.Load()})
 	case *messages.ApplyEntry:

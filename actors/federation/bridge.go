@@ -44,24 +44,17 @@ func (b *bridge) tell(ctx context.Context, task string, err error) {
 	b.send(&outcome{task: task, err: err, harmless: !b.ThroughGateways && len(gateways) == 0})
 }
 
-// lead does the work of a leader until ctx ends.
+// lead waits until this server has applied what earlier leaders have committed, and then does the work of a leader until ctx ends.
 func (b *bridge) lead(ctx context.Context) {
-	go b.whenReady(ctx, b.reportGateways)
+	if !messages.AwaitReady(ctx, b.Status) {
+		return
+	}
+	go b.reportGateways(ctx)
 	if b.Datacenter == b.Primary {
-		b.whenReady(ctx, b.prune)
+		b.prune(ctx)
 	} else {
-		b.whenReady(ctx, b.copyStates)
+		b.copyStates(ctx)
 	}
-}
-
-// whenReady calls work when the state has all that earlier leaders have committed.
-func (b *bridge) whenReady(ctx context.Context, work func(context.Context)) {
-	for s := b.Status.Load(); !s.Leads() || !s.Ready; s = b.Status.Load() {
-		if !wallclock.Pause(ctx, pause) {
-			return
-		}
-	}
-	work(ctx)
 }
 
 // reportGateways keeps the state of this datacenter equal to its catalog. A secondary datacenter compares with its copy, so it also

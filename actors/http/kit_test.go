@@ -186,8 +186,6 @@ func (s *testAgent) raft(ctx actor.Context) bool {
 		msg.Answer(messages.ReadIndex{Index: s.index})
 	case *messages.AwaitEntries:
 		msg.Answer(messages.Unit{})
-	case *messages.Barrier: // of the authority, which runs while a test sets its handlers
-		msg.Answer(messages.Unit{})
 	case *messages.ApplyEntry:
 		s.index++
 		result := s.fsm.Apply(&raft.Log{Index: s.index, Data: msg.Entry})

@@ -33,14 +33,11 @@ type worker struct {
 	silent  string // the address at which a stream last fell silent
 }
 
-// awaitLog waits until the state has all entries that were sent to raft before. It returns false if ctx ends first.
-func awaitLog(ctx context.Context, raft ask.Address) bool {
+// awaitEntries waits until the entries that were sent to raft before are applied or have failed, or until ctx ends.
+func (w *worker) awaitEntries(ctx context.Context) {
 	for {
-		if _, err := ask.Do(ctx, raft, &messages.Barrier{}); err == nil {
-			return true
-		}
-		if !wallclock.Pause(ctx, retryPause) {
-			return false
+		if _, err := ask.Do(ctx, w.Raft, &messages.AwaitEntries{}); err == nil || !wallclock.Pause(ctx, retryPause) {
+			return
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (w *world) newCluster(name, peer string, number int) *cluster {
 	c := &cluster{T: w.T, FSM: catalog.NewFSM(), name: name, peer: peer}
 	raft := actortest.NewProbeFunc(w, w.sys, name+"-raft", func(ctx actor.Context) bool {
 		switch msg := ctx.Message().(type) {
-		case *messages.Barrier:
+		case *messages.AwaitEntries:
 			msg.Answer(messages.Unit{})
 		case *messages.ApplyEntry:
 			msg.Answer(messages.Applied{Result: c.apply(msg.Entry)})

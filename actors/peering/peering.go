@@ -1,6 +1,6 @@
 // Package peering exchanges services with other clusters, the peers.
 //
-//	raft ──LeadershipChanged──▶ peering ──Barrier, ApplyEntry──▶ raft
+//	raft ──LeadershipChanged──▶ peering ──AwaitEntries, ApplyEntry──▶ raft
 //	invoke ──EstablishPeering──▶        ──follow──▶ the state: what is exported
 //	grpc ──ServePeer───────────▶        ◀──a stream of gRPC──▶ the leader of the peer
 //	                                    ──PeerStream──▶ invoke (published)
@@ -149,11 +149,11 @@ func (a *peeringActor) followRaft() {
 	l := &leadership{term: s.Term, endWatch: func() {}}
 	l.ctx, l.end = context.WithCancelCause(context.Background())
 	a.leadership = l
-	go func(raft ask.Address, tell func(any)) {
-		if awaitLog(l.ctx, raft) {
-			tell(&changed{l})
+	go func() {
+		if messages.AwaitReady(l.ctx, a.cfg.Status) {
+			a.tell(&changed{l})
 		}
-	}(a.cfg.Raft, a.tell)
+	}()
 }
 
 func (a *peeringActor) becomeFollower() {
@@ -226,8 +226,8 @@ func (a *peeringActor) start(l *link, work func(context.Context, *worker)) {
 		defer end(nil)
 		if before != nil {
 			<-before.done
-			awaitLog(ctx, w.Raft) // an entry of that job may still be on its way
 		}
+		w.awaitEntries(ctx) // an earlier job, also one from before a restart of the actor, may have an entry on its way
 		work(ctx, w)
 	}()
 }

@@ -320,7 +320,7 @@ func stopTimers(timers ...*time.Timer) {
 }
 
 func (a *raftActor) publish() {
-	a.cfg.Status.Publish(a.node.status(a.role, a.ready, a.bootstrapExpect))
+	messages.PublishRaftStatus(a.cfg.Status, a.node.status(a.role, a.ready, a.bootstrapExpect))
 }
 
 // roleChanged publishes the new role first and then notifies the other actors.

@@ -14,7 +14,6 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/follow"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -36,13 +35,8 @@ type copier struct {
 // run waits until this server has applied what earlier leaders have committed, and then copies every
 // subject until ctx ends.
 func (c *copier) run(ctx context.Context) {
-	for {
-		if _, err := ask.Do(ctx, c.Raft, &messages.Barrier{}); err == nil {
-			break
-		}
-		if !wallclock.Pause(ctx, pause) {
-			return
-		}
+	if !messages.AwaitReady(ctx, c.Status) {
+		return
 	}
 	go c.follow(ctx, job{configEntries, c.requestConfigEntries})
 	if c.ACL {

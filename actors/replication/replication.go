@@ -2,7 +2,7 @@
 // config entries, and with access control policies, roles and global tokens.
 //
 //	raft ──LeadershipChanged──▶ replication ──ConfigEntry.ListAll, ACL.PolicyList, …──▶ a server of the primary datacenter
-//	                                        ──Barrier, ApplyEntry────────────────────▶ raft
+//	                                        ──ApplyEntry─────────────────────────────▶ raft
 //	                                        ──ACLReplicationStatus──▶ http, serverrpc (published)
 //
 // The actor works while its server leads, and only in a datacenter that is not the primary one. For each

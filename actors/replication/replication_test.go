@@ -96,10 +96,7 @@ func newFixture(t *testing.T, secret string) *fixture {
 	f.tokens.Publish(messages.NewAgentTokens(map[messages.TokenUse]string{messages.TokenForReplication: secret}))
 	sys := actortest.System(t)
 	raft := actortest.NewProbeFunc(t, sys, "raft", func(ctx actor.Context) bool {
-		switch msg := ctx.Message().(type) {
-		case *messages.Barrier:
-			msg.Answer(messages.Unit{})
-		case *messages.ApplyEntry:
+		if msg, ok := ctx.Message().(*messages.ApplyEntry); ok {
 			msg.Answer(messages.Applied{Result: f.secondary.apply(msg.Entry)})
 		}
 		return true
@@ -153,7 +150,7 @@ func transfer(from, to any) error {
 }
 
 func (f *fixture) lead(term uint64) {
-	f.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term})
+	f.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term, Ready: true})
 	f.actor.Tell(&messages.LeadershipChanged{Leading: true, Term: term})
 	f.settle()
 }
