@@ -19,7 +19,7 @@ var meshSteps = []exchange{
 	{name: "defaults", request: "GET /v1/config/service-defaults/web", headers: noLevel,
 		want: `{"Kind":"service-defaults","Name":"web","Protocol":"http","TransparentProxy":{},"MeshGateway":{},"Expose":{}}`},
 	{name: "proxy_defaults", request: "GET /v1/config/proxy-defaults", headers: noLevel,
-		want: `[{"Kind":"proxy-defaults","Name":"global","Config":{},"TransparentProxy":{},"MeshGateway":{},"Expose":{},"AccessLogs":{}}]`},
+		want: `[{"Kind":"proxy-defaults","Name":"global","Config":null,"TransparentProxy":{},"MeshGateway":{},"Expose":{},"AccessLogs":{}}]`},
 	{name: "mesh", request: "GET /v1/config/mesh/mesh", want: `{"Kind":"mesh","TransparentProxy":{"MeshDestinationsOnly":false}}`, headers: noLevel},
 	{name: "put_intention", request: "PUT /v1/connect/intentions/exact?source=db&destination=web", body: `{"Action":"deny"}`, want: `true`},
 	{name: "intention", request: "GET /v1/connect/intentions/exact?source=db&destination=web", want: dbToWeb},

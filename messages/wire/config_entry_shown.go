@@ -20,9 +20,6 @@ func shown(e ConfigEntry) any {
 			Config map[string]any
 		}{*e, e.Config}
 		proxies.TransparentProxy, proxies.AccessLogs = orZero(e.TransparentProxy), orZero(e.AccessLogs)
-		if proxies.Config == nil {
-			proxies.Config = map[string]any{}
-		}
 		return &proxies
 	case *api.MeshConfigEntry:
 		return shownMesh(e)
