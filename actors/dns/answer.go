@@ -141,7 +141,7 @@ func (z *zone) complete(q *query, r *response) *response {
 		}
 	}
 	noAddress := (q.qtype == dns.TypeA || q.qtype == dns.TypeAAAA) && !q.deps.openChain && !hasAddress(r.answer)
-	if r.rcode == dns.RcodeSuccess && len(r.ns) == 0 && (len(r.answer) == 0 || noAddress) {
+	if r.rcode == dns.RcodeSuccess && len(r.ns) == 0 && !r.withoutSOA && (len(r.answer) == 0 || noAddress) {
 		r.ns = []dns.RR{z.soa(q)}
 	}
 	return r

@@ -28,8 +28,11 @@ func (z *zone) virtual(q *query, l lookup) *response {
 		address = q.view.VirtualIP(q.deps.watch, wire.PeeredServiceName{Peer: l.peer, ServiceName: wire.ServiceName{Name: l.name}})
 	}
 	addr, ok := parseAddr(address)
-	if !ok || q.qtype != dns.TypeA && q.qtype != dns.TypeANY {
-		return z.noData(q) // as if the name existed, as in Consul
+	if !ok {
+		return &response{withoutSOA: true} // as in Consul: no NXDOMAIN, and no time for which the answer is valid
+	}
+	if q.qtype != dns.TypeA && q.qtype != dns.TypeANY {
+		return z.noData(q)
 	}
 	return &response{answer: []dns.RR{addressRecord(q.name, addr, q.set.nodeTTL)}}
 }

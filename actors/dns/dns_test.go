@@ -157,7 +157,7 @@ func TestAnswers(t *testing.T) {
 
 		{"connect_without_mesh", "web.connect.consul A", "NXDOMAIN aa" + negativeSOA},
 		{"ingress_without_mesh", "web.ingress.consul A", "NXDOMAIN aa" + negativeSOA},
-		{"virtual_without_mesh", "web.virtual.consul A", "NOERROR aa" + negativeSOA},
+		{"virtual_without_mesh", "web.virtual.consul A", "NOERROR aa"},
 		{"prepared_query", "web.query.consul A", "NXDOMAIN aa" + negativeSOA},
 
 		{"ptr_of_a_node", "3.2.1.10.in-addr.arpa PTR", "NOERROR aa | 3.2.1.10.in-addr.arpa. 0 IN PTR ext.node.dc1.consul."},

@@ -31,6 +31,8 @@ type response struct {
 	extra   []dns.RR // further additional records
 	meta    []dns.RR // metadata and other records that no answer refers to
 
+	withoutSOA bool // the response has no SOA record, although it has no data
+
 	selectable bool // a client may get only some of the answers, in random order
 	limit      int  // with selectable: the maximum number of answers; 0: no limit
 
