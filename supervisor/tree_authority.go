@@ -25,6 +25,8 @@ func (b *builder) meshAuthority() actor.Producer {
 		View:        b.fsm.View,
 		Published:   &b.authority,
 		Datacenters: b.invoker.Datacenters,
+
+		ThroughGateways: b.cfg.Federation.ThroughGateways,
 		Invoke: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
 			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
 		},

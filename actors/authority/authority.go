@@ -55,6 +55,8 @@ type Config struct {
 	Published   *messages.Published[messages.AuthorityStatus] // required: the actor publishes it
 	Datacenters func() []string                               // required: those of the WAN pool
 
+	ThroughGateways bool // servers reach other datacenters through mesh gateways; default: directly
+
 	// Invoke has another datacenter execute a method, with the replication token. It is called on goroutines and may block. Required.
 	Invoke func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error
 }
@@ -261,5 +263,5 @@ func (a *authorityActor) logFailure(l *leadership, err error) {
 		return
 	}
 	l.logged = causeOf(err)
-	a.log.Warn(failureLine(endpoint.Authority(a.cfg.View()), err), zap.Error(err))
+	a.log.Warn(failureLine(endpoint.Authority(a.cfg.View()), err, a.cfg.ThroughGateways), zap.Error(err))
 }

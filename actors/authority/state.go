@@ -72,12 +72,14 @@ func causeOf(err error) string {
 }
 
 // failureLine says what a failure means for services, and what to do about it.
-func failureLine(ca *connectca.State, err error) string {
+func failureLine(ca *connectca.State, err error, throughGateways bool) string {
 	line := "the mesh has no certificate authority yet, so services get no certificates; retrying"
 	if signer := ca.Signer(); signer != nil {
 		line = fmt.Sprintf("the certificate authority of the mesh cannot be kept current; its certificate is valid until %s; retrying", signer.NotAfter.UTC().Format(time.DateTime+" MST"))
 	}
 	switch text := err.Error(); { // that of another server has no type
+	case errors.Is(err, wire.ErrNoDCPath) && throughGateways:
+		return line + ". Check that primary_gateways names mesh gateways of the primary datacenter, and that they run"
 	case errors.Is(err, wire.ErrNoDCPath):
 		return line + ". Join the primary datacenter with `consul join -wan ADDRESS` or retry_join_wan"
 	case strings.Contains(text, wire.ErrPermissionDenied.Error()) || strings.Contains(text, wire.ErrACLNotFound.Error()):
