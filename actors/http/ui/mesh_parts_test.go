@@ -48,7 +48,7 @@ func meshParts(name string) map[string]any {
 		"/v1/internal/federation-states": raw(`[{"Datacenter": "dc1"}, {"Datacenter": "dc2", "MeshGateways": [{"Node": {}, "Service": {"Address": "198.51.100.1", "Port": 443}}]}]`),
 
 		"/v1/peerings": raw(`[{"Name": "east", "State": "ACTIVE", "StreamStatus": {"ImportedServices": ["gone"], "ExportedServices": ["db"]}},
-			{"Name": "west", "State": "FAILING", "Explanation": {"Reason": NAME, "Remedy": "Open the port."}}]`),
+			{"Name": "west", "State": "FAILING", "Explanation": {"Reason": NAME, "Remedy": "Open the port. Run \u0060consul peering read\u0060."}}]`),
 		"/v1/config/exported-services/default": raw(`{"Name": "default", "ModifyIndex": 7, "Services": [
 			{"Name": NAME, "Consumers": [{"Peer": "east"}, {"Peer": "west"}]}, {"Name": "db", "Consumers": [{"Peer": "east"}]}]}`),
 		"/v1/peering/token": map[string]string{"PeeringToken": "t0ken"}, "/v1/peering/establish": struct{}{}, "/v1/peering/east": struct{}{},
@@ -249,7 +249,7 @@ func TestPeeringToken(t *testing.T) {
 // TestMeshOnOverview: refusals, peerings and certificates are on the first page, too.
 func TestMeshOnOverview(t *testing.T) {
 	text := get(handler(withMesh(agents("web"), "web")), "/ui/dc1/overview").Body.String()
-	shows(t, text, "overview", `Envoy web-proxy refuses its configuration|cluster-1: web|Peering west is not active|cannot renew 1 certificate`)
+	shows(t, text, "overview", `Envoy web-proxy refuses its configuration|cluster-1: web|Peering west is not active|Run <code>consul peering read</code>.|cannot renew 1 certificate`)
 }
 
 // TestManyIntentions: with too many services the list is the default. The table then has those that matter most, and a search brings it back.

@@ -50,7 +50,7 @@ var meshTests = map[string]string{
 	"services/NAME/topology": `aria-current="page">Connections|down</span><b><a href="/ui/dc1/services/db/instances|0 of 2 instances healthy; called by|denied|as bill, but|intentions/%2A/pay">* → pay|source=web&amp;destination=pay&amp;action=allow">Allow…` +
 		`|Envoy web-proxy refuses|Called by|gate</a>|allowed by the default policy|This service|3 of 4|Calls|3 of 3|denied|0 of 2|old</a>|some requests|through|out</a>|far</b> <small>in dc2`,
 	"services/pay/topology": `Called by|denied|bill</a>|+ 2 that you may not see|It calls nothing`,
-	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy refuses its configuration|cluster-1: web|Envoy far-proxy on elm refuses|Peering west is not active: lost|web <small>Open the port.|cannot renew 1 certificate` +
+	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy refuses its configuration|cluster-1: web|Envoy far-proxy on elm refuses|Peering west is not active: lost|web <small>Open the port. Run <code>consul peering read</code>.|cannot renew 1 certificate` +
 		`|<g class="down">|<g class="deny">|Entry|?service=gate"|1 step in|?service=web"|2 steps in|is-critical|?service=db"|behind out|<b>far</b> <small>in dc2|Also in the mesh|<b>out</b>`,
 	"mesh?service=db":         `<h2>db</h2>|called by 1, calls 0|down</span>|faint" data-key="gate |chosen" data-key="db "><a href="/ui/dc1/services/db/topology"`,
 	"mesh?filter=GAT&to=NAME": `<h2>gate</h2>|?service=web`,
@@ -68,6 +68,7 @@ var meshTests = map[string]string{
 	"config":                                    `<td>service-defaults|service-defaults/web">web</a>|protocol, limits`,
 	"peers":                                     `Add a peer|lost</span>|>west</a>|>web</td>|never|active</span>|>east</a>|1 service|1 service`,
 	"peers/east":                                `active</span>|We get|gone|no instance|web|1 of 2|They get|>db</a>|no instance|>web</a>|1 of 2|stop?service=web|Export a service`,
+	"peers/west":                                `web Open the port. Run <code>consul peering read</code>.`,
 	"peers/west/stop?service=NAME":              `Stop exporting web to west?|name="stop" value="web"`,
 	"config?filter=service-defaults":            `service-defaults/web">web</a>`,
 	"config?kind=service-defaults":              `aria-current="true">service-defaults <b>1</b>|service-defaults/web">web</a>`,

@@ -126,9 +126,27 @@ var functions = template.FuncMap{
 	"rows": func(text string) int { return min(strings.Count(text, "\n")+1, 18) },
 	"rest": func(some []kvRow, all int) int { return all - len(some) },
 	"last": func(name string) string { _, last := splitKey(name); return last },
-	"gist": gist, "word": word, "endpoint": endpoint, "kind": kindWord,
+	"gist": gist, "word": word, "endpoint": endpoint, "kind": kindWord, "prose": prose,
 	"since": func(t time.Time) string { return lasted(time.Since(t)) },
 	"tally": func(checks wire.HealthChecks) tally { return tallyOf(checks) },
+}
+
+// phrase is a part of a text of the agent.
+type phrase struct {
+	Text string
+	Code bool
+}
+
+// prose splits a text of the agent, which has commands between backticks. A backtick without a partner stays.
+func prose(text string) (all []phrase) {
+	for {
+		before, rest, _ := strings.Cut(text, "`")
+		code, after, closed := strings.Cut(rest, "`")
+		if !closed {
+			return append(all, phrase{Text: text})
+		}
+		all, text = append(all, phrase{Text: before}, phrase{Text: code, Code: true}), after
+	}
 }
 
 // count returns a number with its noun: "1 node", "1,200 nodes".
