@@ -27,7 +27,7 @@ type CertificatesLoaded struct {
 // agent has one for each service, and for each set of names. It issues another one before that
 // expires, and after the root certificate was replaced.
 //
-// From:  http, mesh
+// From:  http, mesh, certs
 // To:    certs
 // Reply: Leaf
 type GetLeaf struct {
@@ -44,6 +44,17 @@ type GetLeaf struct {
 	// certificate until Wait ends. 0: the answer does not wait.
 	Seen uint64
 	Wait context.Context // required with Seen
+}
+
+// PrepareLeaf says that a proxy is about to ask for the certificate of a service. The actor has the first one issued
+// in advance, unless it is busy with many others. It renews no certificate for this message.
+//
+// From:  local
+// To:    certs
+// Reply: none
+type PrepareLeaf struct {
+	Service, Datacenter string
+	Token               string // as in GetLeaf
 }
 
 // Leaf is the answer to GetLeaf.

@@ -5,7 +5,7 @@
 //	serverrpc, http ──Incoming, HTTPS, AuthorizeServer──▶ Keychain ◀──Outgoing── clients of port 8300
 //	health ──Checks──▶ Keychain
 //	http ──GetLeaf──▶ certs ──IssueLeaf────▶ the leader
-//	                        ──FollowRoots──▶ the catalog
+//	local ──PrepareLeaf──▶  ──FollowRoots──▶ the catalog
 //	                        ──Sign──▶ a server
 //
 // From the files, the actor creates an immutable set of crypto/tls configurations. Each
@@ -112,6 +112,8 @@ type certsActor struct {
 	cancel  context.CancelFunc
 	waiting map[string]*meshWaiters // requests for certificates of services, by datacenter
 
+	toPrepare []*messages.PrepareLeaf // the certificate of the first one is being issued
+
 	stopAuto     func() // stops the wait for the next request for the certificate of this agent; nil: there was none
 	autoFailures int    // consecutive ones
 }
@@ -149,6 +151,10 @@ func (a *certsActor) Receive(ctx actor.Context) {
 		a.apply(ctx, msg)
 	case *messages.GetLeaf:
 		a.getLeaf(ctx, msg)
+	case *messages.PrepareLeaf:
+		a.prepareLeaf(ctx, msg)
+	case *leafPrepared:
+		a.leafPrepared(ctx, msg)
 	case *messages.ListLeaves:
 		msg.Answer(a.loads.leaves.list(a.awaited, time.Now()))
 	case *issued:

@@ -191,3 +191,24 @@ func TestFailedRenewal(t *testing.T) {
 		m.want("when the actor has stopped", last, "web4", false)
 	})
 }
+
+// TestPrepareLeaf checks that the first certificate of a service is issued in advance, and no other one.
+func TestPrepareLeaf(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMesh(t)
+		prepare := func(service string) []string {
+			m.actor.Tell(&messages.PrepareLeaf{Service: service, Datacenter: "dc1", Token: "of " + service})
+			return m.requests()
+		}
+		m.broken.Store(true)
+		prepare("db")
+		m.broken.Store(false)
+		prepare("web")
+		m.want("the first request", m.get("web", "proxy", 0, 0), "web2", false)
+
+		time.Sleep(200 * time.Hour)
+		if got, want := prepare("web"), []string{"of db", "of web"}; !slices.Equal(got, want) || m.following != 0 {
+			t.Errorf("certificates were requested with %q, want %q; the roots are followed %d times", got, want, m.following)
+		}
+	})
+}
