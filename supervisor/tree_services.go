@@ -33,6 +33,7 @@ func (b *builder) localState() actor.Producer {
 		DataDir:            b.cfg.DataDir,
 		View:               &b.local,
 		Health:             b.address(health.Name),
+		Certs:              b.address(certs.Name),
 		Read: func(ctx context.Context) (*wire.NodeServices, wire.HealthChecks, error) {
 			return local.ReadNode(ctx, b.access(local.Name), n.Datacenter, n.Name)
 		},

@@ -15,8 +15,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Config entries add settings to the registration of a proxy or a gateway. The agent shows them with its own proxies, and does not
-// write them to the catalog: there, one entry would change thousands of rows.
+// Config entries add settings to the registration of a proxy or a gateway. The agent follows them, shows them with its own proxies,
+// and writes them to the catalog (state_central.go).
 
 // FollowCentral implements Config.FollowCentral with the state of the datacenter.
 func FollowCentral(ctx context.Context, f *follow.Follower, token string, args *wire.ServiceConfigRequest, deliver func(*wire.ServiceConfigResponse, error)) {
@@ -34,6 +34,7 @@ type centralWatch struct {
 	args   *wire.ServiceConfigRequest
 	cancel context.CancelFunc
 	known  bool // there was an answer, or an error that says why there is none
+	holds  bool // the service is new, and its first write to the catalog waits until known
 }
 
 // The contents of a selfMessage.
@@ -54,7 +55,7 @@ func (a *localActor) followCentral(ctx actor.Context, id string) {
 		return
 	}
 	if svc == nil || svc.def.Kind == wire.ServiceKindTypical {
-		a.endCentral(w)
+		a.endCentral(ctx, w)
 		a.state.setCentral(id, nil)
 		return
 	}
@@ -63,23 +64,38 @@ func (a *localActor) followCentral(ctx actor.Context, id string) {
 	if w != nil && w.token == next.token && reflect.DeepEqual(w.args, next.args) {
 		return
 	}
-	a.endCentral(w) // until there is another answer, the last one stays in force
+	a.endCentral(ctx, w) // until there is another answer, the last one stays in force
 	var until context.Context
 	until, next.cancel = context.WithCancel(a.ctx)
 	a.central[id] = next
 	a.centralOpen++
+	a.state.unresolved[id] = true
 	send := a.selfSender(ctx)
 	a.cfg.FollowCentral(until, next.token, next.args, func(config *wire.ServiceConfigResponse, err error) { send(&centralChanged{next, config, err}) })
 }
 
 // endCentral ends a watch, which may be nil.
-func (a *localActor) endCentral(w *centralWatch) {
+func (a *localActor) endCentral(ctx actor.Context, w *centralWatch) {
 	if w == nil {
 		return
 	}
 	w.cancel()
 	delete(a.central, w.id)
-	a.centralKnown(w)
+	delete(a.state.unresolved, w.id)
+	a.centralKnown(ctx, w)
+}
+
+// isHeld reports whether a service or a check stays out of the catalog until config entries are known. A new proxy is then written once.
+func (a *localActor) isHeld(k recordKey) bool {
+	id := k.id
+	if k.kind == kindCheck {
+		c := a.state.checks[id]
+		if c == nil {
+			return false
+		}
+		id = c.def.ServiceID
+	}
+	return a.central[id] != nil && a.central[id].holds
 }
 
 // centralChanged takes over what config entries add to a service now.
@@ -88,38 +104,49 @@ func (a *localActor) centralChanged(ctx actor.Context, msg *centralChanged) {
 	if a.central[w.id] != w {
 		return
 	}
-	if msg.err != nil {
-		report := a.log.Debug
-		if permissionDenied(msg.err) {
-			report = a.log.Warn
-		}
-		report("cannot read what config entries say about a proxy", zap.String("service", w.id), zap.Error(msg.err),
-			zap.String("remedy", `its token needs service:read for "`+w.args.Name+`"`))
-	} else {
-		a.state.setCentral(w.id, msg.config)
-		a.state.followExposure(w.id)
+	differs := false
+	switch {
+	case msg.err == nil:
+		differs = a.state.resolve(w.id, msg.config)
 		if !a.publishDue {
 			a.publishDue = true
 			a.selfSender(ctx)(&publishLater{})
 		}
+	case permissionDenied(msg.err):
+		differs = a.state.resolve(w.id, a.state.central[w.id])
+		a.log.Warn(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err), zap.String("remedy", `its token needs service:read for "`+w.args.Name+`"`))
+	default:
+		a.log.Debug(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err))
 	}
-	a.centralKnown(w)
+	if differs && !w.holds {
+		a.sync(ctx)
+	}
+	a.centralKnown(ctx, w)
 }
 
+const cannotReadCentral = "cannot read what config entries say about a proxy"
+
 // centralKnown notes that there is an answer about a service. With the last one that was open, the view is complete.
-func (a *localActor) centralKnown(w *centralWatch) {
+func (a *localActor) centralKnown(ctx actor.Context, w *centralWatch) {
 	if w.known {
 		return
 	}
 	w.known = true
+	if w.holds {
+		w.holds = false
+		a.syncChanges(ctx, recordKey{kindService, w.id})
+	}
 	if a.centralOpen--; a.centralOpen == 0 && len(a.centralWaiters) > 0 {
 		a.publish()
-		a.answerSynced(a.centralWaiters)
+		waiters := a.centralWaiters
 		a.centralWaiters = nil
+		for _, waiter := range waiters {
+			a.awaitSync(waiter)
+		}
 	}
 }
 
-// answerSynced answers requests whose registrations are in the catalog, once the view also has what config entries add to them.
+// answerSynced answers requests that have waited for a sync. While config entries are not known, the requests wait for them.
 func (a *localActor) answerSynced(waiters []*messages.AwaitSync) {
 	if a.centralOpen > 0 {
 		a.centralWaiters = append(a.centralWaiters, waiters...)

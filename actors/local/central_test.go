@@ -2,11 +2,15 @@ package local
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -56,8 +60,8 @@ func TestCentralConfig(t *testing.T) {
 		inCatalog := send(s, &messages.AwaitSync{})
 		synctest.Wait()
 		shows("before the first answer", "")
-		if s.service("side") == nil || len(inCatalog) > 0 {
-			t.Error("the proxy must be in the catalog, and its requester must wait for the config entries")
+		if s.service("side") != nil || len(inCatalog) > 0 {
+			t.Error("the write of a new proxy, and its requester, must wait for the config entries")
 		}
 		if len(central.asked) != 1 || central.asked[0].Name != "web" || central.tokens[0] != "secret" {
 			t.Fatalf("asked %+v with %q, want once, for web, with the token of the registration", central.asked, central.tokens)
@@ -68,8 +72,8 @@ func TestCentralConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 		shows("after the first answer", "http")
-		if config := s.service("side").Proxy.Config; len(config) != 1 {
-			t.Errorf("the catalog has %v, want the registration as it is", config)
+		if config := s.service("side").Proxy.Config; config["protocol"] != "http" || config["own"] != "registered" {
+			t.Errorf("the catalog has %v, want what the view has", config)
 		}
 
 		before := s.view.Load()
@@ -102,6 +106,77 @@ func TestCentralConfig(t *testing.T) {
 		must(t, s, &messages.DeregisterService{ID: "side"})
 		if v := s.view.Load(); v.Service("side") != nil || len(v.Central) != 0 || central.ctx.Err() == nil {
 			t.Errorf("after the deregistration there are %v, and the watch has ended with %v", v.Central, central.ctx.Err())
+		}
+	})
+}
+
+// TestCentralConfigInCatalog checks that the catalog gets what config entries add to a proxy, with no more writes than that needs.
+func TestCentralConfigInCatalog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		central, dir := new(centralConfig), t.TempDir()
+		options := func(c *Config) { c.FollowCentral, c.DataDir = central.follow, dir }
+		entries := func(name string) *wire.ServiceConfigResponse {
+			config := protocol(name)
+			config.Mode, config.EnvoyExtensions = api.ProxyModeTransparent, []api.EnvoyExtension{{Name: "builtin/lua", Arguments: map[string]any{"Script": "x"}}}
+			for _, upstream := range []string{"db", wire.WildcardName} {
+				config.UpstreamConfigs = append(config.UpstreamConfigs, wire.UpstreamSettings{
+					Upstream: wire.PeeredServiceName{ServiceName: wire.ServiceName{Name: upstream}},
+					Config:   map[string]any{"limits": &api.UpstreamLimits{MaxPendingRequests: new(7)}, "passive_health_check": &api.PassiveHealthCheck{Interval: time.Second}},
+				})
+			}
+			return config
+		}
+		s := newStage(t, options)
+		s.want(t, "at the start", "node")
+		must(t, s, sidecar("db"))
+		central.deliver(entries("http"), nil)
+		s.want(t, "for a new proxy", "side")
+		central.deliver(entries("http"), nil)
+		s.local.Tell(&messages.StateRestored{})
+		s.want(t, "without a change")
+		central.deliver(entries("grpc"), nil)
+		s.want(t, "after a change of an entry", "side")
+		if p := s.service("side").Proxy; p.Config["protocol"] != "grpc" || p.MeshGateway.Mode != "remote" || len(p.Upstreams) != 2 {
+			t.Errorf("the catalog has %+v", p)
+		}
+
+		restart := func() {
+			s.stop()
+			s = newStageOn(t, s.catalog, options)
+			central.deliver(nil, wire.ErrNoServers)
+			s.want(t, "after a restart of the agent")
+		}
+		restart()
+		central.deliver(entries("grpc"), nil)
+		s.want(t, "when the entries are known again")
+		restart()
+		central.deliver(nil, wire.ErrPermissionDenied)
+		s.want(t, "when the entries cannot be read", "side")
+		if p := s.service("side").Proxy; len(p.Config) != 1 {
+			t.Errorf("the catalog has %+v, want the registration", p)
+		}
+	})
+}
+
+func TestLeafIsPrepared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got []messages.PrepareLeaf
+		s := newStage(t, func(c *Config) {
+			sys := actortest.System(t)
+			c.Certs = actortest.NewProbeFunc(t, sys, "certs", func(ctx actor.Context) bool {
+				msg, ok := ctx.Message().(*messages.PrepareLeaf)
+				if ok {
+					got = append(got, *msg)
+				}
+				return ok
+			}).Address(sys)
+		})
+		must(t, s, web("plain"))
+		must(t, s, sidecar())
+		must(t, s, &messages.DeregisterService{ID: "side"})
+		synctest.Wait()
+		if want := []messages.PrepareLeaf{{Service: "web", Datacenter: "dc1", Token: "secret"}}; !slices.Equal(got, want) {
+			t.Errorf("the certs actor got %+v, want %+v", got, want)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // A change is a request that changes registrations, in three steps. First it is turned
@@ -64,9 +65,15 @@ func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 	changed, known := a.state.changes(records)
 	checksChanged := a.state.apply(records)
 	for _, r := range records {
-		if r.kind == kindService {
-			a.followCentral(ctx, r.id)
+		if r.kind != kindService {
+			continue
 		}
+		isNew := a.central[r.id] == nil
+		a.followCentral(ctx, r.id)
+		if w := a.central[r.id]; w != nil && isNew {
+			w.holds = known
+		}
+		a.prepareLeaf(r)
 	}
 	a.publish()
 	a.logOddNames(records)
@@ -77,6 +84,13 @@ func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 		a.syncChanges(ctx, changed...)
 	} else {
 		a.sync(ctx)
+	}
+}
+
+// prepareLeaf has the certificate for a sidecar proxy issued before the proxy asks for it.
+func (a *localActor) prepareLeaf(r record) {
+	if r.service != nil && r.service.Kind == wire.ServiceKindConnectProxy {
+		a.cfg.Certs.Tell(&messages.PrepareLeaf{Service: r.service.Proxy.DestinationServiceName, Datacenter: a.state.node.Datacenter, Token: r.token})
 	}
 }
 

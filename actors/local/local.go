@@ -4,7 +4,7 @@
 //	http, health ──RegisterService, SetCheckStatus──▶ local ──register, deregister──▶ the catalog
 //	raft, replica ─NewLeader, StateRestored───────▶        ◀──services and checks of this node──
 //	leave        ──Withdraw───────────────────────▶        ──ChecksChanged──▶ health
-//	event        ──ReadOrders─────────────────────▶
+//	event        ──ReadOrders─────────────────────▶        ──PrepareLeaf────▶ certs
 //
 // The agent is authoritative for its own node, the catalog for the cluster. The actor
 // compares the two when a registration changes, when a new leader is known, when a
@@ -67,6 +67,7 @@ type Config struct {
 
 	View   *messages.Published[messages.LocalView] // required: the actor publishes its registrations here
 	Health ask.Address                             // receives ChecksChanged; default: no receiver
+	Certs  ask.Address                             // receives PrepareLeaf; default: no receiver
 
 	// Members returns the number of agents in the cluster. In large clusters, an agent
 	// compares less often. nil: the cluster is small.
@@ -141,7 +142,7 @@ type localActor struct {
 
 	central        map[string]*centralWatch // by service ID
 	centralOpen    int                      // watches without an answer
-	centralWaiters []*messages.AwaitSync    // wait for these answers; the catalog has what they have registered
+	centralWaiters []*messages.AwaitSync    // wait for these answers, and then for the writes that follow
 	publishDue     bool                     // a publishLater is in the mailbox
 
 	syncing     bool

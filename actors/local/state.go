@@ -28,6 +28,9 @@ type state struct {
 	// here but may still be in the catalog.
 	deregisteredTokens map[recordKey]string
 
+	// unresolved has the IDs of the proxies about which no server has said yet what config entries add.
+	unresolved map[string]bool
+
 	refusals refusals // of the last sync
 	exposed  exposures
 }
@@ -74,7 +77,10 @@ func (c *check) held(at time.Time) bool {
 }
 
 func newState(node *wire.Node, server bool, r rules) *state {
-	return &state{registry: newRegistry(), node: node, server: server, rules: r, deregisteredTokens: map[recordKey]string{}, exposed: newExposures()}
+	return &state{
+		registry: newRegistry(), node: node, server: server, rules: r,
+		deregisteredTokens: map[recordKey]string{}, unresolved: map[string]bool{}, exposed: newExposures(),
+	}
 }
 
 // registerService returns the records of a service with its checks and its sidecar

@@ -173,8 +173,8 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 	}
 	withService := map[string]bool{} // checks that are written with their service
 	for _, id := range slices.Sorted(maps.Keys(s.services)) {
-		svc, theirs := s.services[id], has.services[id]
-		if theirs != nil && serviceInSync(svc.def, theirs) {
+		svc := s.services[id]
+		if s.inCatalog(svc, has.services[id]) {
 			continue
 		}
 		w := s.serviceWrite(svc)
@@ -220,7 +220,7 @@ func (s *state) deregistration(key recordKey, r wire.DeregisterRequest) *write {
 // serviceWrite returns the write that registers a service together with its checks.
 // Checks with a token of their own are registered after it.
 func (s *state) serviceWrite(svc *service) *write {
-	r, def := s.registration(svc.token), *svc.def
+	r, def := s.registration(svc.token), *s.forCatalog(svc)
 	r.Service = &def // a copy: the endpoints fill in missing fields
 	w := &write{subject: recordKey{kindService, def.ID}.String(), register: r, service: svc}
 	for _, c := range s.checksOf(def.ID) {

@@ -58,7 +58,9 @@ func (a *localActor) syncChanges(ctx actor.Context, changed ...recordKey) {
 		a.due = map[recordKey]bool{}
 	}
 	for _, k := range changed {
-		a.due[k] = true
+		if !a.isHeld(k) {
+			a.due[k] = true
+		}
 	}
 	a.writeChanges(ctx)
 }

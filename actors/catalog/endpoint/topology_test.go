@@ -28,6 +28,7 @@ func linkedStore(t *testing.T) *state.Store {
 			proxy := wire.ConnectProxyConfig{DestinationServiceName: name, DestinationServiceID: name}
 			if name == "b" {
 				proxy.Mode = "transparent"
+				proxy.Upstreams = []wire.Upstream{{DestinationName: "*", CentrallyConfigured: true}, {DestinationName: "d", CentrallyConfigured: true}}
 			}
 			for _, upstream := range upstreams {
 				proxy.Upstreams = append(proxy.Upstreams, wire.Upstream{DestinationName: upstream})

@@ -114,6 +114,9 @@ func (m *mapper) addProxy(n *wire.CheckServiceNode, status string) {
 	}
 	for i := range proxy.Upstreams {
 		u := &proxy.Upstreams[i]
+		if u.CentrallyConfigured { // a copy of what addDefaults reads, or the settings for all upstreams
+			continue
+		}
 		m.connect(s, wire.MeshCall{To: u.DestinationName, Datacenter: u.Datacenter, Peer: u.DestinationPeer, Query: u.DestinationType == "prepared_query", Port: u.LocalBindPort})
 	}
 }

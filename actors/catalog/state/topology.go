@@ -91,11 +91,11 @@ func (q *Queries) DownstreamsOf(name, datacenter string) (names []string) {
 	return names
 }
 
-// localUpstreams yields the upstreams of a proxy that are services of this cluster.
+// localUpstreams yields the registered upstreams of a proxy that are services of this cluster.
 func localUpstreams(s *wire.NodeService) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		for _, u := range s.Proxy.Upstreams {
-			if u.DestinationType != "prepared_query" && u.DestinationPeer == "" && !yield(u.DestinationName) {
+			if u.DestinationType != "prepared_query" && u.DestinationPeer == "" && !u.CentrallyConfigured && !yield(u.DestinationName) {
 				return
 			}
 		}
