@@ -128,14 +128,19 @@ func TestCentralConfigInCatalog(t *testing.T) {
 		}
 		s := newStage(t, options)
 		s.want(t, "at the start", "node")
-		must(t, s, sidecar("db"))
+		proxy := sidecar("db")
+		proxy.Checks = []messages.CheckDefinition{{
+			Check: &wire.HealthCheck{CheckID: "up", Name: "up", Type: "tcp"}, Run: &wire.CheckType{TCP: "127.0.0.1:21000", Interval: time.Second},
+		}}
+		must(t, s, proxy)
+		must(t, s, result("up", wire.HealthPassing, ""))
 		central.deliver(entries("http"), nil)
-		s.want(t, "for a new proxy", "side")
+		s.want(t, "for a new proxy", "side+up")
 		central.deliver(entries("http"), nil)
 		s.local.Tell(&messages.StateRestored{})
 		s.want(t, "without a change")
 		central.deliver(entries("grpc"), nil)
-		s.want(t, "after a change of an entry", "side")
+		s.want(t, "after a change of an entry", "side+up")
 		if p := s.service("side").Proxy; p.Config["protocol"] != "grpc" || p.MeshGateway.Mode != "remote" || len(p.Upstreams) != 2 {
 			t.Errorf("the catalog has %+v", p)
 		}
@@ -150,8 +155,11 @@ func TestCentralConfigInCatalog(t *testing.T) {
 		central.deliver(entries("grpc"), nil)
 		s.want(t, "when the entries are known again")
 		restart()
+		central.deliver(entries("http"), nil)
+		s.want(t, "when an entry has changed meanwhile, and the check has no result yet", "side")
+		restart()
 		central.deliver(nil, wire.ErrPermissionDenied)
-		s.want(t, "when the entries cannot be read", "side")
+		s.want(t, "when the entries cannot be read", "side+up")
 		if p := s.service("side").Proxy; len(p.Config) != 1 {
 			t.Errorf("the catalog has %+v, want the registration", p)
 		}

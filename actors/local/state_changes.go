@@ -52,7 +52,7 @@ func (s *state) planChanges(due map[recordKey]bool, at time.Time) syncPlan {
 	}
 	for _, k := range keys {
 		if svc := s.services[k.id]; k.kind == kindService && svc != nil {
-			p.others = append(p.others, s.serviceWrite(svc))
+			p.others = append(p.others, s.serviceWrite(svc, s.checksOf(k.id)))
 		}
 		if c := s.checks[k.id]; k.kind == kindCheck && c != nil && !c.held(at) && !due[recordKey{kindService, c.def.ServiceID}] {
 			p.others = append(p.others, s.checkWrite(c))

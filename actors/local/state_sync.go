@@ -177,11 +177,14 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 		if s.inCatalog(svc, has.services[id]) {
 			continue
 		}
-		w := s.serviceWrite(svc)
-		for _, c := range s.checksOf(id) {
+		checks := s.checksOf(id)
+		if s.central[id] != nil { // an entry may have changed while the agent was down; the proxy keeps its status all the same
+			checks = slices.DeleteFunc(checks, func(c *check) bool { return c.held(at) && theirChecks[c.def.CheckID] != nil })
+		}
+		for _, c := range checks {
 			withService[c.def.CheckID] = true
 		}
-		p.others = append(p.others, w)
+		p.others = append(p.others, s.serviceWrite(svc, checks))
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.checks)) {
 		c := s.checks[id]
@@ -217,13 +220,13 @@ func (s *state) deregistration(key recordKey, r wire.DeregisterRequest) *write {
 	return &write{subject: key.String(), deregister: &r}
 }
 
-// serviceWrite returns the write that registers a service together with its checks.
+// serviceWrite returns the write that registers a service together with checks of it.
 // Checks with a token of their own are registered after it.
-func (s *state) serviceWrite(svc *service) *write {
+func (s *state) serviceWrite(svc *service, checks []*check) *write {
 	r, def := s.registration(svc.token), *s.forCatalog(svc)
 	r.Service = &def // a copy: the endpoints fill in missing fields
 	w := &write{subject: recordKey{kindService, def.ID}.String(), register: r, service: svc}
-	for _, c := range s.checksOf(def.ID) {
+	for _, c := range checks {
 		if c.token != svc.token {
 			w.followUps = append(w.followUps, s.checkWrite(c))
 			continue
