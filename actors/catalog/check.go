@@ -1,8 +1,8 @@
 package catalog
 
 import (
-	"crypto/sha256"
 	"fmt"
+	"hash/maphash"
 	"io"
 )
 
@@ -14,18 +14,18 @@ import (
 // failed restore. The function restore then does the same as Restore, but only compares the
 // content with what was checked. If it differs, restore returns false and changes nothing.
 func (f *FSM) CheckSnapshot(r io.Reader) (restore func(io.Reader) (bool, error), err error) {
-	digest := sha256.New()
-	store, result, err := readState(io.TeeReader(r, digest))
+	var digest maphash.Hash // its seed is random and secret, so other content cannot be made to match
+	store, result, err := readState(io.TeeReader(r, &digest))
 	if err != nil {
 		return nil, fmt.Errorf("read the state from a snapshot: %w", err)
 	}
-	checked := [sha256.Size]byte(digest.Sum(nil))
+	checked := digest.Sum64()
 	return func(r io.Reader) (bool, error) {
-		digest := sha256.New()
-		if _, err := io.Copy(digest, r); err != nil {
+		digest.Reset()
+		if _, err := io.Copy(&digest, r); err != nil {
 			return false, fmt.Errorf("read the state from a snapshot: %w", err)
 		}
-		if [sha256.Size]byte(digest.Sum(nil)) != checked {
+		if digest.Sum64() != checked {
 			return false, nil
 		}
 		f.replaceState(store, result)

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -23,10 +22,20 @@ const batchSize = 128 << 10
 // batch has some of the records.
 type batch struct {
 	raw     []byte
-	count   int           // of the records in raw
 	err     error         // why there are no more records after these; io.EOF: the snapshot ends
-	decoded chan struct{} // closed when records is complete
-	records []record
+	decoded chan struct{} // closed when the records are decoded
+	records []record      // their values are parts of raw
+}
+
+// freeBatches has batches that are not in use. A snapshot is as large as the state, and would all be garbage without them.
+var freeBatches = sync.Pool{New: func() any { return new(batch) }}
+
+// release is called when the records are in the state.
+func (b *batch) release() {
+	clear(b.records)
+	if cap(b.raw) <= 2*batchSize {
+		freeBatches.Put(b)
+	}
 }
 
 // record is a record that can be added to the state.
@@ -47,15 +56,17 @@ func decodeBatches(r io.Reader, to *state.Restorer) (batches <-chan *batch, stop
 		defer close(all)
 		s := recordSplitter{r: r}
 		for {
-			b := &batch{decoded: make(chan struct{})}
-			b.raw, b.count, b.err = s.next()
+			b := freeBatches.Get().(*batch)
+			b.decoded = make(chan struct{})
+			err := s.next(b)
+			b.err = err
 			select {
 			case all <- b:
 			case <-stopped:
 				return
 			}
 			running.Go(func() { b.decode(to) })
-			if b.err != nil {
+			if err != nil {
 				return
 			}
 		}
@@ -68,64 +79,59 @@ func decodeBatches(r io.Reader, to *state.Restorer) (batches <-chan *batch, stop
 
 func (b *batch) decode(to *state.Restorer) {
 	defer close(b.decoded)
-	b.records = make([]record, 0, b.count)
-	for rest := b.raw; len(rest) > 0; {
-		size, _ := wire.ValueSize(rest[1:])
-		b.records = append(b.records, decodeRecord(wire.MessageType(rest[0]), rest[1:1+size], to))
-		rest = rest[1+size:]
+	for i := range b.records {
+		b.records[i].decode(to)
 	}
 }
 
-func decodeRecord(t wire.MessageType, value []byte, to *state.Restorer) (r record) {
+func (r *record) decode(to *state.Restorer) {
 	defer func() {
 		if p := recover(); p != nil { // a bug in this program: invalid records return errors
 			r.err = fmt.Errorf("%v", p)
 		}
 	}()
-	r = record{Type: t, value: value}
-	decode := func(v any) error { return wire.Decode(value, MaxRecord, v) }
-	if t == wire.ChunkingStateType {
+	decode := func(v any) error { return wire.Decode(r.value, MaxRecord, v) }
+	if r.Type == wire.ChunkingStateType {
 		r.chunks = &chunkRecord{}
 		r.err = decode(r.chunks)
-		return r
+		return
 	}
-	r.add, r.err = to.Decode(t, decode)
-	return r
+	r.add, r.err = to.Decode(r.Type, decode)
 }
 
 // recordSplitter splits a snapshot into batches of whole records.
 type recordSplitter struct {
-	r   io.Reader
-	buf []byte // what it has read of the next batch
+	r    io.Reader
+	rest []byte // what it has read of the next batch
 }
 
-// next returns the next records and their number. The error says why there are no more after these; it is io.EOF
+// next fills a batch with the next records. The error says why there are no more after these; it is io.EOF
 // at the end of the snapshot.
-func (s *recordSplitter) next() (records []byte, count int, err error) {
+func (s *recordSplitter) next(b *batch) error {
+	b.raw, b.records = append(b.raw[:0], s.rest...), b.records[:0]
 	for size := batchSize; ; size *= 2 {
-		err := s.fill(size)
-		whole, count := wholeRecords(s.buf)
-		records, rest := s.buf[:whole], s.buf[whole:]
+		err := b.fill(s.r, size)
+		rest := b.split()
 		switch {
 		case errors.Is(err, io.EOF) && len(rest) > 0:
-			return records, count, io.ErrUnexpectedEOF
+			return io.ErrUnexpectedEOF
 		case err != nil:
-			return records, count, err
-		case whole > 0:
-			s.buf = bytes.Clone(rest)
-			return records, count, nil
+			return err
+		case len(b.records) > 0:
+			s.rest = append(s.rest[:0], rest...)
+			return nil
 		case size > MaxRecord:
-			return nil, 0, fmt.Errorf("%w: the limit is %d bytes", wire.ErrTooLarge, MaxRecord)
+			return fmt.Errorf("%w: the limit is %d bytes", wire.ErrTooLarge, MaxRecord)
 		}
 	}
 }
 
-// fill reads until the buffer has size bytes.
-func (s *recordSplitter) fill(size int) error {
-	s.buf = slices.Grow(s.buf, max(0, size-len(s.buf)))
-	for len(s.buf) < size {
-		n, err := s.r.Read(s.buf[len(s.buf):size])
-		s.buf = s.buf[:len(s.buf)+n]
+// fill reads until the batch has size bytes.
+func (b *batch) fill(r io.Reader, size int) error {
+	b.raw = slices.Grow(b.raw, max(0, size-len(b.raw)))
+	for len(b.raw) < size {
+		n, err := r.Read(b.raw[len(b.raw):size])
+		b.raw = b.raw[:len(b.raw)+n]
 		if err != nil {
 			return err
 		}
@@ -133,14 +139,15 @@ func (s *recordSplitter) fill(size int) error {
 	return nil
 }
 
-// wholeRecords returns the size and the number of the records that are complete in buf.
-func wholeRecords(buf []byte) (size, count int) {
-	for ; size < len(buf); count++ {
-		n, whole := wire.ValueSize(buf[size+1:])
+// split finds the records that are complete, and returns the bytes after them.
+func (b *batch) split() (rest []byte) {
+	for rest = b.raw; len(rest) > 0; {
+		size, whole := wire.ValueSize(rest[1:])
 		if !whole {
 			break
 		}
-		size += 1 + n
+		b.records = append(b.records, record{Type: wire.MessageType(rest[0]), value: rest[1 : 1+size]})
+		rest = rest[1+size:]
 	}
-	return size, count
+	return rest
 }

@@ -143,6 +143,7 @@ func readState(r io.Reader) (store *state.Store, result *restored, err error) {
 		if b.err != nil {
 			return nil, nil, fmt.Errorf("record %d: %w", result.Records, b.err)
 		}
+		b.release()
 	}
 	return nil, nil, io.ErrUnexpectedEOF
 }

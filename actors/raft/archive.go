@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"time"
 
@@ -183,15 +184,19 @@ func (n *node) saveArchive() (saved *messages.SnapshotSaved, err error) {
 			_ = file.Close()
 		}
 	}()
-	if err := archive.Write(file, meta, whileRunning{n.stream.ctx, source}); err != nil {
+	written, stored := crc32.NewIEEE(), crc32.NewIEEE()
+	if err := archive.Write(io.MultiWriter(file, written), meta, whileRunning{n.stream.ctx, source}); err != nil {
 		return nil, fmt.Errorf("archive the snapshot: %w", err)
 	}
 	size, err := file.Rewind()
 	if err != nil {
 		return nil, err
 	}
-	if _, err := archive.Verify(whileRunning{n.stream.ctx, file}, archive.Limits{}); err != nil {
+	if _, err := io.Copy(stored, whileRunning{n.stream.ctx, file}); err != nil {
 		return nil, fmt.Errorf("read back the archive: %w", err)
+	}
+	if stored.Sum32() != written.Sum32() {
+		return nil, fmt.Errorf("read back the archive: its file in %s differs from what was written; check the disk", n.dir)
 	}
 	if _, err := file.Rewind(); err != nil {
 		return nil, err

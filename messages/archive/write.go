@@ -3,7 +3,6 @@ package archive
 import (
 	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,7 +25,7 @@ func Write(w io.Writer, meta *raft.SnapshotMeta, state io.Reader) error {
 	}
 	description = append(description, '\n')
 
-	zip, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // half the CPU time, for a file that is 6 % larger
+	zip := newZipWriter(w)
 	sums := newSums()
 	t := &tarball{Writer: tar.NewWriter(zip), now: time.Now()}
 	if err := t.file(MetaFile, int64(len(description)), io.TeeReader(bytes.NewReader(description), sums.meta)); err != nil {
