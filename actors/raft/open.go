@@ -34,6 +34,7 @@ const (
 func open(cfg Config, notify func(any)) (n *node, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	n = newNode(cfg, notify)
+	defer n.closeChecked()
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("%v", reason)
@@ -187,8 +188,8 @@ func (n *node) checkSnapshots() error {
 			newest = meta.Index
 		}
 		n.preread(meta.ID, meta.Size)
-		if _, source, err := n.snapshots.Open(meta.ID); err == nil {
-			_ = source.Close()
+		if opened, source, err := n.snapshots.Open(meta.ID); err == nil {
+			n.snapshots = keepOpen(n.snapshots, opened, source)
 			base = meta.Index
 			n.journal.config.Store(meta.ConfigurationIndex)
 			break

@@ -62,8 +62,10 @@ func (n *node) restore(msg *archiveReceived) {
 	n.running.Go(func() {
 		n.fsm.checked.Store(&msg.received)
 		defer n.fsm.checked.Store(nil)
-		err := writeError(n.raft.Restore(msg.meta, archiveSource{whileRunning{n.stream.ctx, msg.state}, n}, 0))
+		state := n.readAhead(msg.state)
+		err := writeError(n.raft.Restore(msg.meta, archiveSource{whileRunning{n.stream.ctx, state}, n}, 0))
 		n.restores.end()
+		_ = state.Close()
 		_ = msg.file.Close()
 		if errors.Is(err, messages.ErrNotLeader) { // raft returns it before a restore, but also after it has restored the state here
 			err = messages.ErrLeadershipLost
@@ -76,6 +78,17 @@ func (n *node) restore(msg *archiveReceived) {
 		n.notify(&restoreDone{}) // first, so that the requester can send the next archive at once
 		msg.req.Settle(messages.SnapshotRestored{Index: msg.meta.Index}, err)
 	})
+}
+
+// readAhead unpacks the next part of an archive while the library stores the one before. The cluster accepts no writes
+// during that copy. The caller must close the result.
+func (n *node) readAhead(state io.Reader) io.ReadCloser {
+	r, w := io.Pipe()
+	n.running.Go(func() {
+		_, err := io.Copy(w, state)
+		w.CloseWithError(err)
+	})
+	return r
 }
 
 // archiveSource is the archive that the library copies. Its end begins the second part.
