@@ -72,11 +72,12 @@ func (tx *Tx) changed(topic Topic, name string) {
 }
 
 func (tx *Tx) changedAt(idx uint64, topic Topic, name string) {
-	next := lastChange{Topic: topic, Name: name, Index: idx}
-	if row := first[lastChange](tx.tx, tableLastChanges, byID, string(topic), name); row != nil {
-		next.Names, next.Index = row.Names, max(row.Index, idx)
+	switch row := first[lastChange](tx.tx, tableLastChanges, byID, string(topic), name); {
+	case row == nil:
+		insert(tx.tx, tableLastChanges, &lastChange{Topic: topic, Name: name, Index: idx})
+	case row.Index < idx:
+		insert(tx.tx, tableLastChanges, &lastChange{Topic: topic, Name: name, Index: idx, Names: row.Names})
 	}
-	insert(tx.tx, tableLastChanges, &next)
 }
 
 // LastChange returns the index of the last write that may have changed the answer about a name. Where this server does not

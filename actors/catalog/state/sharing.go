@@ -24,7 +24,7 @@ func shareList(list *[]string, other []string) {
 	}
 }
 
-func shareMap(m *map[string]string, other map[string]string) {
+func shareMap[V comparable](m *map[string]V, other map[string]V) {
 	if *m != nil && other != nil && maps.Equal(*m, other) {
 		*m = other
 	}
@@ -35,6 +35,7 @@ func (tx *Tx) shareNode(n *wire.Node) {
 	if like := first[wire.Node](tx.tx, tableNodes, byID+prefixOf); like != nil {
 		share(&n.Datacenter, like.Datacenter)
 		shareMap(&n.Meta, like.Meta)
+		shareMap(&n.TaggedAddresses, like.TaggedAddresses) // equal if they are empty
 	}
 }
 
@@ -48,6 +49,7 @@ func (tx *Tx) shareService(s *wire.NodeService) {
 	share(&s.Service, like.Service)
 	shareList(&s.Tags, like.Tags)
 	shareMap(&s.Meta, like.Meta)
+	shareMap(&s.TaggedAddresses, like.TaggedAddresses)
 	if s.Weights != nil && like.Weights != nil && *s.Weights == *like.Weights {
 		s.Weights = like.Weights
 	}

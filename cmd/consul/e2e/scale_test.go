@@ -159,17 +159,21 @@ func (s *scaled) awaitKey(key string) {
 // memories records the size of the heap after a collection, and the resident memory a while later.
 func (s *scaled) memories(when string) {
 	s.record("heap "+when+" (MiB)", s.heap())
+	s.record("heap "+when+" (million objects)", s.heapFigure("HeapObjects")/1e6)
 	<-time.After(*scaleCalm)
 	s.record("resident "+when+" (MiB)", s.memory())
 }
 
 // heap returns the size of the live heap in MiB.
-func (s *scaled) heap() float64 {
+func (s *scaled) heap() float64 { return s.heapFigure("HeapAlloc") / (1 << 20) }
+
+// heapFigure returns a field of the agent's runtime.MemStats after a collection.
+func (s *scaled) heapFigure(name string) float64 {
 	s.get("/debug/pprof/heap?gc=1")
 	var n float64
-	_, after, _ := strings.Cut(s.get("/debug/pprof/heap?gc=1&debug=1"), "# HeapAlloc = ")
+	_, after, _ := strings.Cut(s.get("/debug/pprof/heap?gc=1&debug=1"), "# "+name+" = ")
 	fmt.Sscan(after, &n) //nolint:errcheck // on an error, the result is 0
-	return n / (1 << 20)
+	return n
 }
 
 // requests records the CPU time of one request of each kind, from one client.
