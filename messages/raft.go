@@ -71,17 +71,7 @@ type RaftStatus struct {
 	// Unwritable returns why this server cannot write its log, such as a full disk. nil: it can.
 	Unwritable func() error
 
-	replaced chan struct{} // closed when PublishRaftStatus publishes a newer status
-}
-
-// PublishRaftStatus replaces the published status, and wakes the callers of AwaitReady.
-func PublishRaftStatus(at *Published[RaftStatus], next *RaftStatus) {
-	before := at.Load()
-	next.replaced = make(chan struct{})
-	at.Publish(next)
-	if before != nil && before.replaced != nil {
-		close(before.replaced)
-	}
+	Replaced chan struct{} // the raft actor closes it when it has published a newer status
 }
 
 // AwaitReady waits until this server is a leader that has applied everything that earlier leaders
@@ -89,7 +79,7 @@ func PublishRaftStatus(at *Published[RaftStatus], next *RaftStatus) {
 func AwaitReady(ctx context.Context, at *Published[RaftStatus]) bool {
 	for s := at.Load(); !s.Leads() || !s.Ready; s = at.Load() {
 		select {
-		case <-s.replaced:
+		case <-s.Replaced:
 		case <-ctx.Done():
 			return false
 		}

@@ -9,7 +9,11 @@ import (
 func TestAwaitReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var status Published[RaftStatus]
-		PublishRaftStatus(&status, &RaftStatus{State: Follower})
+		status.Publish(&RaftStatus{State: Follower, Replaced: make(chan struct{})})
+		lead := func(ready bool) {
+			defer close(status.Load().Replaced)
+			status.Publish(&RaftStatus{State: Leader, Ready: ready, Replaced: make(chan struct{})})
+		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		if AwaitReady(ended, &status) {
@@ -18,12 +22,12 @@ func TestAwaitReady(t *testing.T) {
 
 		ready := make(chan bool, 1)
 		go func() { ready <- AwaitReady(t.Context(), &status) }()
-		PublishRaftStatus(&status, &RaftStatus{State: Leader})
+		lead(false)
 		synctest.Wait()
 		if len(ready) > 0 {
 			t.Fatal("the wait has ended before the leader has applied its log")
 		}
-		PublishRaftStatus(&status, &RaftStatus{State: Leader, Ready: true})
+		lead(true)
 		if !<-ready {
 			t.Error("a ready leader does not count as ready")
 		}

@@ -320,7 +320,10 @@ func stopTimers(timers ...*time.Timer) {
 }
 
 func (a *raftActor) publish() {
-	messages.PublishRaftStatus(a.cfg.Status, a.node.status(a.role, a.ready, a.bootstrapExpect))
+	if before := a.cfg.Status.Load(); before != nil {
+		defer close(before.Replaced)
+	}
+	a.cfg.Status.Publish(a.node.status(a.role, a.ready, a.bootstrapExpect))
 }
 
 // roleChanged publishes the new role first and then notifies the other actors.

@@ -19,6 +19,7 @@ func (n *node) status(r role, ready bool, expect int) *messages.RaftStatus {
 		LeaderAddr: r.leaderAddr,
 		Term:       r.term,
 		Ready:      ready,
+		Replaced:   make(chan struct{}),
 		LastContact: func() time.Time {
 			if n.raft.State() == raft.Leader {
 				return time.Now()
