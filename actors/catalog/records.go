@@ -27,7 +27,7 @@ type batch struct {
 	records []record      // their values are parts of raw
 }
 
-// freeBatches has batches that are not in use. A snapshot is as large as the state, and would all be garbage without them.
+// freeBatches has batches that are not in use. Without them, a restore would leave as much garbage as the snapshot has bytes.
 var freeBatches = sync.Pool{New: func() any { return new(batch) }}
 
 // release is called when the records are in the state.

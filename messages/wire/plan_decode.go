@@ -27,7 +27,7 @@ type planDecoder struct {
 const (
 	// maxPlanDepth is so far below MaxDepth that the library alone decides what is nested too deeply.
 	maxPlanDepth = MaxDepth / 2
-	// maxRecentText is shorter than a UUID, so secrets are not among the recent texts.
+	// maxRecentText is shorter than a UUID, so tokens and IDs, which rarely repeat, do not evict other texts.
 	maxRecentText = 32
 )
 

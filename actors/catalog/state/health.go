@@ -54,7 +54,7 @@ func (tx *Tx) refreshInstances() {
 			for _, row := range scanAll[nodeService](tx.tx, tableServices, byNode, stale.node) {
 				tx.refreshInstance(row)
 			}
-		case whole != nil && whole.node == stale.node:
+		case whole != nil && whole.node == stale.node: // updated with all instances on its node
 		default:
 			if row := first[nodeService](tx.tx, tableServices, byID, stale.node, stale.service); row != nil {
 				tx.refreshInstance(row)
