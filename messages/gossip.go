@@ -133,6 +133,10 @@ type PoolView struct {
 	Encrypted bool
 	Stats     map[string]string // Serf's own figures
 
+	// Rejoining is the time until which Members may lack agents that are well: this agent has started again, and asks its
+	// previous peers for them. It is zero if the agent has had no peers.
+	Rejoining time.Time
+
 	// Coordinate returns the newest network coordinate of a member, or nil if none is
 	// known. The caller may keep it. The field is nil in a view that was not
 	// published by a gossip actor.

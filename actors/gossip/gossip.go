@@ -47,6 +47,10 @@ const (
 	// its statistics, and announces changes whose events Serf has dropped.
 	refreshInterval = 10 * time.Second
 
+	// rejoinTime is how long an agent may take after its start to learn of all members from its previous peers. It is longer than
+	// refreshInterval, because Serf drops events when thousands of members join at once.
+	rejoinTime = 15 * time.Second
+
 	// rejoinInterval is how often to retry the peers from before a restart. Serf uses the
 	// same interval for failed members.
 	rejoinInterval = 30 * time.Second
@@ -129,6 +133,7 @@ type gossipActor struct {
 	restartRetry  retryPlan      // when to join them again
 	snapshotPeers snapshotPeers  // peers of the previous process
 	snapshotRetry retryPlan      // when to join them again
+	rejoining     time.Time      // see messages.PoolView
 	loggedAlone   bool           // it is in the log that none of snapshotPeers is reachable
 	unreached     []string       // addresses of the last JoinPool, if it reached none
 
@@ -285,7 +290,9 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	if restarted {
 		a.beforeRestart = membersBeforeRestart(a.cfg.View.Load(), a.cfg.NodeName)
 	}
-	a.snapshotPeers = lib.snapshotPeers
+	if a.snapshotPeers = lib.snapshotPeers; len(a.snapshotPeers) > 0 {
+		a.rejoining = time.Now().Add(rejoinTime)
+	}
 	a.refresh(ctx, nil)
 	a.startTimer(publishTimer, refreshInterval)
 	a.startTimer(forgetTimer, a.cfg.ReconnectTimeout)

@@ -40,7 +40,8 @@ type agent struct {
 	sys        *actor.ActorSystem
 	actor      ask.Address
 	parent     *actortest.Probe
-	events     *actortest.Probe // receives MembersChanged and UserEventReceived
+	events     *actortest.Probe         // receives MembersChanged and UserEventReceived
+	unseen     *messages.MembersChanged // the part of a message that awaitChange has not looked at
 	view       *messages.Published[messages.PoolView]
 	log        *logBuffer
 	leaveCount int // gives each leave a probe of its own
@@ -147,11 +148,14 @@ func (a *agent) join(t *testing.T, b *agent) {
 func (a *agent) awaitChange(t *testing.T, change messages.MembershipChange, name string) {
 	t.Helper()
 	for {
-		msg := actortest.Next[*messages.MembersChanged](t, a.events)
-		for _, m := range msg.Members {
-			if msg.Change == change && m.Name == name {
-				return
-			}
+		if a.unseen == nil || len(a.unseen.Members) == 0 {
+			next := *actortest.Next[*messages.MembersChanged](t, a.events)
+			a.unseen = &next
+		}
+		m := a.unseen.Members[0]
+		a.unseen.Members = a.unseen.Members[1:]
+		if a.unseen.Change == change && m.Name == name {
+			return
 		}
 	}
 }

@@ -27,11 +27,12 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	a.lib.joinDelegate.holders.Store(newHolders(a.lib.self, members))
 	a.cfg.View.Publish(a.view(members))
 
+	var changes []*messages.MembersChanged
 	for _, event := range events {
 		switch event := event.(type) {
 		case *messages.MembersChanged:
 			if event.Members = a.shared.announced.apply(event.Change, event.Members); len(event.Members) > 0 {
-				a.notifySubscribers(ctx, event)
+				changes = append(changes, event)
 			}
 		case *messages.UserEventReceived:
 			if to := a.cfg.Events.PID(); to != nil {
@@ -39,7 +40,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 			}
 		}
 	}
-	for _, change := range a.shared.announced.diff(members) {
+	for _, change := range mergeChanges(append(changes, a.shared.announced.diff(members)...)) {
 		a.notifySubscribers(ctx, change)
 	}
 }
@@ -50,6 +51,7 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 		Pool:       a.cfg.Pool,
 		Local:      a.cfg.NodeName,
 		Members:    members,
+		Rejoining:  a.rejoining,
 		Encrypted:  s.EncryptionEnabled(),
 		Stats:      s.Stats(),
 		Coordinate: func(name string) *coordinate.Coordinate { return coordinateOf(s, a.cfg.NodeName, name) },

@@ -72,6 +72,9 @@ func TestNewProcessRejoins(t *testing.T) {
 	}
 	b = start(t, cfg)
 	b.awaitChange(t, messages.Joined, "a")
+	if first, again := a.view.Load().Rejoining, b.view.Load().Rejoining; !first.IsZero() || again.IsZero() {
+		t.Errorf("a new agent rejoins until %v, and one that had peers until %v", first, again)
+	}
 }
 
 // TestSnapshotPeersAreRetried has an agent start before the peers of its snapshot. The

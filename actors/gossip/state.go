@@ -117,3 +117,16 @@ func othersAlive(members []messages.Member, self string) []messages.Member {
 	}
 	return others
 }
+
+// mergeChanges merges changes of the same kind that follow each other. Subscribers look at the whole pool for each message, and
+// an agent that joins learns of all members at once.
+func mergeChanges(changes []*messages.MembersChanged) (merged []*messages.MembersChanged) {
+	for _, c := range changes {
+		if n := len(merged); n > 0 && merged[n-1].Change == c.Change {
+			merged[n-1].Members = append(merged[n-1].Members, c.Members...)
+		} else {
+			merged = append(merged, c)
+		}
+	}
+	return merged
+}

@@ -105,6 +105,17 @@ func TestAnnouncedMembersDiff(t *testing.T) {
 	}
 }
 
+func TestMergeChanges(t *testing.T) {
+	var changes []*messages.MembersChanged
+	for i, change := range []messages.MembershipChange{messages.Joined, messages.Joined, messages.Joined, messages.Reaped, messages.Joined} {
+		changes = append(changes, &messages.MembersChanged{Change: change, Members: []messages.Member{{Name: "abcaa"[i : i+1]}}})
+	}
+	want := changesText(changes)
+	if merged := mergeChanges(changes); len(merged) != 3 || changesText(merged) != want {
+		t.Errorf("%d messages with %s, want 3 with %s", len(merged), changesText(merged), want)
+	}
+}
+
 func TestRestartMembers(t *testing.T) {
 	up := member("up", "1", "10.0.0.1:8301", messages.MemberAlive)
 	down := member("down", "2", "10.0.0.2:8301", messages.MemberFailed)

@@ -21,6 +21,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -386,9 +387,11 @@ func (a *leaderActor) reconcile(ctx actor.Context) {
 	}
 	a.pending = false
 	defer metric.LeaderReconcile.Since(time.Now())
-	changes := a.changes()
+	rejoins := a.rejoinsFor()
+	changes := a.changes(rejoins > 0)
+	a.pending = rejoins > 0 // the missing nodes are still to be compared
 	if len(changes) == 0 {
-		a.arm(ctx, reconcileInterval)
+		a.arm(ctx, cmp.Or(rejoins, reconcileInterval))
 		return
 	}
 	a.leadership.busy = true
@@ -397,8 +400,9 @@ func (a *leaderActor) reconcile(ctx actor.Context) {
 	go func() { root.Send(self, &written{l.term, w.write(l.ctx, changes)}) }()
 }
 
-// changes returns the writes that reconcile the catalog with the LAN pool.
-func (a *leaderActor) changes() []*change {
+// changes returns the writes that reconcile the catalog with the LAN pool. While this server is rejoining the pool, it leaves
+// nodes without a member alone: it may become leader before it has learned of thousands of members.
+func (a *leaderActor) changes(rejoining bool) []*change {
 	pool := a.cfg.LAN.Load()
 	if pool == nil {
 		return nil
@@ -426,7 +430,18 @@ func (a *leaderActor) changes() []*change {
 			all = append(all, c)
 		}
 	}
+	if rejoining {
+		return all
+	}
 	return append(all, a.reconciler.reconcileMissing(pool.Members, catalog.MonitoredNodes(), stored, a.leadership.missing, time.Now())...)
+}
+
+// rejoinsFor returns how long the LAN pool may still lack members that are well, after a start of this server.
+func (a *leaderActor) rejoinsFor() time.Duration {
+	if pool := a.cfg.LAN.Load(); pool != nil {
+		return max(0, time.Until(pool.Rejoining))
+	}
+	return 0
 }
 
 // logNameConflict logs, once for each pair, that a member is not in the catalog because

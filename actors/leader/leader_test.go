@@ -229,6 +229,25 @@ func TestReports(t *testing.T) {
 	})
 }
 
+// TestRejoining has a server lead before it has learned of the members. Only the node that stays missing becomes critical.
+func TestRejoining(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFixture(t)
+		self, well := server("s1", messages.MemberAlive), client("well", messages.MemberAlive)
+		for _, name := range []string{"well", "dead"} {
+			s.catalog.entries[name] = catalogNode{node: &wire.Node{Node: name}, serf: serfHealth(name, wire.HealthPassing, wire.SerfCheckAliveOutput)}
+		}
+		until := time.Now().Add(10 * time.Second)
+		s.lan.Publish(&messages.PoolView{Members: []messages.Member{self}, Rejoining: until})
+		s.lead()
+		s.want(t, "while the server is rejoining", "s1 passing")
+		s.lan.Publish(&messages.PoolView{Members: []messages.Member{self, well}, Rejoining: until})
+		time.Sleep(time.Until(until))
+		synctest.Wait()
+		s.want(t, "afterwards", "dead critical")
+	})
+}
+
 func TestFailedWriteIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFixture(t)

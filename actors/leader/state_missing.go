@@ -10,8 +10,8 @@ import (
 
 // missingNodes records the nodes that have a serfHealth check in the catalog but no
 // member in the pool. This happens when all servers restart, because gossip then forgets
-// the members that had failed or were down. Such a node is marked critical at once, and
-// deregistered after timeout, as for a failed member.
+// the members that had failed or were down. Such a node is marked critical when this server
+// has rejoined the pool, and deregistered after timeout, as for a failed member.
 type missingNodes struct {
 	timeout time.Duration
 	since   map[string]time.Time // when the node was first missing
