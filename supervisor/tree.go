@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"net"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -116,6 +117,9 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b.life, b.end = context.WithCancel(context.Background())
 	if cfg.Server {
 		b.fsm.KeepHistory(cfg.KeyHistory)
+	}
+	if cfg.Server && cfg.DataDir != "" {
+		b.fsm.KeepChanges(filepath.Join(cfg.DataDir, "raft", "changes"))
 	}
 	b.memory = memory.New(cfg.RequestMemory, cfg.Memory)
 	b.keychain.MeshRoots = b.meshRoots

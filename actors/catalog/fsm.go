@@ -33,6 +33,7 @@ type FSM struct {
 	replayEnd    uint64                    // index of the last entry that was in the log when raft started
 	restoreIndex uint64                    // log index at which the next restored snapshot takes effect
 	prepare      func(*state.Store)        // is called for each new store; may be nil
+	changesFile  changesFile
 
 	loaded []loadedPage // of a replica; belongs to the actor that follows the catalog
 }

@@ -29,13 +29,14 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	return snapshot{f.View(), f.chunks.record()}, nil
+	return snapshot{f.View(), f.chunks.record(), f.changesFile}, nil
 }
 
 // snapshot writes a view, while the FSM applies further entries.
 type snapshot struct {
-	view   *state.View
-	chunks *chunkRecord // nil if there are no incomplete entries
+	view    *state.View
+	chunks  *chunkRecord // nil if there are no incomplete entries
+	changes changesFile
 }
 
 // Persist implements raft.FSMSnapshot.
@@ -43,6 +44,7 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if err := writeState(sink, s.view, s.chunks); err != nil {
 		return errors.Join(fmt.Errorf("write the state to snapshot %s: %w", sink.ID(), err), sink.Cancel())
 	}
+	s.changes.write(sink.ID(), s.view)
 	return sink.Close()
 }
 
@@ -103,6 +105,7 @@ func (f *FSM) replaceState(by *state.Store, result *restored) {
 		f.prepare(by)
 	}
 	by.TakeOverAt(f.restoreIndex)
+	f.changesFile.read(f.restoreIndex, by)
 	f.store.Swap(by).Abandon()
 	f.notify(result)
 }

@@ -73,12 +73,27 @@ func (s *Store) TakeOverAt(idx uint64) {
 	}
 }
 
+// Changes returns the history: all changes after an index. They must not be changed.
+func (v *View) Changes() (since uint64, all []Change) { return v.changes.since, v.changes.entries }
+
+// SetChanges gives a restored store the history that its state had. It is called before the store is published.
+func (s *Store) SetChanges(since uint64, all []Change) {
+	c := newChanges(since)
+	for _, change := range all {
+		c.entries, c.bytes = append(c.entries, change), c.bytes+len(change.Entry)
+	}
+	s.publishChanges(s.View().index, c)
+}
+
+// WatchChanges adds to a watch set what is closed by the next change of the catalog.
+func (v *View) WatchChanges(ws memdb.WatchSet) { ws.Add(v.changes.newer) }
+
 // ChangesSince returns the changes of the catalog after an index, the oldest first, and
 // the index up to which they go. The entries have at most limit bytes together, but there
 // is at least one if there is any. ChangesSince returns false if the history does not go
 // back to the index.
 func (v *View) ChangesSince(ws memdb.WatchSet, index uint64, limit int) (uint64, []Change, bool) {
-	ws.Add(v.changes.newer)
+	v.WatchChanges(ws)
 	last := v.changes.last()
 	switch {
 	case index < v.changes.since:
