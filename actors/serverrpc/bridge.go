@@ -24,7 +24,7 @@ import (
 type server struct {
 	cfg     Config
 	log     *zap.Logger
-	methods map[string]method
+	methods map[string]*method
 	limits  *limits.Refusals
 	tokens  *limits.UnknownTokens
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"reflect"
@@ -14,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/memory"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
@@ -33,88 +33,103 @@ const (
 )
 
 // callStream is a plain connection, or a stream of a multiplexed one, that carries calls. One
-// goroutine reads the requests (serve), and each request is executed on a goroutine of its own.
+// goroutine at a time reads the requests, and each request is executed on a goroutine of its own.
 type callStream struct {
 	srv    *server
 	nc     net.Conn
 	in     *frame.Reader
 	next   *call // that is being read
 	client *clientInfo
-	begun  bool // a part of a request has arrived; only the goroutine of serve uses it
+	begun  bool // a part of a request has arrived; only the goroutine that reads uses it
 
-	ctx    context.Context // ends with the stream
-	cancel context.CancelFunc
+	ctx      context.Context // ends with the stream
+	waits    context.Context // for blocking queries: also ends when a drain begins
+	endCalls context.CancelFunc
+	endWaits context.CancelFunc
 
 	writeMu sync.Mutex // keeps answers from interleaving
 }
 
-// newCallStream returns a callStream that reads from r, which may have buffered a part of nc, and
-// writes to nc.
-func (s *server) newCallStream(ctx context.Context, nc net.Conn, r io.Reader, client *clientInfo) *callStream {
+func (s *server) newCallStream(ctx context.Context, nc net.Conn, client *clientInfo) *callStream {
 	limit := s.cfg.MaxRequest
 	if client.unverified {
 		limit = maxUnverifiedRequest
 	}
 	c := &callStream{srv: s, nc: nc, client: client}
-	c.in = frame.NewReader(&requestReader{r, c}, frame.RequestLimits(limit))
+	c.in = frame.NewReader(requestReader{c}, frame.RequestLimits(limit))
 	c.in.Grow = func(bytes int) error { return c.next.memory.Take(c.ctx, int64(bytes)) }
-	c.ctx, c.cancel = context.WithCancel(ctx)
+	c.ctx, c.endCalls = context.WithCancel(ctx)
+	c.waits, c.endWaits = context.WithCancel(client.waits)
 	return c
 }
 
-// requestReader limits the time for each read of a request, but not the time until one begins.
-type requestReader struct {
-	io.Reader
-	stream *callStream
+// cancel ends the requests in flight.
+func (s *callStream) cancel() {
+	s.endCalls()
+	s.endWaits()
 }
 
+// requestReader limits the time for each read of a request, but not the time until one begins.
+type requestReader struct{ stream *callStream }
+
 // Read implements io.Reader.
-func (r *requestReader) Read(b []byte) (int, error) {
+func (r requestReader) Read(b []byte) (int, error) {
 	if r.stream.begun {
 		_ = r.stream.nc.SetReadDeadline(time.Now().Add(requestTimeout)) // if this fails, the read fails, too
 	}
-	return r.Reader.Read(b)
+	return r.stream.nc.Read(b)
 }
 
 // call is a request.
 type call struct {
 	frame.RequestHeader
-	method  method
-	args    wire.Request
-	memory  memory.Account
-	started bool // its goroutine closes the account
+	method   *method
+	args     wire.Request
+	reply    any
+	memory   memory.Account
+	admitted bool // it has its slots, and is to be executed
+	ctx      context.Context
 }
 
-// serve reads requests until the stream ends. Then it cancels the requests in flight, because
+// serve reads the requests of a plain connection until it ends. Then it cancels the requests in flight, because
 // they cannot be answered any more.
 func (s *callStream) serve() {
 	defer s.cancel()
 	for {
-		if err := s.readRequest(); err != nil {
-			s.logReadError(err)
+		next, open := s.readRequest()
+		if !open {
 			return
+		}
+		if next != nil {
+			go s.start(next)
 		}
 	}
 }
 
-// readRequest reads a request and starts it. After an error the stream cannot be read any more.
-func (s *callStream) readRequest() error {
+// readRequest returns the next request, which must be started, or nil if that was refused. open is false if the stream cannot
+// be read any more.
+func (s *callStream) readRequest() (next *call, open bool) {
 	_ = s.nc.SetReadDeadline(time.Time{})
 	s.begun = false
-	if err := s.in.Await(); err != nil {
-		return err
+	if _, err := s.in.Await(); err != nil {
+		s.logReadError(err)
+		return nil, false
 	}
 	s.begun = true
-	next := &call{memory: s.srv.cfg.Memory.Open(s.client.address)}
+	next = &call{memory: s.srv.cfg.Memory.Open(s.client.address)}
 	s.next = next
 	err := s.receive(next)
-	if !next.started {
-		next.memory.Close()
+	if s.next = nil; next.admitted {
+		return next, true
 	}
-	return err
+	next.memory.Close()
+	if err != nil {
+		s.logReadError(err)
+	}
+	return nil, err == nil
 }
 
-// receive reads and decodes a request, and starts it.
+// receive reads and decodes a request, and admits or refuses it.
 func (s *callStream) receive(next *call) error {
 	req := &next.RequestHeader
 	if err := s.in.Header(req); err != nil {
@@ -140,7 +155,7 @@ func (s *callStream) receive(next *call) error {
 	if err := s.in.Decode(body, next.args); err != nil {
 		return s.refuse(req, err)
 	}
-	return s.start(next)
+	return s.admit(next)
 }
 
 // refuseTooLarge refuses a request whose arguments are too large, and reads the rest of them. The
@@ -156,9 +171,8 @@ func (s *callStream) refuseTooLarge(req *frame.RequestHeader, why error) error {
 	return s.in.Skip()
 }
 
-// start executes a request on a goroutine, or refuses it if there are too many or the agent is
-// leaving.
-func (s *callStream) start(call *call) error {
+// admit takes the slots for a request, or refuses it if there are too many or the agent is leaving.
+func (s *callStream) admit(call *call) error {
 	if !s.srv.requests.Take() {
 		s.srv.limits.Refused("rpc_requests", "refusing requests: this server has no memory for more", fromField(s.nc), zap.Int("most", s.srv.cfg.MaxAllRequests))
 		return s.refuse(&call.RequestHeader, errBusy)
@@ -172,24 +186,11 @@ func (s *callStream) start(call *call) error {
 		s.release()
 		return s.refuse(&call.RequestHeader, messages.ErrLeaving)
 	}
-	call.started = true
-	if !call.args.IsRead() {
-		call.memory.Writes()
-	}
-	go func() {
-		defer call.memory.Close()
-		defer s.release()
-		defer s.srv.inFlight.Leave()
-		defer s.srv.recoverPanic(s.nc)
-		reply, err := s.execute(call)
-		if s.ctx.Err() == nil {
-			s.answer(call, reply, err)
-		}
-	}()
+	call.admitted = true
 	return nil
 }
 
-// release gives back the slots that start has taken.
+// release gives back the slots that admit has taken.
 func (s *callStream) release() {
 	s.client.slots.Release()
 	s.srv.requests.Release()
@@ -198,29 +199,52 @@ func (s *callStream) release() {
 // errBusy refuses a request that another server may be able to answer.
 var errBusy = fmt.Errorf("%w: %w", wire.ErrRetryElsewhere, messages.ErrOverloaded)
 
-// execute runs the method of a call. A panic in it becomes an error, and affects no other request.
-// A drain ends blocking queries.
-func (s *callStream) execute(call *call) (reply any, err error) {
+// start executes a request that was admitted. A drain ends a blocking query.
+func (s *callStream) start(call *call) {
+	if !call.args.IsRead() {
+		call.memory.Writes()
+	}
+	ctx := s.ctx
+	if isBlocking(call.args) {
+		ctx = s.waits
+	}
+	call.ctx = memory.With(ctx, &call.memory)
+	call.reply = call.method.newReply()
+	s.proceed(call, func(ctx context.Context) (invoke.Outcome, error) { return call.method.run(ctx, call.args, call.reply) })
+}
+
+// proceed takes a step of a request, and answers it. If the step parks a blocking query, another goroutine takes the next one.
+func (s *callStream) proceed(call *call, step func(context.Context) (invoke.Outcome, error)) {
+	outcome, err := s.execute(call, step)
+	if parked := outcome.Parked; parked != nil {
+		parked.Sleep(call.ctx, func() { s.proceed(call, parked.Continue) })
+		return
+	}
+	defer s.end(call)
+	defer s.srv.recoverPanic(s.nc)
+	s.srv.noteToken(s.nc, call.args, err)
+	if s.ctx.Err() == nil {
+		replaceNil(call.reply)
+		s.answer(call, encodedOnce(outcome.Shared, call.reply), err)
+	}
+}
+
+// execute takes a step of a request. A panic in it becomes an error, and affects no other request.
+func (s *callStream) execute(call *call, step func(context.Context) (invoke.Outcome, error)) (_ invoke.Outcome, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			s.srv.logPanic("a request failed", reason, zap.String("method", call.method.name), fromField(s.nc))
 			err = messages.ErrCrashed
 		}
 	}()
-	ctx, cancel := context.WithCancelCause(memory.With(s.ctx, &call.memory))
-	defer cancel(nil)
-	if isBlocking(call.args) {
-		stop := context.AfterFunc(s.srv.draining, func() { cancel(messages.ErrLeaving) })
-		defer stop()
-	}
-	reply = call.method.newReply()
-	shared, err := call.method.run(ctx, call.args, reply)
-	s.srv.noteToken(s.nc, call.args, err)
-	replaceNil(reply)
-	if err != nil {
-		return reply, err
-	}
-	return encodedOnce(shared, reply), nil
+	return step(call.ctx)
+}
+
+// end gives back all that a request has taken.
+func (s *callStream) end(call *call) {
+	s.srv.inFlight.Leave()
+	s.release()
+	call.memory.Close()
 }
 
 // replaceNil replaces a reply that is a nil list by an empty one. Consul's agents cannot read nil
@@ -256,14 +280,15 @@ func (s *callStream) answer(call *call, reply any, err error) {
 		metric.RPCRequestError.Add(1)
 		resp.Error, reply, size = err.Error(), struct{}{}, 0
 	}
-	b, err := frame.MarshalSized(&resp, reply, int(size)+len(resp.ServiceMethod)+len(resp.Error)+headerSize)
-	call.memory.Keep(int64(len(b)))
+	m, err := frame.NewMessage(&resp, reply, int(size)+len(resp.ServiceMethod)+len(resp.Error)+headerSize)
+	call.memory.Keep(int64(len(m.Bytes())))
 	if err != nil {
 		resp.Error = "the reply cannot be encoded: " + err.Error()
-		b, err = frame.Marshal(&resp, struct{}{})
+		m, err = frame.NewMessage(&resp, struct{}{}, 0)
 	}
 	if err == nil {
-		err = s.write(b)
+		err = s.write(m.Bytes())
+		m.Free()
 	}
 	if err != nil {
 		s.cancel()

@@ -1,7 +1,6 @@
 package serverrpc
 
 import (
-	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,11 +12,11 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/hashicorp/yamux"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/listener"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/platform"
 )
 
@@ -39,8 +38,9 @@ func (s *server) serveConn(raw net.Conn) {
 	_ = nc.SetDeadline(time.Time{})
 
 	client := &clientInfo{address: clientAddr(raw), notServer: s.cfg.Security.AuthorizeServer(state), slots: make(listener.Slots, s.cfg.MaxRequests), unverified: unverified}
+	defer client.endWaitsAtDrain(ctx, s.draining)()
 	if unverified {
-		s.newCallStream(ctx, nc, nc, client).serve()
+		s.newCallStream(ctx, nc, client).serve()
 		return
 	}
 	if text, why := s.refusal(kind, state, client); text != "" {
@@ -57,7 +57,7 @@ func (s *server) serveConn(raw net.Conn) {
 			s.handToRaft(nc)
 		}
 	case frame.RPC:
-		s.newCallStream(ctx, nc, nc, client).serve()
+		s.newCallStream(ctx, nc, client).serve()
 	case frame.Multiplex, frame.MultiplexV2:
 		s.serveMux(ctx, nc, client)
 	case frame.Snapshot:
@@ -93,6 +93,15 @@ type clientInfo struct {
 	slots     listener.Slots // for its requests in flight, on all streams
 
 	unverified bool // the client has no certificate, and may only ask for one
+
+	waits context.Context // for its blocking queries: ends with the connection, and when a drain begins
+}
+
+// endWaitsAtDrain sets c.waits. The connection calls stop when it ends.
+func (c *clientInfo) endWaitsAtDrain(conn, draining context.Context) (stop func() bool) {
+	waits, cancel := context.WithCancelCause(conn)
+	c.waits = waits
+	return context.AfterFunc(draining, func() { cancel(messages.ErrLeaving) })
 }
 
 // handshake reads the first byte of a connection. If the client wants TLS, it then does the TLS
@@ -187,54 +196,6 @@ func (s *server) logHandshakeError(nc net.Conn, err error) {
 	}
 }
 
-// serveMux serves the streams of a multiplexed connection.
-func (s *server) serveMux(ctx context.Context, nc net.Conn, client *clientInfo) {
-	mux := frame.NewServer(nc, s.log)
-	defer mux.Close()
-	streams := make(listener.Slots, s.cfg.MaxRequests) // each carries one request at a time
-	for {
-		stream, err := mux.Accept()
-		if err != nil {
-			s.logMuxError(nc, err)
-			return
-		}
-		if !streams.Take() {
-			s.warn(nc, "closed a stream: the connection has too many", zap.Int("limit", s.cfg.MaxRequests))
-			_ = stream.Close()
-			continue
-		}
-		go func() {
-			defer streams.Release()
-			s.serveStream(ctx, stream, client)
-		}()
-	}
-}
-
-// serveStream is the goroutine of a stream.
-func (s *server) serveStream(ctx context.Context, nc net.Conn, client *clientInfo) {
-	defer nc.Close()
-	defer s.recoverPanic(nc)
-	r := bufio.NewReaderSize(nc, 16) // only to look at the first byte
-	first, err := r.Peek(1)
-	switch {
-	case err != nil:
-		return
-	case first[0] == byte(frame.RPC): // some clients send the first byte on each stream, too
-		_, _ = r.Discard(1)
-	case !frame.BeginsRequest(first[0]):
-		s.warn(nc, "closed a stream for a protocol that this server does not support", zap.Stringer("kind", frame.Kind(first[0])))
-		return
-	}
-	s.newCallStream(ctx, nc, r, client).serve()
-}
-
-func (s *server) logMuxError(nc net.Conn, err error) {
-	if isDisconnect(err) || s.ctx.Err() != nil {
-		return
-	}
-	s.warn(nc, "closed a multiplexed connection", zap.Error(err))
-}
-
 // recoverPanic is deferred by every goroutine of a connection. A panic closes this connection and
 // affects no other one.
 func (s *server) recoverPanic(nc net.Conn) {
@@ -253,6 +214,5 @@ func (s *server) logPanic(what string, reason any, fields ...zap.Field) {
 // isDisconnect reports whether an error only means that the connection has ended.
 func isDisconnect(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, platform.ErrConnReset) ||
-		errors.Is(err, platform.ErrBrokenPipe) || errors.Is(err, yamux.ErrSessionShutdown) || errors.Is(err, yamux.ErrConnectionReset) ||
-		errors.Is(err, yamux.ErrStreamClosed)
+		errors.Is(err, platform.ErrBrokenPipe) || errors.Is(err, frame.ErrStreamReset)
 }

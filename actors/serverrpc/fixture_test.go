@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/yamux"
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -305,12 +306,21 @@ func (s *testServer) dial(t testing.TB, first ...byte) net.Conn {
 	return nc
 }
 
-// mux opens a multiplexed connection.
-func (s *testServer) mux(t testing.TB, kind frame.Kind) *frame.Mux {
+// mux opens a multiplexed connection, with the library that Consul's agents use.
+func (s *testServer) mux(t testing.TB, kind frame.Kind) *yamux.Session {
 	t.Helper()
-	mux := frame.NewClient(s.dial(t, byte(kind)), zap.NewNop())
+	mux, err := yamux.Client(s.dial(t, byte(kind)), quietYamux())
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() { _ = mux.Close() })
 	return mux
+}
+
+func quietYamux() *yamux.Config {
+	conf := yamux.DefaultConfig()
+	conf.LogOutput = io.Discard
+	return conf
 }
 
 // stream opens a stream of a multiplexed connection.

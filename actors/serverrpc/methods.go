@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
-	"github.com/actor-consul/consul/actors/catalog/answers"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages"
@@ -22,22 +21,22 @@ type method struct {
 	name        string
 	newArgs     func() wire.Request
 	newReply    func() any
-	run         func(ctx context.Context, args wire.Request, reply any) (shared *answers.Answer, err error)
+	run         func(ctx context.Context, args wire.Request, reply any) (invoke.Outcome, error)
 	serversOnly bool // refused to clients that may not act as a server
 }
 
 // methods returns all methods by name: the endpoints, the operations, the reports of this server,
 // and those that servers need from each other.
-func methods(cfg Config) map[string]method {
+func methods(cfg Config) map[string]*method {
 	local := &localMethods{cfg}
-	all := map[string]method{}
+	all := map[string]*method{}
 	for _, m := range slices.Concat(endpoint.Methods, invoke.Operations, invoke.Reports) {
-		all[m.Name()] = method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, args wire.Request, reply any) (*answers.Answer, error) {
+		all[m.Name()] = &method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, args wire.Request, reply any) (invoke.Outcome, error) {
 			return callerOf(cfg, args).AnswerForAgent(ctx, m, args, reply)
 		}}
 	}
 	all[endpoint.ReplicaChanges.Name()] = paced(cfg, all[endpoint.ReplicaChanges.Name()])
-	for _, m := range []method{
+	for _, m := range []*method{
 		newLocalMethod(local, "Status.Ping", acl.Anyone, local.ping),
 		// Servers send no tokens to each other. Their certificates identify them.
 		serversOnly(newLocalMethod(local, "Status.RaftStats", acl.Anyone, local.raftStats)),
@@ -74,28 +73,28 @@ type argsPointer[A any] interface {
 
 // newLocalMethod makes a method of a function of localMethods. The caller needs the right. A
 // request for another datacenter is forwarded there.
-func newLocalMethod[A, R any, P argsPointer[A]](local *localMethods, name string, right acl.Right, run func(context.Context, *A, *R) error) method {
-	m := method{name: name, newArgs: func() wire.Request { return P(new(A)) }, newReply: func() any { return new(R) }}
-	m.run = func(ctx context.Context, args wire.Request, reply any) (*answers.Answer, error) {
+func newLocalMethod[A, R any, P argsPointer[A]](local *localMethods, name string, right acl.Right, run func(context.Context, *A, *R) error) *method {
+	m := &method{name: name, newArgs: func() wire.Request { return P(new(A)) }, newReply: func() any { return new(R) }}
+	m.run = func(ctx context.Context, args wire.Request, reply any) (invoke.Outcome, error) {
 		if dc := args.RequestDatacenter(); dc != "" && !strings.EqualFold(dc, local.cfg.Datacenter) {
-			return nil, callerOf(local.cfg, args).Invoke(ctx, forwardedMethod{m}, args, reply)
+			return invoke.Outcome{}, callerOf(local.cfg, args).Invoke(ctx, forwardedMethod{m}, args, reply)
 		}
 		if err := callerOf(local.cfg, args).May(right); err != nil {
-			return nil, err
+			return invoke.Outcome{}, err
 		}
-		return nil, run(ctx, (*A)(args.(P)), reply.(*R))
+		return invoke.Outcome{}, run(ctx, (*A)(args.(P)), reply.(*R))
 	}
 	return m
 }
 
-func serversOnly(m method) method {
+func serversOnly(m *method) *method {
 	m.serversOnly = true
 	return m
 }
 
 // forwardedMethod describes a local method for an Invoker, which only forwards it to another
 // datacenter.
-type forwardedMethod struct{ method }
+type forwardedMethod struct{ *method }
 
 var _ endpoint.Method = forwardedMethod{}
 

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/actor-consul/consul/actors/catalog/answers"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
+	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -22,9 +22,9 @@ const (
 // paced limits how often replicas ask for changes. Each change of the catalog is for all client agents, so the work of a server
 // would grow with the square of their number. A request that has waited for its turn gets several changes at once. A change after a
 // quiet time is not delayed: all requests have had their turn, and wait for it.
-func paced(cfg Config, m method) method {
+func paced(cfg Config, m *method) *method {
 	turns, run := newTurns(), m.run
-	m.run = func(ctx context.Context, args wire.Request, reply any) (*answers.Answer, error) {
+	m.run = func(ctx context.Context, args wire.Request, reply any) (invoke.Outcome, error) {
 		if isBlocking(args) && endpoint.MayCopyCatalog(callerOf(cfg, args).Rights()) {
 			wallclock.Pause(ctx, turns.pause(time.Now(), args.(wire.Read).Options().MaxQueryTime)) // run notices the end of ctx
 		}

@@ -13,7 +13,8 @@
 //   - a snapshot: one request and an archive (bridge_snapshot.go)
 //   - gRPC: client agents of Consul subscribe to changes (bridge_subscribe.go)
 //   - RPC, with or without multiplexing: each request runs on a goroutine of its own, in
-//     package invoke, or in this package if it is about the server itself (methods.go)
+//     package invoke, or in this package if it is about the server itself (methods.go). A blocking
+//     query has no goroutine while it waits
 //
 // Nothing of a connection passes through the mailbox.
 //

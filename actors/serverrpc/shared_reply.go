@@ -2,12 +2,10 @@ package serverrpc
 
 import (
 	"fmt"
-	"slices"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"github.com/actor-consul/consul/actors/catalog/answers"
 	"github.com/actor-consul/consul/actors/memory"
+	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -39,5 +37,5 @@ func encodedOnce(answer *answers.Answer, reply any) any {
 	if !ok {
 		return reply
 	}
-	return codec.Raw(slices.Concat(shared.before, wire.EncodeDuration(meta.LastContact), shared.after))
+	return frame.Encoded{shared.before, wire.EncodeDuration(meta.LastContact), shared.after}
 }

@@ -28,7 +28,7 @@ func TestSlowLink(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				near, far := net.Pipe()
 				defer near.Close()
-				s := (&server{cfg: Config{MaxRequest: 1 << 20}, log: zap.NewNop()}).newCallStream(t.Context(), near, near, &clientInfo{})
+				s := (&server{cfg: Config{MaxRequest: 1 << 20}, log: zap.NewNop()}).newCallStream(t.Context(), near, &clientInfo{waits: t.Context()})
 				request := encodeRequest(t, 1, "Status.Ping", struct{}{})
 				go func() {
 					defer far.Close()
@@ -46,7 +46,7 @@ func TestSlowLink(t *testing.T) {
 						time.Sleep(tt.pause)
 					}
 				}()
-				err := s.in.Await()
+				_, err := s.in.Await()
 				s.begun = true
 				if err == nil {
 					err = s.in.Header(new(frame.RequestHeader))

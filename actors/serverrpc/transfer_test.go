@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"go.uber.org/zap"
+	"github.com/hashicorp/yamux"
 
 	"github.com/actor-consul/consul/actors/actortest"
 	"github.com/actor-consul/consul/actors/catalog/acl"
@@ -80,7 +80,7 @@ func withoutCalls(t *testing.T, addr string) string {
 					passOn(t, nc, addr)
 					return
 				}
-				refuseCalls(frame.NewServer(nc, zap.NewNop()))
+				refuseCalls(nc)
 			})
 		}
 	})
@@ -107,7 +107,11 @@ func passOn(t *testing.T, client net.Conn, addr string) {
 }
 
 // refuseCalls answers the first request of each stream as Consul does for an unknown method.
-func refuseCalls(mux *frame.Mux) {
+func refuseCalls(nc net.Conn) {
+	mux, err := yamux.Server(nc, quietYamux())
+	if err != nil {
+		panic(err)
+	}
 	for {
 		stream, err := mux.Accept()
 		if err != nil {

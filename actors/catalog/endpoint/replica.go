@@ -9,7 +9,7 @@ import (
 
 // The limits of one response to a replica.
 const (
-	replicaRecords = 2000
+	replicaRecords = 500 // a larger page would not be encoded once for all agents
 	replicaBytes   = 1 << 20
 )
 
@@ -20,6 +20,7 @@ func replicaSnapshot(env *Env, args *wire.ReplicaSnapshotRequest, reply *wire.Re
 	if err := env.may(readAll...); err != nil {
 		return err
 	}
+	env.View.WatchChanges(env.Watch)
 	reply.Index, reply.Records, reply.Next = env.View.Registrations(args.After, replicaRecords)
 	return nil
 }
@@ -41,6 +42,7 @@ func replicaChanges(env *Env, args *wire.ReplicaChangesRequest, reply *wire.Repl
 	if reply.More = len(more) > 0; !reply.More {
 		reply.UpTo = max(env.View.LastIndex(), 1) - 1 // the newest entry may not be among the changes yet
 	}
+	reply.Indexes, reply.Entries = slices.Grow(reply.Indexes, len(changes)), slices.Grow(reply.Entries, len(changes))
 	for _, c := range changes {
 		reply.Indexes = append(reply.Indexes, c.Index)
 		reply.Entries = append(reply.Entries, c.Entry)

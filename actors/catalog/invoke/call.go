@@ -10,19 +10,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
-)
-
-// errReplaced ends a call to a server that another one has replaced.
-var errReplaced = errors.New("another server has replaced it")
-
-const (
-	// checkInterval is how often a call checks whether its server has been replaced.
-	checkInterval = 500 * time.Millisecond
-	// replacedFor is how long a call may go on after its server was replaced. A leader that
-	// transfers its leadership, and a server that leaves, still answer their pending requests.
-	replacedFor = 2 * time.Second
 )
 
 // callUntilReplaced calls a server, and ends the call some time after another server has replaced it. gone returns how
@@ -34,22 +22,7 @@ const (
 func (r *invocation) callUntilReplaced(ctx context.Context, dc, address string, gone func() time.Duration) error {
 	attempt, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	check := time.AfterFunc(checkInterval, func() {
-		for last := time.Now(); ; { // last: when gone last returned 0
-			now := time.Now()
-			switch patience := gone(); {
-			case patience == 0:
-				last = now
-			case now.Sub(last) >= patience:
-				cancel(errReplaced)
-				return
-			}
-			if !wallclock.Pause(attempt, checkInterval) {
-				return
-			}
-		}
-	})
-	defer check.Stop()
+	defer r.calls.remove(r.calls.add(gone, cancel))
 	began := time.Now()
 	err := r.call(attempt, dc, address, r.method.Name(), r.args, r.reply)
 	if err != nil {

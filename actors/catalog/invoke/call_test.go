@@ -146,3 +146,17 @@ func TestBlockingContinuesElsewhere(t *testing.T) {
 		})
 	}
 }
+
+// TestBlockingQueriesRetryRarely has a client agent reach no server. Thousands of agents may do that at the same time.
+func TestBlockingQueriesRetryRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCallingAgent(true)
+		c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
+		c.answer = func(context.Context, string, any) error { return &invoke.Unsent{Err: errors.New("refused")} }
+		args := &wire.KeyRequest{Key: "a", QueryOptions: wire.QueryOptions{MinQueryIndex: 7}}
+		err := invoke.Read(t.Context(), c.inv.As(anonymous), endpoint.KVGet, args, new(wire.IndexedDirEntries))
+		if n := len(c.called); !errors.Is(err, messages.ErrNoLeader) || n < 5 || n > 15 {
+			t.Errorf("%v after %d tries, want one or two for each second of the hold", err, n)
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -89,7 +90,7 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 		opts.AllowStale = true
 		return r.read(ctx, read, &opts) // the request is not held: the replica would give the same answer later
 	}
-	return r.hold(ctx, try)
+	return r.hold(ctx, r.blocks(), try)
 }
 
 // serversWith returns the servers that have a method. Consul's servers lack those for
@@ -160,14 +161,26 @@ func unavailable(err error) error {
 }
 
 // unreached is the error of a request that reached no server. Nothing was done.
-type unreached struct{ tried []string }
+type unreached struct{ tried []triedServer }
+
+type triedServer struct {
+	name string
+	addr netip.AddrPort
+	why  error
+}
 
 func (u *unreached) add(s messages.Server, why error) {
-	u.tried = append(u.tried, fmt.Sprintf("%s (%s): %v", s.Name, s.Addr, why))
+	u.tried = append(u.tried, triedServer{s.Name, s.Addr, why})
 }
 
 // Error implements error.
-func (u *unreached) Error() string { return strings.Join(u.tried, "; ") }
+func (u *unreached) Error() string {
+	var texts []string
+	for _, s := range u.tried {
+		texts = append(texts, fmt.Sprintf("%s (%s): %v", s.name, s.addr, s.why))
+	}
+	return strings.Join(texts, "; ")
+}
 
 // tryServers calls one server after the other until one has answered. When none has, the error
 // is an *unreached, which names the servers that were called.

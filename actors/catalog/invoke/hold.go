@@ -11,14 +11,22 @@ import (
 	"github.com/actor-consul/consul/messages/wallclock"
 )
 
+// blockingPause is the shortest time between two tries of a blocking query on a client agent. Up to as much is added at random.
+const blockingPause = 500 * time.Millisecond
+
 // holdPause returns the time until the next try of a request that has been held for so long. For a client agent that has called
-// servers in vain it grows, and a part of it is random: all agents of a datacenter call the same servers.
-func (inv *Invoker) holdPause(held time.Duration, err error) time.Duration {
+// servers in vain it grows, and a part of it is random: all agents of a datacenter call the same servers. Most of their requests
+// are then blocking queries, whose clients are prepared to wait.
+func (inv *Invoker) holdPause(blocking bool, held time.Duration, err error) time.Duration {
 	const least = 20 * time.Millisecond
 	if !inv.cfg.Client || errors.Is(err, ErrNoServers) {
 		return least
 	}
-	return max(least, held/8+rand.N(held/8+1))
+	pause := held / 8
+	if blocking {
+		pause = max(pause, blockingPause)
+	}
+	return max(least, pause+rand.N(pause+1))
 }
 
 // hold retries a request for a limited time while there is no leader, no server can be
@@ -27,7 +35,7 @@ func (inv *Invoker) holdPause(held time.Duration, err error) time.Duration {
 //
 // Without any server for that long, the next requests fail at once: another agent may answer their
 // clients, such as the next resolver of a DNS client, which waits for 5 s.
-func (inv *Invoker) hold(ctx context.Context, do func() error) error {
+func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) error {
 	try := func() error {
 		err := do()
 		inv.noteServers(!errors.Is(err, ErrNoServers))
@@ -39,7 +47,7 @@ func (inv *Invoker) hold(ctx context.Context, do func() error) error {
 	}
 	began := time.Now()
 	for held := time.Duration(0); held < inv.cfg.Hold; held = time.Since(began) {
-		if !wallclock.Pause(ctx, min(inv.holdPause(held, err), inv.cfg.Hold-held)) {
+		if !wallclock.Pause(ctx, min(inv.holdPause(blocking, held, err), inv.cfg.Hold-held)) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), inv.holdExpired(err))
 		}
 		if err = try(); !transient(err) {

@@ -160,6 +160,7 @@ type Invoker struct {
 	cfg      Config
 	answers  *answers.Table
 	waiting  atomic.Int64 // blocking queries
+	calls    pendingCalls
 	locking  locking
 	issuers  issuers                        // the keys of the issuers of logins
 	rightsOf func(secret string) acl.Rights // what a token may do
@@ -268,23 +269,28 @@ var errOpen = fmt.Errorf("%w, and checks no tokens, while other servers of this 
 // larger one: what they wrote to a server of the smaller one would be nowhere else. For them,
 // such a server executes only Reports and RaftGetConfiguration.
 func (a Access) InvokeForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
-	_, err := a.AnswerForAgent(ctx, m, args, reply)
-	return err
+	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true}
+	return r.dispatchForAgent(ctx)
 }
 
-// AnswerForAgent is InvokeForAgent. It also returns the answer of which the reply is a copy, if other requesters share that.
-func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) (*answers.Answer, error) {
-	if a.cfg.Autopilot != nil && !answeredAnywhere(m) && m.Name() != RaftGetConfiguration.Name() {
-		if s := a.cfg.Autopilot.Load(); s != nil && s.Outnumbered {
-			return nil, errOutnumbered
+// AnswerForAgent is InvokeForAgent for a requester that can share encodings, and wait without a goroutine.
+func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) (Outcome, error) {
+	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true, parks: true}
+	r.cacheable = m.Name() == endpoint.ReplicaSnapshot.Name() // after a restore, all agents ask for the same pages
+	err := r.dispatchForAgent(ctx)
+	return r.outcome, err
+}
+
+func (r *invocation) dispatchForAgent(ctx context.Context) error {
+	if r.cfg.Autopilot != nil && !answeredAnywhere(r.method) && r.method.Name() != RaftGetConfiguration.Name() {
+		if s := r.cfg.Autopilot.Load(); s != nil && s.Outnumbered {
+			return errOutnumbered
 		}
 	}
-	if args.AllowStaleRead() && a.Rights() == acl.OnlyOpen && !answeredAnywhere(m) && !a.cfg.Status.Load().Leads() {
-		return nil, errOpen
+	if r.args.AllowStaleRead() && r.Rights() == acl.OnlyOpen && !answeredAnywhere(r.method) && !r.cfg.Status.Load().Leads() {
+		return errOpen
 	}
-	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true}
-	err := r.dispatch(ctx)
-	return r.copied, err
+	return r.dispatch(ctx)
 }
 
 // invocation is the call of one method, on its way to the server that executes it.
@@ -301,8 +307,9 @@ type invocation struct {
 	// instead of reply.
 	shares bool
 	shared *LocalRead
-	// copied is the shared answer of which reply is a copy, if there is one.
-	copied *answers.Answer
+	// parks says that the requester accepts an outcome that is Parked.
+	parks   bool
+	outcome Outcome
 	// cacheable has the answer cached even if the request does not block.
 	cacheable bool
 }
@@ -327,7 +334,12 @@ func (r *invocation) dispatch(ctx context.Context) error {
 	if op, ok := r.method.(operation); ok && op.answeredAnywhere() {
 		return op.runAny(ctx, r.Access, r.args, r.reply)
 	}
-	return r.hold(ctx, func() error {
+	return r.serve(ctx)
+}
+
+// serve executes the request on this server, or forwards it to the leader.
+func (r *invocation) serve(ctx context.Context) error {
+	return r.hold(ctx, r.blocks(), func() error {
 		if leader := r.otherLeader(); leader != "" {
 			if r.leaderLacks(leader) {
 				return ErrPeeringAtConsul
@@ -374,6 +386,12 @@ func (r *invocation) identify() error {
 		r.args.SetTokenSecret(r.cfg.AgentSecret())
 	}
 	return nil
+}
+
+// blocks reports whether the request is a blocking query.
+func (r *invocation) blocks() bool {
+	read, ok := r.args.(wire.Read)
+	return ok && read.Options().MinQueryIndex > 0
 }
 
 func optionsOf(args wire.Request) *wire.QueryOptions {

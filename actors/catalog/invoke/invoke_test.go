@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/actortest"
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/actors/catalog/answers"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/catalog/state"
@@ -36,7 +37,10 @@ type server struct {
 	beforeConfirm func()                     // runs before the probe confirms the leader; optional
 }
 
-func newServer(t *testing.T) *server {
+func newServer(t *testing.T) *server { return newServerWith(t, nil) }
+
+// newServerWith returns a server that shares answers, unless follow is nil.
+func newServerWith(t *testing.T, follow func(*answers.Query)) *server {
 	s := &server{store: state.NewStore(), index: 1}
 	sys := actortest.System(t)
 	raft := actortest.NewProbeFunc(t, sys, "raft", func(ctx actor.Context) bool {
@@ -62,7 +66,7 @@ func newServer(t *testing.T) *server {
 		return true
 	})
 	s.inv = invoke.New(invoke.Config{
-		Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address(sys), Autopilot: &s.autopilot,
+		Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address(sys), Autopilot: &s.autopilot, Follow: follow,
 	})
 	return s
 }

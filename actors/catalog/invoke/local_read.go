@@ -22,12 +22,13 @@ const jitterFraction = 16
 //	startRead  finds the query that all requesters with the same rights share
 //	next       gets the newest answer, and reports whether the requester is to have it
 //	subscribe  has the requester woken when there may be another answer
-//	Wait       takes turns between sleep and next, until the requester is to have the answer or the time is up
+//	Wait       takes turns between sleep and look, which takes these two steps, until the requester is to have the answer or the time is up
 //
 // The requesters differ in how they wait:
 //
 //	a goroutine           block, with an alarm or a watcher as its Sleeper
 //	a held HTTP request   ReadLater, then Wait with a Sleeper of its own
+//	another agent         Parked, which calls look on a new goroutine whenever it is woken
 //	a Subscription        does not sleep: it calls next whenever it is woken
 type LocalRead struct {
 	request  *invocation
@@ -170,29 +171,29 @@ var errNoRoom = errors.New("too many blocking queries wait")
 // Wait waits until the requester is to have another answer (Latest), the time is up, or the Sleeper ends the wait. After an error,
 // the read can no longer wait here, or this agent can no longer answer it.
 func (l *LocalRead) Wait(ctx context.Context, s Sleeper) error {
-	if l.shared { // else the Sleeper watches the state itself
-		if !l.subscribe(s.Wake) {
-			return errNoRoom
-		}
-		defer l.unsubscribe()
-	}
+	defer l.unsubscribe()
 	l.request.waiting.Add(1)
 	defer l.request.waiting.Add(-1)
+	for wake := s.Wake; ; {
+		if done, err := l.look(ctx, wake); done || err != nil || !s.Sleep(l.until) {
+			return err
+		}
+	}
+}
+
+// look reports whether the requester is to have the answer now. If not, wake is called when that may have changed, until
+// unsubscribe. The requester of a private query watches the state itself.
+func (l *LocalRead) look(ctx context.Context, wake func()) (done bool, err error) {
 	for {
+		if l.shared && l.subscribed != l.query && !l.subscribe(wake) {
+			return false, errNoRoom
+		}
 		// The answer may have changed before the requester has subscribed.
 		if l.query.Changed(l.last) || l.last.MissingKeys() || l.hasOtherRights() {
-			if done, err := l.next(ctx); done || err != nil {
-				return err
-			}
+			done, err = l.next(ctx)
 		}
-		if l.shared && l.subscribed != l.query { // the other one no longer suits the rights of the caller
-			if !l.subscribe(s.Wake) {
-				return errNoRoom
-			}
-			continue
-		}
-		if !s.Sleep(l.until) {
-			return nil
+		if done || err != nil || !l.shared || l.subscribed == l.query { // else the query no longer suits the rights of the caller
+			return done, err
 		}
 	}
 }

@@ -120,26 +120,35 @@ func (r *invocation) read(ctx context.Context, m endpoint.ReadMethod, opts *wire
 	if !blocks && !l.shared {
 		return r.evaluate(ctx, m, opts)
 	}
-	done, err := l.next(ctx)
-	if !done && err == nil {
-		err = l.block(ctx)
-	}
-	if err != nil {
+	switch done, err := l.next(ctx); {
+	case err != nil:
 		return err
+	case done:
+	case r.parks:
+		return (&Parked{read: l}).step(ctx)
+	default:
+		if err := l.block(ctx); err != nil {
+			return err
+		}
 	}
-	countRead(m, r.args, l.last.Reply)
+	r.takeAnswer(l)
+	return nil
+}
+
+// takeAnswer gives the requester the last answer of a read.
+func (r *invocation) takeAnswer(l *LocalRead) {
+	countRead(l.method, r.args, l.last.Reply)
 	if r.shares && l.shared {
 		r.shared = l
-		return nil
+		return
 	}
 	reflect.ValueOf(r.reply).Elem().Set(reflect.ValueOf(l.last.Reply).Elem()) // what is in it stays shared
 	if reply, ok := r.reply.(wire.Reply); ok {
 		l.fillIn(reply.Meta())
 	}
 	if l.shared {
-		r.copied = l.last
+		r.outcome.Shared = l.last
 	}
-	return nil
 }
 
 // evaluate answers a read at once from the state of this server.

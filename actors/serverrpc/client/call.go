@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/memory"
@@ -98,7 +97,7 @@ func (s *stream) write(b []byte) error {
 // closes the stream if the answer is incomplete or an error: Consul's servers close it after some
 // errors, such as that of an unknown method, and a write on it would have an unknown outcome.
 func (s *stream) call(ctx context.Context, method string, args wire.Request, reply any) error {
-	request, err := frame.Marshal(&frame.RequestHeader{ServiceMethod: method, Seq: s.seq + 1}, args)
+	request, err := frame.NewMessage(&frame.RequestHeader{ServiceMethod: method, Seq: s.seq + 1}, args, 0)
 	if err != nil {
 		s.conn.keepStream(s)
 		return fmt.Errorf("%s: %w", method, err)
@@ -106,7 +105,7 @@ func (s *stream) call(ctx context.Context, method string, args wire.Request, rep
 	s.seq++
 	s.advanced = invoke.Progress(ctx)
 	stop := context.AfterFunc(ctx, s.abort)
-	sent, err := s.exchange(ctx, request, args.IsRead(), reply)
+	sent, err := s.exchange(ctx, request, reply)
 	intact := stop() // false: ctx has ended, and abort was called
 
 	var remote RemoteError
@@ -124,27 +123,17 @@ func (s *stream) call(ctx context.Context, method string, args wire.Request, rep
 }
 
 // abort closes the stream. Reads and writes on it end, and the server cancels the call.
-func (s *stream) abort() {
-	_ = s.nc.SetDeadline(time.Unix(1, 0))
-	_ = s.nc.Close()
-}
+func (s *stream) abort() { _ = s.nc.Close() }
 
 // exchange writes the request and reads the answer. sent is false if the server cannot have
 // received the whole request.
-func (s *stream) exchange(ctx context.Context, request []byte, isRead bool, reply any) (sent bool, err error) {
-	if !isRead {
-		// After a failed write, yamux does not tell whether its last frame was sent. So the
-		// last byte of a write request goes into a frame of its own: if the frames before
-		// it fail, the request was incomplete and cannot be executed.
-		last := len(request) - 1
-		if err := s.write(request[:last]); err != nil {
-			return false, err
-		}
-		request = request[last:]
+func (s *stream) exchange(ctx context.Context, request frame.Message, reply any) (sent bool, err error) {
+	err = s.write(request.Bytes())
+	request.Free()
+	if err != nil {
+		return false, err
 	}
-	if err := s.write(request); err != nil {
-		return true, err
-	}
+	defer s.in.Release()
 	return true, s.readAnswer(ctx, reply)
 }
 

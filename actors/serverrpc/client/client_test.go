@@ -164,8 +164,8 @@ func TestConnectionLostWhileWriting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole := int64(frameHeader + len(request) - 1 + frameHeader + 1)
-	for _, left := range []int64{0, frameHeader - 1, frameHeader, whole / 2, whole - frameHeader - 2, whole} {
+	whole := int64(frameHeader + len(request))
+	for _, left := range []int64{0, frameHeader - 1, frameHeader, whole / 2, whole - 1, whole} {
 		t.Run(fmt.Sprintf("after_%d_of_%d", left, whole), func(t *testing.T) {
 			var conn *limitedConn
 			p := newPool(t, func(cfg *Config) {
@@ -181,7 +181,7 @@ func TestConnectionLostWhileWriting(t *testing.T) {
 			}
 			conn.left.Store(left)
 			err := put(t.Context(), p, f.addr())
-			if left < whole-frameHeader-1 && !unsent(err) {
+			if left < whole && !unsent(err) {
 				t.Errorf("err = %v, want an Unsent", err)
 			}
 			if left == whole && (unsent(err) || !errors.Is(err, ErrOutcomeUnknown)) {

@@ -67,36 +67,24 @@ func (c *serverConn) reportLoss() {
 	}
 }
 
+// connect also waits for a first answer from the server. A server that requires TLS closes a plain
+// connection only after it was accepted, and in TLS 1.3 the handshake ends for the client before
+// the server has checked the client's certificate. Without this wait, a request could be sent
+// before the server closes the connection, and its outcome would be unknown.
 func (c *serverConn) connect(ctx context.Context) (*frame.Mux, error) {
 	conn, err := c.pool.dialKind(ctx, c.address, frame.MultiplexV2)
 	if err != nil {
 		return nil, err
 	}
-	mux := frame.NewClient(conn, c.pool.log)
-	if err := confirm(ctx, mux); err != nil {
-		err = cmp.Or(mux.Cause(), err)
-		_ = mux.Close()
+	mux := frame.NewClient(conn)
+	if err := mux.Greet(ctx); err != nil {
+		mux.Close()
 		if _, isTLS := conn.(*tls.Conn); isTLS {
 			return nil, fmt.Errorf("the server closed the connection after the TLS handshake; perhaps it does not trust the certificate of this agent: %w", err)
 		}
 		return nil, fmt.Errorf("the server closed the connection at once; perhaps it requires TLS: %w", err)
 	}
 	return mux, nil
-}
-
-// confirm waits for a first answer from the server. A server that requires TLS closes a plain
-// connection only after it was accepted, and in TLS 1.3 the handshake ends for the client before
-// the server has checked the client's certificate. Without this wait, a request could be sent
-// before the server closes the connection, and its outcome would be unknown.
-func confirm(ctx context.Context, mux *frame.Mux) error {
-	answered := make(chan error, 1)
-	go func() { answered <- mux.Ping() }()
-	select {
-	case err := <-answered:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // broken reports whether the attempt to connect has failed, or the connection has ended.
@@ -125,7 +113,7 @@ func (c *serverConn) close() {
 		if c.mux.Cause() == nil { // the connection has not ended before
 			c.closedHere.Store(true)
 		}
-		_ = c.mux.Close()
+		c.mux.Close()
 	}
 }
 
@@ -142,38 +130,13 @@ func (c *serverConn) stream(ctx context.Context) (*stream, error) {
 		return s, nil
 	}
 	c.mu.Unlock()
-	return c.openStream(ctx)
-}
-
-// openStream opens a stream. Mux.Open has no context, and blocks while the server leaves too
-// many streams unaccepted. It therefore runs on a goroutine, which closes the stream if it
-// comes too late.
-func (c *serverConn) openStream(ctx context.Context) (*stream, error) {
-	type opened struct {
-		conn *frame.Stream
-		err  error
+	nc, err := c.mux.Open(ctx)
+	if err != nil {
+		return nil, err
 	}
-	done := make(chan opened, 1)
-	go func() {
-		conn, err := c.mux.Open()
-		done <- opened{conn, err}
-	}()
-	select {
-	case result := <-done:
-		if result.err != nil {
-			return nil, result.err
-		}
-		s := &stream{conn: c, nc: result.conn}
-		s.in = frame.NewReader(s, frame.ReplyLimits(c.pool.cfg.MaxReply))
-		return s, nil
-	case <-ctx.Done():
-		go func() {
-			if result := <-done; result.err == nil {
-				_ = result.conn.Close()
-			}
-		}()
-		return nil, context.Cause(ctx)
-	}
+	s := &stream{conn: c, nc: nc}
+	s.in = frame.NewReader(s, frame.ReplyLimits(c.pool.cfg.MaxReply))
+	return s, nil
 }
 
 // keepStream keeps a stream for a later call, or closes it if there are enough.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/yamux"
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
 
@@ -22,7 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // patience is how long a test waits for something that must happen.
 const patience = 30 * time.Second
 
-// fakeServer is a server whose streams are served by the test.
+// fakeServer is a server whose streams are served by the test. It multiplexes with the library that Consul uses.
 type fakeServer struct {
 	t     *testing.T
 	ln    net.Listener
@@ -30,14 +31,14 @@ type fakeServer struct {
 
 	running sync.WaitGroup
 	mu      sync.Mutex
-	muxes   []*frame.Mux // all connections that were accepted
+	muxes   []*yamux.Session // all connections that were accepted
 	streams int
 }
 
 // serverStream is the server's end of a stream.
 type serverStream struct {
 	net.Conn
-	mux *frame.Mux
+	mux *yamux.Session
 	in  *frame.Reader
 }
 
@@ -71,7 +72,12 @@ func (f *fakeServer) accept() {
 		if _, err := io.ReadFull(conn, first[:]); err != nil || frame.Kind(first[0]) != frame.MultiplexV2 {
 			f.t.Errorf("first byte %v, %v, want %v", first, err, frame.MultiplexV2)
 		}
-		mux := frame.NewServer(conn, zap.NewNop())
+		conf := yamux.DefaultConfig()
+		conf.LogOutput = io.Discard
+		mux, err := yamux.Server(conn, conf)
+		if err != nil {
+			panic(err)
+		}
 		f.mu.Lock()
 		f.muxes = append(f.muxes, mux)
 		f.mu.Unlock()
@@ -79,7 +85,7 @@ func (f *fakeServer) accept() {
 	}
 }
 
-func (f *fakeServer) serveMux(mux *frame.Mux) {
+func (f *fakeServer) serveMux(mux *yamux.Session) {
 	for {
 		conn, err := mux.Accept()
 		if err != nil {

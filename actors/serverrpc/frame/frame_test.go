@@ -100,7 +100,7 @@ func TestDecodeGolden(t *testing.T) {
 	}
 	r := frame.NewReader(iotest.OneByteReader(bytes.NewReader(all)), frame.RequestLimits(1000))
 	for _, tt := range golden {
-		if err := r.Await(); err != nil {
+		if _, err := r.Await(); err != nil {
 			t.Fatal(err)
 		}
 		var h struct {

@@ -3,6 +3,7 @@ package frame
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -21,17 +22,39 @@ type ResponseHeader struct {
 	Error         string // why the call failed; empty: it succeeded
 }
 
+// Encoded is a body that is encoded already, in parts.
+type Encoded [][]byte
+
 // Marshal encodes a header (a RequestHeader or a ResponseHeader) and its body, so that one write sends
 // both.
-func Marshal(header, body any) ([]byte, error) { return MarshalSized(header, body, 0) }
+func Marshal(header, body any) ([]byte, error) { return appendMessage(nil, header, body) }
 
-// MarshalSized is Marshal for a result of about size bytes. It needs no more memory than that.
-func MarshalSized(header, body any, size int) ([]byte, error) {
-	var buf bytes.Buffer
-	buf.Grow(size)
-	enc := wire.NewEncoder(&buf)
+// Message is a result of Marshal in memory that is used again after Free.
+type Message struct{ buf *buffer }
+
+// NewMessage is Marshal for a result of about size bytes.
+func NewMessage(header, body any, size int) (Message, error) {
+	buf := newBuffer()
+	b, err := appendMessage(slices.Grow(buf.b, size), header, body)
+	buf.b = b
+	return Message{buf}, err
+}
+
+// Bytes returns the header and the body.
+func (m Message) Bytes() []byte { return m.buf.b }
+
+// Free ends the use of the bytes.
+func (m Message) Free() { m.buf.free() }
+
+func appendMessage(b []byte, header, body any) ([]byte, error) {
+	buf := bytes.NewBuffer(b)
+	enc := wire.NewEncoder(buf)
 	for _, v := range []any{header, body} {
-		if err := enc.Encode(v); err != nil {
+		if parts, ok := v.(Encoded); ok {
+			for _, part := range parts {
+				buf.Write(part)
+			}
+		} else if err := enc.Encode(v); err != nil {
 			return nil, fmt.Errorf("encode %T: %w", v, err)
 		}
 	}

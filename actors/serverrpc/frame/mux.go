@@ -1,187 +1,114 @@
 package frame
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"io"
+	"math"
 	"net"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/hashicorp/yamux"
-	"go.uber.org/zap"
 )
 
 const (
-	// acceptBacklog is how many opened streams may wait for Accept. It is the default of
-	// yamux, which Consul uses, too.
+	// acceptBacklog is how many opened streams may wait until the server has accepted them. Consul's servers reset further ones.
 	acceptBacklog = 256
-	// streamCloseTimeout is how long a closed stream waits for the other side to close it.
-	streamCloseTimeout = 30 * time.Second
-	// keepaliveServer and keepaliveClient are the pauses between keep-alives. The other side
-	// has ten seconds to answer each. The client sends them more often, because its calls
-	// wait for answers on this connection.
-	keepaliveServer = 30 * time.Second
-	keepaliveClient = 5 * time.Second
-	// pingTimeout is how long the other side may take to answer a ping, and frameTimeout how long a frame may wait until it
-	// is sent. Large answers on a slow link delay both.
-	pingTimeout  = 10 * time.Second
+	// maxFrameData is how many bytes of a stream are sent in one frame. Then other streams have their turn.
+	maxFrameData = 64 << 10
+	// frameTimeout is how long the other side may take to read a frame.
 	frameTimeout = 30 * time.Second
+	// maxControl limits the frames without data that wait until they are sent, in bytes.
+	maxControl = 4 << 20
 )
 
-// errNoKeepalive is the Cause of a connection whose other side hangs or is unreachable.
-var errNoKeepalive = errors.New("no answer to a keep-alive")
+var (
+	errNotReading = errors.New("the other side sends frames, and does not read the answers")
+	errNoStreams  = errors.New("no further stream can be opened on this connection")
+)
 
-// Mux is a multiplexed connection: it carries many streams, by yamux. It is safe for use by
-// several goroutines.
+// Mux is a multiplexed connection: it carries many streams, in the protocol of yamux. The client opens them. A Mux is safe for use
+// by several goroutines.
 //
-// In yamux 0.1.2, a goroutine that is blocked on a stream spins from the end of the session
-// until the stream is closed. Thousands of them can delay the goroutine that closes the
-// streams for minutes. A Mux therefore watches the connection, and unblocks all streams
-// before yamux learns that the connection is broken.
+// A server has a Mux for each agent, and a stream for each of its blocking queries. A Mux therefore has only one goroutine, which
+// reads (mux_receive.go), and a stream that waits has neither a goroutine nor a buffer. The goroutine that writes to a stream sends
+// the frame itself, with one system call.
 type Mux struct {
-	session *yamux.Session
-	ended   atomic.Bool
-	reads   atomic.Int64 // how often something has arrived
+	conn    net.Conn
+	accept  func(*Stream) bool // nil on a client
+	turn    chan struct{}      // has a value while a goroutine writes to conn
+	opening chan struct{}      // has a value for each stream that the server has not accepted yet
+	greeted chan struct{}      // closed when the first ping is answered
+	done    chan struct{}
 
-	mu      sync.Mutex
-	streams map[*Stream]struct{} // those that are open
-	cause   error                // see Cause
+	mu        sync.Mutex // also guards the streams
+	streams   map[uint32]*Stream
+	nextID    uint32
+	exhausted bool   // no further stream can be opened
+	control   []byte // frames without data, which are sent before the next frame with data
+	flushing  bool   // a goroutine waits for its turn to send them
+	alive     keepalive
+	cause     error
 }
 
-// NewServer returns the side of a connection that accepts streams. yamux logs what the other
-// side does wrong; these lines go to log at DEBUG. Close also closes conn.
-func NewServer(conn net.Conn, log *zap.Logger) *Mux {
-	return newMux(conn, yamux.Server, yamuxConfig(log), keepaliveServer)
-}
-
-// NewClient returns the side of a connection that opens streams; see NewServer.
-func NewClient(conn net.Conn, log *zap.Logger) *Mux {
-	return newMux(conn, yamux.Client, yamuxConfig(log), keepaliveClient)
-}
-
-func yamuxConfig(log *zap.Logger) *yamux.Config {
-	conf := yamux.DefaultConfig()
-	conf.AcceptBacklog = acceptBacklog
-	conf.StreamCloseTimeout = streamCloseTimeout
-	conf.ConnectionWriteTimeout = frameTimeout
-	conf.EnableKeepAlive = false // Mux.keepAlive does it, and unblocks the streams before the session ends
-	conf.LogOutput = nil
-	conf.Logger = yamuxLogger{log}
-	return conf
-}
-
-func newMux(conn net.Conn, newSession func(io.ReadWriteCloser, *yamux.Config) (*yamux.Session, error), conf *yamux.Config, interval time.Duration) *Mux {
-	m := &Mux{streams: map[*Stream]struct{}{}}
-	session, err := newSession(&watchedConn{conn, m}, conf)
-	if err != nil {
-		panic(err) // yamuxConfig is wrong
+func newMux(conn net.Conn, keepaliveInterval time.Duration) *Mux {
+	m := &Mux{
+		conn: conn, streams: map[uint32]*Stream{}, nextID: 1,
+		turn: make(chan struct{}, 1), opening: make(chan struct{}, acceptBacklog), greeted: make(chan struct{}), done: make(chan struct{}),
 	}
-	m.session = session
-	go m.keepAlive(conn, interval)
+	m.startKeepalive(keepaliveInterval)
 	return m
 }
 
-// keepAlive closes the connection when the other side does not answer a keep-alive, and nothing else
-// arrives meanwhile. The answer may be behind a large one.
-func (m *Mux) keepAlive(conn net.Conn, interval time.Duration) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			before := m.reads.Load()
-			if err := m.Ping(); err != nil && m.reads.Load() == before {
-				m.fail(errNoKeepalive)
-				_ = conn.Close()
-				return
-			}
-		case <-m.session.CloseChan():
-			m.unblockStreams()
-			return
-		}
-	}
+// Serve is the server's side of a connection. It calls accept for each stream that the client opens, and resets the stream if
+// accept returns false. accept must not block. When the connection has ended, Serve closes it and returns the cause.
+func Serve(conn net.Conn, accept func(*Stream) bool) error {
+	m := newMux(conn, keepaliveServer)
+	m.accept = accept
+	m.receive()
+	return m.Cause()
 }
 
-// Accept waits for the other side to open a stream.
-func (m *Mux) Accept() (*Stream, error) {
-	inner, err := m.session.AcceptStream()
-	if err != nil {
-		m.unblockStreams()
-		return nil, err
-	}
-	return m.addStream(inner), nil
+// NewClient returns the client's side of a connection. Close also closes conn.
+func NewClient(conn net.Conn) *Mux {
+	m := newMux(conn, keepaliveClient)
+	go m.receive()
+	return m
 }
 
-// Open opens a stream. It blocks while acceptBacklog streams wait for the other side to
-// accept them.
-func (m *Mux) Open() (*Stream, error) {
-	inner, err := m.session.OpenStream()
-	if err != nil {
-		return nil, err
-	}
-	return m.addStream(inner), nil
-}
-
-// Ping sends a ping and waits for the answer, for at most pingTimeout.
-func (m *Mux) Ping() error {
-	answered := make(chan error, 1)
-	go func() {
-		_, err := m.session.Ping()
-		answered <- err
-	}()
-	patience := time.NewTimer(pingTimeout)
-	defer patience.Stop()
+// Open opens a stream. The server learns of it with the first write. Open waits while the server has not accepted acceptBacklog
+// streams.
+func (m *Mux) Open(ctx context.Context) (*Stream, error) {
 	select {
-	case err := <-answered:
-		return err
-	case <-patience.C:
-		return errNoKeepalive
+	case m.opening <- struct{}{}:
+	case <-m.done:
+		return nil, m.Cause()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
 	}
-}
-
-// Broken reports whether the connection has ended.
-func (m *Mux) Broken() bool { return m.ended.Load() || m.session.IsClosed() }
-
-// Done returns a channel that is closed when the connection has ended for any reason.
-func (m *Mux) Done() <-chan struct{} { return m.session.CloseChan() }
-
-// Close ends the connection and all of its streams.
-func (m *Mux) Close() error {
-	m.unblockStreams()
-	return m.session.Close()
-}
-
-func (m *Mux) addStream(inner *yamux.Stream) *Stream {
-	s := &Stream{inner, m}
 	m.mu.Lock()
-	m.streams[s] = struct{}{}
-	m.mu.Unlock()
-	s.unblockIfEnded()
+	defer m.mu.Unlock()
+	if m.cause != nil || m.exhausted {
+		<-m.opening
+		return nil, errNoStreams
+	}
+	s := m.addStream(m.nextID)
+	s.unannounced, s.unaccepted = true, true
+	m.nextID += 2 // those of a client are odd
+	m.exhausted = m.nextID == math.MaxUint32
+	return s, nil
+}
+
+// addStream is called with mu locked.
+func (m *Mux) addStream(id uint32) *Stream {
+	s := &Stream{mux: m, id: id, sendWindow: streamWindow, receiveWindow: streamWindow}
+	m.streams[id] = s
 	return s
 }
 
-// unblockStreams ends all reads and writes on streams, the present ones and later ones.
-func (m *Mux) unblockStreams() {
-	m.ended.Store(true)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for s := range m.streams {
-		s.unblockIfEnded()
-	}
-}
+// Broken reports whether the connection has ended.
+func (m *Mux) Broken() bool { return m.Cause() != nil }
 
-// fail records why the connection has ended, and unblocks its streams.
-func (m *Mux) fail(err error) {
-	m.mu.Lock()
-	if m.cause == nil {
-		m.cause = err
-	}
-	m.mu.Unlock()
-	m.unblockStreams()
-}
+// Done returns a channel that is closed when the connection has ended for any reason.
+func (m *Mux) Done() <-chan struct{} { return m.done }
 
 // Cause returns the first error of the connection: why it has ended. It is nil while the
 // connection is open. Close causes an error, too.
@@ -191,120 +118,67 @@ func (m *Mux) Cause() error {
 	return m.cause
 }
 
-// watchedConn counts the reads of a connection, and calls fail with its first error, before yamux gets that error.
-type watchedConn struct {
-	net.Conn
-	mux *Mux
-}
+// Close ends the connection and all of its streams.
+func (m *Mux) Close() { m.fail(net.ErrClosed) }
 
-// Read implements net.Conn.
-func (w *watchedConn) Read(b []byte) (int, error) {
-	n, err := w.Conn.Read(b)
-	w.mux.reads.Add(1)
-	if err != nil {
-		w.mux.fail(err)
+// fail ends the connection, unless it has ended before.
+func (m *Mux) fail(cause error) {
+	m.mu.Lock()
+	if m.cause != nil {
+		m.mu.Unlock()
+		return
 	}
-	return n, err
-}
-
-// Write implements net.Conn.
-func (w *watchedConn) Write(b []byte) (int, error) {
-	n, err := w.Conn.Write(b)
-	if err != nil {
-		w.mux.fail(err)
+	m.cause = cause
+	m.alive.timer.Stop()
+	for _, s := range m.streams {
+		s.remove(cause)
 	}
-	return n, err
+	m.mu.Unlock()
+	close(m.done)
+	_ = m.conn.Close()
 }
 
-// Stream is a stream of a Mux.
-type Stream struct {
-	inner *yamux.Stream
-	mux   *Mux
-}
+// queue has a frame without data sent before the next frame. It is called with mu locked.
+func (m *Mux) queue(h frameHeader) { m.control = h.appendTo(m.control) }
 
-var _ net.Conn = (*Stream)(nil)
-
-// pastDeadline is a deadline that has expired. It ends every read and write at once.
-var pastDeadline = time.Unix(1, 0)
-
-// unblockIfEnded ends all reads and writes on the stream if the connection has ended.
-func (s *Stream) unblockIfEnded() {
-	if s.mux.ended.Load() {
-		_ = s.inner.SetDeadline(pastDeadline)
+// sendSoon has a frame without data sent, and does not wait for that. It is called with mu locked.
+func (m *Mux) sendSoon(h frameHeader) {
+	m.queue(h)
+	if !m.flushing && m.cause == nil {
+		m.flushing = true
+		go m.flush()
 	}
 }
 
-// translate replaces the timeout that unblockIfEnded causes by the error that yamux returns
-// when the connection has ended. Timeouts of deadlines that the user has set remain.
-func (s *Stream) translate(err error) error {
-	if errors.Is(err, yamux.ErrTimeout) && s.mux.ended.Load() {
-		return yamux.ErrSessionShutdown
+func (m *Mux) flush() {
+	m.turn <- struct{}{}
+	m.mu.Lock()
+	m.flushing = false
+	out := m.takeControl()
+	m.mu.Unlock()
+	_ = m.send(out) // an error has ended the connection
+}
+
+// takeControl returns a buffer with the queued frames. It is called with mu locked, by the goroutine whose turn it is.
+func (m *Mux) takeControl() *buffer {
+	out := newBuffer()
+	if len(m.control) > 0 {
+		out.b, m.control = append(out.b, m.control...), nil
 	}
+	return out
+}
+
+// send writes frames, frees their buffer, and ends the turn. After an error, the other side has not got the last frame.
+func (m *Mux) send(frames *buffer) (err error) {
+	if len(frames.b) > 0 {
+		now := time.Now()
+		m.alive.sent.Store(int64(now.Sub(m.alive.began)))
+		_ = m.conn.SetWriteDeadline(now.Add(frameTimeout)) // if this fails, the write fails, too
+		if _, err = m.conn.Write(frames.b); err != nil {
+			m.fail(err)
+		}
+	}
+	frames.free()
+	<-m.turn
 	return err
-}
-
-// Read implements net.Conn.
-func (s *Stream) Read(b []byte) (int, error) {
-	n, err := s.inner.Read(b)
-	return n, s.translate(err)
-}
-
-// Write implements net.Conn.
-func (s *Stream) Write(b []byte) (int, error) {
-	n, err := s.inner.Write(b)
-	return n, s.translate(err)
-}
-
-// Close implements net.Conn.
-func (s *Stream) Close() error {
-	s.mux.mu.Lock()
-	delete(s.mux.streams, s)
-	s.mux.mu.Unlock()
-	return s.inner.Close()
-}
-
-// SetDeadline implements net.Conn.
-func (s *Stream) SetDeadline(t time.Time) error {
-	defer s.unblockIfEnded()
-	return s.inner.SetDeadline(t)
-}
-
-// SetReadDeadline implements net.Conn.
-func (s *Stream) SetReadDeadline(t time.Time) error {
-	defer s.unblockIfEnded()
-	return s.inner.SetReadDeadline(t)
-}
-
-// SetWriteDeadline implements net.Conn.
-func (s *Stream) SetWriteDeadline(t time.Time) error {
-	defer s.unblockIfEnded()
-	return s.inner.SetWriteDeadline(t)
-}
-
-// LocalAddr implements net.Conn.
-func (s *Stream) LocalAddr() net.Addr { return s.inner.LocalAddr() }
-
-// RemoteAddr implements net.Conn.
-func (s *Stream) RemoteAddr() net.Addr { return s.inner.RemoteAddr() }
-
-// yamuxLogger writes the log lines of yamux at DEBUG.
-type yamuxLogger struct{ log *zap.Logger }
-
-var _ yamux.Logger = yamuxLogger{}
-
-// Print implements yamux.Logger.
-func (l yamuxLogger) Print(v ...any) { l.debug(fmt.Sprint(v...)) }
-
-// Printf implements yamux.Logger.
-func (l yamuxLogger) Printf(format string, v ...any) { l.debug(fmt.Sprintf(format, v...)) }
-
-// Println implements yamux.Logger.
-func (l yamuxLogger) Println(v ...any) { l.debug(fmt.Sprintln(v...)) }
-
-// debug writes a line without the level that yamux puts before it.
-func (l yamuxLogger) debug(text string) {
-	if _, rest, ok := strings.Cut(text, "] yamux: "); ok {
-		text = rest
-	}
-	l.log.Debug("multiplexing: " + strings.TrimSpace(text))
 }

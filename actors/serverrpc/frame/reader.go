@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -22,27 +23,30 @@ var (
 // MaxHeader is the maximum length of a RequestHeader or a ResponseHeader, in bytes.
 const MaxHeader = 64 << 10
 
-// BufferSize is how many bytes a Reader reads ahead. A server has one for each query that waits, and most requests are shorter.
-const BufferSize = 1 << 10
+// readAhead is how many bytes a Reader reads ahead. A client has one for each query that waits.
+const readAhead = 1 << 10
+
+// readAheads has the bufio.Readers that no Reader uses.
+var readAheads = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, readAhead) }}
 
 const (
 	// readChunk is how much memory is allocated at a time for a long value. The next chunk
 	// is allocated when the last one is full, so a false length costs little memory.
 	readChunk = 64 << 10
-	// growStep is how many bytes of a value need a call of Grow.
+	// growStep is how many bytes of a value need a call of Grow. The first readChunk bytes need none.
 	growStep = 1 << 20
-	// maxKeptBuffer is the size up to which the buffer of a value is reused for the next one.
-	maxKeptBuffer = 64 << 10
 )
 
 // A Reader reads msgpack values from a stream: headers and bodies. It finds the end of a
 // value, without recursion, and checks the limits before anything is decoded. Only one
 // goroutine may use it at a time.
 type Reader struct {
-	r      *bufio.Reader
+	source io.Reader
+	r      *bufio.Reader // of source; nil after Release
 	limits Limits
-	value  []byte // the bytes of the current value
-	paid   int    // the part of them that Grow has allowed
+	value  []byte  // the bytes of the current value
+	shared *buffer // from which value has its memory, or nil
+	paid   int     // the part of the value that Grow has allowed
 
 	// Grow is called before a long value takes so many bytes more. If it returns an error, the value is not
 	// read, and the stream cannot be used any more. Optional.
@@ -54,13 +58,39 @@ type Reader struct {
 // NewReader returns a reader whose bodies are subject to limits. It buffers: it may read more
 // from r than was asked for.
 func NewReader(r io.Reader, limits Limits) *Reader {
-	return &Reader{r: bufio.NewReaderSize(r, BufferSize), limits: limits}
+	return &Reader{source: r, limits: limits}
 }
 
-// Await waits until the first byte of the next value has arrived. It does not consume it.
-func (r *Reader) Await() error {
-	_, err := r.r.Peek(1)
-	return err
+// Await waits until the first byte of the next value has arrived, and returns it. It does not consume it.
+func (r *Reader) Await() (byte, error) {
+	if r.r == nil {
+		r.r = readAheads.Get().(*bufio.Reader)
+		r.r.Reset(r.source)
+	}
+	b, err := r.r.Peek(1)
+	if err != nil {
+		return 0, err
+	}
+	return b[0], nil
+}
+
+// SkipByte consumes the byte that Await has returned.
+func (r *Reader) SkipByte() { _, _ = r.r.Discard(1) }
+
+// Release gives up the buffers of the Reader until its next use, and with them the last body. It returns false if the Reader has
+// read ahead, and keeps that.
+func (r *Reader) Release() bool {
+	if r.shared != nil {
+		r.shared.b = r.value
+		r.shared.free()
+		r.shared, r.value = nil, nil
+	}
+	if r.r != nil && r.r.Buffered() == 0 {
+		r.r.Reset(nil)
+		readAheads.Put(r.r)
+		r.r = nil
+	}
+	return r.r == nil
 }
 
 // Header reads a RequestHeader or a ResponseHeader into h, a pointer to a zero value. The error is io.EOF
@@ -102,24 +132,31 @@ func decode(b []byte, limit int, out any) error {
 
 // readValue returns the bytes of the next value.
 func (r *Reader) readValue(limits Limits) ([]byte, error) {
-	r.value, r.unread, r.paid = r.value[:0], unread{}, maxKeptBuffer
+	if _, err := r.Await(); err != nil {
+		return nil, err
+	}
+	if r.shared == nil {
+		r.shared = newBuffer()
+		r.value = r.shared.b
+	}
+	r.value, r.unread, r.paid = r.value[:0], unread{}, readChunk
 	count := elementCount{limits: limits}
 	// remaining counts the elements that are announced and not read yet. Each takes at
 	// least one byte.
-	for remaining := 1; remaining > 0; remaining-- {
+	for remaining := r.readBuffered(&count, 1); remaining > 0; remaining = r.readBuffered(&count, remaining) {
 		if err := r.grow(); err != nil {
 			return nil, err
 		}
 		children, err := r.readElement(&count)
-		if err != nil {
-			r.unread.elements += int64(remaining - 1)
-			if len(r.value) > 0 && errors.Is(err, io.EOF) {
+		if remaining--; err != nil {
+			r.unread.elements += int64(remaining)
+			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
 			return nil, err
 		}
-		if remaining += children; remaining-1 > limits.Bytes-len(r.value) {
-			r.unread.elements = int64(remaining - 1)
+		if remaining += children; remaining > limits.Bytes-len(r.value) {
+			r.unread.elements = int64(remaining)
 			return nil, tooLong(limits.Bytes)
 		}
 	}
@@ -128,6 +165,34 @@ func (r *Reader) readValue(limits Limits) ([]byte, error) {
 		r.value = nil
 	}
 	return b, count.check(len(b))
+}
+
+// readBuffered reads the elements that have arrived completely, all at once, and returns how many remain then. It stops at an
+// element that is invalid or exceeds a limit: readElement explains that.
+func (r *Reader) readBuffered(count *elementCount, remaining int) int {
+	room := count.limits.Bytes - len(r.value)
+	arrived, _ := r.r.Peek(r.r.Buffered())
+	n := 0
+	for remaining > 0 && n < len(arrived) {
+		format := &formats[arrived[n]]
+		end := n + 1 + format.lengthSize
+		if end > len(arrived) || format.kind == invalid {
+			break
+		}
+		length := int64(format.length)
+		for _, b := range arrived[n+1 : end] {
+			length = length<<8 | int64(b)
+		}
+		data := format.data(length)
+		if data.bytes > int64(len(arrived)-end) || data.bytes+data.elements > int64(room-end-(remaining-1)) {
+			break
+		}
+		count.add(arrived[n], format.kind)
+		n, remaining = end+int(data.bytes), remaining-1+int(data.elements)
+	}
+	r.value = append(r.value, arrived[:n]...)
+	_, _ = r.r.Discard(n)
+	return remaining
 }
 
 // readElement reads an element of a value. For an array or a map this is only the header;
@@ -181,12 +246,6 @@ func (r *Reader) readLength(size int) (length int64, err error) {
 
 // readBytes appends the next n bytes to r.value. It allocates memory as the bytes arrive.
 func (r *Reader) readBytes(n int) error {
-	if n <= r.r.Buffered() { // the usual case
-		b, _ := r.r.Peek(n)
-		r.value = append(r.value, b...)
-		_, _ = r.r.Discard(n)
-		return nil
-	}
 	for n > 0 {
 		if err := r.grow(); err != nil {
 			return err
