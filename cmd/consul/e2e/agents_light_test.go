@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -41,6 +42,7 @@ const (
 // its replica. It keeps nothing of what it receives.
 type lightAgent struct {
 	*datacenter
+	ctx    context.Context
 	number int
 	access invoke.Access
 	routes messages.Published[messages.Routes]
@@ -52,29 +54,36 @@ type lightAgent struct {
 	copied, queried atomic.Uint64 // the newest index of the replica, and of the query for markerService
 }
 
-var errPartitioned = errors.New("the network is partitioned")
-
-// newLightAgent starts an agent whose replica has the catalog up to an index.
-func (d *datacenter) newLightAgent(number int, index uint64) *lightAgent {
-	a := &lightAgent{datacenter: d, number: number}
+// newLightAgent starts an agent whose replica has the catalog up to an index, and whose queries have the indexes of the services.
+// The agents of a datacenter do not all get their first answers in the same minute.
+func (d *datacenter) newLightAgent(number int, index uint64, services []uint64) *lightAgent {
+	ctx, cancel := context.WithCancel(d.ctx) // the calls of all agents would wait for the lock of one context
+	d.t.Cleanup(cancel)
+	a := &lightAgent{datacenter: d, ctx: ctx, number: number}
 	a.route(d.alive)
 	a.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Dial: a.dial})
 	a.access = invoke.New(invoke.Config{
 		Datacenter: "dc1", Client: true, View: d.empty.View, Status: new(messages.Published[messages.RaftStatus]), Routes: &a.routes, Call: a.call,
 	}).As(acl.Token(""))
 	a.startReplica(index)
-	d.running.Go(func() { a.query(markerService, &a.queried) })
 	for range lightQueries - 1 {
-		d.running.Go(func() { a.query(serviceName(rand.N(d.count/lightInstances)), new(atomic.Uint64)) })
+		service, seen := rand.N(len(services)), new(atomic.Uint64)
+		seen.Store(services[service])
+		d.running.Go(func() { a.query(serviceName(service), seen) })
 	}
-	a.every(time.Duration(d.count)*time.Second/coordinateRate, a.sendCoordinate)
-	a.every(d.syncInterval(), a.compare)
+	d.running.Go(func() { a.query(markerService, &a.queried) })
+	return a
+}
+
+// startChores starts what an agent does from time to time.
+func (a *lightAgent) startChores() {
+	a.every(time.Duration(a.count)*time.Second/coordinateRate, a.sendCoordinate)
+	a.every(a.scaledInterval(time.Minute, 128), a.compare)
 	failing := false
 	a.every(flapInterval, func() error {
 		failing = !failing
-		return invoke.Write(d.ctx, a.access, endpoint.Register, lightRegistration(number, failing), new(struct{}))
+		return invoke.Write(a.ctx, a.access, endpoint.Register, lightRegistration(a.number, failing), new(struct{}))
 	})
-	return a
 }
 
 // route gives the agent an order of the servers of its own.
@@ -87,8 +96,8 @@ func (a *lightAgent) route(servers []messages.Server) {
 // dial connects from an address that no other agent has.
 func (a *lightAgent) dial(ctx context.Context, address string) (net.Conn, error) {
 	a.dials.Add(1)
-	if a.partitioned.Load() {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: errPartitioned}
+	if err := a.obstacle(ctx); err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
 	from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(a.number/250), byte(1+a.number%250))}}
 	conn, err := from.DialContext(ctx, "tcp", address)
@@ -98,6 +107,24 @@ func (a *lightAgent) dial(ctx context.Context, address string) (net.Conn, error)
 		a.conns = append(a.conns, conn)
 	}
 	return conn, err
+}
+
+// obstacle delays or fails an attempt to connect while no server can be reached.
+func (a *lightAgent) obstacle(ctx context.Context) error {
+	for pause := time.Second; a.partitioned.Load(); pause *= 2 { // TCP sends its first packet again
+		if !wallclock.Pause(ctx, pause) {
+			return ctx.Err()
+		}
+	}
+	// Attempts that are refused would only take the processors from the server that starts. The last one stands for all.
+	if down := a.down.Load(); down != nil {
+		select {
+		case <-*down:
+		case <-ctx.Done():
+		}
+		return syscall.ECONNREFUSED
+	}
+	return nil
 }
 
 // cut ends the connections of the agent.
@@ -120,6 +147,18 @@ func (a *lightAgent) call(ctx context.Context, address, method string, args wire
 	case *wire.IndexedCheckServiceNodes:
 		defer func() { full.QueryMeta = light.QueryMeta }()
 		reply = &light
+	case *wire.ReplicaChanges:
+		var changes struct {
+			TooOld, More bool
+			UpTo         uint64
+			Indexes      []uint64
+			wire.QueryMeta
+		}
+		defer func() {
+			*full = wire.ReplicaChanges{TooOld: changes.TooOld, More: changes.More, UpTo: changes.UpTo, Indexes: changes.Indexes, QueryMeta: changes.QueryMeta}
+			full.Entries = make([][]byte, len(changes.Indexes))
+		}()
+		reply = &changes
 	case *wire.ReplicaSnapshot:
 		defer func() { full.Next, full.QueryMeta = light.Next, light.QueryMeta }()
 		reply = &light
@@ -127,8 +166,7 @@ func (a *lightAgent) call(ctx context.Context, address, method string, args wire
 	return a.pool.Call(ctx, address, method, args, reply)
 }
 
-// startReplica starts a replica actor. Its first copy of the catalog is given to it, since the agents of a datacenter do not all
-// start in the same minute.
+// startReplica starts a replica actor. Its first copy of the catalog is given to it.
 func (a *lightAgent) startReplica(index uint64) {
 	given := &wire.ReplicaSnapshot{QueryMeta: wire.QueryMeta{Index: index}}
 	child := actor.PropsFromProducer(replica.New(replica.Config{
@@ -221,7 +259,7 @@ func lightRegistration(number int, failing bool) *wire.RegisterRequest {
 		status = wire.HealthCritical
 	}
 	return &wire.RegisterRequest{
-		Datacenter: "dc1", Node: node, Address: nodeAddress(number),
+		Datacenter: "dc1", ID: nodeID(number), Node: node, Address: nodeAddress(number),
 		Service: &wire.NodeService{ID: service, Service: service, Tags: []string{"v1"}, Port: 8080},
 		Checks: wire.HealthChecks{{
 			Node: node, CheckID: "service:" + service, Name: "HTTP", ServiceID: service, Status: status,

@@ -4,9 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"math"
 	"net/netip"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,27 +18,26 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/consul/api"
-	"github.com/hashicorp/serf/serf"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/actortest"
 	"github.com/actor-consul/consul/actors/catalog/state"
-	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 var (
 	agentCounts  = flag.String("agents", "", "the numbers of light agents for TestAgents, such as 1000,10000")
-	agentMembers = flag.Int("agents-members", 100, "how many members gossip meanwhile")
+	agentMembers = flag.Int("agents-members", 32, "how many members gossip by themselves, beside the crowd of light agents")
 	agentServers = flag.String("agents-servers", "1,3", "the numbers of servers")
 )
 
 const (
 	steadyTime    = 20 * time.Second // for which the steady state is measured
 	partitionTime = 15 * time.Second
-	herdPatience  = 2 * time.Minute
+	herdPatience  = time.Minute
 )
 
 // TestAgents measures servers with thousands of light agents: in the steady state, and when all come back at once. It fails only
@@ -46,6 +46,7 @@ func TestAgents(t *testing.T) {
 	if *agentCounts == "" {
 		return // it takes ten minutes, and needs an idle machine
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(200)) // the agents share the processors with the servers
 	var all []*scaled
 	for _, count := range numbers(t, *agentCounts) {
 		s := &scaled{factor: float64(count) / 1000, size: population{nodes: count, instances: count}, values: map[string]float64{}}
@@ -73,7 +74,7 @@ func numbers(t *testing.T, list string) (all []int) {
 	return all
 }
 
-// datacenter has servers, light agents, and members that do nothing but gossip.
+// datacenter has servers, light agents, and a LAN pool.
 type datacenter struct {
 	*scaled
 	count   int
@@ -81,6 +82,7 @@ type datacenter struct {
 	alive   []messages.Server
 	agents  []*lightAgent
 	before  float64 // the heap of the leader without agents, in MiB
+	started uint64  // the index at which all agents had started
 
 	ctx     context.Context
 	running sync.WaitGroup
@@ -88,9 +90,10 @@ type datacenter struct {
 	empty   *state.Store
 
 	partitioned           atomic.Bool
-	begun, dials, reloads atomic.Int64 // queries with a first answer, attempts to connect, copies of the whole catalog
-	falseFailures         atomic.Int64
-	killed                atomic.Value // the name of the server that the test has killed
+	down                  atomic.Pointer[chan struct{}] // closed when the only server runs again; nil: it runs
+	begun, dials, reloads atomic.Int64                  // agents with a first answer, attempts to connect, copies of the whole catalog
+	falseFailures         sync.Map                      // names
+	killed                atomic.Value                  // the name of the server that the test has killed
 }
 
 func newDatacenter(s *scaled, servers, count int) *datacenter {
@@ -106,36 +109,59 @@ func newDatacenter(s *scaled, servers, count int) *datacenter {
 	}
 	leader := d.servers[0].AwaitLeader()
 	s.agent = d.servers[slices.IndexFunc(d.servers, func(a *agenttest.Agent) bool { return a.ServerAddr == leader })]
-	d.register()
-	d.gossip()
-	d.before = s.heap()
-
 	ctx, cancel := context.WithCancel(context.Background())
 	d.ctx = ctx
 	s.t.Cleanup(func() {
 		cancel()
 		d.running.Wait()
-		if n := d.falseFailures.Load(); n > 0 {
-			s.t.Errorf("members that are well were taken for failed %d times", n)
+		var names []any
+		for name := range d.falseFailures.Range {
+			names = append(names, name)
+		}
+		if len(names) > 0 {
+			s.t.Errorf("%d members that are well were taken for failed, such as %v", len(names), names[0])
 		}
 	})
-	index := d.mark()
-	for len(d.agents) < count {
-		for range min(200, count-len(d.agents)) {
-			d.agents = append(d.agents, d.newLightAgent(len(d.agents), index))
-		}
-		s.agent.Await("answer the queries of new agents", func() bool { return d.begun.Load() == int64(len(d.agents)*lightQueries) })
+	d.gossip()
+	d.register()
+	if servers == 1 {
+		d.pushPulls()
 	}
-	d.awaitAll(d.mark())
+	d.before = s.heap()
+	d.startAgents()
 	return d
 }
 
-// syncInterval returns the interval of anti-entropy, which grows with the datacenter.
-func (d *datacenter) syncInterval() time.Duration {
-	return time.Minute * time.Duration(max(1, math.Ceil(math.Log2(float64(d.count)))-6))
+func (d *datacenter) startAgents() {
+	began, index := time.Now(), d.mark()
+	services := make([]uint64, d.count/lightInstances)
+	health := d.agent.Client().Health()
+	for i := range services {
+		_, meta, err := health.Service(serviceName(i), "", false, nil)
+		check(d.t, err)
+		services[i] = meta.LastIndex
+	}
+	for len(d.agents) < d.count {
+		for range min(500, d.count-len(d.agents)) {
+			d.agents = append(d.agents, d.newLightAgent(len(d.agents), index, services))
+		}
+		d.agent.Await("answer new agents", func() bool { return d.begun.Load() == int64(len(d.agents)) })
+	}
+	d.started = d.mark()
+	d.awaitAll(d.started)
+	for _, a := range d.agents {
+		a.startChores()
+	}
+	d.t.Logf("%d agents have started in %v", d.count, time.Since(began).Round(time.Second))
 }
 
-// register puts the nodes of the agents into the catalog.
+// scaledInterval returns an interval that grows by its own length with each doubling of the datacenter beyond a size, as those
+// of anti-entropy and of push/pull do.
+func (d *datacenter) scaledInterval(interval time.Duration, size int) time.Duration {
+	return interval * time.Duration(max(1, 1+math.Ceil(math.Log2(float64(d.count)/float64(size)))))
+}
+
+// register puts the nodes of the agents into the catalog, with the check that the leader gives to members.
 func (d *datacenter) register() {
 	pool := client.NewPool(client.Config{Logger: zap.NewNop()})
 	defer pool.Close()
@@ -144,45 +170,17 @@ func (d *datacenter) register() {
 	for range 64 {
 		writers.Go(func() {
 			for n := int(next.Add(1)) - 1; n < d.count; n = int(next.Add(1)) - 1 {
-				if err := pool.Call(d.t.Context(), d.agent.ServerAddr, "Catalog.Register", lightRegistration(n, false), new(struct{})); err != nil {
+				node := lightRegistration(n, false)
+				node.Checks = append(node.Checks, &wire.HealthCheck{
+					Node: node.Node, CheckID: wire.SerfCheckID, Name: wire.SerfCheckName, Status: wire.HealthPassing, Output: wire.SerfCheckAliveOutput,
+				})
+				if err := pool.Call(d.t.Context(), d.agent.ServerAddr, "Catalog.Register", node, new(struct{})); err != nil {
 					d.t.Error(err)
 				}
 			}
 		})
 	}
 	writers.Wait()
-}
-
-// gossip starts members of the LAN pool. The first one counts the members that it is told have failed.
-func (d *datacenter) gossip() {
-	events := make(chan serf.Event, 1024)
-	for i := range *agentMembers {
-		conf := serf.DefaultConfig()
-		conf.NodeName, conf.LogOutput = fmt.Sprint("member-", i), io.Discard
-		conf.Tags = gossip.ClientTags(gossip.Identity{Datacenter: "dc1", NodeID: fmt.Sprintf("00000000-0000-4000-8000-%012d", i+1), Build: "1.19.2:"})
-		conf.MemberlistConfig.BindAddr, conf.MemberlistConfig.BindPort, conf.MemberlistConfig.LogOutput = "127.0.0.1", 0, io.Discard
-		if i == 0 {
-			conf.EventCh = events
-		}
-		member, err := serf.Create(conf)
-		check(d.t, err)
-		d.t.Cleanup(func() { _ = member.Shutdown() })
-		_, err = member.Join([]string{d.agent.LANAddr}, true)
-		check(d.t, err)
-	}
-	ended := d.t.Context().Done()
-	go func() {
-		for {
-			select {
-			case e := <-events:
-				if m, ok := e.(serf.MemberEvent); ok && m.Type == serf.EventMemberFailed && !d.isKilled(m.Members[0].Name) {
-					d.falseFailures.Add(1)
-				}
-			case <-ended:
-				return
-			}
-		}
-	}()
 }
 
 // mark changes the instance of markerService, and returns the index of the change.
@@ -219,26 +217,50 @@ func (d *datacenter) herd(what string, event func()) {
 	dials, reloads := d.dials.Load(), d.reloads.Load()
 	event()
 	stop := d.profile(fmt.Sprint(what, d.count))
+	own := cpuTime(os.Getpid())
 	d.spend(what, func() { d.awaitAll(d.mark()) })
+	d.record(what+", CPU of the simulator (s)", (cpuTime(os.Getpid()) - own).Seconds())
 	stop()
 	d.record(what+", attempts to connect of an agent", float64(d.dials.Load()-dials)/float64(d.count))
 	d.record(what+", copies of the catalog", float64(d.reloads.Load()-reloads))
+	d.checkNodes()
+}
+
+// checkNodes counts the members that the leader has taken for failed in the catalog, even if only for a while.
+func (d *datacenter) checkNodes() {
+	checks, _, err := d.agent.Client().Health().State(api.HealthAny, nil)
+	check(d.t, err)
+	for _, c := range checks {
+		if c.CheckID == wire.SerfCheckID && c.ModifyIndex > d.started && d.killed.Load() != c.Node {
+			d.falseFailures.Store(c.Node, true)
+		}
+	}
 }
 
 func (d *datacenter) oneServer() {
 	d.record("heap for each agent (KiB)", (d.heap()-d.before)*1024/float64(d.count))
 	stop := d.profile(fmt.Sprint("steady", d.count))
-	cpu := cpuTime(d.agent.Pid())
+	cpu, own := cpuTime(d.agent.Pid()), cpuTime(os.Getpid())
 	<-time.After(steadyTime)
 	d.record("steady state (cores)", (cpuTime(d.agent.Pid())-cpu).Seconds()/steadyTime.Seconds())
+	d.record("steady state, the simulator (cores)", (cpuTime(os.Getpid())-own).Seconds()/steadyTime.Seconds())
 	stop()
+	if *benchProfile != "" {
+		d.saveProfile("heap", fmt.Sprint("heap", d.count))
+	}
 	d.record("resident (MiB)", d.memory())
 	d.spend("a change reaches all", func() { d.awaitAll(d.mark()) })
 
 	d.herd("after a restart", func() {
 		d.get("/v1/snapshot") // the server starts from a snapshot that is newer than what the agents have
+		down := make(chan struct{})
+		d.down.Store(&down)
 		d.kill(d.agent)
+		began := time.Now()
 		d.agent.Restart()
+		d.record("a restart, until the server listens (s)", time.Since(began).Seconds())
+		d.down.Store(nil)
+		close(down)
 	})
 	d.herd("after a partition", func() {
 		d.partitioned.Store(true)
@@ -265,5 +287,3 @@ func (d *datacenter) kill(a *agenttest.Agent) {
 	d.killed.Store(a.Name)
 	a.Kill()
 }
-
-func (d *datacenter) isKilled(name string) bool { return d.killed.Load() == name }

@@ -1,7 +1,10 @@
 package e2e
 
 import (
+	"log"
 	"maps"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -9,7 +12,13 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-func TestMain(m *testing.M) { agenttest.Main(m) }
+func TestMain(m *testing.M) {
+	if args := os.Getenv(poolVariable); args == "" {
+		agenttest.Main(m)
+	} else if err := runPool(strings.Fields(args)); err != nil {
+		log.Fatal(err)
+	}
+}
 
 // TestScripts runs the scripts in testdata.
 func TestScripts(t *testing.T) {
