@@ -100,7 +100,7 @@ func (s *callStream) serve() {
 		if !open {
 			return
 		}
-		if next != nil {
+		if s.in.Release(); next != nil {
 			go s.start(next)
 		}
 	}

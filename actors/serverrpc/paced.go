@@ -14,9 +14,9 @@ import (
 
 const (
 	// replicaRate is how many requests for changes a server begins in a second.
-	replicaRate = 2500
+	replicaRate = 2000
 	// maxReplicaPause limits how long a request waits for its turn.
-	maxReplicaPause = 4 * time.Second
+	maxReplicaPause = 5 * time.Second
 )
 
 // paced limits how often replicas ask for changes. Each change of the catalog is for all client agents, so the work of a server
@@ -26,7 +26,12 @@ func paced(cfg Config, m *method) *method {
 	turns, run := newTurns(), m.run
 	m.run = func(ctx context.Context, args wire.Request, reply any) (invoke.Outcome, error) {
 		if isBlocking(args) && endpoint.MayCopyCatalog(callerOf(cfg, args).Rights()) {
-			wallclock.Pause(ctx, turns.pause(time.Now(), args.(wire.Read).Options().MaxQueryTime)) // run notices the end of ctx
+			opts := args.(wire.Read).Options()
+			pause := turns.pause(time.Now(), opts.MaxQueryTime)
+			wallclock.Pause(ctx, pause) // run notices the end of ctx
+			if opts.MaxQueryTime > 0 {
+				opts.MaxQueryTime = max(opts.MaxQueryTime-pause, 1) // 0 means the default
+			}
 		}
 		return run(ctx, args, reply)
 	}

@@ -184,6 +184,7 @@ func New(cfg Config) *Invoker {
 		cfg.Rights = acl.Unrestricted
 	}
 	inv := &Invoker{cfg: cfg}
+	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
 	inv.answers = answers.New(answers.Config{View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})

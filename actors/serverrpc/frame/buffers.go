@@ -2,8 +2,9 @@ package frame
 
 import "sync"
 
-// maxKeptBuffer is the size up to which a buffer is used again. It has room for a frame with maxFrameData.
-const maxKeptBuffer = 2 * maxFrameData
+// maxKeptBuffer is the size up to which a buffer is used again. It has room for a page of the catalog, which all agents may ask
+// for at once.
+const maxKeptBuffer = 1 << 20
 
 // buffer has bytes on their way from or to a connection. All connections share the buffers: a server has a stream for each
 // blocking query, and a stream that waits needs none.
