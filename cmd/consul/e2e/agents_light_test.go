@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -42,11 +41,13 @@ const (
 // its replica. It keeps nothing of what it receives.
 type lightAgent struct {
 	*datacenter
-	ctx    context.Context
-	number int
-	access invoke.Access
-	routes messages.Published[messages.Routes]
-	pool   *client.Pool
+	ctx     context.Context
+	cancel  context.CancelFunc
+	number  int
+	access  invoke.Access
+	routes  messages.Published[messages.Routes]
+	pool    *client.Pool
+	replica *actor.PID
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -57,11 +58,10 @@ type lightAgent struct {
 // newLightAgent starts an agent whose replica has the catalog up to an index, and whose queries have the indexes of the services.
 // The agents of a datacenter do not all get their first answers in the same minute.
 func (d *datacenter) newLightAgent(number int, index uint64, services []uint64) *lightAgent {
-	ctx, cancel := context.WithCancel(d.ctx) // the calls of all agents would wait for the lock of one context
-	d.t.Cleanup(cancel)
-	a := &lightAgent{datacenter: d, ctx: ctx, number: number}
+	ctx, cancel := context.WithCancel(context.Background())
+	a := &lightAgent{datacenter: d, ctx: ctx, cancel: cancel, number: number}
 	a.route(d.alive)
-	a.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Dial: a.dial})
+	a.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Dial: a.dial, DialTimeout: herdPatience})
 	a.access = invoke.New(invoke.Config{
 		Datacenter: "dc1", Client: true, View: d.empty.View, Status: new(messages.Published[messages.RaftStatus]), Routes: &a.routes, Call: a.call,
 	}).As(acl.Token(""))
@@ -93,38 +93,49 @@ func (a *lightAgent) route(servers []messages.Server) {
 	a.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": own}})
 }
 
-// dial connects from an address that no other agent has.
+// dial connects from an address that no other agent has. While no server can be reached, it stands for many attempts: these
+// would reach no server, and only take its processors.
 func (a *lightAgent) dial(ctx context.Context, address string) (net.Conn, error) {
-	a.dials.Add(1)
-	if err := a.obstacle(ctx); err != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	for a.unreachable.Load() {
+		if !wallclock.Pause(ctx, time.Second+rand.N(time.Second)) {
+			return nil, ctx.Err()
+		}
 	}
+	select {
+	case a.connecting <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	connected := sync.OnceFunc(func() { <-a.connecting })
+	a.dials.Add(1)
 	from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(a.number/250), byte(1+a.number%250))}}
 	conn, err := from.DialContext(ctx, "tcp", address)
-	if err == nil {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.conns = append(a.conns, conn)
+	if err != nil {
+		connected()
+		return nil, err
 	}
-	return conn, err
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.conns = append(a.conns, conn)
+	return &newConn{conn, connected}, nil
 }
 
-// obstacle delays or fails an attempt to connect while no server can be reached.
-func (a *lightAgent) obstacle(ctx context.Context) error {
-	for pause := time.Second; a.partitioned.Load(); pause *= 2 { // TCP sends its first packet again
-		if !wallclock.Pause(ctx, pause) {
-			return ctx.Err()
-		}
-	}
-	// Attempts that are refused would only take the processors from the server that starts. The last one stands for all.
-	if down := a.down.Load(); down != nil {
-		select {
-		case <-*down:
-		case <-ctx.Done():
-		}
-		return syscall.ECONNREFUSED
-	}
-	return nil
+// newConn calls connected when the server has answered, or the connection has ended.
+type newConn struct {
+	net.Conn
+	connected func()
+}
+
+// Read implements net.Conn.
+func (c *newConn) Read(b []byte) (int, error) {
+	defer c.connected()
+	return c.Conn.Read(b)
+}
+
+// Close implements net.Conn.
+func (c *newConn) Close() error {
+	c.connected()
+	return c.Conn.Close()
 }
 
 // cut ends the connections of the agent.
@@ -188,15 +199,18 @@ func (a *lightAgent) startReplica(index uint64) {
 		Load:  func(index uint64, _ []*wire.ReplicaSnapshot) error { a.copied.Store(index); return nil },
 		Apply: func(index uint64, _ []byte) error { a.copied.Store(index); return nil },
 	}))
-	pid := a.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) { // the actor needs a parent
+	a.replica = a.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) { // the actor needs a parent
 		if _, started := ctx.Message().(*actor.Started); started {
 			ctx.Spawn(child)
 		}
 	}))
-	context.AfterFunc(a.ctx, func() {
-		a.system.Root.Stop(pid)
-		a.pool.Close()
-	})
+}
+
+// stop ends the agent. It closes its connections first, so that its calls do not end one by one at the server.
+func (a *lightAgent) stop() {
+	a.pool.Close()
+	a.cancel()
+	a.system.Root.Stop(a.replica)
 }
 
 // query waits for changes of a service, as a program does that asks its agent again within five seconds after an error.

@@ -1,12 +1,12 @@
 package e2e
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"math"
 	"net/netip"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -37,16 +37,23 @@ var (
 const (
 	steadyTime    = 20 * time.Second // for which the steady state is measured
 	partitionTime = 15 * time.Second
-	herdPatience  = time.Minute
+	herdPatience  = 2 * time.Minute
+	// maxConnecting is how many agents connect at the same time. With more, the simulator itself would miss the time limits
+	// of its handshakes, and do nothing but repeat them.
+	maxConnecting = 256
+	// simulatorMemory is the size at which the simulator begins to collect garbage.
+	simulatorMemory = 8 << 30
 )
 
 // TestAgents measures servers with thousands of light agents: in the steady state, and when all come back at once. It fails only
 // if a member that is well is taken for failed, or if agents do not come back. docs/PERFORMANCE.md explains the table.
 func TestAgents(t *testing.T) {
 	if *agentCounts == "" {
-		return // it takes ten minutes, and needs an idle machine
+		return // it takes some minutes, and needs an idle machine
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(200)) // the agents share the processors with the servers
+	// A collection of the stacks of all agents takes seconds, in which they fall behind.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(simulatorMemory))
 	var all []*scaled
 	for _, count := range numbers(t, *agentCounts) {
 		s := &scaled{factor: float64(count) / 1000, size: population{nodes: count, instances: count}, values: map[string]float64{}}
@@ -54,6 +61,7 @@ func TestAgents(t *testing.T) {
 		for _, servers := range numbers(t, *agentServers) {
 			t.Run(fmt.Sprintf("%d_agents_%d_servers", count, servers), func(t *testing.T) {
 				s.t = t
+				runtime.GC() // the agents of the last run
 				if d := newDatacenter(s, servers, count); servers == 1 {
 					d.oneServer()
 				} else {
@@ -84,20 +92,19 @@ type datacenter struct {
 	before  float64 // the heap of the leader without agents, in MiB
 	started uint64  // the index at which all agents had started
 
-	ctx     context.Context
 	running sync.WaitGroup
 	system  *actor.ActorSystem
 	empty   *state.Store
 
-	partitioned           atomic.Bool
-	down                  atomic.Pointer[chan struct{}] // closed when the only server runs again; nil: it runs
-	begun, dials, reloads atomic.Int64                  // agents with a first answer, attempts to connect, copies of the whole catalog
-	falseFailures         sync.Map                      // names
-	killed                atomic.Value                  // the name of the server that the test has killed
+	unreachable           atomic.Bool   // no server can be reached
+	connecting            chan struct{} // has a value for each agent that waits for the first answer on a connection
+	begun, dials, reloads atomic.Int64  // agents with a first answer, attempts to connect, copies of the whole catalog
+	falseFailures         sync.Map      // names
+	killed                atomic.Value  // the name of the server that the test has killed
 }
 
 func newDatacenter(s *scaled, servers, count int) *datacenter {
-	d := &datacenter{scaled: s, count: count, system: actortest.System(s.t), empty: state.NewStore()}
+	d := &datacenter{scaled: s, count: count, system: actortest.System(s.t), empty: state.NewStore(), connecting: make(chan struct{}, maxConnecting)}
 	for i := range servers {
 		args := []string{"-server", "-bootstrap-expect", fmt.Sprint(servers), "-log-level", "warn", "-hcl", "enable_debug = true"}
 		if i > 0 {
@@ -109,10 +116,10 @@ func newDatacenter(s *scaled, servers, count int) *datacenter {
 	}
 	leader := d.servers[0].AwaitLeader()
 	s.agent = d.servers[slices.IndexFunc(d.servers, func(a *agenttest.Agent) bool { return a.ServerAddr == leader })]
-	ctx, cancel := context.WithCancel(context.Background())
-	d.ctx = ctx
 	s.t.Cleanup(func() {
-		cancel()
+		for _, a := range d.agents {
+			d.running.Go(a.stop)
+		}
 		d.running.Wait()
 		var names []any
 		for name := range d.falseFailures.Range {
@@ -253,22 +260,20 @@ func (d *datacenter) oneServer() {
 
 	d.herd("after a restart", func() {
 		d.get("/v1/snapshot") // the server starts from a snapshot that is newer than what the agents have
-		down := make(chan struct{})
-		d.down.Store(&down)
+		d.unreachable.Store(true)
 		d.kill(d.agent)
 		began := time.Now()
 		d.agent.Restart()
 		d.record("a restart, until the server listens (s)", time.Since(began).Seconds())
-		d.down.Store(nil)
-		close(down)
+		d.unreachable.Store(false)
 	})
 	d.herd("after a partition", func() {
-		d.partitioned.Store(true)
+		d.unreachable.Store(true)
 		for _, a := range d.agents {
 			a.cut()
 		}
 		<-time.After(partitionTime)
-		d.partitioned.Store(false)
+		d.unreachable.Store(false)
 	})
 }
 
