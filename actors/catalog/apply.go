@@ -18,7 +18,7 @@ type entry struct {
 	data  []byte // the type byte and the body; it never changes
 
 	appended time.Time // to the log, by the clock of the leader
-	token    string    // of a write of keys, for their history
+	token    string    // the secret in the entry: for the history of keys, and never for replicas
 
 	addressed []state.Addressed // by this entry
 	imported  bool              // the entry is about the catalog of a peer
@@ -109,7 +109,7 @@ func (e *entry) update(fn func(*state.Tx) error) error {
 }
 
 func (e *entry) register(req *wire.RegisterRequest) (any, error) {
-	e.imported = req.PeerName != ""
+	e.imported, e.token = req.PeerName != "", req.Token
 	return nil, e.update(func(tx *state.Tx) error {
 		tx.AllowManyMeta(req.ManyMeta)
 		return tx.EnsureRegistration(req)
@@ -117,7 +117,7 @@ func (e *entry) register(req *wire.RegisterRequest) (any, error) {
 }
 
 func (e *entry) deregister(req *wire.DeregisterRequest) (any, error) {
-	e.imported = req.PeerName != ""
+	e.imported, e.token = req.PeerName != "", req.Token
 	return nil, e.update(func(tx *state.Tx) error {
 		switch {
 		case req.PeerName != "":

@@ -13,16 +13,25 @@ import (
 )
 
 // recordChange adds an entry to the change history if it has changed the catalog of this cluster. The
-// replicas on client agents follow that history.
+// replicas on client agents follow that history. Any token that may read the catalog gets it, so it must
+// have no secret. Entries have one if Consul or an earlier version has written them.
 func (e *entry) recordChange(t wire.MessageType, result any) {
 	if _, refused := result.(error); refused || e.imported {
 		return
 	}
 	switch {
-	case t == wire.RegisterRequestType && len(e.addressed) > 0:
+	case t == wire.RegisterRequestType && (e.token != "" || len(e.addressed) > 0):
 		var req wire.RegisterRequest
 		if err := e.decode(&req); err == nil {
-			req.Service = e.addressed[0].Service
+			if req.Token = ""; len(e.addressed) > 0 {
+				req.Service = e.addressed[0].Service
+			}
+			e.addChange(t, &req)
+		}
+	case t == wire.DeregisterRequestType && e.token != "":
+		var req wire.DeregisterRequest
+		if err := e.decode(&req); err == nil {
+			req.Token = ""
 			e.addChange(t, &req)
 		}
 	case t == wire.RegisterRequestType, t == wire.DeregisterRequestType:

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -168,5 +169,34 @@ func TestReplicaHasVirtualAddresses(t *testing.T) {
 		if len(want) != 1 || len(got) != 1 || want[0].ServiceTaggedAddresses[tag].Address == "" || !maps.Equal(got[0].ServiceTaggedAddresses, want[0].ServiceTaggedAddresses) {
 			t.Errorf("%s: the replica has %+v, the server %+v", service, got, want)
 		}
+	}
+}
+
+// TestChangesHaveNoSecret writes with a token in each way that replicas follow. They need only the right to read the catalog.
+func TestChangesHaveNoSecret(t *testing.T) {
+	f := &follower{T: t, server: newTestFSM(t), replica: NewFSM()}
+	f.server.apply(wire.SystemMetadataRequestType, &wire.SystemMetadataRequest{
+		Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: wire.MetadataVirtualIPs, Value: "true"},
+	})
+	f.server.apply(wire.RegisterRequestType, &wire.RegisterRequest{Node: "gone", Address: "10.0.0.2"})
+	f.load(func() {})
+	by := wire.WriteRequest{Token: "the secret of the writer"}
+	native := &wire.NodeService{ID: "web", Service: "web", Connect: wire.ServiceConnect{Native: true}}
+	f.server.apply(wire.RegisterRequestType, &wire.RegisterRequest{Node: "n", Address: "10.0.0.1", WriteRequest: by})
+	f.server.apply(wire.RegisterRequestType, &wire.RegisterRequest{Node: "n", Address: "10.0.0.1", Service: native, WriteRequest: by})
+	f.server.apply(wire.DeregisterRequestType, &wire.DeregisterRequest{Node: "gone", WriteRequest: by})
+	f.server.apply(wire.TxnRequestType, &wire.TxnRequest{WriteRequest: by, Ops: wire.TxnOps{
+		{Service: &wire.TxnServiceOp{Verb: wire.CatalogSet, Node: "n", Service: wire.NodeService{ID: "db", Service: "db"}}},
+	}})
+	_, changes, _ := f.server.View().ChangesSince(nil, f.index, 1<<20)
+	for _, c := range changes {
+		if bytes.Contains(c.Entry, []byte(by.Token)) {
+			t.Errorf("the change %d has the secret: %q", c.Index, c.Entry)
+		}
+	}
+	f.follow()
+	_, gone := f.replica.View().Node(nil, "gone")
+	if len(changes) != 4 || gone != nil || !f.replica.View().ServiceExists("web") || !f.replica.View().ServiceExists("db") {
+		t.Errorf("%d changes have not brought the replica up to date", len(changes))
 	}
 }

@@ -203,3 +203,21 @@ func TestExpiredTokens(t *testing.T) {
 		left("an hour later", 0)
 	})
 }
+
+func TestEarlierServerTokenIsReplaced(t *testing.T) {
+	const earlier = "3eb02f97-2590-bb27-06be-e2fb66de0870"
+	l := newACLLog(t)
+	l.apply(t, wire.SystemMetadataRequestType, &wire.SystemMetadataRequest{
+		Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: wire.SystemMetadataServerToken, Value: earlier},
+	})
+	var secrets [2]string // after each of two elections
+	for i := range secrets {
+		if err := initializeACL(t.Context(), l.View(), &ACL{Raft: l.raft, Logger: zap.NewNop()}); err != nil {
+			t.Fatal(err)
+		}
+		secrets[i] = l.View().SystemMetadata(nil, wire.SystemMetadataServerToken)
+	}
+	if secrets[0] == earlier || len(secrets[0]) != len(earlier) || secrets[1] != secrets[0] {
+		t.Errorf("the secrets are %q, want one that replaces %q once", secrets, earlier)
+	}
+}

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
@@ -29,6 +30,10 @@ type ACL struct {
 	Logger   *zap.Logger // required
 }
 
+// serverSecretPrefix begins the secret of the servers' own token; 96 random bits follow. A leader replaces a secret without it:
+// earlier versions have passed that on to replicas, with the registrations of servers.
+const serverSecretPrefix = "00000002-"
+
 // initializeACL writes the built-in objects of access control that the state lacks, and the token that
 // the servers have for their own requests.
 func initializeACL(ctx context.Context, view *state.View, d *ACL) error {
@@ -46,13 +51,14 @@ func initializeACL(ctx context.Context, view *state.View, d *ACL) error {
 			return err
 		}
 	}
-	if view.SystemMetadata(nil, wire.SystemMetadataServerToken) != "" {
+	if strings.HasPrefix(view.SystemMetadata(nil, wire.SystemMetadataServerToken), serverSecretPrefix) {
 		return nil // another one would be unknown to servers that are a moment behind
 	}
 	secret, err := uuid.GenerateUUID()
 	if err != nil {
 		return fmt.Errorf("make a token for the servers: %w", err)
 	}
+	secret = serverSecretPrefix + secret[len(serverSecretPrefix):]
 	return propose(ctx, d.Raft, wire.SystemMetadataRequestType, &wire.SystemMetadataRequest{
 		Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: wire.SystemMetadataServerToken, Value: secret},
 	})

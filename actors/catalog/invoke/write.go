@@ -73,7 +73,7 @@ func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body 
 
 // propose writes an entry to the log, and fills in the reply with its result.
 func (r *invocation) propose(ctx context.Context, m endpoint.WriteMethod, body any) error {
-	entry, err := wire.Encode(m.EntryType(), body)
+	entry, err := r.encode(m.EntryType(), body)
 	if err != nil {
 		return err
 	}
@@ -82,4 +82,14 @@ func (r *invocation) propose(ctx context.Context, m endpoint.WriteMethod, body a
 		return err
 	}
 	return m.ResultAny(r.env(ctx), applied.Result, r.reply)
+}
+
+// encode returns an entry for the log. An entry about the catalog does not get the token of the caller: followers of an earlier
+// version pass it on to replicas as it is. The request keeps the token, because it may still go to another leader.
+func (r *invocation) encode(t wire.MessageType, body any) ([]byte, error) {
+	if t == wire.RegisterRequestType || t == wire.DeregisterRequestType {
+		defer r.args.SetTokenSecret(r.args.TokenSecret())
+		r.args.SetTokenSecret("")
+	}
+	return wire.Encode(t, body)
 }
