@@ -224,7 +224,7 @@ func (a *lightAgent) query(service string, seen *atomic.Uint64) {
 			wallclock.Pause(a.ctx, follow.Backoff(failures, time.Second, 5*time.Second))
 			continue
 		}
-		if failures = 0; seen.Swap(reply.Index) == 0 {
+		if failures = 0; seen.Swap(max(reply.Index, 1)) == 0 { // a follower that lacks the service may have no index for it
 			a.begun.Add(1)
 		}
 	}
