@@ -245,7 +245,7 @@ func (n *node) openTransport() {
 		Logger:          n.cfg.Library.Named("transport"),
 	}
 	if n.cfg.Pool != nil {
-		conf.ServerAddressProvider = poolAddresses{n}
+		conf.ServerAddressProvider = &poolAddresses{n: n}
 	}
 	n.transport = &electorate{raft.NewNetworkTransportWithConfig(conf), n, make(chan raft.RPC)}
 	n.running.Go(n.transport.pass)

@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -56,11 +57,36 @@ func (n *node) status(r role, ready bool, expect int) *messages.RaftStatus {
 
 // poolAddresses finds the address of a peer in the LAN pool. The one in the peer set
 // may be out of date.
-type poolAddresses struct{ n *node }
+type poolAddresses struct {
+	n    *node
+	last atomic.Pointer[serversOfPool]
+}
+
+// serversOfPool is a view of the pool, and a copy of it that has only the servers.
+type serversOfPool struct{ all, servers *messages.PoolView }
+
+// servers returns the servers of the pool. Raft asks for an address with each message, and the pool may have thousands of members.
+func (p *poolAddresses) servers() *messages.PoolView {
+	view := p.n.cfg.Pool.Load()
+	if view == nil {
+		return nil
+	}
+	if last := p.last.Load(); last != nil && last.all == view {
+		return last.servers
+	}
+	servers := new(messages.PoolView)
+	for _, m := range view.Members {
+		if isServer(m) {
+			servers.Members = append(servers.Members, m)
+		}
+	}
+	p.last.Store(&serversOfPool{view, servers})
+	return servers
+}
 
 // ServerAddr implements raft.ServerAddressProvider.
-func (p poolAddresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if addr, ok := addressOf(p.n.cfg.Pool.Load(), string(id)); ok {
+func (p *poolAddresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+	if addr, ok := addressOf(p.servers(), string(id)); ok {
 		return raft.ServerAddress(addr), nil
 	}
 	for _, s := range p.n.peers() {
