@@ -15,10 +15,11 @@ type entry struct {
 	to    writer
 	index uint64
 	now   time.Time
-	data  []byte // the type byte and the body; it never changes
+	body  []byte
 
+	request  any       // of a write of the catalog, for replicas
 	appended time.Time // to the log, by the clock of the leader
-	token    string    // the secret in the entry: for the history of keys, and never for replicas
+	token    string    // of a write of keys, for their history
 
 	addressed []state.Addressed // by this entry
 	imported  bool              // the entry is about the catalog of a peer
@@ -96,9 +97,7 @@ func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 	}
 }
 
-func (e *entry) body() []byte { return e.data[1:] }
-
-func (e *entry) decode(req any) error { return wire.Decode(e.body(), MaxEntry, req) }
+func (e *entry) decode(req any) error { return wire.Decode(e.body, MaxEntry, req) }
 
 func (e *entry) update(fn func(*state.Tx) error) error {
 	return e.to.Update(e.index, e.now, func(tx *state.Tx) error {
@@ -109,7 +108,7 @@ func (e *entry) update(fn func(*state.Tx) error) error {
 }
 
 func (e *entry) register(req *wire.RegisterRequest) (any, error) {
-	e.imported, e.token = req.PeerName != "", req.Token
+	e.imported, e.request = req.PeerName != "", req
 	return nil, e.update(func(tx *state.Tx) error {
 		tx.AllowManyMeta(req.ManyMeta)
 		return tx.EnsureRegistration(req)
@@ -117,7 +116,7 @@ func (e *entry) register(req *wire.RegisterRequest) (any, error) {
 }
 
 func (e *entry) deregister(req *wire.DeregisterRequest) (any, error) {
-	e.imported, e.token = req.PeerName != "", req.Token
+	e.imported, e.request = req.PeerName != "", req
 	return nil, e.update(func(tx *state.Tx) error {
 		switch {
 		case req.PeerName != "":
@@ -214,7 +213,7 @@ func (e *entry) query(req *wire.PreparedQueryRequest) (any, error) {
 var errTxnRefused = errors.New("the transaction has errors")
 
 func (e *entry) txn(req *wire.TxnRequest) (any, error) {
-	e.token = req.Token
+	e.token, e.request = req.Token, req
 	var reply wire.TxnResponse
 	err := e.update(func(tx *state.Tx) error {
 		tx.AllowManyMeta(req.ManyMeta)

@@ -30,7 +30,7 @@ func init() {
 
 func newProtoApplier(message wire.ProtoMessage, do func(*state.Tx, map[string]any) error) applier {
 	return func(e *entry) (any, error) {
-		req, err := message.Decode(e.body())
+		req, err := message.Decode(e.body)
 		if err != nil {
 			return nil, err
 		}
@@ -42,7 +42,7 @@ func newProtoApplier(message wire.ProtoMessage, do func(*state.Tx, map[string]an
 }
 
 func applyResource(e *entry) (any, error) {
-	if err := e.update(func(tx *state.Tx) error { return tx.ResourceApply(e.body()) }); err != nil {
+	if err := e.update(func(tx *state.Tx) error { return tx.ResourceApply(e.body) }); err != nil {
 		return err, nil
 	}
 	return nil, nil

@@ -73,8 +73,8 @@ func (f *FSM) applyInBatch(to writer, log *raft.Log) (result any, ok bool) {
 			ok = false
 		}
 	}()
-	t, _, _ := wire.Split(log.Data) // isBatchable has checked the error
-	result, err := f.write(to, appliers[t&^wire.IgnoreUnknownTypeFlag], t, log, log.Data)
+	t, body, _ := wire.Split(log.Data) // isBatchable has checked the error
+	result, err := f.write(to, appliers[t&^wire.IgnoreUnknownTypeFlag], t, log, body)
 	_, refused := result.(error)
 	return result, err == nil && !refused
 }

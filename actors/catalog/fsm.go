@@ -80,7 +80,7 @@ func (f *FSM) Apply(log *raft.Log) (result any) {
 		f.store.Load().Advance(log.Index)
 		return nil
 	}
-	t, _, err := wire.Split(data)
+	t, body, err := wire.Split(data)
 	if err != nil {
 		return f.unreadable(t, log.Index, err)
 	}
@@ -100,7 +100,7 @@ func (f *FSM) Apply(log *raft.Log) (result any) {
 		}
 		return f.skip(t, log.Index, "its type is unknown")
 	}
-	result, err = f.write(f.store.Load(), do, t, log, data)
+	result, err = f.write(f.store.Load(), do, t, log, body)
 	if err != nil {
 		return f.unreadable(t, log.Index, err)
 	}
@@ -109,15 +109,15 @@ func (f *FSM) Apply(log *raft.Log) (result any) {
 
 // write applies an entry to a store or batch. It returns an error if the body cannot be
 // decoded.
-func (f *FSM) write(to writer, do applier, t wire.MessageType, log *raft.Log, data []byte) (result any, err error) {
+func (f *FSM) write(to writer, do applier, t wire.MessageType, log *raft.Log, body []byte) (result any, err error) {
 	now := time.Now()
 	defer durations[t&^wire.IgnoreUnknownTypeFlag].Since(now)
-	e := &entry{to: to, index: log.Index, now: f.timeOf(log, now), data: data}
+	e := &entry{to: to, index: log.Index, now: f.timeOf(log, now), body: body}
 	if e.appended = log.AppendedAt; e.appended.IsZero() {
 		e.appended = e.now
 	}
 	if result, err = do(e); err == nil {
-		e.recordChange(t, result)
+		e.recordChange(result)
 	}
 	return result, err
 }

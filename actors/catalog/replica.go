@@ -15,44 +15,45 @@ import (
 // recordChange adds an entry to the change history if it has changed the catalog of this cluster. The
 // replicas on client agents follow that history. Any token that may read the catalog gets it, so it must
 // have no secret. Entries have one if Consul or an earlier version has written them.
-func (e *entry) recordChange(t wire.MessageType, result any) {
+func (e *entry) recordChange(result any) {
 	if _, refused := result.(error); refused || e.imported {
 		return
 	}
-	switch {
-	case t == wire.RegisterRequestType && (e.token != "" || len(e.addressed) > 0):
-		var req wire.RegisterRequest
-		if err := e.decode(&req); err == nil {
-			if req.Token = ""; len(e.addressed) > 0 {
-				req.Service = e.addressed[0].Service
-			}
-			e.addChange(t, &req)
+	switch req := e.request.(type) {
+	case *wire.RegisterRequest:
+		if req.Token = ""; len(e.addressed) > 0 {
+			req.Service = e.addressed[0].Service
 		}
-	case t == wire.DeregisterRequestType && e.token != "":
-		var req wire.DeregisterRequest
-		if err := e.decode(&req); err == nil {
-			req.Token = ""
-			e.addChange(t, &req)
-		}
-	case t == wire.RegisterRequestType, t == wire.DeregisterRequestType:
-		e.to.AddChange(e.index, e.data)
-	case t == wire.TxnRequestType:
+		e.addChange(wire.RegisterRequestType, req)
+	case *wire.DeregisterRequest:
+		req.Token = ""
+		e.addChange(wire.DeregisterRequestType, req)
+	case *wire.TxnRequest:
 		if reply, ok := result.(wire.TxnResponse); ok && len(reply.Errors) == 0 {
 			e.recordTxn()
 		}
-	case len(e.addressed) > 0: // by the config entry of their gateway
-		var changed wire.TxnRequest
-		for _, s := range e.addressed {
-			changed.Ops = append(changed.Ops, &wire.TxnOp{Service: &wire.TxnServiceOp{Verb: wire.CatalogSet, Node: s.Node, Service: *s.Service}})
-		}
-		e.addChange(wire.TxnRequestType, &changed)
+	default:
+		e.recordAddressed()
 	}
 }
 
+// addChange adds a change. It is compact, because a server sends it to each of its client agents.
 func (e *entry) addChange(t wire.MessageType, msg any) {
-	if data, err := wire.Encode(t, msg); err == nil {
+	if data, err := wire.EncodeCompact(t, msg); err == nil {
 		e.to.AddChange(e.index, data)
 	}
+}
+
+// recordAddressed records the instances of a gateway to which its config entry has given virtual addresses.
+func (e *entry) recordAddressed() {
+	if len(e.addressed) == 0 {
+		return
+	}
+	var changed wire.TxnRequest
+	for _, s := range e.addressed {
+		changed.Ops = append(changed.Ops, &wire.TxnOp{Service: &wire.TxnServiceOp{Verb: wire.CatalogSet, Node: s.Node, Service: *s.Service}})
+	}
+	e.addChange(wire.TxnRequestType, &changed)
 }
 
 // recordTxn records a transaction without its operations on keys and sessions, which

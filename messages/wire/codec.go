@@ -67,7 +67,19 @@ func Encode(t MessageType, msg any) ([]byte, error) {
 	if body, ok := msg.(*ProtoEntry); ok {
 		return append([]byte{byte(t)}, *body...), nil
 	}
+	return encoders.Get().(*planEncoder).entry(t, msg)
+}
+
+// EncodeCompact is Encode without the fields that have their zero value. Decode gives the same result. A registration
+// then has a fifth of its size.
+func EncodeCompact(t MessageType, msg any) ([]byte, error) {
 	e := encoders.Get().(*planEncoder)
+	e.compact = true
+	return e.entry(t, msg)
+}
+
+// entry returns a type byte and a message, and releases the encoder.
+func (e *planEncoder) entry(t MessageType, msg any) ([]byte, error) {
 	buf := e.message(append(e.spare, byte(t)), msg)
 	defer e.release(buf)
 	if e.err != nil {

@@ -36,6 +36,8 @@ type planEncoder struct {
 	w   io.Writer // nil: the buffer keeps all bytes
 	err error     // the first one
 
+	compact bool // see EncodeCompact
+
 	spare   []byte         // an empty buffer
 	library *codec.Encoder // nil until it is needed
 	part    []byte         // what library writes to
@@ -54,7 +56,7 @@ var encoders = sync.Pool{New: func() any { return new(planEncoder) }}
 // release makes the encoder and its buffer available for the next message.
 func (e *planEncoder) release(buf []byte) {
 	if e.err == nil && cap(buf) <= maxKeptBuffer && cap(e.part) <= maxKeptBuffer {
-		e.spare, e.w = buf[:0], nil
+		e.spare, e.w, e.compact = buf[:0], nil, false
 		encoders.Put(e)
 	}
 }
@@ -151,9 +153,12 @@ func (e *planEncoder) anyMap(buf []byte, p *plan, v reflect.Value) []byte {
 	keys := v.MapKeys()
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 	buf = appendLength(buf, tagSmallMap, 16, tagMap16, len(keys))
+	compact := e.compact
+	e.compact = false // where a value of a map lacks a field, the library keeps that of the value before
 	for _, key := range keys {
 		buf = e.element(appendText(buf, key.String()), p.elem, v.MapIndex(key))
 	}
+	e.compact = compact
 	return buf
 }
 
@@ -172,8 +177,8 @@ func appendStringMap(buf []byte, m map[string]string) []byte {
 
 func (e *planEncoder) fields(buf []byte, p *plan, v reflect.Value) []byte {
 	count := len(p.fields)
-	for i := 0; p.sparse && i < len(p.fields); i++ {
-		if f := &p.fields[i]; f.omitEmpty && isOmitted(f.of(v)) {
+	for i := 0; (p.sparse || e.compact) && i < len(p.fields); i++ {
+		if f := &p.fields[i]; e.omits(f, f.of(v)) {
 			count--
 		}
 	}
@@ -181,7 +186,7 @@ func (e *planEncoder) fields(buf []byte, p *plan, v reflect.Value) []byte {
 	for i := range p.fields {
 		f := &p.fields[i]
 		switch field := f.of(v); {
-		case f.omitEmpty && isOmitted(field):
+		case e.omits(f, field):
 		case f.kind == asString: // as most fields are
 			buf = appendText(append(buf, f.key...), field.String())
 		default:
@@ -189,6 +194,11 @@ func (e *planEncoder) fields(buf []byte, p *plan, v reflect.Value) []byte {
 		}
 	}
 	return buf
+}
+
+// omits reports whether a field with this value is left out.
+func (e *planEncoder) omits(f *planField, v reflect.Value) bool {
+	return f.omitEmpty && isOmitted(v) || e.compact && v.IsZero()
 }
 
 // isOmitted reports whether omitempty leaves a value out.

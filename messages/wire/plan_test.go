@@ -207,6 +207,29 @@ func TestPlansMatchLibrary(t *testing.T) {
 	}
 }
 
+func TestEncodeCompact(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, typ := range []reflect.Type{reflect.TypeFor[RegisterRequest](), reflect.TypeFor[DeregisterRequest](), reflect.TypeFor[TxnRequest]()} {
+		for range 200 {
+			v := randomValue(r, typ)
+			compact, err := EncodeCompact(0, v)
+			whole := sameEncoding(t, v)
+			if err != nil || len(compact) > 1+len(whole) {
+				t.Fatalf("%s has %d bytes instead of %d: %v", typ, len(compact), len(whole), err)
+			}
+			got, want := reflect.New(typ).Interface(), reflect.New(typ).Interface()
+			if err := errors.Join(decodeByLibrary(compact[1:], got), decodeByLibrary(whole, want)); err != nil || !reflect.DeepEqual(got, want) {
+				t.Fatalf("got %+v, want %+v: %v", got, want, err)
+			}
+			sameDecoding(t, typ, compact[1:])
+		}
+	}
+	usual := &RegisterRequest{Node: "n", Address: "10.0.0.1", Service: &NodeService{Service: "web", Port: 80}, Checks: HealthChecks{{CheckID: "c", Status: HealthPassing}}}
+	if compact, _ := EncodeCompact(0, usual); 5*len(compact) > len(sameEncoding(t, usual)) {
+		t.Errorf("a registration has %d bytes", len(compact))
+	}
+}
+
 func TestPlansAtTheLimits(t *testing.T) {
 	for _, n := range []int{flushSize, math.MaxUint16, math.MaxUint16 + 1} {
 		v := &oddities{List: make([]int32, n), inner: inner{[]string{strings.Repeat("x", n)}}, Small: make([]MessageType, n)}
