@@ -86,7 +86,7 @@ var durations = map[wire.MessageType]metric.Timer{
 func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 	return func(e *entry) (any, error) {
 		req := new(T)
-		if err := e.decode(req); err != nil {
+		if err := wire.Decode(e.body, MaxEntry, req); err != nil {
 			return nil, err
 		}
 		result, err := do(e, req)
@@ -96,8 +96,6 @@ func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 		return result, nil
 	}
 }
-
-func (e *entry) decode(req any) error { return wire.Decode(e.body, MaxEntry, req) }
 
 func (e *entry) update(fn func(*state.Tx) error) error {
 	return e.to.Update(e.index, e.now, func(tx *state.Tx) error {

@@ -30,7 +30,7 @@ func (e *entry) recordChange(result any) {
 		e.addChange(wire.DeregisterRequestType, req)
 	case *wire.TxnRequest:
 		if reply, ok := result.(wire.TxnResponse); ok && len(reply.Errors) == 0 {
-			e.recordTxn()
+			e.recordTxn(req)
 		}
 	default:
 		e.recordAddressed()
@@ -58,11 +58,7 @@ func (e *entry) recordAddressed() {
 
 // recordTxn records a transaction without its operations on keys and sessions, which
 // only servers may see.
-func (e *entry) recordTxn() {
-	var req wire.TxnRequest
-	if err := e.decode(&req); err != nil {
-		return
-	}
+func (e *entry) recordTxn(req *wire.TxnRequest) {
 	part := wire.TxnRequest{Datacenter: req.Datacenter}
 	for _, op := range req.Ops {
 		if op.Service != nil {
