@@ -29,6 +29,7 @@ import (
 	"math/big"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -97,8 +98,10 @@ func commonName(role, provider, clusterID string) string {
 	return fmt.Sprintf("%s-%s.%s.ca.%s.consul", role, id[:min(8, len(id))], provider, clusterID[:min(8, len(clusterID))])
 }
 
-// Request creates a key for a service, and a signing request for its certificate, which is also for these DNS names.
+// Request creates a key for a service, and a signing request for its certificate, which is also for these DNS names. It omits
+// invalid names, so that one bad host in a gateway's config entry does not cost the gateway its certificate.
 func Request(trustDomain, datacenter, service string, names ...string) (keyPEM, csrPEM string, err error) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isCertificateName(name) })
 	return request(&x509.CertificateRequest{URIs: []*url.URL{Identity{trustDomain, datacenter, service}.URI()}, DNSNames: names})
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -110,6 +111,9 @@ func (s *subject) admit(csr *x509.CertificateRequest, trustDomain, datacenter st
 		return fmt.Errorf("the certificate is for %s of datacenter %s, and this is %s of datacenter %s", s.trustDomain, s.datacenter, trustDomain, datacenter)
 	}
 	for _, name := range csr.DNSNames {
+		if !IsPlainName(name) {
+			return fmt.Errorf("the certificate request has the DNS name %.100q, which is not a valid host name", name)
+		}
 		if (s.kind == client || s.kind == server) && !s.mayHave(name, others) {
 			return fmt.Errorf("the certificate of this subject must not be for the name %q", name)
 		}
@@ -122,20 +126,21 @@ func (s *subject) admit(csr *x509.CertificateRequest, trustDomain, datacenter st
 // server.DATACENTER, other agents would take them for a server. That also holds for the other datacenters, which trust the same root.
 func (s *subject) mayHave(name string, others []string) bool {
 	name = strings.ToLower(name)
-	switch s.kind {
-	case client:
-		return !strings.Contains(name, "*") && !s.isServer(name, others)
-	case service:
-		if host, wildcard := strings.CutPrefix(name, "*."); wildcard {
-			name = "server." + host // it is one of those that the wildcard stands for
-		}
-		return !strings.Contains(name, "*") && !s.isServer(name, others)
-	case server:
+	host, wildcard := strings.CutPrefix(name, "*.")
+	switch {
+	case s.kind == server:
 		return name == s.peeringName()
-	default:
+	case s.kind == gateway, !isCertificateName(name), anyServer.MatchString(name):
 		return false
+	case wildcard:
+		return s.kind == service && !s.isServer("server."+host, others) // the wildcard covers that name
+	default:
+		return !s.isServer(name, others)
 	}
 }
+
+// anyServer matches the names of servers in any datacenter, including one that has not joined yet.
+var anyServer = regexp.MustCompile(`(^|\.)server\.[^.]+\.consul\.?$|^(server|\*)\.[^.]+\.peering\.[^.]+\.consul\.?$`)
 
 // isServer reports whether a DNS name is one of a server of this datacenter, or of the others.
 func (s *subject) isServer(name string, others []string) bool {

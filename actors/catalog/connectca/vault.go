@@ -1,6 +1,8 @@
 package connectca
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,9 +28,16 @@ func VaultKey(c *wire.CAConfiguration, secondary bool) KeyFor {
 	return KeyFor{commonName(role, Vault, c.ClusterID), "spiffe://" + c.TrustDomain(), kind.name, kind.bits}
 }
 
-// SignWith has Vault sign the request. Vault copies the names of a request as they are, so the certificate is refused if it has one
-// that the built-in provider would leave out.
+// SignWith makes Vault sign the request. Vault copies the common name and the alternative names of a request as they are, so the request
+// is rejected if it has one that the built-in provider would omit or rewrite. The certificate is checked in the same way.
 func (r *Admitted) SignWith(vault func(csrPEM string) (string, error)) (*wire.IssuedCert, error) {
+	err := r.checkNames(&x509.Certificate{
+		Subject: pkix.Name{CommonName: r.csr.Subject.CommonName}, // Vault takes the rest of the subject from its role
+		URIs:    r.csr.URIs, DNSNames: r.csr.DNSNames, IPAddresses: r.csr.IPAddresses, EmailAddresses: r.csr.EmailAddresses,
+	})
+	if err != nil {
+		return nil, err
+	}
 	chain, err := vault(encode("CERTIFICATE REQUEST", r.csr.Raw))
 	if err != nil {
 		return nil, err
@@ -37,15 +46,39 @@ func (r *Admitted) SignWith(vault func(csrPEM string) (string, error)) (*wire.Is
 	if err != nil {
 		return nil, fmt.Errorf("the certificate from Vault cannot be read: %w", err)
 	}
-	if i := slices.IndexFunc(cert.DNSNames, func(name string) bool { return !r.id.mayHave(name, r.others) }); i >= 0 {
-		return nil, fmt.Errorf("the certificate of this subject must not be for the name %q", cert.DNSNames[i])
-	}
-	if cert.IsCA || len(cert.IPAddresses) > 0 && r.id.kind != client && r.id.kind != server {
-		return nil, fmt.Errorf("the certificate of %s must be neither for an address nor for an authority", r.id.uri())
+	if err := r.checkNames(cert); err != nil {
+		return nil, err
 	}
 	issued := r.issued(cert.Raw, cert)
 	issued.CertPEM = certificatesIn(chain)
 	return issued, nil
+}
+
+// checkNames returns an error if a certificate says more than the admitted identity and the host names that it may have.
+func (r *Admitted) checkNames(cert *x509.Certificate) error {
+	id := r.id
+	if id.kind == client && len(cert.URIs) == 1 && IsHostName(cert.URIs[0].Host) {
+		id.trustDomain = cert.URIs[0].Host // a client agent does not know the trust domain yet, and Vault keeps its placeholder
+	}
+	if len(cert.URIs) != 1 || cert.URIs[0].String() != id.uri().String() {
+		return fmt.Errorf("the SPIFFE ID must be spelled exactly %s, because Vault does not rewrite it", r.id.uri())
+	}
+	names := cert.DNSNames
+	if cert.Subject.CommonName != "" {
+		names = append(slices.Clone(names), cert.Subject.CommonName)
+	}
+	if i := slices.IndexFunc(names, func(name string) bool { return !r.id.mayHave(name, r.others) }); i >= 0 {
+		return fmt.Errorf("the certificate of this subject must not be for the name %.100q", names[i])
+	}
+	if cert.IsCA || len(cert.EmailAddresses) > 0 || len(cert.IPAddresses) > 0 && id.kind != client && id.kind != server {
+		return fmt.Errorf("the certificate of %s must not be a CA certificate, or have an IP or email address", r.id.uri())
+	}
+	if requested := r.csr.Subject.Names; slices.ContainsFunc(cert.Subject.Names, func(a pkix.AttributeTypeAndValue) bool {
+		return a.Value != cert.Subject.CommonName && slices.ContainsFunc(requested, func(b pkix.AttributeTypeAndValue) bool { return fmt.Sprint(a) == fmt.Sprint(b) })
+	}) {
+		return fmt.Errorf("the certificate of %s must not have the subject %.100q: request it without one", r.id.uri(), cert.Subject)
+	}
+	return nil
 }
 
 // loginSecrets are the parameters of Vault's auth methods that are secret.
