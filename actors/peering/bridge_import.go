@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -38,7 +39,7 @@ func (s *session) take(ctx context.Context, r *wire.PeerResponse) error {
 	case err == nil:
 		delete(s.rejected, id)
 		seen.resolved = len(s.rejected) == 0
-	case errors.As(err, new(rejected)):
+	case errors.As(err, new(rejected)), errors.As(err, new(untrusted)):
 		if len(s.rejected) < maxRejected {
 			s.rejected[id] = true
 		}
@@ -94,10 +95,10 @@ func (s *session) importBundle(ctx context.Context, _ string, data []byte) error
 	if err := wire.TrustBundleMessage.Unmarshal(data, bundle); err != nil {
 		return rejected{err}
 	}
-	if err := s.checkBundle(bundle); err != nil {
-		return rejected{err}
-	}
 	bundle.PeerName, bundle.Partition, bundle.RaftIndex = s.peering.Name, "", wire.RaftIndex{}
+	if err := s.checkBundle(bundle); err != nil {
+		return err
+	}
 	p, err := s.current()
 	if err != nil {
 		return err
@@ -109,13 +110,16 @@ func (s *session) importBundle(ctx context.Context, _ string, data []byte) error
 	return s.write(ctx, wire.PeeringTrustBundleWriteType, wire.TrustBundleWriteMessage.Entry(&struct{ PeeringTrustBundle *wire.TrustBundle }{bundle}))
 }
 
-// checkBundle refuses authorities that proxies could not load, or that could sign for the services of this cluster.
+// checkBundle rejects roots that proxies could not load, or that could sign for the services of this cluster or of another peer.
 func (s *session) checkBundle(b *wire.TrustBundle) error {
-	if _, _, own := s.View().CARoots(nil); b.TrustDomain == "" || own != nil && strings.EqualFold(b.TrustDomain, own.TrustDomain()) {
-		return fmt.Errorf("the trust domain %.100q is empty, or that of this cluster", b.TrustDomain)
+	view := s.View()
+	_, roots, config := view.CARoots(nil)
+	_, stored := view.TrustBundles(nil)
+	if err := connectca.CheckClaim(b, connectca.OwnDomains(roots, config), stored); err != nil {
+		return untrusted{err}
 	}
 	if len(b.RootPEMs) == 0 || slices.ContainsFunc(b.RootPEMs, func(root string) bool { return !x509.NewCertPool().AppendCertsFromPEM([]byte(root)) }) {
-		return errors.New("a certificate of its authorities is missing or invalid")
+		return rejected{errors.New("a certificate of its authorities is missing or invalid")}
 	}
 	return nil
 }

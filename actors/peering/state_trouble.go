@@ -85,8 +85,17 @@ func explainLoss(err error) *wire.PeeringExplanation {
 	}
 }
 
+// untrusted is the error for a trust domain that a peer may not claim.
+type untrusted struct{ error }
+
 // explainRejected says that a resource of the peer could not be used.
 func explainRejected(id string, err error) *wire.PeeringExplanation {
+	if errors.As(err, new(untrusted)) {
+		return &wire.PeeringExplanation{
+			Reason: fmt.Sprintf("This cluster has rejected the peer's CA roots: %s.", textOf(err)),
+			Remedy: "Give each cluster its own connect.ca_config.cluster_id. If the peer has joined the mesh of another peer, delete this peering and establish it again.",
+		}
+	}
 	return &wire.PeeringExplanation{
 		Reason: fmt.Sprintf("This cluster cannot use what the peer has sent about %.100q: %s.", id, textOf(err)),
 		Remedy: "Correct its registration at the peer. Until then, this cluster keeps what it had.",

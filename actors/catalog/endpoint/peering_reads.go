@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -61,6 +62,10 @@ func trustBundles(env *Env, args *wire.TrustBundleRequest, reply *wire.IndexedTr
 		return err
 	}
 	reply.Index, reply.Bundles = env.View.TrustBundles(env.Watch)
+	if len(reply.Bundles) > 0 {
+		index, roots, config := env.View.CARoots(env.Watch)
+		reply.Index, reply.Bundles = max(reply.Index, index), connectca.BindBundles(connectca.OwnDomains(roots, config), reply.Bundles)
+	}
 	if args.PeerName != "" {
 		reply.Bundles = slices.DeleteFunc(reply.Bundles, func(b *wire.TrustBundle) bool { return b.PeerName != args.PeerName })
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -187,6 +188,9 @@ func PeeringToEstablish(env *Env, args *wire.PeeringRequest) (p *wire.Peering, s
 		return nil, "", fmt.Errorf("cannot create a peering within the same cluster %q. "+
 			"Refer to the `exported-services` documentation if you want to export between partitions without peering", own)
 	}
+	if err := checkTokenClaim(env, args.PeerName, token); err != nil {
+		return nil, "", fmt.Errorf("cannot establish the peering %q: %w", args.PeerName, err)
+	}
 	p = &wire.Peering{
 		Name: args.PeerName, Meta: args.Meta, Remote: &token.Remote, PeerID: token.PeerID, PeerCAPems: token.CA,
 		PeerServerName: token.ServerName, PeerServerAddresses: token.ServerAddresses, ManualServerAddresses: token.ManualServerAddresses,
@@ -202,6 +206,26 @@ func PeeringToEstablish(env *Env, args *wire.PeeringRequest) (p *wire.Peering, s
 		err = fmt.Errorf("cannot create peering with name: %q; there is an existing peering expecting to be dialed", existing.Name)
 	}
 	return p, token.EstablishmentSecret, err
+}
+
+// checkTokenClaim checks the server name in a peering token. Mesh gateways route by that name, and it contains the peer's trust domain.
+func checkTokenClaim(env *Env, peer string, token *wire.PeeringToken) error {
+	_, roots, config := env.View.CARoots(env.Watch)
+	own := connectca.OwnDomains(roots, config)
+	for _, domain := range own {
+		if strings.HasSuffix(strings.ToLower(token.ServerName), "."+strings.ToLower(domain)) {
+			return fmt.Errorf("the trust domain %q belongs to this cluster", domain)
+		}
+	}
+	if !connectca.IsHostName(token.ServerName) || !strings.HasPrefix(token.ServerName, "server.") {
+		return fmt.Errorf("the peering token has the invalid server name %.100q", token.ServerName)
+	}
+	at := strings.LastIndex(token.ServerName, ".peering.")
+	if at < 0 {
+		return nil // Consul 1.13; the stream checks the trust domain
+	}
+	_, stored := env.View.TrustBundles(env.Watch)
+	return connectca.CheckClaim(&wire.TrustBundle{PeerName: peer, TrustDomain: token.ServerName[at+len(".peering."):], RootPEMs: token.CA}, own, stored)
 }
 
 func readPeeringToken(text string) (*wire.PeeringToken, error) {
