@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/actors/dataplane/traffic"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -87,12 +88,29 @@ func (a *active) verify(state tls.ConnectionState) (*url.URL, error) {
 	if len(state.PeerCertificates) == 0 || len(state.PeerCertificates[0].URIs) == 0 {
 		return nil, errNoIdentity
 	}
+	if err := checkNames(state.PeerCertificates[0]); err != nil {
+		return nil, err
+	}
 	id := state.PeerCertificates[0].URIs[0]
 	roots := a.roots[strings.ToLower(id.Host)]
 	if roots == nil {
 		return nil, fmt.Errorf("%s belongs neither to this mesh nor to a cluster peer", id)
 	}
 	return id, verifyChain(state, roots)
+}
+
+// checkNames rejects a certificate whose names could be read as a second identity, here or in X-Forwarded-Client-Cert. This cluster's CA
+// signs no such certificate, but a peer's CA might.
+func checkNames(cert *x509.Certificate) error {
+	if len(cert.URIs) != 1 || strings.ContainsAny(cert.URIs[0].String(), `;,"`) {
+		return fmt.Errorf("the certificate must have exactly one valid SPIFFE ID, but has %.300q", fmt.Sprint(cert.URIs))
+	}
+	for _, name := range cert.DNSNames {
+		if !connectca.IsPlainName(name) {
+			return fmt.Errorf("the certificate of %s has the DNS name %.100q, which is not a valid host name", cert.URIs[0], name)
+		}
+	}
+	return nil
 }
 
 // verifyChain checks that the certificate of the other side was signed by one of the authorities.

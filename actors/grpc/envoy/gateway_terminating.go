@@ -33,9 +33,12 @@ func (g *gateway) terminating() {
 			continue // it is noted
 		}
 		leaves[secretOf(in.Service)] = in.Leaf
+		if len(in.Peers) > 0 {
+			g.exportedRoots(in.Service, in.Peers) // a cached filter chain does not add its secret again
+		}
 		for _, cluster := range g.exits(in, protocol) {
 			chains = append(chains, kept(g.draft, exit{g.variant, g.Service, g.Mesh, guard, protocol, cluster}, func() *listenerv3.FilterChain {
-				return g.exitChain(in, guard, protocol, cluster)
+				return g.bindTrustDomains(g.exitChain(in, guard, protocol, cluster), in.Peers)
 			}))
 			if proxy.IsHTTP(protocol) {
 				g.keep(Route, cluster, exitRouteInputs{in.Behind.Link, in.Behind.Resolver}, func() proto.Message { return exitRoute(in, cluster) })

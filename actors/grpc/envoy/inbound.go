@@ -46,7 +46,7 @@ func (c *draft) publicListener(own proxy.Sidecar, in *proxy.Inbound) {
 	name := listenerName(publicListenerID, address, port)
 	l := c.listener(name, tcpAddress(address, port), corev3.TrafficDirection_INBOUND)
 	l.ConnectionBalanceConfig = c.balance("balance_inbound_connections", own.BalanceInboundConnections)
-	l.FilterChains = []*listenerv3.FilterChain{chain}
+	l.FilterChains = []*listenerv3.FilterChain{c.bindTrustDomains(chain, in.Peers)}
 	c.permit(l)
 	c.public = name
 	c.add(Listener, name, l)
@@ -135,6 +135,7 @@ func (c *draft) ownListener(own proxy.Sidecar, in *proxy.Inbound) {
 			return
 		}
 		chain.TransportSocket = c.fromPeers(leafSecret, in.Service, own.Protocol, in.Peers)
+		c.bindTrustDomains(chain, in.Peers)
 	}
 	c.public = l.GetName()
 	c.add(Listener, c.public, l)

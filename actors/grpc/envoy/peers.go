@@ -84,6 +84,11 @@ func (c *draft) fromPeers(leaf, service, protocol string, peers []*proxy.Peer) *
 	if len(peers) == 0 {
 		return c.fromMesh(leaf, protocol)
 	}
+	return c.incomingTLS(protocol, c.meshTLS(leaf, c.exportedRoots(service, peers)))
+}
+
+// exportedRoots adds the secret that binds the trust domains of this mesh and of some peers to their roots, and returns its name.
+func (c *draft) exportedRoots(service string, peers []*proxy.Peer) string {
 	roots := map[string]string{}
 	for _, p := range peers {
 		roots[p.TrustDomain] += bundle(p.Roots) // two datacenters of one mesh may both be peers
@@ -101,5 +106,5 @@ func (c *draft) fromPeers(leaf, service, protocol string, peers []*proxy.Peer) *
 	c.authorities(secret, &tlsv3.CertificateValidationContext{
 		CustomValidatorConfig: &corev3.TypedExtensionConfig{Name: "envoy.tls.cert_validator.spiffe", TypedConfig: validator},
 	})
-	return c.incomingTLS(protocol, c.meshTLS(leaf, secret))
+	return secret
 }
