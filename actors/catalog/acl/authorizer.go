@@ -20,6 +20,7 @@ type Options struct {
 type Authorizer struct {
 	opts       Options
 	sets       [resources]ruleset
+	lowered    [resources]*ruleset // the same rules with lower-case names; nil where case matters
 	sources    []source
 	unreadable string // the name of a policy that cannot be read
 	everything bool
@@ -122,6 +123,7 @@ func Compile(policies []NamedPolicy, opts Options) *Authorizer {
 			a.sets[i] = a.sets[operatorSet]
 		}
 	}
+	a.compileCases(&rules)
 	a.everything = a.writesEverything()
 	return a
 }
@@ -213,7 +215,7 @@ func (a *Authorizer) check(r Right) (allowed bool, by grant) {
 	case set == intentionSet && r.Name == "*":
 		by = s.findAny(need)
 	default:
-		by = s.find(r.Name)
+		by = a.findAnyCase(set, r.Name, need)
 	}
 	return a.decide(set, by, need)
 }
