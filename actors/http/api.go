@@ -283,7 +283,11 @@ func (a *api) handle(r *request, v *verb) (*answer, error) {
 		}
 		defer a.writes.Release()
 	}
-	return v.handle(r)
+	ans, err := v.handle(r)
+	if err == nil && ans != nil && ans.stream != nil && v.right != nil && !v.writes() {
+		ans.stream = r.whileAuthorized(v.right(r), ans.stream)
+	}
+	return ans, err
 }
 
 // checkAccess returns an error if http_config.block_endpoints or allow_write_http_from forbids

@@ -115,6 +115,9 @@ func hashedService(r *request, view *messages.LocalView) (*consul.AgentService, 
 	if s == nil {
 		return nil, "", newError(http.StatusNotFound, "unknown service ID: "+r.pathSuffix)
 	}
+	if err := r.may(acl.ServiceRead(s.Service)); err != nil { // the token or the service may have changed during the wait
+		return nil, "", err
+	}
 	a, err := agentServiceOf(s, r.api.cfg.Facts.Datacenter)
 	if err != nil {
 		return nil, "", err

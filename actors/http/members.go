@@ -58,7 +58,7 @@ func agentMembers(r *request) (*answer, error) {
 	shown := []member{}
 	if view := load(published); view != nil {
 		for _, m := range view.Members {
-			if (all || m.Tags["segment"] == segment) && visible.shows(acl.NodeRead(m.Name)) {
+			if visible.shows(acl.NodeRead(m.Name)) && (all || m.Tags["segment"] == segment) {
 				shown = append(shown, memberOf(m))
 			}
 		}

@@ -36,7 +36,7 @@ type reader struct {
 
 	loaded  bool // the state has the catalog
 	behind  bool // there may be changes that were not applied yet; Contact knows since when
-	dropped bool // the servers keep no replicas, so there is no copy of the catalog
+	dropped bool // there is no copy, because the servers keep no replicas or deny this agent one
 }
 
 func (r *reader) run(ctx context.Context) {
@@ -120,17 +120,23 @@ func (r *reader) use(ctx context.Context, answer *update, index uint64) error {
 // failed returns when to try again.
 func (r *reader) failed(ctx context.Context, err error, inARow int) time.Duration {
 	r.fallBehind(time.Now().Add(-r.Hold))
-	unknown := strings.Contains(err.Error(), "rpc: can't find ")
+	refused := strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), wire.ErrACLNotFound.Error())
+	unknown := !refused && strings.Contains(err.Error(), "rpc: can't find ")
 	if unknown || errors.Is(err, wire.ErrNoReplicas) {
 		pause := retryMax
 		if unknown {
 			pause = retryRefused
 		}
+		if !r.dropped {
+			r.log.Info("DNS asks the servers for each name, because they run Consul, whose catalog cannot be copied")
+		}
 		if err = r.drop(ctx); err == nil {
 			return pause
 		}
 	}
-	refused := strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), wire.ErrACLNotFound.Error())
+	if refused && inARow > 1 { // the copy gets no more changes, and the servers can be reached
+		_ = r.drop(ctx) // the next failure tries again
+	}
 	switch {
 	case refused && inARow == 2: // the first one may have had a token that was replaced while it waited for changes
 		r.log.Warn("DNS asks the servers for each name, because no token of this agent may read all nodes and services: "+
@@ -141,10 +147,9 @@ func (r *reader) failed(ctx context.Context, err error, inARow int) time.Duratio
 	return follow.Backoff(inARow, retryMin, retryMax)
 }
 
-// drop has the actor drop the copy of the catalog, because the servers keep no replicas.
+// drop has the actor drop the copy of the catalog, because the servers do not update it.
 func (r *reader) drop(ctx context.Context) error {
 	if !r.dropped {
-		r.log.Info("DNS asks the servers for each name, because they run Consul, whose catalog cannot be copied")
 		if _, err := ask.Do(ctx, r.self, &update{from: r}); err != nil {
 			return err
 		}

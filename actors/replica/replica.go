@@ -17,6 +17,8 @@
 // drops its copy, which nothing would keep up to date, and dns and invoke ask the servers.
 // The actor loads the catalog again when there is a server that has the methods.
 //
+// The actor also drops its copy when the agent's token may no longer read all nodes and services.
+//
 // Contact says how old the copy is while the actor gets no changes, loads the catalog again, or gets
 // changes from a server that has lost the leader.
 //

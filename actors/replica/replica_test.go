@@ -229,6 +229,22 @@ func TestReplacedToken(t *testing.T) {
 	})
 }
 
+// TestNarrowedToken checks that a copy which gets no more changes is dropped, and is loaded again soon after the permission is back.
+func TestNarrowedToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		s.register("a")
+		s.want(t, "with permission", "a:1")
+		s.setDown(errors.New("Permission denied (rpc: can't find a replica that this token may read)"))
+		time.Sleep(retryMin)
+		s.want(t, "without permission")
+		s.register("b")
+		s.setDown(nil)
+		time.Sleep(retryMax)
+		s.want(t, "with permission again", "a:1", "b:1")
+	})
+}
+
 func TestReloadInPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // lostLinesLevel is the level of the line that reports lost lines.
@@ -176,6 +177,9 @@ func (m *monitor) lossLines() chan<- line {
 func (l line) encode(enc *agentrpc.Encoder, text []byte) ([]byte, error) {
 	if l.monitor.ctx.Err() != nil {
 		return text, nil
+	}
+	if !l.monitor.conn.srv.cfg.mayMonitor() {
+		return text, wire.ErrPermissionDenied // closes the connection
 	}
 	h := &agentrpc.ResponseHeader{Seq: l.monitor.seq}
 	if l.lostBefore > 0 {

@@ -26,7 +26,7 @@ func (c commands) membersLAN(context.Context, noBody) (agentrpc.MembersResponse,
 	if view == nil {
 		return agentrpc.MembersResponse{}, messages.ErrUnavailable
 	}
-	return membersResponse(view), nil
+	return c.cfg.readableMembers(membersResponse(view)), nil
 }
 
 // membersWAN returns an empty list where there is no WAN pool, as Consul does.
@@ -35,7 +35,7 @@ func (c commands) membersWAN(context.Context, noBody) (agentrpc.MembersResponse,
 	if view == nil {
 		view = &messages.PoolView{}
 	}
-	return membersResponse(view), nil
+	return c.cfg.readableMembers(membersResponse(view)), nil
 }
 
 func (c commands) wanView() *messages.PoolView {

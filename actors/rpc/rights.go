@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"slices"
+
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
@@ -11,6 +13,19 @@ func (c *Config) caller() acl.Caller {
 		return acl.Agent(Name)
 	}
 	return c.Caller()
+}
+
+// readableMembers removes the members that the clients of this port may not read, as the HTTP API does.
+func (c *Config) readableMembers(r agentrpc.MembersResponse) agentrpc.MembersResponse {
+	rights := c.Invoker.As(c.caller()).Rights()
+	r.Members = slices.DeleteFunc(r.Members, func(m agentrpc.Member) bool { return !rights.Allows(acl.NodeRead(m.Name)) })
+	return r
+}
+
+// mayMonitor reports whether the clients of this port may still read the log.
+func (c *Config) mayMonitor() bool {
+	right, _ := needs(agentrpc.Monitor, c.NodeName)
+	return c.Invoker.As(c.caller()).May(right) == nil
 }
 
 // needs returns the right that a command needs at the agent of a node. ok is false for the

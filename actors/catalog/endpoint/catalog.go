@@ -25,18 +25,22 @@ func listNodes(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodes)
 	if err != nil {
 		return err
 	}
-	reply.Index, reply.Nodes = env.View.Nodes(env.Watch, args.NodeMetaFilters)
+	reply.Index, reply.Nodes = env.View.Nodes(env.Watch, nil)
 	if unmodified(&args.QueryOptions, &reply.QueryMeta) {
 		reply.Nodes = nil
 		return nil
 	}
-	reply.Nodes = filter.slice(reply.Nodes)
-	reply.Nodes = visible(env, &reply.QueryMeta, reply.Nodes, canReadNode)
+	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, canReadNode,
+		withNodeMeta(args.NodeMetaFilters, func(n *wire.Node) map[string]string { return n.Meta }), filter.condition())
 	sortNear(env, args.Datacenter, &args.Source, reply.Nodes, func(n *wire.Node) string { return n.Node })
 	return nil
 }
 
 func canReadNode(a acl.Rights, n *wire.Node) bool { return a.Allows(acl.NodeRead(n.Node)) }
+
+func canReadService(a acl.Rights, s *wire.NodeService) bool {
+	return a.Allows(acl.ServiceRead(s.Service))
+}
 
 // ListServices lists the names of services with their tags.
 var ListServices = Read[wire.DCSpecificRequest, wire.IndexedServices]{"Catalog.ListServices", withoutPeers(listServices)}
@@ -46,39 +50,53 @@ func listServices(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedSer
 	if err != nil {
 		return err
 	}
-	if filter == nil {
-		reply.Index, reply.Services = env.View.Services(env.Watch, args.NodeMetaFilters)
-		if len(args.NodeMetaFilters) == 0 {
-			env.changedWith(state.ServiceNames, "")
-		}
-	} else {
-		reply.Index, reply.Services = env.View.ServicesWhere(env.Watch, args.NodeMetaFilters, filter.Match)
-	}
+	reply.Index, reply.Services = selectedServices(env, &reply.QueryMeta, args.NodeMetaFilters, filter)
 	if unmodified(&args.QueryOptions, &reply.QueryMeta) {
 		reply.Services = nil
 		return nil
 	}
-	if !env.seesAll() {
-		all := len(reply.Services)
-		maps.DeleteFunc(reply.Services, func(name string, _ []string) bool { return !env.allows(acl.ServiceRead(name)) })
-		env.noteFiltered(&reply.QueryMeta, all-len(reply.Services))
-	}
 	return nil
+}
+
+// selectedServices is like selected for the names and tags of services. These need service:read only, while the other fields of an
+// instance also need node:read. Without that, the conditions see only the instance's name, kind and tags.
+func selectedServices(env *Env, meta *wire.QueryMeta, nodeMeta map[string]string, filter *Filter[*wire.ServiceNode]) (uint64, wire.Services) {
+	if filter == nil && (len(nodeMeta) == 0 || env.seesAll()) {
+		index, services := env.View.Services(env.Watch, nodeMeta)
+		if len(nodeMeta) == 0 {
+			env.changedWith(state.ServiceNames, "")
+		}
+		if all := len(services); !env.seesAll() {
+			maps.DeleteFunc(services, func(name string, _ []string) bool { return !env.allows(acl.ServiceRead(name)) })
+			env.noteFiltered(meta, all-len(services))
+		}
+		return index, services
+	}
+	if env.seesAll() {
+		return env.View.ServicesWhere(env.Watch, nodeMeta, filter.Match)
+	}
+	return env.View.ServicesWhere(env.Watch, nil, func(s *wire.ServiceNode) bool {
+		if !env.allows(acl.ServiceRead(s.ServiceName)) {
+			env.noteFiltered(meta, 1)
+			return false
+		}
+		if !env.allows(acl.NodeRead(s.Node)) {
+			env.noteFiltered(meta, 1)
+			s = &wire.ServiceNode{ServiceName: s.ServiceName, ServiceKind: s.ServiceKind, ServiceTags: s.ServiceTags}
+		}
+		return wire.SatisfiesMeta(s.NodeMeta, nodeMeta) && filter.Match(s)
+	})
 }
 
 // ServiceList lists the names of services.
 var ServiceList = Read[wire.DCSpecificRequest, wire.IndexedServiceList]{"Catalog.ServiceList", withoutPeers(serviceList)}
 
 func serviceList(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedServiceList) error {
-	idx, services := env.View.Services(env.Watch, args.NodeMetaFilters)
+	idx, services := selectedServices(env, &reply.QueryMeta, args.NodeMetaFilters, nil)
 	reply.Index = idx
-	if len(args.NodeMetaFilters) == 0 {
-		env.changedWith(state.ServiceNames, "")
-	}
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		reply.Services = append(reply.Services, wire.ServiceName{Name: name})
 	}
-	reply.Services = visible(env, &reply.QueryMeta, reply.Services, func(a acl.Rights, s wire.ServiceName) bool { return a.Allows(acl.ServiceRead(s.Name)) })
 	return nil
 }
 
@@ -93,6 +111,7 @@ func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Index
 	if err != nil {
 		return err
 	}
+	var hasTags func(*wire.ServiceNode) bool
 	switch {
 	case args.Connect:
 		reply.Index, reply.ServiceNodes = env.catalog().ConnectServiceNodes(env.Watch, args.ServiceName)
@@ -101,24 +120,21 @@ func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Index
 		}
 	case args.ServiceAddress != "" && args.PeerName == "":
 		reply.Index, reply.ServiceNodes = env.View.ServiceAddressNodes(env.Watch, args.ServiceAddress)
+		env.noteHiddenCatalog(&reply.QueryMeta)
 	default:
-		reply.Index, reply.ServiceNodes = env.catalog().ServiceNodes(env.Watch, args.ServiceName, args.Tags())
+		var tags []string
+		tags, hasTags = withTags(env, args.Tags(), func(s *wire.ServiceNode) []string { return s.ServiceTags })
+		reply.Index, reply.ServiceNodes = env.catalog().ServiceNodes(env.Watch, args.ServiceName, tags)
 		env.changedWith(state.Instances, args.ServiceName)
-	}
-	if len(args.NodeMetaFilters) > 0 {
-		reply.ServiceNodes = slices.DeleteFunc(reply.ServiceNodes, func(s *wire.ServiceNode) bool {
-			return !wire.SatisfiesMeta(s.NodeMeta, args.NodeMetaFilters)
-		})
 	}
 	if args.MergeCentralConfig {
 		for _, s := range reply.ServiceNodes { // they were made for this reply
 			s.ServiceProxy = withCentralConfig(env, &reply.QueryMeta, &wire.NodeService{Kind: s.ServiceKind, Service: s.ServiceName, Proxy: s.ServiceProxy}).Proxy
 		}
 	}
-	reply.ServiceNodes = filter.slice(reply.ServiceNodes)
-	reply.ServiceNodes = visible(env, &reply.QueryMeta, reply.ServiceNodes, func(a acl.Rights, s *wire.ServiceNode) bool {
-		return a.Allows(acl.NodeRead(s.Node)) && a.Allows(acl.ServiceRead(s.ServiceName))
-	})
+	reply.ServiceNodes = selected(env, &reply.QueryMeta, reply.ServiceNodes, func(a acl.Rights, s *wire.ServiceNode) bool {
+		return a.Allows(acl.NodeRead(s.Node)) && a.Allows(acl.ServiceRead(s.ServiceName)) && (!args.Connect || a.Allows(acl.ServiceRead(args.ServiceName)))
+	}, hasTags, withNodeMeta(args.NodeMetaFilters, func(s *wire.ServiceNode) map[string]string { return s.NodeMeta }), filter.condition())
 	sortNear(env, args.Datacenter, &args.Source, reply.ServiceNodes, func(s *wire.ServiceNode) string { return s.Node })
 	return nil
 }
@@ -186,8 +202,7 @@ func nodeServiceList(env *Env, args *wire.NodeSpecificRequest, reply *wire.Index
 			ns.Services[i] = withCentralConfig(env, &reply.QueryMeta, s)
 		}
 	}
-	ns.Services = filter.slice(ns.Services)
-	ns.Services = visible(env, &reply.QueryMeta, ns.Services, func(a acl.Rights, s *wire.NodeService) bool { return a.Allows(acl.ServiceRead(s.Service)) })
+	ns.Services = selected(env, &reply.QueryMeta, ns.Services, canReadService, filter.condition())
 	reply.NodeServices = *ns
 	return nil
 }
@@ -207,8 +222,7 @@ func gatewayServices(env *Env, args *wire.ServiceSpecificRequest, reply *wire.In
 		return err
 	}
 	reply.Index, reply.Services = env.View.GatewayServices(env.Watch, args.ServiceName)
-	reply.Services = filter.slice(reply.Services)
-	reply.Services = visible(env, &reply.QueryMeta, reply.Services, canReadGatewayService)
+	reply.Services = selected(env, &reply.QueryMeta, reply.Services, canReadGatewayService, filter.condition())
 	return nil
 }
 

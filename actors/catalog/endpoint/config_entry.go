@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/state"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -22,11 +21,7 @@ func configEntryGet(env *Env, args *wire.ConfigEntryQuery, reply *wire.ConfigEnt
 	if err != nil {
 		return err
 	}
-	read, _ := entryRights(sample)
-	if read == acl.Anyone {
-		read = acl.AnyToken
-	}
-	if err := env.may(read); err != nil {
+	if err := authorizeEntryRead(env, sample); err != nil {
 		return err
 	}
 	if reply.Index, reply.Entry = env.View.ConfigEntry(env.Watch, args.Kind, args.Name); reply.Entry == nil {
@@ -53,15 +48,12 @@ func configEntryList(env *Env, args *wire.ConfigEntryQuery, reply *wire.IndexedC
 	reply.Kind = args.Kind
 	reply.Index, reply.Entries = env.View.ConfigEntries(env.Watch, args.Kind)
 	env.changedWith(state.ConfigEntries, args.Kind)
-	reply.Entries = visible(env, &reply.QueryMeta, reply.Entries, canReadEntry)
+	reply.Entries = selected(env, &reply.QueryMeta, reply.Entries, canReadEntry, func(e wire.ConfigEntry) bool {
+		defaults, _ := wire.PlainEntry(e).(*api.ServiceConfigEntry)
+		return filter == nil || defaults != nil && filter.Match(defaults)
+	})
 	if len(reply.Entries) == 0 {
 		return ErrNotFound
-	}
-	if filter != nil {
-		reply.Entries = slices.DeleteFunc(slices.Clone(reply.Entries), func(e wire.ConfigEntry) bool {
-			defaults, ok := wire.PlainEntry(e).(*api.ServiceConfigEntry)
-			return !ok || !filter.Match(defaults)
-		})
 	}
 	return nil
 }
@@ -156,8 +148,7 @@ func mayWriteEntry(env *Env, e wire.ConfigEntry) error {
 	case only != "" && name != only:
 		return fmt.Errorf("invalid name (%q), only %q is supported", name, only)
 	}
-	_, write := entryRights(e)
-	return env.may(write)
+	return authorizeEntryWrite(env, e)
 }
 
 // resultEntry is the Result of a change of a config entry. Clients match the error of the state as it is.
@@ -170,27 +161,3 @@ func resultEntry(env *Env, result any, reply *bool) error {
 
 // onlyName maps the kinds that allow a single entry to the name of that entry.
 var onlyName = map[string]string{"proxy-defaults": "global", "mesh": "mesh"}
-
-// entryRights returns the rights to read and to write a config entry, as in Consul.
-func entryRights(e wire.ConfigEntry) (read, write acl.Right) {
-	name := e.GetName()
-	switch e.GetKind() {
-	case "proxy-defaults", "mesh":
-		return acl.Anyone, acl.MeshWrite
-	case "exported-services", "http-route", "tcp-route", "inline-certificate":
-		return acl.MeshRead, acl.MeshWrite
-	case "ingress-gateway", "terminating-gateway", "api-gateway", wire.BoundAPIGateway:
-		return acl.ServiceRead(name), acl.MeshWrite
-	case "jwt-provider": // intentions name them, so proxies need them
-		return acl.IntentionRead(wire.WildcardName), acl.MeshWrite
-	case wire.IntentionKind:
-		return acl.IntentionRead(name), acl.IntentionWrite(name)
-	default:
-		return acl.ServiceRead(name), acl.ServiceWrite(name)
-	}
-}
-
-func canReadEntry(a acl.Rights, e wire.ConfigEntry) bool {
-	read, _ := entryRights(e)
-	return a.Allows(read)
-}

@@ -54,20 +54,6 @@ func (f *Filter[T]) Err() error {
 	return f.effort.err
 }
 
-// slice returns the items that match. It does not change the items.
-func (f *Filter[T]) slice(items []T) []T {
-	if f == nil {
-		return items
-	}
-	matching := make([]T, 0, len(items))
-	for _, item := range items {
-		if f.Match(item) {
-			matching = append(matching, item)
-		}
-	}
-	return matching
-}
-
 // compiler turns expressions into functions.
 type compiler struct {
 	effort *effort

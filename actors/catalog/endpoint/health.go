@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/state"
@@ -17,16 +16,19 @@ func canReadInstance(a acl.Rights, n wire.CheckServiceNode) bool {
 	return a.Allows(acl.NodeRead(n.Node.Node)) && a.Allows(acl.ServiceRead(n.Service.Service))
 }
 
-// answerChecks fills in a reply with the checks that match the filter and that the caller may
-// read.
-func answerChecks(env *Env, expr string, reply *wire.IndexedHealthChecks, query func() (uint64, wire.HealthChecks)) error {
+// answerChecks fills in a reply with the checks that the caller may read and that match the filter and the node metadata. query
+// returns the checks on the nodes with the given metadata.
+func answerChecks(env *Env, expr string, nodeMeta map[string]string, reply *wire.IndexedHealthChecks, query func(map[string]string) (uint64, wire.HealthChecks)) error {
 	filter, err := compile[*wire.HealthCheck](env, expr)
 	if err != nil {
 		return err
 	}
-	reply.Index, reply.HealthChecks = query()
-	reply.HealthChecks = filter.slice(reply.HealthChecks)
-	reply.HealthChecks = visible(env, &reply.QueryMeta, reply.HealthChecks, canReadCheck)
+	reply.Index, reply.HealthChecks = query(nodeMeta)
+	if len(nodeMeta) > 0 && !env.seesAll() { // checks have no node metadata, so the state selects, and the flag is set for all of them
+		_, all := query(nil)
+		visible(env, &reply.QueryMeta, all, canReadCheck)
+	}
+	reply.HealthChecks = selected(env, &reply.QueryMeta, reply.HealthChecks, canReadCheck, filter.condition())
 	return nil
 }
 
@@ -36,12 +38,15 @@ func nodeOfCheck(c *wire.HealthCheck) string { return c.Node }
 var ChecksInState = Read[wire.ChecksInStateRequest, wire.IndexedHealthChecks]{"Health.ChecksInState", withoutPeers(checksInState)}
 
 func checksInState(env *Env, args *wire.ChecksInStateRequest, reply *wire.IndexedHealthChecks) error {
-	err := answerChecks(env, args.Filter, reply, func() (uint64, wire.HealthChecks) {
+	err := answerChecks(env, args.Filter, args.NodeMetaFilters, reply, func(nodeMeta map[string]string) (uint64, wire.HealthChecks) {
 		if args.State != wire.HealthAny && len(args.NodeMetaFilters) == 0 {
 			env.changedWith(state.ChecksInStatus, args.State)
 		}
-		return env.View.ChecksInState(env.Watch, args.State, args.NodeMetaFilters)
+		return env.View.ChecksInState(env.Watch, args.State, nodeMeta)
 	})
+	if args.State != wire.HealthAny {
+		env.noteHiddenCatalog(&reply.QueryMeta)
+	}
 	sortNear(env, args.Datacenter, &args.Source, reply.HealthChecks, nodeOfCheck)
 	return err
 }
@@ -50,7 +55,7 @@ func checksInState(env *Env, args *wire.ChecksInStateRequest, reply *wire.Indexe
 var NodeChecks = Read[wire.NodeSpecificRequest, wire.IndexedHealthChecks]{"Health.NodeChecks", withoutPeers(nodeChecks)}
 
 func nodeChecks(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedHealthChecks) error {
-	return answerChecks(env, args.Filter, reply, func() (uint64, wire.HealthChecks) {
+	return answerChecks(env, args.Filter, nil, reply, func(map[string]string) (uint64, wire.HealthChecks) {
 		if _, node := env.View.Node(nil, args.Node); node == nil {
 			env.changedWith(state.DeletedNode, args.Node)
 		}
@@ -65,11 +70,11 @@ func serviceChecks(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Inde
 	if args.TagFilter {
 		return errors.New("Tag filtering is not supported")
 	}
-	err := answerChecks(env, args.Filter, reply, func() (uint64, wire.HealthChecks) {
+	err := answerChecks(env, args.Filter, args.NodeMetaFilters, reply, func(nodeMeta map[string]string) (uint64, wire.HealthChecks) {
 		if !env.View.ServiceExists(args.ServiceName) {
 			env.changedWith(state.Instances, args.ServiceName)
 		}
-		return env.catalog().ServiceChecks(env.Watch, args.ServiceName, args.NodeMetaFilters)
+		return env.catalog().ServiceChecks(env.Watch, args.ServiceName, nodeMeta)
 	})
 	sortNear(env, args.Datacenter, &args.Source, reply.HealthChecks, nodeOfCheck)
 	return err
@@ -92,6 +97,7 @@ func healthServiceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire
 			return err
 		}
 	}
+	var hasTags, healthy func(wire.CheckServiceNode) bool
 	switch {
 	case args.Connect:
 		reply.Index, reply.Nodes = env.catalog().CheckConnectServiceNodes(env.Watch, args.ServiceName)
@@ -102,23 +108,23 @@ func healthServiceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire
 	case args.Ingress:
 		reply.Index, reply.Nodes = env.View.CheckIngressServiceNodes(env.Watch, args.ServiceName)
 	default:
-		reply.Index, reply.Nodes = env.catalog().CheckServiceTagNodes(env.Watch, args.ServiceName, args.Tags())
+		var tags []string
+		tags, hasTags = withTags(env, args.Tags(), func(n wire.CheckServiceNode) []string { return n.Service.Tags })
+		reply.Index, reply.Nodes = env.catalog().CheckServiceTagNodes(env.Watch, args.ServiceName, tags)
 		if len(reply.Nodes) == 0 {
 			env.changedWith(state.Instances, args.ServiceName)
 		}
 	}
-	if len(args.NodeMetaFilters) > 0 || args.HealthFilterType != wire.HealthFilterNone {
-		reply.Nodes = slices.DeleteFunc(reply.Nodes, func(n wire.CheckServiceNode) bool {
-			return !wire.SatisfiesMeta(n.Node.Meta, args.NodeMetaFilters) || !args.HealthFilterType.Allows(n.Checks)
-		})
+	if args.HealthFilterType != wire.HealthFilterNone {
+		healthy = func(n wire.CheckServiceNode) bool { return args.HealthFilterType.Allows(n.Checks) }
 	}
 	if args.MergeCentralConfig {
 		for i := range reply.Nodes {
 			reply.Nodes[i].Service = withCentralConfig(env, &reply.QueryMeta, reply.Nodes[i].Service)
 		}
 	}
-	reply.Nodes = filter.slice(reply.Nodes)
-	reply.Nodes = visible(env, &reply.QueryMeta, reply.Nodes, canReadInstance)
+	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, canReadInstance, hasTags, healthy,
+		withNodeMeta(args.NodeMetaFilters, func(n wire.CheckServiceNode) map[string]string { return n.Node.Meta }), filter.condition())
 	sortNear(env, args.Datacenter, &args.Source, reply.Nodes, func(n wire.CheckServiceNode) string { return n.Node.Node })
 	return nil
 }

@@ -39,13 +39,10 @@ func seesImports(a acl.Rights) bool {
 	return a.Allows(acl.ServiceWriteAny) || a.Allows(acl.ServiceReadAll) && a.Allows(acl.NodeReadAll)
 }
 
-// visibleImports is visible for the services or nodes of peers.
-func visibleImports[T any](env *Env, meta *wire.QueryMeta, items []T) []T {
-	if len(items) == 0 || seesImports(env.rights()) {
-		return items
-	}
-	env.noteFiltered(meta, len(items))
-	return nil
+// visibleImports is selected for the services or nodes of peers.
+func visibleImports[T any](env *Env, meta *wire.QueryMeta, items []T, filter *Filter[T]) []T {
+	sees := len(items) > 0 && seesImports(env.rights())
+	return selected(env, meta, items, func(acl.Rights, T) bool { return sees }, filter.condition())
 }
 
 // usePeer makes the catalog of a peer the one of the request, until end is called. meta is that of the reply.

@@ -37,8 +37,7 @@ func intentionList(env *Env, args *wire.IntentionListRequest, reply *wire.Indexe
 	}
 	index, entries := intentions(env)
 	reply.Index, reply.DataOrigin = index, dataOrigin
-	all := filter.slice(wire.Intentions(entries))
-	reply.Intentions = visible(env, &reply.QueryMeta, all, canReadIntention)
+	reply.Intentions = selected(env, &reply.QueryMeta, wire.Intentions(entries), canReadIntention, filter.condition())
 	return nil
 }
 

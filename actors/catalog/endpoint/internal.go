@@ -14,7 +14,7 @@ func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeD
 	if len(dump) == 0 {
 		env.changedWith(state.DeletedNode, args.Node)
 	}
-	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, dump)
+	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, dump, nil)
 	return nil
 }
 
@@ -27,27 +27,25 @@ func nodeDump(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodeDum
 		return err
 	}
 	idx, dump := env.catalog().NodeDump(env.Watch)
-	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, filter.slice(dump))
+	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, dump, filter)
 	if args.PeerName == "" {
 		idx, dump = env.View.Imported("").NodeDump(env.Watch)
-		reply.Index, reply.ImportedDump = max(reply.Index, idx), visibleImports(env, &reply.QueryMeta, filter.slice(dump))
+		reply.Index, reply.ImportedDump = max(reply.Index, idx), visibleImports(env, &reply.QueryMeta, dump, filter)
 	}
 	return nil
 }
 
-// visibleDump removes from a dump what the caller may not see. It changes the dump, which
-// was made for this request alone.
-func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump) wire.NodeDump {
-	seen := visible(env, meta, dump, func(a acl.Rights, n *wire.NodeInfo) bool { return a.Allows(acl.NodeRead(n.Node)) })
-	hidden := meta.ResultsFilteredByACLs
-	for _, n := range seen {
-		n.Services = visible(env, meta, n.Services, func(a acl.Rights, s *wire.NodeService) bool { return a.Allows(acl.ServiceRead(s.Service)) })
-		hidden = hidden || meta.ResultsFilteredByACLs
-		n.Checks = visible(env, meta, n.Checks, canReadCheck)
-		hidden = hidden || meta.ResultsFilteredByACLs
+// visibleDump returns the nodes that the caller may read, without their hidden services and checks, if they then match the filter.
+// It changes the dump, which was made for this request alone.
+func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump, filter *Filter[*wire.NodeInfo]) wire.NodeDump {
+	canRead := func(a acl.Rights, n *wire.NodeInfo) bool { return a.Allows(acl.NodeRead(n.Node)) }
+	for _, n := range dump {
+		if canRead(env.rights(), n) {
+			n.Services = visible(env, meta, n.Services, canReadService)
+			n.Checks = visible(env, meta, n.Checks, canReadCheck)
+		}
 	}
-	meta.ResultsFilteredByACLs = hidden
-	return seen
+	return selected(env, meta, dump, canRead, filter.condition())
 }
 
 // ServiceDump returns every instance of every service with its node and checks.
@@ -63,13 +61,13 @@ func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNod
 		kind = &args.ServiceKind
 	}
 	reply.Index, reply.Nodes = env.catalog().ServiceDump(env.Watch, kind)
-	reply.Nodes = visible(env, &reply.QueryMeta, filter.slice(reply.Nodes), canReadInstance)
+	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, canReadInstance, filter.condition())
 	if args.PeerName != "" {
 		return nil
 	}
 	if kind == nil {
 		index, imported := env.View.Imported("").ServiceDump(env.Watch, nil)
-		reply.Index, reply.ImportedNodes = max(reply.Index, index), visibleImports(env, &reply.QueryMeta, filter.slice(imported))
+		reply.Index, reply.ImportedNodes = max(reply.Index, index), visibleImports(env, &reply.QueryMeta, imported, filter)
 	}
 	index, gateways := env.View.AllGatewayServices(env.Watch)
 	reply.Index = max(reply.Index, index)

@@ -3,6 +3,8 @@ package endpoint
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages/wire"
@@ -47,11 +49,24 @@ func kvListKeys(env *Env, args *wire.KeyListRequest, reply *wire.IndexedKeyList)
 	if err := env.may(acl.KeyList(args.Prefix)); err != nil {
 		return err
 	}
-	reply.Index, reply.Keys = env.View.KVSListKeys(env.Watch, args.Prefix, args.Seperator)
+	separator := args.Seperator
+	if !env.seesAll() {
+		separator = "" // rules apply to whole keys, not to the part before the separator
+	}
+	reply.Index, reply.Keys = env.View.KVSListKeys(env.Watch, args.Prefix, separator)
 	if len(reply.Keys) == 0 {
 		env.noKeys(env.View.LastTreeDeletion(args.Prefix))
 	}
 	reply.Keys = visible(env, &reply.QueryMeta, reply.Keys, func(a acl.Rights, key string) bool { return a.Allows(acl.KeyRead(key)) })
+	if separator == args.Seperator {
+		return nil
+	}
+	for i, key := range reply.Keys {
+		if at := strings.Index(key[len(args.Prefix):], args.Seperator); at >= 0 {
+			reply.Keys[i] = key[:len(args.Prefix)+at+len(args.Seperator)]
+		}
+	}
+	reply.Keys = slices.Compact(reply.Keys)
 	return nil
 }
 

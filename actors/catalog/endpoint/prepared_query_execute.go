@@ -72,13 +72,12 @@ func findInstances(env *Env, q *wire.PreparedQuery, connect bool, reply *wire.Pr
 		_, found = env.catalog().CheckServiceTagNodes(env.Watch, s.Service, nil)
 	}
 	tags := newTagFilter(s.Tags)
-	found = slices.DeleteFunc(found, func(n wire.CheckServiceNode) bool {
-		return !healthyFor(s, n.Checks) ||
-			!wire.SatisfiesMeta(n.Node.Meta, s.NodeMeta) ||
-			!wire.SatisfiesMeta(n.Service.Meta, s.ServiceMeta) ||
-			!tags.match(n.Service.Tags)
+	reply.Nodes = selected(env, &reply.QueryMeta, found, canReadInstance, func(n wire.CheckServiceNode) bool {
+		return healthyFor(s, n.Checks) &&
+			wire.SatisfiesMeta(n.Node.Meta, s.NodeMeta) &&
+			wire.SatisfiesMeta(n.Service.Meta, s.ServiceMeta) &&
+			tags.match(n.Service.Tags)
 	})
-	reply.Nodes = visible(env, &reply.QueryMeta, found, canReadInstance)
 	if env.Shuffle != nil {
 		env.Shuffle(len(reply.Nodes), func(i, j int) { reply.Nodes[i], reply.Nodes[j] = reply.Nodes[j], reply.Nodes[i] })
 	}

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
@@ -19,27 +20,41 @@ var (
 var Proxy = Read[wire.ProxyRequest, wire.ProxyResponse]{"Catalog.Proxy", proxy}
 
 func proxy(env *Env, args *wire.ProxyRequest, reply *wire.ProxyResponse) error {
+	var node *wire.Node
 	switch {
 	case args.NodeID != "":
-		reply.Index, reply.Node = env.View.NodeByID(env.Watch, args.NodeID)
+		reply.Index, node = env.View.NodeByID(env.Watch, args.NodeID)
 	case args.Node != "":
-		reply.Index, reply.Node = env.View.Node(env.Watch, args.Node)
+		reply.Index, node = env.View.Node(env.Watch, args.Node)
 	default:
 		return ErrNoNodeNamed
 	}
-	if reply.Node == nil {
+	if node == nil {
 		return ErrNodeNotFound
 	}
-	index, service := env.View.NodeService(env.Watch, reply.Node.Node, args.ServiceID)
+	index, service := env.View.NodeService(env.Watch, node.Node, args.ServiceID)
 	if service == nil {
 		return ErrServiceNotFound
 	}
 	if err := env.may(acl.ServiceRead(service.Service)); err != nil {
 		return err
 	}
+	reply.Node = proxyNode(env, node, service)
 	reply.Index = max(reply.Index, index)
 	reply.Service = withCentralConfig(env, &reply.QueryMeta, service)
 	return nil
+}
+
+// proxyNode returns the node of a proxy. As in Consul, a proxy starts without node:read, and then gets only the fields that it needs.
+func proxyNode(env *Env, node *wire.Node, s *wire.NodeService) *wire.Node {
+	if canReadNode(env.rights(), node) {
+		return node
+	}
+	reduced := &wire.Node{ID: node.ID, Node: node.Node, Datacenter: node.Datacenter}
+	if env.allows(acl.ServiceWrite(cmp.Or(s.Proxy.DestinationServiceName, s.Service))) {
+		reduced.Address, reduced.Meta = node.Address, map[string]string{wire.MetaConsulVersion: node.Meta[wire.MetaConsulVersion]}
+	}
+	return reduced
 }
 
 // ProxyCount returns the number of proxies and gateways. Servers of Consul have no such method.

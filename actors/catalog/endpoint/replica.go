@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
@@ -30,7 +31,7 @@ var ReplicaChanges = Read[wire.ReplicaChangesRequest, wire.ReplicaChanges]{"Repl
 
 func replicaChanges(env *Env, args *wire.ReplicaChangesRequest, reply *wire.ReplicaChanges) error {
 	if err := env.may(readAll...); err != nil {
-		return err
+		return fmt.Errorf("%w (%s)", err, dropReplica)
 	}
 	last, changes, ok := env.View.ChangesSince(env.Watch, args.MinQueryIndex, replicaBytes)
 	reply.Index, reply.TooOld = last, !ok
@@ -50,9 +51,13 @@ func replicaChanges(env *Env, args *wire.ReplicaChangesRequest, reply *wire.Repl
 	return nil
 }
 
-// readAll has the rights to read every node and every service. A replica always has the whole
-// catalog.
-var readAll = []acl.Right{acl.NodeRead(""), acl.ServiceRead("")}
+// readAll lists the permissions to read every node and every service, which a single deny rule takes away. A replica is always
+// complete, because the agent also answers requests with other tokens from it.
+var readAll = []acl.Right{acl.NodeReadAll, acl.ServiceReadAll}
+
+// dropReplica is added to the error for an agent that has a replica but may no longer update it. Client agents of earlier releases
+// drop their replica only on an error with these first words. Otherwise they would answer DNS queries from a stale copy forever.
+const dropReplica = "rpc: can't find a replica that this token may read"
 
 // MayCopyCatalog reports whether a caller with these rights may have a replica.
 func MayCopyCatalog(rights acl.Rights) bool {
