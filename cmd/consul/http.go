@@ -17,6 +17,7 @@ import (
 
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/platform"
+	"github.com/actor-consul/consul/messages/redirect"
 )
 
 // httpCommand is a command that uses the HTTP API of a running agent, through the
@@ -82,6 +83,7 @@ func (c *httpCommand) connect(cfg *api.Config) (agent *api.Client, ok bool) {
 		c.failed("Error connecting to Consul agent: %s", err)
 		return nil, false
 	}
+	cfg.HttpClient.CheckRedirect = redirect.KeepTLS
 	cfg.HttpClient.Transport = &noticingTransport{next: cfg.HttpClient.Transport, ui: c.ui}
 	return agent, true
 }

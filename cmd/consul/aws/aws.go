@@ -2,6 +2,7 @@
 //
 //	discover ──Keys, Region, Sign──▶ aws     looks for agents
 //	login ──BearerToken──▶ aws               proves who logs in
+//	s3 ──EnvKeys, Profile──▶ aws             stores snapshots
 package aws
 
 import (
@@ -37,21 +38,26 @@ func Given(ctx context.Context, id, secret, session string) (Credentials, error)
 	return Keys(ctx)
 }
 
-// Keys returns the credentials of the environment, of the shared files, or of the role of this machine, container or pod.
+// Keys returns the credentials of the environment, of the shared files, or of the role of this machine, container or pod. A source
+// that names an identity and then fails is an error: the next source would act as a different identity.
 func Keys(ctx context.Context) (Credentials, error) {
-	providers := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
+	if keys, err := EnvKeys(); err != nil || keys.AccessKeyID != "" {
+		return keys, err
+	}
+	cc := &credentials.CredContext{Client: fetch.Client, Context: ctx}
+	keys, profileErr := new(Profile).RetrieveWithCredContext(cc)
+	unconfigured := errors.Is(profileErr, errNoProfile) && cmp.Or(selectedProfile(), "default") == "default"
+	if !unconfigured && !errors.Is(profileErr, errNoKeys) {
+		return keys, profileErr
+	}
+	roleErr := errors.New("AWS_EC2_METADATA_DISABLED is set")
 	if metadata := metadataEndpoint(); metadata != "" {
-		providers = append(providers, &credentials.IAM{Endpoint: roleEndpoint(metadata)})
+		keys, roleErr = (&credentials.IAM{Endpoint: roleEndpoint(metadata)}).RetrieveWithCredContext(cc)
 	}
-	var reasons []error
-	for _, provider := range providers {
-		keys, err := provider.RetrieveWithCredContext(&credentials.CredContext{Client: http.DefaultClient, Context: ctx})
-		if err == nil && keys.AccessKeyID != "" && keys.SecretAccessKey != "" {
-			return keys, nil
-		}
-		reasons = append(reasons, err)
+	if roleErr != nil || keys.AccessKeyID == "" || keys.SecretAccessKey == "" {
+		return Credentials{}, fmt.Errorf("no credentials in the environment, the files of AWS and the role of this machine: %w", errors.Join(profileErr, roleErr))
 	}
-	return Credentials{}, fmt.Errorf("no credentials in the environment, the files of AWS and the role of this machine: %w", errors.Join(reasons...))
+	return keys, nil
 }
 
 // roleEndpoint returns the address to ask for the role. Containers and pods are told another one by the environment.
@@ -103,7 +109,7 @@ func instanceIdentity(ctx context.Context, metadata string) ([]byte, error) {
 			return nil, err
 		}
 		req.Header.Set(header, value)
-		return fetch.Body(http.DefaultClient, req, maxAnswer)
+		return fetch.Body(fetch.Client, req, maxAnswer)
 	}
 	token, err := ask(http.MethodPut, credentials.TokenPath, credentials.TokenRequestTTLHeader, "60")
 	if err != nil {

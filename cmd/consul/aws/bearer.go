@@ -94,7 +94,7 @@ func (l *Login) entityRequest(ctx context.Context) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := fetch.Body(http.DefaultClient, ask, maxAnswer)
+	text, err := fetch.Body(fetch.Client, ask, maxAnswer)
 	if err != nil {
 		return nil, fmt.Errorf("AWS does not say whose credentials these are: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/xml"
 	"fmt"
-	"net/http"
 	"net/url"
 
 	"github.com/actor-consul/consul/cmd/consul/aws"
@@ -65,7 +64,7 @@ func describeInstances(ctx context.Context, args map[string]string, region strin
 	if err != nil {
 		return nil, err
 	}
-	text, err := fetch.Body(http.DefaultClient, req, maxAnswer)
+	text, err := fetch.Body(fetch.Client, req, maxAnswer)
 	if err != nil {
 		return nil, err
 	}

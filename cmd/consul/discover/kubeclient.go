@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+
+	"github.com/actor-consul/consul/messages/redirect"
 )
 
 // apiClient returns a client for an API server. The user may be nil, or have no certificate.
@@ -39,7 +41,7 @@ func apiClient(server *kubeCluster, user *kubeUser) (*http.Client, error) {
 		}
 		transport.Proxy = http.ProxyURL(proxy)
 	}
-	return &http.Client{Transport: transport}, nil
+	return &http.Client{Transport: transport, CheckRedirect: redirect.KeepTLS}, nil
 }
 
 func (u *kubeUser) certificate() (tls.Certificate, error) {

@@ -7,7 +7,12 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/redirect"
 )
+
+// Client is the default HTTP client for requests that carry credentials.
+var Client = &http.Client{CheckRedirect: redirect.KeepTLS}
 
 // Body sends a request and returns the body of the answer, which may have at most limit bytes.
 func Body(client *http.Client, req *http.Request, limit int) ([]byte, error) {

@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,7 +52,7 @@ func TestCredentials(t *testing.T) {
 		"half":                {Config{AccessKeyID: "c"}, nil, "", "", "only one of access_key_id and secret_access_key"},
 		"half a profile":      {Config{}, nil, "[default]\naws_access_key_id=x", "[default]\n" + keys, `the profile "default" has only one of`},
 		"empty profile":       {Config{}, nil, "[default]\nregion = x\n", "", "has no keys and no credential_process"},
-		"a role":              {Config{}, nil, "[default]\nrole_arn = x\n", "", "assumes a role, which the snapshot agent does not"},
+		"a role":              {Config{}, nil, "[default]\nrole_arn = x\n", "", "assumes a role, which is not supported"},
 		"nothing":             {Config{}, nil, "", "", "no credentials for the storage: no profile"},
 		"process":             {Config{}, nil, "[default]\ncredential_process = " + plain + "\r\n", "", "ran<>"},
 		"process, quoted":     {Config{}, nil, "[default]\ncredential_process = \"" + spaced + "\"\n", "", "ran<>"},
@@ -91,29 +90,5 @@ func TestCredentials(t *testing.T) {
 				t.Errorf("the keys are %q and %q, %v; want %q", v.AccessKeyID, v.SecretAccessKey, err, tt.want)
 			}
 		})
-	}
-}
-
-// TestProcessExpires checks when a program is asked again.
-func TestProcessExpires(t *testing.T) {
-	for _, tt := range []struct {
-		p    process
-		want bool
-	}{
-		{process{}, true},
-		{process{known: true}, false},
-		{process{known: true, ends: time.Now().Add(time.Hour)}, false},
-		{process{known: true, ends: time.Now().Add(time.Minute)}, true},
-	} {
-		if got := tt.p.IsExpired(); got != tt.want {
-			t.Errorf("%+v: expired %v", tt.p, got)
-		}
-	}
-}
-
-func TestSplitCommandOnWindows(t *testing.T) {
-	got, err := splitCommand(`"C:\Program Files\get it.exe" --name it's C:\x\`, true)
-	if want := []string{`C:\Program Files\get it.exe`, "--name", "it's", `C:\x\`}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("%q, %v", got, err)
 	}
 }

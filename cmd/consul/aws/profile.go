@@ -1,12 +1,14 @@
-package s3
+package aws
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/actor-consul/consul/messages/textfile"
 )
@@ -17,12 +19,7 @@ type profile map[string]string
 // loadProfile reads a profile. Settings of the credentials file win over those of the configuration file. name is empty for the
 // profile of the environment, or the default one.
 func loadProfile() (p profile, name string, err error) {
-	name = "default"
-	for _, key := range []string{"AWS_DEFAULT_PROFILE", "AWS_PROFILE"} {
-		if value := env(key); value != "" {
-			name = value
-		}
-	}
+	name = cmp.Or(selectedProfile(), "default")
 	var paths []string
 	for _, file := range []struct{ key, name, section string }{
 		{"AWS_CONFIG_FILE", "config", "profile " + name}, {"AWS_SHARED_CREDENTIALS_FILE", "credentials", name},
@@ -37,7 +34,8 @@ func loadProfile() (p profile, name string, err error) {
 		}
 		paths = append(paths, path)
 		text, err := textfile.Read(path)
-		if errors.Is(err, fs.ErrNotExist) {
+		foreignHome := errors.Is(err, fs.ErrPermission) && env(file.key)+selectedProfile() == "" // a service may inherit another user's HOME
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || foreignHome {
 			continue
 		}
 		if err != nil {
@@ -51,7 +49,7 @@ func loadProfile() (p profile, name string, err error) {
 		p = p.with(found)
 	}
 	if p == nil {
-		return nil, name, fmt.Errorf("no profile %q in %s", name, strings.Join(paths, " or "))
+		return nil, name, fmt.Errorf("%w %q in %s", errNoProfile, name, strings.Join(paths, " or "))
 	}
 	return p, name, nil
 }
