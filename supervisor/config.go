@@ -145,6 +145,8 @@ type Connect struct {
 	ClusterID string         // a UUID; empty: a new one
 	Provider  string         // consul or vault; empty: consul
 	Config    map[string]any // of the authority, such as the lifetime of certificates
+
+	VaultSecretDirs []string // where a Vault login may read its secret, in addition to the usual directories
 }
 
 // DNS has the settings of the listener on port 8600.

@@ -27,6 +27,7 @@ func (b *builder) meshAuthority() actor.Producer {
 		Datacenters: b.invoker.Datacenters,
 
 		ThroughGateways: b.cfg.Federation.ThroughGateways,
+		VaultSecretDirs: b.cfg.Connect.VaultSecretDirs,
 		Invoke: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
 			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
 		},

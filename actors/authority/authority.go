@@ -57,6 +57,9 @@ type Config struct {
 
 	ThroughGateways bool // servers reach other datacenters through mesh gateways; default: directly
 
+	// VaultSecretDirs lists the directories that a Vault login may read, in addition to the usual secret directories.
+	VaultSecretDirs []string
+
 	// Invoke has another datacenter execute a method, with the replication token. It is called on goroutines and may block. Required.
 	Invoke func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error
 }

@@ -33,6 +33,14 @@ func openVault(config *wire.CAConfiguration) (*inVault, error) {
 	return &inVault{Client: client, config: config}, nil
 }
 
+// vaultSettings returns the provider's settings if the provider is Vault. Another provider stores Vault's settings unchecked.
+func vaultSettings(config *wire.CAConfiguration) map[string]any {
+	if config.Provider != connectca.Vault {
+		return nil
+	}
+	return config.Config
+}
+
 // vaultOf is openVault for the configuration in force. All requests share its connections and its login.
 func (k *keeper) vaultOf(config *wire.CAConfiguration) (*inVault, error) {
 	if v := k.vault.Load(); v != nil && config.Provider == connectca.Vault && reflect.DeepEqual(v.config.Config, config.Config) {

@@ -53,6 +53,8 @@ func TestVault(t *testing.T) {
 	v.with(func() { v.tokens = map[string]bool{"given": true} }) // the token of the login has expired
 	before = w.sidecars(before, dc1, dc2)
 
+	w.must(dc2.configure(connectca.Shown(dc2.ca().Config))) // a stored configuration may keep a file outside the secret directories
+
 	shown := connectca.Shown(dc1.ca().Config)
 	if text := fmt.Sprint(shown.Config); strings.Contains(text, "given") {
 		t.Errorf("clients are shown the token: %s", text)
@@ -76,7 +78,7 @@ func TestVault(t *testing.T) {
 	w.start("dc1", "dc1", nil).await("make another intermediate certificate", func(ca *connectca.State) bool { return !ca.Signer().Equal(signer) })
 	w.sidecars(before, dc1, dc2)
 	v.with(func() {
-		if two := v.engines["two"]; len(two.keys) != 1 || len(two.issuers) != 1 || v.logins != 2 || v.renewed == 0 {
+		if two := v.engines["two"]; len(two.keys) != 1 || len(two.issuers) != 1 || v.logins != 3 || v.renewed == 0 {
 			t.Errorf("Vault has %d keys and %d issuers of dc2, after %d logins and %d renewals", len(two.keys), len(two.issuers), v.logins, v.renewed)
 		}
 	})
@@ -96,6 +98,7 @@ func TestVaultRefused(t *testing.T) {
 		"read the authorities of Vault":             {"CAFile": filepath.Join(t.TempDir(), "none")},
 		`auth method "aws" is not supported`:        {"Token": nil, "AuthMethod": object{"Type": "aws"}},
 		`needs "role" in its Params`:                {"Token": nil, "AuthMethod": object{"Type": "jwt", "Params": object{"jwt": "j"}}},
+		"connect.vault_secret_dirs":                 {"Token": nil, "AuthMethod": object{"Type": "jwt", "Params": object{"role": "r", "path": "/etc/hosts"}}},
 		"lookup-self with 403: permission denied":   {"Token": "wrong"},
 		"approle/login with 403: permission denied": {"Token": nil, "AuthMethod": object{"Type": "approle", "Params": object{"role_id": "r"}}},
 	} {

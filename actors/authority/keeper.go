@@ -166,6 +166,9 @@ func (k *keeper) configure(ctx context.Context, want *wire.CAConfiguration, prim
 		return err
 	}
 	v, err := openVault(config)
+	if v != nil {
+		err = v.CheckLoginFiles(k.VaultSecretDirs, vaultSettings(was.Config))
+	}
 	if err == nil && v != nil {
 		err = k.prepare(ctx, v)
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -74,7 +73,7 @@ func readTLS(config map[string]any) (*tls.Config, error) {
 		c.RootCAs = x509.NewCertPool()
 		found, failed := false, errors.New("no certificate in PEM")
 		for _, file := range files {
-			content, err := os.ReadFile(file)
+			content, err := readFile(file)
 			found, failed = c.RootCAs.AppendCertsFromPEM(content) || found, cmp.Or(err, failed)
 		}
 		if !found {
@@ -83,8 +82,10 @@ func readTLS(config map[string]any) (*tls.Config, error) {
 	}
 	if cert, key := text(config, "CertFile"), text(config, "KeyFile"); cert != "" || key != "" {
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { // for each connection: the files may be renewed
-			pair, err := tls.LoadX509KeyPair(cert, key)
-			if err != nil {
+			certPEM, certErr := readFile(cert)
+			keyPEM, keyErr := readFile(key)
+			pair, err := tls.X509KeyPair(certPEM, keyPEM)
+			if err := cmp.Or(certErr, keyErr, err); err != nil {
 				return nil, fmt.Errorf("CertFile and KeyFile: %w", err)
 			}
 			return &pair, nil

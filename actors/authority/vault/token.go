@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -21,8 +19,6 @@ const (
 	renewPath  = "auth/token/renew-self"
 	// serviceAccountFile is where Kubernetes puts the token of a pod.
 	serviceAccountFile = "/var/run/secrets/kubernetes.io/serviceaccount/token"
-	// maxSecret is the greatest length of a file with a secret, in bytes.
-	maxSecret = 64 << 10
 )
 
 // login is the way to a token by an auth method.
@@ -73,16 +69,6 @@ func readLogin(method any) (*login, error) {
 	return l, nil
 }
 
-func readSecret(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxSecret))
-	return strings.TrimSpace(string(content)), err
-}
-
 // lease is a token, with the seconds for which it is valid.
 type lease struct {
 	Auth struct {
@@ -95,11 +81,11 @@ type lease struct {
 func (c *Client) logIn(ctx context.Context) (time.Duration, error) {
 	params := maps.Clone(c.login.params)
 	for name, path := range c.login.files {
-		secret, err := readSecret(path)
+		secret, err := readFile(path)
 		if err != nil {
 			return 0, fmt.Errorf("read the %s for the login to Vault: %w", name, err)
 		}
-		params[name] = secret
+		params[name] = strings.TrimSpace(string(secret))
 	}
 	var got lease
 	answer, err := c.send(ctx, "", http.MethodPut, c.namespace, c.login.path, params)

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/actor-consul/consul/messages/redirect"
 )
 
 const (
@@ -42,7 +44,7 @@ func New(config map[string]any) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{settings: s, http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{
+	c := &Client{settings: s, http: &http.Client{Timeout: requestTimeout, CheckRedirect: redirect.KeepTLS, Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig, MaxConnsPerHost: 32, MaxIdleConnsPerHost: 8, IdleConnTimeout: time.Minute,
 	}}}
 	if s.login == nil {
