@@ -23,7 +23,7 @@ type ProxyConfig struct {
 	// Proxies calls deliver with the proxies to run; see dataplane.Config. Required.
 	Proxies func(ctx context.Context, deliver func(map[string]proxy.Followed))
 	Agent   *grpc.ClientConn // required: says what the proxies must know
-	Token   string           // for the agent
+	Token   func() string    // required: returns the current ACL token for the agent
 }
 
 // StartProxies starts the tree of a process that has no agent, but proxies.

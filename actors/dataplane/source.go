@@ -24,7 +24,7 @@ const (
 type Agent struct {
 	Logger *zap.Logger
 	Conn   *grpc.ClientConn
-	Token  string
+	Token  func() string // returns the current ACL token; called for each new stream
 }
 
 // Describe implements Config.Describe. While there is no connection, it tries again.
@@ -50,8 +50,8 @@ func (a *Agent) Describe(ctx context.Context, wanted proxy.Followed, deliver fun
 func (a *Agent) stream(ctx context.Context, wanted proxy.Followed, deliver func(*proxy.Description)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if a.Token != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, tokenKey, a.Token)
+	if token := a.Token(); token != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, tokenKey, token)
 	}
 	stream, err := a.Conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/"+proxy.ServiceName+"/"+proxy.FollowName)
 	if err != nil {

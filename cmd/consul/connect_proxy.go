@@ -55,7 +55,8 @@ func newConnectProxyCommand(ui cli.Ui) cli.Command {
 		about: `
 Runs the built-in proxy of the service mesh: it connects services with mutual TLS, as
 their intentions and their discovery chains say. It runs until it is interrupted, and
-goes on while the agent is away.
+goes on while the agent is away. When its ACL token is rejected, it reads -token-file
+again.
 
 The proxy is registered beside its service, or made of the flags -service, -upstream,
 -listen and -service-addr. With -all, one process runs the proxies of all services that
@@ -89,7 +90,11 @@ $ consul connect proxy -gateway=ingress -register -service=edge -address=10.0.0.
 
 // Run implements cli.Command.
 func (c *connectProxyCommand) Run(args []string) int {
-	agent, _, ok := c.parseAndConnect(args, 0, 0)
+	if _, ok := c.parse(args, 0, 0); !ok {
+		return 1
+	}
+	client := c.http.config()
+	agent, token, ok := c.connectRenewing(client)
 	if !ok {
 		return 1
 	}
@@ -111,16 +116,12 @@ func (c *connectProxyCommand) Run(args []string) int {
 	if err != nil {
 		return c.failed("%s", c.http.explain(err))
 	}
-	client := c.http.config()
-	if _, err := api.NewClient(client); err != nil { // it reads the file with the token
-		return c.failed("%s", err)
-	}
 	conn, err := c.dial(agent, client)
 	if err != nil {
 		return c.failed("%s", c.http.explain(err))
 	}
 	defer conn.Close()
-	tree, err := supervisor.StartProxies(ctx, supervisor.ProxyConfig{Logger: log, Drain: c.drain, Admin: c.admin, Certificates: c.certificates, Proxies: proxies, Agent: conn, Token: client.Token})
+	tree, err := supervisor.StartProxies(ctx, supervisor.ProxyConfig{Logger: log, Drain: c.drain, Admin: c.admin, Certificates: c.certificates, Proxies: proxies, Agent: conn, Token: token})
 	if err != nil {
 		return c.failed("%s", err)
 	}
