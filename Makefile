@@ -114,7 +114,7 @@ envoy: ## The same requests through real Envoys and built-in proxies (downloads 
 
 # With ARGS="-envoy PATH", Envoy takes part, too.
 transparent: ## Transparent proxies, in a network namespace of their own (needs root; installs Debian's packages)
-	for p in iptables ip; do PATH=$$PATH:/usr/sbin command -v $$p >/dev/null || apt-get install -y -q iptables iproute2 || exit 1; done
+	for p in iptables nft ip; do PATH=$$PATH:/usr/sbin command -v $$p >/dev/null || apt-get install -y -q iptables nftables iproute2 || exit 1; done
 	go mod download
 	PATH=$$PATH:/usr/sbin go test -exec 'unshare --net' -run '^TestTransparent$$' -count=1 -v ./cmd/consul/e2e -args -transparent $(ARGS)
 

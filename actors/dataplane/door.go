@@ -57,7 +57,9 @@ func openings(a *active) []opening {
 		all = append(all, opening{network: "tcp", address: at, protocol: metricsProtocol})
 	}
 	if a.Redirects != nil {
-		all = append(all, opening{upstream: "redirected connections", network: "tcp", address: hostPort("127.0.0.1", a.OutboundPort()), protocol: transparentProtocol})
+		for _, loopback := range a.OutboundHosts() {
+			all = append(all, opening{upstream: "redirected connections", network: "tcp", address: hostPort(loopback, a.OutboundPort()), protocol: transparentProtocol})
+		}
 	}
 	for id, u := range a.Upstreams {
 		switch s := u.Settings; {

@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/cli"
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/sdk/iptables"
+
+	"github.com/actor-consul/consul/cmd/consul/firewall"
 )
 
 // connectRedirectCommand sends the connections of a machine, or of a network namespace, through a proxy.
@@ -20,6 +22,7 @@ type connectRedirectCommand struct {
 	httpCommand
 	node, proxy string
 	rules       iptables.Config
+	firewall    firewall.Options
 
 	inboundPorts, outboundPorts, cidrs, uids list
 }
@@ -31,8 +34,8 @@ func newConnectRedirectCommand(ui cli.Ui) cli.Command {
 		synopsis: "Applies iptables rules for traffic redirection",
 		about: `
 Sends all TCP connections from and to this machine through a proxy, for a transparent
-proxy. It needs iptables and the rights of root. Run it in the network namespace of
-the service: all that runs there is concerned.`,
+proxy, over IPv4 and IPv6. It needs root, and iptables or nftables. Run it in the
+service's network namespace: the rules apply to every process there.`,
 		example: `
 $ consul connect redirect-traffic -proxy-uid=1234 -proxy-id=web-sidecar-proxy
 
@@ -48,6 +51,8 @@ $ consul connect redirect-traffic -proxy-uid=1234 -proxy-inbound-port=20000`,
 	f.StringVar(&c.rules.ConsulDNSIP, "consul-dns-ip", "", "send DNS queries to `IP`")
 	f.IntVar(&c.rules.ConsulDNSPort, "consul-dns-port", 0, "send DNS queries for that address (default 127.0.0.1) to its port `PORT`")
 	f.StringVar(&c.rules.NetNS, "netns", "", "do it in the network namespace `PATH`, such as /var/run/netns/web")
+	f.StringVar(&c.firewall.Backend, "backend", firewall.Auto, "write the rules with `NAME`: iptables, nftables, or auto, which prefers iptables")
+	f.BoolVar(&c.firewall.IPv6, "ipv6", true, "redirect IPv6 connections; with -ipv6=false they bypass the proxy and its intentions")
 	const several = "; may be given several times"
 	f.Var(&c.inboundPorts, "exclude-inbound-port", "leave connections to `PORT` of this machine alone"+several)
 	f.Var(&c.outboundPorts, "exclude-outbound-port", "leave connections to `PORT` of others alone"+several)
@@ -77,7 +82,7 @@ func (c *connectRedirectCommand) Run(args []string) int {
 	}
 	c.rules.ExcludeInboundPorts = append(c.rules.ExcludeInboundPorts, c.inboundPorts...)
 	c.rules.ExcludeOutboundPorts, c.rules.ExcludeOutboundCIDRs, c.rules.ExcludeUIDs = c.outboundPorts, c.cidrs, c.uids
-	if err := iptables.Setup(c.rules, false); err != nil {
+	if err := firewall.Redirect(c.rules, c.firewall); err != nil {
 		return c.failed("Error setting up traffic redirection rules: %s%s", err, redirectAdvice(err.Error()))
 	}
 	c.ui.Info("Successfully applied traffic redirection rules")
@@ -87,12 +92,16 @@ func (c *connectRedirectCommand) Run(args []string) int {
 // redirectAdvice says what to do about an error of iptables.
 func redirectAdvice(err string) string {
 	switch {
+	case strings.Contains(err, `"nsenter": executable file not found`):
+		return ". Install nsenter, which -netns needs"
 	case strings.Contains(err, "executable file not found"):
-		return ". Install iptables"
+		return ". Install iptables or nftables"
 	case strings.Contains(err, "Chain already exists"):
 		return ". This network namespace has such rules already: `iptables -t nat -S` shows them"
 	case strings.Contains(err, "Permission denied"), strings.Contains(err, "Operation not permitted"):
 		return ". Run the command as root, or with the capability NET_ADMIN"
+	case strings.HasPrefix(err, "IPv6: "):
+		return ". IPv6 connections would bypass the proxy: enable IPv6 NAT in the kernel, disable IPv6 in this network namespace, or accept that with -ipv6=false"
 	}
 	return ""
 }

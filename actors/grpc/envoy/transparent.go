@@ -36,9 +36,12 @@ func (c *draft) transparent(upstreams []*upstream) {
 	}
 	c.passThrough(r)
 
-	port := c.OutboundPort()
-	name := listenerName(outboundListenerID, "127.0.0.1", port)
-	l := c.listener(name, tcpAddress("127.0.0.1", port), corev3.TrafficDirection_OUTBOUND)
+	hosts, port := c.OutboundHosts(), c.OutboundPort()
+	name := listenerName(outboundListenerID, hosts[0], port)
+	l := c.listener(name, tcpAddress(hosts[0], port), corev3.TrafficDirection_OUTBOUND)
+	for _, host := range hosts[1:] {
+		l.AdditionalAddresses = append(l.AdditionalAddresses, &listenerv3.AdditionalAddress{Address: tcpAddress(host, port)})
+	}
 	l.ListenerFilters = r.filters
 	for _, key := range slices.Sorted(maps.Keys(r.chains)) { // with another order, Envoy would end connections
 		l.FilterChains = append(l.FilterChains, r.chains[key])

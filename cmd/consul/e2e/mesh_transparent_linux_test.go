@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"flag"
 	"net"
 	"os"
@@ -31,5 +32,13 @@ func TestTransparent(t *testing.T) {
 	program, err := exec.LookPath("consul")
 	check(t, err)
 	check(t, os.Chmod(filepath.Dir(program), 0o755))
-	playAll(t, filepath.Join("testdata", "namespace", "transparent.txt"), &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}})
+	text, err := os.ReadFile(filepath.Join("testdata", "namespace", "transparent.txt"))
+	check(t, err)
+	for _, backend := range []string{"iptables", "nftables"} {
+		t.Run(backend, func(t *testing.T) {
+			script := filepath.Join(t.TempDir(), "transparent.txt")
+			check(t, os.WriteFile(script, bytes.ReplaceAll(text, []byte("BACKEND"), []byte(backend)), 0o600))
+			playAll(t, script, &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}})
+		})
+	}
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,21 @@ const outboundPort = 15001
 // OutboundPort returns the port of a transparent proxy to which all connections are redirected that its service opens.
 func (d *Description) OutboundPort() int {
 	return cmp.Or(d.Service.Proxy.TransparentProxy.OutboundListenerPort, outboundPort)
+}
+
+// OutboundHosts returns the loopback addresses on which a transparent proxy accepts redirected connections. ::1 is included only if
+// the proxy has an IPv6 address, because binding it fails on a host without IPv6. Otherwise redirected IPv6 connections are refused.
+func (d *Description) OutboundHosts() []string {
+	own := []string{d.Service.Address, d.Service.TaggedAddresses[wire.TaggedAddressLANIPv6].Address}
+	if d.Service.Address == "" && d.Node != nil { // a proxy with its own address may be in another network namespace than its node
+		own = append(own, d.Node.Address, d.Node.TaggedAddresses[wire.TaggedAddressLANIPv6])
+	}
+	for _, address := range own {
+		if ip, err := netip.ParseAddr(address); err == nil && ip.Unmap().Is6() {
+			return []string{"127.0.0.1", "::1"}
+		}
+	}
+	return []string{"127.0.0.1"}
 }
 
 // kubernetesAddress is the tag of the address that Kubernetes has given to a service.
