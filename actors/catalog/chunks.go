@@ -20,7 +20,7 @@ import (
 // arrives. Our leaders do not split entries.
 
 // maxChunked limits the total size of incomplete entries, in bytes.
-const maxChunked = MaxRecord / 2
+const maxChunked = MaxEntry / 2
 
 // maxChunks limits the chunks of an entry. Consul's chunks have 512 KiB.
 const maxChunks = 4096

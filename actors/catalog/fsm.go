@@ -15,7 +15,7 @@ import (
 
 // MaxEntry is the maximum length of a log entry in bytes. All servers refuse longer
 // entries when they apply them.
-const MaxEntry = 64 << 20
+const MaxEntry = state.MaxEntry
 
 // FSM applies the raft log to the state. It implements raft.BatchingFSM, whose methods
 // raft calls on one goroutine at a time. Any goroutine may call View.

@@ -49,7 +49,7 @@ func (e *entry) recordAddressed() {
 	if len(e.addressed) == 0 {
 		return
 	}
-	var changed wire.TxnRequest
+	changed := wire.TxnRequest{ManyMeta: true} // the instances are already stored
 	for _, s := range e.addressed {
 		changed.Ops = append(changed.Ops, &wire.TxnOp{Service: &wire.TxnServiceOp{Verb: wire.CatalogSet, Node: s.Node, Service: *s.Service}})
 	}
@@ -59,8 +59,11 @@ func (e *entry) recordAddressed() {
 // recordTxn records a transaction without its operations on keys and sessions, which
 // only servers may see.
 func (e *entry) recordTxn(req *wire.TxnRequest) {
-	part := wire.TxnRequest{Datacenter: req.Datacenter}
+	part := wire.TxnRequest{Datacenter: req.Datacenter, ManyMeta: req.ManyMeta}
 	for _, op := range req.Ops {
+		if op.KV != nil { // the state has ignored any other field of this operation
+			continue
+		}
 		if op.Service != nil {
 			for _, s := range e.addressed {
 				if s.Node == op.Service.Node && s.Service.ID == op.Service.Service.ID {
@@ -186,6 +189,7 @@ func (f *FSM) missingOps(index uint64, body []byte) ([]byte, error) {
 	if len(part.Ops) == 0 {
 		return nil, nil
 	}
+	part.ManyMeta = req.ManyMeta
 	return wire.Encode(wire.TxnRequestType, &part)
 }
 

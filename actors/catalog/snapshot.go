@@ -16,8 +16,9 @@ import (
 // A snapshot has the format of Consul's state.bin: a header followed by records. Each
 // record is a type byte and a value in msgpack.
 
-// MaxRecord is the maximum length of a snapshot record in bytes.
-const MaxRecord = MaxEntry
+// MaxRecord is the maximum length of a snapshot record in bytes. A record can combine several log entries: that of a
+// check also holds its node and its service's tags.
+const MaxRecord = 4 * MaxEntry
 
 // snapshotHeader is the beginning of a snapshot.
 type snapshotHeader struct {

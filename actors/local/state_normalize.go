@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/netip"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -18,10 +16,8 @@ import (
 var (
 	errNoServiceName = errors.New("Missing service name")         // Consul's text
 	errNoCheckID     = errors.New("Must provide CheckID or Name") // Consul's text
-	errAddress       = errors.New("Invalid service address")      // Consul's text
 	errConsulService = fmt.Errorf("the service ID %q is reserved for this server itself; choose another", wire.ConsulServiceID)
 	errSerfCheck     = fmt.Errorf("the check ID %q is reserved for the check of the leader; choose another", wire.SerfCheckID)
-	errNUL           = errors.New("an ID must not contain a NUL byte")
 )
 
 // normalizeService returns a copy of a service as the catalog stores it.
@@ -35,19 +31,10 @@ func normalizeService(s *wire.NodeService) (*wire.NodeService, error) {
 	if def.Weights == nil {
 		def.Weights = &wire.Weights{Passing: 1, Warning: 1}
 	}
-	if strings.ContainsRune(def.ID+def.Service, 0) {
-		return nil, errNUL
-	}
-	if addr, err := netip.ParseAddr(def.Address); err == nil && addr.IsUnspecified() {
-		return nil, errAddress
-	}
 	if err := wire.ValidateWeights(def.Weights); err != nil {
 		return nil, fmt.Errorf("Invalid Weights: %w", err) // Consul's text
 	}
-	if err := wire.ValidateServiceMeta(def.Kind, def.Meta); err != nil {
-		return nil, fmt.Errorf("Invalid Service Meta: %w", err) // Consul's text
-	}
-	if err := wire.ValidateService(&def); err != nil {
+	if err := wire.ValidateInstance(&def); err != nil {
 		return nil, err
 	}
 	def.Connect.SidecarService = nil // which is not stored in the catalog
@@ -69,9 +56,9 @@ func normalizeCheck(c *wire.HealthCheck, node string, svc *wire.NodeService) (*w
 	if svc != nil {
 		def.ServiceID, def.ServiceName, def.ServiceTags = svc.ID, svc.Service, svc.Tags
 	}
-	switch {
-	case strings.ContainsRune(def.CheckID, 0):
-		return nil, errNUL
+	switch err := wire.ValidateCheck(&def); {
+	case err != nil:
+		return nil, err
 	case def.CheckID == wire.SerfCheckID:
 		return nil, errSerfCheck
 	case !wire.ValidStatus(def.Status):

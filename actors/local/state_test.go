@@ -215,7 +215,7 @@ func TestRegistrationIsNotChanged(t *testing.T) {
 
 func TestFieldsThatAreNotRegistered(t *testing.T) {
 	svc, check := filled[wire.NodeService](), filled[wire.HealthCheck]()
-	svc.Kind, check.Status = "", wire.HealthPassing
+	svc.Kind, svc.PeerName, check.PeerName, check.Status = "", "", "", wire.HealthPassing
 	svc.Connect.SidecarService = &wire.ServiceDefinition{Port: 1}
 	v := newStateWith(t, &messages.RegisterService{Service: &svc, Checks: []messages.CheckDefinition{{Check: &check}}}).view()
 	if got := v.Services[svc.ID]; got.Connect.SidecarService != nil || got.RaftIndex != (wire.RaftIndex{}) {

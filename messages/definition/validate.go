@@ -28,13 +28,10 @@ func validate(s *wire.NodeService) error {
 	if err := wire.ValidateWeights(s.Weights); err != nil {
 		return fmt.Errorf("Invalid Weights: %w", err)
 	}
-	if err := wire.ValidateServiceMeta(s.Kind, s.Meta); err != nil {
-		return fmt.Errorf("Invalid Service Meta: %w", err)
-	}
 	if err := wire.ValidateService(s); err != nil {
 		return fmt.Errorf("Validation failed: %w", err)
 	}
-	if err := validatePorts(s.Ports); err != nil {
+	if err := cmp.Or(wire.ValidateInstance(s), validatePorts(s.Ports)); err != nil {
 		return err
 	}
 	if err := PortRange(s); err != nil {

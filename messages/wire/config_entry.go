@@ -96,11 +96,24 @@ func (r *ConfigEntryRequest) MarshalBinary() ([]byte, error) {
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
 func (r *ConfigEntryRequest) UnmarshalBinary(data []byte) error {
-	type plain ConfigEntryRequest
 	dec, err := newDecoder(data)
 	if err != nil {
 		return err
 	}
+	return r.decode(dec)
+}
+
+// UnmarshalRecord is UnmarshalBinary for a snapshot record. The limit on arrays and maps grows with the size of the data, and a
+// record is shorter than its log entry because it lacks the token. The record is therefore allowed what the longest entry is.
+func (r *ConfigEntryRequest) UnmarshalRecord(data []byte, maxEntry int) error {
+	if err := skipAllWithin(data, maxEntry); err != nil {
+		return err
+	}
+	return r.decode(codec.NewDecoderBytes(data, Handle))
+}
+
+func (r *ConfigEntryRequest) decode(dec *codec.Decoder) error {
+	type plain ConfigEntryRequest
 	entry, kind, err := decodeKind(dec)
 	if err != nil {
 		return err

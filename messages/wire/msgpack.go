@@ -63,7 +63,10 @@ const (
 )
 
 // skipAll checks a sequence of values.
-func skipAll(buf []byte) error {
+func skipAll(buf []byte) error { return skipAllWithin(buf, len(buf)) }
+
+// skipAllWithin is skipAll with the limit for data of the given size.
+func skipAllWithin(buf []byte, size int) error {
 	all := 0
 	for rest := buf; len(rest) > 0; {
 		var n int
@@ -71,7 +74,7 @@ func skipAll(buf []byte) error {
 		if rest, n, err = skip(rest); err != nil {
 			return err
 		}
-		if all += n; all > freeContainers+len(buf)/bytesPerContainer {
+		if all += n; all > freeContainers+size/bytesPerContainer {
 			return fmt.Errorf("%w: %d arrays and maps in %d bytes", ErrTooLarge, all, len(buf))
 		}
 	}

@@ -25,14 +25,14 @@ func (tx *Tx) ensureCheckOn(node string, check *wire.HealthCheck) error {
 // EnsureCheck adds or changes a check. If the check is critical, the sessions that depend
 // on it end.
 func (tx *Tx) EnsureCheck(hc *wire.HealthCheck) error {
-	if err := checkName("check ID", hc.CheckID); err != nil {
+	if err := tx.checkName("check ID", hc.CheckID); err != nil {
 		return err
 	}
 	node := tx.node(hc.Node)
 	if node == nil {
 		return ErrMissingNode
 	}
-	if hc.CheckID == "" && tx.sharesLog() {
+	if hc.CheckID == "" && tx.sharesLog() && !tx.restoring {
 		return errMissingCheckID
 	}
 	check := *hc

@@ -25,7 +25,7 @@ func (tx *Tx) ConfigEntryApply(r *wire.ConfigEntryRequest) (bool, error) {
 		return false, wire.ErrNoConfigEntry
 	}
 	kind, name := r.Entry.GetKind(), r.Entry.GetName()
-	if err := checkName("config entry name", name); err != nil {
+	if err := tx.checkName("config entry name", name); err != nil {
 		return false, err
 	}
 	existing := first[configEntry](tx.tx, tableConfigEntries, byID, kind, name)
@@ -146,16 +146,13 @@ type snapshotEntry struct {
 // kinds and fields of config entries, so an entry that cannot be decoded does not mean
 // that the snapshot is damaged.
 func (r *snapshotEntry) UnmarshalBinary(data []byte) error {
-	r.err = r.ConfigEntryRequest.UnmarshalBinary(data)
+	r.err = r.UnmarshalRecord(data, MaxEntry)
 	return nil
 }
 
 func (tx *Tx) restoreConfigEntry(r *snapshotEntry) error {
 	if r.err != nil || r.Entry == nil {
 		return fmt.Errorf("%w: %w", ErrSkipped, cmp.Or(r.err, wire.ErrNoConfigEntry))
-	}
-	if err := checkName("config entry name", r.Entry.GetName()); err != nil {
-		return err
 	}
 	insert(tx.tx, tableConfigEntries, newConfigEntry(r.Entry))
 	tx.raiseIndexesTo(r.Entry.GetModifyIndex(), tableConfigEntries)

@@ -12,7 +12,8 @@ import (
 // EnsureRegistration adds or changes a node, and the service and checks in req on that
 // node. Rows that are already equal keep their indexes and wake no watchers.
 func (tx *Tx) EnsureRegistration(req *wire.RegisterRequest) error {
-	if err := checkPeer(req); err != nil {
+	// Earlier releases accepted transactions that gave a local service or check a PeerName, so snapshots can contain them.
+	if err := checkPeer(req); err != nil && !tx.restoring {
 		return err
 	}
 	if req.PeerName != "" {
@@ -70,7 +71,7 @@ func (q *Queries) hasService(node string, s *wire.NodeService) bool {
 // registered under the old name is deleted. A name that belongs to a healthy node cannot
 // be taken by another node.
 func (tx *Tx) EnsureNode(n *wire.Node) error {
-	if err := checkName("node name", n.Node); err != nil {
+	if err := tx.checkName("node name", n.Node); err != nil {
 		return err
 	}
 	node := *n

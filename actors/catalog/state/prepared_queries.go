@@ -50,7 +50,7 @@ func (tx *Tx) PreparedQuerySet(q *wire.PreparedQuery) error {
 	if q == nil || q.ID == "" {
 		return ErrMissingQueryID
 	}
-	if err := checkName("query name", q.Name); err != nil {
+	if err := tx.checkName("query name", q.Name); err != nil {
 		return err
 	}
 	existing := first[preparedQuery](tx.tx, tablePreparedQueries, byID, q.ID)

@@ -19,13 +19,13 @@ const minUUIDLookupLen = 2
 
 // EnsureService adds or changes a service on a node. The service is identified by its ID.
 func (tx *Tx) EnsureService(node string, svc *wire.NodeService) error {
-	if err := checkName("service ID", svc.ID); err != nil {
+	if err := tx.checkName("service ID", svc.ID); err != nil {
 		return err
 	}
-	if err := checkName("service name", svc.Service); err != nil {
+	if err := tx.checkName("service name", svc.Service); err != nil {
 		return err
 	}
-	if err := wire.ValidateServiceMeta(svc.Kind, svc.Meta); err != nil {
+	if err := wire.ValidateServiceMeta(svc.Kind, svc.Meta); err != nil && !tx.restoring {
 		return fmt.Errorf("Invalid Service Meta for node %s and serviceID %s: %w", node, svc.ID, err)
 	}
 	if !tx.restoring && !tx.manyMeta {

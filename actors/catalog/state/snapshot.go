@@ -11,6 +11,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// MaxEntry is the maximum length of a log entry in bytes.
+const MaxEntry = 64 << 20
+
 // Records yields the replicated state as the records of a Consul snapshot: the type and
 // the value of each. A record comes after the records that it refers to.
 func (v *View) Records() iter.Seq2[wire.MessageType, any] {

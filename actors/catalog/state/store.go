@@ -1,12 +1,11 @@
 package state
 
 import (
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog/state/tables"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Store is the replicated state. One goroutine writes to it, with Update. Any number of
@@ -124,12 +123,12 @@ type Tx struct {
 // AllowManyMeta follows ManyMeta of a log entry.
 func (tx *Tx) AllowManyMeta(allowed bool) { tx.manyMeta = allowed }
 
-// checkName refuses a name with a NUL. Many programs and terminals show only what is before it.
-func checkName(what, name string) error {
-	if strings.Contains(name, "\x00") {
-		return fmt.Errorf("%s %q must not contain a NUL byte", what, name)
+// checkName rejects a name with a NUL in a log entry. A snapshot is not validated: it holds only what the log has applied.
+func (tx *Tx) checkName(what, name string) error {
+	if tx.restoring {
+		return nil
 	}
-	return nil
+	return wire.RejectNUL(what, name)
 }
 
 // sameName reports whether the tables treat two names as equal. strings.EqualFold treats
