@@ -18,6 +18,8 @@ type ReportCheck struct {
 	ID     string
 	Status string // passing, warning or critical
 	Output string
+
+	Authorizer LocalAuthorizer
 }
 
 // ChecksChanged reports that checks were registered or deregistered at this agent.

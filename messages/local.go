@@ -49,6 +49,9 @@ type RegisterService struct {
 	// FromConfig marks a definition from a configuration file. It is not written to
 	// the data directory as well.
 	FromConfig bool
+
+	// Authorizer holds the client's permissions. Sidecar has its own, because it can have its own token.
+	Authorizer LocalAuthorizer
 }
 
 // CheckDefinition is a check and how to run it.
@@ -67,7 +70,8 @@ type CheckDefinition struct {
 // Reply: Unit, once their files are deleted; ErrUnknownService
 type DeregisterService struct {
 	Asked[Unit]
-	ID string
+	ID         string
+	Authorizer LocalAuthorizer
 }
 
 // RegisterCheck registers a check of this node or of one of its services. It replaces
@@ -81,6 +85,7 @@ type RegisterCheck struct {
 	CheckDefinition
 	Token      string
 	FromConfig bool // as in RegisterService
+	Authorizer LocalAuthorizer
 }
 
 // DeregisterCheck removes a check.
@@ -90,7 +95,8 @@ type RegisterCheck struct {
 // Reply: Unit, once its file is deleted; ErrUnknownCheck
 type DeregisterCheck struct {
 	Asked[Unit]
-	ID string
+	ID         string
+	Authorizer LocalAuthorizer
 }
 
 // AwaitSync waits until everything that was registered at this agent before is in the
@@ -138,6 +144,14 @@ type SetCheckStatus struct {
 	// Expires is when the result of a TTL check expires. Such a result is stored on
 	// disk, so that it survives a restart of the agent.
 	Expires time.Time
+	// Authorizer holds the permissions of the client that reported the result of a TTL check.
+	Authorizer LocalAuthorizer
+}
+
+// AliasReader says whose permissions an alias check uses to read a different node.
+type AliasReader struct {
+	Agent bool   // the check is defined in a configuration file, and uses the agent's permissions
+	Token string // otherwise, the token that registered the check
 }
 
 // LocalView holds what is registered at this agent, at one moment. An entry that has
@@ -150,6 +164,8 @@ type LocalView struct {
 	// Exposed has the checks that the agent makes through the proxy of their service, by service ID.
 	Exposed map[string][]*wire.CheckType
 	Tokens  map[string]string // by service ID: the secret that the service was registered with, if any
+
+	AliasReaders map[string]AliasReader // by check ID; only alias checks that name a node
 
 	// Central is what config entries add to the registrations of proxies and gateways, by service ID.
 	Central map[string]*wire.ServiceConfigResponse

@@ -121,8 +121,11 @@ func (b *builder) health() actor.Producer {
 		View:     &b.local,
 		Local:    b.address(local.Name),
 		NodeName: b.cfg.Node.Name,
-		WatchNode: func(ctx context.Context, node string, deliver func(health.NodeChecks, error)) {
-			health.WatchNode(ctx, b.follower, b.cfg.Node.Datacenter, node, deliver)
+		WatchNode: func(ctx context.Context, caller acl.Caller, node string, deliver func(health.NodeChecks, error)) {
+			if caller == acl.Token("") {
+				caller = b.callerFor(messages.TokenForRequests)
+			}
+			health.WatchNode(ctx, b.follower, caller, b.cfg.Node.Datacenter, node, deliver)
 		},
 		OutputMaxSize: s.OutputMaxSize,
 		DockerHost:    s.DockerHost,

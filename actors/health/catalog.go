@@ -10,9 +10,9 @@ import (
 )
 
 // WatchNode implements Config.WatchNode with the catalog of a datacenter.
-func WatchNode(ctx context.Context, f *follow.Follower, datacenter, node string, deliver func(NodeChecks, error)) {
+func WatchNode(ctx context.Context, f *follow.Follower, caller acl.Caller, datacenter, node string, deliver func(NodeChecks, error)) {
 	args := &wire.NodeSpecificRequest{Datacenter: datacenter, Node: node}
-	follow.Read(ctx, f, acl.Agent(Name), endpoint.NodeInfo, args, func(u follow.Update[wire.IndexedNodeDump]) {
+	follow.Read(ctx, f, caller, endpoint.NodeInfo, args, func(u follow.Update[wire.IndexedNodeDump]) {
 		if u.Err != nil {
 			deliver(NodeChecks{}, u.Err)
 			return

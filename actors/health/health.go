@@ -36,6 +36,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -55,8 +56,8 @@ type Config struct {
 
 	// WatchNode calls deliver with what the catalog has of another node, after each change
 	// until the context ends, and with an error while that cannot be read. The calls come on
-	// goroutines. Required for alias checks of other nodes.
-	WatchNode func(ctx context.Context, node string, deliver func(NodeChecks, error))
+	// goroutines. It reads with the caller's permissions. Required for alias checks of other nodes.
+	WatchNode func(ctx context.Context, caller acl.Caller, node string, deliver func(NodeChecks, error))
 
 	// OutputMaxSize is how many bytes of a check's output are kept; 0 means
 	// DefaultOutputMaxSize. A check may ask for less.
@@ -243,6 +244,10 @@ func (a *healthActor) reportCheck(ctx actor.Context, msg *messages.ReportCheck) 
 		return
 	case run == nil || run.TTL <= 0:
 		msg.Refuse(fmt.Errorf("CheckID %q %w", msg.ID, messages.ErrNoTTL))
+		return
+	}
+	if err := msg.Authorizer.WriteCheck(view.Checks[msg.ID]); err != nil { // before the runner restarts the TTL
+		msg.Refuse(err)
 		return
 	}
 	if h := a.runners[msg.ID]; h == nil || h.run != run {

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -17,6 +18,7 @@ import (
 type aliasActor struct {
 	runner
 	cancel   context.CancelFunc // ends the watch of another node; nil: there is none
+	caller   acl.Caller         // whose permissions the watch uses
 	reported result             // the last result sent to local
 	problem  error              // why the catalog cannot be read; nil: it can
 }
@@ -24,6 +26,7 @@ type aliasActor struct {
 // nodeChanged has what the catalog has of another node, or why that cannot be read.
 type nodeChanged struct {
 	instance *aliasActor
+	caller   acl.Caller
 	node     NodeChecks
 	err      error
 }
@@ -50,7 +53,7 @@ func (a *aliasActor) Receive(ctx actor.Context) {
 			a.evaluate(ctx)
 		}
 	case *nodeChanged:
-		if msg.instance == a {
+		if msg.instance == a && msg.caller == a.caller {
 			a.nodeChanged(ctx, msg)
 		}
 	case *actor.Stopping, *actor.Restarting:
@@ -58,7 +61,12 @@ func (a *aliasActor) Receive(ctx actor.Context) {
 		if a.cancel != nil {
 			a.cancel()
 		}
-	case *registered, *actor.Stopped:
+	case *registered:
+		if a.cancel != nil && a.reader() != a.caller {
+			a.cancel()
+			a.watchNode(ctx)
+		}
+	case *actor.Stopped:
 	default:
 		a.log.Warn("unexpected message", zap.String("type", fmt.Sprintf("%T", msg)))
 	}
@@ -74,9 +82,21 @@ func (a *aliasActor) watchNode(ctx actor.Context) {
 	var watching context.Context
 	watching, a.cancel = context.WithCancel(context.Background())
 	root, self := ctx.ActorSystem().Root, ctx.Self()
-	a.cfg.WatchNode(watching, a.run.AliasNode, func(node NodeChecks, err error) {
-		root.Send(self, &nodeChanged{a, node, err})
+	caller := a.reader()
+	a.caller = caller
+	a.cfg.WatchNode(watching, caller, a.run.AliasNode, func(node NodeChecks, err error) {
+		root.Send(self, &nodeChanged{a, caller, node, err})
 	})
+}
+
+// reader returns whose permissions are used to read the other node. The check repeats that node's check output, so a check
+// that a client has registered must not see more than the client does.
+func (a *aliasActor) reader() acl.Caller {
+	r := viewOf(a.cfg).AliasReaders[a.id]
+	if r.Agent {
+		return acl.Agent(Name)
+	}
+	return acl.Token(r.Token)
 }
 
 // nodeChanged handles a change in the catalog. If the catalog cannot be read, that changes nothing for a while.

@@ -62,7 +62,7 @@ func (a *ttlActor) resume(ctx actor.Context) {
 // that the service is alive, not how it is.
 func (a *ttlActor) restartDeadline(ctx actor.Context) {
 	a.startDeadline(ctx)
-	a.sendResult(result{}, messages.Asked[messages.Unit]{})
+	a.sendResult(result{}, &messages.ReportCheck{})
 }
 
 // resendDeadline sends local what it has missed: that the TTL has expired, or when it
@@ -72,14 +72,14 @@ func (a *ttlActor) resendDeadline() {
 	case expired && a.current().status != wire.HealthCritical:
 		a.expire()
 	case !expired && !viewOf(a.cfg).Expires[a.id].Equal(a.deadline):
-		a.sendResult(result{}, messages.Asked[messages.Unit]{})
+		a.sendResult(result{}, &messages.ReportCheck{})
 	}
 }
 
 // handleReport takes over the status that the service reports.
 func (a *ttlActor) handleReport(ctx actor.Context, msg *messages.ReportCheck) {
 	a.startDeadline(ctx)
-	a.sendResult(result{msg.Status, truncate(msg.Output, outputLimit(a.cfg, a.run))}, msg.Asked)
+	a.sendResult(result{msg.Status, truncate(msg.Output, outputLimit(a.cfg, a.run))}, msg)
 }
 
 func (a *ttlActor) startDeadline(ctx actor.Context) {
@@ -90,12 +90,14 @@ func (a *ttlActor) startDeadline(ctx actor.Context) {
 // expire makes the check critical.
 func (a *ttlActor) expire() {
 	a.log.Warn("Check missed TTL, is now critical")
-	a.sendResult(result{wire.HealthCritical, expiredOutput(a.current().output)}, messages.Asked[messages.Unit]{})
+	a.sendResult(result{wire.HealthCritical, expiredOutput(a.current().output)}, &messages.ReportCheck{})
 }
 
 // sendResult sends local a result that is valid until the deadline. An empty status
-// keeps the current result. Local answers the requester.
-func (a *ttlActor) sendResult(r result, asked messages.Asked[messages.Unit]) {
+// keeps the current result. Local answers the client's report, which is empty if there is no client.
+func (a *ttlActor) sendResult(r result, report *messages.ReportCheck) {
 	a.log.Debug("Check status updated", zap.String("status", r.status))
-	a.cfg.Local.Tell(&messages.SetCheckStatus{Asked: asked, ID: a.id, Status: r.status, Output: r.output, Expires: a.deadline})
+	a.cfg.Local.Tell(&messages.SetCheckStatus{
+		Asked: report.Asked, ID: a.id, Status: r.status, Output: r.output, Expires: a.deadline, Authorizer: report.Authorizer,
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/actortest"
+	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -54,7 +55,7 @@ func newStage(t *testing.T) *stage {
 	local := actortest.NewProbeFunc(t, s.sys, "local", s.local)
 	s.health, s.parent = actortest.Parent(t, s.sys, New(Config{
 		Logger: zap.New(core), View: s.view, Local: local.Address(s.sys), NodeName: "n1",
-		WatchNode: func(_ context.Context, _ string, deliver func(NodeChecks, error)) {
+		WatchNode: func(_ context.Context, _ acl.Caller, _ string, deliver func(NodeChecks, error)) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.deliver = deliver

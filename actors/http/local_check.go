@@ -75,6 +75,7 @@ func agentCheckRegister(r *request) (*answer, error) {
 	if err := r.may(checkWrite(r, msg.Check)); err != nil {
 		return nil, err
 	}
+	msg.Authorizer = r.localAuthorizer()
 	return changeLocal(r, msg)
 }
 
@@ -83,7 +84,7 @@ func agentCheckDeregister(r *request) (*answer, error) {
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return nil, err
 	}
-	return changeLocal(r, &messages.DeregisterCheck{ID: r.pathSuffix})
+	return changeLocal(r, &messages.DeregisterCheck{ID: r.pathSuffix, Authorizer: r.localAuthorizer()})
 }
 
 // agentCheckResult returns the handler that sets a TTL check to a fixed status.
@@ -112,7 +113,7 @@ func (r *request) report(status, output string) (*answer, error) {
 		return nil, err
 	}
 	before := r.local().Checks[r.pathSuffix]
-	msg := &messages.ReportCheck{ID: r.pathSuffix, Status: status, Output: output}
+	msg := &messages.ReportCheck{ID: r.pathSuffix, Status: status, Output: output, Authorizer: r.localAuthorizer()}
 	if _, err := ask.Do(r.Context(), r.api.cfg.Health, msg); err != nil {
 		return nil, err
 	}

@@ -162,9 +162,9 @@ func agentRegister(r *request) (*answer, error) {
 	if err := r.mayRegister(msg.Service); err != nil {
 		return nil, err
 	}
-	msg.ReplaceChecks = r.flag("replace-existing-checks")
-	if msg.Sidecar != nil {
-		msg.Sidecar.ReplaceChecks = msg.ReplaceChecks
+	msg.ReplaceChecks, msg.Authorizer = r.flag("replace-existing-checks"), r.localAuthorizer()
+	if side := msg.Sidecar; side != nil {
+		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
 	}
 	return changeLocal(r, msg)
 }
@@ -174,7 +174,7 @@ func agentDeregister(r *request) (*answer, error) {
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return nil, err
 	}
-	return changeLocal(r, &messages.DeregisterService{ID: r.pathSuffix})
+	return changeLocal(r, &messages.DeregisterService{ID: r.pathSuffix, Authorizer: r.localAuthorizer()})
 }
 
 // agentServiceMaintenance turns the maintenance mode of a service on or off.
@@ -216,16 +216,35 @@ func (r *request) enableParam() (bool, error) {
 // setMaintenance registers or deregisters a critical check. That check is the maintenance mode. If
 // the mode is on already, the check keeps its reason.
 func (r *request) setMaintenance(on bool, check *wire.HealthCheck) (*answer, error) {
-	is := r.local().Checks[check.CheckID] != nil
+	existing := r.local().Checks[check.CheckID]
+	is := existing != nil && existing.ServiceID == check.ServiceID
 	switch {
 	case on == is:
 		return emptyAnswer, nil
 	case !on:
-		return changeLocal(r, &messages.DeregisterCheck{ID: check.CheckID})
+		return changeLocal(r, &messages.DeregisterCheck{ID: check.CheckID, Authorizer: r.localAuthorizer()})
 	default:
 		return changeLocal(r, &messages.RegisterCheck{
-			CheckDefinition: messages.CheckDefinition{Check: check}, Token: r.token(),
+			CheckDefinition: messages.CheckDefinition{Check: check}, Token: r.token(), Authorizer: r.localAuthorizer(),
 		})
+	}
+}
+
+// localAuthorizer returns the client's permissions for the actors local and health, which make the final decision on a change.
+func (r *request) localAuthorizer() messages.LocalAuthorizer { return r.api.localAuthorizer(r.token()) }
+
+// localAuthorizer resolves a token now, so that the actors do not wait for that.
+func (a *api) localAuthorizer(token string) messages.LocalAuthorizer {
+	rights, node := a.cfg.Invoker.As(acl.Token(a.secretFor(token))).Rights(), a.cfg.Facts.NodeName
+	return func(p messages.LocalPermission) error {
+		right := acl.ServiceWrite(p.Service)
+		if p.Service == "" {
+			right = acl.NodeWrite(node)
+		}
+		if p.Read {
+			right.Access = acl.Read
+		}
+		return endpoint.May(rights, right)
 	}
 }
 

@@ -32,7 +32,7 @@ func (a *localActor) registerService(ctx actor.Context, msg *messages.RegisterSe
 }
 
 func (a *localActor) deregisterService(ctx actor.Context, msg *messages.DeregisterService) {
-	a.change(ctx, msg.Settle, func() ([]record, error) { return a.state.deregisterService(msg.ID) })
+	a.change(ctx, msg.Settle, func() ([]record, error) { return a.state.deregisterServiceFor(msg.Authorizer, msg.ID) })
 }
 
 func (a *localActor) registerCheck(ctx actor.Context, msg *messages.RegisterCheck) {
@@ -43,7 +43,7 @@ func (a *localActor) registerCheck(ctx actor.Context, msg *messages.RegisterChec
 }
 
 func (a *localActor) deregisterCheck(ctx actor.Context, msg *messages.DeregisterCheck) {
-	a.change(ctx, msg.Settle, func() ([]record, error) { return a.state.deregisterCheck(msg.ID) })
+	a.change(ctx, msg.Settle, func() ([]record, error) { return a.state.deregisterCheckFor(msg.Authorizer, msg.ID) })
 }
 
 // leaving refuses a registration if the node has been withdrawn from the catalog.

@@ -71,6 +71,8 @@ type check struct {
 	restored bool
 }
 
+func (c *check) aliasesNode() bool { return c.run != nil && c.run.AliasNode != "" }
+
 // held reports whether the catalog does not get the status of the check yet.
 func (c *check) held(at time.Time) bool {
 	return c.restored && c.def.Status == wire.HealthCritical && at.Before(c.outputDue)
@@ -87,11 +89,17 @@ func newState(node *wire.Node, server bool, r rules) *state {
 // proxy, or an error if it cannot be registered.
 func (s *state) registerService(r *messages.RegisterService) ([]record, error) {
 	all, err := s.serviceRecords(r)
-	if err != nil || r.Sidecar == nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := s.authorize(r.Authorizer, all); err != nil || r.Sidecar == nil {
 		return all, err
 	}
 	side, err := s.registerSidecar(r.Sidecar)
-	return append(all, side...), err
+	if err != nil {
+		return nil, err
+	}
+	return append(all, side...), s.authorize(r.Sidecar.Authorizer, side)
 }
 
 func (s *state) serviceRecords(r *messages.RegisterService) ([]record, error) {
@@ -170,7 +178,7 @@ func (s *state) registerCheck(r *messages.RegisterCheck) ([]record, error) {
 		return nil, err
 	}
 	one.token, one.fromConfig = r.Token, r.FromConfig
-	return []record{one}, nil
+	return []record{one}, s.authorize(r.Authorizer, []record{one})
 }
 
 // deregisterCheck returns the record that deletes a check.

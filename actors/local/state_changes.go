@@ -30,6 +30,9 @@ func (s *state) changes(records []record) (changed []recordKey, known bool) {
 			if r.deleted() && before != nil && withService[before.def.ServiceID] {
 				continue
 			}
+			if !r.deleted() && before != nil && before.def.ServiceID != r.check.ServiceID {
+				return nil, false // the catalog's check is removed first
+			}
 			if r.deleted() || before == nil || before.token != r.token || !checkInSync(r.check, before.def, false) {
 				changed = append(changed, r.recordKey)
 			}

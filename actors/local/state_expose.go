@@ -78,7 +78,7 @@ func (s *state) followExposure(id string) {
 func (s *state) expose(service string) {
 	address, through := "", false
 	for id, of := range s.exposed.proxies {
-		if svc := s.services[id]; of == service && svc != nil {
+		if svc := s.services[id]; of == service && svc != nil && s.isDestination(service, svc.def) {
 			address, through = cmp.Or(svc.def.Address, "127.0.0.1"), true
 		}
 	}
@@ -119,6 +119,13 @@ func (s *state) expose(service string) {
 	if s.exposed.checks[service] = now; now == nil {
 		delete(s.exposed.checks, service)
 	}
+}
+
+// isDestination reports whether the service with an ID has the proxy's destination name. The proxy's token was authorized for
+// that name, and the ID may since have been taken by a different service.
+func (s *state) isDestination(id string, proxy *wire.NodeService) bool {
+	svc := s.services[id]
+	return svc != nil && svc.def.Service == proxy.Proxy.DestinationServiceName
 }
 
 // isPlainHTTP reports whether a check asks without TLS, as the proxy does.

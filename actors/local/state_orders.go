@@ -12,6 +12,7 @@ func (s *state) takeOrders(has remoteState) (records []record) {
 		id, own, svc := order.CheckID, s.checks[order.CheckID], s.services[order.ServiceID]
 		switch {
 		case order.Type != wire.MaintenanceOrderType || id != wire.MaintenanceID(order.ServiceID):
+		case svc != nil && has.services[order.ServiceID] != nil && !s.isSameService(order.ServiceID, has.services[order.ServiceID].Service):
 		case !order.MarksMaintenance():
 			if own != nil {
 				records = append(records, record{recordKey: recordKey{kindCheck, id}})

@@ -26,6 +26,7 @@ type registry struct {
 		runs     viewMap[*wire.CheckType]
 		expires  viewMap[time.Time]
 		tokens   viewMap[string]
+		readers  viewMap[messages.AliasReader]
 		central  viewMap[*wire.ServiceConfigResponse]
 	}
 }
@@ -101,6 +102,9 @@ func (r *registry) setCheck(c *check) {
 	if before.run != c.run {
 		r.view.runs.change(id)
 	}
+	if before.run != c.run && (before.aliasesNode() || c.aliasesNode()) {
+		r.view.readers.change(id)
+	}
 	if !before.expires.Equal(c.expires) {
 		r.view.expires.change(id)
 	}
@@ -115,6 +119,9 @@ func (r *registry) removeCheck(id string) {
 	r.view.checks.change(id)
 	r.view.runs.change(id)
 	r.view.expires.change(id)
+	if c.aliasesNode() {
+		r.view.readers.change(id)
+	}
 	delete(r.checks, id)
 	delete(r.foldedChecks, strings.ToLower(id))
 	if delete(r.ofService[c.def.ServiceID], id); len(r.ofService[c.def.ServiceID]) == 0 {
@@ -174,6 +181,13 @@ func (r *registry) published() *messages.LocalView {
 				return "", false
 			}
 			return svc.token, svc.token != ""
+		}),
+		AliasReaders: r.view.readers.next(func(id string) (messages.AliasReader, bool) {
+			c := r.checks[id]
+			if c == nil || !c.aliasesNode() {
+				return messages.AliasReader{}, false
+			}
+			return messages.AliasReader{Agent: c.fromConfig, Token: c.token}, true
 		}),
 		Central: r.view.central.next(func(id string) (*wire.ServiceConfigResponse, bool) {
 			config := r.central[id]

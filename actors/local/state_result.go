@@ -15,6 +15,9 @@ func (s *state) resultRecord(r *messages.SetCheckStatus) ([]record, error) {
 	if c == nil {
 		return nil, unknownCheck(r.ID)
 	}
+	if err := r.Authorizer.WriteCheck(c.def); err != nil {
+		return nil, err
+	}
 	last := reportedResult{r.Status, r.Output, r.Expires}
 	if r.Status == "" {
 		last.status, last.output = c.def.Status, c.def.Output

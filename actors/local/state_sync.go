@@ -109,11 +109,18 @@ type outcome struct {
 func (s *state) toDeregister(has remoteState) (ids []string) {
 	for _, id := range slices.Sorted(maps.Keys(has.services)) {
 		_, marked := has.services[id].Meta[wire.MetaDeregister]
-		if svc := s.services[id]; marked && svc != nil && svc.def.Meta[wire.MetaDeregister] == "" {
+		if svc := s.services[id]; marked && s.isSameService(id, has.services[id].Service) && svc.def.Meta[wire.MetaDeregister] == "" {
 			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+// isSameService reports whether the service that is registered here under an ID has the name that the catalog has for that ID.
+// If not, the catalog's instance was written with a different service's token, and must not influence the local one.
+func (s *state) isSameService(id, nameInCatalog string) bool {
+	svc := s.services[id]
+	return svc != nil && svc.def.Service == nameInCatalog
 }
 
 // applyRemote takes over changes from the catalog: overridden tags, and which outputs
@@ -122,7 +129,7 @@ func (s *state) applyRemote(has remoteState) (changed bool) {
 	inCatalog := map[recordKey]bool{}
 	for id, theirs := range has.services {
 		inCatalog[recordKey{kindService, id}] = true
-		changed = s.adoptTags(id, theirs.Tags) || changed
+		changed = s.isSameService(id, theirs.Service) && s.adoptTags(id, theirs.Tags) || changed
 	}
 	for _, theirs := range has.checks {
 		inCatalog[recordKey{kindCheck, theirs.CheckID}] = true
@@ -207,7 +214,9 @@ func (s *state) planDeregistrations(has remoteState) (all []*write) {
 		all = append(all, s.deregistration(recordKey{kindService, id}, wire.DeregisterRequest{ServiceID: id}))
 	}
 	for _, c := range has.checks {
-		if s.checks[c.CheckID] != nil || c.CheckID == wire.SerfCheckID || removed[c.ServiceID] {
+		// A check that has moved to a different service is removed first: its new token may lack access to the old service.
+		ours := s.checks[c.CheckID]
+		if ours != nil && ours.def.ServiceID == c.ServiceID || c.CheckID == wire.SerfCheckID || removed[c.ServiceID] {
 			continue
 		}
 		all = append(all, s.deregistration(recordKey{kindCheck, c.CheckID}, wire.DeregisterRequest{CheckID: c.CheckID}))

@@ -1,16 +1,11 @@
 package endpoint
 
 import (
-	"errors"
-
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// errPeerName refuses a change of what a peer has exported. Only the peer decides about that.
-var errPeerName = errors.New("cannot register requests with PeerName in them")
 
 // catalog has the queries that work on the services of this cluster and on those of a peer.
 type catalog interface {

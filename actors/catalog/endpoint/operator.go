@@ -32,7 +32,7 @@ func coordinateNode(env *Env, args *wire.NodeSpecificRequest, reply *wire.Indexe
 // CheckCoordinateUpdate returns an error unless the caller may update the coordinate of a
 // node, and reports whether the node exists. The coordinate actor of the leader does the rest.
 func CheckCoordinateUpdate(env *Env, node string) (known bool, err error) {
-	if err := env.may(acl.NodeWrite(node)); err != nil {
+	if err := mayWriteNode(env, node); err != nil {
 		return false, err
 	}
 	_, found := env.View.Node(nil, node)

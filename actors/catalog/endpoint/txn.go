@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -110,26 +112,18 @@ func prepareOp(env *Env, op *wire.TxnOp) error {
 	switch {
 	case op == nil:
 		return nil // the state refuses it
+	case kindsIn(op) > 1:
+		return errors.New("an operation must have only one of KV, Node, Service, Check and Session")
 	case op.KV != nil:
 		return prepareKeyOp(env, op.KV)
 	case op.Node != nil && op.Node.Node.PeerName != "":
-		return errPeerName
+		return wire.ErrPeerName
 	case op.Node != nil && op.Node.Verb != wire.CatalogGet:
-		return prepareNodeOp(env, &op.Node.Node)
+		return prepareNodeOp(env, op.Node)
 	case op.Service != nil && op.Service.Verb != wire.CatalogGet:
-		if err := prepareService(&op.Service.Service); err != nil {
-			return err
-		}
-		if err := wire.CheckMetaPairs(op.Service.Service.Meta, env.ServiceMaxMeta); err != nil {
-			return err
-		}
-		return mayWriteServiceOp(env, op.Service)
+		return prepareServiceOp(env, op.Service)
 	case op.Check != nil && op.Check.Verb != wire.CatalogGet:
-		c := &op.Check.Check
-		if c.CheckID == "" {
-			c.CheckID = c.Name
-		}
-		return mayWriteCheckOp(env, c)
+		return prepareCheckOp(env, op.Check)
 	case op.Session != nil:
 		if _, s := env.View.SessionGet(nil, op.Session.Session.ID); s != nil {
 			return env.may(acl.SessionWrite(s.Node))
@@ -140,40 +134,36 @@ func prepareOp(env *Env, op *wire.TxnOp) error {
 	}
 }
 
-// mayWriteServiceOp returns an error unless the caller may write the service of an operation, and the one that has
-// its ID now: the operation may name another one.
-func mayWriteServiceOp(env *Env, op *wire.TxnServiceOp) error {
-	if err := mayWriteService(env, &op.Service); err != nil {
-		return err
-	}
-	if _, now := env.View.NodeService(nil, op.Node, op.Service.ID); now != nil {
-		return env.may(acl.ServiceWrite(now.Service))
-	}
-	return nil
-}
-
-// mayWriteCheckOp returns an error unless the caller may write a check, the one that has its ID now, and the service
-// that it belongs to.
-func mayWriteCheckOp(env *Env, c *wire.HealthCheck) error {
-	if err := mayWriteCheck(env, c); err != nil {
-		return err
-	}
-	if _, service := env.View.NodeService(nil, c.Node, c.ServiceID); service != nil {
-		if err := env.may(acl.ServiceWrite(service.Service)); err != nil {
-			return err
+// kindsIn returns how many fields of an operation are set. Only one of them would be authorized.
+func kindsIn(op *wire.TxnOp) (n int) {
+	for _, set := range []bool{op.KV != nil, op.Node != nil, op.Service != nil, op.Check != nil, op.Session != nil} {
+		if set {
+			n++
 		}
 	}
-	if _, now := env.View.NodeCheck(nil, c.Node, c.CheckID); now != nil {
-		return mayWriteCheck(env, now)
-	}
-	return nil
+	return n
 }
 
-func mayWriteCheck(env *Env, c *wire.HealthCheck) error {
-	if c.ServiceID == "" {
-		return env.may(acl.NodeWrite(c.Node))
+func prepareServiceOp(env *Env, op *wire.TxnServiceOp) error {
+	if err := cmp.Or(prepareService(&op.Service), wire.CheckMetaPairs(op.Service.Meta, env.ServiceMaxMeta)); err != nil {
+		return err
 	}
-	return env.may(acl.ServiceWrite(c.ServiceName))
+	if err := mayWriteServiceOp(env, op); err != nil || deletes(op.Verb) {
+		return err
+	}
+	return checkNewService(env, op.Node, &op.Service)
+}
+
+func prepareCheckOp(env *Env, op *wire.TxnCheckOp) error {
+	c := &op.Check
+	c.CheckID = cmp.Or(c.CheckID, c.Name)
+	if err := wire.ValidateCheck(c); err != nil {
+		return err
+	}
+	if err := mayWriteCheckOp(env, c); err != nil || deletes(op.Verb) {
+		return err
+	}
+	return checkNewCheck(env, c)
 }
 
 // prepareKeyOp does not check which session holds a lock. The state does: an earlier
@@ -188,15 +178,17 @@ func prepareKeyOp(env *Env, op *wire.TxnKVOp) error {
 	return nil
 }
 
-func prepareNodeOp(env *Env, n *wire.Node) error {
+func prepareNodeOp(env *Env, op *wire.TxnNodeOp) error {
+	n := &op.Node
 	if n.Node == "" {
 		return errNoNode
 	}
 	if err := checkNodeID(n.ID); err != nil {
 		return err
 	}
-	if err := mayRename(env, n.ID, n.Node); err != nil {
+	n.Partition = "" // a registration has no such field, so a snapshot would lose it
+	if err := cmp.Or(mayRename(env, n.ID, n.Node), mayWriteNode(env, n.Node)); err != nil || deletes(op.Verb) {
 		return err
 	}
-	return env.may(acl.NodeWrite(n.Node))
+	return checkNewNode(env, n.Node)
 }

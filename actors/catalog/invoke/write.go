@@ -20,13 +20,17 @@ func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 	if err != nil || body == nil {
 		return err
 	}
-	if keys := keysToLock(r.args); len(keys) > 0 {
+	keys := keysToLock(r.args)
+	if r.cfg.ACL.Enabled {
+		keys = append(keys, endpoint.ClaimedIDs(r.cfg.View(), r.args)...)
+	}
+	if len(keys) > 0 {
 		return r.lock(ctx, m, keys)
 	}
 	return r.propose(ctx, m, body)
 }
 
-// lock executes a write that acquires the locks of keys.
+// lock executes a write that acquires the locks of keys or claims IDs in the catalog, after other such writes have been applied.
 func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, keys []string) error {
 	for {
 		leave, wait := r.locking.enter(keys)
