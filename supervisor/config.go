@@ -195,7 +195,7 @@ type Port = grpc.Port
 // RPC has the settings of the listener on port 8400.
 type RPC struct {
 	Listeners []messages.Listener
-	Explicit  bool // the user has set these addresses, so an address that is in use is an error
+	Explicit  bool // the user has set these addresses, so an address that is in use is an error, and http_config does not restrict them
 }
 
 // port returns the advertised port, or 0 if there is none.

@@ -272,7 +272,7 @@ func (b *builder) tree() []child {
 		{name: dns.Name, policy: oneForOne, build: b.dns, reconfigure: true},
 		{name: http.Name, policy: oneForOne, build: b.http, reconfigure: true},
 		{name: grpc.Name, policy: oneForOne, build: b.grpc},
-		{name: rpc.Name, policy: oneForOne, build: b.rpc},
+		{name: rpc.Name, policy: oneForOne, build: b.rpc, reconfigure: true},
 		{name: handler.Name, policy: oneForOne, build: b.handler, reconfigure: true},
 		{name: job.Name, policy: oneForOne, build: b.job},
 		{name: files.Name, policy: oneForOne, build: b.files, reconfigure: true},

@@ -212,11 +212,18 @@ func (b *builder) facts() http.Facts {
 
 func (b *builder) rpc() actor.Producer {
 	cfg := b.cfg
+	var rules rpc.HTTPRules
+	if !cfg.RPC.Explicit { // a port that the operator did not ask for must not bypass the restrictions of HTTP
+		rules = rpc.HTTPRules{BlockEndpoints: cfg.HTTP.BlockEndpoints, AllowWriteFrom: cfg.HTTP.AllowWriteFrom}
+	}
 	return rpc.New(rpc.Config{
 		Logger:     cfg.Logger,
 		Listeners:  cfg.RPC.Listeners,
 		Socket:     cfg.Sockets,
 		Explicit:   cfg.RPC.Explicit,
+		HTTPAddrs:  cfg.HTTP.Addrs,
+		HTTPRules:  rules,
+		Memory:     b.memory,
 		NodeName:   cfg.Node.Name,
 		Server:     cfg.Server,
 		Datacenter: cfg.Node.Datacenter,
@@ -242,5 +249,7 @@ func (b *builder) rpc() actor.Producer {
 		Format:     logs.AppendText,
 		FormatJSON: logs.AppendJSON,
 		ParseLevel: logs.ParseLevel,
+
+		HTTPMaxConnsPerClient: cfg.Settings.HTTP.MaxConnsPerClient,
 	})
 }

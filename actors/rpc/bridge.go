@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/listener"
+	"github.com/actor-consul/consul/actors/logs/limits"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -17,11 +18,12 @@ import (
 type server struct {
 	cfg      Config
 	log      *zap.Logger
+	limits   *limits.Refusals
 	commands commands
 
 	ctx        context.Context // ends with the server, and ends all connections
 	cancel     context.CancelFunc
-	conns      listener.Slots
+	conns      listener.Quota
 	inFlight   listener.InFlight // commands
 	draining   context.Context   // ends when a drain begins
 	startDrain context.CancelFunc
@@ -30,10 +32,7 @@ type server struct {
 }
 
 func newServer(cfg Config, log *zap.Logger) *server {
-	s := &server{
-		cfg: cfg, log: log, commands: commands{cfg},
-		conns: make(listener.Slots, cfg.MaxConns),
-	}
+	s := &server{cfg: cfg, log: log, limits: limits.New(log), commands: commands{cfg}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.draining, s.startDrain = context.WithCancel(context.Background())
 	return s
@@ -46,8 +45,7 @@ func (s *server) listen(l messages.Listener) error {
 		return err
 	}
 	s.listeners = append(s.listeners, ln)
-	wasFull := false
-	go listener.Accept(s.ctx, ln, s.log, func(nc net.Conn) { wasFull = !s.admit(nc, wasFull) })
+	go listener.Accept(s.ctx, ln, s.log, s.admit)
 	return nil
 }
 
@@ -88,23 +86,23 @@ func (s *server) close() {
 	s.cancel()
 }
 
-// admit serves a connection, or closes it and returns false if there are too many. It logs
-// that only once: wasFull is true if the connection before was refused, too. It runs on the
-// goroutine of the socket.
-func (s *server) admit(nc net.Conn, wasFull bool) bool {
-	if !s.conns.Take() {
-		if !wasFull {
-			s.log.Warn("too many RPC connections; new ones are closed", zap.Int("limit", s.cfg.MaxConns), fromField(nc))
-		}
+// admit serves a connection, or closes it if there are too many. It runs on the goroutine of the socket.
+func (s *server) admit(nc net.Conn) {
+	client, perClient := listener.ClientOf(nc), maxConnsPerClient
+	if ofHTTP := int(s.cfg.httpConns.Load()); ofHTTP > 0 && client.IsValid() {
+		perClient = min(perClient, ofHTTP)
+	}
+	if !s.conns.Take(client, perClient, s.cfg.MaxConns) {
+		s.limits.Refused("cli_rpc_conns", "too many RPC connections; new ones are closed",
+			fromField(nc), zap.Int("most_per_client", perClient), zap.Int("most", s.cfg.MaxConns))
 		_ = nc.Close()
-		return false
+		return
 	}
 	s.log.Info("accepted client", fromField(nc))
 	go func() {
-		defer s.conns.Release()
+		defer s.conns.Release(client)
 		newConn(s, nc).serve()
 	}()
-	return true
 }
 
 // fromField returns the log field with the address of the client.

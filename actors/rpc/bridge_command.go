@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/listener"
+	"github.com/actor-consul/consul/actors/memory"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/ask"
@@ -25,6 +29,9 @@ type noBody struct{}
 func (c *conn) serveRequest(h agentrpc.RequestHeader) error {
 	if !c.handshakeDone && h.Command != agentrpc.Handshake {
 		return c.refuse(h, agentrpc.HandshakeRequired)
+	}
+	if err := c.srv.cfg.HTTPRules.check(h.Command, listener.ClientOf(c.nc)); err != nil {
+		return c.refuse(h, err.Error())
 	}
 	if right, ok := needs(h.Command, c.srv.cfg.NodeName); ok && c.srv.cfg.Invoker.As(c.srv.cfg.caller()).May(right) != nil {
 		return c.refuse(h, wire.ErrPermissionDenied.Error())
@@ -89,6 +96,8 @@ func (c *conn) handshake(h agentrpc.RequestHeader) error {
 		return c.reply(h.Seq, errors.New(agentrpc.UnsupportedVersion))
 	case c.handshakeDone:
 		return c.reply(h.Seq, errors.New(agentrpc.DuplicateHandshake))
+	case q.HTTPAddr != "" && !c.srv.cfg.servesHTTP(q.HTTPAddr):
+		return c.reply(h.Seq, errors.New(agentrpc.OtherAgent))
 	default:
 		c.handshakeDone = true
 		return c.reply(h.Seq, nil)
@@ -114,6 +123,17 @@ func executeAndReply[Q, A any](c *conn, h agentrpc.RequestHeader, timeout time.D
 	if _, empty := any(response).(noBody); empty {
 		return c.reply(h.Seq, err)
 	}
+	account := c.srv.cfg.Memory.Open(listener.ClientOf(c.nc))
+	defer account.Close()
+	if routes[h.Command].writes {
+		account.Writes()
+	}
+	size := memory.SizeOf(response)
+	if err := account.Take(c.ctx, size); err != nil {
+		c.srv.limits.Log("request_memory", "rejecting an RPC command: there is no memory for its response", fromField(c.nc), zap.Error(err))
+		return c.reply(h.Seq, err, *new(A))
+	}
+	account.Keep(size)
 	return c.reply(h.Seq, err, response)
 }
 

@@ -24,6 +24,9 @@ const (
 	// send none. Later ones send it in one write with the header.
 	optionalBodyTimeout = 100 * time.Millisecond
 
+	// replyTimeout is how long a client may take to read a response, as with HTTP.
+	replyTimeout = 2 * time.Minute
+
 	// lingerTimeout is how long the rest of a request that is too large is read.
 	lingerTimeout = 5 * time.Second
 
@@ -235,9 +238,11 @@ func (c *conn) writeLoop() {
 		var err error
 		select {
 		case r := <-c.replies:
+			_ = c.nc.SetWriteDeadline(time.Now().Add(replyTimeout)) // if this fails, the write also fails
 			if err = enc.Encode(r.values...); err == nil {
 				err = enc.Flush()
 			}
+			_ = c.nc.SetWriteDeadline(time.Time{})
 			r.written <- err
 		case l := <-c.lines:
 			text, err = c.writeLines(enc, l, text)

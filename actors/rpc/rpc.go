@@ -5,7 +5,7 @@
 //	                                  ──BeginLeave──▶ leave
 //	                                  ──SubscribeLogs──▶ logs
 //	                                  ──Reload, ListActors──▶ supervisor
-//	leave ──Drain──▶ rpc
+//	leave ──Drain──▶ rpc ◀──Reconfigure── supervisor
 //
 // The actor owns the listening sockets: it binds them, tries again, drains them and closes
 // them. Each connection is served on goroutines of its own (the bridge files), which ask
@@ -24,6 +24,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -32,6 +33,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/listener"
+	"github.com/actor-consul/consul/actors/memory"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -41,10 +43,13 @@ const Name = "rpc"
 
 // The defaults of Config.
 const (
-	DefaultMaxConns         = 128
+	DefaultMaxConns         = 512
 	DefaultHandshakeTimeout = 5 * time.Second
 	DefaultRetryInterval    = 10 * time.Second
 )
+
+// maxConnsPerClient limits the connections from one address, unless the limit of HTTP is lower.
+const maxConnsPerClient = 128
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
@@ -57,6 +62,14 @@ type Config struct {
 	// Explicit is true if the user has set these addresses. Then the agent does not start
 	// when one of them is taken. Otherwise the actor tries again until it is free.
 	Explicit bool
+
+	HTTPAddrs []string  // where this agent serves plain HTTP
+	HTTPRules HTTPRules // restrict the commands
+	// HTTPMaxConnsPerClient is limits.http_max_conns_per_client until the first Reconfigure; 0: no limit.
+	HTTPMaxConnsPerClient int
+
+	// Memory is the budget for large responses. nil: they have no limit.
+	Memory *memory.Budget
 
 	// Caller returns the caller of all commands: the protocol has no tokens. Default: the agent
 	// itself.
@@ -92,6 +105,8 @@ type Config struct {
 	// Bound, if not nil, receives the addresses of the sockets, first before the actor reports
 	// that it is ready.
 	Bound *messages.Published[[]net.Addr]
+
+	httpConns *atomic.Int64 // the current HTTPMaxConnsPerClient; it survives a restart
 }
 
 // New returns the producer of an RPC listener.
@@ -105,6 +120,8 @@ func New(cfg Config) actor.Producer {
 	if cfg.RetryInterval <= 0 {
 		cfg.RetryInterval = DefaultRetryInterval
 	}
+	cfg.httpConns = new(atomic.Int64)
+	cfg.httpConns.Store(int64(cfg.HTTPMaxConnsPerClient))
 	return func() actor.Actor {
 		return &rpcActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), retry: listener.Retry{Every: cfg.RetryInterval}}
 	}
@@ -133,6 +150,8 @@ func (a *rpcActor) Receive(ctx actor.Context) {
 		a.start(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.release()
+	case *messages.Reconfigure:
+		a.cfg.httpConns.Store(int64(msg.HTTP.MaxConnsPerClient))
 	case *messages.Drain:
 		a.drain(ctx, msg)
 	case *retryListen:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -56,7 +57,7 @@ type transport int
 const (
 	viaRPC       transport = iota
 	viaHTTP                // at the address from a flag, the environment or the default
-	viaAvailable           // at the default addresses: the RPC, or HTTP if there is no RPC
+	viaAvailable           // at the default addresses: see dialDefault
 )
 
 // chooseTransport returns the transport for the flags and the environment. Flags go before
@@ -94,22 +95,35 @@ func (c *rpcOrHTTPCommand) dial() (agent agentClient, ok bool) {
 	if via == viaHTTP {
 		return c.dialHTTP()
 	}
-	addr := cmp.Or(*c.rpcAddr, os.Getenv(agentrpc.AddrEnv), c.rpcDefault)
-	client, err := rpcclient.Dial(addr, dialTimeout)
-	switch {
-	case err == nil:
-		return rpcAgent{client}, true
-	case via == viaRPC:
+	if via == viaAvailable {
+		return c.dialDefault()
+	}
+	client, err := rpcclient.Dial(cmp.Or(*c.rpcAddr, os.Getenv(agentrpc.AddrEnv), c.rpcDefault), dialTimeout)
+	if err != nil {
 		c.failed("Error connecting to Consul agent: %s", err)
 		return nil, false
-	case listens(c.httpDefault):
+	}
+	return rpcAgent{client}, true
+}
+
+// dialDefault connects to the agent at the default HTTP address, which is the agent that all other commands use. It prefers the RPC,
+// but with several agents on a host the default RPC port belongs to whichever started first. That agent is used only if the default
+// HTTP address is closed.
+func (c *rpcOrHTTPCommand) dialDefault() (agentClient, bool) {
+	client, err := rpcclient.DialAgent(c.rpcDefault, c.httpDefault, dialTimeout)
+	if err != nil && listens(c.httpDefault) {
 		c.http.addr = c.httpDefault
 		return c.dialHTTP()
-	default:
+	}
+	if errors.Is(err, rpcclient.ErrOtherAgent) {
+		client, err = rpcclient.Dial(c.rpcDefault, dialTimeout)
+	}
+	if err != nil {
 		c.failed("Error connecting to Consul agent: %s; nor is there an HTTP API at %s (-http-addr or %s)",
 			err, c.httpDefault, api.HTTPAddrEnvName)
 		return nil, false
 	}
+	return rpcAgent{client}, true
 }
 
 func (c *rpcOrHTTPCommand) dialHTTP() (agentClient, bool) {

@@ -68,16 +68,20 @@ func TestViaAvailable(t *testing.T) {
 	const noListener = "127.0.0.1:1"
 	tests := []struct {
 		name, rpc, http string
+		elsewhere       bool
 		status          int
 		out, err        string
 	}{
 		{name: "both", rpc: rpc.addr, http: webAddr, out: "raft:\n\tterm = 2\n"},
 		{name: "http_only", rpc: noListener, http: webAddr, out: "agent:\n\tcheck_monitors = 0\n"},
+		{name: "two_agents", elsewhere: true, rpc: rpc.addr, http: webAddr, out: "agent:\n\tcheck_monitors = 0\n"},
+		{name: "one_agent_with_another_http_port", elsewhere: true, rpc: rpc.addr, http: noListener, out: "raft:\n\tterm = 2\n"},
 		{name: "neither", rpc: noListener, http: noListener, status: 1, err: "nor is there an HTTP API at 127.0.0.1:1 (-http-addr or CONSUL_HTTP_ADDR)\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer
+			rpc.elsewhere.Store(tt.elsewhere)
 			c := newInfoCommand(&cli.BasicUi{Writer: &stdout, ErrorWriter: &stderr}).(*infoCommand)
 			c.rpcDefault, c.httpDefault = tt.rpc, tt.http
 			if status := c.Run(nil); status != tt.status || stdout.String() != tt.out || !strings.HasSuffix(stderr.String(), tt.err) {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +30,8 @@ type answer struct {
 type scriptedAgent struct {
 	answers map[agentrpc.Command]answer
 	addr    string
+
+	elsewhere atomic.Bool // it does not serve the HTTP address that a handshake names
 
 	mu       sync.Mutex
 	requests []any // the bodies of the requests
@@ -81,6 +84,7 @@ func (a *scriptedAgent) serve(conn net.Conn) {
 		if dec.Decode(&h) != nil {
 			return
 		}
+		reply, supported := a.answers[h.Command]
 		if create, ok := requestBodies[h.Command]; ok {
 			body := create()
 			if dec.Decode(body) != nil {
@@ -89,8 +93,10 @@ func (a *scriptedAgent) serve(conn net.Conn) {
 			a.mu.Lock()
 			a.requests = append(a.requests, body)
 			a.mu.Unlock()
+			if q, ok := body.(*agentrpc.HandshakeRequest); ok && q.HTTPAddr != "" && a.elsewhere.Load() {
+				reply.err = agentrpc.OtherAgent
+			}
 		}
-		reply, supported := a.answers[h.Command]
 		if !supported {
 			reply = answer{err: agentrpc.UnsupportedCommand}
 		}

@@ -21,6 +21,9 @@ type ResponseHeader struct {
 // HandshakeRequest states the protocol version of the client.
 type HandshakeRequest struct {
 	Version int32
+	// HTTPAddr, if set, is the ip:port of the HTTP API of the agent that the client wants to reach. Any other agent responds with
+	// OtherAgent. Consul and earlier versions ignore it.
+	HTTPAddr string `codec:",omitempty"`
 }
 
 // ForceLeaveRequest changes the status of a failed member to left.

@@ -54,6 +54,7 @@ var Commands = []Command{
 const (
 	UnsupportedCommand = "Unsupported command"         // the server then closes the connection
 	UnsupportedVersion = "Unsupported RPC version"     // answer to a handshake
+	OtherAgent         = "Not the requested agent"     // response to a handshake with an HTTPAddr
 	DuplicateHandshake = "Handshake already performed" // answer to a second handshake
 	HandshakeRequired  = "Handshake required"          // the server then closes the connection
 	MonitorExists      = "Monitor already exists"      // a connection has one monitor

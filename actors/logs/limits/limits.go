@@ -41,6 +41,11 @@ func Count(limit string) {
 // one of a few names in the code, never something that a client sent.
 func (r *Refusals) Refused(limit, text string, fields ...zap.Field) {
 	Count(limit)
+	r.Log(limit, text, fields...)
+}
+
+// Log is Refused for a refusal that has already been counted.
+func (r *Refusals) Log(limit, text string, fields ...zap.Field) {
 	suppressed, ok := r.lines.Allow(limit)
 	if !ok {
 		return

@@ -77,6 +77,7 @@ func run(flags *config.FlagValues, ui cli.Ui, signals *signals) error {
 	}
 	log.Named("agent").Info(stopActions(rt), zap.String("node_id", files.nodeID),
 		zap.String("version", sup.Version.Own), zap.String("revision", sup.Version.Revision))
+	logRestrictedRPC(log.Named("agent"), rt)
 	manager.ready()
 	time.AfterFunc(settleTime, releaseProgram)
 	go in.given.follow(agent)

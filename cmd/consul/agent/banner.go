@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
 )
@@ -47,4 +49,12 @@ func stopActions(rt *config.Runtime) string {
 	leaves := map[bool]string{true: "leaves the cluster and stops", false: "stops without leaving"}
 	return fmt.Sprintf("Ctrl-C (INT) %s, TERM %s, `consul leave` %s; a second signal ends the process at once",
 		leaves[!rt.SkipLeaveOnInterrupt], leaves[rt.LeaveOnTerminate], leaves[true])
+}
+
+// logRestrictedRPC explains an "RPC addr" in the banner that differs from client_addr.
+func logRestrictedRPC(log *zap.Logger, rt *config.Runtime) {
+	if rt.RPCRestricted != "" {
+		log.Info("the RPC port of the command line is off or restricted; to open it anyway, set ports.rpc or addresses.rpc",
+			zap.String("reason", rt.RPCRestricted), zap.Strings("addresses", addresses(rt.RPCListeners)))
+	}
 }

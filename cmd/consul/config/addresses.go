@@ -224,6 +224,7 @@ func (r *resolver) listeners() {
 	}
 	r.grpcListeners(withoutSockets(client))
 	r.RPCListeners = r.listenersAt("addresses.rpc", r.Addresses.RPC, client, r.Ports.RPC)
+	r.restrictRPC()
 	for _, l := range r.DNSListeners {
 		if l.Network == "unix" && r.Addresses.DNS == "" {
 			r.bad("client_addr", "has the unix socket %s, which DNS cannot use. Set addresses.dns to IP addresses, too", l.Address)

@@ -63,6 +63,8 @@ type Runtime struct {
 	// RPCRequired is true if the user has configured the RPC listener. It is then an error if its address is in use; for the
 	// default address, the agent starts and retries in the background.
 	RPCRequired bool
+	// RPCRestricted is the reason why the default RPC listener is off or has fewer addresses than client_addr, or "".
+	RPCRestricted string
 	// GRPCRequired and GRPCTLSRequired are the same for the listeners for gRPC.
 	GRPCRequired, GRPCTLSRequired bool
 

@@ -31,6 +31,7 @@ func judgeAgent(c *cluster, self selfAnswer) {
 	} else {
 		judgeLog(c, self.DebugConfig)
 	}
+	judgeRPCPort(c)
 	judgeKeys(c, self.DebugConfig)
 	judgeJoin(c, self.DebugConfig)
 	if experiments, _ := self.DebugConfig["Experiments"].([]any); slices.Contains(experiments, any("resource-apis")) {

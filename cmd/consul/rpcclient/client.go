@@ -33,20 +33,28 @@ type RemoteError string
 // Error implements error.
 func (e RemoteError) Error() string { return string(e) }
 
+// ErrOtherAgent is returned by DialAgent.
+const ErrOtherAgent = RemoteError(agentrpc.OtherAgent)
+
 // Client is a connection to an agent. It is not safe for concurrent use.
 type Client struct {
-	addr    string
-	timeout time.Duration
-	conn    net.Conn
-	dec     *agentrpc.Decoder
-	enc     *agentrpc.Encoder
-	seq     uint64
+	addr     string
+	httpAddr string // identifies the agent to reach; "": any agent
+	timeout  time.Duration
+	conn     net.Conn
+	dec      *agentrpc.Decoder
+	enc      *agentrpc.Encoder
+	seq      uint64
 }
 
 // Dial connects to the agent at addr: host:port, or a unix socket as a path or unix://. The timeout
 // includes the handshake. The caller must close the client.
-func Dial(addr string, timeout time.Duration) (*Client, error) {
-	c := &Client{addr: addr, timeout: timeout}
+func Dial(addr string, timeout time.Duration) (*Client, error) { return DialAgent(addr, "", timeout) }
+
+// DialAgent is Dial for the agent that serves plain HTTP at httpAddr. It returns ErrOtherAgent if a different agent listens at addr.
+// Agents of Consul and of earlier versions cannot tell, and accept the connection.
+func DialAgent(addr, httpAddr string, timeout time.Duration) (*Client, error) {
+	c := &Client{addr: addr, httpAddr: httpAddr, timeout: timeout}
 	if err := c.connect(); err != nil {
 		return nil, err
 	}
@@ -80,7 +88,7 @@ func (c *Client) handshake(deadline time.Time) error {
 	if err := c.conn.SetDeadline(deadline); err != nil {
 		return err
 	}
-	if err := c.call(agentrpc.Handshake, &agentrpc.HandshakeRequest{Version: agentrpc.Version}, nil); err != nil {
+	if err := c.call(agentrpc.Handshake, &agentrpc.HandshakeRequest{Version: agentrpc.Version, HTTPAddr: c.httpAddr}, nil); err != nil {
 		return err
 	}
 	return c.conn.SetDeadline(time.Time{})
