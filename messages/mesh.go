@@ -36,6 +36,10 @@ type FollowProxy struct {
 
 	// Deliver must not block. It may be called by another goroutine each time, but not by two at once.
 	Deliver func(ProxyUpdate)
+
+	// Provisional is true while the token is not known to have service:write for the proxy. Such a stream does not count towards the
+	// server's share of the proxies.
+	Provisional bool
 }
 
 // ProxyUpdate is the newest that is known of a proxy.

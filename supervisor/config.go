@@ -184,6 +184,7 @@ type Metrics interface {
 type GRPC struct {
 	Plain, Secure Port // without TLS and with
 	messages.GRPCConfig
+	MaxConnsPerClient int // unauthenticated connections from one address; 0: no limit
 
 	// Bound receives the addresses of the sockets; see grpc.Config. Optional.
 	Bound *messages.Published[[2][]net.Addr]

@@ -34,6 +34,11 @@ func (b *builder) grpc() actor.Producer {
 		Mesh:       b.address(mesh.Name),
 		Peering:    b.address(peering.Name),
 		Bound:      cfg.GRPC.Bound,
+
+		Memory:            b.memory,
+		MaxConnsPerClient: cfg.GRPC.MaxConnsPerClient,
+		MaxCalls:          b.waiting(grpc.DefaultMaxCalls),
+		DefaultAllow:      b.defaultPolicy() == "allow",
 	}
 	if cfg.Server {
 		conf.Pools = []ask.Address{b.address(lanName)}

@@ -55,6 +55,9 @@ func encode(e *messages.UserEvent) ([]byte, error) {
 // decode reads an event from the pool. Any member can send one, so it may be invalid.
 func decode(payload []byte) (messages.UserEvent, error) {
 	var e messages.UserEvent
+	if _, ok := wire.ValueSize(payload); !ok {
+		return e, errors.New("it is shorter than it states")
+	}
 	if err := codec.NewDecoderBytes(payload, handle).Decode(&e); err != nil {
 		return e, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/actor-consul/consul/messages"
+	msgpack "github.com/actor-consul/consul/messages/wire"
 )
 
 // Identity describes an agent to other members, in its tags.
@@ -111,6 +112,9 @@ func decodeTags(meta []byte) (map[string]string, error) {
 	}
 	if len(meta) == 0 || meta[0] != tagsMagic {
 		return map[string]string{"role": string(meta)}, nil
+	}
+	if _, ok := msgpack.ValueSize(meta[1:]); !ok {
+		return nil, errTags
 	}
 	tags := map[string]string{}
 	if err := codec.NewDecoderBytes(meta[1:], &codec.MsgpackHandle{}).Decode(&tags); err != nil || tags == nil {

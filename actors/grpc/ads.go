@@ -3,6 +3,8 @@ package grpc
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
@@ -66,6 +68,7 @@ type envoyStream struct {
 
 	id     string // of the proxy; "" until the first request
 	node   string // that the proxy has in the catalog; "": it is registered at this agent
+	placed bool   // see needsPlace
 	state  *delta.Stream
 	maker  envoy.Maker
 	newest *proxy.Description // nil: nothing is known yet
@@ -76,7 +79,7 @@ type envoyStream struct {
 // receive passes on the requests until the stream ends.
 func (p *envoyStream) receive() error {
 	for {
-		r, err := p.next()
+		r, err := p.stream.Recv()
 		if err != nil {
 			return err
 		}
@@ -117,7 +120,10 @@ func (p *envoyStream) serve(ended <-chan error) error {
 		case <-p.leaving:
 			return errLeaving
 		case err := <-ended:
-			return whyEnded(err)
+			if errors.Is(err, io.EOF) { // the proxy has closed the stream
+				return nil
+			}
+			return err
 		}
 		if err == nil {
 			err = p.send()
@@ -173,6 +179,7 @@ func (p *envoyStream) begin(r *discovery.DeltaDiscoveryRequest) error {
 	p.log = p.services.log.With(zap.String("proxy", p.id))
 	p.maker.EnvoyVersion = version
 	p.shown.Publish(&messages.ProxyStream{EnvoyVersion: version, Connected: time.Now()})
+	p.claimPlace()
 	p.follow()
 	return nil
 }
@@ -185,6 +192,7 @@ func (p *envoyStream) follow() {
 	p.updates, p.retry = make(follow.Newest[messages.ProxyUpdate], 1), nil
 	p.cfg.Mesh.Tell(&messages.FollowProxy{
 		Until: until, ID: p.id, Node: p.node, Token: secretOf(p.stream.Context()), Stream: p.shown, Deliver: p.updates.Put,
+		Provisional: p.needsPlace(),
 	})
 }
 
@@ -210,7 +218,7 @@ func (p *envoyStream) may() error {
 	if err == nil && p.newest != nil {
 		err = p.access.May(acl.ServiceWrite(servedBy(p.newest.Service)))
 	}
-	if err != nil && p.newest != nil && passes(err) {
+	if err != nil && p.made != nil && passes(err) {
 		return nil
 	}
 	return err

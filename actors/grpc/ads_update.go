@@ -78,6 +78,13 @@ func (p *envoyStream) make(d *proxy.Description) error {
 	if err := p.may(); err != nil {
 		return err
 	}
+	if p.needsPlace() { // ask again, now for a place
+		p.place(d.Node, d.Service)
+		p.newest = nil
+		p.follow()
+		return nil
+	}
+	callOf(p.stream.Context()).authorize()
 	resources, err := p.maker.Make(d)
 	var required *envoy.RequiredError
 	if errors.As(err, &required) {

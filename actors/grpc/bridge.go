@@ -12,7 +12,11 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/mem"
 
 	"github.com/actor-consul/consul/actors/listener"
 	"github.com/actor-consul/consul/messages"
@@ -23,6 +27,8 @@ const (
 	maxStreams       = 2048     // on one connection; as in Consul
 	maxMessage       = 4 << 20  // bytes. The largest messages are proofs of identity, and some kilobytes long
 	maxHeaders       = 64 << 10 // bytes
+	streamWindow     = 64 << 10 // bytes that a client may send on a stream before the handler reads them
+	connWindow       = 4 << 20  // bytes in transit on a connection; they take no memory beyond the windows of the streams
 	handshakeTimeout = 5 * time.Second
 	minPing          = 15 * time.Second // between two pings of a client; as in Consul
 	connBuffer       = 4 << 10          // bytes. There may be thousands of clients, which send and get little
@@ -46,11 +52,14 @@ func newServer(cfg Config, log *zap.Logger) *server {
 	}
 	for i := range s.grpc {
 		options := []grpc.ServerOption{
-			grpc.MaxConcurrentStreams(maxStreams), grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(maxHeaders), grpc.ConnectionTimeout(handshakeTimeout),
+			grpc.MaxConcurrentStreams(maxStreams), grpc.MaxHeaderListSize(maxHeaders), grpc.ConnectionTimeout(handshakeTimeout),
 			grpc.ReadBufferSize(connBuffer), grpc.WriteBufferSize(connBuffer),
 			grpc.KeepaliveParams(ping), grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPing}),
 			grpc.StatsHandler(s.young),
-			grpc.UnaryInterceptor(s.services.serveCall), grpc.StreamInterceptor(s.services.serveStream), grpc.UnknownServiceHandler(unknown),
+			// The library's own windows grow to 16 MiB for each stream, and its pool rounds each frame up to four times its size.
+			grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connWindow), experimental.BufferPool(mem.NopBufferPool{}),
+			grpc.InTapHandle(s.services.limits.admitCall), grpc.ForceServerCodecV2(passEncoded{encoding.GetCodecV2(proto.Name)}),
+			grpc.UnknownServiceHandler(s.services.unknown),
 		}
 		if i == secure && cfg.TLS != nil {
 			options = append(options, grpc.Creds(credentials.NewTLS(cfg.TLS)))
@@ -69,7 +78,7 @@ func (s *server) listen(port int, l messages.Listener) error {
 	}
 	s.sockets[port] = append(s.sockets[port], ln)
 	go func() {
-		if err := s.grpc[port].Serve(youngListener{ln, s.young}); err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, grpc.ErrServerStopped) {
+		if err := s.grpc[port].Serve(youngListener{ln, s.young, s.services.limits}); err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, grpc.ErrServerStopped) {
 			s.log.Error("a socket accepts no more connections", zap.String("address", l.Address), zap.Error(err))
 		}
 	}()

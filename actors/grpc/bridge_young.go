@@ -16,44 +16,30 @@ type young struct {
 	closed bool
 }
 
-// youngListener passes its connections on as young ones.
+// youngListener passes its connections on as young ones, and closes those beyond the limit of their client.
 type youngListener struct {
 	net.Listener
-	young *young
+	young  *young
+	limits *admission
 }
 
 // Accept implements net.Listener.
 func (l youngListener) Accept() (net.Conn, error) {
-	nc, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
+	for {
+		nc, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		c := l.limits.admitConn(nc, l.young)
+		if c == nil {
+			_ = nc.Close()
+			continue
+		}
+		if !l.young.add(c) {
+			_ = c.Close()
+		}
+		return c, nil
 	}
-	c := &conn{Conn: nc, young: l.young}
-	if !l.young.add(c) {
-		_ = nc.Close()
-	}
-	return c, nil
-}
-
-// conn is a connection of a youngListener.
-type conn struct {
-	net.Conn
-	young *young
-}
-
-// connAddr is the address of a client, and its connection. The library passes only the address on.
-type connAddr struct {
-	net.Addr
-	conn *conn
-}
-
-// RemoteAddr implements net.Conn.
-func (c *conn) RemoteAddr() net.Addr { return connAddr{c.Conn.RemoteAddr(), c} }
-
-// Close implements net.Conn.
-func (c *conn) Close() error {
-	c.young.remove(c)
-	return c.Conn.Close()
 }
 
 // add returns false if no more connections are accepted.

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/follow"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -27,22 +26,10 @@ var descriptions = grpc.ServiceDesc{
 
 // follow sends a proxy its description, and each newer one.
 func (s *services) follow(stream grpc.ServerStream) error {
-	var request wrapperspb.BytesValue
-	if err := stream.RecvMsg(&request); err != nil {
-		return err
-	}
 	access := s.access(stream.Context())
-	if err := mayFollow(access); err != nil {
+	wanted, err := receiveFollowed(stream, access)
+	if err != nil {
 		return err
-	}
-	var wanted proxy.Followed
-	if err := proxy.Decode(request.GetValue(), &wanted); err != nil || wanted.ID == "" && wanted.Service == nil {
-		return status.Error(codes.InvalidArgument, "the request does not name a proxy")
-	}
-	if wanted.Service != nil {
-		if err := access.May(acl.ServiceWrite(servedBy(wanted.Service))); err != nil {
-			return err
-		}
 	}
 	updates := make(follow.Newest[messages.ProxyUpdate], 1)
 	s.cfg.Mesh.Tell(&messages.FollowProxy{
@@ -59,7 +46,7 @@ func (s *services) follow(stream grpc.ServerStream) error {
 			case u.Description == nil: // something is unknown without which the proxy cannot begin
 				continue
 			}
-			if err := access.May(acl.ServiceWrite(servedBy(u.Description.Service))); err != nil {
+			if err := authorizeProxy(stream.Context(), access, u.Description.Service); err != nil {
 				return err
 			}
 			data, err := proxy.Encode(u.Description)

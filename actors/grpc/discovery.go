@@ -65,6 +65,7 @@ func watch[A, R any](s *services, stream grpc.ServerStream, caller acl.Caller, r
 	if err := needsToken(access); err != nil {
 		return err
 	}
+	callOf(ctx).authorize()
 	newest := make(follow.Newest[follow.Update[R]], 1)
 	follow.Read(ctx, s.cfg.Follower, caller, read, args, deliverTo(newest))
 	check := time.NewTicker(tokenCheck)

@@ -14,6 +14,9 @@
 // Servers offer all services, client agents only DNS (services.go). Each asks for the same rights as the HTTP route for the
 // same thing.
 //
+// A caller's token is checked before its request is read (policy.go), and a request is checked against the limits and the memory
+// budget before it is decoded (bridge_stream.go). See docs/design/limits.md.
+//
 // A server that leaves or stops sends its clients to the others: it ends their streams with a list of servers without itself,
 // and tells their connections to go away (bridge.go).
 //
@@ -34,6 +37,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/follow"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/actors/listener"
+	"github.com/actor-consul/consul/actors/memory"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -54,6 +58,11 @@ type Config struct {
 	Socket listener.SocketFile // the owner and the permissions of the files of unix sockets
 
 	messages.GRPCConfig
+
+	Memory            *memory.Budget // for large messages; nil: they have no limit
+	MaxConnsPerClient int            // unauthenticated connections from one address; 0: no limit
+	MaxCalls          int            // open calls of all clients; 0: DefaultMaxCalls
+	DefaultAllow      bool           // ACLs are off or allow by default, so each call counts as authenticated
 
 	Server     bool   // this agent is a server
 	NodeName   string // required

@@ -105,7 +105,7 @@ func (s *services) servePeer(call grpc.ServerStream) error {
 	}()
 	refusal := endpoint.ErrPeeringDisabled.Error()
 	if s.cfg.Peering.PID() != nil {
-		switch _, err := ask.Do(ctx, s.cfg.Peering, &messages.ServePeer{Open: first.Open, Stream: stream}); {
+		switch _, err := ask.Do(ctx, s.cfg.Peering, &messages.ServePeer{Open: first.Open, Stream: acceptedStream{stream, callOf(ctx)}}); {
 		case ctx.Err() != nil:
 			return status.Error(codes.FailedPrecondition, "this server is leaving or stopping")
 		case !errors.Is(err, messages.ErrNotLeader):
@@ -115,4 +115,16 @@ func (s *services) servePeer(call grpc.ServerStream) error {
 	}
 	_, _ = receiveWithin(subscriptionTime, stream, subscriptions)
 	return status.Error(codes.FailedPrecondition, refusal)
+}
+
+// acceptedStream is the stream for the peering actor, which reads from it only after it has verified the peer's secret.
+type acceptedStream struct {
+	wire.OpaqueStream
+	call *call
+}
+
+// Receive implements messages.PeerStream.
+func (s acceptedStream) Receive() ([]byte, error) {
+	s.call.authorize()
+	return s.OpaqueStream.Receive()
 }

@@ -44,13 +44,14 @@ type services struct {
 	health *health.Server
 	calls  listener.InFlight // without streams
 	makers makers
+	limits *admission
 
 	leaving chan struct{} // closed when the clients have to go to other servers
 	leave   func()        // closes it
 }
 
 func newServices(cfg Config, log *zap.Logger) *services {
-	s := &services{cfg: cfg, log: log, health: health.NewServer(), makers: newMakers(), leaving: make(chan struct{})}
+	s := &services{cfg: cfg, log: log, health: health.NewServer(), makers: newMakers(), limits: newAdmission(cfg, log), leaving: make(chan struct{})}
 	s.leave = sync.OnceFunc(func() {
 		close(s.leaving)
 		s.health.Shutdown()
@@ -59,7 +60,8 @@ func newServices(cfg Config, log *zap.Logger) *services {
 }
 
 // register registers the services.
-func (s *services) register(r *grpc.Server) {
+func (s *services) register(server *grpc.Server) {
+	r := registrar{server, s}
 	if s.cfg.Connect {
 		discovery.RegisterAggregatedDiscoveryServiceServer(r, s)
 		r.RegisterService(&descriptions, s)
@@ -118,25 +120,21 @@ func needsToken(a invoke.Access) error {
 	return nil
 }
 
-// serveCall is around each call that has one answer.
-func (s *services) serveCall(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (reply any, err error) {
-	if err := mayCall(ctx, info.FullMethod); err != nil {
-		return nil, err
-	}
+// countCall is around the handler of each unary call. A drain waits for these.
+func (s *services) countCall(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	s.calls.Enter()
 	defer s.calls.Leave()
-	defer s.recoverPanic(info.FullMethod, &err)
-	reply, err = handler(ctx, req)
-	return reply, s.ended(ctx, info.FullMethod, err)
+	return handler(ctx, req)
 }
 
-// serveStream is around each stream.
-func (s *services) serveStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) (err error) {
-	if err := mayCall(stream.Context(), info.FullMethod); err != nil {
+// serve is around each call. It turns the result of handle into a status.
+func (s *services) serve(method string, stream grpc.ServerStream, handle func(context.Context) error) (err error) {
+	ctx := stream.Context()
+	if err := mayCall(ctx, method); err != nil {
 		return err
 	}
-	defer s.recoverPanic(info.FullMethod, &err)
-	return s.ended(stream.Context(), info.FullMethod, handler(srv, stream))
+	defer s.recoverPanic(method, &err)
+	return s.ended(ctx, method, handle(ctx))
 }
 
 // recoverPanic has only the call fail that made the listener panic.
@@ -178,9 +176,11 @@ func mayCall(ctx context.Context, method string) error {
 }
 
 // unknown refuses methods that this agent does not have.
-func unknown(_ any, stream grpc.ServerStream) error {
+func (s *services) unknown(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
-	return status.Error(codes.Unimplemented, "this agent has no method "+method)
+	return s.serve(method, stream, func(context.Context) error {
+		return status.Errorf(codes.Unimplemented, "this agent has no method %.200s", method)
+	})
 }
 
 // errLeaving ends the streams of a server that leaves. Clients take ResourceExhausted as a wish to use another server.

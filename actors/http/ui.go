@@ -21,7 +21,7 @@ func (a *api) uiRoutes() []route {
 	} else {
 		h = ui.New(ui.Config{
 			API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: a.cfg.Facts.ACLs, ReadOnly: cfg.ReadOnly, Secret: cfg.Secret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
-			MaxForm: max(4<<20, 4*a.cfg.Limits.KVMaxValueSize), // a byte of a value may take three in a form
+			MaxForm: a.maxForm(),
 		})
 	}
 	page := handleWith(h)

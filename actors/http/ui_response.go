@@ -6,13 +6,19 @@ import (
 	"maps"
 	"net/http"
 	"time"
+
+	"github.com/actor-consul/consul/actors/http/ui"
 )
 
 // handleWith returns a handler that answers with what an http.Handler writes. Headers that the user has
 // configured win.
 func handleWith(h http.Handler) handler {
 	return func(r *request) (*answer, error) {
-		ctx, cancel := context.WithCancel(r.Context())
+		page := &pageMemory{request: r}
+		if err := page.takeForm(); err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithCancel(ui.WithMemory(r.Context(), page))
 		defer cancel()
 		if r.has("live") { // a page that waits for a change
 			defer context.AfterFunc(r.api.draining, cancel)()
@@ -28,6 +34,7 @@ func handleWith(h http.Handler) handler {
 			return &answer{stream: func(http.ResponseWriter) {}}, nil
 		}
 		out.yield()
+		r.memory.Keep(int64(out.body.Cap())) // until the client has read the page
 		contentType := out.header.Get("Content-Type")
 		out.header.Del("Content-Type")
 		return &answer{status: out.status, header: out.header, raw: &raw{contentType, out.body.Bytes()}}, nil

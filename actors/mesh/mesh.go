@@ -187,7 +187,7 @@ func (a *meshActor) follow(ctx actor.Context, msg *messages.FollowProxy) {
 		key.node, key.token = "", ""
 	}
 	c := a.children[key]
-	if msg.Stream != nil && key.node != "" && (c == nil || !c.counted) && a.spread.full() {
+	if takesPlace(msg) && key.node != "" && (c == nil || !c.counted) && a.spread.full() {
 		msg.Deliver(messages.ProxyUpdate{Err: messages.ErrTooManyProxies})
 		return
 	}
@@ -209,7 +209,7 @@ func (a *meshActor) count(c *child, f *messages.FollowProxy, more int) {
 	if f.Stream != nil {
 		a.streams += more
 		metric.XDSStreams.With("v3").Set(float64(a.streams))
-		if more > 0 || !c.hasStream() {
+		if takesPlace(f) && (more > 0 || !c.hasStream()) {
 			a.countProxy(c, more > 0)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/follow"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -52,9 +53,12 @@ func (a *meshActor) countProxy(c *child, here bool) {
 	}
 }
 
+// takesPlace reports whether a stream counts towards this server's share: it belongs to an Envoy that is authorized.
+func takesPlace(f *messages.FollowProxy) bool { return f.Stream != nil && !f.Provisional }
+
 func (c *child) hasStream() bool {
 	for f := range c.followers {
-		if f.Stream != nil {
+		if takesPlace(f) {
 			return true
 		}
 	}

@@ -36,7 +36,8 @@ type server struct {
 	inFlight  listener.InFlight // requests, snapshots and subscriptions
 	requests  listener.Slots    // for those of all connections
 	snapshots listener.Slots
-	grpcConns chan net.Conn // new connections for the HTTP/2 server
+	incoming  listener.Quota // gRPC calls whose request has not arrived
+	grpcConns chan net.Conn  // new connections for the HTTP/2 server
 
 	warnings *throttle.Shared[warning]
 
@@ -102,6 +103,7 @@ func (s *server) admit(nc net.Conn) {
 	ok := s.connCounts.add(client)
 	s.mu.Unlock()
 	if !ok {
+		limits.Count("rpc_max_conns_per_client")
 		s.warn(nc, "closed a connection: the client has too many; see limits.rpc_max_conns_per_client",
 			zap.Int("limit", s.cfg.MaxConnsPerClient))
 		_ = nc.Close()

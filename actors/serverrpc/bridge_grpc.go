@@ -159,12 +159,11 @@ func (s *server) executeCall(r *http.Request, resp *callResponse) (err error) {
 	if !aboutPeering && r.URL.Path != frame.TransferLeader && (r.URL.Path != subscribeMethod || s.cfg.NoSubscriptions) {
 		return &status{codeUnimplemented, "unknown method " + r.URL.Path}
 	}
-	_ = resp.ctl.SetReadDeadline(time.Now().Add(requestTimeout))
-	b, err := readMessage(r.Body)
+	b, release, err := s.receiveCall(nc, r, resp)
+	defer release()
 	if err != nil {
 		return err
 	}
-	_ = resp.ctl.SetReadDeadline(time.Time{})
 	if !s.inFlight.Enter() {
 		return messages.ErrLeaving
 	}

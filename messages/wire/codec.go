@@ -59,7 +59,7 @@ func (enc *Encoder) Encode(v any) error {
 
 // NewDecoder returns a decoder that reads msgpack from a trusted source. It allocates
 // whatever length the data states, up to gigabytes for five bytes. Use ReadValue and
-// Decode for data from the network.
+// Decode for data from the network. Only tests may call it; see TestNetworkInputIsChecked.
 func NewDecoder(r io.Reader) *codec.Decoder { return codec.NewDecoder(r, Handle) }
 
 // Encode returns a log entry: the type byte, followed by msg as msgpack.

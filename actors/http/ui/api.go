@@ -113,7 +113,11 @@ func (r *pageRequest) call(ctx context.Context, method string, u *url.URL, body 
 		defer cancel()
 	}
 	got := &response{header: http.Header{}, status: http.StatusOK}
-	r.ask(ctx, got, method, u, body)
+	if counted := (&countedResponse{response: got, ctx: ctx}); method != http.MethodGet {
+		r.ask(ctx, got, method, u, body) // the user must see the result of a change
+	} else if r.ask(ctx, counted, method, u, body); counted.err != nil && ctx.Err() == nil {
+		return got, &apiError{method: method, path: u.Path, status: http.StatusTooManyRequests, text: counted.err.Error()}
+	}
 	if err := ctx.Err(); err != nil && got.body.Len() == 0 {
 		return got, &apiError{method: method, path: u.Path, status: http.StatusServiceUnavailable, text: "no answer in time: " + err.Error()}
 	}

@@ -41,6 +41,8 @@ func (f *frame) state() string {
 func (u *ui) serveLive(r *pageRequest, p *page) {
 	f := u.view(r, p)
 	if f.state() == r.http.URL.Query().Get("live") {
+		f.View = nil // a page that waits needs only the indexes of its reads
+		memoryOf(r.http.Context()).Reset()
 		f.wait()
 		if r.http.Context().Err() != nil {
 			return // the browser has gone
@@ -88,6 +90,6 @@ func (f *frame) changes(ctx context.Context, read read) bool {
 	query.Set("index", strconv.FormatUint(read.index, 10))
 	query.Set("wait", maxWait.String())
 	u.RawQuery = query.Encode()
-	_, _ = f.call(ctx, http.MethodGet, &u, nil) // the page is made again in any case, and shows the error
+	f.ask(ctx, &discardedResponse{response{header: http.Header{}}}, http.MethodGet, &u, nil) // the page is built again in any case, and shows any error
 	return ctx.Err() == nil
 }

@@ -103,7 +103,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config { //nolint:fu
 		GRPC: supervisor.GRPC{
 			Plain:      supervisor.Port{Listeners: rt.GRPCListeners, Explicit: rt.GRPCRequired},
 			Secure:     supervisor.Port{Listeners: rt.GRPCTLSListeners, Explicit: rt.GRPCTLSRequired},
-			GRPCConfig: rt.GRPCConfig,
+			GRPCConfig: rt.GRPCConfig, MaxConnsPerClient: rt.Limits.GRPCMaxConnsPerClient,
 		},
 		RPC:               supervisor.RPC{Listeners: rt.RPCListeners, Explicit: rt.RPCRequired},
 		Version:           supervisor.Version{Compat: version.Compat, Own: build.Version, Revision: build.Revision, Date: build.Date},

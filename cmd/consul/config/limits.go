@@ -11,6 +11,7 @@ import (
 // Limits has the limits for each client.
 type Limits struct {
 	HTTPMaxConnsPerClient int `config:"http_max_conns_per_client"` // 0 means no limit
+	GRPCMaxConnsPerClient int `config:"grpc_max_conns_per_client"` // counts only unauthenticated connections; 0 means no limit
 	// HTTPSHandshakeTimeout limits the TLS handshake of an HTTPS connection, and the time to receive the headers of a
 	// request over HTTP or HTTPS.
 	HTTPSHandshakeTimeout time.Duration `config:"https_handshake_timeout"`

@@ -28,5 +28,5 @@ func Encode(value any) ([]byte, error) {
 	return buf.Bytes(), err
 }
 
-// Decode reads what Encode has written, into the value to which out points.
-func Decode(data []byte, out any) error { return wire.NewDecoder(bytes.NewReader(data)).Decode(out) }
+// Decode reads what Encode has written, into the value to which out points. It is safe for data from the network.
+func Decode(data []byte, out any) error { return wire.Decode(data, len(data), out) }

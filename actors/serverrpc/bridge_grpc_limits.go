@@ -1,0 +1,61 @@
+package serverrpc
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+const (
+	// maxIncomingCalls limits the gRPC calls of one address whose request has not arrived yet. A real client sends the request
+	// together with the headers.
+	maxIncomingCalls = 1024
+	// slotBytes is how many bytes of headers and request one slot of server.requests covers.
+	slotBytes = 8 << 10
+)
+
+// receiveCall reads the request of a gRPC call. The call counts among the requests of this server, like those in msgpack, until
+// release is called. release must also be called after an error.
+func (s *server) receiveCall(nc net.Conn, r *http.Request, resp *callResponse) (message []byte, release func(), err error) {
+	taken := 0
+	release = func() {
+		for range taken {
+			s.requests.Release()
+		}
+	}
+	size := len(r.URL.Path) + len(r.URL.RawQuery) + len(r.Host)
+	for name, values := range r.Header {
+		for _, value := range values {
+			size += len(name) + len(value)
+		}
+	}
+	take := func() error {
+		for ; taken <= size/slotBytes; taken++ {
+			if !s.requests.Take() {
+				s.limits.Refused("rpc_requests", "refusing requests: this server has no memory for more", fromField(nc), zap.Int("most", s.cfg.MaxAllRequests))
+				return errBusy
+			}
+		}
+		return nil
+	}
+	client := clientAddr(nc)
+	if !s.incoming.Take(client, maxIncomingCalls, 0) {
+		s.limits.Refused("rpc_incoming_calls", "rejecting gRPC calls of a client that has too many without a request", fromField(nc), zap.Int("most", maxIncomingCalls))
+		return nil, release, &status{codeResourceExhausted, fmt.Sprintf("too many calls from your address have not sent their request, the limit is %d", maxIncomingCalls)}
+	}
+	defer s.incoming.Release(client)
+	if err := take(); err != nil {
+		return nil, release, err
+	}
+	_ = resp.ctl.SetReadDeadline(time.Now().Add(requestTimeout))
+	if message, err = readMessage(r.Body); err != nil {
+		return nil, release, err
+	}
+	_ = resp.ctl.SetReadDeadline(time.Time{})
+	_ = r.Body.Close() // further data is discarded, not buffered
+	size += len(message)
+	return message, release, take()
+}
