@@ -212,6 +212,84 @@ func TestDirectoriesAreDurable(t *testing.T) {
 	}
 }
 
+// uncheckedDecoders lists the functions that may create one of the library's msgpack decoders, with the reason why the input cannot
+// state more than it contains.
+var uncheckedDecoders = map[string]string{
+	"messages/wire/codec.go NewDecoder":                   "it is the decoder for trusted data, which only tests call",
+	"messages/wire/codec.go decoders":                     "decodeByLibrary calls skip first",
+	"messages/wire/config_entry.go newDecoder":            "it calls skipAll first",
+	"messages/wire/config_entry_newer.go CodecEncodeSelf": "it decodes what it has just encoded",
+	"messages/wire/config_entry_newer.go CodecDecodeSelf": "its input is part of a checked message, or has passed newDecoder",
+	"messages/agentrpc/codec.go Decode":                   "its input comes from Decoder.Next",
+	"actors/event/state.go decode":                        "it calls ValueSize first",
+	"actors/gossip/tags.go decodeTags":                    "it calls ValueSize first",
+	"actors/gossip/streams.go decompress":                 "its input comes from ReadValue, or from this process",
+	"actors/gossip/streams.go checkMessage":               "its input comes from ReadValue",
+	"actors/gossip/local_sync.go parseSync":               "it reads this process's own state",
+}
+
+// TestNetworkInputIsChecked keeps the decoder for trusted data away from the network. The msgpack library allocates whatever a
+// message states, so all other code decodes with wire.Decode, which checks the message first.
+func TestNetworkInputIsChecked(t *testing.T) {
+	used := map[string]bool{}
+	eachFile(t, func(path string, f *ast.File) {
+		if strings.HasSuffix(path, "_test.go") {
+			return
+		}
+		for _, decl := range f.Decls {
+			ast.Inspect(decl, func(n ast.Node) bool {
+				if isUncheckedDecoder(f, n) {
+					use := path + " " + declName(decl)
+					if used[use] = true; uncheckedDecoders[use] == "" {
+						t.Errorf("%s uses a decoder for trusted data: use wire.Decode", use)
+					}
+				}
+				return true
+			})
+		}
+	})
+	for use := range uncheckedDecoders {
+		if !used[use] {
+			t.Errorf("the exception %q is not needed any more", use)
+		}
+	}
+}
+
+// isUncheckedDecoder reports whether a node refers to a NewDecoder function of package wire or of a msgpack library, under any
+// import name.
+func isUncheckedDecoder(f *ast.File, n ast.Node) bool {
+	if call, ok := n.(*ast.CallExpr); ok && f.Name.Name == "wire" {
+		id, ok := call.Fun.(*ast.Ident)
+		return ok && id.Name == "NewDecoder"
+	}
+	s, ok := n.(*ast.SelectorExpr)
+	if !ok || !strings.HasPrefix(s.Sel.Name, "NewDecoder") {
+		return false
+	}
+	pkg, ok := s.X.(*ast.Ident)
+	return ok && slices.ContainsFunc(f.Imports, func(imp *ast.ImportSpec) bool {
+		path := strings.Trim(imp.Path.Value, `"`)
+		name := filepath.Base(path)
+		if imp.Name != nil {
+			name = imp.Name.Name
+		}
+		return name == pkg.Name && (path == module+"messages/wire" || strings.Contains(path, "msgpack"))
+	})
+}
+
+// declName returns the name of a function, or the first name in a var declaration.
+func declName(decl ast.Decl) string {
+	switch d := decl.(type) {
+	case *ast.FuncDecl:
+		return d.Name.Name
+	case *ast.GenDecl:
+		if v, ok := d.Specs[0].(*ast.ValueSpec); ok {
+			return v.Names[0].Name
+		}
+	}
+	return ""
+}
+
 // TestMetricsAreDeclared forbids to report a metric by its name: those of messages/metric are in
 // docs/METRICS.md, and have a help text.
 func TestMetricsAreDeclared(t *testing.T) {

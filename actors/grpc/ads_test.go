@@ -31,14 +31,21 @@ type envoys struct {
 	mesh   *actortest.Probe
 	client discovery.AggregatedDiscoveryServiceClient
 	lost   atomic.Bool // the token "lost" does not exist
+	down   atomic.Bool // no token can be resolved
 }
 
-func newEnvoys(t *testing.T) *envoys {
+func newEnvoys(t *testing.T, tweaks ...func(*Config)) *envoys {
 	e := &envoys{fixture: newFixture(t)}
+	for _, tweak := range tweaks {
+		tweak(&e.cfg)
+	}
 	rights := func(c acl.Caller) acl.Rights {
 		secret, _ := c.Secret()
 		if secret == "unknown" || secret == "lost" && e.lost.Load() {
 			return &acl.Unresolved{Err: wire.ErrACLNotFound}
+		}
+		if e.down.Load() {
+			return &acl.Unresolved{Err: messages.ErrNoLeader}
 		}
 		if secret == "anonymous" {
 			return &acl.Grant{Rights: acl.Everything, Anonymous: true}

@@ -41,9 +41,6 @@ func receiveFollowed(stream grpc.ServerStream, access invoke.Access) (*proxy.Fol
 		return nil, err
 	}
 	c, data := callOf(stream.Context()), request.GetValue()
-	if len(data) > maxFollowed {
-		return nil, c.rejectMessage(status.Errorf(codes.InvalidArgument, "the request has %d bytes, the limit is %d", len(data), maxFollowed))
-	}
 	containers, err := wire.Containers(data)
 	if containers > maxFollowedContainers {
 		return nil, c.rejectMessage(status.Errorf(codes.InvalidArgument, "the request has %d arrays and maps, the limit is %d", containers, maxFollowedContainers))

@@ -43,7 +43,7 @@ func policyOf(method string) policy {
 	case method == discovery.AggregatedDiscoveryService_DeltaAggregatedResources_FullMethodName:
 		return policy{checkToken: mayFollow, maxRequest: maxProxyRequest, stateful: true}
 	case method == discovery.AggregatedDiscoveryService_StreamAggregatedResources_FullMethodName, service == proxy.ServiceName:
-		return policy{checkToken: mayFollow, maxRequest: maxMessage}
+		return policy{checkToken: mayFollow, maxRequest: maxFollowed}
 	case name == "WatchServers", name == "WatchRoots", name == "GetSupportedDataplaneFeatures":
 		return policy{checkToken: needsToken, maxRequest: maxWatchRequest}
 	case service == "hashicorp.consul.acl.ACLService", service == "hashicorp.consul.dns.DNSService", service == wire.PeerStreamService,

@@ -170,6 +170,7 @@ disable_http_unprintable_char_filter = false
 disable_remote_exec = true
 limits {
   http_max_conns_per_client = 200
+  grpc_max_conns_per_client = 150
   https_handshake_timeout = "5s"
   kv_max_value_size = 524288
   kv_history_size = 1048576
