@@ -59,6 +59,9 @@ var layers = []struct{ dir, may, why string }{
 	{"cmd", "supervisor messages cmd", "a command starts the tree, or speaks to one"},
 }
 
+// everywhere is the package that every layer may import: any package can hold a credential.
+const everywhere = "messages/secret"
+
 // exceptions are the imports that a rule above forbids and that are right
 // nevertheless, with the reason.
 var exceptions = map[string]string{
@@ -85,7 +88,7 @@ func TestLayers(t *testing.T) {
 			}
 			for _, imp := range f.Imports {
 				ours, ok := strings.CutPrefix(strings.Trim(imp.Path.Value, `"`), module)
-				if !ok || allowed(l.may+" "+dir, ours) || exceptions[dir+" "+ours] != "" {
+				if !ok || allowed(l.may+" "+dir+" "+everywhere, ours) || exceptions[dir+" "+ours] != "" {
 					continue
 				}
 				t.Errorf("%s imports %s: %s", path, ours, l.why)

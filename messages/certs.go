@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,9 +34,9 @@ type CertificatesLoaded struct {
 type GetLeaf struct {
 	Asked[Leaf]
 	Service, Datacenter string
-	Names               []string // DNS names that the certificate is for, too
-	MeshGateway         bool     // it is for the mesh gateways of the datacenter, and for no service
-	Token               string   // the secret of a token that may write the service, or the mesh
+	Names               []string    // DNS names that the certificate is for, too
+	MeshGateway         bool        // it is for the mesh gateways of the datacenter, and for no service
+	Token               secret.Text // the secret of a token that may write the service, or the mesh
 
 	RootID    string // the active root certificate
 	RootIndex uint64 // the index at which it was read
@@ -54,7 +55,7 @@ type GetLeaf struct {
 // Reply: none
 type PrepareLeaf struct {
 	Service, Datacenter string
-	Token               string // as in GetLeaf
+	Token               secret.Text // as in GetLeaf
 }
 
 // Leaf is the answer to GetLeaf.

@@ -17,12 +17,13 @@
 //	  messages/grpc        gRPC calls without a gRPC library
 //	  messages/nearest     suggestions for mistyped words
 //	  messages/platform    what differs between Unix and Windows
+//	  messages/secret      credentials that logs, errors and dumps do not show
 //	  messages/textfile    text files that people write, in the encodings of their editors
 //	  messages/wallclock   waiting for a date, or for a while
 //	  messages/watchplan   the watches of commands and of the configuration
 //
 // The package imports neither the actor framework nor any package of ours but
-// wire, whose values some messages carry. So this folder alone shows everything
+// wire and secret, whose values some messages carry. So this folder alone shows everything
 // that one actor can send to another.
 //
 // # Files
@@ -36,6 +37,7 @@
 //	asked.go      the answer to a request
 //	published.go  a value that its owner replaces and every goroutine may read
 //	errors.go     why an actor refuses a request
+//	printing.go   how settings with secrets are printed
 //
 // # Shape of a message
 //

@@ -1,5 +1,7 @@
 package messages
 
+import "github.com/actor-consul/consul/messages/secret"
+
 // EventPrefix is what Consul puts before the name of a user event in the gossip pool.
 const EventPrefix = "consul:event:"
 
@@ -36,8 +38,8 @@ type EventView struct {
 type FireEvent struct {
 	Asked[UserEvent]
 	Event      UserEvent
-	Datacenter string // empty: this agent's
-	Token      string // the secret of the sender's token. The servers of another datacenter check its rights
+	Datacenter string      // empty: this agent's
+	Token      secret.Text // the secret of the sender's token. The servers of another datacenter check its rights
 }
 
 // UserEventReceived reports a user event that reached this agent.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/serf/coordinate"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // Pool names a gossip pool.
@@ -269,7 +271,7 @@ const (
 type ChangeKeyring struct {
 	Asked[KeyringChanged]
 	Verb        KeyringVerb
-	Key         string // base64; empty with ListKeys
+	Key         secret.Text // base64; empty with ListKeys
 	RelayFactor uint8
 }
 
@@ -335,7 +337,7 @@ type PoolConfig struct {
 	Advertise netip.AddrPort
 
 	// Join has addresses to join before the agent has started; with retries if none is reached.
-	Join          []string      `config:"start_join" wan:"start_join_wan"`
+	Join          []string      `config:"start_join" wan:"start_join_wan" secret:"text"`
 	RetryInterval time.Duration `config:"retry_interval" wan:"retry_interval_wan"` // default 30 s
 	RetryMax      int           `config:"retry_max" wan:"retry_max_wan"`           // attempts; 0 is no limit
 

@@ -8,15 +8,16 @@ type Watch struct {
 	// Query has the parameters of the query, such as type and key, for messages/watchplan.
 	Query map[string]any
 
-	Args    []string      // a program with its arguments
-	Script  string        // a line for the shell
+	Args    []string      `secret:"args"` // a program with its arguments
+	Script  string        `secret:"text"` // a line for the shell
 	Request *WatchRequest // an HTTP request
 }
 
 // WatchRequest is the HTTP request of a handler. Its body is the result as JSON.
 type WatchRequest struct {
-	Method, URL   string
-	Header        map[string][]string
+	Method        string
+	URL           string              `secret:"url"`
+	Header        map[string][]string `secret:"text"`
 	Timeout       time.Duration
 	TLSSkipVerify bool // accept any certificate
 }

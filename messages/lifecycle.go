@@ -98,7 +98,7 @@ type Reconfigure struct {
 	TLS       TLSConfig     // already in force when this message is sent
 	Requests  RequestLimits // already in force when this message is sent
 	NodeMeta  map[string]string
-	Tokens    map[TokenUse]string // of the configuration; must not be logged
+	Tokens    map[TokenUse]string `secret:"text"` // of the configuration; must not be logged
 
 	// Services and Checks are the definitions of the configuration files. They are
 	// already registered when this message is sent.

@@ -36,7 +36,7 @@ type RegisterService struct {
 	Asked[Unit]
 	Service *wire.NodeService
 	Checks  []CheckDefinition
-	Token   string // ACL token of the service and its checks
+	Token   string `secret:"text"` // ACL token of the service and its checks
 
 	// Sidecar is the proxy to register in the same step; nil: none. It is
 	// deregistered together with the service. If it has no port or no checks, it gets
@@ -51,7 +51,7 @@ type RegisterService struct {
 	FromConfig bool
 
 	// Authorizer holds the client's permissions. Sidecar has its own, because it can have its own token.
-	Authorizer LocalAuthorizer
+	Authorizer LocalAuthorizer `json:"-"`
 }
 
 // CheckDefinition is a check and how to run it.
@@ -71,7 +71,7 @@ type CheckDefinition struct {
 type DeregisterService struct {
 	Asked[Unit]
 	ID         string
-	Authorizer LocalAuthorizer
+	Authorizer LocalAuthorizer `json:"-"`
 }
 
 // RegisterCheck registers a check of this node or of one of its services. It replaces
@@ -83,9 +83,9 @@ type DeregisterService struct {
 type RegisterCheck struct {
 	Asked[Unit]
 	CheckDefinition
-	Token      string
-	FromConfig bool // as in RegisterService
-	Authorizer LocalAuthorizer
+	Token      string          `secret:"text"`
+	FromConfig bool            // as in RegisterService
+	Authorizer LocalAuthorizer `json:"-"`
 }
 
 // DeregisterCheck removes a check.
@@ -96,7 +96,7 @@ type RegisterCheck struct {
 type DeregisterCheck struct {
 	Asked[Unit]
 	ID         string
-	Authorizer LocalAuthorizer
+	Authorizer LocalAuthorizer `json:"-"`
 }
 
 // AwaitSync waits until everything that was registered at this agent before is in the
@@ -145,13 +145,13 @@ type SetCheckStatus struct {
 	// disk, so that it survives a restart of the agent.
 	Expires time.Time
 	// Authorizer holds the permissions of the client that reported the result of a TTL check.
-	Authorizer LocalAuthorizer
+	Authorizer LocalAuthorizer `json:"-"`
 }
 
 // AliasReader says whose permissions an alias check uses to read a different node.
 type AliasReader struct {
 	Agent bool   // the check is defined in a configuration file, and uses the agent's permissions
-	Token string // otherwise, the token that registered the check
+	Token string `secret:"text"` // otherwise, the token that registered the check
 }
 
 // LocalView holds what is registered at this agent, at one moment. An entry that has
@@ -163,7 +163,7 @@ type LocalView struct {
 	Expires  map[string]time.Time         // by check ID; when the result expires, for TTL checks
 	// Exposed has the checks that the agent makes through the proxy of their service, by service ID.
 	Exposed map[string][]*wire.CheckType
-	Tokens  map[string]string // by service ID: the secret that the service was registered with, if any
+	Tokens  map[string]string `secret:"text"` // by service ID: the secret that the service was registered with, if any
 
 	AliasReaders map[string]AliasReader // by check ID; only alias checks that name a node
 

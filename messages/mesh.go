@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -29,7 +30,7 @@ type FollowProxy struct {
 	Service *wire.NodeService
 	// Token is the secret with which the state is read for a proxy that is not registered at this agent. For the others, it is that of
 	// the registration.
-	Token string
+	Token secret.Text
 
 	// Stream is what people see of the stream for which the proxy is followed. Optional.
 	Stream *Published[ProxyStream]

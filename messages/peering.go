@@ -1,6 +1,9 @@
 package messages
 
-import "github.com/actor-consul/consul/messages/wire"
+import (
+	"github.com/actor-consul/consul/messages/secret"
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // EstablishPeering asks to exchange the secret of a token at the peer, and to store the peering.
 //
@@ -10,7 +13,7 @@ import "github.com/actor-consul/consul/messages/wire"
 type EstablishPeering struct {
 	Asked[Unit]
 	Peering *wire.Peering
-	Secret  string
+	Secret  secret.Text
 }
 
 // ServePeer hands over a stream that a peer has opened.

@@ -21,9 +21,9 @@ type HTTPConfig struct {
 
 // MetricsProxy says where web interfaces get metrics through the agent.
 type MetricsProxy struct {
-	BaseURL       string            `config:"base_url"`       // empty: nowhere
-	PathAllowlist []string          `config:"path_allowlist"` // whole paths, with that of BaseURL; empty: all below BaseURL
-	Headers       map[string]string // sent with each request; they may have secrets
+	BaseURL       string            `config:"base_url" secret:"url"` // empty: nowhere
+	PathAllowlist []string          `config:"path_allowlist"`        // whole paths, with that of BaseURL; empty: all below BaseURL
+	Headers       map[string]string `secret:"text"`                  // sent with each request; they may have secrets
 }
 
 // GRPCConfig has the settings of the listener for gRPC. Zero values mean that the agent sends no pings.
@@ -35,7 +35,7 @@ type GRPCConfig struct {
 // UIConfig has the settings of the web interface.
 type UIConfig struct {
 	Path   string // where it is served, such as /ui/; empty: nowhere
-	Secret []byte // encrypts its cookies; empty: a random one for this process
+	Secret []byte `secret:"text"` // encrypts its cookies; empty: a random one for this process
 
 	Enabled     bool              `config:"enabled"`
 	Dir         string            `config:"dir"`                     // a directory to serve instead
@@ -129,7 +129,7 @@ type CoordinateConfig struct {
 type EncryptConfig struct {
 	// EncryptKey is the first key, in base64. An existing keyring file takes precedence.
 	// Empty, and no such file: no encryption.
-	EncryptKey            string `config:"encrypt"`
+	EncryptKey            string `config:"encrypt" secret:"text"`
 	EncryptVerifyIncoming bool   `config:"encrypt_verify_incoming"` // refuse unencrypted gossip; Consul's default is true
 	EncryptVerifyOutgoing bool   `config:"encrypt_verify_outgoing"` // do not send unencrypted gossip; Consul's default is true
 	DisableKeyringFile    bool   `config:"disable_keyring_file"`    // do not write the keyring to disk
@@ -148,9 +148,9 @@ type ACLConfig struct {
 	PolicyTTL time.Duration `config:"policy_ttl"`
 	RoleTTL   time.Duration `config:"role_ttl"`
 
-	PersistTokens     bool   `config:"enable_token_persistence"`  // keep the agent's own tokens that are set over HTTP
-	ReplicateTokens   bool   `config:"enable_token_replication"`  // copy the tokens of the primary datacenter, not only policies and roles
-	InitialManagement string `config:"tokens.initial_management"` // the secret of the first management token; empty: none
+	PersistTokens     bool   `config:"enable_token_persistence"`                // keep the agent's own tokens that are set over HTTP
+	ReplicateTokens   bool   `config:"enable_token_replication"`                // copy the tokens of the primary datacenter, not only policies and roles
+	InitialManagement string `config:"tokens.initial_management" secret:"text"` // the secret of the first management token; empty: none
 
 	// What the first leader creates, once for the life of the cluster.
 	FirstPolicies []wire.ACLPolicy

@@ -1,5 +1,11 @@
 package messages
 
+import (
+	"fmt"
+
+	"github.com/actor-consul/consul/messages/secret"
+)
+
 // TokenUse is what this agent uses one of its own ACL tokens for. The values are the names
 // in /v1/agent/token/.
 type TokenUse string
@@ -79,6 +85,9 @@ func (t *AgentTokens) Has(use TokenUse) bool { return t != nil && t.secrets[use]
 // String hides the secrets.
 func (t *AgentTokens) String() string { return "<hidden>" }
 
+// Format implements fmt.Formatter. It hides the secrets with every verb, also in a copy of the struct.
+func (AgentTokens) Format(f fmt.State, _ rune) { _, _ = fmt.Fprint(f, "<hidden>") }
+
 // SetAgentToken replaces one of the agent's own tokens. The empty secret removes it.
 //
 // From:  http
@@ -87,5 +96,5 @@ func (t *AgentTokens) String() string { return "<hidden>" }
 type SetAgentToken struct {
 	Asked[Unit]
 	Use    TokenUse
-	Secret string // must not be logged
+	Secret secret.Text
 }

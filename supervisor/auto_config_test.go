@@ -24,6 +24,7 @@ import (
 	"github.com/actor-consul/consul/actors/certs/agentca/catest"
 	"github.com/actor-consul/consul/actors/logs"
 	"github.com/actor-consul/consul/messages"
+	credential "github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -106,7 +107,7 @@ func TestAutoConfig(t *testing.T) {
 	}
 
 	given := &Given{
-		Certificate: &wire.SignedResponse{IssuedCert: wire.IssuedCert{CertPEM: answer.Certificate.CertPEM, PrivateKeyPEM: answer.Certificate.PrivateKeyPEM}},
+		Certificate: &wire.SignedResponse{IssuedCert: wire.IssuedCert{CertPEM: answer.Certificate.CertPEM, PrivateKeyPEM: credential.Text(answer.Certificate.PrivateKeyPEM)}},
 		Introduce:   func(context.Context) (*wire.SignedResponse, error) { return nil, errors.New("introduced again") },
 		Keep:        func(*wire.SignedResponse, []string) {},
 	}

@@ -19,7 +19,7 @@ func (b *builder) certs() actor.Producer {
 	cfg := certs.Config{
 		Logger: b.cfg.Logger, TLS: b.cfg.Settings.TLS, Keychain: b.keychain, Server: b.cfg.Server,
 		IssueLeaf: func(ctx context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
-			return certs.IssueLeaf(ctx, b.invoker.As(acl.Token(r.Token)), r)
+			return certs.IssueLeaf(ctx, b.invoker.As(acl.Token(r.Token.Reveal())), r)
 		},
 		FollowRoots: func(ctx context.Context, datacenter string, deliver func(string, uint64, error)) {
 			certs.FollowRoots(ctx, b.follower, datacenter, deliver)

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // throttle is how long the framework's dead-letter log keeps a goroutine after the first
@@ -148,9 +150,22 @@ func texts(msgs []any) []string {
 	var all []string
 	for _, m := range msgs {
 		v := reflect.Indirect(reflect.ValueOf(m))
-		all = append(all, fmt.Sprintf("%s%+v", v.Type().Name(), v))
+		all = append(all, revealed(fmt.Sprintf("%s%+v", v.Type().Name(), v), v))
 	}
 	return all
+}
+
+// revealed puts the secret fields of a message into its text, so that tests can compare them.
+func revealed(text string, message reflect.Value) string {
+	if message.Kind() != reflect.Struct {
+		return text
+	}
+	for f, value := range message.Fields() {
+		if f.Type == reflect.TypeFor[secret.Text]() {
+			text = strings.Replace(text, f.Name+":"+secret.Hidden, f.Name+":"+value.String(), 1)
+		}
+	}
+	return text
 }
 
 // Next waits for the next message of type M and drops those before it. It is for tests

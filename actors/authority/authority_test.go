@@ -46,7 +46,7 @@ func TestSecondaryComesFirst(t *testing.T) {
 		dc2.noToken.Store(false)
 		w.connected(1, lastRetry, nil, dc1, dc2)
 		dc2.logged(1, "is current again")
-		if dc2.ca().Secret.PrivateKey == dc1.ca().Secret.PrivateKey || dc2.published.Load().Failing {
+		if dc2.ca().Secret.PrivateKey.Reveal() == dc1.ca().Secret.PrivateKey.Reveal() || dc2.published.Load().Failing {
 			t.Error("dc2 has the key of the root, or still reports a failure")
 		}
 	})
@@ -206,9 +206,9 @@ func TestConfigureSecondary(t *testing.T) {
 		w.sidecars(nil, dc1, dc2)
 		dc1.stop()
 		for settings, want := range map[[2]string]string{
-			{"LeafCertTTL", "2h"}:                      "",
-			{"PrivateKeyBits", "256"}:                  "the primary datacenter dc1",
-			{"PrivateKey", dc1.ca().Secret.PrivateKey}: "-datacenter=dc1",
+			{"LeafCertTTL", "2h"}:                               "",
+			{"PrivateKeyBits", "256"}:                           "the primary datacenter dc1",
+			{"PrivateKey", dc1.ca().Secret.PrivateKey.Reveal()}: "-datacenter=dc1",
 		} {
 			err := dc2.configure(&wire.CAConfiguration{Config: map[string]any{settings[0]: settings[1]}})
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

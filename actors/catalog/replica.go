@@ -24,6 +24,9 @@ func (e *entry) recordChange(result any) {
 		if req.Token = ""; len(e.addressed) > 0 {
 			req.Service = e.addressed[0].Service
 		}
+		if req.Service != nil && req.Service.Connect.HasToken() {
+			req.Service.Connect = req.Service.Connect.WithoutTokens()
+		}
 		e.addChange(wire.RegisterRequestType, req)
 	case *wire.DeregisterRequest:
 		req.Token = ""
@@ -65,6 +68,7 @@ func (e *entry) recordTxn(req *wire.TxnRequest) {
 			continue
 		}
 		if op.Service != nil {
+			op.Service.Service.Connect = op.Service.Service.Connect.WithoutTokens()
 			for _, s := range e.addressed {
 				if s.Node == op.Service.Node && s.Service.ID == op.Service.Service.ID {
 					op.Service.Service.TaggedAddresses = s.Service.TaggedAddresses

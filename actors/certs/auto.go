@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -60,7 +61,7 @@ func fetchAuto(ctx context.Context, cfg Config, settings messages.AutoEncrypt) (
 		return nil, err
 	}
 	if signed.IssuedCert.PrivateKeyPEM == "" { // otherwise Sign has made another key
-		signed.IssuedCert.PrivateKeyPEM = key
+		signed.IssuedCert.PrivateKeyPEM = secret.Text(key)
 	}
 	cert, err := newAutoCert(signed, rand.Float64())
 	if err == nil && cfg.Keep != nil {

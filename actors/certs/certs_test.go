@@ -23,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/certs/agentca/catest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -265,7 +266,7 @@ func TestFirstCertificate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &wire.SignedResponse{IssuedCert: wire.IssuedCert{CertPEM: string(cert), PrivateKeyPEM: string(key)}}
+		return &wire.SignedResponse{IssuedCert: wire.IssuedCert{CertPEM: string(cert), PrivateKeyPEM: secret.Text(key)}}
 	}
 	next, later := issue(0, time.Hour), issue(0, 48*time.Hour)
 	for _, c := range []struct {

@@ -97,7 +97,7 @@ func (c *MeshCert) get(ctx context.Context) (*tls.Certificate, error) {
 	signed, err := c.issue(ctx)
 	if err == nil {
 		var pair tls.Certificate
-		if pair, err = tls.X509KeyPair([]byte(signed.CertPEM), []byte(signed.PrivateKeyPEM)); err == nil {
+		if pair, err = tls.X509KeyPair([]byte(signed.CertPEM), []byte(signed.PrivateKeyPEM.Reveal())); err == nil {
 			next.cert, next.roots = &pair, index
 		}
 	}

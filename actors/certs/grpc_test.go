@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/actors/certs/agentca/catest"
 	"github.com/actor-consul/consul/messages"
+	secrets "github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -65,7 +66,7 @@ func TestGRPC(t *testing.T) {
 			}
 			cert, err := connectca.Sign(csr, secret, domain, "dc1", time.Now(), 72*time.Hour)
 			if err == nil {
-				cert.PrivateKeyPEM = key
+				cert.PrivateKeyPEM = secrets.Text(key)
 			}
 			return cert, err
 		}, func() (uint64, []string) { return roots, nil })

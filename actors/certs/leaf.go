@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/follow"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -291,6 +292,6 @@ func issue(ctx context.Context, a invoke.Access, datacenter string, request func
 	if err := invoke.Do(ctx, a, invoke.ConnectCASign, &wire.CASignRequest{Datacenter: datacenter, CSR: csr}, cert); err != nil {
 		return nil, err
 	}
-	cert.PrivateKeyPEM = key
+	cert.PrivateKeyPEM = secret.Text(key)
 	return cert, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/actors/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -41,7 +42,7 @@ func newMesh(t *testing.T) *mesh {
 		Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."),
 		IssueLeaf: func(_ context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 			m.mu.Lock()
-			m.tokens = append(m.tokens, r.Token)
+			m.tokens = append(m.tokens, r.Token.Reveal())
 			n := len(m.tokens)
 			m.mu.Unlock()
 			if m.broken.Load() {
@@ -74,7 +75,7 @@ func (m *mesh) get(service, token string, seen uint64, wait time.Duration) <-cha
 	go func() {
 		ctx, cancel := context.WithTimeout(m.t.Context(), wait)
 		defer cancel()
-		leaf, err := ask.Do(m.t.Context(), m.actor, &messages.GetLeaf{Service: service, Datacenter: "dc1", Token: token, RootID: "a", RootIndex: 1, Seen: seen, Wait: ctx})
+		leaf, err := ask.Do(m.t.Context(), m.actor, &messages.GetLeaf{Service: service, Datacenter: "dc1", Token: secret.Text(token), RootID: "a", RootIndex: 1, Seen: seen, Wait: ctx})
 		if err != nil {
 			m.t.Error(err)
 		}
@@ -197,7 +198,7 @@ func TestPrepareLeaf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		prepare := func(service string) []string {
-			m.actor.Tell(&messages.PrepareLeaf{Service: service, Datacenter: "dc1", Token: "of " + service})
+			m.actor.Tell(&messages.PrepareLeaf{Service: service, Datacenter: "dc1", Token: secret.Text("of " + service)})
 			return m.requests()
 		}
 		m.broken.Store(true)

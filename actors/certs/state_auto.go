@@ -21,7 +21,7 @@ type autoCert struct {
 // newAutoCert reads the answer of a server, to which the key was added. chance is in [0, 1), and makes agents that started
 // together renew their certificates at different times.
 func newAutoCert(signed *wire.SignedResponse, chance float64) (*autoCert, error) {
-	pair, err := tls.X509KeyPair([]byte(signed.IssuedCert.CertPEM), []byte(signed.IssuedCert.PrivateKeyPEM))
+	pair, err := tls.X509KeyPair([]byte(signed.IssuedCert.CertPEM), []byte(signed.IssuedCert.PrivateKeyPEM.Reveal()))
 	if err != nil {
 		return nil, fmt.Errorf("the certificate from the servers cannot be used: %w", err)
 	}

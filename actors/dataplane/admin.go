@@ -11,8 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/wire"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // admin shows to the people on the machine what the proxies work with.
@@ -24,7 +23,7 @@ type admin struct {
 // serve shows the proxies until the listener is closed:
 //
 //	/             their names
-//	/NAME         the description in force, without the private key
+//	/NAME         the description in force, without secrets
 //	/NAME/metrics
 //	/NAME/report  a proxy.Report; with ?try=UPSTREAM, the proxy connects to that upstream
 func (a *admin) serve(ln net.Listener) {
@@ -38,7 +37,7 @@ func (a *admin) serve(ln net.Listener) {
 		writeJSON(w, slices.Sorted(maps.Keys(names)))
 	})
 	mux.HandleFunc("GET /{name}", a.of(func(w http.ResponseWriter, _ *http.Request, p *sidecar) {
-		writeJSON(w, withoutKeys(p.active.Load().Description))
+		writeJSON(w, p.active.Load().Description)
 	}))
 	mux.HandleFunc("GET /{name}/metrics", a.of(func(w http.ResponseWriter, r *http.Request, p *sidecar) { p.stats.ServeHTTP(w, r) }))
 	mux.HandleFunc("GET /{name}/report", a.of(func(w http.ResponseWriter, r *http.Request, p *sidecar) {
@@ -80,50 +79,10 @@ func local(next http.Handler) http.Handler {
 	})
 }
 
-func writeJSON(w http.ResponseWriter, value any) {
+// writeJSON sends a value without its secrets: the admin port does not require a token.
+func writeJSON[T any](w http.ResponseWriter, value T) {
 	w.Header().Set("Content-Type", "application/json")
 	out := json.NewEncoder(w)
 	out.SetIndent("", "  ")
-	_ = out.Encode(value)
-}
-
-// withoutKeys returns a description without the private keys in it.
-func withoutKeys(d *proxy.Description) *proxy.Description {
-	public := *d
-	public.Inbound = slices.Clone(d.Inbound)
-	for i, in := range public.Inbound {
-		service := *in
-		service.Leaf = withoutKey(in.Leaf)
-		public.Inbound[i] = &service
-	}
-	if d.Ingress != nil {
-		gateway := *d.Ingress
-		gateway.Leaf = withoutKey(gateway.Leaf)
-		public.Ingress = &gateway
-	}
-	if d.API != nil {
-		gateway := *d.API
-		gateway.Leaf, gateway.Listeners = withoutKey(gateway.Leaf), slices.Clone(gateway.Listeners)
-		for i, l := range gateway.Listeners {
-			listener := *l
-			listener.Certificates = slices.Clone(l.Certificates)
-			for j, c := range l.Certificates {
-				certificate := *c
-				certificate.PrivateKey = ""
-				listener.Certificates[j] = &certificate
-			}
-			gateway.Listeners[i] = &listener
-		}
-		public.API = &gateway
-	}
-	return &public
-}
-
-func withoutKey(cert *wire.IssuedCert) *wire.IssuedCert {
-	if cert == nil {
-		return nil
-	}
-	public := *cert
-	public.PrivateKeyPEM = ""
-	return &public
+	_ = out.Encode(secret.Hide(value))
 }

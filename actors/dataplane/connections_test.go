@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -179,7 +180,7 @@ func TestCertificates(t *testing.T) {
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		leaf.PrivateKeyPEM = key
+		leaf.PrivateKeyPEM = secret.Text(key)
 		if got := say(m.dialWith(leaf, free[0])); got != tt.want {
 			t.Errorf("a certificate %s: %s, want %s", name, got, tt.want)
 		}

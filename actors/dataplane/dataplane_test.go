@@ -24,6 +24,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/connectca"
 	"github.com/actor-consul/consul/actors/dataplane"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -70,7 +71,7 @@ func (m *meshKit) add(name, protocol string, port, localPort int, upstreams ...*
 	if err != nil {
 		m.Fatal(err)
 	}
-	leaf.PrivateKeyPEM = key
+	leaf.PrivateKeyPEM = secret.Text(key)
 	m.proxies[name] = &proxy.Description{
 		Node: &wire.Node{Node: "n", Datacenter: "dc1"}, Datacenter: "dc1", Roots: &wire.IndexedCARoots{TrustDomain: m.domain, Roots: []*wire.CARoot{m.root}},
 		Service: &wire.NodeService{Kind: wire.ServiceKindConnectProxy, Service: service + "-proxy", Address: "127.0.0.1", Port: port, Proxy: wire.ConnectProxyConfig{

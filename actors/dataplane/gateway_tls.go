@@ -63,7 +63,7 @@ func (a *active) serverTLS(t *traffic.ServerTLS, directory string) (*tls.Config,
 	case t.Leaf == nil:
 		return nil, errNoCertificate
 	default:
-		cert, err := tls.X509KeyPair([]byte(t.Leaf.CertPEM), []byte(t.Leaf.PrivateKeyPEM))
+		cert, err := tls.X509KeyPair([]byte(t.Leaf.CertPEM), []byte(t.Leaf.PrivateKeyPEM.Reveal()))
 		if err != nil {
 			return nil, err
 		}

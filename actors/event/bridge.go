@@ -33,7 +33,7 @@ func (b *bridge) fire(msg *messages.FireEvent, e messages.UserEvent, payload []b
 			_, err = ask.Do(b.ctx, b.cfg.LAN, &messages.FireUserEvent{Name: messages.EventPrefix + e.Name, Payload: payload})
 		} else {
 			args := &wire.EventFireRequest{Datacenter: dc, Name: e.Name, Payload: payload}
-			args.SetTokenSecret(msg.Token)
+			args.SetTokenSecret(msg.Token.Reveal())
 			err = b.fireRemote(args)
 		}
 		msg.Settle(e, err)

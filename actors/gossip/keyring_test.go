@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 func TestKeyRotation(t *testing.T) {
@@ -28,7 +29,7 @@ func TestKeyRotation(t *testing.T) {
 	}
 	change := func(verb messages.KeyringVerb, key string) messages.KeyringChanged {
 		t.Helper()
-		got, err := do(t, a, &messages.ChangeKeyring{Verb: verb, Key: key})
+		got, err := do(t, a, &messages.ChangeKeyring{Verb: verb, Key: secret.Text(key)})
 		if err != nil || got.NumNodes != 2 || got.NumResp != 2 {
 			t.Fatalf("%s: %+v, %v; want both members to answer", verb, got, err)
 		}
@@ -51,14 +52,14 @@ func TestKeyRotation(t *testing.T) {
 		t.Errorf("primary keys after the restart of b: %v", got.PrimaryKeys)
 	}
 
-	resp, err := do(t, a, &messages.ChangeKeyring{Verb: messages.RemoveKey, Key: second})
+	resp, err := do(t, a, &messages.ChangeKeyring{Verb: messages.RemoveKey, Key: secret.Text(second)})
 	if err == nil || resp.NumErr != 2 || !strings.Contains(resp.Messages["b"], "primary key") {
 		t.Errorf("removing the primary key: %+v, %v; want the reason of both members", resp, err)
 	}
 	if _, err := do(t, a, &messages.ChangeKeyring{Verb: messages.InstallKey, Key: "x"}); err == nil {
 		t.Error("a bad key was accepted")
 	}
-	if _, err := do(t, a, &messages.ChangeKeyring{Verb: "burn", Key: first}); err == nil {
+	if _, err := do(t, a, &messages.ChangeKeyring{Verb: "burn", Key: secret.Text(first)}); err == nil {
 		t.Error("an unknown verb was accepted")
 	}
 	c := start(t, config("c")) // without a key
@@ -81,7 +82,7 @@ func TestKeyringOnFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := do(t, a, &messages.ChangeKeyring{Verb: messages.InstallKey, Key: keyElsewhere}); err == nil || !strings.Contains(got.Messages["a"], "keyring file") {
+	if got, err := do(t, a, &messages.ChangeKeyring{Verb: messages.InstallKey, Key: secret.Text(keyElsewhere)}); err == nil || !strings.Contains(got.Messages["a"], "keyring file") {
 		t.Errorf("a key that cannot be stored was installed: %+v, %v", got, err)
 	}
 	if got := read(t, file); got != before {
@@ -92,7 +93,7 @@ func TestKeyringOnFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := do(t, a, &messages.ChangeKeyring{Verb: messages.UseKey, Key: keyElsewhere}); err != nil {
+	if _, err := do(t, a, &messages.ChangeKeyring{Verb: messages.UseKey, Key: secret.Text(keyElsewhere)}); err != nil {
 		t.Fatal(err)
 	}
 	if got := read(t, file); !strings.Contains(got, keyElsewhere) || !strings.Contains(got, keyHere) {

@@ -32,7 +32,7 @@ func (a *gossipActor) changeKeyring(msg *messages.ChangeKeyring) {
 		return
 	}
 	if msg.Verb != messages.ListKeys {
-		if _, err := decodeKey(msg.Key); err != nil {
+		if _, err := decodeKey(msg.Key.Reveal()); err != nil {
 			msg.Refuse(err)
 			return
 		}
@@ -53,11 +53,11 @@ func changeKeys(pool messages.Pool, keys *serf.KeyManager, msg *messages.ChangeK
 	case messages.ListKeys:
 		resp, err = keys.ListKeysWithOptions(options)
 	case messages.InstallKey:
-		resp, err = keys.InstallKeyWithOptions(msg.Key, options)
+		resp, err = keys.InstallKeyWithOptions(msg.Key.Reveal(), options)
 	case messages.UseKey:
-		resp, err = keys.UseKeyWithOptions(msg.Key, options)
+		resp, err = keys.UseKeyWithOptions(msg.Key.Reveal(), options)
 	case messages.RemoveKey:
-		resp, err = keys.RemoveKeyWithOptions(msg.Key, options)
+		resp, err = keys.RemoveKeyWithOptions(msg.Key.Reveal(), options)
 	default:
 		err = fmt.Errorf("keyring has no operation %q; the operations are list, install, use and remove", msg.Verb)
 	}

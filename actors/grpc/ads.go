@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/metric"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -191,7 +192,7 @@ func (p *envoyStream) follow() {
 	until, p.unfollow = context.WithCancel(p.stream.Context())
 	p.updates, p.retry = make(follow.Newest[messages.ProxyUpdate], 1), nil
 	p.cfg.Mesh.Tell(&messages.FollowProxy{
-		Until: until, ID: p.id, Node: p.node, Token: secretOf(p.stream.Context()), Stream: p.shown, Deliver: p.updates.Put,
+		Until: until, ID: p.id, Node: p.node, Token: secret.Text(secretOf(p.stream.Context())), Stream: p.shown, Deliver: p.updates.Put,
 		Provisional: p.needsPlace(),
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/follow"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,7 +34,7 @@ func (s *services) follow(stream grpc.ServerStream) error {
 	}
 	updates := make(follow.Newest[messages.ProxyUpdate], 1)
 	s.cfg.Mesh.Tell(&messages.FollowProxy{
-		Until: stream.Context(), ID: wanted.ID, Node: wanted.Node, Service: wanted.Service, Token: secretOf(stream.Context()), Deliver: updates.Put,
+		Until: stream.Context(), ID: wanted.ID, Node: wanted.Node, Service: wanted.Service, Token: secret.Text(secretOf(stream.Context())), Deliver: updates.Put,
 	})
 	for {
 		select {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/platform"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -91,7 +92,7 @@ func send(r *messages.WatchRequest, index uint64, body io.Reader, output io.Writ
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, body)
 	if err != nil {
-		return err
+		return secret.URLError(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("X-Consul-Index", strconv.FormatUint(index, 10))
@@ -106,14 +107,14 @@ func send(r *messages.WatchRequest, index uint64, body io.Reader, output io.Writ
 	}}
 	resp, err := client.Do(req)
 	if err != nil {
-		return err
+		return secret.URLError(err)
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(output, io.LimitReader(resp.Body, maxOutput)); err != nil {
-		return fmt.Errorf("read the answer of %s: %w", r.URL, err)
+		return fmt.Errorf("read the answer of %s: %w", secret.URL(r.URL), err)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return fmt.Errorf("%s %s: %s", r.Method, r.URL, resp.Status)
+		return fmt.Errorf("%s %s: %s", r.Method, secret.URL(r.URL), resp.Status)
 	}
 	return nil
 }

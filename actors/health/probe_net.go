@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -21,7 +22,7 @@ const userAgent = "Consul Health Check"
 // httpRequest returns the probe that sends an HTTP request. The check passes with a
 // status of 2xx, warns with 429, and is critical with any other.
 func httpRequest(cfg *Config, run *wire.CheckType) probe {
-	method, target := cmp.Or(run.Method, http.MethodGet), cmp.Or(run.ProxyHTTP, run.HTTP)
+	method, target := cmp.Or(run.Method, http.MethodGet), secret.URL(cmp.Or(run.ProxyHTTP, run.HTTP))
 	return func(ctx context.Context) result {
 		transport := &http.Transport{
 			Proxy:             proxyFor(http.ProxyFromEnvironment),
@@ -34,9 +35,9 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 		if run.DisableRedirects {
 			client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 		}
-		req, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(run.Body))
+		req, err := http.NewRequestWithContext(ctx, method, target.Reveal(), strings.NewReader(run.Body))
 		if err != nil {
-			return failing("%s", err)
+			return failing("%s", secret.URLError(err))
 		}
 		for name, values := range run.Header {
 			for _, v := range values {
@@ -51,11 +52,11 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 		}
 		resp, err := client.Do(req)
 		if err != nil {
-			return failing("%s", err)
+			return failing("%s", secret.URLError(err))
 		}
 		defer resp.Body.Close()
 		out, _ := io.ReadAll(io.LimitReader(resp.Body, int64(outputLimit(cfg, run)))) // the part before an error is enough
-		text := "HTTP " + method + " " + target + ": " + resp.Status + " Output: " + string(out)
+		text := "HTTP " + method + " " + target.String() + ": " + resp.Status + " Output: " + string(out)
 		return result{httpStatus(resp.StatusCode), text}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // tokenNames has the names of the agent's own tokens in the path. Some have the name of their
@@ -40,7 +41,7 @@ func setAgentToken(r *request) (*answer, error) {
 	if !ok {
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("Token %q is unknown", r.pathSuffix))
 	}
-	_, err := ask.Do(r.Context(), r.api.cfg.Tokens, &messages.SetAgentToken{Use: use, Secret: body.Token})
+	_, err := ask.Do(r.Context(), r.api.cfg.Tokens, &messages.SetAgentToken{Use: use, Secret: secret.Text(body.Token)})
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -110,7 +111,7 @@ var agentConnectLeaf = requireConnect(func(r *request) (*answer, error) {
 		return nil, err
 	}
 	leaf, err := ask.Do(r.Context(), r.api.cfg.Certs, &messages.GetLeaf{
-		Service: r.pathSuffix, Datacenter: args.Datacenter, Token: r.secret(),
+		Service: r.pathSuffix, Datacenter: args.Datacenter, Token: secret.Text(r.secret()),
 		RootID: roots.Reply.ActiveRootID, RootIndex: roots.Meta.Index, Seen: seen, Wait: wait,
 	})
 	if err == nil && seen > 0 { // the client may have lost the right meanwhile
@@ -123,7 +124,7 @@ var agentConnectLeaf = requireConnect(func(r *request) (*answer, error) {
 })
 
 func leafAnswer(leaf messages.Leaf) *answer {
-	ans := jsonAnswer(leaf.Cert)
+	ans := jsonAnswer(leaf.Cert.RevealKey())
 	ans.header = cacheMissHeaders()
 	if !leaf.New {
 		age := max(0, time.Since(leaf.Cert.ValidAfter))

@@ -92,7 +92,7 @@ func TestLeaf(t *testing.T) {
 	got := call(a, "GET", "/v1/agent/connect/ca/leaf/web", "")
 	var leaf wire.IssuedCert
 	if err := json.Unmarshal(got.Body.Bytes(), &leaf); err != nil || leaf.Service != "web" || leaf.ServiceURI != "spiffe://"+clusterID+".consul/ns/default/dc/dc1/svc/web" ||
-		!strings.Contains(leaf.PrivateKeyPEM, "EC PRIVATE KEY") || got.Header().Get("X-Consul-Index") != "3" || leaf.ModifyIndex != 3 {
+		!strings.Contains(leaf.PrivateKeyPEM.Reveal(), "EC PRIVATE KEY") || got.Header().Get("X-Consul-Index") != "3" || leaf.ModifyIndex != 3 {
 		t.Errorf("leaf %s %s, %v", got.Header(), got.Body, err)
 	}
 	for target, want := range map[string]int{
@@ -146,7 +146,7 @@ func TestWatchLeaf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, err := json.Marshal(wire.CAConfiguration{Provider: "consul", Config: map[string]any{"PrivateKey": secret.PrivateKey, "RootCert": secret.RootCert}})
+	body, err := json.Marshal(wire.CAConfiguration{Provider: "consul", Config: map[string]any{"PrivateKey": secret.PrivateKey.Reveal(), "RootCert": secret.RootCert}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,7 +207,7 @@ func TestRotate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, err := json.Marshal(wire.CAConfiguration{Provider: "consul", Config: map[string]any{"PrivateKey": secret.PrivateKey, "RootCert": secret.RootCert}})
+	body, err := json.Marshal(wire.CAConfiguration{Provider: "consul", Config: map[string]any{"PrivateKey": secret.PrivateKey.Reveal(), "RootCert": secret.RootCert}})
 	if err != nil {
 		t.Fatal(err)
 	}

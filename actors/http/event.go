@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -31,7 +32,7 @@ func eventFire(r *request) (*answer, error) {
 	if len(r.body) > 0 {
 		e.Payload = r.body
 	}
-	fired, err := ask.Do(r.Context(), r.api.cfg.Event, &messages.FireEvent{Event: e, Datacenter: r.datacenter(), Token: r.secret()})
+	fired, err := ask.Do(r.Context(), r.api.cfg.Event, &messages.FireEvent{Event: e, Datacenter: r.datacenter(), Token: secret.Text(r.secret())})
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,14 @@
 package http
 
 import (
+	"io"
 	"net/http"
 	"net/http/pprof"
+	"os"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // index answers a user who opens the address in a browser.
@@ -23,7 +27,7 @@ func pprofRoutes(enabled bool) []route {
 	pprofHandler := func(h http.HandlerFunc) handler { return profile(enabled, h) }
 	all := []route{
 		at("/debug/pprof/", longLived(get(pprofHandler(pprof.Index)))),
-		at("/debug/pprof/cmdline", longLived(get(pprofHandler(pprof.Cmdline)))),
+		at("/debug/pprof/cmdline", longLived(get(pprofHandler(commandLine)))),
 		at("/debug/pprof/profile", longLived(get(pprofHandler(pprof.Profile)))),
 		at("/debug/pprof/symbol", longLived(get(pprofHandler(pprof.Symbol))), longLived(post(pprofHandler(pprof.Symbol)))),
 		at("/debug/pprof/trace", longLived(get(pprofHandler(pprof.Trace)))),
@@ -45,4 +49,11 @@ func profile(enabled bool, h http.HandlerFunc) handler {
 		}
 		return &answer{stream: func(w http.ResponseWriter) { h(w, r.Request) }}, nil
 	}
+}
+
+// commandLine replaces pprof.Cmdline. It hides the arguments: -encrypt, -hcl and -retry-join may contain secrets.
+func commandLine(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = io.WriteString(w, strings.Join(secret.Hide(secret.Args(os.Args)), "\x00"))
 }

@@ -131,7 +131,7 @@ func (s *testAgent) certs(t testing.TB) ask.Address {
 	at, _ := actortest.Parent(t, s.sys, certs.New(certs.Config{
 		Logger: zap.NewNop(), Keychain: certs.NewKeychain("dc1", "consul."),
 		IssueLeaf: func(ctx context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
-			return certs.IssueLeaf(ctx, s.cfg.Invoker.As(acl.Token(r.Token)), r)
+			return certs.IssueLeaf(ctx, s.cfg.Invoker.As(acl.Token(r.Token.Reveal())), r)
 		},
 		FollowRoots: func(ctx context.Context, datacenter string, deliver func(string, uint64, error)) {
 			certs.FollowRoots(ctx, follow.New(s.cfg.Invoker), datacenter, deliver)

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // The metrics proxy passes reads on to a server for metrics, such as Prometheus, which web interfaces cannot reach themselves:
@@ -58,7 +59,7 @@ func metricsProxy(r *request) (*answer, error) {
 	}
 	target, err := url.Parse(to.BaseURL)
 	if err != nil {
-		return nil, fmt.Errorf("ui_config.metrics_proxy.base_url: %w", err)
+		return nil, fmt.Errorf("ui_config.metrics_proxy.base_url: %w", secret.URLError(err))
 	}
 	// The path is cleaned before it is joined, so it cannot leave that of the configuration.
 	target.Path, target.RawPath, target.RawQuery = path.Join("/", target.Path, path.Clean("/"+r.pathSuffix)), "", r.URL.RawQuery

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -90,7 +91,7 @@ func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 // prepareLeaf has the certificate for a sidecar proxy issued before the proxy asks for it.
 func (a *localActor) prepareLeaf(r record) {
 	if r.service != nil && r.service.Kind == wire.ServiceKindConnectProxy {
-		a.cfg.Certs.Tell(&messages.PrepareLeaf{Service: r.service.Proxy.DestinationServiceName, Datacenter: a.state.node.Datacenter, Token: r.token})
+		a.cfg.Certs.Tell(&messages.PrepareLeaf{Service: r.service.Proxy.DestinationServiceName, Datacenter: a.state.node.Datacenter, Token: secret.Text(r.token)})
 	}
 }
 

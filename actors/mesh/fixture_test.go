@@ -24,6 +24,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -233,7 +234,7 @@ func (f *fixture) follow(node, token string) *follower {
 	w := &follower{f, make(chan messages.ProxyUpdate, 1000), cancel}
 	stream := &messages.Published[messages.ProxyStream]{}
 	stream.Publish(&messages.ProxyStream{EnvoyVersion: "1.40.0"})
-	f.mesh.Tell(&messages.FollowProxy{Until: ctx, ID: "web-proxy", Node: node, Token: token, Stream: stream, Deliver: func(u messages.ProxyUpdate) { w.updates <- u }})
+	f.mesh.Tell(&messages.FollowProxy{Until: ctx, ID: "web-proxy", Node: node, Token: secret.Text(token), Stream: stream, Deliver: func(u messages.ProxyUpdate) { w.updates <- u }})
 	return w
 }
 

@@ -182,7 +182,7 @@ func (a *meshActor) follow(ctx actor.Context, msg *messages.FollowProxy) {
 		msg.Deliver(messages.ProxyUpdate{Err: messages.ErrUnavailable})
 		return
 	}
-	key := proxyKey{service: msg.ID, node: msg.Node, token: msg.Token, given: msg.Service}
+	key := proxyKey{service: msg.ID, node: msg.Node, token: msg.Token.Reveal(), given: msg.Service}
 	if local := a.cfg.Local.Load(); msg.Service == nil && (msg.Node == "" || msg.Node == a.cfg.Node.Node && local != nil && local.Services[msg.ID] != nil) {
 		key.node, key.token = "", ""
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -269,9 +270,9 @@ func (q leafOf) next(ctx context.Context, s *source, seen uint64) (*wire.IssuedC
 	}
 	wait, cancel := context.WithTimeout(ctx, leafWait)
 	defer cancel()
-	secret, _ := s.caller.Secret()
+	token, _ := s.caller.Secret()
 	leaf, err := ask.Do(ctx, s.Certs, &messages.GetLeaf{
-		Service: q.service, Names: strings.Fields(q.names), Datacenter: s.Datacenter, Token: secret, RootID: roots.ActiveRootID, RootIndex: roots.Index, Seen: seen, Wait: wait,
+		Service: q.service, Names: strings.Fields(q.names), Datacenter: s.Datacenter, Token: secret.Text(token), RootID: roots.ActiveRootID, RootIndex: roots.Index, Seen: seen, Wait: wait,
 		MeshGateway: q.meshGateway,
 	})
 	return leaf.Cert, err

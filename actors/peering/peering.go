@@ -248,7 +248,7 @@ func (a *peeringActor) establish(msg *messages.EstablishPeering) {
 		return
 	}
 	ctx, w := a.leadership.ctx, a.worker(msg.Peering)
-	go func() { msg.Settle(messages.Unit{}, w.establish(ctx, msg.Secret)) }()
+	go func() { msg.Settle(messages.Unit{}, w.establish(ctx, msg.Secret.Reveal())) }()
 }
 
 // serve makes the stream of a peer the job of its peering. It replaces an older stream, of whose end this server may never learn.

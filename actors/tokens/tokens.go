@@ -131,7 +131,7 @@ func (a *tokensActor) start(ctx actor.Context, msg *loaded) {
 // the client of a successful request finds the same token after a restart.
 func (a *tokensActor) save(ctx actor.Context) {
 	r := a.queue[0]
-	next := a.state.with(r.Use, r.Secret)
+	next := a.state.with(r.Use, r.Secret.Reveal())
 	if a.file == "" {
 		a.saved(ctx, &saved{r, next, nil})
 		return

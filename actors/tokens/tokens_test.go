@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -35,9 +36,9 @@ func start(t *testing.T, dir, configured string) *agent {
 	return a
 }
 
-func (a *agent) set(t *testing.T, secret string) {
+func (a *agent) set(t *testing.T, token secret.Text) {
 	t.Helper()
-	if _, err := ask.Do(t.Context(), a.address, &messages.SetAgentToken{Use: messages.TokenForAgent, Secret: secret}); err != nil {
+	if _, err := ask.Do(t.Context(), a.address, &messages.SetAgentToken{Use: messages.TokenForAgent, Secret: token}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -81,7 +81,7 @@ $ consul snapshot agent -aws-s3-bucket=backups -aws-s3-endpoint=https://s3.examp
 func (c *snapshotAgentCommand) loginFlags() {
 	l := &c.Login
 	c.flags.StringVar(&l.AuthMethod, "login-auth-method", "", "log in with the auth method `NAME`, instead of using a token")
-	c.flags.StringVar(&l.BearerToken, "login-bearer-token", "", "log in with the bearer token `TOKEN`, which other users of this machine can see")
+	c.flags.StringVar((*string)(&l.BearerToken), "login-bearer-token", "", "log in with the bearer token `TOKEN`, which other users of this machine can see")
 	c.flags.StringVar(&l.BearerTokenFile, "login-bearer-token-file", "", "log in with the bearer token in `FILE`")
 	c.flags.Var((*pairs)(&l.Meta), "login-meta", "note `KEY=VALUE` in the description of the login's token; may be given several times")
 }
@@ -99,8 +99,8 @@ func (c *snapshotAgentCommand) storageFlags() {
 	c.flags.BoolVar(&a.EnableKMS, "aws-s3-enable-kms", false, "have the storage encrypt archives with a key of its key management")
 	c.flags.StringVar(&a.KMSKey, "aws-s3-kms-key", "", "encrypt with the key `ID` of the key management")
 	c.flags.StringVar(&a.AccessKeyID, "aws-access-key-id", "", "use the credentials `ID` (default $AWS_ACCESS_KEY_ID, else those in ~/.aws/credentials)")
-	c.flags.StringVar(&a.SecretAccessKey, "aws-secret-access-key", "", "the `SECRET` of the credentials, which other users of this machine can see here (default $AWS_SECRET_ACCESS_KEY)")
-	c.flags.StringVar(&a.SessionToken, "aws-session-token", "", "the session `TOKEN` of temporary credentials (default $AWS_SESSION_TOKEN)")
+	c.flags.StringVar((*string)(&a.SecretAccessKey), "aws-secret-access-key", "", "the `SECRET` of the credentials, which other users of this machine can see here (default $AWS_SECRET_ACCESS_KEY)")
+	c.flags.StringVar((*string)(&a.SessionToken), "aws-session-token", "", "the session `TOKEN` of temporary credentials (default $AWS_SESSION_TOKEN)")
 }
 
 // s3EndpointEnv is the environment variable for the endpoint.
@@ -176,7 +176,7 @@ func (c *snapshotAgentCommand) openStore() (snapshotStore, error) {
 	}
 	bucket, err := s3.Open(s3.Config{
 		Bucket: a.Bucket, Region: a.Region, Endpoint: cmp.Or(a.Endpoint, os.Getenv(s3EndpointEnv)), PathStyle: a.ForcePathStyle,
-		AccessKeyID: a.AccessKeyID, SecretAccessKey: a.SecretAccessKey, SessionToken: a.SessionToken,
+		AccessKeyID: a.AccessKeyID, SecretAccessKey: a.SecretAccessKey.Reveal(), SessionToken: a.SessionToken.Reveal(),
 		Encrypt: a.Encryption, KMS: a.EnableKMS, KMSKey: a.KMSKey,
 	})
 	return &remoteStore{
@@ -261,7 +261,7 @@ func (c *snapshotAgentCommand) load() error {
 	}
 	f := c.http
 	if f.token == "" && f.tokenFile == "" {
-		f.token = loaded.Token
+		f.token = loaded.Token.Reveal()
 	}
 	for flag, value := range map[*string]string{
 		&f.addr: loaded.HTTPAddr, &f.datacenter: loaded.Datacenter, &f.caFile: loaded.CAFile, &f.caPath: loaded.CAPath,

@@ -35,7 +35,7 @@ func newLogin(agent *api.Client, next http.RoundTripper, cfg *config.SnapshotAge
 	return &loginTransport{
 		next: next,
 		login: func(ctx context.Context) (*api.ACLToken, error) {
-			bearer, err := bearerToken(cfg.Login.BearerToken, cfg.Login.BearerTokenFile)
+			bearer, err := bearerToken(cfg.Login.BearerToken.Reveal(), cfg.Login.BearerTokenFile)
 			if err != nil {
 				return nil, err
 			}

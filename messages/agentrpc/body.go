@@ -9,7 +9,7 @@ import (
 type RequestHeader struct {
 	Command Command
 	Seq     uint64 // repeated in the answer; unique on the connection
-	Token   string // the ACL token of a keyring command; since 0.6
+	Token   string `secret:"text"` // the ACL token of a keyring command; since 0.6
 }
 
 // ResponseHeader precedes each answer.

@@ -57,7 +57,7 @@ type ACLTemplatedPolicyVariables struct {
 // ACLToken is a token. Requests carry its SecretID.
 type ACLToken struct {
 	AccessorID  string // a UUID that identifies the token and gives no rights
-	SecretID    string // must not be logged
+	SecretID    string `secret:"text"` // must not be logged
 	Description string
 	Policies    []ACLLink `json:",omitempty"`
 	Roles       []ACLLink `json:",omitempty"`

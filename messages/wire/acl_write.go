@@ -103,7 +103,7 @@ func (r *ACLAuthMethodDeleteRequest) RequestDatacenter() string { return r.Datac
 
 // ACLBootstrapRequest creates the first management token.
 type ACLBootstrapRequest struct {
-	BootstrapSecret string // empty: the leader chooses one
+	BootstrapSecret string `secret:"text"` // empty: the leader chooses one
 	Datacenter      string
 
 	// ResetIndex is the index of the last bootstrap, if an operator has written it into a file on
@@ -137,7 +137,7 @@ func (r *ACLLogoutRequest) RequestDatacenter() string { return r.Datacenter }
 // ACLLoginParams are the credentials of a login.
 type ACLLoginParams struct {
 	AuthMethod  string
-	BearerToken string            // must not be logged
+	BearerToken string            `secret:"text"`     // must not be logged
 	Meta        map[string]string `json:",omitempty"` // goes into the description of the token
 }
 

@@ -16,9 +16,9 @@ type AutoConfigRequest struct {
 	Datacenter string `proto:"1"` // of the client
 	Node       string `proto:"2"`
 	Segment    string `proto:"4"`
-	JWT        string `proto:"5"` // proves who the client is; must not be logged
-	Token      string `proto:"6"` // an ACL token that the client has already
-	CSR        string `proto:"7"` // PEM; empty: the client wants no certificate
+	JWT        string `proto:"5" secret:"text"` // proves who the client is; must not be logged
+	Token      string `proto:"6" secret:"text"` // an ACL token that the client has already
+	CSR        string `proto:"7"`               // PEM; empty: the client wants no certificate
 	Partition  string `proto:"8"`
 }
 
@@ -85,7 +85,7 @@ type AgentACL struct {
 
 // OwnACLToken has the token with which a client agent does its own work.
 type OwnACLToken struct {
-	Agent string `proto:"5" json:",omitempty"`
+	Agent string `proto:"5" json:",omitempty" secret:"text"`
 }
 
 // AgentGossip says how a client agent joins the gossip pool of its datacenter.
@@ -96,7 +96,7 @@ type AgentGossip struct {
 
 // AgentGossipKey is the key of the gossip pool.
 type AgentGossipKey struct {
-	Key            string `proto:"1" json:",omitempty"` // base64
+	Key            string `proto:"1" json:",omitempty" secret:"text"` // base64
 	VerifyIncoming bool   `proto:"2" json:",omitempty"`
 	VerifyOutgoing bool   `proto:"3" json:",omitempty"`
 }
@@ -148,7 +148,7 @@ type ProtoCARoot struct {
 type ProtoIssuedCert struct {
 	SerialNumber  string          `proto:"1" json:",omitempty"`
 	CertPEM       string          `proto:"2" json:",omitempty"`
-	PrivateKeyPEM string          `proto:"3" json:",omitempty"` // only in the file of the client
+	PrivateKeyPEM string          `proto:"3" json:",omitempty" secret:"text"` // only in the file of the client
 	Agent         string          `proto:"6" json:",omitempty"`
 	AgentURI      string          `proto:"7" json:",omitempty"`
 	ValidAfter    *ProtoTime      `proto:"8" json:",omitempty"`
@@ -173,7 +173,7 @@ func NewProtoCARoots(all *IndexedCARoots) *ProtoCARoots {
 // NewProtoIssuedCert converts the certificate of a client agent.
 func NewProtoIssuedCert(c *IssuedCert) *ProtoIssuedCert {
 	return &ProtoIssuedCert{
-		SerialNumber: c.SerialNumber, CertPEM: c.CertPEM, PrivateKeyPEM: c.PrivateKeyPEM, Agent: c.Agent, AgentURI: c.AgentURI,
+		SerialNumber: c.SerialNumber, CertPEM: c.CertPEM, PrivateKeyPEM: c.PrivateKeyPEM.Reveal(), Agent: c.Agent, AgentURI: c.AgentURI,
 		ValidAfter: NewProtoTime(c.ValidAfter), ValidBefore: NewProtoTime(c.ValidBefore),
 		RaftIndex: &ProtoRaftIndex{c.CreateIndex, c.ModifyIndex},
 	}

@@ -21,6 +21,6 @@ type SignedResponse struct {
 	ConnectCARoots IndexedCARoots
 	// ManualCARoots are the authorities of the certificates of the servers, in PEM.
 	ManualCARoots        []string
-	GossipKey            string
+	GossipKey            string `secret:"text"`
 	VerifyServerHostname bool
 }

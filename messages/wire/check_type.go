@@ -16,13 +16,13 @@ type CheckType struct {
 	Status  string `json:",omitempty"` // the state to begin with
 	Notes   string `json:",omitempty"`
 
-	ScriptArgs             []string            `json:",omitempty"`
-	HTTP                   string              `json:",omitempty"`
+	ScriptArgs             []string            `json:",omitempty" secret:"args"`
+	HTTP                   string              `json:",omitempty" secret:"url"`
 	H2PING                 string              `json:",omitempty"`
 	H2PingUseTLS           bool                // without it in JSON, TLS is used
-	Header                 map[string][]string `json:",omitempty"`
+	Header                 map[string][]string `json:",omitempty" secret:"text"`
 	Method                 string              `json:",omitempty"`
-	Body                   string              `json:",omitempty"`
+	Body                   string              `json:",omitempty" secret:"text"`
 	DisableRedirects       bool                `json:",omitempty"`
 	TCP                    string              `json:",omitempty"`
 	TCPUseTLS              bool                `json:",omitempty"`
@@ -43,7 +43,7 @@ type CheckType struct {
 	FailuresBeforeWarning  int                 `json:",omitempty"`
 	FailuresBeforeCritical int                 `json:",omitempty"`
 
-	ProxyHTTP string `json:",omitempty"`
+	ProxyHTTP string `json:",omitempty" secret:"url"`
 	ProxyGRPC string `json:",omitempty"`
 
 	// DeregisterCriticalServiceAfter is how long the check may be critical before

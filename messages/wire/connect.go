@@ -100,3 +100,25 @@ type Upstream struct {
 	IngressHosts         []string          `json:"-" bexpr:"-"`
 	CentrallyConfigured  bool              `json:",omitempty" bexpr:"-"`
 }
+
+// WithoutTokens returns the settings without the ACL token of the sidecar definition. The catalog has no use for that token,
+// and shows these settings to every client that may read the service.
+func (c ServiceConnect) WithoutTokens() ServiceConnect {
+	if !c.HasToken() {
+		return c
+	}
+	side := *c.SidecarService
+	side.Token = ""
+	if side.Connect != nil {
+		nested := side.Connect.WithoutTokens()
+		side.Connect = &nested
+	}
+	c.SidecarService = &side
+	return c
+}
+
+// HasToken reports whether the sidecar definition, or one nested in it, contains an ACL token.
+func (c ServiceConnect) HasToken() bool {
+	side := c.SidecarService
+	return side != nil && (side.Token != "" || side.Connect != nil && side.Connect.HasToken())
+}

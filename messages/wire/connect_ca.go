@@ -1,9 +1,12 @@
 package wire
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // CAOp is an operation on the state of the certificate authority.
@@ -66,7 +69,7 @@ type CARoot struct {
 	RootCert            string // PEM
 	IntermediateCerts   []string
 	SigningCert         string    `json:",omitempty"`
-	SigningKey          string    `json:",omitempty"`
+	SigningKey          string    `json:",omitempty" secret:"text"`
 	Active              bool      // this authority signs new leaf certificates
 	RotatedOutAt        time.Time `json:"-"`
 	PrivateKeyType      string    // ec or rsa
@@ -91,8 +94,8 @@ func (c *CAConfiguration) TrustDomain() string { return c.ClusterID + ".consul" 
 // the servers.
 type CAConsulProviderState struct {
 	ID               string
-	PrivateKey       string // PEM
-	RootCert         string // PEM
+	PrivateKey       secret.Text // PEM
+	RootCert         string      // PEM
 	IntermediateCert string
 	RaftIndex
 }
@@ -148,7 +151,7 @@ func (r *CASignRequest) RequestDatacenter() string { return r.Datacenter }
 type IssuedCert struct {
 	SerialNumber  string      // in hexadecimal with colons
 	CertPEM       string      `json:",omitempty"`
-	PrivateKeyPEM string      `json:",omitempty"`
+	PrivateKeyPEM secret.Text `json:",omitempty"`
 	Service       string      `json:",omitempty"`
 	ServiceURI    string      `json:",omitempty"`
 	Agent         string      `json:",omitempty"`
@@ -159,4 +162,29 @@ type IssuedCert struct {
 	ValidAfter    time.Time
 	ValidBefore   time.Time
 	RaftIndex
+}
+
+// Format implements fmt.Formatter. Without it, fmt would print the key of a nested pointer as part of a "bad verb" error.
+func (c IssuedCert) Format(f fmt.State, verb rune) {
+	type plain IssuedCert
+	secret.Format(f, verb, plain(c))
+}
+
+// Format implements fmt.Formatter, for the same reason as IssuedCert.Format.
+func (s CAConsulProviderState) Format(f fmt.State, verb rune) {
+	type plain CAConsulProviderState
+	secret.Format(f, verb, plain(s))
+}
+
+// IssuedCertWithKey is the JSON form of an IssuedCert for the service that owns it. The JSON of IssuedCert hides the key.
+type IssuedCertWithKey struct {
+	SerialNumber  string
+	CertPEM       string `json:",omitempty"`
+	PrivateKeyPEM string `json:",omitempty" secret:"text"`
+	*IssuedCert
+}
+
+// RevealKey returns the certificate in the form whose JSON contains the private key.
+func (c *IssuedCert) RevealKey() IssuedCertWithKey {
+	return IssuedCertWithKey{SerialNumber: c.SerialNumber, CertPEM: c.CertPEM, PrivateKeyPEM: c.PrivateKeyPEM.Reveal(), IssuedCert: c}
 }

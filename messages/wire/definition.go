@@ -17,7 +17,7 @@ type ServiceDefinition struct {
 	Check             CheckType                 `json:",omitzero"`
 	Checks            []*CheckType              `json:",omitempty"`
 	Weights           *Weights                  `json:",omitempty"`
-	Token             string                    `json:",omitempty"`
+	Token             string                    `json:",omitempty" secret:"text"`
 	EnableTagOverride bool                      `json:",omitempty"`
 	Locality          *Locality                 `json:",omitempty"`
 	Proxy             *ConnectProxyConfig       `json:",omitempty"`
@@ -28,6 +28,6 @@ type ServiceDefinition struct {
 // configuration file, or in the body of /v1/agent/check/register.
 type CheckDefinition struct {
 	ServiceID string // the service that is checked; empty: the node
-	Token     string
-	CheckType // users call its CheckID "ID"
+	Token     string `secret:"text"`
+	CheckType        // users call its CheckID "ID"
 }

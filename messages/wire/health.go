@@ -56,12 +56,12 @@ type HealthChecks []*HealthCheck
 // HealthCheckDefinition says how a check is run. In JSON, all durations but TTL are
 // text.
 type HealthCheckDefinition struct {
-	HTTP                           string              `json:",omitempty"`
+	HTTP                           string              `json:",omitempty" secret:"url"`
 	TLSServerName                  string              `json:",omitempty"`
 	TLSSkipVerify                  bool                `json:",omitempty"`
-	Header                         map[string][]string `json:",omitempty"`
+	Header                         map[string][]string `json:",omitempty" secret:"text"`
 	Method                         string              `json:",omitempty"`
-	Body                           string              `json:",omitempty"`
+	Body                           string              `json:",omitempty" secret:"text"`
 	DisableRedirects               bool                `json:",omitempty"`
 	TCP                            string              `json:",omitempty"`
 	TCPUseTLS                      bool                `json:",omitempty"`
@@ -73,7 +73,7 @@ type HealthCheckDefinition struct {
 	OutputMaxSize                  uint                `json:",omitempty"`
 	Timeout                        time.Duration       `json:",omitempty"`
 	DeregisterCriticalServiceAfter time.Duration       `json:",omitempty"`
-	ScriptArgs                     []string            `json:",omitempty"`
+	ScriptArgs                     []string            `json:",omitempty" secret:"args"`
 	DockerContainerID              string              `json:",omitempty"`
 	Shell                          string              `json:",omitempty"`
 	GRPC                           string              `json:",omitempty"`

@@ -157,9 +157,9 @@ type SecretsWrite struct {
 
 // SecretsStep has the secrets of which a step needs some.
 type SecretsStep struct {
-	EstablishmentSecret string // in a token; it works once
-	PendingStreamSecret string // the dialer has got it for the token, and not used it yet
-	ActiveStreamSecret  string
+	EstablishmentSecret string `secret:"text"` // in a token; it works once
+	PendingStreamSecret string `secret:"text"` // the dialer has got it for the token, and not used it yet
+	ActiveStreamSecret  string `secret:"text"`
 }
 
 // TrustBundle is a TrustBundleMessage: the authorities of the mesh of a peer.
@@ -179,7 +179,7 @@ type PeeringToken struct {
 	ServerAddresses       []string
 	ServerName            string
 	PeerID                string
-	EstablishmentSecret   string
+	EstablishmentSecret   string `secret:"text"`
 	Remote                PeerRemote
 }
 

@@ -13,7 +13,7 @@ type PeeringRequest struct {
 	Meta       map[string]string
 	// ServerExternalAddresses are put into a new token. The peer dials them instead of the addresses of the servers.
 	ServerExternalAddresses []string
-	PeeringToken            string // from the peer
+	PeeringToken            string `secret:"text"` // from the peer
 	WriteRequest
 }
 
@@ -23,7 +23,7 @@ func (r *PeeringRequest) RequestDatacenter() string { return r.Datacenter }
 // PeeringSecretRequest exchanges the secret in a token for the secret with which the dialer opens streams.
 type PeeringSecretRequest struct {
 	PeerID              string
-	EstablishmentSecret string
+	EstablishmentSecret string `secret:"text"`
 	WriteRequest
 }
 

@@ -32,7 +32,7 @@ type PeerMessage struct {
 // PeerOpen is the first message of the dialer.
 type PeerOpen struct {
 	PeerID         string // the ID of the peering at the acceptor
-	StreamSecretID string
+	StreamSecretID string `secret:"text"`
 	Remote         *PeerRemote
 }
 

@@ -18,7 +18,7 @@ type PreparedQuery struct {
 	ID      string // a UUID, chosen by the leader
 	Name    string // unique, ignoring case; empty: no name
 	Session string // the query is deleted with this session; empty: it stays
-	Token   string // used to execute the query, instead of the caller's; must not be logged
+	Token   string `secret:"text"` // used to execute the query, instead of the caller's; must not be logged
 
 	Template QueryTemplateOptions
 	Service  ServiceQuery

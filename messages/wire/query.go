@@ -38,7 +38,7 @@ type Reply interface {
 
 // QueryOptions is embedded by every read.
 type QueryOptions struct {
-	Token string
+	Token string `secret:"text"`
 
 	// MinQueryIndex makes the query blocking: the server answers when the index of
 	// the result is greater, or when MaxQueryTime has passed.
@@ -97,7 +97,7 @@ func (o *QueryOptions) ConsistencyLevel() string {
 
 // WriteRequest is embedded by every write.
 type WriteRequest struct {
-	Token string
+	Token string `secret:"text"`
 }
 
 // IsRead implements Request.

@@ -14,8 +14,8 @@ const (
 // request; to save, the server sends it after the SnapshotResponse.
 type SnapshotRequest struct {
 	Datacenter string
-	Token      string
-	AllowStale bool // with SnapshotSave: any server may answer, from its own state
+	Token      string `secret:"text"`
+	AllowStale bool   // with SnapshotSave: any server may answer, from its own state
 	Op         SnapshotOp
 }
 

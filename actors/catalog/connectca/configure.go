@@ -29,8 +29,8 @@ func New(c *wire.CAConfiguration, now time.Time) (*wire.CARoot, *wire.CAConsulPr
 	if err != nil {
 		return nil, nil, err
 	}
-	secret := new(wire.CAConsulProviderState)
-	if secret.PrivateKey, err = encodeKey(key); err != nil {
+	secret, err := providerState(key)
+	if err != nil {
 		return nil, nil, err
 	}
 	if given := text(c, "RootCert"); given != "" {
@@ -43,7 +43,7 @@ func New(c *wire.CAConfiguration, now time.Time) (*wire.CARoot, *wire.CAConsulPr
 		return nil, nil, err
 	}
 	if isGiven {
-		c.Config["PrivateKey"], c.Config["RootCert"] = secret.PrivateKey, secret.RootCert
+		c.Config["PrivateKey"], c.Config["RootCert"] = secret.PrivateKey.Reveal(), secret.RootCert
 	}
 	secret.ID = stateID(c)
 	root, err := Describe(c, secret.RootCert)
@@ -93,7 +93,7 @@ func keepsRoot(was *State, config *wire.CAConfiguration) bool {
 	if keyPEM == "" && certPEM == "" {
 		return kindIn(config) == kindIn(was.Config)
 	}
-	return (keyPEM == "" || sameKey(keyPEM, was.Secret.PrivateKey)) && (certPEM == "" || sameCertificate(certPEM, was.Secret.RootCert))
+	return (keyPEM == "" || sameKey(keyPEM, was.Secret.PrivateKey.Reveal())) && (certPEM == "" || sameCertificate(certPEM, was.Secret.RootCert))
 }
 
 // keepSecret returns the secret in force under the ID by which servers of Consul find it: they compute it from the
@@ -105,7 +105,7 @@ func keepSecret(was *State, config *wire.CAConfiguration) *wire.CAConsulProvider
 		return was.Secret
 	}
 	if text(was.Config, "PrivateKey") != "" || text(was.Config, "RootCert") != "" {
-		config.Config["PrivateKey"], config.Config["RootCert"] = was.Secret.PrivateKey, was.Secret.RootCert
+		config.Config["PrivateKey"], config.Config["RootCert"] = was.Secret.PrivateKey.Reveal(), was.Secret.RootCert
 	}
 	secret := *was.Secret
 	if secret.ID = stateID(config); secret.ID == was.Secret.ID {

@@ -49,9 +49,9 @@ func TestConfigureRefuses(t *testing.T) {
 		{"an_unknown_type", with(map[string]any{"PrivateKeyType": "dsa"}), "private key type must be either 'ec' or 'rsa'"},
 		{"too_few_bits", with(map[string]any{"PrivateKeyType": "rsa", "PrivateKeyBits": 1024}), "RSA key length must be 2048 or 4096 bits"},
 		{"bits_of_another_type", with(map[string]any{"private_key_type": "rsa"}), "set PrivateKeyBits, too"},
-		{"no_certificate", with(map[string]any{"PrivateKey": other.PrivateKey, "RootCert": "x"}), "RootCert: the certificate of the authority cannot be read"},
-		{"another_key", with(map[string]any{"PrivateKey": was.Secret.PrivateKey, "RootCert": root.RootCert}), "PrivateKey is not the key of RootCert"},
-		{"another_cluster", with(map[string]any{"PrivateKey": other.PrivateKey, "RootCert": root.RootCert}), "RootCert has to be for spiffe://" + domain},
+		{"no_certificate", with(map[string]any{"PrivateKey": other.PrivateKey.Reveal(), "RootCert": "x"}), "RootCert: the certificate of the authority cannot be read"},
+		{"another_key", with(map[string]any{"PrivateKey": was.Secret.PrivateKey.Reveal(), "RootCert": root.RootCert}), "PrivateKey is not the key of RootCert"},
+		{"another_cluster", with(map[string]any{"PrivateKey": other.PrivateKey.Reveal(), "RootCert": root.RootCert}), "RootCert has to be for spiffe://" + domain},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := Configure(was, tt.want, noon); err == nil || !strings.Contains(err.Error(), tt.why) {
@@ -68,7 +68,7 @@ func TestConfigureRefuses(t *testing.T) {
 func TestConfigureKeepsTheRoot(t *testing.T) {
 	was := inForce(t)
 	is, err := Configure(was, with(map[string]any{
-		"PrivateKey": was.Secret.PrivateKey, "IntermediateCertTTL": float64(300 * 24 * time.Hour), "test_state": map[string]any{"foo": "bar"},
+		"PrivateKey": was.Secret.PrivateKey.Reveal(), "IntermediateCertTTL": float64(300 * 24 * time.Hour), "test_state": map[string]any{"foo": "bar"},
 	}), noon)
 	if err != nil || is.Secret != was.Secret || is.Active() != was.Active() {
 		t.Fatalf("%+v, %v", is, err)
@@ -89,8 +89,8 @@ func TestRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, config := range map[string]map[string]any{
-		"key":                 {"PrivateKey": fresh.PrivateKey},
-		"key_and_certificate": {"PrivateKey": fresh.PrivateKey, "RootCert": strings.TrimSpace(fresh.RootCert)},
+		"key":                 {"PrivateKey": fresh.PrivateKey.Reveal()},
+		"key_and_certificate": {"PrivateKey": fresh.PrivateKey.Reveal(), "RootCert": strings.TrimSpace(fresh.RootCert)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			is, err := Configure(was, with(config), noon)
@@ -119,7 +119,7 @@ func TestRotation(t *testing.T) {
 			if err != nil || again.Secret != is.Secret || len(again.Roots) != 2 {
 				t.Errorf("the same root again: %+v, %v", again, err)
 			}
-			back, err := Configure(is, with(map[string]any{"PrivateKey": was.Secret.PrivateKey, "RootCert": was.Secret.RootCert}), noon.Add(2*LeafTTL))
+			back, err := Configure(is, with(map[string]any{"PrivateKey": was.Secret.PrivateKey.Reveal(), "RootCert": was.Secret.RootCert}), noon.Add(2*LeafTTL))
 			if err != nil || len(back.Roots) != 2 || back.Active().ID != old.ID {
 				t.Errorf("back to the old one: %+v, %v", back, err)
 			}

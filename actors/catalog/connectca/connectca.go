@@ -276,7 +276,7 @@ func readCA(ca *wire.CAConsulProviderState) (*x509.Certificate, crypto.Signer, e
 	if err != nil {
 		return nil, nil, fmt.Errorf("the certificate of the authority cannot be read: %w", err)
 	}
-	key, err := readKey(ca.PrivateKey)
+	key, err := readKey(ca.PrivateKey.Reveal())
 	switch {
 	case err != nil:
 		return nil, nil, fmt.Errorf("the key of the authority cannot be used: %w", err)

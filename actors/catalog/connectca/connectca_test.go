@@ -82,7 +82,7 @@ func TestRoot(t *testing.T) {
 		root.SigningKey != "" || root.NotAfter.Sub(root.NotBefore) != RootTTL {
 		t.Errorf("root %+v", root)
 	}
-	if root.RootCert != secret.RootCert || strings.Contains(root.RootCert, "PRIVATE KEY") || !strings.Contains(secret.PrivateKey, "EC PRIVATE KEY") {
+	if root.RootCert != secret.RootCert || strings.Contains(root.RootCert, "PRIVATE KEY") || !strings.Contains(secret.PrivateKey.Reveal(), "EC PRIVATE KEY") {
 		t.Error("the root contains its private key, or the secret does not belong to the root")
 	}
 	block, _ := pem.Decode([]byte(root.RootCert))
@@ -129,7 +129,7 @@ func TestSignRefuses(t *testing.T) {
 		"not_ready":       {good, "dc1", nil, ErrNotReady.Error()},
 		"broken_secret":   {good, "dc1", &wire.CAConsulProviderState{}, "the certificate of the authority cannot be read: there is no certificate in PEM"},
 		"broken_root":     {good, "dc1", &wire.CAConsulProviderState{RootCert: encode("CERTIFICATE", []byte("x")), PrivateKey: secret.PrivateKey}, "the certificate of the authority cannot be read"},
-		"another_kind":    {good, "dc1", &wire.CAConsulProviderState{RootCert: secret.RootCert, PrivateKey: encode("RSA PRIVATE KEY", []byte("x"))}, "the key of the authority cannot be used"},
+		"another_kind":    {good, "dc1", &wire.CAConsulProviderState{RootCert: secret.RootCert, PrivateKey: notRSA}, "the key of the authority cannot be used"},
 		"without_request": {"", "dc1", secret, "first PEM-block"},
 	} {
 		t.Run(name, func(t *testing.T) {

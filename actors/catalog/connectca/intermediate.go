@@ -1,6 +1,7 @@
 package connectca
 
 import (
+	"crypto"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -124,7 +126,7 @@ func Below(root *wire.CARoot, csrPEM, certPEM string, now time.Time) (*wire.CARo
 // SecretBelow returns the secret of the built-in provider for a root from Below.
 func SecretBelow(c *wire.CAConfiguration, root *wire.CARoot, keyPEM string) *wire.CAConsulProviderState {
 	return &wire.CAConsulProviderState{
-		ID: secretID(c, false), PrivateKey: keyPEM, RootCert: root.RootCert, IntermediateCert: root.IntermediateCerts[len(root.IntermediateCerts)-1],
+		ID: secretID(c, false), PrivateKey: secret.Text(keyPEM), RootCert: root.RootCert, IntermediateCert: root.IntermediateCerts[len(root.IntermediateCerts)-1],
 	}
 }
 
@@ -169,4 +171,10 @@ func (s *State) RenewAt() (_ time.Time, ok bool) {
 func (s *State) SignsWith(certPEM string) bool {
 	cert, err := readCertificate(certPEM)
 	return err == nil && cert.Equal(s.Signer())
+}
+
+// providerState returns a new state of the built-in provider that contains only a key.
+func providerState(key crypto.Signer) (*wire.CAConsulProviderState, error) {
+	keyPEM, err := encodeKey(key)
+	return &wire.CAConsulProviderState{PrivateKey: secret.Text(keyPEM)}, err
 }

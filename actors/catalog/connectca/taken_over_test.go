@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -69,18 +70,18 @@ func TestKeysOfConsul(t *testing.T) {
 	for _, kind := range []keyKind{{"ec", 224}, {"ec", 256}, {"ec", 384}, {"ec", 521}, {"rsa", 2048}, {"rsa", 4096}} {
 		ca := takenOver(t, kind)
 		issues(t, ca)
-		key, err := readKey(ca.Secret.PrivateKey)
+		key, err := readKey(ca.Secret.PrivateKey.Reveal())
 		if err != nil {
 			t.Fatal(err)
 		}
 		other := *ca.Secret
 		for name, text := range map[string]string{
 			"PKCS #8":                pkcs8(t, key),
-			"line ends of Windows":   strings.ReplaceAll(ca.Secret.PrivateKey, "\n", "\r\n"),
-			"with parameters before": encode("EC PARAMETERS", []byte("x")) + ca.Secret.PrivateKey,
-			"without a last line":    strings.TrimSpace(ca.Secret.PrivateKey),
+			"line ends of Windows":   strings.ReplaceAll(ca.Secret.PrivateKey.Reveal(), "\n", "\r\n"),
+			"with parameters before": encode("EC PARAMETERS", []byte("x")) + ca.Secret.PrivateKey.Reveal(),
+			"without a last line":    strings.TrimSpace(ca.Secret.PrivateKey.Reveal()),
 		} {
-			other.PrivateKey = text
+			other.PrivateKey = secret.Text(text)
 			if _, _, err := readCA(&other); err != nil {
 				t.Errorf("%v, %s: %v", kind, name, err)
 			}
@@ -116,7 +117,7 @@ func TestIntermediate(t *testing.T) {
 	root := *primary.Active()
 	root.IntermediateCerts = []string{cert}
 	second := &State{Roots: []*wire.CARoot{&root}, Config: settings(nil), Secret: &wire.CAConsulProviderState{
-		ID: "x", PrivateKey: key, RootCert: root.RootCert, IntermediateCert: cert,
+		ID: "x", PrivateKey: secret.Text(key), RootCert: root.RootCert, IntermediateCert: cert,
 	}}
 	issues(t, second)
 	if is, err := Configure(second, with(map[string]any{"LeafCertTTL": "24h"}), noon); err != nil || is.Secret != second.Secret {
@@ -170,15 +171,15 @@ func TestAnotherProvider(t *testing.T) {
 // must have the key and the certificate, or neither.
 func TestConfiguredRoot(t *testing.T) {
 	_, fresh := made(t)
-	first := settings(map[string]any{"private_key": fresh.PrivateKey, "root_cert": fresh.RootCert})
+	first := settings(map[string]any{"private_key": fresh.PrivateKey.Reveal(), "root_cert": fresh.RootCert})
 	root, secret, err := New(first, noon)
-	if err != nil || root.RootCert != fresh.RootCert || first.Config["PrivateKey"] != fresh.PrivateKey {
+	if err != nil || root.RootCert != fresh.RootCert || first.Config["PrivateKey"] != fresh.PrivateKey.Reveal() {
 		t.Fatalf("the configured root is not in force: %+v, %v", root, err)
 	}
 	was := &State{Roots: []*wire.CARoot{root}, Secret: secret, Config: first}
 	if shown := Shown(first); shown.Config["PrivateKey"] != nil || shown.Config["RootCert"] != fresh.RootCert {
 		t.Errorf("clients are shown %v", shown.Config)
-	} else if is, err := Configure(was, shown, noon); err != nil || is.Secret != secret || is.Config.Config["PrivateKey"] != fresh.PrivateKey {
+	} else if is, err := Configure(was, shown, noon); err != nil || is.Secret != secret || is.Config.Config["PrivateKey"] != fresh.PrivateKey.Reveal() {
 		t.Errorf("what a client has read and written again is %+v, %v", is, err)
 	}
 	earlier := *was
@@ -191,3 +192,6 @@ func TestConfiguredRoot(t *testing.T) {
 		t.Errorf("the configuration of an earlier release becomes %+v, %v", is, err)
 	}
 }
+
+// notRSA is a PEM block that claims to be an RSA key.
+var notRSA = secret.Text(encode("RSA PRIVATE KEY", []byte("x")))

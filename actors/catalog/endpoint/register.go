@@ -121,6 +121,9 @@ func checkNodeID(id string) error {
 
 func prepareService(s *wire.NodeService) error {
 	s.ID = cmp.Or(s.ID, s.Service)
+	if s.Connect.HasToken() { // keep it out of the raft log
+		s.Connect = s.Connect.WithoutTokens()
+	}
 	if err := wire.ValidateInstance(s); !errors.Is(err, wire.ErrServiceMeta) { // the state rejects that, with Consul's text
 		return err
 	}

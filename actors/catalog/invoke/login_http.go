@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/identity"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // maxAnswer limits the size of an answer that a login needs.
@@ -21,10 +22,11 @@ const maxAnswer = 1 << 20
 
 // remoteJSON is a request for JSON to a server that an auth method names.
 type remoteJSON struct {
-	method, url string
-	ca          string // the authority of the server, in PEM; empty: those of the system
-	token       string // sent as a bearer token
-	body        any    // sent as JSON; nil: nothing
+	method string
+	url    secret.URL // errors reach the client that logs in
+	ca     string     // the authority of the server, in PEM; empty: those of the system
+	token  string     // sent as a bearer token
+	body   any        // sent as JSON; nil: nothing
 }
 
 // into sends the request and decodes the answer. Errors have neither the token nor the body.
@@ -37,9 +39,9 @@ func (r *remoteJSON) into(ctx context.Context, reply any) error {
 		}
 		body = bytes.NewReader(text)
 	}
-	req, err := http.NewRequestWithContext(ctx, r.method, r.url, body)
+	req, err := http.NewRequestWithContext(ctx, r.method, r.url.Reveal(), body)
 	if err != nil {
-		return err
+		return secret.URLError(err)
 	}
 	req.Header.Set("Accept", "application/json")
 	if r.body != nil {
@@ -59,7 +61,7 @@ func (r *remoteJSON) into(ctx context.Context, reply any) error {
 		if cause := context.Cause(ctx); cause != nil {
 			return fmt.Errorf("%s: %w", r.url, cause)
 		}
-		return err
+		return secret.URLError(err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
@@ -99,7 +101,7 @@ func reviewToken(ctx context.Context, c *identity.Kubernetes, token string) (*id
 		host = "https://" + host
 	}
 	review := new(identity.TokenReview)
-	ask := remoteJSON{method: http.MethodPost, url: host + "/apis/authentication.k8s.io/v1/tokenreviews", ca: c.CACert, token: c.ServiceAccountJWT, body: map[string]any{
+	ask := remoteJSON{method: http.MethodPost, url: secret.URL(host + "/apis/authentication.k8s.io/v1/tokenreviews"), ca: c.CACert, token: c.ServiceAccountJWT, body: map[string]any{
 		"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": map[string]string{"token": token},
 	}}
 	if err := ask.into(ctx, review); err != nil {
@@ -111,7 +113,7 @@ func reviewToken(ctx context.Context, c *identity.Kubernetes, token string) (*id
 	}
 	account := new(identity.ServiceAccount)
 	ask = remoteJSON{method: http.MethodGet, ca: c.CACert, token: c.ServiceAccountJWT,
-		url: host + "/api/v1/namespaces/" + url.PathEscape(namespace) + "/serviceaccounts/" + url.PathEscape(name)}
+		url: secret.URL(host + "/api/v1/namespaces/" + url.PathEscape(namespace) + "/serviceaccounts/" + url.PathEscape(name))}
 	if err := ask.into(ctx, account); err != nil {
 		return nil, fmt.Errorf("annotation lookup failed: %w", err)
 	}

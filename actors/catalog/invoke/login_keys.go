@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog/identity"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wallclock"
 )
 
@@ -169,7 +170,7 @@ func fetchKeys(ctx context.Context, from issuerURL) (k issuerKeys, err error) {
 			JWKSURI string `json:"jwks_uri"`
 		}
 		base := strings.TrimSuffix(from.discovery, "/")
-		ask := remoteJSON{method: http.MethodGet, url: base + "/.well-known/openid-configuration", ca: from.ca}
+		ask := remoteJSON{method: http.MethodGet, url: secret.URL(base + "/.well-known/openid-configuration"), ca: from.ca}
 		if err := ask.into(ctx, &found); err != nil {
 			return k, err
 		}
@@ -179,7 +180,7 @@ func fetchKeys(ctx context.Context, from issuerURL) (k issuerKeys, err error) {
 		jwks, k.issuer = found.JWKSURI, found.Issuer
 	}
 	var set struct{ Keys []map[string]any }
-	ask := remoteJSON{method: http.MethodGet, url: jwks, ca: from.ca}
+	ask := remoteJSON{method: http.MethodGet, url: secret.URL(jwks), ca: from.ca}
 	if err := ask.into(ctx, &set); err != nil {
 		return k, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,9 +25,9 @@ func establishPeering(ctx context.Context, a Access, args *wire.PeeringRequest, 
 	if s := a.cfg.Status.Load(); !s.Leads() || !s.Ready {
 		return messages.ErrNotLeader
 	}
-	p, secret, err := endpoint.PeeringToEstablish(a.env(ctx), args)
+	p, oneTime, err := endpoint.PeeringToEstablish(a.env(ctx), args)
 	if err == nil {
-		_, err = ask.Do(ctx, a.cfg.Peering, &messages.EstablishPeering{Peering: p, Secret: secret})
+		_, err = ask.Do(ctx, a.cfg.Peering, &messages.EstablishPeering{Peering: p, Secret: secret.Text(oneTime)})
 	}
 	return err
 }

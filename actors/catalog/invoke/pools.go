@@ -8,6 +8,7 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -75,7 +76,7 @@ func keyringOperation(ctx context.Context, a Access, args *wire.KeyringRequest, 
 
 func (inv *Invoker) changeKeyring(ctx context.Context, pool ask.Address, wan bool, args *wire.KeyringRequest) *wire.KeyringResponse {
 	got, err := ask.Do(ctx, pool, &messages.ChangeKeyring{
-		Verb: messages.KeyringVerb(args.Operation), Key: args.Key, RelayFactor: args.RelayFactor,
+		Verb: messages.KeyringVerb(args.Operation), Key: secret.Text(args.Key), RelayFactor: args.RelayFactor,
 	})
 	response := &wire.KeyringResponse{
 		WAN: wan, Datacenter: inv.cfg.Datacenter,

@@ -33,7 +33,7 @@ func (c *scriptedServer) pools(t *testing.T) (asked *[]string) {
 				*asked = append(*asked, string(pool)+" fire "+msg.Name+" "+string(msg.Payload))
 				msg.Answer(messages.Unit{})
 			case *messages.ChangeKeyring:
-				*asked = append(*asked, string(pool)+" "+string(msg.Verb)+" "+msg.Key+strings.Repeat("+", int(msg.RelayFactor)))
+				*asked = append(*asked, string(pool)+" "+string(msg.Verb)+" "+msg.Key.Reveal()+strings.Repeat("+", int(msg.RelayFactor)))
 				var err error
 				if msg.Key == "bad" {
 					err = errors.New("1/1 nodes reported failure")

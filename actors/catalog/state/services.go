@@ -85,6 +85,7 @@ func (tx *Tx) putService(existing, row *nodeService) {
 func storedService(svc *wire.NodeService) *wire.NodeService {
 	stored := *svc
 	stored.LocallyRegisteredAsSidecar = false
+	stored.Connect = stored.Connect.WithoutTokens() // older log entries and snapshots may have one
 	if stored.Weights == nil || wire.ValidateWeights(stored.Weights) != nil {
 		stored.Weights = &wire.Weights{Passing: 1, Warning: 1}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -178,7 +179,7 @@ func (p *Plan) certified(l *proxy.APIListener, leads Entrance) (all []*Entrance)
 		all = append(all, &e)
 	}
 	inline := func(c *api.InlineCertificateConfigEntry) *wire.IssuedCert {
-		return &wire.IssuedCert{CertPEM: c.Certificate, PrivateKeyPEM: c.PrivateKey}
+		return &wire.IssuedCert{CertPEM: c.Certificate, PrivateKeyPEM: secret.Text(c.PrivateKey)}
 	}
 	if len(l.Certificates) == 1 {
 		add(inline(l.Certificates[0]), nil)

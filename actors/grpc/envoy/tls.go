@@ -27,7 +27,7 @@ const (
 func (c *draft) secrets(leaves map[string]*wire.IssuedCert) {
 	c.authorities(rootsSecret, &tlsv3.CertificateValidationContext{TrustedCa: inline(c.ownRoots())})
 	for name, leaf := range leaves {
-		c.keep(Secret, name, leaf, func() proto.Message { return certificate(name, leaf.CertPEM, leaf.PrivateKeyPEM) })
+		c.keep(Secret, name, leaf, func() proto.Message { return certificate(name, leaf.CertPEM, leaf.PrivateKeyPEM.Reveal()) })
 	}
 }
 

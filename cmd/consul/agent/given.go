@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/discover"
 	"github.com/actor-consul/consul/messages/durable"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/textfile"
 	"github.com/actor-consul/consul/messages/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
@@ -168,7 +169,7 @@ func (g *given) introduce(ctx context.Context) (*wire.AutoConfigResponse, error)
 func (g *given) introToken() (string, error) {
 	a := g.rt.AutoConfig
 	if a.IntroToken != "" {
-		return a.IntroToken, nil
+		return a.IntroToken.Reveal(), nil
 	}
 	text, err := textfile.Read(a.IntroTokenFile)
 	if err != nil {
@@ -216,7 +217,7 @@ func (g *given) forSupervisor(log *zap.Logger) *supervisor.Given {
 func signedResponse(answer *wire.AutoConfigResponse) *wire.SignedResponse {
 	c := answer.Certificate
 	return &wire.SignedResponse{
-		IssuedCert:    wire.IssuedCert{SerialNumber: c.SerialNumber, CertPEM: c.CertPEM, PrivateKeyPEM: c.PrivateKeyPEM, Agent: c.Agent, AgentURI: c.AgentURI, ValidAfter: c.ValidAfter.Time(), ValidBefore: c.ValidBefore.Time()},
+		IssuedCert:    wire.IssuedCert{SerialNumber: c.SerialNumber, CertPEM: c.CertPEM, PrivateKeyPEM: secret.Text(c.PrivateKeyPEM), Agent: c.Agent, AgentURI: c.AgentURI, ValidAfter: c.ValidAfter.Time(), ValidBefore: c.ValidBefore.Time()},
 		ManualCARoots: answer.ExtraCACertificates,
 	}
 }

@@ -140,8 +140,9 @@ func CheckIntroductions(rt *config.Runtime) error { return introductions(rt).Che
 func agentTokens(rt *config.Runtime) map[messages.TokenUse]string {
 	a := rt.ACL
 	return map[messages.TokenUse]string{
-		messages.TokenForAgent: a.AgentToken, messages.TokenForRequests: a.DefaultToken, messages.TokenForRecovery: a.RecoveryToken,
-		messages.TokenForReplication: a.ReplicationToken, messages.TokenForDefinitions: a.DefinitionsToken, messages.TokenForDNS: a.DNSToken,
+		messages.TokenForAgent: a.AgentToken.Reveal(), messages.TokenForRequests: a.DefaultToken.Reveal(),
+		messages.TokenForRecovery: a.RecoveryToken.Reveal(), messages.TokenForReplication: a.ReplicationToken.Reveal(),
+		messages.TokenForDefinitions: a.DefinitionsToken.Reveal(), messages.TokenForDNS: a.DNSToken.Reveal(),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/acl"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -20,12 +21,12 @@ type Policy struct {
 
 // Token is a token that the first leader creates (`acl.bootstrap.tokens`).
 type Token struct {
-	SecretID          string   `config:"secret_id,secret"` // a UUID; required
-	AccessorID        string   `config:"accessor_id"`      // a UUID; "": the leader makes one
-	Description       string   `config:"description"`
-	Policies          []string `config:"policies"`           // by name: of the configuration, or built in
-	ServiceIdentities []string `config:"service_identities"` // names of services
-	NodeIdentities    []string `config:"node_identities"`    // names of nodes of this datacenter
+	SecretID          secret.Text `config:"secret_id"`   // a UUID; required
+	AccessorID        string      `config:"accessor_id"` // a UUID; "": the leader makes one
+	Description       string      `config:"description"`
+	Policies          []string    `config:"policies"`           // by name: of the configuration, or built in
+	ServiceIdentities []string    `config:"service_identities"` // names of services
+	NodeIdentities    []string    `config:"node_identities"`    // names of nodes of this datacenter
 }
 
 func (p Policy) mistake() string {
@@ -39,7 +40,7 @@ func (p Policy) mistake() string {
 }
 
 func (t Token) mistake() string {
-	if problem := idMistake("secret_id", t.SecretID); problem != "" {
+	if problem := idMistake("secret_id", t.SecretID.Reveal()); problem != "" {
 		return problem // without the value: it is a secret
 	}
 	if t.AccessorID != "" {
@@ -47,7 +48,7 @@ func (t Token) mistake() string {
 			return problem
 		}
 	}
-	if t.AccessorID != "" && strings.EqualFold(t.AccessorID, t.SecretID) {
+	if t.AccessorID != "" && strings.EqualFold(t.AccessorID, t.SecretID.Reveal()) {
 		return "accessor_id and secret_id are the same: the accessor is no secret, so choose another one"
 	}
 	for _, name := range t.ServiceIdentities {
@@ -98,7 +99,7 @@ func (r *resolver) aclBootstrap() {
 	ids := map[string]bool{}
 	management := a.InitialManagement != ""
 	for i, t := range a.Tokens {
-		for _, id := range []string{t.SecretID, t.AccessorID} {
+		for _, id := range []string{t.SecretID.Reveal(), t.AccessorID} {
 			if id = strings.ToLower(id); id != "" && ids[id] {
 				r.bad("acl.bootstrap.tokens", "[%d]: another token has the same accessor_id or secret_id", i)
 			}
@@ -110,7 +111,7 @@ func (r *resolver) aclBootstrap() {
 			}
 			management = management || name == acl.GlobalManagement.Name
 		}
-		if t.SecretID == a.InitialManagement {
+		if t.SecretID.Reveal() == a.InitialManagement {
 			r.bad("acl.bootstrap.tokens", "[%d]: is also acl.tokens.initial_management; remove one of them", i)
 		}
 	}
@@ -140,7 +141,7 @@ func firstPolicies(policies []Policy) (all []wire.ACLPolicy) {
 // firstTokens converts the tokens that the first leader creates. Their links have the names of policies.
 func firstTokens(tokens []Token, datacenter string) (all []wire.ACLToken) {
 	for _, t := range tokens {
-		token := wire.ACLToken{AccessorID: strings.ToLower(t.AccessorID), SecretID: t.SecretID, Description: t.Description}
+		token := wire.ACLToken{AccessorID: strings.ToLower(t.AccessorID), SecretID: t.SecretID.Reveal(), Description: t.Description}
 		for _, name := range t.Policies {
 			token.Policies = append(token.Policies, wire.ACLLink{Name: name})
 		}

@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // AutoConfig has the settings with which a new client agent gets its configuration from the servers, and those with which a
 // server decides who gets one.
 type AutoConfig struct {
-	Enabled         bool     `config:"enabled"`
-	IntroToken      string   `config:"intro_token"` // also from the environment
-	IntroTokenFile  string   `config:"intro_token_file"`
-	ServerAddresses []string `config:"server_addresses"` // host, host:port, or a query to a cloud provider
+	Enabled         bool        `config:"enabled"`
+	IntroToken      secret.Text `config:"intro_token"` // also from the environment
+	IntroTokenFile  string      `config:"intro_token_file"`
+	ServerAddresses []string    `config:"server_addresses" secret:"text"` // host, host:port, or a query to a cloud provider
 	// What the certificate of this agent is for, besides localhost.
 	Names     []string `config:"dns_sans"`
 	Addresses []string `config:"ip_sans"`
@@ -37,9 +38,9 @@ type AutoConfigStatic struct {
 	BoundAudiences      []string          `config:"bound_audiences"`
 	ClaimMappings       map[string]string `config:"claim_mappings"`
 	ListClaimMappings   map[string]string `config:"list_claim_mappings"`
-	OIDCDiscoveryURL    string            `config:"oidc_discovery_url"`
+	OIDCDiscoveryURL    secret.URL        `config:"oidc_discovery_url"`
 	OIDCDiscoveryCACert string            `config:"oidc_discovery_ca_cert"`
-	JWKSURL             string            `config:"jwks_url"`
+	JWKSURL             secret.URL        `config:"jwks_url"`
 	JWKSCACert          string            `config:"jwks_ca_cert"`
 	PublicKeys          []string          `config:"jwt_validation_pub_keys"`
 	BoundIssuer         string            `config:"bound_issuer"`
@@ -53,8 +54,8 @@ func (s *AutoConfigStatic) Method() *wire.ACLAuthMethod {
 	return &wire.ACLAuthMethod{Name: "auto_config.authorization.static", Type: "jwt", Config: map[string]any{
 		"JWTSupportedAlgs": s.SupportedAlgs, "BoundAudiences": s.BoundAudiences,
 		"ClaimMappings": s.ClaimMappings, "ListClaimMappings": s.ListClaimMappings,
-		"OIDCDiscoveryURL": s.OIDCDiscoveryURL, "OIDCDiscoveryCACert": s.OIDCDiscoveryCACert,
-		"JWKSURL": s.JWKSURL, "JWKSCACert": s.JWKSCACert,
+		"OIDCDiscoveryURL": s.OIDCDiscoveryURL.Reveal(), "OIDCDiscoveryCACert": s.OIDCDiscoveryCACert,
+		"JWKSURL": s.JWKSURL.Reveal(), "JWKSCACert": s.JWKSCACert,
 		"JWTValidationPubKeys": s.PublicKeys, "BoundIssuer": s.BoundIssuer,
 		"ExpirationLeeway": s.ExpirationLeeway, "NotBeforeLeeway": s.NotBeforeLeeway, "ClockSkewLeeway": s.ClockSkewLeeway,
 	}}
@@ -79,7 +80,7 @@ func (r *resolver) autoConfig() {
 	a := &r.AutoConfig
 	r.certificateAddresses("auto_config.ip_sans", a.Addresses)
 	if token := r.host.Getenv(introTokenVariable); token != "" {
-		a.IntroToken = token
+		a.IntroToken = secret.Text(token)
 	}
 	if a.Enabled {
 		for _, c := range []struct {

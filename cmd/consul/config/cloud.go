@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // CloudQuery is an entry of retry_join that asks a provider for the addresses of agents, such as
@@ -88,8 +90,10 @@ func (q *CloudQuery) String() string {
 	words := []string{"provider=" + q.Provider}
 	for _, key := range slices.Sorted(maps.Keys(q.Arguments)) {
 		value := q.Arguments[key]
-		if secret, known := cloudArguments[q.Provider][key]; secret || !known {
-			value = "hidden"
+		if isSecret, known := cloudArguments[q.Provider][key]; isSecret || !known {
+			value = secret.Hidden
+		} else if key == "endpoint" {
+			value = secret.HideURL(value)
 		} else if strings.ContainsAny(value, ` "\`) {
 			value = strconv.Quote(value)
 		}
@@ -133,7 +137,7 @@ func ShownJoins(entries []string) []string {
 	shown := slices.Clone(entries)
 	for i, entry := range entries {
 		if q, err := ParseCloudQuery(entry); err != nil {
-			shown[i] = "hidden"
+			shown[i] = secret.Hidden
 		} else if q != nil {
 			shown[i] = q.String()
 		}

@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // hidden replaces secrets. As in Consul, it does not say whether there is one.
-const hidden = "hidden"
+const hidden = secret.Hidden
 
 // DebugConfig returns the configuration as /v1/agent/self shows it: with Consul's names and forms, and without secrets. It has each key
 // of the table, so a new key needs nothing here. A key without effect has the value that describes what the agent does.
 func (r *Runtime) DebugConfig() map[string]any {
+	r = r.public()
 	all := map[string]any{}
 	for i := range table {
 		k := &table[i]
@@ -104,17 +106,12 @@ func (r *Runtime) derived() map[string]any {
 		"RPCBindAddr":                                 "tcp://" + r.ServerBind,
 		"RaftLogStoreConfig.WAL.SegmentSize":          r.RaftSegmentSizeMB << 20,
 		"RequestLimitsMode":                           slices.Index([]string{"disabled", "permissive", "enforcing"}, r.Limits.Requests.Mode),
-		"PrimaryGateways":                             ShownJoins(r.PrimaryGateways),
-		"RetryJoinLAN":                                ShownJoins(r.RetryJoin),
-		"RetryJoinWAN":                                ShownJoins(r.RetryJoinWAN),
 		"SegmentLimit":                                0,
 		"SegmentNameLimit":                            0,
 		"SerfAdvertiseAddrLAN":                        tcpAddr(r.LAN.Advertise),
 		"SerfAdvertiseAddrWAN":                        tcpAddr(r.WAN.Advertise),
 		"SerfBindAddrLAN":                             tcpAddr(r.LAN.Bind),
 		"SerfBindAddrWAN":                             tcpAddr(r.WAN.Bind),
-		"StartJoinAddrsLAN":                           ShownJoins(r.LAN.Join),
-		"StartJoinAddrsWAN":                           ShownJoins(r.WAN.Join),
 		"TLS.AutoTLS":                                 r.TLSInForce().AutoEncrypt.Request,
 		"TLS.Domain":                                  r.Domain,
 		"TLS.HTTPS.UseAutoCert":                       false,
@@ -176,9 +173,9 @@ func withScheme(scheme string, listeners []messages.Listener) (all []string) {
 	return all
 }
 
-// isSecret reports whether a text with this name may be a secret. Consul goes by the name, too, so that it also hides those in
-// definitions, watches and settings of a certificate authority.
-func isSecret(name string) bool {
+// hiddenByName reports whether Consul hides a string with this name, as it does for the path in KeyFile. This only keeps the
+// output the same as Consul's: secrets have already been removed by their types, in Runtime.public.
+func hiddenByName(name string) bool {
 	name = strings.ToLower(name)
 	return !strings.HasSuffix(name, "tokenfile") && !strings.HasSuffix(name, "tokenlocality") &&
 		slices.ContainsFunc([]string{"key", "token", "secret", "password", "authorization", "credential", "cookie"}, func(word string) bool { return strings.Contains(name, word) })
@@ -191,9 +188,13 @@ func shownForm(name string, value any) any {
 		return nil
 	case time.Duration:
 		return v.String()
+	case secret.Text:
+		return shownForm(name, v.Reveal()) // of the public copy
+	case secret.URL:
+		return v.String()
 	case string:
 		switch last := name[strings.LastIndexByte(name, '.')+1:]; {
-		case isSecret(last):
+		case hiddenByName(last):
 			return hidden
 		case last == "CipherSuites":
 			return shownForm("", strings.FieldsFunc(v, func(c rune) bool { return c == ',' || c == ' ' }))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -27,7 +28,7 @@ type Service struct {
 	Ports             []ServicePort       `config:"ports"`               // instead of port, for several: each with name and port, and default for one
 	SocketPath        string              `config:"socket_path"`         // its unix socket, instead of address and port
 	Checks            []Check             `config:"checks"`              // checks of the service; also written as blocks named check
-	Token             string              `config:"token,secret"`        // ACL token for the registration; needs service:write
+	Token             secret.Text         `config:"token"`               // ACL token for the registration; needs service:write
 	Weights           Weights             `config:"weights"`             // for SRV answers
 	EnableTagOverride bool                `config:"enable_tag_override"` // clients of the catalog may change the tags
 	Proxy             map[string]any      `config:"proxy"`               // service mesh; stored without effect
@@ -63,35 +64,35 @@ type Endpoint struct {
 // Check is a check definition in a file (`check`, `checks`, and within a service). The fields that are set determine its
 // type, by the rules of wire.CheckType. The manual has the comments of the fields.
 type Check struct {
-	ID        string `config:"id"`           // unique on this machine; name unless set
-	Name      string `config:"name"`         // required outside of a service
-	Notes     string `config:"notes"`        // text for operators
-	ServiceID string `config:"service_id"`   // outside of a service: the ID of the one that is checked; the node unless set
-	Token     string `config:"token,secret"` // ACL token for the registration
-	Status    string `config:"status"`       // passing, warning or critical until the first result; critical unless set
+	ID        string      `config:"id"`         // unique on this machine; name unless set
+	Name      string      `config:"name"`       // required outside of a service
+	Notes     string      `config:"notes"`      // text for operators
+	ServiceID string      `config:"service_id"` // outside of a service: the ID of the one that is checked; the node unless set
+	Token     secret.Text `config:"token"`      // ACL token for the registration
+	Status    string      `config:"status"`     // passing, warning or critical until the first result; critical unless set
 
-	HTTP              string              `config:"http"`                // URL: 2xx passes, 429 warns, all others are critical
-	Method            string              `config:"method"`              // for http; GET unless set
-	Header            map[string][]string `config:"header"`              // for http
-	Body              string              `config:"body"`                // for http
-	DisableRedirects  bool                `config:"disable_redirects"`   // for http: do not follow redirects
-	TCP               string              `config:"tcp"`                 // host:port that must accept a connection
-	TCPUseTLS         bool                `config:"tcp_use_tls"`         // for tcp
-	UDP               string              `config:"udp"`                 // host:port that must not refuse a packet
-	GRPC              string              `config:"grpc"`                // host:port[/service] with the health service of gRPC
-	GRPCUseTLS        bool                `config:"grpc_use_tls"`        // for grpc
-	H2Ping            string              `config:"h2ping"`              // host:port that must answer a ping of HTTP/2
-	H2PingUseTLS      bool                `config:"h2ping_use_tls"`      // for h2ping; true unless set
-	TLSServerName     string              `config:"tls_server_name"`     // the name that the certificate must have
-	TLSSkipVerify     bool                `config:"tls_skip_verify"`     // accept any certificate
-	Args              []string            `config:"args"`                // a program and its arguments: exit status 0 passes, 1 warns, all others are critical
-	Script            string              `config:"script"`              // the same as a command line for the shell
-	Shell             string              `config:"shell"`               // for script, and for args in a container
-	DockerContainerID string              `config:"docker_container_id"` // run args in this container
-	OSService         string              `config:"os_service"`          // a systemd unit that must be active
-	AliasService      string              `config:"alias_service"`       // has the state of this service
-	AliasNode         string              `config:"alias_node"`          // has the state of this node, or of the service there
-	TTL               time.Duration       `config:"ttl"`                 // the service reports by itself, at least this often
+	HTTP              secret.URL     `config:"http"`                // URL: 2xx passes, 429 warns, all others are critical
+	Method            string         `config:"method"`              // for http; GET unless set
+	Header            secret.Headers `config:"header"`              // for http
+	Body              secret.Text    `config:"body"`                // for http
+	DisableRedirects  bool           `config:"disable_redirects"`   // for http: do not follow redirects
+	TCP               string         `config:"tcp"`                 // host:port that must accept a connection
+	TCPUseTLS         bool           `config:"tcp_use_tls"`         // for tcp
+	UDP               string         `config:"udp"`                 // host:port that must not refuse a packet
+	GRPC              string         `config:"grpc"`                // host:port[/service] with the health service of gRPC
+	GRPCUseTLS        bool           `config:"grpc_use_tls"`        // for grpc
+	H2Ping            string         `config:"h2ping"`              // host:port that must answer a ping of HTTP/2
+	H2PingUseTLS      bool           `config:"h2ping_use_tls"`      // for h2ping; true unless set
+	TLSServerName     string         `config:"tls_server_name"`     // the name that the certificate must have
+	TLSSkipVerify     bool           `config:"tls_skip_verify"`     // accept any certificate
+	Args              secret.Args    `config:"args"`                // a program and its arguments: exit status 0 passes, 1 warns, all others are critical
+	Script            secret.Text    `config:"script"`              // the same as a command line for the shell
+	Shell             string         `config:"shell"`               // for script, and for args in a container
+	DockerContainerID string         `config:"docker_container_id"` // run args in this container
+	OSService         string         `config:"os_service"`          // a systemd unit that must be active
+	AliasService      string         `config:"alias_service"`       // has the state of this service
+	AliasNode         string         `config:"alias_node"`          // has the state of this node, or of the service there
+	TTL               time.Duration  `config:"ttl"`                 // the service reports by itself, at least this often
 
 	Interval                       time.Duration `config:"interval"`                          // pause between two runs; required, except with ttl and aliases
 	Timeout                        time.Duration `config:"timeout"`                           // of a run; 30s for programs and 10s for all others unless set
@@ -107,8 +108,8 @@ type Check struct {
 func checkType(c *Check) *wire.CheckType {
 	t := &wire.CheckType{
 		CheckID: c.ID, Name: c.Name, Status: c.Status, Notes: c.Notes,
-		ScriptArgs: c.Args, Shell: c.Shell, DockerContainerID: c.DockerContainerID,
-		HTTP: c.HTTP, Header: c.Header, Method: c.Method, Body: c.Body, DisableRedirects: c.DisableRedirects,
+		ScriptArgs: c.Args.Reveal(), Shell: c.Shell, DockerContainerID: c.DockerContainerID,
+		HTTP: c.HTTP.Reveal(), Header: c.Header.Reveal(), Method: c.Method, Body: c.Body.Reveal(), DisableRedirects: c.DisableRedirects,
 		TCP: c.TCP, TCPUseTLS: c.TCPUseTLS, UDP: c.UDP, GRPC: c.GRPC, GRPCUseTLS: c.GRPCUseTLS,
 		H2PING: c.H2Ping, H2PingUseTLS: c.H2Ping != "" && c.H2PingUseTLS,
 		TLSServerName: c.TLSServerName, TLSSkipVerify: c.TLSSkipVerify,
@@ -118,7 +119,7 @@ func checkType(c *Check) *wire.CheckType {
 		FailuresBeforeCritical: c.FailuresBeforeCritical, DeregisterCriticalServiceAfter: c.DeregisterCriticalServiceAfter,
 	}
 	if len(t.ScriptArgs) == 0 && c.Script != "" {
-		t.ScriptArgs = wire.ShellCommand(c.Shell, c.Script)
+		t.ScriptArgs = wire.ShellCommand(c.Shell, c.Script.Reveal())
 	}
 	return t
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // Effect is the effect of a reload on a changed key.
@@ -38,6 +40,7 @@ func (c Change) String() string {
 // Diff compares two configurations. It returns the changed keys in the order of the table, and the number of unchanged
 // keys. For supported keys it compares the resolved values, so that a template with a new result is a change, too.
 func Diff(older, newer *Runtime) (changes []Change, unchanged int) {
+	before, after := older.public(), newer.public()
 	for i := range table {
 		k := &table[i]
 		from, to := older.resolved(k), newer.resolved(k)
@@ -45,7 +48,7 @@ func Diff(older, newer *Runtime) (changes []Change, unchanged int) {
 			unchanged++
 			continue
 		}
-		changes = append(changes, Change{Key: k.Path, Effect: newer.effect(k, from), From: display(k, from), To: display(k, to)})
+		changes = append(changes, Change{Key: k.Path, Effect: newer.effect(k, from), From: display(k, before.resolved(k)), To: display(k, after.resolved(k))})
 	}
 	return changes, unchanged
 }
@@ -111,6 +114,10 @@ func display(k *Key, v any) string {
 	switch v := v.(type) {
 	case nil:
 		return "unset"
+	case secret.Text:
+		return "(secret)"
+	case secret.URL:
+		return fmt.Sprintf("%q", v)
 	case string:
 		if k.Kind == Secret {
 			return "(secret)"

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // tagName is the struct tag that connects a field to a key: `config:"name"`. On a field of a struct type, the name is that
@@ -16,10 +18,9 @@ const tagName = "config"
 
 // field is a tagged field of a struct, or of a struct nested in it.
 type field struct {
-	path   string // full name of the key
-	index  []int  // for reflect.Value.FieldByIndex
-	typ    reflect.Type
-	secret bool // `config:"name,secret"`: a string that is never printed
+	path  string // full name of the key
+	index []int  // for reflect.Value.FieldByIndex
+	typ   reflect.Type
 }
 
 // fieldsOf returns the tagged fields of a struct type.
@@ -44,7 +45,7 @@ func appendFields(list []field, t reflect.Type, tag, prefix string, index []int)
 			list = appendFields(list, f.Type, cmp.Or(option, tagName), path, fieldIndex)
 			continue
 		}
-		list = append(list, field{path: path, index: fieldIndex, typ: f.Type, secret: option == "secret"})
+		list = append(list, field{path: path, index: fieldIndex, typ: f.Type})
 	}
 	return list
 }
@@ -105,13 +106,19 @@ func typeOf(k Kind) reflect.Type {
 
 // kindOf returns the kind for a field of a definition: the first one with the field's Go type.
 func kindOf(f field) Kind {
-	if f.secret {
+	if f.typ == reflect.TypeFor[secret.Text]() {
 		return Secret
 	}
 	for k := Bool; k <= Any; k++ {
-		if typeOf(k) == f.typ {
+		if holds(f.typ, k) {
 			return k
 		}
 	}
 	panic(fmt.Sprintf("config: field %s has type %s, which no kind decodes to", f.path, f.typ))
+}
+
+// holds reports whether a type is the Go type of a kind, or its equivalent in package secret.
+func holds(t reflect.Type, k Kind) bool {
+	plain := typeOf(k)
+	return t == plain || t.PkgPath() == reflect.TypeFor[secret.Text]().PkgPath() && t.Kind() == plain.Kind() && t.ConvertibleTo(plain)
 }

@@ -51,7 +51,7 @@ func (rt *Runtime) Registrations() (services []*messages.RegisterService, checks
 
 // definition converts the check to the type for registrations over HTTP.
 func (c *Check) definition() *wire.CheckDefinition {
-	d := &wire.CheckDefinition{ServiceID: c.ServiceID, Token: c.Token, CheckType: *checkType(c)}
+	d := &wire.CheckDefinition{ServiceID: c.ServiceID, Token: c.Token.Reveal(), CheckType: *checkType(c)}
 	d.Name = cmp.Or(c.Name, c.ID)
 	return d
 }
@@ -60,7 +60,7 @@ func (c *Check) definition() *wire.CheckDefinition {
 func (s *Service) Definition() (*wire.ServiceDefinition, error) {
 	d := &wire.ServiceDefinition{
 		Kind: wire.ServiceKind(s.Kind), ID: s.ID, Name: s.Name, Tags: s.Tags, Address: s.Address, Meta: s.Meta,
-		Port: s.Port, SocketPath: s.SocketPath, Token: s.Token, EnableTagOverride: s.EnableTagOverride,
+		Port: s.Port, SocketPath: s.SocketPath, Token: s.Token.Reveal(), EnableTagOverride: s.EnableTagOverride,
 	}
 	for _, p := range s.Ports {
 		d.Ports = append(d.Ports, wire.ServicePort(p))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -79,11 +80,11 @@ type Runtime struct {
 	SerfWAN string `config:"serf_wan"`
 
 	// Addresses of agents to join, with retries: host, host:port or a query to a provider.
-	RetryJoin    []string `config:"retry_join"`
-	RetryJoinWAN []string `config:"retry_join_wan"`
+	RetryJoin    []string `config:"retry_join" secret:"text"`
+	RetryJoinWAN []string `config:"retry_join_wan" secret:"text"`
 
 	// The same for the mesh gateways of the primary datacenter.
-	PrimaryGateways         []string      `config:"primary_gateways"`
+	PrimaryGateways         []string      `config:"primary_gateways" secret:"text"`
 	PrimaryGatewaysInterval time.Duration `config:"primary_gateways_interval"`
 
 	RejoinAfterLeave   bool          `config:"rejoin_after_leave"`
@@ -215,12 +216,12 @@ type ACL struct {
 	Tokens   []Token  `config:"bootstrap.tokens"`   // FirstTokens, as they are written
 
 	// The agent's own tokens; empty: none.
-	AgentToken       string `config:"tokens.agent"`
-	DefaultToken     string `config:"tokens.default"`
-	RecoveryToken    string `config:"tokens.agent_recovery"`
-	ReplicationToken string `config:"tokens.replication"`
-	DefinitionsToken string `config:"tokens.config_file_service_registration"`
-	DNSToken         string `config:"tokens.dns"`
+	AgentToken       secret.Text `config:"tokens.agent"`
+	DefaultToken     secret.Text `config:"tokens.default"`
+	RecoveryToken    secret.Text `config:"tokens.agent_recovery"`
+	ReplicationToken secret.Text `config:"tokens.replication"`
+	DefinitionsToken secret.Text `config:"tokens.config_file_service_registration"`
+	DNSToken         secret.Text `config:"tokens.dns"`
 }
 
 // RPC has the settings for port 8300 of servers.

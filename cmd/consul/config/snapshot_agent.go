@@ -6,25 +6,27 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // SnapshotAgent has the settings of the command `consul snapshot agent`: the object snapshot_agent of configuration files. An
 // agent ignores that object, so that both can read the same directory.
 type SnapshotAgent struct {
-	HTTPAddr   string `config:"http_addr"`
-	Token      string `config:"token"`
-	Datacenter string `config:"datacenter"`
-	CAFile     string `config:"ca_file"`
-	CAPath     string `config:"ca_path"`
-	CertFile   string `config:"cert_file"`
-	KeyFile    string `config:"key_file"`
-	TLSServer  string `config:"tls_server_name"`
+	HTTPAddr   string      `config:"http_addr"`
+	Token      secret.Text `config:"token"`
+	Datacenter string      `config:"datacenter"`
+	CAFile     string      `config:"ca_file"`
+	CAPath     string      `config:"ca_path"`
+	CertFile   string      `config:"cert_file"`
+	KeyFile    string      `config:"key_file"`
+	TLSServer  string      `config:"tls_server_name"`
 
 	MetricsFile string `config:"metrics_file"`
 
 	Login struct {
 		AuthMethod      string            `config:"auth_method"`
-		BearerToken     string            `config:"bearer_token"`
+		BearerToken     secret.Text       `config:"bearer_token"`
 		BearerTokenFile string            `config:"bearer_token_file"`
 		Meta            map[string]string `config:"meta"`
 	} `config:"login"`
@@ -55,18 +57,18 @@ type SnapshotAgent struct {
 
 // AWSStorage has the settings for storage in S3, or in one that is compatible with it. A Bucket selects it.
 type AWSStorage struct {
-	AccessKeyID     string `config:"access_key_id"`
-	SecretAccessKey string `config:"secret_access_key"`
-	SessionToken    string `config:"session_token"`
-	Region          string `config:"s3_region"`
-	Bucket          string `config:"s3_bucket"`
-	KeyPrefix       string `config:"s3_key_prefix"`
-	Endpoint        string `config:"s3_endpoint"`
-	StaticName      string `config:"s3_static_snapshot_name"`
-	ForcePathStyle  bool   `config:"s3_force_path_style"`
-	Encryption      bool   `config:"s3_server_side_encryption"`
-	EnableKMS       bool   `config:"s3_enable_kms"`
-	KMSKey          string `config:"s3_kms_key"`
+	AccessKeyID     string      `config:"access_key_id"`
+	SecretAccessKey secret.Text `config:"secret_access_key"`
+	SessionToken    secret.Text `config:"session_token"`
+	Region          string      `config:"s3_region"`
+	Bucket          string      `config:"s3_bucket"`
+	KeyPrefix       string      `config:"s3_key_prefix"`
+	Endpoint        string      `config:"s3_endpoint"`
+	StaticName      string      `config:"s3_static_snapshot_name"`
+	ForcePathStyle  bool        `config:"s3_force_path_style"`
+	Encryption      bool        `config:"s3_server_side_encryption"`
+	EnableKMS       bool        `config:"s3_enable_kms"`
+	KMSKey          string      `config:"s3_kms_key"`
 }
 
 const snapshotAgentKey = "snapshot_agent"

@@ -99,7 +99,7 @@ func TestSnapshotAgentTable(t *testing.T) {
 		fields[f.path] = f
 	}
 	for _, k := range snapshotAgentTable {
-		if f, ok := fields[k.Path]; ok != k.Is(Supported) || ok && f.typ != typeOf(k.Kind) {
+		if f, ok := fields[k.Path]; ok != k.Is(Supported) || ok && !holds(f.typ, k.Kind) {
 			t.Errorf("%s: supported %v, field %v", k.Path, k.Is(Supported), f)
 		}
 	}

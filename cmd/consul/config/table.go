@@ -248,7 +248,7 @@ var table = []Key{
 	{"telemetry.circonus_check_search_tag", Text, "", 0, "Circonus"},
 	{"telemetry.circonus_check_tags", Text, "", 0, "Circonus"},
 	{"telemetry.circonus_submission_interval", Text, "", 0, "Circonus"},
-	{"telemetry.circonus_submission_url", Text, "", 0, "Circonus"},
+	{"telemetry.circonus_submission_url", Secret, "", 0, "Circonus"},
 
 	// Access control.
 	{"acl.enabled", Bool, "false", Supported, "check tokens"},

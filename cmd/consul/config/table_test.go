@@ -28,7 +28,7 @@ func TestFieldsMatchTable(t *testing.T) {
 		if k.Is(Supported) && !ok {
 			t.Errorf("the table marks %s as supported, but Runtime has no field for it", k.Path)
 		}
-		if want := typeOf(k.Kind); ok && f.typ != want && (k.Kind != Count || !reflect.Zero(f.typ).CanUint()) {
+		if want := typeOf(k.Kind); ok && !holds(f.typ, k.Kind) && (k.Kind != Count || !reflect.Zero(f.typ).CanUint()) {
 			t.Errorf("field for %s is a %s, kind %s decodes to %s", k.Path, f.typ, k.Kind, want)
 		}
 	}

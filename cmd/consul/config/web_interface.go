@@ -5,6 +5,8 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 var (
@@ -38,7 +40,7 @@ func (r *resolver) metricsProxy() {
 	const key = "ui_config.metrics_proxy."
 	p := &r.MetricsProxy
 	if u, err := url.Parse(p.BaseURL); p.BaseURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "") {
-		r.bad(key+"base_url", "must be a valid http or https URL. received: %q", p.BaseURL)
+		r.bad(key+"base_url", "must be a valid http or https URL. received: %q", secret.URL(p.BaseURL))
 	}
 	if provider, _ := r.settings["ui_config.metrics_provider"].value.(string); provider == "prometheus" && len(p.PathAllowlist) == 0 {
 		p.PathAllowlist = []string{"/api/v1/query", "/api/v1/query_range"}

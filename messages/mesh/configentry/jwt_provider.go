@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -63,7 +64,7 @@ func checkRemoteKeys(k *api.RemoteJWKS) error {
 		return errors.New("Remote JWKS URI is required")
 	}
 	if _, err := url.ParseRequestURI(k.URI); err != nil {
-		return fmt.Errorf("Remote JWKS URI is invalid: %w, uri: %s", err, k.URI)
+		return fmt.Errorf("Remote JWKS URI is invalid: %w, uri: %s", secret.URLError(err), secret.URL(k.URI))
 	}
 	if p := k.RetryPolicy; p != nil && p.RetryPolicyBackOff != nil && p.RetryPolicyBackOff.MaxInterval != 0 && p.RetryPolicyBackOff.BaseInterval > p.RetryPolicyBackOff.MaxInterval {
 		return errors.New("retry policy backoff's MaxInterval should be greater or equal to BaseInterval")

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -17,11 +18,11 @@ func PathOf(check *wire.CheckType) (wire.ExposePath, error) {
 	}
 	there, err := url.Parse(local)
 	if err != nil {
-		return p, err
+		return p, secret.URLError(err)
 	}
 	here, err := url.Parse(exposed)
 	if err != nil {
-		return p, err
+		return p, secret.URLError(err)
 	}
 	if check.HTTP != "" {
 		p.Path, p.Protocol = there.Path, "http"
@@ -41,7 +42,7 @@ func portOf(u *url.URL) (int, error) {
 	}
 	port, err := strconv.Atoi(u.Port())
 	if err != nil {
-		return 0, fmt.Errorf("%s has no port", u.Redacted())
+		return 0, fmt.Errorf("%s has no port", secret.URL(u.String()))
 	}
 	return port, nil
 }
