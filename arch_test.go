@@ -24,7 +24,7 @@ const module = "github.com/actor-consul/consul/"
 // counts. A package may always import what is below its own folder.
 var layers = []struct{ dir, may, why string }{
 	{"messages/mesh/extension", "messages/mesh/envoytype messages/wire", "an extension is its arguments"},
-	{"messages/mesh/configentry", "messages/mesh/extension messages/wire", "entries know their formats, and those of the extensions in them"},
+	{"messages/mesh/configentry", "messages/mesh/extension messages/mesh/match messages/wire", "entries know their formats, and those of the extensions in them"},
 	{"messages/mesh", "messages/wire", "the rules of the mesh know its formats and nothing else"},
 	{"messages", "messages", "the protocol depends on nothing of ours"},
 	{"actors/actortest", "messages", "the kit knows no actor"},

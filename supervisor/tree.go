@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -325,6 +326,7 @@ func (b *builder) router() actor.Producer {
 }
 
 func (b *builder) leader() actor.Producer {
+	logOverrides := sync.OnceFunc(func() { leader.LogOverrides(b.cfg.Logger, b.fsm.View(), b.cfg.HTTP.DenyIntentions) })
 	return leader.New(leader.Config{
 		Logger:     b.cfg.Logger,
 		NodeName:   b.cfg.Node.Name,
@@ -337,6 +339,7 @@ func (b *builder) leader() actor.Producer {
 		Register:   b.register(leader.Name),
 		Deregister: b.deregister(leader.Name),
 		Initialize: func(ctx context.Context) error {
+			logOverrides()
 			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults())
 		},
 		ExpiredTokens: b.expiredTokens(),

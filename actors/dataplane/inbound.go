@@ -41,8 +41,11 @@ func (p *sidecar) passToService(x *exchange, limits patience, gate *traffic.Gate
 	})
 }
 
-// admitRequest checks the intentions of a service, and tells the service whose request it gets. If ok is false, it has answered.
+// admitRequest normalizes a request, checks the intentions of a service, and tells the service whose request it gets. If ok is false, it has answered.
 func (p *sidecar) admitRequest(x *exchange, in *traffic.Inbound, protocol string) (request *traffic.Request, ok bool) {
+	if !x.normalize() {
+		return nil, false
+	}
 	request = requestOf(x.r)
 	if sender, ok := in.Sender(x.from.id, request); !ok || !in.MaySend(sender, request, p.tokensOf(in, x.r, request)) {
 		x.fail(errDenied)

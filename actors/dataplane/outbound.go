@@ -74,8 +74,9 @@ func (p *sidecar) pass(x *exchange, request *traffic.Request, way traffic.Way, t
 
 // rewrite changes a request as its route and its splits say.
 func rewrite(r *http.Request, way *traffic.Way) {
-	if path := way.Path(r.URL.Path); path != r.URL.Path {
-		r.URL.Path, r.URL.RawPath = path, way.Path(r.URL.RawPath)
+	raw := rawPath(r.URL)
+	if path := way.Path(raw); path != raw {
+		setRawPath(r.URL, path)
 	}
 	for _, by := range way.Requests {
 		changeHeaders(r.Header, by)

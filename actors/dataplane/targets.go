@@ -101,6 +101,7 @@ func (r *reply) close() {
 func addressed(r *http.Request, address string, body io.ReadCloser) *http.Request {
 	sent, to := *r, *r.URL
 	to.Scheme, to.Host, to.User = "http", address, nil
+	keepRawPath(&to)
 	sent.URL, sent.Body, sent.Close = &to, body, false
 	return &sent
 }

@@ -148,7 +148,7 @@ func (w debugWriter) Write(text []byte) (int, error) {
 
 // requestOf returns what the rules look at.
 func requestOf(r *http.Request) *traffic.Request {
-	request := &traffic.Request{Method: r.Method, Path: r.URL.Path, Header: header{r}}
+	request := &traffic.Request{Method: r.Method, Path: rawPath(r.URL), Header: header{r}}
 	if r.URL.RawQuery != "" {
 		request.Query = r.URL.Query()
 	}
@@ -166,7 +166,9 @@ func (h header) Values(name string) []string {
 	case ":method":
 		return []string{h.Method}
 	case ":path":
-		return []string{h.URL.RequestURI()}
+		return []string{requestTarget(h.URL)}
+	case ":scheme":
+		return h.Header["X-Forwarded-Proto"]
 	}
 	return h.Header[name]
 }

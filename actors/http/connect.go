@@ -158,13 +158,11 @@ func agentConnectAuthorize(r *request) (*answer, error) {
 	if err := r.may(acl.ServiceWrite(ask.Target)); err != nil {
 		return nil, err
 	}
-	// The client only needs the right to the target service. So the agent reads the intentions
-	// with its own rights.
-	entries, err := r.intentionEntries(r.api.cfg.Invoker.As(acl.Agent(Name)))
+	matching, err := r.intentionsToAuthorize(ask.Target)
 	if err != nil {
 		return nil, err
 	}
-	decision := mesh.Decide(wire.Intentions(entries), wire.IntentionSource{Name: client.Service}, ask.Target, r.api.cfg.DenyIntentions)
+	decision := mesh.Decide(matching, wire.IntentionSource{Name: client.Service}, ask.Target, r.api.cfg.DenyIntentions)
 	ans := jsonAnswer(struct {
 		Authorized bool
 		Reason     string

@@ -13,7 +13,6 @@ import (
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
-	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -66,21 +65,6 @@ var (
 			return jsonAnswer(found), nil
 		},
 	}.handle
-
-	intentionCheck = intentionQuery(func(r *request, entries []wire.ConfigEntry) (any, error) {
-		source, destination, err := r.sourceAndDestination()
-		if err != nil {
-			return nil, err
-		}
-		if err := wire.CheckSourceType(r.param("source-type")); err != nil {
-			return nil, err
-		}
-		if err := r.mayThere(acl.ServiceRead(destination)); err != nil {
-			return nil, err
-		}
-		decision := mesh.Decide(wire.Intentions(entries), source, destination, r.api.cfg.DenyIntentions)
-		return struct{ Allowed bool }{decision.Allowed}, nil
-	})
 
 	intentionGetExact = intentionQuery(func(r *request, entries []wire.ConfigEntry) (any, error) {
 		source, destination, err := r.sourceAndDestination()
@@ -246,14 +230,6 @@ func (r *request) changeIntentions(change invoke.IntentionChange) error {
 		return err
 	}
 	return r.access().ChangeIntentions(r.Context(), r.datacenter(), change)
-}
-
-// intentionEntries returns the current config entries of this datacenter that hold intentions.
-func (r *request) intentionEntries(as invoke.Access) ([]wire.ConfigEntry, error) {
-	args := &wire.ConfigEntryQuery{Kind: wire.IntentionKind, Datacenter: r.api.cfg.Facts.Datacenter}
-	reply := new(wire.IndexedConfigEntries)
-	err := invoke.Read(r.Context(), as, endpoint.ConfigEntryList, args, reply)
-	return reply.Entries, err
 }
 
 // intention reads an intention from the body.

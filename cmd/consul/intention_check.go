@@ -2,14 +2,16 @@ package main
 
 import (
 	"cmp"
-	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
 	"os"
-	"strings"
 
 	"github.com/hashicorp/cli"
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,6 +26,7 @@ const (
 type intentionCheckCommand struct {
 	httpCommand
 	path, method string
+	headers      list
 }
 
 func newIntentionCheckCommand(ui cli.Ui) cli.Command {
@@ -34,16 +37,17 @@ func newIntentionCheckCommand(ui cli.Ui) cli.Command {
 		about: `
 Says whether SOURCE may connect to DESTINATION. Exits with 1 when it may not, and
 with 2 when the question could not be answered. An intention with permissions decides
-about requests: give the -path and the -method of one.
+about requests: describe one with -path, -method and -header. It is normalized and
+evaluated as a proxy does, as a request without a JWT.
 
-On a terminal, and with -path or -method, standard error names the intention that
-decides.`,
+On a terminal, and for a request, standard error names the intention that decides.`,
 		example: `
 $ consul intention check -path=/admin -method=GET web db
 Denied
 by the intention web => db (permissions), permission 1 of 2`,
 	})}
 	c.serverFlags()
+	c.flags.Var(&c.headers, "header", "check a request with the `HEADER`, as NAME: VALUE; may be repeated")
 	c.flags.StringVar(&c.method, "method", "", "check a request with the `METHOD` (default GET, with -path)")
 	c.flags.StringVar(&c.path, "path", "", "check a request for the `PATH` (default /, with -method)")
 	return c
@@ -51,7 +55,7 @@ by the intention web => db (permissions), permission 1 of 2`,
 
 // Run implements cli.Command.
 func (c *intentionCheckCommand) Run(args []string) int {
-	agent, operands, ok := c.parseAndConnect(args, 0, -1)
+	operands, ok := c.parse(args, 0, -1)
 	switch {
 	case !ok:
 		return exitNotAsked
@@ -59,19 +63,16 @@ func (c *intentionCheckCommand) Run(args []string) int {
 		c.failed("Error: command requires exactly two arguments: src and dst")
 		return exitNotAsked
 	}
-	allowed, meta, err := agent.Connect().IntentionCheck(&api.IntentionCheck{
-		Source: operands[0], Destination: operands[1], SourceType: api.IntentionSourceConsul,
-	}, c.query())
+	decision, err := c.checkConnection(operands[0], operands[1])
 	if err != nil {
 		c.requestFailed("checking the connection", err)
 		return exitNotAsked
 	}
-	request := c.path != "" || c.method != ""
-	rule := ""
-	if request || onTerminal() {
-		allowed, rule, err = c.explain(agent.Connect(), operands[0], operands[1], allowed, meta.DefaultACLPolicy == "deny")
-		if err != nil && request {
-			c.requestFailed("reading the intentions of "+operands[1], err)
+	allowed, rule := decision.Allowed, ""
+	if c.isRequest() || onTerminal() {
+		allowed, rule, err = c.explain(operands[0], operands[1], decision)
+		if err != nil && c.isRequest() {
+			c.requestFailed("checking the request", err)
 			return exitNotAsked
 		}
 	}
@@ -94,49 +95,50 @@ func onTerminal() bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// explain returns the decision about the request, if there is one, and what decides. allowed is that about the connection, deny
-// the default policy.
-func (c *intentionCheckCommand) explain(connect *api.Connect, from, to string, allowed, deny bool) (bool, string, error) {
-	source, err := wire.ParseIntentionSource(from)
-	if err != nil {
-		return allowed, "", err
-	}
-	destination, err := wire.ParseServiceName(to)
-	if err != nil {
-		return allowed, "", err
-	}
-	found, _, err := connect.IntentionMatch(&api.IntentionMatch{By: api.IntentionMatchDestination, Names: []string{destination}}, c.query())
-	if err != nil {
-		return allowed, "", err
-	}
-	d := mesh.Decide(mesh.IntentionsOfClient(found[destination]), source, destination, !allowed)
-	if c.path == "" && c.method == "" {
-		return allowed, ruleText(d, mesh.Verdict{}, false), nil
-	}
-	v := d.Judge(mesh.Request{Path: cmp.Or(c.path, "/"), Method: cmp.Or(c.method, "GET")}, deny)
-	return v.Allowed, ruleText(d, v, true), nil
+func (c *intentionCheckCommand) isRequest() bool {
+	return c.path != "" || c.method != "" || len(c.headers) > 0
 }
 
-// ruleText names what has decided about a connection or, with request, about a request.
-func ruleText(d mesh.Decision, v mesh.Verdict, request bool) string {
-	if d.By == nil {
-		return "by the default policy: no intention matches"
+// checkConnection returns the decision about the connection, with the default policy if the agent reports it.
+func (c *intentionCheckCommand) checkConnection(source, destination string) (decision wire.IntentionDecision, err error) {
+	cfg := c.http.config()
+	agent, err := api.NewClient(cfg)
+	if err != nil {
+		return decision, err
 	}
-	text := "by the intention " + d.By.String()
-	permissions := len(d.By.Permissions)
-	switch {
-	case permissions == 0:
-		return text
-	case !request:
-		return text + ": it decides about requests; check one with -path and -method"
-	case v.Permission == 0:
-		text += ", whose permissions do not match: the default policy decides"
-	default:
-		text += fmt.Sprintf(", permission %d of %d", v.Permission, permissions)
+	parameters := url.Values{"source": {source}, "destination": {destination}, "source-type": {string(api.IntentionSourceConsul)}, "default-policy": {""}}
+	cfg.HttpClient.Transport = &changingTransport{&noticingTransport{next: cfg.HttpClient.Transport, ui: c.ui}, func(r *http.Request) {
+		query := r.URL.Query()
+		maps.Copy(query, parameters)
+		r.URL.RawQuery = query.Encode()
+	}}
+	_, err = agent.Raw().Query("/v1/connect/intentions/check", &decision, c.query())
+	return decision, err
+}
+
+// explain returns the decision about the request, or about the connection if there is no request, and names what decides.
+func (c *intentionCheckCommand) explain(from, to string, connection wire.IntentionDecision) (allowed bool, rule string, err error) {
+	source, sourceErr := wire.ParseIntentionSource(from)
+	destination, destinationErr := wire.ParseServiceName(to)
+	agent, err := api.NewClient(c.http.config())
+	if err = cmp.Or(err, sourceErr, destinationErr); err != nil {
+		return connection.Allowed, "", err
 	}
-	if len(v.Unless) > 0 {
-		numbers := strings.Trim(strings.ReplaceAll(fmt.Sprint(v.Unless), " ", ", "), "[]")
-		text += "; permission " + numbers + " decides if the request has the headers or the token that it names"
+	matching, err := intentionsTo(agent, destination, c.query())
+	if err != nil {
+		return connection.Allowed, "", err
 	}
-	return text
+	d := mesh.Decide(matching, source, destination, !connection.Allowed)
+	if !c.isRequest() {
+		return d.Allowed, connectionRuleText(d), nil
+	}
+	if d.By == nil { // then the decision about the connection is the default, even if the agent does not report that
+		connection.DefaultPolicy = map[bool]api.IntentionAction{true: api.IntentionActionAllow, false: api.IntentionActionDeny}[d.Allowed]
+	}
+	entry := new(api.MeshConfigEntry)
+	if err := optionalEntry(agent, api.MeshConfig, api.MeshConfigMesh, entry, c.query()); err != nil {
+		return false, "", err
+	}
+	request := checkedRequest{method: cmp.Or(c.method, http.MethodGet), target: cmp.Or(c.path, "/"), headers: c.headers}
+	return request.evaluate(matching, source, match.NormalizationOf(entry), connection.DefaultPolicy)
 }

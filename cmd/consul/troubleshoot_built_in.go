@@ -82,8 +82,8 @@ func (q meshQuestions) Decide(source, destination string) (mesh.Decision, error)
 	if err != nil || allowed {
 		return mesh.Decision{Allowed: allowed}, err
 	}
-	found, _, err := q.agent.Connect().IntentionMatch(&api.IntentionMatch{By: api.IntentionMatchDestination, Names: []string{destination}}, q.query)
-	return mesh.Decide(mesh.IntentionsOfClient(found[destination]), wire.IntentionSource{Name: source}, destination, true), err
+	matching, err := intentionsTo(q.agent, destination, q.query)
+	return mesh.Decide(matching, wire.IntentionSource{Name: source}, destination, true), err
 }
 
 // Registered reports whether a service has an instance, in the mesh or not.

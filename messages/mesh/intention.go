@@ -4,6 +4,7 @@
 //	actors/http ──────────────Decide───▶ mesh: may this client connect?
 //	actors/catalog/endpoint ──Decide───▶ mesh: where may this service connect to?
 //	                        ──Complete─▶ mesh: a registered proxy, with the settings of config entries
+//	both proxies, the CLI ────Policy───▶ mesh: the ordered decisions for one destination
 //
 // The rules are functions of the values of messages/wire. The package knows no tables, no actors and no rights.
 package mesh
@@ -45,12 +46,19 @@ func Decide(all []*wire.Intention, source wire.IntentionSource, destination stri
 	if len(found) == 0 {
 		return Decision{Allowed: !deny}
 	}
-	return Decision{Allowed: found[0].Action == api.IntentionActionAllow, By: found[0]}
+	return decisionBy(found[0])
 }
 
-// Decisions answers like Decide for many pairs of services, without looking at all intentions for each.
+// decisionBy returns the decision of an intention. Permissions and JWT requirements apply to single requests, so an intention with
+// either does not allow the connection as a whole.
+func decisionBy(i *wire.Intention) Decision {
+	return Decision{Allowed: i.Action == api.IntentionActionAllow && i.JWT == nil, By: i}
+}
+
+// Decisions is an index that answers like Decide for many pairs of services, without scanning all intentions for each.
 type Decisions struct {
-	bySource map[pair]*wire.Intention
+	all      []*wire.Intention
+	position map[pair]int
 	deny     bool
 }
 
@@ -61,28 +69,34 @@ type pair struct {
 
 // NewDecisions prepares the decisions of intentions, which are sorted: see wire.Intentions.
 func NewDecisions(all []*wire.Intention, deny bool) *Decisions {
-	d := &Decisions{make(map[pair]*wire.Intention, len(all)), deny}
-	for _, i := range all {
-		if p := (pair{i.Source(), i.DestinationName}); d.bySource[p] == nil {
-			d.bySource[p] = i
-		}
+	d := &Decisions{all, make(map[pair]int, len(all)), deny}
+	for at, i := range slices.Backward(all) {
+		d.position[pair{i.Source(), i.DestinationName}] = at
 	}
 	return d
 }
 
 // Decide returns the decision about connections from a source to a destination.
 func (d *Decisions) Decide(source wire.IntentionSource, destination string) Decision {
-	every := wire.IntentionSource{Peer: source.Peer, Name: wire.WildcardName}
-	for _, p := range []pair{{source, destination}, {every, destination}, {source, wire.WildcardName}, {every, wire.WildcardName}} { // by their precedence
-		if i := d.bySource[p]; i != nil {
-			return Decision{Allowed: i.Action == api.IntentionActionAllow, By: i}
+	first, every := len(d.all), wire.IntentionSource{Peer: source.Peer, Name: wire.WildcardName}
+	for _, p := range []pair{{source, destination}, {every, destination}, {source, wire.WildcardName}, {every, wire.WildcardName}} {
+		if at, ok := d.position[p]; ok {
+			first = min(first, at)
 		}
 	}
-	return Decision{Allowed: !d.deny}
+	if first == len(d.all) {
+		return Decision{Allowed: !d.deny}
+	}
+	return decisionBy(d.all[first])
 }
 
-// AllowsSome reports whether some requests may be allowed: the intention has permissions for single requests.
-func (d Decision) AllowsSome() bool { return d.Allowed || d.By != nil && len(d.By.Permissions) > 0 }
+// PerRequest reports whether the answer depends on the request: the intention has permissions, or allows only requests with a JWT.
+func (d Decision) PerRequest() bool {
+	return d.By != nil && (len(d.By.Permissions) > 0 || d.By.Action == api.IntentionActionAllow && d.By.JWT != nil)
+}
+
+// AllowsSome reports whether at least some requests may be allowed.
+func (d Decision) AllowsSome() bool { return d.Allowed || d.PerRequest() }
 
 // Reason describes what decides, in the words of Consul.
 func (d Decision) Reason() string {
@@ -93,6 +107,8 @@ func (d Decision) Reason() string {
 	layer, detail := "L4", "Action: "+strings.ToUpper(string(i.Action))
 	if len(i.Permissions) > 0 {
 		layer, detail = "L7", fmt.Sprintf("Permissions: %d", len(i.Permissions))
+	} else if d.PerRequest() {
+		layer, detail = "L7", detail+" with a JWT"
 	}
 	id, source := "", i.SourceNS
 	if i.ID != "" {

@@ -1,64 +1,55 @@
 package mesh
 
 import (
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Request is what is known of an HTTP request from one service to another.
-type Request struct{ Path, Method string }
-
-// Verdict is the decision about a request.
+// Verdict is the decision about an HTTP request.
 type Verdict struct {
 	Allowed    bool
-	Permission int   // which permission of the intention decides, from 1; 0: the intention as a whole, or the default policy
-	Unless     []int // the permissions before it that decide if the request has the headers or the token that they want
+	Permission int  // the permission that decides, from 1; 0: none does
+	ByDefault  bool // no intention or no permission matches
+	MissingJWT bool // denied because the request lacks a required JWT
+	DotSegment bool // denied because the path hides a dot segment
 }
 
-// Judge returns the decision about a request, given that about its connection. The first permission that matches decides. Without
-// one, the request is allowed unless deny is set.
-func (d Decision) Judge(r Request, deny bool) Verdict {
-	if d.By == nil || len(d.By.Permissions) == 0 {
-		return Verdict{Allowed: d.Allowed}
+// Evaluate decides a normalized request. hasJWT reports whether the request carries a valid JWT that satisfies a requirement.
+func (p *Policy) Evaluate(caller wire.IntentionSource, r *match.Request, hasJWT func(*api.IntentionJWTRequirement) bool) Verdict {
+	rule := p.Rule(caller)
+	switch {
+	case rule == nil:
+		return Verdict{Allowed: !p.DefaultDeny, ByDefault: true}
+	case len(rule.Steps) == 0 && rule.Action != api.IntentionActionAllow:
+		return Verdict{}
+	case rule.JWT != nil && !hasJWT(rule.JWT):
+		return Verdict{MissingJWT: true}
+	case len(rule.Steps) == 0:
+		return Verdict{Allowed: true}
 	}
-	v := Verdict{Allowed: !deny}
-	for i, p := range d.By.Permissions {
-		if p == nil || p.HTTP == nil || !r.matches(p.HTTP) {
-			continue
+	for _, s := range rule.Steps {
+		if s.matcher.Matches(r) && (s.UnlessJWT == nil || !hasJWT(s.UnlessJWT)) {
+			return Verdict{Allowed: s.Allow, Permission: s.Permission, MissingJWT: s.UnlessJWT != nil, DotSegment: s.Permission == 0}
 		}
-		if len(p.HTTP.Header) > 0 || p.JWT != nil {
-			v.Unless = append(v.Unless, i+1)
-			continue
-		}
-		v.Allowed, v.Permission = p.Action == api.IntentionActionAllow, i+1
-		return v
 	}
-	return v
+	return Verdict{Allowed: !p.DefaultDeny, ByDefault: true}
 }
 
-// matches reports whether a request has the path and the method that a permission wants.
-func (r Request) matches(p *api.IntentionHTTPPermission) bool {
-	path, _, _ := strings.Cut(r.Path, "?")
-	if len(p.Methods) > 0 && !slices.Contains(p.Methods, strings.ToUpper(r.Method)) || p.PathExact != "" && p.PathExact != path || !strings.HasPrefix(path, p.PathPrefix) {
-		return false
+// SkippedForHeaders returns the permissions before the deciding one that match the request's path and method, but not its headers.
+func (p *Policy) SkippedForHeaders(caller wire.IntentionSource, r *match.Request, v Verdict) (permissions []int) {
+	rule := p.Rule(caller)
+	if rule == nil {
+		return nil
 	}
-	whole, err := regexp.Compile("^(?:" + p.PathRegex + ")$")
-	return p.PathRegex == "" || err == nil && whole.MatchString(path)
-}
-
-// IntentionsOfClient returns intentions as the HTTP API answers with them, in the form that Decide takes.
-func IntentionsOfClient(all []*api.Intention) []*wire.Intention {
-	list := make([]*wire.Intention, len(all))
-	for n, i := range all {
-		list[n] = &wire.Intention{
-			ID: i.ID, SourcePeer: i.SourcePeer, SourceNS: i.SourceNS, SourceName: i.SourceName, DestinationNS: i.DestinationNS, DestinationName: i.DestinationName,
-			Action: i.Action, Permissions: i.Permissions, Precedence: i.Precedence,
+	for _, s := range rule.Steps {
+		withoutHeaders := match.Condition{Path: s.Path, Methods: s.Methods}
+		if (v.ByDefault || s.Permission < v.Permission) && len(s.Headers) > 0 && withoutHeaders.Matcher().Matches(r) {
+			permissions = append(permissions, s.Permission)
 		}
 	}
-	return list
+	return slices.Compact(permissions)
 }

@@ -101,4 +101,9 @@ type IndexedIntentionMatches struct {
 }
 
 // IntentionDecision answers Intention.Check.
-type IntentionDecision struct{ Allowed bool }
+type IntentionDecision struct {
+	Allowed bool
+	// DefaultPolicy is the server's default intention policy, "allow" or "deny". Consul and earlier versions leave it empty.
+	DefaultPolicy api.IntentionAction `json:",omitempty"`
+	ByDefault     bool                `json:"-"` // no intention matches
+}

@@ -3,6 +3,8 @@ package endpoint
 import (
 	"slices"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/catalog/acl"
 	"github.com/actor-consul/consul/actors/catalog/state"
 	"github.com/actor-consul/consul/messages/mesh"
@@ -120,7 +122,12 @@ func intentionCheck(env *Env, args *wire.IntentionQueryRequest, reply *wire.Inte
 	if err := env.may(acl.ServiceRead(args.Check.DestinationName)); err != nil {
 		return err
 	}
-	_, entries := intentions(env)
-	reply.Allowed = mesh.Decide(wire.Intentions(entries), args.Check.Source(), args.Check.DestinationName, env.DenyIntentions).Allowed
+	reply.DefaultPolicy = api.IntentionActionAllow
+	if env.DenyIntentions {
+		reply.DefaultPolicy = api.IntentionActionDeny
+	}
+	matching := intentionsTo(env, args.Check.DestinationName, new(wire.QueryMeta))
+	d := mesh.Decide(matching, args.Check.Source(), args.Check.DestinationName, env.DenyIntentions)
+	reply.Allowed, reply.ByDefault = d.Allowed, d.By == nil
 	return nil
 }

@@ -133,7 +133,7 @@ func (l *linkedServices) decide(other string) (wire.IntentionSummary, bool) {
 	d := l.intentions.Decide(wire.IntentionSource{Name: source}, destination)
 	s := wire.IntentionSummary{Allowed: d.Allowed, DefaultAllow: !l.env.DenyIntentions}
 	if i := d.By; i != nil {
-		s.HasPermissions, s.ExternalSource = len(i.Permissions) > 0, i.Meta["external-source"]
+		s.HasPermissions, s.ExternalSource = d.PerRequest(), i.Meta["external-source"]
 		s.HasExact = i.SourceName != wire.WildcardName && i.DestinationName != wire.WildcardName
 	}
 	return s, d.AllowsSome()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/catalog/connectca"
+	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -43,35 +44,10 @@ func (i *Inbound) Sender(id *url.URL, r *Request) (sender wire.IntentionSource, 
 	if id == nil || !strings.HasPrefix(id.Path, "/gateway/mesh/dc/") || !i.ours(id.Host) {
 		return i.Caller(id)
 	}
-	named, err := url.Parse(firstURI(strings.Join(r.Header.Values(CertHeader), ",")))
+	named, err := url.Parse(mesh.ForwardedURI(strings.Join(r.Header.Values(CertHeader), ",")))
 	if err != nil {
 		return sender, false
 	}
 	sender, ok = i.Caller(named)
 	return sender, ok && sender.Peer != ""
-}
-
-// firstURI returns the identity in the first certificate of CertHeader. It skips quoted values: the owner of a certificate chooses these.
-func firstURI(header string) string {
-	quoted, start := false, 0
-	for at := 0; at <= len(header); at++ {
-		c := byte(',') // the end of a certificate
-		if at < len(header) {
-			c = header[at]
-		}
-		switch {
-		case quoted && c == '\\':
-			at++
-		case c == '"':
-			quoted = !quoted
-		case !quoted && (c == ';' || c == ','):
-			if uri, found := strings.CutPrefix(header[start:at], "URI="); found {
-				return uri
-			} else if c == ',' {
-				return ""
-			}
-			start = at + 1
-		}
-	}
-	return ""
 }

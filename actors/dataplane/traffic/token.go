@@ -145,13 +145,14 @@ func (s Shown) satisfy(demand *api.IntentionJWTRequirement) bool {
 }
 
 func hasClaim(claims map[string]any, wanted *api.IntentionJWTClaimVerification) bool {
+	if wanted == nil {
+		return false
+	}
 	var value any = claims
 	for _, name := range wanted.Path {
 		inner, _ := value.(map[string]any)
 		value = inner[name]
 	}
-	if list, ok := value.([]any); ok {
-		return slices.Contains(list, any(wanted.Value))
-	}
-	return value == any(wanted.Value)
+	text, ok := value.(string) // as in Envoy, a list never matches
+	return ok && text == wanted.Value
 }

@@ -42,7 +42,7 @@ func TestTokens(t *testing.T) {
 	in := New(d, nil).In
 	now := time.Unix(1e9, 0)
 	good := func() map[string]any {
-		return map[string]any{"iss": "https://okta", "aud": "api", "exp": now.Unix() + 60, "can": map[string]any{"do": []string{"read", "write"}}}
+		return map[string]any{"iss": "https://okta", "aud": "api", "exp": now.Unix() + 60, "can": map[string]any{"do": "read"}}
 	}
 	for name, tt := range map[string]struct {
 		key    ed25519.PrivateKey
@@ -50,7 +50,7 @@ func TestTokens(t *testing.T) {
 		want   bool
 	}{
 		"good":              {private, func(map[string]any) {}, true},
-		"one value":         {private, func(c map[string]any) { c["can"] = map[string]any{"do": "read"} }, true},
+		"a list":            {private, func(c map[string]any) { c["can"] = map[string]any{"do": []string{"read"}} }, false},
 		"within the skew":   {private, func(c map[string]any) { c["exp"] = now.Unix() - 20 }, true},
 		"never expires":     {private, func(c map[string]any) { delete(c, "exp") }, true},
 		"expired":           {private, func(c map[string]any) { c["exp"] = now.Unix() - 40 }, false},

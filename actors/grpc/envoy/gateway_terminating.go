@@ -41,7 +41,8 @@ func (g *gateway) terminating() {
 				return g.bindTrustDomains(g.exitChain(in, guard, protocol, cluster), in.Peers)
 			}))
 			if proxy.IsHTTP(protocol) {
-				g.keep(Route, cluster, exitRouteInputs{in.Behind.Link, in.Behind.Resolver}, func() proto.Message { return exitRoute(in, cluster) })
+				sanitize := len(in.Peers) > 0 && g.sanitizesCaller()
+				g.keep(Route, cluster, exitRouteInputs{in.Behind.Link, in.Behind.Resolver, sanitize}, func() proto.Message { return exitRoute(in, cluster, sanitize) })
 				routes = append(routes, cluster)
 			}
 		}
@@ -71,6 +72,7 @@ var errTwoServices = errors.New("two services, subsets or addresses have this se
 type exitRouteInputs struct {
 	link     *wire.GatewayService
 	resolver *api.ServiceResolverConfigEntry
+	sanitize bool
 }
 
 // protocolOf returns the protocol of a service behind the gateway.
@@ -175,14 +177,18 @@ func (g *gateway) exitChain(in *proxy.Inbound, guard *guard, protocol, cluster s
 		return chain
 	}
 	m := g.routed(protocol, prefix, cluster)
+	g.normalize(m)
 	insert(m, guard.requests...)
-	g.nameCaller(m)
+	if !g.nameCaller(m) && len(in.Peers) > 0 {
+		keepForwardedCaller(m)
+	}
 	chain.Filters = []*listenerv3.Filter{networkFilter(httpManager, m)}
 	return chain
 }
 
 // exitRoute returns the route to one cluster of a service. Instances with host names get requests for their own name.
-func exitRoute(in *proxy.Inbound, cluster string) *routev3.RouteConfiguration {
+// sanitize removes X-Forwarded-Client-Cert.
+func exitRoute(in *proxy.Inbound, cluster string, sanitize bool) *routev3.RouteConfiguration {
 	to := &routev3.RouteAction{ClusterSpecifier: &routev3.RouteAction_Cluster{Cluster: cluster}}
 	if in.Behind.Link.ServiceKind != wire.GatewayServiceDestination {
 		to.HostRewriteSpecifier = &routev3.RouteAction_AutoHostRewrite{AutoHostRewrite: boolean(true)}
@@ -193,7 +199,11 @@ func exitRoute(in *proxy.Inbound, cluster string) *routev3.RouteConfiguration {
 			to.Timeout = durationpb.New(r.RequestTimeout)
 		}
 	}
-	return &routev3.RouteConfiguration{Name: cluster, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{{
+	routes := &routev3.RouteConfiguration{Name: cluster, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{{
 		Name: cluster, Domains: []string{"*"}, Routes: []*routev3.Route{{Match: matchOf(nil), Action: &routev3.Route_Route{Route: to}}},
 	}}}
+	if sanitize {
+		routes.RequestHeadersToRemove = []string{clientCert}
+	}
+	return routes
 }

@@ -7,6 +7,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -24,27 +25,29 @@ type guard struct {
 func (c *draft) guard(in *proxy.Inbound, http bool) (*guard, error) {
 	type inputs struct {
 		http, defaultDeny bool
+		normalization     match.Normalization
 		domains           string
 		peers             string
 		tokens            *proxy.Tokens
 	}
-	r := &rules{http: http, defaultDeny: c.DefaultDeny, domains: anyOf(c.Roots.TrustDomains()), peers: map[string]*proxy.Peer{}}
+	r := &rules{http: http, defaultDeny: c.DefaultDeny, domains: anyOf(c.Roots.TrustDomains()), peers: map[string]string{}, normalization: match.NormalizationOf(c.Mesh)}
 	var peers strings.Builder
 	for _, p := range in.Peers {
-		r.peers[p.Name] = p
+		r.peers[p.Name] = p.TrustDomain
 		peers.WriteString(p.Name + " " + p.TrustDomain + "\n")
 	}
 	if c.Tokens != nil {
 		r.tokens = c.Tokens.Providers
 	}
-	g := proxy.Derive(&in.Intentions.Derived, inputs{http, r.defaultDeny, r.domains, peers.String(), c.Tokens}, func() *guard { return r.guard(in.Intentions) })
+	g := proxy.Derive(&in.Intentions.Derived, inputs{http, r.defaultDeny, r.normalization, r.domains, peers.String(), c.Tokens}, func() *guard { return r.guard(in.Intentions) })
 	c.problem("intentions with "+in.Service, errors.Join(g.incomplete, g.err))
 	return g, g.err
 }
 
 func (r *rules) guard(intentions *proxy.Intentions) *guard {
-	g := &guard{}
-	enforced := r.of(intentions.List)
+	policy := r.policy(intentions.List)
+	g := &guard{incomplete: errors.Join(policy.Problems...)}
+	enforced := r.of(policy)
 	if !r.http {
 		filter, err := made("filters.network.rbac.v3.RBAC", fields{"stat_prefix": "connect_authz", "rules": enforced})
 		g.err = err
@@ -56,9 +59,9 @@ func (r *rules) guard(intentions *proxy.Intentions) *guard {
 		g.err = errors.Join(g.err, err)
 		g.requests = append(g.requests, &httpv3.HttpFilter{Name: name, ConfigType: &httpv3.HttpFilter_TypedConfig{TypedConfig: filter}})
 	}
-	var verify fields
 	g.providers = providersOf(intentions.List)
-	if verify, g.incomplete = verification(g.providers, r.tokens); verify != nil {
+	verify, err := verification(g.providers, r.tokens)
+	if g.incomplete = errors.Join(g.incomplete, err); verify != nil {
 		add(tokenFilter, "filters.http.jwt_authn.v3.JwtAuthentication", verify)
 	}
 	add("envoy.filters.http.rbac", "filters.http.rbac.v3.RBAC", fields{"rules": enforced})

@@ -80,24 +80,37 @@ func (c *draft) inboundRequests(own proxy.Sidecar, g *guard, exported bool) *htt
 	if own.LocalIdleTimeoutMs != nil {
 		route.IdleTimeout = milliseconds(*own.LocalIdleTimeoutMs)
 	}
+	c.normalize(m)
 	insert(m, g.requests...)
 	if own.Protocol != "grpc" && c.nameCaller(m) {
 		insert(m, callerToMetadata())
-	} else if exported { // the service does not get the header, but the intentions with peers need it
-		m.ForwardClientCertDetails = httpv3.HttpConnectionManager_FORWARD_ONLY
-		m.GetRouteConfig().RequestHeadersToRemove = []string{clientCert}
+	} else if exported {
+		keepForwardedCaller(m)
 	}
 	return m
 }
 
+// keepForwardedCaller lets the RBAC filter see the header in which a mesh gateway names a peer's service. The inline route then removes
+// it. A manager that uses RDS needs the removal in its route configuration.
+func keepForwardedCaller(m *httpv3.HttpConnectionManager) {
+	m.ForwardClientCertDetails = httpv3.HttpConnectionManager_FORWARD_ONLY
+	if routes := m.GetRouteConfig(); routes != nil {
+		routes.RequestHeadersToRemove = append(routes.RequestHeadersToRemove, clientCert)
+	}
+}
+
 // nameCaller has a filter tell the service whose requests it passes on, unless the mesh must not say so.
 func (c *draft) nameCaller(m *httpv3.HttpConnectionManager) bool {
-	if c.Mesh != nil && c.Mesh.HTTP != nil && c.Mesh.HTTP.SanitizeXForwardedClientCert {
+	if c.sanitizesCaller() {
 		return false
 	}
 	m.ForwardClientCertDetails = httpv3.HttpConnectionManager_APPEND_FORWARD
 	m.SetCurrentClientCertDetails = allCertDetails()
 	return true
+}
+
+func (c *draft) sanitizesCaller() bool {
+	return c.Mesh != nil && c.Mesh.HTTP != nil && c.Mesh.HTTP.SanitizeXForwardedClientCert
 }
 
 // allCertDetails has a filter tell all that it knows about the certificate of a client.
@@ -155,6 +168,10 @@ func (c *draft) protect(chain *listenerv3.FilterChain, in *proxy.Inbound, http b
 	}
 	if err := proto.Unmarshal(chain.Filters[at].GetTypedConfig().GetValue(), m); err != nil {
 		return err
+	}
+	c.normalize(m)
+	if len(in.Peers) > 0 && m.GetForwardClientCertDetails() == httpv3.HttpConnectionManager_SANITIZE && m.GetRouteConfig() != nil {
+		keepForwardedCaller(m)
 	}
 	prepend(m, g.requests...)
 	c.keyClusters(g.providers)

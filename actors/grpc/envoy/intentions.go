@@ -2,26 +2,31 @@ package envoy
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Envoy's access control (RBAC) has no order: one list says who is allowed, or who is refused. Intentions have one: the first that
-// fits decides. So each rule says "and none of those before".
+// Envoy's RBAC has no order: one list contains the exceptions from the default. In a mesh.Policy the first match decides, so each
+// exception also says "and none of the earlier ones".
 
-// rules makes Envoy's rules of the intentions with one destination.
+// rules translates the policy of one destination into RBAC rules.
 type rules struct {
-	http        bool // requests can be told apart, and not only connections
-	defaultDeny bool
-	domains     string // the pattern of the trust domains of this mesh
-	peers       map[string]*proxy.Peer
-	tokens      map[string]*api.JWTProviderConfigEntry
+	http          bool // requests can be told apart, and not only connections
+	defaultDeny   bool
+	normalization match.Normalization
+	domains       string            // the pattern of the trust domains of this mesh
+	peers         map[string]string // the trust domains of the peers to which the service is exported, by name
+	tokens        map[string]*api.JWTProviderConfigEntry
+}
+
+func (r *rules) policy(list []*wire.Intention) *mesh.Policy {
+	return mesh.NewPolicy(list, mesh.Settings{DefaultDeny: r.defaultDeny, Normalization: r.normalization, TrustDomains: r.peers})
 }
 
 // logic has the names that Envoy has for combinations of conditions.
@@ -45,19 +50,16 @@ func (l logic) combine(how string, parts []fields) fields {
 
 var anything = fields{"any": true}
 
-// of returns the rules for a list, whose first intentions have the greatest precedence.
-func (r *rules) of(list []*wire.Intention) fields {
+// of returns the RBAC rules for a policy.
+func (r *rules) of(policy *mesh.Policy) fields {
 	policies := fields{}
 	var connections []fields // who is allowed, or refused, whatever the request is
-	var earlier []wire.IntentionSource
 	kept := 0
-	for _, in := range list {
-		source := in.Source()
-		if slices.Contains(earlier, source) || source.Peer != "" && r.peers[source.Peer] == nil {
-			continue // the authorities of an unknown peer are unknown, too, so it cannot connect
+	for _, in := range policy.Rules {
+		if _, known := r.peers[in.From.Peer]; in.From.Peer != "" && !known {
+			continue // its roots are not trusted, and through a gateway it is unidentified
 		}
-		caller := r.caller(source, earlier)
-		earlier = append(earlier, source)
+		caller := r.caller(in)
 		whole, permissions := r.decide(in)
 		if len(permissions) > 0 {
 			who := caller
@@ -76,6 +78,9 @@ func (r *rules) of(list []*wire.Intention) fields {
 	if len(connections) > 0 {
 		policies["consul-intentions-layer4"] = fields{"principals": connections, "permissions": []fields{anything}}
 	}
+	if !r.defaultDeny && len(policies) > 0 {
+		policies["consul-intentions-unidentified"] = fields{"principals": []fields{r.unidentified()}, "permissions": []fields{anything}}
+	}
 	all := fields{}
 	if !r.defaultDeny {
 		all["action"] = "DENY"
@@ -88,7 +93,7 @@ func (r *rules) of(list []*wire.Intention) fields {
 
 // decide returns how an intention differs from the default. whole is not nil if it does for all requests, under these further
 // conditions. permissions are the requests for which it does.
-func (r *rules) decide(in *wire.Intention) (whole, permissions []fields) {
+func (r *rules) decide(in *mesh.Rule) (whole, permissions []fields) {
 	always := []fields{}
 	if !r.http && (len(in.Permissions) > 0 || in.JWT != nil) {
 		if r.defaultDeny {
@@ -99,7 +104,7 @@ func (r *rules) decide(in *wire.Intention) (whole, permissions []fields) {
 	allow := in.Action == api.IntentionActionAllow
 	switch {
 	case len(in.Permissions) > 0:
-		permissions = r.permissions(in.Permissions)
+		permissions = r.permissions(in.Steps)
 		if !r.defaultDeny && in.JWT != nil {
 			whole = []fields{callers.except(r.token(callers, in.JWT))}
 		}
@@ -113,102 +118,37 @@ func (r *rules) decide(in *wire.Intention) (whole, permissions []fields) {
 	return whole, permissions
 }
 
-// permissions returns the requests for which a list, the first that fits decides, differs from the default.
-func (r *rules) permissions(list []*api.IntentionPermission) (differ []fields) {
+// permissions returns the requests for which the first matching step differs from the default.
+func (r *rules) permissions(steps []mesh.Step) (differ []fields) {
 	var earlier []fields
-	for _, p := range list {
-		request := requestOf(p.HTTP)
-		conditions := append([]fields{request}, earlier...)
-		earlier = slices.Insert(earlier, 0, requests.except(request))
-		allow := p.Action == api.IntentionActionAllow
-		switch {
-		case allow && p.JWT != nil && r.defaultDeny:
-			differ = append(differ, requests.all(requests.all(conditions...), r.token(requests, p.JWT)))
-		case allow && p.JWT != nil:
-			differ = append(differ, requests.all(requests.all(conditions...), requests.except(r.token(requests, p.JWT))))
-		case allow == r.defaultDeny:
-			differ = append(differ, requests.all(conditions...))
+	for _, s := range steps {
+		request := requestOf(s.Condition)
+		if s.UnlessJWT != nil {
+			request = requests.all(request, requests.except(r.token(requests, s.UnlessJWT)))
+		}
+		if s.Allow == r.defaultDeny {
+			differ = append(differ, requests.all(append([]fields{request}, earlier...)...))
+		}
+		if s.Permission != 0 || r.defaultDeny { // in a deny list, nothing needs to exclude the step that denies dot segments
+			earlier = slices.Insert(earlier, 0, requests.except(request))
 		}
 	}
 	return differ
 }
 
-const anyPart = "[^/]+"
-
-// anyOf returns the pattern that matches each of the texts.
-func anyOf(texts []string) string {
-	quoted := make([]string, len(texts))
-	for i, text := range texts {
-		quoted[i] = regexp.QuoteMeta(text)
-	}
-	if len(quoted) == 1 {
-		return quoted[0]
-	}
-	return "(?:" + strings.Join(quoted, "|") + ")"
-}
-
-// identity returns the pattern of the identity that services of a source have in the mesh. Their datacenter does not count.
-func (r *rules) identity(source wire.IntentionSource) string {
-	domain, name := r.domains, anyPart
-	if source.Peer != "" {
-		domain = regexp.QuoteMeta(r.peers[source.Peer].TrustDomain)
-	}
-	if source.Name != wire.WildcardName {
-		name = regexp.QuoteMeta(source.Name)
-	}
-	return spiffeID(domain, anyPart, name)
-}
-
-// caller returns the condition that a caller belongs to a source, and to none of the earlier ones that the source contains.
-func (r *rules) caller(source wire.IntentionSource, earlier []wire.IntentionSource) fields {
-	is := func(s wire.IntentionSource) fields { return withIdentity("^" + r.identity(s) + "$") }
-	forwarded := r.http && source.Peer != ""
-	if forwarded { // requests of peers come through our mesh gateway, which says whose they are
-		is = func(s wire.IntentionSource) fields {
-			return fields{"header": fields{"name": clientCert, "string_match": matches("^[^,]+;URI=" + r.identity(s) + "(?:,.*)?$")}}
-		}
-	}
-	conditions := []fields{is(source)}
-	for _, e := range earlier {
-		if source.Name == wire.WildcardName && e.Peer == source.Peer {
-			conditions = append(conditions, callers.except(is(e)))
-		}
-	}
-	caller := callers.all(conditions...)
-	if forwarded {
-		return callers.all(withIdentity("^spiffe://"+r.domains+"/gateway/mesh/dc/"+anyPart+"$"), caller)
-	}
-	return caller
-}
-
-func withIdentity(pattern string) fields {
-	return fields{"authenticated": fields{"principal_name": matches(pattern)}}
-}
-
 func matches(pattern string) fields { return fields{"safe_regex": fields{"regex": pattern}} }
 
-// requestOf returns the condition that a request is one of those that a permission is about.
-func requestOf(p *api.IntentionHTTPPermission) fields {
-	if p == nil {
-		return anything
-	}
+// requestOf translates a condition on requests.
+func requestOf(c *match.Condition) fields {
 	var conditions []fields
-	path := func(match fields) {
-		conditions = append(conditions, fields{"url_path": fields{"path": match}})
+	if path := stringMatcher(c.Path); path != nil {
+		conditions = append(conditions, fields{"url_path": fields{"path": path}})
 	}
-	switch {
-	case p.PathExact != "":
-		path(fields{"exact": p.PathExact})
-	case p.PathPrefix != "":
-		path(fields{"prefix": p.PathPrefix})
-	case p.PathRegex != "":
-		path(matches(p.PathRegex))
+	for _, h := range c.Headers {
+		conditions = append(conditions, headerOf(h))
 	}
-	for i := range p.Header {
-		conditions = append(conditions, fields{"header": headerOf(&p.Header[i])})
-	}
-	if len(p.Methods) > 0 {
-		conditions = append(conditions, fields{"header": fields{"name": ":method", "string_match": matches(strings.Join(p.Methods, "|"))}})
+	if len(c.Methods) > 0 {
+		conditions = append(conditions, fields{"header": fields{"name": ":method", "string_match": matches(strings.Join(c.Methods, "|"))}})
 	}
 	if len(conditions) == 0 {
 		return anything
@@ -216,30 +156,41 @@ func requestOf(p *api.IntentionHTTPPermission) fields {
 	return requests.all(conditions...)
 }
 
-func headerOf(h *api.IntentionHTTPHeaderPermission) fields {
-	header := fields{"name": h.Name}
+func headerOf(h match.HeaderCondition) fields {
+	header, value := fields{"name": h.Name}, stringMatcher(h.Value)
+	if value == nil {
+		header["present_match"] = true
+	} else {
+		header["string_match"] = value
+	}
+	if value != nil && h.OrMissing { // invert_match would not match a request without the header
+		return requests.except(fields{"header": header})
+	}
 	if h.Invert {
 		header["invert_match"] = true
 	}
-	var match fields
+	return fields{"header": header}
+}
+
+// stringMatcher returns the string matcher for a condition, or nil if every value matches.
+func stringMatcher(t match.Text) fields {
+	var matcher fields
 	switch {
-	case h.Exact != "":
-		match = fields{"exact": h.Exact}
-	case h.Regex != "":
-		match = matches(h.Regex)
-	case h.Prefix != "":
-		match = fields{"prefix": h.Prefix}
-	case h.Suffix != "":
-		match = fields{"suffix": h.Suffix}
-	case h.Contains != "":
-		match = fields{"contains": h.Contains}
+	case t.Exact != "":
+		matcher = fields{"exact": t.Exact}
+	case t.Prefix != "":
+		matcher = fields{"prefix": t.Prefix}
+	case t.Suffix != "":
+		matcher = fields{"suffix": t.Suffix}
+	case t.Contains != "":
+		matcher = fields{"contains": t.Contains}
+	case t.Regex != "":
+		return matches(t.Regex)
 	default:
-		header["present_match"] = true
-		return header
+		return nil
 	}
-	if h.IgnoreCase && h.Regex == "" {
-		match["ignore_case"] = true
+	if t.IgnoreCase {
+		matcher["ignore_case"] = true
 	}
-	header["string_match"] = match
-	return header
+	return matcher
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -49,6 +50,7 @@ func short(t *testing.T, v any) string {
 		{`{"sourced_metadata":{"metadata_matcher":{"filter":"envoy.filters.http.jwt_authn","path":[{"key":"jwt_payload_okta"},{"key":"iss"}],"value":{"string_match":{"exact":"issuer"}}}}}`, "TOKEN"},
 		{`{"any":true}`, "ANY"}, {`{"url_path":{"path":{"prefix":"/x"}}}`, "X"}, {`{"url_path":{"path":{"prefix":"/"}}}`, "ROOT"},
 		{`{"and_ids":{"ids":`, "AND("}, {`{"and_rules":{"rules":`, "AND("}, {`{"not_id":`, "NOT("}, {`{"not_rule":`, "NOT("},
+		{`,"consul-intentions-unidentified":{"permissions":[ANY],"principals":[NOT(*}]}`, "+UNIDENTIFIED"},
 		{`"consul-intentions-layer`, "layer"}, {`"permissions"`, "may"}, {`"principals"`, "who"}, {`"`, ""},
 	} {
 		s = strings.ReplaceAll(s, pair[0], pair[1])
@@ -96,13 +98,16 @@ func TestRules(t *testing.T) {
 		},
 		"a token for some requests": {
 			list: []*wire.Intention{withPermissions(from("a", ""), &api.IntentionPermission{Action: allow, JWT: withToken(from("a", "")).JWT, HTTP: path("/x", "").HTTP})},
-			deny: `{policies:{layer7-0:{may:[AND([X,TOKEN]}}],who:[A]}}}`, open: `{action:DENY,policies:{layer7-0:{may:[AND([X,NOT(TOKEN}]}}],who:[A]}}}`,
+			deny: `{policies:{layer7-0:{may:[AND([X,NOT(AND([X,NOT(TOKEN}]}}}]}}],who:[A]}}}`, open: `{action:DENY,policies:{layer7-0:{may:[AND([X,NOT(TOKEN}]}}],who:[A]}}}`,
 		},
 		"a peer that is unknown": {list: []*wire.Intention{from("east/a", allow)}, deny: `{}`, open: `{action:DENY}`},
 	} {
 		for byDefault, want := range map[bool]string{true: c.deny, false: c.open} {
-			r := &rules{http: !c.tcp, defaultDeny: byDefault, domains: anyOf([]string{"td.consul"}), tokens: map[string]*api.JWTProviderConfigEntry{"okta": {Name: "okta", Issuer: "issuer"}}}
-			if got := short(t, r.of(c.list)); got != want {
+			r := &rules{normalization: match.Normalization{InsecureDisablePathNormalization: true}, http: !c.tcp, defaultDeny: byDefault, domains: anyOf([]string{"td.consul"}), tokens: map[string]*api.JWTProviderConfigEntry{"okta": {Name: "okta", Issuer: "issuer"}}}
+			if !byDefault && strings.Contains(want, "policies") { // a deny must not be avoided by a caller that no intention can match
+				want = strings.TrimSuffix(want, "}}") + "+UNIDENTIFIED}}"
+			}
+			if got := short(t, r.of(r.policy(c.list))); got != want {
 				t.Errorf("%s, deny by default %v:\n got %s\nwant %s", name, byDefault, got, want)
 			}
 			if g := r.guard(&proxy.Intentions{List: c.list}); g.err != nil {
@@ -115,7 +120,7 @@ func TestRules(t *testing.T) {
 func TestTokenOfUnknownProviderLetsNobodyIn(t *testing.T) {
 	list := []*wire.Intention{withToken(from("a", api.IntentionActionAllow))}
 	r := &rules{http: true, defaultDeny: true, domains: anyOf([]string{"td.consul"})}
-	if got, want := short(t, r.of(list)), `{policies:{layer4:{may:[ANY],who:[AND([A,NOT(ANY}]}}]}}}`; got != want {
+	if got, want := short(t, r.of(r.policy(list))), `{policies:{layer4:{may:[ANY],who:[AND([A,NOT(ANY}]}}]}}}`; got != want {
 		t.Errorf("the rules are %s, want %s", got, want)
 	}
 	if g := r.guard(&proxy.Intentions{List: list}); g.err != nil || g.incomplete == nil || !strings.Contains(g.incomplete.Error(), `"okta"`) {
@@ -123,21 +128,11 @@ func TestTokenOfUnknownProviderLetsNobodyIn(t *testing.T) {
 	}
 }
 
-func TestIdentityOfPeer(t *testing.T) {
-	r := &rules{http: true, domains: anyOf([]string{"td.consul"}), peers: map[string]*proxy.Peer{"east": {Name: "east", TrustDomain: "east.consul"}}}
-	text := short(t, r.of([]*wire.Intention{from("east/x.y", api.IntentionActionDeny)}))
-	for _, want := range []string{`^spiffe://td\\.consul/gateway/mesh/dc/[^/]+$`, `^[^,]+;URI=spiffe://east\\.consul/ns/default/dc/[^/]+/svc/x\\.y(?:,.*)?$`} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the rules are %s, want %s in them", text, want)
-		}
-	}
-}
-
 // TestTwoTrustDomains: while a datacenter moves to another trust domain, an intention is about the service in both.
 func TestTwoTrustDomains(t *testing.T) {
 	roots := &wire.IndexedCARoots{TrustDomain: "new.consul", Roots: []*wire.CARoot{{ExternalTrustDomain: "old"}, {ExternalTrustDomain: "new"}}}
 	r := &rules{domains: anyOf(roots.TrustDomains())}
-	pattern := regexp.MustCompile("^" + r.identity(wire.IntentionSource{Name: "web"}) + "$")
+	pattern := regexp.MustCompile("^" + r.identity(wire.IntentionSource{Name: "web"}, anyPart) + "$")
 	for domain, want := range map[string]bool{"old.consul": true, "new.consul": true, "other.consul": false, "oldxconsul": false} {
 		if got := pattern.MatchString(spiffeID(domain, "dc2", "web")); got != want {
 			t.Errorf("%s matches %s: %t", pattern, domain, got)

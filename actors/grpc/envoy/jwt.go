@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -38,6 +39,7 @@ func (r *rules) token(l logic, demand *api.IntentionJWTRequirement) fields {
 		conditions := []fields{claim(noted(p.Name), []string{"iss"}, known.Issuer)}
 		var claims []fields
 		for _, c := range p.VerifyClaims {
+			c = cmp.Or(c, &api.IntentionJWTClaimVerification{}) // null in a config entry; no JWT satisfies it
 			claims = append(claims, claim(noted(p.Name), c.Path, c.Value))
 		}
 		if len(claims) > 0 {

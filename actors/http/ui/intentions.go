@@ -71,7 +71,7 @@ func (m *meshMap) use(source wire.IntentionSource, destination string) intention
 
 // ByRequest reports that the deciding intention looks at each request.
 func (v *intentionsView) ByRequest() bool {
-	return len(v.Matches) > 0 && len(v.Matches[0].Permissions) > 0
+	return len(v.Matches) > 0 && mesh.Decision{By: v.Matches[0]}.PerRequest()
 }
 
 // Own reports that the deciding intention is about these two services only.
@@ -196,7 +196,7 @@ func (r *pageRequest) serviceNames() (names []string) {
 
 // intentionText returns what an intention does, in a word.
 func intentionText(i *wire.Intention) string {
-	if len(i.Permissions) > 0 {
+	if (mesh.Decision{By: i}).PerRequest() {
 		return "by request"
 	}
 	return string(i.Action)

@@ -35,6 +35,7 @@ var topics = []topic{
 	get("service mesh", readOperator, "/v1/operator/usage", judgeMesh),
 	get("certificates of the mesh", "", "/v1/connect/ca/roots", judgeAuthority).or("Connect must be enabled"),
 	{subject: "config entries", right: `operator = "read" service_prefix "" { policy = "read" intentions = "read" }`, ask: askConfigEntries, isList: true},
+	{subject: "intentions", right: `service_prefix "" { policy = "read" intentions = "read" }`, ask: checkIntentions, isList: true},
 	get("peerings", `peering = "read"`, "/v1/peerings", judgePeerings).or("peering must be enabled"),
 	get("prepared queries", `query_prefix "" { policy = "read" }`, "/v1/query", judgeQueries).list(),
 	{subject: "checks", right: readCatalog, ask: askChecks, isList: true},

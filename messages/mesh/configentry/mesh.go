@@ -4,9 +4,14 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/match"
 )
 
 func checkMesh(e *api.MeshConfigEntry) error {
+	if err := match.CheckNormalization(e); err != nil {
+		return err
+	}
 	if e.TLS == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 
 // Request is what the rules look at.
 type Request struct {
-	Method, Path string // the path without the query
+	Method, Path string // the path as it is on the wire, with its escapes and without the query
 	Query        map[string][]string
 	Header       interface{ Values(name string) []string }
 }
@@ -41,7 +41,19 @@ type headerMatcher struct {
 	name   string
 	invert bool
 	absent bool // a request without the header matches
-	fits   func(value string) bool
+	// eachLine matches the lines of a repeated header separately, as Envoy's RBAC filter does. Routes match their concatenation.
+	eachLine bool
+	fits     func(value string) bool
+}
+
+func (h *headerMatcher) matches(values []string) bool {
+	switch {
+	case len(values) == 0:
+		return h.absent
+	case h.eachLine:
+		return slices.ContainsFunc(values, h.fits) != h.invert
+	}
+	return h.fits(strings.Join(values, ",")) != h.invert
 }
 
 type paramMatcher struct {
@@ -55,8 +67,7 @@ func (m *Matcher) Matches(r *Request) bool {
 		return false
 	}
 	for _, h := range m.headers {
-		values := r.Header.Values(h.name)
-		if len(values) == 0 && !h.absent || len(values) > 0 && h.fits(strings.Join(values, ",")) == h.invert { // several headers of one name are a list
+		if !h.matches(r.Header.Values(h.name)) {
 			return false
 		}
 	}
@@ -76,7 +87,7 @@ func ForRoute(match *api.ServiceRouteMatch) *Matcher {
 	http := match.HTTP
 	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, http.CaseInsensitive), methods: http.Methods}
 	for _, h := range http.Header {
-		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, h.Invert && h.Present, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
+		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, h.Invert && h.Present, false, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
 	}
 	for _, q := range http.QueryParam {
 		m.params = append(m.params, paramMatcher{q.Name, textRule(text{present: q.Present, exact: q.Exact, regex: q.Regex})})
@@ -95,21 +106,6 @@ func Rewrite(route *api.ServiceRoute, path string) string {
 	return route.Destination.PrefixRewrite
 }
 
-// ForPermission returns the matcher of a permission of an intention. In Envoy, an inverted rule about the value of a header fits no request
-// without that header. Here it does if the permission denies: a client must not get in by leaving out a header.
-func ForPermission(p *api.IntentionPermission) *Matcher {
-	http := p.HTTP
-	if http == nil {
-		return &Matcher{}
-	}
-	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, false), methods: http.Methods}
-	for _, h := range http.Header {
-		absent := h.Invert && (h.Present || p.Action == api.IntentionActionDeny)
-		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, absent, textRule(text{h.Present, h.Exact, h.Prefix, h.Suffix, h.Contains, h.Regex, h.IgnoreCase})})
-	}
-	return m
-}
-
 // text says how a value must be. One of the fields is set.
 type text struct {
 	present                                bool
@@ -125,12 +121,12 @@ func pathRule(exact, prefix, regex string, ignoreCase bool) func(string) bool {
 }
 
 func textRule(t text) func(string) bool {
-	if t.ignoreCase {
+	if t.ignoreCase && t.regex == "" {
 		plain := t
 		plain.ignoreCase = false
-		plain.exact, plain.prefix, plain.suffix, plain.contains = strings.ToLower(t.exact), strings.ToLower(t.prefix), strings.ToLower(t.suffix), strings.ToLower(t.contains)
+		plain.exact, plain.prefix, plain.suffix, plain.contains = lowerASCII(t.exact), lowerASCII(t.prefix), lowerASCII(t.suffix), lowerASCII(t.contains)
 		fits := textRule(plain)
-		return func(value string) bool { return fits(strings.ToLower(value)) }
+		return func(value string) bool { return fits(lowerASCII(value)) }
 	}
 	switch {
 	case t.exact != "":
@@ -142,7 +138,7 @@ func textRule(t text) func(string) bool {
 	case t.contains != "":
 		return func(value string) bool { return strings.Contains(value, t.contains) }
 	case t.regex != "":
-		whole, err := regexp.Compile("^(?:" + t.regex + ")$")
+		whole, err := regexp.Compile("^" + group(t.regex) + "$")
 		if err != nil {
 			return func(string) bool { return false }
 		}
@@ -150,4 +146,15 @@ func textRule(t text) func(string) bool {
 	default: // present
 		return func(string) bool { return true }
 	}
+}
+
+// lowerASCII folds case as Envoy does.
+func lowerASCII(text string) string {
+	lower := []byte(text)
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] += 'a' - 'A'
+		}
+	}
+	return string(lower)
 }
