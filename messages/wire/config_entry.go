@@ -95,30 +95,24 @@ func (r *ConfigEntryRequest) MarshalBinary() ([]byte, error) {
 }
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
-func (r *ConfigEntryRequest) UnmarshalBinary(data []byte) error {
-	dec, err := newDecoder(data)
-	if err != nil {
-		return err
-	}
-	return r.decode(dec)
-}
+func (r *ConfigEntryRequest) UnmarshalBinary(data []byte) error { return r.UnmarshalRecord(data, 0) }
 
 // UnmarshalRecord is UnmarshalBinary for a snapshot record. The limit on arrays and maps grows with the size of the data, and a
-// record is shorter than its log entry because it lacks the token. The record is therefore allowed what the longest entry is.
+// record can be shorter than its log entry, whose indexes and status the state replaces. The record therefore gets the limit of an
+// entry with maxEntry bytes.
 func (r *ConfigEntryRequest) UnmarshalRecord(data []byte, maxEntry int) error {
-	if err := skipAllWithin(data, maxEntry); err != nil {
+	type plain ConfigEntryRequest
+	if err := skipAllWithin(data, max(len(data), maxEntry)); err != nil {
 		return err
 	}
-	return r.decode(codec.NewDecoderBytes(data, Handle))
-}
-
-func (r *ConfigEntryRequest) decode(dec *codec.Decoder) error {
-	type plain ConfigEntryRequest
+	dec := codec.NewDecoderBytes(data, Handle)
 	entry, kind, err := decodeKind(dec)
 	if err != nil {
 		return err
 	}
-	r.Entry = sent(entry)
+	if r.Entry = nil; entry != nil {
+		r.Entry = &sentEntry{entry, maxEntry}
+	}
 	if err := dec.Decode((*plain)(r)); err != nil {
 		return err
 	}
@@ -264,7 +258,7 @@ func decodeEntry(dec *codec.Decoder) (ConfigEntry, error) {
 	if blank == nil || err != nil {
 		return nil, err
 	}
-	e := &sentEntry{blank}
+	e := &sentEntry{ConfigEntry: blank}
 	if err := dec.Decode(e); err != nil {
 		return nil, err
 	}

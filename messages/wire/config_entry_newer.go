@@ -160,7 +160,10 @@ func (e *newerEntry) MarshalJSON() ([]byte, error) {
 // sentEntry is a config entry in the form in which it is encoded. Consul encodes a proxy-defaults entry
 // as a byte string that contains msgpack. Its servers crash when they find anything else in a snapshot or
 // in the log.
-type sentEntry struct{ ConfigEntry }
+type sentEntry struct {
+	ConfigEntry
+	allowance int // when decoding, allow as many arrays and maps as for an entry of this many bytes
+}
 
 var _ codec.Selfer = (*sentEntry)(nil)
 
@@ -169,7 +172,7 @@ func sent(e ConfigEntry) ConfigEntry {
 	if e == nil || reflect.ValueOf(e).IsNil() {
 		return e
 	}
-	return &sentEntry{e}
+	return &sentEntry{ConfigEntry: e}
 }
 
 // CodecEncodeSelf implements codec.Selfer.
@@ -216,11 +219,10 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 			raw = text
 		}
 	}
-	inner, err := newDecoder(raw)
-	if err != nil {
+	if err := skipAllWithin(raw, max(len(raw), s.allowance)); err != nil {
 		panic(err) // the decoder returns it
 	}
-	inner.MustDecode(s.ConfigEntry)
+	codec.NewDecoderBytes(raw, Handle).MustDecode(s.ConfigEntry)
 	var all map[string]any
 	codec.NewDecoderBytes(raw, Handle).MustDecode(&all)
 	for _, field := range notNewer {

@@ -12,12 +12,15 @@ import (
 // the year 0, infinite floats and NaN. One such value would turn every HTTP answer that
 // contains it into an error, so it is rejected when it is decoded.
 
-// checkJSON returns an error if v contains a value that JSON cannot represent.
+// checkJSON returns an error if v contains a value that JSON cannot represent. It applies withStableZone to the times in v.
 func checkJSON(v reflect.Value) error {
 	switch {
 	case !v.IsValid() || !needsCheck(v.Type()):
 		return nil
 	case v.Type() == timeType:
+		if v.CanSet() {
+			v.Set(reflect.ValueOf(withStableZone(v.Interface().(time.Time))))
+		}
 		if y := v.Interface().(time.Time).Year(); y < 0 || y > 9999 {
 			return fmt.Errorf("a time is in the year %d", y)
 		}
@@ -50,6 +53,24 @@ func checkJSON(v reflect.Value) error {
 		}
 	}
 	return nil
+}
+
+// withStableZone returns a time in UTC if its zone offset would not survive encoding. In the binary format of package time, a
+// negative offset with seconds changes on each round trip, and can reach a value that cannot be encoded, which makes every
+// snapshot fail. JSON has no offsets of a day or more. The result stays within JSON's years if the change of zone alone would leave them.
+func withStableZone(t time.Time) time.Time {
+	const day = 24 * 60 * 60
+	if _, offset := t.Zone(); offset%60 == 0 && -day < offset && offset < day {
+		return t
+	}
+	switch t = t.UTC(); t.Year() {
+	case -1:
+		return time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)
+	case 10000:
+		return time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
+	default:
+		return t
+	}
 }
 
 var (

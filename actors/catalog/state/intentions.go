@@ -95,6 +95,8 @@ func (tx *Tx) changeIntention(op wire.IntentionOp, m *wire.IntentionMutation) er
 		return errIntentionsNotMoved
 	}
 	switch {
+	case m.Value == nil && (op == wire.IntentionCreate || op == wire.IntentionUpdate || op == wire.IntentionUpsert):
+		return errors.New("the intention mutation has no source")
 	case op == wire.IntentionCreate:
 		return tx.createIntention(m)
 	case op == wire.IntentionUpdate || op == wire.IntentionDelete && m.ID != "":

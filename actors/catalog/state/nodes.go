@@ -1,8 +1,10 @@
 package state
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/hashicorp/go-memdb"
 
@@ -12,6 +14,9 @@ import (
 // EnsureRegistration adds or changes a node, and the service and checks in req on that
 // node. Rows that are already equal keep their indexes and wake no watchers.
 func (tx *Tx) EnsureRegistration(req *wire.RegisterRequest) error {
+	if slices.Contains(req.Checks, nil) {
+		return errors.New("a check is null")
+	}
 	// Earlier releases accepted transactions that gave a local service or check a PeerName, so snapshots can contain them.
 	if err := checkPeer(req); err != nil && !tx.restoring {
 		return err
