@@ -18,6 +18,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/platform"
+	"github.com/actor-consul/consul/messages/redirect"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
@@ -101,7 +102,7 @@ func send(r *messages.WatchRequest, index uint64, body io.Reader, output io.Writ
 			req.Header.Add(name, v)
 		}
 	}
-	client := &http.Client{Transport: &http.Transport{
+	client := &http.Client{CheckRedirect: redirect.KeepTLS, Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: r.TLSSkipVerify}, //nolint:gosec // the user has set tls_skip_verify
 	}}

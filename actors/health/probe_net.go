@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/redirect"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -31,7 +32,7 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 			ForceAttemptHTTP2: true,
 		}
 		defer transport.CloseIdleConnections()
-		client := &http.Client{Transport: transport}
+		client := &http.Client{Transport: transport, CheckRedirect: withoutCredentialsInClear}
 		if run.DisableRedirects {
 			client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 		}
@@ -59,6 +60,16 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 		text := "HTTP " + method + " " + target.String() + ": " + resp.Status + " Output: " + string(out)
 		return result{httpStatus(resp.StatusCode), text}
 	}
+}
+
+// withoutCredentialsInClear is the redirect policy of HTTP checks. A check follows a redirect from https to http, but its headers and
+// body stay behind because they may hold credentials.
+func withoutCredentialsInClear(next *http.Request, via []*http.Request) error {
+	if redirect.Downgrades(next, via) {
+		next.Header = http.Header{"User-Agent": next.Header["User-Agent"], "Accept": next.Header["Accept"]}
+		next.Body, next.GetBody, next.ContentLength = nil, nil, 0
+	}
+	return redirect.Limit(via)
 }
 
 func httpStatus(code int) string {

@@ -1,0 +1,28 @@
+package health
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func TestRedirectToPlainHTTPDropsCredentials(t *testing.T) {
+	plain := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); len(body) > 0 || r.Header.Get("X-Api-Key")+r.Header.Get("Authorization") != "" {
+			t.Errorf("sent without TLS: headers %v, body %q", r.Header, body)
+		}
+	}))
+	defer plain.Close()
+	secure := httptest.NewTLSServer(http.RedirectHandler(plain.URL, http.StatusTemporaryRedirect))
+	defer secure.Close()
+	check := &wire.CheckType{
+		HTTP: secure.URL, TLSSkipVerify: true, Method: http.MethodPost, Body: "password",
+		Header: map[string][]string{"X-Api-Key": {"key"}, "Authorization": {"Bearer token"}},
+	}
+	if got := httpRequest(&Config{}, check)(t.Context()); got.status != wire.HealthPassing {
+		t.Errorf("the check did not follow the redirect: %+v", got)
+	}
+}
