@@ -146,7 +146,8 @@ type Connect struct {
 	Provider  string         // consul or vault; empty: consul
 	Config    map[string]any // of the authority, such as the lifetime of certificates
 
-	VaultSecretDirs []string // where a Vault login may read its secret, in addition to the usual directories
+	VaultSecretDirs     []string // where a Vault login may read its secret, in addition to the usual directories
+	GuardEnvoyOverrides bool     // Lua, Wasm and raw Envoy configuration need mesh:write
 }
 
 // DNS has the settings of the listener on port 8600.

@@ -206,6 +206,7 @@ func (b *builder) facts() http.Facts {
 		GRPCPort:          cfg.GRPC.Plain.Shown(),
 		GRPCTLSPort:       cfg.GRPC.Secure.Shown(),
 		ACLs:              cfg.ACL.Enabled,
+		GuardOverrides:    cfg.Connect.GuardEnvoyOverrides,
 		ACLDefault:        b.defaultPolicy(),
 	}
 }

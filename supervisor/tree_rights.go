@@ -106,7 +106,7 @@ func (b *builder) aclSettings() endpoint.ACLSettings {
 	return endpoint.ACLSettings{
 		Enabled: a.Enabled, DefaultPolicy: b.defaultPolicy(), DownPolicy: a.DownPolicy,
 		NodeName: b.cfg.Node.Name, PrimaryDatacenter: b.cfg.Node.PrimaryDatacenter,
-		Copies: b.aclCopies, Replication: b.replicated.Load,
+		Copies: b.aclCopies, Replication: b.replicated.Load, GuardEnvoyOverrides: b.cfg.Connect.GuardEnvoyOverrides,
 	}
 }
 

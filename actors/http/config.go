@@ -130,6 +130,7 @@ type Facts struct {
 	GRPCPort          int    // -1: there is none
 	GRPCTLSPort       int    // the same with TLS
 	ACLs              bool   // access control is on
+	GuardOverrides    bool   // registering Lua, Wasm or raw Envoy configuration needs mesh:write
 	ACLDefault        string // what happens to requests that no rule covers: allow (also if empty) or deny
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/mesh/overrides"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -162,11 +163,27 @@ func agentRegister(r *request) (*answer, error) {
 	if err := r.mayRegister(msg.Service); err != nil {
 		return nil, err
 	}
+	if err := r.mayOverrideEnvoy(msg); err != nil {
+		return nil, err
+	}
 	msg.ReplaceChecks, msg.Authorizer = r.flag("replace-existing-checks"), r.localAuthorizer()
 	if side := msg.Sidecar; side != nil {
 		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
 	}
 	return changeLocal(r, msg)
+}
+
+// mayOverrideEnvoy requires mesh:write for Envoy overrides in a registration or its sidecar, if the agent is configured to. The
+// servers check again, but the agent configures its proxies whether or not the catalog accepts them.
+func (r *request) mayOverrideEnvoy(msg *messages.RegisterService) error {
+	for ; msg != nil && r.api.cfg.Facts.GuardOverrides; msg = msg.Sidecar {
+		if found := overrides.InProxy(&msg.Service.Proxy); len(found) > 0 {
+			if err := r.may(acl.MeshWrite); err != nil {
+				return found[0].Denied(err)
+			}
+		}
+	}
+	return nil
 }
 
 // agentDeregister deregisters a service and its checks.

@@ -17,6 +17,8 @@ type ACLSettings struct {
 	// DefaultPolicy and DownPolicy are acl.default_policy and acl.down_policy, for the readers of
 	// an expanded token.
 	DefaultPolicy, DownPolicy string
+	// GuardEnvoyOverrides is connect.envoy_overrides_require_mesh_write.
+	GuardEnvoyOverrides bool
 	// NodeName is the name of this server.
 	NodeName string
 	// PrimaryDatacenter owns the policies, the roles and the global tokens. Empty: this datacenter.

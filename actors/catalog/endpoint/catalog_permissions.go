@@ -94,9 +94,11 @@ func mayPutService(env *Env, node string, s *wire.NodeService) error {
 		return err
 	}
 	if _, existing := env.View.NodeService(nil, node, s.ID); existing != nil {
-		return mayWriteService(env, existing)
+		if err := mayWriteService(env, existing); err != nil {
+			return err
+		}
 	}
-	return nil
+	return mayOverrideInProxy(env, node, s)
 }
 
 // mayTakeCheckID returns an error unless the caller may write the check that has the ID of c now, and may use that ID.

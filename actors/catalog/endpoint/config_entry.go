@@ -90,6 +90,9 @@ func prepareEntry(env *Env, args *wire.ConfigEntryRequest, reply *bool) (bool, e
 		return false, err
 	}
 	configentry.Normalize(args.Entry)
+	if err := mayOverrideInEntry(env, args.Entry); err != nil {
+		return false, err
+	}
 	if err := configentry.Check(args.Entry); err != nil {
 		return false, err
 	}

@@ -150,6 +150,7 @@ func agentTokens(rt *config.Runtime) map[messages.TokenUse]string {
 // snake_case or in CamelCase.
 func connect(c config.Connect) supervisor.Connect {
 	s := supervisor.Connect{Enabled: c.Enabled, Provider: c.CAProvider, Config: map[string]any{}}
+	s.VaultSecretDirs, s.GuardEnvoyOverrides = c.VaultSecretDirs, c.GuardEnvoyOverrides
 	for key, value := range c.CAConfig {
 		if strings.EqualFold(strings.ReplaceAll(key, "_", ""), "clusterid") {
 			s.ClusterID, _ = value.(string)

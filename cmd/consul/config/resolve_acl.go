@@ -1,6 +1,9 @@
 package config
 
-import "strings"
+import (
+	"path/filepath"
+	"strings"
+)
 
 // acl checks the settings of access control, and turns it on where older keys ask for it.
 func (r *resolver) acl() {
@@ -20,6 +23,14 @@ func (r *resolver) acl() {
 	}
 	if a.Enabled && a.DefaultPolicy == "allow" {
 		r.warn("acl.enabled", "acl.enabled is true and acl.default_policy is \"allow\": requests without a token may do everything that no rule forbids. Set acl.default_policy to \"deny\" to protect the data")
+	}
+	if r.Connect.GuardEnvoyOverrides && !a.Enabled {
+		r.warn("connect.envoy_overrides_require_mesh_write", "connect.envoy_overrides_require_mesh_write has an effect only with acl.enabled = true")
+	}
+	for _, dir := range r.Connect.VaultSecretDirs {
+		if !filepath.IsAbs(dir) {
+			r.bad("connect.vault_secret_dirs", "cannot contain %q. Use absolute paths", dir)
+		}
 	}
 	if a.Trial && (!a.Enabled || a.DefaultPolicy == "deny") {
 		r.warn("acl.trial", "acl.trial has an effect only with acl.enabled = true and acl.default_policy = \"allow\"")

@@ -205,6 +205,9 @@ type Connect struct {
 	CAProvider string         `config:"ca_provider"` // consul or vault
 	CAConfig   map[string]any `config:"ca_config"`   // cluster_id, leaf_cert_ttl, ...
 
+	VaultSecretDirs     []string `config:"vault_secret_dirs"`
+	GuardEnvoyOverrides bool     `config:"envoy_overrides_require_mesh_write"`
+
 	ThroughGateways bool `config:"enable_mesh_gateway_wan_federation"`
 }
 

@@ -344,6 +344,8 @@ var table = []Key{
 	{"default_intention_policy", Text, "", Supported, "connections between services that no intention matches: allow or deny; acl.default_policy unless set"},
 	{"connect.ca_provider", Text, "consul", Supported, "certificate authority of the mesh in a new datacenter: consul, which is built in, or vault"},
 	{"connect.ca_config", Object, "", Supported, "settings of that authority"},
+	{"connect.vault_secret_dirs", Texts, "", Supported, "absolute paths of directories from which a Vault login may read its secret, in addition to /run/secrets and /var/run/secrets"},
+	{"connect.envoy_overrides_require_mesh_write", Bool, "false", Supported, "adding Lua, Wasm or raw Envoy configuration to a service needs mesh:write, as in Consul 2.0.4; set it on every agent"},
 	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", Supported, "servers reach those of other datacenters only through mesh gateways"},
 	{"connect.enable_serverless_plugin", Bool, "false", 0, "serverless plugin of the mesh"},
 	{"connect.test_ca_leaf_root_change_spread", Duration, "", Ignored, "internal to Consul's tests"},
