@@ -25,6 +25,7 @@ const module = "github.com/actor-consul/consul/"
 var layers = []struct{ dir, may, why string }{
 	{"messages/mesh/extension", "messages/mesh/envoytype messages/wire", "an extension is its arguments"},
 	{"messages/mesh/configentry", "messages/mesh/extension messages/mesh/match messages/wire", "entries know their formats, and those of the extensions in them"},
+	{"messages/mesh/proxy", "messages/mesh/apigateway messages/mesh/extension messages/mesh/match messages/wire", "both proxies enforce the same gateway policies and extensions"},
 	{"messages/mesh", "messages/wire", "the rules of the mesh know its formats and nothing else"},
 	{"messages", "messages", "the protocol depends on nothing of ours"},
 	{"actors/actortest", "messages", "the kit knows no actor"},

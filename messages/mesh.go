@@ -34,6 +34,8 @@ type FollowProxy struct {
 
 	// Stream is what people see of the stream for which the proxy is followed. Optional.
 	Stream *Published[ProxyStream]
+	// BuiltIn replaces Stream for a built-in proxy, which is listed only while it has a problem. Optional.
+	BuiltIn *Published[ProxyStream]
 
 	// Deliver must not block. It may be called by another goroutine each time, but not by two at once.
 	Deliver func(ProxyUpdate)

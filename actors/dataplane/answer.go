@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/codes"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // The texts of answers that the proxy gives itself. Envoy's are the same.
@@ -32,7 +34,7 @@ func answer(w http.ResponseWriter, r *http.Request, status int, text string) {
 		w.WriteHeader(http.StatusOK)
 		return
 	}
-	if text != "" {
+	if text != "" && h["Content-Type"] == nil {
 		h.Set("Content-Type", "text/plain")
 	}
 	h.Set("Content-Length", strconv.Itoa(len(text)))
@@ -55,6 +57,8 @@ func (x *exchange) fail(err error) {
 	switch x.err = err; {
 	case errors.Is(err, errDenied):
 		status, text = http.StatusForbidden, textDenied
+	case errors.Is(err, errUnenforceable):
+		text = proxy.RefusedText
 	case errors.Is(err, errNoWay):
 		status, text = http.StatusNotFound, ""
 	case errors.Is(err, errOverloaded):

@@ -38,6 +38,13 @@ func (f *readFile[T]) get(parse func() (T, error), paths ...string) (value T, er
 	return value, nil
 }
 
+// last returns the value from the most recent successful read.
+func (f *readFile[T]) last() T {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.value
+}
+
 // keyPair is a certificate in files, which may be replaced while the proxy runs.
 type keyPair struct {
 	cert, key string

@@ -108,7 +108,7 @@ func (p *sidecar) frontHandler(name string) func(*exchange) {
 			p.passExported(x, at.Export)
 		case at.Hosts != nil:
 			x.count(side())
-			p.passTo(x, at.Hosts.Find(x.r.Host))
+			p.passToHost(x, at)
 		default:
 			x.fail(errNoWay)
 		}

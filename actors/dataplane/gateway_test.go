@@ -185,11 +185,12 @@ func TestAPIGateway(t *testing.T) {
 	one, oneKey := selfSigned(t, "one.example.com")
 	two, twoKey := selfSigned(t, "two.example.com")
 	certificates := []*api.InlineCertificateConfigEntry{{Name: "one", Certificate: one, PrivateKey: oneKey}, {Name: "two", Certificate: two, PrivateKey: twoKey}}
-	secure := api.APIGatewayTLSConfiguration{Certificates: make([]api.ResourceReference, 2)}
+	secure := api.APIGatewayTLSConfiguration{Certificates: []api.ResourceReference{{Name: "one"}, {Name: "two"}}}
+	onlyOne := api.APIGatewayTLSConfiguration{Certificates: secure.Certificates[:1]}
 	d.API = &proxy.API{Entry: &api.APIGatewayConfigEntry{Name: "gw"}, Leaf: m.leaf("gw"), Listeners: []*proxy.APIListener{
 		{APIGatewayListener: &api.APIGatewayListener{Name: "plain", Port: free[3], Protocol: "http"}, HTTPRoutes: routes},
 		{APIGatewayListener: &api.APIGatewayListener{Name: "secure", Port: free[4], Protocol: "http", TLS: secure}, HTTPRoutes: routes, Certificates: certificates},
-		{APIGatewayListener: &api.APIGatewayListener{Name: "tcp", Port: free[5], Protocol: "tcp", TLS: secure}, TCPRoutes: []*api.TCPRouteConfigEntry{{Services: []api.TCPService{{Name: "b"}}}}, Certificates: certificates[:1]},
+		{APIGatewayListener: &api.APIGatewayListener{Name: "tcp", Port: free[5], Protocol: "tcp", TLS: onlyOne}, TCPRoutes: []*api.TCPRouteConfigEntry{{Services: []api.TCPService{{Name: "b"}}}}, Certificates: certificates[:1]},
 	}}
 	m.run()
 
@@ -200,7 +201,7 @@ func TestAPIGateway(t *testing.T) {
 	}{
 		{free[3], false, "one.example.com", "/x", "200 a/x[]"},
 		{free[3], false, "one.example.com", "/b/x", "200 b/new/x[rule]"},
-		{free[3], false, "one.example.com", "/unknown", "200 a/unknown[]"}, // as with Envoy, a rule without services is none
+		{free[3], false, "one.example.com", "/unknown", "503 " + proxy.RefusedText},
 		{free[3], false, "three.example.com", "/x", "404"},
 		{free[4], true, "one.example.com", "/x", "200 a/x[] one.example.com"},
 		{free[4], true, "two.example.com", "/b", "200 b/new[rule] two.example.com"},

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sync"
 
@@ -54,12 +53,11 @@ func (a *active) serverTLS(t *traffic.ServerTLS, directory string) (*tls.Config,
 			return err
 		}
 	}
-	switch {
-	case t.File != "" && directory == "":
-		return nil, fmt.Errorf("%s: %w", t.File, errNoDirectory)
-	case t.File != "":
-		pair := &keyPair{cert: filepath.Join(directory, filepath.Base(t.File)+".crt"), key: filepath.Join(directory, filepath.Base(t.File)+".key")}
-		config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return pair.get() }
+	switch pairs, err := keyPairsOf(t, directory); {
+	case err != nil:
+		return nil, err
+	case len(pairs) > 0:
+		config.GetCertificate = fromFiles(pairs)
 	case t.Leaf == nil:
 		return nil, errNoCertificate
 	default:

@@ -18,7 +18,7 @@ func (p *sidecar) inboundHandler() func(*exchange) {
 		x.count(p.stats.inbound)
 		x.count(p.stats.inList)
 		own := &x.plan.Own
-		if _, ok := p.admitRequest(x, x.plan.In, own.Protocol); ok {
+		if _, ok := p.admitRequest(x, x.plan.In, own.Protocol); ok && p.authorize(x, &x.plan.Enforced.Inbound) {
 			limits := patience{millisecondsOr(own.LocalRequestTimeoutMs, localTimeout), millisecondsOr(own.LocalIdleTimeoutMs, 0)}
 			p.passToService(x, limits, x.plan.Gate, x.plan.local(), own.Protocol)
 		}

@@ -24,6 +24,13 @@ func (p *sidecar) outboundHandler(upstream string) func(*exchange) {
 func (p *sidecar) passFromService(x *exchange, u *traffic.Upstream) {
 	if u != nil {
 		x.count(p.stats.by(p.stats.http, u, x.plan.Datacenter))
+		if why := x.plan.Enforced.Upstreams[u.ID]; why != nil {
+			x.fail(unenforceable(why))
+			return
+		}
+		if delete(x.r.Header, traffic.CertHeader); !p.authorize(x, &x.plan.Enforced.Outbound) {
+			return
+		}
 	}
 	p.passTo(x, u)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ type sidecar struct {
 	log     *zap.Logger
 	active  messages.Published[active]
 	targets targets
+	authz   authzClients
 	guard   guard
 	issuers invoke.Issuers // of JSON web tokens
 	stats   *stats         // set before the first listener is open
@@ -103,8 +105,8 @@ func (p *sidecar) use(ctx actor.Context, d *proxy.Description) {
 	if next.access, err = newAccessLog(next.Service.Proxy.AccessLogs, next.access); err != nil {
 		next.Problems = append(next.Problems, err)
 	}
-	for _, problem := range next.Problems {
-		p.log.Warn("a part of the configuration is left out", zap.Error(problem))
+	for _, problem := range slices.Concat(next.Problems, next.certificateProblems(p.cfg.Certificates)) {
+		p.log.Warn("a part of the configuration cannot be applied", zap.Error(problem))
 	}
 	p.active.Publish(next)
 	p.review(next)
@@ -132,6 +134,7 @@ func (p *sidecar) drain() {
 	}
 	p.cancel()
 	p.targets.close()
+	p.authz.close()
 }
 
 // protect ends only the connection that panics.

@@ -28,7 +28,7 @@ const (
 func (p *sidecar) inbound(c net.Conn, web *web) {
 	now := p.active.Load()
 	if port := now.Permissive(); port != 0 && int(originalDestination(c).Port()) == port {
-		p.carry(c, p.stats.permitted(), localCluster, p.connectLocal)
+		p.carry(c, p.stats.permitted(), localCluster, p.checked(c, &now.Enforced.Inbound, p.connectLocal))
 		return
 	}
 	secure, id := p.handshake(c)
@@ -45,7 +45,12 @@ func (p *sidecar) inbound(c net.Conn, web *web) {
 			return
 		}
 	}
-	p.carryFrom(c, id, service, p.stats.accepted(), localCluster, p.connectLocal)
+	checks := &p.active.Load().Enforced.Inbound
+	connect := p.checked(c, checks, p.connectLocal)
+	if web != nil && checks.InspectsRequests() {
+		connect = refusing(errNotHTTP)
+	}
+	p.carryFrom(c, id, service, p.stats.accepted(), localCluster, connect)
 }
 
 // handshake returns the connection to a client, and its identity, or nil if it has none in this mesh.
@@ -164,6 +169,8 @@ func (a *active) local() string {
 func (p *sidecar) outboundOrRequests(u *traffic.Upstream, c net.Conn, web *web, from *visitor) {
 	if opened := peek(c); speaksHTTP(opened, p.cfg.headTime()) {
 		web.serve(opened, from)
+	} else if p.active.Load().Enforced.Outbound.InspectsRequests() {
+		p.log.Info("refused a connection", zap.Error(errNotHTTP))
 	} else {
 		p.outbound(u, opened)
 	}
@@ -181,7 +188,12 @@ func (p *sidecar) outbound(u *traffic.Upstream, c net.Conn) {
 		p.carry(c, side, u.ID, refusing(errNoWay))
 		return
 	}
-	p.carry(c, side, target.SNI, func() (net.Conn, func(), error) { return p.connectTo(way, target) })
+	enforced := p.active.Load().Enforced
+	connect := p.checked(c, &enforced.Outbound, func() (net.Conn, func(), error) { return p.connectTo(way, target) })
+	if why := enforced.Upstreams[u.ID]; why != nil {
+		connect = refusing(why)
+	}
+	p.carry(c, side, target.SNI, connect)
 }
 
 var (

@@ -34,6 +34,7 @@ func (p *sidecar) redirected(c net.Conn, web *web) {
 			to.To, to.Hosts = to.Names[strings.ToLower(name)], nil
 		}
 	}
+	checks := &p.active.Load().Enforced.Outbound
 	switch address := from.original.String(); {
 	case to.To != nil && proxy.IsHTTP(to.To.Protocol):
 		p.outboundOrRequests(to.To, c, web, from)
@@ -42,15 +43,15 @@ func (p *sidecar) redirected(c net.Conn, web *web) {
 	case to.Hosts != nil:
 		web.serve(c, from)
 	case to.Direct != nil:
-		p.carry(c, p.stats.upstream(p.stats.tcp, to.Direct.Service, p.active.Load().Datacenter), to.Direct.SNI, func() (net.Conn, func(), error) {
+		p.carry(c, p.stats.upstream(p.stats.tcp, to.Direct.Service, p.active.Load().Datacenter), to.Direct.SNI, p.checked(c, checks, func() (net.Conn, func(), error) {
 			conn, err := p.dial(p.ctx, to.Direct, address)
 			return conn, func() {}, err
-		})
+		}))
 	case to.Outside:
-		p.carry(c, p.stats.escaped(), outsideCluster, func() (net.Conn, func(), error) {
+		p.carry(c, p.stats.escaped(), outsideCluster, p.checked(c, checks, func() (net.Conn, func(), error) {
 			conn, err := (&net.Dialer{Timeout: traffic.DefaultConnectTimeout}).DialContext(p.ctx, "tcp", address)
 			return conn, func() {}, err
-		})
+		}))
 	default:
 		p.log.Info("refused a connection: its address is not in the mesh, which has MeshDestinationsOnly", zap.String("to", address))
 		p.active.Load().access.write(&access{begun: time.Now(), conn: c, err: errNoWay})

@@ -75,6 +75,8 @@ type envoyStream struct {
 	newest *proxy.Description // nil: nothing is known yet
 	made   *envoy.Resources   // of newest
 	shown  *messages.Published[messages.ProxyStream]
+
+	partial bool // newest may lack something
 }
 
 // receive passes on the requests until the stream ends.
@@ -156,6 +158,9 @@ func (p *envoyStream) request(r *discovery.DeltaDiscoveryRequest) error {
 		p.show(func(s *messages.ProxyStream) {
 			s.LastRefusal = &messages.ProxyRefusal{Time: time.Now(), Resources: refused.Names, Reason: refused.Text}
 		})
+		if err := p.failClosed(refused); err != nil {
+			return err
+		}
 	}
 	if refusing := p.state.Refusing(); refusing != p.shown.Load().Refusing {
 		p.show(func(s *messages.ProxyStream) { s.Refusing = refusing })

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/actor-consul/consul/actors/catalog/follow"
-	"github.com/actor-consul/consul/actors/grpc/envoy"
+	"github.com/actor-consul/consul/actors/grpc/delta"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/metric"
@@ -62,8 +62,26 @@ func (p *envoyStream) update(u messages.ProxyUpdate) error {
 	}
 	p.show(func(s *messages.ProxyStream) { s.Unknown = u.Unknown })
 	if p.made != nil {
-		p.state.Offer(p.made, !u.Partial && !p.made.Partial)
+		p.partial = u.Partial
+		p.state.Offer(p.made, !p.partial && !p.made.Partial)
 	}
+	return nil
+}
+
+// failClosed replaces rejected resources that protect traffic with versions that refuse it. Envoy would otherwise keep serving the
+// previous versions, which may lack the protection.
+func (p *envoyStream) failClosed(r *delta.Refusal) error {
+	replace := false
+	for _, name := range r.Names {
+		replace = p.maker.Rejected(r.Kind, name, p.state.Sent(r.Kind, name), r.Text) || replace
+	}
+	if !replace {
+		return nil
+	}
+	if err := p.make(p.newest); err != nil {
+		return err
+	}
+	p.state.Offer(p.made, !p.partial && !p.made.Partial)
 	return nil
 }
 
@@ -86,16 +104,12 @@ func (p *envoyStream) make(d *proxy.Description) error {
 	}
 	callOf(p.stream.Context()).authorize()
 	resources, err := p.maker.Make(d)
-	var required *envoy.RequiredError
-	if errors.As(err, &required) {
-		return status.Error(codes.InvalidArgument, required.Error())
-	}
 	problem := ""
 	if err != nil {
 		problem = err.Error()
 	}
 	if problem != "" && problem != p.shown.Load().Problem {
-		p.log.Warn("a part of the configuration of a proxy cannot be made; the proxy keeps what it has of it", zap.Error(err))
+		p.log.Warn("a part of a proxy's configuration cannot be applied", zap.Error(err))
 	}
 	if p.made == nil {
 		metric.XDSStreamStart.Since(p.shown.Load().Connected)

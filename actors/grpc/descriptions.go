@@ -2,6 +2,7 @@ package grpc
 
 import (
 	"errors"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -33,8 +34,11 @@ func (s *services) follow(stream grpc.ServerStream) error {
 		return err
 	}
 	updates := make(follow.Newest[messages.ProxyUpdate], 1)
+	shown := new(messages.Published[messages.ProxyStream])
+	shown.Publish(&messages.ProxyStream{Connected: time.Now()})
 	s.cfg.Mesh.Tell(&messages.FollowProxy{
 		Until: stream.Context(), ID: wanted.ID, Node: wanted.Node, Service: wanted.Service, Token: secret.Text(secretOf(stream.Context())), Deliver: updates.Put,
+		BuiltIn: shown,
 	})
 	for {
 		select {
@@ -50,6 +54,7 @@ func (s *services) follow(stream grpc.ServerStream) error {
 			if err := authorizeProxy(stream.Context(), access, u.Description.Service); err != nil {
 				return err
 			}
+			shown.Publish(builtInStream(u.Description, shown.Load().Connected))
 			data, err := proxy.Encode(u.Description)
 			if err != nil {
 				return err
@@ -63,4 +68,14 @@ func (s *services) follow(stream grpc.ServerStream) error {
 			return stream.Context().Err()
 		}
 	}
+}
+
+// builtInStream returns what operators see of a built-in proxy. The proxy derives the same problems from the same snapshot.
+func builtInStream(d *proxy.Description, connected time.Time) *messages.ProxyStream {
+	s := &messages.ProxyStream{Service: servedBy(d.Service), Connected: connected, Described: time.Now()}
+	_, problems := d.APIPorts()
+	if err := errors.Join(append(d.BuiltIn().Problems, problems...)...); err != nil {
+		s.Problem = err.Error()
+	}
+	return s
 }

@@ -115,6 +115,7 @@ type meshActor struct {
 	stop     context.CancelFunc
 	stopping bool
 	streams  int // of Envoys that follow their proxies
+	builtIn  int // streams of built-in proxies
 	spread   spread
 	drain    *time.Timer // until the next proxy is sent to another server; nil: none has to go
 	reporter reporter
@@ -206,6 +207,9 @@ func (a *meshActor) follow(ctx actor.Context, msg *messages.FollowProxy) {
 
 // count counts a stream that has begun or ended.
 func (a *meshActor) count(c *child, f *messages.FollowProxy, more int) {
+	if f.BuiltIn != nil {
+		a.builtIn += more
+	}
 	if f.Stream != nil {
 		a.streams += more
 		metric.XDSStreams.With("v3").Set(float64(a.streams))
@@ -222,6 +226,8 @@ func (a *meshActor) list() []messages.ConnectedProxy {
 		for f := range c.followers {
 			if f.Stream != nil {
 				all = append(all, messages.ConnectedProxy{ID: f.ID, Node: f.Node, ProxyStream: f.Stream.Load()})
+			} else if f.BuiltIn != nil && f.BuiltIn.Load().Problem != "" {
+				all = append(all, messages.ConnectedProxy{ID: f.ID, Node: f.Node, ProxyStream: f.BuiltIn.Load()})
 			}
 		}
 	}

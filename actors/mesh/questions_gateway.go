@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/catalog/endpoint"
 	"github.com/actor-consul/consul/actors/catalog/invoke"
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
@@ -26,6 +28,21 @@ type boundRoutesOf struct{ gateway string }
 func (q boundRoutesOf) follow(ctx context.Context, s *source, deliver func(any, error)) {
 	args := &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: wire.BoundAPIGateway, Name: q.gateway}
 	read(ctx, s, agent, endpoint.ConfigEntryGet, args, func(reply *wire.ConfigEntryResponse) any { return apigateway.BoundBy(reply.Entry) }, deliver)
+}
+
+// httpRoutes watches all http-route entries. The result is a list of them.
+type httpRoutes struct{}
+
+func (httpRoutes) follow(ctx context.Context, s *source, deliver func(any, error)) {
+	read(ctx, s, agent, endpoint.ConfigEntryList, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.HTTPRoute}, func(reply *wire.IndexedConfigEntries) any {
+		var all []*api.HTTPRouteConfigEntry
+		for _, e := range reply.Entries {
+			if route, ok := wire.PlainEntry(e).(*api.HTTPRouteConfigEntry); ok {
+				all = append(all, route)
+			}
+		}
+		return &all
+	}, deliver)
 }
 
 // services asks for the names of all services.

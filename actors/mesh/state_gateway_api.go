@@ -24,8 +24,12 @@ func (f *facts) describeAPI(d *proxy.Description) bool {
 	if e == nil {
 		return true
 	}
-	g.Leaf = learn[wire.IssuedCert](f, leafOf{service: name, names: apiNames(e)})
-	services := map[string]bool{}
+	d.Tokens = learn[proxy.Tokens](f, tokens{})
+	routes := learn[[]*api.HTTPRouteConfigEntry](f, httpRoutes{})
+	if d.Tokens == nil || routes == nil {
+		return false
+	}
+	services, complete := map[string]bool{}, true
 	for i := range e.Listeners {
 		at := slices.IndexFunc(bound.Listeners, func(b apigateway.BoundListener) bool { return b.Name == e.Listeners[i].Name })
 		if at < 0 || len(bound.Listeners[at].Routes) == 0 {
@@ -33,31 +37,36 @@ func (f *facts) describeAPI(d *proxy.Description) bool {
 		}
 		l := &proxy.APIListener{APIGatewayListener: &e.Listeners[i]}
 		g.Listeners = append(g.Listeners, l)
-		for _, ref := range bound.Listeners[at].Certificates {
-			if c, _ := entry[api.InlineCertificateConfigEntry](f, api.InlineCertificate, ref.Name); c != nil && !slices.Contains(l.Certificates, c) {
-				l.Certificates = append(l.Certificates, c)
-			}
-		}
-		for _, ref := range bound.Listeners[at].Routes {
-			for _, service := range f.route(l, ref) {
-				services[service] = true
-			}
+		complete = f.addCertificates(l) && complete
+		complete = f.addTCPRoutes(l, bound.Listeners[at].Routes) && complete
+		addHTTPRoutes(l, name, bound.Listeners[at].Routes, *routes)
+		for _, service := range routedServices(l) {
+			services[service] = true
 		}
 	}
+	g.Leaf = learn[wire.IssuedCert](f, leafOf{service: name, names: apiNames(g)})
 	for _, service := range slices.Sorted(maps.Keys(services)) {
 		if u := f.upstream(d, service, keep(f, upstreamTo{service}, func() *wire.Upstream { return &wire.Upstream{DestinationName: service} })); u != nil {
 			d.Upstreams = append(d.Upstreams, u)
 		}
 	}
-	return g.Leaf != nil
+	return g.Leaf != nil && complete
 }
 
-// apiNames returns the DNS names of a gateway's certificate, which clients see that ask for a name of none of the users' certificates.
-func apiNames(e *api.APIGatewayConfigEntry) string {
+// apiNames returns the DNS names of a gateway's mesh certificate. Clients see it on a TLS listener that has no other certificate for
+// their server name.
+func apiNames(g *proxy.API) string {
 	var names []string
-	for _, l := range e.Listeners {
-		if len(l.TLS.Certificates) > 1 && l.Hostname != "" {
+	for _, l := range g.Entry.Listeners {
+		if (len(l.TLS.Certificates) > 1 || g.Entry.TLS.Enabled) && l.Hostname != "" {
 			names = append(names, l.Hostname)
+		}
+	}
+	for _, l := range g.Listeners {
+		for _, route := range l.HTTPRoutes {
+			if g.Entry.TLS.Enabled && len(l.TLS.Certificates) == 0 {
+				names = append(names, route.Hostnames...)
+			}
 		}
 	}
 	return certificateNames(names)
@@ -66,18 +75,65 @@ func apiNames(e *api.APIGatewayConfigEntry) string {
 // upstreamTo identifies the settings of an upstream that has none of its own.
 type upstreamTo struct{ service string }
 
-// route adds a route to a listener, and returns the services to which it leads.
-func (f *facts) route(l *proxy.APIListener, ref apigateway.Reference) []string {
-	if ref.Kind == api.TCPRoute {
-		if r, _ := entry[api.TCPRouteConfigEntry](f, api.TCPRoute, ref.Name); r != nil {
-			l.TCPRoutes = append(l.TCPRoutes, r)
-			return apigateway.ServicesOf(r)
+// addCertificates adds the certificates of a listener that exist. It returns false while one is unknown.
+func (f *facts) addCertificates(l *proxy.APIListener) (complete bool) {
+	complete = true
+	for _, ref := range l.TLS.Certificates {
+		if ref.Kind == api.FileSystemCertificate {
+			complete = addEntry(f, &l.Files, ref.Kind, ref.Name) && complete
+		} else {
+			complete = addEntry(f, &l.Certificates, api.InlineCertificate, ref.Name) && complete
 		}
-		return nil
 	}
-	if r, _ := entry[api.HTTPRouteConfigEntry](f, api.HTTPRoute, ref.Name); r != nil {
-		l.HTTPRoutes = append(l.HTTPRoutes, r)
-		return apigateway.ServicesOf(r)
+	return complete
+}
+
+// addTCPRoutes adds the bound TCP routes of a listener. It returns false while one is unknown.
+func (f *facts) addTCPRoutes(l *proxy.APIListener, bound []apigateway.Reference) (complete bool) {
+	complete = true
+	for _, ref := range bound {
+		if ref.Kind == api.TCPRoute {
+			complete = addEntry(f, &l.TCPRoutes, ref.Kind, ref.Name) && complete
+		}
 	}
-	return nil
+	return complete
+}
+
+// addEntry appends a config entry to a list if it exists. It returns false while that is unknown.
+func addEntry[E any](f *facts, list *[]*E, kind, name string) bool {
+	e, known := entry[E](f, kind, name)
+	if e != nil && !slices.Contains(*list, e) {
+		*list = append(*list, e)
+	}
+	return known
+}
+
+// addHTTPRoutes adds the HTTP routes of a listener. A route that the leader has rejected still claims its requests. So does a route
+// that restricts access and that the leader has not processed yet.
+func addHTTPRoutes(l *proxy.APIListener, gateway string, bound []apigateway.Reference, all []*api.HTTPRouteConfigEntry) {
+	isBound := map[string]bool{}
+	for _, ref := range bound {
+		isBound[ref.Name] = isBound[ref.Name] || ref.Kind == api.HTTPRoute
+	}
+	rejected := func(c api.Condition) bool { return c.Type == "Accepted" && c.Status == api.ConditionStatusFalse }
+	for _, route := range all {
+		switch {
+		case isBound[route.Name]:
+			l.HTTPRoutes = append(l.HTTPRoutes, route)
+		case !apigateway.Attaches(route, gateway, l.APIGatewayListener):
+		case slices.ContainsFunc(route.Status.Conditions, rejected), slices.ContainsFunc(route.Rules, apigateway.Restricts):
+			l.Unbound = append(l.Unbound, route)
+		}
+	}
+}
+
+// routedServices returns the services of a listener's bound routes.
+func routedServices(l *proxy.APIListener) (services []string) {
+	for _, route := range l.HTTPRoutes {
+		services = append(services, apigateway.ServicesOf(route)...)
+	}
+	for _, route := range l.TCPRoutes {
+		services = append(services, apigateway.ServicesOf(route)...)
+	}
+	return services
 }

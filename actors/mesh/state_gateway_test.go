@@ -138,17 +138,29 @@ func TestAPIGateway(t *testing.T) {
 		{Name: "http", Routes: []apigateway.Reference{{Kind: api.HTTPRoute, Name: "r"}, {Kind: api.HTTPRoute, Name: "deleted"}}, Certificates: []apigateway.Reference{{Kind: api.InlineCertificate, Name: "c"}}},
 		{Name: "tcp", Routes: []apigateway.Reference{{Kind: api.TCPRoute, Name: "r"}}},
 	}}
-	e := &api.APIGatewayConfigEntry{Listeners: []api.APIGatewayListener{{Name: "idle"}, {Name: "tcp"}, {Name: "http", Hostname: "*.example.com", TLS: api.APIGatewayTLSConfiguration{Certificates: make([]api.ResourceReference, 2)}}}}
+	e := &api.APIGatewayConfigEntry{Listeners: []api.APIGatewayListener{{Name: "idle"}, {Name: "tcp", Protocol: "tcp"}, {Name: "http", Hostname: "*.example.com", TLS: api.APIGatewayTLSConfiguration{Certificates: []api.ResourceReference{
+		{Name: "c"}, {Kind: api.FileSystemCertificate, Name: "c"},
+	}}}}}
+	attached := []api.ResourceReference{{Name: "gw"}}
+	rejected := api.ConfigEntryStatus{Conditions: []api.Condition{{Type: "Accepted", Status: api.ConditionStatusFalse}}}
 	web, toWeb := chainAnswer("web")
 	db, toDB := chainAnswer("db")
 	d := gatewayFacts(wire.ServiceKindAPIGateway, map[question]any{
 		entryOf{api.APIGateway, "gw"}: &wire.ConfigEntryResponse{Entry: e}, boundRoutesOf{"gw"}: bound, leafOf{service: "gw", names: "*.example.com"}: &wire.IssuedCert{}, web: toWeb, db: toDB,
-		entryOf{api.HTTPRoute, "r"}:         &wire.ConfigEntryResponse{Entry: &api.HTTPRouteConfigEntry{Rules: []api.HTTPRouteRule{{Services: []api.HTTPService{{Name: "web"}, {Name: "unknown"}}}}}},
-		entryOf{api.TCPRoute, "r"}:          &wire.ConfigEntryResponse{Entry: &api.TCPRouteConfigEntry{Services: []api.TCPService{{Name: "db"}}}},
-		entryOf{api.InlineCertificate, "c"}: &wire.ConfigEntryResponse{Entry: &api.InlineCertificateConfigEntry{}},
+		httpRoutes{}: &[]*api.HTTPRouteConfigEntry{
+			{Name: "r", Rules: []api.HTTPRouteRule{{Services: []api.HTTPService{{Name: "web"}, {Name: "unknown"}}}}},
+			{Name: "new", Parents: attached}, {Name: "elsewhere", Status: rejected}, {Name: "rejected", Parents: attached, Status: rejected},
+			{Name: "new with JWT", Parents: attached, Rules: []api.HTTPRouteRule{{Filters: api.HTTPFilters{JWT: &api.JWTFilter{}}}}},
+		},
+		entryOf{api.FileSystemCertificate, "c"}: &wire.ConfigEntryResponse{Entry: &api.FileSystemCertificateConfigEntry{}},
+		entryOf{api.TCPRoute, "r"}:              &wire.ConfigEntryResponse{Entry: &api.TCPRouteConfigEntry{Services: []api.TCPService{{Name: "db"}}}},
+		entryOf{api.InlineCertificate, "c"}:     &wire.ConfigEntryResponse{Entry: &api.InlineCertificateConfigEntry{}},
 	}).gateway()
 	if d == nil || len(d.API.Listeners) != 2 || len(d.API.Listeners[0].TCPRoutes) != 1 || len(d.API.Listeners[1].HTTPRoutes) != 1 || len(d.API.Listeners[1].Certificates) != 1 {
 		t.Fatalf("the gateway is %+v", d)
+	}
+	if l := d.API.Listeners[1]; len(l.Files) != 1 || len(l.Unbound) != 2 || l.Unbound[0].Name != "rejected" || l.Unbound[1].Name != "new with JWT" {
+		t.Errorf("the listener is %+v", l)
 	}
 	var ids []string
 	for _, u := range d.Upstreams {

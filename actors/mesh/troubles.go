@@ -35,7 +35,7 @@ type reporter struct {
 // planReport has the actor look for troubles after some time, unless it will do so anyway.
 func (a *meshActor) planReport(ctx actor.Context, pause time.Duration) {
 	r := &a.reporter
-	if r.timer == nil && !r.sending && !a.stopping && a.cfg.Report != nil && (a.streams > 0 || r.reported) {
+	if r.timer == nil && !r.sending && !a.stopping && a.cfg.Report != nil && (a.streams+a.builtIn > 0 || r.reported) {
 		root, self := ctx.ActorSystem().Root, ctx.Self()
 		r.timer = time.AfterFunc(pause, func() { root.Send(self, &reportDue{a}) })
 	}

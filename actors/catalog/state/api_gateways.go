@@ -30,6 +30,7 @@ func (q *Queries) APIGatewayUpdates(ws memdb.WatchSet, now time.Time) (updates [
 	}
 	for _, kind := range []string{
 		api.InlineCertificate, api.FileSystemCertificate, api.ProxyDefaults, api.ServiceDefaults, api.ServiceRouter, api.ServiceSplitter, api.ServiceResolver,
+		api.JWTProvider,
 	} {
 		changes, _ := scanWatch[configEntry](q.tx, tableConfigEntries, byKind, kind)
 		watch(ws, changes)
@@ -38,6 +39,10 @@ func (q *Queries) APIGatewayUpdates(ws memdb.WatchSet, now time.Time) (updates [
 		Gateways: plain[*api.APIGatewayConfigEntry](found[api.APIGateway]), HTTPRoutes: plain[*api.HTTPRouteConfigEntry](found[api.HTTPRoute]),
 		TCPRoutes:      plain[*api.TCPRouteConfigEntry](found[api.TCPRoute]),
 		HasCertificate: func(kind, name string) bool { return q.findEntry(kind, name) != nil },
+		Provider: func(name string) *api.JWTProviderConfigEntry {
+			p, _ := q.findEntry(api.JWTProvider, name).(*api.JWTProviderConfigEntry)
+			return p
+		},
 		Protocol: func(service string) (string, error) {
 			outline, err := chain.Check(q.findEntry, service)
 			if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,13 +32,16 @@ type Entrance struct {
 	To     *Upstream // where connections go
 	Exit   *Exit     // where both go out of the mesh
 	Export *Export   // where the requests of cluster peers go
+
+	Policies *Policies // of the rules in Hosts; nil: they forward every request
 }
 
 // ServerTLS is what clients of an entrance see of the gateway. nil: they speak without TLS.
 type ServerTLS struct {
-	Leaf     *wire.IssuedCert // the certificate; nil: it is in files
-	File     string           // the name of these files
-	FromMesh bool             // clients need a certificate of the mesh
+	Leaf     *wire.IssuedCert                        // the certificate; nil: it is in files
+	File     string                                  // the name of these files
+	Files    []*api.FileSystemCertificateConfigEntry // or their paths
+	FromMesh bool                                    // clients need a certificate of the mesh
 
 	Oldest, Newest string // versions, as config entries name them; "": any
 	Ciphers        []string
@@ -91,6 +93,11 @@ func (p *Plan) addFronts() {
 	case p.API != nil && p.API.Entry != nil:
 		p.addAPI(settings)
 	}
+	if p.Enforced.Inbound.Connections != nil {
+		for _, f := range p.Fronts {
+			f.Passages, f.entrances = nil, []*Entrance{{}}
+		}
+	}
 }
 
 func (p *Plan) problem(what string, err error) {
@@ -114,7 +121,8 @@ func (p *Plan) addIngress(settings proxy.Gateway) {
 		l := &p.Ingress.Entry.Listeners[i]
 		services := p.ServedAt(i)
 		shared := &Entrance{}
-		if tls := p.Ingress.TLSOf(l); tls.SDS.CertResource != "" || tls.Enabled {
+		tls := p.Ingress.TLSOf(l)
+		if tls.SDS.CertResource != "" || tls.Enabled {
 			shared.TLS = &ServerTLS{Leaf: p.Ingress.Leaf, Oldest: tls.TLSMinVersion, Newest: tls.TLSMaxVersion, Ciphers: tls.CipherSuites, Protocols: proxy.ALPN[l.Protocol]}
 			if tls.SDS.CertResource != "" {
 				shared.TLS.Leaf, shared.TLS.File = nil, tls.SDS.CertResource
@@ -132,7 +140,8 @@ func (p *Plan) addIngress(settings proxy.Gateway) {
 			own := p.Ingress.OwnCertificate(l, s.IngressService)
 			if own != nil {
 				entrances = append(entrances, &Entrance{
-					names: proxy.ServerNames(s.Hosts), TLS: &ServerTLS{File: own.CertResource, Protocols: proxy.ALPN[l.Protocol]},
+					names: proxy.ServerNames(s.Hosts),
+					TLS:   &ServerTLS{File: own.CertResource, Oldest: tls.TLSMinVersion, Newest: tls.TLSMaxVersion, Ciphers: tls.CipherSuites, Protocols: proxy.ALPN[l.Protocol]},
 					Hosts: p.hosts(proxy.HostsOf(l.Port, []proxy.Served{s}), l.Protocol),
 				})
 			}
@@ -141,59 +150,6 @@ func (p *Plan) addIngress(settings proxy.Gateway) {
 		shared.Hosts = p.hosts(proxy.HostsOf(l.Port, services), l.Protocol)
 		p.front(settings, l.Port, l.Protocol, entrances)
 	}
-}
-
-// addAPI adds the listeners of an API gateway.
-func (p *Plan) addAPI(settings proxy.Gateway) {
-	for _, l := range p.API.Listeners {
-		if l.Default != nil && l.Default.JWT != nil || l.Override != nil && l.Override.JWT != nil {
-			p.problem("the listener "+l.Name, proxy.ErrNotEnforced)
-			continue
-		}
-		leads := Entrance{}
-		if l.Protocol != "tcp" {
-			hosts, err := p.APIHosts(l)
-			if err != nil {
-				p.Problems = append(p.Problems, err)
-			}
-			leads.Hosts = p.hosts(hosts, l.Protocol)
-		} else if len(l.TCPRoutes) == 1 && len(l.TCPRoutes[0].Services) > 0 { // else the status of the gateway says that they are in conflict
-			leads.To = p.Upstreams[l.TCPRoutes[0].Services[0].Name]
-		}
-		if leads.Hosts != nil || leads.To != nil {
-			p.front(settings, l.Port, l.Protocol, p.certified(l, leads))
-		}
-	}
-}
-
-// certified returns an entrance for each certificate of a listener, which all lead to the same. If there are several, clients choose one by
-// the server name, and those that ask for another name get the certificate of the gateway in the mesh.
-func (p *Plan) certified(l *proxy.APIListener, leads Entrance) (all []*Entrance) {
-	if len(l.TLS.Certificates) == 0 {
-		return []*Entrance{&leads}
-	}
-	add := func(leaf *wire.IssuedCert, names []string) {
-		e := leads
-		e.names = names
-		e.TLS = &ServerTLS{Leaf: leaf, Oldest: l.TLS.MinVersion, Newest: l.TLS.MaxVersion, Ciphers: l.TLS.CipherSuites, Protocols: proxy.ALPN[l.Protocol]}
-		all = append(all, &e)
-	}
-	inline := func(c *api.InlineCertificateConfigEntry) *wire.IssuedCert {
-		return &wire.IssuedCert{CertPEM: c.Certificate, PrivateKeyPEM: secret.Text(c.PrivateKey)}
-	}
-	if len(l.Certificates) == 1 {
-		add(inline(l.Certificates[0]), nil)
-		return all
-	}
-	names, err := proxy.CertificateNames(l.Certificates)
-	p.problem("the certificates of the listener "+l.Name, err)
-	for i, c := range l.Certificates {
-		if len(names[i]) > 0 {
-			add(inline(c), names[i])
-		}
-	}
-	add(p.API.Leaf, nil)
-	return all
 }
 
 // Exit is a service outside of the mesh, for which a terminating gateway stands.

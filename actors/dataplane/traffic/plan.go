@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -12,7 +13,8 @@ import (
 // Plan is a description that is prepared for connections. It is immutable, but for what is counted at the instances.
 type Plan struct {
 	*proxy.Description
-	Own       proxy.Sidecar // the settings of the proxy
+	Own       proxy.Sidecar  // the settings of the proxy
+	Enforced  *proxy.BuiltIn // its extensions and custom listeners
 	In        *Inbound
 	Gate      *Gate                // to the service
 	Upstreams map[string]*Upstream // by ID
@@ -58,6 +60,8 @@ func New(d *proxy.Description, last *Plan) *Plan {
 	}
 	defer func() { p.last = nil }()
 	p.Own, _ = proxy.SidecarOf(d.Service.Proxy.Config)
+	p.Enforced = d.BuiltIn()
+	p.Problems = slices.Clone(p.Enforced.Problems)
 	var gate *Gate
 	if last != nil {
 		gate = last.Gate

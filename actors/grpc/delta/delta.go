@@ -135,6 +135,9 @@ func (s *Stream) acknowledge(kind envoy.Kind, r *discovery.DeltaDiscoveryRequest
 	return refusal
 }
 
+// Sent returns the version of a resource that was sent last.
+func (s *Stream) Sent(kind envoy.Kind, name string) string { return s.kinds[kind].has[name] }
+
 // Refusing reports that the proxy has refused resources, and has not accepted others in their place.
 func (s *Stream) Refusing() bool {
 	return slices.ContainsFunc(s.kinds[:], func(k subscription) bool { return len(k.refused) > 0 })

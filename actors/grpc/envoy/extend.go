@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,73 +8,59 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
-	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/actor-consul/consul/messages/mesh/extension"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Extensions change the configuration when it is complete. What other proxies share is not changed, but replaced.
 
-// RequiredError is the cause if an extension that is required cannot be applied. The proxy must not get the configuration then.
-type RequiredError struct {
-	Extension string
-	Err       error
-}
-
-// Error implements error.
-func (e *RequiredError) Error() string {
-	return fmt.Sprintf("failed to patch xDS resources in the %q extension: %v", e.Extension, e.Err)
-}
-
-// Unwrap returns the cause.
-func (e *RequiredError) Unwrap() error { return e.Err }
-
-// extend applies the extensions of the service for which the proxy stands. One that fails changes nothing.
+// extend applies the proxy's own extensions. One that fails changes nothing, unless it is required: the listeners that it applies to
+// then refuse traffic. The rest of the configuration is still delivered, so that changed intentions take effect.
 func (c *draft) extend(m *Maker, protocol string) {
-	for i := range c.Service.Proxy.EnvoyExtensions {
-		e := &c.Service.Proxy.EnvoyExtensions[i]
-		if e.Name != api.BuiltinAWSLambdaExtension { // it concerns those who call the service
-			c.apply(m, e, func(x *extended, args any) error { return x.own(args, protocol, e.Required) })
+	all := c.Extensions(m.EnvoyVersion)
+	for _, e := range all {
+		switch err := c.apply(e, func(x *extended) error { return x.own(all, protocol) }); {
+		case err == nil:
+		case e.Mandatory():
+			c.refuseAt(func(name string, l *listenerv3.Listener) bool {
+				return c.Service.Kind != wire.ServiceKindConnectProxy || e.Inbound && c.isInbound(name) || e.Outbound && c.isOutbound(name, l)
+			}, e.Failure(err))
+		default:
+			c.warn("the extension "+e.Name, err)
 		}
 	}
 }
 
-func (c *draft) apply(m *Maker, e *wire.EnvoyExtension, change func(x *extended, args any) error) {
-	err := func() error {
-		for _, v := range [][2]string{{m.EnvoyVersion, e.EnvoyVersion}, {c.Node.Meta[wire.MetaConsulVersion], e.ConsulVersion}} {
-			if fits, err := extension.Fits(v[0], v[1]); !fits {
-				return err
-			}
-		}
-		args, err := extension.Read(e.Name, e.Arguments)
-		if err != nil {
-			return err
-		}
-		x := &extended{draft: c}
-		for kind, all := range c.resources.Of {
-			x.of[kind] = maps.Clone(all)
-		}
-		if err := change(x, args); err != nil {
-			return err
-		}
-		c.resources.Of = x.of
-		return nil
-	}()
-	switch {
-	case err == nil:
-	case e.Required && !errors.Is(err, extension.ErrWithoutEffect):
-		c.problems = append(c.problems, &RequiredError{e.Name, err})
-	default:
-		c.warn("the extension "+e.Name, err)
+// apply runs an extension's change on a copy of the resources, and keeps the copy if the change succeeds.
+func (c *draft) apply(e *proxy.Extension, change func(x *extended) error) error {
+	if e.Err != nil {
+		return e.Err
 	}
+	x := &extended{draft: c, extension: e}
+	for kind, all := range c.resources.Of {
+		x.of[kind] = maps.Clone(all)
+	}
+	if err := change(x); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(x.of[Listener])) {
+		if e.Required && x.of[Listener][name] != c.resources.Of[Listener][name] {
+			c.protective = append(c.protective, resourceID{Listener, name})
+		}
+	}
+	c.resources.Of, c.problems = x.of, append(c.problems, x.refusals...)
+	return nil
 }
 
 // extended is a configuration while an extension changes it.
 type extended struct {
 	*draft
-	of [Kinds]map[string]*Resource
+	extension *proxy.Extension
+	of        [Kinds]map[string]*Resource
+	refusals  []error
 }
 
 // edit changes the resources of a kind, in the order of their names. change reports whether it has changed one.
@@ -102,27 +87,49 @@ func edit[M proto.Message](x *extended, kind Kind, change func(name string, m M)
 
 // isInbound reports whether a listener takes the connections to the service of the proxy, and isOutbound whether it takes those of
 // the service. Listeners of exposed paths are neither.
-func (x *extended) isInbound(listener string) bool { return listener == x.public }
+func (c *draft) isInbound(listener string) bool { return listener == c.public }
 
-func (x *extended) isOutbound(listener string, l *listenerv3.Listener) bool {
-	return !x.isInbound(listener) && l.GetTrafficDirection() != corev3.TrafficDirection_INBOUND
+func (c *draft) isOutbound(listener string, l *listenerv3.Listener) bool {
+	return !c.isInbound(listener) && l.GetTrafficDirection() != corev3.TrafficDirection_INBOUND
 }
 
-// editChains changes the filter chains of the listeners for one direction, or of all.
-func (x *extended) editChains(direction string, change func(listener string, chain *listenerv3.FilterChain) (bool, error)) error {
-	return edit(x, Listener, func(name string, l *listenerv3.Listener) (bool, error) {
-		if direction == "inbound" && !x.isInbound(name) || direction == "outbound" && !x.isOutbound(name, l) {
-			return false, nil
-		}
+// editChains changes the filter chains of all listeners.
+func (x *extended) editChains(change func(chain *listenerv3.FilterChain) (bool, error)) error {
+	return edit(x, Listener, func(_ string, l *listenerv3.Listener) (bool, error) {
 		any := false
-		for _, chain := range l.GetFilterChains() {
-			changed, err := change(name, chain)
+		for _, chain := range chainsOf(l) {
+			changed, err := change(chain)
 			if err != nil {
 				return false, err
 			}
 			any = any || changed
 		}
 		return any, nil
+	})
+}
+
+// addFilter inserts the extension's filter into the filter chains of its direction. insert reports whether a chain can take the
+// filter. If strict is set, a chain that cannot is emptied, so it closes connections; unfit says why.
+func (x *extended) addFilter(strict bool, unfit error, insert func(*listenerv3.FilterChain) (bool, error)) error {
+	return edit(x, Listener, func(name string, l *listenerv3.Listener) (changed bool, _ error) {
+		if e := x.extension; e.Inbound && !x.isInbound(name) || e.Outbound && !x.isOutbound(name, l) {
+			return false, nil
+		}
+		closed := false
+		for _, chain := range chainsOf(l) {
+			inserted, err := insert(chain)
+			if err != nil {
+				return false, err
+			}
+			if changed = changed || inserted; !inserted && strict && len(chain.GetFilters()) > 0 {
+				chain.Filters, closed = nil, true
+			}
+		}
+		if closed {
+			why := proxy.Refusal("a filter chain of the listener "+name, x.extension.Failure(unfit))
+			l.Metadata, x.refusals = refusalMetadata(why), append(x.refusals, why)
+		}
+		return changed || closed, nil
 	})
 }
 
@@ -157,8 +164,8 @@ func place[F interface{ GetName() string }](filters []F, where extension.Insert)
 	switch i, ok := at[where.Location]; {
 	case where.Location == "First":
 		return 0, nil
-	case where.Location == "Last":
-		return len(filters), nil
+	case where.Location == "Last", ok && first >= 0 && i == len(filters):
+		return 0, fmt.Errorf("the insert location %q is behind the filter that forwards the traffic", where.Location)
 	case !ok || first < 0:
 		return 0, fmt.Errorf("failed to find insert location %q for %q", where.Location, where.FilterName)
 	default:

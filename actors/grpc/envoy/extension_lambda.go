@@ -46,13 +46,17 @@ func (c *draft) callLambda(m *Maker, service string, extensions []api.EnvoyExten
 		if e.Name != api.BuiltinAWSLambdaExtension {
 			continue
 		}
-		c.apply(m, (*wire.EnvoyExtension)(&e), func(x *extended, args any) error {
-			lambda, ok := args.(*extension.Lambda)
+		read := c.ReadExtension((*wire.EnvoyExtension)(&e), m.EnvoyVersion)
+		if read == nil {
+			continue
+		}
+		c.warn("the extension "+e.Name, c.apply(read, func(x *extended) error {
+			lambda, ok := read.Args.(*extension.Lambda)
 			if !ok {
-				return fmt.Errorf("its arguments are %T", args)
+				return fmt.Errorf("its arguments are %T", read.Args)
 			}
 			return x.callLambda(service, lambda, isTarget)
-		})
+		}))
 	}
 }
 
@@ -70,7 +74,7 @@ func (x *extended) callLambda(service string, e *extension.Lambda, isTarget func
 	prefix := "upstream." + strings.ReplaceAll(service, ":", "_") + ".default.default."
 	called := false
 	var named []string
-	err := x.editChains("", func(_ string, chain *listenerv3.FilterChain) (bool, error) {
+	err := x.editChains(func(chain *listenerv3.FilterChain) (bool, error) {
 		ours := false
 		if _, err := editRequests(chain, func(m *httpv3.HttpConnectionManager) error {
 			if ours = strings.HasPrefix(m.GetStatPrefix(), prefix); ours {

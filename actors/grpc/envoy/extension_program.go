@@ -3,16 +3,14 @@ package envoy
 import (
 	"time"
 
-	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-
 	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/mesh/extension"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// runProgram runs a WebAssembly program for each request, or each connection, if the service has the protocol for which it is made.
-func (x *extended) runProgram(e *extension.Wasm, protocol string, required bool) error {
-	if e.Protocol != protocol {
+// runProgram runs a WebAssembly plugin on the filter chains of its protocol. If strict is set, the other chains refuse traffic.
+func (x *extended) runProgram(e *extension.Wasm, protocol string, strict bool) error {
+	if x.extension.Inbound && !strict && proxy.IsHTTP(e.Protocol) != proxy.IsHTTP(protocol) {
 		return nil
 	}
 	p, vm := &e.PluginConfig, &e.PluginConfig.VmConfig
@@ -41,7 +39,7 @@ func (x *extended) runProgram(e *extension.Wasm, protocol string, required bool)
 		machine["environment_variables"] = fields{"host_env_keys": v.HostEnvKeys, "key_values": v.KeyValues}
 	}
 	program := fields{"name": p.Name, "root_id": p.RootID, "vm_config": machine}
-	if !required {
+	if !x.extension.Required {
 		program["failure_policy"] = "FAIL_OPEN"
 	}
 	configure := func(what fields, text string) {
@@ -60,9 +58,9 @@ func (x *extended) runProgram(e *extension.Wasm, protocol string, required bool)
 	}
 	filter := &extraFilter{name: "envoy.filters.network.wasm", kind: "filters.network.wasm.v3.Wasm", content: fields{"config": program}}
 	insert := filter.insertConnections
-	if proxy.IsHTTP(protocol) {
+	if proxy.IsHTTP(e.Protocol) {
 		filter.name, filter.kind = "envoy.filters.http.wasm", "filters.http.wasm.v3.Wasm"
 		insert = filter.insertRequests
 	}
-	return x.editChains(e.ListenerType, func(_ string, chain *listenerv3.FilterChain) (bool, error) { return insert(chain) })
+	return x.addFilter(strict, errOtherProtocol, insert)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -15,20 +17,27 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// own applies an extension of the service for which the proxy stands.
-func (x *extended) own(args any, protocol string, required bool) error {
-	switch e := args.(type) {
+var errOtherProtocol = errors.New("it does not support the protocol: set the Protocol in the service-defaults, or remove Required")
+
+// own applies one of the proxy's own extensions. all lists all of them.
+func (x *extended) own(all []*proxy.Extension, protocol string) error {
+	switch e := x.extension.Args.(type) {
 	case *extension.Lua:
 		filter := &extraFilter{name: "envoy.filters.http.lua", kind: "filters.http.lua.v3.Lua", content: fields{"default_source_code": fields{"inline_string": e.Script}}}
-		return x.editChains(e.Listener, func(_ string, chain *listenerv3.FilterChain) (bool, error) { return filter.insertRequests(chain) })
+		return x.addFilter(x.extension.Required && x.extension.Inbound, errOtherProtocol, filter.insertRequests)
 	case *extension.ExtAuthz:
-		return x.authorize(e, proxy.IsHTTP(protocol), required)
+		return x.authorize(e, proxy.IsHTTP(protocol))
 	case *extension.Wasm:
-		return x.runProgram(e, protocol, required)
+		// A mesh with both protocols can require one plugin for each.
+		paired := slices.ContainsFunc(all, func(other *proxy.Extension) bool {
+			wasm, ok := other.Args.(*extension.Wasm)
+			return ok && other.Required && other.Inbound && wasm.Protocol != e.Protocol
+		})
+		return x.runProgram(e, protocol, x.extension.Required && x.extension.Inbound && !paired)
 	case *extension.PropertyOverride:
 		return x.override(e)
 	}
-	return fmt.Errorf("the extension with %T has no effect here", args)
+	return fmt.Errorf("the extension with %T has no effect here", x.extension.Args)
 }
 
 // clusterOf returns the cluster of an upstream.
@@ -43,24 +52,28 @@ func (x *extended) clusterOf(service string) (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("no upstream found for remote service %q: add it to the upstreams of the proxy", service)
+	return "", proxy.NoUpstream(service)
 }
 
 // localAuthz is the cluster of a service on the proxy's machine that decides about requests.
 const localAuthz = "local_ext_authz"
 
 // authorize has a service decide about each request, or each connection.
-func (x *extended) authorize(e *extension.ExtAuthz, http, required bool) error {
-	c := &e.Config
+func (x *extended) authorize(e *extension.ExtAuthz, http bool) error {
+	c, required := &e.Config, x.extension.Required
+	if x.extension.Inbound && !http && c.GrpcService == nil {
+		return proxy.ErrAuthzNeedsHTTP
+	}
 	target := c.Target()
 	timeout := extension.Duration(target.Timeout, 0)
-	cluster := localAuthz
+	var cluster string
+	var err error
 	if target.Service.Name != "" {
-		var err error
-		if cluster, err = x.clusterOf(target.Service.Name); err != nil {
-			return err
-		}
-	} else if err := x.addLocalAuthz(target, timeout, c.GrpcService != nil); err != nil {
+		cluster, err = x.clusterOf(target.Service.Name)
+	} else {
+		cluster, err = x.addLocalAuthz(target, timeout, c.GrpcService != nil)
+	}
+	if err != nil {
 		return err
 	}
 	content := fields{"stat_prefix": c.StatPrefix, "transport_api_version": "V3", "failure_mode_allow": !required, "include_peer_certificate": c.IncludePeerCertificate}
@@ -74,16 +87,20 @@ func (x *extended) authorize(e *extension.ExtAuthz, http, required bool) error {
 		}
 		content["grpc_service"] = within(timeout, fields{"envoy_grpc": fields{"cluster_name": cluster, "authority": g.Authority}, "initial_metadata": metadata})
 	}
-	filter := &extraFilter{name: "envoy.filters.network.ext_authz", kind: "filters.network.ext_authz.v3.ExtAuthz", content: content, where: e.InsertOptions}
-	insert := filter.insertConnections
-	if http {
-		filter.name, filter.kind = "envoy.filters.http.ext_authz", "filters.http.ext_authz.v3.ExtAuthz"
-		insert = filter.insertRequests
-		authorizeRequests(content, c, cluster, timeout)
-	} else if c.GrpcService == nil {
-		return errors.New("a service that gets the headers of requests cannot decide about connections: set Config.GrpcService, or another protocol for the service")
+	connections := &extraFilter{name: "envoy.filters.network.ext_authz", kind: "filters.network.ext_authz.v3.ExtAuthz", content: content, where: e.InsertOptions}
+	requests := &extraFilter{name: "envoy.filters.http.ext_authz", kind: "filters.http.ext_authz.v3.ExtAuthz", content: maps.Clone(content), where: e.InsertOptions}
+	authorizeRequests(requests.content, c, cluster, timeout)
+	if strings.HasPrefix(e.InsertOptions.FilterName, "envoy.filters.http.") { // a proxy may have listeners of both kinds
+		connections.where = extension.Insert{}
+	} else if strings.HasPrefix(e.InsertOptions.FilterName, "envoy.filters.network.") {
+		requests.where = extension.Insert{}
 	}
-	return x.editChains("inbound", func(_ string, chain *listenerv3.FilterChain) (bool, error) { return insert(chain) })
+	return x.addFilter(required, proxy.ErrAuthzNeedsHTTP, func(chain *listenerv3.FilterChain) (bool, error) {
+		if inserted, err := requests.insertRequests(chain); inserted || err != nil || c.GrpcService == nil {
+			return inserted, err
+		}
+		return connections.insertConnections(chain)
+	})
 }
 
 // within adds a time limit, if there is one.
@@ -155,11 +172,15 @@ func matchers(all []extension.Match) fields {
 	return fields{"patterns": patterns}
 }
 
-// addLocalAuthz adds the cluster of a service on the proxy's machine.
-func (x *extended) addLocalAuthz(target *extension.Target, timeout time.Duration, grpc bool) error {
+// addLocalAuthz adds the cluster of a service on the proxy's machine, and returns its name. Each extension gets its own cluster.
+func (x *extended) addLocalAuthz(target *extension.Target, timeout time.Duration, grpc bool) (string, error) {
 	host, port, _ := target.Address()
+	name := localAuthz
+	for n := 2; x.of[Cluster][name] != nil; n++ {
+		name = localAuthz + "_" + strconv.Itoa(n)
+	}
 	cluster := &clusterv3.Cluster{
-		Name: localAuthz, ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC}, LoadAssignment: oneEndpoint(localAuthz, host, port),
+		Name: name, ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC}, LoadAssignment: oneEndpoint(name, host, port),
 	}
 	if host == "localhost" {
 		cluster.ClusterDiscoveryType = &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STRICT_DNS}
@@ -171,8 +192,8 @@ func (x *extended) addLocalAuthz(target *extension.Target, timeout time.Duration
 		speakHTTP2(cluster)
 	}
 	r, err := Encode(cluster)
-	x.of[Cluster][localAuthz] = r
-	return err
+	x.of[Cluster][name] = r
+	return name, err
 }
 
 // oneEndpoint returns the endpoints of a cluster with a single address.

@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -122,12 +121,14 @@ func TestExtensionThatFails(t *testing.T) {
 		extension.Required = required
 		d.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{extension}
 		made, err := new(Maker).Make(d)
-		var fatal *RequiredError
-		if errors.As(err, &fatal) != required || err == nil || !strings.Contains(err.Error(), `failed to find insert location "BeforeFirstMatch" for "none"`) {
+		if err == nil || strings.Contains(err.Error(), proxy.RefusalMark) != required || !strings.Contains(err.Error(), `failed to find insert location "BeforeFirstMatch" for "none"`) {
 			t.Errorf("required: %v, the error is %v", required, err)
 		}
-		if made.Of[Cluster][localAuthz] != nil || made.Of[Listener][public].Version != without.Of[Listener][public].Version {
+		if made.Of[Cluster][localAuthz] != nil || made.Of[Listener][toDB].Version != without.Of[Listener][toDB].Version {
 			t.Errorf("required: %v, the extension was applied in part", required)
+		}
+		if got := plain(t, made.Of[Listener][public]); strings.Contains(got, `"cluster":"local_app"`) == required || strings.Contains(got, `"status":503`) != required {
+			t.Errorf("required: %v, the public listener is %s", required, got)
 		}
 	}
 }

@@ -1,17 +1,21 @@
 package envoy
 
 import (
+	"cmp"
 	"strconv"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// api makes the configuration of an API gateway. A listener without a route is left out.
+// api builds the configuration of an API gateway. A listener without a route is omitted.
 func (g *gateway) api() {
 	if g.API.Entry == nil {
 		return
@@ -20,91 +24,127 @@ func (g *gateway) api() {
 	for _, u := range g.Upstreams {
 		g.chainClusters(u, g.settingsOf(u))
 	}
-	for _, l := range g.API.Listeners {
-		if l.Default != nil && l.Default.JWT != nil || l.Override != nil && l.Override.JWT != nil {
-			g.warn("the listener "+l.Name, proxy.ErrNotEnforced)
-			continue
+	ports, problems := g.APIPorts()
+	g.problems = append(g.problems, problems...)
+	for _, p := range ports {
+		id, refused := p.Protocol, p.Refused
+		if p.To != nil {
+			id = p.To.ID
 		}
-		parameters, err := parametersOf(l.TLS.MinVersion, l.TLS.MaxVersion, l.TLS.CipherSuites)
-		if err != nil {
-			g.warn("the listener "+l.Name, err)
-			continue
+		if refused == nil && p.To != nil {
+			g.apiConnections(p)
+		} else if refused == nil {
+			if err := g.apiRequests(p); err != nil {
+				refused = proxy.Refusal("port "+strconv.Itoa(p.Port), err)
+				g.problems = append(g.problems, refused)
+			}
 		}
-		if l.Protocol == "tcp" {
-			g.apiConnections(l, parameters)
-		} else {
-			g.apiRequests(l, parameters)
+		for _, host := range g.BoundHosts(g.Gateway) {
+			if name := listenerName(id, host, p.Port); refused != nil {
+				g.add(Listener, name, closedListener(name, tcpAddress(host, p.Port), corev3.TrafficDirection_OUTBOUND, refused))
+			} else if p.TLS.Enabled || p.Restricted() {
+				g.protective = append(g.protective, resourceID{Listener, name})
+			}
 		}
 	}
 }
 
-// apiConnections adds a listener that passes on connections to the service of its only route.
-func (g *gateway) apiConnections(l *proxy.APIListener, parameters *tlsv3.TlsParameters) {
-	if len(l.TCPRoutes) != 1 || len(l.TCPRoutes[0].Services) == 0 {
-		return // if there are several routes, the status of the gateway says that they are in conflict
-	}
-	to := g.UpstreamTo(l.TCPRoutes[0].Services[0].Name)
-	if to == nil {
-		return
-	}
-	chains := g.certified(l, parameters, func(certificate string) *listenerv3.Filter {
+// apiConnections adds a listener that forwards connections to the service of its only route.
+func (g *gateway) apiConnections(p *proxy.APIPort) {
+	chains := g.certified(p, func(certificate string) *listenerv3.Filter {
 		prefix := "ingress_upstream_" + certificate
 		if certificate == "" {
-			prefix = "upstream." + labelOf(to)
+			prefix = "upstream." + labelOf(p.To)
 		}
-		return g.toCluster(startCluster(to), prefix)
+		return g.toCluster(startCluster(p.To), prefix)
 	})
-	g.connections(l.Port, to, len(l.TLS.Certificates) > 0, chains)
+	g.connections(p.Port, p.To, p.TLS.Enabled, chains)
 }
 
-// apiRequests adds a listener that passes on requests, and its routes.
-func (g *gateway) apiRequests(l *proxy.APIListener, parameters *tlsv3.TlsParameters) {
-	route := strconv.Itoa(l.Port)
-	chains := g.certified(l, parameters, func(certificate string) *listenerv3.Filter {
-		if certificate == "" {
-			certificate = route
-		}
-		return networkFilter(httpManager, g.routed(l.Protocol, "ingress_upstream_"+certificate, route))
-	})
-	hosts, err := g.APIHosts(l)
+// apiRequests adds a listener that forwards requests, and its routes.
+func (g *gateway) apiRequests(p *proxy.APIPort) error {
+	verify, err := g.jwtFilters(p.Providers())
 	if err != nil {
-		g.problems = append(g.problems, err)
+		return err
 	}
-	g.add(Route, route, g.virtualHosts(route, hosts))
-	g.requests(l.Protocol, l.Port, len(l.TLS.Certificates) > 0, chains, []string{route})
+	route := strconv.Itoa(p.Port)
+	chains := g.certified(p, func(certificate string) *listenerv3.Filter {
+		m := g.routed(p.Protocol, "ingress_upstream_"+cmp.Or(certificate, route), route)
+		if insert(m, verify...); p.Restricted() {
+			g.normalize(m)
+		}
+		return networkFilter(httpManager, m)
+	})
+	g.add(Route, route, g.virtualHosts(route, p.Hosts))
+	if p.Restricted() {
+		g.protective = append(g.protective, resourceID{Route, route})
+	}
+	g.requests(p.Protocol, p.Port, p.TLS.Enabled, chains, []string{route})
+	return nil
 }
 
-// defaultCertificate stands for the certificate of the gateway in the mesh.
-const defaultCertificate = "default"
+// jwtFilters returns the filter that verifies the JWTs of some providers, and adds their JWKS clusters. The filter denies nothing: it
+// stores the claims of valid JWTs as metadata, which the routes match on.
+func (g *gateway) jwtFilters(names []string) ([]*httpv3.HttpFilter, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	content, err := verification(names, g.Tokens.Providers)
+	if err != nil {
+		return nil, err
+	}
+	for _, provider := range content["providers"].(fields) {
+		provider.(fields)["clear_route_cache"] = true // Envoy picks a route before the metadata exists
+	}
+	config, err := made("filters.http.jwt_authn.v3.JwtAuthentication", content)
+	if err != nil {
+		return nil, err
+	}
+	g.keyClusters(names)
+	return []*httpv3.HttpFilter{{Name: tokenFilter, ConfigType: &httpv3.HttpFilter_TypedConfig{TypedConfig: config}}}, nil
+}
 
-// certified returns the filter chains of a listener: one for each certificate. If there are several, clients choose one by the server
-// name, and those that ask for another name get the certificate of the gateway in the mesh. filter makes the filter for a certificate;
-// without TLS, its name is empty.
-func (g *gateway) certified(l *proxy.APIListener, parameters *tlsv3.TlsParameters, filter func(certificate string) *listenerv3.Filter) (chains []*listenerv3.FilterChain) {
-	if len(l.TLS.Certificates) == 0 {
+// certified returns the filter chains of a port: one for each certificate. filter builds the filter for a certificate, whose name is
+// empty without TLS.
+func (g *gateway) certified(p *proxy.APIPort, filter func(certificate string) *listenerv3.Filter) (chains []*listenerv3.FilterChain) {
+	if !p.TLS.Enabled {
 		return []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{filter("")}}}
 	}
-	add := func(name string, common *tlsv3.CommonTlsContext, match *listenerv3.FilterChainMatch) {
-		common.TlsParams = parameters
-		chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: match, Filters: []*listenerv3.Filter{filter(name)}, TransportSocket: clientTLS(common, l.Protocol)})
-	}
-	hosts, err := proxy.CertificateNames(l.Certificates)
-	g.warn("the certificates of the listener "+l.Name, err)
-	several := len(l.Certificates) > 1
-	for i, c := range l.Certificates {
-		if several && len(hosts[i]) == 0 {
-			continue
+	for _, c := range p.Certificates {
+		common := g.apiCertificate(c)
+		common.TlsParams = tlsParameters(&api.MeshDirectionalTLSConfig{TLSMinVersion: p.TLS.MinVersion, TLSMaxVersion: p.TLS.MaxVersion, CipherSuites: p.TLS.CipherSuites})
+		chain := &listenerv3.FilterChain{Filters: []*listenerv3.Filter{filter(c.Name)}, TransportSocket: clientTLS(common, p.Protocol)}
+		if len(c.Hosts) > 0 {
+			chain.FilterChainMatch = forNames(c.Hosts...)
 		}
-		secret := "certificate:" + c.Name
-		g.keep(Secret, secret, c, func() proto.Message { return certificate(secret, c.Certificate, c.PrivateKey) })
-		var match *listenerv3.FilterChainMatch
-		if several {
-			match = forNames(hosts[i]...)
-		}
-		add(c.Name, &tlsv3.CommonTlsContext{TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{{Name: secret, SdsConfig: ads()}}}, match)
-	}
-	if len(l.Certificates) != 1 {
-		add(defaultCertificate, g.meshTLS(leafSecret, rootsSecret), nil)
+		chains = append(chains, chain)
 	}
 	return chains
+}
+
+// apiCertificate returns the TLS context that presents a certificate, and adds its secrets. Files are secrets as well, because
+// only then does Envoy watch their directory and reload them.
+func (g *gateway) apiCertificate(c proxy.APICertificate) *tlsv3.CommonTlsContext {
+	common := &tlsv3.CommonTlsContext{}
+	use := func(secret string) {
+		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, &tlsv3.SdsSecretConfig{Name: secret, SdsConfig: ads()})
+	}
+	switch {
+	case c.SDS != nil:
+		return certificateFrom(c.SDS)
+	case c.Inline != nil:
+		secret := "certificate:" + c.Name
+		g.keep(Secret, secret, c.Inline, func() proto.Message { return certificate(secret, c.Inline.Certificate, c.Inline.PrivateKey) })
+		use(secret)
+	case len(c.Files) == 0:
+		return g.meshTLS(leafSecret, rootsSecret)
+	}
+	for _, f := range c.Files {
+		secret := "file-system-certificate:" + f.Name
+		g.add(Secret, secret, &tlsv3.Secret{Name: secret, Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
+			CertificateChain: file(f.Certificate), PrivateKey: file(f.PrivateKey),
+		}}})
+		use(secret)
+	}
+	return common
 }

@@ -47,7 +47,7 @@ func apiOf(l api.APIGatewayListener, routes ...*api.HTTPRouteConfigEntry) *proxy
 }
 
 func TestAPIGatewayCertificates(t *testing.T) {
-	refs := []api.ResourceReference{{Name: "one"}, {Name: "two"}, {Name: "deleted"}}
+	refs := []api.ResourceReference{{Name: "one"}, {Name: "two"}}
 	d := apiOf(api.APIGatewayListener{Name: "l", Port: 443, Protocol: "http", TLS: api.APIGatewayTLSConfiguration{Certificates: refs, MinVersion: "TLSv1_2"}},
 		&api.HTTPRouteConfigEntry{Name: "r", Rules: []api.HTTPRouteRule{{Services: []api.HTTPService{{Name: "a"}}}}})
 	d.API.Listeners[0].Certificates = []*api.InlineCertificateConfigEntry{
@@ -65,9 +65,9 @@ func TestAPIGatewayCertificates(t *testing.T) {
 		t.Errorf("%d secrets, want 4", len(made.Of[Secret]))
 	}
 	d.API.Listeners[0].Certificates = nil
-	made, _ = new(Maker).Make(d)
-	if text := textOf(t, made.Of[Listener]["http:10.0.0.5:443"]); !strings.Contains(text, `"transportSocket"`) {
-		t.Errorf("without its certificates, the listener speaks plain text: %s", text)
+	made, err = new(Maker).Make(d)
+	if text := textOf(t, made.Of[Listener]["http:10.0.0.5:443"]); !strings.Contains(text, `"filterChains":[{}]`) || err == nil || !strings.Contains(err.Error(), `"one" not found`) {
+		t.Errorf("without its certificates, the listener must close connections: %s, %v", text, err)
 	}
 }
 
@@ -94,13 +94,13 @@ func TestAPIGatewayRoutes(t *testing.T) {
 	a.Chain.Nodes["router:a"] = &wire.DiscoveryNode{Type: "router", Routes: []*wire.DiscoveryRoute{{NextNode: target}, {NextNode: "splitter:a"}}}
 	a.Chain.StartNode = "router:a"
 	made, err := new(Maker).Make(d)
-	if err == nil || !strings.HasPrefix(err.Error(), "rule 0 of http-route/second: this version cannot check who") {
+	if err == nil || !strings.HasPrefix(err.Error(), "rule 0 of http-route/second refuses traffic: a JWT requirement names no provider") {
 		t.Errorf("error %v", err)
 	}
 	const toA, toB = `"name":"a.default.dc1.internal.td"`, `"name":"b.default.dc1.internal.td"`
 	expect(t, made, Route, map[string][]string{"80": {
-		`"virtualHosts":[{"name":"gw-l-`, `"domains":["a.example.com","a.example.com:80"],"routes":[` +
-			`{"match":{"prefix":"/split"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":3750},{` + toA + `,"weight":3750,"requestHeadersToRemove":["y"]},{` + toB + `,"weight":2500}]}}},` +
+		`"virtualHosts":[{"name":"gw-l-`, `"domains":["a.example.com","a.example.com:80"],"routes":[`, `{"match":{"prefix":"/for-some-only"},"directResponse":{"status":503,`,
+		`{"match":{"prefix":"/split"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":3750},{` + toA + `,"weight":3750,"requestHeadersToRemove":["y"]},{` + toB + `,"weight":2500}]}}},` +
 			`{"match":{"prefix":"/long"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":5000},{` + toA + `,"weight":5000,"requestHeadersToRemove":["y"]}]}},` +
 			`"requestHeadersToAdd":[{"header":{"key":"x","value":"service"},"appendAction":"OVERWRITE_IF_EXISTS_OR_ADD"}]},` +
 			`{"match":{"prefix":"/"},"route":{"cluster":"b.default.dc1.internal.td"}}]}]`,

@@ -113,7 +113,8 @@ func (g *gateway) virtualHosts(name string, hosts []proxy.VirtualHost) *routev3.
 	}
 	c := &routev3.RouteConfiguration{Name: name, ValidateClusters: boolean(true)}
 	for _, h := range hosts {
-		host := &routev3.VirtualHost{Name: h.Name, Domains: h.Domains, Routes: chainRoutes(h.Chain, func(target string) string { return clusters[target] })}
+		routes := chainRoutes(h.Chain, func(target string) string { return clusters[target] })
+		host := &routev3.VirtualHost{Name: h.Name, Domains: h.Domains, Routes: withPolicies(routes, h.Policies)}
 		host.RequestHeadersToAdd, host.RequestHeadersToRemove = headerChanges(h.RequestHeaders)
 		host.ResponseHeadersToAdd, host.ResponseHeadersToRemove = headerChanges(h.ResponseHeaders)
 		c.VirtualHosts = append(c.VirtualHosts, host)

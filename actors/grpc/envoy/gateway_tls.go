@@ -44,7 +44,11 @@ func (g *gateway) ownTLS(l *api.IngressListener, s *api.IngressService) *corev3.
 	if sds == nil {
 		return nil
 	}
-	return clientTLS(certificateFrom(sds), l.Protocol)
+	tls, common := g.Ingress.TLSOf(l), certificateFrom(sds)
+	if tls.TLSMinVersion != "" || tls.TLSMaxVersion != "" || len(tls.CipherSuites) > 0 {
+		common.TlsParams, _ = parametersOf(tls.TLSMinVersion, tls.TLSMaxVersion, tls.CipherSuites) // ingressTLS has checked them
+	}
+	return clientTLS(common, l.Protocol)
 }
 
 var errCiphers = errors.New("cipher suites have no effect with TLS 1.3, so Envoy refuses them if it is the oldest version: remove CipherSuites, or allow TLSv1_2")

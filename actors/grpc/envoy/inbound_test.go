@@ -102,8 +102,8 @@ func TestOwnPublicListener(t *testing.T) {
 		}
 	}
 	made, err := new(Maker).Make(own("x", "tcp"))
-	if err == nil || len(made.Of[Listener]) != 0 || made.Of[Cluster][localApp] == nil {
-		t.Errorf("a listener that cannot be read: %v, %v; want an error, and the other resources", err, made.Of[Listener])
+	if err == nil || len(made.Of[Listener]) != 1 || !strings.Contains(plain(t, made.Of[Listener][public]), closed) || made.Of[Cluster][localApp] == nil {
+		t.Errorf("a listener that cannot be read: %v, %v; want an error, a closed listener, and the other resources", err, made.Of[Listener])
 	}
 }
 

@@ -25,6 +25,9 @@ type Maker struct {
 
 	kept     map[any]any // what the last description has needed, by its inputs
 	outbound *apart
+
+	protective map[resourceID]string // the versions of the last configuration's protective resources
+	rejected   map[resourceID]rejection
 }
 
 // draft is the configuration that is being made.
@@ -32,6 +35,8 @@ type draft struct {
 	*proxy.Description
 	resources *Resources
 	problems  []error
+	// protective lists the resources that Envoy must not keep an older version of. See Maker.Rejected.
+	protective []resourceID
 
 	kept, needed map[any]any // of the last description, and of this one
 	variant      variant
@@ -82,8 +87,10 @@ func (m *Maker) Make(d *proxy.Description) (*Resources, error) {
 		c.sidecar(m)
 	} else {
 		c.gateway()
+		c.extend(m, "")
 	}
 	c.callLambdas(m)
+	c.replaceRejected(m)
 	m.kept = c.needed
 	return c.resources, errors.Join(c.problems...)
 }

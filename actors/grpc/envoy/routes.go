@@ -18,7 +18,8 @@ import (
 const fullWeight = 10000
 
 // chainRoutes returns the routes of a virtual host that leads where a chain does. clusterOf names the cluster of a target, by the
-// target's ID; routes to a target without a name are left out.
+// target's ID. A router yields one route for each of its own: one whose target has no name responds with 503, so that its requests do
+// not reach a later route.
 func chainRoutes(chain *wire.DiscoveryChain, clusterOf func(target string) string) []*routev3.Route {
 	start := chain.Nodes[chain.StartNode]
 	if start == nil {
@@ -34,6 +35,7 @@ func chainRoutes(chain *wire.DiscoveryChain, clusterOf func(target string) strin
 	for _, r := range start.Routes {
 		action := chainAction(chain, chain.Nodes[r.NextNode], clusterOf)
 		if action == nil {
+			all = append(all, directResponse(matchOf(r.Definition.Match), statusUnavailable, "no healthy upstream"))
 			continue
 		}
 		route := &routev3.Route{Match: matchOf(r.Definition.Match), Action: &routev3.Route_Route{Route: action}}

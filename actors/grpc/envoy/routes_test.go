@@ -84,6 +84,7 @@ func TestChainRoutes(t *testing.T) {
 				`{"match":{"path":"/x","caseSensitive":false},"route":{"cluster":"to slow","timeout":"60s"}}`,
 				`{"match":{"safeRegex":{"regex":"/x+"},"headers":[{"name":"h","stringMatch":{"suffix":"s"},"invertMatch":true},{"name":":method","stringMatch":{"safeRegex":{"regex":"GET|PUT"}}}]},` +
 					`"route":{"cluster":"to slow","prefixRewrite":"/","timeout":"1s","retryPolicy":{"retryOn":"connect-failure,retriable-status-codes","retriableStatusCodes":[503]}}}`,
+				`{"match":{"prefix":"/"},"directResponse":{"status":503,"body":{"inlineString":"no healthy upstream"}}}`,
 				`{"match":{"prefix":"/","queryParameters":[{"name":"q","presentMatch":true}]},"route":{"cluster":"to a"}}`,
 			},
 		},

@@ -2,8 +2,10 @@ package envoy
 
 import (
 	"cmp"
+	"errors"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
@@ -22,11 +24,21 @@ func (c *draft) sidecar(m *Maker) {
 		c.app = c.localCluster(own)
 	})
 	c.remember(c.inboundInputsOf(in), func() {
-		c.publicListener(own, in)
+		if c.publicListener(own, in); len(c.resources.Of[Listener]) == 0 {
+			c.closePublicListener(own)
+		}
 		c.expose(own, in)
 	})
 	m.outbound = c.rememberApart(m.outbound, c.outboundInputsOf(), c.outbound)
 	c.extend(m, own.Protocol)
+}
+
+// closePublicListener replaces a public listener that cannot be built. Envoy must not keep the old one, whose intentions are outdated.
+func (c *draft) closePublicListener(own proxy.Sidecar) {
+	cause := errors.Join(c.problems...)
+	address, port := c.inboundAddress(own), cmp.Or(own.BindPort, c.Service.Port)
+	c.public, c.problems, c.resources.Partial = listenerName(publicListenerID, address, port), nil, false
+	c.addClosed(c.public, tcpAddress(address, port), corev3.TrafficDirection_INBOUND, cause)
 }
 
 // secretInputs has everything on which the secrets of a sidecar depend.

@@ -3,6 +3,7 @@ package envoy
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -125,6 +126,10 @@ func (c *draft) chainRoute(u *proxy.Upstream) {
 func (c *draft) upstreamListener(u *upstream) {
 	name, address := upstreamAddress(u.Upstream)
 	if c.rawListener(u, name) {
+		return
+	}
+	if u.own.Listener != "" && (u.Chain == nil || u.Chain.Default) { // the standard listener would lack the custom one's filters
+		c.addClosed(name, address(), corev3.TrafficDirection_OUTBOUND, errors.New("envoy_listener_json is invalid"))
 		return
 	}
 	var needs []string

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -23,7 +24,7 @@ type proxyRow struct {
 // Status returns how the proxy is.
 func (p proxyRow) Status() string {
 	switch {
-	case p.Refusing:
+	case p.Refusing, strings.Contains(p.Problem, proxy.RefusalMark):
 		return wire.HealthCritical
 	case p.Problem != "" || len(p.Unknown) > 0 || p.Described.IsZero():
 		return wire.HealthWarning
@@ -105,6 +106,13 @@ func (r *pageRequest) proxyFindings(service string) (all []finding) {
 			}
 		}
 		f.Remedy = "It goes on with what it had. Correct its registration or the config entries."
+		for line := range strings.Lines(p.Problem) {
+			if strings.Contains(line, proxy.RefusalMark) {
+				f.Status, f.Title, f.Text = wire.HealthCritical, "The proxy "+name+" refuses traffic", firstLine(line)
+				f.Remedy = "It cannot enforce the settings that protect this traffic. Correct its registration or the config entries."
+				break
+			}
+		}
 		all = append(all, f)
 	}
 	return all

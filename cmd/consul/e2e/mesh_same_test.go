@@ -67,10 +67,12 @@ func playAll(t *testing.T, script string, runAs *syscall.SysProcAttr) {
 //
 //	agent HCL                  a setting of the agent; only in the first line
 //	put PATH JSON              a request to the agent; post and delete likewise
-//	serve NAME [KIND]          starts a service at $NAME; see echo. KIND is grpc, socket, or for all addresses outside or tls
+//	serve NAME [KIND]          starts a service at $NAME; see echo. KIND is grpc, authz, grpc-authz, socket, or for all addresses outside or tls
 //	sidecar ID JSON [TAG]      registers a proxy; the JSON is its Proxy, without spaces
 //	run callers|callees ARGS   starts a proxy of one of the two data planes; the last argument of a callee is its ID
 //	virtual NAME               has $virtual_NAME be the virtual address of a service
+//	certificate NAME HOSTS     writes a new certificate to $dir/NAME.crt and $dir/NAME.key
+//	mentions PATH TEXT         waits until a response of the agent contains a text
 //	exec COMMAND               runs a program
 //	REQUEST => ANSWER          see answerTo
 //
@@ -152,6 +154,10 @@ func (s *stage) do(line string) {
 		if out, err := exec.Command(name, strings.Fields(s.expand(more))...).CombinedOutput(); err != nil {
 			s.t.Fatalf("%s: %v: %s", line, err, out)
 		}
+	case "certificate":
+		s.writeCertificate(name, more)
+	case "mentions":
+		s.awaitMention(name, more)
 	case "run":
 		s.runProxy(name, strings.Fields(s.expand(more)))
 	default:
@@ -185,6 +191,10 @@ func (s *stage) serveKind(name, kind string) string {
 	switch kind {
 	case "grpc":
 		return strconv.Itoa(s.serveGRPC())
+	case "authz":
+		return strconv.Itoa(s.serveHTTP(httpAuthz))
+	case "grpc-authz":
+		return strconv.Itoa(s.serveGRPCAuthz())
 	case "":
 		return strconv.Itoa(s.serveHTTP(s.echo(name)))
 	}

@@ -29,6 +29,8 @@ type Entries struct {
 	HasCertificate func(kind, name string) bool
 	// Protocol returns the protocol of a service's discovery chain. Required.
 	Protocol func(service string) (string, error)
+	// Provider looks up a JWT provider. Required if an entry has a JWT requirement.
+	Provider Providers
 }
 
 // Reference names a config entry, or a listener of it, as servers of Consul store it.
@@ -110,6 +112,7 @@ func Bind(e Entries) *Result {
 			r.Conditions[at] = append(r.Conditions[at], conflict(g, l, len(g.bound.Listeners[i].Routes)))
 		}
 	}
+	r.addEnforced(e, gateways)
 	return r
 }
 

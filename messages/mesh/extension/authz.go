@@ -13,6 +13,7 @@ import (
 // ExtAuthz has a service decide about each request or connection.
 type ExtAuthz struct {
 	ProxyType     string
+	ListenerType  string // inbound, the default, or outbound
 	InsertOptions Insert
 	Config        AuthzConfig
 }
@@ -82,6 +83,9 @@ func (c *AuthzConfig) Target() *Target {
 
 func (e *ExtAuthz) check() []string {
 	found := proxyType(e.ProxyType)
+	if e.ListenerType != "" && e.ListenerType != inbound && e.ListenerType != outbound {
+		found = append(found, fmt.Sprintf(`unexpected ListenerType %q, supported values are "inbound" or "outbound"`, e.ListenerType))
+	}
 	c := &e.Config
 	if (c.GrpcService == nil) == (c.HttpService == nil) {
 		return append(found, "exactly one of GrpcService or HttpService must be set")

@@ -34,7 +34,7 @@ var kinds = map[string]func() arguments{
 	api.BuiltinWasmExtension:             func() arguments { return new(Wasm) },
 }
 
-// newer are extensions of Consul 1.17 and later. Their entries are stored, and have no effect.
+// newer are extensions of Consul 1.17 and later. Their entries are stored, but no proxy can apply them.
 var newer = []string{api.BuiltinExtProcExtension, api.BuiltinOTELAccessLoggingExtension}
 
 // ErrWithoutEffect is returned for an extension that entries may have, and that changes nothing.
@@ -50,20 +50,24 @@ func Read(name string, args map[string]any) (any, error) {
 		return nil, fmt.Errorf("name %q is not a built-in extension", name)
 	}
 	read := create()
-	decoder, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
-		Result: read, WeaklyTypedInput: true,
-		MatchName: func(key, field string) bool { return strings.EqualFold(strings.ReplaceAll(key, "_", ""), field) },
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := decoder.Decode(args); err != nil {
+	if err := decode(args, read); err != nil {
 		return nil, fmt.Errorf("error decoding extension arguments: %w", err)
 	}
 	if err := wire.ListErrors(read.check()); err != nil {
 		return nil, err
 	}
 	return read, nil
+}
+
+func decode(args map[string]any, into any) error {
+	decoder, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
+		Result: into, WeaklyTypedInput: true,
+		MatchName: func(key, field string) bool { return strings.EqualFold(strings.ReplaceAll(key, "_", ""), field) },
+	})
+	if err != nil {
+		return err
+	}
+	return decoder.Decode(args)
 }
 
 // Check returns what is wrong with the extensions of a config entry.

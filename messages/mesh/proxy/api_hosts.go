@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/apigateway"
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,32 +21,59 @@ import (
 type apiRule struct {
 	api.HTTPMatch
 	*api.HTTPRouteRule
+	policy apigateway.Policy
 }
 
-// ErrNotEnforced leaves out what would let in clients that have to identify themselves.
-var ErrNotEnforced = errors.New("this version cannot check who sends a request to an API gateway: use an intention with the service instead")
+var errUnbound = errors.New("the route is not bound to the listener: see the Status of the route")
 
-// APIHosts returns the virtual hosts of a listener of an API gateway: one for each host name, with the rules of all routes for it. The
-// error names the rules that are left out.
-func (d *Description) APIHosts(l *APIListener) (hosts []VirtualHost, problems error) {
-	rules := map[string][]apiRule{}
-	for _, route := range l.HTTPRoutes {
-		for _, host := range hostnames(route.Hostnames, cmp.Or(l.Hostname, "*")) {
-			for i := range route.Rules {
-				if f := route.Rules[i].Filters; f.JWT != nil || f.ExtAuthz != nil && f.ExtAuthz.Enabled {
-					problems = errors.Join(problems, fmt.Errorf("rule %d of http-route/%s: %w", i, route.Name, ErrNotEnforced))
-					continue
-				}
-				matches := route.Rules[i].Matches
-				if len(matches) == 0 {
-					matches = []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchPrefix, Value: "/"}}}
-				}
-				for _, m := range matches {
-					rules[host] = append(rules[host], apiRule{m, &route.Rules[i]})
+// rules returns the rules of a route at a listener. No rule is ever dropped, because its requests would reach a broader one. A rule
+// that cannot be served refuses its requests instead.
+func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, bound bool) (all []apiRule) {
+	for i := range route.Rules {
+		rule := &route.Rules[i]
+		policy := apigateway.PolicyOf(b.API.Entry, l.APIGatewayListener, rule, b.provider)
+		if !bound {
+			policy.Err = errUnbound
+		} else if !slices.ContainsFunc(rule.Services, func(s api.HTTPService) bool { return b.UpstreamTo(s.Name) != nil }) {
+			policy.Err = cmp.Or(policy.Err, errors.New("the discovery chains of its services are unknown: check that the gateway's token has service:read on them"))
+		}
+		if policy.Err != nil {
+			policy = apigateway.Policy{Err: Refusal(fmt.Sprintf("rule %d of http-route/%s", i, route.Name), policy.Err)}
+			b.report(policy.Err)
+		}
+		matches := rule.Matches
+		if len(matches) == 0 {
+			matches = []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchPrefix, Value: "/"}}}
+		}
+		for _, m := range matches {
+			all = append(all, apiRule{m, rule, policy})
+		}
+	}
+	return all
+}
+
+func (d *Description) provider(name string) *api.JWTProviderConfigEntry {
+	if d.Tokens == nil {
+		return nil
+	}
+	return d.Tokens.Providers[name]
+}
+
+// hosts returns the virtual hosts of the listeners on one port: one for each host name, with the rules of all routes for it.
+func (b *apiBuilder) hosts(listeners []*APIListener) (hosts []VirtualHost) {
+	rules, spelling := map[string][]apiRule{}, map[string]string{}
+	for _, l := range listeners {
+		for i, route := range slices.Concat(l.HTTPRoutes, l.Unbound) {
+			own := b.rules(l, route, i < len(l.HTTPRoutes))
+			for _, host := range hostnames(route.Hostnames, cmp.Or(l.Hostname, "*")) {
+				key := strings.ToLower(host) // host names are case-insensitive
+				if spelling[key] = cmp.Or(spelling[key], host); len(own) > 0 {
+					rules[spelling[key]] = append(rules[spelling[key]], own...)
 				}
 			}
 		}
 	}
+	l := listeners[0]
 	names := slices.Sorted(maps.Keys(rules))
 	all := newDomains(l.Port, len(names))
 	for i, name := range names {
@@ -52,16 +81,43 @@ func (d *Description) APIHosts(l *APIListener) (hosts []VirtualHost, problems er
 	}
 	domains := all.withPorts()
 	for i, name := range names {
-		if len(domains[i]) == 0 {
-			continue // the same name in other letters
-		}
 		slices.SortStableFunc(rules[name], moreExact)
-		hosts = append(hosts, VirtualHost{
-			Name: fmt.Sprintf("%s-%s-%x", d.API.Entry.Name, l.Name, crc32.ChecksumIEEE([]byte(name))), Domains: domains[i], Chain: d.apiChain(rules[name]),
-		})
+		rules[name] = b.withSpellings(rules[name])
+		host := VirtualHost{
+			Name: fmt.Sprintf("%s-%s-%x", b.API.Entry.Name, l.Name, crc32.ChecksumIEEE([]byte(name))), Domains: domains[i], Chain: b.apiChain(rules[name]),
+		}
+		for _, r := range rules[name] {
+			host.Policies = append(host.Policies, r.policy)
+		}
+		if len(host.Domains) > 0 {
+			hosts = append(hosts, host)
+		}
 	}
 	slices.SortFunc(hosts, func(a, b VirtualHost) int { return strings.Compare(a.Name, b.Name) })
-	return hosts, problems
+	return hosts
+}
+
+// withSpellings adds rules that deny the paths which survive normalization, and which a service could still read as a restricted
+// rule's path: //admin, or /public/..;/admin. Intentions use the same patterns.
+func (b *apiBuilder) withSpellings(rules []apiRule) (all []apiRule) {
+	n := match.NormalizationOf(b.Mesh)
+	if n.InsecureDisablePathNormalization || !slices.ContainsFunc(rules, func(r apiRule) bool { return !r.policy.Open() }) {
+		return rules
+	}
+	deny := func(m api.HTTPMatch, paths *match.Condition) {
+		if m.Path = (api.HTTPPathMatch{Match: api.HTTPPathMatchRegularExpression, Value: paths.Path.Regex}); m.Path.Value != "" {
+			all = append(all, apiRule{m, &api.HTTPRouteRule{}, apigateway.Policy{Deny: true}})
+		}
+	}
+	deny(api.HTTPMatch{}, match.HiddenDotSegment())
+	for _, r := range rules {
+		if all = append(all, r); !r.policy.Open() {
+			valid, _ := apigateway.ValidPart(r.HTTPMatch)
+			path := apiMatch(valid)
+			deny(valid, match.Restricting(&api.IntentionPermission{HTTP: &api.IntentionHTTPPermission{PathExact: path.PathExact, PathPrefix: path.PathPrefix, PathRegex: path.PathRegex}}, n))
+		}
+	}
+	return all
 }
 
 // hostnames returns the names of hosts for which a listener serves a route. "*" stands for all.
@@ -73,9 +129,24 @@ func hostnames(route []string, listener string) []string {
 	return slices.DeleteFunc(slices.Clone(route), func(host string) bool { return host != listener && (!wildcard || !strings.HasSuffix(host, domain)) })
 }
 
-// moreExact orders rules: the first one that fits a request counts.
+// moreExact orders rules by precedence: the first one that matches a request applies. Of two equally specific rules, the one that
+// restricts access comes first.
 func moreExact(a, b apiRule) int {
-	return cmp.Or(len(b.Path.Value)-len(a.Path.Value), len(b.Headers)-len(a.Headers), len(b.Query)-len(a.Query))
+	first := func(is func(apiRule) bool) int { return rank(is(b)) - rank(is(a)) }
+	return cmp.Or(
+		len(b.Path.Value)-len(a.Path.Value), first(func(r apiRule) bool { return r.Path.Match == api.HTTPPathMatchExact }),
+		len(b.Headers)-len(a.Headers), len(b.Query)-len(a.Query), first(func(r apiRule) bool { return r.Method != api.HTTPMatchMethodAll }),
+		first(func(r apiRule) bool {
+			return len(r.policy.JWT) > 0 || r.policy.Err != nil && apigateway.Restricts(*r.HTTPRouteRule)
+		}),
+	)
+}
+
+func rank(is bool) int {
+	if is {
+		return 1
+	}
+	return 0
 }
 
 // apiChain returns a discovery chain whose router has the rules, and which leads on to the chains of their services. So splitters and
@@ -88,9 +159,12 @@ func (d *Description) apiChain(rules []apiRule) *wire.DiscoveryChain {
 	}
 	for i, r := range rules {
 		to := &api.ServiceRouteDestination{RequestHeaders: changesOf(r.Filters.Headers), ResponseHeaders: changesOf(r.ResponseFilters.Headers)}
-		if r.Filters.URLRewrite != nil {
-			to.PrefixRewrite = r.Filters.URLRewrite.Path
+		valid, _ := apigateway.ValidPart(r.HTTPMatch) // the policy has the error
+		route := &wire.DiscoveryRoute{Definition: &api.ServiceRoute{Match: &api.ServiceRouteMatch{HTTP: apiMatch(valid)}, Destination: to}}
+		if router.Routes = append(router.Routes, route); r.policy.Err != nil || r.policy.Deny {
+			continue // it leads nowhere
 		}
+		to.PrefixRewrite = apigateway.RewriteOf(r.HTTPRouteRule, r.Services[0]) // the same for all services
 		if f := r.Filters.TimeoutFilter; f != nil {
 			to.RequestTimeout, to.IdleTimeout = f.RequestTimeout, f.IdleTimeout
 		}
@@ -103,16 +177,10 @@ func (d *Description) apiChain(rules []apiRule) *wire.DiscoveryChain {
 			next = d.entrance(s.Name)
 			to.RequestHeaders = changesOf(r.Filters.Headers, s.Filters.Headers)
 			to.ResponseHeaders = changesOf(r.ResponseFilters.Headers, s.ResponseFilters.Headers)
-			if s.Filters.URLRewrite != nil {
-				to.PrefixRewrite = s.Filters.URLRewrite.Path
-			}
 		} else if splits := d.apiSplits(joined, r.Services); len(splits) > 0 {
 			joined.Nodes[next] = &wire.DiscoveryNode{Type: "splitter", Splits: splits}
 		}
-		if joined.Nodes[next] == nil {
-			continue // the chain of its service is not known yet
-		}
-		router.Routes = append(router.Routes, &wire.DiscoveryRoute{NextNode: next, Definition: &api.ServiceRoute{Match: &api.ServiceRouteMatch{HTTP: apiMatch(r.HTTPMatch)}, Destination: to}})
+		route.NextNode = next
 	}
 	joined.Nodes["router"] = router
 	return joined

@@ -30,6 +30,9 @@ func both(a, b *api.HTTPHeaderModifiers) *api.HTTPHeaderModifiers {
 	return joined
 }
 
+// emptyValue matches only the empty string.
+const emptyValue = "^$"
+
 // apiMatch returns a match of an API gateway in the form of a router's.
 func apiMatch(m api.HTTPMatch) *api.ServiceRouteHTTPMatch {
 	to := &api.ServiceRouteHTTPMatch{}
@@ -58,6 +61,12 @@ func apiMatch(m api.HTTPMatch) *api.ServiceRouteHTTPMatch {
 		case api.HTTPHeaderMatchPresent:
 			header.Present = true
 		}
+		if h.Value == "" && !header.Present { // a router would read the empty value as no condition
+			header.Regex = emptyValue
+			if h.Match == api.HTTPHeaderMatchPrefix || h.Match == api.HTTPHeaderMatchSuffix {
+				header.Regex = ".*"
+			}
+		}
 		to.Header = append(to.Header, header)
 	}
 	for _, q := range m.Query {
@@ -69,6 +78,9 @@ func apiMatch(m api.HTTPMatch) *api.ServiceRouteHTTPMatch {
 			parameter.Regex = q.Value
 		case api.HTTPQueryMatchPresent:
 			parameter.Present = true
+		}
+		if q.Value == "" && !parameter.Present {
+			parameter.Regex = emptyValue
 		}
 		to.QueryParam = append(to.QueryParam, parameter)
 	}

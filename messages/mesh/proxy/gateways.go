@@ -33,6 +33,9 @@ type APIListener struct {
 	HTTPRoutes   []*api.HTTPRouteConfigEntry
 	TCPRoutes    []*api.TCPRouteConfigEntry
 	Certificates []*api.InlineCertificateConfigEntry
+	Files        []*api.FileSystemCertificateConfigEntry
+	// Unbound lists the routes that attach to the listener but are not served. Their rules refuse the requests that they match.
+	Unbound []*api.HTTPRouteConfigEntry
 }
 
 // Behind is what a terminating gateway knows of a service behind it.

@@ -39,7 +39,9 @@ func HostsOf(port int, services []Served) (hosts []VirtualHost) {
 	domains := d.withPorts()
 	for i, s := range services {
 		if len(domains[i]) > 0 { // else other services have all of its names
-			hosts = append(hosts, VirtualHost{s.To.ID, domains[i], s.To.Chain.DiscoveryChain, s.RequestHeaders, s.ResponseHeaders})
+			hosts = append(hosts, VirtualHost{
+				Name: s.To.ID, Domains: domains[i], Chain: s.To.Chain.DiscoveryChain, RequestHeaders: s.RequestHeaders, ResponseHeaders: s.ResponseHeaders,
+			})
 		}
 	}
 	return hosts

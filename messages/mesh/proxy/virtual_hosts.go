@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -17,6 +18,8 @@ type VirtualHost struct {
 	Chain   *wire.DiscoveryChain // its targets are those of the upstreams
 	// Changes of all requests and answers, after those that the chain makes.
 	RequestHeaders, ResponseHeaders *api.HTTPHeaderModifiers
+	// Policies holds the policy of each route of the chain's router, in order. Only API gateways have them.
+	Policies []apigateway.Policy
 }
 
 // domains collects the names of hosts that belong to each virtual host of a listener. Envoy refuses all of them if two have the same

@@ -132,9 +132,12 @@ func check(t *testing.T, e *Envoy, id string, ip netip.Addr) string {
 }
 
 func TestGeneralFindings(t *testing.T) {
+	const refusal = `"metadata": {"filter_metadata": {"consul.refusal": {"reason": "it refuses traffic: why"}}}`
 	tests := []struct{ page, answer, want string }{
 		{"/certs", `{"certificates": [{"cert_chain": [{"expiration_time": "2026-01-01T00:00:00Z"}]}]}`, "-Certificate chain is expired"},
 		{"/certs", `{"certificates": [{"ca_cert": [{"expiration_time": "2026-01-01T00:00:00Z"}]}]}`, "-CA certificate is expired"},
+		{"/config_dump", `{"configs": [{"dynamic_listeners": [{"active_state": {"listener": {` + refusal + `}}}]}]}`, "-it refuses traffic: why"},
+		{"/config_dump", `{"configs": [{"dynamic_route_configs": [{"route_config": {"virtual_hosts": [{"routes": [{` + refusal + `}]}]}}]}]}`, "-it refuses traffic: why"},
 		{"/certs", `{}`, "-No certificates found"},
 		{"control_plane", `{"stats": [{"name": "control_plane.connected_state", "value": 0}]}`, "-Envoy has no connection to the Consul agent"},
 		{"update_rejected", `{"stats": [{"name": "a", "value": 2}]}`, "-Envoy has 2 rejected configurations"},

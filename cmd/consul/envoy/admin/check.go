@@ -80,6 +80,7 @@ func (e *Envoy) Check(ctx context.Context, id string, ip netip.Addr, now time.Ti
 		return nil, fmt.Errorf("unable to get stats: %w", err)
 	}
 	before := f.bads()
+	c.checkRefusals(&f)
 	c.check(&f, id, ip, &health)
 	if f.bads() == before {
 		f.good("Upstream resources are valid")

@@ -29,7 +29,8 @@ type dynamicListener struct {
 }
 
 type listener struct {
-	Chains []filterChain `json:"filter_chains"`
+	Chains   []filterChain `json:"filter_chains"`
+	Metadata metadata
 }
 
 type filterChain struct {
@@ -64,7 +65,10 @@ type destination struct {
 type routes struct {
 	Name  string
 	Hosts []struct {
-		Routes []struct{ Route destination }
+		Routes []struct {
+			Route    destination
+			Metadata metadata
+		}
 	} `json:"virtual_hosts"`
 }
 

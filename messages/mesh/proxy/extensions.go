@@ -1,0 +1,69 @@
+package proxy
+
+import (
+	"fmt"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/extension"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// RefusalMark is part of every error that Refusal returns. Reports carry errors as strings, and their readers look for it.
+const RefusalMark = " refuses traffic: "
+
+// RefusedText is the body of the 503 response from a listener or route that cannot enforce its configuration. It omits the cause,
+// which is for operators only.
+const RefusedText = "configuration cannot be enforced"
+
+// Refusal returns the error that tells operators why a listener or route refuses traffic.
+func Refusal(what string, cause error) error { return fmt.Errorf("%s%s%w", what, RefusalMark, cause) }
+
+// Extension is an Envoy extension with its parsed arguments.
+type Extension struct {
+	*wire.EnvoyExtension
+	extension.Scope
+	Args any   // see extension.Read
+	Err  error // why the arguments are unusable
+}
+
+// Mandatory reports whether traffic in the extension's scope must be refused if the extension cannot be applied. Access logging is
+// exempt because it never denies a request.
+func (e *Extension) Mandatory() bool {
+	return e.Required && e.Name != api.BuiltinOTELAccessLoggingExtension
+}
+
+// Failure wraps the reason why the extension cannot be applied.
+func (e *Extension) Failure(cause error) error {
+	return fmt.Errorf("the extension %s cannot be applied: %w", e.Name, cause)
+}
+
+// Extensions returns the extensions that apply to the proxy's own listeners, in order. envoyVersion is empty if it is unknown.
+func (d *Description) Extensions(envoyVersion string) (all []*Extension) {
+	for i := range d.Service.Proxy.EnvoyExtensions {
+		if given := &d.Service.Proxy.EnvoyExtensions[i]; given.Name != api.BuiltinAWSLambdaExtension { // it applies to the service's callers
+			if e := d.ReadExtension(given, envoyVersion); e != nil && e.ProxyType == string(d.Service.Kind) {
+				all = append(all, e)
+			}
+		}
+	}
+	return all
+}
+
+// ReadExtension parses an extension. It returns nil if the extension's version constraints exclude this proxy.
+func (d *Description) ReadExtension(given *wire.EnvoyExtension, envoyVersion string) *Extension {
+	e := &Extension{EnvoyExtension: given, Scope: extension.ScopeOf(given.Name, given.Arguments)}
+	for _, v := range [][2]string{{envoyVersion, given.EnvoyVersion}, {d.Node.Meta[wire.MetaConsulVersion], given.ConsulVersion}} {
+		if v[1] == "" {
+			continue
+		}
+		fits, err := extension.Fits(v[0], v[1])
+		if e.Err = err; err != nil {
+			return e
+		} else if !fits {
+			return nil
+		}
+	}
+	e.Args, e.Err = extension.Read(given.Name, given.Arguments)
+	return e
+}
