@@ -13,7 +13,7 @@ import (
 
 // TestDataWithPeerNames opens a data directory and a backup that release 9601dad wrote and cannot read. Transactions gave the
 // instance web2 and the check c a PeerName before both of the server's snapshots. The key "after" and the instance web3 are only in
-// the log, whose preallocated segment was shortened.
+// the log.
 func TestDataWithPeerNames(t *testing.T) {
 	t.Parallel()
 	archive, err := zip.OpenReader("testdata/peer_name/data.zip")
