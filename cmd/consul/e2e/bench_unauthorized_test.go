@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -33,20 +34,23 @@ const (
 	// resident memory exceeds the cap. This needs no privileges.
 	floodCap     = 1024 // MiB
 	floodGoLimit = "GOMEMLIMIT=819MiB"
-	floodTime    = 8 * time.Second
-	floodToken   = "5d0e6a4c-7b1f-4c58-9a36-2f8e1d7c4b90"
+	floodTime    = 20 * time.Second
+	// floodVariable makes the test binary send a load: it holds the load's index and the server's addresses. A separate process keeps
+	// thousands of goroutines from delaying the client whose latency is measured.
+	floodVariable = "E2E_FLOOD"
+	floodToken    = "5d0e6a4c-7b1f-4c58-9a36-2f8e1d7c4b90"
 )
 
 // TestBenchUnauthorized measures the peak memory of a server capped at 1 GiB while a client without a token sends costly input, and
 // the latency that a client with a token sees meanwhile. It asserts nothing; docs/PERFORMANCE.md explains the table.
 func TestBenchUnauthorized(t *testing.T) {
 	if !*bench {
-		return // it takes two minutes, and needs an idle machine
+		return // it takes four minutes, and needs an idle machine
 	}
 	out := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer out.Flush()
 	fmt.Fprintln(out, "input\tpeak memory\tKV read: median, p99, failed\tnew gRPC client: median, p99, failed")
-	for _, load := range floods() {
+	for i, load := range floods() {
 		t.Run(load.name, func(t *testing.T) {
 			f := startFlood(t)
 			ctx, cancel := context.WithTimeout(t.Context(), floodTime)
@@ -55,17 +59,38 @@ func TestBenchUnauthorized(t *testing.T) {
 			f.running.Go(func() { peak = f.watchMemory(ctx); cancel() })
 			f.running.Go(func() { reads = probeLatency(ctx, f.readKey) })
 			f.running.Go(func() { calls = probeLatency(ctx, f.callGRPC) })
-			load.send(ctx, f)
+			sender := exec.CommandContext(ctx, os.Args[0])
+			sender.Env = append(os.Environ(), fmt.Sprint(floodVariable, "=", i, " ", f.grpcAddr, " ", f.agent.ServerAddr, " ", f.agent.HTTPAddr))
+			if err := sender.Run(); ctx.Err() == nil {
+				t.Errorf("the sender has exited early: %v", err)
+			}
 			f.running.Wait()
 			fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", load.name, peak, reads, calls)
 		})
 	}
 }
 
+// runFlood sends the load that floodVariable describes, until the process is killed.
+func runFlood(args string) error {
+	var index int
+	var to floodTarget
+	if _, err := fmt.Sscan(args, &index, &to.grpc, &to.server, &to.http); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 3*floodTime) // in case the test has died
+	defer cancel()
+	floods()[index].send(ctx, to)
+	<-ctx.Done()
+	return nil
+}
+
+// floodTarget holds the addresses of the server.
+type floodTarget struct{ grpc, server, http string }
+
 // floodLoad starts the clients without a token. They stop when ctx is done.
 type floodLoad struct {
 	name string
-	send func(ctx context.Context, f *flood)
+	send func(ctx context.Context, to floodTarget)
 }
 
 func floods() []floodLoad {
@@ -89,7 +114,7 @@ func floods() []floodLoad {
 	invented := message(field(1, field(1, []byte("invented")), field(3, field(1, field(1, []byte("node_name")), field(2, field(3, []byte("nowhere")))))),
 		field(2, []byte("type.googleapis.com/envoy.config.cluster.v3.Cluster")))
 	return []floodLoad{
-		{"none", func(context.Context, *flood) {}},
+		{"none", func(context.Context, floodTarget) {}},
 		{"one dense msgpack message of 1 MB", floodCalls{path: follow, body: upstreams(1e6), clients: 1}.send},
 		{"dense msgpack of 4 MB, 4 clients", floodCalls{path: follow, body: upstreams(4e6), clients: 4, repeat: true}.send},
 		{"dense protobuf of 4 MB, 4 clients", floodCalls{path: ads, body: message(field(1, bytes.Repeat(field(9), 2e6))), clients: 4, repeat: true}.send},
@@ -191,10 +216,10 @@ type floodCalls struct {
 	port8300 bool
 }
 
-func (c floodCalls) send(ctx context.Context, f *flood) {
-	addr, first, padding := f.grpcAddr, []byte(nil), strings.Repeat("x", c.header)
+func (c floodCalls) send(ctx context.Context, to floodTarget) {
+	addr, first, padding := to.grpc, []byte(nil), strings.Repeat("x", c.header)
 	if c.port8300 {
-		addr, first = f.agent.ServerAddr, []byte{8} // selects gRPC
+		addr, first = to.server, []byte{8} // selects gRPC
 	}
 	const callsPerConn = 2000
 	var transport *http.Transport
@@ -203,7 +228,7 @@ func (c floodCalls) send(ctx context.Context, f *flood) {
 			transport = floodTransport(ctx, first)
 		}
 		over := transport
-		f.running.Go(func() {
+		go func() {
 			for again := true; again; again = c.repeat && ctx.Err() == nil {
 				body := io.Reader(bytes.NewReader(c.body))
 				if c.hold {
@@ -215,7 +240,7 @@ func (c floodCalls) send(ctx context.Context, f *flood) {
 					resp.Body.Close()
 				}
 			}
-		})
+		}()
 	}
 }
 
@@ -244,16 +269,16 @@ func (r stalledReader) Read([]byte) (int, error) {
 }
 
 // sendForms posts forms that the web interface rejects and shows again, and does not read the responses.
-func sendForms(ctx context.Context, f *flood) {
+func sendForms(ctx context.Context, to floodTarget) {
 	const size = 4_000_000
 	request := fmt.Appendf(nil, "POST /ui/dc1/kv/a HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\nvalue=%s",
 		size, strings.Repeat(`"`, size-len("value=")))
 	for range 190 {
-		f.running.Go(func() {
-			if conn, err := floodDialer.DialContext(ctx, "tcp", f.agent.HTTPAddr); err == nil {
+		go func() {
+			if conn, err := floodDialer.DialContext(ctx, "tcp", to.http); err == nil {
 				context.AfterFunc(ctx, func() { conn.Close() })
 				_, _ = conn.Write(request) // the server may reject it
 			}
-		})
+		}()
 	}
 }

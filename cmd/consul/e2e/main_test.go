@@ -13,6 +13,12 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if args := os.Getenv(floodVariable); args != "" {
+		if err := runFlood(args); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	if args := os.Getenv(poolVariable); args == "" {
 		agenttest.Main(m)
 	} else if err := runPool(strings.Fields(args)); err != nil {
