@@ -14,6 +14,7 @@ import (
 	"time"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
+	"github.com/hashicorp/consul/proto-public/pbacl"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 	"golang.org/x/net/http2"
@@ -304,5 +305,15 @@ func TestUnverifiedTokenGetsNothing(t *testing.T) {
 	follow.Deliver(messages.ProxyUpdate{Description: description()})
 	if r, err := stream.Recv(); err == nil {
 		t.Errorf("the proxy gets %s", r.GetTypeUrl())
+	}
+}
+
+// TestErrorsAreShort sends a request whose error quotes it.
+func TestErrorsAreShort(t *testing.T) {
+	e := newEnvoys(t)
+	client := pbacl.NewACLServiceClient(e.dial(plain, insecure.NewCredentials()))
+	_, err := client.Login(t.Context(), &pbacl.LoginRequest{Namespace: strings.Repeat("x", 1<<20)})
+	if got := status.Convert(err); got.Code() != codes.InvalidArgument || len(got.Message()) > maxErrorText+len("…") {
+		t.Errorf("%v with %d bytes", got.Code(), len(got.Message()))
 	}
 }

@@ -145,12 +145,18 @@ func (s *services) recoverPanic(method string, err *error) {
 	}
 }
 
+// maxErrorText limits the message of a status, in bytes. An error may quote the request, and a status does not count towards the budget.
+const maxErrorText = 4 << 10
+
 // ended logs why a call has failed, and returns its status.
 func (s *services) ended(ctx context.Context, method string, err error) error {
 	if err == nil {
 		return nil
 	}
 	result := status.Convert(statusOf(err))
+	if text := result.Message(); len(text) > maxErrorText {
+		result = status.New(result.Code(), strings.ToValidUTF8(text[:maxErrorText], "")+"…")
+	}
 	if ctx.Err() == nil {
 		from := zap.Skip()
 		if p, ok := peer.FromContext(ctx); ok {

@@ -131,7 +131,8 @@ func executeAndReply[Q, A any](c *conn, h agentrpc.RequestHeader, timeout time.D
 	size := memory.SizeOf(response)
 	if err := account.Take(c.ctx, size); err != nil {
 		c.srv.limits.Log("request_memory", "rejecting an RPC command: there is no memory for its response", fromField(c.nc), zap.Error(err))
-		return c.reply(h.Seq, err, *new(A))
+		var empty A
+		return c.reply(h.Seq, err, empty)
 	}
 	account.Keep(size)
 	return c.reply(h.Seq, err, response)

@@ -113,9 +113,13 @@ func (r *pageRequest) call(ctx context.Context, method string, u *url.URL, body 
 		defer cancel()
 	}
 	got := &response{header: http.Header{}, status: http.StatusOK}
-	if counted := (&countedResponse{response: got, ctx: ctx}); method != http.MethodGet {
+	counted := &countedResponse{response: got, ctx: ctx}
+	if method == http.MethodGet {
+		r.ask(ctx, counted, method, u, body)
+	} else {
 		r.ask(ctx, got, method, u, body) // the user must see the result of a change
-	} else if r.ask(ctx, counted, method, u, body); counted.err != nil && ctx.Err() == nil {
+	}
+	if counted.err != nil {
 		return got, &apiError{method: method, path: u.Path, status: http.StatusTooManyRequests, text: counted.err.Error()}
 	}
 	if err := ctx.Err(); err != nil && got.body.Len() == 0 {
