@@ -223,6 +223,7 @@ var uncheckedDecoders = map[string]string{
 	"messages/wire/codec.go NewDecoder":                   "it is the decoder for trusted data, which only tests call",
 	"messages/wire/codec.go decoders":                     "decodeByLibrary calls skip first",
 	"messages/wire/config_entry.go newDecoder":            "it calls skipAll first",
+	"messages/wire/config_entry.go UnmarshalRecord":       "it calls skipAllWithin first",
 	"messages/wire/config_entry_newer.go CodecEncodeSelf": "it decodes what it has just encoded",
 	"messages/wire/config_entry_newer.go CodecDecodeSelf": "its input is part of a checked message, or has passed newDecoder",
 	"messages/agentrpc/codec.go Decode":                   "its input comes from Decoder.Next",
