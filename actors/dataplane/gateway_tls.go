@@ -47,6 +47,8 @@ func (a *active) serverTLS(t *traffic.ServerTLS, directory string) (*tls.Config,
 	newest, _ := messages.TLSVersion(t.Newest)
 	config := &tls.Config{MinVersion: cmp.Or(oldest, tls.VersionTLS12), MaxVersion: newest, CipherSuites: suites(t.Ciphers), NextProtos: t.Protocols}
 	if t.FromMesh {
+		config = a.meshTLS(true)
+		config.NextProtos = t.Protocols
 		config.ClientAuth = tls.RequireAnyClientCert // VerifyConnection checks it
 		config.VerifyConnection = func(state tls.ConnectionState) error {
 			_, err := a.verify(state)
