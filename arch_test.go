@@ -219,7 +219,6 @@ func TestDirectoriesAreDurable(t *testing.T) {
 // uncheckedDecoders lists the functions that may create one of the library's msgpack decoders, with the reason why the input cannot
 // state more than it contains.
 var uncheckedDecoders = map[string]string{
-	"messages/wire/config_entry.go UnmarshalRecord":       "skipAllWithin has checked the data",
 	"messages/wire/codec.go NewDecoder":                   "it is the decoder for trusted data, which only tests call",
 	"messages/wire/codec.go decoders":                     "decodeByLibrary calls skip first",
 	"messages/wire/config_entry.go newDecoder":            "it calls skipAll first",
