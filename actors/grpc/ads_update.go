@@ -53,6 +53,10 @@ func (p *envoyStream) update(u messages.ProxyUpdate) error {
 		p.failures++
 		p.retry = time.After(follow.Backoff(p.failures, firstFollow, longestFollow))
 		return nil
+	case !p.changes(u):
+		if err := p.stillAuthorized(u); err != nil {
+			return err
+		}
 	}
 	p.failures = 0
 	if p.changes(u) {

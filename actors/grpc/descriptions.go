@@ -48,6 +48,8 @@ func (s *services) follow(stream grpc.ServerStream) error {
 				return status.Error(codes.Unauthenticated, u.Err.Error())
 			case u.Err != nil:
 				return u.Err
+			case deniedProxy(u) != nil:
+				return deniedProxy(u)
 			case u.Description == nil: // something is unknown without which the proxy cannot begin
 				continue
 			}
