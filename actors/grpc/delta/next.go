@@ -42,6 +42,12 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 		}
 	}
 	slices.SortFunc(r.Resources, func(a, b *discovery.Resource) int { return strings.Compare(a.GetName(), b.GetName()) })
+	if alone := func(one *discovery.Resource) bool { return s.offered.Of[kind][one.GetName()].Alone }; len(r.Resources) > 1 {
+		first := r.Resources[0]
+		if r.Resources = slices.DeleteFunc(r.Resources, alone); len(r.Resources) == 0 {
+			r.Resources = []*discovery.Resource{first}
+		}
+	}
 	if kind == envoy.Listener {
 		r.RemovedResources = s.gone(kind)
 	}

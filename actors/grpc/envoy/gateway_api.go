@@ -141,9 +141,13 @@ func (g *gateway) apiCertificate(c proxy.APICertificate) *tlsv3.CommonTlsContext
 	}
 	for _, f := range c.Files {
 		secret := "file-system-certificate:" + f.Name
-		g.add(Secret, secret, &tlsv3.Secret{Name: secret, Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
+		e := encode(&tlsv3.Secret{Name: secret, Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
 			CertificateChain: file(f.Certificate), PrivateKey: file(f.PrivateKey),
-		}}})
+		}}}, nil)
+		if e.err == nil {
+			e.resource.Alone = true // the files may be missing
+		}
+		g.put(Secret, secret, e)
 		use(secret)
 	}
 	return common

@@ -55,6 +55,8 @@ type Resource struct {
 	Body    *anypb.Any
 	// Needs has the names of the endpoints of a cluster, and of the routes of a listener.
 	Needs []string
+	// Alone is set if the resource must be sent in its own response: Envoy discards all secrets of a response if it rejects one.
+	Alone bool
 }
 
 // Resources is the whole configuration of a proxy.
