@@ -224,7 +224,7 @@ var uncheckedDecoders = map[string]string{
 	"messages/wire/config_entry.go newDecoder":            "it calls skipAll first",
 	"messages/wire/config_entry.go UnmarshalRecord":       "it calls skipAllWithin first",
 	"messages/wire/config_entry_newer.go CodecEncodeSelf": "it decodes what it has just encoded",
-	"messages/wire/config_entry_newer.go CodecDecodeSelf": "its input is part of a checked message, or has passed newDecoder",
+	"messages/wire/config_entry_newer.go CodecDecodeSelf": "its input is part of a checked message, or has passed skipAllWithin",
 	"messages/agentrpc/codec.go Decode":                   "its input comes from Decoder.Next",
 	"actors/event/state.go decode":                        "it calls ValueSize first",
 	"actors/gossip/tags.go decodeTags":                    "it calls ValueSize first",

@@ -93,7 +93,7 @@ func (tx *Tx) raiseIndexesOfCheck(check *wire.HealthCheck) {
 	if row != nil {
 		tx.raiseIndexesTo(idx, servicePrefix+row.Service.Service)
 	}
-	if name := check.ServiceName; name != "" && (row == nil || !sameName(row.Service.Service, name)) {
+	if name := check.ServiceName; name != "" && !tx.restoring && (row == nil || !sameName(row.Service.Service, name)) {
 		// The service was renamed, and its check keeps the old name until it is registered again.
 		tx.changed(Instances, name)
 		if tx.ServiceExists(name) {
