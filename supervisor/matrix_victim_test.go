@@ -53,7 +53,10 @@ var victimObjects = []victimObject{
 	},
 	{
 		local: true,
-		read:  []string{"/v1/agent/services?filter=Service==victim+or+Proxy.DestinationServiceName==victim", "/v1/agent/checks?filter=ServiceName==victim"},
+		read: []string{
+			"/v1/agent/services?filter=Service==victim+or+Service==VICTIM+or+Proxy.DestinationServiceName==victim+or+Proxy.DestinationServiceName==VICTIM",
+			"/v1/agent/checks?filter=ServiceName==victim",
+		},
 		remove: []string{
 			"PUT /v1/agent/service/deregister/evil", "PUT /v1/agent/service/deregister/web", "PUT /v1/agent/service/deregister/web-sidecar-proxy",
 			"PUT /v1/agent/service/deregister/victim-local",
