@@ -92,6 +92,12 @@ func aclTokenUpdate(r *request) (*answer, error) {
 }
 
 func showToken(r *request, reply *wire.ACLTokenResponse) (*answer, error) {
+	if t := reply.Token; t != nil && r.token() == "" && t.SecretID == r.secret() {
+		// A client without a token may use the agent's default token at this agent, but must not learn its secret.
+		hidden, token := *reply, *t
+		token.SecretID, hidden.Token = wire.ACLHiddenSecret, &token
+		reply = &hidden
+	}
 	switch {
 	case reply.Token == nil:
 		return nil, newError(http.StatusNotFound, "Supplied token does not exist")

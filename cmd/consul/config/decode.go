@@ -128,11 +128,11 @@ func (d *decoder) value(key *Key, m member, path string, into settings) {
 	info := key.Kind.info()
 	v, err := info.node(d, m.value, path)
 	if errors.Is(err, errMismatch) {
-		d.mismatch(m.value, path, info.want, key.Kind == Secret)
+		d.mismatch(m.value, path, info.want, key.sensitive())
 		return
 	}
 	if wrong, ok := errors.AsType[*elementMismatch](err); ok {
-		d.mismatch(wrong.value, path+wrong.at, wrong.want, key.Kind == Secret)
+		d.mismatch(wrong.value, path+wrong.at, wrong.want, key.sensitive())
 		return
 	}
 	if err != nil {

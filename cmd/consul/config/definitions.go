@@ -146,6 +146,9 @@ func newSchema[T any](defaults T, aliases ...alias) schema {
 	rows := make([]Key, len(fields), len(fields)+len(enterpriseInDefinitions))
 	for i, f := range fields {
 		rows[i] = Key{Path: f.path, Kind: kindOf(f), Use: Supported}
+		if isSecretType(f.typ) {
+			rows[i].Use |= Sensitive
+		}
 	}
 	rows = append(rows, enterpriseInDefinitions...)
 	top, _ := buildTree(rows, aliases, true)

@@ -120,5 +120,9 @@ func kindOf(f field) Kind {
 // holds reports whether a type is the Go type of a kind, or its equivalent in package secret.
 func holds(t reflect.Type, k Kind) bool {
 	plain := typeOf(k)
-	return t == plain || t.PkgPath() == reflect.TypeFor[secret.Text]().PkgPath() && t.Kind() == plain.Kind() && t.ConvertibleTo(plain)
+	return t == plain || isSecretType(t) && t.Kind() == plain.Kind() && t.ConvertibleTo(plain)
+}
+
+func isSecretType(t reflect.Type) bool {
+	return t.PkgPath() == reflect.TypeFor[secret.Text]().PkgPath()
 }

@@ -16,6 +16,7 @@ const (
 	Enterprise                 // belongs to Consul Enterprise; accepted with a warning
 	Positive                   // greater than 0; 0 means the default, with a warning
 	Once                       // for a new cluster; a later change has no effect
+	Sensitive                  // may contain credentials, although its kind is not Secret; errors do not quote the value
 )
 
 // Key is a row of the table: a key of the configuration.
@@ -29,6 +30,11 @@ type Key struct {
 
 // Is reports whether the key has all flags of use.
 func (k *Key) Is(use Use) bool { return k.Use&use == use }
+
+// sensitive reports whether errors must not quote the key's value. Objects are included because they may hold anything.
+func (k *Key) sensitive() bool {
+	return k.Is(Sensitive) || k.Kind == Secret || k.Kind == Object || k.Kind == Objects || k.Kind == Tokens
+}
 
 // Keys returns a copy of the table: all keys of configuration files, in the order of the documentation.
 func Keys() []Key { return append([]Key(nil), table...) }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/textfile"
 )
@@ -123,6 +124,7 @@ func (n *node) describe(secret bool) string {
 	case number:
 		return show("number", string(v))
 	case string:
+		secret = secret || isCloudQuery(v) || strings.Contains(v, "://")
 		return show("text", strconv.Quote(v))
 	case []*node:
 		return "a list"
