@@ -134,8 +134,8 @@ func (m *intentionConfig) normalizePath(target string) (string, bool) {
 		path = withoutDotSegments(strings.NewReplacer(`\`, "/", "%61", "a", "%2e", ".", "%2E", ".").Replace(path)) // all unreserved escapes that the generator uses
 	}
 	if m.Normalization.MergeSlashes {
-		for strings.Contains(path, "//") {
-			path = strings.ReplaceAll(path, "//", "/")
+		for strings.Contains(path, "//") && path != "//" { // Envoy leaves two of a path that has only slashes
+			path = strings.Replace(path, "//", "/", 1)
 		}
 	}
 	if hasQuery {

@@ -106,10 +106,20 @@ func (n Normalization) Path(raw string) (path string, redirect bool, err error) 
 		}
 		path = removeDotSegments(canonicalEscapes(stripDotParameters(path)))
 	}
-	for n.MergeSlashes && strings.Contains(path, "//") {
-		path = strings.ReplaceAll(path, "//", "/")
+	if n.MergeSlashes {
+		path = mergeSlashes(path)
 	}
 	return path, redirect, nil
+}
+
+func mergeSlashes(path string) string {
+	if path != "/" && strings.Trim(path, "/") == "" {
+		return "//" // Envoy keeps the first and the last slash, even with nothing between them
+	}
+	for strings.Contains(path, "//") {
+		path = strings.ReplaceAll(path, "//", "/")
+	}
+	return path
 }
 
 // stripDotParameters turns the segments ".;x" and "..;x" into dot segments, which is how servlet containers read them.
