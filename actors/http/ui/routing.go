@@ -160,7 +160,7 @@ func (v *routingView) ask(r *pageRequest) {
 		v.Mistake = "Write a method and a path that begins with a slash, such as GET /admin/users?page=2"
 		return
 	}
-	request.Path, request.Query, request.Header = cmp.Or(u.Path, "/"), u.Query(), headers
+	request.Path, request.Query, request.Header = cmp.Or(u.RawPath, u.EscapedPath(), "/"), u.Query(), headers // proxies match the path with its escapes
 	v.Request = request.Method + " " + u.RequestURI()
 	v.Taken = v.Routes[slices.IndexFunc(v.Routes, func(one *route) bool { return match.ForRoute(one.rule.Match).Matches(request) })] // the last one takes all
 	if path := match.Rewrite(&v.Taken.rule, request.Path); path != request.Path {
