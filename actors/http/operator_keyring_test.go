@@ -27,7 +27,7 @@ func newKeyringAgent(t *testing.T, fault error) (*testAgent, *[]string) {
 			if !ok {
 				return false
 			}
-			*calls = append(*calls, fmt.Sprintf("%s %s %s %d", name, msg.Verb, msg.Key, msg.RelayFactor))
+			*calls = append(*calls, fmt.Sprintf("%s %s %s %d", name, msg.Verb, msg.Key.Reveal(), msg.RelayFactor))
 			got := messages.KeyringChanged{NumNodes: 1, NumResp: 1, Keys: map[string]int{"k": 1}, PrimaryKeys: map[string]int{"k": 1}}
 			if fault != nil {
 				got = messages.KeyringChanged{NumNodes: 1, NumErr: 1, Messages: map[string]string{member: "Keyring is empty (encryption not enabled)"}}
