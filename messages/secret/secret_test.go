@@ -118,7 +118,7 @@ func TestHideURL(t *testing.T) {
 }
 
 func TestURLError(t *testing.T) {
-	_, invalid := url.Parse("http://u:" + marker + "/x@host/")
+	_, invalid := url.Parse("http://u:" + marker + "/x@host/") //nolint:staticcheck // the URL is invalid on purpose
 	refused := errors.New("refused")
 	failed := &url.Error{Op: "Get", URL: "http://host/?key=" + marker, Err: refused}
 	for _, err := range []error{invalid, failed} {
