@@ -114,6 +114,14 @@ func (b *builder) coordinates() actor.Producer {
 	return coordinate.New(cfg)
 }
 
+// orDefaultToken replaces a caller without a token by the agent's default token.
+func (b *builder) orDefaultToken(c acl.Caller) acl.Caller {
+	if c == acl.Token("") {
+		return b.callerFor(messages.TokenForRequests)
+	}
+	return c
+}
+
 func (b *builder) health() actor.Producer {
 	s, log := b.cfg.Services, b.cfg.Logger.Named("agent").Named(health.Name)
 	cfg := health.Config{
@@ -122,14 +130,14 @@ func (b *builder) health() actor.Producer {
 		Local:    b.address(local.Name),
 		NodeName: b.cfg.Node.Name,
 		WatchNode: func(ctx context.Context, caller acl.Caller, node string, deliver func(health.NodeChecks, error)) {
-			if caller == acl.Token("") {
-				caller = b.callerFor(messages.TokenForRequests)
-			}
-			health.WatchNode(ctx, b.follower, caller, b.cfg.Node.Datacenter, node, deliver)
+			health.WatchNode(ctx, b.follower, b.orDefaultToken(caller), b.cfg.Node.Datacenter, node, deliver)
 		},
 		OutputMaxSize: s.OutputMaxSize,
 		DockerHost:    s.DockerHost,
 		Guard:         func(produce actor.Producer) actor.Producer { return guarded(produce, log) },
+	}
+	if b.cfg.ACL.Enabled {
+		cfg.Allows = func(c acl.Caller, r acl.Right) bool { return b.invoker.As(b.orDefaultToken(c)).Rights().Allows(r) }
 	}
 	if s.AgentTLS {
 		cfg.TLS, cfg.TLSServerName = b.keychain.Checks, s.TLSServerName

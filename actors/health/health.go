@@ -59,6 +59,9 @@ type Config struct {
 	// goroutines. It reads with the caller's permissions. Required for alias checks of other nodes.
 	WatchNode func(ctx context.Context, caller acl.Caller, node string, deliver func(NodeChecks, error))
 
+	// Allows reports whether a caller has a permission. It is called on goroutines and may block. nil: ACLs are off.
+	Allows func(acl.Caller, acl.Right) bool
+
 	// OutputMaxSize is how many bytes of a check's output are kept; 0 means
 	// DefaultOutputMaxSize. A check may ask for less.
 	OutputMaxSize int

@@ -21,6 +21,7 @@ type aliasActor struct {
 	caller   acl.Caller         // whose permissions the watch uses
 	reported result             // the last result sent to local
 	problem  error              // why the catalog cannot be read; nil: it can
+	grants   map[grant]bool     // what the token of a local alias may read; false while that is unknown
 }
 
 // nodeChanged has what the catalog has of another node, or why that cannot be read.
@@ -50,6 +51,12 @@ func (a *aliasActor) Receive(ctx actor.Context) {
 		case a.problem != nil:
 			a.reportChange(result{wire.HealthCritical, fmt.Sprintf("Failure checking aliased node or service: %s", a.problem)})
 		default:
+			a.refreshGrants(ctx)
+			a.evaluate(ctx)
+		}
+	case *grantResolved:
+		if msg.instance == a && a.grants[msg.grant] != msg.allowed {
+			a.grants[msg.grant] = msg.allowed
 			a.evaluate(ctx)
 		}
 	case *nodeChanged:
@@ -74,7 +81,8 @@ func (a *aliasActor) Receive(ctx actor.Context) {
 
 // evaluate evaluates an alias of a service of this agent.
 func (a *aliasActor) evaluate(ctx actor.Context) {
-	a.reportChange(localAliasResult(a.run, viewOf(a.cfg), a.cfg.NodeName))
+	readable := func(c *wire.HealthCheck) *wire.HealthCheck { return a.readable(ctx, c) }
+	a.reportChange(localAliasResult(a.run, viewOf(a.cfg), a.cfg.NodeName, readable))
 	a.setTimer(ctx, aliasInterval) // in case a change was missed
 }
 

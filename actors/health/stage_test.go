@@ -44,7 +44,7 @@ type stage struct {
 	deliver func(NodeChecks, error) // to the alias check of another node
 }
 
-func newStage(t *testing.T) *stage {
+func newStage(t *testing.T, options ...func(*Config)) *stage {
 	t.Helper()
 	core, logs := observer.New(zap.DebugLevel)
 	s := &stage{
@@ -53,7 +53,7 @@ func newStage(t *testing.T) *stage {
 	}
 	s.view.Publish(&messages.LocalView{})
 	local := actortest.NewProbeFunc(t, s.sys, "local", s.local)
-	s.health, s.parent = actortest.Parent(t, s.sys, New(Config{
+	cfg := Config{
 		Logger: zap.New(core), View: s.view, Local: local.Address(s.sys), NodeName: "n1",
 		WatchNode: func(_ context.Context, _ acl.Caller, _ string, deliver func(NodeChecks, error)) {
 			s.mu.Lock()
@@ -72,7 +72,11 @@ func newStage(t *testing.T) *stage {
 				return try(ctx)
 			}
 		},
-	}), Name)
+	}
+	for _, option := range options {
+		option(&cfg)
+	}
+	s.health, s.parent = actortest.Parent(t, s.sys, New(cfg), Name)
 	synctest.Wait()
 	return s
 }

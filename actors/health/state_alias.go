@@ -55,9 +55,13 @@ func aliasResult(run *wire.CheckType, checks []*wire.HealthCheck, exists bool) r
 }
 
 // localAliasResult returns the result of an alias of a service of this agent or of this
-// node.
-func localAliasResult(run *wire.CheckType, view *messages.LocalView, node string) result {
-	return aliasResult(run, targetChecks(view, node, run.AliasService, map[string]bool{}), isRegistered(view, run.AliasService))
+// node. readable returns as much of a check as the alias may repeat.
+func localAliasResult(run *wire.CheckType, view *messages.LocalView, node string, readable func(*wire.HealthCheck) *wire.HealthCheck) result {
+	checks := targetChecks(view, node, run.AliasService, map[string]bool{})
+	for i, c := range checks {
+		checks[i] = readable(c)
+	}
+	return aliasResult(run, checks, isRegistered(view, run.AliasService))
 }
 
 func isRegistered(view *messages.LocalView, service string) bool {

@@ -259,7 +259,7 @@ func TestLocalAliasResult(t *testing.T) {
 					view.Runs[c.id] = &wire.CheckType{AliasNode: c.node, AliasService: c.alias}
 				}
 			}
-			if got := localAliasResult(view.Runs["own"], view, "n1"); got != tt.want {
+			if got := localAliasResult(view.Runs["own"], view, "n1", func(c *wire.HealthCheck) *wire.HealthCheck { return c }); got != tt.want {
 				t.Errorf("result %+v, want %+v", got, tt.want)
 			}
 		})

@@ -71,7 +71,7 @@ type check struct {
 	restored bool
 }
 
-func (c *check) aliasesNode() bool { return c.run != nil && c.run.AliasNode != "" }
+func (c *check) isAlias() bool { return c.run != nil && c.run.AliasNode+c.run.AliasService != "" }
 
 // held reports whether the catalog does not get the status of the check yet.
 func (c *check) held(at time.Time) bool {

@@ -102,7 +102,7 @@ func (r *registry) setCheck(c *check) {
 	if before.run != c.run {
 		r.view.runs.change(id)
 	}
-	if before.run != c.run && (before.aliasesNode() || c.aliasesNode()) {
+	if before.run != c.run && (before.isAlias() || c.isAlias()) {
 		r.view.readers.change(id)
 	}
 	if !before.expires.Equal(c.expires) {
@@ -119,7 +119,7 @@ func (r *registry) removeCheck(id string) {
 	r.view.checks.change(id)
 	r.view.runs.change(id)
 	r.view.expires.change(id)
-	if c.aliasesNode() {
+	if c.isAlias() {
 		r.view.readers.change(id)
 	}
 	delete(r.checks, id)
@@ -184,7 +184,7 @@ func (r *registry) published() *messages.LocalView {
 		}),
 		AliasReaders: r.view.readers.next(func(id string) (messages.AliasReader, bool) {
 			c := r.checks[id]
-			if c == nil || !c.aliasesNode() {
+			if c == nil || !c.isAlias() {
 				return messages.AliasReader{}, false
 			}
 			return messages.AliasReader{Agent: c.fromConfig, Token: c.token}, true
