@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,12 +72,13 @@ func (p profile) with(other profile) profile {
 	return p
 }
 
-// parseProfiles reads the format of AWS's files: sections of lines with a name and a value. Quotes belong to the value. Indented
-// lines are settings below another one, which say nothing about credentials.
+// parseProfiles reads the format of AWS's files: sections of lines with a name, "=" or ":", and a value. Quotes belong to the value.
+// A line that is indented further than the setting before it belongs to that setting, and says nothing about credentials.
 func parseProfiles(text string) map[string]profile {
 	all, current := map[string]profile{}, profile{}
+	parentIndent := math.MaxInt
 	for line := range strings.Lines(text) {
-		nested := strings.HasPrefix(line, " ") || strings.HasPrefix(line, "\t")
+		indent := len(line) - len(strings.TrimLeft(line, " \t"))
 		line = strings.TrimSpace(line)
 		if end := strings.IndexByte(line, ']'); strings.HasPrefix(line, "[") && end > 0 {
 			name := strings.Join(strings.Fields(line[1:end]), " ")
@@ -87,12 +89,15 @@ func parseProfiles(text string) map[string]profile {
 				current = profile{}
 				all[name] = current
 			}
+			parentIndent = math.MaxInt
 			continue
 		}
-		key, value, ok := strings.Cut(line, "=")
-		if !ok || nested || strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
+		at := strings.IndexAny(line, "=:")
+		if at < 0 || indent > parentIndent || strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
 			continue
 		}
+		key, value := line[:at], line[at+1:]
+		parentIndent = indent
 		for _, comment := range []string{" #", " ;", "\t#", "\t;"} {
 			value, _, _ = strings.Cut(value, comment)
 		}
