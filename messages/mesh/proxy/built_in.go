@@ -53,7 +53,7 @@ func NoUpstream(service string) error {
 
 // BuiltIn returns what the built-in proxy enforces, refuses and ignores.
 func (d *Description) BuiltIn() *BuiltIn {
-	b := &BuiltIn{Upstreams: map[string]error{}}
+	b := &BuiltIn{Upstreams: map[string]error{}, Problems: d.SkippedExtensions()}
 	for _, e := range d.Extensions("") {
 		b.addExtension(d, e)
 	}

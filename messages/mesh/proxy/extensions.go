@@ -2,6 +2,8 @@ package proxy
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 
 	"github.com/hashicorp/consul/api"
 
@@ -48,6 +50,27 @@ func (d *Description) Extensions(envoyVersion string) (all []*Extension) {
 		}
 	}
 	return all
+}
+
+// SkippedExtensions reports the required inbound extensions of the services behind a terminating gateway. The gateway does not run
+// them and, like Consul's, still forwards the traffic.
+func (d *Description) SkippedExtensions() (problems []error) {
+	for _, in := range d.Inbound {
+		if in.Behind == nil || in.Behind.Settings == nil {
+			continue
+		}
+		for _, given := range in.Behind.Settings.EnvoyExtensions {
+			e := Extension{EnvoyExtension: (*wire.EnvoyExtension)(&given), Scope: extension.ScopeOf(given.Name, given.Arguments)}
+			own := e.ProxyType == string(d.Service.Kind) && slices.ContainsFunc(d.Service.Proxy.EnvoyExtensions, func(other wire.EnvoyExtension) bool {
+				return other.Name == e.Name && reflect.DeepEqual(other.Arguments, e.Arguments)
+			})
+			if e.Mandatory() && e.Inbound && !own && e.Name != api.BuiltinAWSLambdaExtension {
+				problems = append(problems, fmt.Errorf("the required extension %s of the service %q has no effect at this terminating gateway, "+
+					"which forwards the traffic without it: restrict the service with intentions, or give it a sidecar", e.Name, in.Service))
+			}
+		}
+	}
+	return problems
 }
 
 // ReadExtension parses an extension. It returns nil if the extension's version constraints exclude this proxy.
