@@ -72,7 +72,7 @@ func (p *envoyStream) update(u messages.ProxyUpdate) error {
 	return nil
 }
 
-// failClosed replaces rejected resources that protect traffic with versions that refuse it. Envoy would otherwise keep serving the
+// failClosed replaces rejected resources that protect traffic with their fallbacks. Envoy would otherwise keep serving the
 // previous versions, which may lack the protection.
 func (p *envoyStream) failClosed(r *delta.Refusal) error {
 	replace := false

@@ -8,6 +8,7 @@
 //   - What a resource refers to is there before it, and goes after it. So listeners and routes wait until the proxy has acknowledged
 //     clusters and endpoints, and a cluster is removed when nothing else is left to send (next.go).
 //   - What the proxy has refused is not sent again until it changes. The proxy keeps what it had, and therefore the clusters, too.
+//     If a NACK does not say which listeners it is about, they are sent once more, one by one.
 //   - After a reconnect, the proxy says what it has, and gets what differs. As long as the offer is not complete, nothing is removed.
 package delta
 
@@ -44,6 +45,7 @@ type subscription struct {
 	has      map[string]string // by name: the version that was sent last, or that the proxy had before; "": it has to be sent again
 	refused  map[string]bool   // the proxy has an older version of these, or none
 	pending  *response         // was sent, and not acknowledged yet
+	singly   bool              // each resource is sent in its own response, until nothing is left to send
 	answered bool              // there was a response
 }
 
@@ -129,6 +131,16 @@ func (s *Stream) acknowledge(kind envoy.Kind, r *discovery.DeltaDiscoveryRequest
 		return nil
 	}
 	refusal := &Refusal{Kind: kind, Names: blamed(names, r.GetErrorDetail().GetMessage()), Text: r.GetErrorDetail().GetMessage()}
+	if kind == envoy.Listener && len(names) > 1 && !k.singly {
+		if refusal.Names = rejectedListeners(names, refusal.Text); len(refusal.Names) == 0 {
+			// Any of them may be at fault, and Envoy may have discarded the others too. Separate responses tell them apart.
+			for _, name := range names {
+				k.has[name] = ""
+			}
+			k.singly = true
+			return nil
+		}
+	}
 	for _, name := range refusal.Names {
 		k.refused[name] = true
 	}
@@ -150,6 +162,16 @@ func blamed(names []string, text string) []string {
 		return names
 	}
 	return named
+}
+
+// rejectedListeners returns the listeners that a NACK lists, one on each line. Envoy has applied the others. The result is empty if the
+// message is not such a list, or only a part of one.
+func rejectedListeners(names []string, text string) []string {
+	list, ok := strings.CutPrefix(text, "Error adding/updating listener(s) ")
+	if !ok || strings.HasSuffix(list, "(truncated)") {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.Contains("\n"+list, "\n"+name+": ") })
 }
 
 // lose notes that the proxy drops the endpoints of a cluster that it gets anew, and the routes of a listener.

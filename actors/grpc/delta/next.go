@@ -51,6 +51,15 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 	if kind == envoy.Listener {
 		r.RemovedResources = s.gone(kind)
 	}
+	switch {
+	case !k.singly:
+	case len(r.RemovedResources) > 0:
+		r.Resources = nil
+	case len(r.Resources) > 0:
+		r.Resources = r.Resources[:1]
+	default:
+		k.singly = false
+	}
 	first := !k.answered && k.all && s.offered.Final[kind]
 	if len(r.Resources)+len(r.RemovedResources) == 0 && !first {
 		return nil
@@ -92,11 +101,11 @@ func (s *Stream) settled() bool {
 // business.
 func (s *Stream) gone(kind envoy.Kind) (names []string) {
 	k := &s.kinds[kind]
-	if !s.complete || !k.begun || !k.all {
+	if !s.complete && len(s.offered.Withdrawn) == 0 || !k.begun || !k.all {
 		return nil
 	}
 	for name := range k.has {
-		if s.offered.Of[kind][name] == nil {
+		if s.offered.Of[kind][name] == nil && (s.complete || kind == envoy.Listener && slices.Contains(s.offered.Withdrawn, name)) {
 			names = append(names, name)
 		}
 	}

@@ -116,6 +116,9 @@ func (p *simulated) receive() {
 	}
 	if bad != nil {
 		reply.ErrorDetail = &status.Status{Message: "cannot use " + strings.Join(bad, ", ")}
+		if kind == envoy.Listener {
+			reply.ErrorDetail.Message = "Error adding/updating listener(s) " + strings.Join(bad, ": bad\n") + ": bad\n"
+		}
 	}
 	if kind == envoy.Cluster || kind == envoy.Listener {
 		p.subscribe(kind + 1)

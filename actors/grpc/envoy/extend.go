@@ -46,6 +46,9 @@ func (c *draft) apply(e *proxy.Extension, change func(x *extended) error) error 
 	if err := change(x); err != nil {
 		return err
 	}
+	if c.fallback.omits(e) { // its clusters stay, so that those of other extensions keep their names
+		x.of[Listener] = c.resources.Of[Listener]
+	}
 	for _, name := range slices.Sorted(maps.Keys(x.of[Listener])) {
 		if e.Required && x.of[Listener][name] != c.resources.Of[Listener][name] {
 			c.protective = append(c.protective, resourceID{Listener, name})

@@ -60,9 +60,16 @@ func (g *gateway) terminating() {
 		}
 		return twice
 	})
+	skipped := g.SkippedExtensions()
+	g.problems = append(g.problems, skipped...)
 	for _, at := range g.Bindings(g.Gateway) {
 		rest := &listenerv3.FilterChain{Filters: g.toNamedCluster("terminating_gateway." + at.Name)} // lets checks connect
-		g.add(Listener, nameOf(at), g.bySNI(at, corev3.TrafficDirection_INBOUND, append(slices.Clip(chains), rest)...), routes...)
+		l := g.bySNI(at, corev3.TrafficDirection_INBOUND, append(slices.Clip(chains), rest)...)
+		if len(skipped) > 0 {
+			noteIgnored(l, errors.Join(skipped...))
+		}
+		g.add(Listener, nameOf(at), l, routes...)
+		g.protective = append(g.protective, resourceID{Listener, nameOf(at)})
 	}
 }
 

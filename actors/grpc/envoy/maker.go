@@ -26,8 +26,8 @@ type Maker struct {
 	kept     map[any]any // what the last description has needed, by its inputs
 	outbound *apart
 
-	protective map[resourceID]string // the versions of the last configuration's protective resources
-	rejected   map[resourceID]rejection
+	protective map[resourceID]*protected // of the last configuration
+	clusters   map[string]*Resource      // of the last configuration
 }
 
 // draft is the configuration that is being made.
@@ -37,6 +37,7 @@ type draft struct {
 	problems  []error
 	// protective lists the resources that Envoy must not keep an older version of. See Maker.Rejected.
 	protective []resourceID
+	fallback   fallback // which extensions the listeners omit
 
 	kept, needed map[any]any // of the last description, and of this one
 	variant      variant
@@ -81,7 +82,14 @@ func (c *draft) fetched() *corev3.ConfigSource {
 // Make returns the configuration for a description. The error has what had to be left out, and settings without effect; the rest can be
 // used.
 func (m *Maker) Make(d *proxy.Description) (*Resources, error) {
-	c := &draft{Description: d, resources: newResources(), kept: m.kept, needed: map[any]any{}}
+	c := m.build(d, asConfigured)
+	c.replaceRejected(m)
+	return c.resources, errors.Join(c.problems...)
+}
+
+// build makes the configuration, regardless of what Envoy has rejected.
+func (m *Maker) build(d *proxy.Description, f fallback) *draft {
+	c := &draft{Description: d, fallback: f, resources: newResources(), kept: m.kept, needed: map[any]any{}}
 	c.log()
 	if d.Service.Kind == wire.ServiceKindConnectProxy {
 		c.sidecar(m)
@@ -90,9 +98,8 @@ func (m *Maker) Make(d *proxy.Description) (*Resources, error) {
 		c.extend(m, "")
 	}
 	c.callLambdas(m)
-	c.replaceRejected(m)
 	m.kept = c.needed
-	return c.resources, errors.Join(c.problems...)
+	return c
 }
 
 // problem notes why something has to be left out, unless the error is nil.

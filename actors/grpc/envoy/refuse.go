@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -23,6 +22,12 @@ const statusForbidden, statusUnavailable = 403, 503
 // refusalMetadata records why a listener or route refuses traffic. `consul troubleshoot proxy` reads it from the config dump.
 func refusalMetadata(why error) *corev3.Metadata {
 	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"consul.refusal": {Fields: map[string]*structpb.Value{"reason": structpb.NewStringValue(validText(why))}}}}
+}
+
+// noteIgnored records in a listener which settings have no effect on it. `consul troubleshoot proxy` reads it from the config dump.
+func noteIgnored(l *listenerv3.Listener, why error) {
+	note := &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"consul.ignored": {Fields: map[string]*structpb.Value{"reason": structpb.NewStringValue(validText(why))}}}}
+	proto.Merge(l, &listenerv3.Listener{Metadata: note})
 }
 
 // validText returns the message of an error as valid UTF-8.
@@ -84,50 +89,4 @@ func (c *draft) refuseAt(selected func(name string, l *listenerv3.Listener) bool
 		l.Metadata, c.problems = refusalMetadata(why), append(c.problems, why)
 		c.add(Listener, name, l)
 	}
-}
-
-// resourceID identifies a resource.
-type resourceID struct {
-	kind Kind
-	name string
-}
-
-// rejection is a NACK from Envoy.
-type rejection struct{ version, reason string }
-
-// Rejected records that Envoy has rejected a version of a resource. It returns true if that resource protects traffic. The next
-// call of Make then replaces it with one that refuses traffic, for as long as the resource does not change.
-func (m *Maker) Rejected(kind Kind, name, version, reason string) bool {
-	id := resourceID{kind, name}
-	if version == "" || m.protective[id] != version {
-		return false
-	}
-	if m.rejected == nil {
-		m.rejected = map[resourceID]rejection{}
-	}
-	m.rejected[id] = rejection{version, reason}
-	return true
-}
-
-// replaceRejected replaces the protective resources that Envoy has rejected.
-func (c *draft) replaceRejected(m *Maker) {
-	m.protective = map[resourceID]string{}
-	for _, id := range c.protective {
-		r := c.resources.Of[id.kind][id.name]
-		if _, seen := m.protective[id]; seen || r == nil {
-			continue
-		}
-		if m.protective[id] = r.Version; m.rejected[id].version != r.Version {
-			continue
-		}
-		cause := fmt.Errorf("its configuration was rejected by Envoy: %s", m.rejected[id].reason)
-		if l := new(listenerv3.Listener); id.kind == Route {
-			why := proxy.Refusal("the route configuration "+id.name, cause)
-			c.problems = append(c.problems, why)
-			c.add(Route, id.name, refusingRoutes(id.name, why))
-		} else if proto.Unmarshal(r.Body.GetValue(), l) == nil {
-			c.addClosed(id.name, l.GetAddress(), l.GetTrafficDirection(), cause)
-		}
-	}
-	maps.DeleteFunc(m.rejected, func(id resourceID, r rejection) bool { return m.protective[id] != r.version })
 }

@@ -6,40 +6,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 const closed = `"filterChains":[{}]`
-
-func TestRejectedListenerIsClosed(t *testing.T) {
-	lua := func(script string, required bool) *proxy.Description {
-		d := httpSidecar(upstreamTo("db", 9191))
-		d.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{{Name: api.BuiltinLuaExtension, Required: required, Arguments: map[string]any{"Listener": "inbound", "Script": script}}}
-		return d
-	}
-	m := new(Maker)
-	made, _ := m.Make(lua("(", false))
-	if m.Rejected(Listener, public, made.Of[Listener][public].Version, "syntax error") {
-		t.Error("an optional extension closes the listener")
-	}
-	made, _ = m.Make(lua("(", true))
-	if m.Rejected(Listener, public, "an older version", "syntax error") || m.Rejected(Listener, toDB, made.Of[Listener][toDB].Version, "syntax error") {
-		t.Error("the rejection of another version or listener counts")
-	}
-	if !m.Rejected(Listener, public, made.Of[Listener][public].Version, "syntax error") {
-		t.Fatal("the rejection does not count")
-	}
-	for range 2 {
-		made, err := m.Make(lua("(", true))
-		if got := plain(t, made.Of[Listener][public]); !strings.Contains(got, closed) || err == nil || !strings.Contains(err.Error(), "syntax error") {
-			t.Errorf("the listener is %s, the error %v", got, err)
-		}
-	}
-	if made, err := m.Make(lua("--", true)); err != nil || strings.Contains(plain(t, made.Of[Listener][public]), closed) {
-		t.Errorf("the corrected listener stays closed: %v", err)
-	}
-}
 
 func TestInvalidCustomListenersAreClosed(t *testing.T) {
 	u := upstreamTo("db", 9191)

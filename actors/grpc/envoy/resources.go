@@ -66,6 +66,8 @@ type Resources struct {
 	Final [Kinds]bool
 	// Partial is true if something had to be left out. The proxy can keep it if it has it already.
 	Partial bool
+	// Withdrawn names the listeners that the proxy must remove even if the configuration is partial.
+	Withdrawn []string
 }
 
 func newResources() *Resources {

@@ -29,6 +29,7 @@ func (c *draft) sidecar(m *Maker) {
 		}
 		c.expose(own, in)
 	})
+	c.protective = append(c.protective, resourceID{Listener, c.public})
 	m.outbound = c.rememberApart(m.outbound, c.outboundInputsOf(), c.outbound)
 	c.extend(m, own.Protocol)
 }

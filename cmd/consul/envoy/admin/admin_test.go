@@ -138,6 +138,7 @@ func TestGeneralFindings(t *testing.T) {
 		{"/certs", `{"certificates": [{"ca_cert": [{"expiration_time": "2026-01-01T00:00:00Z"}]}]}`, "-CA certificate is expired"},
 		{"/config_dump", `{"configs": [{"dynamic_listeners": [{"active_state": {"listener": {` + refusal + `}}}]}]}`, "-it refuses traffic: why"},
 		{"/config_dump", `{"configs": [{"dynamic_route_configs": [{"route_config": {"virtual_hosts": [{"routes": [{` + refusal + `}]}]}}]}]}`, "-it refuses traffic: why"},
+		{"/config_dump", `{"configs": [{"dynamic_listeners": [{"active_state": {"listener": {"metadata": {"filter_metadata": {"consul.ignored": {"reason": "no effect"}}}}}}]}]}`, "-no effect"},
 		{"/certs", `{}`, "-No certificates found"},
 		{"control_plane", `{"stats": [{"name": "control_plane.connected_state", "value": 0}]}`, "-Envoy has no connection to the Consul agent"},
 		{"update_rejected", `{"stats": [{"name": "a", "value": 2}]}`, "-Envoy has 2 rejected configurations"},

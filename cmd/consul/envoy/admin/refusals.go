@@ -5,19 +5,24 @@ import (
 	"slices"
 )
 
-// metadata holds the reason that the agent attaches to a listener or route which refuses traffic.
+// metadata holds the reason that the agent attaches to a listener or route which refuses traffic or ignores a setting.
 type metadata struct {
 	Filters struct {
 		Refusal struct{ Reason string } `json:"consul.refusal"`
+		Ignored struct{ Reason string } `json:"consul.ignored"`
 	} `json:"filter_metadata"`
 }
 
 var adviceRefusal = []string{"Correct the config entry or registration. The proxy refuses this traffic because it cannot enforce the settings that protect it"}
 
-// checkRefusals reports each listener and route that refuses traffic.
+// checkRefusals reports each listener and route that refuses traffic, and the settings that listeners ignore.
 func (c *config) checkRefusals(f *findings) {
-	reasons := map[string]bool{}
+	reasons, ignored := map[string]bool{}, map[string]bool{"": true}
 	for _, l := range c.listeners {
+		if reason := l.Active.Listener.Metadata.Filters.Ignored.Reason; !ignored[reason] {
+			ignored[reason] = true
+			f.bad(nil, "%s", reason)
+		}
 		reasons[l.Active.Listener.Metadata.Filters.Refusal.Reason] = true
 	}
 	for _, r := range c.routes {
