@@ -105,7 +105,7 @@ func (p *sidecar) use(ctx actor.Context, d *proxy.Description) {
 	if next.access, err = newAccessLog(next.Service.Proxy.AccessLogs, next.access); err != nil {
 		next.Problems = append(next.Problems, err)
 	}
-	for _, problem := range slices.Concat(next.Problems, next.certificateProblems(p.cfg.Certificates)) {
+	for _, problem := range slices.Concat(next.Problems, next.certificateProblems(p.cfg.Certificates), jwksProblems(next.RequiredProviders())) {
 		p.log.Warn("a part of the configuration cannot be applied", zap.Error(problem))
 	}
 	p.active.Publish(next)
