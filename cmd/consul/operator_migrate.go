@@ -122,6 +122,8 @@ func migrationText(r *migration.Report) string {
 	switch {
 	case r.Has(migration.Blocks):
 		summary = "Do what is said under \"In the way\" before the move, and run this command again."
+	case r.MayRefuse:
+		summary = "Proxies may refuse traffic that flows today. Check the config entries under \"Different\" before the move."
 	case r.Has(migration.Unchecked):
 		summary = "Nothing that could be read stands in the way."
 	}

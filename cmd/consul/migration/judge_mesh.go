@@ -2,6 +2,7 @@ package migration
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -77,8 +78,9 @@ var peerKinds = []string{api.ExportedServices, api.SamenessGroup}
 // askConfigEntries asks for the config entries of each kind.
 func askConfigEntries(ctx context.Context, c *cluster) error {
 	const advice = "change none until the last server has been replaced"
-	for _, kind := range slices.Concat(wire.ConfigEntryKinds, peerKinds) {
-		var entries []struct{ Name string }
+	kinds, byKind := slices.Concat(wire.ConfigEntryKinds, peerKinds), map[string][]json.RawMessage{}
+	for _, kind := range kinds {
+		var entries []json.RawMessage
 		_, err := c.agent.Raw().Query("/v1/config/"+kind, &entries, (&api.QueryOptions{}).WithContext(ctx))
 		var refused api.StatusError
 		if errors.As(err, &refused) && strings.Contains(refused.Body, "invalid config entry kind") {
@@ -87,9 +89,13 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 		if err != nil {
 			return err
 		}
-		subject := fmt.Sprintf("config entries: %d %s", len(entries), kind)
+		byKind[kind] = entries
+	}
+	affected := reportEnforced(c, byKind)
+	for _, kind := range kinds {
+		subject := fmt.Sprintf("config entries: %d %s", len(byKind[kind]), kind)
 		switch {
-		case len(entries) == 0:
+		case len(byKind[kind]) == 0, affected[kind]:
 		case kind == api.SamenessGroup:
 			c.add(Differs, subject, "are kept, also for the way back, and have no effect", advice)
 		default:

@@ -46,6 +46,7 @@ type Report struct {
 	Datacenter string // empty: the token may not read it
 	Version    string // of the agent that was asked; the same
 	Findings   []Finding
+	MayRefuse  bool `json:",omitempty"` // a finding that differs can cut traffic
 }
 
 // Has reports whether a finding has the outcome.
@@ -71,7 +72,7 @@ func Check(ctx context.Context, to *api.Config) (*Report, error) {
 	}
 	found := c.findings
 	slices.SortStableFunc(found, func(a, b Finding) int { return slices.Index(Outcomes, a.Outcome) - slices.Index(Outcomes, b.Outcome) })
-	return &Report{Datacenter: c.datacenter, Version: c.version, Findings: found}, nil
+	return &Report{Datacenter: c.datacenter, Version: c.version, Findings: found, MayRefuse: c.mayRefuse}, nil
 }
 
 // cluster is what is known about a cluster so far. A judge may use what the topics before its own have stored.
@@ -85,6 +86,7 @@ type cluster struct {
 	primary             string // the primary datacenter
 	several             bool   // datacenters
 	certificates        bool   // services or client agents have certificates of the cluster
+	mayRefuse           bool   // see Report
 }
 
 // add adds a finding. advice may be empty.
