@@ -114,6 +114,21 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestCheckAtGateway(t *testing.T) {
+	e := running(t, map[string]string{"/config_dump": `{"configs": [
+		{"dynamic_listeners": [{"name": "http:0.0.0.0:80", "active_state": {"listener": {"filter_chains": [{"filters": [{"typed_config": {"rds": {"route_config_name": "80"}}}]}]}}}]},
+		{"dynamic_active_clusters": [{"cluster": {"name": "v1.shop.default.dc1"}}]},
+		{"dynamic_route_configs": [{"route_config": {"name": "80", "virtual_hosts": [{"routes": [
+			{"route": {"cluster": "v1.shop.default.dc1"}}, {"route": {"cluster": "workshop.default.dc1"}}]}]}}]}]}`,
+		"/clusters": `{"cluster_statuses": [{"name": "v1.shop.default.dc1", "host_statuses": [{"health_status": {"eds_health_status": "HEALTHY"}}]}]}`,
+	})
+	for id, want := range map[string]string{"shop": "+Upstream resources are valid", "workshop": `-No cluster "workshop.default.dc1"`, "v1": "-No listener"} {
+		if got := check(t, e, id, netip.Addr{}); !strings.Contains(got, want) {
+			t.Errorf("%s:\n%s\nlacks %s", id, got, want)
+		}
+	}
+}
+
 // check returns a line for each finding, with + or - in front.
 func check(t *testing.T, e *Envoy, id string, ip netip.Addr) string {
 	t.Helper()

@@ -147,10 +147,15 @@ func (c *config) check(f *findings, id string, ip netip.Addr, health *clusters) 
 	clusters, found := map[string]bool{}, false
 	for _, l := range c.listeners {
 		for _, chain := range l.Active.Listener.Chains {
-			if id != "" && l.id() != id || id == "" && (l.id() != outbound || !chain.matches(ip)) {
+			w := c.follow(&chain)
+			if id != "" && l.id() != id {
+				maps.DeleteFunc(w.clusters, func(name string, _ bool) bool { return !l.isShared() || !isClusterOf(name, id) })
+				if len(w.clusters) == 0 {
+					continue
+				}
+			} else if id == "" && (l.id() != outbound || !chain.matches(ip)) {
 				continue
 			}
-			w := c.follow(&chain)
 			if !found {
 				f.good("Listener for upstream %q found", upstream)
 			}

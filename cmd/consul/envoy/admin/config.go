@@ -180,6 +180,16 @@ func (l *dynamicListener) id() string {
 	return id
 }
 
+// isShared reports whether this is an HTTP listener of a gateway. It is named after its protocol, and its routes lead to many upstreams.
+func (l *dynamicListener) isShared() bool {
+	return slices.Contains([]string{"http", "http2", "grpc"}, l.id())
+}
+
+// isClusterOf reports whether a cluster, named [hash~][subset.]service.default.…, belongs to a service.
+func isClusterOf(cluster, service string) bool {
+	return strings.Contains("."+strings.ReplaceAll(cluster, "~", "."), "."+service+".default.")
+}
+
 func (f *filterChain) addresses() (list []string) {
 	for _, r := range f.Match.Ranges {
 		list = append(list, r.Address)
