@@ -32,12 +32,15 @@ func (f *facts) describeAPI(d *proxy.Description) bool {
 	services, complete := map[string]bool{}, true
 	for i := range e.Listeners {
 		at := slices.IndexFunc(bound.Listeners, func(b apigateway.BoundListener) bool { return b.Name == e.Listeners[i].Name })
+		l := &proxy.APIListener{APIGatewayListener: &e.Listeners[i]}
+		complete = f.addCertificates(l) && complete
 		if at < 0 || len(bound.Listeners[at].Routes) == 0 {
+			if l.MissingCertificate() != nil { // the leader binds no routes to it, and the proxy must say why
+				g.Listeners = append(g.Listeners, l)
+			}
 			continue
 		}
-		l := &proxy.APIListener{APIGatewayListener: &e.Listeners[i]}
 		g.Listeners = append(g.Listeners, l)
-		complete = f.addCertificates(l) && complete
 		complete = f.addTCPRoutes(l, bound.Listeners[at].Routes) && complete
 		addHTTPRoutes(l, name, bound.Listeners[at].Routes, *routes)
 		for _, service := range routedServices(l) {

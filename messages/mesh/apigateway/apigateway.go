@@ -85,8 +85,8 @@ type route struct {
 // gateway is a gateway, and what it serves so far.
 type gateway struct {
 	*api.APIGatewayConfigEntry
-	bound    *Bound
-	accepted bool
+	bound  *Bound
+	closed map[int]bool // the ports on which a listener lacks a certificate
 }
 
 // Bind decides about all gateways and routes.
@@ -127,7 +127,7 @@ func listenerOf(gateway, listener string) api.ResourceReference {
 
 // newGateway checks the certificates of a gateway.
 func newGateway(e *api.APIGatewayConfigEntry, exists func(kind, name string) bool, r *Result) *gateway {
-	g := &gateway{e, &Bound{Name: e.Name, Services: map[wire.ServiceName][]Reference{}}, true}
+	g := &gateway{e, &Bound{Name: e.Name, Services: map[wire.ServiceName][]Reference{}}, map[int]bool{}}
 	var refs []api.Condition
 	for _, l := range e.Listeners {
 		bound, missing := BoundListener{Name: l.Name}, ""
@@ -141,13 +141,13 @@ func newGateway(e *api.APIGatewayConfigEntry, exists func(kind, name string) boo
 		g.bound.Listeners = append(g.bound.Listeners, bound)
 		resolved := condition("ResolvedRefs", api.ConditionStatusTrue, "ResolvedRefs", "resolved refs", listenerOf(e.Name, l.Name))
 		if missing != "" {
-			g.accepted = false
+			g.closed[l.Port] = true
 			resolved = condition("ResolvedRefs", api.ConditionStatusFalse, "InvalidCertificateRef", fmt.Sprintf("certificate %q not found", missing), listenerOf(e.Name, l.Name))
 		}
 		refs = append(refs, resolved)
 	}
 	accepted := condition("Accepted", api.ConditionStatusTrue, "Accepted", "gateway is valid", api.ResourceReference{})
-	if !g.accepted {
+	if len(g.closed) > 0 {
 		accepted = condition("Accepted", api.ConditionStatusFalse, "InvalidCertificates", "gateway references invalid certificates", api.ResourceReference{})
 	}
 	r.Conditions[Reference{Kind: api.APIGateway, Name: e.Name}] = append([]api.Condition{accepted}, refs...)
@@ -252,7 +252,7 @@ func (l *BoundListener) add(route Reference) {
 func obstacle(to *route, g *gateway, l api.APIGatewayListener, named bool) string {
 	at := "failed to bind route to gateway " + g.Name + ": "
 	switch {
-	case !g.accepted:
+	case g.closed[l.Port]:
 		return at + "gateway has not been accepted"
 	case !to.accepted:
 		return at + "route has not been accepted"

@@ -16,7 +16,7 @@ import (
 func TestBind(t *testing.T) {
 	gateway := &api.APIGatewayConfigEntry{Name: "api", Listeners: []api.APIGatewayListener{
 		{Name: "web", Protocol: "http", Hostname: "*.example.com", TLS: api.APIGatewayTLSConfiguration{Certificates: []api.ResourceReference{{Kind: api.InlineCertificate, Name: "cert"}}}},
-		{Name: "db", Protocol: "tcp"},
+		{Name: "db", Port: 5432, Protocol: "tcp"},
 	}}
 	protocols := map[string]string{"shop": "http", "native": "tcp"}
 	http := func(name, listener, service string, hosts ...string) *api.HTTPRouteConfigEntry {
@@ -39,6 +39,9 @@ func TestBind(t *testing.T) {
 		{"no_certificate", []*api.HTTPRouteConfigEntry{http("r", "", "shop")}, nil, false, []string{
 			"api-gateway/api: Accepted False InvalidCertificates gateway references invalid certificates", `ResolvedRefs False InvalidCertificateRef certificate "cert" not found (web)`,
 			"http-route/r: Accepted True Accepted route is valid; Bound False FailedToBind failed to bind route to gateway api: gateway has not been accepted",
+		}},
+		{"other_port_stays_bound", []*api.HTTPRouteConfigEntry{http("r", "", "shop")}, []*api.TCPRouteConfigEntry{tcp("t", "api")}, false, []string{
+			"listener web: , certificates 0", "listener db: tcp-route/t",
 		}},
 		{"bound", []*api.HTTPRouteConfigEntry{http("r", "", "shop", "a.example.com")}, []*api.TCPRouteConfigEntry{tcp("t", "api")}, true, []string{
 			"api-gateway/api: Accepted True Accepted gateway is valid", "Conflicted False NoConflict listener has no route conflicts (db)",

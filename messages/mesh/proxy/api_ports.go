@@ -100,7 +100,7 @@ func (b *apiBuilder) port(listeners []*APIListener) *APIPort {
 		}
 	}
 	if p.Protocol == "tcp" {
-		if p.To = b.tcpTarget(listeners); p.To == nil {
+		if p.To = b.tcpTarget(listeners); p.To == nil && p.Refused == nil {
 			return nil
 		}
 	} else if p.Refused == nil {
@@ -131,8 +131,8 @@ func (b *apiBuilder) tcpTarget(listeners []*APIListener) *Upstream {
 	return b.UpstreamTo(only.Services[0].Name)
 }
 
-// unresolved returns an error unless every certificate that the listener or its TCP route refers to is usable.
-func (l *APIListener) unresolved(g *api.APIGatewayConfigEntry) error {
+// MissingCertificate returns an error if a certificate entry of the listener does not exist.
+func (l *APIListener) MissingCertificate() error {
 	for _, ref := range l.TLS.Certificates {
 		found := slices.ContainsFunc(l.Certificates, func(c *api.InlineCertificateConfigEntry) bool { return c.Name == ref.Name })
 		if ref.Kind == api.FileSystemCertificate {
@@ -141,6 +141,14 @@ func (l *APIListener) unresolved(g *api.APIGatewayConfigEntry) error {
 		if !found {
 			return fmt.Errorf("%s %q not found", cmp.Or(ref.Kind, api.InlineCertificate), ref.Name)
 		}
+	}
+	return nil
+}
+
+// unresolved returns an error unless every certificate that the listener or its TCP route refers to is usable.
+func (l *APIListener) unresolved(g *api.APIGatewayConfigEntry) error {
+	if err := l.MissingCertificate(); err != nil {
+		return err
 	}
 	for _, c := range l.Files {
 		if c.Certificate == "" || c.PrivateKey == "" {

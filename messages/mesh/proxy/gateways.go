@@ -23,7 +23,7 @@ type IngressService struct {
 // API is what an API gateway must know. Its upstreams are the services of the routes.
 type API struct {
 	Entry     *api.APIGatewayConfigEntry // nil: there is none
-	Listeners []*APIListener             // those that have a route, in the order of the entry
+	Listeners []*APIListener             // those that have a route or lack a certificate, in the order of the entry
 	Leaf      *wire.IssuedCert
 }
 
