@@ -26,7 +26,7 @@ func (p *Plan) addAPI(settings proxy.Gateway) {
 		default:
 			leads.Hosts = p.hosts(port.Hosts, port.Protocol)
 			if port.Restricted() {
-				leads.Policies = p.policiesOf(port)
+				leads.Policies, leads.Hosts.ignorePort = p.policiesOf(port), true
 			}
 		}
 		p.front(settings, port.Port, port.Protocol, p.certified(port, leads))
@@ -83,7 +83,24 @@ func (p *Plan) policiesOf(port *proxy.APIPort) *Policies {
 		}
 	}
 	all.Providers = providersOf(required, p.Tokens)
+	for _, provider := range all.Providers {
+		provider.JWTProviderConfigEntry = forwarding(*provider.JWTProviderConfigEntry)
+	}
 	return all
+}
+
+// forwarding returns a provider whose JWTs stay in the request, because the intentions of the service may require them too.
+func forwarding(provider api.JWTProviderConfigEntry) *api.JWTProviderConfigEntry {
+	if len(provider.Locations) == 0 {
+		provider.Locations = usualPlaces
+	}
+	provider.Locations = slices.Clone(provider.Locations)
+	for i, l := range provider.Locations {
+		if l.Header != nil {
+			provider.Locations[i] = &api.JWTLocation{Header: &api.JWTLocationHeader{Name: l.Header.Name, ValuePrefix: l.Header.ValuePrefix, Forward: true}}
+		}
+	}
+	return &provider
 }
 
 // Allow reports whether the first rule of a virtual host that matches a request allows it. The error explains why that rule refuses

@@ -10,8 +10,9 @@ import (
 
 // Hosts finds where a request goes by the host name in it.
 type Hosts struct {
-	exact    map[string]*Upstream
-	patterns []pattern // the order in which they count
+	exact      map[string]*Upstream
+	patterns   []pattern // the order in which they count
+	ignorePort bool
 }
 
 type pattern struct {
@@ -56,7 +57,9 @@ func (h *Hosts) add(domain string, to *Upstream) {
 
 // Find returns where requests for a host go, or nil.
 func (h *Hosts) Find(host string) *Upstream {
-	host = strings.ToLower(host)
+	if host = strings.ToLower(host); h.ignorePort {
+		host = proxy.WithoutPort(host)
+	}
 	if to := h.exact[host]; to != nil {
 		return to
 	}

@@ -75,7 +75,9 @@ func (g *gateway) apiRequests(p *proxy.APIPort) error {
 		}
 		return networkFilter(httpManager, m)
 	})
-	g.add(Route, route, g.virtualHosts(route, p.Hosts))
+	routes := g.virtualHosts(route, p.Hosts)
+	routes.IgnorePortInHostMatching = p.Restricted()
+	g.add(Route, route, routes)
 	if p.Restricted() {
 		g.protective = append(g.protective, resourceID{Route, route})
 	}
@@ -95,6 +97,7 @@ func (g *gateway) jwtFilters(names []string) ([]*httpv3.HttpFilter, error) {
 	}
 	for _, provider := range content["providers"].(fields) {
 		provider.(fields)["clear_route_cache"] = true // Envoy picks a route before the metadata exists
+		provider.(fields)["forward"] = true           // the intentions of the service may require the same JWT
 	}
 	config, err := made("filters.http.jwt_authn.v3.JwtAuthentication", content)
 	if err != nil {

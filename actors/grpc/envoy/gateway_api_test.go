@@ -99,7 +99,7 @@ func TestAPIGatewayRoutes(t *testing.T) {
 	}
 	const toA, toB = `"name":"a.default.dc1.internal.td"`, `"name":"b.default.dc1.internal.td"`
 	expect(t, made, Route, map[string][]string{"80": {
-		`"virtualHosts":[{"name":"gw-l-`, `"domains":["a.example.com","a.example.com:80"],"routes":[`, `{"match":{"prefix":"/for-some-only"},"directResponse":{"status":503,`,
+		`"virtualHosts":[{"name":"gw-l-`, `"domains":["a.example.com","a.example.com."],"routes":[`, `{"match":{"prefix":"/for-some-only"},"directResponse":{"status":503,`,
 		`{"match":{"prefix":"/split"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":3750},{` + toA + `,"weight":3750,"requestHeadersToRemove":["y"]},{` + toB + `,"weight":2500}]}}},` +
 			`{"match":{"prefix":"/long"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":5000},{` + toA + `,"weight":5000,"requestHeadersToRemove":["y"]}]}},` +
 			`"requestHeadersToAdd":[{"header":{"key":"x","value":"service"},"appendAction":"OVERWRITE_IF_EXISTS_OR_ADD"}]},` +

@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
-	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -59,30 +58,57 @@ func (d *Description) provider(name string) *api.JWTProviderConfigEntry {
 	return d.Tokens.Providers[name]
 }
 
-// hosts returns the virtual hosts of the listeners on one port: one for each host name, with the rules of all routes for it.
-func (b *apiBuilder) hosts(listeners []*APIListener) (hosts []VirtualHost) {
-	rules, spelling := map[string][]apiRule{}, map[string]string{}
+// rulesByHost returns the rules of all routes for each host name. On a restricted port, names that differ only in a port number or a
+// trailing dot are the same host.
+func (b *apiBuilder) rulesByHost(listeners []*APIListener) (rules map[string][]apiRule, restricted bool) {
+	type hostRules struct {
+		host  string
+		rules []apiRule
+	}
+	var all []hostRules
 	for _, l := range listeners {
 		for i, route := range slices.Concat(l.HTTPRoutes, l.Unbound) {
 			own := b.rules(l, route, i < len(l.HTTPRoutes))
 			for _, host := range hostnames(route.Hostnames, cmp.Or(l.Hostname, "*")) {
-				key := strings.ToLower(host) // host names are case-insensitive
-				if spelling[key] = cmp.Or(spelling[key], host); len(own) > 0 {
-					rules[spelling[key]] = append(rules[spelling[key]], own...)
-				}
+				all, restricted = append(all, hostRules{host, own}), restricted || slices.ContainsFunc(own, apiRule.restricted)
 			}
 		}
 	}
+	rules, spelling := map[string][]apiRule{}, map[string]string{}
+	for _, h := range all {
+		if restricted {
+			h.host = strings.TrimSuffix(WithoutPort(h.host), ".")
+		}
+		key := strings.ToLower(h.host) // host names are case-insensitive
+		if spelling[key] = cmp.Or(spelling[key], h.host); len(h.rules) > 0 {
+			rules[spelling[key]] = append(rules[spelling[key]], h.rules...)
+		}
+	}
+	return rules, restricted
+}
+
+// hosts returns the virtual hosts of the listeners on one port. If the port is restricted, proxies must match them without the port
+// number of a request's host.
+func (b *apiBuilder) hosts(listeners []*APIListener) (hosts []VirtualHost) {
+	rules, restricted := b.rulesByHost(listeners)
 	l := listeners[0]
 	names := slices.Sorted(maps.Keys(rules))
 	all := newDomains(l.Port, len(names))
 	for i, name := range names {
 		all.add(i, name)
 	}
-	domains := all.withPorts()
+	var domains [][]string
+	if restricted {
+		domains = all.withDots()
+	} else {
+		domains = all.withPorts()
+	}
 	for i, name := range names {
 		slices.SortStableFunc(rules[name], moreExact)
 		rules[name] = b.withSpellings(rules[name])
+		if restricted && len(names) > 1 && strings.Contains(name, "*") {
+			rules[name] = slices.Insert(rules[name], 0, denying(api.HTTPMatch{}, headerRegex(":authority", malformedHost)))
+		}
 		host := VirtualHost{
 			Name: fmt.Sprintf("%s-%s-%x", b.API.Entry.Name, l.Name, crc32.ChecksumIEEE([]byte(name))), Domains: domains[i], Chain: b.apiChain(rules[name]),
 		}
@@ -95,29 +121,6 @@ func (b *apiBuilder) hosts(listeners []*APIListener) (hosts []VirtualHost) {
 	}
 	slices.SortFunc(hosts, func(a, b VirtualHost) int { return strings.Compare(a.Name, b.Name) })
 	return hosts
-}
-
-// withSpellings adds rules that deny the paths which survive normalization, and which a service could still read as a restricted
-// rule's path: //admin, or /public/..;/admin. Intentions use the same patterns.
-func (b *apiBuilder) withSpellings(rules []apiRule) (all []apiRule) {
-	n := match.NormalizationOf(b.Mesh)
-	if n.InsecureDisablePathNormalization || !slices.ContainsFunc(rules, func(r apiRule) bool { return !r.policy.Open() }) {
-		return rules
-	}
-	deny := func(m api.HTTPMatch, paths *match.Condition) {
-		if m.Path = (api.HTTPPathMatch{Match: api.HTTPPathMatchRegularExpression, Value: paths.Path.Regex}); m.Path.Value != "" {
-			all = append(all, apiRule{m, &api.HTTPRouteRule{}, apigateway.Policy{Deny: true}})
-		}
-	}
-	deny(api.HTTPMatch{}, match.HiddenDotSegment())
-	for _, r := range rules {
-		if all = append(all, r); !r.policy.Open() {
-			valid, _ := apigateway.ValidPart(r.HTTPMatch)
-			path := apiMatch(valid)
-			deny(valid, match.Restricting(&api.IntentionPermission{HTTP: &api.IntentionHTTPPermission{PathExact: path.PathExact, PathPrefix: path.PathPrefix, PathRegex: path.PathRegex}}, n))
-		}
-	}
-	return all
 }
 
 // hostnames returns the names of hosts for which a listener serves a route. "*" stands for all.
