@@ -17,6 +17,7 @@
 //	  messages/grpc        gRPC calls without a gRPC library
 //	  messages/nearest     suggestions for mistyped words
 //	  messages/platform    what differs between Unix and Windows
+//	  messages/redirect    the redirect policy of HTTP clients that send credentials
 //	  messages/secret      credentials that logs, errors and dumps do not show
 //	  messages/textfile    text files that people write, in the encodings of their editors
 //	  messages/wallclock   waiting for a date, or for a while

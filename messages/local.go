@@ -148,7 +148,7 @@ type SetCheckStatus struct {
 	Authorizer LocalAuthorizer `json:"-"`
 }
 
-// AliasReader says whose permissions an alias check uses to read a different node.
+// AliasReader says whose permissions an alias check uses to read its target.
 type AliasReader struct {
 	Agent bool   // the check is defined in a configuration file, and uses the agent's permissions
 	Token string `secret:"text"` // otherwise, the token that registered the check
@@ -165,7 +165,7 @@ type LocalView struct {
 	Exposed map[string][]*wire.CheckType
 	Tokens  map[string]string `secret:"text"` // by service ID: the secret that the service was registered with, if any
 
-	AliasReaders map[string]AliasReader // by check ID; only alias checks that name a node
+	AliasReaders map[string]AliasReader // by check ID; only alias checks
 
 	// Central is what config entries add to the registrations of proxies and gateways, by service ID.
 	Central map[string]*wire.ServiceConfigResponse
