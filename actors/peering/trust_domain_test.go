@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"encoding/base64"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -61,4 +62,23 @@ func TestUpdateRejectsTakenTrustDomain(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The test servers of Consul's SDK all have the same cluster ID, and its client's tests peer them.
+func TestEstablishWithOwnClusterID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		_, _, own := w.east.View().CARoots(nil)
+		w.west.claim(own.ClusterID)
+		token, err := base64.StdEncoding.DecodeString(w.west.token())
+		w.west.must(err)
+		fromDC2 := strings.Replace(string(token), "server.dc1.peering.", "server.dc2.peering.", 1)
+		if err := w.east.establish(base64.StdEncoding.EncodeToString([]byte(fromDC2))); err != nil {
+			t.Fatalf("establish: %v", err)
+		}
+		synctest.Wait()
+		if bundle := w.east.View().TrustBundle("west"); bundle != nil {
+			t.Errorf("the peer's roots are trusted for this cluster's trust domain %s", bundle.TrustDomain)
+		}
+	})
 }

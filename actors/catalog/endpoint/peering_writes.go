@@ -213,6 +213,11 @@ func checkTokenClaim(env *Env, peer string, token *wire.PeeringToken) error {
 	_, roots, config := env.View.CARoots(env.Watch)
 	own := connectca.OwnDomains(roots, config)
 	for _, domain := range own {
+		// Clusters that share a cluster ID, as the test servers of Consul's SDK do, may peer. The stream rejects the trust bundle.
+		if parts := strings.SplitN(token.ServerName, ".", 4); len(parts) == 4 && connectca.IsHostName(token.ServerName) &&
+			parts[0] == "server" && !strings.EqualFold(parts[1], env.Datacenter) && parts[2] == "peering" && parts[3] == domain {
+			return nil
+		}
 		if strings.HasSuffix(strings.ToLower(token.ServerName), "."+strings.ToLower(domain)) {
 			return fmt.Errorf("the trust domain %q belongs to this cluster", domain)
 		}
