@@ -44,8 +44,7 @@ func (a *aliasActor) readable(ctx actor.Context, c *wire.HealthCheck) *wire.Heal
 			a.grants = map[grant]bool{}
 		}
 		a.grants[g] = false
-		root, self, allows := ctx.ActorSystem().Root, ctx.Self(), a.cfg.Allows
-		go func() { root.Send(self, &grantResolved{a, g, allows(g.caller, g.permission)}) }()
+		a.resolveGrant(ctx, g)
 	}
 	hidden := *c
 	hidden.Name, hidden.Output = secret.Hidden, "the token of the alias check has no read access to that check"
@@ -54,12 +53,17 @@ func (a *aliasActor) readable(ctx actor.Context, c *wire.HealthCheck) *wire.Heal
 
 // refreshGrants resolves the known permissions again, because the token's policies may have changed.
 func (a *aliasActor) refreshGrants(ctx actor.Context) {
-	root, self, allows := ctx.ActorSystem().Root, ctx.Self(), a.cfg.Allows
 	for g := range a.grants {
 		if g.caller != a.reader() {
 			delete(a.grants, g)
 			continue
 		}
-		go func() { root.Send(self, &grantResolved{a, g, allows(g.caller, g.permission)}) }()
+		a.resolveGrant(ctx, g)
 	}
+}
+
+// resolveGrant looks up a permission on a goroutine, because a client agent may have to query a server.
+func (a *aliasActor) resolveGrant(ctx actor.Context, g grant) {
+	root, self, allows := ctx.ActorSystem().Root, ctx.Self(), a.cfg.Allows
+	go func() { root.Send(self, &grantResolved{a, g, allows(g.caller, g.permission)}) }()
 }
