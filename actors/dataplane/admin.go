@@ -23,7 +23,7 @@ type admin struct {
 // serve shows the proxies until the listener is closed:
 //
 //	/             their names
-//	/NAME         the description in force, without secrets
+//	/NAME         the current config snapshot, without secrets
 //	/NAME/metrics
 //	/NAME/report  a proxy.Report; with ?try=UPSTREAM, the proxy connects to that upstream
 func (a *admin) serve(ln net.Listener) {

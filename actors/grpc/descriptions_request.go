@@ -14,8 +14,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// The request of the built-in proxy is msgpack inside protobuf. It may contain a service definition, so its limits are those of a
-// registration over HTTP.
+// The built-in proxy's request is msgpack inside protobuf. It may contain a service definition, so it has the same limits as an
+// HTTP registration.
 const (
 	maxFollowed           = 1 << 20 // bytes
 	maxFollowedContainers = 16 << 10

@@ -12,7 +12,7 @@ import (
 // A trust domain is part of every identity, so the roots that are trusted for it decide who can speak for its services. Two peers
 // share a trust domain only if they are datacenters of one mesh, and then they also share their roots.
 
-// OwnDomains returns the trust domains of this cluster: the current one, and those of roots that are still trusted.
+// OwnDomains returns this cluster's current trust domain, and the trust domain of each root that is still trusted.
 func OwnDomains(roots []*wire.CARoot, config *wire.CAConfiguration) []string {
 	if config == nil {
 		return nil
