@@ -27,7 +27,7 @@ type Conn struct {
 	head       string        // of the current request
 	header     http.Header   // of its response, used again for the next one; nil while a request waits
 	kept       *keptResponse // the response to head, see Keep; nil: none
-	answered   bool          // this connection has had a request already
+	mayTrail   bool          // fewer than minRequest bytes do not begin a request, because they may belong to the previous one
 	afterPost  bool          // line breaks may follow the body of that request
 	writeUntil time.Time     // the write deadline
 	state      atomic.Int32

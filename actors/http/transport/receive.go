@@ -81,11 +81,11 @@ func (c *Conn) next() (r *http.Request, repeated bool, err error) {
 const minRequest = 4
 
 // begun reports whether a request has begun to arrive. Until then, the connection is idle.
-func (c *Conn) begun() bool { return len(c.in) >= minRequest || len(c.in) > 0 && !c.answered }
+func (c *Conn) begun() bool { return len(c.in) >= minRequest || len(c.in) > 0 && !c.mayTrail }
 
-// skipLineBreaks discards line breaks behind the body of a POST, as many as net/http does.
+// skipLineBreaks discards line breaks behind the body of a POST, as many as net/http does. Any byte after them begins a request.
 func (c *Conn) skipLineBreaks() {
-	c.afterPost = false
+	c.afterPost, c.mayTrail = false, false
 	for range minRequest {
 		if c.in[0] != '\r' && c.in[0] != '\n' {
 			return
@@ -100,7 +100,7 @@ func (c *Conn) parse(head string) (*http.Request, error) {
 	if !ok {
 		return nil, errOther
 	}
-	c.head, r.RemoteAddr, c.answered, c.afterPost = head, c.from, true, r.Method == http.MethodPost
+	c.head, r.RemoteAddr, c.mayTrail, c.afterPost = head, c.from, true, r.Method == http.MethodPost
 	return r, c.receiveBody(r)
 }
 

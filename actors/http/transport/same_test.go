@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -159,6 +160,7 @@ var requests = map[string]string{
 	"lines_after_post":  "POST /whole HTTP/1.1\r\nHost: x\r\n\r\n\r\n\r\nGET /whole HTTP/1.1\r\nHost: x\r\n\r\n",
 	"many_after_post":   "POST /whole HTTP/1.1\r\nHost: x\r\n\r\n\r\n\r\n\r\nGET /whole HTTP/1.1\r\nHost: x\r\n\r\n",
 	"feed_after_post":   "POST /whole HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc\nGET /whole HTTP/1.1\r\nHost: x\r\n\r\n",
+	"short_after_post":  "POST /whole HTTP/1.1\r\nHost: x\r\n\r\n\rET\n",
 	"end_after_post":    "POST /whole HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc\r\n",
 	"line_after_put":    "PUT /whole HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc\r\nGET /whole HTTP/1.1\r\nHost: x\r\n\r\n",
 	"chunked_trailer":   "PUT /whole HTTP/1.1\r\nHost: x\r\nTrailer: X-Sum\r\nTransfer-Encoding: chunked\r\n\r\n3;a=b\r\nabc\r\n0\r\nX-Sum: 1\r\n\r\nGET /whole HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -186,6 +188,24 @@ var requests = map[string]string{
 	"three_bytes":       "GET",
 	"three_bytes_later": "GET /whole HTTP/1.1\r\nHost: x\r\n\r\nGET",
 	"nothing":           "",
+}
+
+// TestBytesAfterRequest compares the responses to every short sequence of line breaks and letters after a request. Some are ignored,
+// and some begin a malformed request.
+func TestBytesAfterRequest(t *testing.T) {
+	ours, theirs := startBoth(t)
+	suffixes := []string{""}
+	for i := 0; len(suffixes[i]) <= minRequest; i++ {
+		suffixes = append(suffixes, suffixes[i]+"\r", suffixes[i]+"\n", suffixes[i]+"G")
+	}
+	for _, method := range []string{http.MethodGet, http.MethodPost} {
+		for _, suffix := range suffixes {
+			sent := method + " /empty HTTP/1.1\r\nHost: x\r\n\r\n" + suffix
+			if got, want := exchange(t, ours, sent), exchange(t, theirs, sent); !slices.Equal(got, want) {
+				t.Errorf("%q: got %q, want %q", sent, got, want)
+			}
+		}
+	}
 }
 
 // TestSameAsNetHTTP checks that a client cannot tell whether Conn or net/http serves a request.
