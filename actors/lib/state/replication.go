@@ -12,29 +12,33 @@ type ConfigSandbox struct{ store *Store }
 
 // ConfigSandbox copies the config entries, and the metadata that decides how they are validated.
 func (q *Queries) ConfigSandbox() *ConfigSandbox {
-	store := NewStore()
-	_ = store.Update(1, time.Time{}, func(tx *Tx) error { // it returns no error
+	return &ConfigSandbox{scratchStore(func(tx *Tx) {
 		for row := range scan[configEntry](q.tx, tableConfigEntries, byID+prefixOf) {
 			insert(tx.tx, tableConfigEntries, row)
 		}
 		if format := first[wire.SystemMetadataEntry](q.tx, tableSystemMetadata, byID, wire.MetadataIntentionFormat); format != nil {
 			tx.insertMetadata(format)
 		}
-		return nil
-	})
-	return &ConfigSandbox{store}
+	})}
 }
 
 // InvalidChainsAmong is Queries.InvalidChains for another datacenter's config entries.
 func InvalidChainsAmong(entries []wire.ConfigEntry) (names string, err error) {
-	store := NewStore()
-	_ = store.Update(1, time.Time{}, func(tx *Tx) error { // it returns no error
+	return scratchStore(func(tx *Tx) {
 		for _, e := range entries {
 			insert(tx.tx, tableConfigEntries, newConfigEntry(e))
 		}
+	}).View().InvalidChains(nil)
+}
+
+// scratchStore returns a private store with the rows that fill inserts.
+func scratchStore(fill func(*Tx)) *Store {
+	store := NewStore()
+	_ = store.Update(1, time.Time{}, func(tx *Tx) error { // it returns no error
+		fill(tx)
 		return nil
 	})
-	return store.View().InvalidChains(nil)
+	return store
 }
 
 // Apply applies a request to the copy, and returns the error that the real state would return. It does not change the request.
