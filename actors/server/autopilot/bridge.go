@@ -96,12 +96,7 @@ func pollServers(ctx context.Context, cfg Config, servers, lost []messages.Serve
 	for i, s := range servers {
 		r.stats[s.ID] = reports[i]
 		if cfg.PeersOf != nil && addressOf(peers, s.ID) == "" {
-			if answers[i].err != nil && reports[i].emptyLog() {
-				answers[i] = peerSetAnswer{}
-			}
-			// With -bootstrap, it is about to lead a peer set of its own.
-			answers[i].needsLeader = answers[i].err != nil && s.Consul && !s.Bootstrap && reports[i].err == nil && reports[i].contact < 0
-			r.newcomerPeers[s.ID] = answers[i]
+			r.newcomerPeers[s.ID] = answers[i].explainedBy(s, reports[i])
 		}
 	}
 	return r

@@ -18,6 +18,19 @@ type peerSetAnswer struct {
 	needsLeader bool
 }
 
+// explainedBy uses a server's raft stats to interpret its failure to report a peer set. A server with an empty log has none.
+func (a peerSetAnswer) explainedBy(s messages.Server, report stats) peerSetAnswer {
+	if a.err == nil {
+		return a
+	}
+	if report.emptyLog() {
+		return peerSetAnswer{}
+	}
+	// A server in bootstrap mode is about to lead its own peer set.
+	a.needsLeader = s.Consul && !s.Bootstrap && report.err == nil && report.contact < 0
+	return a
+}
+
 // starting reports whether a newcomer gave no answer because its raft does not run yet,
 // or because it does not know our token yet. A server joins the pool a moment before that.
 func (a peerSetAnswer) starting() bool {
