@@ -137,7 +137,7 @@ func (r *result) playQuietPeriod(c *cluster, timeout time.Duration) {
 	found := c.locks.check(r.compared)
 	if len(found) == 0 || *keepGoing {
 		differing := c.awaitConvergence(timeout, r.compared)
-		if len(differing) == 1 && differing[0].subject == secondaryConfig && c.secondaryBlamesPrimary() {
+		if len(differing) == 1 && differing[0].subject == secondaryConfig && c.invalidRoutingLogged() {
 			c.t.Logf("removing the primary's invalid routing, as the secondary's log asks: %s", differing[0])
 			c.removeRouting()
 			differing = c.awaitConvergence(timeout, r.compared)
