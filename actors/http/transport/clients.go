@@ -70,8 +70,8 @@ func (c *clients) connStateChanged(conn net.Conn, state http.ConnState) {
 	switch own, _ := conn.(*Conn); {
 	case state == http.StateClosed:
 		c.connClosed(conn)
-	case state == http.StateIdle && own != nil:
-		own.opened.end()
+	case state == http.StateActive && own != nil:
+		own.opened.expect()
 	}
 }
 

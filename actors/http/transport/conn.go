@@ -152,7 +152,7 @@ func (c *Conn) handToNetHTTP(in []byte) {
 		inputs.Put(c.buffer)
 		c.buffer = nil
 	}
-	c.opened.begun, c.writeUntil = false, never
+	c.opened.begun, c.writeUntil = true, never // until net/http has read a request
 	_, _ = c.SetReadDeadline(time.Time{}), c.SetWriteDeadline(time.Time{}) // an error means that the connection is closed; net/http notices that, too
 	c.server.remove(c)
 	if !c.server.toNetHTTP.pass(c) {
@@ -162,7 +162,7 @@ func (c *Conn) handToNetHTTP(in []byte) {
 }
 
 // Read implements net.Conn, for net/http. While net/http handles a request, it reads a single byte to learn whether the client is
-// still there.
+// still there. It also does so if its buffer is nearly full, but outlive does not wait between requests.
 func (c *Conn) Read(b []byte) (int, error) {
 	if len(c.in) == 0 {
 		n, err := c.Conn.Read(b)

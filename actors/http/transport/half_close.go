@@ -20,7 +20,7 @@ var pauses = [len(opening)]time.Duration{100 * time.Millisecond, 100 * time.Mill
 // opened is how much of a response was sent early.
 type opened struct {
 	writing sync.Mutex // for the fields below; it is held while a byte is sent early
-	begun   bool       // the Handler writes the response, so no byte may be sent early
+	begun   bool       // the Handler writes the response, or no request is handled, so no byte may be sent early
 	early   int        // how many bytes of opening were sent early
 	next    time.Time  // when to send another one; zero: there was no need yet
 }
@@ -34,8 +34,8 @@ func (o *opened) begin() (early int) {
 	return early
 }
 
-// end is called when a response is complete. The next one may be opened early.
-func (o *opened) end() {
+// expect is called when net/http has read the head of a request. Its response may be opened early.
+func (o *opened) expect() {
 	o.writing.Lock()
 	defer o.writing.Unlock()
 	o.begun = false

@@ -208,6 +208,20 @@ func TestBytesAfterRequest(t *testing.T) {
 	}
 }
 
+// TestUnfinishedHeadFillsBuffer ends a request in a line that nearly fills net/http's buffer. net/http then reads a single byte, as
+// it does to watch a client while a request is handled.
+func TestUnfinishedHeadFillsBuffer(t *testing.T) {
+	ours, theirs := startBoth(t)
+	for _, before := range []string{"", "GET /whole HTTP/1.1\r\n", "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n"} {
+		for size := bufferSize - 2; size <= bufferSize+1; size++ {
+			sent := before + strings.Repeat("x", size)
+			if got, want := exchange(t, ours, sent), exchange(t, theirs, sent); !slices.Equal(got, want) {
+				t.Errorf("%d bytes after %q: got %q, want %q", size, before, got, want)
+			}
+		}
+	}
+}
+
 // TestSameAsNetHTTP checks that a client cannot tell whether Conn or net/http serves a request.
 func TestSameAsNetHTTP(t *testing.T) {
 	ours, theirs := startBoth(t)
