@@ -52,7 +52,10 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(got)
 }
 
-// exchange sends bytes to a server and returns all responses, without their dates.
+// maxUnchunked is the size of the largest body whose length net/http computes. It sends larger ones in chunks, unlike Conn.
+const maxUnchunked = 2048
+
+// exchange sends bytes to a server and returns all responses, without their dates and the lengths of large bodies.
 func exchange(t testing.TB, address, sent string) (all []string) {
 	c, err := net.Dial("tcp", address)
 	if err != nil {
@@ -74,6 +77,10 @@ func exchange(t testing.TB, address, sent string) (all []string) {
 		}
 		body, err := io.ReadAll(resp.Body)
 		resp.Header.Del("Date")
+		if resp.ContentLength > maxUnchunked {
+			resp.ContentLength = -1
+			resp.Header.Del("Content-Length")
+		}
 		all = append(all, fmt.Sprintf("%s %s %v close %t length %d\n%s %v", resp.Proto, resp.Status, resp.Header, resp.Close, resp.ContentLength, body, err))
 	}
 }
@@ -107,6 +114,8 @@ var requests = map[string]string{
 	"empty":             "GET /empty HTTP/1.1\r\nHost: x\r\n\r\n",
 	"head":              "HEAD /whole HTTP/1.1\r\nHost: x\r\n\r\n",
 	"head_unknown":      "HEAD /parts HTTP/1.1\r\nHost: x\r\n\r\n",
+	"head_large":        "HEAD /" + strings.Repeat("x", maxUnchunked) + " HTTP/1.1\r\nHost: x\r\n\r\n",
+	"large_unknown":     "GET /" + strings.Repeat("x", maxUnchunked) + " HTTP/1.1\r\nHost: x\r\n\r\n",
 	"head_empty":        "HEAD /empty HTTP/1.1\r\nHost: x\r\n\r\n",
 	"no_content":        "DELETE /204 HTTP/1.1\r\nHost: x\r\n\r\n",
 	"not_modified":      "GET /304 HTTP/1.1\r\nHost: x\r\n\r\n",
