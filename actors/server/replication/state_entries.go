@@ -248,7 +248,7 @@ func (p *planner) put(key entryKey, e wire.ConfigEntry) bool {
 func (p *planner) rejection(target entrySet) error {
 	blocked := p.current.changesTo(target).ordered()
 	first := blocked[max(0, slices.IndexFunc(blocked, func(key entryKey) bool { return p.errs[key] != nil }))]
-	return fmt.Errorf("this datacenter rejected %d entries; the first is %s: %w", len(blocked), first, p.errs[first])
+	return fmt.Errorf("this datacenter rejected %s: %w (blocked entries: %d)", first, p.errs[first], len(blocked))
 }
 
 // inconsistency returns an error if the primary's entries have an invalid discovery chain. Like Consul, the primary accepts a write that
