@@ -152,7 +152,8 @@ func (c *Conn) handToNetHTTP(in []byte) {
 		inputs.Put(c.buffer)
 		c.buffer = nil
 	}
-	c.opened.begun, c.writeUntil = true, never // until net/http has read a request
+	// No byte may be sent early until net/http has read a request.
+	c.opened.begun, c.writeUntil = true, never
 	_, _ = c.SetReadDeadline(time.Time{}), c.SetWriteDeadline(time.Time{}) // an error means that the connection is closed; net/http notices that, too
 	c.server.remove(c)
 	if !c.server.toNetHTTP.pass(c) {
