@@ -95,29 +95,34 @@ func (d *deployment) startDatacenter(name, binary string, serverArgs ...string) 
 		_, err := dc.client.Client().Catalog().Register(&api.CatalogRegistration{Node: "external", Address: shopAddress, Service: &api.AgentService{Service: "shop"}}, nil)
 		return err
 	})
-	d.await(name+" tolerates a failure", func() error { return dc.recovered(dc.servers[0]) })
+	d.awaitRecovery(dc, dc.servers[0])
 	d.datacenters = append(d.datacenters, dc)
 	return dc
 }
 
-// recovered returns nil if a server has caught up with the leader, and the datacenter tolerates the failure of any server.
-func (dc *datacenter) recovered(server *agenttest.Agent) error {
+// awaitRecovery waits until a server has caught up with the leader, and the datacenter tolerates the failure of any server.
+func (d *deployment) awaitRecovery(dc *datacenter, server *agenttest.Agent) {
+	d.Helper()
+	// The value is written once, because a follower learns of a commit only with the leader's next message.
 	key := &api.KVPair{Key: "restarted", Value: []byte(time.Now().String())}
-	if _, err := dc.client.Client().KV().Put(key, nil); err != nil {
+	d.await(dc.name+" accepts a write", func() error {
+		_, err := dc.client.Client().KV().Put(key, nil)
 		return err
-	}
-	state, err := server.Client().Operator().AutopilotState(nil)
-	if err != nil {
+	})
+	d.await(server.Name+" catches up", func() error {
+		seen, _, err := server.Client().KV().Get(key.Key, &api.QueryOptions{AllowStale: true})
+		if err == nil && (seen == nil || string(seen.Value) != string(key.Value)) {
+			err = errors.New("the server lags behind the leader")
+		}
 		return err
-	}
-	if !state.Healthy || state.FailureTolerance != 1 {
-		return fmt.Errorf("healthy: %t, failure tolerance: %d", state.Healthy, state.FailureTolerance)
-	}
-	seen, _, err := server.Client().KV().Get(key.Key, &api.QueryOptions{AllowStale: true})
-	if err == nil && (seen == nil || string(seen.Value) != string(key.Value)) {
-		err = errors.New("the server lags behind the leader")
-	}
-	return err
+	})
+	d.await(dc.name+" tolerates a failure", func() error {
+		state, err := server.Client().Operator().AutopilotState(nil)
+		if err == nil && (!state.Healthy || state.FailureTolerance != 1) {
+			err = fmt.Errorf("healthy: %t, failure tolerance: %d", state.Healthy, state.FailureTolerance)
+		}
+		return err
+	})
 }
 
 func (dc *datacenter) ledByOtherThan(address string) error {

@@ -65,7 +65,7 @@ func (d *deployment) replaceServers(dc *datacenter, binary, direction string) {
 		server := todo[next]
 		todo = slices.Delete(todo, next, next+1)
 		server.Replace(binary)
-		d.await(dc.name+" tolerates a failure again", func() error { return dc.recovered(server) })
+		d.awaitRecovery(dc, server)
 		d.check(direction + " of " + server.Name)
 	}
 }
