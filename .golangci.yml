@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [bench, browser]
+  build-tags: [bench, browser, cdproto_jsoncompat]
 
 linters:
   default: none
