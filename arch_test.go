@@ -195,14 +195,12 @@ func TestDirectoriesAreDurable(t *testing.T) {
 // state more than it contains.
 var uncheckedDecoders = map[string]string{
 	"messages/wire/codec.go NewDecoder":                   "it is the decoder for trusted data, which only tests call",
-	"messages/wire/codec.go decoders":                     "decodeByLibrary calls skip first",
-	"messages/wire/config_entry.go newDecoder":            "it calls skipAll first",
-	"messages/wire/config_entry.go UnmarshalRecord":       "it calls skipAllWithin first",
+	"messages/wire/codec.go decoders":                     "decode calls CheckMaps first",
 	"messages/wire/config_entry_newer.go CodecEncodeSelf": "it decodes what it has just encoded",
-	"messages/wire/config_entry_newer.go CodecDecodeSelf": "its input is part of a checked message, or has passed skipAllWithin",
-	"messages/agentrpc/codec.go Decode":                   "its input comes from Decoder.Next",
+	"messages/wire/config_entry_newer.go CodecDecodeSelf": "it decodes a byte string in a checked message",
+	"messages/agentrpc/codec.go Decode":                   "it calls CheckMaps first",
 	"actors/agent/event/state.go decode":                  "it calls ValueSize first",
-	"actors/gossip/tags.go decodeTags":                    "it calls ValueSize first",
+	"actors/gossip/tags.go decodeTags":                    "it calls CheckMaps first",
 	"actors/gossip/streams.go decompress":                 "its input comes from ReadValue, or from this process",
 	"actors/gossip/streams.go checkMessage":               "its input comes from ReadValue",
 	"actors/gossip/local_sync.go parseSync":               "it reads this process's own state",

@@ -127,10 +127,10 @@ func decodeTags(meta []byte) (map[string]string, error) {
 	if len(meta) == 0 || meta[0] != tagsMagic {
 		return map[string]string{"role": string(meta)}, nil
 	}
-	if _, ok := msgpack.ValueSize(meta[1:]); !ok {
+	tags := map[string]string{}
+	if msgpack.CheckMaps(meta[1:], &tags) != nil {
 		return nil, errTags
 	}
-	tags := map[string]string{}
 	if err := codec.NewDecoderBytes(meta[1:], tagsHandle).Decode(&tags); err != nil || tags == nil {
 		return nil, errTags
 	}

@@ -9,6 +9,8 @@ import (
 	"io"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The maximum length of a value in bytes, for headers and bodies. Memory is only
@@ -69,7 +71,11 @@ func (e *Encoder) Flush() error { return e.w.Flush() }
 // Decode reads one value, as returned by Decoder.Next, into v, a pointer to a zero
 // value. It ignores unknown fields. v shares no memory with b.
 func Decode(b []byte, v any) error {
-	if err := codec.NewDecoderBytes(b, handle).Decode(v); err != nil {
+	err := wire.CheckMaps(b, v)
+	if err == nil {
+		err = codec.NewDecoderBytes(b, handle).Decode(v)
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %T: %w", ErrMalformed, v, err)
 	}
 	return nil

@@ -155,6 +155,7 @@ func FuzzDecoder(f *testing.F) {
 	}
 	f.Add([]byte{0xdf, 0xff, 0xff, 0xff, 0xff})
 	f.Add([]byte{0xc7, 0x01, 0xff, 0x00})
+	f.Add([]byte("\xcf\xdd\x0f\xff\xff\xff\xaf\x99\xff")) // an integer whose bytes declare a long array
 	f.Add(bytes.Repeat([]byte{0x91}, 300))
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		const limit = 4096

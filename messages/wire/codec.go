@@ -130,6 +130,9 @@ func decodeByLibrary(buf []byte, out any) error {
 var decoders = sync.Pool{New: func() any { return codec.NewDecoderBytes([]byte{}, Handle) }}
 
 func decode(buf []byte, out any) error {
+	if err := CheckMaps(buf, out); err != nil {
+		return err
+	}
 	d := decoders.Get().(*codec.Decoder)
 	d.ResetBytes(buf)
 	if err := d.Decode(out); err != nil {

@@ -105,7 +105,7 @@ func (r *ConfigEntryRequest) UnmarshalRecord(data []byte, maxEntry int) error {
 	if err := skipAllWithin(data, max(len(data), maxEntry)); err != nil {
 		return err
 	}
-	dec := codec.NewDecoderBytes(data, Handle)
+	dec := &sequence{data}
 	entry, kind, err := decodeKind(dec)
 	if err != nil {
 		return err
@@ -239,16 +239,30 @@ func encodeAll(values ...any) ([]byte, error) {
 
 // newDecoder returns a decoder for a sequence of values, after skipAll has checked
 // their sizes.
-func newDecoder(data []byte) (*codec.Decoder, error) {
+func newDecoder(data []byte) (*sequence, error) {
 	if err := skipAll(data); err != nil {
 		return nil, err
 	}
-	return codec.NewDecoderBytes(data, Handle), nil
+	return &sequence{data}, nil
+}
+
+// sequence holds the values that have not been decoded yet.
+type sequence struct{ rest []byte }
+
+// Decode reads the next value into out.
+func (s *sequence) Decode(out any) error {
+	rest, _, err := skip(s.rest)
+	if err != nil {
+		return err
+	}
+	value := s.rest[:len(s.rest)-len(rest)]
+	s.rest = rest
+	return decode(value, out)
 }
 
 // decodeKind reads a kind and returns an empty entry of that kind to decode into, or
 // nil if the kind is empty.
-func decodeKind(dec *codec.Decoder) (e ConfigEntry, kind string, err error) {
+func decodeKind(dec *sequence) (e ConfigEntry, kind string, err error) {
 	if err := dec.Decode(&kind); err != nil || kind == "" {
 		return nil, "", err
 	}
@@ -256,7 +270,7 @@ func decodeKind(dec *codec.Decoder) (e ConfigEntry, kind string, err error) {
 }
 
 // decodeEntry reads a kind and an entry of that kind. It returns nil if the kind is empty.
-func decodeEntry(dec *codec.Decoder) (ConfigEntry, error) {
+func decodeEntry(dec *sequence) (ConfigEntry, error) {
 	blank, kind, err := decodeKind(dec)
 	if blank == nil || err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -231,9 +232,10 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 	if err := skipAllWithin(raw, max(len(raw), s.allowance)); err != nil {
 		panic(err) // the decoder returns it
 	}
-	codec.NewDecoderBytes(raw, Handle).MustDecode(s.ConfigEntry)
 	var all map[string]any
-	codec.NewDecoderBytes(raw, Handle).MustDecode(&all)
+	if err := cmp.Or(decode(raw, s.ConfigEntry), decode(raw, &all)); err != nil {
+		panic(err) // the decoder returns it
+	}
 	for _, field := range notNewer {
 		delete(all, field)
 	}
