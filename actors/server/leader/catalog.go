@@ -26,6 +26,15 @@ func (c catalog) NodeEntry(name string) (*wire.Node, *wire.HealthCheck, *wire.No
 	return node, serf, consul
 }
 
+// NodeName implements Catalog.
+func (c catalog) NodeName(id string) (name string, found bool) {
+	_, node := c.view.NodeByID(nil, id)
+	if node == nil {
+		return "", false
+	}
+	return node.Node, true
+}
+
 // MonitoredNodes implements Catalog.
 func (c catalog) MonitoredNodes() []string {
 	_, checks := c.view.ChecksInState(nil, wire.HealthAny, nil)

@@ -62,6 +62,8 @@ type Catalog interface {
 	// NodeEntry returns the node of that name, its serfHealth check and its service
 	// "consul". Each is nil if it does not exist.
 	NodeEntry(name string) (*wire.Node, *wire.HealthCheck, *wire.NodeService)
+	// NodeName returns the name of the node with that ID.
+	NodeName(id string) (name string, found bool)
 	// MonitoredNodes returns the names of all nodes that have a serfHealth check.
 	MonitoredNodes() []string
 	// NewestTombstone returns the index of the newest tombstone of a key, or 0 if there
@@ -159,6 +161,7 @@ type leadership struct {
 	failures    int  // consecutive failures to establish leadership
 
 	missing    *missingNodes
+	renames    renames
 	tombstones tombstoneAges
 	retryTimer *time.Timer // nil before the first failure to establish leadership
 	sweepTimer *time.Timer // nil before the first sweep
@@ -409,7 +412,7 @@ func (a *leaderActor) reconcile() {
 	changes := a.changes(rejoins > 0)
 	a.pending = rejoins > 0 // the missing nodes are still to be compared
 	if len(changes) == 0 {
-		a.arm(cmp.Or(rejoins, reconcileInterval))
+		a.arm(min(cmp.Or(rejoins, reconcileInterval), a.leadership.renames.nextReconcile()))
 		return
 	}
 	a.leadership.busy = true
@@ -430,9 +433,15 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 		e.node, e.serf, e.consul = catalog.NodeEntry(node)
 		return e
 	}
+	byID := func(id string) catalogNode {
+		if name, found := catalog.NodeName(id); found {
+			return stored(name)
+		}
+		return catalogNode{}
+	}
 	var all []*change
 	alive := aliveByID(pool.Members)
-	for _, m := range pool.Members {
+	for _, m := range a.leadership.renames.current(pool.Members, a.cfg.NodeName, byID, time.Now()) {
 		if m.Tags["dc"] != a.cfg.Datacenter {
 			continue
 		}
@@ -485,7 +494,7 @@ func (a *leaderActor) written(msg *written) {
 	case a.pending:
 		a.reconcile()
 	default:
-		a.arm(reconcileInterval)
+		a.arm(a.leadership.renames.nextReconcile())
 	}
 }
 

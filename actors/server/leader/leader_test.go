@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -32,8 +34,19 @@ type fakeCatalog struct {
 func (c *fakeCatalog) NodeEntry(name string) (*wire.Node, *wire.HealthCheck, *wire.NodeService) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.entries[name]
+	e := c.entries[strings.ToLower(name)]
 	return e.node, e.serf, e.consul
+}
+
+func (c *fakeCatalog) NodeName(id string) (string, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, e := range c.entries {
+		if e.node.ID == id {
+			return name, true
+		}
+	}
+	return "", false
 }
 
 func (c *fakeCatalog) MonitoredNodes() (names []string) {
@@ -66,7 +79,8 @@ func (c *fakeCatalog) register(_ context.Context, r *wire.RegisterRequest) error
 		return errors.New("not now")
 	}
 	c.writes = append(c.writes, r.Node+" "+r.Check.Status)
-	c.entries[r.Node] = catalogNode{node: &wire.Node{Node: r.Node, Address: r.Address}, serf: r.Check, consul: r.Service}
+	maps.DeleteFunc(c.entries, func(_ string, e catalogNode) bool { return r.ID != "" && e.node.ID == r.ID })
+	c.entries[r.Node] = catalogNode{node: &wire.Node{ID: r.ID, Node: r.Node, Address: r.Address}, serf: r.Check, consul: r.Service}
 	return nil
 }
 

@@ -76,6 +76,8 @@ func (s reconciler) reconcileMissingNode(node string, stored catalogNode, alive 
 	gone := &change{deregister: &wire.DeregisterRequest{Datacenter: s.datacenter, Node: node}}
 	now, renamed := alive[strings.ToLower(stored.node.ID)]
 	switch {
+	case renamed && strings.EqualFold(now, node): // the catalog ignores case, so this is the member's node
+		return nil
 	case renamed && stored.node.ID != "":
 		gone.logLine = "member '" + node + "' was renamed to '" + now + "', deregistering"
 		return gone
