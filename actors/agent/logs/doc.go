@@ -5,7 +5,7 @@
 //	serf, raft, slog ─┘   └─▶ queue ──▶ actor ──▶ http, rpc (`consul monitor`), from the subscriber's level
 //
 // NewLogger returns the root logger and its Control. It works before any actor runs.
-// The goroutine that logs an entry also writes it to the sinks. In addition the entry
+// The goroutine that logs an entry only queues it for each destination (Destinations). In addition the entry
 // goes into a bounded queue, from which the actor reads it. Logging therefore never
 // waits for the actor, even if the actor is slow or does not run.
 //

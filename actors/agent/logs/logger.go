@@ -28,7 +28,7 @@ type EntryWriter interface {
 }
 
 // NewLogger returns the agent's root logger and its Control. It starts no goroutine
-// and needs no actor.
+// and needs no actor. The sinks must not block; see Destinations.
 //
 // If writing to a sink fails, zap reports that on standard error, once until the sink
 // works again.
@@ -131,8 +131,7 @@ func (c *core) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.Checked
 	return ce
 }
 
-// Write implements zapcore.Core. It fills the queue first, so that subscribers
-// receive the entry even if a sink blocks.
+// Write implements zapcore.Core.
 func (c *core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	if e.Stack != "" {
 		fields = append(fields[:len(fields):len(fields)], zap.String("stack", e.Stack))

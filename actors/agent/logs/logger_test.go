@@ -323,49 +323,6 @@ func TestSinkThatFails(t *testing.T) {
 	}
 }
 
-func TestGate(t *testing.T) {
-	var out strings.Builder
-	g := NewGate(&out)
-	fmt.Fprint(g, "one ")
-	fmt.Fprint(g, "two ")
-	if out.Len() != 0 {
-		t.Fatalf("a closed gate wrote %q", out.String())
-	}
-	out.WriteString("banner ")
-	if lost, err := g.Open(); lost != 0 || err != nil {
-		t.Errorf("Open = %d, %v", lost, err)
-	}
-	fmt.Fprint(g, "three")
-	if lost, err := g.Open(); lost != 0 || err != nil {
-		t.Errorf("Open again = %d, %v", lost, err)
-	}
-	if got, want := out.String(), "banner one two three"; got != want {
-		t.Errorf("wrote %q, want %q", got, want)
-	}
-}
-
-func TestGateDropsWrites(t *testing.T) {
-	var out strings.Builder
-	g := NewGate(&out)
-	line := strings.Repeat("x", 1023) + "\n"
-	for range maxBuffered/1024 + 3 {
-		if n, err := g.Write([]byte(line)); n != len(line) || err != nil {
-			t.Fatalf("Write = %d, %v", n, err)
-		}
-	}
-	if lost, err := g.Open(); lost != 3 || err != nil || out.Len() != maxBuffered {
-		t.Errorf("Open = %d, %v and wrote %d bytes; want 3 lost and %d bytes", lost, err, out.Len(), maxBuffered)
-	}
-}
-
-func TestGateReturnsErrors(t *testing.T) {
-	g := NewGate(&flaky{err: io.ErrClosedPipe})
-	fmt.Fprint(g, "x")
-	if _, err := g.Open(); !errors.Is(err, io.ErrClosedPipe) {
-		t.Errorf("Open = %v, want %v", err, io.ErrClosedPipe)
-	}
-}
-
 func BenchmarkDisabled(b *testing.B) {
 	log, _ := NewLogger(Options{Level: zapcore.InfoLevel, Sinks: []io.Writer{io.Discard}})
 	b.Run("log", func(b *testing.B) {

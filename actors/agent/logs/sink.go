@@ -12,9 +12,7 @@ import (
 // line.
 const maxLineBuffer = 64 << 10
 
-// A sink formats entries and writes them to its outputs, one at a time. It waits for
-// the write to finish, so that even an entry that is logged right before a crash is
-// written.
+// A sink formats entries and writes them to its outputs, one at a time, so all outputs get the same order.
 type sink struct {
 	mu   sync.Mutex
 	json bool
@@ -35,12 +33,7 @@ func (s *sink) write(e *messages.LogEntry) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.json {
-		s.line = AppendJSON(s.line[:0], *e)
-	} else {
-		s.line = AppendText(s.line[:0], *e)
-	}
-	s.line = append(s.line, '\n')
+	s.line = appendLine(s.line[:0], e, s.json)
 	var errs []error
 	for _, o := range s.outs {
 		errs = append(errs, o.write(s.line, e))
@@ -49,6 +42,14 @@ func (s *sink) write(e *messages.LogEntry) error {
 		s.line = nil
 	}
 	return errors.Join(errs...)
+}
+
+// appendLine appends an entry and a line break.
+func appendLine(dst []byte, e *messages.LogEntry, json bool) []byte {
+	if json {
+		return append(AppendJSON(dst, *e), '\n')
+	}
+	return append(AppendText(dst, *e), '\n')
 }
 
 // write returns only the first of several errors in a row: a full disk must not cause

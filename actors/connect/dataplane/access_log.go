@@ -4,11 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,31 +18,35 @@ import (
 type accessLog struct {
 	settings wire.AccessLogsConfig
 	format   traffic.LogFormat
-	out      io.Writer
+	out      *accessOutput
+	dropped  func() // counts a lost line
 }
 
 // newAccessLog returns the access log for the settings, or nil if logging is off. It reuses last if the settings are unchanged.
-func newAccessLog(s wire.AccessLogsConfig, last *accessLog) (*accessLog, error) {
+func (p *sidecar) newAccessLog(s wire.AccessLogsConfig, last *accessLog) (*accessLog, error) {
 	if !s.Enabled || last != nil && last.settings == s {
 		if !s.Enabled {
 			last = nil
 		}
 		return last, nil
 	}
-	l := &accessLog{settings: s, out: os.Stdout}
+	l := &accessLog{settings: s, dropped: p.stats.accessDropped.Inc}
 	var err error
 	if l.format, err = traffic.NewLogFormat(&s); err != nil {
 		return nil, err
 	}
-	switch s.Type {
-	case "stderr":
-		l.out = os.Stderr
-	case "file":
-		if l.out, err = os.OpenFile(s.Path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640); err != nil { // closed by the garbage collector
-			return nil, fmt.Errorf("AccessLogs.Path: %w", err)
+	l.out = p.cfg.Lifecycle.accessOutputs.open(&s, p.cfg.Logger.Named("proxy"))
+	return l, nil
+}
+
+// problems returns why the log cannot be written, if it cannot.
+func (l *accessLog) problems() []error {
+	if l != nil {
+		if err := l.out.failure.Load(); err != nil {
+			return []error{*err}
 		}
 	}
-	return l, nil
+	return nil
 }
 
 // accessEntry holds the log fields of one request or TCP connection.
@@ -62,7 +63,7 @@ type accessEntry struct {
 
 func (l *accessLog) write(a *accessEntry) {
 	if l != nil {
-		_, _ = l.out.Write(l.format.Line(a.value))
+		l.out.write(l.format.Line(a.value), l.dropped)
 	}
 }
 

@@ -20,6 +20,8 @@ const (
 // Lifecycle winds down the proxies of a process. The process calls Stop or Retire before it stops the actors, which keep applying
 // new intentions and certificates in the meantime. It is safe for concurrent use.
 type Lifecycle struct {
+	accessOutputs accessOutputs
+
 	open      context.Context // the parent of every direction's open
 	closeAll  context.CancelFunc
 	idleGrace atomic.Int64 // a time.Duration
@@ -100,6 +102,9 @@ func (l *Lifecycle) Retire(ctx context.Context, idleGrace time.Duration) {
 	l.closeAll()
 	awaitAll(ctx, l.directions())
 }
+
+// FlushAccessLogs waits, for a limited time, until the buffered access log lines are written.
+func (l *Lifecycle) FlushAccessLogs() { l.accessOutputs.flush() }
 
 // AwaitReports waits until the stopped proxies have delivered their last traffic reports. That takes at most flushTimeout.
 func (l *Lifecycle) AwaitReports() {

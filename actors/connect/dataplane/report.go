@@ -23,7 +23,7 @@ func (p *sidecar) report(ctx context.Context, try string) *proxy.Report {
 	if len(now.certs) > 0 {
 		r.Expires = now.certs[0].Leaf.NotAfter
 	}
-	for _, problem := range slices.Concat(now.Problems, now.certificateProblems(p.cfg.Certificates), jwksProblems(now.RequiredProviders())) {
+	for _, problem := range slices.Concat(now.Problems, now.accessLog.problems(), now.certificateProblems(p.cfg.Certificates), jwksProblems(now.RequiredProviders())) {
 		r.Problems = append(r.Problems, problem.Error())
 	}
 	if unbound := p.unbound.Load(); unbound != nil {

@@ -115,7 +115,7 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	if before := p.active.Load(); before != nil {
 		next.accessLog = before.accessLog
 	}
-	if next.accessLog, err = newAccessLog(next.Service.Proxy.AccessLogs, next.accessLog); err != nil {
+	if next.accessLog, err = p.newAccessLog(next.Service.Proxy.AccessLogs, next.accessLog); err != nil {
 		next.Problems = append(next.Problems, err)
 	}
 	next.otelLogs = p.otelLogsOf(next)

@@ -25,6 +25,7 @@ type stats struct {
 	local, inbound, inList            *statSet              // the local service, and the public listener
 	clusters, upstreams               sync.Map
 	limits                            *prometheus.CounterVec // by limit
+	accessDropped                     prometheus.Counter
 	rateLimited                       prometheus.Counter
 	deniedRequests, deniedConnections prometheus.Counter // by intentions
 	// TCP connections: inbound from the mesh, inbound in permissive mode, and outbound to addresses outside the mesh.
@@ -77,7 +78,10 @@ func newStats(service, datacenter string) *stats {
 	s.deniedConnections = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "envoy_rbac_denied", Help: "connections that intentions denied", ConstLabels: prometheus.Labels{"envoy_rbac_prefix": "connect_authz"},
 	})
-	r.MustRegister(live, s.limits, s.rateLimited, s.deniedRequests, s.deniedConnections)
+	s.accessDropped = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "consul_proxy_access_log_dropped_total", Help: "access log lines dropped because their destination was stalled or failing",
+	})
+	r.MustRegister(live, s.accessDropped, s.limits, s.rateLimited, s.deniedRequests, s.deniedConnections)
 	return s
 }
 

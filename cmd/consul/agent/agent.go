@@ -5,20 +5,19 @@ package agent
 import (
 	"context"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
-	"github.com/hashicorp/cli"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/supervisor"
 )
 
 // Run runs an agent until it ends. It prints what the "Run the Agent" page shows: warnings,
 // the steps of the start, the banner, and then the log.
-func Run(flags *config.FlagValues, ui cli.Ui) error {
+func Run(flags *config.FlagValues, ui *cli.Console) error {
 	signals := catchSignals() // first of all, so that Ctrl-C works during the start, too
 	report := serveWindows(signals)
 	err := run(flags, ui, signals)
@@ -26,7 +25,7 @@ func Run(flags *config.FlagValues, ui cli.Ui) error {
 	return err
 }
 
-func run(flags *config.FlagValues, ui cli.Ui, signals *signals) error {
+func run(flags *config.FlagValues, ui *cli.Console, signals *signals) error {
 	manager := findServiceManager()
 
 	in, err := load(flags, ui, signals, manager)
@@ -36,11 +35,11 @@ func run(flags *config.FlagValues, ui cli.Ui, signals *signals) error {
 	rt, files := in.rt, in.files
 	defer files.close()
 
-	log, err := openLog(rt, os.Stdout)
+	log, err := openLog(rt, ui)
 	if err != nil {
 		return err
 	}
-	defer log.Sync() //nolint:errcheck // the process ends, so the error could not be logged
+	defer log.close()
 
 	ui.Output("==> Starting Consul agent...")
 	sup := settings(rt, files.nodeID)
@@ -66,16 +65,13 @@ func run(flags *config.FlagValues, ui cli.Ui, signals *signals) error {
 	sup.Trace = progress(ui, manager)
 	agent, err := start(signals, sup)
 	if err != nil {
-		log.gate.Open() //nolint:errcheck // print the log lines written so far: they may explain the error
 		return fmt.Errorf("Error starting agent: %w", err)
 	}
 	ui.Output("==> Starting Consul agent RPC...")
 	ui.Output("==> Consul agent running!")
 	ui.Output(banner(rt, agent.Encrypted()))
 	ui.Output("==> Log data will now stream in as it occurs:\n")
-	if _, err := log.gate.Open(); err != nil {
-		return fmt.Errorf("write the log: %w", err)
-	}
+	log.stream()
 	log.Named("agent").Info(stopActions(rt), zap.String("node_id", files.nodeID),
 		zap.String("version", sup.Version.Own), zap.String("revision", sup.Version.Revision))
 	logRestrictedRPC(log.Named("agent"), rt)
@@ -92,7 +88,7 @@ func run(flags *config.FlagValues, ui cli.Ui, signals *signals) error {
 }
 
 // progress tells the user and the service manager what takes long during the start.
-func progress(ui cli.Ui, manager serviceManager) func(supervisor.Event) {
+func progress(ui cli.UI, manager serviceManager) func(supervisor.Event) {
 	return func(e supervisor.Event) {
 		if e.Kind == supervisor.Advanced {
 			ui.Output(fmt.Sprintf("==> Still starting: %s is %s", e.Actor, e.Doing))
@@ -111,7 +107,7 @@ type loaded struct {
 
 // load reads the configuration, prints its warnings, and opens the data directory. With auto_config, it waits until the servers
 // have given the agent the rest.
-func load(flags *config.FlagValues, ui cli.Ui, signals *signals, manager serviceManager) (in *loaded, err error) {
+func load(flags *config.FlagValues, ui cli.UI, signals *signals, manager serviceManager) (in *loaded, err error) {
 	in = new(loaded)
 	defer func() {
 		for _, w := range in.warnings {

@@ -3,32 +3,40 @@ package agent
 import (
 	"fmt"
 	"io"
+	"os"
+	"sync"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
+	"github.com/actor-consul/consul/messages/lib/spool"
 )
 
 // agentLog is the root logger and what belongs to it.
 type agentLog struct {
 	*zap.Logger
-	control *logs.Control
-	gate    *logs.Gate // holds back the lines for the output until it is opened, after the banner
-	file    *logs.File // nil without log_file
-	audit   *logs.File // nil without an audit log
+	control      *logs.Control
+	destinations *logs.Destinations
+	stream       func()           // starts the log on standard output, after the lines that the console has printed so far
+	file         *logs.FileStream // nil without log_file
+	audit        *logs.File       // nil without an audit log
+	auditReopens spool.Spool      // keeps a reload from waiting for a stalled audit log
 }
 
-// openLog creates the root logger, which writes to out, to log_file and to syslog.
-func openLog(rt *config.Runtime, out io.Writer) (*agentLog, error) {
+// openLog creates the root logger, which writes to standard output, to log_file and to syslog.
+func openLog(rt *config.Runtime, console *cli.Console) (*agentLog, error) {
 	level, err := logs.ParseLevel(rt.LogLevel)
 	if err != nil {
 		return nil, err
 	}
-	l := &agentLog{gate: logs.NewGate(out)}
-	sinks := []io.Writer{l.gate}
+	l := &agentLog{destinations: logs.NewDestinations(os.Stderr, rt.LogJSON)}
+	l.destinations.CaptureLibraries()
+	stdout := l.destinations.Stream("stdout", os.Stdout)
+	sinks := []io.Writer{stdout}
 	if rt.LogFile != "" {
-		if l.file, err = logs.OpenFile(logFile(rt)); err != nil {
+		if l.file, err = l.destinations.File(logFile(rt)); err != nil {
 			return nil, err
 		}
 		sinks = append(sinks, l.file)
@@ -43,21 +51,38 @@ func openLog(rt *config.Runtime, out io.Writer) (*agentLog, error) {
 		if options.Syslog, err = logs.OpenSyslog(logs.SyslogOptions{Facility: rt.FacilityCode, JSON: rt.LogJSON}); err != nil {
 			return nil, err
 		}
+		options.Syslog = l.destinations.Syslog(options.Syslog)
 	}
+	bannerPrinted := make(chan struct{})
+	stdout.HoldUntil(bannerPrinted)
+	l.stream = sync.OnceFunc(func() { console.AfterOutput(func() { close(bannerPrinted) }) })
 	l.Logger, l.control = logs.NewLogger(options)
 	return l, nil
 }
 
 // reopen continues in a new log file if logrotate has moved the current one.
 func (l *agentLog) reopen() {
-	for _, f := range []*logs.File{l.file, l.audit} {
-		if f == nil {
-			continue
-		}
-		if err := f.Reopen(); err != nil {
+	report := func(err error) {
+		if err != nil {
 			l.Named("agent").Error("the log continues in its current file", zap.Error(err))
 		}
 	}
+	if l.audit != nil {
+		l.auditReopens.Do(func() { report(l.audit.Reopen()) })
+	}
+	if l.file != nil {
+		report(l.file.Reopen())
+	}
+	spool.Flush(&l.auditReopens)
+}
+
+// close writes the remaining lines. After a failed start, they may explain the error.
+func (l *agentLog) close() {
+	l.stream()
+	if l.file != nil {
+		l.file.Close()
+	}
+	l.destinations.Flush()
 }
 
 func logFile(rt *config.Runtime) logs.FileOptions {

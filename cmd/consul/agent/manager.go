@@ -19,6 +19,9 @@ import (
 // than the supervisor waits for an actor that does not advance.
 const startExtension = 90 * time.Second
 
+// notifyTimeout limits the wait for a service manager that does not read its socket.
+const notifyTimeout = 5 * time.Second
+
 // serviceManager is the service manager that has started this process, if it expects
 // notifications about the agent's state. systemd does so for units with Type=notify, as in
 // Consul's packages, and kills a service that is not ready within 90 seconds. The zero value
@@ -95,5 +98,6 @@ func (m serviceManager) notify(state string) {
 		return
 	}
 	defer conn.Close()
+	_ = conn.SetWriteDeadline(time.Now().Add(notifyTimeout))
 	conn.Write([]byte(state)) //nolint:errcheck // as above
 }

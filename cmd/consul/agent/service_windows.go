@@ -23,7 +23,7 @@ func serveWindows(s *signals) (report func(failure error)) {
 		return func(error) {}
 	}
 	if null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0); err == nil {
-		os.Stdout = null // a service has no output, and the agent ends if it cannot write its log
+		os.Stdout = null // a service has no output, so every line would count as dropped
 	}
 	service := &windowsService{signals: s, ended: make(chan struct{})}
 	reported := make(chan struct{})

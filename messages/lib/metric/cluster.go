@@ -55,6 +55,8 @@ var (
 	}
 	SnapshotSaved = counter("snapshot.saved", "complete snapshots served to `consul snapshot save` and the snapshot agent",
 		"it stops increasing: backups are not being taken")
+	LogDropped = counter("log.dropped", "log lines dropped because their destination (stdout, stderr, file or syslog) was stalled or failing",
+		"it increases: check the process that reads the log, or the log file's disk", "destination")
 	ActorRestarted = counter("actor.restarted", "restarts of failed agent components (actors)", "it increases: get the cause from `consul actors` and report a bug", "actor")
 
 	AgentCertExpiry = gauge("agent.tls.cert.expiry", "s", "time until the agent's TLS certificate expires", "it is below 30 days: issue a new certificate and reload the agent")

@@ -41,8 +41,10 @@ func (c *agentCommand) Run(args []string) int {
 	if _, ok := c.Parse(args, 0, 0); !ok {
 		return 1
 	}
-	if err := agent.Run(c.values, c.UI); err != nil {
-		c.UI.Error("==> " + err.Error())
+	console := cli.NewConsole(c.UI)
+	defer console.Flush()
+	if err := agent.Run(c.values, console); err != nil {
+		console.Error("==> " + err.Error())
 		return 1
 	}
 	return 0

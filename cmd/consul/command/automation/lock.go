@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -21,6 +22,7 @@ const exitChild = 2
 // lockCommand runs a program while it holds a lock.
 type lockCommand struct {
 	cli.HTTPCommand
+	console                                  *cli.Console
 	childExitCode, passStdin, shell, verbose bool
 	holders, monitorRetry                    int
 	session                                  string
@@ -28,7 +30,8 @@ type lockCommand struct {
 }
 
 func newLockCommand(ui cli.UI) cli.Command {
-	c := &lockCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+	console := cli.NewConsole(ui)
+	c := &lockCommand{console: console, HTTPCommand: cli.NewHTTPCommand(console, cli.Usage{
 		Name:     "lock",
 		Operands: "PREFIX COMMAND...",
 		Summary:  "Run a command while holding a lock",
@@ -70,6 +73,7 @@ type lock struct {
 
 // Run implements cli.Command.
 func (c *lockCommand) Run(args []string) int {
+	defer c.console.Flush()
 	agent, operands, ok := c.ParseAndConnect(args, 2, -1)
 	switch {
 	case !ok:
@@ -193,6 +197,7 @@ func (c *lockCommand) runChild(ctx context.Context, child []string, lost <-chan 
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
+	var notice sync.WaitGroup // printing may stall, and must not delay the kill
 	select {
 	case err := <-ended:
 		if err != nil {
@@ -201,11 +206,13 @@ func (c *lockCommand) runChild(ctx context.Context, child []string, lost <-chan 
 		c.progress("Child terminated, releasing lock")
 		return err != nil
 	case <-lost:
-		c.UI.Warn("Lock lost, killing child") // also without -verbose: nothing else says why the child has ended
+		notice.Go(func() { c.UI.Warn("Lock lost, killing child") }) // also without -verbose: nothing else says why the child has ended
 	case <-ctx.Done():
-		c.progress("Shutdown triggered, killing child")
+		notice.Go(func() { c.progress("Shutdown triggered, killing child") })
 	}
-	if err := kill(group, ended); err != nil {
+	err = kill(group, ended)
+	notice.Wait()
+	if err != nil {
 		c.Failed("Error stopping handler: %s", err)
 	}
 	return true
@@ -215,5 +222,6 @@ func (c *lockCommand) runChild(ctx context.Context, child []string, lost <-chan 
 func (c *lockCommand) progress(format string, args ...any) {
 	if c.verbose {
 		c.UI.Info(fmt.Sprintf(format, args...))
+		c.console.Flush() // the child writes to the same stream
 	}
 }

@@ -72,3 +72,21 @@ func TestLockLost(t *testing.T) {
 		t.Errorf("stderr %q", got)
 	}
 }
+
+// stalledUI blocks warnings until resume is closed.
+type stalledUI struct {
+	hcli.Ui
+	resume <-chan struct{}
+}
+
+func (s stalledUI) Warn(string) { <-s.resume }
+
+// TestLockLostWithStalledOutput must kill the child although standard error is not being read.
+func TestLockLostWithStalledOutput(t *testing.T) {
+	c := newLockCommand(stalledUI{hcli.NewMockUi(), t.Context().Done()}).(*lockCommand)
+	lost := make(chan struct{})
+	close(lost)
+	if failed := c.runChild(t.Context(), []string{"sleep 600"}, lost); !failed {
+		t.Error("the child counts as successful")
+	}
+}

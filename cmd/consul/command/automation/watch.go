@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/messages/lib/spool"
 	"github.com/actor-consul/consul/messages/watchplan"
 )
 
@@ -125,8 +126,10 @@ func (c *watchCommand) follow(agent *api.Client, plan *watchplan.Plan) error {
 	ctx, stop := cli.SignalContext()
 	defer stop()
 	defer context.AfterFunc(ctx, func() { stop(); plan.Stop() })()
+	var stderr spool.Spool
+	defer spool.Flush(&stderr)
 	return plan.RunWithClientAndHclog(agent, hclog.New(&hclog.LoggerOptions{
-		Name: "watch", Level: hclog.Warn, Output: os.Stderr, // for requests that fail and are retried
+		Name: "watch", Level: hclog.Warn, Output: stderr.Writer(os.Stderr), // for requests that fail and are retried
 	}))
 }
 

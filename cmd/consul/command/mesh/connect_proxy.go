@@ -124,9 +124,15 @@ func (c *connectProxyCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("%s", err)
 	}
-	log, _ := logs.NewLogger(logs.Options{Level: level, JSON: c.json, Sinks: []io.Writer{os.Stdout}})
+	c.UI = cli.NewConsole(c.UI)
+	destinations := logs.NewDestinations(os.Stderr, c.json)
+	destinations.CaptureLibraries()
+	log, _ := logs.NewLogger(logs.Options{Level: level, JSON: c.json, Sinks: []io.Writer{destinations.Stream("stdout", os.Stdout)}})
 	process.log, process.pidFile, process.drain, process.reloadDrain = log, c.pidFile, c.drain, c.reloadDrain
-	if err := c.run(process, agent, client, token); err != nil {
+	err = c.run(process, agent, client, token)
+	process.lifecycle.FlushAccessLogs()
+	destinations.Flush()
+	if err != nil {
 		return c.Failed("%s", c.HTTP.Explain(err))
 	}
 	return 0

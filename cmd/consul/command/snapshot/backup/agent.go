@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/cloud/s3"
 	"github.com/actor-consul/consul/cmd/consul/config"
@@ -136,7 +137,9 @@ func (c *snapshotAgentCommand) Run(args []string) int {
 	if err != nil {
 		return c.UsageError(err)
 	}
-	log, err := newSnapshotLog(c.UI, c.Log.Level, c.Log.SyslogFacility, c.Log.EnableSyslog)
+	destinations := logs.NewDestinations(&errorWriter{c.UI}, false)
+	defer destinations.Flush()
+	log, err := newSnapshotLog(destinations, c.Log.Level, c.Log.SyslogFacility, c.Log.EnableSyslog)
 	if err != nil {
 		return c.UsageError(err)
 	}

@@ -15,13 +15,13 @@ import (
 )
 
 // newSnapshotLog returns the log of the snapshot agent, which writes to the standard error of the command, and to syslog if
-// that is enabled.
-func newSnapshotLog(ui cli.UI, level, facility string, enableSyslog bool) (hclog.Logger, error) {
+// that is enabled. Logging never blocks.
+func newSnapshotLog(to *logs.Destinations, level, facility string, enableSyslog bool) (hclog.Logger, error) {
 	least := hclog.LevelFromString(level)
 	if least == hclog.NoLevel {
 		return nil, fmt.Errorf("invalid -log-level %q: must be one of trace, debug, info, warn, error", level)
 	}
-	log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: least, Output: &errorWriter{ui}, TimeFormat: "2006/01/02 15:04:05"})
+	log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: least, Output: to.Stderr(), TimeFormat: "2006/01/02 15:04:05"})
 	if !enableSyslog {
 		return log, nil
 	}
@@ -33,7 +33,7 @@ func newSnapshotLog(ui cli.UI, level, facility string, enableSyslog bool) (hclog
 	if err != nil {
 		return nil, err
 	}
-	log.RegisterSink(&syslogSink{w: w, least: least})
+	log.RegisterSink(&syslogSink{w: to.Syslog(w), least: least})
 	return log, nil
 }
 
