@@ -159,9 +159,14 @@ SEED ?= 0
 convergence: ## 100,000 generated writes with faults; every copy must equal its source
 	go test -run '^TestConvergence$$' -count=1 -v -artifacts -timeout 60m ./cmd/consul/e2e/convergence -args -convergence-operations 100000 -convergence-seed $(SEED)
 
+# RUN=Matrix/hung-disk/leader selects one cell. In ARGS, -gray-binary, -consul-binary or -gray-etcd names another binary.
+# The agents' logs are kept in _artifacts.
+gray: ## Half-broken machines, graceful restarts and overload; healthy agents must keep serving (needs root)
+	$(GOTEST) -run '^TestGray$(RUN)' -count=1 -v -artifacts -parallel 8 -timeout 60m ./cmd/consul/e2e -args -chaos $(ARGS)
+
 # ARGS are TestChaos's: -chaos-seed repeats a run, -chaos-servers, -chaos-only and
 # -chaos-time choose what is done and for how long.
-chaos: convergence ## Cut, slow, stop, kill and mis-set servers; histories must be linearizable
+chaos: convergence gray ## Cut, slow, stop, kill and mis-set servers; histories must be linearizable
 	go test -run '^TestChaos$$' -count=1 -v -artifacts -timeout 90m ./cmd/consul/e2e -args -chaos $(ARGS)
 	$(GORACETEST) -run '^TestDNSCrashes$$' -count=1 -v ./supervisor -args -dns-crashes 30
 

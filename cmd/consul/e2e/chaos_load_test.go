@@ -57,23 +57,15 @@ type chaosLoad struct {
 	slow  []time.Duration // by agent: the longest time until an answer, a failure or a timeout
 }
 
-// newChaosLoad returns a load with this number of clients for each agent, three times as many that only
-// read, and one without a timeout.
-func newChaosLoad(c *chaos, clients int) *chaosLoad {
+// newChaosLoad returns a load with one client for each agent and pace.
+func newChaosLoad(c *chaos, paces ...pace) *chaosLoad {
 	l := &chaosLoad{chaos: c, last: time.Now(), done: make([]int, len(c.agents)), slow: make([]time.Duration, len(c.agents))}
 	for i, a := range c.agents {
-		add := func(p pace) {
+		for _, p := range paces {
 			l.clients = append(l.clients, &chaosClient{
 				load: l, number: len(l.clients) + 1, at: i, agent: a, http: a.HTTPClient(), pace: p,
 				random: rand.New(rand.NewPCG(c.random.Uint64(), 0)), seen: map[string]chaosPair{},
 			})
-		}
-		add(noTimeout)
-		for range clients {
-			add(normalPace)
-			for range 3 {
-				add(shortTimeout)
-			}
 		}
 	}
 	return l

@@ -18,9 +18,9 @@ import (
 )
 
 var (
-	chaosAll     = flag.Bool("chaos", false, "run TestChaos as a whole, instead of one pause")
+	chaosAll     = flag.Bool("chaos", false, "run TestChaos and the TestGray tests in full, instead of their short forms")
 	chaosSeed    = flag.Uint64("chaos-seed", 0, "the random seed of TestChaos; 0: a new one")
-	chaosTime    = flag.Duration("chaos-time", 15*time.Second, "for how long each scenario of TestChaos breaks things")
+	chaosTime    = flag.Duration("chaos-time", 15*time.Second, "for how long TestGrayOverload and each scenario of TestChaos break things")
 	chaosServers = flag.Int("chaos-servers", 0, "only the scenarios of TestChaos with this number of servers; 0: all")
 	chaosOnly    = flag.String("chaos-only", "", "only the scenarios of TestChaos with this fault; empty: all")
 )
@@ -84,7 +84,7 @@ func TestChaos(t *testing.T) {
 type chaos struct {
 	t       *testing.T
 	servers []*agenttest.Agent
-	agents  []*agenttest.Agent // the servers, and a client agent
+	agents  []*agenttest.Agent // the servers, then the client agents
 	apis    []*api.Client      // of agents
 	network *network.Network   // agents[i] runs on host i; nil if the test lacks the permission for a network
 	random  *rand.Rand         // for the test's goroutine only
@@ -120,7 +120,8 @@ func newChaos(t *testing.T, servers, clients int) *chaos {
 		c.apis = append(c.apis, a.Client())
 	}
 	c.awaitLeader()
-	c.load, c.tokens = newChaosLoad(c, clients), newChaosTokens(c)
+	paces := append(slices.Repeat([]pace{normalPace, shortTimeout, shortTimeout, shortTimeout}, clients), noTimeout)
+	c.load, c.tokens = newChaosLoad(c, paces...), newChaosTokens(c)
 	return c
 }
 

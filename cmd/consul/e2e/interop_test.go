@@ -14,7 +14,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-var consulBinary = flag.String("consul-binary", "", "a Consul of HashiCorp's, 1.16 or before, for TestInterop")
+var consulBinary = flag.String("consul-binary", "", "a Consul of HashiCorp's, 1.16 or before, for TestInterop and the TestGray tests")
 
 // TestInterop joins a client agent of Consul to our server, and our client agent to a server of Consul.
 // docs/design/formats.md has more results.

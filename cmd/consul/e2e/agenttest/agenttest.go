@@ -396,11 +396,8 @@ func (a *Agent) Kill() {
 // kills the process first if it is still running. Output then returns only the new output.
 func (a *Agent) Restart() {
 	a.t.Helper()
-	a.Kill()
 	for range attempts {
-		a.checkOutput()
-		a.output.reset()
-		a.launch()
+		a.Relaunch()
 		err := a.ready()
 		if err == nil {
 			return
@@ -411,6 +408,15 @@ func (a *Agent) Restart() {
 		}
 	}
 	a.t.Fatalf("agent %s: its ports are taken", a.Name)
+}
+
+// Relaunch is like Restart, but does not wait for the agent.
+func (a *Agent) Relaunch() {
+	a.t.Helper()
+	a.Kill()
+	a.checkOutput()
+	a.output.reset()
+	a.launch()
 }
 
 // cleanup kills the agent at the end of the test.

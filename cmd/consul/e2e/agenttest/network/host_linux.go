@@ -135,11 +135,16 @@ func bringUp(ip net.IP) error {
 // Start starts a command on this host. The kernel kills the process if the test process ends,
 // even if the test cannot clean up.
 func (h *Host) Start(cmd *exec.Cmd) error {
+	return h.within(func() error { return startChild(cmd) })
+}
+
+// startChild starts a process that is killed when the calling thread exits.
+func startChild(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
-	return h.within(cmd.Start)
+	return cmd.Start()
 }
 
 // within calls f on a thread in this host's namespace. The processes that f starts and the

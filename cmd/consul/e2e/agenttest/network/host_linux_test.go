@@ -9,7 +9,7 @@ import (
 )
 
 // TestHosts connects from one host to another, with the links intact, cut in either direction,
-// and slow.
+// filtered, and slow.
 func TestHosts(t *testing.T) {
 	n, err := New(t, 2)
 	if err != nil {
@@ -55,6 +55,11 @@ func TestHosts(t *testing.T) {
 		}
 		n.Heal()
 	}
+	n.Filter(func(p Packet) bool { return p.From == 0 && p.To == 1 && p.Port == 8500 })
+	if err := reach(a, 50*time.Millisecond); err == nil {
+		t.Error("the port is blocked, but the hosts can connect")
+	}
+	n.Heal()
 	n.Slow(0, 1, Quality{Delay: 5 * time.Millisecond, Jitter: 5 * time.Millisecond, Loss: 0.1, Rate: 1 << 20})
 	if err := reach(a, time.Minute); err != nil {
 		t.Error(err)

@@ -2,7 +2,7 @@
 // the test can cut and slow down the connections between the hosts.
 //
 //	agent ──packet──▶ TUN device ──▶ Network ──delay or loss──▶ TUN device ──▶ agent
-//	test ──Cut, Slow, Heal──▶ Network
+//	test ──Cut, Slow, Filter, Heal──▶ Network
 //	     ──Start, Dial──▶ Host (a network namespace)
 //
 // A host is a network namespace without a name. The kernel removes it when the test and the
@@ -50,6 +50,28 @@ type Network struct {
 
 	mu    sync.Mutex // each host's packets come on a goroutine of their own, and tests change links on others
 	links map[[2]int]*link
+	drop  func(Packet) bool
+}
+
+// Packet describes a packet for a filter.
+type Packet struct {
+	From, To int // hosts
+	Port     int // the TCP or UDP destination port, or 0
+	Size     int // including the IP header
+}
+
+// Filter drops the packets for which drop returns true, and replaces the previous filter. Calls of drop do not overlap, and end
+// with Heal.
+func (n *Network) Filter(drop func(Packet) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.drop = drop
+}
+
+func (n *Network) filtered(p Packet) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.drop != nil && n.drop(p)
 }
 
 // link is the connection from one host to another, in one direction.
@@ -84,11 +106,12 @@ func (n *Network) Partition(groups ...[]int) {
 	}
 }
 
-// Heal makes all links perfect.
+// Heal makes all links perfect, and removes the filter.
 func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.links)
+	n.drop = nil
 }
 
 // delay returns the delay for a packet of a size, or false if the packet is dropped.
@@ -124,7 +147,7 @@ func later(a, b time.Time) time.Time {
 // forward sends a packet to its destination, unless the link drops it.
 func (n *Network) forward(from int, packet []byte) {
 	to, ok := destination(packet)
-	if !ok || to >= len(n.Hosts) {
+	if !ok || to >= len(n.Hosts) || n.filtered(Packet{From: from, To: to, Port: destinationPort(packet), Size: len(packet)}) {
 		return
 	}
 	delay, ok := n.delay(from, to, len(packet))
@@ -144,6 +167,16 @@ var subnet = [4]byte{10, 83, 0, 0}
 // address returns the IP address of a host.
 func address(host int) net.IP {
 	return net.IPv4(subnet[0], subnet[1], subnet[2], byte(host+1)).To4()
+}
+
+// destinationPort returns the TCP or UDP destination port of an IPv4 packet, or 0 if it has none.
+func destinationPort(packet []byte) int {
+	const tcp, udp = 6, 17
+	header, protocol, fragmentOffset := int(packet[0]&0xf)*4, packet[9], binary.BigEndian.Uint16(packet[6:])&0x1fff
+	if protocol != tcp && protocol != udp || fragmentOffset != 0 || len(packet) < header+4 {
+		return 0
+	}
+	return int(binary.BigEndian.Uint16(packet[header+2:]))
 }
 
 // destination returns the host that an IPv4 packet is addressed to.
