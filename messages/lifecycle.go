@@ -47,6 +47,7 @@ type ActorState string
 const (
 	ActorStarting   ActorState = "starting"
 	ActorRunning    ActorState = "running"
+	ActorHung       ActorState = "hung"       // stuck in one message; LastFailure says in which, and since when
 	ActorRestarting ActorState = "restarting" // failed; waits for its next start
 	ActorStopping   ActorState = "stopping"
 	ActorStopped    ActorState = "stopped"
@@ -60,7 +61,7 @@ type ActorInfo struct {
 	Handled       int64     // messages taken from the mailbox since the agent started
 	Restarts      int       // since the agent started
 	Since         time.Time // of the last start
-	LastFailure   string    `json:",omitempty"` // text of the last panic
+	LastFailure   string    `json:",omitempty"` // text of the last panic or hang
 	LastFailureAt time.Time `json:",omitzero"`
 }
 

@@ -34,7 +34,7 @@ func BenchmarkDispatchers(b *testing.B) {
 	for name, dispatcher := range map[string]actor.Dispatcher{"framework": actor.NewDefaultDispatcher(300), "pinned": p} {
 		b.Run(name, func(b *testing.B) {
 			sys := actortest.System(b)
-			pid := sys.Root.Spawn(actor.PropsFromProducer(guarded(echoActor, zap.NewNop()), actor.WithDispatcher(dispatcher)))
+			pid := sys.Root.Spawn(actor.PropsFromProducer(guarded(echoActor, zap.NewNop(), new(activity)), actor.WithDispatcher(dispatcher)))
 			to := ask.At(sys, pid)
 			b.ReportAllocs()
 			for b.Loop() {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
@@ -53,10 +54,12 @@ func StartTracing(log *zap.Logger, endpoint string, sampleRatio float64) (export
 func StartProxies(ctx context.Context, cfg ProxyConfig) (*Agent, error) {
 	sys, log := NewSystem(logs.Slog(cfg.Logger.Named("actor"))), cfg.Logger.Named("proxy")
 	agent := &dataplane.Agent{Logger: log, Conn: cfg.Agent, Token: cfg.Token}
+	busy := new(activity)
 	proxies := dataplane.New(dataplane.Config{
 		Logger: cfg.Logger, Drain: cfg.Drain, Admin: cfg.Admin, Certificates: cfg.Certificates, Proxies: cfg.Proxies, WatchSnapshots: agent.WatchSnapshots,
 		Lifecycle: cfg.Lifecycle, Listen: cfg.Listen, Memory: cfg.Memory, Tracing: cfg.Tracing, ReportTraffic: agent.ReportTraffic,
+		Guard: func(produce actor.Producer) actor.Producer { return guarded(produce, log, busy) },
 	})
-	tree := []child{{name: dataplane.Name, policy: oneForOne, produce: proxies}}
+	tree := []child{{name: dataplane.Name, policy: oneForOne, produce: proxies, activity: busy, onHang: reportHang}} // traffic flows without the actors
 	return startTree(ctx, sys, tree, treeOptions{log: log, onStopped: sys.Shutdown})
 }

@@ -48,6 +48,10 @@
 // an actor fails too often, the agent stops with an error that names the actor and the
 // reason.
 //
+// The root also notices an actor that is stuck in one message (hang.go). It reports the
+// actor, transfers leadership if necessary, and finally ends the agent, unless that
+// would cost the quorum.
+//
 // # Stopping
 //
 // The actors are stopped one after the other, each with a time limit. An actor that hangs

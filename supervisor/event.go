@@ -14,6 +14,8 @@ const (
 	Advanced   EventKind = "advanced" // still starting, but not hanging
 	Started    EventKind = "started"
 	Running    EventKind = "running" // all actors run
+	Hung       EventKind = "hung"    // stuck in one message
+	Resumed    EventKind = "resumed" // no longer hung
 	Restarting EventKind = "restarting"
 	Lost       EventKind = "lost" // failed and not restarted; the agent ends
 	Stopping   EventKind = "stopping"
@@ -27,7 +29,7 @@ type Event struct {
 	Kind  EventKind
 	Actor string        // empty: the agent
 	Took  time.Duration // the duration of the change; for Restarting, the wait before the restart
-	Doing string        // for Advanced: what the actor does, and how far it is
+	Doing string        // for Advanced: what the actor does, and how far it is; for Hung: where it is stuck
 }
 
 func (e Event) log(log *zap.Logger) {
@@ -39,6 +41,10 @@ func (e Event) log(log *zap.Logger) {
 		log.Debug("actor started", name, took)
 	case Running:
 		log.Debug("all actors are running")
+	case Hung:
+		log.Error("an actor is hung: "+e.Doing, name)
+	case Resumed:
+		log.Info("a hung actor has resumed", name, took)
 	case Restarting:
 		log.Warn("restarting a failed actor", name, zap.Duration("after", e.Took))
 	case Lost:

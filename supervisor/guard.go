@@ -14,10 +14,11 @@ import (
 // the current request with an error at once. A panic while the actor stops goes no
 // further; in the framework, it would block the parent for ever.
 //
-// For each message, it costs one defer and no allocation.
+// It also records each message in an activity, which lets the root notice a hang. This needs no allocation.
 type guard struct {
-	inner actor.Actor
-	log   *zap.Logger
+	inner    actor.Actor
+	log      *zap.Logger
+	activity *activity
 }
 
 var (
@@ -27,9 +28,9 @@ var (
 )
 
 // guarded returns a producer that wraps each actor of produce in a guard.
-func guarded(produce actor.Producer, log *zap.Logger) actor.Producer {
+func guarded(produce actor.Producer, log *zap.Logger, a *activity) actor.Producer {
 	return func() actor.Actor {
-		g := &guard{inner: produce(), log: log}
+		g := &guard{inner: produce(), log: log, activity: a}
 		if s, ok := g.inner.(actor.SupervisorStrategy); ok {
 			return &parentGuard{guard: g, SupervisorStrategy: s}
 		}
@@ -47,7 +48,9 @@ type parentGuard struct {
 
 // Receive implements actor.Actor.
 func (g *guard) Receive(ctx actor.Context) {
+	g.activity.begin(g, ctx)
 	defer func() {
+		g.activity.end(g)
 		if reason := recover(); reason != nil {
 			g.failed(ctx, reason)
 		}

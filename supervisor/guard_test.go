@@ -46,7 +46,7 @@ func TestGuardLetsParentsDecide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &parentActor{}
 		sys := actortest.System(t)
-		addr := actortest.Spawn(t, sys, guarded(func() actor.Actor { return f }, zap.NewNop()), "family")
+		addr := actortest.Spawn(t, sys, guarded(func() actor.Actor { return f }, zap.NewNop(), new(activity)), "family")
 		for range 30 { // more often than the framework allows by default
 			addr.Tell(&forward{&crash{"boom"}})
 			time.Sleep(time.Millisecond)
@@ -56,7 +56,7 @@ func TestGuardLetsParentsDecide(t *testing.T) {
 			t.Errorf("the parent decided %d times, want 30", f.failures)
 		}
 	})
-	lone := guarded(func() actor.Actor { return actor.ReceiveFunc(func(actor.Context) {}) }, zap.NewNop())()
+	lone := guarded(func() actor.Actor { return actor.ReceiveFunc(func(actor.Context) {}) }, zap.NewNop(), new(activity))()
 	if _, ok := lone.(actor.SupervisorStrategy); ok {
 		t.Error("the guard has a strategy although its actor has none")
 	}

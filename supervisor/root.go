@@ -1,9 +1,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -23,6 +25,8 @@ type child struct {
 	build      func() actor.Producer // returns produce; only called if the agent has the actor
 	produce    actor.Producer
 	stopWithin time.Duration // the time limit for stopping; zero means stopBudget
+	onHang     hangPolicy
+	activity   *activity // only for an actor that shares it with its children
 
 	reconfigure bool // gets a Reconfigure when the configuration has changed
 }
@@ -40,6 +44,7 @@ type root struct {
 	children []child
 	reload   func() (*messages.Reconfigure, messages.ReloadReport, error)
 	trace    func(Event)
+	server   serverRole // nil unless the agent is a server
 
 	startResult chan<- error  // gets nil when all children run, or the reason why they do not; buffered
 	result      chan<- result // buffered
@@ -59,6 +64,10 @@ type childState struct {
 	dispatcher    *pinnedDispatcher
 	status        actorStatus
 	stoppingSince time.Time
+
+	activity  *activity
+	hung      *hungActor  // nil while the actor makes progress
+	rejecting atomic.Bool // read by the actor's rejectingMailbox
 }
 
 // result is how the agent has ended.
@@ -108,6 +117,10 @@ func (r *root) Receive(ctx actor.Context) {
 		r.startOverdue(ctx, msg)
 	case *stopTimeout:
 		r.stopOverdue(ctx, msg.i)
+	case *sampleDue:
+		r.sample(ctx, msg)
+	case *exitAllowed:
+		r.giveUp(ctx, msg)
 	case *stopAgent:
 		r.stopAll(ctx, msg.err)
 	case *messages.LeaveStarted:
@@ -133,7 +146,7 @@ func (r *root) perform(ctx actor.Context, a action) {
 	case stopChild:
 		r.stop(ctx, a.child)
 	case reportRunning:
-		r.stopTimer()
+		r.scheduleSample(ctx)
 		r.report(Event{Kind: Running})
 		r.startResult <- nil
 	case reportStopped:
@@ -146,8 +159,9 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.dispatcher = newPinnedDispatcher(c.name)
 	s.status.state = messages.ActorStarting
 	s.status.startedAt = time.Now()
-	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name)),
-		actor.WithMailbox(deferMessages(actor.Unbounded(&s.counter))),
+	s.activity = cmp.Or(c.activity, new(activity))
+	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name), s.activity),
+		actor.WithMailbox(deferMessages(func() actor.Mailbox { return &rejectingMailbox{actor.Unbounded(&s.counter)(), c.name, &s.rejecting} })),
 		actor.WithDispatcher(s.dispatcher))
 	r.indexByPID[ctx.Self().Id+"/"+c.name] = i // the child may send messages before SpawnNamed returns
 	pid, err := ctx.SpawnNamed(props, c.name)
@@ -222,9 +236,9 @@ func (r *root) stop(ctx actor.Context, i int) {
 		r.childStopped(ctx, ctx.ActorSystem().NewLocalPID(ctx.Self().Id+"/"+c.name))
 		return
 	}
-	budget := c.stopWithin
-	if budget == 0 {
-		budget = stopBudget
+	budget := cmp.Or(c.stopWithin, stopBudget)
+	if s.hung != nil {
+		budget = hungStopBudget
 	}
 	r.setTimer(ctx, budget, &stopTimeout{i})
 	ctx.Stop(s.pid)
@@ -347,6 +361,9 @@ func (r *root) list() []messages.ActorInfo {
 	all := make([]messages.ActorInfo, len(r.children))
 	for i, c := range r.children {
 		all[i] = r.states[i].status.info(c.name, &r.states[i].counter)
+		if r.states[i].hung != nil && r.lifecycle.phase == running {
+			all[i].State = messages.ActorHung
+		}
 	}
 	return all
 }
@@ -369,7 +386,7 @@ func (r *root) report(e Event) {
 }
 
 // setTimer sets the only timer. One is enough, because only one child is started or
-// stopped at a time.
+// stopped at a time, and samples are taken only in between.
 func (r *root) setTimer(ctx actor.Context, d time.Duration, msg any) {
 	r.stopTimer()
 	self := mailbox.Self(ctx)

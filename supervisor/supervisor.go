@@ -53,7 +53,8 @@ type treeOptions struct {
 	log       *zap.Logger
 	reload    func() (*messages.Reconfigure, messages.ReloadReport, error)
 	trace     func(Event)
-	onStopped func() // called after all actors have stopped; optional
+	server    serverRole // optional
+	onStopped func()     // called after all actors have stopped; optional
 }
 
 // startTree spawns the children one after the other, each when the one before it is
@@ -66,6 +67,7 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 		children:    children,
 		reload:      opts.reload,
 		trace:       opts.trace,
+		server:      opts.server,
 		startResult: startResult,
 		result:      ended,
 		lifecycle:   newLifecycle(len(children)),
@@ -168,8 +170,7 @@ func (a *Agent) Running(ctx context.Context) []string {
 	return names
 }
 
-// Unresponsive returns the names of the running actors that do not handle a message before ctx
-// ends. An actor that has failed, or that stops, is not one of them.
+// Unresponsive returns the names of the hung actors, or the root's name if it does not respond before ctx ends.
 func (a *Agent) Unresponsive(ctx context.Context) []string {
 	actors, err := a.Actors(ctx)
 	if err != nil {
@@ -183,26 +184,10 @@ func (a *Agent) Unresponsive(ctx context.Context) []string {
 		}
 		return nil // the root has stopped, and so have all actors
 	}
-	answers := make([]<-chan messages.Result[messages.Unit], len(actors))
-	for i, info := range actors {
-		if info.State == messages.ActorRunning {
-			check := &checkResponsive{}
-			answers[i] = check.Expect()
-			ask.At(a.sys, a.sys.NewLocalPID(path(info.Name))).Tell(check)
-		}
-	}
 	var names []string
-	for i, answer := range answers {
-		if answer == nil {
-			continue
-		}
-		select {
-		case <-answer:
-			continue
-		case <-ctx.Done():
-		}
-		if len(answer) == 0 {
-			names = append(names, actors[i].Name)
+	for _, info := range actors {
+		if info.State == messages.ActorHung {
+			names = append(names, info.Name)
 		}
 	}
 	return names

@@ -80,9 +80,10 @@ func (p testActor) advance(ctx actor.Context, left int) {
 
 // testTree is a tree of test actors. It records the events.
 type testTree struct {
-	t     *testing.T
-	sys   *actor.ActorSystem
-	trace chan string
+	t      *testing.T
+	sys    *actor.ActorSystem
+	trace  chan string
+	server serverRole
 }
 
 func newTestTree(t *testing.T) *testTree {
@@ -91,8 +92,9 @@ func newTestTree(t *testing.T) *testTree {
 
 func (w *testTree) start(children ...child) (*Agent, error) {
 	return startTree(w.t.Context(), w.sys, children, treeOptions{
-		log:   zap.NewNop(),
-		trace: func(e Event) { w.trace <- strings.TrimSpace(fmt.Sprintf("%s %s", e.Kind, e.Actor)) },
+		log:    zap.NewNop(),
+		server: w.server,
+		trace:  func(e Event) { w.trace <- strings.TrimSpace(fmt.Sprintf("%s %s", e.Kind, e.Actor)) },
 	})
 }
 
@@ -211,8 +213,10 @@ func TestUnresponsive(t *testing.T) {
 			}
 		}
 		check("running")
-		w.at("b").Tell(&hang{1500 * time.Millisecond})
+		w.at("b").Tell(&hang{20 * time.Second})
+		time.Sleep(15 * time.Second)
 		check("b hangs", "b")
+		time.Sleep(15 * time.Second)
 		check("b works again")
 		a.Stop()
 		<-a.Done()

@@ -98,6 +98,8 @@ type builder struct {
 	memory         *memory.Budget
 	counted        atomic.Pointer[counted]
 
+	healthActivity, meshActivity activity // shared by these actors and their children
+
 	lan, wan messages.Published[messages.PoolView]
 	routes   messages.Published[messages.Routes]
 	raft     messages.Published[messages.RaftStatus]
@@ -198,6 +200,7 @@ func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 		log:       b.cfg.Logger.Named("agent"),
 		reload:    b.reload(),
 		trace:     b.cfg.Trace,
+		server:    b.serverRole(),
 		onStopped: b.close,
 	})
 	if a != nil {
@@ -261,23 +264,23 @@ func (b *builder) tree() []child {
 		{name: serverrpc.Name, policy: oneForOne, build: b.serverRPC},
 		{name: router.Name, policy: oneForOne, build: b.router},
 		{name: wanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.WAN) }, reconfigure: true},
-		{name: lanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.LAN) }, reconfigure: true},
+		{name: lanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.LAN) }, reconfigure: true, onHang: handOverOnHang},
 		{name: event.Name, policy: oneForOne, build: b.event},
 		{name: raft.Name, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget},
-		{name: leader.Name, policy: oneForOne, build: b.leader},
-		{name: session.Name, policy: oneForOne, build: b.sessions},
-		{name: autopilot.Name, policy: oneForOne, build: b.autopilotActor},
-		{name: replication.Name, policy: oneForOne, build: b.replication},
-		{name: authority.Name, policy: oneForOne, build: b.meshAuthority},
-		{name: federation.Name, policy: oneForOne, build: b.federation},
-		{name: peering.Name, policy: oneForOne, build: b.peering},
+		{name: leader.Name, policy: oneForOne, build: b.leader, onHang: handOverOnHang},
+		{name: session.Name, policy: oneForOne, build: b.sessions, onHang: handOverOnHang},
+		{name: autopilot.Name, policy: oneForOne, build: b.autopilotActor, onHang: handOverOnHang},
+		{name: replication.Name, policy: oneForOne, build: b.replication, onHang: handOverOnHang},
+		{name: authority.Name, policy: oneForOne, build: b.meshAuthority, onHang: handOverOnHang},
+		{name: federation.Name, policy: oneForOne, build: b.federation, onHang: handOverOnHang},
+		{name: peering.Name, policy: oneForOne, build: b.peering, onHang: handOverOnHang},
 		{name: local.Name, policy: oneForOne, build: b.localState, reconfigure: true},
-		{name: health.Name, policy: oneForOne, build: b.health},
+		{name: health.Name, policy: oneForOne, build: b.health, activity: &b.healthActivity},
 		{name: coordinate.Name, policy: oneForOne, build: b.coordinates},
 		{name: replica.Name, policy: oneForOne, build: b.replica},
-		{name: mesh.Name, policy: oneForOne, build: b.mesh},
+		{name: mesh.Name, policy: oneForOne, build: b.mesh, activity: &b.meshActivity},
 		{name: telemetry.Name, policy: oneForOne, build: b.telemetry},
-		{name: audit.Name, policy: oneForOne, build: b.audit},
+		{name: audit.Name, policy: oneForOne, build: b.audit, onHang: reportHang},
 		{name: dns.Name, policy: oneForOne, build: b.dns, reconfigure: true},
 		{name: http.Name, policy: oneForOne, build: b.http, reconfigure: true},
 		{name: grpc.Name, policy: oneForOne, build: b.grpc},

@@ -137,7 +137,7 @@ func (b *builder) health() actor.Producer {
 		OutputMaxSize: s.OutputMaxSize,
 		DockerHost:    s.DockerHost,
 		TLSDir:        s.CheckTLSDir,
-		Guard:         func(produce actor.Producer) actor.Producer { return guarded(produce, log) },
+		Guard:         func(produce actor.Producer) actor.Producer { return guarded(produce, log, &b.healthActivity) },
 	}
 	if b.cfg.ACL.Enabled {
 		cfg.Allows = func(c acl.Caller, r acl.Right) bool { return b.invoker.As(b.orDefaultToken(c)).Rights().Allows(r) }
@@ -187,6 +187,6 @@ func (b *builder) mesh() actor.Producer {
 		Report: func(ctx context.Context, args *wire.ProxyErrorsRequest) error {
 			return dispatch.Do(ctx, b.access(mesh.Name), dispatch.ReportProxyErrors, args, &struct{}{})
 		},
-		Guard: func(produce actor.Producer) actor.Producer { return guarded(produce, log) },
+		Guard: func(produce actor.Producer) actor.Producer { return guarded(produce, log, &b.meshActivity) },
 	})
 }

@@ -23,9 +23,10 @@ const MaxEntry = state.MaxEntry
 // Apply returns the result for the proposer of the entry: an error or, for some types, a
 // value. See appliers in apply.go.
 type FSM struct {
-	store    atomic.Pointer[state.Store]
-	broken   atomic.Pointer[stateBroken] // set when applying an entry has panicked
-	listener atomic.Pointer[ask.Address] // the catalog actor, while it runs
+	store     atomic.Pointer[state.Store]
+	broken    atomic.Pointer[stateBroken] // set when applying an entry has panicked
+	listener  atomic.Pointer[ask.Address] // the catalog actor, while it runs
+	restoring atomic.Bool
 
 	// The fields below belong to raft's goroutine.
 	skipped      map[wire.MessageType]bool // unknown types that were reported already

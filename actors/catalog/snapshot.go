@@ -92,6 +92,8 @@ func (f *FSM) SetRestoreIndex(index uint64) { f.restoreIndex = index }
 // current one when the snapshot is complete. After an error the state is unchanged.
 func (f *FSM) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
+	f.restoring.Store(true)
+	defer f.restoring.Store(false)
 	store, result, err := readState(rc)
 	if err != nil {
 		return fmt.Errorf("read the state from a snapshot: %w", err)
@@ -99,6 +101,9 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 	f.replaceState(store, result)
 	return nil
 }
+
+// Restoring reports whether Restore is running.
+func (f *FSM) Restoring() bool { return f.restoring.Load() }
 
 func (f *FSM) replaceState(by *state.Store, result *restored) {
 	f.chunks = result.chunks

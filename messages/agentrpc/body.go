@@ -122,12 +122,12 @@ type ActorsResponse struct {
 // Actor is the state of one actor.
 type Actor struct {
 	Name          string
-	State         string // starting, running, restarting, stopping or stopped
+	State         string // starting, running, hung, restarting, stopping or stopped
 	MailboxDepth  int64  // messages that wait in the mailbox
 	Handled       int64  // messages taken from the mailbox since the agent started
 	Restarts      int    // since the agent started
 	Since         int64  // of the last start, in Unix nanoseconds
-	LastFailure   string // text of the last panic; empty: none
+	LastFailure   string // text of the last panic or hang; empty: none
 	LastFailureAt int64  // in Unix nanoseconds; 0: never
 }
 

@@ -45,6 +45,9 @@ type Config struct {
 	// ReportTraffic reports the samples from drain until ctx is canceled, and returns after a last report. Default: nothing is reported.
 	ReportTraffic func(ctx context.Context, source func() report.Source, drain func() []telemetry.Sample)
 
+	// Guard wraps the actor of each proxy, so that the supervisor notices if it hangs. Optional.
+	Guard func(actor.Producer) actor.Producer
+
 	Lifecycle *Lifecycle // Default: a new one
 	// Listen binds an address. Default: listener.Listen
 	Listen func(messages.Listener, listener.SocketFile) (net.Listener, error)
@@ -66,6 +69,9 @@ func (c *Config) headerTimeout() time.Duration { return cmp.Or(c.HeaderTimeout, 
 func New(cfg Config) actor.Producer {
 	if cfg.Lifecycle == nil {
 		cfg.Lifecycle = NewLifecycle()
+	}
+	if cfg.Guard == nil {
+		cfg.Guard = func(produce actor.Producer) actor.Producer { return produce }
 	}
 	if cfg.Listen == nil {
 		cfg.Listen = listener.Listen
@@ -172,7 +178,7 @@ func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchReques
 		if a.children[name] == nil {
 			a.log.Info("starting a proxy", zap.String("proxy", name))
 			a.starting[name] = true
-			a.children[name] = ctx.Spawn(actor.PropsFromProducer(func() actor.Actor { return newSidecar(&a.cfg, a.admin, a.memory, name, request) }))
+			a.children[name] = ctx.Spawn(actor.PropsFromProducer(a.cfg.Guard(func() actor.Actor { return newSidecar(&a.cfg, a.admin, a.memory, name, request) })))
 		}
 	}
 	a.reportConfigured()

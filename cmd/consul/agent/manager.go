@@ -61,8 +61,7 @@ func (m serviceManager) stillStarting() {
 	m.notify(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", startExtension.Microseconds()))
 }
 
-// signsOfLife sends signs of life until the agent ends, while all of its actors handle their
-// messages.
+// signsOfLife sends signs of life until the agent ends, while the supervisor reports no hung actor.
 func (m serviceManager) signsOfLife(agent *supervisor.Agent, log *zap.Logger) {
 	if m.socket == "" || m.watchdog == 0 {
 		return

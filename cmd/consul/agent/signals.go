@@ -20,6 +20,8 @@ const (
 	// stopDeadline limits the whole time to leave and stop. Each step also has a limit of
 	// its own; this one is for anything that has none.
 	stopDeadline = 90 * time.Second
+	// beginTimeout limits the wait for the leave actor to begin. If it hangs, the agent stops without the leave plan.
+	beginTimeout = 10 * time.Second
 	// duplicateWindow is the time after the first signal in which a second one is ignored.
 	// Programs that forward signals, such as timeout(1), may send the same one twice.
 	duplicateWindow = 250 * time.Millisecond
@@ -102,7 +104,7 @@ func handleSignals(agent *supervisor.Agent, s *signals, o signalOptions) error {
 
 // leave starts the leave plan, or the part of it for a stop, and waits for its end. The leave actor logs each step.
 func leave(agent *supervisor.Agent, begin func(context.Context, string) (messages.LeaveBegun, error), sig os.Signal, log *zap.Logger) {
-	ctx, cancel := context.WithTimeout(context.Background(), stopDeadline)
+	ctx, cancel := context.WithTimeout(context.Background(), beginTimeout)
 	defer cancel()
 	begun, err := begin(ctx, sig.String())
 	if err != nil {

@@ -57,6 +57,7 @@ var (
 		"it stops increasing: backups are not being taken")
 	LogDropped = counter("log.dropped", "log lines dropped because their destination (stdout, stderr, file or syslog) was stalled or failing",
 		"it increases: check the process that reads the log, or the log file's disk", "destination")
+	ActorHung      = counter("actor.hung", "times that an agent component (actor) was stuck in one message for ten seconds", "it increases: get the details from `consul actors` and the log", "actor")
 	ActorRestarted = counter("actor.restarted", "restarts of failed agent components (actors)", "it increases: get the cause from `consul actors` and report a bug", "actor")
 
 	AgentCertExpiry = gauge("agent.tls.cert.expiry", "s", "time until the agent's TLS certificate expires", "it is below 30 days: issue a new certificate and reload the agent")

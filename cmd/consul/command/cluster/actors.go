@@ -28,7 +28,9 @@ func newActorsCommand(ui cli.UI) cli.Command {
 			About: `
 Lists the agent's internal components (actors) in start order, with each
 actor's state, queued and handled messages, restart count, start time and last
-failure. Use it to find out which part of an agent is misbehaving.`,
+failure. Use it to find out which part of an agent is misbehaving. An actor in
+the state "hung" is stuck in one message; its last failure says in which, and
+since when.`,
 			Example: `
 $ consul actors
 Actor   State    Mailbox  Handled  Restarts  Up since              Last failure
