@@ -2,6 +2,7 @@ package local
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -13,6 +14,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// maxSaveTime is how long a save may take before further changes are rejected instead of queued.
+const maxSaveTime = 30 * time.Second
+
 // A change is a request that changes registrations, in three steps. First it is turned
 // into records, based on the state after all earlier changes. Then a goroutine saves
 // the records to disk. Last, the records are applied to the state, and the requester
@@ -21,8 +25,6 @@ type change struct {
 	records func() ([]record, error)
 	apply   func(actor.Context, []record)
 	answer  func(messages.Unit, error)
-
-	result *messages.SetCheckStatus // instead of records and apply: the result of a TTL check, see together
 }
 
 func (a *localActor) registerService(ctx actor.Context, msg *messages.RegisterService) {
@@ -64,6 +66,10 @@ func (a *localActor) leaving(msg messages.Refuser) bool {
 }
 
 func (a *localActor) change(ctx actor.Context, answer func(messages.Unit, error), records func() ([]record, error)) {
+	if stalled := time.Since(a.savingSince); a.saving != nil && stalled > maxSaveTime {
+		answer(messages.Unit{}, fmt.Errorf("cannot change registrations: a write to %s has not finished in %v; check the disk", a.cfg.DataDir, stalled.Round(time.Second)))
+		return
+	}
 	a.queue = append(a.queue, &change{records: records, apply: a.applyRegistration, answer: answer})
 	a.startNextChange(ctx)
 }
@@ -127,15 +133,12 @@ func (a *localActor) startNextChange(ctx actor.Context) {
 	for a.saving == nil && len(a.queue) > 0 {
 		c := a.queue[0]
 		a.queue = a.queue[1:]
-		if c.result != nil {
-			c = a.together(c)
-		}
 		records, err := c.records()
 		if err != nil {
 			c.answer(messages.Unit{}, err)
 			continue
 		}
-		a.saving = c
+		a.saving, a.savingSince = c, time.Now()
 		send, base, persister := a.selfSender(ctx), a.ctx, a.shared.persister
 		go func() { send(&saved{records, persister.save(base, records)}) }()
 	}
@@ -152,7 +155,7 @@ func (a *localActor) saved(ctx actor.Context, msg *saved) {
 }
 
 // setCheckStatus takes over the result of a check. The result of a TTL check is
-// persisted, so it waits in the queue. Other results are not: after a restart of the
+// persisted, see ttlResults. Other results are not: after a restart of the
 // agent, the checks run again.
 func (a *localActor) setCheckStatus(ctx actor.Context, msg *messages.SetCheckStatus) {
 	if a.cfg.DiscardCheckOutput {
@@ -162,43 +165,7 @@ func (a *localActor) setCheckStatus(ctx actor.Context, msg *messages.SetCheckSta
 		msg.Settle(messages.Unit{}, a.applyResult(ctx, msg.ID, reportedResult{status: msg.Status, output: msg.Output}))
 		return
 	}
-	a.queue = append(a.queue, &change{
-		result: msg, answer: msg.Settle})
-	a.startNextChange(ctx)
-}
-
-// maxTogether is how many results are saved together. The first one waits for the others.
-const maxTogether = 64
-
-// together returns one change for a result and those that follow it in the queue, up to a second one of the same check. A new view
-// costs the more the more checks the agent has, so each of thousands of results must not need its own.
-func (a *localActor) together(first *change) *change {
-	var all []record
-	var answers []func(messages.Unit, error)
-	seen := map[string]bool{}
-	for c := first; ; {
-		seen[c.result.ID] = true
-		if records, err := a.state.resultRecord(c.result); err != nil {
-			c.answer(messages.Unit{}, err)
-		} else {
-			all, answers = append(all, records...), append(answers, c.answer)
-		}
-		if len(a.queue) == 0 || a.queue[0].result == nil || seen[a.queue[0].result.ID] || len(seen) == maxTogether {
-			break
-		}
-		c, a.queue = a.queue[0], a.queue[1:]
-	}
-	return &change{
-		records: func() ([]record, error) { return all, nil },
-		apply: func(ctx actor.Context, records []record) {
-			_ = a.applyResults(ctx, records) // an error is impossible: resultRecord has checked the results
-		},
-		answer: func(done messages.Unit, err error) {
-			for _, answer := range answers {
-				answer(done, err)
-			}
-		},
-	}
+	a.receiveResult(ctx, msg)
 }
 
 // applyResult sets the result of a check.

@@ -140,6 +140,9 @@ type localActor struct {
 	queue  []*change          // changes that wait until the one in saving is done
 	saving *change            // the change that is being written to disk; nil: none
 
+	savingSince time.Time
+	results     ttlResults
+
 	nextWaiters    []*messages.AwaitSync // wait for the next comparison and its writes
 	currentWaiters []*messages.AwaitSync // wait for the writes of the current sync
 
@@ -210,6 +213,10 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.loaded(ctx, msg)
 	case *saved:
 		a.saved(ctx, msg)
+	case *resultsReceived:
+		a.applyReceivedResults(ctx)
+	case *resultsOverdue:
+		a.resultsOverdue(msg.batch)
 	case *fetched:
 		a.fetched(ctx, msg)
 	case *synced:
@@ -320,6 +327,10 @@ func (a *localActor) release() {
 	for _, r := range a.early {
 		r.Refuse(messages.ErrUnavailable)
 	}
+	for _, r := range a.results.received {
+		r.Refuse(messages.ErrUnavailable)
+	}
+	a.results.received = nil
 	for _, c := range a.queue {
 		c.answer(messages.Unit{}, messages.ErrUnavailable)
 	}

@@ -1,0 +1,118 @@
+package local
+
+import (
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// resultSaveTimeout is how long the response to a TTL update waits for the result's file.
+const resultSaveTimeout = 500 * time.Millisecond
+
+// ttlResults holds the results of TTL checks on their way to the state, and from there to the disk. A result takes effect before it is
+// saved, because a hung or full disk must not keep a dead service healthy.
+type ttlResults struct {
+	received []*messages.SetCheckStatus // not yet applied; a resultsReceived is in the mailbox
+	next     *resultBatch               // waits in the queue of changes; nil: none
+	late     bool                       // a save has timed out; until one finishes, responses do not wait
+	failing  bool                       // the last save has failed
+}
+
+// A resultBatch is saved as one change. It holds only the latest result of each check, so a hung disk does not make it grow.
+type resultBatch struct {
+	records map[string]record
+	waiting []*messages.SetCheckStatus
+	timer   *time.Timer
+}
+
+// The contents of a selfMessage.
+type (
+	resultsReceived struct{}
+	resultsOverdue  struct{ batch *resultBatch }
+)
+
+// receiveResult collects the results that are in the mailbox. The cost of a new view grows with the number of checks, so thousands
+// of results must not need one each.
+func (a *localActor) receiveResult(ctx actor.Context, msg *messages.SetCheckStatus) {
+	if a.results.received = append(a.results.received, msg); len(a.results.received) == 1 {
+		a.selfSender(ctx)(&resultsReceived{})
+	}
+}
+
+func (a *localActor) applyReceivedResults(ctx actor.Context) {
+	batch := a.nextResultBatch(ctx)
+	var together []record
+	seen := map[string]bool{}
+	for _, msg := range a.results.received {
+		if seen[msg.ID] { // a result can depend on the previous one
+			_ = a.applyResults(ctx, together) // resultRecord has checked them
+			together, seen = nil, map[string]bool{}
+		}
+		records, err := a.state.resultRecord(msg)
+		if err != nil {
+			msg.Refuse(err)
+			continue
+		}
+		seen[msg.ID], batch.records[msg.ID] = true, records[0]
+		together, batch.waiting = append(together, records...), append(batch.waiting, msg)
+	}
+	_ = a.applyResults(ctx, together) // likewise
+	a.results.received = nil
+	if a.results.late || batch.timer == nil {
+		batch.respond()
+	}
+	a.startNextChange(ctx)
+}
+
+// nextResultBatch returns the batch that waits in the queue, and adds one if there is none.
+func (a *localActor) nextResultBatch(ctx actor.Context) *resultBatch {
+	if a.results.next != nil {
+		return a.results.next
+	}
+	batch, send := &resultBatch{records: map[string]record{}}, a.selfSender(ctx)
+	batch.timer = time.AfterFunc(resultSaveTimeout, func() { send(&resultsOverdue{batch}) })
+	a.results.next = batch
+	a.queue = append(a.queue, &change{
+		records: func() (current []record, _ error) {
+			a.results.next = nil
+			for id, r := range batch.records {
+				if c := a.state.checks[id]; c != nil && c.expires.Equal(r.result.expires) { // not deregistered meanwhile
+					current = append(current, r)
+				}
+			}
+			return current, nil
+		},
+		apply:  func(actor.Context, []record) {},
+		answer: func(_ messages.Unit, err error) { a.resultsSaved(batch, err) },
+	})
+	return batch
+}
+
+func (a *localActor) resultsSaved(batch *resultBatch, err error) {
+	if err != nil && !a.results.failing && a.ctx.Err() == nil {
+		a.log.Warn("cannot save the results of TTL checks; they are in effect, but will not survive a restart of the agent", zap.Error(err))
+	}
+	a.results.late, a.results.failing = false, err != nil
+	batch.respond()
+}
+
+func (a *localActor) resultsOverdue(batch *resultBatch) {
+	if batch.timer != nil {
+		a.results.late = true
+		batch.respond()
+	}
+}
+
+// respond answers the waiting requests. Results that join the batch afterwards do not wait for it.
+func (b *resultBatch) respond() {
+	if b.timer != nil {
+		b.timer.Stop()
+	}
+	for _, msg := range b.waiting {
+		msg.Answer(messages.Unit{})
+	}
+	b.waiting, b.timer = nil, nil
+}
