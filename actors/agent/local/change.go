@@ -25,6 +25,8 @@ type change struct {
 	records func() ([]record, error)
 	apply   func(actor.Context, []record)
 	answer  func(messages.Unit, error)
+
+	inherited []int // see state.inheritedResults
 }
 
 func (a *localActor) registerService(ctx actor.Context, msg *messages.RegisterService) {
@@ -138,6 +140,7 @@ func (a *localActor) startNextChange(ctx actor.Context) {
 			c.answer(messages.Unit{}, err)
 			continue
 		}
+		c.inherited = a.state.inheritedResults(records)
 		a.saving, a.savingSince = c, time.Now()
 		send, base, persister := a.selfSender(ctx), a.ctx, a.shared.persister
 		go func() { send(&saved{records, persister.save(base, records)}) }()
@@ -148,6 +151,7 @@ func (a *localActor) saved(ctx actor.Context, msg *saved) {
 	c := a.saving
 	a.saving = nil
 	if msg.err == nil {
+		a.state.refreshResults(msg.records, c.inherited)
 		c.apply(ctx, msg.records)
 	}
 	c.answer(messages.Unit{}, msg.err)

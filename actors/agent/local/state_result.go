@@ -83,3 +83,25 @@ func (s *state) holdStatus(at time.Time) {
 func invalidStatus(id, status string) error {
 	return fmt.Errorf("invalid status for check %q: %q; use passing, warning or critical", id, status)
 }
+
+// inheritedResults returns the positions of the records that register a check again with its current result.
+func (s *state) inheritedResults(records []record) (positions []int) {
+	for i, r := range records {
+		c := s.checks[r.id]
+		if r.check != nil && c != nil && c.def.ServiceID == r.check.ServiceID && c.def.Status == r.check.Status && c.def.Output == r.check.Output {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// refreshResults updates the records at these positions, so that they do not undo a result that arrived while they were being saved.
+func (s *state) refreshResults(records []record, positions []int) {
+	for _, i := range positions {
+		if c := s.checks[records[i].id]; c != nil {
+			def := *records[i].check
+			def.Status, def.Output = c.def.Status, c.def.Output
+			records[i].check = &def
+		}
+	}
+}
