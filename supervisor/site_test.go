@@ -56,6 +56,8 @@ type site struct {
 	events *eventLog
 	log    *logBuffer
 	trace  bool // log everything, requests included
+
+	follows bool // this server joins a cluster that has a leader
 }
 
 // newSite creates the configuration and the directories. The agent does not run yet.
@@ -113,7 +115,7 @@ func (s *site) start(mend ...func([]child)) {
 			s.t.Logf("the log of the agent:\n%s", s.log)
 		}
 	})
-	s.await("a leader", func() bool { return !cfg.Server || b.raft.Load().Leads() && b.raft.Load().Ready })
+	s.await("a leader", func() bool { return !cfg.Server || s.follows || b.raft.Load().Leads() && b.raft.Load().Ready })
 }
 
 // stop stops the agent and checks that all actors stopped in time.
