@@ -25,15 +25,17 @@ type keyringFile struct {
 	keys *memberlist.Keyring
 	log  *log.Logger
 
+	write func(path string, text []byte, mode os.FileMode) error
+
 	mu      sync.Mutex
 	saved   [][]byte
-	saving  chan struct{} // closed when the current attempt has ended; nil: there is none
+	saving  chan struct{} // closed when the current attempt has ended or timed out; nil: there is none
 	failed  [][]byte      // the keys of the last attempt, if it has failed
 	retryAt time.Time     // when to try these again
 }
 
 const (
-	// keyringPatience is how long a packet waits until the file is saved. A disk that hangs must not silence this member.
+	// keyringPatience is how long packets wait for one attempt to save the file. A disk that hangs must not silence this member.
 	keyringPatience = time.Second
 	// keyringRetry is the time between two attempts to save the same keys.
 	keyringRetry = 5 * time.Second
@@ -45,7 +47,7 @@ func newKeyringFile(stored keyring, keys *memberlist.Keyring, logger *log.Logger
 	if stored.file == "" || keys == nil {
 		return nil
 	}
-	return &keyringFile{path: stored.file, keys: keys, log: logger, saved: slices.Clone(stored.keys.GetKeys())}
+	return &keyringFile{path: stored.file, keys: keys, log: logger, write: durable.WriteFile, saved: slices.Clone(stored.keys.GetKeys())}
 }
 
 // serfPath returns the path to which Serf writes.
@@ -61,15 +63,8 @@ func (f *keyringFile) update() {
 	if f == nil {
 		return
 	}
-	saving := f.begin()
-	if saving == nil {
-		return
-	}
-	patience := time.NewTimer(keyringPatience)
-	defer patience.Stop()
-	select {
-	case <-saving:
-	case <-patience.C:
+	if saving := f.begin(); saving != nil {
+		<-saving
 	}
 }
 
@@ -86,8 +81,11 @@ func (f *keyringFile) begin() <-chan struct{} {
 	}
 	done := make(chan struct{})
 	f.saving = done
+	release := sync.OnceFunc(func() { close(done) })
+	timeout := time.AfterFunc(keyringPatience, release)
 	go func() {
-		defer close(done)
+		defer release()
+		defer timeout.Stop()
 		f.end(keys, f.save(keys))
 	}()
 	return done
@@ -116,5 +114,5 @@ func (f *keyringFile) save(keys [][]byte) error {
 		return err
 	}
 	_ = os.Remove(f.serfPath()) // it has keys, too, and takes room
-	return durable.WriteFile(f.path, text, 0o600)
+	return f.write(f.path, text, 0o600)
 }

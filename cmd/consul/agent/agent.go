@@ -20,7 +20,7 @@ import (
 func Run(flags *config.FlagValues, ui *cli.Console) error {
 	signals := catchSignals() // first of all, so that Ctrl-C works during the start, too
 	report := serveWindows(signals)
-	err := run(flags, ui, signals)
+	err := signals.abandonBlockedStart(func() error { return run(flags, ui, signals) })
 	report(err)
 	return err
 }
@@ -133,6 +133,7 @@ func load(flags *config.FlagValues, ui cli.UI, signals *signals, manager service
 func start(signals *signals, cfg supervisor.Config) (*supervisor.Agent, error) {
 	ctx, cancel := signals.untilStop(context.Background())
 	defer cancel()
+	signals.supervised.Store(true)
 	tuneHeap(cfg.Memory)
 	return supervisor.Start(ctx, cfg)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/datadir"
+	"github.com/actor-consul/consul/messages/lib/spool"
 )
 
 // uiSecretFile is in the data directory.
@@ -69,11 +70,16 @@ func (f *files) uiSecret(rt *config.Runtime, log *zap.Logger) []byte {
 	return secret
 }
 
+// close waits only for a limited time, because the disk may hang.
 func (f *files) close() {
-	if f.pidFile != "" {
-		os.Remove(f.pidFile)
-	}
-	if f.dir != nil {
-		f.dir.Close()
-	}
+	var disk spool.Spool
+	disk.Do(func() {
+		if f.pidFile != "" {
+			os.Remove(f.pidFile)
+		}
+		if f.dir != nil {
+			f.dir.Close()
+		}
+	})
+	spool.Flush(&disk)
 }

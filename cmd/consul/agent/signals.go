@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -22,6 +23,8 @@ const (
 	stopDeadline = 90 * time.Second
 	// beginTimeout limits the wait for the leave actor to begin. If it hangs, the agent stops without the leave plan.
 	beginTimeout = 10 * time.Second
+	// blockedStartTimeout is how long a signal waits for the first steps of the start, which cannot be cancelled.
+	blockedStartTimeout = 5 * time.Second
 	// duplicateWindow is the time after the first signal in which a second one is ignored.
 	// Programs that forward signals, such as timeout(1), may send the same one twice.
 	duplicateWindow = 250 * time.Millisecond
@@ -38,16 +41,39 @@ var errStopped = errors.New("interrupted")
 type signals struct {
 	stop   chan os.Signal // INT and TERM
 	reload chan os.Signal // HUP
+
+	abandon    chan os.Signal // also INT and TERM, for abandonBlockedStart
+	supervised atomic.Bool    // the start has reached the supervisor, which has its own timeouts
 }
 
 func catchSignals() *signals {
-	s := &signals{stop: make(chan os.Signal, 2), reload: make(chan os.Signal, 1)}
+	s := &signals{stop: make(chan os.Signal, 2), reload: make(chan os.Signal, 1), abandon: make(chan os.Signal, 1)}
+	signal.Notify(s.abandon, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(s.stop, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(s.reload, syscall.SIGHUP)
 	// The agent continues if the reader of its output ends. It does not ignore the signal:
 	// the programs that it runs for checks would inherit that, and "yes | head" would fail.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	return s
+}
+
+// abandonBlockedStart returns the result of run. After INT or TERM, it returns early if run is still blocked in opening its files.
+func (s *signals) abandonBlockedStart(run func() error) error {
+	result := make(chan error, 1)
+	go func() { result <- run() }()
+	var timeout <-chan time.Time
+	for abandon := s.abandon; ; {
+		select {
+		case err := <-result:
+			return err
+		case <-abandon:
+			abandon, timeout = nil, time.After(blockedStartTimeout)
+		case <-timeout:
+			if !s.supervised.Load() {
+				return fmt.Errorf("%w while blocked on the configuration, the data directory or the audit log; check their disks", errStopped)
+			}
+		}
+	}
 }
 
 // untilStop returns a context that ends with INT or TERM.

@@ -1,4 +1,4 @@
-// Package spool decouples a process from a log destination that may stall, such as a full pipe or a file on a hung disk.
+// Package spool decouples a process from a destination that may stall, such as a full pipe or a file on a hung disk.
 package spool
 
 import (
