@@ -97,7 +97,7 @@ func (f *keyringFile) end(keys [][]byte, err error) {
 	f.saving = nil
 	if err != nil {
 		f.failed, f.retryAt = keys, time.Now().Add(keyringRetry)
-		f.log.Printf("[ERR] serf: the gossip keys have changed, and cannot be saved in %s: %v; free disk space or make the file writable, or the agent will use the old keys after a restart", f.path, withoutPath(err))
+		f.log.Printf("[ERR] serf: the gossip keys have changed, and cannot be saved in %s: %v; %s, or the agent will use the old keys after a restart", f.path, withoutPath(err), durable.Remedy(err))
 		return
 	}
 	f.saved, f.failed = keys, nil

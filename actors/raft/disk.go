@@ -15,6 +15,8 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // Keys in the stable store, besides those that only raft uses.
@@ -73,11 +75,17 @@ func openDisk(dir string, cfg Config) (*disk, error) {
 // openLog opens the log with raft-wal.
 func openLog(dir string, cfg Config, meta *metadb.BoltMetaDB, verify bool) (*wal.WAL, error) {
 	open := func() (*wal.WAL, error) {
-		return wal.Open(dir,
+		filer := newSegmentFiler(dir, cfg, meta, verify)
+		log, err := wal.Open(dir,
 			wal.WithMetaStore(meta),
-			wal.WithSegmentFiler(newSegmentFiler(dir, cfg, meta, verify)),
+			wal.WithSegmentFiler(filer),
 			wal.WithSegmentSize(cfg.SegmentSize),
 			wal.WithLogger(cfg.Library.Named("wal")))
+		if err != nil {
+			filer.closeSealed()
+		}
+		filer.sealed = nil
+		return log, err
 	}
 	log, err := open()
 	if f := (*segmentFull)(nil); errors.As(err, &f) {
@@ -190,6 +198,11 @@ func isDiskError(err error) bool {
 	var path *fs.PathError
 	var errno syscall.Errno
 	return errors.As(err, &path) || errors.As(err, &errno) || errors.Is(err, wal.ErrSealed)
+}
+
+// isOutOfFiles reports whether the process or the system has run out of file descriptors.
+func isOutOfFiles(err error) bool {
+	return errors.Is(err, platform.ErrProcessFiles) || errors.Is(err, platform.ErrSystemFiles)
 }
 
 // reopen opens the log again and removes entries that raft regards as not written.

@@ -427,7 +427,7 @@ func TestFullDiskInACluster(t *testing.T) {
 	full.mustPut("a")
 	disks[full.cfg.NodeID].full.Store(true)
 	if err := full.put("unknown"); !errors.Is(err, messages.ErrLogUnwritable) ||
-		!strings.HasSuffix(err.Error(), full.cfg.Advertise+", or repair that disk; this write may still take effect") {
+		!strings.HasSuffix(err.Error(), full.cfg.Advertise+", free disk space; this write may still take effect") {
 		t.Errorf("put = %v, want %v with the server, a remedy and the outcome", err, messages.ErrLogUnwritable)
 	}
 	next, _ := leaderOf(t, others...)

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // writeError converts the library's error about a log entry to an error of the agent.
@@ -37,7 +38,7 @@ func (c Config) entryError(err error) error {
 
 // withDiskRemedy names the server in a disk error, because the client may be connected to another one.
 func (c Config) withDiskRemedy(err error) error {
-	return fmt.Errorf("%w; free space on the disk of the server at %s, or repair that disk", err, c.Advertise)
+	return fmt.Errorf("%w; on the server at %s, %s", err, c.Advertise, durable.Remedy(err))
 }
 
 // readError converts the library's error about a request that changes no data. Such a

@@ -17,6 +17,7 @@ func TestExplain(t *testing.T) {
 	}{
 		{"full", at(syscall.ENOSPC), "free at least 65 MiB on the file system of /d/raft"},
 		{"quota", at(syscall.EDQUOT), "free at least"},
+		{"no_descriptors", at(syscall.EMFILE), "open file limit"},
 		{"denied", at(syscall.EACCES), "must be owned by the user"},
 		{"read_only", at(syscall.EROFS), "mount the file system of /d/raft read-write"},
 		{"not_a_directory", at(syscall.ENOTDIR), "/d/raft must be a directory"},

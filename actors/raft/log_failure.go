@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 const (
@@ -27,7 +28,7 @@ func (a *raftActor) logWriteStatus(err error) {
 		return
 	}
 	a.writeErr = a.cfg.withDiskRemedy(fmt.Errorf("%w: %w", messages.ErrLogUnwritable, err))
-	a.log.Error("the raft log cannot be written: writes are rejected, reads continue; free space on its disk, or repair the disk",
+	a.log.Error("the raft log cannot be written: writes are rejected, reads continue; "+durable.Remedy(err),
 		zap.String("path", filepath.Join(a.node.dir, "wal")), zap.Int("new_file_mib", a.cfg.SegmentSize>>20), zap.Error(err))
 	a.node.setTiming(passiveTiming)
 	a.writeCheckTimer = a.sendAfter(writeCheckInterval, &checkWritable{})

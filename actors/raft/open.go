@@ -140,6 +140,9 @@ func (n *node) openDirectory() error {
 	if err := writeGuard(n.dir); err != nil {
 		return err
 	}
+	if err := durable.MkdirAll(filepath.Join(n.dir, "snapshots"), 0o755); err != nil { // the library would not sync it
+		return err
+	}
 	n.removeUnfinishedSnapshots(filepath.Join(n.dir, "snapshots"))
 	n.journal = newJournal(disk, n.soleVoter, n.logWriteStatus)
 	n.journal.reserve = n.reserve
@@ -188,7 +191,11 @@ func (n *node) checkSnapshots() error {
 			newest = meta.Index
 		}
 		n.preread(meta.ID, meta.Size)
-		if opened, source, err := n.snapshots.Open(meta.ID); err == nil {
+		opened, source, err := n.snapshots.Open(meta.ID)
+		if isOutOfFiles(err) || errors.Is(err, fs.ErrPermission) { // the snapshot is not damaged
+			return err
+		}
+		if err == nil {
 			n.snapshots = keepOpen(n.snapshots, opened, source)
 			base = meta.Index
 			n.journal.config.Store(meta.ConfigurationIndex)
@@ -285,6 +292,8 @@ func explain(dir string, segment int, err error) error {
 			"start this agent and use consul snapshot restore; to continue with this agent's log, move %s away", dir, err, filepath.Join(dir, consulLog))
 	case errors.Is(err, platform.ErrNoSpace), errors.Is(err, platform.ErrQuota):
 		return fmt.Errorf("raft: not enough disk space for the log: %w; free at least %d MiB on the file system of %s and start again", err, segment>>20+1, dir)
+	case isOutOfFiles(err):
+		return fmt.Errorf("raft: %w; %s", err, durable.Remedy(err))
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("raft: no permission to use the log: %w; %s and all files in it must be owned by the user that the agent runs as (uid %d)", err, dir, os.Geteuid())
 	case errors.Is(err, platform.ErrReadOnly):

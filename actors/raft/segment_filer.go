@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
@@ -38,17 +39,26 @@ type segmentFiler struct {
 	meta   *metadb.BoltMetaDB
 	verify bool
 
+	log     hclog.Logger
 	loading *loading
+	sealed  []types.SegmentReader // opened by the running call of wal.Open
 }
 
-// keySegmentCreated is the key of a number in the stable store: the ID of the newest
-// segment that is on disk with its full size, plus one.
-var keySegmentCreated = []byte("SegmentMade")
+// Keys in the stable store. Each value is a segment's ID plus one.
+var (
+	// keySegmentCreated identifies the latest segment whose name is durable.
+	keySegmentCreated = []byte("SegmentMade")
+	// keySegmentSynced identifies the latest segment whose size is also durable. Earlier releases do not write it.
+	keySegmentSynced = []byte("SegmentSynced")
+)
+
+// maxCreateDelay is how long a slow disk may take from listing a new segment to creating its file.
+const maxCreateDelay = time.Minute
 
 var _ types.SegmentFiler = (*segmentFiler)(nil)
 
 func newSegmentFiler(dir string, cfg Config, meta *metadb.BoltMetaDB, verify bool) *segmentFiler {
-	return &segmentFiler{SegmentFiler: segment.NewFiler(dir, cfg.files), dir: dir, files: cfg.files, meta: meta, verify: verify, loading: cfg.loading}
+	return &segmentFiler{SegmentFiler: segment.NewFiler(dir, cfg.files), dir: dir, files: cfg.files, meta: meta, verify: verify, log: cfg.Library, loading: cfg.loading}
 }
 
 // Create implements types.SegmentFiler.
@@ -64,20 +74,32 @@ func (f *segmentFiler) Create(info types.SegmentInfo) (types.SegmentWriter, erro
 	return w, nil
 }
 
-// recordCreated records that a segment was created. It first makes sure that the file
-// survives a power failure.
+// recordCreated records that a segment was created. It first makes the file's size and name durable: a sync of the directory
+// covers only the name.
 func (f *segmentFiler) recordCreated(info types.SegmentInfo) error {
-	if created, err := f.wasCreated(info); err != nil || created {
+	if synced, err := f.recorded(keySegmentSynced, info); err != nil || synced {
+		return err
+	}
+	file, err := f.files.OpenWriter(f.dir, segment.FileName(info))
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(file.Sync(), file.Close()); err != nil {
 		return err
 	}
 	if err := durable.SyncDir(f.dir); err != nil {
 		return err
 	}
-	return f.meta.SetStable(keySegmentCreated, binary.LittleEndian.AppendUint64(nil, info.ID+1))
+	next := binary.LittleEndian.AppendUint64(nil, info.ID+1)
+	if err := f.meta.SetStable(keySegmentCreated, next); err != nil {
+		return err
+	}
+	return f.meta.SetStable(keySegmentSynced, next)
 }
 
-func (f *segmentFiler) wasCreated(info types.SegmentInfo) (bool, error) {
-	value, err := f.meta.GetStable(keySegmentCreated)
+// recorded reports whether keySegmentCreated or keySegmentSynced covers a segment.
+func (f *segmentFiler) recorded(key []byte, info types.SegmentInfo) (bool, error) {
+	value, err := f.meta.GetStable(key)
 	if err != nil || len(value) != 8 {
 		return false, err
 	}
@@ -86,6 +108,21 @@ func (f *segmentFiler) wasCreated(info types.SegmentInfo) (bool, error) {
 
 // Open implements types.SegmentFiler for sealed segments.
 func (f *segmentFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {
+	r, err := f.openSealed(info)
+	if err == nil {
+		f.sealed = append(f.sealed, r)
+	}
+	return r, err
+}
+
+// closeSealed closes the segments that a failed wal.Open leaves open. Retries would otherwise use up every free file descriptor.
+func (f *segmentFiler) closeSealed() {
+	for _, r := range f.sealed {
+		_ = r.Close() // it was only read
+	}
+}
+
+func (f *segmentFiler) openSealed(info types.SegmentInfo) (types.SegmentReader, error) {
 	if f.verify {
 		path, s, _, err := f.scan(info)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -106,7 +143,7 @@ func (f *segmentFiler) Open(info types.SegmentInfo) (types.SegmentReader, error)
 
 // RecoverTail implements types.SegmentFiler for the segment that is written to.
 func (f *segmentFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
-	created, err := f.wasCreated(info)
+	created, err := f.recorded(keySegmentCreated, info)
 	if err != nil {
 		return nil, err
 	}
@@ -122,10 +159,12 @@ func (f *segmentFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter,
 	}
 	if size < int64(info.SizeLimit) && s.good == 0 && !s.rest() {
 		if created {
-			return nil, &damaged{path, fmt.Sprintf("it was truncated at byte %d", size)}
+			if err := f.forgetUnused(info, path); err != nil {
+				return nil, err
+			}
 		}
-		// The disk was full when the segment was created. A segment must have its full
-		// size before it is used, so raft-wal has to create it again.
+		// The disk was full or the power failed when the segment was created. A segment must
+		// have its full size before it is used, so raft-wal has to create it again.
 		if err := os.Remove(path); err != nil {
 			return nil, err
 		}
@@ -149,6 +188,31 @@ func (f *segmentFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter,
 		return nil, err
 	}
 	return w, nil
+}
+
+// forgetUnused withdraws the record of an empty segment that never held an entry, so that it can be created again. If the segment
+// may have held entries, it returns an error.
+//
+// Earlier releases recorded a segment without syncing its size, so a power loss could leave it empty. That was only possible before
+// its first entry, which synced the file. A file that was emptied in another way has a later modification time.
+func (f *segmentFiler) forgetUnused(info types.SegmentInfo, path string) error {
+	stat, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	synced, err := f.recorded(keySegmentSynced, info)
+	if err != nil {
+		return err
+	}
+	if synced || info.MinIndex > info.BaseIndex {
+		return &damaged{path, fmt.Sprintf("it was truncated at byte %d", stat.Size())}
+	}
+	if age := stat.ModTime().Sub(info.CreateTime); age > maxCreateDelay {
+		return &damaged{path, fmt.Sprintf("it was truncated at byte %d, %s after it was created (if the directory is a copy, copy it again with its modification times)",
+			stat.Size(), age.Round(time.Second))}
+	}
+	f.log.Warn("recreating a new log segment that a power loss left empty", "path", path)
+	return f.meta.SetStable(keySegmentCreated, binary.LittleEndian.AppendUint64(nil, info.ID))
 }
 
 func (f *segmentFiler) scan(info types.SegmentInfo) (path string, s scan, size int64, err error) {

@@ -1,10 +1,13 @@
 package raft
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // Create implements raft.SnapshotStore.
@@ -13,7 +16,12 @@ func (s snapshots) Create(version raft.SnapshotVersion, index, term uint64, peer
 	if err != nil || s.dir == "" {
 		return sink, err
 	}
-	return &snapshotSink{sink, filepath.Join(s.dir, sink.ID()+".tmp")}, nil
+	created := &snapshotSink{sink, filepath.Join(s.dir, sink.ID()+".tmp")}
+	// The library syncs the snapshot's two files and the parent directory, but not the directory that lists the files.
+	if err := durable.SyncDir(created.incomplete); err != nil {
+		return nil, errors.Join(err, created.Cancel())
+	}
+	return created, nil
 }
 
 // snapshotSink is a new snapshot. The library leaves the incomplete files behind when it cannot end one, for example on a

@@ -71,7 +71,7 @@ func (d *Dir) writePID() error {
 		err = d.lock.Truncate(int64(len(text)))
 	}
 	if err != nil {
-		return fmt.Errorf("data directory %s cannot be written: %w; free some space, or choose another with -data-dir", d.path, reason(err))
+		return fmt.Errorf("data directory %s cannot be written: %w; %s, or choose another directory with -data-dir", d.path, reason(err), durable.Remedy(err))
 	}
 	return nil
 }
