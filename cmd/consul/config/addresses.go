@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -83,18 +84,17 @@ func (r *resolver) advertise() {
 		field   *string
 		ipv6    bool
 		general *string // the field without a family
+		derived bool    // that field is not configured
 	}{
-		{"advertise_addr_ipv4", &r.AdvertiseAddrIPv4, false, &r.AdvertiseAddr},
-		{"advertise_addr_ipv6", &r.AdvertiseAddrIPv6, true, &r.AdvertiseAddr},
-		{"advertise_addr_wan_ipv4", &r.AdvertiseAddrWANIPv4, false, &r.AdvertiseAddrWAN},
-		{"advertise_addr_wan_ipv6", &r.AdvertiseAddrWANIPv6, true, &r.AdvertiseAddrWAN},
+		{"advertise_addr_ipv4", &r.AdvertiseAddrIPv4, false, &r.AdvertiseAddr, !lan.IsValid()},
+		{"advertise_addr_ipv6", &r.AdvertiseAddrIPv6, true, &r.AdvertiseAddr, !lan.IsValid()},
+		{"advertise_addr_wan_ipv4", &r.AdvertiseAddrWANIPv4, false, &r.AdvertiseAddrWAN, !wan.IsValid()},
+		{"advertise_addr_wan_ipv6", &r.AdvertiseAddrWANIPv6, true, &r.AdvertiseAddrWAN, !wan.IsValid()},
 	}
 	for _, f := range families {
 		a := r.ip(f.key, f.field)
 		if a.IsValid() && a.Is6() != f.ipv6 {
 			r.bad(f.key, "cannot be %s, which is in the wrong address family", a)
-		} else if a.IsValid() && *f.general == "" {
-			*f.general = *f.field
 		}
 	}
 	if lan.IsValid() && lan.IsUnspecified() {
@@ -112,15 +112,21 @@ func (r *resolver) advertise() {
 		r.AdvertiseAddrWAN = r.AdvertiseAddr
 	}
 	for _, f := range families {
-		if a, ok := parseIP(*f.general); ok && *f.field == "" && a.Is6() == f.ipv6 {
+		switch a, ok := parseIP(*f.general); {
+		case !ok || a.Is6() != f.ipv6:
+		case *f.field == "":
 			*f.field = *f.general
+		case f.derived && *f.field != *f.general:
+			general, _, _ := strings.Cut(f.key, "_ipv")
+			r.warn(f.key, "%s only adds a tagged address: other agents connect to %s. If they should connect to %s, set %s", f.key, a, *f.field, general)
 		}
 	}
 	r.tagAddresses()
 }
 
 // deriveAdvertise sets advertise_addr if the configuration has none: to bind_addr or, if that is 0.0.0.0 or ::, to the only
-// private IPv4 or global IPv6 address of the host. It reports whether it has found an address.
+// private IPv4 or global IPv6 address of the host. If the host has none or several, advertise_addr_ipv4 or advertise_addr_ipv6
+// decides. It reports whether it has found an address.
 func (r *resolver) deriveAdvertise() bool {
 	bind, ok := parseIP(r.BindAddr)
 	if !ok {
@@ -130,13 +136,16 @@ func (r *resolver) deriveAdvertise() bool {
 		r.AdvertiseAddr = r.BindAddr
 		return true
 	}
-	scope, candidates := "private IPv4", r.host.PrivateIPv4
+	scope, candidates, fallback := "private IPv4", r.host.PrivateIPv4, cmp.Or(r.AdvertiseAddrIPv4, r.AdvertiseAddrIPv6)
 	if bind.Is6() {
 		scope, candidates = "global IPv6", r.host.GlobalIPv6
 	}
 	found, err := candidates()
 	const advice = "with -advertise, or set the listen address with -bind"
 	switch {
+	case len(found) != 1 && fallback != "":
+		r.AdvertiseAddr = fallback
+		return true
 	case err != nil:
 		r.problems.add(origin{}, "cannot list this host's addresses (%v); pass the address that other agents can reach %s", err, advice)
 	case len(found) == 0:

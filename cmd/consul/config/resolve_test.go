@@ -148,17 +148,19 @@ func TestAdvertise(t *testing.T) {
 		wan  string
 		err  string
 	}{
-		"bound":     {line: []string{"-bind", "10.0.0.1"}, lan: "10.0.0.1", wan: "10.0.0.1"},
-		"bound_6":   {line: []string{"-bind", "[2001:DB8::1]"}, lan: "2001:db8::1", wan: "2001:db8::1"},
-		"template":  {line: []string{"-bind", "{{ GetPrivateIP }}"}, lan: "10.1.10.38", wan: "10.1.10.38"},
-		"set":       {line: []string{"-advertise", "10.0.0.2", "-advertise-wan", "192.0.2.1"}, lan: "10.0.0.2", wan: "192.0.2.1"},
-		"by_family": {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.3" advertise_addr_wan_ipv6 = "2001:db8::3"`}, lan: "10.0.0.3", wan: "2001:db8::3"},
-		"private":   {v4: addrs("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
-		"none":      {v4: addrs(), err: "no private IPv4 address found; pass the address that other agents can reach" + advice},
-		"several":   {v4: addrs("10.0.0.4", "172.17.0.1"), err: "multiple private IPv4 addresses found (10.0.0.4, 172.17.0.1); pass the one that other agents can reach" + advice},
-		"broken":    {v4: broken, err: "cannot list this host's addresses (no rights); pass the address that other agents can reach" + advice},
-		"global_6":  {line: []string{"-bind", "::"}, v6: addrs("2001:db8::5"), lan: "2001:db8::5", wan: "2001:db8::5"},
-		"none_6":    {line: []string{"-bind", "[::]"}, v6: addrs(), err: "no global IPv6 address found; pass the address that other agents can reach" + advice},
+		"bound":    {line: []string{"-bind", "10.0.0.1"}, lan: "10.0.0.1", wan: "10.0.0.1"},
+		"bound_6":  {line: []string{"-bind", "[2001:DB8::1]"}, lan: "2001:db8::1", wan: "2001:db8::1"},
+		"template": {line: []string{"-bind", "{{ GetPrivateIP }}"}, lan: "10.1.10.38", wan: "10.1.10.38"},
+		"set":      {line: []string{"-advertise", "10.0.0.2", "-advertise-wan", "192.0.2.1"}, lan: "10.0.0.2", wan: "192.0.2.1"},
+		"family":   {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.3" advertise_addr_wan_ipv6 = "2001:db8::3"`}, v4: addrs("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
+		"decides":  {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.4"`}, v4: addrs("10.0.0.4", "172.17.0.1"), lan: "10.0.0.4", wan: "10.0.0.4"},
+		"only_6":   {line: []string{"-hcl", `advertise_addr_ipv6 = "2001:db8::3"`}, v4: addrs(), lan: "2001:db8::3", wan: "2001:db8::3"},
+		"private":  {v4: addrs("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
+		"none":     {v4: addrs(), err: "no private IPv4 address found; pass the address that other agents can reach" + advice},
+		"several":  {v4: addrs("10.0.0.4", "172.17.0.1"), err: "multiple private IPv4 addresses found (10.0.0.4, 172.17.0.1); pass the one that other agents can reach" + advice},
+		"broken":   {v4: broken, err: "cannot list this host's addresses (no rights); pass the address that other agents can reach" + advice},
+		"global_6": {line: []string{"-bind", "::"}, v6: addrs("2001:db8::5"), lan: "2001:db8::5", wan: "2001:db8::5"},
+		"none_6":   {line: []string{"-bind", "[::]"}, v6: addrs(), err: "no global IPv6 address found; pass the address that other agents can reach" + advice},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -178,6 +180,29 @@ func TestAdvertise(t *testing.T) {
 				t.Errorf("advertises %s and %s, tagged %v", rt.AdvertiseAddr, rt.AdvertiseAddrWAN, rt.TaggedAddresses)
 			}
 		})
+	}
+}
+
+func TestFamilyAddressIsOnlyTagged(t *testing.T) {
+	for _, tt := range []struct {
+		key, tag, address string
+		warns             bool
+	}{
+		{"advertise_addr_ipv4", "lan_ipv4", "192.0.2.1", true},
+		{"advertise_addr_ipv6", "lan_ipv6", "2001:db8::1", false},
+		{"advertise_addr_wan_ipv4", "wan_ipv4", "192.0.2.1", true},
+		{"advertise_addr_wan_ipv6", "wan_ipv6", "2001:db8::1", false},
+	} {
+		rt, warnings, err := Load(args(t, "-data-dir", "/tmp/consul", "-bind", "10.0.0.1", "-hcl", fmt.Sprintf("%s = %q", tt.key, tt.address)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if rt.AdvertiseAddr != "10.0.0.1" || rt.AdvertiseAddrWAN != "10.0.0.1" || rt.TaggedAddresses[tt.tag] != tt.address {
+			t.Errorf("%s: advertises %s and %s, tagged %v", tt.key, rt.AdvertiseAddr, rt.AdvertiseAddrWAN, rt.TaggedAddresses)
+		}
+		if strings.Contains(fmt.Sprint(warnings), "only adds a tagged address") != tt.warns {
+			t.Errorf("%s: warnings are %v", tt.key, warnings)
+		}
 	}
 }
 
