@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // archiveExt is the extension of the archive's name.
@@ -21,7 +23,7 @@ func tarGz(dir, path string) (err error) {
 		return err
 	}
 	defer func() {
-		if err = errors.Join(err, f.Close()); err != nil {
+		if err = errors.Join(err, f.Sync(), f.Close(), durable.SyncDir(filepath.Dir(path))); err != nil {
 			_ = os.Remove(path) // an incomplete file would make the next attempt fail
 		}
 	}()
