@@ -132,6 +132,14 @@ type AwaitSync struct {
 // Reply: none
 type ReadOrders struct{}
 
+// PoolRejoined reports that this agent is back in the LAN pool after a possible absence, or under a new name. The catalog may have
+// lost its registrations.
+//
+// From:  gossip
+// To:    local
+// Reply: none
+type PoolRejoined struct{}
+
 // ReplaceDefinitions replaces the definitions of the configuration files, all in one
 // step. Checks that are defined before and after keep their results. Definitions that
 // are no longer in the files are deregistered.

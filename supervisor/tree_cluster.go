@@ -204,8 +204,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
 	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
 	var gateways messages.GatewayDial
+	registrations := b.address(local.Name)
 	if pool == messages.WAN {
-		gateways = b.gatewayDial()
+		gateways, registrations = b.gatewayDial(), ask.Address{}
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
 	return gossip.New(gossip.Config{
@@ -223,6 +224,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		RetryJoin:        cfg.Settings.RetryJoin[pool],
 		Subscribers:      b.subscribers(),
 		Events:           events,
+		Local:            registrations,
 		View:             view,
 		Deregister:       forget,
 		Gateways:         gateways,

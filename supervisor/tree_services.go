@@ -35,6 +35,12 @@ func (b *builder) localState() actor.Producer {
 		View:               &b.local,
 		Health:             b.address(health.Name),
 		Certs:              b.address(certs.Name),
+		Members: func() int {
+			if pool := b.lan.Load(); pool != nil {
+				return len(pool.Members)
+			}
+			return 1
+		},
 		Read: func(ctx context.Context) (*wire.NodeServices, wire.HealthChecks, error) {
 			return local.ReadNode(ctx, b.access(local.Name), n.Datacenter, n.Name)
 		},

@@ -84,7 +84,8 @@ type (
 		reached     int  // how many addresses
 		refused     bool // an agent has answered, and the two cannot be in one pool
 		err         error
-		switchedKey bool // the join succeeded only with another key of the keyring
+		lookupErr   error // only with searchJoin: why addrs is incomplete
+		switchedKey bool  // the join succeeded only with another key of the keyring
 	}
 
 	// tagsSent reports that Serf has sent the tags to the pool.

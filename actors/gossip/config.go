@@ -52,12 +52,13 @@ type Config struct {
 	messages.EncryptConfig
 
 	RejoinAfterLeave bool
-	RetryJoin        messages.RetryJoin // agents to join at the start, with retries
+	RetryJoin        messages.RetryJoin // agents to join at the start, and whenever servers are missing
 
 	Profile Profile // default: the one of Pool
 
 	Subscribers []ask.Address // receive MembersChanged
 	Events      ask.Address   // receives UserEventReceived; optional
+	Local       ask.Address   // receives PoolRejoined; optional
 
 	View *messages.Published[messages.PoolView] // required; the actor publishes the members in it
 

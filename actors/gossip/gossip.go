@@ -7,6 +7,7 @@
 //	connections to servers ──ConnectionLost──▶ gossip
 //	gossip ──MembersChanged──▶ router, raft, leader, autopilot
 //	gossip ──UserEventReceived──▶ event
+//	gossip ──PoolRejoined──▶ local
 //
 // The actor owns Serf and, below it, memberlist with its transport, keyring and
 // delegates. It publishes the members as a PoolView first and then notifies its
@@ -76,6 +77,8 @@ const (
 	snapshotJoinTimer                  // join the peers from Serf's snapshot
 	forgetTimer                        // forget the members that the two timers above look for
 	leavingTimer                       // check the members that are leaving
+	searchTimer                        // look for missing servers
+	absenceTimer                       // check whether the pool has dropped this agent
 )
 
 // sharedState is what an instance of the actor takes over from the one before it, after a
@@ -91,6 +94,8 @@ type sharedState struct {
 	port      uint16
 	leaving   bool // the agent is leaving the pool or has left it; no instance joins it again
 	announced announcedMembers
+
+	established bool // the agent has been in a pool, or was reloaded; -retry-max no longer stops it
 }
 
 // New returns the producer of a gossip actor.
@@ -112,6 +117,7 @@ func New(cfg Config) actor.Producer {
 			crashChecks:    recentChecks{},
 			duplicates:     newDuplicateWarnings(),
 			missedLeaves:   missedLeaves{},
+			requestedJoins: map[string][]*messages.JoinPool{},
 		}
 	}
 }
@@ -136,6 +142,13 @@ type gossipActor struct {
 	rejoining     time.Time      // see messages.PoolView
 	loggedAlone   bool           // it is in the log that none of snapshotPeers is reachable
 	unreached     []string       // addresses of the last JoinPool, if it reached none
+
+	requestedJoins map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
+	firstJoinOver  bool                            // the join at the start, or after a reload, needs no more retries
+	search         *serverSearch                   // nil unless servers are missing
+	absence        absence
+	reconnecting   bool // a reconnectTried will arrive
+	unregistrable  bool // see registrable
 
 	sendingTags bool // Serf is sending this agent's tags to the pool
 	tagsChanged bool // the tags have changed meanwhile: send them again
@@ -223,6 +236,8 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 		a.joinFinished(ctx, msg)
 	case *agentsFound:
 		a.joinFound(ctx, msg)
+	case *reconnectTried:
+		a.reconnectTried(msg)
 	case *tagsSent:
 		a.tagsSent(ctx, msg.err)
 	case *refutationRequested:
@@ -297,6 +312,10 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	a.startTimer(publishTimer, refreshInterval)
 	a.startTimer(forgetTimer, a.cfg.ReconnectTimeout)
 	a.scheduleSnapshotJoin()
+	if a.cfg.Pool == messages.LAN {
+		a.absence.since = time.Now()
+		a.startTimer(absenceTimer, lib.config.ProbeInterval)
+	}
 	switch {
 	case restarted:
 		a.ready(ctx)
@@ -329,6 +348,10 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		}
 	case retryJoinTimer:
 		a.joinWithRetries()
+	case searchTimer:
+		a.searchDue()
+	case absenceTimer:
+		a.checkAbsence()
 	case rejoinTimer:
 		a.rejoinAfterRestart()
 	case snapshotJoinTimer:
@@ -352,6 +375,9 @@ func (a *gossipActor) startTimer(timer timerKind, after time.Duration) {
 func (a *gossipActor) release() {
 	for _, t := range a.timers {
 		t.Stop()
+	}
+	for key := range a.requestedJoins {
+		a.settleSharedJoins(key, 0, messages.ErrCrashed)
 	}
 	if a.bridge != nil {
 		close(a.bridge.stop)

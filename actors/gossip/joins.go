@@ -21,6 +21,7 @@ const (
 	retryJoin                       // for -retry-join
 	restartJoin                     // of members from before a restart of the actor
 	snapshotJoin                    // of peers of the previous process
+	searchJoin                      // for -retry-join, while servers are missing
 )
 
 // join joins the addresses that another actor asks for. Serf does that on a goroutine, and the requester gets the result.
@@ -32,12 +33,30 @@ func (a *gossipActor) join(msg *messages.JoinPool) {
 		msg.Refuse(errNoName)
 		return
 	}
+	// Serf runs one join at a time. The router repeats its request faster than unreachable servers time out, so a growing queue
+	// would block all other joins.
+	key := joinKey(msg)
+	if sharing, running := a.requestedJoins[key]; running {
+		a.requestedJoins[key] = append(sharing, msg)
+		return
+	}
+	a.requestedJoins[key] = nil
 	level := zap.InfoLevel
 	if slices.Equal(a.unreached, msg.Addresses) {
 		level = zap.DebugLevel // the router repeats the request every five seconds while all servers are down
 	}
 	a.log.Log(level, fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), msg.Addresses))
 	a.bridge.join(a.lib, joinAttempt{reason: requestedJoin, req: msg, addrs: msg.Addresses}, msg.Replay)
+}
+
+// joinKey is the same for requests that can share one attempt.
+func joinKey(msg *messages.JoinPool) string { return fmt.Sprintf("%q %t", msg.Addresses, msg.Replay) }
+
+func (a *gossipActor) settleSharedJoins(key string, reached int, err error) {
+	for _, req := range a.requestedJoins[key] {
+		req.Settle(reached, err)
+	}
+	delete(a.requestedJoins, key)
 }
 
 // contact joins addrs for a reason other than a JoinPool.
@@ -52,8 +71,11 @@ func (a *gossipActor) contact(reason joinReason, addrs []string) {
 // joinWithRetries joins the addresses of -retry-join, and those of -join if the first attempt has
 // reached none of them. Sources of addresses are asked first; joinFound goes on with their answer.
 func (a *gossipActor) joinWithRetries() {
+	if a.shared.leaving {
+		return
+	}
 	if sources := a.shared.retryJoin.Sources; len(sources) > 0 {
-		a.bridge.findAgents(sources)
+		a.bridge.findAgents(retryJoin, sources)
 		return
 	}
 	if addrs := slices.Concat(a.shared.retryJoin.Addresses, a.shared.unjoined); len(addrs) > 0 {
@@ -68,6 +90,7 @@ func (a *gossipActor) reconfigure(msg *messages.Reconfigure) {
 	if a.lib == nil || now.Equal(was) {
 		return
 	}
+	a.shared.established, a.firstJoinOver = true, false
 	a.joinRetry = newRetryPlan(a.cfg.RetryInterval, a.cfg.RetryMax)
 	a.joinWithRetries()
 }
@@ -132,7 +155,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	if msg.switchedKey {
 		a.log.Warn(a.cfg.logPrefix() + " the pool no longer accepts the key that this agent encrypted with; the agent now uses another key of its keyring, which the pool accepts")
 	}
-	if msg.reached > 0 {
+	if msg.reached > 0 && msg.reason != searchJoin {
 		a.log.Info(fmt.Sprintf("%s joined: %d", a.cfg.logPrefix(), msg.reached))
 	}
 	switch msg.reason {
@@ -142,6 +165,9 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 			a.unreached, msg.err = nil, nil // some were reached, so the answer is their number without an error
 		}
 		msg.req.Settle(msg.reached, msg.err)
+		a.settleSharedJoins(joinKey(msg.req), msg.reached, msg.err)
+	case searchJoin:
+		a.searchJoined(msg)
 	case startJoin:
 		a.startJoinFinished(ctx, msg)
 	case retryJoin:
@@ -193,6 +219,7 @@ func retryReason(msg *joinAttempt) error {
 func (a *gossipActor) scheduleRetryJoin(ctx actor.Context, msg *joinAttempt) {
 	others := othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName)
 	if joinedEnough(msg.reached, len(msg.addrs), len(others)) {
+		a.endFirstJoin()
 		return
 	}
 	wait, more := a.joinRetry.next()
@@ -200,12 +227,21 @@ func (a *gossipActor) scheduleRetryJoin(ctx actor.Context, msg *joinAttempt) {
 	case more:
 		a.log.Warn(fmt.Sprintf("%s join failed, retrying in %s", a.cfg.logPrefix(), wait), zap.Error(retryReason(msg)))
 		a.startTimer(retryJoinTimer, wait)
+		return
 	case len(others) > 0: // the agent got into the pool in another way
 		a.log.Warn(fmt.Sprintf("%s %s %v reached no agent in %d attempts, giving up; the agent stays in its current pool of %d",
 			a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs, a.cfg.RetryMax, len(others)+1), zap.Error(msg.err))
-	case msg.reached == 0:
+	case msg.reached == 0 && !a.shared.established:
 		err := a.cfg.errorf("%s %v reached no agent in %d attempts: %w%s", a.cfg.joinFlag("-retry-join"), msg.addrs, a.cfg.RetryMax, msg.err,
 			unlessKeyMismatch(msg.err, "start an agent there, or set "+a.cfg.joinFlag("-retry-max")+" to 0 to keep trying"))
 		a.notifyParent(ctx, &messages.StartFailed{Err: err})
+		return
 	}
+	a.endFirstJoin()
+}
+
+// endFirstJoin leaves further attempts to the search for missing servers.
+func (a *gossipActor) endFirstJoin() {
+	a.shared.established, a.firstJoinOver = true, true
+	a.startSearch()
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -45,7 +46,8 @@ type agent struct {
 	unseen     *messages.MembersChanged // the part of a message that awaitChange has not looked at
 	view       *messages.Published[messages.PoolView]
 	log        *logBuffer
-	leaveCount int // gives each leave a probe of its own
+	rejoins    atomic.Int64 // counts PoolRejoined
+	leaveCount int          // gives each leave a probe of its own
 }
 
 // config returns the configuration of a server of dc1, with fast timings and a port
@@ -84,6 +86,13 @@ func spawn(t *testing.T, cfg Config) *agent {
 	cfg.View, cfg.LogOutput = a.view, a.log
 	cfg.Subscribers = []ask.Address{{}, a.events.Address(sys)}
 	cfg.Events = a.events.Address(sys)
+	cfg.Local = actortest.NewProbeFunc(t, sys, "local", func(ctx actor.Context) bool {
+		_, ok := ctx.Message().(*messages.PoolRejoined)
+		if ok {
+			a.rejoins.Add(1)
+		}
+		return ok
+	}).Address(sys)
 	a.actor, a.parent = actortest.Parent(t, sys, New(cfg), "gossip")
 	return a
 }

@@ -36,6 +36,7 @@ type library struct {
 	serf         *serf.Serf
 	config       *memberlist.Config // read only
 	joinDelegate *joinDelegate
+	presence     presenceDelegate
 	transport    *transport
 	self         messages.Member
 	keys         *memberlist.Keyring
@@ -90,6 +91,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib.config.AdvertisePort = int(lib.self.Port)
 	tr.beforeStart = func() {
 		watchConflicts(lib.config, lib.addressClaims)
+		lib.presence.watch(lib.config)
 		if p.tags["role"] == "consul" && p.cfg.Deregister != nil {
 			watchLeaves(lib.config, lib.reportedLeaves)
 		}

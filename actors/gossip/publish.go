@@ -43,6 +43,9 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	for _, change := range mergeChanges(append(changes, a.shared.announced.diff(members)...)) {
 		a.notifySubscribers(ctx, change)
 	}
+	a.shared.established = a.shared.established || len(members) > 1
+	a.checkRegistrable(members)
+	a.startSearch()
 }
 
 func (a *gossipActor) view(members []messages.Member) *messages.PoolView {

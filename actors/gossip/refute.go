@@ -17,6 +17,9 @@ import (
 // refuteTime is how long a member usually takes to refute that it is leaving.
 const refuteTime = 500 * time.Millisecond
 
+// leavingPoll is how often the view is refreshed while a member is leaving. Serf has no event for a refutation.
+const leavingPoll = time.Second
+
 // checkLeaving finds members that have been leaving for longer than a leave takes, and
 // asks them to refute it. See leavingMembers for the reason.
 func (a *gossipActor) checkLeaving(members []messages.Member) {
@@ -32,7 +35,7 @@ func (a *gossipActor) checkLeaving(members []messages.Member) {
 	}
 	if more && !a.leavingTimerSet {
 		a.leavingTimerSet = true
-		a.startTimer(leavingTimer, leaveGrace)
+		a.startTimer(leavingTimer, leavingPoll)
 	}
 }
 
@@ -60,7 +63,7 @@ func (b *bridge) requestRefutation(s *serf.Serf, m messages.Member, forceLeave *
 
 // leaveIntent encodes Serf's message that a member is leaving, with its Lamport time.
 func leaveIntent(name string, clock uint64) []byte {
-	raw := []byte{0} // messageLeaveType in serf's messages.go
+	raw := []byte{serfLeave}
 	msg := struct {
 		LTime uint64
 		Node  string
@@ -90,7 +93,9 @@ func (a *gossipActor) refutationRequested(ctx actor.Context, msg *refutationRequ
 		a.deregisterLater(msg.member.Name)
 	}
 	a.refresh(ctx, nil)
-	if first := a.leavingMembers.notReached(msg.member.Name); first && !forced {
+	if tracked := a.leavingMembers[msg.member.Name]; forced && tracked != nil {
+		tracked.unreachable = true // no backoff yet: the member's services are deregistered, and it may be back in a moment
+	} else if a.leavingMembers.notReached(msg.member.Name) {
 		a.log.Info(fmt.Sprintf("%s %s is unreachable; it will be marked as left once the pool detects its failure", a.cfg.logPrefix(), member))
 	}
 }

@@ -19,12 +19,13 @@ const findTimeout = 20 * time.Second
 // agentsFound has the addresses of agents that the sources of -retry-join returned, and what went wrong with the others.
 type agentsFound struct {
 	*bridge
+	reason   joinReason
 	addrs    []string
 	problems []string
 }
 
 // findAgents asks the sources, on a goroutine of its own that ends with the bridge.
-func (b *bridge) findAgents(sources []messages.AgentSource) {
+func (b *bridge) findAgents(reason joinReason, sources []messages.AgentSource) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		defer cancel()
@@ -35,7 +36,7 @@ func (b *bridge) findAgents(sources []messages.AgentSource) {
 	}()
 	go func() {
 		defer cancel()
-		found := &agentsFound{bridge: b}
+		found := &agentsFound{bridge: b, reason: reason}
 		for _, source := range sources {
 			addrs, err := find(ctx, source)
 			found.addrs = append(found.addrs, addrs...)
@@ -63,6 +64,10 @@ func find(ctx context.Context, source messages.AgentSource) ([]string, error) {
 // joinFound joins the agents that were found, with the addresses of -retry-join and -join. If there are none, the sources are
 // asked again later.
 func (a *gossipActor) joinFound(ctx actor.Context, msg *agentsFound) {
+	if msg.reason == searchJoin {
+		a.searchFound(msg)
+		return
+	}
 	problems := strings.Join(msg.problems, "; ")
 	addrs := slices.Concat(a.shared.retryJoin.Addresses, a.shared.unjoined, msg.addrs)
 	if len(addrs) == 0 {

@@ -60,7 +60,8 @@ func (a announcedMembers) diff(now []messages.Member) []*messages.MembersChanged
 				add(change, m)
 				a[m.Name] = m
 			}
-		case !sameButStatus(old, m):
+		// A pruned member returns as "leaving", which subscribers ignore. Serf has no event for its refutation.
+		case !sameButStatus(old, m), old.Status == messages.MemberLeaving && m.Status == messages.MemberAlive:
 			add(messages.Updated, m)
 			a[m.Name] = m
 		}

@@ -3,12 +3,13 @@
 //
 //	http, health ──RegisterService, SetCheckStatus──▶ local ──register, deregister──▶ the catalog
 //	raft, replica ─NewLeader, StateRestored───────▶        ◀──services and checks of this node──
+//	gossip       ──PoolRejoined───────────────────▶
 //	leave        ──Withdraw───────────────────────▶        ──ChecksChanged──▶ health
 //	event        ──ReadOrders─────────────────────▶        ──PrepareLeaf────▶ certs
 //
 // The agent is authoritative for its own node, the catalog for the cluster. The actor
 // compares the two when a registration changes, when a new leader is known, when a
-// snapshot is restored, and once a minute. Then it writes what differs in
+// snapshot is restored, after an absence from the pool, and once a minute. Then it writes what differs in
 // separate requests, so one that is refused does not delay the others. If only the
 // output of a check changes, the write may be delayed for some minutes.
 //
@@ -160,6 +161,9 @@ type localActor struct {
 	serverFound bool               // the catalog could be read at least once
 	timer       *time.Timer
 	timerAt     time.Time // when the timer fires; zero: it is not set
+
+	rejoinTimer *time.Timer // nil unless a sync is scheduled after a rejoin
+	rechecks    int         // remaining early syncs; see recheckWithin
 }
 
 // A selfMessage is a message from a goroutine or a timer of an instance. After a
@@ -227,6 +231,8 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.centralChanged(ctx, msg)
 	case *publishLater:
 		a.publish()
+	case *rejoinDue:
+		a.rejoinDue(ctx)
 	case *timerFired:
 		a.timerAt = time.Time{}
 		a.sync(ctx)
@@ -260,6 +266,8 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 		a.newLeader(ctx, msg)
 	case *messages.StateRestored, *messages.ReadOrders:
 		a.sync(ctx)
+	case *messages.PoolRejoined:
+		a.poolRejoined(ctx)
 	case *messages.Reconfigure:
 		a.reconfigure(ctx, msg)
 	case *messages.Withdraw:
@@ -315,6 +323,9 @@ func (a *localActor) loaded(ctx actor.Context, msg *loaded) {
 	for _, msg := range early {
 		a.handle(ctx, msg)
 	}
+	if a.members() > 1 { // the agent joined before this actor could receive PoolRejoined
+		a.rechecks = maxRechecks
+	}
 	a.sync(ctx)
 }
 
@@ -324,6 +335,9 @@ func (a *localActor) release() {
 		a.cancel()
 	}
 	a.stopTimer()
+	if a.rejoinTimer != nil {
+		a.rejoinTimer.Stop()
+	}
 	for _, r := range a.early {
 		r.Refuse(messages.ErrUnavailable)
 	}

@@ -128,6 +128,9 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 		a.publish()
 	}
 	a.serverFound = true
+	if msg.has.markedAlive() && !a.syncAgain {
+		a.rechecks = 0
+	}
 	plan := a.state.planSync(msg.has, time.Now())
 	a.due = nil // it is in the plan
 	if plan.empty() {
@@ -239,6 +242,7 @@ func (a *localActor) finishSync(ctx actor.Context, succeeded bool) {
 		} else {
 			a.refused = 0
 		}
+		wait = a.recheckWithin(wait)
 	} else {
 		a.failures++
 		wait = retryDelay(a.failures)

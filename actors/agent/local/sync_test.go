@@ -484,7 +484,7 @@ func TestReconfigure(t *testing.T) {
 func TestBigClustersSyncLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, func(cfg *Config) { cfg.Members = func() int { return 1000 } })
-		synctest.Wait()
+		time.Sleep(time.Minute) // until the rechecks after the start are over
 		before := s.readCount()
 		time.Sleep(time.Hour)
 		if n := s.readCount() - before; n < 11 || n > 15 {

@@ -1,0 +1,107 @@
+package gossip
+
+import (
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/actor-consul/consul/messages"
+	msgpack "github.com/actor-consul/consul/messages/wire"
+)
+
+// serfLeave is the type byte of Serf's leave intent.
+const serfLeave = 0
+
+// presenceDelegate wraps Serf's delegates, and records whether the pool treats this agent as a member. Memberlist calls it on its
+// own goroutines, and the actor resets the flags.
+type presenceDelegate struct {
+	memberlist.Delegate
+	memberlist.PingDelegate
+	self string
+
+	probed    atomic.Bool
+	forceLeft atomic.Bool
+}
+
+// watch installs the delegate. See watchConflicts for when to call it.
+func (d *presenceDelegate) watch(list *memberlist.Config) {
+	d.Delegate, d.PingDelegate, d.self = list.Delegate, list.Ping, list.Name
+	list.Delegate, list.Ping = d, d
+}
+
+// AckPayload implements memberlist.PingDelegate.
+func (d *presenceDelegate) AckPayload() []byte {
+	d.probed.Store(true)
+	return d.PingDelegate.AckPayload()
+}
+
+// NotifyMsg implements memberlist.Delegate.
+func (d *presenceDelegate) NotifyMsg(buf []byte) {
+	d.Delegate.NotifyMsg(buf)
+	var intent struct{ Node string }
+	if len(buf) > 0 && buf[0] == serfLeave && msgpack.Decode(buf[1:], maxStreamBytes, &intent) == nil && intent.Node == d.self {
+		d.forceLeft.Store(true)
+	}
+}
+
+// reconnectTried reports whether the agent has exchanged states with a member after an absence.
+type reconnectTried struct {
+	*bridge
+	ok bool
+}
+
+// checkAbsence runs once per probe interval, and reconnects if the pool may have dropped this agent. While the agent is cut off,
+// each attempt costs one UDP packet.
+func (a *gossipActor) checkAbsence() {
+	if a.shared.leaving {
+		return
+	}
+	lib, b, members := a.lib, a.bridge, a.cfg.View.Load().Members
+	a.startTimer(absenceTimer, lib.config.ProbeInterval)
+	a.absence.observe(lib.presence.probed.Swap(false), silenceLimit(len(members), lib.config.ProbeInterval), time.Now())
+	if lib.presence.forceLeft.Swap(false) {
+		a.absence.suspected = true
+	}
+	if !a.absence.suspected || a.reconnecting {
+		return
+	}
+	ping, join, ok := reconnectTargets(members, a.cfg.NodeName, rand.N[int])
+	if !ok {
+		a.absence = absence{since: time.Now()}
+		return
+	}
+	a.reconnecting = true
+	lib.joins.Go(func() {
+		b.send(&reconnectTried{b, lib.ping(ping.Name, ping.Addr, ping.Port) && lib.exchangeStates(join)})
+	})
+}
+
+// exchangeStates joins a member, which also revokes a force-leave. A member that this agent regards as failed needs two push/pull
+// syncs: it refutes the failure after the first. The first bypasses Serf, where it could queue behind joins of unreachable servers.
+func (l *library) exchangeStates(m messages.Member) bool {
+	addrs := []string{m.Name + "/" + address(m)}
+	if m.Status == messages.MemberFailed {
+		_, _ = l.serf.Memberlist().Join(addrs)
+	}
+	n, _ := l.serf.Join(addrs, false) // memberlist logs the error
+	return n > 0
+}
+
+func (a *gossipActor) reconnectTried(msg *reconnectTried) {
+	a.reconnecting = false
+	if msg.ok {
+		a.log.Debug(a.cfg.logPrefix() + " reconnected, because the pool may have dropped this agent")
+		a.absence.reconnected(time.Now())
+		a.cfg.Local.Tell(&messages.PoolRejoined{})
+	}
+}
+
+// checkRegistrable notifies the local actor when the servers are back, or when this agent's former name has failed.
+func (a *gossipActor) checkRegistrable(members []messages.Member) {
+	was := a.unregistrable
+	if a.unregistrable = !registrable(a.lib.self, members); was && !a.unregistrable {
+		a.cfg.Local.Tell(&messages.PoolRejoined{})
+	}
+}

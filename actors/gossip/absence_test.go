@@ -1,0 +1,112 @@
+package gossip
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// startClients starts a server and clients without retry_join, and lets the pool settle.
+func startClients(t *testing.T, at []*memTransport) (server *agent, clients []*agent) {
+	server = start(t, configOn(at[0], "server", "consul"))
+	for i, on := range at[1:] {
+		clients = append(clients, start(t, configOn(on, fmt.Sprint("client", i), "node")))
+		clients[i].join(t, server)
+		time.Sleep(70 * time.Millisecond) // so that the agents do not probe in step
+	}
+	time.Sleep(time.Minute)
+	return server, clients
+}
+
+func TestReturnAfterForceLeave(t *testing.T) {
+	for _, away := range []time.Duration{0, 15 * time.Second, 40 * time.Second, 10 * time.Minute} {
+		for _, prune := range []bool{false, true} {
+			t.Run(fmt.Sprint(away, "_prune_", prune), func(t *testing.T) {
+				inVirtualTime(t, 6, func(t *testing.T, at []*memTransport) {
+					server, clients := startClients(t, at)
+					at[1].down.Store(true)
+					time.Sleep(away)
+					if _, err := do(t, server, &messages.ForceLeave{Node: "client0", Prune: prune}); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(time.Second)
+					clients[0].rejoins.Store(0)
+					at[1].down.Store(false)
+					time.Sleep(4 * time.Second)
+					synctest.Wait()
+					there, here, syncs := server.status("client0"), clients[0].status("server"), clients[0].rejoins.Load()
+					if there != messages.MemberAlive || here != messages.MemberAlive || syncs == 0 {
+						t.Errorf("the client is %q, the server is %q, and %d syncs were requested", there, here, syncs)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestRefutationOfReturnedMemberIsAnnounced(t *testing.T) {
+	announced := announcedMembers{}
+	announced.apply(messages.Joined, []messages.Member{{Name: "a", Status: messages.MemberLeaving}})
+	for _, want := range []int{1, 0} {
+		if changes := announced.diff([]messages.Member{{Name: "a", Status: messages.MemberAlive}}); len(changes) != want {
+			t.Errorf("%d changes, want %d", len(changes), want)
+		}
+	}
+}
+
+func TestHealthyPoolRarelyReconnects(t *testing.T) {
+	inVirtualTime(t, 20, func(t *testing.T, at []*memTransport) {
+		_, clients := startClients(t, at)
+		for _, c := range clients {
+			c.rejoins.Store(0)
+		}
+		const minutes = 10
+		time.Sleep(minutes * time.Minute)
+		extra := 0
+		for _, c := range clients {
+			extra += int(c.rejoins.Load())
+		}
+		if regular := minutes * len(clients); extra > regular/5 {
+			t.Errorf("%d extra syncs beside %d regular ones", extra, regular)
+		}
+	})
+}
+
+func TestAbsence(t *testing.T) {
+	const limit = 5 * time.Second
+	now := time.Now()
+	s := absence{since: now}
+	for _, step := range []struct {
+		name         string
+		after        time.Duration
+		probed, want bool
+	}{
+		{"short_silence", limit - 1, true, false},
+		{"old_probes_after_a_pause", limit, true, true},
+		{"backoff", limit, false, false},
+		{"after_the_backoff", limit, false, true},
+		{"probed_again", time.Second, true, false},
+		{"backoff_is_reset", limit, false, true},
+	} {
+		now = now.Add(step.after)
+		if s.observe(step.probed, limit, now); s.suspected != step.want {
+			t.Errorf("%s: suspected is %t", step.name, s.suspected)
+		}
+		if s.suspected {
+			s.reconnected(now)
+		}
+	}
+}
+
+func TestRegistrableOnceFormerNameFails(t *testing.T) {
+	tags := map[string]string{"role": "consul", "id": "1"}
+	self := messages.Member{Name: "new", Tags: tags, Status: messages.MemberAlive}
+	for status, want := range map[messages.MemberStatus]bool{messages.MemberAlive: false, messages.MemberFailed: true} {
+		if got := registrable(self, []messages.Member{self, {Name: "old", Tags: tags, Status: status}}); got != want {
+			t.Errorf("the former name is %s: got %t", status, got)
+		}
+	}
+}

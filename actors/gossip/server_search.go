@@ -1,0 +1,127 @@
+package gossip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// needsSearch reports whether the agent lacks servers and can look for them. The first join has its own retries.
+func (a *gossipActor) needsSearch() bool {
+	return a.firstJoinOver && !a.shared.leaving && !a.shared.retryJoin.Equal(messages.RetryJoin{}) &&
+		lacksServers(a.cfg.Pool, a.lib.self, a.cfg.View.Load().Members)
+}
+
+// startSearch returns to retry_join if the agent lacks servers. Serf only retries the addresses that it knows, so it never finds
+// servers that were rebuilt elsewhere.
+func (a *gossipActor) startSearch() {
+	if a.search == nil && a.needsSearch() {
+		a.search = &serverSearch{plan: newRetryPlan(a.cfg.RetryInterval, 0)}
+		a.scheduleSearch(nil)
+	}
+}
+
+// scheduleSearch logs why the last attempt failed, and schedules the next one.
+func (a *gossipActor) scheduleSearch(err error) {
+	if !a.needsSearch() {
+		a.search = nil
+		return
+	}
+	if err != nil && err.Error() != a.search.lastError {
+		a.search.lastError = err.Error()
+		a.log.Warn(fmt.Sprintf("%s servers are missing; trying %s until they are found", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join")), zap.Error(err))
+	}
+	wait, _ := a.search.plan.next()
+	spread := min(time.Duration(len(a.cfg.View.Load().Members))*searchSpread, a.cfg.RetryInterval)
+	a.startTimer(searchTimer, wait+rand.N(spread+1))
+}
+
+// searchDue starts an attempt by looking up the addresses.
+func (a *gossipActor) searchDue() {
+	if !a.needsSearch() {
+		a.search = nil
+		return
+	}
+	configured := messages.AgentSource{Name: a.cfg.joinFlag("-retry-join")}
+	var sources []messages.AgentSource
+	for _, addr := range a.shared.retryJoin.Addresses {
+		configured.Find = func(context.Context) ([]string, error) { return []string{addr}, nil }
+		sources = append(sources, resolving(configured, a.lib.port))
+	}
+	for _, source := range a.shared.retryJoin.Sources {
+		sources = append(sources, resolving(source, a.lib.port))
+	}
+	a.bridge.findAgents(searchJoin, sources)
+}
+
+// searchFound joins the addresses that searchDue has looked up.
+func (a *gossipActor) searchFound(msg *agentsFound) {
+	var err error
+	if len(msg.problems) > 0 {
+		err = errors.New(strings.Join(msg.problems, "; "))
+	}
+	addrs := worthJoining(msg.addrs, a.cfg.View.Load().Members)
+	if len(addrs) == 0 || !a.needsSearch() {
+		a.scheduleSearch(err)
+		return
+	}
+	slices.Sort(addrs) // the same failure then has the same error
+	a.bridge.join(a.lib, joinAttempt{reason: searchJoin, addrs: slices.Compact(addrs), lookupErr: err}, false)
+}
+
+// searchJoined ends an attempt.
+func (a *gossipActor) searchJoined(msg *joinAttempt) {
+	switch {
+	case msg.reached > 0 && !a.needsSearch():
+		a.log.Info(fmt.Sprintf("%s found the missing servers through %s %v", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs))
+	case msg.err == nil:
+		msg.err = msg.lookupErr
+	case msg.lookupErr != nil:
+		msg.err = fmt.Errorf("%w; %w", msg.lookupErr, msg.err)
+	}
+	a.scheduleSearch(msg.err)
+}
+
+// resolving wraps a source so that it returns IP addresses with ports, which can be compared with the members' addresses. It fails
+// only if none of the source's addresses resolves.
+func resolving(source messages.AgentSource, defaultPort uint16) messages.AgentSource {
+	return messages.AgentSource{Name: source.Name, Find: func(ctx context.Context) (all []string, err error) {
+		addrs, err := source.Find(ctx)
+		for _, addr := range addrs {
+			var resolved []string
+			resolved, err = resolve(ctx, addr, defaultPort)
+			all = append(all, resolved...)
+		}
+		if len(all) > 0 {
+			return all, nil
+		}
+		return nil, err
+	}}
+}
+
+// resolve resolves an address of the form [name/]host[:port].
+func resolve(ctx context.Context, addr string, defaultPort uint16) (resolved []string, err error) {
+	prefix, hostPort := cutNodeName(addr)
+	host, port, err := net.SplitHostPort(hostPort)
+	if err != nil {
+		host, port = strings.Trim(hostPort, "[]"), strconv.Itoa(int(defaultPort))
+	}
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return nil, err
+	}
+	for _, ip := range ips {
+		resolved = append(resolved, prefix+net.JoinHostPort(ip.Unmap().String(), port))
+	}
+	return resolved, nil
+}

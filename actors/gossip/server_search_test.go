@@ -1,0 +1,165 @@
+package gossip
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// inVirtualTime runs a test on an in-memory network with n addresses.
+func inVirtualTime(t *testing.T, n int, test func(*testing.T, []*memTransport)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // until the last probe has given up
+		test(t, memTransports(n))
+	})
+}
+
+// configOn returns the configuration of an agent with the default timings.
+func configOn(on network, name, role string, retryJoin ...*memTransport) Config {
+	cfg := config(name)
+	cfg.Profile, cfg.Gossip, cfg.Tags["role"] = ProfileLAN, messages.GossipConfig{}, role
+	cfg.network = func(*memberlist.NetTransportConfig) (network, error) { return on, nil }
+	for _, to := range retryJoin {
+		cfg.RetryJoin.Addresses = append(cfg.RetryJoin.Addresses, to.addr().String())
+	}
+	return cfg
+}
+
+func TestRebuiltServersAreFound(t *testing.T) {
+	for _, tt := range []struct {
+		pool     messages.Pool
+		role, dc string
+	}{{messages.LAN, "node", "dc1"}, {messages.LAN, "consul", "dc1"}, {messages.WAN, "consul", "dc2"}} {
+		t.Run(fmt.Sprint(tt.pool, "_", tt.role), func(t *testing.T) {
+			inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+				var current atomic.Pointer[memTransport]
+				var lookups atomic.Int64
+				server := func(on *memTransport, name string) *agent {
+					cfg := configOn(on, name, "consul")
+					cfg.Pool, cfg.Datacenter, cfg.Tags["dc"] = tt.pool, tt.dc, tt.dc
+					current.Store(on)
+					return start(t, cfg)
+				}
+				old := server(at[1], "old")
+				cfg := configOn(at[0], "a", tt.role)
+				cfg.Pool, cfg.RetryMax = tt.pool, 1
+				cfg.RetryJoin.Sources = []messages.AgentSource{{Find: func(context.Context) ([]string, error) {
+					lookups.Add(1)
+					return []string{current.Load().addr().String()}, nil
+				}}}
+				a := start(t, cfg)
+				a.awaitChange(t, messages.Joined, "old")
+				old.kill(t)
+				time.Sleep(5 * time.Minute)
+				server(at[2], "new")
+				time.Sleep(time.Minute)
+				if a.status("new") != messages.MemberAlive || len(a.parent.Messages()) > 0 {
+					t.Fatalf("the new server is %q, and the parent received %v", a.status("new"), a.parent.Messages())
+				}
+				lookups.Store(0)
+				time.Sleep(5 * time.Minute)
+				if n := lookups.Load(); n > 0 {
+					t.Errorf("%d lookups although no server is missing", n)
+				}
+			})
+		})
+	}
+}
+
+func TestSearchRespectsLeaves(t *testing.T) {
+	for _, leaver := range []string{"the_server", "the_agent"} {
+		t.Run(leaver, func(t *testing.T) {
+			inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+				server, a := start(t, configOn(at[0], "server", "consul")), start(t, configOn(at[1], "a", "node", at[0]))
+				time.Sleep(time.Minute)
+				map[string]*agent{"the_server": server, "the_agent": a}[leaver].leave(t)
+				server.kill(t)
+				time.Sleep(2 * time.Minute)
+				at[0].down.Store(false)
+				standalone := start(t, configOn(at[0], "standalone", "consul"))
+				time.Sleep(5 * time.Minute)
+				if standalone.status("a") == messages.MemberAlive {
+					t.Error("the agent has joined")
+				}
+			})
+		})
+	}
+}
+
+func TestRetryMaxAfterReload(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		cfg := configOn(at[0], "a", "node")
+		cfg.RetryMax = 1
+		a := start(t, cfg)
+		at[1].down.Store(true)
+		a.actor.Tell(&messages.Reconfigure{RetryJoin: map[messages.Pool]messages.RetryJoin{messages.LAN: {Addresses: []string{at[1].addr().String()}}}})
+		time.Sleep(5 * time.Minute)
+		at[1].down.Store(false)
+		start(t, configOn(at[1], "server", "consul"))
+		time.Sleep(time.Minute)
+		if a.status("server") != messages.MemberAlive || len(a.parent.Messages()) > 0 {
+			t.Errorf("the server is %q, and the parent received %v", a.status("server"), a.parent.Messages())
+		}
+	})
+}
+
+func TestRepeatedJoinsShareOneAttempt(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		a, silent := start(t, configOn(at[0], "a", "node")), []string{at[1].addr().String()}
+		a.actor.Tell(&messages.JoinPool{Addresses: silent})
+		if n, err := do(t, a, &messages.JoinPool{Addresses: silent}); n != 0 || err == nil || len(at[1].streams) != 1 {
+			t.Errorf("joined %d, %v, with %d connections; want one failed connection", n, err, len(at[1].streams))
+		}
+	})
+}
+
+func TestLacksServers(t *testing.T) {
+	for _, tt := range []struct {
+		pool         messages.Pool
+		tag, servers string // this agent's extra tag; the other servers
+		want         bool
+	}{
+		{messages.LAN, "role=node", "dc1:failed dc1:left", true},
+		{messages.LAN, "role=node", "dc1:failed dc1:alive", false},
+		{messages.LAN, "", "", true},
+		{messages.LAN, "bootstrap=1", "dc1:left", false},
+		{messages.LAN, "bootstrap=1", "dc1:failed", true},
+		{messages.LAN, "expect=3", "dc1:alive", true},
+		{messages.LAN, "expect=3", "dc1:alive dc1:alive dc1:failed", false},
+		{messages.WAN, "", "dc1:alive", true},
+		{messages.WAN, "", "dc2:alive dc3:failed", true},
+		{messages.WAN, "", "dc2:alive dc2:failed dc3:left", false},
+	} {
+		var members []messages.Member
+		for server := range strings.FieldsSeq("dc1:alive " + tt.servers) {
+			dc, status, _ := strings.Cut(server, ":")
+			tags := map[string]string{"role": "consul", "dc": dc, "port": "8300"}
+			members = append(members, messages.Member{Addr: netip.IPv6Loopback(), Status: messages.MemberStatus(status), Tags: tags})
+		}
+		key, value, _ := strings.Cut(tt.tag, "=")
+		members[0].Tags[key] = value
+		if got := lacksServers(tt.pool, members[0], members); got != tt.want {
+			t.Errorf("%+v: got %t", tt, got)
+		}
+	}
+}
+
+func TestResolve(t *testing.T) {
+	for addr, want := range map[string]string{
+		"localhost": "127.0.0.1:8301", "n/localhost:9": "n/127.0.0.1:9", "::1": "[::1]:8301", "[::1]": "[::1]:8301", "[0::1]:9": "[::1]:9",
+	} {
+		if got, err := resolve(t.Context(), addr, 8301); !slices.Contains(got, want) {
+			t.Errorf("%s resolves to %v, %v; want %s", addr, got, err, want)
+		}
+	}
+}
