@@ -3,6 +3,7 @@ package durable
 import (
 	"errors"
 	"io/fs"
+	"syscall"
 
 	"github.com/actor-consul/consul/messages/lib/platform"
 )
@@ -18,6 +19,8 @@ func Remedy(err error) string {
 		return "raise the agent's open file limit (ulimit -n, or LimitNOFILE with systemd)"
 	case errors.Is(err, platform.ErrSystemFiles):
 		return "raise the system's open file limit (fs.file-max on Linux)"
+	case errors.Is(err, syscall.EFBIG):
+		return "raise the agent's file size limit (ulimit -f)"
 	case errors.Is(err, platform.ErrReadOnly):
 		return "check the file system and mount it read-write"
 	case errors.Is(err, fs.ErrPermission):

@@ -17,6 +17,7 @@ func TestRemedy(t *testing.T) {
 		platform.ErrSystemFiles:  "system's open file limit",
 		platform.ErrReadOnly:     "read-write",
 		fs.ErrPermission:         "write access",
+		syscall.EFBIG:            "file size limit",
 		syscall.EIO:              "kernel log",
 	} {
 		got := Remedy(&fs.PathError{Op: "open", Path: "file", Err: cause})
