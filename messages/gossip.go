@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/serf/coordinate"
 
+	"github.com/actor-consul/consul/messages/wire"
+
 	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
@@ -151,6 +153,10 @@ type PoolView struct {
 	// EncryptKey returns the key with which this agent encrypts now, in base64; "": none. It must not be logged. The field is
 	// nil in a view that was not published by a gossip actor.
 	EncryptKey func() string
+
+	// Ping reports whether a member responds to a UDP probe, whatever its status. It blocks for up to probe_timeout. The field
+	// is nil in a view that was not published by a gossip actor.
+	Ping func(Member) bool
 }
 
 // Member returns the member of that name.
@@ -161,6 +167,25 @@ func (v *PoolView) Member(name string) (Member, bool) {
 		}
 	}
 	return Member{}, false
+}
+
+// AliveAmong returns which of the named members are alive. v may be nil.
+func (v *PoolView) AliveAmong(names []string) *wire.AliveMembers {
+	view := &wire.AliveMembers{Isolated: true}
+	if v == nil {
+		return view
+	}
+	sorted := slices.Sorted(slices.Values(names))
+	for _, m := range v.Members {
+		if m.Status != MemberAlive {
+			continue
+		}
+		view.Isolated = view.Isolated && m.Name == v.Local
+		if _, named := slices.BinarySearch(sorted, m.Name); named {
+			view.Names = append(view.Names, m.Name)
+		}
+	}
+	return view
 }
 
 // MembershipChange is the kind of a change in a pool.

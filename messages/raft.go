@@ -13,6 +13,9 @@ import (
 // Whether an entry in flight took effect is unknown.
 var ErrLogUnwritable = errors.New("the raft log cannot be written")
 
+// ErrImpaired wraps the RaftProgress.Problem of a server.
+var ErrImpaired = errors.New("the server is impaired")
+
 // RaftState is the role of a server in its peer set.
 type RaftState string
 
@@ -38,7 +41,8 @@ type RaftStatus struct {
 	Ready bool
 
 	// LastContact returns when this server last heard from the leader; the zero time
-	// means never. On the leader it returns the current time.
+	// means never. On the leader it returns the current time. Heartbeats do not count
+	// while the state is not keeping up with the leader's log.
 	LastContact func() time.Time
 
 	// AppliedIndex returns the index of the last log entry that is applied to the
@@ -71,8 +75,36 @@ type RaftStatus struct {
 	// Unwritable returns why this server cannot write its log, such as a full disk. nil: it can.
 	Unwritable func() error
 
+	// Progress returns whether this server keeps up with its work.
+	Progress func() RaftProgress
+
+	// Lagging reports whether the state has been behind the leader's for seconds, although the leader is reachable.
+	Lagging func() bool
+
 	Replaced chan struct{} // the raft actor closes it when it has published a newer status
 }
+
+// RaftProgress describes what heartbeats do not show about a server.
+type RaftProgress struct {
+	Problem     string        // why the server is impaired, or ""; any agent may read it
+	DiskLatency time.Duration // of its last write, or of a pending one
+	Restoring   bool          // it is restoring a snapshot for an operator
+	Opposes     uint64        // the term whose leader it is ready to replace, or 0
+}
+
+// CurrentProgress calls Progress. A nil status belongs to a server that has not opened its log yet.
+func (s *RaftStatus) CurrentProgress() RaftProgress {
+	switch {
+	case s == nil:
+		return RaftProgress{Problem: "it is still starting"}
+	case s.Progress == nil:
+		return RaftProgress{}
+	}
+	return s.Progress()
+}
+
+// IsLagging calls Lagging. It returns false for a nil status.
+func (s *RaftStatus) IsLagging() bool { return s != nil && s.Lagging != nil && s.Lagging() }
 
 // AwaitReady waits until this server is a leader that has applied everything that earlier leaders
 // had committed. It returns false if ctx ends first. A status must have been published.

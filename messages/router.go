@@ -1,5 +1,7 @@
 package messages
 
+import "net/netip"
+
 // Routes lists the servers that can answer requests, by datacenter. A new version is
 // published whenever a server joins, leaves or changes its address.
 type Routes struct {
@@ -10,6 +12,9 @@ type Routes struct {
 	// Failed are the servers that their pool considers failed, by datacenter and
 	// name. A datacenter that has only these is known but cannot be reached.
 	Failed map[string][]Server
+
+	// Impaired contains the addresses of Servers that failed a check which another server of their datacenter passed.
+	Impaired map[netip.AddrPort]bool
 }
 
 // ServerFailed reports that a server could not be reached. The router then prefers
@@ -22,3 +27,10 @@ type ServerFailed struct {
 	Datacenter string
 	Address    string // host:port
 }
+
+// ServerSlow reports that a call to a datacenter is taking long. The router then checks whether the server is the cause.
+//
+// From:  dispatch
+// To:    router
+// Reply: none
+type ServerSlow struct{ Datacenter string }

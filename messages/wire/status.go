@@ -1,6 +1,11 @@
 package wire
 
-// EmptyReadRequest is the argument of a method that needs none, such as Status.Ping.
+import (
+	"strings"
+	"time"
+)
+
+// EmptyReadRequest is the argument of a method that needs none, such as Coordinate.ListDatacenters.
 type EmptyReadRequest struct{}
 
 // RequestDatacenter implements Request.
@@ -18,6 +23,35 @@ func (*EmptyReadRequest) TokenSecret() string { return "" }
 // SetTokenSecret implements Request. It has no effect: the request has no token.
 func (*EmptyReadRequest) SetTokenSecret(string) {}
 
+// ProbeRequest is the argument of Status.Ping and Status.RaftStats.
+type ProbeRequest struct {
+	EmptyReadRequest
+	// Padding fills a packet, and asks for a padded response. Consul's servers ignore it.
+	Padding string `codec:",omitempty"`
+}
+
+// probePadding is as long as an Ethernet packet.
+var probePadding = strings.Repeat(" ", 1500)
+
+// NewProbeRequest returns a request with or without padding.
+func NewProbeRequest(padded bool) *ProbeRequest {
+	if padded {
+		return &ProbeRequest{Padding: probePadding}
+	}
+	return &ProbeRequest{}
+}
+
+// ResponsePadding returns the padding for the response.
+func (r *ProbeRequest) ResponsePadding() string {
+	return probePadding[:min(len(r.Padding), len(probePadding))]
+}
+
+// PingResponse is the reply of Status.Ping. Consul's servers leave it empty.
+type PingResponse struct {
+	Problem string `codec:",omitempty"` // why agents should prefer another server
+	Padding string `codec:",omitempty"`
+}
+
 // RaftStats is the reply of Status.RaftStats: the state of a server's raft log.
 type RaftStats struct {
 	LastContact string // time since it heard from the leader, as a duration; "never", or "0" on the leader
@@ -26,6 +60,13 @@ type RaftStats struct {
 
 	// Unwritable is why the server cannot write its log, or "". Consul's servers do not know this field.
 	Unwritable string `codec:",omitempty"`
+
+	// See messages.RaftProgress. Consul's servers do not know these fields either.
+	Problem     string        `codec:",omitempty"`
+	DiskLatency time.Duration `codec:",omitempty"`
+	Restoring   bool          `codec:",omitempty"`
+	Opposes     uint64        `codec:",omitempty"`
+	Padding     string        `codec:",omitempty"`
 }
 
 // RemovePeerRequest is the argument of Peer.Remove, a method of ours: the leader
@@ -38,3 +79,15 @@ type RemovePeerRequest struct {
 
 // RequestDatacenter implements Request.
 func (r *RemovePeerRequest) RequestDatacenter() string { return r.Datacenter }
+
+// AliveMembersRequest is the argument of Peer.AliveMembers, a method of ours.
+type AliveMembersRequest struct {
+	EmptyReadRequest
+	Names []string
+}
+
+// AliveMembers is the reply of Peer.AliveMembers: a server's view of some members of the LAN pool.
+type AliveMembers struct {
+	Names    []string // the requested members that are alive
+	Isolated bool     // the server sees no other member alive
+}
