@@ -34,6 +34,8 @@ func TestStale(t *testing.T) {
 		{"within_max_stale", true, time.Minute, 30 * time.Second, true, "10.0.0.1", true},
 		{"too_old", true, time.Minute, 2 * time.Minute, false, "10.0.0.2", false},
 		{"too_old_without_a_leader", true, time.Minute, 2 * time.Minute, true, "SERVFAIL", false},
+		{"lagging", true, defaultMaxStale, laggingAge, false, "10.0.0.2", false},
+		{"lagging_without_a_leader", true, defaultMaxStale, laggingAge, true, "10.0.0.1", false},
 		{"never_stale", false, defaultMaxStale, 0, false, "10.0.0.2", false},
 		{"never_stale_without_a_leader", false, defaultMaxStale, 0, true, "SERVFAIL", false},
 	} {

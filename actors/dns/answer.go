@@ -238,10 +238,12 @@ func (z *zone) useLeader(q *query, l lookup) *response {
 	q.deps.uncacheable, q.deps.remote = true, true
 	l.datacenter = z.datacenter
 	answer, err := q.askRemote(l)
-	if err != nil {
+	switch {
+	case err == nil:
+		q.source = leaderAnswer{answer}
+	case !q.tooOld || !q.set.neverTooOld || l.peer != "": // otherwise this server lags, and its own state is better than none
 		return &response{rcode: dns.RcodeServerFailure}
 	}
-	q.source = leaderAnswer{answer}
 	return nil
 }
 

@@ -70,7 +70,7 @@ func (s *settings) serviceTTL(service string) uint32 {
 // tooOld reports whether a state of this age may not be used, so that the leader has to
 // be asked.
 func (s *settings) tooOld(age time.Duration) bool {
-	return !s.neverTooOld && (!s.AllowStale || age > s.MaxStale)
+	return age == laggingAge || !s.neverTooOld && (!s.AllowStale || age > s.MaxStale)
 }
 
 // seconds converts d to a TTL. The maximum is 2^31-1 (RFC 2181).

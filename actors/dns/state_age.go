@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"math"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -20,6 +21,9 @@ func SettledView(view func() *state.View, status *messages.Published[messages.Ra
 	}
 }
 
+// laggingAge is the age of a server's state that lags behind a reachable leader. It is too old for any max_stale.
+const laggingAge time.Duration = math.MaxInt64
+
 // StateAge returns the possible age of an agent's state. For a server, that is the time
 // since it last heard from a leader. If it has not heard from one since its start at
 // began, the state is even older, by an unknown time. For a client agent, whose s is nil,
@@ -30,6 +34,8 @@ func StateAge(s *messages.RaftStatus, replicaAge time.Duration, began, now time.
 		return replicaAge
 	case s.Leads() || s.LastContact == nil:
 		return 0
+	case s.IsLagging():
+		return laggingAge
 	}
 	last := s.LastContact()
 	if last.IsZero() {

@@ -46,6 +46,13 @@ func (e *electorate) appendInParts(id raft.ServerID, target raft.ServerAddress, 
 // payloadSize is what an entry counts toward maxAppendBytes.
 func payloadSize(entry *raft.Log) int { return len(entry.Data) + len(entry.Extensions) }
 
+func batchSize(entries []*raft.Log) (size int) {
+	for _, entry := range entries {
+		size += payloadSize(entry)
+	}
+	return size
+}
+
 // nextPart takes the entries for one message from the beginning of a request.
 func nextPart(rest *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	count, size := 0, 0

@@ -174,7 +174,7 @@ func TestStuckLeader(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		defer near.Close()
-		r := &incoming{Conn: near}
+		r := &incoming{Conn: near, activity: new(activity)}
 		go func() {
 			for range 2 {
 				time.Sleep(time.Hour)

@@ -22,6 +22,8 @@ func (a *raftActor) apply(msg *messages.ApplyEntry) {
 	switch {
 	case a.writeErr != nil:
 		msg.Refuse(a.writeErr)
+	case a.transferring():
+		msg.Refuse(messages.ErrNotLeader)
 	case len(msg.Entry) > maxEntry:
 		msg.Refuse(fmt.Errorf("the entry is %d bytes long, but the raft log accepts at most %d", len(msg.Entry), maxEntry))
 	case !a.node.enqueue(msg, len(msg.Entry)):
@@ -64,6 +66,13 @@ type noEntry struct{}
 
 // Error implements raft.Future.
 func (noEntry) Error() error { return nil }
+
+func (p *pending) size() int {
+	if p.apply == nil {
+		return 0
+	}
+	return len(p.apply.Entry)
+}
 
 func (p *pending) settle(err error) {
 	switch {
@@ -132,11 +141,7 @@ func (n *node) complete() {
 	for p := range n.pending {
 		n.current.Store(p)
 		p.settle(n.cfg.entryError(p.future.Error()))
-		bytes := 0
-		if p.apply != nil {
-			bytes = len(p.apply.Entry)
-		}
-		n.release(bytes)
+		n.release(p.size())
 	}
 	n.current.Store(nil)
 }

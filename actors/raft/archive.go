@@ -39,6 +39,7 @@ const maxArchives = 16
 type archives struct {
 	saves     []*messages.SaveSnapshot // the first one is being saved
 	restoring bool
+	receiving *messages.RestoreSnapshot // its archive is still arriving
 }
 
 // Messages from the node about archives and the state.
@@ -93,6 +94,9 @@ func (a *raftActor) refuseArchives() {
 	for _, msg := range a.archives.saves {
 		msg.Refuse(messages.ErrLeaving) // no effect on one that is answered already
 	}
+	if msg := a.archives.receiving; msg != nil {
+		msg.Refuse(messages.ErrLeaving)
+	}
 	a.archives = archives{}
 }
 
@@ -105,7 +109,7 @@ func (a *raftActor) restoreSnapshot(msg *messages.RestoreSnapshot) {
 	case a.archives.restoring:
 		msg.Refuse(errors.New("another snapshot restore is in progress; nothing was changed, try again"))
 	default:
-		a.archives.restoring = true
+		a.archives.restoring, a.archives.receiving = true, msg
 		a.node.receiveArchive(msg)
 	}
 }
@@ -113,6 +117,7 @@ func (a *raftActor) restoreSnapshot(msg *messages.RestoreSnapshot) {
 // archiveReceived restores an archive that was received completely and passed the
 // checks.
 func (a *raftActor) archiveReceived(msg *archiveReceived) {
+	a.archives.receiving = nil
 	switch {
 	case msg.err != nil:
 		a.archives.restoring = false

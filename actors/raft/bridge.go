@@ -50,6 +50,11 @@ type node struct {
 	writeErr   error                 // why the log could not be written while the node was opened
 	unwritable atomic.Pointer[error] // why the log cannot be written now; nil: it can
 
+	assessment  atomic.Pointer[assessment] // the monitor's latest
+	probeFailed atomic.Bool                // the last probe of the disk
+	fence       atomic.Pointer[fence]      // nil: no server is fenced off
+	announced   atomic.Pointer[role]       // see announce
+
 	requests chan any                // *messages.ApplyEntry, *messages.Barrier, *messages.AwaitEntries
 	pending  chan *pending           // passed to raft, in this order
 	current  atomic.Pointer[pending] // the one that complete is waiting for
@@ -76,6 +81,7 @@ func newNode(cfg Config, notify func(any)) *node {
 		leaderChanges: make(chan bool, 8),
 		done:          make(chan struct{}),
 	}
+	n.assessment.Store(&assessment{})
 	if cfg.DataDir != "" {
 		n.dir = filepath.Join(cfg.DataDir, Name)
 	}
@@ -159,6 +165,9 @@ func (n *node) role() role {
 		if n.raft.State() != state || n.raft.CurrentTerm() != term {
 			continue
 		}
+		if later := n.announced.Load(); later != nil && later.term > term {
+			return *later
+		}
 		if state == raft.Leader { // the library sets the leader's ID a moment later
 			id, addr = raft.ServerID(n.cfg.NodeID), raft.ServerAddress(n.cfg.Advertise)
 		}
@@ -239,7 +248,8 @@ func (n *node) shutdownRaft() bool {
 }
 
 // failPending answers the requests for which raft has returned no result. Whether they
-// take effect is unknown. There are such requests only if raft did not stop normally.
+// take effect is unknown. There are such requests only if raft did not stop normally, or
+// waits for its disk.
 func (n *node) failPending() {
 	if p := n.current.Load(); p != nil {
 		p.settle(messages.ErrLeadershipLost)
@@ -251,6 +261,7 @@ func (n *node) failPending() {
 				return
 			}
 			p.settle(messages.ErrLeadershipLost)
+			n.release(p.size())
 		default:
 			return
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Name is the name the actor is spawned under.
@@ -49,6 +50,10 @@ type Config struct {
 	// AskLog asks another server where its log ends, for a recovery. It may block. If
 	// it is nil, all other servers count as unreachable.
 	AskLog func(ctx context.Context, address string) (lastTerm, lastIndex uint64, err error)
+
+	// Probe requests another server's stats over the connection that carries forwarded requests. It returns nil and an error
+	// if the server does not respond. It may block. If it is nil, a leader is judged only by its heartbeats.
+	Probe func(ctx context.Context, address string) (*wire.RaftStats, error)
 
 	// Ping checks whether another server answers, before this one leaves. It may block.
 	// If it is nil, the status in the pool is enough.

@@ -32,6 +32,7 @@
 //	wal/        the log, the current term and the last vote; raft-wal's format
 //	snapshots/  snapshots of the state; raft's format
 //	reserve     room that the server gives up when the disk is full; may be deleted
+//	probe       synced to measure the disk's latency; may be deleted
 //	peers.json  written by an operator to force a peer set; read and renamed at start
 //	peers.info  explains peers.json to the operator
 //
@@ -39,6 +40,8 @@
 // (damage.go says why, and which damage cannot be detected). A server with damaged files
 // does not start, because it could have lost writes that it has acknowledged. When the
 // disk is full, the server refuses writes and continues to answer reads (journal.go).
+//
+// Followers replace a leader that sends heartbeats but makes no progress (monitor.go).
 //
 // A server whose peer set has lost its quorum for good can continue with the remaining
 // servers (recovery_online.go). The actor then closes its node and opens it again with

@@ -65,11 +65,7 @@ func (s *earlySender) offer(entries []*raft.Log, commitIndex uint64) {
 
 // canSendEarly reports whether entries fit into one message and are all commands. A follower would act on a new peer set at once.
 func canSendEarly(entries []*raft.Log) bool {
-	size := 0
-	for _, entry := range entries {
-		size += payloadSize(entry)
-	}
-	return len(entries) > 0 && size <= maxAppendBytes &&
+	return len(entries) > 0 && batchSize(entries) <= maxAppendBytes &&
 		!slices.ContainsFunc(entries, func(entry *raft.Log) bool { return entry.Type != raft.LogCommand })
 }
 

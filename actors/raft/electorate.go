@@ -63,23 +63,6 @@ func isNeverAnswered(err error) bool {
 	return errors.Is(err, errNeverAnswered) || errors.As(err, &decoding) && errors.Is(decoding.Cause(), errNeverAnswered)
 }
 
-// pass forwards incoming requests to raft until the transport is closed.
-func (e *electorate) pass() {
-	for {
-		select {
-		case rpc := <-e.NetworkTransport.Consumer():
-			e.admit(rpc.Command)
-			select {
-			case e.requests <- rpc:
-			case <-e.node.stream.ctx.Done():
-				return
-			}
-		case <-e.node.stream.ctx.Done():
-			return
-		}
-	}
-}
-
 // admit changes a vote request so that raft checks only the candidate's log.
 func (e *electorate) admit(request any) {
 	switch req := request.(type) {

@@ -49,9 +49,10 @@ type journal struct {
 	running    atomic.Bool   // raft has started; before that, no write waits for room
 	giveUp     chan struct{} // closed when the node stops, to end all waiting writes
 
-	recent recent
-	silent silent
-	config atomic.Uint64 // index of the newest peer set in the log
+	latency diskLatency
+	recent  recent
+	silent  silent
+	config  atomic.Uint64 // index of the newest peer set in the log
 }
 
 var (
@@ -79,7 +80,7 @@ func (j *journal) StoreLogs(logs []*raft.Log) error {
 	if j.storing != nil {
 		j.storing(logs)
 	}
-	if err := j.writeWithRetry(&j.log, j.soleVoter, func() error { return j.append(logs) }); err != nil {
+	if err := j.writeWithRetry(&j.log, batchSize(logs), j.soleVoter, func() error { return j.append(logs) }); err != nil {
 		return err
 	}
 	for _, log := range logs { // only after the write: if it fails, another entry may get the same index
@@ -96,7 +97,7 @@ func (j *journal) DeleteRange(first, last uint64) error {
 		return err
 	}
 	j.recent.drop()
-	err = j.writeWithRetry(&j.log, func() bool { return last >= end }, func() error { return j.remove(first, last) })
+	err = j.writeWithRetry(&j.log, 0, func() bool { return last >= end }, func() error { return j.remove(first, last) })
 	if err == nil {
 		j.silent.remove(first, last)
 	}
@@ -106,7 +107,7 @@ func (j *journal) DeleteRange(first, last uint64) error {
 // SetUint64 implements raft.StableStore.
 func (j *journal) SetUint64(key []byte, n uint64) error {
 	term := slices.Equal(key, keyCurrentTerm)
-	return j.writeWithRetry(&j.votes, func() bool { return term }, func() error { return j.store.SetUint64(key, n) })
+	return j.writeWithRetry(&j.votes, 0, func() bool { return term }, func() error { return j.store.SetUint64(key, n) })
 }
 
 // GetLog implements raft.LogStore.
@@ -128,9 +129,11 @@ func (j *journal) IsMonotonic() bool { return true }
 // retries. When the node stops, it ends the calling goroutine, which is one of raft's.
 // It must not return then: after an error the library panics or continues in a wrong
 // state, and it would rely on a success.
-func (j *journal) writeWithRetry(h *health, mustRetry func() bool, write func() error) error {
+func (j *journal) writeWithRetry(h *health, bytes int, mustRetry func() bool, write func() error) error {
 	for {
+		measured := j.latency.begin(bytes)
 		err := write()
+		j.latency.end(measured)
 		if err == nil {
 			j.succeeded(h)
 			return nil

@@ -26,6 +26,8 @@ type handover struct {
 	retry       bool   // offer leadership again after a failed try
 	done        func(leader string, err error)
 
+	tries      int
+	trying     bool        // a try is in progress
 	lastErr    error       // error of the last failed try
 	timeout    *time.Timer // ends the handover
 	retryTimer *time.Timer // starts the next try
@@ -79,12 +81,29 @@ func (a *raftActor) startHandover(h *handover, budget time.Duration) {
 	}
 	a.handovers = append(a.handovers, h)
 	h.timeout = a.sendAfter(budget, &handoverTimeout{h})
-	a.node.transfer(h)
+	a.tryHandover(h)
+}
+
+// tryHandover starts a try. The library would choose the same server each time, even one that hangs, so retries take turns.
+func (a *raftActor) tryHandover(h *handover) {
+	to := messages.RaftServer{ID: h.id, Address: h.address}
+	others := slices.DeleteFunc(a.node.peers(), func(p messages.RaftServer) bool { return !p.Voter || p.ID == a.cfg.NodeID })
+	if h.tries > 0 && len(others) > 0 {
+		to = others[h.tries%len(others)]
+	}
+	h.tries, h.trying = h.tries+1, true
+	a.node.transfer(h, to)
+}
+
+// transferring reports whether new entries must wait for the next leader.
+func (a *raftActor) transferring() bool {
+	return slices.ContainsFunc(a.handovers, func(h *handover) bool { return h.trying })
 }
 
 // transferDone handles the result of a try. Success only means that this server no
 // longer leads. roleChanged learns which server leads instead.
 func (a *raftActor) transferDone(msg *transferDone) {
+	msg.h.trying = false
 	switch {
 	case msg.err == nil || !slices.Contains(a.handovers, msg.h):
 	case msg.h.retry:
@@ -98,7 +117,7 @@ func (a *raftActor) transferDone(msg *transferDone) {
 
 func (a *raftActor) retryHandover(h *handover) {
 	if slices.Contains(a.handovers, h) && a.role.leads() {
-		a.node.transfer(h)
+		a.tryHandover(h)
 	}
 }
 
@@ -131,14 +150,22 @@ func (a *raftActor) endHandover(h *handover, leader string, err error) {
 	h.done(leader, err)
 }
 
-// transfer offers leadership to another server.
-func (n *node) transfer(h *handover) {
+// transfer offers leadership to another server. It first waits for the entries in flight, whose outcome would otherwise be
+// unknown to their clients.
+func (n *node) transfer(h *handover, to messages.RaftServer) {
+	drain := &messages.AwaitEntries{}
+	drained := drain.Expect()
+	n.enqueue(drain, 0)
 	n.running.Go(func() {
+		select {
+		case <-drained:
+		case <-time.After(drainBudget):
+		}
 		var f raft.Future
-		if h.id == "" {
+		if to.ID == "" {
 			f = n.raft.LeadershipTransfer()
 		} else {
-			f = n.raft.LeadershipTransferToServer(raft.ServerID(h.id), raft.ServerAddress(h.address))
+			f = n.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address))
 		}
 		n.notify(&transferDone{h, readError(f.Error())})
 	})

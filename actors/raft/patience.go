@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -78,7 +79,31 @@ func (d *dialled) Read(b []byte) (int, error) {
 // message, answers it and reads the next one, on one goroutine.
 type incoming struct {
 	net.Conn
+	activity  *activity
 	inMessage bool // a part of a message has arrived
+	handling  bool // the connection counts in activity.handling
+}
+
+// activity tells a follower whose log is waiting for a slow link, or for its own work, from one that receives nothing.
+type activity struct {
+	continued atomic.Bool  // another part of a large message has arrived
+	handling  atomic.Int32 // connections that are waiting for this server instead of the network
+}
+
+// take reports whether a message is being handled, or a large one has advanced since the previous call.
+func (a *activity) take() bool { return a.continued.Swap(false) || a.handling.Load() > 0 }
+
+func (r *incoming) endHandling() {
+	if r.handling {
+		r.handling = false
+		r.activity.handling.Add(-1)
+	}
+}
+
+// Close implements net.Conn.
+func (r *incoming) Close() error {
+	r.endHandling()
+	return r.Conn.Close()
 }
 
 // Read implements net.Conn.
@@ -88,14 +113,22 @@ func (r *incoming) Read(b []byte) (int, error) {
 		until = time.Now().Add(stallTimeout)
 	}
 	_ = r.SetReadDeadline(until) // if this fails, the read fails, too
+	r.endHandling()
 	n, err := r.Conn.Read(b)
-	r.inMessage = r.inMessage || n > 0
+	if n > 0 {
+		if r.inMessage {
+			r.activity.continued.Store(true)
+		}
+		r.inMessage, r.handling = true, true
+		r.activity.handling.Add(1)
+	}
 	return n, err
 }
 
 // Write implements net.Conn.
 func (r *incoming) Write(b []byte) (int, error) {
 	r.inMessage = false
+	r.endHandling()
 	_ = r.SetWriteDeadline(time.Now().Add(stallTimeout)) // if this fails, the write fails, too
 	return r.Conn.Write(b)
 }

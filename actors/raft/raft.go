@@ -50,13 +50,14 @@ type raftActor struct {
 
 	handovers []*handover
 	archives  archives
+	monitor   *monitoring
 
 	recoveryReq *messages.RecoverPeers // a recovery that an operator has requested
 	recovery    *recovery              // not nil while the node is reopened with a new peer set
 
 	noLeaderReason string // the last reason that was logged
 
-	loadingTimer, writeCheckTimer, bootstrapTimer, noLeaderTimer, seenTimer, checkpointTimer *time.Timer
+	loadingTimer, writeCheckTimer, bootstrapTimer, noLeaderTimer, seenTimer, checkpointTimer, monitorTimer *time.Timer
 }
 
 var _ actor.Actor = (*raftActor)(nil)
@@ -152,6 +153,10 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.roleChanged(msg.now)
 	case *voterAnswered:
 		a.voterAnswered(msg)
+	case *sampleDue:
+		a.takeSample(msg)
+	case *probeDone:
+		a.probeDone(msg)
 	case *transferDone:
 		a.transferDone(msg)
 	case *retryHandover:
@@ -236,6 +241,7 @@ func (a *raftActor) openDone(ctx actor.Context) {
 	a.scheduleNoLeaderCheck()
 	a.armSeen()
 	a.armCheckpoint()
+	a.startMonitor()
 	ctx.Request(ctx.Parent(), &messages.Ready{})
 	a.maybeBootstrap()
 	a.handleEarly(ctx)
@@ -280,7 +286,7 @@ func (a *raftActor) stopNode() {
 
 // refusePending refuses all requests that wait for the node.
 func (a *raftActor) refusePending() {
-	stopTimers(a.loadingTimer, a.writeCheckTimer, a.bootstrapTimer, a.noLeaderTimer)
+	stopTimers(a.loadingTimer, a.writeCheckTimer, a.bootstrapTimer, a.noLeaderTimer, a.monitorTimer)
 	a.noLeaderTimer = nil
 	for _, h := range slices.Clone(a.handovers) {
 		a.endHandover(h, "", messages.ErrLeaving)

@@ -176,6 +176,7 @@ func (a *raftActor) recoveryDone(ctx actor.Context, msg *openResult) {
 	}
 	a.node = msg.node
 	a.publish()
+	a.startMonitor()
 	a.handleEarly(ctx)
 	r.plan.Done = true
 	r.req.Answer(r.plan)

@@ -12,6 +12,9 @@ type role struct {
 
 func (r role) leads() bool { return r.state == messages.Leader }
 
+// follows reports whether another server is known to lead.
+func (r role) follows() bool { return !r.leads() && r.leaderID != "" }
+
 // events returns the messages to send when the role changes from r to next. Their order
 // matters: first that leadership was lost, then the new leader, then that leadership
 // was gained. If this server leads in a later term than before, it has lost and

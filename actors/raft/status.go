@@ -22,10 +22,14 @@ func (n *node) status(r role, ready bool, expect int) *messages.RaftStatus {
 		Ready:      ready,
 		Replaced:   make(chan struct{}),
 		LastContact: func() time.Time {
-			if n.raft.State() == raft.Leader {
+			if n.raft.State() == raft.Leader && !r.follows() {
 				return time.Now()
 			}
-			return n.raft.LastContact()
+			last := n.raft.LastContact()
+			if behind := n.assessment.Load().behind; behind > 0 && time.Since(last) < behind {
+				return time.Now().Add(-behind)
+			}
+			return last
 		},
 		AppliedIndex: n.applied,
 		Replaying:    n.replaying,
@@ -44,8 +48,10 @@ func (n *node) status(r role, ready bool, expect int) *messages.RaftStatus {
 			}
 			return n.noLeaderReason(expect)
 		},
-		Peers: n.peers,
-		Stats: n.raft.Stats,
+		Progress: func() messages.RaftProgress { return n.progress(r) },
+		Lagging:  func() bool { return n.assessment.Load().lagging },
+		Peers:    n.peers,
+		Stats:    n.raft.Stats,
 		Unwritable: func() error {
 			if err := n.unwritable.Load(); err != nil {
 				return *err

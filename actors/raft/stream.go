@@ -25,6 +25,7 @@ type stream struct {
 	addr     net.Addr
 	dial     func(context.Context, string) (net.Conn, error)
 	accepted chan net.Conn
+	activity activity // of the incoming connections
 
 	ctx    context.Context // canceled when the stream is closed
 	cancel context.CancelFunc
@@ -54,7 +55,7 @@ func (s *stream) deliver(conn net.Conn) {
 		return
 	}
 	select {
-	case s.accepted <- &incoming{Conn: conn}:
+	case s.accepted <- &incoming{Conn: conn, activity: &s.activity}:
 	default:
 		_ = conn.Close()
 	}

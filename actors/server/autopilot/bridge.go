@@ -88,7 +88,7 @@ func pollServers(ctx context.Context, cfg Config, servers, lost []messages.Serve
 	}
 	all.Wait()
 	for i, s := range lost {
-		r.silent[s.ID] = errs[i] != nil
+		r.silent[s.ID] = !responded(errs[i])
 	}
 	if cfg.PeersOf != nil {
 		r.newcomerPeers = map[string]peerSetAnswer{}
@@ -105,7 +105,10 @@ func pollServers(ctx context.Context, cfg Config, servers, lost []messages.Serve
 // emptyLog reports whether a server has answered that its log is empty. It has no peer
 // set then, because a peer set is an entry of the log. This matters for servers of
 // Consul: without a leader they do not answer which peer set they have.
-func (s stats) emptyLog() bool { return s.err == nil && s.term == 0 && s.index == 0 }
+func (s stats) emptyLog() bool { return responded(s.err) && s.term == 0 && s.index == 0 }
+
+// responded reports whether Config.Stats has returned a server's figures.
+func responded(err error) bool { return err == nil || errors.Is(err, messages.ErrImpaired) }
 
 // ownLog returns the position of the last entry in the log of this server.
 func ownLog(s *messages.RaftStatus) (term, index uint64) {
@@ -118,10 +121,13 @@ func ownLog(s *messages.RaftStatus) (term, index uint64) {
 	return term, index
 }
 
-// ownFailure returns why this server cannot write its log, or nil.
+// ownFailure returns why this server cannot write its log or is impaired, or nil.
 func ownFailure(s *messages.RaftStatus) error {
 	if err := s.WhyUnwritable(); err != nil {
 		return fmt.Errorf("%w: %w", messages.ErrLogUnwritable, err)
+	}
+	if problem := s.CurrentProgress().Problem; problem != "" {
+		return fmt.Errorf("%w: %s", messages.ErrImpaired, problem)
 	}
 	return nil
 }

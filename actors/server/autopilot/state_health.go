@@ -71,7 +71,7 @@ func assessHealth(before map[string]health, peers []messages.RaftServer, pool po
 // unhealthyReason returns why a server is not healthy, or "".
 func (s stats) unhealthyReason(leader pollResult, conf wire.AutopilotConfig) string {
 	switch {
-	case errors.Is(s.err, messages.ErrLogUnwritable):
+	case errors.Is(s.err, messages.ErrLogUnwritable), errors.Is(s.err, messages.ErrImpaired):
 		return s.err.Error()
 	case s.err != nil:
 		return "it does not report its state: " + s.err.Error()
