@@ -103,7 +103,7 @@ var openRoutes = []string{
 // servers, who show a certificate where there is TLS.
 var openMethods = []string{
 	"Peering.ExchangeSecret", // the secret of a peering token is the proof
-	"Status.Leader", "Status.Peers", "Status.Ping", "Status.RaftStats", "Peer.Remove",
+	"Status.Leader", "Status.Peers", "Status.Ping", "Status.RaftStats", "Peer.Remove", "Peer.AliveMembers",
 	"Catalog.ListDatacenters", "Coordinate.ListDatacenters", "ConnectCA.Roots",
 	// The secret of a token is proof enough to read it, and what it links to.
 	"ACL.TokenRead", "ACL.PolicyResolve", "ACL.RoleResolve", "ACL.Authorize", "ACL.BootstrapTokens", "ACL.ReplicationStatus",

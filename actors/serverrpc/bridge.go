@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -34,6 +35,7 @@ type server struct {
 	startDrain context.CancelFunc
 
 	inFlight  listener.InFlight // requests, snapshots and subscriptions
+	muxes     listener.InFlight // multiplexed connections
 	requests  listener.Slots    // for those of all connections
 	snapshots listener.Slots
 	incoming  listener.Quota // gRPC calls whose request has not arrived
@@ -71,14 +73,29 @@ func (s *server) listen(addr string) (net.Addr, error) {
 	return ln.Addr(), nil
 }
 
-// drain closes the socket and refuses new requests. It returns how many requests are in
-// flight, and a channel that is closed when there is none.
+// drainLinger is how long a drain waits for clients to close their connections. Idle agents of Consul and of earlier releases never do.
+const drainLinger = time.Second
+
+// drain closes the socket and rejects new requests. It returns how many requests are in flight, and a channel that is closed when
+// there is none and the clients have disconnected. If the server closed a connection, a request could be on its way, and the client
+// could not know whether to repeat it.
 func (s *server) drain() (requests int, idle <-chan struct{}) {
 	s.unbind()
 	s.inFlight.Close()
-	requests, idle = s.inFlight.Idle() // before startDrain, which ends blocking queries: they count, too
+	s.muxes.Close()
+	_, disconnected := s.muxes.Idle()
+	requests, answered := s.inFlight.Idle() // before startDrain, which ends blocking queries: they count, too
 	s.startDrain()
-	return requests, idle
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		select {
+		case <-disconnected:
+		case <-time.After(drainLinger):
+		}
+		<-answered
+	}()
+	return requests, done
 }
 
 // close closes the socket and all connections. It does not wait for their goroutines, which

@@ -13,8 +13,12 @@ import (
 
 // serveMux serves the streams of a multiplexed connection.
 func (s *server) serveMux(ctx context.Context, nc net.Conn, client *clientInfo) {
+	if !s.muxes.Enter() {
+		return // a client sends no request before its greeting is answered
+	}
+	defer s.muxes.Leave()
 	streams := make(listener.Slots, s.cfg.MaxRequests) // each carries one request at a time
-	err := frame.Serve(nc, func(stream *frame.Stream) bool {
+	err := frame.Serve(s.draining, nc, func(stream *frame.Stream) bool {
 		if !streams.Take() {
 			s.warn(nc, "closed a stream: the connection has too many", zap.Int("limit", s.cfg.MaxRequests))
 			return false

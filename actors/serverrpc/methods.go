@@ -45,6 +45,7 @@ func methods(cfg Config) map[string]*method {
 		// Servers send no tokens to each other. Their certificates identify them.
 		serversOnly(newLocalMethod(local, "Status.RaftStats", acl.Anyone, local.raftStats)),
 		serversOnly(newLocalMethod(local, "Peer.Remove", acl.Anyone, local.removePeer)),
+		serversOnly(newLocalMethod(local, "Peer.AliveMembers", acl.Anyone, local.aliveMembers)),
 	} {
 		all[m.name] = m
 	}
@@ -111,16 +112,19 @@ func (m forwardedMethod) NewArgs() wire.Request { return m.newArgs() }
 // NewReply implements endpoint.Method.
 func (m forwardedMethod) NewReply() any { return m.newReply() }
 
-// ping does nothing: the answer shows that the server is alive.
-func (l *localMethods) ping(context.Context, *wire.EmptyReadRequest, *struct{}) error { return nil }
+// ping shows that the server is alive, and reports whether agents should prefer another one.
+func (l *localMethods) ping(_ context.Context, args *wire.ProbeRequest, reply *wire.PingResponse) error {
+	*reply = wire.PingResponse{Problem: l.cfg.Status.Load().CurrentProgress().Problem, Padding: args.ResponsePadding()}
+	return nil
+}
 
-// raftStats returns the position of this server in the raft log, for the leader's autopilot.
-func (l *localMethods) raftStats(_ context.Context, _ *wire.EmptyReadRequest, reply *wire.RaftStats) error {
+// raftStats returns the position of this server in the raft log, for the leader's autopilot and the followers' monitors.
+func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, reply *wire.RaftStats) error {
 	s := l.cfg.Status.Load()
 	if s == nil || s.Stats == nil {
 		return messages.ErrUnavailable
 	}
-	stats := s.Stats()
+	stats, progress := s.Stats(), s.CurrentProgress()
 	var err error
 	number := func(name string) uint64 {
 		n, parseErr := strconv.ParseUint(stats[name], 10, 64)
@@ -133,6 +137,11 @@ func (l *localMethods) raftStats(_ context.Context, _ *wire.EmptyReadRequest, re
 		LastContact: stats["last_contact"],
 		LastTerm:    number("last_log_term"),
 		LastIndex:   number("last_log_index"),
+		Problem:     progress.Problem,
+		DiskLatency: progress.DiskLatency,
+		Restoring:   progress.Restoring,
+		Opposes:     progress.Opposes,
+		Padding:     args.ResponsePadding(),
 	}
 	if unwritable := s.WhyUnwritable(); unwritable != nil {
 		reply.Unwritable = unwritable.Error()
@@ -147,4 +156,13 @@ func (l *localMethods) removePeer(ctx context.Context, args *wire.RemovePeerRequ
 	}
 	_, err := ask.Do(ctx, l.cfg.Raft, &messages.RemovePeer{ID: args.ID})
 	return err
+}
+
+// aliveMembers gives the leader a second opinion before it marks nodes as failed.
+func (l *localMethods) aliveMembers(_ context.Context, args *wire.AliveMembersRequest, reply *wire.AliveMembers) error {
+	if l.cfg.LAN == nil {
+		return messages.ErrUnavailable
+	}
+	*reply = *l.cfg.LAN.Load().AliveAmong(args.Names)
+	return nil
 }

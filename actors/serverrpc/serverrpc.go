@@ -69,6 +69,9 @@ type Config struct {
 	Follower   *watch.Manager                           // required: for subscriptions
 	Datacenter string                                   // required
 
+	// LAN is the LAN pool, for Peer.AliveMembers. Optional.
+	LAN *messages.Published[messages.PoolView]
+
 	// Memory is for large requests and answers. nil: they have no limit.
 	Memory *memory.Budget
 

@@ -3,15 +3,20 @@
 //
 //	gossip ──MembersChanged──▶ router ──Routes (published)──▶ invoke
 //	invoke ──ServerFailed────▶        ──JoinPool────────────▶ gossip
+//	       ──ServerSlow──────▶
 //
 // A server that could not be reached moves to the end of the order. The first server of
 // each datacenter moves to the end at regular intervals, so that the agents spread over
 // all servers again after one of them was down.
 //
+// Gossip shows only that a server is alive. When a call is slow, before a rotation, and
+// every ten seconds, the router therefore checks that the first server works (check.go).
+//
 // Nothing survives a restart of the actor: it creates a new order from the pools.
 package router
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -43,6 +48,13 @@ type Config struct {
 	WAN        *messages.Published[messages.PoolView] // nil where there is no WAN pool
 	Routes     *messages.Published[messages.Routes]   // required: the actor publishes the routes here
 
+	// Client is set on a client agent, which sends its requests to the first server of its own datacenter.
+	Client bool
+	// Check returns why requests should avoid a server, or nil. padded also tests full-size packets. It may block. Required with Client.
+	Check func(ctx context.Context, s messages.Server, padded bool) error
+	// InUse reports whether a call is waiting for a server. Required with Check.
+	InUse func(messages.Server) bool
+
 	// WANPool receives requests to join the servers of this datacenter that the WAN pool
 	// lacks. Optional.
 	WANPool ask.Address
@@ -55,7 +67,7 @@ type Config struct {
 // New returns the producer of a router actor.
 func New(cfg Config) actor.Producer {
 	return func() actor.Actor {
-		return &routerActor{cfg: cfg, log: cfg.Logger.Named("agent.router"), state: newState(cfg.Datacenter)}
+		return &routerActor{cfg: cfg, log: cfg.Logger.Named("agent.router"), state: newState(cfg.Datacenter), checks: map[string]check{}}
 	}
 }
 
@@ -67,6 +79,12 @@ type routerActor struct {
 	rotateTimer *time.Timer
 
 	floodTimer *time.Timer
+
+	self       ask.Address
+	ctx        context.Context // canceled when the actor stops
+	cancel     context.CancelFunc
+	checks     map[string]check // by datacenter
+	checkTimer *time.Timer
 }
 
 var _ actor.Actor = (*routerActor)(nil)
@@ -81,6 +99,9 @@ type (
 func (a *routerActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
+		a.self = mailbox.Self(ctx)
+		a.ctx, a.cancel = context.WithCancel(context.Background())
+		a.scheduleChecks()
 		a.updateRoutes()
 		a.cfg.Routes.Publish(a.state.routes())
 		a.arm(ctx)
@@ -93,14 +114,20 @@ func (a *routerActor) Receive(ctx actor.Context) {
 			a.log.Debug("moved a failed server to the end of the server list", zap.String("address", msg.Address))
 			a.cfg.Routes.Publish(a.state.routes())
 		}
+	case *messages.ServerSlow:
+		a.check(msg.Datacenter, a.state.order[msg.Datacenter])
+	case *checkDue:
+		a.checkAll()
+	case *checkDone:
+		a.checkDone(msg)
 	case *flood:
 		a.flood(ctx)
 	case *rotateDue:
-		a.state.rotate()
-		a.cfg.Routes.Publish(a.state.routes())
+		a.rotate()
 		a.arm(ctx)
 	case *actor.Stopping, *actor.Restarting:
-		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer} {
+		a.cancel()
+		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer, a.checkTimer} {
 			if t != nil {
 				t.Stop()
 			}
@@ -142,6 +169,16 @@ func (a *routerActor) flood(ctx actor.Context) {
 	}
 	self := mailbox.Self(ctx)
 	a.floodTimer = time.AfterFunc(floodInterval, func() { self.Tell(&flood{}) })
+}
+
+// rotate moves on to the next server. A client agent checks that server first.
+func (a *routerActor) rotate() {
+	if order := a.state.order[a.cfg.Datacenter]; a.cfg.Client && len(order) > 1 {
+		a.check(a.cfg.Datacenter, rotated(order, 1))
+		return
+	}
+	a.state.rotate()
+	a.cfg.Routes.Publish(a.state.routes())
 }
 
 func (a *routerActor) arm(ctx actor.Context) {

@@ -15,11 +15,12 @@ type state struct {
 	local     string                       // this datacenter: its servers are taken from the LAN pool, all others from the WAN pool
 	order     map[string][]messages.Server // by datacenter
 	failed    map[string][]messages.Server // failed servers by datacenter, sorted by name
+	impaired  map[netip.AddrPort]bool      // see messages.Routes
 	conflicts map[string]int               // by server: consecutive calls of datacenterConflicts that have found it
 }
 
 func newState(local string) *state {
-	return &state{local: local, order: map[string][]messages.Server{}}
+	return &state{local: local, order: map[string][]messages.Server{}, impaired: map[netip.AddrPort]bool{}}
 }
 
 // update takes over the members of the pools and reports whether anything changed. Known
@@ -106,16 +107,17 @@ func (s *state) demote(dc, address string) bool {
 }
 
 // rotate moves the first server of each datacenter to the end, so that the load spreads
-// again after servers have joined or failed.
+// again after servers have joined or failed. It skips impaired servers.
 func (s *state) rotate() {
 	for dc, order := range s.order {
-		s.order[dc] = append(slices.Clone(order[1:]), order[0])
+		next := slices.IndexFunc(order[1:], func(o messages.Server) bool { return !s.impaired[o.Addr] })
+		s.order[dc] = rotated(order, next+1)
 	}
 }
 
 // routes returns the order for publication.
 func (s *state) routes() *messages.Routes {
-	r := &messages.Routes{Servers: make(map[string][]messages.Server, len(s.order)), Failed: s.failed}
+	r := &messages.Routes{Servers: make(map[string][]messages.Server, len(s.order)), Failed: s.failed, Impaired: s.impaired}
 	for dc, order := range s.order {
 		r.Servers[dc] = order // the slice is replaced on changes, never modified
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -31,7 +32,7 @@ func (r *invocation) callUntilReplaced(ctx context.Context, dc, address string, 
 	switch {
 	case !errors.Is(err, errReplaced):
 		return err
-	case r.args.IsRead():
+	case r.args.IsRead(), errors.Is(err, ErrNotSent):
 		return retriable{err}
 	default:
 		return fmt.Errorf("%w; it is unknown whether the request was executed", err)
@@ -59,12 +60,44 @@ func (inv *Invoker) deposed(leader string) time.Duration {
 	}
 }
 
-// replacementGrace is the argument gone of callUntilReplaced for a call to any server.
-func (inv *Invoker) replacementGrace(server messages.Server) time.Duration {
-	if slices.ContainsFunc(inv.servers(server.Datacenter), func(s messages.Server) bool { return s.Addr == server.Addr }) {
-		return 0
+// replacementGrace is the argument gone of callUntilReplaced for a call to any server. A read leaves a server that is found to be
+// impaired while it waits. A write stays, because only that server can report its outcome.
+func (r *invocation) replacementGrace(server messages.Server) func() time.Duration {
+	movable := r.args.IsRead() && !r.routes().Impaired[server.Addr] // otherwise the server was the last resort
+	return func() time.Duration {
+		switch routes := r.routes(); {
+		case !slices.ContainsFunc(routes.Servers[server.Datacenter], func(s messages.Server) bool { return s.Addr == server.Addr }):
+			return replacedFor
+		case movable && routes.Impaired[server.Addr]:
+			return checkInterval
+		default:
+			return 0
+		}
 	}
-	return replacedFor
+}
+
+// slowCall is how long a call may take before the router checks its server.
+const slowCall = 600 * time.Millisecond
+
+// callServer calls one of a datacenter's servers. It notifies the router while the call is slow, and if the caller gives up.
+func (r *invocation) callServer(ctx context.Context, s messages.Server) error {
+	if !r.blocks() {
+		var done atomic.Bool
+		var slow func()
+		slow = func() {
+			if !done.Load() {
+				r.cfg.Failed.Tell(&messages.ServerSlow{Datacenter: s.Datacenter})
+				time.AfterFunc(slowCall, slow)
+			}
+		}
+		defer time.AfterFunc(slowCall, slow).Stop()
+		defer func() {
+			if done.Store(true); ctx.Err() != nil {
+				r.cfg.Failed.Tell(&messages.ServerSlow{Datacenter: s.Datacenter})
+			}
+		}()
+	}
+	return r.callUntilReplaced(ctx, s.Datacenter, s.Addr.String(), r.replacementGrace(s))
 }
 
 // call calls a method of a server, and turns the text of its error back into the error. The
@@ -131,6 +164,9 @@ func mapRemoteError(err error) error {
 		return err
 	}
 }
+
+// ErrNotSent is wrapped by the error of a call that was canceled while it waited for a connection.
+var ErrNotSent = errors.New("not sent")
 
 // An Unsent error says that a call did not reach its server. Nothing was done, and another
 // server may be asked. Config.Call returns it.

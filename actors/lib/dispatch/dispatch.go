@@ -120,7 +120,7 @@ type Config struct {
 	WAN *messages.Published[messages.PoolView]
 	// LAN is the LAN pool, whose tags have the versions of this datacenter's servers. nil: all run this version.
 	LAN *messages.Published[messages.PoolView]
-	// Failed receives a message about each server that could not be reached. Optional.
+	// Failed receives a message about each server that could not be reached or is slow. Optional.
 	Failed ask.Address
 
 	// Follow has a query evaluated after each change, for the clients that wait on it; see
@@ -274,6 +274,9 @@ var errOutnumbered = fmt.Errorf("%w of this pool: it belongs to the smaller of t
 // errOpen refuses the request of another agent, which then asks another server.
 var errOpen = fmt.Errorf("%w, and has ACLs disabled while other servers in this pool deny by default", messages.ErrNotLeader)
 
+// errStarting rejects the request of another agent, which then calls another server. Consul's agents do so only after ErrNoLeader.
+var errStarting = fmt.Errorf("%w: %w and is still loading its state", messages.ErrNoLeader, messages.ErrNotLeader)
+
 // InvokeForAgent is Invoke for a request that another agent has forwarded.
 //
 // The servers of a pool may by mistake form two peer sets. The other agents then belong to the
@@ -296,6 +299,9 @@ func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire
 }
 
 func (r *invocation) dispatchForAgent(ctx context.Context) error {
+	if r.cfg.Status.Load() == nil {
+		return errStarting
+	}
 	if r.cfg.Autopilot != nil && !answeredAnywhere(r.method) && r.method.Name() != RaftGetConfiguration.Name() {
 		if s := r.cfg.Autopilot.Load(); s != nil && s.Outnumbered {
 			return errOutnumbered

@@ -31,14 +31,14 @@ var (
 )
 
 // otherLeader returns the address of the leader, if the leader has to answer and is
-// another server. This server answers a stale read itself, unless it has no state yet, or does
+// another server. This server answers a stale read itself, unless it has no state yet, lags, or does
 // not know the caller's token: the token may be newer than its state.
 func (r *invocation) otherLeader() string {
 	s := r.cfg.Status.Load()
 	if r.cfg.Call == nil || s == nil || s.Leads() {
 		return ""
 	}
-	if r.args.AllowStaleRead() && r.hasState() && !r.TokenUnknown() {
+	if r.args.AllowStaleRead() && r.hasState() && !s.IsLagging() && !r.TokenUnknown() {
 		return ""
 	}
 	return s.LeaderAddr
@@ -214,7 +214,7 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 		}
 		began := time.Now()
 		attempt, end := timeShare(ctx, len(servers)-i, r.args)
-		err := r.callUntilReplaced(attempt, s.Datacenter, s.Addr.String(), func() time.Duration { return r.replacementGrace(s) })
+		err := r.callServer(attempt, s)
 		late := attempt.Err() != nil && ctx.Err() == nil
 		end()
 		switch {

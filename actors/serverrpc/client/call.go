@@ -41,7 +41,7 @@ func (p *Pool) Call(ctx context.Context, address, method string, args wire.Reque
 	}
 	switch {
 	case err != nil && ctx.Err() != nil: // not Unsent: the requester gave up, so no other server is asked
-		return fmt.Errorf("%s: not sent to the server at %s: %w", method, address, context.Cause(ctx))
+		return fmt.Errorf("%s: %w to the server at %s: %w", method, dispatch.ErrNotSent, address, context.Cause(ctx))
 	case errors.Is(err, ErrClosed):
 		return err
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // maxIdleStreams is how many unused streams of a connection are kept open for later calls.
@@ -55,14 +56,26 @@ func (c *serverConn) dial() {
 	go c.reportLoss()
 }
 
-// reportLoss waits for the end of the connection, and calls Config.Lost unless the pool has
-// closed it.
+// exitDelay is how long a server usually takes to exit after it has retired its connections.
+const exitDelay = 500 * time.Millisecond
+
+// reportLoss waits until the server closes or retires the connection, or it breaks, and then calls Config.Lost.
 func (c *serverConn) reportLoss() {
-	<-c.mux.Done()
-	if !c.closedHere.Load() && !c.answered.Load() {
-		c.pool.refused(c.address, cmp.Or(c.mux.Cause(), net.ErrClosed))
+	select {
+	case <-c.mux.Retired():
+		c.pool.remove(c)
+		if !wallclock.Pause(c.pool.ctx, exitDelay) {
+			return
+		}
+	case <-c.mux.Done():
+		if c.closedHere.Load() {
+			return
+		}
+		if !c.answered.Load() {
+			c.pool.refused(c.address, cmp.Or(c.mux.Cause(), net.ErrClosed))
+		}
 	}
-	if lost := c.pool.cfg.Lost; lost != nil && !c.closedHere.Load() {
+	if lost := c.pool.cfg.Lost; lost != nil {
 		lost(c.address)
 	}
 }
@@ -88,10 +101,12 @@ func (c *serverConn) connect(ctx context.Context) (*frame.Mux, error) {
 }
 
 // broken reports whether the attempt to connect has failed, or the connection has ended.
-func (c *serverConn) broken() bool {
+func (c *serverConn) broken() bool { return c.hasDialed() && (c.err != nil || c.mux.Broken()) }
+
+func (c *serverConn) hasDialed() bool {
 	select {
 	case <-c.dialed:
-		return c.err != nil || c.mux.Broken()
+		return true
 	default:
 		return false
 	}

@@ -41,7 +41,16 @@ func (p *Pool) RemovePeer(ctx context.Context, address, id string) error {
 	return p.Call(ctx, address, "Peer.Remove", args, &struct{}{})
 }
 
+// AliveMembers asks the server at address which of the named members are alive in its LAN pool.
+func (p *Pool) AliveMembers(ctx context.Context, address string, names []string) (*wire.AliveMembers, error) {
+	var view wire.AliveMembers
+	if err := p.Call(ctx, address, "Peer.AliveMembers", &wire.AliveMembersRequest{Names: names}, &view); err != nil {
+		return nil, err
+	}
+	return &view, nil
+}
+
 // Ping returns nil if the server at address answers.
 func (p *Pool) Ping(ctx context.Context, address string) error {
-	return p.Call(ctx, address, "Status.Ping", &wire.EmptyReadRequest{}, &struct{}{})
+	return p.Call(ctx, address, "Status.Ping", &wire.EmptyReadRequest{}, &wire.PingResponse{})
 }

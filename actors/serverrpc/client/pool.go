@@ -198,11 +198,15 @@ func (p *Pool) closeIdle(c *serverConn) {
 	c.close()
 }
 
-// remove takes a broken connection out of the pool. Its users still release it.
+// remove takes a broken or retired connection out of the pool. It is closed when its users have released it.
 func (p *Pool) remove(c *serverConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.conns[c.address] == c {
 		delete(p.conns, c.address)
+	}
+	if c.users == 0 {
+		c.stopIdleTimer()
+		go c.close()
 	}
 }

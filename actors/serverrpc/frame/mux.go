@@ -37,6 +37,7 @@ type Mux struct {
 	turn    chan struct{}      // has a value while a goroutine writes to conn
 	opening chan struct{}      // has a value for each stream that the server has not accepted yet
 	greeted chan struct{}      // closed when the first ping is answered
+	retired chan struct{}      // closed when exhausted is set
 	done    chan struct{}
 
 	mu        sync.Mutex // also guards the streams
@@ -53,6 +54,7 @@ func newMux(conn net.Conn, keepaliveInterval time.Duration) *Mux {
 	m := &Mux{
 		conn: conn, streams: map[uint32]*Stream{}, nextID: 1,
 		turn: make(chan struct{}, 1), opening: make(chan struct{}, acceptBacklog), greeted: make(chan struct{}), done: make(chan struct{}),
+		retired: make(chan struct{}),
 	}
 	m.startKeepalive(keepaliveInterval)
 	return m
@@ -60,9 +62,16 @@ func newMux(conn net.Conn, keepaliveInterval time.Duration) *Mux {
 
 // Serve is the server's side of a connection. It calls accept for each stream that the client opens, and resets the stream if
 // accept returns false. accept must not block. When the connection has ended, Serve closes it and returns the cause.
-func Serve(conn net.Conn, accept func(*Stream) bool) error {
+//
+// When draining ends, the client is told to open no more streams, and to close the connection after its calls in flight.
+func Serve(draining context.Context, conn net.Conn, accept func(*Stream) bool) error {
 	m := newMux(conn, keepaliveServer)
 	m.accept = accept
+	defer context.AfterFunc(draining, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.sendSoon(frameHeader{typ: goAwayFrame})
+	})()
 	m.receive()
 	return m.Cause()
 }
@@ -93,9 +102,22 @@ func (m *Mux) Open(ctx context.Context) (*Stream, error) {
 	s := m.addStream(m.nextID)
 	s.unannounced, s.unaccepted = true, true
 	m.nextID += 2 // those of a client are odd
-	m.exhausted = m.nextID == math.MaxUint32
+	if m.nextID == math.MaxUint32 {
+		m.retire()
+	}
 	return s, nil
 }
+
+// retire is called with mu locked.
+func (m *Mux) retire() {
+	if !m.exhausted {
+		m.exhausted = true
+		close(m.retired)
+	}
+}
+
+// Retired returns a channel that is closed when no more streams can be opened, usually because the server is stopping.
+func (m *Mux) Retired() <-chan struct{} { return m.retired }
 
 // addStream is called with mu locked.
 func (m *Mux) addStream(id uint32) *Stream {

@@ -64,6 +64,9 @@ func (m *Mux) keepAlive() bool {
 	return true
 }
 
+// LastHeard returns when data last arrived.
+func (m *Mux) LastHeard() time.Time { return m.alive.began.Add(time.Duration(m.alive.heard.Load())) }
+
 // Greet sends a ping, and waits until the other side has answered a first one.
 func (m *Mux) Greet(ctx context.Context) error {
 	m.mu.Lock()

@@ -70,7 +70,7 @@ func (m *Mux) handle(h frameHeader, data *buffer) error {
 	case h.typ == pingFrame:
 		m.receivePing(h)
 	case h.typ == goAwayFrame && h.length == 0:
-		m.exhausted = true
+		m.retire()
 	case h.typ == goAwayFrame:
 		return fmt.Errorf("the peer closed the connection with yamux error %d", h.length)
 	case s != nil:

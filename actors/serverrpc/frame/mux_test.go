@@ -28,7 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func serve(conn net.Conn, handle func(net.Conn)) <-chan error {
 	ended := make(chan error, 1)
 	go func() {
-		ended <- Serve(conn, func(s *Stream) bool {
+		ended <- Serve(context.Background(), conn, func(s *Stream) bool {
 			s.WhenReadable(func() { handle(s) })
 			return true
 		})

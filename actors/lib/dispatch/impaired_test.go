@@ -1,0 +1,41 @@
+package dispatch_test
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// TestImpairedServer checks that a waiting read moves to another server, and that a write is never sent twice.
+func TestImpairedServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const slow, good = "10.0.0.1:8300", "10.0.0.2:8300"
+		servers := map[string][]messages.Server{"dc1": {serverAt("dc1", slow), serverAt("dc1", good)}}
+		c := newCallingAgent(true)
+		c.answer = func(ctx context.Context, address string, _ any) error {
+			c.routes.Publish(&messages.Routes{Servers: servers, Impaired: map[netip.AddrPort]bool{netip.MustParseAddrPort(slow): true}})
+			if address == slow {
+				select {
+				case <-ctx.Done():
+				case <-time.After(20 * time.Second):
+				}
+			}
+			return context.Cause(ctx)
+		}
+		for _, tc := range []struct {
+			call func(context.Context, string) error
+			want []string
+		}{{c.nodes, []string{slow, good}}, {c.put, []string{slow}}} {
+			c.called = nil
+			c.routes.Publish(&messages.Routes{Servers: servers})
+			if err := tc.call(t.Context(), ""); err != nil || !slices.Equal(c.called, tc.want) {
+				t.Errorf("called %v: %v; want %v", c.called, err, tc.want)
+			}
+		}
+	})
+}

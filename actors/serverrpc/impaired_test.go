@@ -1,0 +1,58 @@
+package serverrpc
+
+import (
+	"crypto/rand"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/serverrpc/client"
+	"github.com/actor-consul/consul/messages"
+)
+
+// TestStopLeavesNoWriteInDoubt stops a server right after its drain, while clients keep writing.
+func TestStopLeavesNoWriteInDoubt(t *testing.T) {
+	for range 10 {
+		s := startServer(t, nil)
+		addr := s.addr()
+		var started, writers sync.WaitGroup
+		for range 8 {
+			started.Add(1)
+			writers.Go(func() {
+				err := s.put(t.Context(), addr, rand.Text())
+				started.Done()
+				for err == nil || errors.Is(err, client.RemoteError(messages.ErrLeaving.Error())) {
+					err = s.put(t.Context(), addr, rand.Text())
+				}
+				if !errors.As(err, new(*dispatch.Unsent)) {
+					t.Errorf("a write cannot be repeated at another server: %v", err)
+				}
+			})
+		}
+		started.Wait()
+		s.drain(t, 1)
+		s.sys.Root.Stop(s.actor.PID())
+		writers.Wait()
+	}
+}
+
+// TestStartingServerSendsAgentsAway checks the texts after which our agents and Consul's try another server.
+func TestStartingServerSendsAgentsAway(t *testing.T) {
+	s := startServer(t, nil)
+	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, true); err != nil {
+		t.Errorf("the check of a running server: %v", err)
+	}
+	s.status.Publish(nil)
+	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, true); !errors.Is(err, messages.ErrImpaired) {
+		t.Errorf("the check of a starting server: %v", err)
+	}
+	err := s.put(t.Context(), s.addr(), "v")
+	for _, want := range []error{messages.ErrNotLeader, messages.ErrNoLeader} {
+		if err == nil || !strings.Contains(err.Error(), want.Error()) {
+			t.Errorf("a write: %v, want %v", err, want)
+		}
+	}
+}
