@@ -331,6 +331,9 @@ func (b *builder) router() actor.Producer {
 		LAN:        &b.lan,
 		WAN:        b.wanView(),
 		Routes:     &b.routes,
+		Client:     !b.cfg.Server,
+		Check:      b.checkServer,
+		InUse:      func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
 		WANPool:    b.address(wanName),
 		LANPool:    b.address(lanName),
 	})
@@ -353,6 +356,7 @@ func (b *builder) leader() actor.Producer {
 			logOverrides()
 			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
 		},
+		AliveMembers:  b.aliveMembers,
 		ExpiredTokens: b.expiredTokens(),
 		View:          b.fsm.View,
 		VirtualIPs:    b.cfg.Connect.Enabled,

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,6 +31,7 @@ import (
 	"github.com/actor-consul/consul/actors/server/replication"
 	"github.com/actor-consul/consul/actors/server/session"
 	"github.com/actor-consul/consul/actors/serverrpc"
+	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -58,6 +60,7 @@ func (b *builder) raftNode() actor.Producer {
 		Dial:        b.dialer.Raft,
 		AskPeers:    b.pool.AskPeers,
 		AskLog:      b.askLog,
+		Probe:       b.pool.Probe,
 		Ping:        b.pool.Ping,
 		RemoveSelf:  b.removeSelf,
 	})
@@ -70,6 +73,15 @@ func (b *builder) askLog(ctx context.Context, address string) (lastTerm, lastInd
 		return 0, 0, err
 	}
 	return stats.LastTerm, stats.LastIndex, nil
+}
+
+// checkServer returns why requests should avoid a server, or nil.
+func (b *builder) checkServer(ctx context.Context, s messages.Server, padded bool) error {
+	silence := client.LANSilence
+	if s.Datacenter != b.cfg.Node.Datacenter {
+		silence = client.WANSilence
+	}
+	return b.pool.Check(ctx, b.locate(s.Datacenter, s.Addr.String()), silence, padded)
 }
 
 // removeSelf asks the leader to remove this server from the peer set.
@@ -88,6 +100,14 @@ func (b *builder) removeSelf(ctx context.Context) error {
 		return messages.ErrRemovedLater
 	}
 	return err
+}
+
+// aliveMembers skips Consul's servers, which log an error for each unknown method.
+func (b *builder) aliveMembers(ctx context.Context, address string, names []string) (*wire.AliveMembers, error) {
+	if b.runsConsul(address) {
+		return nil, errors.ErrUnsupported
+	}
+	return b.pool.AliveMembers(ctx, address, names)
 }
 
 // runsConsul reports whether the server at address is one of HashiCorp's Consul.
@@ -143,7 +163,10 @@ func (b *builder) raftStats(ctx context.Context, s messages.Server) (lastTerm, l
 	if d, err := time.ParseDuration(stats.LastContact); err == nil {
 		contact = d
 	}
-	return stats.LastTerm, stats.LastIndex, contact, nil
+	if stats.Problem != "" {
+		err = fmt.Errorf("%w: %s", messages.ErrImpaired, stats.Problem)
+	}
+	return stats.LastTerm, stats.LastIndex, contact, err
 }
 
 func (b *builder) nodeMeta(id string) map[string]string {
@@ -159,6 +182,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Addr:              b.cfg.ServerRPC.Bind,
 		Raft:              b.address(raft.Name),
 		Status:            &b.raft,
+		LAN:               &b.lan,
 		Invoker:           b.invoker,
 		Follower:          b.follower,
 		Memory:            b.memory,

@@ -49,7 +49,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 }
 
 func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
-	s, keys := a.lib.serf, a.lib.keys
+	lib, s, keys := a.lib, a.lib.serf, a.lib.keys
 	return &messages.PoolView{
 		Pool:       a.cfg.Pool,
 		Local:      a.cfg.NodeName,
@@ -58,6 +58,7 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 		Encrypted:  s.EncryptionEnabled(),
 		Stats:      s.Stats(),
 		Coordinate: func(name string) *coordinate.Coordinate { return coordinateOf(s, a.cfg.NodeName, name) },
+		Ping:       func(m messages.Member) bool { return lib.ping(m.Name, m.Addr, m.Port) },
 		EncryptKey: func() string {
 			if keys == nil {
 				return ""

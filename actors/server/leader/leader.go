@@ -21,10 +21,7 @@
 package leader
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -37,7 +34,6 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -90,6 +86,10 @@ type Config struct {
 	// block.
 	Register   func(context.Context, *wire.RegisterRequest) error   // required
 	Deregister func(context.Context, *wire.DeregisterRequest) error // required
+
+	// AliveMembers asks the server at an address which of some members it sees alive. It returns nil with an error, and may
+	// block. nil: the leader trusts its own view.
+	AliveMembers func(ctx context.Context, address string, names []string) (*wire.AliveMembers, error)
 
 	// Initialize writes the entries that every datacenter needs, if they do not exist
 	// yet. It is called on a goroutine each time this server becomes leader. Optional.
@@ -159,6 +159,7 @@ type leadership struct {
 	outdated    bool // a snapshot was restored before established was set
 	busy        bool // a goroutine is writing
 	failures    int  // consecutive failures to establish leadership
+	disputes    int  // see recordDisputes
 
 	missing    *missingNodes
 	renames    renames
@@ -178,6 +179,7 @@ type (
 	}
 	written struct {
 		leadership *leadership
+		disputed   []string // see confirmFailures
 		err        error
 	}
 	establishDue struct{ leadership *leadership }
@@ -393,115 +395,4 @@ func (a *leaderActor) logServers(members []messages.Member) {
 		}
 		a.log.Info(verb + " server for datacenter: " + s.Datacenter + ", addr: " + s.Addr.String())
 	}
-}
-
-// reconcile compares all members with the catalog and writes the differences on a
-// goroutine. It compares all members each time, because that is cheap and no change can
-// be missed. If writes are still running, it reconciles again after them.
-func (a *leaderActor) reconcile() {
-	if a.leadership == nil || !a.leadership.established {
-		return
-	}
-	if a.leadership.busy {
-		a.pending = true
-		return
-	}
-	a.pending = false
-	defer metric.LeaderReconcile.Since(time.Now())
-	rejoins := a.rejoinsFor()
-	changes := a.changes(rejoins > 0)
-	a.pending = rejoins > 0 // the missing nodes are still to be compared
-	if len(changes) == 0 {
-		a.arm(min(cmp.Or(rejoins, reconcileInterval), a.leadership.renames.nextReconcile()))
-		return
-	}
-	a.leadership.busy = true
-	l := a.leadership
-	w := writer{log: a.log, register: a.cfg.Register, deregister: a.cfg.Deregister}
-	go func() { a.self.Tell(&written{l, w.write(l.Context(), changes)}) }()
-}
-
-// changes returns the writes that reconcile the catalog with the LAN pool. While this server is rejoining the pool, it leaves
-// nodes without a member alone: it may become leader before it has learned of thousands of members.
-func (a *leaderActor) changes(rejoining bool) []*change {
-	pool := a.cfg.LAN.Load()
-	if pool == nil {
-		return nil
-	}
-	catalog := a.cfg.Catalog()
-	stored := func(node string) (e catalogNode) {
-		e.node, e.serf, e.consul = catalog.NodeEntry(node)
-		return e
-	}
-	byID := func(id string) catalogNode {
-		if name, found := catalog.NodeName(id); found {
-			return stored(name)
-		}
-		return catalogNode{}
-	}
-	var all []*change
-	alive := aliveByID(pool.Members)
-	for _, m := range a.leadership.renames.current(pool.Members, a.cfg.NodeName, byID, time.Now()) {
-		if m.Tags["dc"] != a.cfg.Datacenter {
-			continue
-		}
-		known := stored(m.Name)
-		if other, ok := nameOwner(m, known, alive); ok {
-			a.logNameConflict(m, other)
-			continue
-		}
-		if c := a.reconciler.replaceNode(m, known); c != nil {
-			all, known = append(all, c), catalogNode{}
-		}
-		if c := a.reconciler.reconcileMember(m, known); c != nil {
-			all = append(all, c)
-		}
-	}
-	if rejoining {
-		return all
-	}
-	return append(all, a.reconciler.reconcileMissing(pool.Members, catalog.MonitoredNodes(), stored, a.leadership.missing, time.Now())...)
-}
-
-// rejoinsFor returns how long the LAN pool may still lack members that are well, after a start of this server.
-func (a *leaderActor) rejoinsFor() time.Duration {
-	if pool := a.cfg.LAN.Load(); pool != nil {
-		return max(0, time.Until(pool.Rejoining))
-	}
-	return 0
-}
-
-// logNameConflict logs, once for each pair, that a member is not in the catalog because
-// another member already has its name there.
-func (a *leaderActor) logNameConflict(m messages.Member, other string) {
-	if a.nameConflicts[m.Name] == other {
-		return
-	}
-	a.nameConflicts[m.Name] = other
-	a.log.Error(fmt.Sprintf("member '%s' (%s) cannot be registered in the catalog: its name differs only in case from that of member '%s'; rename one of them",
-		m.Name, m.Tags["id"], other))
-}
-
-func (a *leaderActor) written(msg *written) {
-	if msg.leadership != a.leadership {
-		return
-	}
-	a.leadership.busy = false
-	switch {
-	case msg.err != nil && !errors.Is(msg.err, context.Canceled):
-		a.log.Error("could not reconcile the catalog with the members; retrying", zap.Error(msg.err))
-		a.arm(retryInterval)
-	case a.pending:
-		a.reconcile()
-	default:
-		a.arm(a.leadership.renames.nextReconcile())
-	}
-}
-
-// arm sets the timer for the next full reconciliation.
-func (a *leaderActor) arm(d time.Duration) {
-	if a.timer != nil {
-		a.timer.Stop()
-	}
-	a.timer = time.AfterFunc(d, func() { a.self.Tell(&reconcileDue{}) })
 }

@@ -23,6 +23,7 @@ type change struct {
 	register   *wire.RegisterRequest
 	deregister *wire.DeregisterRequest
 	logLine    string // logged before the write
+	failed     string // the member whose failure is the reason for the write, if any
 }
 
 // reconciler compares members with the catalog. It has the name and datacenter of this
@@ -111,6 +112,7 @@ func (s reconciler) failed(m messages.Member, stored catalogNode) *change {
 	}
 	return &change{
 		register: s.critical(stored.node),
+		failed:   m.Name,
 		logLine:  "member '" + m.Name + "' failed, marking health critical",
 	}
 }

@@ -82,10 +82,13 @@ func (s reconciler) reconcileMissingNode(node string, stored catalogNode, alive 
 		gone.logLine = "member '" + node + "' was renamed to '" + now + "', deregistering"
 		return gone
 	case expired:
+		if stored.serf.Status != wire.HealthCritical {
+			gone.failed = node
+		}
 		gone.logLine = "member '" + node + "' is no longer in the pool, deregistering"
 		return gone
 	case stored.serf.Status == wire.HealthCritical:
 		return nil
 	}
-	return &change{register: s.critical(stored.node), logLine: "member '" + node + "' is not in the pool, marking health critical"}
+	return &change{register: s.critical(stored.node), failed: node, logLine: "member '" + node + "' is not in the pool, marking health critical"}
 }

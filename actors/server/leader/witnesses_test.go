@@ -1,0 +1,61 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"testing"
+	"testing/synctest"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func TestConfirmFailures(t *testing.T) {
+	type views = []*wire.AliveMembers
+	alive, failed, isolated := &wire.AliveMembers{Names: []string{"n"}}, &wire.AliveMembers{}, &wire.AliveMembers{Isolated: true}
+	for _, tc := range []struct {
+		name                  string
+		voters                views // besides the leader; nil does not respond
+		alone, pongs, confirm bool
+	}{
+		{name: "all_agree", voters: views{failed, failed}, confirm: true},
+		{name: "one_voter_is_down", voters: views{nil, failed}, confirm: true},
+		{name: "one_view_is_frozen", voters: views{alive, failed}, confirm: true},
+		{name: "voters_lack_the_method", voters: views{nil, nil}, confirm: true},
+		{name: "single_server", alone: true, confirm: true},
+		{name: "real_failure_under_an_isolated_leader", voters: views{failed, failed}, alone: true, confirm: true},
+		{name: "false_rumor", voters: views{failed, failed}, pongs: true},
+		{name: "only_the_leader_sees_it", voters: views{alive, alive}},
+		{name: "tie", voters: views{alive, nil}},
+		{name: "two_servers_are_cut_off", voters: views{isolated, alive}, alone: true},
+		{name: "all_servers_are_cut_off", voters: views{isolated, isolated}, alone: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := Config{LAN: new(messages.Published[messages.PoolView]), Status: new(messages.Published[messages.RaftStatus])}
+			members := []messages.Member{client("n", messages.MemberFailed), server("s1", messages.MemberAlive)}
+			if !tc.alone {
+				members = append(members, server("s2", messages.MemberAlive))
+			}
+			cfg.LAN.Publish(&messages.PoolView{Local: "s1", Members: members, Ping: func(messages.Member) bool { return tc.pongs }})
+			peers, byAddress := []messages.RaftServer{{ID: "s1", Voter: true}}, map[string]*wire.AliveMembers{}
+			for i, view := range tc.voters {
+				peers = append(peers, messages.RaftServer{Address: strconv.Itoa(i), Voter: true})
+				byAddress[strconv.Itoa(i)] = view
+			}
+			cfg.Status.Publish(&messages.RaftStatus{LeaderID: "s1", Peers: func() []messages.RaftServer { return peers }})
+			cfg.AliveMembers = func(ctx context.Context, address string, _ []string) (*wire.AliveMembers, error) {
+				if byAddress[address] == nil {
+					<-ctx.Done()
+					return nil, errors.New("no response")
+				}
+				return byAddress[address], nil
+			}
+			join, failure := &change{}, reconciler{}.failed(members[0], catalogNode{node: &wire.Node{Node: "n"}})
+			confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{join, failure}, true)
+			if confirmed[0] != join || (len(confirmed) == 2) != tc.confirm || len(confirmed)+len(disputed) != 2 {
+				t.Errorf("%s: %d changes confirmed, %v disputed", tc.name, len(confirmed), disputed)
+			}
+		})
+	}
+}
