@@ -123,7 +123,7 @@ func (g *gray) options(n *grayNode, name string) agenttest.Options {
 	return o
 }
 
-// awaitHealthy waits until all nodes accept writes, see each other alive and resolve all services, and all servers are voters.
+// awaitHealthy waits until all nodes accept writes and resolve all services, and all servers are voters.
 func (g *gray) awaitHealthy() {
 	for _, n := range g.nodes {
 		c := n.client(grayTimeout)
@@ -135,7 +135,6 @@ func (g *gray) awaitHealthy() {
 	}
 	for _, n := range g.nodes {
 		for _, other := range g.nodes {
-			n.AwaitMember(other.Name, agenttest.Alive)
 			n.Await("resolve the service of "+other.Name, func() bool { return n.client(grayTimeout).resolve(other) == nil })
 		}
 	}

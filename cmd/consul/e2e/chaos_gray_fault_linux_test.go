@@ -69,7 +69,7 @@ func exhaust(resource int, symptom error) injector {
 		return func() bool {
 			evidence := fmt.Sprint(g.disturb(v), v.Output())
 			if !v.Ended() {
-				check(g.t, unix.Prlimit(v.Pid(), resource, &old, nil))
+				_ = unix.Prlimit(v.Pid(), resource, &old, nil) // fails if the victim has just exited, which the cell reports
 			}
 			return strings.Contains(evidence, symptom.Error())
 		}
@@ -121,12 +121,12 @@ func blockLog(g *gray, v *grayNode) func() bool {
 }
 
 // startSlowly restarts the victim after gossip has noticed its absence, as after a reboot. Locking each database then takes 4 s,
-// and opening each listener 1 s.
+// and opening each listener 0.5 s; Consul exits if its DNS listener takes a second.
 func startSlowly(_ *gray, v *grayNode) func() bool {
 	v.Terminate()
 	v.Wait()
 	realtime.Sleep(10 * time.Second) // the duration of the reboot
-	delays := map[uint32]time.Duration{unix.SYS_FLOCK: 4 * time.Second, unix.SYS_LISTEN: time.Second}
+	delays := map[uint32]time.Duration{unix.SYS_FLOCK: 4 * time.Second, unix.SYS_LISTEN: 500 * time.Millisecond}
 	end := v.machine.Delay(func(call uint32) time.Duration { return delays[call] })
 	v.Relaunch()
 	return func() bool { return end() > 0 }

@@ -91,6 +91,7 @@ func (c *grayCell) run(t *testing.T, role string, inject injector) {
 	}
 	t.Logf("%s: the fault has ended", time.Now().Format(time.StampMilli))
 
+	realtime.Sleep(10 * time.Second) // the victim's return must also do no harm, for example with outdated gossip
 	c.report("process exits", c.reviveExited()...)
 	c.awaitHealthy()
 	_, after := c.leadership()
@@ -211,6 +212,9 @@ func TestGrayRestarts(t *testing.T) {
 		restartGracefully(g, victim)
 		g.awaitHealthy()
 		victim.awaitCaughtUp()
+		for _, n := range g.nodes {
+			n.AwaitMember(victim.Name, agenttest.Alive)
+		}
 	}
 	clients.stop()
 	sum := sumOf(probes)
