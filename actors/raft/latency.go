@@ -63,8 +63,13 @@ func (d *diskLatency) takePeak() (peak time.Duration) {
 	return peak
 }
 
-// probeFile is synced to measure a disk on which Raft writes nothing.
-const probeFile = "probe"
+const (
+	// probeFile is synced to measure a disk on which Raft writes nothing.
+	probeFile = "probe"
+	// probeSyncs times diskAdvantage exceeds the dozen syncs of a write that starts a new segment. On equally slow disks, such
+	// a write must not look like a hang.
+	probeSyncs = 2
+)
 
 // probeDisk measures one small write, unless another write is being measured.
 func (n *node) probeDisk() {
@@ -86,6 +91,9 @@ func (n *node) syncProbeFile() error {
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteAt([]byte{'\n'}, 0)
-	return errors.Join(err, file.Sync(), file.Close())
+	for range probeSyncs {
+		_, writeErr := file.WriteAt([]byte{'\n'}, 0)
+		err = errors.Join(err, writeErr, file.Sync())
+	}
+	return errors.Join(err, file.Close())
 }
