@@ -41,6 +41,10 @@ func (e *electorate) Consumer() <-chan raft.RPC { return e.requests }
 // candidate that cannot win from disturbing the leader. Counted as refused, it would keep two
 // servers of three without a leader.
 func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if e.node.assessment.Load().abstains {
+		resp.Term, resp.Granted = args.Term, false
+		return nil
+	}
 	var err error
 	for range transportPool + 1 { // all idle connections may be old ones, which the peer may have closed for another reason
 		err = e.NetworkTransport.RequestPreVote(id, target, args, resp)

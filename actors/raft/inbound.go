@@ -59,7 +59,12 @@ func (e *electorate) pass() {
 	for {
 		select {
 		case rpc := <-e.NetworkTransport.Consumer():
-			if !e.node.fence.Load().rejects(rpc) {
+			_, preVote := rpc.Command.(*raft.RequestPreVoteRequest)
+			switch {
+			case e.node.fence.Load().rejects(rpc):
+			case preVote && e.node.unwritable.Load() != nil: // the candidate would wait in vain for the real vote
+				rpc.Respond(nil, messages.ErrLogUnwritable)
+			default:
 				e.admit(rpc.Command)
 				e.deliver(rpc)
 			}

@@ -336,6 +336,10 @@ func (a *raftActor) publish() {
 func (a *raftActor) roleChanged(now role) {
 	before := a.role
 	a.role = now
+	if before.leads() && !now.leads() && now.term == before.term && len(a.handovers) == 0 {
+		a.monitor.lostQuorum()
+		a.publishProgress()
+	}
 	if !before.leads() || !now.leads() || now.term != before.term {
 		a.resetLeadership()
 	}

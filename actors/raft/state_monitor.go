@@ -18,6 +18,9 @@ const (
 	// forwardFactor multiplies it before a lagging server forwards stale reads, which add to the leader's load.
 	forwardFactor = 3
 
+	// unstableTime is how long a server remembers that it lost its quorum.
+	unstableTime = 30 * time.Second
+
 	// slowDisk is the latency from which a disk counts as slow.
 	slowDisk = 250 * time.Millisecond
 	// diskAdvantage is how many times faster than the leader's fault a follower's disk must be.
@@ -52,6 +55,8 @@ type monitor struct {
 	last    sample
 	writes  []pastLatency
 	leader  leaderWatch
+
+	unstableUntil, abstainUntil time.Duration // see lostQuorum
 }
 
 type pastLatency struct{ at, latency time.Duration }
@@ -106,6 +111,15 @@ func (m *monitor) observe(s sample) {
 	}
 }
 
+// lostQuorum records that this server has stepped down without a successor. It has the longest log, so it tends to win the next election
+// even if its lossy link was the cause. If that keeps happening, it gives the others a head start.
+func (m *monitor) lostQuorum() {
+	if m.now < m.unstableUntil {
+		m.abstainUntil = m.now + 2*m.timeout
+	}
+	m.unstableUntil = m.now + unstableTime
+}
+
 // suspicious reports whether the leader shows a fault, however briefly.
 func (m *monitor) suspicious() bool {
 	l := &m.leader
@@ -147,8 +161,9 @@ func (m *monitor) worstLatency() (worst time.Duration) {
 // assessment is a server's view of itself.
 type assessment struct {
 	messages.RaftProgress
-	behind  time.Duration // how old the state is; 0 if it keeps up
-	lagging bool          // see messages.RaftStatus
+	behind   time.Duration // how old the state is; 0 if it keeps up
+	lagging  bool          // see messages.RaftStatus
+	abstains bool          // it does not stand for election
 }
 
 func (m *monitor) assess() (p assessment) {
@@ -156,6 +171,7 @@ func (m *monitor) assess() (p assessment) {
 	if l.behind >= m.timeout {
 		p.behind = l.behind
 	}
+	p.abstains = m.now < m.abstainUntil
 	p.lagging = l.behind >= forwardFactor*m.timeout && !l.unreachable
 	switch {
 	case m.last.diskLatency >= m.timeout:

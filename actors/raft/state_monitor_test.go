@@ -126,3 +126,18 @@ func TestCanReplace(t *testing.T) {
 		}
 	}
 }
+
+func TestUnstableLeaderAbstains(t *testing.T) {
+	m := newMonitor(defaultTiming)
+	for i, step := range []struct {
+		after       time.Duration
+		loses, want bool
+	}{{0, true, false}, {10 * time.Second, true, true}, {2 * time.Second, false, true}, {time.Second, false, false}, {unstableTime, true, false}} {
+		if m.observe(sample{elapsed: step.after}); step.loses {
+			m.lostQuorum()
+		}
+		if got := m.assess().abstains; got != step.want {
+			t.Errorf("step %d: abstains is %v", i, got)
+		}
+	}
+}
