@@ -299,7 +299,7 @@ func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire
 }
 
 func (r *invocation) dispatchForAgent(ctx context.Context) error {
-	if r.cfg.Status.Load() == nil {
+	if r.cfg.Status.Load() == nil && r.method.Name() != RaftGetConfiguration.Name() {
 		return errStarting
 	}
 	if r.cfg.Autopilot != nil && !answeredAnywhere(r.method) && r.method.Name() != RaftGetConfiguration.Name() {
@@ -374,6 +374,9 @@ func (r *invocation) serve(ctx context.Context) error {
 				return err
 			}
 			return r.callUntilReplaced(ctx, r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
+		}
+		if r.forAgent && r.leftWithoutLeader() {
+			return errLeft
 		}
 		if servers := r.staleReadServers(); len(servers) > 0 {
 			return r.tryServers(ctx, servers)

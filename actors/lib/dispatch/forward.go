@@ -201,7 +201,11 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 	none := &unreached{}
 	var leaderless, busy error
 	silent := false
-	for i, s := range servers {
+	for i := range servers {
+		if i > 0 {
+			servers = r.preferWorking(servers, i)
+		}
+		s := servers[i]
 		if leaderless != nil && !r.args.AllowStaleRead() && !r.knowsLeader(ctx, s) {
 			continue
 		}
@@ -239,6 +243,15 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 		metric.ClientFailed.Add(1)
 	}
 	return none
+}
+
+// preferWorking moves the first remaining server that is not impaired to position i. The order may be minutes old after a blocking query.
+func (inv *Invoker) preferWorking(servers []messages.Server, i int) []messages.Server {
+	impaired := inv.routes().Impaired
+	if skip := slices.IndexFunc(servers[i:], func(s messages.Server) bool { return !impaired[s.Addr] }); skip > 0 {
+		return slices.Concat(servers[:i], servers[i+skip:], servers[i:i+skip])
+	}
+	return servers
 }
 
 // failed has the router list a server behind the others from now on.

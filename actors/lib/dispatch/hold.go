@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -55,6 +57,19 @@ func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) er
 		}
 	}
 	return inv.holdExpired(err)
+}
+
+// errLeft sends another agent to the next server; see errStarting.
+var errLeft = fmt.Errorf("%w: %w", messages.ErrNoLeader, messages.ErrLeaving)
+
+// leftWithoutLeader reports whether holding a request is pointless: this server is leaving, and no leader will contact it again.
+func (inv *Invoker) leftWithoutLeader() bool {
+	if s := inv.cfg.Status.Load(); s == nil || s.LeaderAddr != "" || inv.cfg.LAN == nil || inv.cfg.LAN.Load() == nil {
+		return false
+	}
+	pool := inv.cfg.LAN.Load()
+	i, found := slices.BinarySearchFunc(pool.Members, pool.Local, func(m messages.Member, name string) int { return strings.Compare(m.Name, name) })
+	return found && pool.Members[i].Status != messages.MemberAlive
 }
 
 // noteServers records since when this agent has known no server that it could ask.

@@ -2,23 +2,27 @@ package dispatch_test
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestImpairedServer checks that a waiting read moves to another server, and that a write is never sent twice.
 func TestImpairedServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const slow, good = "10.0.0.1:8300", "10.0.0.2:8300"
-		servers := map[string][]messages.Server{"dc1": {serverAt("dc1", slow), serverAt("dc1", good)}}
+		const slow, alsoSlow, good = "10.0.0.1:8300", "10.0.0.2:8300", "10.0.0.3:8300"
+		servers := map[string][]messages.Server{"dc1": {serverAt("dc1", slow), serverAt("dc1", alsoSlow), serverAt("dc1", good)}}
 		c := newCallingAgent(true)
 		c.answer = func(ctx context.Context, address string, _ any) error {
-			c.routes.Publish(&messages.Routes{Servers: servers, Impaired: map[netip.AddrPort]bool{netip.MustParseAddrPort(slow): true}})
+			c.routes.Publish(&messages.Routes{Servers: servers, Impaired: map[netip.AddrPort]bool{netip.MustParseAddrPort(slow): true, netip.MustParseAddrPort(alsoSlow): true}})
 			if address == slow {
 				select {
 				case <-ctx.Done():
@@ -38,4 +42,14 @@ func TestImpairedServer(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLeavingServerHoldsNoWrite(t *testing.T) {
+	var lan messages.Published[messages.PoolView]
+	lan.Publish(&messages.PoolView{Local: "s", Members: []messages.Member{{Name: "s", Status: messages.MemberLeaving}}})
+	c := newCallingAgent(false, func(cfg *dispatch.Config) { cfg.LAN = &lan })
+	c.status.Publish(&messages.RaftStatus{State: messages.Candidate})
+	if err := c.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVApply, &wire.KVSRequest{}, new(bool)); !errors.Is(err, messages.ErrLeaving) {
+		t.Errorf("got %v, want %v", err, messages.ErrLeaving)
+	}
 }
