@@ -40,7 +40,7 @@ func (c LeaveCheck) Run(ctx context.Context) error {
 	remain := len(alive) + len(dead)
 	switch {
 	case !isQuorum(len(alive), remain):
-		return fmt.Errorf("leaving would cost the datacenter its quorum: %d of the %d other voters must be alive, and these are not: %s; "+
+		return fmt.Errorf("leaving would cost the datacenter its quorum: %d of the %d other voters must be alive and healthy, and these are not: %s; "+
 			"bring them back first, or remove those that will not come back with \"consul force-leave NAME\"; or leave with -force",
 			remain/2+1, remain, strings.Join(dead, ", "))
 	case c.Leader == "":

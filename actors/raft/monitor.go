@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -48,6 +49,17 @@ type (
 		stats *wire.RaftStats // nil: the server did not respond
 	}
 )
+
+func (a *raftActor) handleMonitor(msg any) {
+	switch msg := msg.(type) {
+	case *sampleDue:
+		a.takeSample(msg)
+	case *probeDone:
+		a.probeDone(msg)
+	default:
+		mailbox.Unhandled(a.log, msg)
+	}
+}
 
 func (a *raftActor) startMonitor() {
 	a.monitor = &monitoring{
@@ -197,6 +209,9 @@ func (n *node) progress(r role) messages.RaftProgress {
 	p := n.assessment.Load().RaftProgress
 	if p.Problem == noLeaderProblem && r.leaderID != "" {
 		p.Problem = ""
+	}
+	if p.Problem == "" && r.follows() && n.replaying() { // heartbeats resume before replication, which backs off for up to 10 s
+		p.Problem = "it is still catching up after a restart"
 	}
 	p.DiskLatency, _ = n.journal.latency.current()
 	return p

@@ -153,10 +153,6 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.roleChanged(msg.now)
 	case *voterAnswered:
 		a.voterAnswered(msg)
-	case *sampleDue:
-		a.takeSample(msg)
-	case *probeDone:
-		a.probeDone(msg)
 	case *transferDone:
 		a.transferDone(msg)
 	case *retryHandover:
@@ -195,7 +191,7 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		go noteSeen(a.cfg) // the disk may hang
 		a.armSeen()
 	default:
-		mailbox.Unhandled(a.log, msg)
+		a.handleMonitor(msg)
 	}
 }
 

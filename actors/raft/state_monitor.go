@@ -53,6 +53,7 @@ type monitor struct {
 	timeout time.Duration // see faultTimeout
 	now     time.Duration // the sum of all sample.elapsed
 	last    sample
+	wasSlow bool // the disk, at the sample before last; a pause of the process makes only one write look slow
 	writes  []pastLatency
 	leader  leaderWatch
 
@@ -87,7 +88,7 @@ func (m *monitor) probed(stats *wire.RaftStats) {
 
 func (m *monitor) observe(s sample) {
 	before := m.last
-	m.last, m.now = s, m.now+s.elapsed
+	m.last, m.now, m.wasSlow = s, m.now+s.elapsed, before.diskLatency >= slowDisk
 	m.writes = slices.DeleteFunc(m.writes, func(w pastLatency) bool { return m.now-w.at > rememberedWrites })
 	m.writes = append(m.writes, pastLatency{m.now, max(s.diskLatency, s.diskPeak)})
 	if s.role.leads() || s.role.leaderID != before.role.leaderID || s.role.follows() && s.role.term != before.role.term {
@@ -174,7 +175,7 @@ func (m *monitor) assess() (p assessment) {
 	p.abstains = m.now < m.abstainUntil
 	p.lagging = l.behind >= forwardFactor*m.timeout && !l.unreachable
 	switch {
-	case m.last.diskLatency >= m.timeout:
+	case m.wasSlow && m.last.diskLatency >= m.timeout:
 		p.Problem = "its disk hangs or is very slow"
 	case l.missing >= m.timeout:
 		p.Problem = noLeaderProblem

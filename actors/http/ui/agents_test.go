@@ -327,7 +327,7 @@ func TestLeave(t *testing.T) {
 		want       string
 	}{
 		{"client", "none", nil, `Should web leave|removed from the catalog, with 1 service.|Leave the cluster`},
-		{"leader", "p1", nil, `transfers leadership|This would lose quorum: 1 of the 1 other voters must be alive, and 1 are not`},
+		{"leader", "p1", nil, `transfers leadership|This would lose quorum: 1 of the 1 other voters must be alive and healthy, and 1 are not`},
 		{"voter", "p2", nil, `1 voter remains|None of them may fail`},
 		{"only server", "p1", map[string]any{"/v1/operator/raft/configuration": wire.RaftConfigurationResponse{Servers: []*wire.RaftServer{{ID: "p1", Voter: true}}}}, `the only server`},
 	} {

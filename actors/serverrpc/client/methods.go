@@ -50,7 +50,7 @@ func (p *Pool) AliveMembers(ctx context.Context, address string, names []string)
 	return &view, nil
 }
 
-// Ping returns nil if the server at address answers.
+// Ping returns nil if the server at address responds and is not impaired, so that a quorum can rely on it.
 func (p *Pool) Ping(ctx context.Context, address string) error {
-	return p.Call(ctx, address, "Status.Ping", &wire.EmptyReadRequest{}, &wire.PingResponse{})
+	return p.Check(ctx, address, p.cfg.StallTimeout, false)
 }
