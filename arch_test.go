@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"maps"
 	"os"
@@ -266,6 +267,37 @@ func declName(decl ast.Decl) string {
 		}
 	}
 	return ""
+}
+
+var (
+	// identityLiteral matches a string literal with a part of a SPIFFE ID or an SNI.
+	identityLiteral = regexp.MustCompile(`^.spiffe.$|spiffe://|/ns/|/svc/|/gateway/mesh|/agent/(client|server)/dc|(^.|%[sv])\.(default\b|(internal|external|query|peering)\.)`)
+	// identityOperand matches an expression that names a service, node, check or peer.
+	identityOperand = regexp.MustCompile(`(?i)(service|node|peer|check|source|destination|caller|callee)(\.?(name|id))?$`)
+)
+
+// TestIdentityHasOneOwner keeps SPIFFE IDs, SNIs and the case folding of catalog names in messages/lib/identity. A second copy could
+// disagree about which service a name means.
+func TestIdentityHasOneOwner(t *testing.T) {
+	eachFile(t, func(path string, f *ast.File) {
+		if strings.HasSuffix(path, "_test.go") || allowed("messages/lib/identity cmd/consul/e2e", filepath.Dir(path)) {
+			return
+		}
+		ast.Inspect(f, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.BasicLit:
+				if !strings.Contains(n.Value, "\n") && identityLiteral.MatchString(n.Value) { // help texts may show examples
+					t.Errorf("%s contains %s: build and parse SPIFFE IDs and SNIs with messages/lib/identity", path, n.Value)
+				}
+			case *ast.CallExpr:
+				folds := slices.Contains([]string{"strings.ToLower", "strings.EqualFold"}, types.ExprString(n.Fun))
+				if folds && slices.ContainsFunc(n.Args, func(e ast.Expr) bool { return identityOperand.MatchString(types.ExprString(e)) }) {
+					t.Errorf("%s calls %s: use Key, Equal or Fold from messages/lib/identity", path, types.ExprString(n))
+				}
+			}
+			return true
+		})
+	})
 }
 
 // TestMetricsAreDeclared forbids to report a metric by its name: those of messages/lib/metric are in

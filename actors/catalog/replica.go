@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -101,7 +101,7 @@ func nodeOfOp(op *wire.TxnOp) (name, id string) {
 
 // lacks reports whether a node was loaded before a change.
 func (r *Replica) lacks(index uint64, node string) bool {
-	node = strings.ToLower(node)
+	node = identity.Fold(node)
 	page := slices.IndexFunc(r.loaded, func(p loadedPage) bool { return p.last == "" || node <= p.last })
 	return page >= 0 && r.loaded[page].index < index
 }

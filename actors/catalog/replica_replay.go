@@ -3,10 +3,10 @@ package catalog
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -95,7 +95,7 @@ func makeUnconditional(op *wire.TxnOp) bool {
 // needs is lacks for a request that gives an ID to the node. A rename concerns two nodes, whose pages may differ in age.
 func (r *Replica) needs(index uint64, node, id string) (bool, error) {
 	if id != "" && slices.ContainsFunc(r.loaded, func(p loadedPage) bool { return index <= p.index }) {
-		if _, other := r.store.View().NodeByID(nil, id); other != nil && !strings.EqualFold(other.Node, node) {
+		if _, other := r.store.View().NodeByID(nil, id); other != nil && !identity.Equal(other.Node, node) {
 			return false, fmt.Errorf("%w: %s and %s", state.ErrRenamed, other.Node, node)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -65,7 +66,7 @@ func queryTTL(q *query, found *wire.PreparedQueryExecuteResponse) uint32 {
 	if d, err := time.ParseDuration(found.DNS.TTL); err == nil {
 		return seconds(d)
 	}
-	return q.set.serviceTTL(strings.ToLower(found.Service))
+	return q.set.serviceTTL(identity.Fold(found.Service))
 }
 
 // isNotFound reports whether an error says that a query or a datacenter does not exist.

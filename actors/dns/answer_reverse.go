@@ -3,11 +3,11 @@ package dns
 import (
 	"errors"
 	"net/netip"
-	"strings"
 
 	"github.com/miekg/dns"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // arpa answers a question for a name under arpa, such as a PTR question. It returns nil
@@ -44,7 +44,7 @@ func (z *zone) reverse(q *query, addr netip.Addr) *response {
 		name, ok = nodeName(node, z.datacenter, z.domain)
 	} else if service != "" {
 		name, ok = serviceName(service, z.datacenter, z.domain)
-		ttl = q.set.serviceTTL(strings.ToLower(service))
+		ttl = q.set.serviceTTL(identity.Fold(service))
 	}
 	switch {
 	case !ok:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // defaultRecursorTimeout is used if recursor_timeout is not set.
@@ -37,7 +38,7 @@ type glob struct {
 func newSettings(cfg messages.DNSConfig) *settings {
 	s := &settings{DNSConfig: cfg, nodeTTL: seconds(cfg.NodeTTL), exact: map[string]uint32{}}
 	for name, ttl := range cfg.ServiceTTL {
-		name = strings.ToLower(name)
+		name = identity.Fold(name)
 		if prefix, ok := strings.CutSuffix(name, "*"); ok {
 			s.globs = append(s.globs, glob{prefix, seconds(ttl)})
 		} else {

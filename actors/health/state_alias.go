@@ -5,16 +5,16 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // isLocalAlias reports whether the check is an alias of a service of this agent or of
 // this node. A check may name this node or leave the name out.
 func isLocalAlias(run *wire.CheckType, node string) bool {
-	return run.Type() == "alias" && (run.AliasNode == "" || strings.EqualFold(run.AliasNode, node))
+	return run.Type() == "alias" && (run.AliasNode == "" || identity.Equal(run.AliasNode, node))
 }
 
 // sortedChecks yields checks ordered by ID.
@@ -101,7 +101,7 @@ func nodeAliasResult(run *wire.CheckType, n NodeChecks) result {
 	}
 	var checks []*wire.HealthCheck
 	for _, c := range n.Checks {
-		if strings.EqualFold(c.Node, run.AliasNode) && (c.ServiceID == "" || c.ServiceID == run.AliasService) {
+		if identity.Equal(c.Node, run.AliasNode) && (c.ServiceID == "" || c.ServiceID == run.AliasService) {
 			checks = append(checks, c)
 			exists = exists || c.ServiceID == run.AliasService
 		}

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/rotation"
@@ -183,21 +183,24 @@ func agentConnectAuthorize(r *request) (*answer, error) {
 		return nil, newError(http.StatusBadRequest, "Target service must be specified")
 	}
 	uri, err := url.Parse(ask.ClientCertURI)
-	if err != nil || uri.Scheme != "spiffe" {
+	if err != nil || !identity.IsSPIFFE(uri) {
 		return nil, newError(http.StatusBadRequest, "ClientCertURI not a valid Connect identifier")
 	}
-	client, err := connectca.ParseIdentity(uri)
-	if err != nil {
-		return nil, newError(http.StatusBadRequest, err.Error())
+	client, idErr := identity.ParseServiceID(uri)
+	if errors.Is(idErr, identity.ErrNotService) {
+		return nil, newError(http.StatusBadRequest, idErr.Error())
 	}
 	if err := r.may(acl.ServiceWrite(ask.Target)); err != nil {
 		return nil, err
+	}
+	if idErr != nil { // no intention can deny a caller in another namespace, so the default policy must not admit it
+		return jsonAnswer(authorizeResponse{Reason: idErr.Error()}), nil
 	}
 	matching, err := r.intentionsToAuthorize(ask.Target)
 	if err != nil {
 		return nil, err
 	}
-	decision := mesh.Decide(matching, wire.IntentionSource{Name: client.Service}, ask.Target, r.api.cfg.DenyIntentions)
+	decision := mesh.Decide(matching, identity.Local(client.Name), ask.Target, r.api.cfg.DenyIntentions)
 	ans := jsonAnswer(authorizeResponse{decision.Allowed, decision.Reason()})
 	ans.header = cacheMissHeaders()
 	return ans, nil

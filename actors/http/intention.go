@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -245,7 +246,7 @@ func (r *request) intention() (*wire.Intention, error) {
 	if err := endpoint.CheckIntentionNames(i.SourceName, i.DestinationName); err != nil {
 		return nil, newError(http.StatusBadRequest, err.Error())
 	}
-	if err := cmp.Or(wire.CheckTenancy(i.SourceNS, i.SourcePartition), wire.CheckTenancy(i.DestinationNS, i.DestinationPartition)); err != nil {
+	if err := cmp.Or(identity.CheckTenancy(i.SourceNS, i.SourcePartition), identity.CheckTenancy(i.DestinationNS, i.DestinationPartition)); err != nil {
 		return nil, newError(http.StatusBadRequest, err.Error())
 	}
 	return i, nil

@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -62,7 +63,7 @@ func peeringRead(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(p wire.ExplainedPeering) bool { return strings.EqualFold(p.Name, r.pathSuffix) })
+	i := slices.IndexFunc(all, func(p wire.ExplainedPeering) bool { return identity.Equal(p.Name, r.pathSuffix) })
 	if i < 0 {
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("Peering not found for %q", r.pathSuffix))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -147,7 +148,7 @@ func (c *peeringCall) read() ([]byte, error) {
 		return nil, err
 	}
 	all, err := c.peerings()
-	named := slices.DeleteFunc(all.Peerings, func(p *wire.LivePeering) bool { return !strings.EqualFold(p.Name, args.PeerName) })
+	named := slices.DeleteFunc(all.Peerings, func(p *wire.LivePeering) bool { return !identity.Equal(p.Name, args.PeerName) })
 	return wire.PeeringsFormat.Marshal(&wire.PeeringResponse{Peerings: named}), err
 }
 

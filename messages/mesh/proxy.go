@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -100,7 +101,7 @@ func mergeUpstreams(p *wire.ConnectProxyConfig, settings []wire.UpstreamSettings
 	for _, s := range settings {
 		if p.Mode == string(api.ProxyModeTransparent) && !registered[s.Upstream] {
 			p.Upstreams = append(p.Upstreams, wire.Upstream{
-				DestinationNamespace: "default", DestinationPartition: "default", DestinationName: s.Upstream.ServiceName.Name, DestinationPeer: s.Upstream.Peer,
+				DestinationNamespace: identity.Default, DestinationPartition: identity.Default, DestinationName: s.Upstream.ServiceName.Name, DestinationPeer: s.Upstream.Peer,
 				Config: s.Config, MeshGateway: wire.MeshGatewayConfig{Mode: gatewayMode(s.Config)}, CentrallyConfigured: true,
 			})
 		}

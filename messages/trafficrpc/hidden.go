@@ -1,8 +1,7 @@
 package trafficrpc
 
 import (
-	"strings"
-
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 )
 
@@ -26,7 +25,7 @@ type HiddenTraffic struct {
 func (h Hidden) Recorder(service string, onlyFailing bool, sees func(telemetry.Service) bool) func(caller, callee telemetry.Service, failing bool) {
 	return func(caller, callee telemetry.Service, failing bool) {
 		for _, end := range [...]telemetry.Service{caller, callee} {
-			selected := (service == "" || strings.EqualFold(end.Name, service)) && (failing || !onlyFailing)
+			selected := (service == "" || identity.Equal(end.Name, service)) && (failing || !onlyFailing)
 			if selected && end.Name != "" && end.Datacenter+end.Peer == "" && sees(end) {
 				h[end.Name] = HiddenTraffic{Failing: failing || h[end.Name].Failing}
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
@@ -125,13 +126,13 @@ func (r *IndexedCARoots) TrustDomains() []string {
 func (r *IndexedCARoots) InAllDomains(ids ...string) (all []string) {
 	domains := r.TrustDomains()
 	for _, id := range ids {
-		path, ours := strings.CutPrefix(id, "spiffe://"+r.TrustDomain+"/")
+		path, ours := strings.CutPrefix(id, identity.DomainPrefix(r.TrustDomain))
 		if !ours {
 			all = append(all, id)
 			continue
 		}
 		for _, domain := range domains {
-			all = append(all, "spiffe://"+domain+"/"+path)
+			all = append(all, identity.DomainPrefix(domain)+path)
 		}
 	}
 	return all

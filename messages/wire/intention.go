@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Intention says whether one service may connect to another. It is stored as one
@@ -42,7 +44,9 @@ type Intention struct {
 }
 
 // Source returns the source of the intention.
-func (i *Intention) Source() IntentionSource { return IntentionSource{i.SourcePeer, i.SourceName} }
+func (i *Intention) Source() IntentionSource {
+	return IntentionSource{Peer: i.SourcePeer, Name: i.SourceName}
+}
 
 // String implements fmt.Stringer.
 func (i *Intention) String() string {
@@ -90,8 +94,8 @@ func Intentions(entries []ConfigEntry) []*Intention {
 func intention(e *ServiceIntentions, s *api.SourceIntention) *Intention {
 	i := &Intention{
 		ID: s.LegacyID, Description: s.Description, Action: s.Action, Permissions: s.Permissions, JWT: e.JWT,
-		SourceNS: defaultNamespace, SourceName: s.Name, SourceType: s.Type, SourcePeer: s.Peer, SourceSamenessGroup: s.SamenessGroup,
-		DestinationNS: defaultNamespace, DestinationName: e.Name,
+		SourceNS: identity.Default, SourceName: s.Name, SourceType: s.Type, SourcePeer: s.Peer, SourceSamenessGroup: s.SamenessGroup,
+		DestinationNS: identity.Default, DestinationName: e.Name,
 		Precedence: s.Precedence, Meta: e.Meta, CreateIndex: e.CreateIndex, ModifyIndex: e.ModifyIndex,
 	}
 	if s.LegacyID != "" {

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // The messages of this file are those of Consul's client agents, whose HTTP listeners ask a
@@ -53,32 +54,22 @@ type IntentionPair struct {
 }
 
 // Source returns the source.
-func (p *IntentionPair) Source() IntentionSource { return IntentionSource{p.SourcePeer, p.SourceName} }
+func (p *IntentionPair) Source() IntentionSource {
+	return IntentionSource{Peer: p.SourcePeer, Name: p.SourceName}
+}
 
 // Validate returns an error if the request is about services that do not exist here.
 func (p *IntentionPair) Validate() error {
 	if err := CheckSourceType(string(p.SourceType)); err != nil {
 		return err
 	}
-	return cmp.Or(CheckTenancy(p.SourceNS, p.SourcePartition), CheckTenancy(p.DestinationNS, p.DestinationPartition))
+	return cmp.Or(identity.CheckTenancy(p.SourceNS, p.SourcePartition), identity.CheckTenancy(p.DestinationNS, p.DestinationPartition))
 }
 
 // CheckSourceType returns an error unless the source of an intention is a service of Consul.
 func CheckSourceType(given string) error {
 	if given != "" && given != string(api.IntentionSourceConsul) {
 		return fmt.Errorf("unsupported SourceType: %q", given)
-	}
-	return nil
-}
-
-// CheckTenancy returns an error unless a namespace and a partition are empty or the default. A service in another namespace must
-// not be mistaken for the local one. Clients match the text after the colon, which is Consul's.
-func CheckTenancy(namespace, partition string) error {
-	switch {
-	case partition != "" && !strings.EqualFold(partition, defaultNamespace):
-		return fmt.Errorf("Invalid partition %q: Partitions is a Consul Enterprise feature", partition)
-	case namespace != "" && !strings.EqualFold(namespace, defaultNamespace):
-		return fmt.Errorf("Invalid namespace %q: Namespaces is a Consul Enterprise feature", namespace)
 	}
 	return nil
 }

@@ -4,41 +4,29 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
-
-// defaultNamespace is the only namespace of Consul's community edition.
-const defaultNamespace = "default"
-
-// peerPrefix is what a source begins with if it is a service of a cluster peer.
-const peerPrefix = "peer:"
 
 var errPeerHere = errors.New("cannot specify a peer here") // Consul's text
 
 // HasPeerPrefix reports whether a name uses the peer:PEER/SERVICE notation.
-func HasPeerPrefix(name string) bool { return strings.HasPrefix(name, peerPrefix) }
+func HasPeerPrefix(name string) bool { return strings.HasPrefix(name, identity.PeerPrefix) }
 
 // IntentionSource identifies the source of an intention. The services of a cluster peer are others than
 // our own of the same name.
-type IntentionSource struct{ Peer, Name string }
-
-// String returns the form that ParseIntentionSource reads.
-func (s IntentionSource) String() string {
-	if s.Peer == "" {
-		return s.Name
-	}
-	return peerPrefix + s.Peer + "/" + s.Name
-}
+type IntentionSource = identity.Service
 
 // ParseIntentionSource reads the name of a service or, as peer:PEER/SERVICE, of one of a cluster peer.
 func ParseIntentionSource(text string) (IntentionSource, error) {
-	rest, peered := strings.CutPrefix(text, peerPrefix)
+	rest, peered := strings.CutPrefix(text, identity.PeerPrefix)
 	if !peered {
 		name, err := ParseServiceName(text)
 		return IntentionSource{Name: name}, err
 	}
 	peer, service, _ := strings.Cut(rest, "/")
 	if peer == "" || service == "" {
-		return IntentionSource{}, fmt.Errorf("%q is missing the peer or the service; expected %sPEER/SERVICE", text, peerPrefix)
+		return IntentionSource{}, fmt.Errorf("%q is missing the peer or the service; expected %sPEER/SERVICE", text, identity.PeerPrefix)
 	}
 	name, err := ParseServiceName(service)
 	return IntentionSource{Peer: peer, Name: name}, err
@@ -55,8 +43,8 @@ func ParseServiceName(text string) (string, error) {
 		return "", errors.New("input can contain at most two '/'")
 	case text == "" || len(parts) > 2:
 		return "", fmt.Errorf("%q is not a valid service name", text)
-	case len(parts) == 2 && parts[0] != defaultNamespace:
-		return "", fmt.Errorf("Invalid namespace %q: Namespaces is a Consul Enterprise feature", parts[0])
+	case len(parts) == 2 && parts[0] != identity.Default:
+		return "", &identity.ForeignError{Scope: identity.Namespace, Name: parts[0]}
 	}
 	return parts[len(parts)-1], nil
 }

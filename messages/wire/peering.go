@@ -182,8 +182,3 @@ type PeeringToken struct {
 	EstablishmentSecret   string `secret:"text"`
 	Remote                PeerRemote
 }
-
-// PeeringServerName returns the name under which cluster peers know the servers of a datacenter.
-func PeeringServerName(datacenter, trustDomain string) string {
-	return "server." + datacenter + ".peering." + trustDomain
-}

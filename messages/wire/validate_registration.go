@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // This file holds the rules for every service and check that is written to the catalog of this cluster, whether
@@ -96,9 +98,9 @@ func RejectNUL(what, name string) error {
 // service. The comparison ignores case, as the catalog does. Such a check would block the rightful one, so writing it requires
 // node:write.
 func ReservedCheckID(c *HealthCheck) bool {
-	id := strings.ToLower(c.CheckID)
+	id := identity.Fold(c.CheckID)
 	if service, ok := strings.CutPrefix(id, ServiceMaintPrefix); ok {
-		return service != strings.ToLower(c.ServiceID)
+		return service != identity.Fold(c.ServiceID)
 	}
-	return id == NodeMaint || id == strings.ToLower(SerfCheckID)
+	return id == NodeMaint || id == identity.Fold(SerfCheckID)
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -22,7 +22,7 @@ func (k *Keychain) GRPC(mesh *MeshCert) *tls.Config {
 			if s == nil {
 				return nil, errNotLoaded
 			}
-			isPeer := connectca.IsPeeringName(hello.ServerName)
+			isPeer := identity.IsPeeringSNI(hello.ServerName)
 			if len(s.calls.Certificates) > 0 && !isPeer {
 				return s.calls, nil
 			}

@@ -1,10 +1,9 @@
 package local
 
 import (
-	"strings"
-
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -44,11 +43,11 @@ func (s *state) servicePermissions(r record) (needed []messages.LocalPermission)
 	if r.service != nil {
 		needed = withDestination(r.service)
 		if r.service.Kind == wire.ServiceKindConnectProxy {
-			if id, ok := s.foldedServices[strings.ToLower(r.service.Proxy.DestinationServiceID)]; ok {
+			if id, ok := s.foldedServices[identity.Fold(r.service.Proxy.DestinationServiceID)]; ok {
 				needed = append(needed, writeService(s.services[id].def.Service))
 			}
 		}
-		if s.server && strings.ToLower(r.id) == wire.ConsulServiceID {
+		if s.server && identity.Fold(r.id) == wire.ConsulServiceID {
 			needed = append(needed, writeService(wire.ConsulServiceName))
 		}
 	}
@@ -88,7 +87,7 @@ func (s *state) checkPermissions(r record) (needed []messages.LocalPermission) {
 // aliasPermissions returns the permission to read the local target of an alias check, whose output the check repeats. The target
 // of an alias on a different node is read with the check's token.
 func (s *state) aliasPermissions(r record) []messages.LocalPermission {
-	if r.run == nil || r.run.Type() != "alias" || r.run.AliasNode != "" && !strings.EqualFold(r.run.AliasNode, s.node.Node) {
+	if r.run == nil || r.run.Type() != "alias" || r.run.AliasNode != "" && !identity.Equal(r.run.AliasNode, s.node.Node) {
 		return nil
 	}
 	switch target := s.services[r.run.AliasService]; {

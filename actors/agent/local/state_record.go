@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -112,10 +112,10 @@ func mergeRecords(persisted, config []record) (merged mergedRecords) {
 	have, defined := map[recordKey]record{}, map[recordKey]bool{}
 	for _, r := range config {
 		have[r.recordKey] = r
-		defined[recordKey{r.kind, strings.ToLower(r.id)}] = true
+		defined[recordKey{r.kind, identity.Fold(r.id)}] = true
 	}
 	for _, r := range persisted {
-		if defined[recordKey{r.kind, strings.ToLower(r.id)}] {
+		if defined[recordKey{r.kind, identity.Fold(r.id)}] {
 			merged.overridden = append(merged.overridden, r)
 			continue
 		}

@@ -3,10 +3,10 @@ package local
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -58,14 +58,14 @@ func (r *registry) setService(svc *service) {
 	if before := r.services[id]; before == nil || before.token != svc.token {
 		r.view.tokens.change(id)
 	}
-	r.services[id], r.foldedServices[strings.ToLower(id)] = svc, id
+	r.services[id], r.foldedServices[identity.Fold(id)] = svc, id
 }
 
 func (r *registry) removeService(id string) {
 	r.view.services.change(id)
 	r.view.tokens.change(id)
 	delete(r.services, id)
-	delete(r.foldedServices, strings.ToLower(id))
+	delete(r.foldedServices, identity.Fold(id))
 }
 
 // setCentral sets what config entries add to a service; nil: nothing is known of that.
@@ -94,7 +94,7 @@ func (r *registry) setCheck(c *check) {
 			checks = map[string]bool{}
 			r.ofService[c.def.ServiceID] = checks
 		}
-		checks[id], r.foldedChecks[strings.ToLower(id)] = true, id
+		checks[id], r.foldedChecks[identity.Fold(id)] = true, id
 	}
 	if before.def != c.def {
 		r.view.checks.change(id)
@@ -123,7 +123,7 @@ func (r *registry) removeCheck(id string) {
 		r.view.readers.change(id)
 	}
 	delete(r.checks, id)
-	delete(r.foldedChecks, strings.ToLower(id))
+	delete(r.foldedChecks, identity.Fold(id))
 	if delete(r.ofService[c.def.ServiceID], id); len(r.ofService[c.def.ServiceID]) == 0 {
 		delete(r.ofService, c.def.ServiceID)
 	}
@@ -140,7 +140,7 @@ func (r *registry) checksOf(serviceID string) (all []*check) {
 // conflictingID returns a registered ID that differs from id only in case, given the IDs by their folded form. The catalog
 // would take both for the same.
 func conflictingID(folded map[string]string, id string) (string, bool) {
-	other, known := folded[strings.ToLower(id)]
+	other, known := folded[identity.Fold(id)]
 	return other, known && other != id
 }
 

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -22,7 +22,7 @@ type remoteState struct {
 // newRemoteState returns the answer of the catalog about the node, or nothing if the
 // answer is about another node: the catalog also finds nodes by a prefix of their ID.
 func newRemoteState(name string, node *wire.NodeServices, checks wire.HealthChecks) remoteState {
-	if node == nil || node.Node == nil || !strings.EqualFold(node.Node.Node, name) {
+	if node == nil || node.Node == nil || !identity.Equal(node.Node.Node, name) {
 		return remoteState{}
 	}
 	return remoteState{node: node.Node, services: node.Services, checks: checks}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // state holds the servers that can be reached, in the order in which to try them.
@@ -160,7 +161,7 @@ func (s *state) datacenterConflicts(lan, wan *messages.PoolView) (conflicting []
 	}
 	known := map[string]bool{}
 	for _, m := range lan.Members {
-		known[strings.ToLower(m.Name)] = true
+		known[identity.Fold(m.Name)] = true
 	}
 	for _, m := range wan.Members {
 		server, ok := m.Server()
@@ -194,7 +195,7 @@ func lastKnownServers(lan *messages.PoolView) (addresses []string) {
 	return addresses
 }
 
-func key(s messages.Server) string { return strings.ToLower(s.Name) }
+func key(s messages.Server) string { return identity.Fold(s.Name) }
 
 func sorted(servers map[string]messages.Server) []messages.Server {
 	all := make([]messages.Server, 0, len(servers))

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/extension"
 	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -203,12 +204,9 @@ func callerMetadata(x *exchange) *corev3.Metadata {
 	if x.from.id == nil {
 		return nil
 	}
-	fields := map[string]*structpb.Value{"trust-domain": structpb.NewStringValue(x.from.id.Host)}
-	parts := strings.Split(x.from.id.EscapedPath(), "/")
-	for i := 1; i+1 < len(parts); i += 2 {
-		if key := map[string]string{"ap": "partition", "ns": "namespace", "dc": "datacenter", "svc": "service"}[parts[i]]; key != "" {
-			fields[key] = structpb.NewStringValue(parts[i+1])
-		}
+	fields := map[string]*structpb.Value{}
+	for key, part := range identity.Groups(x.from.id) {
+		fields[key] = structpb.NewStringValue(part)
 	}
 	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"consul": {Fields: fields}}}
 }

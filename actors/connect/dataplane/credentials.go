@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/curves"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -34,7 +35,7 @@ func newActivePlan(p *traffic.Plan, certificates string) (*activePlan, error) {
 	own := x509.NewCertPool()
 	a := &activePlan{Plan: p, roots: map[string]*x509.CertPool{}}
 	for _, domain := range p.Roots.TrustDomains() {
-		a.roots[strings.ToLower(domain)] = own
+		a.roots[identity.Fold(domain)] = own
 	}
 	if leaf := p.Leaf(); leaf != nil {
 		cert, err := tls.X509KeyPair([]byte(leaf.CertPEM), []byte(leaf.PrivateKeyPEM))
@@ -73,14 +74,14 @@ func newActivePlan(p *traffic.Plan, certificates string) (*activePlan, error) {
 
 // trust adds a cluster peer's CA roots. They are valid only for the peer's own trust domain.
 func (a *activePlan) trust(peer *proxy.Peer) {
-	if peer == nil || a.roots[strings.ToLower(peer.TrustDomain)] != nil {
+	if peer == nil || a.roots[identity.Fold(peer.TrustDomain)] != nil {
 		return
 	}
 	pool := x509.NewCertPool()
 	for _, root := range peer.Roots {
 		pool.AppendCertsFromPEM([]byte(root))
 	}
-	a.roots[strings.ToLower(peer.TrustDomain)] = pool
+	a.roots[identity.Fold(peer.TrustDomain)] = pool
 }
 
 var errNoIdentity = errors.New("the certificate has no SPIFFE ID")
@@ -94,7 +95,7 @@ func (a *activePlan) verify(state tls.ConnectionState) (*url.URL, error) {
 		return nil, err
 	}
 	id := state.PeerCertificates[0].URIs[0]
-	roots := a.roots[strings.ToLower(id.Host)]
+	roots := a.roots[identity.Fold(id.Host)]
 	if roots == nil {
 		return nil, fmt.Errorf("%s belongs neither to this mesh nor to a cluster peer", id)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -48,7 +48,7 @@ func (a *activePlan) connectionPair(in *traffic.Inbound, id *url.URL) meter.Key 
 
 // datacenterOf returns the datacenter in a service's SPIFFE ID, or "".
 func datacenterOf(id *url.URL) string {
-	who, _ := connectca.ParseIdentity(id)
+	who, _ := identity.ParseServiceID(id)
 	return who.Datacenter
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // stats holds a proxy's metrics. Names and labels match Envoy's in a Consul mesh, so that existing dashboards work.
@@ -49,7 +50,7 @@ const (
 func newStats(service, datacenter string) *stats {
 	s := &stats{registry: prometheus.NewRegistry()}
 	r := prometheus.WrapRegistererWith(prometheus.Labels{
-		"local_cluster": service, "consul_source_service": service, "consul_source_datacenter": datacenter, "consul_source_namespace": "default", "consul_source_partition": "default",
+		"local_cluster": service, "consul_source_service": service, "consul_source_datacenter": datacenter, "consul_source_namespace": identity.Default, "consul_source_partition": identity.Default,
 	}, s.registry)
 	s.labeled = r
 	s.http = newFamily(r, "envoy_http_downstream", append([]string{"envoy_http_conn_manager_prefix"}, upstreamLabels...))
@@ -97,31 +98,14 @@ func (p *sidecar) metricsHandler() http.Handler {
 	return mux
 }
 
-// to returns a target's metrics. Its SNI is [SUBSET.]SERVICE.NAMESPACE.DATACENTER.internal.TRUSTDOMAIN.
+// to returns a target's metrics.
 func (s *stats) to(t *traffic.Target) *statSet {
 	if have, ok := s.clusters.Load(t.SNI); ok {
 		return have.(*statSet)
 	}
-	target, routing, domain := t.SNI, "", ""
-	for _, kind := range []string{"internal", "external", "query"} {
-		if before, after, found := strings.Cut(t.SNI, "."+kind+"."); found {
-			target, routing, domain = before, kind, after
-		}
-	}
-	parts := strings.Split(target, ".")
-	subset := ""
-	switch {
-	case len(parts) < 4:
-	case routing == "external": // SERVICE.NAMESPACE.PARTITION.PEER
-		parts[2] = ""
-	default:
-		subset, parts = strings.Join(parts[:len(parts)-3], "."), parts[len(parts)-3:]
-	}
-	for len(parts) < 3 {
-		parts = append(parts, "")
-	}
-	trust, _, _ := strings.Cut(domain, ".")
-	created := s.cluster.with(parts[0], parts[0], subset, parts[1], parts[2], routing, trust, target, target+"."+routing+"."+trust)
+	p := identity.SplitSNI(t.SNI)
+	trust, _, _ := strings.Cut(p.TrustDomain, ".")
+	created := s.cluster.with(p.Service, p.Service, p.Subset, p.Namespace, p.Datacenter, p.Routing, trust, p.Target, p.Target+"."+p.Routing+"."+trust)
 	kept, _ := s.clusters.LoadOrStore(t.SNI, created)
 	return kept.(*statSet)
 }
@@ -143,7 +127,7 @@ func (s *stats) upstream(f *family, service, datacenter string) *statSet {
 	}
 	kept, known := s.upstreams.Load(key{f, service, datacenter})
 	if !known {
-		kept, _ = s.upstreams.LoadOrStore(key{f, service, datacenter}, f.with(toUpstream, service, datacenter, "default", "default"))
+		kept, _ = s.upstreams.LoadOrStore(key{f, service, datacenter}, f.with(toUpstream, service, datacenter, identity.Default, identity.Default))
 	}
 	return kept.(*statSet)
 }

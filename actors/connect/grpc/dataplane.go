@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -70,7 +71,7 @@ func (s *services) GetEnvoyBootstrapParams(ctx context.Context, req *pbdataplane
 		return nil, status.Error(codes.Unknown, "invalid access log settings: "+err.Error())
 	}
 	reply := &pbdataplane.GetEnvoyBootstrapParamsResponse{
-		ServiceKind: kinds[found.Service.Kind], Service: found.Service.Service, Namespace: "default", Partition: "default", Datacenter: s.cfg.Datacenter,
+		ServiceKind: kinds[found.Service.Kind], Service: found.Service.Service, Namespace: identity.Default, Partition: identity.Default, Datacenter: s.cfg.Datacenter,
 		Config: config, NodeId: found.Node.ID, NodeName: found.Node.Node, AccessLogs: logs,
 	}
 	if found.Service.Kind == wire.ServiceKindConnectProxy {

@@ -27,9 +27,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -181,7 +181,7 @@ func mayCall(ctx context.Context, method string) error {
 		return nil
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
-	if ok && connectca.IsPeeringName(info.State.ServerName) && !strings.HasPrefix(method, "/"+wire.PeerStreamService+"/") {
+	if ok && identity.IsPeeringSNI(info.State.ServerName) && !strings.HasPrefix(method, "/"+wire.PeerStreamService+"/") {
 		return status.Errorf(codes.PermissionDenied, "the server name %s is for cluster peers only: use another one to call %s", info.State.ServerName, method)
 	}
 	return nil

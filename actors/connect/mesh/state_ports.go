@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -58,7 +59,7 @@ func (res *watchResults) toNamedPort(snap *proxy.Snapshot, u *proxy.Upstream) *p
 // directChain returns a chain that leads directly to an upstream's service. Its only node and its only target have the same ID.
 func directChain(snap *proxy.Snapshot, u *proxy.Upstream) *proxy.Chain {
 	service, datacenter := u.Settings.DestinationName, cmp.Or(u.Settings.Datacenter, snap.Datacenter)
-	sni := service + ".default." + datacenter + ".internal." + snap.Roots.TrustDomain
+	sni := identity.Local(service).SNI("", datacenter, snap.Roots.TrustDomain)
 	own, _ := proxy.ToUpstreamOf(u.Settings.Config) // invalid settings are ignored
 	to := &wire.DiscoveryTarget{
 		ID: u.ID, Service: service, Datacenter: datacenter, SNI: sni, Name: sni,

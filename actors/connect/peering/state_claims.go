@@ -3,8 +3,8 @@ package peering
 import (
 	"hash/maphash"
 	"slices"
-	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -20,7 +20,7 @@ var claimSeed = maphash.MakeSeed()
 // claimsOf returns the claims that the instances of a service make.
 func claimsOf(service string, instances wire.CheckServiceNodes) (all []claim) {
 	hash := func(kind, a, b string) uint64 {
-		return maphash.Comparable(claimSeed, [3]string{kind, strings.ToLower(a), strings.ToLower(b)})
+		return maphash.Comparable(claimSeed, [3]string{kind, identity.Fold(a), identity.Fold(b)})
 	}
 	for _, n := range instances {
 		node := wire.PeerInstancesFormat.Marshal(&wire.PeerInstances{Nodes: wire.CheckServiceNodes{{Node: n.Node}}})

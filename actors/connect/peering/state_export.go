@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -63,17 +64,15 @@ type origin struct{ peer, datacenter, trustDomain string }
 // meta returns what the peer's proxies need to connect to a service: the SNI that a mesh gateway routes by, and the acceptable
 // identities. For HTTP that is the gateway's, because it terminates TLS.
 func (o origin) meta(s wire.ExportedService) *wire.PeeringServiceMeta {
-	identity := func(service string) string {
-		return "spiffe://" + o.trustDomain + "/ns/default/dc/" + o.datacenter + "/svc/" + service
-	}
+	id := func(service string) string { return identity.Local(service).ID(o.trustDomain, o.datacenter).String() }
 	meta := &wire.PeeringServiceMeta{
-		SNI:      []string{s.Name + ".default.default." + o.peer + ".external." + o.trustDomain},
-		SpiffeID: []string{identity(s.Name), "spiffe://" + o.trustDomain + "/gateway/mesh/dc/" + o.datacenter},
+		SNI:      []string{identity.Local(s.Name).ExportedSNI(o.peer, o.trustDomain)},
+		SpiffeID: []string{id(s.Name), identity.GatewayID(o.trustDomain, o.datacenter).String()},
 		Protocol: s.Protocol,
 	}
 	if !strings.HasPrefix(s.Protocol, "http") && s.Protocol != "grpc" {
 		for _, target := range s.Targets {
-			meta.SpiffeID = append(meta.SpiffeID, identity(target))
+			meta.SpiffeID = append(meta.SpiffeID, id(target))
 		}
 	}
 	return meta

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -34,7 +35,7 @@ func received(peer, service string, instances wire.CheckServiceNodes) error {
 			c.PeerName, c.Node, c.ServiceID, c.ServiceName, c.Status = peer, n.Node.Node, s.ID, s.Service, knownStatus(c.Status)
 		}
 		slices.SortFunc(n.Checks, func(a, b *wire.HealthCheck) int {
-			return cmp.Compare(strings.ToLower(a.CheckID), strings.ToLower(b.CheckID))
+			return cmp.Compare(identity.Fold(a.CheckID), identity.Fold(b.CheckID))
 		})
 	}
 	return nil
@@ -44,7 +45,7 @@ func checkInstance(service string, n wire.CheckServiceNode) error {
 	switch {
 	case n.Node == nil || n.Service == nil:
 		return errors.New("an instance has no node or no service")
-	case !strings.EqualFold(n.Service.Service, service):
+	case !identity.Equal(n.Service.Service, service):
 		return fmt.Errorf("an instance belongs to a different service, %.100q", n.Service.Service)
 	case n.Service.Kind != wire.ServiceKindTypical && n.Service.Kind != wire.ServiceKindConnectProxy:
 		return fmt.Errorf("an instance has the unsupported kind %.100q", n.Service.Kind)
@@ -68,7 +69,7 @@ func checkInstance(service string, n wire.CheckServiceNode) error {
 type instanceKey struct{ node, id string }
 
 func keyOf(n wire.CheckServiceNode) instanceKey {
-	return instanceKey{strings.ToLower(n.Node.Node), strings.ToLower(n.Service.ID)}
+	return instanceKey{identity.Fold(n.Node.Node), identity.Fold(n.Service.ID)}
 }
 
 // sameInstance compares the fields of an instance that a peer sends.
@@ -106,7 +107,7 @@ func deregistrations(catalog state.Imported, peer, service string, instances wir
 		node := was.Node.Node
 		if n, stays := sent[keyOf(was)]; stays {
 			for _, c := range was.Checks {
-				if !slices.ContainsFunc(n.Checks, func(other *wire.HealthCheck) bool { return strings.EqualFold(other.CheckID, c.CheckID) }) {
+				if !slices.ContainsFunc(n.Checks, func(other *wire.HealthCheck) bool { return identity.Equal(other.CheckID, c.CheckID) }) {
 					entries = append(entries, &wire.DeregisterRequest{PeerName: peer, Node: node, CheckID: c.CheckID})
 				}
 			}
@@ -135,9 +136,9 @@ func byKey(instances wire.CheckServiceNodes) map[instanceKey]wire.CheckServiceNo
 
 // unexported returns the stored services that are no longer exported, and are not an exported service's proxies.
 func unexported(stored, exported []string) []string {
-	stays := map[string]bool{}
+	stays := map[identity.Key]bool{}
 	for _, name := range exported {
-		stays[strings.ToLower(name)], stays[strings.ToLower(name)+proxySuffix] = true, true
+		stays[identity.KeyOf(name)], stays[identity.KeyOf(name+proxySuffix)] = true, true
 	}
-	return slices.DeleteFunc(stored, func(name string) bool { return stays[strings.ToLower(name)] })
+	return slices.DeleteFunc(stored, func(name string) bool { return stays[identity.KeyOf(name)] })
 }

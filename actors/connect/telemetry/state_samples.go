@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 )
 
@@ -67,7 +68,7 @@ func parseService(packed []byte, datacenter string) (telemetry.Service, bool) {
 
 // canonical omits the datacenter of a local service and of a peer's service.
 func canonical(s telemetry.Service, datacenter string) telemetry.Service {
-	if s.Datacenter = strings.ToLower(s.Datacenter); s.Datacenter == datacenter || s.Peer != "" {
+	if s.Datacenter = identity.Fold(s.Datacenter); s.Datacenter == datacenter || s.Peer != "" {
 		s.Datacenter = ""
 	}
 	return s

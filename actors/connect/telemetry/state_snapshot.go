@@ -2,9 +2,9 @@ package telemetry
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
 
@@ -46,7 +46,7 @@ func (s *store) snapshot(q *trafficrpc.Query, now time.Time) *snapshot {
 	snap := &snapshot{epoch: s.epoch, since: s.since, now: s.now, steps: s.steps, dropped: s.dropped, reporting: s.presence.reporting()}
 	switch {
 	case q.Service != "":
-		for _, p := range s.byService[strings.ToLower(q.Service)] {
+		for _, p := range s.byService[identity.Fold(q.Service)] {
 			snap.pairs = append(snap.pairs, p.copy(s.now))
 		}
 	case q.Failing:
@@ -99,7 +99,7 @@ func (s *snapshot) Reports(p trafficrpc.Proxy) bool { return s.reporting.proxies
 
 // ReportingSince implements trafficrpc.Snapshot.
 func (s *snapshot) ReportingSince(service string) time.Time {
-	return s.time(s.reporting.since[strings.ToLower(service)])
+	return s.time(s.reporting.since[identity.Fold(service)])
 }
 
 // time converts an offset from the epoch. Zero means never.

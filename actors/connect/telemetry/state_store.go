@@ -1,9 +1,9 @@
 package telemetry
 
 import (
-	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
@@ -96,7 +96,7 @@ func (s *store) addService(part *trafficrpc.Verified, backlog bool) (dropped int
 	if part.Service == "" || !validName(part.Service) {
 		return 1
 	}
-	name := strings.ToLower(part.Service)
+	name := identity.Fold(part.Service)
 	s.presence.heard(name, part.Proxies, s.now)
 	from := source{key: appendService(nil, telemetry.Service{Name: part.Service}), account: s.accounts[name], linked: part.Linked, backlog: backlog}
 	if from.account == nil {
@@ -161,7 +161,7 @@ func (from *source) ends(sample *packedSample) (caller, callee []byte, ok bool) 
 		return sample.other, from.key, true
 	}
 	linked := string(sample.linked)
-	return sample.other, appendService(nil, telemetry.Service{Name: linked}), from.linked[strings.ToLower(linked)]
+	return sample.other, appendService(nil, telemetry.Service{Name: linked}), from.linked[identity.Fold(linked)]
 }
 
 // addPair returns nil if a name is invalid or the account has no capacity.
@@ -195,7 +195,7 @@ func (s *store) party(service telemetry.Service, key []byte, payer *account) *pa
 // localNames returns the pair's keys in store.byService.
 func (p *pair) localNames() (names []string) {
 	for _, end := range [...]*party{p.caller, p.callee} {
-		if name := strings.ToLower(end.Name); end.local() && (len(names) == 0 || names[0] != name) {
+		if name := identity.Fold(end.Name); end.local() && (len(names) == 0 || names[0] != name) {
 			names = append(names, name)
 		}
 	}

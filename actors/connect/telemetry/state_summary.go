@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
@@ -173,7 +174,7 @@ func (z *summarizer) subsets(p *pairCopy) (all []telemetry.Subset) {
 }
 
 func (z *summarizer) isService(p *party) bool {
-	return z.service != "" && p.local() && strings.EqualFold(p.Name, z.service)
+	return z.service != "" && p.local() && identity.Equal(p.Name, z.service)
 }
 
 func (z *summarizer) total(tallies []tally) *telemetry.Total {

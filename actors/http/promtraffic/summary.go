@@ -6,10 +6,10 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 )
 
@@ -63,7 +63,7 @@ func (c *Client) Complete(ctx context.Context, summary *telemetry.Summary, req R
 type ends struct{ caller, callee telemetry.Service }
 
 func (e ends) folded() ends {
-	e.caller.Name, e.callee.Name = strings.ToLower(e.caller.Name), strings.ToLower(e.callee.Name)
+	e.caller.Name, e.callee.Name = identity.Fold(e.caller.Name), identity.Fold(e.callee.Name)
 	return e
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -91,7 +91,7 @@ func focusOf(r *pageRequest, all []*mapNode) *mapNode {
 		return nil
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(n *mapNode) bool { return n.Health == nil || !words.matches(n.Name) })
-	if i := slices.IndexFunc(found, func(n *mapNode) bool { return strings.EqualFold(n.Name, name) }); i >= 0 {
+	if i := slices.IndexFunc(found, func(n *mapNode) bool { return identity.Equal(n.Name, name) }); i >= 0 {
 		return found[i]
 	}
 	if len(found) == 1 && r.Param("service") == "" {

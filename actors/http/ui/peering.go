@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -36,7 +37,7 @@ func (r *pageRequest) peering() (*peering, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(p *peering) bool { return strings.EqualFold(p.Name, r.Part("name")) })
+	i := slices.IndexFunc(all, func(p *peering) bool { return identity.Equal(p.Name, r.Part("name")) })
 	if i < 0 {
 		return nil, &Problem{
 			Status: http.StatusNotFound, Title: "There is no peer " + r.Part("name"), Text: "Its peering was deleted, or never established.", Next: &menuEntry{Name: "All peers", Link: r.Link("peers")},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -124,7 +125,7 @@ func (c *discoveryChain) shares(n *chainNode) (all []*portion) {
 		return []*portion{{Weight: 100, Target: c.resolve(n)}}
 	}
 	for _, s := range n.Splits {
-		all = append(all, &portion{s.Weight, strings.TrimSuffix(n.Name, ".default.default"), c.resolve(c.Nodes[s.NextNode])})
+		all = append(all, &portion{s.Weight, identity.Unqualified(n.Name), c.resolve(c.Nodes[s.NextNode])})
 	}
 	return all
 }

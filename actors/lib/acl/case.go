@@ -1,6 +1,6 @@
 package acl
 
-import "strings"
+import "github.com/actor-consul/consul/messages/lib/identity"
 
 // Rules are case-sensitive, but the catalog, config entries, prepared queries and DNS are not: "DB" and "db" are one service. A
 // caller with write access to all services except "db" must not reach it as "DB". A rule that restricts a broader rule therefore
@@ -18,7 +18,7 @@ func lowerCased(rules map[string]*entry) ruleset {
 		}
 	}
 	for name, e := range rules {
-		name = strings.ToLower(name)
+		name = identity.Fold(name)
 		if lowered[name] == nil {
 			lowered[name] = &entry{name: name}
 		}
@@ -33,7 +33,7 @@ func (a *Authorizer) compileCases(rules *[resources]map[string]*entry) {
 	for _, set := range caseInsensitive {
 		a.lowered[set] = &a.sets[set]
 		for name := range rules[set] {
-			if name != strings.ToLower(name) {
+			if name != identity.Fold(name) {
 				lowered := lowerCased(rules[set])
 				a.lowered[set] = &lowered
 				break
@@ -49,7 +49,7 @@ func (a *Authorizer) findAnyCase(set int, name string, need grade) grant {
 	if lowered == nil || lowered.least.grade == noGrade || lowered.least.grade >= need || by.grade != noGrade && by.grade < need {
 		return by
 	}
-	lower := strings.ToLower(name)
+	lower := identity.Fold(name)
 	if lower == name && lowered == &a.sets[set] {
 		return by
 	}

@@ -18,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // The default validity of certificates, in days, as in Consul.
@@ -87,7 +89,7 @@ func New(o Options, now time.Time) (*Pair, error) {
 		PermittedDNSDomainsCritical: len(o.Constraints) > 0,
 	}
 	if o.ClusterID != "" {
-		template.URIs = []*url.URL{{Scheme: "spiffe", Host: strings.ToLower(o.ClusterID + "." + cmp.Or(o.Domain, DefaultDomain))}}
+		template.URIs = []*url.URL{identity.DomainURI(strings.ToLower(o.ClusterID + "." + cmp.Or(o.Domain, DefaultDomain)))}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {

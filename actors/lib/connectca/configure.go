@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -221,8 +222,8 @@ func checkRoot(c *wire.CAConfiguration, secret *wire.CAConsulProviderState) erro
 		return fmt.Errorf("RootCert: %w", err)
 	case !cert.IsCA:
 		return errors.New("RootCert is not a CA certificate")
-	case len(cert.URIs) != 1 || cert.URIs[0].Scheme != "spiffe" || cert.URIs[0].Host != c.TrustDomain():
-		return fmt.Errorf("RootCert must be for spiffe://%s, the trust domain of this cluster", c.TrustDomain())
+	case len(cert.URIs) != 1 || !identity.InDomain(cert.URIs[0], c.TrustDomain()):
+		return fmt.Errorf("RootCert must be for %s, the trust domain of this cluster", identity.DomainURI(c.TrustDomain()))
 	}
 	return nil
 }

@@ -34,6 +34,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -57,13 +58,8 @@ const backdate = time.Minute
 // for its first root.
 const rootSerial = 7
 
-// The errors for requests that cannot be signed.
-var (
-	// ErrNotReady is returned until the leader has created the root.
-	ErrNotReady = errors.New("CA has not finished initializing")
-	// ErrIdentity is returned when a URI does not identify a service.
-	ErrIdentity = errors.New("ClientCertURI not a valid Service identifier")
-)
+// ErrNotReady is returned until the leader has created the root.
+var ErrNotReady = errors.New("CA has not finished initializing")
 
 // newRoot creates a root certificate for a key.
 func newRoot(clusterID string, key crypto.Signer, now time.Time, ttl time.Duration) (certPEM string, err error) {
@@ -74,7 +70,7 @@ func newRoot(clusterID string, key crypto.Signer, now time.Time, ttl time.Durati
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(rootSerial),
 		Subject:               pkix.Name{CommonName: commonName("pri", Provider, clusterID)},
-		URIs:                  []*url.URL{{Scheme: "spiffe", Host: clusterID + ".consul"}},
+		URIs:                  []*url.URL{identity.DomainURI(clusterID + ".consul")},
 		BasicConstraintsValid: true,
 		IsCA:                  true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature,
@@ -102,25 +98,25 @@ func commonName(role, provider, clusterID string) string {
 // invalid names, so that one bad host in a gateway's config entry does not cost the gateway its certificate.
 func Request(trustDomain, datacenter, service string, names ...string) (keyPEM, csrPEM string, err error) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isCertificateName(name) })
-	return request(&x509.CertificateRequest{URIs: []*url.URL{Identity{trustDomain, datacenter, service}.URI()}, DNSNames: names})
+	return request(&x509.CertificateRequest{URIs: []*url.URL{identity.Local(service).ID(trustDomain, datacenter).URI()}, DNSNames: names})
 }
 
 // RequestForGateway creates a key for the mesh gateways of a datacenter, and a signing request for their certificate.
 func RequestForGateway(trustDomain, datacenter string) (keyPEM, csrPEM string, err error) {
-	return request(&x509.CertificateRequest{URIs: []*url.URL{subject{gateway, trustDomain, datacenter, ""}.uri()}})
+	return request(&x509.CertificateRequest{URIs: []*url.URL{identity.GatewayID(trustDomain, datacenter).URI()}})
 }
 
 // RequestForClient creates a key for a client agent, and a signing request for its certificate,
 // which is also for these DNS names and addresses. The authority sets the trust domain.
 func RequestForClient(datacenter, node string, names []string, addresses []net.IP) (keyPEM, csrPEM string, err error) {
-	id := subject{client, "unknown.consul", datacenter, node}
+	id := subject{identity.KindClient, "unknown.consul", datacenter, node}
 	return request(&x509.CertificateRequest{URIs: []*url.URL{id.uri()}, DNSNames: names, IPAddresses: addresses})
 }
 
 // RequestForServer creates a key for the servers of a datacenter, and a signing request for the certificate that they show to
 // cluster peers.
 func RequestForServer(trustDomain, datacenter string) (keyPEM, csrPEM string, err error) {
-	id := subject{server, trustDomain, datacenter, ""}
+	id := subject{identity.KindServer, trustDomain, datacenter, ""}
 	return request(&x509.CertificateRequest{URIs: []*url.URL{id.uri()}, DNSNames: []string{id.peeringName()}})
 }
 
@@ -222,23 +218,6 @@ func (r *Admitted) Sign(ca *wire.CAConsulProviderState, now time.Time, ttl time.
 	return r.issued(der, template), nil
 }
 
-// Identity identifies the service to which a certificate belongs.
-type Identity struct{ TrustDomain, Datacenter, Service string }
-
-// URI returns the SPIFFE ID of the service.
-func (i Identity) URI() *url.URL {
-	return subject{service, i.TrustDomain, i.Datacenter, i.Service}.uri()
-}
-
-// ParseIdentity reads the SPIFFE ID of a service.
-func ParseIdentity(uri *url.URL) (Identity, error) {
-	s, err := parseSubject(uri)
-	if err != nil || s.kind != service {
-		return Identity{}, ErrIdentity
-	}
-	return Identity{s.trustDomain, s.datacenter, s.name}, nil
-}
-
 func readRequest(csrPEM string) (*x509.CertificateRequest, subject, error) {
 	csr, err := readCSR(csrPEM)
 	if err != nil {
@@ -247,8 +226,8 @@ func readRequest(csrPEM string) (*x509.CertificateRequest, subject, error) {
 	if len(csr.URIs) != 1 {
 		return nil, subject{}, fmt.Errorf("the CSR has %d identities, expected one", len(csr.URIs))
 	}
-	id, err := parseSubject(csr.URIs[0])
-	return csr, id, err
+	id, err := identity.ParseID(csr.URIs[0])
+	return csr, subject(id), err
 }
 
 func readCSR(csrPEM string) (*x509.CertificateRequest, error) {

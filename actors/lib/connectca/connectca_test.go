@@ -4,13 +4,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -111,7 +111,7 @@ func TestSignRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, twice, err := request(&x509.CertificateRequest{URIs: []*url.URL{Identity{domain, "dc1", "web"}.URI(), Identity{domain, "dc1", "db"}.URI()}})
+	_, twice, err := request(&x509.CertificateRequest{URIs: []*url.URL{identity.Local("web").ID(domain, "dc1").URI(), identity.Local("db").ID(domain, "dc1").URI()}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,30 +137,6 @@ func TestSignRefuses(t *testing.T) {
 				t.Errorf("err = %v, want %q", err, tt.want)
 			}
 		})
-	}
-}
-
-func TestParseIdentity(t *testing.T) {
-	for text, want := range map[string]Identity{
-		"spiffe://" + domain + "/ns/default/dc/ny1/svc/web": {domain, "ny1", "web"},
-		"spiffe://x/ns/other/dc/a/svc/b%2Fc":                {"x", "a", "b/c"},
-		"https://x/ns/default/dc/a/svc/b":                   {},
-		"spiffe:///ns/default/dc/a/svc/b":                   {},
-		"spiffe://x/ns/default/dc/a/svc/":                   {},
-		"spiffe://x/ns/default/dc//svc/b":                   {},
-		"spiffe://x/ns/default/dc/a/svc/b/c":                {},
-		"spiffe://x/agent/client/dc/a/id/b":                 {},
-		"spiffe://x":                                        {},
-		"":                                                  {},
-	} {
-		uri, err := url.Parse(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := ParseIdentity(uri)
-		if got != want || (want == Identity{}) != errors.Is(err, ErrIdentity) {
-			t.Errorf("%q is %+v, %v", text, got, err)
-		}
 	}
 }
 

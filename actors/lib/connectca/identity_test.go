@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -59,7 +60,7 @@ func TestRequestedTextIsNotSigned(t *testing.T) {
 		Provider: func(r *Admitted) (*wire.IssuedCert, error) { return r.Sign(secret, noon, LeafTTL) },
 		Vault:    func(r *Admitted) (*wire.IssuedCert, error) { return r.SignWith(verbatimVault(secret)) },
 	} {
-		for _, id := range []subject{{service, domain, "dc1", `w;e,b"`}, {client, domain, "dc1", "n"}, {server, domain, "dc1", ""}, {gateway, domain, "dc1", ""}} {
+		for _, id := range []subject{{identity.KindService, domain, "dc1", `w;e,b"`}, {identity.KindClient, domain, "dc1", "n"}, {identity.KindServer, domain, "dc1", ""}, {identity.KindGateway, domain, "dc1", ""}} {
 			for name, change := range changes {
 				template := &x509.CertificateRequest{URIs: []*url.URL{id.uri()}}
 				change(template)

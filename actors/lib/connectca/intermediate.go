@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -27,7 +28,7 @@ func RequestForIntermediate(c *wire.CAConfiguration) (keyPEM, csrPEM string, err
 	}
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
 		Subject:         pkix.Name{CommonName: commonName("sec", Provider, c.ClusterID)},
-		URIs:            []*url.URL{{Scheme: "spiffe", Host: c.TrustDomain()}},
+		URIs:            []*url.URL{identity.DomainURI(c.TrustDomain())},
 		ExtraExtensions: []pkix.Extension{caExtension},
 	}, key)
 	if err != nil {
@@ -43,8 +44,8 @@ func AdmitIntermediate(csrPEM string, c *wire.CAConfiguration) (*x509.Certificat
 	if err != nil {
 		return nil, err
 	}
-	if len(csr.URIs) > 1 || len(csr.URIs) == 1 && (csr.URIs[0].Scheme != "spiffe" || csr.URIs[0].Host != c.TrustDomain() || strings.Trim(csr.URIs[0].Path, "/") != "") {
-		return nil, fmt.Errorf("the CSR for %s is not for a CA in spiffe://%s, the trust domain of this cluster", csr.URIs, c.TrustDomain())
+	if len(csr.URIs) > 1 || len(csr.URIs) == 1 && (!identity.InDomain(csr.URIs[0], c.TrustDomain()) || strings.Trim(csr.URIs[0].Path, "/") != "") {
+		return nil, fmt.Errorf("the CSR for %s is not for a CA in %s, the trust domain of this cluster", csr.URIs, identity.DomainURI(c.TrustDomain()))
 	}
 	return csr, nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,7 +25,7 @@ func checkPeerDomain(domain string, own []string) error {
 	switch {
 	case !IsHostName(domain):
 		return fmt.Errorf("the trust domain %.100q is not a valid host name", domain)
-	case slices.ContainsFunc(own, func(d string) bool { return strings.EqualFold(d, domain) }):
+	case slices.ContainsFunc(own, func(d string) bool { return identity.Equal(d, domain) }):
 		return fmt.Errorf("the trust domain %q belongs to this cluster", domain)
 	}
 	return nil
@@ -41,7 +42,7 @@ func CheckClaim(claim *wire.TrustBundle, own []string, stored []*wire.TrustBundl
 		return nil // a root rotation; BindBundles keeps it from adding a root to a shared trust domain
 	}
 	for _, other := range stored {
-		if other.PeerName == claim.PeerName || !strings.EqualFold(other.TrustDomain, claim.TrustDomain) {
+		if other.PeerName == claim.PeerName || !identity.Equal(other.TrustDomain, claim.TrustDomain) {
 			continue
 		}
 		// An existing peer never moves into an occupied trust domain: BindBundles would take its older bundle for the first claim.
@@ -59,7 +60,7 @@ func BindBundles(own []string, stored []*wire.TrustBundle) (trusted []*wire.Trus
 	roots, accepted := map[string][]string{}, map[string]bool{}
 	byAge := func(a, b *wire.TrustBundle) int { return cmp.Compare(a.CreateIndex, b.CreateIndex) }
 	for _, b := range slices.SortedStableFunc(slices.Values(stored), byAge) {
-		domain, common := strings.ToLower(b.TrustDomain), b.RootPEMs
+		domain, common := identity.Fold(b.TrustDomain), b.RootPEMs
 		if earlier, claimed := roots[domain]; claimed {
 			common = commonRoots(earlier, common)
 		}
@@ -70,7 +71,7 @@ func BindBundles(own []string, stored []*wire.TrustBundle) (trusted []*wire.Trus
 	for _, b := range stored {
 		if accepted[b.PeerName] {
 			bound := *b
-			bound.RootPEMs = roots[strings.ToLower(b.TrustDomain)]
+			bound.RootPEMs = roots[identity.Fold(b.TrustDomain)]
 			trusted = append(trusted, &bound)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -25,7 +26,7 @@ func VaultKey(c *wire.CAConfiguration, secondary bool) KeyFor {
 	if secondary {
 		role = "sec"
 	}
-	return KeyFor{commonName(role, Vault, c.ClusterID), "spiffe://" + c.TrustDomain(), kind.name, kind.bits}
+	return KeyFor{commonName(role, Vault, c.ClusterID), identity.DomainURI(c.TrustDomain()).String(), kind.name, kind.bits}
 }
 
 // SignWith makes Vault sign the request. Vault copies the common name and the alternative names of a request as they are, so the request
@@ -57,8 +58,8 @@ func (r *Admitted) SignWith(vault func(csrPEM string) (string, error)) (*wire.Is
 // checkNames returns an error if a certificate says more than the admitted identity and the host names that it may have.
 func (r *Admitted) checkNames(cert *x509.Certificate) error {
 	id := r.id
-	if id.kind == client && len(cert.URIs) == 1 && IsHostName(cert.URIs[0].Host) {
-		id.trustDomain = cert.URIs[0].Host // a client agent does not know the trust domain yet, and Vault keeps its placeholder
+	if id.Kind == identity.KindClient && len(cert.URIs) == 1 && IsHostName(cert.URIs[0].Host) {
+		id.TrustDomain = cert.URIs[0].Host // a client agent does not know the trust domain yet, and Vault keeps its placeholder
 	}
 	if len(cert.URIs) != 1 || cert.URIs[0].String() != id.uri().String() {
 		return fmt.Errorf("the SPIFFE ID must be spelled exactly %s, because Vault does not rewrite it", r.id.uri())
@@ -70,7 +71,7 @@ func (r *Admitted) checkNames(cert *x509.Certificate) error {
 	if i := slices.IndexFunc(names, func(name string) bool { return !r.id.mayHave(name, r.others) }); i >= 0 {
 		return fmt.Errorf("this subject's certificate must not include the name %.100q", names[i])
 	}
-	if cert.IsCA || len(cert.EmailAddresses) > 0 || len(cert.IPAddresses) > 0 && id.kind != client && id.kind != server {
+	if cert.IsCA || len(cert.EmailAddresses) > 0 || len(cert.IPAddresses) > 0 && id.Kind != identity.KindClient && id.Kind != identity.KindServer {
 		return fmt.Errorf("the certificate for %s must not be a CA certificate, or have an IP or email address", r.id.uri())
 	}
 	if requested := r.csr.Subject.Names; slices.ContainsFunc(cert.Subject.Names, func(a pkix.AttributeTypeAndValue) bool {

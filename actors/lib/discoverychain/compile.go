@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -57,7 +58,7 @@ func Compile(entries Entries, r Request) (*wire.DiscoveryChain, error) {
 		return nil, err
 	}
 	chain := &wire.DiscoveryChain{
-		ServiceName: r.Service, Namespace: defaultTenant, Partition: defaultTenant, Datacenter: r.Datacenter,
+		ServiceName: r.Service, Namespace: identity.Default, Partition: identity.Default, Datacenter: r.Datacenter,
 		Protocol: c.protocol, StartNode: start, Nodes: map[string]*wire.DiscoveryNode{}, Targets: c.kept,
 	}
 	c.keep(chain.Nodes, start)
@@ -140,7 +141,7 @@ func (c *compiler) start() (string, error) {
 	if err := c.addProtocol(r.Name); err != nil {
 		return "", err
 	}
-	node := &wire.DiscoveryNode{Type: "router", Name: serviceNode(r.Name)}
+	node := &wire.DiscoveryNode{Type: "router", Name: identity.Local(r.Name).Qualified()}
 	for i := range r.Routes {
 		next, err := c.route(r.Routes[i].Destination)
 		if err != nil {
@@ -154,7 +155,7 @@ func (c *compiler) start() (string, error) {
 	}
 	node.Routes = append(node.Routes, &wire.DiscoveryRoute{NextNode: next, Definition: &api.ServiceRoute{
 		Match:       &api.ServiceRouteMatch{HTTP: &api.ServiceRouteHTTPMatch{PathPrefix: "/"}},
-		Destination: &api.ServiceRouteDestination{Service: r.Name, Namespace: defaultTenant, Partition: defaultTenant},
+		Destination: &api.ServiceRouteDestination{Service: r.Name, Namespace: identity.Default, Partition: identity.Default},
 	}})
 	return c.add(node), nil
 }
@@ -170,8 +171,6 @@ func (c *compiler) route(to *api.ServiceRouteDestination) (string, error) {
 		return c.resolve(targetRef{service: cmp.Or(to.Service, c.Service), subset: to.ServiceSubset})
 	}
 }
-
-func serviceNode(service string) string { return service + ".default.default" }
 
 func key(n *wire.DiscoveryNode) string { return n.Type + ":" + n.Name }
 
@@ -190,7 +189,7 @@ func (c *compiler) split(service string) (string, error) {
 
 // splitter adds the splitter of a service. It returns an empty name if there is none.
 func (c *compiler) splitter(service string) (string, error) {
-	node := &wire.DiscoveryNode{Type: "splitter", Name: serviceNode(service)}
+	node := &wire.DiscoveryNode{Type: "splitter", Name: identity.Local(service).Qualified()}
 	if c.nodes[key(node)] != nil {
 		return key(node), nil
 	}

@@ -8,11 +8,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// defaultTenant is the name of the only namespace, and of the only partition.
-const defaultTenant = "default"
 
 // DefaultConnectTimeout applies to a target whose resolver sets no timeout.
 const DefaultConnectTimeout = 5 * time.Second
@@ -22,19 +20,14 @@ type targetRef struct{ service, subset, datacenter, peer string }
 
 // target returns the target for a reference. Equal IDs yield the same target.
 func (c *compiler) target(p targetRef) *wire.DiscoveryTarget {
-	t := &wire.DiscoveryTarget{Service: p.service, ServiceSubset: p.subset, Namespace: defaultTenant, Partition: defaultTenant, Peer: p.peer}
-	name := p.service
-	if p.subset != "" {
-		name = p.subset + "." + p.service
-	}
-	if p.peer != "" {
-		t.ID = p.service + ".default.default.external." + p.peer
-	} else {
+	t := &wire.DiscoveryTarget{Service: p.service, ServiceSubset: p.subset, Namespace: identity.Default, Partition: identity.Default, Peer: p.peer}
+	service := identity.Service{Peer: p.peer, Name: p.service}
+	if p.peer == "" {
 		t.Datacenter = cmp.Or(p.datacenter, c.Datacenter)
-		t.ID = name + ".default.default." + t.Datacenter
-		t.Name = name + ".default." + t.Datacenter + ".internal." + c.TrustDomain
+		t.Name = service.SNI(p.subset, t.Datacenter, c.TrustDomain)
 		t.SNI = t.Name
 	}
+	t.ID = service.TargetID(p.subset, t.Datacenter)
 	if known := c.targets[t.ID]; known != nil {
 		return known
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -27,7 +28,7 @@ func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, 
 	if i.SourcePeer != "" {
 		return wire.ErrIntentionPeer
 	}
-	if err := cmp.Or(wire.CheckTenancy(i.SourceNS, i.SourcePartition), wire.CheckTenancy(i.DestinationNS, i.DestinationPartition)); err != nil {
+	if err := cmp.Or(identity.CheckTenancy(i.SourceNS, i.SourcePartition), identity.CheckTenancy(i.DestinationNS, i.DestinationPartition)); err != nil {
 		return err
 	}
 	var change IntentionChange

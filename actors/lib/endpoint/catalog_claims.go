@@ -1,9 +1,8 @@
 package endpoint
 
 import (
-	"strings"
-
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -43,7 +42,7 @@ func ClaimedIDs(view *state.View, args wire.Request) []string {
 type claims []string
 
 func (c *claims) add(kind, node, id string) {
-	*c = append(*c, strings.ToLower("\x00"+kind+"\x00"+node+"\x00"+id))
+	*c = append(*c, identity.Fold("\x00"+kind+"\x00"+node+"\x00"+id))
 }
 
 func (c *claims) node(name, id string) {

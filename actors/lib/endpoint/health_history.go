@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -18,7 +18,7 @@ import (
 var HealthHistory = Read[wire.ServiceSpecificRequest, wire.IndexedHealthHistory]{"Health.History", healthHistory}
 
 func healthHistory(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedHealthHistory) error {
-	h, wanted := &reply.History, strings.ToLower(args.ServiceName)
+	h, wanted := &reply.History, identity.Fold(args.ServiceName)
 	since, all := env.View.InstanceChanges()
 	h.Start = env.Now.UTC().Truncate(time.Minute).Add(-(wire.HourMinutes - 1) * time.Minute)
 	h.Unknown = min(max(int(cmp.Or(since, env.Now).Sub(h.Start)/time.Minute), 0), wire.HourMinutes-1)
@@ -27,7 +27,7 @@ func healthHistory(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Inde
 		if c.Time.Before(h.Start) {
 			break
 		}
-		if name := strings.ToLower(c.Service); (wanted == "" || name == wanted) && env.allows(acl.NodeRead(c.Node)) && env.allows(acl.ServiceRead(c.Service)) {
+		if name := identity.Fold(c.Service); (wanted == "" || name == wanted) && env.allows(acl.NodeRead(c.Node)) && env.allows(acl.ServiceRead(c.Service)) {
 			byService[name] = append(byService[name], c)
 		}
 	}

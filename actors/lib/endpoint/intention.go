@@ -7,6 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -74,7 +75,7 @@ func intentionMatch(env *Env, args *wire.IntentionQueryRequest, reply *wire.Inde
 		return wire.ErrNoIntentionMatch
 	}
 	for _, e := range args.Match.Entries {
-		if err := wire.CheckTenancy(e.Namespace, e.Partition); err != nil {
+		if err := identity.CheckTenancy(e.Namespace, e.Partition); err != nil {
 			return err
 		}
 		if err := env.may(acl.IntentionRead(e.Name)); err != nil {

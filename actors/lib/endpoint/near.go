@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/serf/coordinate"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -34,7 +35,7 @@ func sortNear[T any](env *Env, datacenter string, source *wire.QuerySource, item
 		seconds, ok := byNode[node]
 		switch {
 		case ok:
-		case strings.EqualFold(node, self):
+		case identity.Equal(node, self):
 			seconds = -1 // first: by coordinates alone, another node can seem nearer
 		default:
 			seconds = distance(from, coordinatesOf(env, node))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -63,7 +64,7 @@ func ownServerIdentity(env *Env) (serverName string, roots []string, err error) 
 	for _, r := range all {
 		roots = append(roots, strings.TrimSuffix(r.RootCert, "\n")+"\n")
 	}
-	return wire.PeeringServerName(env.Datacenter, config.TrustDomain()), roots, nil
+	return identity.PeeringSNI(env.Datacenter, config.TrustDomain()), roots, nil
 }
 
 func prepareToken(env *Env, args *wire.PeeringRequest, reply *string) (_ *wire.ProtoEntry, err error) {
@@ -214,10 +215,10 @@ func PeeringToEstablish(env *Env, args *wire.PeeringRequest) (p *wire.Peering, s
 func checkTokenClaim(env *Env, peer string, token *wire.PeeringToken) error {
 	_, roots, config := env.View.CARoots(env.Watch)
 	own := connectca.OwnDomains(roots, config)
+	datacenter, claimed, named := identity.ParsePeeringSNI(token.ServerName)
 	for _, domain := range own {
 		// Clusters that share a cluster ID, as the test servers of Consul's SDK do, may peer. The stream rejects the trust bundle.
-		if parts := strings.SplitN(token.ServerName, ".", 4); len(parts) == 4 && connectca.IsHostName(token.ServerName) &&
-			parts[0] == "server" && !strings.EqualFold(parts[1], env.Datacenter) && parts[2] == "peering" && parts[3] == domain {
+		if datacenter != "" && claimed == domain && connectca.IsHostName(token.ServerName) && !strings.Contains(datacenter, ".") && !strings.EqualFold(datacenter, env.Datacenter) {
 			return nil
 		}
 		if strings.HasSuffix(strings.ToLower(token.ServerName), "."+strings.ToLower(domain)) {
@@ -227,12 +228,11 @@ func checkTokenClaim(env *Env, peer string, token *wire.PeeringToken) error {
 	if !connectca.IsHostName(token.ServerName) || !strings.HasPrefix(token.ServerName, "server.") {
 		return fmt.Errorf("the peering token has the invalid server name %.100q", token.ServerName)
 	}
-	at := strings.LastIndex(token.ServerName, ".peering.")
-	if at < 0 {
+	if !named {
 		return nil // Consul 1.13; the stream checks the trust domain
 	}
 	_, stored := env.View.TrustBundles(env.Watch)
-	return connectca.CheckClaim(&wire.TrustBundle{PeerName: peer, TrustDomain: token.ServerName[at+len(".peering."):], RootPEMs: token.CA}, own, stored)
+	return connectca.CheckClaim(&wire.TrustBundle{PeerName: peer, TrustDomain: claimed, RootPEMs: token.CA}, own, stored)
 }
 
 func readPeeringToken(text string) (*wire.PeeringToken, error) {

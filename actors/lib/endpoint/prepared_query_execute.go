@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -142,7 +143,7 @@ func sortInstances(env *Env, q *wire.PreparedQuery, args *wire.PreparedQueryExec
 	if from.Node == "" || from.Datacenter != env.Datacenter {
 		return
 	}
-	at := slices.IndexFunc(nodes, func(n wire.CheckServiceNode) bool { return strings.EqualFold(n.Node.Node, from.Node) })
+	at := slices.IndexFunc(nodes, func(n wire.CheckServiceNode) bool { return identity.Equal(n.Node.Node, from.Node) })
 	if at > 0 && at < nearDepth {
 		nodes[0], nodes[at] = nodes[at], nodes[0]
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-uuid"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -42,7 +43,7 @@ func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, e
 		if err := wire.ValidateCheck(check); err != nil {
 			return false, err
 		}
-		if !strings.EqualFold(check.Node, args.Node) {
+		if !identity.Equal(check.Node, args.Node) {
 			return false, fmt.Errorf("Node '%s' for check '%s' doesn't match register request node '%s'",
 				check.Node, check.CheckID, args.Node)
 		}

@@ -1,10 +1,9 @@
 package endpoint
 
 import (
-	"strings"
-
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -20,7 +19,7 @@ func VerifyTraffic(view *state.View, rights acl.Rights, report trafficrpc.Servic
 		if !rights.Allows(acl.NodeWrite(p.Node)) {
 			continue
 		}
-		if _, s := view.NodeService(nil, p.Node, p.ID); s != nil && s.Kind != wire.ServiceKindTypical && strings.EqualFold(representedBy(s), report.Service) {
+		if _, s := view.NodeService(nil, p.Node, p.ID); s != nil && s.Kind != wire.ServiceKindTypical && identity.Equal(representedBy(s), report.Service) {
 			verified.Service = representedBy(s)
 			verified.Proxies = append(verified.Proxies, proxyKey(p.Node, s))
 			terminating = terminating || s.Kind == wire.ServiceKindTerminatingGateway
@@ -31,7 +30,7 @@ func VerifyTraffic(view *state.View, rights acl.Rights, report trafficrpc.Servic
 		_, links := view.GatewayServices(nil, report.Service)
 		for _, link := range links {
 			if link.GatewayKind == wire.ServiceKindTerminatingGateway {
-				verified.Linked[strings.ToLower(link.Service.Name)] = true
+				verified.Linked[identity.Fold(link.Service.Name)] = true
 			}
 		}
 	}
@@ -48,7 +47,7 @@ func representedBy(s *wire.NodeService) string {
 
 // proxyKey identifies a registered proxy regardless of how a request spells its node.
 func proxyKey(node string, s *wire.NodeService) trafficrpc.Proxy {
-	return trafficrpc.Proxy{Node: strings.ToLower(node), ID: s.ID}
+	return trafficrpc.Proxy{Node: identity.Fold(node), ID: s.ID}
 }
 
 // SeesTraffic reports whether a reader may see one end of a pair.

@@ -3,11 +3,11 @@ package endpoint
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -45,7 +45,7 @@ func (c *ProxyCache) services(view *state.View) []proxiedService {
 		if s.Kind == wire.ServiceKindTypical {
 			return
 		}
-		folded := strings.ToLower(representedBy(s))
+		folded := identity.Fold(representedBy(s))
 		i, known := position[folded]
 		if !known {
 			i, position[folded] = len(all), len(all)
@@ -76,10 +76,10 @@ func (c *ProxyCache) allReport(view *state.View, figures trafficrpc.Snapshot) fu
 // AddCoverage compares the proxies in the catalog with those that report. A reply for one service covers that service, the ends of its
 // pairs, and every service with a silent proxy, because such a proxy may be a caller that the pairs lack.
 func (c *ProxyCache) AddCoverage(env *Env, figures trafficrpc.Snapshot, service string, reply *trafficrpc.Response) {
-	involved := map[string]bool{strings.ToLower(service): true}
+	involved := map[string]bool{identity.Fold(service): true}
 	if service != "" {
 		for _, p := range reply.Summary.Pairs {
-			involved[strings.ToLower(p.Caller.Name)], involved[strings.ToLower(p.Callee.Name)] = true, true
+			involved[identity.Fold(p.Caller.Name)], involved[identity.Fold(p.Callee.Name)] = true, true
 		}
 	}
 	silent := func(p registeredProxy) bool { return !figures.Reports(p.key) }

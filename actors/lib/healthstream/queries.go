@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -86,7 +87,7 @@ func (q *queries) latest() (v version, complete bool, err error) {
 func (q *queries) setServices(ctx context.Context, services wire.Services) {
 	listed := make(map[string]bool, len(services))
 	for name := range services {
-		name = strings.ToLower(name)
+		name = identity.Fold(name)
 		if listed[name] = true; name != serviceList && q.running[name] == nil {
 			q.watchService(ctx, name)
 		}

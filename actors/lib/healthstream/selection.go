@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -27,7 +27,7 @@ type selection struct {
 func newSelection(ctx context.Context, req Request) (*selection, error) {
 	s := &selection{health: req.Health, encode: req.Encode, timeout: dispatch.FilterTime(ctx)}
 	for _, name := range req.Services {
-		s.services = append(s.services, strings.ToLower(name))
+		s.services = append(s.services, identity.Fold(name))
 	}
 	slices.Sort(s.services)
 	s.services = slices.Compact(s.services)
@@ -41,7 +41,7 @@ func (s *selection) selected(rights acl.Rights, n *wire.CheckServiceNode) *wire.
 	if n == nil {
 		return nil
 	}
-	if _, named := slices.BinarySearch(s.services, strings.ToLower(n.Service.Service)); !named && len(s.services) > 0 {
+	if _, named := slices.BinarySearch(s.services, identity.Fold(n.Service.Service)); !named && len(s.services) > 0 {
 		return nil
 	}
 	if !endpoint.CanReadInstance(rights, *n) || !s.health.Allows(n.Checks) || !s.filter.Match(*n) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -35,7 +36,7 @@ func (tx *Tx) aclPolicySet(p *wire.ACLPolicy) error {
 			return fmt.Errorf("Changing the Datacenters of the builtin %s policy is not permitted", builtin.Name)
 		}
 	}
-	if other := first[wire.ACLPolicy](tx.tx, tableACLPolicies, byName, p.Name); other != nil && !sameName(other.ID, p.ID) {
+	if other := first[wire.ACLPolicy](tx.tx, tableACLPolicies, byName, p.Name); other != nil && !identity.Equal(other.ID, p.ID) {
 		return fmt.Errorf("A policy with name %q already exists", p.Name)
 	}
 	p.CreateIndex, p.ModifyIndex = tx.idx, tx.idx

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -26,7 +27,7 @@ func (tx *Tx) aclRoleSet(r *wire.ACLRole, allowMissing bool) error {
 	case r.Name == "":
 		return errors.New("Missing ACL Role Name")
 	}
-	if other := first[wire.ACLRole](tx.tx, tableACLRoles, byName, r.Name); other != nil && !sameName(other.ID, r.ID) {
+	if other := first[wire.ACLRole](tx.tx, tableACLRoles, byName, r.Name); other != nil && !identity.Equal(other.ID, r.ID) {
 		return fmt.Errorf("A role with name %q already exists", r.Name)
 	}
 	if _, err := resolveLinks("role", "policy", r.Policies, tx.policyName, allowMissing); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -111,7 +112,7 @@ func (tx *Tx) checkToken(t *wire.ACLToken, opts *wire.ACLTokenBatchSet) error {
 // insertToken stores a token. As in Consul, it replaces another token with the same secret.
 func (tx *Tx) insertToken(t *wire.ACLToken) {
 	tx.tokenChanged()
-	if other := first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(t.SecretID)); other != nil && !sameName(other.AccessorID, t.AccessorID) {
+	if other := first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(t.SecretID)); other != nil && !identity.Equal(other.AccessorID, t.AccessorID) {
 		remove(tx.tx, tableACLTokens, other)
 	}
 	insert(tx.tx, tableACLTokens, t)

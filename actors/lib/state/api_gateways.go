@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -148,10 +149,10 @@ func (q *Queries) CheckAPIGatewayNodes(ws memdb.WatchSet, service string) (idx u
 func routesTo(route wire.ConfigEntry, service string) bool {
 	switch r := route.(type) {
 	case *api.TCPRouteConfigEntry:
-		return slices.ContainsFunc(r.Services, func(s api.TCPService) bool { return sameName(s.Name, service) })
+		return slices.ContainsFunc(r.Services, func(s api.TCPService) bool { return identity.Equal(s.Name, service) })
 	case *api.HTTPRouteConfigEntry:
 		return slices.ContainsFunc(r.Rules, func(rule api.HTTPRouteRule) bool {
-			return slices.ContainsFunc(rule.Services, func(s api.HTTPService) bool { return sameName(s.Name, service) })
+			return slices.ContainsFunc(rule.Services, func(s api.HTTPService) bool { return identity.Equal(s.Name, service) })
 		})
 	}
 	return false

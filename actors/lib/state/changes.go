@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -145,7 +146,7 @@ func (v *View) Registrations(after string, limit int) (index uint64, records []*
 	node := ""
 	v.nodeRecords(after, func(_ wire.MessageType, record any) bool {
 		r := record.(*wire.RegisterRequest)
-		if name := folded(r.Node); name != node {
+		if name := identity.Fold(r.Node); name != node {
 			if len(records) >= limit {
 				next = node
 				return false

@@ -8,12 +8,13 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // ensureCheckOn is EnsureCheck for a check in the registration of a node.
 func (tx *Tx) ensureCheckOn(node string, check *wire.HealthCheck) error {
-	if !sameName(check.Node, node) {
+	if !identity.Equal(check.Node, node) {
 		return fmt.Errorf("check node %q does not match node %q", check.Node, node)
 	}
 	if err := tx.EnsureCheck(check); err != nil {
@@ -79,7 +80,7 @@ func (tx *Tx) putCheck(existing, check *wire.HealthCheck) {
 		tx.statusChanged(existing, check)
 	}
 	tx.raiseIndexesOfCheck(check)
-	if existing != nil && (!sameName(existing.ServiceID, check.ServiceID) || !sameName(existing.ServiceName, check.ServiceName)) {
+	if existing != nil && (!identity.Equal(existing.ServiceID, check.ServiceID) || !identity.Equal(existing.ServiceName, check.ServiceName)) {
 		tx.raiseIndexesOfCheck(existing) // the check belonged to another service before
 	}
 }
@@ -101,7 +102,7 @@ func (tx *Tx) raiseIndexesOfCheck(check *wire.HealthCheck) {
 	if row != nil {
 		tx.raiseIndexesTo(idx, servicePrefix+row.Service.Service)
 	}
-	if name := check.ServiceName; name != "" && !tx.restoring && (row == nil || !sameName(row.Service.Service, name)) {
+	if name := check.ServiceName; name != "" && !tx.restoring && (row == nil || !identity.Equal(row.Service.Service, name)) {
 		// The service was renamed, and its check keeps the old name until it is registered again.
 		tx.changed(Instances, name)
 		if tx.ServiceExists(name) {
@@ -128,7 +129,7 @@ func (tx *Tx) DeleteCheck(node, id string) {
 // sameCheck reports whether two checks are equal, apart from their indexes and the case
 // of their nodes' names.
 func sameCheck(a, b *wire.HealthCheck) bool {
-	return sameName(a.Node, b.Node) &&
+	return identity.Equal(a.Node, b.Node) &&
 		a.CheckID == b.CheckID &&
 		a.Name == b.Name &&
 		a.Status == b.Status &&

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -60,7 +61,7 @@ func (q *Queries) namesOf(all []broken) (names []string) {
 		if b.gateway != "" {
 			name = "the gateway " + b.gateway
 		}
-		if of := users[folded(b.service)]; len(of) > 0 {
+		if of := users[identity.Fold(b.service)]; len(of) > 0 {
 			name += " (used by " + firstNames(slices.Sorted(maps.Keys(of))) + ")"
 		}
 		if !slices.Contains(names, name) {
@@ -75,14 +76,14 @@ func (q *Queries) usersOf(all []broken) map[string]map[string]bool {
 	users := map[string]map[string]bool{}
 	for _, b := range all {
 		if b.service != "" {
-			users[folded(b.service)] = map[string]bool{}
+			users[identity.Fold(b.service)] = map[string]bool{}
 		}
 	}
 	if len(users) == 0 {
 		return users
 	}
 	use := func(service, user string) {
-		if of := users[folded(service)]; of != nil {
+		if of := users[identity.Fold(service)]; of != nil {
 			of[user] = true
 		}
 	}

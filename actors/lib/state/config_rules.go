@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -34,7 +35,7 @@ type proposedEntries struct {
 // proposed returns the config entries as they would be with another one of this kind and name, or without it.
 func (q *Queries) proposed(kind, name string, entry wire.ConfigEntry) proposedEntries {
 	return proposedEntries{Queries: q, kind: kind, name: name, entry: entry, Entries: func(k, n string) wire.ConfigEntry {
-		if k == kind && sameName(n, name) {
+		if k == kind && identity.Equal(n, name) {
 			return entry
 		}
 		return q.findEntry(k, n)
@@ -114,7 +115,7 @@ func withoutProtocol(e *api.ProxyConfigEntry) *api.ProxyConfigEntry {
 // proposedOf returns all entries of a kind, sorted by name.
 func proposedOf[E wire.ConfigEntry](p proposedEntries, kind string) (all []E) {
 	for row := range scan[configEntry](p.tx, tableConfigEntries, byKind, kind) {
-		if e, ok := row.ConfigEntry.(E); ok && (p.kind != kind || !sameName(p.name, e.GetName())) {
+		if e, ok := row.ConfigEntry.(E); ok && (p.kind != kind || !identity.Equal(p.name, e.GetName())) {
 			all = append(all, e)
 		}
 	}
@@ -170,7 +171,7 @@ func (p proposedEntries) affected() *affected {
 // unless their chains pass that service: there may be thousands.
 func (p proposedEntries) addAffectedBy(service string, a *affected) {
 	a.services[service] = true
-	for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, folded(service)) { // as they are before the write
+	for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, identity.Fold(service)) { // as they are before the write
 		for name := range configentry.Related(row.ConfigEntry) {
 			if name != service {
 				continue
@@ -186,7 +187,7 @@ func (p proposedEntries) addAffectedBy(service string, a *affected) {
 	passing := p.chainsThrough(service)
 	for _, e := range a.ingresses {
 		for name := range configentry.Related(e) {
-			if passing[folded(name)] {
+			if passing[identity.Fold(name)] {
 				a.services[name] = true
 			}
 		}
@@ -204,14 +205,14 @@ func (p proposedEntries) addAffectedBy(service string, a *affected) {
 func (p proposedEntries) chainsThrough(service string) map[string]bool {
 	all := map[string]bool{}
 	for _, name := range reachable([]string{service}, func(name string) (from []string) {
-		for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, folded(name)) {
+		for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, identity.Fold(name)) {
 			if row.GetKind() != api.IngressGateway {
 				from = append(from, row.GetName())
 			}
 		}
 		return from
 	}) {
-		all[folded(name)] = true
+		all[identity.Fold(name)] = true
 	}
 	return all
 }
@@ -220,7 +221,7 @@ func (p proposedEntries) chainsThrough(service string) map[string]bool {
 func targetKeys(e wire.ConfigEntry) []string {
 	names := relatedServices(e)
 	for i, name := range names {
-		names[i] = folded(name)
+		names[i] = identity.Fold(name)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -1,6 +1,10 @@
 package state
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
+)
 
 // ReplicatedRows returns the rows of every table that a restore must reproduce, by table. It reads the tables and not the snapshot
 // records, so that it also sees what a snapshot omits.
@@ -29,10 +33,10 @@ func comparableRow(row any) any {
 		return &peerRow{r.Type, r.ID, withoutZeroFields(r.Fields)}
 	case *importedRow:
 		if !r.isNode() { // the node is only used as a key
-			return []any{folded(r.Peer), folded(r.Node.Node), r.Service, r.Check}
+			return []any{identity.Fold(r.Peer), identity.Fold(r.Node.Node), r.Service, r.Check}
 		}
 	case *nodeService: // the node's name is only used as a key
-		return &nodeService{folded(r.Node), r.Service}
+		return &nodeService{identity.Fold(r.Node), r.Service}
 	}
 	return row
 }

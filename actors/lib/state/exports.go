@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -131,7 +132,7 @@ func (q *Queries) PeersOf(ws memdb.WatchSet, service, datacenter string) (index 
 	q.maxIndexWatch(ws, tableConfigEntries)
 	sources := q.leadingTo(service, datacenter)
 	for _, s := range exports {
-		if s.Name == wire.WildcardName || sameName(s.Name, service) || sources[folded(s.Name)] {
+		if s.Name == wire.WildcardName || identity.Equal(s.Name, service) || sources[identity.KeyOf(s.Name)] {
 			for _, c := range s.Consumers {
 				peers = append(peers, c.Peer)
 			}

@@ -3,12 +3,12 @@ package state
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -86,7 +86,7 @@ func (q *Queries) leadsTo(ws memdb.WatchSet, entry wire.ConfigEntry, name string
 	var wildcards []*wire.GatewayService
 	for _, s := range wire.GatewayServices(entry) {
 		switch {
-		case strings.EqualFold(s.Service.Name, name):
+		case identity.Equal(s.Service.Name, name):
 			return true, 0
 		case s.Service.Name == wire.WildcardName:
 			wildcards = append(wildcards, s)
@@ -152,16 +152,16 @@ func (q *Queries) expandGateway(ws memdb.WatchSet, entry wire.ConfigEntry) ([]*w
 	}
 	type service struct {
 		port int
-		name string // folded
+		key  identity.Key
 	}
 	known := map[service]bool{}
 	for _, s := range found {
-		known[service{s.Port, folded(s.Service.Name)}] = true
+		known[service{s.Port, identity.KeyOf(s.Service.Name)}] = true
 	}
 	all, idx := q.wildcardServices(ws)
 	for _, wildcard := range wildcards {
 		for _, name := range all {
-			if known[service{wildcard.Port, folded(name)}] || !q.reachedBy(wildcard, name) {
+			if known[service{wildcard.Port, identity.KeyOf(name)}] || !q.reachedBy(wildcard, name) {
 				continue
 			}
 			one := *wildcard
@@ -225,6 +225,8 @@ func (q *Queries) wildcardServices(ws memdb.WatchSet) ([]string, uint64) {
 			names = append(names, row.GetName())
 		}
 	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(folded(a), folded(b)), cmp.Compare(a, b)) })
-	return slices.CompactFunc(names, sameName), idx
+	slices.SortFunc(names, func(a, b string) int {
+		return cmp.Or(cmp.Compare(identity.Fold(a), identity.Fold(b)), cmp.Compare(a, b))
+	})
+	return slices.CompactFunc(names, identity.Equal), idx
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/state/tables"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -26,7 +27,7 @@ func (tx *Tx) markStale(node, service string) {
 	if tx.restoring {
 		return // Restorer.Commit joins all instances
 	}
-	if stale := (staleInstance{folded(node), folded(service)}); len(tx.stale) == 0 || tx.stale[len(tx.stale)-1] != stale {
+	if stale := (staleInstance{identity.Fold(node), identity.Fold(service)}); len(tx.stale) == 0 || tx.stale[len(tx.stale)-1] != stale {
 		tx.stale = append(tx.stale, stale)
 	}
 }

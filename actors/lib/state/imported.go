@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -172,8 +173,8 @@ func (tx *Tx) registerImported(req *wire.RegisterRequest) error {
 // holder is the node that has the name, or nil.
 func (tx *Tx) registerImportedNode(node *wire.Node, holder *importedRow) (*importedRow, error) {
 	known, was := tx.importedByID(node.PeerName, node.ID), holder
-	renamed := known != nil && !sameName(known.Node.Node, node.Node)
-	if holder != nil && node.ID != "" && !sameName(holder.Node.ID, node.ID) && (renamed || holder.Node.ID != "") {
+	renamed := known != nil && !identity.Equal(known.Node.Node, node.Node)
+	if holder != nil && node.ID != "" && !identity.Equal(holder.Node.ID, node.ID) && (renamed || holder.Node.ID != "") {
 		serf := tx.imported(node.PeerName, holder.Node.Node, importedCheck, wire.SerfCheckID)
 		if serf != nil && serf.Check.Status != wire.HealthCritical {
 			return nil, fmt.Errorf("Error while renaming Node ID: %q: %w", node.ID, errNameReserved(node, holder.Node))
@@ -219,14 +220,14 @@ func (tx *Tx) registerImportedService(node *importedRow, s *wire.NodeService) er
 		stored.CreateIndex, stored.ModifyIndex = tx.idx, tx.idx
 	}
 	tx.putImported(&importedRow{Peer: node.Peer, Node: node.Node, Service: stored}, stored.ModifyIndex)
-	if existing != nil && !sameName(existing.Service.Service, stored.Service) {
+	if existing != nil && !identity.Equal(existing.Service.Service, stored.Service) {
 		tx.touchImported(existing, tx.idx)
 	}
 	return nil
 }
 
 func (tx *Tx) registerImportedCheck(node *importedRow, hc *wire.HealthCheck) error {
-	if !sameName(hc.Node, node.Node.Node) {
+	if !identity.Equal(hc.Node, node.Node.Node) {
 		return fmt.Errorf("check node %q does not match node %q", hc.Node, node.Node.Node)
 	}
 	check := *hc
@@ -265,7 +266,7 @@ func (tx *Tx) DeregisterImported(req *wire.DeregisterRequest) {
 		}
 		tx.removeImported(row)
 		for _, other := range scanAll[importedRow](tx.tx, tableImported, byID+prefixOf, req.PeerName, req.Node, importedCheck, "") {
-			if sameName(other.Check.ServiceID, req.ServiceID) {
+			if identity.Equal(other.Check.ServiceID, req.ServiceID) {
 				tx.removeImported(other)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,7 +29,7 @@ func (i Imported) onNode(peer, node, what string) iter.Seq[*importedRow] {
 func (i Imported) join(row *importedRow) wire.CheckServiceNode {
 	n := wire.CheckServiceNode{Node: i.q.imported(row.Peer, row.Node.Node, importedNode, "").Node, Service: row.Service}
 	for c := range i.onNode(row.Peer, row.Node.Node, importedCheck) {
-		if c.Check.ServiceID == "" || sameName(c.Check.ServiceID, row.Service.ID) {
+		if c.Check.ServiceID == "" || identity.Equal(c.Check.ServiceID, row.Service.ID) {
 			n.Checks = append(n.Checks, c.Check)
 		}
 	}

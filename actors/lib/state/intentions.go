@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -67,7 +68,7 @@ func (tx *Tx) setTableIntention(i *wire.Intention) error {
 		row.CreateIndex, row.CreatedAt = existing.CreateIndex, existing.CreatedAt
 	}
 	for other := range scan[wire.Intention](tx.tx, tableIntentions, byID+prefixOf) {
-		if !sameName(other.ID, i.ID) && sameName(other.SourceName, i.SourceName) && sameName(other.DestinationName, i.DestinationName) {
+		if !identity.Equal(other.ID, i.ID) && identity.Equal(other.SourceName, i.SourceName) && identity.Equal(other.DestinationName, i.DestinationName) {
 			return fmt.Errorf("duplicate intention found: %s/%s => %s/%s (ID: %s, Precedence: %d, Action: %s)", other.SourceNS, other.SourceName,
 				other.DestinationNS, other.DestinationName, other.ID, other.Precedence, strings.ToUpper(string(other.Action)))
 		}

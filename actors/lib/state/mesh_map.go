@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,7 +16,7 @@ import (
 // its cost is linear. changed is the index of the last write that may have changed the map, and outside lists the services that
 // are not in the mesh.
 func (q *Queries) MeshMap(ws memdb.WatchSet, datacenter string) (index, changed uint64, found []*wire.MeshService, outside []string) {
-	m := &mapper{Queries: q, datacenter: datacenter, services: map[string]*mapped{}, targets: map[string][]*wire.DiscoveryTarget{}}
+	m := &mapper{Queries: q, datacenter: datacenter, services: map[identity.Key]*mapped{}, targets: map[identity.Key][]*wire.DiscoveryTarget{}}
 	m.addInstances()
 	m.addGateways()
 	m.addIntentions()
@@ -28,9 +29,9 @@ func (q *Queries) MeshMap(ws memdb.WatchSet, datacenter string) (index, changed 
 type mapper struct {
 	*Queries
 	datacenter string
-	services   map[string]*mapped                 // by folded name
-	targets    map[string][]*wire.DiscoveryTarget // each service's chain targets, by folded name
-	unhealthy  []unhealthyProxy                   // proxies whose checks are not passing
+	services   map[identity.Key]*mapped
+	targets    map[identity.Key][]*wire.DiscoveryTarget // each service's chain targets
+	unhealthy  []unhealthyProxy                         // proxies whose checks are not passing
 }
 
 // mapped is a service of a map.
@@ -50,10 +51,10 @@ type call struct{ to, datacenter, peer, via string }
 
 // service returns a service in the map, adding it if necessary.
 func (m *mapper) service(name string) *mapped {
-	s := m.services[folded(name)]
+	s := m.services[identity.KeyOf(name)]
 	if s == nil {
 		s = &mapped{MeshService: &wire.MeshService{Name: name}, calls: map[call]bool{}}
-		m.services[folded(name)] = s
+		m.services[identity.KeyOf(name)] = s
 	}
 	return s
 }
@@ -168,11 +169,11 @@ func (m *mapper) addGateways() {
 func (m *mapper) addIntentions() {
 	_, entries := m.ConfigEntries(nil, wire.IntentionKind)
 	for _, i := range wire.Intentions(entries) {
-		source := m.services[folded(i.SourceName)]
+		source := m.services[identity.KeyOf(i.SourceName)]
 		if i.SourcePeer != "" || i.DestinationName == wire.WildcardName || source == nil || !source.Transparent || i.Action == "deny" {
 			continue
 		}
-		if to := m.services[folded(i.DestinationName)]; to != nil {
+		if to := m.services[identity.KeyOf(i.DestinationName)]; to != nil {
 			m.connect(source, wire.MeshCall{To: to.Name, Source: wire.MeshCallIntention})
 		}
 	}
@@ -195,7 +196,7 @@ func (m *mapper) connect(from *mapped, to wire.MeshCall) {
 		if t.Datacenter != m.datacenter {
 			one.Datacenter = t.Datacenter
 		}
-		if !sameName(t.Service, to.To) {
+		if !identity.Equal(t.Service, to.To) {
 			one.Via = to.To
 		}
 		if one.Peer == "" && one.Datacenter == "" {
@@ -207,7 +208,7 @@ func (m *mapper) connect(from *mapped, to wire.MeshCall) {
 }
 
 func (s *mapped) add(to wire.MeshCall) {
-	id := call{folded(to.To), to.Datacenter, to.Peer, folded(to.Via)}
+	id := call{identity.Fold(to.To), to.Datacenter, to.Peer, identity.Fold(to.Via)}
 	if !s.calls[id] {
 		s.calls[id] = true
 		s.Calls = append(s.Calls, &to)
@@ -216,7 +217,7 @@ func (s *mapped) add(to wire.MeshCall) {
 
 // targetsOf returns a service's chain targets. Without routing config entries, or if they are invalid, that is the service itself.
 func (m *mapper) targetsOf(name string) []*wire.DiscoveryTarget {
-	if targets, known := m.targets[folded(name)]; known {
+	if targets, known := m.targets[identity.KeyOf(name)]; known {
 		return targets
 	}
 	targets := []*wire.DiscoveryTarget{{Service: name, Datacenter: m.datacenter}}
@@ -231,7 +232,7 @@ func (m *mapper) targetsOf(name string) []*wire.DiscoveryTarget {
 			}
 		}
 	}
-	m.targets[folded(name)] = targets
+	m.targets[identity.KeyOf(name)] = targets
 	return targets
 }
 

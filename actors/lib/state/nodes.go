@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -125,7 +126,7 @@ func (tx *Tx) claimNodeName(node *wire.Node) (*wire.Node, error) {
 		}
 		return holder, nil
 	}
-	if sameName(known.Node, node.Node) {
+	if identity.Equal(known.Node, node.Node) {
 		return known, nil
 	}
 	if holder != nil && tx.keepsName(holder, node) {
@@ -139,7 +140,7 @@ func (tx *Tx) claimNodeName(node *wire.Node) (*wire.Node, error) {
 // does if its serfHealth check exists and is not critical. A node without that check was
 // registered by an external tool, and no agent confirms that it exists.
 func (tx *Tx) keepsName(holder, node *wire.Node) bool {
-	if sameName(holder.ID, node.ID) {
+	if identity.Equal(holder.ID, node.ID) {
 		return false
 	}
 	serf := first[wire.HealthCheck](tx.tx, tableChecks, byID, holder.Node, wire.SerfCheckID)
@@ -183,7 +184,7 @@ func (tx *Tx) DeleteNode(name string) {
 // their names.
 func sameNode(a, b *wire.Node) bool {
 	return a.ID == b.ID &&
-		sameName(a.Node, b.Node) &&
+		identity.Equal(a.Node, b.Node) &&
 		a.Address == b.Address &&
 		a.Datacenter == b.Datacenter &&
 		a.PeerName == b.PeerName &&

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -63,7 +64,7 @@ func (q *Queries) peerRow(t wire.MessageType, id string) *peerRow {
 
 func (q *Queries) peeringNamed(name string) *peerRow {
 	for row := range scan[peerRow](q.tx, tablePeerings, byID+prefixOf, wire.PeeringWriteType.String(), "") {
-		if sameName(peerText(row.Fields, "Name"), name) {
+		if identity.Equal(peerText(row.Fields, "Name"), name) {
 			return row
 		}
 	}

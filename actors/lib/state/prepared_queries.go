@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -86,7 +87,7 @@ func newPreparedQuery(q *wire.PreparedQuery) *preparedQuery {
 func (tx *Tx) checkQueryName(q *wire.PreparedQuery) error {
 	taken := func(index, key string) bool {
 		other := first[preparedQuery](tx.tx, tablePreparedQueries, index, key)
-		return other != nil && !sameName(other.ID, q.ID)
+		return other != nil && !identity.Equal(other.ID, q.ID)
 	}
 	switch {
 	case q.Name == "" && q.IsTemplate() && taken(byTemplate, ""):

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -68,7 +69,7 @@ func TestPreparedQuerySet(t *testing.T) {
 			idx, got := f.View().PreparedQueryGet(nil, tt.q.ID)
 			equal(t, "index of the query", idx, 5)
 			equal(t, "name", got.Name, tt.q.Name)
-			if want := uint64(5); sameName(got.ID, idOne) {
+			if want := uint64(5); identity.Equal(got.ID, idOne) {
 				equal(t, "CreateIndex of a changed query", got.CreateIndex, 3)
 			} else {
 				equal(t, "CreateIndex", got.CreateIndex, want)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/actor-consul/consul/actors/lib/state/tables"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,7 +34,7 @@ func hashNode(n *wire.Node) uint64 {
 }
 
 // hashService ignores the case of the node's name, which is only a key here and can change in a restore.
-func hashService(row *nodeService) uint64 { return wire.Hash(folded(row.Node), row.Service) }
+func hashService(row *nodeService) uint64 { return wire.Hash(identity.Fold(row.Node), row.Service) }
 
 func hashCheck(c *wire.HealthCheck) uint64 { return wire.Hash(tableChecks, c) }
 
@@ -120,7 +121,7 @@ func (tx *Tx) Copy(op *wire.TxnOp) error {
 }
 
 func (tx *Tx) copyNode(n wire.Node) error {
-	if other := first[wire.Node](tx.tx, tableNodes, byUUID, n.ID); n.ID != "" && other != nil && !sameName(other.Node, n.Node) {
+	if other := first[wire.Node](tx.tx, tableNodes, byUUID, n.ID); n.ID != "" && other != nil && !identity.Equal(other.Node, n.Node) {
 		return fmt.Errorf("%w: %s and %s", ErrRenamed, other.Node, n.Node)
 	}
 	tx.putNode(&n)

@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/state/tables"
 	"github.com/actor-consul/consul/messages/wire"
@@ -82,9 +81,6 @@ type Tombstone struct {
 	Key   string
 	Index uint64
 }
-
-// folded returns a name as the tables compare it, in lower case.
-func folded(name string) string { return strings.ToLower(name) }
 
 // keyOf says which fields of a row make its key in an index.
 type keyOf func(*tables.Index)

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -75,7 +76,7 @@ func (tx *Tx) writeService(existing, row *nodeService) {
 	tx.changed(Instances, svc.Service)
 	switch {
 	case existing == nil:
-	case !sameName(existing.Service.Service, svc.Service):
+	case !identity.Equal(existing.Service.Service, svc.Service):
 		tx.instanceDeleted(existing)
 	case !slices.Equal(connectName(existing.Service), connectName(svc)):
 		tx.connectDeleted(existing)

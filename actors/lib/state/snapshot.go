@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -67,7 +68,7 @@ func each[R any](v *View, table string, fn func(*R) bool) bool {
 func (v *View) nodeRecords(after string, yield func(wire.MessageType, any) bool) bool {
 	for row := range v.tx.From(tableNodes, after) {
 		n := row.(*wire.Node)
-		if after != "" && sameName(n.Node, after) {
+		if after != "" && identity.Equal(n.Node, after) {
 			continue
 		}
 		with := func(s *wire.NodeService, c *wire.HealthCheck) bool {

@@ -134,7 +134,3 @@ func (tx *Tx) checkName(what, name string) error {
 	}
 	return wire.RejectNUL(what, name)
 }
-
-// sameName reports whether the tables treat two names as equal. strings.EqualFold treats
-// more names as equal, for example s and \u017f.
-func sameName(a, b string) bool { return folded(a) == folded(b) }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -71,7 +72,7 @@ func (q *Queries) DownstreamsOf(name, datacenter string) (names []string) {
 	leads := q.leadingTo(name, datacenter)
 	for row := range q.servicesOfKind(wire.ServiceKindConnectProxy) {
 		for upstream := range localUpstreams(row.Service) {
-			if leads[folded(upstream)] {
+			if leads[identity.KeyOf(upstream)] {
 				names = append(names, row.Service.Proxy.DestinationServiceName)
 				break
 			}
@@ -79,12 +80,12 @@ func (q *Queries) DownstreamsOf(name, datacenter string) (names []string) {
 	}
 	_, behind := q.AllGatewayServices(nil)
 	for _, s := range behind {
-		if s.GatewayKind == wire.ServiceKindIngressGateway && leads[folded(s.Service.Name)] {
+		if s.GatewayKind == wire.ServiceKindIngressGateway && leads[identity.KeyOf(s.Service.Name)] {
 			names = append(names, s.Gateway.Name)
 		}
 	}
 	for gateway, service := range q.routedServices() {
-		if sameName(service, name) {
+		if identity.Equal(service, name) {
 			names = append(names, gateway)
 		}
 	}
@@ -102,17 +103,17 @@ func localUpstreams(s *wire.NodeService) func(yield func(string) bool) {
 	}
 }
 
-// leadingTo returns the services, in lower case, whose discovery chains have a service as a target.
-func (q *Queries) leadingTo(name, datacenter string) map[string]bool {
-	leads := map[string]bool{}
+// leadingTo returns the services whose discovery chains have a service as a target.
+func (q *Queries) leadingTo(name, datacenter string) map[identity.Key]bool {
+	leads := map[identity.Key]bool{}
 	for source := range q.proposed("", "", nil).chainsThrough(name) {
 		c, err := discoverychain.Compile(q.findEntry, discoverychain.Request{Service: source, Datacenter: datacenter})
 		if err != nil {
 			continue
 		}
 		for _, t := range c.Targets {
-			if t.Peer == "" && sameName(t.Service, name) {
-				leads[source] = true
+			if t.Peer == "" && identity.Equal(t.Service, name) {
+				leads[identity.KeyOf(source)] = true
 			}
 		}
 	}

@@ -1,6 +1,9 @@
 package state
 
-import "github.com/actor-consul/consul/messages/wire"
+import (
+	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // Programs that keep the catalog or a tree of keys up to date write the same again and again. The
 // queries in this file recognize such writes, so that they need no log entry. They may answer false
@@ -26,7 +29,7 @@ func (q *Queries) HasRegistration(req *wire.RegisterRequest) bool {
 		return false
 	}
 	for _, check := range req.Checks {
-		if !sameName(check.Node, req.Node) || !q.hasCheck(*check) {
+		if !identity.Equal(check.Node, req.Node) || !q.hasCheck(*check) {
 			return false
 		}
 	}

@@ -1,10 +1,9 @@
 package state
 
 import (
-	"strings"
-
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -20,7 +19,7 @@ func (q *Queries) ServiceUsage(ws memdb.WatchSet) (uint64, wire.ServiceUsage) {
 	}}
 	names := map[string]bool{}
 	idx := q.EachService(ws, nil, func(_ string, s *wire.NodeService) {
-		names[strings.ToLower(s.Service)] = true
+		names[identity.Fold(s.Service)] = true
 		usage.ServiceInstances++
 		if s.Connect.Native {
 			usage.ConnectServiceInstances["connect-native"]++

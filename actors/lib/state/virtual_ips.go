@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-memdb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -90,7 +91,7 @@ func (tx *Tx) freeVirtualIP(s wire.PeeredServiceName, exceptGateway string) {
 	}
 	if tx.SystemMetadata(nil, wire.MetadataGatewayVirtualIPs) != "" {
 		for gateway := range scan[configEntry](tx.tx, tableConfigEntries, byKind, api.TerminatingGateway) {
-			if !sameName(gateway.GetName(), exceptGateway) && slices.ContainsFunc(linkedServices(gateway.ConfigEntry), func(linked string) bool { return sameName(linked, name) }) {
+			if !identity.Equal(gateway.GetName(), exceptGateway) && slices.ContainsFunc(linkedServices(gateway.ConfigEntry), func(linked string) bool { return identity.Equal(linked, name) }) {
 				return
 			}
 		}
@@ -225,7 +226,7 @@ func (tx *Tx) SetManualIPs(r *wire.ServiceVirtualIP) (reply wire.ManualVirtualIP
 		return reply
 	}
 	for _, other := range scanAll[wire.ServiceVirtualIP](tx.tx, tableVirtualIPs, byID+prefixOf) {
-		if sameName(other.Service.ServiceName.Name, r.Service.ServiceName.Name) {
+		if identity.Equal(other.Service.ServiceName.Name, r.Service.ServiceName.Name) {
 			continue
 		}
 		if rest := without(other.ManualIPs, r.ManualIPs); len(rest) < len(other.ManualIPs) {

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -59,7 +59,7 @@ func (s reconciler) reconcileMember(m messages.Member, stored catalogNode) *chan
 // as healthy, the catalog refuses every registration of the new one.
 func (s reconciler) replaceNode(m messages.Member, stored catalogNode) *change {
 	id := m.Tags["id"]
-	if m.Status != messages.MemberAlive || id == "" || stored.node == nil || stored.node.ID == "" || strings.EqualFold(stored.node.ID, id) {
+	if m.Status != messages.MemberAlive || id == "" || stored.node == nil || stored.node.ID == "" || identity.Equal(stored.node.ID, id) {
 		return nil
 	}
 	return &change{
@@ -74,7 +74,7 @@ func aliveByID(members []messages.Member) map[string]string {
 	names := make(map[string]string, len(members))
 	for _, m := range members {
 		if id := m.Tags["id"]; m.Status == messages.MemberAlive && id != "" {
-			names[strings.ToLower(id)] = m.Name
+			names[identity.Fold(id)] = m.Name
 		}
 	}
 	return names
@@ -84,12 +84,11 @@ func aliveByID(members []messages.Member) map[string]string {
 // the catalog. Gossip distinguishes names that differ only in case, the catalog does not.
 // The member that registered first keeps the name.
 func nameOwner(m messages.Member, stored catalogNode, alive map[string]string) (name string, ok bool) {
-	if stored.node == nil || stored.node.ID == "" || strings.EqualFold(stored.node.ID, m.Tags["id"]) {
+	if stored.node == nil || stored.node.ID == "" || identity.Equal(stored.node.ID, m.Tags["id"]) {
 		return "", false
 	}
-	name, ok = alive[strings.ToLower(stored.node.ID)]
-	lower := strings.ToLower(m.Name)
-	return name, ok && strings.ToLower(name) == lower // not EqualFold, which matches more pairs than the catalog does
+	name, ok = alive[identity.Fold(stored.node.ID)]
+	return name, ok && identity.Equal(name, m.Name)
 }
 
 func (s reconciler) alive(m messages.Member, stored catalogNode) *change {

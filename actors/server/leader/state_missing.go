@@ -1,10 +1,10 @@
 package leader
 
 import (
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -74,9 +74,9 @@ func (s reconciler) reconcileMissingNode(node string, stored catalogNode, alive 
 		return nil
 	}
 	gone := &change{deregister: &wire.DeregisterRequest{Datacenter: s.datacenter, Node: node}}
-	now, renamed := alive[strings.ToLower(stored.node.ID)]
+	now, renamed := alive[identity.Fold(stored.node.ID)]
 	switch {
-	case renamed && strings.EqualFold(now, node): // the catalog ignores case, so this is the member's node
+	case renamed && identity.Equal(now, node): // the catalog ignores case, so this is the member's node
 		return nil
 	case renamed && stored.node.ID != "":
 		gone.logLine = "member '" + node + "' was renamed to '" + now + "', deregistering"

@@ -1,10 +1,10 @@
 package leader
 
 import (
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // renameGrace is how long gossip may take to report the name under which an agent has registered itself.
@@ -43,7 +43,7 @@ func (r *renames) current(members []messages.Member, self string, byID func(id s
 			since = now
 		}
 		stored := byID(m.Tags["id"])
-		registered := stored.node != nil && strings.EqualFold(stored.node.Node, m.Name)
+		registered := stored.node != nil && identity.Equal(stored.node.Node, m.Name)
 		aheadOfGossip := stored.node != nil && stored.serf == nil && now.Sub(since) < renameGrace
 		if !registered && (live > 1 || aheadOfGossip) {
 			waiting[m.Name] = since
@@ -64,4 +64,4 @@ func (r *renames) nextReconcile() time.Duration {
 	return reconcileInterval
 }
 
-func nodeID(m messages.Member) string { return strings.ToLower(m.Tags["id"]) }
+func nodeID(m messages.Member) string { return identity.Fold(m.Tags["id"]) }

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -22,7 +22,7 @@ import (
 // entryKey identifies a config entry. The name is in lower case, because the state ignores case.
 type entryKey struct{ kind, name string }
 
-func keyOf(kind, name string) entryKey { return entryKey{kind, strings.ToLower(name)} }
+func keyOf(kind, name string) entryKey { return entryKey{kind, identity.Fold(name)} }
 
 // String implements fmt.Stringer.
 func (k entryKey) String() string { return k.kind + "/" + k.name }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -54,7 +54,7 @@ func (s scope) add(names []string, neighbors map[string][]string) (grown bool) {
 
 func relatedServices(e wire.ConfigEntry) (names []string) {
 	for name := range configentry.Related(wire.PlainEntry(e)) {
-		names = append(names, strings.ToLower(name))
+		names = append(names, identity.Fold(name))
 	}
 	return names
 }

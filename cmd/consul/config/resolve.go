@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	defs "github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -139,7 +140,7 @@ func (r *resolver) names() {
 	if warning := defs.NodeNameWarning(r.NodeName); warning != "" {
 		r.warn("node_name", "%s", warning)
 	}
-	r.NodeID = strings.ToLower(r.NodeID)
+	r.NodeID = identity.Fold(r.NodeID)
 	if r.NodeID != "" && !uuidPattern.MatchString(r.NodeID) {
 		r.bad("node_id", "cannot be %q. Must be a UUID, as in 0b6c9d3e-54a0-4b9d-8e0f-0f8d8f3c2a11", r.NodeID)
 	}
@@ -386,7 +387,7 @@ func (r *resolver) definitions() {
 func idProblems(ids []usedID, server, scripts bool) (problems Problems) {
 	spelled := map[[2]string]usedID{} // by kind and ID in lower case
 	for _, u := range ids {
-		key := [2]string{u.what, strings.ToLower(u.id)}
+		key := [2]string{u.what, identity.Fold(u.id)}
 		if other, taken := spelled[key]; taken && other.id != u.id {
 			problems.add(u.at, "%s %q and %q, at %s, have the same ID in the catalog, which ignores case; change one of the IDs", u.what, u.id, other.id, other.at)
 		}

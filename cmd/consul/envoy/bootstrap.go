@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/envoyreport"
 )
 
@@ -52,9 +53,6 @@ type Address struct {
 
 // object is a JSON object. Its keys are sorted when it is encoded.
 type object = map[string]any
-
-// defaultName is the name of the only namespace and partition.
-const defaultName = "default"
 
 // agentCluster is the name of the agent's cluster.
 const agentCluster = "local_agent"
@@ -106,7 +104,7 @@ func encode(v any, indent string) ([]byte, error) {
 }
 
 func (b *Bootstrap) node() object {
-	metadata := object{"namespace": defaultName, "partition": defaultName}
+	metadata := object{"namespace": identity.Default, "partition": identity.Default}
 	if b.Node != "" {
 		metadata["node_name"] = b.Node
 	}

@@ -12,6 +12,8 @@ import (
 	"path"
 	"slices"
 	"strconv"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Prometheus configures the Prometheus listener. Its address is in Settings.
@@ -236,7 +238,7 @@ func sinkAddress(text string) (object, error) {
 // name is a hash, because socket paths must be short.
 func (b *Bootstrap) addCollector(p *parts) {
 	const cluster = "consul_telemetry_collector_loopback"
-	hash := sha1.Sum([]byte(defaultName + "_" + b.ID)) // the agent computes the same name
+	hash := sha1.Sum([]byte(identity.Default + "_" + b.ID)) // the agent computes the same name
 	socket := path.Join(b.Settings.CollectorDir, base64.RawURLEncoding.EncodeToString(hash[:])+".sock")
 	p.sinks = append(p.sinks, object{"name": "envoy.stat_sinks.metrics_service", "typed_config": object{
 		"@type": typeURL + "config.metrics.v3.MetricsServiceConfig", "transport_api_version": "V3",

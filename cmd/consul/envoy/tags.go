@@ -1,6 +1,10 @@
 package envoy
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
+)
 
 // tagRule extracts a tag from a metric's name. In the pattern, X is one dot-separated segment, and the group (X) is the tag's value.
 type tagRule struct {
@@ -74,8 +78,8 @@ func (b *Bootstrap) tags() []any {
 	}
 	add("local_cluster", b.Cluster)
 	add("consul.source.service", b.Source)
-	add("consul.source.namespace", defaultName)
-	add("consul.source.partition", defaultName)
+	add("consul.source.namespace", identity.Default)
+	add("consul.source.partition", identity.Default)
 	add("consul.source.datacenter", b.Datacenter)
 	return tags
 }

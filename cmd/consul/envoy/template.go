@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"text/template"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // templateArgs holds the values available to envoy_bootstrap_json_tpl, named as in Consul. Strings are JSON-escaped, without the quotes.
@@ -51,7 +53,7 @@ func (b *Bootstrap) templateArgs(p *parts) *templateArgs {
 		AgentAddress: escape(b.Agent.IP), AgentPort: port(b.Agent.Port), AgentSocket: escape(b.Agent.Socket), AgentTLS: b.Agent.TLS,
 		AgentCAPEM: escape(b.Agent.CAs), LocalAgentClusterName: agentCluster,
 		ProxyCluster: escape(b.Cluster), ProxyID: escape(b.ID), ProxySourceService: escape(b.Source), NodeName: escape(b.Node),
-		Namespace: defaultName, Partition: defaultName, Datacenter: escape(b.Datacenter), Token: escape(b.Token),
+		Namespace: identity.Default, Partition: identity.Default, Datacenter: escape(b.Datacenter), Token: escape(b.Token),
 		AdminAccessLogPath: escape(cmp.Or(b.AdminLogPath, NoLog)), AdminBindAddress: escape(b.Admin.IP), AdminBindPort: port(b.Admin.Port),
 		StaticClustersJSON: list(p.clusters), StaticListenersJSON: list(p.listeners), StaticSecretsJSON: list(p.secrets),
 		StatsSinksJSON: list(p.sinks), StatsConfigJSON: list([]any{p.statsConfig}), StatsFlushInterval: escape(p.flushInterval),

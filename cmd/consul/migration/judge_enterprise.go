@@ -1,18 +1,19 @@
 package migration
 
-import "github.com/hashicorp/consul/api"
+import (
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
+)
 
 // The answers of Consul Enterprise are those of its documentation and its Go client.
-
-// defaultTenant is the name of the namespace, and of the partition, that each cluster has.
-const defaultTenant = "default"
 
 // judgeTenants returns the judge for namespaces or partitions.
 func judgeTenants(subject, effect string) func(*cluster, []struct{ Name string }) {
 	return func(c *cluster, all []struct{ Name string }) {
 		var others []string
 		for _, tenant := range all {
-			if tenant.Name != defaultTenant {
+			if tenant.Name != identity.Default {
 				others = append(others, tenant.Name)
 			}
 		}

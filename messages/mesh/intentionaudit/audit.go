@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
@@ -206,13 +206,13 @@ func checkNames(c Connection) error {
 // rules evaluates intentions for both Run and Write, so that they agree on what can be allowed.
 type rules struct {
 	decisions *mesh.Decisions
-	entries   map[string]*wire.Intention // any one intention of each config entry, by its destination in lower case
+	entries   map[identity.Key]*wire.Intention // any one intention of each config entry, by its destination
 }
 
 func newRules(all []*wire.Intention) rules {
-	r := rules{mesh.NewDecisions(all, true), map[string]*wire.Intention{}}
+	r := rules{mesh.NewDecisions(all, true), map[identity.Key]*wire.Intention{}}
 	for _, i := range all {
-		r.entries[strings.ToLower(i.DestinationName)] = i
+		r.entries[identity.KeyOf(i.DestinationName)] = i
 	}
 	return r
 }
@@ -221,7 +221,7 @@ func (r rules) decide(c Connection) mesh.Decision { return r.decisions.Decide(c.
 
 // conflict returns an error if an allow intention for a connection would override a restriction, or would not allow all its traffic.
 func (r rules) conflict(c Connection) error {
-	d, entry := r.decide(c), r.entries[strings.ToLower(c.Destination)]
+	d, entry := r.decide(c), r.entries[identity.KeyOf(c.Destination)]
 	switch {
 	case d.By != nil && !d.Allowed && d.By.Action == api.IntentionActionAllow:
 		return fmt.Errorf("an allow intention would override the JWT requirement of %s", d.By)

@@ -2,21 +2,18 @@ package proxy
 
 import (
 	"net/netip"
-	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // ServiceSNI returns the SNI of a service in this datacenter, or of one of its subsets.
 func (snap *Snapshot) ServiceSNI(subset, service string) string {
-	name := service + ".default." + snap.Datacenter + ".internal." + snap.Roots.TrustDomain
-	if subset != "" {
-		return subset + "." + name
-	}
-	return name
+	return identity.Local(service).SNI(subset, snap.Datacenter, snap.Roots.TrustDomain)
 }
 
 // DestinationSNI returns the SNI for one of a destination's addresses.
 func (snap *Snapshot) DestinationSNI(address, service string) string {
-	return "destination." + strings.NewReplacer(".", "-", ":", "-").Replace(address) + "." + snap.ServiceSNI("", service)
+	return identity.Local(service).DestinationSNI(address, snap.Datacenter, snap.Roots.TrustDomain)
 }
 
 // IsIP reports whether an address is an IP address rather than a host name.

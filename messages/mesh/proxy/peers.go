@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Offer holds the connection details that a cluster peer publishes for one of its services.
@@ -21,10 +23,10 @@ func (t *Target) Offer() Offer {
 	}
 	for i := range t.Instances.Nodes {
 		meta := t.Instances.Nodes[i].Service.Connect.PeerMeta
-		if meta == nil || len(meta.SNI) == 0 || !strings.HasSuffix(meta.SNI[0], ".external."+t.Peer.TrustDomain) {
+		if meta == nil || len(meta.SNI) == 0 || !identity.IsExportedSNI(meta.SNI[0], t.Peer.TrustDomain) {
 			continue
 		}
-		foreign := func(id string) bool { return !strings.HasPrefix(id, "spiffe://"+t.Peer.TrustDomain+"/") }
+		foreign := func(id string) bool { return !strings.HasPrefix(id, identity.DomainPrefix(t.Peer.TrustDomain)) }
 		return Offer{meta.SNI[0], slices.DeleteFunc(slices.Sorted(slices.Values(meta.SpiffeID)), foreign), meta.Protocol}
 	}
 	return Offer{}
@@ -48,7 +50,7 @@ func (snap *Snapshot) Upstream(id string) *Upstream {
 
 // ExportedSNI returns the SNI that a peer uses to reach a service in this cluster.
 func (snap *Snapshot) ExportedSNI(service, peer string) string {
-	return service + ".default.default." + peer + ".external." + snap.Roots.TrustDomain
+	return identity.Local(service).ExportedSNI(peer, snap.Roots.TrustDomain)
 }
 
 // PeerServers lists a peer's servers, which this cluster's servers dial through a mesh gateway.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,7 +29,7 @@ type Host struct {
 // SNIRoutes returns a mesh gateway's routes, except those to local and exported services.
 func (snap *Snapshot) SNIRoutes() (all []SNIRoute) {
 	for _, other := range snap.Mesher.Datacenters {
-		names := []string{other.Name + ".internal." + snap.Roots.TrustDomain}
+		names := []string{identity.DatacenterSNI(other.Name, snap.Roots.TrustDomain)}
 		if snap.Service.FederatesServers() {
 			names = append(names, snap.serverName(other.Name))
 		}
@@ -73,7 +74,7 @@ func (snap *Snapshot) toServers() (all []SNIRoute) {
 
 // fromPeers returns the route from peers' servers to this datacenter's voting servers, if there are any.
 func (snap *Snapshot) fromPeers() []SNIRoute {
-	name := "server." + snap.Datacenter + ".peering." + snap.Roots.TrustDomain
+	name := identity.PeeringSNI(snap.Datacenter, snap.Roots.TrustDomain)
 	p := SNIRoute{Pool: Pool{SNI: name}, Names: []string{name}, Kind: "local_peering_server", Datacenter: snap.Datacenter}
 	for i := range snap.Mesher.Servers.Nodes {
 		n := &snap.Mesher.Servers.Nodes[i]

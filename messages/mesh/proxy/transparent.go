@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -121,7 +122,7 @@ func (snap *Snapshot) DialedDirectly() (all []*Direct) {
 	services := map[string]*Direct{}
 	for _, address := range slices.Sorted(maps.Keys(owners)) {
 		to := owners[address]
-		sni := to.Service + ".default." + to.Datacenter + ".internal." + snap.Roots.TrustDomain
+		sni := identity.Local(to.Service).SNI("", to.Datacenter, snap.Roots.TrustDomain)
 		s := services[sni]
 		if s == nil {
 			s = &Direct{Service: to.Service, Datacenter: to.Datacenter, SNI: sni}

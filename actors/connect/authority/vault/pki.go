@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // leafRole is the role that signs leaf certificates. It has the same name as in Consul.
@@ -84,7 +85,7 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 		return err
 	}
 	return c.do(ctx, http.MethodPut, e, "roles/"+leafRole, fields{
-		"allow_any_name": true, "allowed_uri_sans": "spiffe://*", "key_type": "any", "max_ttl": leafTTL.String(), "no_store": true, "require_cn": false,
+		"allow_any_name": true, "allowed_uri_sans": identity.DomainURI("*").String(), "key_type": "any", "max_ttl": leafTTL.String(), "no_store": true, "require_cn": false,
 	}, nil)
 }
 

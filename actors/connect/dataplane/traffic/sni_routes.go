@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -24,7 +25,7 @@ type SNIRoute struct {
 
 // For returns the route for a server name, or nil. The longest wildcard wins.
 func (all SNIRoutes) For(name string) *SNIRoute {
-	name = strings.ToLower(name)
+	name = identity.Fold(name)
 	found := all[name]
 	for more := true; found == nil && more; {
 		if _, name, more = strings.Cut(name, "."); more {
@@ -45,13 +46,13 @@ func (p *Plan) addMeshGateway(settings proxy.Gateway) {
 	}
 	for _, s := range p.Mesher.Services {
 		for _, pool := range p.Pools(s.Name, &s.Backend) {
-			gl.SNIRoutes[strings.ToLower(pool.SNI)] = p.newSNIRoute(proxy.SNIRoute{Pool: pool}, s.Resolver, settings)
+			gl.SNIRoutes[identity.Fold(pool.SNI)] = p.newSNIRoute(proxy.SNIRoute{Pool: pool}, s.Resolver, settings)
 		}
 	}
 	for _, to := range p.SNIRoutes() {
 		route := p.newSNIRoute(to, nil, settings)
 		for _, name := range append([]string{to.SNI}, to.Names...) {
-			gl.SNIRoutes[strings.ToLower(name)] = route
+			gl.SNIRoutes[identity.Fold(name)] = route
 		}
 	}
 	for _, e := range p.Mesher.Exports {
@@ -68,14 +69,14 @@ type Export struct {
 
 // Admits reports whether a SPIFFE ID belongs to a peer that the service is exported to.
 func (e *Export) Admits(id *url.URL) bool {
-	return id != nil && slices.ContainsFunc(e.peers, func(p *proxy.Peer) bool { return strings.EqualFold(p.TrustDomain, id.Host) })
+	return id != nil && slices.ContainsFunc(e.peers, func(p *proxy.Peer) bool { return identity.Equal(p.TrustDomain, id.Host) })
 }
 
 // addExport adds a filter chain for an exported HTTP service, or an SNI route for an exported TCP service.
 func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export, settings proxy.Gateway) {
 	u, names := p.Upstream(e.Upstream), make([]string, len(e.Names))
 	for i, name := range e.Names {
-		names[i] = strings.ToLower(name)
+		names[i] = identity.Fold(name)
 	}
 	if proxy.IsHTTP(u.Chain.Protocol) {
 		gl.chains = append(gl.chains, &FilterChain{

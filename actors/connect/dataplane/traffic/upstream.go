@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -138,7 +138,7 @@ func (t *Target) identify(snap *proxy.Snapshot, u *proxy.Upstream, id string, no
 	case u.Destination != nil: // each address has its own SNI; see addDestination
 		t.Identities = []string{identityOf(snap.Roots.TrustDomain, snap.Datacenter, t.Service)}
 	default: // a prepared query: any service that it returns
-		t.SNI = t.Service + ".default." + cmp.Or(u.Settings.Datacenter, snap.Datacenter) + ".query." + snap.Roots.TrustDomain
+		t.SNI = identity.QuerySNI(t.Service, cmp.Or(u.Settings.Datacenter, snap.Datacenter), snap.Roots.TrustDomain)
 		for i := range nodes {
 			t.Identities = append(t.Identities, identityOf(snap.Roots.TrustDomain, cmp.Or(nodes[i].Node.Datacenter, snap.Datacenter), serviceOf(nodes[i].Service)))
 		}
@@ -150,7 +150,7 @@ func (t *Target) identify(snap *proxy.Snapshot, u *proxy.Upstream, id string, no
 
 // identityOf returns the SPIFFE ID of a service.
 func identityOf(trustDomain, datacenter, service string) string {
-	return connectca.Identity{TrustDomain: trustDomain, Datacenter: datacenter, Service: service}.URI().String()
+	return identity.Local(service).ID(trustDomain, datacenter).String()
 }
 
 // serviceOf returns the service that an instance represents.

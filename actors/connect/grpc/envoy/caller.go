@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // clientCert is the header in which proxies identify the caller.
@@ -12,17 +14,15 @@ const clientCert = "x-forwarded-client-cert"
 
 // callerPattern extracts the parts of the caller's SPIFFE ID from that header. A client chooses the start of the header, so the pattern
 // is anchored to the last element, which Envoy has added, or to the one before a mesh gateway's. Intentions do not use it: see principal.
-const callerPattern = "^.*;URI=spiffe://([^/]+)(?:/ap/([^/]+))?/ns/([^/]+)/dc/([^/]+)/svc/([^/]+?)" + dnsFields + "(?:" + gatewayElement + ")?$"
+var callerPattern = "^.*;URI=" + identity.ServiceGroups + dnsFields +
+	"(?:,By=[^,]*;URI=" + identity.KindGateway.Pattern(anyPart, anyForwardedPart, "") + dnsFields + ")?$"
 
-const (
-	dnsFields      = "(?:;DNS=[^;,]*)*"
-	gatewayElement = ",By=[^,]*;URI=spiffe://[^/]+/gateway/mesh/dc/[^/;,]+" + dnsFields
-)
+const dnsFields = "(?:;DNS=[^;,]*)*"
 
 // callerToMetadata returns the filter that copies the parts of the caller's SPIFFE ID into metadata, for access logs and custom filters.
 var callerToMetadata = sync.OnceValue(func() *httpv3.HttpFilter {
 	var all []fields
-	for i, part := range []string{"trust-domain", "partition", "namespace", "datacenter", "service"} {
+	for i, part := range identity.GroupNames {
 		all = append(all, fields{"header": clientCert, "on_header_present": fields{
 			"metadata_namespace": "consul", "key": part,
 			"regex_value_rewrite": fields{"pattern": fields{"regex": callerPattern}, "substitution": `\` + strconv.Itoa(i+1)},

@@ -11,6 +11,7 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/mesh/extension"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -73,7 +74,7 @@ func (x *extended) callLambda(service string, e *extension.Lambda, isTarget func
 		name: "envoy.filters.http.aws_lambda", kind: "filters.http.aws_lambda.v3.Config",
 		content: fields{"arn": e.ARN, "payload_passthrough": e.PayloadPassthrough, "invocation_mode": mode},
 	}
-	prefix := "upstream." + strings.ReplaceAll(service, ":", "_") + ".default.default."
+	prefix := "upstream." + identity.Local(strings.ReplaceAll(service, ":", "_")).Qualified() + "."
 	called := false
 	var named []string
 	err = x.editChains(func(chain *listenerv3.FilterChain) (bool, error) {

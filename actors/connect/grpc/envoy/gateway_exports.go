@@ -5,6 +5,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -18,7 +19,7 @@ func (g *gateway) exports() (chains []*listenerv3.FilterChain, routes []string) 
 	for _, e := range g.Mesher.Exports {
 		u := g.Upstream(e.Upstream)
 		cluster := g.exportedClusters(u)
-		prefix := "mesh_gateway_local_peered." + u.Chain.ServiceName + ".default.default." + u.Chain.Datacenter
+		prefix := "mesh_gateway_local_peered." + identity.Local(u.Chain.ServiceName).StatName(u.Chain.Datacenter)
 		chain := &listenerv3.FilterChain{FilterChainMatch: forNames(e.Names...)}
 		chains = append(chains, chain)
 		if !proxy.IsHTTP(u.Chain.Protocol) {

@@ -4,6 +4,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -21,5 +22,5 @@ func (g *gateway) routed(protocol, statPrefix, route string) *httpv3.HttpConnect
 
 // labelOf returns an upstream's name in metrics.
 func labelOf(u *proxy.Upstream) string {
-	return u.Chain.ServiceName + ".default.default." + u.Chain.Datacenter
+	return identity.Local(u.Chain.ServiceName).StatName(u.Chain.Datacenter)
 }

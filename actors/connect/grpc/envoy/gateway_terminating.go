@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -192,7 +193,7 @@ func file(path string) *corev3.DataSource {
 // linkedChain returns the filter chain for one of a linked service's clusters.
 func (g *gateway) linkedChain(in *proxy.Inbound, filters *intentionFilters, own *proxy.Sidecar, cluster string) *listenerv3.FilterChain {
 	chain := &listenerv3.FilterChain{FilterChainMatch: forNames(cluster), TransportSocket: g.fromPeers(secretOf(in.Service), in.Service, "", in.Peers)}
-	prefix := "upstream." + in.Service + ".default.default." + g.Datacenter
+	prefix := "upstream." + identity.Local(in.Service).StatName(g.Datacenter)
 	if !proxy.IsHTTP(own.Protocol) {
 		chain.Filters = []*listenerv3.Filter{filters.connection, g.inboundToCluster(cluster, prefix, in.Service)}
 		return chain

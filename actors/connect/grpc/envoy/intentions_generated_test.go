@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/mesh/match"
@@ -120,13 +121,13 @@ const gatewayID = "spiffe://td.consul/gateway/mesh/dc/dc1"
 
 // generateRequest returns a request from a source. Its X-Forwarded-Client-Cert also names a service that did not send it.
 func generateRequest(random *rand.Rand, source wire.IntentionSource, isHTTP bool) *rbacRequest {
-	forged := "URI=" + spiffeID("east.consul", "dc2", "web")
+	forged := "URI=" + identity.KindService.Pattern("east.consul", "dc2", "web")
 	h := http.Header{":method": {pick(random, "GET", "PUT")}, "X": pick(random, nil, []string{"1"}, []string{"2"}, []string{"2", "1"}, []string{"2,1"})}
-	r := &rbacRequest{uri: spiffeID("td.consul", "dc1", url.PathEscape(source.Name)), hasJWT: random.IntN(2) == 0}
+	r := &rbacRequest{uri: identity.KindService.Pattern("td.consul", "dc1", url.PathEscape(source.Name)), hasJWT: random.IntN(2) == 0}
 	r.Request = match.Request{Method: h[":method"][0], Path: pick(random, "/", "/a", "/b", "/a/b", "//a", "/a%2Fb", "/b/..%2Fa", "/a/b;x"), Header: h}
 	h.Set(clientCert, "Hash=1;"+forged)
 	if source.Peer != "" {
-		r.uri = spiffeID("east.consul", "dc2", strings.Replace(url.PathEscape(source.Name), "w", pick(random, "w", "%77"), 1))
+		r.uri = identity.KindService.Pattern("east.consul", "dc2", strings.Replace(url.PathEscape(source.Name), "w", pick(random, "w", "%77"), 1))
 		if isHTTP && random.IntN(2) == 0 {
 			h.Set(clientCert, "By="+gatewayID+`;Hash=1;Subject="CN=\";`+forged+`";URI=`+r.uri+pick(random, "", ";DNS=x;"+forged)+",By=db;Hash=2;URI="+gatewayID)
 			r.uri = gatewayID
@@ -169,7 +170,7 @@ func TestRBACAgreesWithPolicy(t *testing.T) {
 		}
 		for _, uri := range []string{gatewayID, "spiffe://td.consul/agent/client/dc/dc1/id/n"} {
 			request := &rbacRequest{uri: uri, hasJWT: true, compiled: compiled}
-			request.Request = match.Request{Path: "/", Header: http.Header{http.CanonicalHeaderKey(clientCert): {"Hash=1;URI=" + spiffeID("td.consul", "dc1", "web")}}}
+			request.Request = match.Request{Path: "/", Header: http.Header{http.CanonicalHeaderKey(clientCert): {"Hash=1;URI=" + identity.KindService.Pattern("td.consul", "dc1", "web")}}}
 			if rbac["policies"] != nil && request.allowedBy(rbac) {
 				t.Fatalf("round %d: %s is not a service, but passes the rules for %v", round, uri, list)
 			}

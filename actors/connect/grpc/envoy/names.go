@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -33,12 +34,12 @@ func passthroughName(to *proxy.Direct) string { return "passthrough~" + to.SNI }
 
 // queryName returns a prepared query's cluster name.
 func queryName(snap *proxy.Snapshot, u *proxy.Upstream) string {
-	return u.Settings.DestinationName + ".default." + cmp.Or(u.Settings.Datacenter, snap.Datacenter) + ".query." + snap.Roots.TrustDomain
+	return identity.QuerySNI(u.Settings.DestinationName, cmp.Or(u.Settings.Datacenter, snap.Datacenter), snap.Roots.TrustDomain)
 }
 
 // spiffeID returns a service's SPIFFE ID.
 func spiffeID(trustDomain, datacenter, service string) string {
-	return "spiffe://" + trustDomain + "/ns/default/dc/" + datacenter + "/svc/" + service
+	return identity.Local(service).ID(trustDomain, datacenter).String()
 }
 
 // listenerName returns a listener's name. It includes the address, because Envoy cannot move a listener. As in Consul, an IPv6

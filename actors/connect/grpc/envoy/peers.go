@@ -10,12 +10,13 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // importedName returns the cluster name for a service imported from a peer.
 func importedName(service string, peer *proxy.Peer) string {
-	return service + ".default." + peer.Name + ".external." + peer.TrustDomain
+	return identity.Service{Peer: peer.Name, Name: service}.ImportedCluster(peer.TrustDomain)
 }
 
 // peerDomains returns the trust domains of the peers that an upstream targets. Its cluster names depend on them.
@@ -73,7 +74,7 @@ func (c *draft) trustPeer(peer *proxy.Peer) {
 func (c *draft) toPeer(t *proxy.Target) *corev3.TransportSocket {
 	offer := t.Offer()
 	if len(offer.Identities) == 0 {
-		offer.Identities = []string{"spiffe://" + t.Peer.TrustDomain} // matches no service; an empty list would accept all
+		offer.Identities = []string{identity.DomainURI(t.Peer.TrustDomain).String()} // matches no service; an empty list would accept all
 	}
 	return c.outgoingTLS(offer.SNI, c.meshTLS(leafSecret, peerSecret(t.Peer), offer.Identities...))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/mesh/match"
@@ -57,7 +58,7 @@ func (r *rules) identity(source wire.IntentionSource, part string) string {
 	if source.Name != wire.WildcardName {
 		name = namePattern(source.Name, source.Peer != "")
 	}
-	return spiffeID(domain, part, name)
+	return identity.KindService.Pattern(domain, part, name)
 }
 
 // principal returns the condition that the caller belongs to a source. A peer's service connects with its own certificate, or sends HTTP
@@ -71,7 +72,7 @@ func (r *rules) principal(source wire.IntentionSource) fields {
 		return withURI(certificate)
 	}
 	forwarded := fields{"header": fields{"name": clientCert, "string_match": matches(mesh.ForwardedPattern(r.identity(source, anyForwardedPart)))}}
-	return callers.one(callers.all(withIdentity("^spiffe://"+r.domains+"/gateway/mesh/dc/"+anyPart+"$"), forwarded), withURI(certificate))
+	return callers.one(callers.all(withIdentity("^"+identity.KindGateway.Pattern(r.domains, anyPart, "")+"$"), forwarded), withURI(certificate))
 }
 
 // caller returns the condition that a rule decides for the caller.

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -125,6 +126,6 @@ func (c *draft) passThrough(r *redirected) {
 			cluster.TransportSocket = c.toMesh(to.SNI, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
 			return cluster
 		})
-		r.addEverywhere(to.Addresses, c.toCluster(name, "upstream."+to.Service+".default.default."+to.Datacenter))
+		r.addEverywhere(to.Addresses, c.toCluster(name, "upstream."+identity.Local(to.Service).StatName(to.Datacenter)))
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -51,7 +52,7 @@ func mixedDomains(own []string, peers []*proxy.Peer) (principals []fields) {
 		for number, domains := range meshes {
 			for _, domain := range domains {
 				side := number >> bit & 1
-				sides[side] = append(sides[side], certificateName(fields{"prefix": "spiffe://" + domain + "/"}))
+				sides[side] = append(sides[side], certificateName(fields{"prefix": identity.DomainPrefix(domain)}))
 			}
 		}
 		principals = append(principals, fields{"and_ids": fields{"ids": []fields{{"or_ids": fields{"ids": sides[0]}}, {"or_ids": fields{"ids": sides[1]}}}}})

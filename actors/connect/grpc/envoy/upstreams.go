@@ -13,6 +13,7 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -198,12 +199,12 @@ func upstreamAddress(u *proxy.Upstream) (name string, address func() *corev3.Add
 func (c *draft) upstreamFilter(u *upstream) *listenerv3.Filter {
 	protocol := u.protocol()
 	if peer := u.Settings.DestinationPeer; peer != "" {
-		return c.filterFor("upstream_peered.", protocol, u.Settings.DestinationName+".default."+peer, u.ID, u.cluster)
+		return c.filterFor("upstream_peered.", protocol, identity.Service{Peer: peer, Name: u.Settings.DestinationName}.StatName(""), u.ID, u.cluster)
 	}
 	if u.Chain == nil {
 		return c.outboundFilter(protocol, u.ID, u.ID, u.cluster)
 	}
-	label := u.Chain.ServiceName + ".default.default." + u.Chain.Datacenter
+	label := identity.Local(u.Chain.ServiceName).StatName(u.Chain.Datacenter)
 	if hasRoutes(u.Chain) {
 		return c.outboundFilter(protocol, label, u.ID, "")
 	}

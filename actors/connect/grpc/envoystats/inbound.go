@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -110,15 +110,15 @@ func (c *callers) caller(spiffeID string, in *proxy.Inbound) telemetry.Service {
 	if err != nil {
 		return telemetry.Service{}
 	}
-	id, err := connectca.ParseIdentity(uri)
+	id, err := identity.ParseServiceID(uri)
 	if err != nil {
 		return telemetry.Service{}
 	}
 	if at := slices.IndexFunc(in.Peers, func(p *proxy.Peer) bool { return p.TrustDomain == id.TrustDomain }); at >= 0 {
-		return telemetry.Service{Name: id.Service, Peer: in.Peers[at].Name}
+		return telemetry.Service{Name: id.Name, Peer: in.Peers[at].Name}
 	}
 	if id.Datacenter == c.snap.Datacenter {
 		id.Datacenter = ""
 	}
-	return telemetry.Service{Name: id.Service, Datacenter: id.Datacenter}
+	return telemetry.Service{Name: id.Name, Datacenter: id.Datacenter}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // keySize is up to which size a key needs no memory of its own while it is looked up.
@@ -30,7 +32,7 @@ func (ix *Index) appendKey(key []byte, fields ...string) []byte {
 // convert returns a field as it is in a key.
 func (ix *Index) convert(field string) string {
 	if ix.Fold {
-		field = strings.ToLower(field)
+		field = identity.Fold(field)
 	}
 	if !ix.Open {
 		field = withoutNUL.Replace(field)

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -32,11 +33,11 @@ func (c *servicesDeregisterCommand) owner(agent *api.Client) (deregister func(id
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(members, func(m *api.AgentMember) bool { return strings.EqualFold(m.Name, c.node) })
+	i := slices.IndexFunc(members, func(m *api.AgentMember) bool { return identity.Equal(m.Name, c.node) })
 	if i < 0 || serf.MemberStatus(members[i].Status) != serf.StatusAlive {
 		return func(id string) error { return c.deregisterInCatalog(agent, id) }, nil
 	}
-	if name, err := agent.Agent().NodeName(); err != nil || strings.EqualFold(name, c.node) {
+	if name, err := agent.Agent().NodeName(); err != nil || identity.Equal(name, c.node) {
 		return agent.Agent().ServiceDeregister, err
 	}
 	if deregister, err := c.remoteOwner(members[i]); err == nil {
@@ -66,7 +67,7 @@ func (c *servicesDeregisterCommand) remoteOwner(m *api.AgentMember) (func(id str
 	if err != nil {
 		return nil, err
 	}
-	if name, err := remote.Agent().NodeName(); err != nil || !strings.EqualFold(name, m.Name) {
+	if name, err := remote.Agent().NodeName(); err != nil || !identity.Equal(name, m.Name) {
 		return nil, cmp.Or(err, fmt.Errorf("the agent at that address belongs to node %s", name))
 	}
 	return remote.Agent().ServiceDeregister, nil

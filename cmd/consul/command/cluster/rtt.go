@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // rttCommand estimates the round-trip time between two nodes.
@@ -69,7 +70,7 @@ func (c *rttCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error getting coordinates: %s", c.HTTP.Explain(err))
 	}
-	from, to := commonSegment(known[strings.ToLower(nodes[0])], known[strings.ToLower(nodes[1])])
+	from, to := commonSegment(known[identity.Fold(nodes[0])], known[identity.Fold(nodes[1])])
 	for i, coord := range []*coordinate.Coordinate{from, to} {
 		if coord == nil {
 			return c.Failed("Could not find a coordinate for node %q", nodes[i])
@@ -125,7 +126,7 @@ func lanCoordinates(agent *api.Client) (map[string]coordinates, error) {
 	entries, _, err := agent.Coordinate().Nodes(nil)
 	known := map[string]coordinates{}
 	for _, e := range entries {
-		name := strings.ToLower(e.Node)
+		name := identity.Fold(e.Node)
 		known[name] = known[name].with(e.Segment, e.Coord)
 	}
 	return known, err
@@ -138,7 +139,7 @@ func wanCoordinates(agent *api.Client) (map[string]coordinates, error) {
 	known := map[string]coordinates{}
 	for _, dc := range dcs {
 		for _, e := range dc.Coordinates {
-			name := strings.ToLower(e.Node + "." + dc.Datacenter)
+			name := identity.Fold(e.Node + "." + dc.Datacenter)
 			known[name] = known[name].with(dc.AreaID, e.Coord)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // proxyFlags say which proxy a command is about.
@@ -70,7 +72,7 @@ func (p *proxyFlags) lookUp(agent *api.Client, kind api.ServiceKind) (*api.Agent
 // sidecarOf returns the proxy of an instance.
 func sidecarOf(services map[string]*api.AgentService, instance string) (*api.AgentService, error) {
 	found := matching(services, func(s *api.AgentService) bool {
-		return s.Kind == api.ServiceKindConnectProxy && s.Proxy != nil && strings.EqualFold(s.Proxy.DestinationServiceID, instance)
+		return s.Kind == api.ServiceKindConnectProxy && s.Proxy != nil && identity.Equal(s.Proxy.DestinationServiceID, instance)
 	})
 	switch len(found) {
 	case 1:

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 	"github.com/actor-consul/consul/messages/trafficrpc"
@@ -167,7 +168,7 @@ func (v *topView) notes() (notes []string) {
 	var unmeasured, partly, fromPrometheus []string
 	known := len(v.Pairs)+len(v.Hidden) > 0
 	for _, c := range v.Coverage {
-		known = known || strings.EqualFold(c.Service, v.service)
+		known = known || identity.Equal(c.Service, v.service)
 		switch {
 		case c.Prometheus:
 			fromPrometheus = append(fromPrometheus, c.Service)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -121,7 +122,7 @@ func adviceProtocol(service string) string {
 
 func checkInstances(f *findings, t proxy.TargetReport, agent Agent) {
 	name := fmt.Sprintf("%q", t.Service)
-	if subset, rest, _ := strings.Cut(t.SNI, "."); strings.HasPrefix(rest, t.Service+".default.") && t.Peer == "" {
+	if subset := identity.Local(t.Service).Subset(t.SNI); subset != "" && t.Peer == "" {
 		name = fmt.Sprintf("the subset %q of %s", subset, name)
 		agent = nil // the catalog says nothing about subsets
 	} else if t.Peer != "" {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Finding is the result of one check.
@@ -149,7 +151,7 @@ func (c *config) check(f *findings, id string, ip netip.Addr, health *clusters) 
 		for _, chain := range l.Active.Listener.Chains {
 			w := c.routeOf(&chain)
 			if id != "" && l.id() != id {
-				maps.DeleteFunc(w.clusters, func(name string, _ bool) bool { return !l.isShared() || !isClusterOf(name, id) })
+				maps.DeleteFunc(w.clusters, func(name string, _ bool) bool { return !l.isShared() || !identity.Local(id).HasCluster(name) })
 				if len(w.clusters) == 0 {
 					continue
 				}

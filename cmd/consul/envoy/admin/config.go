@@ -185,11 +185,6 @@ func (l *dynamicListener) isShared() bool {
 	return slices.Contains([]string{"http", "http2", "grpc"}, l.id())
 }
 
-// isClusterOf reports whether a cluster, named [hash~][subset.]service.default.…, belongs to a service.
-func isClusterOf(cluster, service string) bool {
-	return strings.Contains("."+strings.ReplaceAll(cluster, "~", "."), "."+service+".default.")
-}
-
 func (f *filterChain) addresses() (list []string) {
 	for _, r := range f.Match.Ranges {
 		list = append(list, r.Address)
