@@ -119,6 +119,10 @@ sidebyside: ## Load two running agents in turns: A=127.0.0.1:8500 B=127.0.0.2:85
 	$(BENCH) -run '^TestSideBySide$$' -timeout 20m -args -side-by-side $(A),$(B)
 	$(if $(ETCD),$(MAKE) writes)
 
+# ARGS="-neighbour-binaries PATH,…" adds other builds of this project.
+neighbour: build ## One token's latency while another floods the server, and what the accounting costs
+	$(BENCH) -run '^TestNeighbour' -timeout 30m -args $(ARGS)
+
 # ARGS="-consul-binary PATH -writes-binaries PATH,…" adds Consul and other builds of this project.
 writes: build ## KV writes on one and three servers, and during snapshots, beside the etcd in ETCD=PATH
 	$(BENCH) -run '^TestWrites$$' -timeout 30m -args $(ETCD:%=-etcd %) $(ARGS)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/http/promtraffic"
 	"github.com/actor-consul/consul/actors/http/transport"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/healthstream"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/listener"
@@ -41,8 +42,8 @@ type api struct {
 	badTokens     *unknownTokens
 	defaultPolicy []string         // the value of a header
 	openAPI       func() *encoding // the OpenAPI document; the first call builds it
-	requests      listener.Slots
-	writes        listener.Slots
+	requests      *fair.Pool
+	writes        *fair.Pool
 	inFlight      listener.InFlight // the requests that a drain waits for
 
 	healthStreams     *healthstream.Hub
@@ -66,8 +67,8 @@ func newAPI(closing context.Context, cfg Config, log *zap.Logger, settings *mess
 		nameWarnings:  newNameWarnings(),
 		badTokens:     newUnknownTokens(log),
 		defaultPolicy: []string{cmp.Or(cfg.Facts.ACLDefault, "allow")},
-		requests:      make(listener.Slots, cfg.Limits.MaxRequests),
-		writes:        make(listener.Slots, cfg.Limits.MaxWrites),
+		requests:      fair.NewPool(cfg.Limits.MaxRequests),
+		writes:        fair.NewPool(cfg.Limits.MaxWrites),
 		closing:       closing,
 		draining:      draining,
 		startDraining: startDraining,
@@ -84,8 +85,9 @@ func newAPI(closing context.Context, cfg Config, log *zap.Logger, settings *mess
 func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	out := &writer{ResponseWriter: w}
 	r := &request{Request: hr, api: a, out: out, start: time.Now()}
-	r.memory = r.openAccount()
 	defer a.finish(out, r)
+	r.identify()
+	r.memory = r.openAccount()
 	limitUnreadBody(w, hr, a.cfg.Limits.BodyTimeout)
 	a.setCommonHeaders(out.Header())
 	rt := a.findRoute(out, r)
@@ -104,7 +106,8 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		r.deferred = true
 		return
 	}
-	release, err := a.takeSlot(v)
+	r.beginShare(v)
+	release, err := a.takeSlot(r.share, v)
 	if err != nil {
 		a.respondError(out, r, err)
 		return
@@ -131,6 +134,7 @@ func (a *api) finish(w *writer, r *request) {
 	defer r.memory.Close()
 	defer func() { // also when the connection is closed after a panic
 		if !r.deferred {
+			r.share.End()
 			a.auditor.record(r)
 		}
 	}()
@@ -148,7 +152,7 @@ func (a *api) finish(w *writer, r *request) {
 
 // findRoute returns the route of a request. It returns nil if it has answered the request, because there is none.
 func (a *api) findRoute(w *writer, r *request) *route {
-	if transport.Refused(r.Request) {
+	if transport.Refused(r.Request, r.owner) {
 		w.Header().Set("Connection", "close")
 		a.respondError(w, r, tooManyConns)
 		return nil
@@ -261,20 +265,20 @@ func (a *api) admit(r *request, rt *route) (*verb, error) {
 
 // takeSlot returns an error if too many requests are in flight, or if the agent leaves. Otherwise release must be called after the
 // answer.
-func (a *api) takeSlot(v *verb) (release func(), err error) {
-	if !a.requests.Take() {
+func (a *api) takeSlot(share *fair.Request, v *verb) (release func(), err error) {
+	if !a.requests.Take(share.Caller()) {
 		return nil, tooMany("requests", a.cfg.Limits.MaxRequests)
 	}
 	if v.longLived {
-		return a.requests.Release, nil
+		return func() { a.requests.Release(share.Caller()) }, nil
 	}
 	if !a.inFlight.Enter() {
-		a.requests.Release()
+		a.requests.Release(share.Caller())
 		return nil, messages.ErrLeaving
 	}
 	return func() {
 		a.inFlight.Leave()
-		a.requests.Release()
+		a.requests.Release(share.Caller())
 	}, nil
 }
 
@@ -284,16 +288,17 @@ func (a *api) handle(r *request, v *verb) (*answer, error) {
 	if err := r.readBody(v.maxBody(a.cfg.Limits), v.bodyKind.key()); err != nil {
 		return nil, err
 	}
+	r.share.Received(len(r.body))
 	if v.right != nil {
 		if err := r.may(v.right(r)); err != nil {
 			return nil, err
 		}
 	}
 	if v.writes() && !v.longLived {
-		if !a.writes.Take() {
+		if !a.writes.Take(r.share.Caller()) {
 			return nil, tooMany("writes", a.cfg.Limits.MaxWrites)
 		}
-		defer a.writes.Release()
+		defer a.writes.Release(r.share.Caller())
 	}
 	ans, err := v.handle(r)
 	if err == nil && ans != nil && ans.stream != nil && v.right != nil && !v.writes() {

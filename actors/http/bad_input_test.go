@@ -3,6 +3,7 @@ package http
 import (
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -217,8 +219,8 @@ func TestPanic(t *testing.T) {
 	if lines != 1 || stacks != 1 {
 		t.Errorf("%d lines and %d stacks in the log, want one of each", lines, stacks)
 	}
-	if n := a.inFlight.Count(); n != 0 || len(a.requests) != 0 || len(a.writes) != 0 {
-		t.Errorf("%d requests are still in flight; %d request slots and %d write slots are in use", n, len(a.requests), len(a.writes))
+	if n := a.inFlight.Count(); n != 0 || a.requests.Used() != 0 || a.writes.Used() != 0 {
+		t.Errorf("%d requests are still in flight; %d request slots and %d write slots are in use", n, a.requests.Used(), a.writes.Used())
 	}
 }
 
@@ -253,11 +255,15 @@ func TestOverload(t *testing.T) {
 	if got := call(a, "GET", "/v1/status/leader", ""); got.Code != http.StatusOK {
 		t.Errorf("read while all write slots are in use: %d %s", got.Code, got.Body)
 	}
-	a.requests.Take()
-	if got := call(a, "GET", "/v1/status/leader", ""); got.Code != http.StatusTooManyRequests || !strings.Contains(got.Body.String(), "too many requests in flight") {
+	client := fair.Caller{Address: netip.MustParseAddr("192.0.2.1")} // of httptest
+	a.requests.Take(client)
+	if got := call(a, "GET", "/v1/status/leader", ""); got.Code != http.StatusOK {
+		t.Errorf("urgent request without a free slot: %d %q", got.Code, got.Body)
+	}
+	if got := call(a, "GET", "/v1/kv/a", ""); got.Code != http.StatusTooManyRequests || !strings.Contains(got.Body.String(), "too many requests in flight") {
 		t.Errorf("request without a free slot: %d %q", got.Code, got.Body)
 	}
-	a.requests.Release()
+	a.requests.Release(client)
 	close(release)
 	if code := <-joined; code != http.StatusOK {
 		t.Errorf("the write that had the slot: %d", code)

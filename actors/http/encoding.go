@@ -50,3 +50,16 @@ func (e *encoding) size() int {
 	}
 	return len(e.body) + len(e.body)/8
 }
+
+// encodeInTurn calls encode in a turn of the scheduler, and also compresses the body there if the client will get it compressed.
+func (r *request) encodeInTurn(encode func() *encoding) (e *encoding) {
+	err := r.share.Run(r.Request.Context(), func() {
+		if e = encode(); e.err == nil && wantsGzip(e.header, r.Request, e.body) {
+			e.gzipped()
+		}
+	})
+	if err != nil {
+		return &encoding{err: err}
+	}
+	return e
+}

@@ -117,6 +117,9 @@ func asHTTPError(err error) *httpError {
 // respondError answers with an error, and logs it.
 func (a *api) respondError(w *writer, r *request, err error) {
 	e := asHTTPError(err)
+	if e.isRejection() {
+		r.share.Reject()
+	}
 	if e.limit != "" {
 		a.limits.Refused(e.limit, "refused a request: "+e.text, zap.String("method", r.Method), zap.String("url", r.loggable()), zap.String("from", r.RemoteAddr))
 	}

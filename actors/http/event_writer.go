@@ -72,6 +72,7 @@ func (w *eventWriter) write(event, id string, data []byte) error {
 
 // flush sends the events that have been written.
 func (w *eventWriter) flush() error {
+	defer w.request.share.Flush()
 	w.extendDeadline()
 	defer w.setDeadline(time.Time{}) // HTTP/2 would also reset an idle stream
 	if w.compressor != nil {

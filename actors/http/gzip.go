@@ -26,11 +26,15 @@ var compressors = sync.Pool{New: func() any {
 // compress returns the body to send: the compressed one if the client accepts it and the body is
 // large enough. It then sets the Content-Encoding header.
 func compress(h http.Header, r *http.Request, body []byte, gzipped func() []byte) []byte {
-	if len(body) < minCompressSize || h.Get("Content-Encoding") != "" || !acceptsGzip(r.Header.Values("Accept-Encoding")) {
+	if !wantsGzip(h, r, body) {
 		return body
 	}
 	h.Set("Content-Encoding", "gzip")
 	return gzipped()
+}
+
+func wantsGzip(h http.Header, r *http.Request, body []byte) bool {
+	return len(body) >= minCompressSize && h.Get("Content-Encoding") == "" && acceptsGzip(r.Header.Values("Accept-Encoding"))
 }
 
 func gzipBytes(body []byte) []byte {

@@ -96,13 +96,17 @@ func (a *api) recordsAll() bool { return a.auditor != nil || a.logsRequests() }
 func (r *request) unchangedIf(sameResult func(context.Context) bool) func(context.Context) bool {
 	a, settings, token := r.api, r.api.settings.Load(), r.token()
 	secret := a.secretFor(token)
-	again := &request{Request: &http.Request{Method: r.Method}, api: a, route: r.route}
+	again := &request{Request: &http.Request{Method: r.Method}, api: a, route: r.route, share: r.share}
+	repeats := 0
 	return func(ctx context.Context) bool {
 		again.start = time.Now()
 		if a.recordsAll() || a.settings.Load() != settings || a.draining.Err() != nil || a.secretFor(token) != secret || !sameResult(ctx) {
 			return false
 		}
 		a.measure(again)
+		if repeats++; repeats%repeatBatch == 0 {
+			again.share.Repeated(repeatBatch)
+		}
 		return true
 	}
 }
@@ -116,10 +120,12 @@ func (q query[A, R]) answer(r *request, opts *wire.QueryOptions, result dispatch
 		if r.flag("pretty") {
 			name += " pretty"
 		}
-		e := result.Cached.Encoding(name, func() (any, int) {
-			e := newSharedEncoding(r, func() (*answer, error) { return q.show(r, result.Reply) })
-			return e, e.size()
-		}).(*encoding)
+		e := r.encodeInTurn(func() *encoding {
+			return result.Cached.Encoding(name, func() (any, int) {
+				e := newSharedEncoding(r, func() (*answer, error) { return q.show(r, result.Reply) })
+				return e, e.size()
+			}).(*encoding)
+		})
 		ans, err = &answer{encoding: e}, e.err
 	}
 	if err != nil {

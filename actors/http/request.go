@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/http/transport"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/memory"
 )
 
@@ -30,6 +32,9 @@ type request struct {
 	accessor   string // of the client's token, for the audit log
 	deferred   bool   // it is answered after ServeHTTP has returned
 	memory     memory.Account
+	address    netip.Addr     // set by identify
+	owner      string         // the accessor ID for fair shares, which may be out of date; set by identify
+	share      *fair.Request  // set by beginShare
 	warnings   []fieldWarning // about the body; see withWarnings
 }
 
@@ -38,8 +43,11 @@ func (r *request) Context() context.Context { return memory.With(r.Request.Conte
 
 // openAccount returns a new memory.Account for the client.
 func (r *request) openAccount() memory.Account {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
-	return r.api.cfg.Memory.Open(from.Addr())
+	account := r.api.cfg.Memory.Open(r.address)
+	if r.share != nil {
+		account.Assign(r.share)
+	}
+	return account
 }
 
 // maxParams limits the parameters of a request, equal names included. Some handlers look for each
@@ -180,12 +188,14 @@ func (r *request) decodeWithPrefix(prefix string, into any) error {
 }
 
 // unmarshal reads the body as JSON and ignores unknown fields. prefix begins the text of an error.
-func (r *request) unmarshal(prefix string, into any) error {
-	if err := checkShape(prefix, r.body); err != nil {
-		return err
-	}
-	if err := json.NewDecoder(bytes.NewReader(r.body)).Decode(into); err != nil {
-		return newError(http.StatusBadRequest, prefix+": "+err.Error())
-	}
-	return nil
+func (r *request) unmarshal(prefix string, into any) (err error) {
+	canceled := r.share.Run(r.Request.Context(), func() {
+		if err = checkShape(prefix, r.body); err != nil {
+			return
+		}
+		if err = json.NewDecoder(bytes.NewReader(r.body)).Decode(into); err != nil {
+			err = newError(http.StatusBadRequest, prefix+": "+err.Error())
+		}
+	})
+	return cmp.Or(canceled, err)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/http/transport"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,6 +29,7 @@ var (
 // writer is an http.ResponseWriter that records whether anything has been written.
 type writer struct {
 	http.ResponseWriter
+	share   *fair.Request // counts the bytes
 	started bool
 	status  int // 0: no answer was written
 }
@@ -44,6 +46,7 @@ func (w *writer) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.status = http.StatusOK
 	}
+	w.share.Sent(len(p))
 	return w.ResponseWriter.Write(p)
 }
 
@@ -73,7 +76,7 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	case ans == trueAnswer && !r.flag("pretty"):
 		e = trueEncoding
 	default:
-		e = newEncoding(r.Context(), r, func() (*answer, error) { return ans, nil })
+		e = r.encodeInTurn(func() *encoding { return newEncoding(r.Context(), r, func() (*answer, error) { return ans, nil }) })
 	}
 	if e.err != nil {
 		a.respondError(w, r, e.err)

@@ -20,7 +20,9 @@ import (
 //     a list.
 
 // access returns the Access to execute endpoints with the rights of the client's token.
-func (r *request) access() dispatch.Access { return r.api.cfg.Invoker.As(acl.Token(r.secret())) }
+func (r *request) access() dispatch.Access {
+	return r.api.cfg.Invoker.As(acl.Token(r.secret())).Sharing(r.share)
+}
 
 // secret returns the secret of the client's token. A request without one has the token that the agent
 // was given for that.

@@ -18,6 +18,7 @@ type route struct {
 	verbs        []verb // in the order of the Allow header
 	noAPIHeaders bool   // send no X-Consul headers, because the path is not part of Consul's API
 	ownWrites    bool   // the handler passes its writes to the API, which then checks allow_write_http_from
+	urgent       bool   // see urgentPaths; set by newRouteTable
 }
 
 // A verb says how a route serves one HTTP method.
@@ -28,6 +29,7 @@ type verb struct {
 	bodyKind  bodyKind
 	longLived bool         // the request may last as long as the agent, so a drain does not wait for it
 	duration  metric.Timer // set by newRouteTable
+	name      string       // the method and the path; set by newRouteTable
 	streams   bool         // the request or its answer is a stream, or is too large to be kept in memory
 }
 
@@ -116,7 +118,9 @@ func newRouteTable(routes []route) routeTable {
 		r := &routes[i]
 		for j := range r.verbs {
 			r.verbs[j].duration = metric.APIRequest.With(r.verbs[j].method, r.label()).Kept()
+			r.verbs[j].name = r.verbs[j].method + " " + r.path
 		}
+		r.urgent = isUrgent(r.path)
 		t[r.path] = r
 	}
 	return t

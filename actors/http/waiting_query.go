@@ -49,7 +49,7 @@ func (r *request) reduced() *request {
 			Method: r.Method, URL: r.URL, RemoteAddr: r.RemoteAddr, Host: r.Host,
 			Header: http.Header{"Accept-Encoding": r.Header["Accept-Encoding"], "X-Consul-Token": {r.token()}, "User-Agent": r.Header["User-Agent"]},
 		}).WithContext(r.api.closing),
-		api: r.api, route: r.route, pathSuffix: r.pathSuffix, query: r.query, start: r.start, accessor: r.accessor,
+		api: r.api, route: r.route, pathSuffix: r.pathSuffix, query: r.query, start: r.start, accessor: r.accessor, share: r.share,
 	}
 	reduced.memory = reduced.openAccount()
 	return reduced
@@ -70,7 +70,7 @@ func (s untilDrain) Sleep(until time.Time) bool {
 // the request.
 func (a *api) serveWaiting(q *waitingQuery, w *transport.Waiting, release func()) {
 	defer release()
-	out := &writer{ResponseWriter: w}
+	out := &writer{ResponseWriter: w, share: q.r.share}
 	defer a.finish(out, q.r)
 	q.r.out = out
 	ans, err := q.await(w)

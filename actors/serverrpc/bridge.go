@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/throttle"
@@ -36,7 +37,7 @@ type server struct {
 
 	inFlight  listener.InFlight // requests, snapshots and subscriptions
 	muxes     listener.InFlight // multiplexed connections
-	requests  listener.Slots    // for those of all connections
+	requests  *fair.Pool        // for those of all connections
 	snapshots listener.Slots
 	incoming  listener.Quota // gRPC calls whose request has not arrived
 	grpcConns chan net.Conn  // new connections for the HTTP/2 server
@@ -53,7 +54,7 @@ func newServer(cfg Config, log *zap.Logger) *server {
 	s := &server{
 		cfg: cfg, log: log, methods: methods(cfg),
 		limits: limits.New(log), tokens: newUnknownTokens(log), warnings: throttle.Share(newWarnings()),
-		requests: make(listener.Slots, cfg.MaxAllRequests), snapshots: make(listener.Slots, maxSnapshots), connCounts: newConnCounts(cfg.MaxConnsPerClient),
+		requests: fair.NewPool(cfg.MaxAllRequests), snapshots: make(listener.Slots, maxSnapshots), connCounts: newConnCounts(cfg.MaxConnsPerClient),
 		grpcConns: make(chan net.Conn),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -1,6 +1,7 @@
 package serverrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -87,7 +90,9 @@ type call struct {
 	args     wire.Request
 	reply    any
 	memory   memory.Account
-	admitted bool // it has its slots, and is to be executed
+	caller   fair.Caller
+	share    *fair.Request // nil for a local method
+	admitted bool          // it has its slots, and is to be executed
 	ctx      context.Context
 }
 
@@ -122,6 +127,8 @@ func (s *callStream) readRequest() (next *call, open bool) {
 	if s.next = nil; next.admitted {
 		return next, true
 	}
+	next.share.Reject()
+	next.share.End()
 	next.memory.Close()
 	if err != nil {
 		s.logReadError(err)
@@ -155,7 +162,19 @@ func (s *callStream) receive(next *call) error {
 	if err := s.in.Decode(body, next.args); err != nil {
 		return s.refuse(req, err)
 	}
+	s.identify(next, len(body))
 	return s.admit(next)
+}
+
+// identify finds the caller of a request, and starts to schedule and count it.
+func (s *callStream) identify(call *call, size int) {
+	inv, name := s.srv.cfg.Invoker, call.method.name
+	call.caller = fair.NewCaller(inv.Accessor(call.args.TokenSecret()), s.client.address, dispatch.IsUrgent(name, call.args))
+	if !call.method.local {
+		call.share = inv.Scheduler().Begin(call.caller, s.client.address, name)
+		call.share.Received(size)
+		call.memory.Assign(call.share)
+	}
 }
 
 // refuseTooLarge refuses a request whose arguments are too large, and reads the rest of them. The
@@ -173,17 +192,17 @@ func (s *callStream) refuseTooLarge(req *frame.RequestHeader, why error) error {
 
 // admit takes the slots for a request, or refuses it if there are too many or the agent is leaving.
 func (s *callStream) admit(call *call) error {
-	if !s.srv.requests.Take() {
+	if !s.srv.requests.Take(call.caller) {
 		s.srv.limits.Refused("rpc_requests", "rejecting requests: this server's request memory is exhausted", fromField(s.nc), zap.Int("most", s.srv.cfg.MaxAllRequests))
 		return s.refuse(&call.RequestHeader, errBusy)
 	}
-	if !s.client.slots.Take() {
-		s.srv.requests.Release()
+	if !s.client.slots.Take(call.caller) {
+		s.srv.requests.Release(call.caller)
 		s.srv.limits.Refused("rpc_requests", "rejecting requests on a connection that has too many in flight", fromField(s.nc), zap.Int("most", s.srv.cfg.MaxRequests))
 		return s.refuse(&call.RequestHeader, errBusy)
 	}
 	if !s.srv.inFlight.Enter() {
-		s.release()
+		s.release(call)
 		return s.refuse(&call.RequestHeader, messages.ErrLeaving)
 	}
 	call.admitted = true
@@ -191,9 +210,9 @@ func (s *callStream) admit(call *call) error {
 }
 
 // release gives back the slots that admit has taken.
-func (s *callStream) release() {
-	s.client.slots.Release()
-	s.srv.requests.Release()
+func (s *callStream) release(call *call) {
+	s.client.slots.Release(call.caller)
+	s.srv.requests.Release(call.caller)
 }
 
 // errBusy refuses a request that another server may be able to answer.
@@ -214,7 +233,7 @@ func (s *callStream) start(call *call) {
 		if await := call.method.await; await != nil {
 			await(ctx, s.client, call.args)
 		}
-		return call.method.run(ctx, call.args, call.reply)
+		return call.method.run(ctx, call.share, call.args, call.reply)
 	})
 }
 
@@ -230,7 +249,7 @@ func (s *callStream) proceed(call *call, step func(context.Context) (dispatch.Ou
 	s.srv.noteToken(s.nc, call.args, err)
 	if s.ctx.Err() == nil {
 		replaceNil(call.reply)
-		s.answer(call, encodedOnce(outcome.Shared, call.reply), err)
+		s.answer(call, outcome.Shared, err)
 	}
 }
 
@@ -248,7 +267,8 @@ func (s *callStream) execute(call *call, step func(context.Context) (dispatch.Ou
 // end gives back all that a request has taken.
 func (s *callStream) end(call *call) {
 	s.srv.inFlight.Leave()
-	s.release()
+	s.release(call)
+	call.share.End()
 	call.memory.Close()
 }
 
@@ -273,7 +293,24 @@ func (s *callStream) refuse(req *frame.RequestHeader, why error) error {
 }
 
 // answer writes an answer. If that fails, it closes the stream.
-func (s *callStream) answer(call *call, reply any, err error) {
+func (s *callStream) answer(call *call, shared *querycache.Answer, result error) {
+	var m frame.Message
+	var err error
+	canceled := call.share.Run(s.ctx, func() { m, err = s.encode(call, shared, result) })
+	if err = cmp.Or(canceled, err); err == nil {
+		call.share.Sent(len(m.Bytes()))
+		err = s.write(m.Bytes())
+		m.Free()
+	}
+	if err != nil {
+		s.cancel()
+		_ = s.nc.Close()
+	}
+}
+
+// encode returns the response with the call's reply, or with its error.
+func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (frame.Message, error) {
+	reply := encodedOnce(shared, call.reply)
 	resp := frame.ResponseHeader{ServiceMethod: call.ServiceMethod, Seq: call.Seq}
 	size := memory.SizeOf(reply)
 	if err == nil {
@@ -283,6 +320,9 @@ func (s *callStream) answer(call *call, reply any, err error) {
 	}
 	if err != nil {
 		metric.RPCRequestError.Add(1)
+		if errors.Is(err, wire.ErrRetryElsewhere) || errors.Is(err, wire.ErrRetryLater) || errors.Is(err, messages.ErrOverloaded) {
+			call.share.Reject()
+		}
 		resp.Error, reply, size = err.Error(), struct{}{}, 0
 	}
 	m, err := frame.NewMessage(&resp, reply, int(size)+len(resp.ServiceMethod)+len(resp.Error)+headerSize)
@@ -291,14 +331,7 @@ func (s *callStream) answer(call *call, reply any, err error) {
 		resp.Error = "the reply cannot be encoded: " + err.Error()
 		m, err = frame.NewMessage(&resp, struct{}{}, 0)
 	}
-	if err == nil {
-		err = s.write(m.Bytes())
-		m.Free()
-	}
-	if err != nil {
-		s.cancel()
-		_ = s.nc.Close()
-	}
+	return m, err
 }
 
 // headerSize is the length of a frame.ResponseHeader without its texts, and a little more.

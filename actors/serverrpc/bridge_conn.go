@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -38,7 +38,7 @@ func (s *server) serveConn(raw net.Conn) {
 	}
 	_ = nc.SetDeadline(time.Time{})
 
-	client := &clientInfo{address: clientAddr(raw), notServer: s.cfg.Security.AuthorizeServer(state), slots: make(listener.Slots, s.cfg.MaxRequests), unverified: unverified}
+	client := &clientInfo{address: clientAddr(raw), notServer: s.cfg.Security.AuthorizeServer(state), slots: fair.NewPool(s.cfg.MaxRequests), unverified: unverified}
 	defer client.endWaitsAtDrain(ctx, s.draining)()
 	if unverified {
 		s.newCallStream(ctx, nc, client).serve()
@@ -89,9 +89,9 @@ func (s *server) refusal(kind frame.Kind, state *tls.ConnectionState, client *cl
 
 // clientInfo describes the client of a connection.
 type clientInfo struct {
-	address   netip.Addr     // the zero value if it is not known
-	notServer error          // why the client must not act as a server; nil: it may
-	slots     listener.Slots // for its requests in flight, on all streams
+	address   netip.Addr // the zero value if it is not known
+	notServer error      // why the client must not act as a server; nil: it may
+	slots     *fair.Pool // for its requests in flight, on all streams
 
 	unverified bool // the client has no certificate, and may only ask for one
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/fair"
 )
 
 const (
@@ -20,10 +22,10 @@ const (
 // receiveCall reads the request of a gRPC call. The call counts among the requests of this server, like those in msgpack, until
 // release is called. release must also be called after an error.
 func (s *server) receiveCall(nc net.Conn, r *http.Request, resp *callResponse) (message []byte, release func(), err error) {
-	taken := 0
+	taken, caller := 0, fair.Caller{Address: clientAddr(nc)}
 	release = func() {
 		for range taken {
-			s.requests.Release()
+			s.requests.Release(caller)
 		}
 	}
 	size := len(r.URL.Path) + len(r.URL.RawQuery) + len(r.Host)
@@ -34,7 +36,7 @@ func (s *server) receiveCall(nc net.Conn, r *http.Request, resp *callResponse) (
 	}
 	take := func() error {
 		for ; taken <= size/slotBytes; taken++ {
-			if !s.requests.Take() {
+			if !s.requests.Take(caller) {
 				s.limits.Refused("rpc_requests", "rejecting requests: this server's request memory is exhausted", fromField(nc), zap.Int("most", s.cfg.MaxAllRequests))
 				return errBusy
 			}

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 )
@@ -17,10 +18,10 @@ func (s *server) serveMux(ctx context.Context, nc net.Conn, client *clientInfo) 
 		return // a client sends no request before its greeting is answered
 	}
 	defer s.muxes.Leave()
-	streams := make(listener.Slots, s.cfg.MaxRequests) // each carries one request at a time
+	streams := make(listener.Slots, fair.Capacity(s.cfg.MaxRequests)) // each carries one request at a time
 	err := frame.Serve(s.draining, nc, func(stream *frame.Stream) bool {
 		if !streams.Take() {
-			s.warn(nc, "closed a stream: the connection has too many", zap.Int("limit", s.cfg.MaxRequests))
+			s.warn(nc, "closed a stream: the connection has too many", zap.Int("limit", cap(streams)))
 			return false
 		}
 		m := &muxStream{callStream: s.newCallStream(ctx, stream, client), stream: stream, streams: streams}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
@@ -189,7 +190,7 @@ func TestTooManyStreams(t *testing.T) {
 	s := startServer(t, func(cfg *Config) { cfg.MaxRequests = maxStreams })
 	mux := s.mux(t, frame.MultiplexV2)
 	var streams []net.Conn
-	for range maxStreams {
+	for range fair.Capacity(maxStreams) {
 		nc, err := mux.Open()
 		if err != nil {
 			t.Fatal(err)
@@ -299,7 +300,7 @@ func FuzzMethods(f *testing.F) {
 			if err := in.Decode(one, args); err != nil {
 				return "", err
 			}
-			if _, err := m.run(ctx, args, reply); err != nil {
+			if _, err := m.run(ctx, nil, args, reply); err != nil {
 				return "", err
 			}
 			answer, err := frame.Marshal(&frame.ResponseHeader{ServiceMethod: m.name}, reply)

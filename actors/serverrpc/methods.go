@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -22,8 +23,9 @@ type method struct {
 	name        string
 	newArgs     func() wire.Request
 	newReply    func() any
-	run         func(ctx context.Context, args wire.Request, reply any) (dispatch.Outcome, error)
+	run         func(ctx context.Context, share *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error)
 	serversOnly bool // refused to clients that may not act as a server
+	local       bool // one of localMethods: agents judge a server's health by them, so they are never delayed
 
 	// await may delay a request before run is called. Optional.
 	await func(ctx context.Context, client *clientInfo, args wire.Request)
@@ -35,8 +37,8 @@ func methods(cfg Config) map[string]*method {
 	local := &localMethods{cfg}
 	all := map[string]*method{}
 	for _, m := range slices.Concat(endpoint.Methods, dispatch.Operations, dispatch.Reports) {
-		all[m.Name()] = &method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, args wire.Request, reply any) (dispatch.Outcome, error) {
-			return callerOf(cfg, args).AnswerForAgent(ctx, m, args, reply)
+		all[m.Name()] = &method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, share *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error) {
+			return callerOf(cfg, args).Sharing(share).AnswerForAgent(ctx, m, args, reply)
 		}}
 	}
 	all[endpoint.ReplicaChanges.Name()].await = paceReplicas(cfg, newTurns(runtime.GOMAXPROCS(0)))
@@ -79,8 +81,8 @@ type argsPointer[A any] interface {
 // newLocalMethod makes a method of a function of localMethods. The caller needs the right. A
 // request for another datacenter is forwarded there.
 func newLocalMethod[A, R any, P argsPointer[A]](local *localMethods, name string, right acl.Right, run func(context.Context, *A, *R) error) *method {
-	m := &method{name: name, newArgs: func() wire.Request { return P(new(A)) }, newReply: func() any { return new(R) }}
-	m.run = func(ctx context.Context, args wire.Request, reply any) (dispatch.Outcome, error) {
+	m := &method{name: name, local: true, newArgs: func() wire.Request { return P(new(A)) }, newReply: func() any { return new(R) }}
+	m.run = func(ctx context.Context, _ *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error) {
 		if dc := args.RequestDatacenter(); dc != "" && !strings.EqualFold(dc, local.cfg.Datacenter) {
 			return dispatch.Outcome{}, callerOf(local.cfg, args).Invoke(ctx, forwardedMethod{m}, args, reply)
 		}

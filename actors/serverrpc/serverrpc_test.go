@@ -231,9 +231,14 @@ func TestTooManyRequests(t *testing.T) {
 	for i := range maxRequests {
 		write(t, nc, encodeRequest(t, uint64(i), "KVS.Get", &wire.KeyRequest{Datacenter: "dc1", Key: "k", QueryOptions: wait}))
 	}
-	write(t, nc, encodeRequest(t, 1<<40, "Status.Ping", struct{}{}))
-	if got := readAnswer(t, newReader(nc), nil); got.Seq != 1<<40 || got.Error != errBusy.Error() {
+	write(t, nc, encodeRequest(t, 1<<40, "KVS.Get", &wire.KeyRequest{Datacenter: "dc1", Key: "k"}))
+	in := newReader(nc)
+	if got := readAnswer(t, in, nil); got.Seq != 1<<40 || got.Error != errBusy.Error() {
 		t.Errorf("answer %+v, want %v", got, errBusy)
+	}
+	write(t, nc, encodeRequest(t, 1<<41, "Status.Ping", struct{}{}))
+	if got := readAnswer(t, in, new(struct{})); got.Error != "" {
+		t.Errorf("an urgent request is rejected: %+v", got)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
@@ -47,7 +48,8 @@ type admission struct {
 	tokens     *limits.UnknownTokens
 
 	conns, pending listener.Quota
-	calls          listener.Slots
+	calls          *fair.Pool
+	accessor       func(secret string) string
 }
 
 func newAdmission(cfg Config, log *zap.Logger) *admission {
@@ -58,7 +60,7 @@ func newAdmission(cfg Config, log *zap.Logger) *admission {
 	return &admission{
 		maxConns: cfg.MaxConnsPerClient, maxPending: int(max(budget/pendingSize, minPending)), budget: cfg.Memory, rejections: limits.New(log),
 		tokens: limits.NewUnknownTokens(log, "a gRPC client sends an ACL token that does not exist: give it one that does, see `consul acl token list`"),
-		calls:  make(listener.Slots, cmp.Or(cfg.MaxCalls, DefaultMaxCalls)),
+		calls:  fair.NewPool(cmp.Or(cfg.MaxCalls, DefaultMaxCalls)), accessor: cfg.Invoker.Accessor,
 	}
 }
 
@@ -70,25 +72,29 @@ func (a *admission) admitCall(ctx context.Context, info *tap.Info) (context.Cont
 	if conn == nil {
 		return ctx, errLibrary
 	}
-	if !a.calls.Take() {
-		a.rejections.Refused("grpc_calls", "rejecting gRPC calls: this agent has no memory for more", zap.Stringer("client", conn.client), zap.Int("most", cap(a.calls)))
-		return ctx, status.Errorf(codes.ResourceExhausted, "this agent has its maximum of %d open calls: try again, or use another server", cap(a.calls))
+	caller := fair.Caller{Address: conn.client}
+	if secrets := info.Header[tokenKey]; len(secrets) > 0 {
+		caller = fair.NewCaller(a.accessor(secrets[0]), conn.client, false)
 	}
-	c := &call{conn: conn, authorized: make(chan struct{}), bulky: sizeOf(info.Header) > usualHeaders}
+	if !a.calls.Take(caller) {
+		a.rejections.Refused("grpc_calls", "rejecting gRPC calls: this agent has no memory for more", zap.Stringer("client", conn.client), zap.Int("most", a.calls.Limit()))
+		return ctx, status.Errorf(codes.ResourceExhausted, "this agent has its maximum of %d open calls: try again, or use another server", a.calls.Limit())
+	}
+	c := &call{conn: conn, caller: caller, authorized: make(chan struct{}), bulky: sizeOf(info.Header) > usualHeaders}
 	switch {
 	case conn.spareTaken.CompareAndSwap(false, true):
 		c.settle = sync.OnceFunc(func() { conn.spareTaken.Store(false) })
 	case a.pending.Take(conn.client, a.maxPending/2, a.maxPending):
 		c.settle = sync.OnceFunc(func() { a.pending.Release(conn.client) })
 	default:
-		a.calls.Release()
+		a.calls.Release(caller)
 		a.rejections.Refused("grpc_pending_calls", "rejecting gRPC calls: too many are unfinished or not yet authorized",
 			zap.Stringer("client", conn.client), zap.Int("most_per_client", a.maxPending/2), zap.Int("most", a.maxPending))
 		return ctx, status.Errorf(codes.ResourceExhausted, "too many calls are unfinished or not yet authorized, the limit is %d per address: try again", a.maxPending/2)
 	}
 	c.finish = sync.OnceFunc(func() {
 		c.settle()
-		a.calls.Release()
+		a.calls.Release(caller)
 	})
 	c.ctx, c.cancel = context.WithCancelCause(context.WithValue(ctx, callKey{}, c))
 	done := c.hold()
@@ -111,6 +117,8 @@ func sizeOf(header metadata.MD) (size int) {
 // call tracks the resources of one call.
 type call struct {
 	conn   *conn
+	caller fair.Caller
+	share  *fair.Request // set before the handler runs
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	bulky  bool // it has unusually large headers

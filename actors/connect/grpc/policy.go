@@ -112,7 +112,10 @@ func (s *services) guard(method string, d grpc.StreamDesc) grpc.StreamHandler {
 			if !ok {
 				return errLibrary
 			}
-			c, access := callOf(ctx), s.access(ctx)
+			c := callOf(ctx)
+			c.share = s.cfg.Invoker.Scheduler().Begin(c.caller, c.conn.client, method)
+			defer c.share.End()
+			access := s.access(ctx)
 			if err := s.authenticate(c, p, access); err != nil {
 				return err
 			}

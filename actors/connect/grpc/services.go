@@ -112,7 +112,11 @@ func secretOf(ctx context.Context) string {
 
 // access returns a dispatcher that acts with the client's token.
 func (s *services) access(ctx context.Context) dispatch.Access {
-	return s.cfg.Invoker.As(acl.Token(secretOf(ctx)))
+	access := s.cfg.Invoker.As(acl.Token(secretOf(ctx)))
+	if c, ok := ctx.Value(callKey{}).(*call); ok {
+		return access.Sharing(c.share)
+	}
+	return access
 }
 
 // needsToken returns an error unless the client has a valid token other than the anonymous one.

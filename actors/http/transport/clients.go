@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"go.uber.org/zap"
 
@@ -22,20 +23,71 @@ type clients struct {
 	limit    func() int
 	refusals *limits.Refusals
 
-	mu   sync.Mutex
-	open map[netip.Addr]int
+	mu    sync.Mutex
+	open  map[netip.Addr]int
+	conns map[connID]*countedConn
+	owned map[owner]int
 }
 
 func newClients(log *zap.Logger, limit func() int) *clients {
-	return &clients{limit: limit, refusals: limits.New(log), open: map[netip.Addr]int{}}
+	return &clients{limit: limit, refusals: limits.New(log), open: map[netip.Addr]int{}, conns: map[connID]*countedConn{}, owned: map[owner]int{}}
 }
 
-// refusedKey is set in the context of a connection whose requests are refused.
-type refusedKey struct{}
+// connID identifies a connection, whichever wrapper it has.
+type connID struct{ remote, local netip.AddrPort }
+
+func idOf(conn net.Conn) connID {
+	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
+	local, _ := conn.LocalAddr().(*net.TCPAddr)
+	return connID{remote.AddrPort(), local.AddrPort()}
+}
+
+// owner is a token at an address.
+type owner struct {
+	address  netip.Addr
+	accessor string
+}
+
+// countedConn is a connection that counts towards the limit. It belongs to the first valid token that is used on it.
+type countedConn struct {
+	clients *clients
+	excess  bool        // its address had reached the limit
+	claimed atomic.Bool // it has an owner
+
+	// These are protected by the mutex of clients.
+	owner  owner
+	closed bool
+}
+
+// countedKey is the context key of the countedConn.
+type countedKey struct{}
 
 // Refused reports whether a request came over a connection beyond the limit of its client.
-// The Handler answers it with 429 and closes the connection.
-func Refused(r *http.Request) bool { return r.Context().Value(refusedKey{}) != nil }
+// The Handler answers it with 429 and closes the connection. accessor identifies the request's token, and is empty without a valid
+// one. The applications on a host share an address, so a token with few connections is served beyond the limit.
+func Refused(r *http.Request, accessor string) bool {
+	conn, ok := r.Context().Value(countedKey{}).(*countedConn)
+	if !ok || conn.claimed.Load() || accessor != "" && conn.claim(accessor) || !conn.excess {
+		return false
+	}
+	conn.clients.logRefusal(conn.owner.address, conn.clients.limit())
+	return true
+}
+
+// claim gives the connection to a token, unless it is in excess and the token has its share.
+func (conn *countedConn) claim(accessor string) bool {
+	c := conn.clients
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if conn.closed || conn.excess && c.owned[owner{conn.owner.address, accessor}] >= tokenShare(c.limit()) {
+		return false
+	}
+	if !conn.claimed.Swap(true) {
+		conn.owner.accessor = accessor
+		c.owned[conn.owner]++
+	}
+	return true
+}
 
 // connOpened counts a new connection, and returns the context of its requests. It is the ConnContext of
 // net/http.
@@ -50,18 +102,17 @@ func (c *clients) connOpened(ctx context.Context, conn net.Conn) context.Context
 	limit := c.limit()
 	c.mu.Lock()
 	c.open[client]++
-	open := c.open[client]
+	decision := decide(c.open[client], limit)
+	counted := &countedConn{clients: c, excess: decision != serve, owner: owner{address: client}}
+	c.forget(idOf(conn)) // an earlier connection with these ports may not have been reported as closed yet
+	c.conns[idOf(conn)] = counted
 	c.mu.Unlock()
 
-	switch decide(open, limit) {
-	case refuse:
-		ctx = context.WithValue(ctx, refusedKey{}, true)
-		c.logRefusal(client, limit)
-	case drop:
+	if decision == drop {
 		conn.Close()
 		c.logRefusal(client, limit)
 	}
-	return ctx
+	return context.WithValue(ctx, countedKey{}, counted)
 }
 
 // connStateChanged removes a connection from the count when net/http closes it. It is the
@@ -84,6 +135,20 @@ func (c *clients) connClosed(conn net.Conn) {
 	defer c.mu.Unlock()
 	if c.open[client]--; c.open[client] <= 0 {
 		delete(c.open, client)
+	}
+	c.forget(idOf(conn))
+}
+
+// forget takes a connection from its owner. The caller holds the lock.
+func (c *clients) forget(id connID) {
+	conn := c.conns[id]
+	if conn == nil {
+		return
+	}
+	delete(c.conns, id)
+	conn.closed = true
+	if c.owned[conn.owner]--; c.owned[conn.owner] <= 0 {
+		delete(c.owned, conn.owner)
 	}
 }
 

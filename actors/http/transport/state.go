@@ -25,3 +25,6 @@ func decide(open, limit int) decision {
 		return drop
 	}
 }
+
+// tokenShare returns how many connections each token may have even though its address has reached the limit.
+func tokenShare(limit int) int { return max(limit/16, 1) }

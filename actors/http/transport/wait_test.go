@@ -20,7 +20,7 @@ func answerWith(w http.ResponseWriter, path string) {
 func TestWait(t *testing.T) {
 	s, _ := startServer(t, 1, func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
-		if Refused(r) || !CanWait(w) {
+		if Refused(r, "") || !CanWait(w) {
 			t.Errorf("%s is refused, or cannot wait", path)
 		}
 		if !strings.HasPrefix(path, "/later") {

@@ -66,6 +66,7 @@ type Resolver struct {
 	remoteTokens  cache[string, *remoteToken]            // by the secret of the token
 	newTokens     cache[[sha256.Size]byte, *remoteToken] // those that no server has known yet, by the digest of the secret
 	disabledUntil atomic.Pointer[time.Time]              // until when access control is off at the servers
+	lookups       atomic.Int32                           // that Accessor has started, and that are in flight
 }
 
 // AgentSecret returns the secret that the agent's own requests carry to other agents.
@@ -120,7 +121,10 @@ func sameSecret(client, own string) bool {
 }
 
 // Rights returns what a caller may do now.
-func (r *Resolver) Rights(c acl.Caller) acl.Rights {
+func (r *Resolver) Rights(c acl.Caller) acl.Rights { return r.rights(c, (*Resolver).remote) }
+
+// rights calls remote for a token that only other servers can resolve.
+func (r *Resolver) rights(c acl.Caller, remote func(*Resolver, string) acl.Rights) acl.Rights {
 	secret, isToken := c.Secret()
 	if !r.cfg.Enabled || !isToken {
 		return acl.Unrestricted(c)
@@ -135,7 +139,7 @@ func (r *Resolver) Rights(c acl.Caller) acl.Rights {
 		return r.recovery()
 	}
 	if !r.cfg.Server {
-		return r.remote(secret)
+		return remote(r, secret)
 	}
 	now := time.Now()
 	was, known := r.grants.get(secret)
@@ -144,10 +148,10 @@ func (r *Resolver) Rights(c acl.Caller) acl.Rights {
 	}
 	e, err := r.resolve(secret, now)
 	if err != nil && r.cfg.Remote != nil && (r.cfg.Copied == nil || !r.cfg.Copied()) {
-		return r.remote(secret)
+		return remote(r, secret)
 	}
 	if err != nil && secret != wire.ACLTokenAnonymousSecret && r.countsAsAnonymous(err) {
-		return r.Rights(acl.Token(""))
+		return r.rights(acl.Token(""), remote)
 	}
 	if err != nil {
 		return &acl.Unresolved{Err: err}

@@ -54,9 +54,15 @@ func caSign(ctx context.Context, a Access, args *wire.CASignRequest, reply *wire
 	if err := a.mayUseCA(ctx); err != nil {
 		return err
 	}
-	cert, err := endpoint.SignLeaf(a.env(ctx), args, a.Datacenters(), func(csr string) (string, error) {
+	inVault := func(csr string) (string, error) {
+		a.share.Yield()
 		return ask.Do(ctx, a.cfg.Authority, &messages.SignInVault{CSR: csr})
-	})
+	}
+	var cert *wire.IssuedCert
+	var err error
+	if canceled := a.share.Run(ctx, func() { cert, err = endpoint.SignLeaf(a.env(ctx), args, a.Datacenters(), inVault) }); canceled != nil {
+		return canceled
+	}
 	if err == nil {
 		*reply = *cert
 	}

@@ -45,12 +45,14 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
@@ -67,6 +69,8 @@ type Config struct {
 
 	// Rights returns what a caller may do. Default: acl.Unrestricted.
 	Rights func(acl.Caller) acl.Rights
+	// Accessor returns a token's accessor ID without waiting, or "" if it is not known. Optional.
+	Accessor func(secret string) string
 	// AgentSecret returns the secret that requests of this agent itself carry to other agents.
 	// Optional.
 	AgentSecret func() string
@@ -172,7 +176,9 @@ type Invoker struct {
 	issuers  issuers                        // the keys of the issuers of logins
 	rightsOf func(secret string) acl.Rights // what a token may do
 
-	rates atomic.Pointer[rates]
+	rates     atomic.Pointer[rates]
+	meter     *fair.Meter
+	scheduler *fair.Scheduler
 
 	trafficRequests atomic.Int64 // waiting for the telemetry actor
 	proxies         endpoint.ProxyCache
@@ -193,7 +199,8 @@ func New(cfg Config) *Invoker {
 	if cfg.Rights == nil {
 		cfg.Rights = acl.Unrestricted
 	}
-	inv := &Invoker{cfg: cfg}
+	inv := &Invoker{cfg: cfg, meter: fair.NewMeter()}
+	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter)
 	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
@@ -226,10 +233,11 @@ func (inv *Invoker) envOfReader(ctx context.Context, r querycache.Reader) *endpo
 type Access struct {
 	*Invoker
 	caller acl.Caller
+	share  *fair.Request // see Sharing
 }
 
 // As returns the access of a caller.
-func (inv *Invoker) As(caller acl.Caller) Access { return Access{inv, caller} }
+func (inv *Invoker) As(caller acl.Caller) Access { return Access{Invoker: inv, caller: caller} }
 
 func (a Access) env(ctx context.Context) *endpoint.Env { return a.envOf(ctx, a.Rights()) }
 
@@ -388,7 +396,7 @@ func (r *invocation) serve(ctx context.Context) error {
 		case endpoint.ReadMethod:
 			return r.read(ctx, m, optionsOf(r.args))
 		case endpoint.WriteMethod:
-			return r.write(ctx, m)
+			return r.share.Write(ctx, func() error { return r.write(ctx, m) })
 		case operation:
 			return m.runAny(ctx, r.Access, r.args, r.reply)
 		default:

@@ -116,7 +116,13 @@ func (l *LocalRead) next(ctx context.Context) (done bool, err error) {
 		l.findQuery(l.request.Rights())
 		done = was != nil
 	}
-	l.query, l.last = l.query.AnswerFor(ctx, l.class, l.opts.MinQueryIndex)
+	evaluate := func() { l.query, l.last = l.query.AnswerFor(ctx, l.class, l.opts.MinQueryIndex) }
+	if canceled := l.request.share.Run(ctx, evaluate); canceled != nil {
+		if l.opts.MinQueryIndex == 0 {
+			return false, canceled
+		}
+		evaluate() // a blocking query that is cut short returns the current state
+	}
 	if l.shared && l.last.Failed() && !errors.Is(l.last.Err, endpoint.ErrFilterTime) {
 		l.stopSharing() // the error names the token of this caller
 		l.last = l.query.Answer(ctx, l.opts.MinQueryIndex)

@@ -1,14 +1,14 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
@@ -20,38 +20,18 @@ const serverBurst = 10
 // rates has the state of the configured limits. It is replaced, not changed.
 type rates struct {
 	messages.RequestLimits
-	client, reads, writes *rate.Limiter
-}
-
-// newRates returns the limiters for a configuration. One whose settings are those of old goes on, so
-// that a reload allows nobody another burst.
-func newRates(l messages.RequestLimits, old *rates) *rates {
-	r := &rates{
-		RequestLimits: l,
-		client:        limiter(l.ClientRate, float64(l.ClientBurst)),
-		reads:         limiter(l.ReadRate, l.ReadRate*serverBurst),
-		writes:        limiter(l.WriteRate, l.WriteRate*serverBurst),
-	}
-	if old != nil {
-		for _, pair := range [][2]**rate.Limiter{{&r.client, &old.client}, {&r.reads, &old.reads}, {&r.writes, &old.writes}} {
-			if now, was := *pair[0], *pair[1]; now.Limit() == was.Limit() && now.Burst() == was.Burst() {
-				*pair[0] = was
-			}
-		}
-	}
-	return r
-}
-
-func limiter(perSecond, burst float64) *rate.Limiter {
-	if perSecond <= 0 {
-		return rate.NewLimiter(rate.Inf, 0)
-	}
-	return rate.NewLimiter(rate.Limit(perSecond), max(1, int(burst)))
+	client, reads, writes *fair.Rate // nil: no limit
 }
 
 // Limit puts new limits on requests in force.
 func (inv *Invoker) Limit(l messages.RequestLimits) {
-	inv.rates.Store(newRates(l, inv.rates.Load()))
+	old := cmp.Or(inv.rates.Load(), new(rates))
+	inv.rates.Store(&rates{
+		RequestLimits: l,
+		client:        fair.NewRate(l.ClientRate, float64(l.ClientBurst), old.client),
+		reads:         fair.NewRate(l.ReadRate, l.ReadRate*serverBurst, old.reads),
+		writes:        fair.NewRate(l.WriteRate, l.WriteRate*serverBurst, old.writes),
+	})
 }
 
 // limited returns an error if the request exceeds a limit of this agent. It counts the request.
@@ -64,7 +44,7 @@ func (r *invocation) limited() error {
 	}
 	now := r.rates.Load()
 	if r.cfg.Client {
-		if !now.client.Allow() {
+		if now.client != nil && !now.client.Allow(r.rateCaller()) {
 			metric.ClientExceeded.Add(1)
 			return wire.ErrRPCRateExceeded
 		}
@@ -77,7 +57,7 @@ func (r *invocation) limited() error {
 	if write {
 		limit, bucket = "global/write", now.writes
 	}
-	if bucket.Allow() {
+	if bucket == nil || bucket.Allow(r.rateCaller()) {
 		return nil
 	}
 	metric.RPCLimitExceeded.With(limit, r.method.Name(), now.Mode).Add(1)

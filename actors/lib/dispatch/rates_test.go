@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -161,4 +163,34 @@ func TestClientTimeout(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRateLimitSparesOthers lets one token use up the write limit.
+func TestRateLimitSparesOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		s.lead()
+		s.inv.Limit(messages.RequestLimits{Mode: "enforcing", WriteRate: 10})
+		as := func(accessor string) dispatch.Access {
+			return s.inv.As(anonymous).Sharing(s.inv.Scheduler().Begin(fair.Caller{Accessor: accessor}, netip.Addr{}, "test"))
+		}
+		write := func(accessor string) error {
+			args := &wire.KVSRequest{Datacenter: "dc1", Op: wire.KVSet, DirEnt: wire.DirEntry{Key: accessor}}
+			return dispatch.Write(t.Context(), as(accessor), endpoint.KVApply, args, new(bool))
+		}
+		var err error
+		for err == nil {
+			err = write("noisy")
+		}
+		if !errors.Is(err, wire.ErrRetryLater) {
+			t.Fatal(err)
+		}
+		if err := write("quiet"); err != nil {
+			t.Errorf("another token's write: %v", err)
+		}
+		renewal := &wire.SessionSpecificRequest{Datacenter: "dc1", SessionID: "adf4238a-882b-9ddc-4a9d-5b6758e4159e"}
+		if err := dispatch.Do(t.Context(), as("noisy"), dispatch.SessionRenew, renewal, new(wire.IndexedSessions)); err != nil {
+			t.Errorf("the same token's renewal: %v", err)
+		}
+	})
 }

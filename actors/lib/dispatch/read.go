@@ -163,7 +163,11 @@ func (r *invocation) evaluate(ctx context.Context, m endpoint.ReadMethod, opts *
 		return err
 	}
 	reflect.ValueOf(r.reply).Elem().SetZero()
-	err := m.EvalAny(r.env(ctx), r.args, r.reply)
+	var err error
+	rights := r.Rights() // this may wait for another server, so it precedes the turn
+	if canceled := r.share.Run(ctx, func() { err = m.EvalAny(r.envOf(ctx, rights), r.args, r.reply) }); canceled != nil {
+		return canceled
+	}
 	if reply, ok := r.reply.(wire.Reply); ok {
 		r.fillIn(reply.Meta(), opts)
 	}

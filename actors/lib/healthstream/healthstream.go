@@ -19,7 +19,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,12 +28,12 @@ type Hub struct {
 	invoker    *dispatch.Invoker
 	datacenter string
 	history    history
-	queries    listener.Slots
+	queries    *fair.Pool
 }
 
 // NewHub returns the Hub of an agent in a datacenter.
 func NewHub(invoker *dispatch.Invoker, datacenter string) *Hub {
-	return &Hub{invoker: invoker, datacenter: datacenter, history: history{limit: maxHistoryBytes}, queries: make(listener.Slots, maxQueries)}
+	return &Hub{invoker: invoker, datacenter: datacenter, history: history{limit: maxHistoryBytes}, queries: fair.NewPool(maxQueries)}
 }
 
 // Request describes a stream.

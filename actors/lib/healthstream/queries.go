@@ -3,13 +3,14 @@ package healthstream
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
@@ -20,6 +21,8 @@ import (
 const (
 	// maxQueries limits the blocking queries of all streams of an agent.
 	maxQueries = 16384
+	// maxUnlisted is how many services a stream queries without first listing those that exist and that its token can read.
+	maxUnlisted = 8
 	// queryWait is how long a query blocks. It limits how late a stream notices a server without a leader, or rebuilt servers
 	// whose indexes are lower than before.
 	queryWait = 20 * time.Second
@@ -40,7 +43,8 @@ var errTooManyQueries = fmt.Errorf("%w: health streams may forward %d blocking q
 type queries struct {
 	access     dispatch.Access
 	datacenter string
-	slots      listener.Slots
+	selected   []string // sorted, in lower case; empty: all services
+	slots      *fair.Pool
 	stop       context.CancelFunc
 	changed    chan struct{} // has a value if latest may return something new
 
@@ -57,16 +61,17 @@ type queries struct {
 // startQueries watches the services, whose names are in lower case. Without any, it watches all services.
 func (h *Hub) startQueries(ctx context.Context, access dispatch.Access, datacenter string, services []string) *queries {
 	q := &queries{
-		access: access, datacenter: datacenter, slots: h.queries, changed: make(chan struct{}, 1), table: state.NewInstanceTable(),
+		access: access, datacenter: datacenter, selected: services, slots: h.queries, changed: make(chan struct{}, 1), table: state.NewInstanceTable(),
 		running: map[string]context.CancelFunc{}, pending: map[string]bool{}, stale: map[string]bool{},
 	}
 	ctx, q.stop = context.WithCancel(ctx)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, name := range services {
-		q.watchService(ctx, name)
-	}
-	if len(services) == 0 {
+	if len(services) > 0 && len(services) <= maxUnlisted {
+		for _, name := range services {
+			q.watchService(ctx, name)
+		}
+	} else {
 		startLoop(ctx, q, serviceList, endpoint.ListServices,
 			func(opts wire.QueryOptions) *wire.DCSpecificRequest {
 				return &wire.DCSpecificRequest{Datacenter: datacenter, QueryOptions: opts}
@@ -88,6 +93,9 @@ func (q *queries) setServices(ctx context.Context, services wire.Services) {
 	listed := make(map[string]bool, len(services))
 	for name := range services {
 		name = identity.Fold(name)
+		if _, named := slices.BinarySearch(q.selected, name); !named && len(q.selected) > 0 {
+			continue
+		}
 		if listed[name] = true; name != serviceList && q.running[name] == nil {
 			q.watchService(ctx, name)
 		}
@@ -115,7 +123,8 @@ func (q *queries) watchService(ctx context.Context, name string) {
 
 // startLoop repeats a blocking query until ctx is canceled. The caller holds the lock, and apply is also called with it.
 func startLoop[A, R any](ctx context.Context, q *queries, name string, read endpoint.Read[A, R], args func(wire.QueryOptions) *A, apply func(*R)) {
-	if !q.slots.Take() {
+	caller := q.access.Share().Caller()
+	if !q.slots.Take(caller) {
 		q.err = errTooManyQueries
 		return
 	}
@@ -144,7 +153,7 @@ func startLoop[A, R any](ctx context.Context, q *queries, name string, read endp
 		},
 	}
 	go func() {
-		defer q.slots.Release()
+		defer q.slots.Release(caller)
 		loop.Run(ctx)
 	}()
 }

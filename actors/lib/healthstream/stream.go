@@ -1,6 +1,7 @@
 package healthstream
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,8 @@ const (
 	pollInterval = time.Second
 	// slowAfter is how long a client may take to read a batch before it can count as too slow.
 	slowAfter = 10 * time.Second
+	// turnBytes is how many bytes of events a stream encodes in one turn of the scheduler.
+	turnBytes = 64 << 10
 )
 
 // errAccessChanged interrupts a batch that was selected with permissions that the client no longer has.
@@ -149,19 +152,10 @@ func (s *Stream) wait(ctx context.Context, view *viewSignals, ws memdb.WatchSet,
 
 // advance brings the client's copy to a version, and reports whether it has sent a batch.
 func (s *Stream) advance(ctx context.Context, rights acl.Rights, to version, send func(Event) error) (synced bool, err error) {
-	if s.resume != nil {
-		if err := s.findCopy(ctx, rights, to); err != nil {
-			return false, err
-		}
-	}
-	reset := s.rights == nil || !s.selection.sameAccess(s.rights, rights, s.sent.instances)
 	var changes []change
-	if reset {
-		changes, err = s.selection.snapshot(ctx, rights, to.instances)
-	} else {
-		changes, err = s.selection.diff(ctx, rights, s.sent.instances, to.instances)
-	}
-	if err != nil {
+	var reset bool
+	canceled := s.access.Share().Run(ctx, func() { changes, reset, err = s.compare(ctx, rights, to) })
+	if err := cmp.Or(canceled, err); err != nil {
 		return false, err
 	}
 	due := reset || to.status != s.sent.status || time.Since(s.syncedAt) >= heartbeat
@@ -172,12 +166,27 @@ func (s *Stream) advance(ctx context.Context, rights acl.Rights, to version, sen
 			return false, err
 		}
 	}
-	if changed, err := s.sendChanges(changes, send); err != nil || !changed && !due {
+	if changed, err := s.sendChanges(ctx, changes, send); err != nil || !changed && !due {
 		return false, err
 	}
 	s.syncedAt = time.Now()
 	status, _ := json.Marshal(to.status) // booleans cannot fail
 	return true, send(Event{Sync, s.id, status})
+}
+
+// compare returns the changes that lead to a version, and whether the client must empty its copy first.
+func (s *Stream) compare(ctx context.Context, rights acl.Rights, to version) (changes []change, reset bool, err error) {
+	if s.resume != nil {
+		if err := s.findCopy(ctx, rights, to); err != nil {
+			return nil, false, err
+		}
+	}
+	if s.rights == nil || !s.selection.sameAccess(s.rights, rights, s.sent.instances) {
+		changes, err = s.selection.snapshot(ctx, rights, to.instances)
+		return changes, true, err
+	}
+	changes, err = s.selection.diff(ctx, rights, s.sent.instances, to.instances)
+	return changes, false, err
 }
 
 // findCopy looks for a version from which this request would make exactly the copy that the client has.
@@ -201,34 +210,50 @@ func (s *Stream) findCopy(ctx context.Context, rights acl.Rights, latest version
 }
 
 // sendChanges sends an event for each change that the client can see, and reports whether there was one.
-func (s *Stream) sendChanges(changes []change, send func(Event) error) (changed bool, err error) {
+func (s *Stream) sendChanges(ctx context.Context, changes []change, send func(Event) error) (changed bool, err error) {
 	began := time.Now()
 	checked := began
-	for _, c := range changes {
-		if time.Since(checked) >= pollInterval {
-			if err := s.checkReader(began); err != nil {
+	for len(changes) > 0 {
+		var events []Event
+		canceled := s.access.Share().Run(ctx, func() { events, changes, err = s.encodeSome(changes) })
+		if err := cmp.Or(canceled, err); err != nil {
+			return changed, err
+		}
+		for _, event := range events {
+			if time.Since(checked) >= pollInterval {
+				if err := s.checkReader(began); err != nil {
+					return changed, err
+				}
+				checked = time.Now()
+			}
+			s.id, changed = event.ID, true
+			if err := send(event); err != nil {
 				return changed, err
 			}
-			checked = time.Now()
 		}
-		event, delta := Event{Type: Upsert}, uint64(0)
+	}
+	return changed, nil
+}
+
+// encodeSome turns the first changes into about turnBytes of events, and returns the remaining changes.
+func (s *Stream) encodeSome(changes []change) (events []Event, rest []change, err error) {
+	id := s.id
+	for size := 0; size < turnBytes && len(changes) > 0; changes = changes[1:] {
+		c, event, delta := changes[0], Event{Type: Upsert}, uint64(0)
 		if event.Data, delta, err = s.selection.encodeChange(c); err != nil {
-			return changed, err
+			return nil, nil, err
 		}
 		if c.after == nil {
 			event.Type = Remove
 			event.Data, _ = json.Marshal(keyOf(c.before)) // strings cannot fail
 		}
-		if event.Data == nil {
-			continue
-		}
-		s.id.Checksum += delta
-		event.ID, changed = s.id, true
-		if err := send(event); err != nil {
-			return changed, err
+		if event.Data != nil {
+			id.Checksum += delta
+			event.ID = id
+			events, size = append(events, event), size+len(event.Data)
 		}
 	}
-	return changed, nil
+	return events, changes, nil
 }
 
 // checkReader returns an error if a batch that began at some time must not continue.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
@@ -34,9 +35,9 @@ type Budget struct {
 
 	mu       sync.Mutex
 	used     int64
-	clients  map[netip.Addr]int64 // the part of each client
-	building []*Account           // those that may still take more, the oldest first
-	waiting  int
+	clients  map[fair.Caller]int64 // the part of each client
+	building []*Account            // those that may still take more, the oldest first
+	waiting  *fair.Pool
 	freed    chan struct{} // closed when an Account has given something back, if one waits
 }
 
@@ -45,7 +46,7 @@ type Budget struct {
 func New(limit, memory int64) *Budget {
 	memory = cmp.Or(memory, math.MaxInt64)
 	limit = cmp.Or(limit, min(memory/4, DefaultLimit))
-	return &Budget{limit: limit, most: max(limit, min(memory/2, MaxAnswer)), clients: map[netip.Addr]int64{}, freed: make(chan struct{})}
+	return &Budget{limit: limit, most: max(limit, min(memory/2, MaxAnswer)), clients: map[fair.Caller]int64{}, waiting: fair.NewPool(maxWaiting), freed: make(chan struct{})}
 }
 
 // Limit returns how many bytes the Budget has.
@@ -60,15 +61,31 @@ func (b *Budget) Largest() int64 {
 }
 
 // Open returns the Account of a request. A nil Budget has no limit.
-func (b *Budget) Open(client netip.Addr) Account { return Account{budget: b, client: client} }
+func (b *Budget) Open(client netip.Addr) Account {
+	return Account{budget: b, client: fair.Caller{Address: client}}
+}
 
 // Account is the memory of one request. Its zero value, and nil, have no limit.
 type Account struct {
 	budget *Budget
-	client netip.Addr
+	client fair.Caller
+	share  *fair.Request // see Assign
 	held   int64
 	builds bool // it is in the building list of the budget
 	writes bool // see Writes
+}
+
+// Assign moves the Account from the client's address to the request's caller, once the token is known. While Take waits, the
+// request gives up its turn.
+func (a *Account) Assign(share *fair.Request) {
+	if held := a.held; held > 0 {
+		a.budget.mu.Lock()
+		defer a.budget.mu.Unlock()
+		a.budget.add(a, -held)
+		defer a.budget.add(a, held)
+	}
+	a.client, a.share = share.Caller(), share
+	a.client.Urgent = false // a second share would let one token take the whole Budget
 }
 
 // Writes says that the request changes something. From now on Take waits, but refuses nothing: the client would
@@ -116,7 +133,7 @@ func (a *Account) TryTake(n int64) bool {
 
 // allows reports whether an Account may use n bytes more now.
 func (b *Budget) allows(a *Account, n int64) bool {
-	if b.used+n <= b.limit && b.clients[a.client]+n <= b.limit/2 {
+	if held := b.clients[a.client]; held+n <= b.limit/2 && held <= 4*(b.limit-b.used-n) { // as in a fair.Pool
 		return true
 	}
 	return b.building[0] == a && b.used-a.held <= b.limit/2
@@ -124,11 +141,11 @@ func (b *Budget) allows(a *Account, n int64) bool {
 
 // wait waits until an Account may use n bytes more. It unlocks b meanwhile.
 func (b *Budget) wait(ctx context.Context, a *Account, n int64) error {
-	if b.waiting >= maxWaiting {
+	if !b.waiting.Take(a.client) {
 		return b.refusal()
 	}
-	b.waiting++
-	defer func() { b.waiting-- }()
+	defer b.waiting.Release(a.client)
+	a.share.Yield()
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	for !b.allows(a, n) {
@@ -177,7 +194,7 @@ func (b *Budget) forget(a *Account) {
 }
 
 func (b *Budget) wake() {
-	if b.waiting > 0 {
+	if b.waiting.Used() > 0 {
 		close(b.freed)
 		b.freed = make(chan struct{})
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -76,7 +77,7 @@ func TestBudget(t *testing.T) {
 		if err := small.Take(ctx, 501*mib); err == nil || !strings.Contains(err.Error(), "request less data") {
 			t.Errorf("an answer that is larger than half of the memory: %v", err)
 		}
-		if b.used != 0 || len(b.clients) != 0 || len(b.building) != 0 || b.waiting != 0 {
+		if b.used != 0 || len(b.clients) != 0 || len(b.building) != 0 || b.waiting.Used() != 0 {
 			t.Errorf("left: %+v", b)
 		}
 	})
@@ -87,7 +88,7 @@ func TestTheOldestGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(100*mib, 1000*mib)
 		old, young := b.Open(clientA), b.Open(clientB)
-		for range 5 {
+		for range 4 {
 			if old.Take(t.Context(), 10*mib) != nil || young.Take(t.Context(), 10*mib) != nil {
 				t.Fatal("refused too early")
 			}
@@ -136,4 +137,25 @@ func TestWithoutBudget(t *testing.T) {
 	}
 	new(Shared).Use(&a, mib)()
 	a.Close()
+}
+
+// TestTokensAtOneAddress lets tokens take memory in turn, as they would through one client agent.
+func TestTokensAtOneAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, scheduler := New(100*mib, 1000*mib), fair.NewScheduler(1, fair.NewMeter())
+		for _, token := range []string{"first", "second", "third"} {
+			taken := 0
+			for ; ; taken++ {
+				a := b.Open(clientA)
+				a.Assign(scheduler.Begin(fair.Caller{Accessor: token}, clientA, "test"))
+				if a.Take(t.Context(), mib) != nil {
+					break
+				}
+				a.Keep(mib)
+			}
+			if taken < 8 {
+				t.Errorf("the %s token gets %d MiB", token, taken)
+			}
+		}
+	})
 }

@@ -18,7 +18,7 @@ func (s *Shared) Use(a *Account, n int64) (done func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.users++; s.users == 1 {
-		s.account = a.budget.Open(a.client)
+		s.account = Account{budget: a.budget, client: a.client}
 		s.account.Keep(n)
 	}
 	return func() {

@@ -20,9 +20,10 @@ var (
 // helpers maps an environment variable to the helper process that the test binary becomes when the variable is set. The variable
 // holds the helper's arguments.
 var helpers = map[string]func(args string) error{
-	bareEnv:       runBare,
-	floodVariable: runFlood,
-	poolVariable:  func(args string) error { return runPool(strings.Fields(args)) },
+	bareEnv:           runBare,
+	floodVariable:     runFlood,
+	neighbourVariable: runNeighbour,
+	poolVariable:      func(args string) error { return runPool(strings.Fields(args)) },
 }
 
 func TestMain(m *testing.M) {

@@ -1,0 +1,48 @@
+package http
+
+import (
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// urgentPaths lists the path prefixes of session renewals, health updates, and what an operator needs during an overload.
+var urgentPaths = []string{
+	"/v1/session/renew/",
+	"/v1/agent/check/pass/", "/v1/agent/check/warn/", "/v1/agent/check/fail/", "/v1/agent/check/update/",
+	"/v1/acl/", "/v1/operator/", "/v1/status/", "/v1/agent/leave", "/v1/agent/members", "/v1/agent/metrics", "/v1/agent/reload", "/v1/agent/self",
+}
+
+func isUrgent(path string) bool {
+	return slices.ContainsFunc(urgentPaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+}
+
+// repeatBatch is how many repetitions of a stored response are counted together. Counting each would be much of its cost.
+const repeatBatch = 16
+
+// identify finds the client's address, and the owner of the token in its headers.
+func (r *request) identify() {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
+	r.address = from.Addr().Unmap()
+	r.owner = r.api.cfg.Invoker.Accessor(r.api.secretFor(r.tokenOfHeaders()))
+}
+
+// beginShare starts to schedule and count the request. api.finish ends that.
+func (r *request) beginShare(v *verb) {
+	inv := r.api.cfg.Invoker
+	if token := r.param("token"); token != "" {
+		r.owner = inv.Accessor(token)
+	}
+	r.share = inv.Scheduler().Begin(fair.NewCaller(r.owner, r.address, r.route.urgent), r.address, v.name)
+	r.out.share = r.share
+	r.memory.Assign(r.share)
+}
+
+// isRejection reports whether a rate or concurrency limit has caused the error.
+func (e *httpError) isRejection() bool {
+	return e.status == http.StatusTooManyRequests || strings.Contains(e.text, wire.ErrRetryLater.Error())
+}

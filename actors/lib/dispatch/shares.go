@@ -1,0 +1,51 @@
+package dispatch
+
+import (
+	"strings"
+
+	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Scheduler returns the scheduler that all listeners of the agent share.
+func (inv *Invoker) Scheduler() *fair.Scheduler { return inv.scheduler }
+
+// Accessor returns the accessor ID under which a token's requests are counted, or "". It never waits.
+func (inv *Invoker) Accessor(secret string) string {
+	if inv.cfg.Accessor == nil {
+		return ""
+	}
+	return inv.cfg.Accessor(secret)
+}
+
+// Sharing returns an Access whose work is scheduled and counted as part of a listener's request.
+func (a Access) Sharing(share *fair.Request) Access {
+	a.share = share
+	return a
+}
+
+// Share returns the argument of Sharing, or nil.
+func (a Access) Share() *fair.Request { return a.share }
+
+// IsUrgent reports whether a call is a session renewal, a health update, or something that operators and agents need during an
+// overload.
+func IsUrgent(method string, args wire.Request) bool {
+	switch service, _, _ := strings.Cut(method, "."); service {
+	case "ACL", "Operator", "Peer", "Status":
+		return true
+	}
+	if r, ok := args.(*wire.RegisterRequest); ok {
+		return r.SkipNodeUpdate && r.Service == nil
+	}
+	return method == "Session.Renew"
+}
+
+// rateCaller returns the owner of the request's share of a rate limit. DNS queries and anti-entropy have a token, but no address.
+func (r *invocation) rateCaller() fair.Caller {
+	c := r.share.Caller()
+	if secret, _ := r.caller.Secret(); r.share == nil {
+		c.Accessor = r.Accessor(secret)
+	}
+	c.Urgent = IsUrgent(r.method.Name(), r.args)
+	return c
+}
