@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages"
@@ -52,7 +53,7 @@ type server struct {
 	refusalLogged atomic.Bool // the log has reported a client to which recursion is refused
 	warnings      *throttle.Shared[string]
 
-	executeSlots chan struct{} // one for each prepared query that is being executed
+	executeSlots *fair.Pool    // one for each prepared query that is being executed
 	lateSlots    chan struct{} // one for each late answer over TCP
 
 	accepting     context.Context // ends when no more queries are taken
@@ -67,7 +68,7 @@ func newServer(cfg Config, log *zap.Logger, set *messages.Published[settings], s
 	s := &server{
 		cfg: cfg, log: log, zone: newZone(cfg), settings: set,
 		recursors: newRecursors(log, cfg.Limits.Recursions), remote: newRemoteClient(cfg, log), remoteCache: newRemoteCache(log), responses: newResponseCache(maxResponseCache), self: self,
-		executeSlots:  make(chan struct{}, cfg.Limits.PreparedQueries),
+		executeSlots:  fair.NewPool(cfg.Limits.PreparedQueries),
 		lateSlots:     make(chan struct{}, cfg.Limits.TCPLateAnswers),
 		localNetworks: localNetworks{interfaceAddrs: net.InterfaceAddrs},
 		warnings:      throttle.Share(throttle.Lines[string]{Every: warnEvery}),
@@ -235,7 +236,7 @@ func (s *server) respond(req *dns.Msg, tcp bool, client netip.Addr, beforeWait f
 // the query is for recursors. The second result is the same response if it may be used
 // again.
 func (s *server) lookUp(lower *dns.Msg, client netip.Addr, set *settings, beforeWait func()) (*response, *cachedResponse) {
-	q := s.newQuery(lower, set)
+	q := s.newQuery(lower, client, set)
 	key := responseKey{q.name, q.qtype}
 	age := s.age(set, q.now)
 	q.tooOld = set.tooOld(age)
@@ -270,7 +271,7 @@ func (s *server) lookUp(lower *dns.Msg, client netip.Addr, set *settings, before
 // addPreparedQueries lets q use prepared queries.
 func (s *server) addPreparedQueries(q *query, lower *dns.Msg, client netip.Addr) {
 	q.executeQuery = s.executeFunc(lower, client, q.set)
-	q.queryNames = s.queryNamesFunc()
+	q.queryNames = s.queryNamesFunc(client)
 }
 
 // callBeforeWait makes q call fn before each request to another server.
@@ -309,26 +310,26 @@ func (s *server) answer(q *query) (*response, *metric.Timer) {
 
 // newQuery collects everything that the answer to a query depends on. The name of the
 // query is in lower case.
-func (s *server) newQuery(lower *dns.Msg, set *settings) *query {
+func (s *server) newQuery(lower *dns.Msg, client netip.Addr, set *settings) *query {
 	q := &query{
 		name: lower.Question[0].Name, qtype: lower.Question[0].Qtype, domain: s.zone.domain,
 		view: s.cfg.View(), rights: s.cfg.Rights(), set: set, now: time.Now(), intn: rand.IntN, deps: newDependencies(),
 	}
 	q.deps.on(q.rights)
 	if s.cfg.Remote != nil {
-		q.askRemote = s.askRemoteFunc(set)
+		q.askRemote = s.askRemoteFunc(client, set)
 		q.asksServers = s.cfg.Client && q.view != nil && !q.hasState()
 		q.ofClient = s.cfg.Client
 	}
 	if len(set.Recursors) > 0 {
-		q.resolveExternal = s.resolveExternalFunc(q.qtype, set)
+		q.resolveExternal = s.resolveExternalFunc(client, q.qtype, set)
 	}
 	return q
 }
 
 // forward returns the answer of the recursors, or SERVFAIL.
 func (s *server) forward(req, lower *dns.Msg, client netip.Addr, set *settings, to route) *dns.Msg {
-	answer := s.recursors.forward(s.ctx, req, set, to == routeTCP)
+	answer := s.recursors.forward(s.ctx, client, req, set, to == routeTCP)
 	if answer == nil {
 		m := newReply(req, set)
 		m.Authoritative = false
@@ -351,7 +352,7 @@ func (s *server) finishInside(answer, lower *dns.Msg, client netip.Addr, set *se
 	if !ok {
 		return
 	}
-	q := s.newQuery(lower, set)
+	q := s.newQuery(lower, client, set)
 	q.tooOld = set.tooOld(s.age(set, q.now))
 	s.addPreparedQueries(q, lower, client)
 	if records := s.zone.followCNAME(q, end, math.MaxInt32); len(records) > 0 {
@@ -367,7 +368,7 @@ const maxExternalNames = 5
 // resolveExternalFunc returns the function that asks the recursors for the address
 // records of a name. It resolves at most maxExternalNames names, and takes no longer than
 // one query may wait for recursors.
-func (s *server) resolveExternalFunc(qtype uint16, set *settings) func(string) []dns.RR {
+func (s *server) resolveExternalFunc(client netip.Addr, qtype uint16, set *settings) func(string) []dns.RR {
 	lookups, until := 0, time.Now().Add(recursionTimeout(set.RecursorTimeout, len(set.Recursors)))
 	return func(name string) []dns.RR {
 		if lookups++; lookups > maxExternalNames {
@@ -376,12 +377,12 @@ func (s *server) resolveExternalFunc(qtype uint16, set *settings) func(string) [
 		ctx, cancel := context.WithDeadline(s.ctx, until)
 		defer cancel()
 		if qtype == dns.TypeA || qtype == dns.TypeAAAA {
-			return s.recursors.resolve(ctx, name, qtype, set)
+			return s.recursors.resolve(ctx, client, name, qtype, set)
 		}
-		if records := s.recursors.resolve(ctx, name, dns.TypeA, set); hasAddress(records) {
+		if records := s.recursors.resolve(ctx, client, name, dns.TypeA, set); hasAddress(records) {
 			return records
 		}
-		return s.recursors.resolve(ctx, name, dns.TypeAAAA, set)
+		return s.recursors.resolve(ctx, client, name, dns.TypeAAAA, set)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/miekg/dns"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,7 +29,7 @@ func (s *server) executeFunc(lower *dns.Msg, client netip.Addr, set *settings) f
 	source := querySource(lower, client)
 	return func(name, dc string) (*wire.PreparedQueryExecuteResponse, error) {
 		found, err := s.remoteCache.get(lookup{kind: kindQuery, name: name, datacenter: dc}, set, func() (remoteResult, error) {
-			found, err := s.executeUncached(&wire.PreparedQueryExecuteRequest{
+			found, err := s.executeUncached(client, &wire.PreparedQueryExecuteRequest{
 				Datacenter: dc, QueryIDOrName: name,
 				Source:       wire.QuerySource{Ip: source},
 				Agent:        wire.QuerySource{Datacenter: s.cfg.Datacenter, Node: s.cfg.NodeName},
@@ -42,12 +43,12 @@ func (s *server) executeFunc(lower *dns.Msg, client netip.Addr, set *settings) f
 
 // queryNamesFunc returns the function that lists the names of prepared queries, or nil if
 // this agent cannot list them.
-func (s *server) queryNamesFunc() func(dc string) ([]string, error) {
+func (s *server) queryNamesFunc(client netip.Addr) func(dc string) ([]string, error) {
 	if s.cfg.QueryNames == nil {
 		return nil
 	}
 	return func(dc string) ([]string, error) {
-		release, err := s.acquireExecuteSlot()
+		release, err := s.acquireExecuteSlot(client)
 		if err != nil {
 			return nil, err
 		}
@@ -60,19 +61,18 @@ func (s *server) queryNamesFunc() func(dc string) ([]string, error) {
 
 // acquireExecuteSlot takes one of the slots for requests about prepared queries. The
 // caller must call release.
-func (s *server) acquireExecuteSlot() (release func(), err error) {
-	select {
-	case s.executeSlots <- struct{}{}:
-		return func() { <-s.executeSlots }, nil
-	default:
+func (s *server) acquireExecuteSlot(client netip.Addr) (release func(), err error) {
+	caller := fair.Caller{Address: client}
+	if !s.executeSlots.Take(caller) {
 		return nil, errTooManyQueries
 	}
+	return func() { s.executeSlots.Release(caller) }, nil
 }
 
 // executeUncached lets a server execute a prepared query. If the result is older than
 // max_stale, the leader executes the query again.
-func (s *server) executeUncached(args *wire.PreparedQueryExecuteRequest, set *settings) (*wire.PreparedQueryExecuteResponse, error) {
-	release, err := s.acquireExecuteSlot()
+func (s *server) executeUncached(client netip.Addr, args *wire.PreparedQueryExecuteRequest, set *settings) (*wire.PreparedQueryExecuteResponse, error) {
+	release, err := s.acquireExecuteSlot(client)
 	if err != nil {
 		return nil, err
 	}

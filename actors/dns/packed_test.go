@@ -204,7 +204,7 @@ func TestPackedShuffles(t *testing.T) {
 func TestPackedSOAExpires(t *testing.T) {
 	d := newReaderFixture(t, nil)
 	d.put(t, node("a", "10.0.0.1"))
-	q := d.reader.server.newQuery(ednsQuery("nope.consul.", "A"), d.set.Load())
+	q := d.reader.server.newQuery(ednsQuery("nope.consul.", "A"), netip.Addr{}, d.set.Load())
 	r, duration := d.reader.server.answer(q)
 	response := q.cacheable(r, duration)
 	checked := response.madeFrom
@@ -219,7 +219,7 @@ func TestAnotherTokenEndsAnswers(t *testing.T) {
 	d := newReaderFixture(t, nil)
 	d.put(t, node("a", "10.0.0.1"))
 	replaced := make(chan struct{})
-	q := d.reader.server.newQuery(ednsQuery("a.node.consul.", "A"), d.set.Load())
+	q := d.reader.server.newQuery(ednsQuery("a.node.consul.", "A"), netip.Addr{}, d.set.Load())
 	q.deps.on(&acl.Grant{Rights: acl.Everything, Replaced: replaced})
 	r, duration := d.reader.server.answer(q)
 	response := q.cacheable(r, duration)

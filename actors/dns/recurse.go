@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -13,13 +14,15 @@ import (
 
 	"github.com/miekg/dns"
 	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/fair"
 )
 
 // recursors forwards queries to the configured recursors. Its methods are called on many
 // goroutines, and block.
 type recursors struct {
 	log   *zap.Logger
-	slots chan struct{} // one for each query that waits
+	slots *fair.Pool // one for each query that waits
 
 	mu     sync.Mutex
 	health recursorHealth
@@ -30,24 +33,22 @@ type recursors struct {
 }
 
 func newRecursors(log *zap.Logger, limit int) *recursors {
-	return &recursors{log: log, slots: make(chan struct{}, limit), health: recursorHealth{}}
+	return &recursors{log: log, slots: fair.NewPool(limit), health: recursorHealth{}}
 }
 
 // forward sends a query to one recursor after the other until one has an answer. NXDOMAIN
 // is an answer. Recursors that have recently been silent come last. forward returns nil
 // if none has an answer, or if the limit of waiting queries is reached.
-func (r *recursors) forward(ctx context.Context, req *dns.Msg, set *settings, tcp bool) *dns.Msg {
-	select {
-	case r.slots <- struct{}{}:
-		defer func() { <-r.slots }()
-		r.fullLogged.Store(false)
-	default:
+func (r *recursors) forward(ctx context.Context, client netip.Addr, req *dns.Msg, set *settings, tcp bool) *dns.Msg {
+	if !r.slots.Take(fair.Caller{Address: client}) {
 		if !r.fullLogged.Swap(true) {
 			r.log.Warn("too many queries are waiting for recursors; new ones get SERVFAIL",
-				zap.Int("limit", cap(r.slots)), zap.Strings("recursors", set.Recursors))
+				zap.Int("limit", r.slots.Limit()), zap.Strings("recursors", set.Recursors))
 		}
 		return nil
 	}
+	defer r.slots.Release(fair.Caller{Address: client})
+	r.fullLogged.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, recursionTimeout(set.RecursorTimeout, len(set.Recursors)))
 	defer cancel()
 	ask := recursorQuery(req)
@@ -197,12 +198,12 @@ func sameQuestion(a, b dns.Question) bool {
 
 // resolve returns the records that the recursors have for a name. If they do not fit in a
 // UDP packet, it asks again over TCP.
-func (r *recursors) resolve(ctx context.Context, name string, qtype uint16, set *settings) []dns.RR {
+func (r *recursors) resolve(ctx context.Context, client netip.Addr, name string, qtype uint16, set *settings) []dns.RR {
 	ask := new(dns.Msg)
 	ask.SetQuestion(name, qtype)
-	answer := r.forward(ctx, ask, set, false)
+	answer := r.forward(ctx, client, ask, set, false)
 	if answer != nil && answer.Truncated {
-		if whole := r.forward(ctx, ask, set, true); whole != nil {
+		if whole := r.forward(ctx, client, ask, set, true); whole != nil {
 			answer = whole
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -78,7 +79,7 @@ var errTooManyLookups = errors.New("too many queries are waiting for other datac
 type remoteClient struct {
 	cfg   Config
 	log   *zap.Logger
-	slots chan struct{} // one for each query that waits
+	slots *fair.Pool // one for each query that waits
 
 	mu     sync.Mutex
 	calls  map[lookup]*remoteCall
@@ -96,17 +97,17 @@ type remoteCall struct {
 
 func newRemoteClient(cfg Config, log *zap.Logger) *remoteClient {
 	return &remoteClient{
-		cfg: cfg, log: log, slots: make(chan struct{}, cfg.Limits.RemoteLookups),
+		cfg: cfg, log: log, slots: fair.NewPool(cfg.Limits.RemoteLookups),
 		calls: map[lookup]*remoteCall{}, silent: map[string]bool{},
 	}
 }
 
 // askRemoteFunc returns the function that looks up names at other servers, or uses a
 // cached answer.
-func (s *server) askRemoteFunc(set *settings) func(lookup) (*remoteAnswer, error) {
+func (s *server) askRemoteFunc(client netip.Addr, set *settings) func(lookup) (*remoteAnswer, error) {
 	return func(l lookup) (*remoteAnswer, error) {
 		result, err := s.remoteCache.get(l, set, func() (remoteResult, error) {
-			answer, err := s.remote.lookUp(s.ctx, l, set)
+			answer, err := s.remote.lookUp(s.ctx, client, l, set)
 			return remoteResult{catalog: answer}, err
 		})
 		return result.catalog, err
@@ -115,17 +116,15 @@ func (s *server) askRemoteFunc(set *settings) func(lookup) (*remoteAnswer, error
 
 // lookUp returns the answer of the lookup's datacenter. It blocks until there is one,
 // until ctx ends, or until RemoteTimeout.
-func (c *remoteClient) lookUp(ctx context.Context, l lookup, set *settings) (*remoteAnswer, error) {
-	select {
-	case c.slots <- struct{}{}:
-		defer func() { <-c.slots }()
-		c.fullLogged.Store(false)
-	default:
+func (c *remoteClient) lookUp(ctx context.Context, client netip.Addr, l lookup, set *settings) (*remoteAnswer, error) {
+	if !c.slots.Take(fair.Caller{Address: client}) {
 		if !c.fullLogged.Swap(true) {
-			c.log.Warn("too many queries are waiting for other datacenters; new ones get SERVFAIL", zap.Int("limit", cap(c.slots)))
+			c.log.Warn("too many queries are waiting for other datacenters; new ones get SERVFAIL", zap.Int("limit", c.slots.Limit()))
 		}
 		return nil, errTooManyLookups
 	}
+	defer c.slots.Release(fair.Caller{Address: client})
+	c.fullLogged.Store(false)
 	call := c.startOrJoin(ctx, l, set)
 	select {
 	case <-call.done:

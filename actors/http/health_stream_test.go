@@ -157,7 +157,7 @@ func TestHealthStreamMatchesReads(t *testing.T) {
 	for seed, tt := range []struct {
 		services []string
 		query    string
-	}{{nil, ""}, {[]string{"WEB", "db"}, ""}, {nil, "passing"}, {all, "not-critical&filter=" + url.QueryEscape(`Node.Node != b`)}} {
+	}{{nil, ""}, {[]string{"WEB", "db"}, ""}, {nil, "passing"}, {strings.Fields("WEB a b c d db e f g"), ""}, {all, "not-critical&filter=" + url.QueryEscape(`Node.Node != b`)}} {
 		synctest.Test(t, func(t *testing.T) {
 			c, random, query, services := newStreamCluster(t), rand.New(rand.NewPCG(uint64(seed), 1)), tt.query, all
 			if tt.services != nil {
@@ -343,6 +343,21 @@ func TestHealthStreamInterruptsBatch(t *testing.T) {
 			s.expect(want)
 		})
 	}
+}
+
+// TestForwardedStreamSkipsUnreadableServices counts the blocking queries that a stream causes at the server.
+func TestForwardedStreamSkipsUnreadableServices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newStreamCluster(t)
+		c.setRules(readCatalog + `service "db" { policy = "deny" }`)
+		c.put("a", "web", "web", "passing", "")
+		c.put("a", "db", "db", "passing", "")
+		c.connect(c.client, "service=web,db,a,b,c,d,e,f,g,h").batch()
+		time.Sleep(time.Second)
+		if got := c.server.cfg.Invoker.Waiting(); got != 2 {
+			t.Errorf("%d queries are waiting, want one for the service list and one for web", got)
+		}
+	})
 }
 
 func TestHealthStreamRequests(t *testing.T) {

@@ -1,0 +1,39 @@
+package aclresolver
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func TestAccessorDoesNotWaitForServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lookups atomic.Int64
+		r := New(Config{
+			Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]),
+			Remote: &Remote{Read: func(_ context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
+				lookups.Add(1)
+				time.Sleep(time.Second)
+				if args.TokenID != "secret-0" {
+					return nil, wire.ErrACLNotFound
+				}
+				return &wire.ACLTokenResponse{Token: &wire.ACLToken{AccessorID: "accessor"}}, nil
+			}},
+		})
+		for i := range 1000 {
+			if got := r.Accessor(fmt.Sprint("secret-", i)); got != "" {
+				t.Fatalf("before any response: %q", got)
+			}
+		}
+		time.Sleep(time.Hour)
+		if got := r.Accessor("secret-0"); got != "accessor" || lookups.Load() != maxLookups {
+			t.Errorf("accessor %q after %d lookups", got, lookups.Load())
+		}
+	})
+}
