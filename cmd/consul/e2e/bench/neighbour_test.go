@@ -125,7 +125,7 @@ func TestNeighbourFlood(t *testing.T) {
 // startFlood runs the noisy client at the lowest priority, because it stands for another machine. stop returns its request rate.
 func (s *sharedServer) startFlood(loads string) (stop func() float64) {
 	var out bytes.Buffer
-	cmd := exec.Command("nice", "-n", "19", os.Args[0])
+	cmd := exec.Command("chrt", "--idle", "0", os.Args[0])
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), neighbourVariable+"="+s.https+" "+loads), &out, os.Stderr
 	in, err := cmd.StdinPipe()
 	check(s.t, err)
@@ -196,7 +196,10 @@ func TestNeighbourCost(t *testing.T) {
 			})
 		}
 		mean(5, turns...) // until the server has forgotten the tokens of the set-up
-		for i, got := range mean(*rightsRounds, turns...) {
+		stop := (&benchmark{t: t, agent: servers[0].agent}).profileUntil(request.name)
+		results := mean(*rightsRounds, turns...)
+		stop()
+		for i, got := range results {
 			fmt.Printf("%-8s %-18s %8s/s %6.1f µs\n", request.name, servers[i].name, number(got.rate), got.cost)
 		}
 	}
