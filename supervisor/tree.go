@@ -355,6 +355,7 @@ func (b *builder) leader() actor.Producer {
 		Deregister: b.deregister(leader.Name),
 		Initialize: func(ctx context.Context, term *leading.Term) error {
 			logOverrides()
+			leader.LogForeignTenants(b.cfg.Logger, b.fsm.View())
 			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
 		},
 		AliveMembers:  b.aliveMembers,

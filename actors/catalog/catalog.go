@@ -80,6 +80,9 @@ func (a *catalogActor) handle(msg fsmEvent) {
 			zap.Stringer("type", msg.Type), zap.Uint64("index", msg.Index), zap.Error(msg.Err))
 	case *restored:
 		a.log.Info("restored the state from a snapshot", zap.Uint64("index", msg.Index), zap.Int("records", msg.Records))
+		if msg.Merged != nil {
+			a.log.Error("the snapshot has objects of other namespaces or partitions, which were merged into the default one; restore a snapshot without them", zap.Error(msg.Merged))
+		}
 		for t, n := range msg.Skipped {
 			a.log.Warn("skipped snapshot records of an unknown type", zap.Stringer("type", t), zap.Int("records", n))
 		}

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// CheckSnapshot returns an error if Restore would fail for this snapshot. It reads the
+// CheckSnapshot returns an error if Restore would fail for this snapshot, or would merge namespaces or partitions. It reads the
 // snapshot into a separate store, so it needs as much memory as a restore, and does not
 // change the state. It never panics. Any goroutine may call it.
 //
@@ -18,6 +18,9 @@ func (f *FSM) CheckSnapshot(r io.Reader) (restore func(io.Reader) (bool, error),
 	store, result, err := readState(io.TeeReader(r, &digest))
 	if err != nil {
 		return nil, fmt.Errorf("read the state from a snapshot: %w", err)
+	}
+	if result.Merged != nil {
+		return nil, fmt.Errorf("objects of other namespaces or partitions would be merged into the default one; delete them in the source cluster and save a new snapshot: %w", result.Merged)
 	}
 	checked := digest.Sum64()
 	return func(r io.Reader) (bool, error) {

@@ -45,6 +45,8 @@ type record struct {
 	add    func() error // nil: the state does not know the type
 	chunks *chunkRecord // only for ChunkingStateType
 	err    error        // why the value cannot be decoded
+
+	foreign foreignTenants
 }
 
 // decodeBatches decodes the records that r has after the header. The caller must call stop,
@@ -90,7 +92,13 @@ func (r *record) decode(to *state.Restorer) {
 			r.err = fmt.Errorf("%v", p)
 		}
 	}()
-	decode := func(v any) error { return wire.Decode(r.value, MaxRecord, v) }
+	decode := func(v any) error {
+		err := wire.Decode(r.value, MaxRecord, v)
+		if err == nil {
+			r.foreign = foreignIn(r.Type, r.value, v)
+		}
+		return err
+	}
 	if r.Type == wire.ChunkingStateType {
 		r.chunks = &chunkRecord{}
 		r.err = decode(r.chunks)

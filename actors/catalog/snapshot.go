@@ -139,15 +139,19 @@ func readState(r io.Reader) (store *state.Store, result *restored, err error) {
 	result = &restored{Index: header.LastIndex, Skipped: map[wire.MessageType]int{}, Kept: map[wire.MessageType]int{}}
 	batches, stop := decodeBatches(src, restorer)
 	defer stop()
+	var tenancy tenancyCheck
 	for b := range batches {
 		<-b.decoded
 		for _, record := range b.records {
+			tenancy.add(record)
 			if err := result.add(restorer, record); err != nil {
 				return nil, nil, fmt.Errorf("record %d (%s): %w", result.Records, record.Type, err)
 			}
 		}
 		if errors.Is(b.err, io.EOF) {
-			return restorer.Commit(), result, nil
+			store = restorer.Commit()
+			result.Merged = tenancy.merged(store.View(), result.Skipped[wire.ConfigEntryRequestType])
+			return store, result, nil
 		}
 		if b.err != nil {
 			return nil, nil, fmt.Errorf("record %d: %w", result.Records, b.err)

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // maxNameLen is Serf's limit for the name of a node, in bytes.
@@ -127,6 +128,9 @@ func (r joinRules) checkRole(m messages.Member) error {
 			return fmt.Errorf("%s is not a server; only servers are members of the WAN pool, and clients join the LAN pool with -join", describe(m))
 		}
 		return nil
+	}
+	if err := identity.Partition.Check(m.Tags["ap"]); err != nil {
+		return fmt.Errorf("%s cannot join: %w", describe(m), err)
 	}
 	if (role == "consul" || role == "node") && m.Tags["dc"] != r.datacenter {
 		return fmt.Errorf("%s is in datacenter %q but this LAN pool is in %q; to federate two datacenters, join their servers with -join-wan",

@@ -260,6 +260,9 @@ func (a *api) admit(r *request, rt *route) (*verb, error) {
 	if !ok && r.Method != http.MethodOptions {
 		return nil, &httpError{status: http.StatusMethodNotAllowed, text: fmt.Sprintf("method %s not allowed", r.Method), allow: rt.allow()}
 	}
+	if err := r.checkTenancy(ignoreTenancy); err != nil {
+		return nil, err
+	}
 	return v, nil
 }
 

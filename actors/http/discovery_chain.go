@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	consul "github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -55,6 +57,11 @@ type chainOverrides struct {
 // UnmarshalJSON implements json.Unmarshaler. It also accepts names in snake case.
 func (o *chainOverrides) UnmarshalJSON(data []byte) error {
 	return eachField(data, func(name string, value json.RawMessage) error {
+		if scope, ok := identity.ScopeOf(name); ok {
+			var tenant string
+			err := json.Unmarshal(value, &tenant)
+			return cmp.Or(err, scope.CheckIncludes(tenant))
+		}
 		switch name {
 		case "overrideprotocol":
 			return json.Unmarshal(value, &o.protocol)

@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,7 +34,7 @@ var exportedServices = query[wire.ConfigEntryQuery, wire.ConfigEntryResponse]{
 				return nil, err
 			}
 		}
-		return jsonAnswer(resolveExports(entry.Services, all)), nil
+		return jsonAnswer(resolveExports(configentry.Exports(entry), all)), nil
 	},
 }.handle
 

@@ -24,9 +24,6 @@ type operation[A, R any] struct {
 
 // handle executes the operation. It is a handler.
 func (o operation[A, R]) handle(r *request) (*answer, error) {
-	if err := r.checkTenancy(ignoreTenancy); err != nil {
-		return nil, err
-	}
 	args := new(A)
 	read, isRead := any(args).(wire.Read)
 	if isRead {

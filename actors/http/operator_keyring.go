@@ -20,9 +20,6 @@ const maxRelayFactor = 5
 // https://developer.hashicorp.com/consul/api-docs/operator/keyring.
 func keyringOf(what messages.KeyringVerb) handler {
 	return func(r *request) (*answer, error) {
-		if err := r.checkTenancy(ignoreTenancy); err != nil {
-			return nil, err
-		}
 		args, err := keyringArgs(r, what)
 		if err != nil {
 			return nil, err

@@ -1,17 +1,17 @@
 package http
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -155,9 +155,6 @@ func (r *request) nodeMeta() map[string]string {
 	return meta
 }
 
-// tenantFields are the fields with which Consul Enterprise assigns an object to a tenant.
-type tenantFields struct{ Namespace, Partition any }
-
 // decodeRegistration is decode for registrations. It accepts unknown fields and logs them, because
 // a client may be newer than this agent. But it returns an error if the body names a namespace or a
 // partition, as Consul's community edition does. Objects of two tenants with the same name would
@@ -166,40 +163,15 @@ func (r *request) decodeRegistration(into any) error {
 	if err := r.unmarshal("Request decode failed", into); err != nil {
 		return err
 	}
-	if err := r.refuseTenant(); err != nil {
+	unknown := unknownFields(r.body, reflect.TypeOf(into))
+	if err := refuseTenants("Request decode failed", unknown); err != nil {
 		return err
 	}
-	r.warnOfRegistration(into, unknownFields(r.body, reflect.TypeOf(into)))
+	r.warnOfRegistration(into, unknown)
 	return nil
 }
 
-// refuseTenant returns an error if a registration names a namespace or a partition.
-func (r *request) refuseTenant() error {
-	if !bytes.Contains(r.body, []byte("amespace")) && !bytes.Contains(r.body, []byte("artition")) {
-		return nil
-	}
-	var body struct {
-		tenantFields
-		Service, Check *tenantFields
-		Checks         []*tenantFields
-	}
-	_ = json.Unmarshal(r.body, &body) // decode has checked the JSON; a field of another type names no tenant
-	for _, t := range append(body.Checks, &body.tenantFields, body.Service, body.Check) {
-		switch {
-		case t == nil:
-		case otherTenant(t.Namespace):
-			return newError(http.StatusBadRequest, `Request decode failed: json: unknown field "Namespace" - Namespaces are a Consul Enterprise feature`)
-		case otherTenant(t.Partition):
-			return newError(http.StatusBadRequest, `Request decode failed: json: unknown field "Partition" - Partitions are a Consul Enterprise feature`)
-		}
-	}
-	return nil
-}
-
-// otherTenant reports whether a name is that of a tenant other than the default one.
-func otherTenant(name any) bool { return name != nil && name != "" && name != "default" }
-
-// checkTenancy returns an error if the request names a namespace or a partition that the rule
+// checkTenancy returns an error if the request names a foreign namespace or partition, or any that the rule
 // refuses. The texts are those of Consul's community edition.
 func (r *request) checkTenancy(rule tenancyRule) error {
 	for _, n := range []struct {
@@ -209,11 +181,11 @@ func (r *request) checkTenancy(rule tenancyRule) error {
 		{rule == refuseTenancy, "X-Consul-Namespace", "ns", "Namespaces"},
 		{rule != ignoreTenancy, "X-Consul-Partition", "partition", "Partitions"},
 	} {
+		rejected := func(name string) bool { return n.applies && name != "" || !identity.IncludesDefault(name) }
 		switch {
-		case !n.applies:
-		case r.Header.Get(n.header) != "":
+		case slices.ContainsFunc(r.Header[n.header], rejected):
 			return newError(http.StatusBadRequest, fmt.Sprintf("Invalid header: %q - %s are a Consul Enterprise feature", n.header, n.plural))
-		case r.param(n.param) != "":
+		case slices.ContainsFunc(r.query[n.param], rejected):
 			return newError(http.StatusBadRequest, fmt.Sprintf("Invalid query parameter: %q - %s are a Consul Enterprise feature", n.param, n.plural))
 		}
 	}

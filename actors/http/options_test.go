@@ -176,9 +176,9 @@ func TestNames(t *testing.T) {
 		{name: "partition", target: "/?partition=x", want: `Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature`},
 		{name: "ns_header", target: "/", headers: []string{"X-Consul-Namespace", "x"}, want: `Invalid header: "X-Consul-Namespace" - Namespaces are a Consul Enterprise feature`},
 		{name: "partition_header", target: "/", headers: []string{"X-Consul-Partition", "x"}, want: `Invalid header: "X-Consul-Partition" - Partitions are a Consul Enterprise feature`},
-		{name: "ns_where_there_are_none", rule: refusePartition, target: "/?ns=x"},
+		{name: "ns_where_there_are_none", rule: refusePartition, target: "/?ns=default"},
 		{name: "partition_there", rule: refusePartition, target: "/?partition=x", want: `Invalid query parameter: "partition" - Partitions are a Consul Enterprise feature`},
-		{name: "anything", rule: ignoreTenancy, target: "/?partition=x&ns=y"},
+		{name: "default_and_wildcard", rule: ignoreTenancy, target: "/?partition=default&ns=*"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

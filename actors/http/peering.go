@@ -91,7 +91,7 @@ func (r *request) peeringBody(doing string) (*wire.PeeringRequest, error) {
 	switch {
 	case body.PeerName == "":
 		return nil, newError(http.StatusBadRequest, "PeerName is required in the payload when "+doing+".")
-	case body.Partition != "" && body.Partition != "default":
+	case !identity.IsDefault(body.Partition):
 		return nil, errors.New("Partitions are a Consul Enterprise feature")
 	}
 	return &wire.PeeringRequest{

@@ -45,8 +45,8 @@ type tenancyRule int
 
 const (
 	refuseTenancy   tenancyRule = iota // refuse both
-	refusePartition                    // ignore the namespace, refuse the partition
-	ignoreTenancy                      // ignore both
+	refusePartition                    // accept the default namespace, refuse the partition
+	ignoreTenancy                      // accept the default of both
 )
 
 // handle answers a request. It is a handler.

@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // request is an HTTP request with its parsed parts.
@@ -193,7 +194,8 @@ func (r *request) unmarshal(prefix string, into any) (err error) {
 		if err = checkShape(prefix, r.body); err != nil {
 			return
 		}
-		if err = json.NewDecoder(bytes.NewReader(r.body)).Decode(into); err != nil {
+		err = json.NewDecoder(bytes.NewReader(r.body)).Decode(into)
+		if err = cmp.Or(err, wire.CheckTenancy(into, reflect.TypeFor[peeringRequest]())); err != nil { // peeringBody has Consul's text
 			err = newError(http.StatusBadRequest, prefix+": "+err.Error())
 		}
 	})

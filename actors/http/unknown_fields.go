@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/nearest"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -93,10 +94,12 @@ func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*unknownField) {
 		case ok:
 			in.skip()
 		case name == "namespace" || name == "partition":
-			var tenant any
-			if json.Unmarshal(in.skip(), &tenant) != nil || otherTenant(tenant) {
+			var tenant string
+			if json.Unmarshal(in.skip(), &tenant) != nil || !identity.IsDefault(tenant) {
 				found = append(found, &unknownField{name: string(key), tenant: strings.ToUpper(name[:1]) + name[1:] + "s"})
 			}
+		case name == "enterprisemeta":
+			found = append(found, unknownIn(in, reflect.TypeFor[struct{}]())...)
 		default:
 			in.skip()
 			found = append(found, &unknownField{name: string(key), known: fields.names})
@@ -190,4 +193,9 @@ func refuseUnknown(prefix string, fields []*unknownField) error {
 		return nil
 	}
 	return newError(http.StatusBadRequest, prefix+": "+fields[0].Error())
+}
+
+// refuseTenants is refuseUnknown for only the fields that name a foreign namespace or partition.
+func refuseTenants(prefix string, fields []*unknownField) error {
+	return refuseUnknown(prefix, slices.DeleteFunc(slices.Clone(fields), func(f *unknownField) bool { return f.tenant == "" }))
 }

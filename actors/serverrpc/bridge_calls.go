@@ -162,6 +162,9 @@ func (s *callStream) receive(next *call) error {
 	if err := s.in.Decode(body, next.args); err != nil {
 		return s.refuse(req, err)
 	}
+	if err := checkTenancy(body, next.args); err != nil {
+		return s.refuse(req, err)
+	}
 	s.identify(next, len(body))
 	return s.admit(next)
 }

@@ -138,6 +138,9 @@ func (c *peeringCall) peerings() (*wire.PeeringResponse, error) {
 }
 
 func (c *peeringCall) list() ([]byte, error) {
+	if err := c.decode(wire.PeeringListFormat, &struct{}{}); err != nil {
+		return nil, err
+	}
 	answer, err := c.peerings()
 	return wire.PeeringsFormat.Marshal(answer), err
 }

@@ -1,9 +1,11 @@
 package serverrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"runtime"
 	"slices"
 	"strconv"
@@ -62,6 +64,13 @@ func Methods() map[string]func() wire.Request {
 		all[name] = m.newArgs
 	}
 	return all
+}
+
+// checkTenancy rejects a request that names a foreign namespace or partition. It leaves out two types that earlier releases have
+// stored with such names. An agent must still sync the health of a proxy with such an upstream, which gets no listener. The endpoints
+// check config entries, because they can compare them with the stored ones.
+func checkTenancy(body []byte, args wire.Request) error {
+	return cmp.Or(wire.CheckDroppedTenancy(body, args), wire.CheckTenancy(args, reflect.TypeFor[wire.Upstream](), reflect.TypeFor[wire.ConfigEntryRequest]()))
 }
 
 // callerOf returns the access of the caller whose token a request carries.

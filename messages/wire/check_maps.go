@@ -21,12 +21,15 @@ func CheckMaps(buf []byte, out any) error {
 	if v, ok := out.(reflect.Value); ok { // the library accepts both
 		t = v.Type()
 	}
-	_, err := checkMaps(buf, t, 0)
+	_, err := checkMaps(buf, t, 0, nil)
 	return err
 }
 
+// unknownField inspects a field that its struct lacks. It returns a type to check the value as, or nil to skip it.
+type unknownField func(name string, value []byte) (reflect.Type, error)
+
 // checkMaps checks one value, and returns the bytes after it. t is nil for a value that the library discards.
-func checkMaps(buf []byte, t reflect.Type, depth int) (rest []byte, err error) {
+func checkMaps(buf []byte, t reflect.Type, depth int, unknown unknownField) (rest []byte, err error) {
 	if len(buf) == 0 {
 		return nil, errTruncated
 	}
@@ -46,25 +49,31 @@ func checkMaps(buf []byte, t reflect.Type, depth int) (rest []byte, err error) {
 	case depth > MaxDepth:
 		return nil, fmt.Errorf("the message is nested more than %d levels deep", MaxDepth)
 	case l.kind == reflect.Struct && isMap:
-		return l.checkFields(buf[size:], int(elements/2), depth+1)
+		return l.checkFields(buf[size:], int(elements/2), depth+1, unknown)
 	case l.shadowed && elements > 0:
 		return nil, fmt.Errorf("expected a map for %s, got an array", t)
 	}
 	rest = buf[size:]
 	for i := 0; i < int(elements) && err == nil; i++ {
-		rest, err = checkMaps(rest, l.elementType(i), depth+1)
+		rest, err = checkMaps(rest, l.elementType(i), depth+1, unknown)
 	}
 	return rest, err
 }
 
 // checkFields checks the n entries of a map that is decoded into a struct.
-func (l *layout) checkFields(buf []byte, n, depth int) (rest []byte, err error) {
+func (l *layout) checkFields(buf []byte, n, depth int, unknown unknownField) (rest []byte, err error) {
 	for range n {
 		var name []byte
 		if name, buf, err = cutFieldName(buf); err != nil {
 			return nil, err
 		}
-		if buf, err = checkMaps(buf, l.byName[string(name)].Type, depth); err != nil {
+		t := l.byName[string(name)].Type
+		if t == nil && unknown != nil {
+			if t, err = unknown(string(name), buf); err != nil {
+				return nil, err
+			}
+		}
+		if buf, err = checkMaps(buf, t, depth, unknown); err != nil {
 			return nil, err
 		}
 	}

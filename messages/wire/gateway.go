@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // GatewayService is a service that a mesh gateway makes reachable, according to the
@@ -44,6 +46,7 @@ type IndexedGatewayServices struct {
 
 // GatewayServices returns the services in the config entry of a gateway, in its
 // order. The wildcard is one of them. For other config entries it returns nil.
+// It omits services of other namespaces and partitions, which earlier releases have stored.
 func GatewayServices(e ConfigEntry) []*GatewayService {
 	switch e := PlainEntry(e).(type) {
 	case *api.IngressGatewayConfigEntry:
@@ -59,6 +62,9 @@ func ingressServices(e *api.IngressGatewayConfigEntry) []*GatewayService {
 	var services []*GatewayService
 	for _, l := range e.Listeners {
 		for _, s := range l.Services {
+			if !identity.IncludesDefault(e.Namespace, e.Partition, s.Namespace, s.Partition) {
+				continue
+			}
 			services = append(services, &GatewayService{
 				Gateway: ServiceName{Name: e.Name}, GatewayKind: ServiceKindIngressGateway,
 				Service: ServiceName{Name: s.Name}, Port: l.Port,
@@ -73,6 +79,9 @@ func ingressServices(e *api.IngressGatewayConfigEntry) []*GatewayService {
 func terminatingServices(e *api.TerminatingGatewayConfigEntry) []*GatewayService {
 	var services []*GatewayService
 	for _, s := range e.Services {
+		if !identity.IncludesDefault(e.Namespace, e.Partition, s.Namespace) {
+			continue
+		}
 		services = append(services, &GatewayService{
 			Gateway: ServiceName{Name: e.Name}, GatewayKind: ServiceKindTerminatingGateway,
 			Service: ServiceName{Name: s.Name},

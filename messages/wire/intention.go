@@ -73,6 +73,9 @@ var (
 
 // Intentions returns the intentions in config entries, sorted by precedence, the
 // greatest first.
+//
+// Earlier releases stored intentions of other namespaces and partitions, and applied them to the default one. These allow nothing: an
+// unconditional allow is omitted, and any other becomes a deny, because omitting it could admit requests that it used to reject.
 func Intentions(entries []ConfigEntry) []*Intention {
 	list := []*Intention{}
 	for _, entry := range entries {
@@ -81,7 +84,14 @@ func Intentions(entries []ConfigEntry) []*Intention {
 			continue
 		}
 		for _, s := range e.Sources {
-			list = append(list, intention(e, s))
+			i := intention(e, s)
+			if !identity.IncludesDefault(e.Namespace, e.Partition, s.Namespace, s.Partition) {
+				if i.Action == api.IntentionActionAllow && i.JWT == nil {
+					continue
+				}
+				i.Action, i.Permissions = api.IntentionActionDeny, nil
+			}
+			list = append(list, i)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *Intention) int {

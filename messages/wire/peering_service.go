@@ -15,10 +15,11 @@ const PeeringService = "hashicorp.consul.internal.peering.PeeringService"
 
 // The formats of its requests, for a PeeringRequest or a TrustBundleRequest.
 var (
-	GenerateTokenFormat = ProtoMessage{1: {Name: "PeerName"}, 5: {Name: "Meta"}, 6: {Name: "ServerExternalAddresses"}}
-	EstablishFormat     = ProtoMessage{1: {Name: "PeerName"}, 2: {Name: "PeeringToken"}, 4: {Name: "Meta"}}
-	PeerNameFormat      = ProtoMessage{1: {Name: "PeerName"}}
-	ServiceBundleFormat = ProtoMessage{1: {Name: "ServiceName"}, 4: {Name: "Kind"}}
+	GenerateTokenFormat = ProtoMessage{1: {Name: "PeerName"}, 2: protoPartition, 5: {Name: "Meta"}, 6: {Name: "ServerExternalAddresses"}}
+	EstablishFormat     = ProtoMessage{1: {Name: "PeerName"}, 2: {Name: "PeeringToken"}, 3: protoPartition, 4: {Name: "Meta"}}
+	PeerNameFormat      = ProtoMessage{1: {Name: "PeerName"}, 2: protoPartition}
+	PeeringListFormat   = ProtoMessage{1: protoPartition}
+	ServiceBundleFormat = ProtoMessage{1: {Name: "ServiceName"}, 2: protoNamespace, 3: protoPartition, 4: {Name: "Kind"}}
 )
 
 // PeeringResponse is the response to a read of peerings or trust bundles. A read of a single one has the same format, with at most

@@ -152,7 +152,7 @@ var (
 			4: {Name: "PeerMeta", Message: ProtoMessage{1: {Name: "SNI"}, 2: {Name: "SpiffeID"}, 3: {Name: "Protocol"}}},
 		}},
 		15: {Name: "TaggedAddresses", Message: ProtoMessage{1: {Name: "Address"}, 2: {Name: "Port"}}},
-		17: {Name: "SocketPath"}, 19: {Name: "Locality", Message: peeringLocality},
+		16: peerTenancy, 17: {Name: "SocketPath"}, 19: {Name: "Locality", Message: peeringLocality},
 	}
-	peerCheck = ProtoMessage{1: {Name: "Node"}, 2: {Name: "CheckID"}, 3: {Name: "Name"}, 4: {Name: "Status"}, 7: {Name: "ServiceID"}, 8: {Name: "ServiceName"}}
+	peerCheck = ProtoMessage{1: {Name: "Node"}, 2: {Name: "CheckID"}, 3: {Name: "Name"}, 4: {Name: "Status"}, 7: {Name: "ServiceID"}, 8: {Name: "ServiceName"}, 13: peerTenancy}
 )

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Log entries and snapshot records of peerings and resources contain protobuf, not msgpack.
@@ -23,6 +25,8 @@ type ProtoField struct {
 	Message ProtoMessage
 	List    bool // the values of several such fields
 	Pairs   bool // each has a key (1) and a value (2), both texts
+
+	scope identity.Scope // set for a field without a Name that holds a namespace or partition
 }
 
 // unknownProto is the name under which Decode keeps unknown fields, as they came.

@@ -26,7 +26,7 @@ func (m ProtoMessage) Marshal(v any) []byte { return m.appendStruct(nil, reflect
 func (m ProtoMessage) appendStruct(data []byte, v reflect.Value) []byte {
 	for _, number := range slices.Sorted(maps.Keys(m)) {
 		f := m[number]
-		if value := v.FieldByName(f.Name); !value.IsZero() || value.Kind() == reflect.Struct {
+		if value := v.FieldByName(f.Name); f.Name != "" && (!value.IsZero() || value.Kind() == reflect.Struct) {
 			data = f.appendValue(data, number, value)
 		}
 	}
@@ -103,6 +103,13 @@ func (r *protoReader) readStruct(m ProtoMessage, data []byte, v reflect.Value) e
 		f, known := m[number]
 		if !known {
 			return nil
+		}
+		if f.Name == "" { // only checked; see protoNamespace
+			content, _ := protowire.ConsumeBytes(value)
+			if f.Message != nil {
+				return r.readStruct(f.Message, content, v)
+			}
+			return f.scope.CheckIncludes(string(content))
 		}
 		if err := r.readValue(f, kind, value, v.FieldByName(f.Name)); err != nil {
 			return fmt.Errorf("%s: %w", f.Name, err)

@@ -44,16 +44,13 @@ type world interface {
 // rejected lists the fields that a write cannot set to anything but their default. It has the format of ignored.Table.
 var rejected = []ignored.Row{
 	{In: "proxy-defaults exported-services", Paths: "Name"},
-	{In: "service-defaults", Paths: "UpstreamConfig.Defaults.Name UpstreamConfig.Defaults.Namespace UpstreamConfig.Defaults.Partition"},
-	{In: "service-resolver", Paths: "Redirect.Namespace Redirect.Partition Failover.*.Namespace **.Targets.Namespace **.Targets.Partition"},
-	{In: "exported-services", Paths: "Services.Consumers.Partition"},
+	{In: "service-defaults", Paths: "UpstreamConfig.Defaults.Name"},
 	{In: "ingress-gateway", Paths: "Listeners.Protocol"}, // it must be the protocol of the listener's services
 	{In: "http-route tcp-route", Paths: "Parents.Kind"},
 	{In: "service-intentions", Paths: "Sources.Type Sources.LegacyID Sources.LegacyMeta"},
-	{In: "service check catalog", Paths: "Namespace Partition"},
-	{In: "catalog", Paths: "Service.Namespace Service.Partition Check.Namespace Check.Partition Checks.Namespace Checks.Partition **.PeerName"},
+	{In: "catalog", Paths: "**.PeerName"},
 	{In: "catalog", Paths: "Datacenter Check.Node Checks.Node"}, // they must name an existing datacenter and the registration's node
-	{Paths: "**.SamenessGroup"},
+	{Paths: "**.SamenessGroup **.Namespace **.Partition **.DestinationNamespace **.DestinationPartition"},
 }
 
 // result is what varying one field has shown.

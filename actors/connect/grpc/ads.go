@@ -182,10 +182,14 @@ func (p *envoyStream) begin(r *discovery.DeltaDiscoveryRequest) error {
 	if err != nil {
 		return err
 	}
-	p.node = node.GetMetadata().GetFields()["node_name"].GetStringValue()
+	meta := node.GetMetadata().GetFields()
+	if err := noTenancy(meta["namespace"].GetStringValue(), meta["partition"].GetStringValue()); err != nil {
+		return err
+	}
+	p.node = meta["node_name"].GetStringValue()
 	p.log = p.services.log.With(zap.String("proxy", p.id))
 	p.builder.EnvoyVersion = version
-	p.builder.ReportsCluster = node.GetMetadata().GetFields()[envoyreport.ClusterKey].GetStringValue()
+	p.builder.ReportsCluster = meta[envoyreport.ClusterKey].GetStringValue()
 	p.status.Publish(&messages.ProxyStream{EnvoyVersion: version, Connected: time.Now()})
 	p.claimSlot()
 	p.watchProxy()

@@ -1,6 +1,7 @@
 package grpc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime/debug"
@@ -140,7 +141,7 @@ func (s *services) countCall(ctx context.Context, req any, _ *grpc.UnaryServerIn
 // serve wraps every call and converts the result of handle to a status.
 func (s *services) serve(method string, stream grpc.ServerStream, handle func(context.Context) error) (err error) {
 	ctx := stream.Context()
-	if err := mayCall(ctx, method); err != nil {
+	if err := cmp.Or(mayCall(ctx, method), noTenancyInMetadata(ctx)); err != nil {
 		return err
 	}
 	defer s.recoverPanic(method, &err)
@@ -205,9 +206,20 @@ var errLeaving = status.Error(codes.ResourceExhausted, "this server is leaving o
 // noTenancy rejects namespaces and partitions, which are Consul Enterprise features.
 func noTenancy(namespace, partition string) error {
 	for _, t := range []struct{ what, name string }{{"namespace", namespace}, {"partition", partition}} {
-		if t.name != "" && t.name != "default" {
+		if !identity.IsDefault(t.name) {
 			return status.Error(codes.InvalidArgument, fmt.Sprintf("there is no %s %q: %ss are a Consul Enterprise feature", t.what, t.name, t.what))
 		}
 	}
 	return nil
+}
+
+// noTenancyInMetadata is noTenancy for a call's metadata, where consul-dataplane names the tenant of its DNS queries.
+func noTenancyInMetadata(ctx context.Context) (err error) {
+	for _, namespace := range metadata.ValueFromIncomingContext(ctx, "x-consul-namespace") {
+		err = cmp.Or(err, noTenancy(namespace, ""))
+	}
+	for _, partition := range metadata.ValueFromIncomingContext(ctx, "x-consul-partition") {
+		err = cmp.Or(err, noTenancy("", partition))
+	}
+	return err
 }

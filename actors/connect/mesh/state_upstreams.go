@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -20,6 +21,9 @@ func (res *watchResults) registeredUpstreams(snap *proxy.Snapshot) []*proxy.Upst
 		settings := &snap.Service.Proxy.Upstreams[i]
 		if !hasListener(settings) {
 			continue // settings of implicit upstreams
+		}
+		if !identity.IncludesDefault(settings.DestinationNamespace, settings.DestinationPartition) {
+			continue // registered with an earlier release or with Consul
 		}
 		if settings.DestinationPeer != "" {
 			if u := res.peerUpstream(snap, settings); u != nil {

@@ -150,7 +150,7 @@ func (a Access) writeIntentions(ctx context.Context, datacenter string, e *wire.
 		err = Write(ctx, a, endpoint.ConfigEntryApply, args, &done)
 		return done, err
 	}
-	args.Op = wire.ConfigEntryDeleteCAS
+	args.Op, args.Entry = wire.ConfigEntryDeleteCAS, &wire.ServiceIntentions{Kind: e.Kind, Name: e.Name, ModifyIndex: e.ModifyIndex}
 	var gone wire.ConfigEntryDeleteResponse
 	err = Write(ctx, a, endpoint.ConfigEntryDelete, args, &gone)
 	return gone.Deleted, err

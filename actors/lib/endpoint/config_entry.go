@@ -1,9 +1,11 @@
 package endpoint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
@@ -156,7 +158,7 @@ func mayWriteEntry(env *Env, e wire.ConfigEntry) error {
 	case kind.OnlyName != "" && name != kind.OnlyName:
 		return fmt.Errorf("invalid name (%q), only %q is supported", name, kind.OnlyName)
 	}
-	return authorizeEntryWrite(env, e)
+	return cmp.Or(authorizeEntryWrite(env, e), wire.CheckTenancy(e, reflect.TypeFor[api.SourceIntention]())) // for sources, see checkNewIntentions
 }
 
 // resultEntry is the Result of a change of a config entry. Clients match the error of the state as it is.

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -22,7 +23,7 @@ func CheckIntentionNames(source, destination string) error {
 	return nil
 }
 
-// checkNewIntentions applies CheckIntentionNames to the sources that an entry adds, or whose action it changes. A stored source
+// checkNewIntentions checks the names and tenancy of the sources that an entry adds, or whose action it changes. A stored source
 // must not block changes to the destination's other intentions.
 func checkNewIntentions(env *Env, entry wire.ConfigEntry) error {
 	e, ok := wire.PlainEntry(entry).(*wire.ServiceIntentions)
@@ -37,9 +38,9 @@ func checkNewIntentions(env *Env, entry wire.ConfigEntry) error {
 	}
 	for i, s := range e.Sources {
 		same := func(old *api.SourceIntention) bool {
-			return old.Name == s.Name && old.Peer == s.Peer && old.Action == s.Action
+			return old.Name == s.Name && old.Peer == s.Peer && old.Action == s.Action && old.Namespace == s.Namespace && old.Partition == s.Partition
 		}
-		if err := CheckIntentionNames(s.Name, e.Name); err != nil && !slices.ContainsFunc(stored, same) {
+		if err := cmp.Or(CheckIntentionNames(s.Name, e.Name), wire.CheckTenancy(s)); err != nil && !slices.ContainsFunc(stored, same) {
 			return fmt.Errorf("Sources[%d]: %w", i, err)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 func (q *Queries) exports(ws memdb.WatchSet) []api.ExportedService {
 	_, entry := q.ConfigEntry(ws, api.ExportedServices, "default")
 	if export, ok := wire.PlainEntry(entry).(*api.ExportedServicesConfigEntry); ok {
-		return export.Services
+		return configentry.Exports(export)
 	}
 	return nil
 }

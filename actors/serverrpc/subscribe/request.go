@@ -6,6 +6,8 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Topic selects the data of a subscription.
@@ -61,6 +63,10 @@ func ReadRequest(b []byte) (*Request, error) {
 			return v.uint(&r.Index)
 		case 5:
 			return v.string(&r.Datacenter)
+		case 6:
+			return identity.Namespace.CheckIncludes(string(v.bytes))
+		case 7:
+			return identity.Partition.CheckIncludes(string(v.bytes))
 		case 8:
 			return v.string(&oldPeer)
 		case 9:
@@ -139,6 +145,10 @@ func (v fieldValue) subject(r *Request) error {
 		switch n {
 		case 1:
 			return v.string(&r.Key)
+		case 2:
+			return identity.Namespace.CheckIncludes(string(v.bytes))
+		case 3:
+			return identity.Partition.CheckIncludes(string(v.bytes))
 		case 4:
 			return v.string(&r.PeerName)
 		}

@@ -14,8 +14,8 @@ func TestRequest(t *testing.T) {
 		token  = "1a0174"
 		index  = "20ac02" // 300
 		dc     = "2a03646332"
-		old    = "12016b" + "3a0170" + "420172"                         // Key, Partition, PeerName
-		named  = "520e" + "0a03776562" + "12016e" + "1a0170" + "220172" // NamedSubject
+		old    = "12016b" + "3a012a" + "420172"                         // Key, Partition, PeerName
+		named  = "520e" + "0a03776562" + "12012a" + "1a012a" + "220172" // NamedSubject
 		all    = "4801"                                                 // WildcardSubject
 		notAll = "4800"
 	)
@@ -75,7 +75,7 @@ func TestRequest(t *testing.T) {
 // text than the input.
 func FuzzRequest(f *testing.F) {
 	for _, seed := range []string{
-		"", "0801", "0801520e" + "0a03776562" + "12016e" + "1a0170" + "220172", "08074801", "0801" + "12016b" + "3a0170" + "420172",
+		"", "0801", "0801520e" + "0a03776562" + "12012a" + "1a012a" + "220172", "08074801", "0801" + "12016b" + "3a012a" + "420172",
 		"08021a017420ac022a0364633252030a0177", "5205", "0b0c", "0b0b0c0c", "1a01ff", "08ffffffffffffffffff01", "4800",
 	} {
 		b, _ := hex.DecodeString(seed)

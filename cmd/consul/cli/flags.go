@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // Choice is the value of a flag that accepts a few words, in upper or lower case.
@@ -111,7 +113,7 @@ func (onlyDefault) String() string { return "" }
 
 // Set implements flag.Value.
 func (o onlyDefault) Set(word string) error {
-	if word != "" && word != "default" {
+	if !identity.IsDefault(word) {
 		return fmt.Errorf("%ss are a Consul Enterprise feature", string(o))
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // enterpriseText is Consul's warning for a key of Consul Enterprise.
@@ -122,6 +124,11 @@ func (d *decoder) member(s *section, m member, path string, into settings) {
 // value decodes the value of a key.
 func (d *decoder) value(key *Key, m member, path string, into settings) {
 	if key.Is(Enterprise) {
+		name, isText := m.value.value.(string)
+		if scope, ok := identity.ScopeOf(key.Path); ok && (!isText || !identity.IsDefault(name)) {
+			d.bad(m.line, "%s must be %q or unset: %ss are a Consul Enterprise feature", path, identity.Default, scope)
+			return
+		}
 		d.warn(m.line, enterpriseText, path)
 		return
 	}

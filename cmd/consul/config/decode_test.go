@@ -169,7 +169,7 @@ func TestAliases(t *testing.T) {
 		"dotted":     {`telemetry { disable_compat_1.9 = true }`, "", nil, `a.hcl:1: "telemetry.disable_compat_1.9" was removed from Consul and has no effect`},
 		"sdk":        {`acl { tokens { master = "root" } }`, "acl.tokens.initial_management", "root", ``},
 		"enterprise": {`segment = "alpha"`, "", nil, `a.hcl:1: "segment" is a Consul Enterprise configuration and will have no effect`},
-		"enterprise_twice": {"license_path = \"a\"\npartition = \"p\"", "", nil,
+		"enterprise_twice": {"license_path = \"a\"\npartition = \"default\"", "", nil,
 			"a.hcl:1: \"license_path\" is a Consul Enterprise configuration and will have no effect\na.hcl:2: \"partition\" is a Consul Enterprise configuration and will have no effect"},
 		"read_replica": {`non_voting_server = true`, "read_replica", true, `a.hcl:1: "non_voting_server" is deprecated: use "read_replica"`},
 		"null":         {`{"segments": null, "recursor": null}`, "", nil, ``},

@@ -69,7 +69,7 @@ func TestDefinitionsAdd(t *testing.T) {
 }
 
 func TestEnterpriseInDefinitions(t *testing.T) {
-	got := warningsOf(t, "-dev", "-hcl", "service {\n name = \"a\"\n Namespace = \"team\"\n}")
+	got := warningsOf(t, "-dev", "-hcl", "service {\n name = \"a\"\n Namespace = \"default\"\n}")
 	if want := `-hcl:3: "service.Namespace" is a Consul Enterprise configuration and will have no effect`; len(got) != 1 || got[0] != want {
 		t.Errorf("warnings are %q, want %q", got, want)
 	}

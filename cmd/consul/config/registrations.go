@@ -93,7 +93,7 @@ func convertObject[T any](key string, object map[string]any, into **T) error {
 	}
 	text, err := json.Marshal(wrapLists(object))
 	if err == nil {
-		err = json.Unmarshal(text, into)
+		err = cmp.Or(json.Unmarshal(text, into), wire.CheckUntypedTenancy(object))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)

@@ -1,6 +1,10 @@
 package identity
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // Default is the name of the only namespace, and of the only admin partition.
 const Default = "default"
@@ -42,4 +46,28 @@ func CheckTenancy(namespace, partition string) error {
 		return err
 	}
 	return Namespace.Check(namespace)
+}
+
+// IncludesDefault reports whether each namespace or partition is unset, the default, or the wildcard.
+func IncludesDefault(names ...string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return name != "*" && !IsDefault(name) })
+}
+
+// CheckIncludes is Check, but also accepts the wildcard.
+func (s Scope) CheckIncludes(name string) error {
+	if IncludesDefault(name) {
+		return nil
+	}
+	return &ForeignError{s, name}
+}
+
+// ScopeOf reports whether a field or key of Consul's API names a namespace or a partition. It ignores case and underscores.
+func ScopeOf(field string) (Scope, bool) {
+	switch Fold(strings.ReplaceAll(field, "_", "")) {
+	case "namespace", "sourcens", "destinationns", "destinationnamespace", "evaluateinnamespace", "authmethodnamespace", "bindnamespace":
+		return Namespace, true
+	case "partition", "sourcepartition", "destinationpartition", "evaluateinpartition", "nodepartition":
+		return Partition, true
+	}
+	return "", false
 }

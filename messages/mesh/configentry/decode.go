@@ -47,10 +47,15 @@ func Decode(raw map[string]any) (wire.ConfigEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	decode := api.DecodeConfigEntry
 	if kind == api.MeshConfig {
-		return decodeMesh(named.(map[string]any))
+		decode = decodeMesh
 	}
-	return api.DecodeConfigEntry(named.(map[string]any))
+	e, err := decode(named.(map[string]any))
+	if err != nil {
+		return nil, err
+	}
+	return e, wire.CheckTenancy(e)
 }
 
 func kindOf(raw map[string]any) (string, error) {
@@ -132,6 +137,9 @@ func structFields(v map[string]any, t reflect.Type, path *keyPath) (any, error) 
 			named["Kind"] = v[key]
 			continue
 		case !ok && slices.Contains(serverFields, plainKey(key)):
+			if err := wire.CheckUntypedTenancy(v[key]); err != nil {
+				return nil, err
+			}
 			continue
 		case !ok:
 			return nil, fields.unknown(at, key)

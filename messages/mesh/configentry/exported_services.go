@@ -3,9 +3,11 @@ package configentry
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -42,4 +44,9 @@ func checkConsumer(c api.ServiceConsumer) error {
 		return errors.New("exporting to all peers (wildcard) is not supported")
 	}
 	return nil
+}
+
+// Exports returns the services that an entry exports. It omits those of other namespaces and partitions, which earlier releases have stored.
+func Exports(e *api.ExportedServicesConfigEntry) []api.ExportedService {
+	return slices.DeleteFunc(slices.Clone(e.Services), func(s api.ExportedService) bool { return !identity.IncludesDefault(e.Partition, s.Namespace) })
 }

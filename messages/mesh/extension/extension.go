@@ -7,6 +7,7 @@
 package extension
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -83,7 +84,8 @@ func Check(all []api.EnvoyExtension) (found []string) {
 				found = append(found, fmt.Sprintf("invalid EnvoyExtensions[%d].%s: %v", i, v.field, err))
 			}
 		}
-		if _, err := Read(e.Name, e.Arguments); err != nil && !errors.Is(err, ErrWithoutEffect) {
+		read, err := Read(e.Name, e.Arguments)
+		if err = cmp.Or(err, wire.CheckTenancy(read)); err != nil && !errors.Is(err, ErrWithoutEffect) {
 			found = append(found, fmt.Sprintf("invalid EnvoyExtensions[%d][%s]: %v", i, e.Name, err))
 		}
 	}
@@ -91,7 +93,7 @@ func Check(all []api.EnvoyExtension) (found []string) {
 }
 
 // Service names an upstream of the proxy.
-type Service struct{ Name string }
+type Service struct{ Name, Namespace, Partition string }
 
 const (
 	sidecar = string(api.ServiceKindConnectProxy)

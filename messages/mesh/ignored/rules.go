@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // pattern is one path of a row.
@@ -76,7 +78,7 @@ var consequences = map[Scope]string{Everywhere: "has no effect", BuiltIn: "has n
 
 // isDefaultTenant reports whether a field names the only namespace or partition, which many clients do.
 func isDefaultTenant(name string, v reflect.Value) bool {
-	return (strings.HasSuffix(name, "namespace") || strings.HasSuffix(name, "partition")) && v.Kind() == reflect.String && v.String() == "default"
+	return (strings.HasSuffix(name, "namespace") || strings.HasSuffix(name, "partition")) && v.Kind() == reflect.String && identity.IsDefault(v.String())
 }
 
 func (e Enumeration) warn(v, owner reflect.Value) (w Warning, ok bool) {

@@ -28,9 +28,11 @@ var errUnbound = errors.New("the route is not bound to the listener: see the Sta
 // rules returns the rules of a route at a listener. No rule is ever dropped, because its requests would reach a broader one. A rule
 // that cannot be served refuses its requests instead.
 func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, bound bool) (all []apiRule) {
+	foreign := wire.CheckTenancy(route) // stored by an earlier release
 	for i := range route.Rules {
 		rule := &route.Rules[i]
 		policy := apigateway.PolicyOf(b.API.Entry, l.APIGatewayListener, rule, b.provider)
+		policy.Err = cmp.Or(foreign, policy.Err)
 		if !bound {
 			policy.Err = errUnbound
 		} else if !slices.ContainsFunc(rule.Services, func(s api.HTTPService) bool { return b.UpstreamTo(s.Name) != nil }) {

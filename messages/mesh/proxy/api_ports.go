@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // APIPort is what an API gateway serves on one port. Both proxies build their listeners from it, so they enforce the same rules.
@@ -134,6 +135,10 @@ func (b *apiBuilder) tcpTarget(listeners []*APIListener) *Upstream {
 		}
 	}
 	if only == nil || len(only.Services) == 0 {
+		return nil
+	}
+	if err := wire.CheckTenancy(only); err != nil { // stored by an earlier release
+		b.report(Refusal("tcp-route/"+only.Name, err))
 		return nil
 	}
 	return b.UpstreamTo(only.Services[0].Name)

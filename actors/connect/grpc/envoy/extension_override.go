@@ -72,7 +72,7 @@ func (x *extended) appliesTo(p *extension.Patch, belongs func(u *proxy.Upstream)
 		return true
 	}
 	return slices.ContainsFunc(x.Upstreams, func(u *proxy.Upstream) bool {
-		return u.Chain != nil && slices.Contains(p.ResourceFilter.Services, extension.Service{Name: u.Chain.ServiceName}) && belongs(u)
+		return u.Chain != nil && belongs(u) && slices.ContainsFunc(p.ResourceFilter.Services, func(s extension.Service) bool { return s.Name == u.Chain.ServiceName })
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
@@ -92,7 +93,10 @@ func parseImport(data []byte) ([]*api.KVPair, error) {
 	if !bytes.HasPrefix(bytes.TrimSpace(data), []byte("[")) {
 		return parseTree(data)
 	}
-	var entries []kvEntry
+	var entries []struct {
+		kvEntry
+		Namespace, Partition string // from Consul Enterprise
+	}
 	if err := json.Unmarshal(data, &entries); err != nil {
 		return nil, fmt.Errorf(`a list must be the output of "consul kv export": objects with key, flags and value (%w)`, err)
 	}
@@ -100,6 +104,9 @@ func parseImport(data []byte) ([]*api.KVPair, error) {
 	for i, e := range entries {
 		if e.Key == "" {
 			return nil, fmt.Errorf("entry %d has no key", i+1)
+		}
+		if err := identity.CheckTenancy(e.Namespace, e.Partition); err != nil {
+			return nil, fmt.Errorf("entry %d: %w", i+1, err)
 		}
 		pairs[i] = &api.KVPair{Key: e.Key, Flags: e.Flags, Value: e.Value}
 	}

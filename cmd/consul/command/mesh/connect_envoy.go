@@ -163,7 +163,7 @@ func (c *connectEnvoyCommand) note(format string, args ...any) {
 // config asks the agent about the proxy, and returns the configuration for Envoy.
 func (c *connectEnvoyCommand) config(agent *api.Client) ([]byte, error) {
 	client := c.HTTP.Config()
-	if _, err := api.NewClient(client); err != nil { // it reads the file with the token
+	if _, err := cli.NewClient(client); err != nil { // it reads the file with the token
 		return nil, err
 	}
 	b := &envoy.Bootstrap{
