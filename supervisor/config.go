@@ -150,6 +150,7 @@ type Connect struct {
 
 	VaultSecretDirs     []string // where a Vault login may read its secret, in addition to the usual directories
 	GuardEnvoyOverrides bool     // Lua, Wasm and raw Envoy configuration need mesh:write
+	GuardSharedRouting  bool     // mesh gateways and intercepted addresses need mesh:write
 }
 
 // DNS has the settings of the listener on port 8600.

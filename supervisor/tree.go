@@ -76,6 +76,7 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 			}
 		}
 	}
+	warnOfSharedRouting(&cfg)
 	b := newBuilder(cfg, NewSystem(logs.Slog(cfg.Logger.Named("actor"))))
 	return b.start(ctx, b.tree())
 }

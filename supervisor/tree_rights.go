@@ -107,6 +107,7 @@ func (b *builder) aclSettings() endpoint.ACLSettings {
 		Enabled: a.Enabled, DefaultPolicy: b.defaultPolicy(), DownPolicy: a.DownPolicy,
 		NodeName: b.cfg.Node.Name, PrimaryDatacenter: b.cfg.Node.PrimaryDatacenter,
 		Copies: b.aclCopies, Replication: b.replicated.Load, GuardEnvoyOverrides: b.cfg.Connect.GuardEnvoyOverrides,
+		GuardSharedRouting: b.cfg.Connect.GuardSharedRouting,
 	}
 }
 
@@ -213,4 +214,12 @@ func (b *builder) registerLocal(ctx context.Context, r *wire.RegisterRequest) er
 		}
 	}
 	return dispatch.Write(ctx, b.invoker.As(caller), endpoint.Register, r, new(struct{}))
+}
+
+// warnOfSharedRouting logs a warning on a server whose ACLs separate services, but let them attract each other's traffic.
+func warnOfSharedRouting(cfg *Config) {
+	if cfg.Server && cfg.Connect.Enabled && cfg.ACL.Enabled && !cfg.ACL.DefaultAllow() && !cfg.Connect.GuardSharedRouting {
+		cfg.Logger.Named("agent").Warn("any service can become the first mesh gateway, or claim an unused address in transparent proxies; " +
+			"set connect.shared_routing_requires_mesh_write to prevent that")
+	}
 }

@@ -10,6 +10,8 @@ const (
 	TaggedAddressWANIPv6 = "wan_ipv6"
 	// TaggedAddressVirtualIP has the virtual address of a service in the mesh.
 	TaggedAddressVirtualIP = "consul-virtual"
+	// TaggedAddressClusterIP holds a virtual IP that the registration chooses, such as a Kubernetes cluster IP.
+	TaggedAddressClusterIP = "virtual"
 )
 
 // The service that servers register for themselves.

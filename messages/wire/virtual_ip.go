@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"strings"
 )
 
 // PeeredServiceName is the name of a service of this cluster or, if Peer is set, of a peer.
@@ -102,4 +103,19 @@ func HasIPv6(addresses ...string) bool {
 		ip, err := netip.ParseAddr(address)
 		return err == nil && ip.Unmap().Is6()
 	})
+}
+
+// IsReservedVirtualIP reports whether an address is among the first 16 million automatic virtual IPs, or is an IPv6 counterpart. The
+// rest of 240.0.0.0/4 is not reserved, because some Kubernetes clusters use it.
+func IsReservedVirtualIP(address string) bool {
+	ip, _ := netip.ParseAddr(address) // no prefix contains an invalid address
+	return netip.PrefixFrom(ipv4(240<<24), 8).Contains(ip) || netip.PrefixFrom(netip.AddrFrom16(virtualIPv6Prefix), 96).Contains(ip)
+}
+
+// CanonicalAddress returns the same string for all spellings of an IP address or host name.
+func CanonicalAddress(address string) string {
+	if ip, err := netip.ParseAddr(address); err == nil {
+		return ip.WithZone("").Unmap().String()
+	}
+	return strings.ToLower(address)
 }

@@ -28,7 +28,8 @@ func TestImplicitImports(t *testing.T) {
 	if len(found) != 1 || found[0].ID != "db?peer=p" || found[0].Targets[""].Gateways != ours {
 		t.Fatalf("the upstreams are %+v", found)
 	}
-	if got := found[0].VirtualAddresses(); !slices.Equal(got, []string{"240.0.0.1"}) {
+	snap := &proxy.Snapshot{Service: &wire.NodeService{Proxy: wire.ConnectProxyConfig{Mode: "transparent"}}, Upstreams: found}
+	if got := snap.Interception().Addresses[found[0]]; !slices.Equal(got, []string{"240.0.0.1"}) {
 		t.Errorf("the addresses are %q", got)
 	}
 }

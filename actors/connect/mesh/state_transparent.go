@@ -97,7 +97,7 @@ func (res *watchResults) destination(snap *proxy.Snapshot, service string) *prox
 	}
 	return &proxy.Upstream{
 		ID: service, Settings: res.implicitSettings(snap, service, ""), Implicit: true,
-		Destination: &proxy.Destination{Protocol: strings.ToLower(entry.Protocol), DestinationConfig: entry.Destination},
+		Destination: &proxy.Destination{Protocol: strings.ToLower(entry.Protocol), ModifyIndex: entry.ModifyIndex, DestinationConfig: entry.Destination},
 		Targets:     map[string]*proxy.Target{"": {Instances: gateways}},
 	}
 }

@@ -19,6 +19,8 @@ type ACLSettings struct {
 	DefaultPolicy, DownPolicy string
 	// GuardEnvoyOverrides is connect.envoy_overrides_require_mesh_write.
 	GuardEnvoyOverrides bool
+	// GuardSharedRouting is connect.shared_routing_requires_mesh_write.
+	GuardSharedRouting bool
 	// NodeName is the name of this server.
 	NodeName string
 	// PrimaryDatacenter owns the policies, the roles and the global tokens. Empty: this datacenter.

@@ -98,6 +98,9 @@ func mayPutService(env *Env, node string, s *wire.NodeService) error {
 			return err
 		}
 	}
+	if err := mayClaimInService(env, node, s); err != nil {
+		return err
+	}
 	return mayOverrideInProxy(env, node, s)
 }
 

@@ -92,6 +92,9 @@ func prepareEntry(env *Env, args *wire.ConfigEntryRequest, reply *bool) (bool, e
 		return false, err
 	}
 	configentry.Normalize(args.Entry)
+	if err := mayClaimInEntry(env, args.Entry); err != nil {
+		return false, err
+	}
 	if err := mayOverrideInEntry(env, args.Entry); err != nil {
 		return false, err
 	}

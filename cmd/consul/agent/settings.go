@@ -169,6 +169,7 @@ func agentTokens(rt *config.Runtime) map[messages.TokenUse]string {
 func connect(c config.Connect) supervisor.Connect {
 	s := supervisor.Connect{Enabled: c.Enabled, Provider: c.CAProvider, Config: map[string]any{}}
 	s.VaultSecretDirs, s.GuardEnvoyOverrides = c.VaultSecretDirs, c.GuardEnvoyOverrides
+	s.GuardSharedRouting = c.GuardSharedRouting
 	for key, value := range c.CAConfig {
 		if strings.EqualFold(strings.ReplaceAll(key, "_", ""), "clusterid") {
 			s.ClusterID, _ = value.(string)

@@ -27,6 +27,9 @@ func (r *resolver) acl() {
 	if r.Connect.GuardEnvoyOverrides && !a.Enabled {
 		r.warn("connect.envoy_overrides_require_mesh_write", "connect.envoy_overrides_require_mesh_write has an effect only with acl.enabled = true")
 	}
+	if r.Connect.GuardSharedRouting && !a.Enabled {
+		r.warn("connect.shared_routing_requires_mesh_write", "connect.shared_routing_requires_mesh_write has an effect only with acl.enabled = true")
+	}
 	for _, dir := range r.Connect.VaultSecretDirs {
 		if !filepath.IsAbs(dir) {
 			r.bad("connect.vault_secret_dirs", "cannot contain %q. Use absolute paths", dir)

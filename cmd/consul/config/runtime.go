@@ -214,6 +214,7 @@ type Connect struct {
 
 	VaultSecretDirs     []string `config:"vault_secret_dirs"`
 	GuardEnvoyOverrides bool     `config:"envoy_overrides_require_mesh_write"`
+	GuardSharedRouting  bool     `config:"shared_routing_requires_mesh_write"`
 
 	ThroughGateways bool `config:"enable_mesh_gateway_wan_federation"`
 }

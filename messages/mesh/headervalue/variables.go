@@ -3,6 +3,7 @@ package headervalue
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -75,6 +76,19 @@ func (v Variable) check() error {
 		return fmt.Errorf("starts the variable %s, which takes no length", v.Name)
 	case allowed&namesHeader != 0 && strings.Count(v.Argument, "?") > 1:
 		return fmt.Errorf("starts the variable %s, which takes at most one fallback header", v.Name)
+	}
+	return nil
+}
+
+// privateVariable matches the variables that read a proxy's environment, or what its filters have stored, such as JWT claims. It also
+// matches inside arguments and after %%, because some Envoy versions unescape the JSON form of a metadata variable before they parse a value.
+var privateVariable = regexp.MustCompile(`%(ENVIRONMENT|(?:DYNAMIC|CLUSTER|UPSTREAM)_METADATA|(?:UPSTREAM_)?FILTER_STATE|PER_REQUEST_STATE)\(`)
+
+// CheckPublic returns an error if a value can reveal private data of the proxy that expands it.
+func CheckPublic(value string) error {
+	if found := privateVariable.FindStringSubmatch(value); found != nil {
+		return fmt.Errorf("the variable %s would reveal private data of the callers' proxies; set the header in the calling service "+
+			"or in a gateway's config entry", found[1])
 	}
 	return nil
 }

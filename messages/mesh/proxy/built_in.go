@@ -56,7 +56,7 @@ func NoUpstream(service string) error {
 func (snap *Snapshot) BuiltIn() *BuiltIn {
 	refusals, skipped := snap.SkippedExtensions()
 	b := &BuiltIn{Upstreams: map[string]error{}, Problems: slices.Concat(refusals, skipped, snap.envoyOnlyHeaders(), snap.RouteProblems())}
-	b.Problems = append(b.Problems, snap.RateLimits().Problems...)
+	b.Problems = slices.Concat(b.Problems, snap.RateLimits().Problems, snap.Interception().Problems)
 	for _, e := range snap.Extensions("") {
 		b.addExtension(snap, e)
 	}

@@ -41,6 +41,7 @@ func NewChain(compiled *wire.DiscoveryChain) *Chain {
 	if c.Problems != nil {
 		c.DiscoveryChain = withRouter(*compiled, usable)
 	}
+	c.omitPrivateHeaders()
 	return c
 }
 

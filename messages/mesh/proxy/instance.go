@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"math"
 	"strconv"
 	"strings"
 
@@ -9,10 +10,10 @@ import (
 
 // AddressOf returns the address at which a proxy in a datacenter reaches an instance.
 func AddressOf(n *wire.CheckServiceNode, datacenter string) (host string, port int) {
-	host, port = n.Service.Address, n.Service.Port
+	host, port = n.Service.Address, validPort(n.Service.Port)
 	if n.Node.Datacenter != datacenter || n.Node.PeerName != "" { // a peer may have the same name for its datacenter
 		if wan := n.Service.TaggedAddresses["wan"]; wan.Address != "" {
-			return wan.Address, wan.Port
+			return wan.Address, validPort(wan.Port)
 		}
 		if wan := n.Node.TaggedAddresses["wan"]; host == "" && wan != "" {
 			return wan, port
@@ -22,6 +23,15 @@ func AddressOf(n *wire.CheckServiceNode, datacenter string) (host string, port i
 		host = n.Node.Address
 	}
 	return host, port
+}
+
+// validPort replaces a port that is out of range with 0, so that only this instance's connections fail. Envoy would reject the whole
+// update, including other services' endpoints.
+func validPort(port int) int {
+	if port < 0 || port > math.MaxUint16 {
+		return 0
+	}
+	return port
 }
 
 // HealthOf returns whether an instance may receive traffic, and its weight. With onlyPassing, a warning counts as unhealthy.

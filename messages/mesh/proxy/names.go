@@ -16,8 +16,9 @@ func (snap *Snapshot) DestinationSNI(address, service string) string {
 	return identity.Local(service).DestinationSNI(address, snap.Datacenter, snap.Roots.TrustDomain)
 }
 
-// IsIP reports whether an address is an IP address rather than a host name.
+// IsIP reports whether an address is an IP address rather than a host name. An address with a zone does not count: the zone names
+// an interface of another machine, and Envoy rejects a whole update if it has no such interface.
 func IsIP(address string) bool {
-	_, err := netip.ParseAddr(address)
-	return err == nil
+	ip, err := netip.ParseAddr(address)
+	return err == nil && ip.Zone() == ""
 }

@@ -90,7 +90,8 @@ type Target struct {
 
 // Destination is a service that represents hosts outside the mesh.
 type Destination struct {
-	Protocol string
+	Protocol    string
+	ModifyIndex uint64 // of its service-defaults
 	*api.DestinationConfig
 }
 
@@ -104,7 +105,7 @@ type Peer struct {
 // Chain is a compiled discovery chain. Proxies that may read the same one share the value.
 type Chain struct {
 	*wire.DiscoveryChain
-	Problems []string // why NewChain has disabled routes
+	Problems []string // why NewChain has disabled routes or omitted headers
 	Derived
 }
 

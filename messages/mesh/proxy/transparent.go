@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -37,56 +36,6 @@ func (snap *Snapshot) hasIPv6() bool {
 	return wire.HasIPv6(own...)
 }
 
-// InterceptedAddresses returns an upstream's virtual IPs, plus their IPv6 counterparts if the proxy accepts IPv6 connections.
-func (snap *Snapshot) InterceptedAddresses(u *Upstream) []string {
-	all := u.VirtualAddresses()
-	if !snap.hasIPv6() {
-		return all
-	}
-	for _, address := range slices.Clone(all) {
-		ip, _ := netip.ParseAddr(address) // an invalid address has no counterpart
-		if v6, ok := wire.VirtualIPv6(ip); ok && !slices.Contains(all, v6.String()) {
-			all = append(all, v6.String())
-		}
-	}
-	return all
-}
-
-// kubernetesAddress is the tagged address that holds a service's Kubernetes cluster IP.
-const kubernetesAddress = "virtual"
-
-// VirtualAddresses returns an upstream's virtual IPs.
-func (u *Upstream) VirtualAddresses() []string {
-	var all []string
-	service := u.Settings.DestinationName
-	if u.Chain != nil {
-		all, service = slices.Concat(u.Chain.AutoVirtualIPs, u.Chain.ManualVirtualIPs), u.Chain.ServiceName
-	}
-	if u.Addressed == nil {
-		return all
-	}
-	type key struct{ service string }
-	return append(all, Derive(&u.Addressed.Derived, key{service}, func() (tagged []string) {
-		for i := range u.Addressed.Nodes {
-			s := u.Addressed.Nodes[i].Service
-			tags := []string{wire.TaggedAddressVirtualIP, kubernetesAddress}
-			switch {
-			case s.PeerName != "": // an address in the peer's Kubernetes means nothing here
-				tags = tags[:1]
-			case s.Kind == wire.ServiceKindTerminatingGateway:
-				tags = []string{wire.TaggedAddressVirtualIP + ":" + service}
-			}
-			for _, tag := range tags {
-				if a := s.TaggedAddresses[tag].Address; a != "" {
-					tagged = append(tagged, a)
-				}
-			}
-		}
-		slices.Sort(tagged)
-		return slices.Compact(tagged)
-	})...)
-}
-
 // Direct is a service whose instances are dialed directly, by their own addresses.
 type Direct struct {
 	Service, Datacenter, SNI string
@@ -94,13 +43,9 @@ type Direct struct {
 	ConnectTimeout           time.Duration // 0: the default
 }
 
-// DialedDirectly returns the services whose instances a transparent proxy dials directly, sorted by SNI.
-func (snap *Snapshot) DialedDirectly() (all []*Direct) {
-	type owner struct {
-		*wire.DiscoveryTarget
-		index uint64
-	}
-	owners := map[string]owner{} // by address
+// directClaims returns the addresses of the instances that are dialed directly.
+func (snap *Snapshot) directClaims() []claim {
+	owners := map[string]claim{} // by address
 	for _, u := range snap.Upstreams {
 		if u.Chain == nil {
 			continue
@@ -113,15 +58,24 @@ func (snap *Snapshot) DialedDirectly() (all []*Direct) {
 			for _, i := range directly(found, to.TransparentProxy.DialedDirectly) {
 				// An address may have been reused by another service. It belongs to the most recent registration.
 				address, _ := AddressOf(i, snap.Datacenter)
-				if have, ok := owners[address]; !ok || have.index < i.Service.ModifyIndex {
-					owners[address] = owner{to, i.Service.ModifyIndex}
+				address = wire.CanonicalAddress(address)
+				if have, ok := owners[address]; IsIP(address) && (!ok || have.index < i.Service.ModifyIndex) {
+					owners[address] = claim{service: identity.Local(to.Service), address: address, index: i.Service.ModifyIndex, direct: to}
 				}
 			}
 		}
 	}
+	return slices.SortedFunc(maps.Values(owners), compareAddresses)
+}
+
+func compareAddresses(a, b claim) int { return strings.Compare(a.address, b.address) }
+
+// groupDirect returns the services of the granted direct claims, sorted by SNI.
+func (snap *Snapshot) groupDirect(granted []claim) (all []*Direct) {
 	services := map[string]*Direct{}
-	for _, address := range slices.Sorted(maps.Keys(owners)) {
-		to := owners[address]
+	slices.SortFunc(granted, compareAddresses)
+	for _, c := range granted {
+		to, address := c.direct, c.address
 		sni := identity.Local(to.Service).SNI("", to.Datacenter, snap.Roots.TrustDomain)
 		s := services[sni]
 		if s == nil {

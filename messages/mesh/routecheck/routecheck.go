@@ -91,7 +91,7 @@ func (o Origin) Destination(to *api.ServiceRouteDestination) error {
 	if to == nil {
 		return nil
 	}
-	return cmp.Or(Line("PrefixRewrite", to.PrefixRewrite), o.Headers(to.RequestHeaders, to.ResponseHeaders))
+	return cmp.Or(Line("PrefixRewrite", to.PrefixRewrite), o.chainHeaders(to.RequestHeaders, to.ResponseHeaders))
 }
 
 // Split checks one split of a service splitter.
@@ -99,7 +99,32 @@ func (o Origin) Split(s *api.ServiceSplit) error {
 	if s.Weight < 0 {
 		return errors.New("Weight must not be negative")
 	}
-	return o.Headers(s.RequestHeaders, s.ResponseHeaders)
+	return o.chainHeaders(s.RequestHeaders, s.ResponseHeaders)
+}
+
+// chainHeaders checks the header changes of a router or splitter. A stored route that fails InCallers loses only that header.
+func (o Origin) chainHeaders(request, response *api.HTTPHeaderModifiers) error {
+	if err := o.Headers(request, response); err != nil || o == Stored {
+		return err
+	}
+	return InCallers(request, response)
+}
+
+// InCallers checks header changes that one service writes and its callers' proxies apply. They may be nil.
+func InCallers(changes ...*api.HTTPHeaderModifiers) error {
+	for _, m := range changes {
+		if m == nil {
+			continue
+		}
+		for _, headers := range []map[string]string{m.Add, m.Set} {
+			for _, name := range slices.Sorted(maps.Keys(headers)) {
+				if err := headervalue.CheckPublic(headers[name]); err != nil {
+					return fmt.Errorf("header %.100q: %w", name, err)
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // Rule checks the changes that a rule of an http-route makes.

@@ -48,7 +48,7 @@ func (p *Plan) Permissive() int {
 	return p.Service.Proxy.LocalServicePort
 }
 
-// addRedirects sets up a transparent proxy. An address belongs to the first upstream that claims it.
+// addRedirects sets up a transparent proxy.
 func (p *Plan) addRedirects() {
 	if p.Service.Proxy.Mode != string(api.ProxyModeTransparent) {
 		return
@@ -57,16 +57,18 @@ func (p *Plan) addRedirects() {
 		upstreams: map[netip.AddrPort]*Upstream{}, direct: map[netip.Addr]*Target{}, names: map[uint16]map[string]*Upstream{}, hosts: map[uint16]*Hosts{},
 		passthrough: p.Mesh == nil || !p.Mesh.TransparentProxy.MeshDestinationsOnly,
 	}
+	intercepted := p.Interception()
 	for _, u := range p.Snapshot.Upstreams {
 		switch to := p.Upstreams[u.ID]; {
 		case u.Destination != nil:
+			to.Addresses = intercepted.Addresses[u]
 			p.addDestination(to, u.Destination)
 		case u.Implicit:
 			ports := []int{0}
 			if u.Port != nil {
 				ports = u.Port.Numbers
 			}
-			to.Addresses = p.InterceptedAddresses(u)
+			to.Addresses = intercepted.Addresses[u]
 			for _, address := range to.Addresses {
 				for _, port := range ports {
 					p.Redirects.add(address, uint16(port), to)
@@ -74,7 +76,7 @@ func (p *Plan) addRedirects() {
 			}
 		}
 	}
-	for _, s := range p.DialedDirectly() {
+	for _, s := range intercepted.Direct {
 		to := &Target{
 			Service: s.Service, SNI: s.SNI, Identities: p.Roots.InAllDomains(identityOf(p.Roots.TrustDomain, s.Datacenter, s.Service)),
 			ConnectTimeout: cmp.Or(s.ConnectTimeout, DefaultConnectTimeout), Callee: Callee{Service: ServiceIn(p.Snapshot, s.Service, s.Datacenter, "")},
@@ -97,8 +99,7 @@ func (r *Redirects) add(address string, port uint16, to *Upstream) {
 // addDestination adds a destination's addresses, which are outside the mesh. Terminating gateways identify each one by its SNI.
 func (p *Plan) addDestination(u *Upstream, d *proxy.Destination) {
 	r, port := p.Redirects, uint16(d.Port)
-	u.Addresses = d.Addresses
-	for _, address := range d.Addresses {
+	for _, address := range u.Addresses {
 		to, target, name := *u, *u.targets[""], strings.ToLower(address)
 		target.SNI = p.DestinationSNI(address, u.Settings.DestinationName)
 		target.Key += target.SNI

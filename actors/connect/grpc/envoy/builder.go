@@ -43,6 +43,7 @@ type draft struct {
 
 	previous, needed map[any]any // the cache entries of the previous build, and of this one
 	variant          variant
+	clusterRanks     map[string]int // see takeCluster
 
 	ofService
 	logs           accessLogs

@@ -22,7 +22,7 @@ func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
 			continue
 		}
 		name := clusterOf(u)(node.Resolver.Target)
-		if name == "" {
+		if name == "" || !c.takeCluster(name, clusterRank(u, node.Resolver.Target)) {
 			continue
 		}
 		if node.Resolver.Failover == nil {
@@ -42,6 +42,38 @@ func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
 			return aggregate(name, clusters, node.Resolver.ConnectTimeout)
 		})
 	}
+}
+
+// Several upstreams can need a cluster of the same name: any service can route to another one's target, or to a service "v1.db", whose
+// name is also that of db's subset v1. The target with the highest sum of these ranks defines the cluster.
+const (
+	rankOwnService = 1 << iota
+	rankNoSubset
+	rankHasInstances
+	rankImported
+)
+
+func clusterRank(u *proxy.Upstream, id string) (rank int) {
+	to, t := u.Chain.Targets[id], u.Targets[id]
+	if to.Service == u.Chain.ServiceName {
+		rank += rankOwnService
+	}
+	if t == nil || t.Instances == nil || len(t.Instances.Nodes) == 0 {
+		return rank
+	}
+	if rank += rankHasInstances; to.ServiceSubset == "" {
+		rank += rankNoSubset
+	}
+	return rank
+}
+
+// takeCluster reports whether a target of a certain rank may define a cluster.
+func (c *draft) takeCluster(name string, rank int) bool {
+	if c.clusterRanks == nil {
+		c.clusterRanks = map[string]int{}
+	}
+	c.clusterRanks[name] = max(c.clusterRanks[name], rank)
+	return c.clusterRanks[name] == rank
 }
 
 // clusterOf returns a function that maps a target ID to its cluster name, or to "" if the target's peer is not yet known.

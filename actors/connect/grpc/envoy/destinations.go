@@ -27,7 +27,7 @@ func (c *draft) destinations(r *redirected) {
 		if !slices.Contains(r.ports, port) {
 			r.ports = append(r.ports, port)
 		}
-		for _, address := range u.Destination.Addresses {
+		for _, address := range r.Addresses[u] {
 			name := c.destinationCluster(u, address)
 			if proxy.IsHTTP(protocol) {
 				hosts[port] = append(hosts[port], hostOf(name, address, port))
@@ -79,12 +79,15 @@ func hostOf(cluster, address string, port int) *routev3.VirtualHost {
 	}}}
 }
 
-// distinct drops virtual hosts whose domain is already taken. Envoy would NACK the whole route configuration.
+// distinct drops the domains that an earlier virtual host has taken. Envoy would NACK the whole route configuration.
 func distinct(hosts []*routev3.VirtualHost) []*routev3.VirtualHost {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(hosts, func(h *routev3.VirtualHost) bool {
-		domain := strings.ToLower(h.GetDomains()[0])
-		defer func() { seen[domain] = true }()
-		return seen[domain]
+		h.Domains = slices.DeleteFunc(h.GetDomains(), func(domain string) bool {
+			domain = strings.ToLower(domain)
+			defer func() { seen[domain] = true }()
+			return seen[domain]
+		})
+		return len(h.GetDomains()) == 0
 	})
 }

@@ -23,7 +23,7 @@ import (
 func (c *draft) callLambdas(b *Builder) {
 	for _, u := range c.Upstreams {
 		if c.Service.Kind == wire.ServiceKindConnectProxy && u.Chain != nil && len(u.Chain.EnvoyExtensions) > 0 && !throughGateway(u) {
-			c.callLambda(b, u.Chain.ServiceName, u.Chain.EnvoyExtensions, func(cluster string) bool { return leadsTo(u, cluster) })
+			c.callLambda(b, u.Chain.ServiceName, u.Chain.EnvoyExtensions, func(cluster string) bool { return isOwnCluster(u, cluster) })
 		}
 	}
 	for _, in := range c.Inbound {
@@ -31,6 +31,16 @@ func (c *draft) callLambdas(b *Builder) {
 			c.callLambda(b, in.Service, in.Behind.Settings.EnvoyExtensions, nil)
 		}
 	}
+}
+
+// isOwnCluster reports whether a cluster leads to the upstream's own service. Other services' clusters are shared with their callers.
+func isOwnCluster(u *proxy.Upstream, cluster string) bool {
+	for _, t := range u.Chain.Targets {
+		if t.Peer == "" && t.Service == u.Chain.ServiceName && (cluster == t.Name || strings.HasSuffix(cluster, "~"+t.Name)) {
+			return true
+		}
+	}
+	return false
 }
 
 // throughGateway reports whether an upstream is reached through a terminating gateway.

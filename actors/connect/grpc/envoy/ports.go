@@ -66,12 +66,11 @@ func (c *draft) redirectPorts(r *redirected, upstreams []*upstream) {
 		if u.Port == nil {
 			continue
 		}
-		addresses := slices.DeleteFunc(c.InterceptedAddresses(u.Upstream), func(a string) bool { return !proxy.IsIP(a) })
 		for _, port := range u.Port.Numbers {
 			if !slices.Contains(r.ports, port) {
 				r.ports = append(r.ports, port)
 			}
-			r.add(addresses, port, c.upstreamFilter(u))
+			r.add(r.Addresses[u.Upstream], port, c.upstreamFilter(u))
 		}
 	}
 }

@@ -87,7 +87,7 @@ func CalleesOf(snap *proxy.Snapshot) Callees {
 	for _, u := range snap.Upstreams {
 		all.addUpstream(snap, u)
 	}
-	for _, to := range snap.DialedDirectly() {
+	for _, to := range snap.Interception().Direct {
 		all.add(passthroughName(to), &Callee{Service: telemetry.Service{Name: to.Service, Datacenter: to.Datacenter}})
 	}
 	for _, callee := range all {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -29,13 +30,14 @@ func (c *draft) transparent(upstreams []*upstream) {
 	if c.Service.Proxy.Mode != string(api.ProxyModeTransparent) {
 		return
 	}
-	r := &redirected{taken: map[string]bool{}, chains: map[string]*listenerv3.FilterChain{}}
+	r := &redirected{Interception: c.Interception(), taken: map[string]bool{}, chains: map[string]*listenerv3.FilterChain{}}
+	c.problems = append(c.problems, r.Problems...)
 	r.filters = append(r.filters, c.listenerFilter(originalDst))
 	c.destinations(r)
 	c.redirectPorts(r, upstreams)
 	for _, u := range upstreams {
 		if u.Port == nil {
-			r.addEverywhere(c.InterceptedAddresses(u.Upstream), cached(c, c.inputsOf(u), func() *listenerv3.Filter { return c.upstreamFilter(u) }))
+			r.addEverywhere(r.Addresses[u.Upstream], cached(c, c.inputsOf(u), func() *listenerv3.Filter { return c.upstreamFilter(u) }))
 		}
 	}
 	c.passThrough(r)
@@ -62,6 +64,7 @@ func (c *draft) transparent(upstreams []*upstream) {
 // redirected collects the outbound listener's filter chains. Envoy NACKs the listener if two have the same match, so an address
 // belongs to the first chain that claims it.
 type redirected struct {
+	*proxy.Interception
 	filters []*listenerv3.ListenerFilter
 	routes  []string                           // that the filter chains need
 	taken   map[string]bool                    // address:port pairs
@@ -72,7 +75,6 @@ type redirected struct {
 // addEverywhere adds a filter for some IP addresses on any port. For a port that has its own filter chains, Envoy considers no
 // others, so the filter is repeated for each such port.
 func (r *redirected) addEverywhere(addresses []string, filter *listenerv3.Filter) {
-	addresses = slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return !proxy.IsIP(a) })
 	r.add(addresses, 0, filter)
 	for _, port := range r.ports {
 		r.add(addresses, port, filter)
@@ -86,6 +88,7 @@ func (r *redirected) add(addresses []string, port int, filter *listenerv3.Filter
 		match.DestinationPort = number(port)
 	}
 	for _, a := range slices.Sorted(slices.Values(addresses)) {
+		a = wire.CanonicalAddress(a)
 		key := proxy.HostPort(a, port)
 		if r.taken[key] {
 			continue
@@ -112,7 +115,7 @@ func toOriginalDestination(name string) *clusterv3.Cluster {
 
 // passThrough adds the clusters and filter chains for instances that are dialed directly.
 func (c *draft) passThrough(r *redirected) {
-	for _, to := range c.DialedDirectly() {
+	for _, to := range r.Direct {
 		name := passthroughName(to)
 		type inputs struct {
 			timeout time.Duration

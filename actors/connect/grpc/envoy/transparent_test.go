@@ -39,7 +39,7 @@ func transparentOf(upstreams ...*proxy.Upstream) *proxy.Snapshot {
 func redirects(t *testing.T, snap *proxy.Snapshot) []string {
 	t.Helper()
 	built, err := new(Builder).Build(snap)
-	if err != nil {
+	if err != nil && !strings.Contains(err.Error(), `"b" is ignored: it belongs to the service "a"`) {
 		t.Fatal(err)
 	}
 	r := built.Of[Listener]["outbound_listener:127.0.0.1:15001"]
@@ -129,8 +129,8 @@ func TestHTTPDestinationsShareAPort(t *testing.T) {
 	snap := transparentOf(destinationTo("a", "http", 8080, "x.example", "192.0.2.8"), destinationTo("b", "http", 8080, "X.example", "y.example"))
 	built, err := new(Builder).Build(snap)
 	const name = "destination.8080.~http.default.dc1.internal.td"
-	if err != nil || built.Of[Route][name] == nil {
-		t.Fatalf("no routes %s: %v", name, err)
+	if err == nil || !strings.Contains(err.Error(), `"X.example" of the service "b" is ignored`) || built.Of[Route][name] == nil {
+		t.Fatalf("no routes %s, or no report of the contested address: %v", name, err)
 	}
 	host := func(cluster, address string) string {
 		return `{"name":"` + cluster + `","domains":["` + address + `","` + address + `:8080"],"routes":[{"match":{"prefix":"/"},"route":{"cluster":"` + cluster + `"}}]}`

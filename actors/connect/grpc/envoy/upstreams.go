@@ -43,6 +43,7 @@ func (c *draft) outbound() {
 			c.queryUpstream(u)
 		case u.Settings.DestinationPeer != "":
 			c.peerUpstream(u)
+			c.takeCluster(u.cluster, rankImported)
 		default:
 			continue
 		}

@@ -425,6 +425,7 @@ connect {
   ca_config = { x = { y = 1 } }
   vault_secret_dirs = ["/etc/consul.d/vault"]
   envoy_overrides_require_mesh_write = false
+  shared_routing_requires_mesh_write = false
   enable_mesh_gateway_wan_federation = false
   enable_serverless_plugin = false
   test_ca_leaf_root_change_spread = "1s"
