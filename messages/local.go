@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -193,6 +194,9 @@ type LocalView struct {
 
 	// Central is what config entries add to the registrations of proxies and gateways, by service ID.
 	Central map[string]*wire.ServiceConfigResponse
+
+	// Claims holds the services' claims to ports and sockets, oldest first, by proxy.Use.Key.
+	Claims map[string][]proxy.Claim
 
 	// RefusedServices and RefusedChecks say why the ACLs keep services and checks out of the catalog, by
 	// ID. The checks of a refused service are not in the catalog either.

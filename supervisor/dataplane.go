@@ -21,6 +21,7 @@ type ProxyConfig struct {
 	Logger *zap.Logger // required
 	Drain  time.Duration
 	Admin  string // the address of the admin endpoint; "" disables it
+	Shared bool   // the process serves all services of its machine; see dataplane.Config
 
 	Lifecycle *ProxyLifecycle // drains the proxies; without one, stopping closes their connections immediately
 	// Listen binds an address; see dataplane.Config.
@@ -57,7 +58,7 @@ func StartProxies(ctx context.Context, cfg ProxyConfig) (*Agent, error) {
 	busy := new(activity)
 	proxies := dataplane.New(dataplane.Config{
 		Logger: cfg.Logger, Drain: cfg.Drain, Admin: cfg.Admin, Certificates: cfg.Certificates, Proxies: cfg.Proxies, WatchSnapshots: agent.WatchSnapshots,
-		Lifecycle: cfg.Lifecycle, Listen: cfg.Listen, Memory: cfg.Memory, Tracing: cfg.Tracing, ReportTraffic: agent.ReportTraffic,
+		Shared: cfg.Shared, Lifecycle: cfg.Lifecycle, Listen: cfg.Listen, Memory: cfg.Memory, Tracing: cfg.Tracing, ReportTraffic: agent.ReportTraffic,
 		Guard: func(produce actor.Producer) actor.Producer { return guarded(produce, log, busy) },
 	})
 	tree := []child{{name: dataplane.Name, policy: oneForOne, produce: proxies, activity: busy, onHang: reportHang}} // traffic flows without the actors

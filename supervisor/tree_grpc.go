@@ -3,6 +3,8 @@ package supervisor
 import (
 	"context"
 	"crypto/tls"
+	"path/filepath"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -11,6 +13,8 @@ import (
 	"github.com/actor-consul/consul/actors/connect/mesh"
 	"github.com/actor-consul/consul/actors/connect/peering"
 	"github.com/actor-consul/consul/actors/connect/telemetry"
+	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -36,6 +40,7 @@ func (b *builder) grpc() actor.Producer {
 		Peering:    b.address(peering.Name),
 		Telemetry:  b.address(telemetry.Name),
 		Bound:      cfg.GRPC.Bound,
+		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), ExclusiveTargets: cfg.Connect.GuardEnvoyOverrides},
 
 		Memory:            b.memory,
 		MaxConnsPerClient: cfg.GRPC.MaxConnsPerClient,
@@ -49,6 +54,35 @@ func (b *builder) grpc() actor.Producer {
 		}
 	}
 	return grpc.New(conf)
+}
+
+// ownListeners returns the TCP addresses and Unix sockets that the agent binds.
+func (b *builder) ownListeners() []messages.Listener {
+	cfg := b.cfg
+	all := slices.Concat(cfg.GRPC.Plain.Listeners, cfg.GRPC.Secure.Listeners, cfg.RPC.Listeners)
+	addresses := slices.Concat(cfg.HTTP.Addrs, cfg.HTTP.TLSAddrs, cfg.DNS.Addrs, []string{cfg.LAN.Bind.String()})
+	if cfg.Server {
+		addresses = append(addresses, cfg.ServerRPC.Bind)
+	}
+	if b.has(wanName) {
+		addresses = append(addresses, cfg.WAN.Bind.String())
+	}
+	for _, address := range addresses {
+		if path, ok := listener.UnixPath(address); ok {
+			all = append(all, messages.Listener{Network: "unix", Address: path})
+		} else {
+			all = append(all, messages.Listener{Network: "tcp", Address: address})
+		}
+	}
+	return all
+}
+
+// absoluteDataDir returns the data directory for comparison with the paths in registrations, or "" if there is none.
+func (b *builder) absoluteDataDir() string {
+	if dir, err := filepath.Abs(b.cfg.DataDir); err == nil && b.cfg.DataDir != "" {
+		return dir
+	}
+	return b.cfg.DataDir
 }
 
 // grpcTLS returns the gRPC listener's TLS configuration.

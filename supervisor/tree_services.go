@@ -31,7 +31,7 @@ func (b *builder) localState() actor.Producer {
 		Services:           b.cfg.Settings.Services,
 		Checks:             b.cfg.Settings.Checks,
 		RegistrationConfig: s.RegistrationConfig,
-		DataDir:            b.cfg.DataDir,
+		DataDir:            b.absoluteDataDir(),
 		View:               &b.local,
 		Health:             b.address(health.Name),
 		Certs:              b.address(certs.Name),

@@ -76,7 +76,10 @@ func agentCheckRegister(r *request) (*answer, error) {
 		return nil, err
 	}
 	msg.Authorizer = r.localAuthorizer()
-	return changeLocal(r, msg)
+	if _, err := changeLocal(r, msg); err != nil {
+		return nil, err
+	}
+	return emptyAnswer, r.reportRejection("check", msg.Check.CheckID, r.local().NotInCatalog(msg.Check))
 }
 
 // agentCheckDeregister deregisters a check.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"time"
 
 	consul "github.com/hashicorp/consul/api"
@@ -171,7 +172,28 @@ func agentRegister(r *request) (*answer, error) {
 	if side := msg.Sidecar; side != nil {
 		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
 	}
-	return changeLocal(r, msg)
+	if _, err := changeLocal(r, msg); err != nil {
+		return nil, err
+	}
+	for ; msg != nil; msg = msg.Sidecar {
+		if err := r.reportRejection("service", msg.Service.ID, r.local().RefusedServices[msg.Service.ID]); err != nil {
+			return nil, err
+		}
+	}
+	return emptyAnswer, nil
+}
+
+// reportRejection tells the client if the catalog has rejected its registration. Most reasons are only a warning, because they
+// resolve themselves, for example when a token has been replicated.
+func (r *request) reportRejection(kind, id, reason string) error {
+	text := fmt.Sprintf("the %s %+.160q is registered with this agent, but not in the catalog: %s", kind, id, reason)
+	if strings.HasSuffix(reason, endpoint.IDTakenMark) {
+		return newError(http.StatusConflict, text+"; give the agent's token node:write so that it can remove that entry, or choose a different ID")
+	}
+	if reason != "" {
+		r.warnings = append(r.warnings, fieldWarning{shortened(kind + " " + id), text})
+	}
+	return nil
 }
 
 // mayOverrideEnvoy requires mesh:write for Envoy overrides in a registration or its sidecar, if the agent is configured to. The

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -109,9 +110,28 @@ func (c *catalogWriter) write(ctx context.Context, w *write) error {
 		if r.Token == "" && w.fromConfig() && c.definitionToken != nil {
 			r.Token = c.definitionToken()
 		}
-		return c.register(ctx, r)
+		return c.registerAsOwner(ctx, r)
 	}
 	return c.deregister(ctx, w.deregister)
+}
+
+// registerAsOwner writes a registration. The agent owns the IDs on its node, so it removes any entry that a different service has
+// written to the catalog under one of them. That takes only node:write: the agent's token need not be able to read the entry.
+func (c *catalogWriter) registerAsOwner(ctx context.Context, r *wire.RegisterRequest) error {
+	err := c.register(ctx, r)
+	evict := func(k kind, id string, entry wire.DeregisterRequest) {
+		entry.Datacenter, entry.Node = r.Datacenter, r.Node
+		if err != nil && strings.HasSuffix(err.Error(), endpoint.IDTaken(string(k), id)) && c.deregister(ctx, &entry) == nil {
+			err = c.register(ctx, r)
+		}
+	}
+	if r.Service != nil {
+		evict(kindService, r.Service.ID, wire.DeregisterRequest{ServiceID: r.Service.ID})
+	}
+	for _, check := range r.Checks { // in the order in which servers authorize them
+		evict(kindCheck, check.CheckID, wire.DeregisterRequest{CheckID: check.CheckID})
+	}
+	return err
 }
 
 // withdraw deregisters the node within budget. The caller has set withdrawn, so no

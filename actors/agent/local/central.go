@@ -108,6 +108,7 @@ func (a *localActor) centralChanged(ctx actor.Context, msg *centralChanged) {
 	switch {
 	case msg.err == nil:
 		differs = a.state.resolve(w.id, msg.config)
+		a.startNextChange(ctx) // saves the claims
 		if !a.publishDue {
 			a.publishDue = true
 			a.selfSender(ctx)(&publishLater{})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
@@ -132,6 +133,9 @@ func (a *localActor) replaceDefinitions(ctx actor.Context, msg *messages.Replace
 
 // startNextChange starts the next change in the queue, unless one is being saved.
 func (a *localActor) startNextChange(ctx actor.Context) {
+	if !a.claimsQueued && len(a.state.claims.unsaved) > 0 {
+		a.queue, a.claimsQueued = append(a.queue, a.saveClaims()), true
+	}
 	for a.saving == nil && len(a.queue) > 0 {
 		c := a.queue[0]
 		a.queue = a.queue[1:]
@@ -144,6 +148,20 @@ func (a *localActor) startNextChange(ctx actor.Context) {
 		a.saving, a.savingSince = c, time.Now()
 		send, base, persister := a.selfSender(ctx), a.ctx, a.shared.persister
 		go func() { send(&saved{records, persister.save(base, records)}) }()
+	}
+}
+
+// saveClaims returns the change that persists the claims, which are already in the state.
+func (a *localActor) saveClaims() *change {
+	return &change{
+		records: func() ([]record, error) { return a.state.claims.takeUnsaved(), nil },
+		apply:   func(actor.Context, []record) {},
+		answer: func(_ messages.Unit, err error) {
+			a.claimsQueued = false
+			if err != nil && !errors.Is(err, messages.ErrUnavailable) {
+				a.log.Warn("cannot save which service owns a contested port; a restart may give it to a different service", zap.Error(err))
+			}
+		},
 	}
 }
 

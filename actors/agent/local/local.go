@@ -18,7 +18,7 @@
 // Definitions from configuration files are not persisted. They replace a registration
 // with the same ID. If one cannot be registered, the agent does not start: a service
 // without one of its checks would count as healthy. Updates to their tags and metadata
-// are persisted in DIR/updates.
+// are persisted in DIR/updates, and the order of claims to contested ports in DIR/claims.
 //
 // The results of checks survive a restart of the actor. Results of TTL checks also
 // survive a restart of the agent, until their deadline: they are files in
@@ -109,7 +109,7 @@ func produce(cfg Config, s *shared) actor.Producer {
 			shared: s, state: newState(s.node, cfg.Server, rules{
 				scripts: cfg.EnableScriptChecks, localScripts: cfg.EnableScriptChecks || cfg.EnableLocalScriptChecks,
 				ports: portRange{cfg.SidecarMinPort, cfg.SidecarMaxPort}, exposed: portRange{cfg.ExposeMinPort, cfg.ExposeMaxPort},
-				maxMeta: cfg.ServiceMaxMeta, tlsDir: cfg.CheckTLSDir,
+				maxMeta: cfg.ServiceMaxMeta, tlsDir: cfg.CheckTLSDir, dataDir: cfg.DataDir,
 			}),
 		}
 	}
@@ -141,8 +141,9 @@ type localActor struct {
 	queue  []*change          // changes that wait until the one in saving is done
 	saving *change            // the change that is being written to disk; nil: none
 
-	savingSince time.Time
-	results     ttlResults
+	savingSince  time.Time
+	claimsQueued bool // queue or saving holds a change from saveClaims
+	results      ttlResults
 
 	nextWaiters    []*messages.AwaitSync // wait for the next comparison and its writes
 	currentWaiters []*messages.AwaitSync // wait for the writes of the current sync
@@ -318,6 +319,7 @@ func (a *localActor) loaded(ctx actor.Context, msg *loaded) {
 	a.ready = true
 	ctx.Request(ctx.Parent(), &messages.Ready{})
 	a.cfg.Health.Tell(&messages.ChecksChanged{LocalRestarted: true})
+	a.startNextChange(ctx) // saves the claims
 	early := a.early
 	a.early = nil
 	for _, msg := range early {

@@ -29,7 +29,8 @@ const maxFileSize = 1 << 20
 //
 // The files are DIR/services/HASH, DIR/checks/HASH and, for results of TTL checks,
 // DIR/checks/state/HASH. They have Consul's format: this agent reads the files of
-// Consul, and Consul reads its files. Consul and earlier releases ignore DIR/updates/HASH.
+// Consul, and Consul reads its files. Consul and earlier releases ignore DIR/updates/HASH
+// and DIR/claims/HASH.
 type persister struct {
 	dir    string   // empty: nothing is written to disk
 	config []record // the definitions from configuration files
@@ -90,7 +91,7 @@ func (p *persister) load(ctx context.Context) (all []record, problems []error, e
 
 func (p *persister) readFiles() (problems []error, err error) {
 	var persisted []record
-	for _, k := range []kind{kindService, kindCheck, kindResult, kindUpdate} {
+	for _, k := range []kind{kindService, kindCheck, kindResult, kindUpdate, kindClaim} {
 		records, damaged, err := p.readFolder(k)
 		problems = append(problems, damaged...)
 		if err != nil {
@@ -238,6 +239,8 @@ func encode(r record) ([]byte, error) {
 		// Rounded up, so that the result does not expire too early in Consul.
 		seconds := r.result.expires.Add(time.Second - 1).Unix()
 		return json.Marshal(resultFile{r.id, r.result.status, r.result.output, seconds, r.result.expires.Round(0)})
+	case r.claims != nil:
+		return json.Marshal(r.claims)
 	case r.update != nil:
 		return json.Marshal(r.update)
 	case r.service != nil:
@@ -256,6 +259,8 @@ func decode(k kind, text []byte) (record, error) {
 	switch k {
 	case kindResult:
 		return decodeResult(text)
+	case kindClaim:
+		return decodeClaims(text)
 	case kindUpdate:
 		update := new(configUpdate)
 		err := json.Unmarshal(text, update)
@@ -283,6 +288,17 @@ func decode(k kind, text []byte) (record, error) {
 		}
 		return record{recordKey: recordKey{k, file.Check.CheckID}, check: file.Check, run: file.ChkType, token: file.Token}, nil
 	}
+}
+
+func decodeClaims(text []byte) (r record, err error) {
+	if err := json.Unmarshal(text, &r.claims); err != nil {
+		return r, err
+	}
+	if len(r.claims) == 0 {
+		return r, errors.New("the file lists no claim")
+	}
+	r.recordKey = recordKey{kindClaim, r.claims[0].Key()}
+	return r, nil
 }
 
 func decodeResult(text []byte) (record, error) {
@@ -360,6 +376,9 @@ func (p *persister) readFolder(k kind) (all []record, problems []error, err erro
 		if err != nil {
 			problems = append(problems, setAside(path, err))
 			continue
+		}
+		if info, err := e.Info(); err == nil && k == kindService {
+			r.written = info.ModTime()
 		}
 		all = append(all, r)
 	}

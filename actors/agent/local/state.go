@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -35,6 +36,7 @@ type state struct {
 
 	refusals refusals // of the last sync
 	exposed  exposures
+	claims   claims
 }
 
 // rules say what may be registered here.
@@ -44,6 +46,7 @@ type rules struct {
 	exposed               portRange // for checks through proxies
 	maxMeta               int       // metadata pairs per service; 0: the default
 	tlsDir                string    // check_tls_dir
+	dataDir               string
 }
 
 // service is a service that is registered here. It is immutable.
@@ -86,7 +89,7 @@ func newState(node *wire.Node, server bool, r rules) *state {
 	return &state{
 		registry: newRegistry(), node: node, server: server, rules: r,
 		deregisteredTokens: map[recordKey]string{}, unresolved: map[string]bool{}, exposed: newExposures(),
-		updates: map[string]*configUpdate{},
+		updates: map[string]*configUpdate{}, claims: newClaims(),
 	}
 }
 
@@ -110,6 +113,9 @@ func (s *state) registerService(r *messages.RegisterService) ([]record, error) {
 func (s *state) serviceRecords(r *messages.RegisterService) ([]record, error) {
 	def, err := normalizeService(r.Service)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.rules.allowProxyFiles(&def.Proxy); err != nil && r.Authorizer != nil { // a persisted registration still loads
 		return nil, err
 	}
 	if s.server && def.ID == wire.ConsulServiceID {
@@ -236,6 +242,8 @@ func (s *state) apply(records []record) (checksChanged bool) {
 			checksChanged = true
 		case kindUpdate:
 			s.applyUpdate(r)
+		case kindClaim:
+			s.claims.restore(r.id, r.claims)
 		}
 	}
 	s.exposeAfter(records)
@@ -337,6 +345,11 @@ func (s *state) restore(records []record) (problems []error) {
 		known.tagsDue = false // the catalog already has the service, and other agents may have overridden its tags
 		s.setService(&known)
 	}
+	for id := range s.claims.keysOf {
+		if s.services[id] == nil {
+			s.updateClaims(id)
+		}
+	}
 	return problems
 }
 
@@ -352,7 +365,7 @@ func (s *state) restoreRecord(r record) ([]record, error) {
 	switch r.kind {
 	case kindService:
 		return s.restoreService(r)
-	case kindUpdate:
+	case kindUpdate, kindClaim:
 		return []record{r}, nil
 	case kindCheck:
 		msg := &messages.RegisterCheck{
@@ -451,6 +464,10 @@ func (s *state) view() *messages.LocalView {
 	v.Exposed = s.exposed.view.next(func(id string) ([]*wire.CheckType, bool) {
 		checks := s.exposed.checks[id]
 		return checks, checks != nil
+	})
+	v.Claims = s.claims.view.next(func(key string) ([]proxy.Claim, bool) {
+		order, ok := s.claims.byKey[key]
+		return order, ok
 	})
 	v.RefusedServices, v.RefusedChecks = s.refusals.byID()
 	return v

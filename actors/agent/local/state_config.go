@@ -65,6 +65,6 @@ func (s *state) removedDefinitions(r *messages.ReplaceDefinitions) (all []record
 func (s *state) clone() *state {
 	d := *s
 	d.registry, d.deregisteredTokens = s.registry.clone(), maps.Clone(s.deregisteredTokens)
-	d.updates = maps.Clone(s.updates)
+	d.updates, d.claims = maps.Clone(s.updates), s.claims.clone()
 	return &d
 }

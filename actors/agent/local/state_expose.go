@@ -52,7 +52,8 @@ func (s *state) exposeAfter(records []record) {
 	}
 }
 
-// followExposure notes whether a proxy exposes the checks of its service, and updates these checks if that has changed.
+// followExposure notes whether a proxy exposes the checks of its service, and updates these checks if that has changed. It also
+// updates the instance's claims, which include the ports of those checks.
 func (s *state) followExposure(id string) {
 	service := ""
 	if svc := s.services[id]; svc != nil && svc.def.Kind == wire.ServiceKindConnectProxy {
@@ -72,16 +73,18 @@ func (s *state) followExposure(id string) {
 	if service != "" {
 		s.expose(service)
 	}
+	s.updateClaims(id)
 }
 
 // expose has the checks of a service made through its proxy, if that exposes them, and directly if not.
 func (s *state) expose(service string) {
-	address, through := "", false
+	address, proxyID := "", ""
 	for id, of := range s.exposed.proxies {
 		if svc := s.services[id]; of == service && svc != nil && s.isDestination(service, svc.def) {
-			address, through = cmp.Or(svc.def.Address, "127.0.0.1"), true
+			address, proxyID = cmp.Or(svc.def.Address, "127.0.0.1"), id
 		}
 	}
+	through := proxyID != ""
 	if !through && s.exposed.checks[service] == nil {
 		return
 	}
@@ -93,7 +96,7 @@ func (s *state) expose(service string) {
 		next, port := *c.run, 0
 		next.CheckID, next.ProxyHTTP, next.ProxyGRPC = c.def.CheckID, "", ""
 		if through && (isPlainHTTP(c.run.HTTP) || c.run.GRPC != "" && !c.run.GRPCUseTLS) {
-			port = s.exposedPort(c.def.CheckID)
+			port = s.exposedPort(proxyID, c.def.CheckID)
 		}
 		if port != 0 {
 			throughProxy(&next, address, port)
@@ -118,6 +121,9 @@ func (s *state) expose(service string) {
 	s.exposed.view.change(service)
 	if s.exposed.checks[service] = now; now == nil {
 		delete(s.exposed.checks, service)
+	}
+	if through {
+		s.updateClaims(proxyID)
 	}
 }
 
@@ -151,7 +157,7 @@ func throughProxy(c *wire.CheckType, address string, port int) {
 }
 
 // exposedPort returns the port on which a check is exposed: the one that it has, or the first free one. 0: none is left.
-func (s *state) exposedPort(check string) int {
+func (s *state) exposedPort(proxyID, check string) int {
 	if port := s.exposed.ports[check]; port != 0 {
 		return port
 	}
@@ -160,7 +166,7 @@ func (s *state) exposedPort(check string) int {
 		taken[port] = true
 	}
 	for port := s.rules.exposed.first; port <= s.rules.exposed.last; port++ {
-		if !taken[port] {
+		if !taken[port] && s.claims.freeFor(proxyID, port) {
 			s.exposed.ports[check] = port
 			return port
 		}

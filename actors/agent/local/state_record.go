@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,12 +20,13 @@ const (
 	kindCheck   kind = "check"
 	kindResult  kind = "result" // of a TTL check
 	kindUpdate  kind = "update" // of a service from a configuration file
+	kindClaim   kind = "claim"  // the order of the claims to one port
 )
 
 // order is the order in which records are applied: a service before its checks, a check
 // before its result.
 func (k kind) order() int {
-	return slices.Index([]kind{kindService, kindCheck, kindResult, kindUpdate}, k)
+	return slices.Index([]kind{kindService, kindCheck, kindResult, kindUpdate, kindClaim}, k)
 }
 
 // recordKey identifies a record.
@@ -36,7 +38,7 @@ type recordKey struct {
 // String returns the text for log lines.
 func (k recordKey) String() string { return fmt.Sprintf("%s '%s'", k.kind, k.id) }
 
-// A record is a registered service, a registered check, the result of a TTL check or an update. A
+// A record is a registered service, a registered check, the result of a TTL check, an update or a port's claims. A
 // record without any of them means that it was deleted. Records are immutable.
 type record struct {
 	recordKey
@@ -44,6 +46,8 @@ type record struct {
 	check         *wire.HealthCheck
 	result        *reportedResult
 	update        *configUpdate
+	claims        []proxy.Claim
+	written       time.Time // of a service that was read from a file
 	run           *wire.CheckType
 	token         string
 	fromConfig    bool
@@ -58,7 +62,7 @@ type reportedResult struct {
 }
 
 func (r record) deleted() bool {
-	return r.service == nil && r.check == nil && r.result == nil && r.update == nil
+	return r.service == nil && r.check == nil && r.result == nil && r.update == nil && r.claims == nil
 }
 
 // compareRecords orders services before checks before results.

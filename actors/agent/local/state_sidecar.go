@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -64,7 +65,7 @@ func (s *state) sidecarPort(id string) (int, error) {
 		}
 	}
 	for port := ports.first; port <= ports.last; port++ {
-		if !taken[port] {
+		if !taken[port] && s.claims.freeFor(id, port) {
 			return port, nil
 		}
 	}
@@ -79,9 +80,12 @@ func (r record) needsPort() bool {
 // sortForRestore puts services that need a port after those that have one, so that they
 // do not take each other's ports. Checks come last. Definitions from configuration files
 // come before persisted registrations, which have to give way if both cannot be used.
+// Persisted claims precede everything; where there are none, the older file claims a port first.
 func sortForRestore(records []record) []record {
 	rank := func(r record) (n int) {
 		switch {
+		case r.kind == kindClaim:
+			return -1
 		case r.kind != kindService:
 			n = 4
 		case r.needsPort():
@@ -93,7 +97,7 @@ func sortForRestore(records []record) []record {
 		return n
 	}
 	sorted := slices.Clone(records)
-	slices.SortStableFunc(sorted, func(a, b record) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(sorted, func(a, b record) int { return cmp.Or(rank(a)-rank(b), a.written.Compare(b.written)) })
 	return sorted
 }
 

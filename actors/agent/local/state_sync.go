@@ -124,6 +124,17 @@ func (s *state) isSameService(id, nameInCatalog string) bool {
 	return svc != nil && svc.def.Service == nameInCatalog
 }
 
+// isDisplaced reports whether a different service's instance in the catalog, which may be nil, has made the ACLs reject a local one.
+// Consul's servers and earlier releases do not name that cause; see registerAsOwner.
+func (s *state) isDisplaced(theirs *wire.NodeService) bool {
+	if theirs == nil || len(s.refusals) == 0 {
+		return false
+	}
+	svc := s.services[theirs.ID]
+	_, rejected := s.refusals[recordKey{kindService, theirs.ID}.String()]
+	return svc != nil && rejected && (svc.def.Service != theirs.Service || ownerOf(svc.def) != ownerOf(theirs))
+}
+
 // applyRemote takes over changes from the catalog: overridden tags, and which outputs
 // and deregistrations it already has. It reports whether the view has changed.
 func (s *state) applyRemote(has remoteState) (changed bool) {
@@ -177,12 +188,14 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 	p.others = s.planDeregistrations(has)
 	theirChecks := make(map[string]*wire.HealthCheck, len(has.checks))
 	for _, c := range has.checks {
-		theirChecks[c.CheckID] = c
+		if !s.isDisplaced(has.services[c.ServiceID]) {
+			theirChecks[c.CheckID] = c
+		}
 	}
 	withService := map[string]bool{} // checks that are written with their service
 	for _, id := range slices.Sorted(maps.Keys(s.services)) {
 		svc := s.services[id]
-		if s.inCatalog(svc, has.services[id]) {
+		if s.inCatalog(svc, has.services[id]) && !s.isDisplaced(has.services[id]) {
 			continue
 		}
 		checks := s.checksOf(id)
@@ -208,7 +221,7 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 func (s *state) planDeregistrations(has remoteState) (all []*write) {
 	removed := map[string]bool{} // deregistered services: the catalog removes their checks
 	for _, id := range slices.Sorted(maps.Keys(has.services)) {
-		if s.services[id] != nil || s.server && id == wire.ConsulServiceID {
+		if s.services[id] != nil && !s.isDisplaced(has.services[id]) || s.server && id == wire.ConsulServiceID {
 			continue
 		}
 		removed[id] = true

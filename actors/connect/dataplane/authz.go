@@ -183,7 +183,7 @@ func (e *authzEndpoint) key() string { return "authz " + cmp.Or(e.target, &traff
 func (p *sidecar) authzDialer(target *traffic.Target) dialer {
 	return func(ctx context.Context, address string, protocols ...string) (net.Conn, error) {
 		if target == nil {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			return (&net.Dialer{Control: p.dialControl(proxy.Calls, address)}).DialContext(ctx, "tcp", address)
 		}
 		return p.dial(ctx, target, address, protocols...)
 	}

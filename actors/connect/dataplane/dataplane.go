@@ -16,6 +16,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"time"
 
@@ -61,6 +62,11 @@ type Config struct {
 
 	Admin         string        // the address of the admin endpoint; "" disables it
 	HeaderTimeout time.Duration // for reading request headers. Default: 10 seconds
+
+	// Shared is true if the process serves all services of its machine, so that no registration may act with its privileges.
+	Shared bool
+
+	running *messages.Published[map[string]proxy.WatchRequest] // the latest result of Proxies
 }
 
 func (c *Config) headerTimeout() time.Duration { return cmp.Or(c.HeaderTimeout, 10*time.Second) }
@@ -76,6 +82,7 @@ func New(cfg Config) actor.Producer {
 	if cfg.Listen == nil {
 		cfg.Listen = listener.Listen
 	}
+	cfg.running = new(messages.Published[map[string]proxy.WatchRequest])
 	return func() actor.Actor {
 		log := cfg.Logger.Named("proxy")
 		return &dataplaneActor{
@@ -165,6 +172,9 @@ func (a *dataplaneActor) startAdmin() (err error) {
 // run starts and stops proxies to match the wanted set.
 func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchRequest) {
 	self := mailbox.Self(ctx)
+	before := a.cfg.running.Load()
+	a.cfg.running.Publish(&all)
+	changed := before != nil && !maps.Equal(*before, all)
 	for name, pid := range a.children {
 		if _, ok := all[name]; !ok {
 			a.log.Info("stopping a proxy: it is no longer registered", zap.String("proxy", name), zap.Duration("upstreams_close_in", a.cfg.Drain))
@@ -172,6 +182,8 @@ func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchReques
 			a.draining[pid] = time.AfterFunc(a.cfg.Drain, func() { self.Tell(&drainEnded{pid}) })
 			delete(a.children, name)
 			delete(a.starting, name)
+		} else if changed {
+			ctx.Send(pid, &retryBind{}) // a new proxy may have an older claim to one of its addresses
 		}
 	}
 	for name, request := range all {

@@ -43,6 +43,7 @@ type meshKit struct {
 	headerTimeout time.Duration // 0: the default
 	drain         time.Duration // 0: a second
 	admin         string
+	shared        bool
 	lifecycle     *dataplane.Lifecycle
 
 	certificates string
@@ -116,7 +117,7 @@ func (m *meshKit) run() {
 	m.Cleanup(log.close)
 	actortest.Spawn(m, actortest.System(m), dataplane.New(dataplane.Config{
 		Logger: zaptest.NewLogger(log), Drain: cmp.Or(m.drain, time.Second), HeaderTimeout: m.headerTimeout, Admin: m.admin, Certificates: m.certificates,
-		Lifecycle: m.lifecycle, Tracing: m.tracing, ReportTraffic: m.meters.attach,
+		Shared: m.shared, Lifecycle: m.lifecycle, Tracing: m.tracing, ReportTraffic: m.meters.attach,
 		Proxies: func(_ context.Context, deliver func(map[string]proxy.WatchRequest)) {
 			m.mu.Lock()
 			defer m.mu.Unlock()

@@ -13,7 +13,6 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -75,12 +74,16 @@ func listenerSpecs(a *activePlan) []listenerSpec {
 
 // syncListeners opens the listeners that the latest plan needs, and closes the rest.
 func (p *sidecar) syncListeners(ctx actor.Context) {
-	if p.leaving {
+	if p.leaving || p.active.Load() == nil {
 		return
 	}
 	needed := map[string]bool{}
 	var failures []string
 	for _, o := range listenerSpecs(p.active.Load()) {
+		if err := p.mayListen(o); err != nil {
+			failures = append(failures, fmt.Sprintf("%s cannot be bound: %s", o.address, err))
+			continue
+		}
 		key := o.network + " " + o.address
 		needed[key] = true
 		if d := p.listeners[key]; d != nil && d.listenerSpec == o || p.directionOf(o).open.Err() != nil {
@@ -91,7 +94,7 @@ func (p *sidecar) syncListeners(ctx actor.Context) {
 		if yielded, ok := p.cfg.Lifecycle.yielded.LoadAndDelete(key); ok {
 			yielded.(*boundListener).close()
 		}
-		ln, err := p.cfg.Listen(messages.Listener{Network: o.network, Address: o.address}, listener.SocketFile{Mode: o.mode})
+		ln, err := p.bind(o)
 		if err != nil {
 			failures = append(failures, fmt.Sprintf("%s cannot be bound: %s", o.address, err))
 			continue

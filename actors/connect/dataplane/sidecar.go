@@ -47,6 +47,7 @@ type sidecar struct {
 	request   proxy.WatchRequest
 	cancel    context.CancelFunc
 	listeners map[string]*boundListener // by network and address
+	neighbors map[string]bool           // services outside this process that share its network namespace; see bind
 	retry     listener.Retry
 	leaving   bool // it has been deregistered
 }
@@ -54,7 +55,7 @@ type sidecar struct {
 func newSidecar(cfg *Config, admin *admin, memory *memoryGuard, name string, request proxy.WatchRequest) *sidecar {
 	return &sidecar{
 		cfg: cfg, admin: admin, name: name, log: cfg.Logger.Named("proxy").With(zap.String("proxy", name)), request: request,
-		listeners: map[string]*boundListener{}, retry: listener.Retry{Every: bindRetry},
+		listeners: map[string]*boundListener{}, neighbors: map[string]bool{}, retry: listener.Retry{Every: bindRetry},
 		in: cfg.Lifecycle.newDirection(), out: cfg.Lifecycle.newDirection(), memory: memory,
 	}
 }
@@ -115,7 +116,12 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	if before := p.active.Load(); before != nil {
 		next.accessLog = before.accessLog
 	}
-	if next.accessLog, err = p.newAccessLog(next.Service.Proxy.AccessLogs, next.accessLog); err != nil {
+	logs, err := next.allowedAccessLogs(p.cfg.Shared)
+	if err != nil {
+		next.Problems = append(next.Problems, err)
+	}
+	next.Problems = append(next.Problems, p.targetProblems(next)...)
+	if next.accessLog, err = p.newAccessLog(logs, next.accessLog); err != nil {
 		next.Problems = append(next.Problems, err)
 	}
 	next.otelLogs = p.otelLogsOf(next)

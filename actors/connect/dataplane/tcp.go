@@ -163,7 +163,7 @@ func (p *sidecar) dialLocal(ctx context.Context, address string) (net.Conn, erro
 	if address == localSocket {
 		network, address = "unix", now.Service.Proxy.LocalServiceSocketPath
 	}
-	d := net.Dialer{Timeout: time.Duration(now.Own.LocalConnectTimeoutMs) * time.Millisecond}
+	d := net.Dialer{Timeout: time.Duration(now.Own.LocalConnectTimeoutMs) * time.Millisecond, Control: p.dialControl(proxy.Forwards, address)}
 	conn, err := d.DialContext(ctx, network, address)
 	if err != nil {
 		p.stats.local.failed.Inc()

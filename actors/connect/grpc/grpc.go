@@ -83,6 +83,8 @@ type Config struct {
 
 	// Bound receives the plaintext and TLS addresses before the actor reports that it is ready. Optional.
 	Bound *messages.Published[[2][]net.Addr]
+
+	Host Host // optional
 }
 
 // Port is one of the two ports.

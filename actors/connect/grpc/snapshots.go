@@ -2,6 +2,8 @@ package grpc
 
 import (
 	"errors"
+	"maps"
+	"reflect"
 	"time"
 
 	"google.golang.org/grpc"
@@ -9,6 +11,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -43,8 +47,16 @@ func (s *services) watchSnapshots(stream grpc.ServerStream) error {
 		Until: stream.Context(), ID: wanted.ID, Node: wanted.Node, Service: wanted.Service, Token: secret.Text(secretOf(stream.Context())), Deliver: updates.Put,
 		BuiltIn: published,
 	})
+	out := &snapshotSender{stream: stream, access: access}
+	if wanted.Service == nil && wanted.Node == "" && s.cfg.Host.Local != nil {
+		out.host = &s.cfg.Host
+	}
 	for {
 		select {
+		case <-out.viewChanged:
+			if err := out.sendIfHostChanged(); err != nil {
+				return err
+			}
 		case u := <-updates:
 			switch {
 			case errors.Is(u.Err, wire.ErrACLNotFound):
@@ -60,11 +72,7 @@ func (s *services) watchSnapshots(stream grpc.ServerStream) error {
 				return err
 			}
 			published.Publish(builtInStream(u.Snapshot, published.Load().Connected))
-			data, err := proxy.Encode(u.Snapshot)
-			if err != nil {
-				return err
-			}
-			if err := stream.SendMsg(wrapperspb.Bytes(data)); err != nil {
+			if err := out.sendNew(u.Snapshot); err != nil {
 				return err
 			}
 		case <-s.leaving:
@@ -73,6 +81,54 @@ func (s *services) watchSnapshots(stream grpc.ServerStream) error {
 			return stream.Context().Err()
 		}
 	}
+}
+
+// snapshotSender sends a built-in proxy its snapshots, each with the current proxy.Machine.
+type snapshotSender struct {
+	stream grpc.ServerStream
+	access dispatch.Access
+	host   *Host // nil unless the proxy is registered with this agent
+
+	last        proxy.Snapshot
+	keys        map[string]bool // of the ports that last uses
+	viewChanged <-chan struct{}
+}
+
+func (s *snapshotSender) sendNew(snap *proxy.Snapshot) error {
+	host := s.last.Host
+	s.last = *snap
+	if s.host != nil {
+		s.last.Host, s.keys = host, keysOf(snap)
+		s.updateHost()
+	}
+	return s.send()
+}
+
+func (s *snapshotSender) sendIfHostChanged() error {
+	before := s.last.Host
+	if s.updateHost(); reflect.DeepEqual(before, s.last.Host) {
+		return nil
+	}
+	return s.send()
+}
+
+func (s *snapshotSender) updateHost() {
+	view := s.host.Local.Load()
+	s.viewChanged = view.Changed
+	next := s.host.describe(view, s.last.Service, s.keys, func(service string) bool { return s.access.May(acl.ServiceRead(service)) == nil })
+	if before := s.last.Host; before != nil && view.Services[s.last.Service.ID] == nil { // a deregistered proxy keeps its place while it drains
+		maps.Copy(next.Claims, before.Claims)
+		next.AccessLogs = before.AccessLogs
+	}
+	s.last.Host = next
+}
+
+func (s *snapshotSender) send() error {
+	data, err := proxy.Encode(&s.last)
+	if err != nil {
+		return err
+	}
+	return s.stream.SendMsg(wrapperspb.Bytes(data))
 }
 
 // builtInStream returns what operators see of a built-in proxy. The proxy derives the same problems from the same snapshot.

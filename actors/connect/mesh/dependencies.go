@@ -103,6 +103,13 @@ func (dep entryOf) watch(ctx context.Context, s *source, deliver func(any, error
 	read(ctx, s, agent, endpoint.ConfigEntryGet, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: dep.kind, Name: dep.name}, nil, deliver)
 }
 
+// ownDefaultsOf watches a gateway's service-defaults with the gateway's token, because the agent's may be unable to read it.
+type ownDefaultsOf struct{ name string }
+
+func (dep ownDefaultsOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	read(ctx, s, s.caller, endpoint.ConfigEntryGet, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.ServiceDefaults, Name: dep.name}, nil, deliver)
+}
+
 // jwtProviders watches all jwt-provider entries.
 type jwtProviders struct{}
 

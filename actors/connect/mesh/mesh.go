@@ -319,7 +319,10 @@ func (a *meshActor) sendRegistration(ctx actor.Context, c *child) {
 	if service == nil { // a deregistered proxy keeps its configuration
 		return
 	}
-	checks := view.Exposed[service.Proxy.DestinationServiceID]
+	var checks []*wire.CheckType
+	if of := view.Services[service.Proxy.DestinationServiceID]; of != nil && of.Service == service.Proxy.DestinationServiceName {
+		checks = view.Exposed[of.ID] // the proxy was authorized for the name, and a different service may have taken the ID since
+	}
 	if service == c.service && token == c.token && slices.Equal(checks, c.checks) {
 		return
 	}

@@ -86,7 +86,7 @@ func (res *watchResults) buildSnapshot(s settings, key proxyKey) *proxy.Snapshot
 	case wire.ServiceKindMeshGateway:
 		able = res.buildMeshGateway(snap, s.domains) && able
 	}
-	if !able {
+	if !res.addGatewayExtensions(snap) || !able {
 		return nil
 	}
 	return snap

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // AWS is the configuration of an auth method that trusts users and roles of AWS. The names of its fields are Consul's.
@@ -56,7 +58,7 @@ func (c *AWS) check() error {
 	}
 	for _, e := range []struct{ name, text string }{{"STSEndpoint", c.STSEndpoint}, {"IAMEndpoint", c.IAMEndpoint}} {
 		if u, err := url.Parse(e.text); e.text != "" && (err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "") {
-			return fmt.Errorf("%s is invalid: %q is not a URL", e.name, e.text)
+			return fmt.Errorf("%s is invalid: %q is not a URL", e.name, secret.URL(e.text))
 		}
 	}
 	c.MaxRetries = min(max(c.MaxRetries, 0), maxRetries)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -125,6 +126,9 @@ func changeLogin(settings map[string]any, change func(params map[string]any)) {
 
 func hideVaultSecrets(settings map[string]any) {
 	delete(settings, "Token")
+	if address, ok := settings["Address"].(string); ok {
+		settings["Address"] = secret.HideURL(address)
+	}
 	changeLogin(settings, func(params map[string]any) {
 		maps.DeleteFunc(params, func(name string, _ any) bool { return slices.Contains(loginSecrets, name) })
 	})
@@ -134,6 +138,9 @@ func hideVaultSecrets(settings map[string]any) {
 // read. The secrets are never carried over to another address or auth method.
 func keepVaultSecrets(was, config *wire.CAConfiguration) {
 	before, method := Settings(was.Config), config.Config["AuthMethod"]
+	if address, ok := before["Address"].(string); ok && config.Config["Address"] == secret.HideURL(address) {
+		config.Config["Address"] = address
+	}
 	switch {
 	case was.Provider != Vault || config.Provider != Vault || text(was, "Address") != text(config, "Address"):
 	case method == nil && config.Config["Token"] == nil && before["Token"] != nil:

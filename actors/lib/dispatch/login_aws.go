@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/authmethod"
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
@@ -53,7 +54,7 @@ func sendSigned(ctx context.Context, r *authmethod.AWSRequest, retries int) ([]b
 func sendOnce(ctx context.Context, r *authmethod.AWSRequest) (text []byte, again bool, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, strings.NewReader(r.Body))
 	if err != nil {
-		return nil, false, err
+		return nil, false, secret.URLError(err)
 	}
 	req.Host = r.Host
 	for name, values := range r.Headers {
@@ -67,21 +68,21 @@ func sendOnce(ctx context.Context, r *authmethod.AWSRequest) (text []byte, again
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, true, fmt.Errorf("error making request: %w", err)
+		return nil, true, fmt.Errorf("error making request: %w", secret.URLError(err))
 	}
 	defer resp.Body.Close()
 	text, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
 	switch {
 	case err != nil:
-		return nil, true, fmt.Errorf("the response from %s is incomplete: %w", r.URL, err)
+		return nil, true, fmt.Errorf("the response from %s is incomplete: %w", secret.URL(r.URL), err)
 	case len(text) > maxAnswer:
-		return nil, false, fmt.Errorf("the response from %s is too large: the limit is %d bytes", r.URL, maxAnswer)
+		return nil, false, fmt.Errorf("the response from %s is too large: the limit is %d bytes", secret.URL(r.URL), maxAnswer)
 	case resp.StatusCode != http.StatusOK:
 		return nil, resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests,
-			fmt.Errorf("%s received error code %d: %.300s", r.URL, resp.StatusCode, text)
+			fmt.Errorf("%s received error code %d: %.300s", secret.URL(r.URL), resp.StatusCode, text)
 	case kind != "text/xml":
-		return nil, false, fmt.Errorf("the response from %s is not XML: got %q", r.URL, kind)
+		return nil, false, fmt.Errorf("the response from %s is not XML: got %q", secret.URL(r.URL), kind)
 	}
 	return text, false, nil
 }

@@ -11,6 +11,13 @@ import (
 // A write to the catalog needs the permission for the object that it writes and for the object that it replaces or deletes. The
 // catalog ignores case in names and IDs while ACL rules do not, so the existing object is always looked up and its stored name is used.
 
+// IDTakenMark ends every text that IDTaken returns.
+const IDTakenMark = " has a different owner in the catalog"
+
+// IDTaken explains a denied write of a "service" or "check" that is allowed except for the object that it would replace. Agents
+// match the text, and remove that object from their node.
+func IDTaken(kind, id string) string { return fmt.Sprintf("the %s ID %q%s", kind, id, IDTakenMark) }
+
 // mayRegister returns an error unless the caller may write everything that args change, and the service of every service
 // check exists.
 func mayRegister(env *Env, args *wire.RegisterRequest) error {
@@ -95,7 +102,7 @@ func mayPutService(env *Env, node string, s *wire.NodeService) error {
 	}
 	if _, existing := env.View.NodeService(nil, node, s.ID); existing != nil {
 		if err := mayWriteService(env, existing); err != nil {
-			return err
+			return fmt.Errorf("%w: %s", err, IDTaken("service", s.ID))
 		}
 	}
 	if err := mayClaimInService(env, node, s); err != nil {
@@ -112,7 +119,9 @@ func mayTakeCheckID(env *Env, node string, c *wire.HealthCheck) error {
 		}
 	}
 	if _, existing := env.View.NodeCheck(nil, node, c.CheckID); existing != nil {
-		return mayWriteStoredCheck(env, existing)
+		if err := mayWriteStoredCheck(env, existing); err != nil {
+			return fmt.Errorf("%w: %s", err, IDTaken("check", c.CheckID))
+		}
 	}
 	return nil
 }

@@ -203,8 +203,9 @@ func (s *Settings) sinks() (sinks []any, err error) {
 }
 
 // sinkAddress parses udp://IP:PORT or unix://PATH. It expands a whole-value $NAME, and ${HOST_IP} within an address, from the
-// environment.
-func sinkAddress(text string) (object, error) {
+// environment. Errors do not quote the result, because a registration can name a variable that holds a secret.
+func sinkAddress(given string) (object, error) {
+	text := given
 	if len(text) > 2 && text[0] == '$' && text[1] != '{' {
 		name := text[1:]
 		if text = os.Getenv(name); text == "" {
@@ -219,19 +220,19 @@ func sinkAddress(text string) (object, error) {
 	})
 	u, err := url.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("failed to parse the address %q", text)
+		return nil, fmt.Errorf("failed to parse the address %q", given)
 	}
 	switch u.Scheme {
 	case "udp":
 		port, err := strconv.ParseUint(u.Port(), 10, 16)
 		if err != nil || u.Hostname() == "" {
-			return nil, fmt.Errorf("the address %q needs an IP address and a port, as in udp://127.0.0.1:9125", text)
+			return nil, fmt.Errorf("the address %q needs an IP address and a port, as in udp://127.0.0.1:9125", given)
 		}
 		return Address{u.Hostname(), int(port)}.json(), nil
 	case "unix":
 		return object{"pipe": object{"path": u.Path}}, nil
 	}
-	return nil, fmt.Errorf("the address %q has an unsupported protocol: use udp://IP:PORT or unix://PATH", text)
+	return nil, fmt.Errorf("the address %q has an unsupported protocol: use udp://IP:PORT or unix://PATH", given)
 }
 
 // addCollector sends metrics to a Unix socket, where an Envoy listener forwards them to the telemetry collector. The socket's

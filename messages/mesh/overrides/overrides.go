@@ -1,5 +1,6 @@
 // Package overrides finds the settings that put code or raw configuration into Envoy: Lua, Wasm and property-override extensions, and
 // escape hatches such as envoy_listener_json. Whoever writes one can read the proxy's files, keys and traffic, and remove its intentions.
+// A registration's access log file also counts, because it makes the proxy write chosen text to any file.
 package overrides
 
 import (
@@ -7,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -44,6 +46,9 @@ func InProxy(p *wire.ConnectProxyConfig) List {
 	var l List
 	for _, e := range p.EnvoyExtensions {
 		l.addExtension(api.EnvoyExtension(e))
+	}
+	if path := p.AccessLogs.Path; path != "" {
+		l = append(l, Override{Name: "AccessLogs.Path", value: strconv.Quote(path)})
 	}
 	l.addConfig("", p.Config)
 	for _, u := range p.Upstreams {

@@ -49,6 +49,22 @@ func (snap *Snapshot) Extensions(envoyVersion string) (all []*Extension) {
 			}
 		}
 	}
+	return append(all, snap.misplacedExtensions(envoyVersion)...)
+}
+
+// misplacedExtensions returns the extensions that were written for this gateway, but whose ProxyType excludes it. Each has an error.
+func (snap *Snapshot) misplacedExtensions(envoyVersion string) (all []*Extension) {
+	for _, given := range snap.GatewayExtensions {
+		// A property-override cannot deny a request, so it is only reported.
+		given.Required = given.Required && given.Name != api.BuiltinPropertyOverrideExtension
+		e := snap.ReadExtension(&given, envoyVersion)
+		if e == nil || e.ProxyType == string(snap.Service.Kind) || e.Name == api.BuiltinAWSLambdaExtension {
+			continue
+		}
+		e.Args, e.Err = nil, fmt.Errorf("its ProxyType is %s, so it has no effect on this %s: remove it from the service-defaults of %q, "+
+			"or move it to a service that has a sidecar", e.ProxyType, snap.Service.Kind, snap.Service.Service)
+		all = append(all, e)
+	}
 	return all
 }
 

@@ -39,6 +39,12 @@ type Snapshot struct {
 	Ingress *Ingress
 	API     *API
 	Mesher  *MeshGateway
+
+	// GatewayExtensions lists the extensions in a gateway's own service-defaults. Service mixes them with the ones in proxy-defaults.
+	GatewayExtensions []wire.EnvoyExtension
+
+	// Host is set only for a built-in proxy that is registered with its agent. Earlier releases do not send it.
+	Host *Machine
 }
 
 // Inbound is a service that a proxy accepts connections for: a sidecar's own service, or one linked to a terminating gateway.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // settings holds the Vault provider's settings.
@@ -51,7 +52,7 @@ func readSettings(config map[string]any) (s settings, err error) {
 	case s.root == s.intermediate:
 		return s, errors.New("RootPKIPath and IntermediatePKIPath must differ: the intermediate certificate is replaced regularly")
 	case err != nil || address.Host == "" || address.Scheme != "http" && address.Scheme != "https":
-		return s, fmt.Errorf("invalid Address %q: expected a Vault URL, such as https://vault.example.com:8200", s.address)
+		return s, fmt.Errorf("invalid Address %q: expected a Vault URL, such as https://vault.example.com:8200", secret.URL(s.address))
 	case method != nil:
 		s.login, err = readLogin(method)
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages/lib/redirect"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 const (
@@ -93,7 +94,7 @@ func (c *Client) send(ctx context.Context, token, method, namespace, path string
 	}
 	request, err := http.NewRequestWithContext(ctx, method, c.address+"/v1/"+path, bytes.NewReader(content))
 	if err != nil {
-		return nil, fmt.Errorf("create a request to Vault: %w", err)
+		return nil, fmt.Errorf("create a request to Vault: %w", secret.URLError(err))
 	}
 	for name, value := range map[string]string{"X-Vault-Token": token, "X-Vault-Namespace": namespace, "X-Vault-Request": "true"} {
 		if value != "" {
@@ -102,7 +103,7 @@ func (c *Client) send(ctx context.Context, token, method, namespace, path string
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return nil, fmt.Errorf("Vault cannot be reached: %w", err)
+		return nil, fmt.Errorf("Vault cannot be reached: %w", secret.URLError(err))
 	}
 	defer response.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(response.Body, maxResponse))

@@ -98,3 +98,20 @@ func TestBuiltInSidecarReportsInvalidSettings(t *testing.T) {
 		t.Errorf("the problems are %v", got)
 	}
 }
+
+func TestGatewayReportsItsOwnSidecarExtension(t *testing.T) {
+	for _, required := range []bool{false, true} {
+		snap := gatewayOf(wire.ServiceKindTerminatingGateway, nil)
+		snap.Inbound = []*proxy.Inbound{outsider("ext", &wire.GatewayService{}, "http")}
+		snap.GatewayExtensions = []wire.EnvoyExtension{{Name: api.BuiltinExtAuthzExtension, Required: required}}
+		built, err := new(Builder).Build(snap)
+		if err == nil || !strings.Contains(err.Error(), "no effect on this terminating-gateway") || len(built.Of[Listener]) != 1 {
+			t.Fatalf("Required = %t: %d listeners, and the problem is %v", required, len(built.Of[Listener]), err)
+		}
+		for _, l := range built.Of[Listener] {
+			if got := plain(t, l); strings.Contains(got, "upstream.ext") == required {
+				t.Errorf("Required = %t: the listener is %s", required, got)
+			}
+		}
+	}
+}

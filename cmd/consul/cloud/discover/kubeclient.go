@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/actor-consul/consul/messages/lib/redirect"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // apiClient returns a client for an API server. The user may be nil, or have no certificate.
@@ -37,7 +38,7 @@ func apiClient(server *kubeCluster, user *kubeUser) (*http.Client, error) {
 	if server.Proxy != "" {
 		proxy, err := url.Parse(server.Proxy)
 		if err != nil {
-			return nil, fmt.Errorf("proxy-url: %w", err)
+			return nil, fmt.Errorf("proxy-url: %w", secret.URLError(err))
 		}
 		transport.Proxy = http.ProxyURL(proxy)
 	}

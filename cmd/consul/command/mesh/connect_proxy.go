@@ -162,7 +162,7 @@ func (c *connectProxyCommand) run(p *proxyProcess, consul *api.Client, client *a
 	defer conn.Close()
 	p.tree, err = supervisor.StartProxies(ctx, supervisor.ProxyConfig{
 		Logger: p.log, Drain: c.drain, Admin: c.admin, Certificates: c.certificates, Proxies: proxies, Agent: conn, Token: token,
-		Lifecycle: p.lifecycle, Listen: p.sockets.Listen, Memory: memory, Tracing: spans,
+		Lifecycle: p.lifecycle, Listen: p.sockets.Listen, Memory: memory, Tracing: spans, Shared: c.all,
 	})
 	if err != nil {
 		return err

@@ -74,6 +74,12 @@ func sidecarOf(services map[string]*api.AgentService, instance string) (*api.Age
 	found := matching(services, func(s *api.AgentService) bool {
 		return s.Kind == api.ServiceKindConnectProxy && s.Proxy != nil && identity.Equal(s.Proxy.DestinationServiceID, instance)
 	})
+	if of := services[instance]; of != nil { // a different service's proxy may have named the ID before the instance was registered
+		own := slices.DeleteFunc(slices.Clone(found), func(s *api.AgentService) bool { return s.Proxy.DestinationServiceName != of.Service })
+		if len(own) > 0 {
+			found = own
+		}
+	}
 	switch len(found) {
 	case 1:
 		return found[0], nil

@@ -1,0 +1,145 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func proxyWithUpstream(id, service string, port int) *messages.RegisterService {
+	return &messages.RegisterService{Service: &wire.NodeService{
+		Kind: wire.ServiceKindConnectProxy, ID: id, Service: service + "-proxy", SocketPath: "/run/" + id,
+		Proxy: wire.ConnectProxyConfig{DestinationServiceName: service, Upstreams: []wire.Upstream{{DestinationName: "db", LocalBindPort: port}}},
+	}}
+}
+
+func wantClaimants(t *testing.T, v *messages.LocalView, when string, want ...string) {
+	t.Helper()
+	var got []string
+	for _, c := range v.Claims["9191"] {
+		got = append(got, c.ID)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s, the port is claimed by %q, want %q", when, got, want)
+	}
+}
+
+func TestPortKeepsItsOwner(t *testing.T) {
+	dir := t.TempDir()
+	onDisk := func(c *Config) { c.DataDir = dir }
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, onDisk)
+		must(t, s, proxyWithUpstream("batch", "batch", 9000))
+		must(t, s, proxyWithUpstream("web1", "web", 9191))
+		must(t, s, proxyWithUpstream("batch", "batch", 9191))
+		must(t, s, proxyWithUpstream("web1", "web", 9191))
+		must(t, s, proxyWithUpstream("web2", "web", 9191))
+		wantClaimants(t, s.view.Load(), "during a deployment", "web1", "web2", "batch")
+		must(t, s, &messages.DeregisterService{ID: "web1"})
+		synctest.Wait()
+		s.stop()
+
+		s = newStage(t, onDisk)
+		wantClaimants(t, s.view.Load(), "after a restart", "web2", "batch")
+		must(t, s, &messages.DeregisterService{ID: "web2"})
+		wantClaimants(t, s.view.Load(), "after the owner has left", "batch")
+		synctest.Wait()
+		if left := files(t, filepath.Join(dir, "claims")); len(left) > 0 {
+			t.Errorf("an uncontested port has the files %q", left)
+		}
+	})
+}
+
+func TestClaimFromConfigEntrySurvivesRestart(t *testing.T) {
+	owner := proxyWithUpstream("web", "web", 9000)
+	before := newStateWith(t, owner)
+	before.resolve("web", &wire.ServiceConfigResponse{Expose: api.ExposeConfig{Paths: []api.ExposePath{{Path: "/", ListenerPort: 9191}}}})
+
+	s := newStateWith(t)
+	problems := s.restore(append(before.claims.takeUnsaved(), record{recordKey: recordKey{kindService, "web"}, service: owner.Service}))
+	if err := errors.Join(append(problems, s.do(proxyWithUpstream("batch", "batch", 9191)))...); err != nil {
+		t.Fatal(err)
+	}
+	wantClaimants(t, s.view(), "while config entries are unknown", "web", "batch")
+	s.resolve("web", &wire.ServiceConfigResponse{})
+	wantClaimants(t, s.view(), "without the entry", "batch")
+}
+
+func TestClaimedPortIsNotAssigned(t *testing.T) {
+	s := newStateWith(t, proxyWithUpstream("batch", "batch", 9191))
+	s.rules.ports, s.rules.exposed = portRange{9191, 9192}, portRange{9191, 9192}
+	if port, err := s.sidecarPort("web"); port != 9192 {
+		t.Errorf("a sidecar gets the port %d, %v", port, err)
+	}
+	if port := s.exposedPort("web", "check"); port != 9192 {
+		t.Errorf("a check gets the port %d", port)
+	}
+}
+
+func TestProxyFilesStayOutOfDataDir(t *testing.T) {
+	s := newStateWith(t)
+	s.rules.dataDir = t.TempDir()
+	for suffix, denied := range map[string]bool{"/node-id": true, "/a/../raft/peers.json": true, "-logs/web": false} {
+		log, socket := proxyWithUpstream("web", "web", 1), proxyWithUpstream("web", "web", 0)
+		log.Service.Proxy.AccessLogs.Path, socket.Service.Proxy.Upstreams[0].LocalBindSocketPath = s.rules.dataDir+suffix, s.rules.dataDir+suffix
+		for _, r := range []*messages.RegisterService{log, socket} {
+			r.Authorizer = owning("web", "web-proxy")
+			if err := s.do(r); (err != nil) != denied {
+				t.Errorf("%s: %v", suffix, err)
+			}
+		}
+	}
+}
+
+type allButBatch struct{ acl.Rights }
+
+func (allButBatch) Allows(r acl.Right) bool { return r.Name != "batch" }
+
+func TestAgentReclaimsItsIDs(t *testing.T) {
+	for name, taken := range map[string][2]string{"service": {"web", "x"}, "service case": {"WEB", "x"}, "check": {"x", "b"}, "check case": {"x", "B"}} {
+		for servers, older := range map[string]bool{"current": false, "older": true} {
+			t.Run(name+"/"+servers, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { testReclaim(t, taken[0], taken[1], older) })
+			})
+		}
+	}
+}
+
+func testReclaim(t *testing.T, serviceID, checkID string, olderServers bool) {
+	s := newStage(t, func(c *Config) {
+		register := c.Register
+		c.Register = func(ctx context.Context, r *wire.RegisterRequest) error {
+			err := register(ctx, r)
+			if olderServers && err != nil && strings.Contains(err.Error(), "different owner") {
+				return wire.ErrPermissionDenied
+			}
+			return err
+		}
+	})
+	s.registerOutside(t, &wire.RegisterRequest{
+		Node: nodeName, SkipNodeUpdate: true, Service: &wire.NodeService{ID: serviceID, Service: "batch"},
+		Checks: wire.HealthChecks{{Node: nodeName, CheckID: checkID, ServiceID: serviceID, Status: wire.HealthCritical}},
+	})
+	s.mu.Lock()
+	s.rights = allButBatch{acl.Everything}
+	s.mu.Unlock()
+	must(t, s, web("web", ttlCheck("a", "web"), ttlCheck("b", "web")))
+	if olderServers {
+		<-time.NewTimer(2 * minRetryDelay).C // virtual time
+	}
+	synctest.Wait()
+	if svc, c := s.service("web"), s.check("b"); svc == nil || svc.Service != "web" || c == nil || c.ServiceID != "web" || s.check("x") != nil {
+		t.Errorf("the catalog has the service %+v and the checks %+v and %+v", svc, c, s.check("x"))
+	}
+}

@@ -1,0 +1,165 @@
+package dataplane
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+
+	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+)
+
+// A proxy does not use an address that a different service in its network namespace claimed first; see proxy.Machine.
+
+// mayListen returns an error if a listener's address belongs to the agent or to a different service.
+func (p *sidecar) mayListen(o listenerSpec) error {
+	now, use := p.active.Load(), proxy.UseOf(proxy.Listens, o.network, o.address)
+	switch {
+	case o.network == "unix" && now.inDataDir(o.address):
+		return errDataDir
+	case o.network != "unix" && use.Port == 0 && p.cfg.Shared: // a port name would evade the claims
+		return errors.New("the address needs a port number")
+	}
+	for _, c := range now.olderClaims(use, use.Host) {
+		if p.sharesNetwork(c) || p.neighbors[c.Service] {
+			return claimedBy(c)
+		}
+	}
+	return nil
+}
+
+// bind binds a listener's address. If it is in use, the services that claimed it first evidently share this proxy's network
+// namespace, and must get it back when they restart.
+func (p *sidecar) bind(o listenerSpec) (net.Listener, error) {
+	ln, err := p.cfg.Listen(messages.Listener{Network: o.network, Address: o.address}, listener.SocketFile{Mode: o.mode})
+	if listener.Taken(err) {
+		use := proxy.UseOf(proxy.Listens, o.network, o.address)
+		for _, c := range p.active.Load().olderClaims(use, use.Host) {
+			p.neighbors[c.Service] = true
+		}
+	}
+	return ln, err
+}
+
+// dialControl returns the net.Dialer.Control that keeps a connection away from other services' addresses. It runs after a host name
+// has been resolved.
+func (p *sidecar) dialControl(role proxy.Role, address string) func(network, resolved string, _ syscall.RawConn) error {
+	return func(network, resolved string, _ syscall.RawConn) error {
+		return p.mayDial(p.active.Load(), proxy.UseOf(role, network, address), proxy.UseOf(role, network, resolved).Host)
+	}
+}
+
+func (p *sidecar) mayDial(now *activePlan, use proxy.Use, resolved string) error {
+	if !p.cfg.Shared {
+		return nil
+	}
+	for _, c := range now.olderClaims(use, resolved) {
+		if p.sharesNetwork(c) {
+			return claimedBy(c)
+		}
+	}
+	return nil
+}
+
+// targetProblems lists the local addresses in a plan that the proxy will not connect to.
+func (p *sidecar) targetProblems(now *activePlan) (problems []error) {
+	for _, use := range proxy.Uses(now.Node, now.Service, nil) {
+		if use.Role != proxy.Forwards && use.Role != proxy.Calls {
+			continue
+		}
+		if err := p.mayDial(now, use, use.Host); err != nil {
+			problems = append(problems, fmt.Errorf("cannot connect to %s (%s): %w", use.Host, use.Key(), err))
+		}
+	}
+	return problems
+}
+
+// sharesNetwork reports whether a claim is known to be for this process's network namespace.
+func (p *sidecar) sharesNetwork(c proxy.Claim) bool {
+	_, running := (*p.cfg.running.Load())[c.ID]
+	return p.cfg.Shared && (running || c.ID == "" || c.Role == proxy.Advertises)
+}
+
+func claimedBy(c proxy.Claim) error {
+	if c.ID == "" {
+		return errors.New("the address belongs to the agent; choose a different one")
+	}
+	return fmt.Errorf("the address belongs to the service %q, which registered it first; choose a different one", c.Service)
+}
+
+// olderClaims returns the other services' claims that precede and exclude a use. resolved replaces its host name, if that is known.
+func (a *activePlan) olderClaims(use proxy.Use, resolved string) (older []proxy.Claim) {
+	if a.Host == nil {
+		return nil
+	}
+	order, own := a.Host.Claims[use.Key()], proxy.Claim{Use: use, FromEntry: true} // a use that is not yet recorded has no privilege
+	if at := slices.IndexFunc(order, func(c proxy.Claim) bool { return c.ID == a.Service.ID && c.Use == use }); at >= 0 {
+		if own = order[at]; use.Port == 0 || addressesOf(use) != nil { // a target's host name may lead anywhere, so it reserves nothing
+			order = order[:at]
+		}
+	}
+	use.Host = resolved
+	for _, c := range order {
+		if c.Service != a.Name() && excludes(c, own, a.Host.ExclusiveTargets) && overlap(c.Use, use) {
+			older = append(older, c)
+		}
+	}
+	return older
+}
+
+// excludes reports whether a claim rules out a different service's later claim to the same address.
+func excludes(first, later proxy.Claim, exclusiveTargets bool) bool {
+	switch {
+	case first.Role == proxy.Listens && later.Role == proxy.Listens:
+		return true
+	case first.ID == "", later.FromConfig, first.SameToken && !later.FromEntry: // the agent authorizes its clients; one owner may connect its services
+		return false
+	case first.Role == proxy.Listens || later.Role == proxy.Listens:
+		return true
+	}
+	return later.Port == 0 || exclusiveTargets && first.Role == proxy.Forwards && later.Role == proxy.Forwards
+}
+
+// overlap reports whether two uses with the same key can be the same socket.
+func overlap(a, b proxy.Use) bool {
+	if a.Port == 0 {
+		return realPath(a.Host) == realPath(b.Host)
+	}
+	for _, x := range addressesOf(a) {
+		for _, y := range addressesOf(b) {
+			if x == y || x.IsUnspecified() && isLocal(y) || y.IsUnspecified() && isLocal(x) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// addressesOf returns the IP addresses of a use without a DNS query. A listener's host name counts as every local address.
+func addressesOf(u proxy.Use) []netip.Addr {
+	switch ip, err := netip.ParseAddr(u.Host); {
+	case err == nil:
+		return []netip.Addr{ip.WithZone("").Unmap()}
+	case u.Host == "localhost":
+		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
+	case u.Role == proxy.Listens || u.Host == "":
+		return []netip.Addr{netip.IPv4Unspecified()}
+	}
+	return nil
+}
+
+// isLocal reports whether an address may be one of this machine's.
+func isLocal(ip netip.Addr) bool {
+	if ip.IsLoopback() || ip.IsUnspecified() {
+		return true
+	}
+	own, err := net.InterfaceAddrs()
+	return err != nil || slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip.AsSlice())
+	})
+}

@@ -1,0 +1,63 @@
+package grpc
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Host is what built-in proxies need to know about the agent's machine; see proxy.Machine.
+type Host struct {
+	Local            *messages.Published[messages.LocalView] // nil: proxies get no proxy.Machine
+	Listeners        []messages.Listener                     // all of the agent's
+	DataDir          string                                  // absolute
+	ExclusiveTargets bool
+}
+
+// hiddenOwner replaces the name and ID of a service that the proxy's token cannot read.
+const hiddenOwner = "(hidden by ACLs)"
+
+// keysOf returns the keys of the ports and sockets that a proxy uses.
+func keysOf(snap *proxy.Snapshot) map[string]bool {
+	var exposed []*wire.CheckType
+	for _, in := range snap.Inbound {
+		exposed = append(exposed, in.Checks...)
+	}
+	keys := map[string]bool{}
+	for _, use := range proxy.Uses(snap.Node, snap.Service, exposed) {
+		keys[use.Key()] = true
+	}
+	return keys
+}
+
+// describe returns the proxy.Machine of a proxy that uses the ports with these keys.
+func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[string]bool, readable func(service string) bool) *proxy.Machine {
+	host := &proxy.Machine{Claims: map[string][]proxy.Claim{}, DataDir: h.DataDir, ExclusiveTargets: h.ExclusiveTargets}
+	if config := view.Central[s.ID]; config != nil {
+		var defaults wire.ConnectProxyConfig
+		mesh.Complete(&defaults, config)
+		host.AccessLogs = defaults.AccessLogs
+	}
+	for _, l := range h.Listeners {
+		if use := proxy.UseOf(proxy.Listens, l.Network, l.Address); keys[use.Key()] {
+			host.Claims[use.Key()] = append(host.Claims[use.Key()], proxy.Claim{Use: use})
+		}
+	}
+	foreign := func(c proxy.Claim) bool { return c.Service != servedBy(s) }
+	for key := range keys {
+		if !slices.ContainsFunc(view.Claims[key], foreign) {
+			continue
+		}
+		for _, c := range view.Claims[key] {
+			c.SameToken = view.Tokens[c.ID] == view.Tokens[s.ID]
+			if foreign(c) && !readable(c.Service) {
+				c.ID, c.Service = hiddenOwner, hiddenOwner
+			}
+			host.Claims[key] = append(host.Claims[key], c)
+		}
+	}
+	return host
+}
