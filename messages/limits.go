@@ -15,4 +15,27 @@ type RequestLimits struct {
 	Mode      string  `config:"request_limits.mode"` // disabled, permissive (log only) or enforcing
 	ReadRate  float64 `config:"request_limits.read_rate"`
 	WriteRate float64 `config:"request_limits.write_rate"`
+
+	Quotas Quotas `config:"quotas"`
+}
+
+// Quotas limits the stored data. The leader enforces its own configuration. A maximum of 0 is unlimited.
+type Quotas struct {
+	StateMaxBytes int            `config:"state_max_bytes"`
+	KV            []KeyQuota     `config:"kv"`
+	Services      []ServiceQuota `config:"services"`
+}
+
+// KeyQuota limits the keys with a prefix.
+type KeyQuota struct {
+	Prefix   string `config:"prefix"`
+	MaxBytes int    `config:"max_bytes"`
+	MaxKeys  int    `config:"max_keys"`
+}
+
+// ServiceQuota limits a service's instances and their checks.
+type ServiceQuota struct {
+	Name         string `config:"name"` // "*" is the default for each service
+	MaxBytes     int    `config:"max_bytes"`
+	MaxInstances int    `config:"max_instances"`
 }

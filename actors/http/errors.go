@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -96,6 +97,8 @@ func asHTTPError(err error) *httpError {
 		e.status = http.StatusBadRequest
 	case strings.Contains(e.text, "Permission denied"), strings.Contains(e.text, "ACL not found"):
 		e.status = http.StatusForbidden
+	case quota.Rejection(e.text) != "":
+		e.status = http.StatusRequestEntityTooLarge
 	case strings.Contains(e.text, wire.ErrACLDisabled.Error()):
 		e.status = http.StatusUnauthorized
 	case strings.Contains(e.text, wire.ErrRPCRateExceeded.Error()), strings.Contains(e.text, wire.ErrRetryElsewhere.Error()):

@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/definition"
@@ -172,7 +173,7 @@ func agentRegister(r *request) (*answer, error) {
 	if side := msg.Sidecar; side != nil {
 		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
 	}
-	if _, err := changeLocal(r, msg); err != nil {
+	if _, err := r.registerLocalService(msg); err != nil {
 		return nil, err
 	}
 	for ; msg != nil; msg = msg.Sidecar {
@@ -230,6 +231,9 @@ func agentServiceUpdate(r *request) (*answer, error) {
 	}
 	if _, err := changeLocal(r, msg); err != nil {
 		return nil, err
+	}
+	if rejection := quota.Rejection(r.local().RefusedServices[msg.ID]); rejection != "" {
+		return nil, keptAtAgent(rejection)
 	}
 	// The caller's token does not replace the service's, which also gets its certificates and may need other permissions.
 	if r.local().RefusedServices[msg.ID] != "" {
@@ -294,7 +298,7 @@ func (r *request) setMaintenance(on bool, check *wire.HealthCheck) (*answer, err
 	case !on:
 		return changeLocal(r, &messages.DeregisterCheck{ID: check.CheckID, Authorizer: r.localAuthorizer()})
 	default:
-		return changeLocal(r, &messages.RegisterCheck{
+		return r.registerLocalCheck(&messages.RegisterCheck{
 			CheckDefinition: messages.CheckDefinition{Check: check}, Token: r.token(), Authorizer: r.localAuthorizer(),
 		})
 	}

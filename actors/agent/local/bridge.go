@@ -72,7 +72,7 @@ func (c *catalogWriter) execute(ctx context.Context, plan syncPlan) (done []outc
 	if plan.node != nil {
 		err := c.write(ctx, plan.node)
 		done = append(done, outcome{plan.node, err})
-		if err != nil && (!plan.isThisNode || !permissionDenied(err)) {
+		if err != nil && (!plan.isThisNode || !permissionDenied(err) && !overQuota(err)) {
 			return done
 		}
 	}
@@ -83,9 +83,12 @@ func (c *catalogWriter) writeAll(ctx context.Context, writes []*write, done []ou
 	for _, w := range writes {
 		err := c.write(ctx, w)
 		done = append(done, outcome{w, err})
-		if err == nil {
+		switch {
+		case err == nil:
 			done = c.writeAll(ctx, w.followUps, done)
-		} else if failsAllWrites(err) || ctx.Err() != nil {
+		case overQuota(err):
+			done = c.writeAll(ctx, w.fallbacks, done)
+		case failsAllWrites(err) || ctx.Err() != nil:
 			return done
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -26,7 +27,7 @@ func (r refusals) after(done []outcome, complete bool) (next refusals, news []ou
 	}
 	for _, o := range done {
 		delete(next, o.write.subject)
-		if o.err == nil || !permissionDenied(o.err) {
+		if o.err == nil || !permissionDenied(o.err) && !overQuota(o.err) {
 			continue
 		}
 		one := refusal{reason: refusalReason(o.err)}
@@ -47,6 +48,9 @@ func (r refusals) after(done []outcome, complete bool) (next refusals, news []ou
 // refusalReason returns the error of the server in the words of the operator. Such an error names the
 // accessor of the token, and never its secret.
 func refusalReason(err error) string {
+	if overQuota(err) {
+		return quota.Rejection(err.Error())
+	}
 	if strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) {
 		return "the token that it was registered with does not exist: " + wire.ErrACLNotFound.Error()
 	}

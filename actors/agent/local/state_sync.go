@@ -39,6 +39,7 @@ type write struct {
 	checks  []*check
 
 	followUps []*write // made after this write has succeeded
+	fallbacks []*write // made if this write exceeds a quota
 }
 
 // fromConfig reports whether the write is about a definition of a configuration file.
@@ -211,6 +212,11 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 		c := s.checks[id]
 		if !withService[id] && (theirChecks[id] == nil || !c.held(at)) && !checkInSync(c.def, theirChecks[id], at.Before(c.outputDue)) {
 			p.others = append(p.others, s.checkWrite(c))
+		}
+	}
+	for _, w := range p.others {
+		if w.service == nil || has.services[w.service.def.ID] != nil {
+			s.planFallbacks(w, theirChecks, at)
 		}
 	}
 	return p

@@ -205,6 +205,7 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 			}
 			a.log.Info(verb + o.write.subject)
 		case errors.Is(o.err, messages.ErrLeaving): // expected: the node is withdrawn
+		case overQuota(o.err): // logged by noteRefusals
 		case permissionDenied(o.err): // logged below
 			o.write.blocked().Add(1)
 		default:
@@ -220,6 +221,10 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 func (a *localActor) noteRefusals(done []outcome, complete bool) {
 	next, news := a.state.refusals.after(done, complete)
 	for _, o := range news {
+		if overQuota(o.err) {
+			a.log.Warn("the servers have rejected "+o.write.subject, zap.Error(o.err))
+			continue
+		}
 		a.log.Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node)))
 	}
 	changed := !maps.Equal(next, a.state.refusals)

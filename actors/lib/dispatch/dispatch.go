@@ -54,6 +54,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -173,6 +174,7 @@ type Invoker struct {
 	waiting  atomic.Int64 // blocking queries
 	calls    pendingCalls
 	locking  locking
+	ledger   quota.Ledger
 	issuers  issuers                        // the keys of the issuers of logins
 	rightsOf func(secret string) acl.Rights // what a token may do
 

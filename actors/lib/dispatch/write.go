@@ -104,6 +104,11 @@ func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body 
 
 // propose writes an entry to the log, and fills in the reply with its result.
 func (r *invocation) propose(ctx context.Context, m endpoint.WriteMethod, body any, term uint64) error {
+	ctx, release, err := r.reserveStorage(ctx, body)
+	if err != nil {
+		return err
+	}
+	defer release()
 	entry, err := r.encode(m.EntryType(), body)
 	if err != nil {
 		return err

@@ -147,6 +147,9 @@ var schemas = map[reflect.Type]schema{
 	reflect.TypeFor[ServicePort](): newSchema(ServicePort{}),
 	reflect.TypeFor[Policy]():      newSchema(Policy{}),
 	reflect.TypeFor[Token]():       newSchema(Token{}),
+
+	reflect.TypeFor[keyQuota]():     newSchema(keyQuota{}),
+	reflect.TypeFor[serviceQuota](): newSchema(serviceQuota{}),
 }
 
 func newSchema[T any](defaults T, aliases ...alias) schema {

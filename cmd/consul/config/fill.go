@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
@@ -98,6 +99,10 @@ func typeOf(k Kind) reflect.Type {
 		return reflect.TypeFor[[]Policy]()
 	case Tokens:
 		return reflect.TypeFor[[]Token]()
+	case KeyQuotas:
+		return reflect.TypeFor[[]messages.KeyQuota]()
+	case ServiceQuotas:
+		return reflect.TypeFor[[]messages.ServiceQuota]()
 	case Object:
 		return reflect.TypeFor[map[string]any]()
 	case Objects:

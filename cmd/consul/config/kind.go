@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/actor-consul/consul/messages"
 )
 
 // Kind is the type of a key's value.
@@ -14,30 +16,32 @@ type Kind int
 
 // The kinds, and the Go type of a value of each kind.
 const (
-	Bool         Kind = iota // bool
-	Int                      // int
-	Count                    // int, not negative
-	Port                     // int, 1 to 65535, or -1 for none; 0 in a file or a flag means none, too
-	Number                   // float64
-	Text                     // string
-	Secret                   // string that is never printed
-	CommaList                // string of comma-separated names; a file may also have a list
-	Duration                 // time.Duration, not negative
-	Texts                    // []string
-	Ints                     // []int
-	TextMap                  // map[string]string
-	Durations                // map[string]time.Duration
-	Headers                  // map[string][]string
-	Switches                 // map[string]bool
-	Endpoints                // map[string]Endpoint
-	Services                 // []Service
-	ServicePorts             // []ServicePort
-	Checks                   // []Check
-	Policies                 // []Policy
-	Tokens                   // []Token
-	Object                   // map[string]any, as from encoding/json
-	Objects                  // []map[string]any, as from encoding/json
-	Any                      // any value, as from encoding/json
+	Bool          Kind = iota // bool
+	Int                       // int
+	Count                     // int, not negative
+	Port                      // int, 1 to 65535, or -1 for none; 0 in a file or a flag means none, too
+	Number                    // float64
+	Text                      // string
+	Secret                    // string that is never printed
+	CommaList                 // string of comma-separated names; a file may also have a list
+	Duration                  // time.Duration, not negative
+	Texts                     // []string
+	Ints                      // []int
+	TextMap                   // map[string]string
+	Durations                 // map[string]time.Duration
+	Headers                   // map[string][]string
+	Switches                  // map[string]bool
+	Endpoints                 // map[string]Endpoint
+	Services                  // []Service
+	ServicePorts              // []ServicePort
+	Checks                    // []Check
+	Policies                  // []Policy
+	Tokens                    // []Token
+	KeyQuotas                 // []messages.KeyQuota
+	ServiceQuotas             // []messages.ServiceQuota
+	Object                    // map[string]any, as from encoding/json
+	Objects                   // []map[string]any, as from encoding/json
+	Any                       // any value, as from encoding/json
 )
 
 // noPort is the port that disables a listener.
@@ -126,6 +130,10 @@ func (k Kind) info() kindInfo { //nolint:funlen // a table
 		return kindInfo{name: "list of policies", want: "a policy or a list of them", node: definitionsNode[Policy], merge: appendLists[Policy]}
 	case Tokens:
 		return kindInfo{name: "list of tokens", want: "a token or a list of them", node: definitionsNode[Token], merge: appendLists[Token]}
+	case KeyQuotas:
+		return kindInfo{name: "list of quotas", want: "a quota or a list of them", node: quotasNode(keyQuota.plain), merge: appendLists[messages.KeyQuota]}
+	case ServiceQuotas:
+		return kindInfo{name: "list of quotas", want: "a quota or a list of them", node: quotasNode(serviceQuota.plain), merge: appendLists[messages.ServiceQuota]}
 	case Object:
 		return kindInfo{name: "object", want: "an object", node: fromNode(plainObject), merge: overlay[any]}
 	case Objects:

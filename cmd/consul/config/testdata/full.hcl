@@ -194,6 +194,11 @@ limits {
   rpc_client_timeout = "60s"
   rpc_rate = -1
   rpc_max_burst = 1000
+  quotas {
+    state_max_bytes = 1073741824
+    kv = [{ prefix = "team/", max_bytes = 1048576, max_keys = 100 }]
+    services = [{ name = "*", max_bytes = 1048576, max_instances = 100 }]
+  }
   request_limits {
     mode = "disabled"
     read_rate = -1
