@@ -25,13 +25,15 @@ import (
 type agentWorld struct {
 	t         *testing.T
 	http, dns string
+	token     string // for request and client
 	client    *api.Client
 	targets   *targets
 }
 
 const agentNode = "agent"
 
-func startAgent(t *testing.T) *agentWorld {
+// startAgent starts an agent. Requests use its agent token, if one of the changes sets that.
+func startAgent(t *testing.T, changes ...func(*supervisor.Config)) *agentWorld {
 	free := func() string { return fmt.Sprint("127.0.0.1:", agenttest.FreePortOn(t, "127.0.0.1")) }
 	w := &agentWorld{t: t, http: free(), dns: free(), targets: startTargets(t)}
 	lan, wan, rpc := netip.MustParseAddrPort(free()), netip.MustParseAddrPort(free()), free()
@@ -46,6 +48,10 @@ func startAgent(t *testing.T) *agentWorld {
 	exposed := agenttest.FreePortOn(t, "127.0.0.1")
 	cfg.Services.CentralConfig, cfg.Services.ExposeMinPort, cfg.Services.ExposeMaxPort = true, exposed, exposed
 	cfg.Logger, cfg.LogControl = logs.NewLogger(logs.Options{Level: zapcore.ErrorLevel, Sinks: []io.Writer{io.Discard}})
+	for _, change := range changes {
+		change(&cfg)
+	}
+	w.token = cfg.Settings.Tokens[messages.TokenForAgent]
 	agent, err := supervisor.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +60,7 @@ func startAgent(t *testing.T) *agentWorld {
 		agent.Stop()
 		<-agent.Done()
 	})
-	if w.client, err = api.NewClient(&api.Config{Address: w.http, Scheme: "http", HttpClient: http.DefaultClient}); err != nil {
+	if w.client, err = api.NewClient(&api.Config{Address: w.http, Scheme: "http", Token: w.token, HttpClient: http.DefaultClient}); err != nil {
 		t.Fatal(err)
 	}
 	w.await("the agent in the catalog", func() bool { return strings.Contains(w.resolve("consul.service", dns.TypeA), "127.0.0.1") })
@@ -70,8 +76,13 @@ func (w *agentWorld) await(what string, condition func() bool) {
 
 // request returns the response's body, or an error if its status is not 200.
 func (w *agentWorld) request(method, path, body string) (string, error) {
+	return w.requestAs(w.token, method, path, body)
+}
+
+func (w *agentWorld) requestAs(token, method, path, body string) (string, error) {
 	r, err := http.NewRequestWithContext(w.t.Context(), method, "http://"+w.http+"/v1/"+path, strings.NewReader(body))
 	w.must(err)
+	r.Header.Set("X-Consul-Token", token)
 	response, err := http.DefaultClient.Do(r)
 	w.must(err)
 	defer response.Body.Close()
@@ -150,9 +161,11 @@ func (w *agentWorld) awaitSync() {
 	})
 }
 
-func (w *agentWorld) resolve(name string, kind uint16) string {
+func (w *agentWorld) resolve(name string, kind uint16) string { return w.query(name+".consul.", kind) }
+
+func (w *agentWorld) query(name string, kind uint16) string {
 	c := dns.Client{Net: "tcp", Timeout: agenttest.Patience}
-	m, _, err := c.Exchange(new(dns.Msg).SetQuestion(name+".consul.", kind), w.dns)
+	m, _, err := c.Exchange(new(dns.Msg).SetQuestion(name, kind), w.dns)
 	w.must(err)
 	var records []string
 	for _, r := range slices.Concat(m.Answer, m.Extra) {
