@@ -16,8 +16,10 @@ type RequestLimits struct {
 	ReadRate  float64 `config:"request_limits.read_rate"`
 	WriteRate float64 `config:"request_limits.write_rate"`
 
-	Quotas Quotas `config:"quotas"`
+	Quotas *Quotas // nil: none; a pointer keeps RequestLimits comparable
 }
+
+var _ map[RequestLimits]bool // programs compare it with ==
 
 // Quotas limits the stored data. The leader enforces its own configuration. A maximum of 0 is unlimited.
 type Quotas struct {

@@ -1,18 +1,24 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/quota"
+	"github.com/actor-consul/consul/messages"
 )
+
+var noQuotas messages.Quotas
+
+func (inv *Invoker) quotas() *messages.Quotas { return cmp.Or(inv.rates.Load().Quotas, &noQuotas) }
 
 // reserveStorage applies the size limits and quotas to the body of a log entry. It returns the context for proposing the entry, and
 // a function to call afterwards. The leader's own writes are exempt, because the cluster depends on them.
 func (r *invocation) reserveStorage(ctx context.Context, body any) (_ context.Context, release func(), err error) {
 	if _, client := r.caller.Secret(); client {
-		release, err = r.ledger.Admit(ctx, &r.rates.Load().Quotas, r.cfg.View, body)
+		release, err = r.ledger.Admit(ctx, r.quotas(), r.cfg.View, body)
 	}
 	switch {
 	case release != nil: // the space stays reserved until the entry is applied, even if the client disconnects

@@ -12,7 +12,8 @@ import (
 
 // The size limits for the catalog, which every client agent replicates. They measure whole structs, so they also cover new fields.
 const (
-	maxPart   = 64 << 10  // a node, a check, a service's tags, or its other fields
+	maxPart   = 64 << 10  // a node, a check, or a service's other fields
+	maxTags   = 128 << 10 // over a thousand routing rules for Traefik or Fabio
 	maxProxy  = 512 << 10 // a proxy can have hundreds of upstreams, and Envoy configuration in JSON
 	maxOutput = 64 << 10
 
@@ -24,7 +25,7 @@ const (
 // ServiceFits returns an error if a registration grows a service beyond a size limit. before is nil for a new service.
 func ServiceFits(before, after *wire.NodeService) error {
 	return cmp.Or(
-		fits("the tags of service", after.ID, maxPart, before, after, func(s *wire.NodeService) int64 { return tagBytes(s.Tags) }),
+		fits("the tags of service", after.ID, maxTags, before, after, func(s *wire.NodeService) int64 { return tagBytes(s.Tags) }),
 		fits("the proxy configuration of service", after.ID, maxProxy, before, after, func(s *wire.NodeService) int64 { return memory.SizeOf(&s.Proxy) }),
 		fits("the addresses, ports and other fields of service", after.ID, maxPart, before, after, func(s *wire.NodeService) int64 {
 			rest := asRegistered(s)

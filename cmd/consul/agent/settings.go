@@ -28,7 +28,7 @@ func reloadable(rt *config.Runtime, nodeID string) (messages.Reconfigure, error)
 			NodeMeta: meta, DebugConfig: debugConfig(rt, nodeID),
 		},
 		TLS:      rt.TLSInForce(),
-		Requests: rt.Limits.Requests,
+		Requests: requestLimits(rt),
 		NodeMeta: meta,
 		Tokens:   agentTokens(rt),
 		Services: services,
@@ -205,4 +205,10 @@ func addresses(all []messages.Listener) []string {
 		addrs = append(addrs, l.Address)
 	}
 	return addrs
+}
+
+func requestLimits(rt *config.Runtime) messages.RequestLimits {
+	limits, quotas := rt.Limits.Requests, rt.Quotas
+	limits.Quotas = &quotas
+	return limits
 }

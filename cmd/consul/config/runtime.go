@@ -150,10 +150,11 @@ type Runtime struct {
 	XDSLoadBalancing bool            `config:"performance.enable_xds_load_balancing"`
 	FeatureGates     map[string]bool `config:"feature_gates.bootstrap"`
 
-	Limits Limits `config:"limits"`
-	RPC    RPC    `config:"rpc"`
-	ACL    ACL    `config:"acl"`
-	HTTP   HTTP   `config:"http_config"`
+	Limits Limits          `config:"limits"`
+	Quotas messages.Quotas `config:"limits.quotas"`
+	RPC    RPC             `config:"rpc"`
+	ACL    ACL             `config:"acl"`
+	HTTP   HTTP            `config:"http_config"`
 	// WriteNetworks is HTTP.AllowWriteFrom, parsed: the networks from which HTTP clients may write. If empty, all clients may.
 	WriteNetworks     []netip.Prefix
 	UI                messages.UIConfig `config:"ui_config"`
