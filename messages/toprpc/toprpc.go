@@ -14,30 +14,41 @@ const MaxRows = 20
 // Request selects the figures of a datacenter, or of one server.
 type Request struct {
 	wire.DCSpecificRequest
-	ServerOnly bool // the server reports its own figures, without calling the others
-	Storage    bool // with ServerOnly: a follower also reports the stored data, as the leader always does
+	Part Part
 }
+
+// Part selects what a server reports.
+type Part string
+
+// The parts of a report.
+const (
+	WholeDatacenter Part = ""         // the merged figures of all servers
+	ServerRequests  Part = "requests" // only this server's requests
+	ServerStorage   Part = "storage"  // only this server's stored data
+)
 
 // Top lists a datacenter's heaviest clients and largest data.
 type Top struct {
-	WindowSeconds             int64 // the period that the request figures cover
+	WindowSeconds             int64 // the longest period that an agent's request figures cover
 	Tokens, Addresses, Routes []RequestLoad
-	Storage                   *Storage
-	Servers                   []ReportingServer
+	Storage                   *Storage `json:",omitempty"`
+	StorageError              string   `json:",omitempty"` // why Storage is missing
+	Agents                    []ReportingAgent
 }
 
 // RequestLoad sums the requests of a token, address or route.
 type RequestLoad struct {
-	Name                      string // for a token, its accessor ID or a label such as "unknown"
+	Name                      string // for a token, its accessor ID or "anonymous"
 	Description               string `json:",omitempty"` // of a token; requires acl:read
 	Requests, Rejected, Bytes int64
-	Cost                      int64 // an estimate of the servers' work, which orders the rows
+	Cost                      int64 // estimated CPU time in microseconds, which orders the rows
 }
 
-// ReportingServer is a server of the datacenter.
-type ReportingServer struct {
-	Name  string
-	Error string `json:",omitempty"` // why its requests are missing from the figures
+// ReportingAgent is a server of the datacenter, or the queried client agent.
+type ReportingAgent struct {
+	Name           string
+	Leader, Client bool
+	Error          string `json:",omitempty"` // why its requests are missing from the figures
 }
 
 // Storage describes the stored data.

@@ -61,6 +61,7 @@ func pages() []page {
 		{path: "agent", section: "Agent", template: "agent", view: agent, change: maintain},
 		{path: "agent/members", section: "Agent", template: "agent_members", view: membersPage},
 		{path: "agent/servers", section: "Agent", template: "agent_servers", view: serversPage},
+		{path: "agent/top", section: "Agent", template: "agent_top", view: topPage},
 		{path: "agent/log", section: "Agent", template: "agent_log", view: logPage},
 		{path: "agent/log/text", section: "Agent", template: "empty", view: logText},
 		{path: LeavePath, section: "Agent", template: "agent_leave", view: leavePage, change: leave},

@@ -131,6 +131,7 @@ var functions = template.FuncMap{
 	"ignored": ignoredInService,
 	"percent": display.Percent, "latency": display.Latency,
 	"tally":   func(checks wire.HealthChecks) tally { return tallyOf(checks) },
+	"number":  func(n int64) string { return grouped(uint64(max(n, 0))) },
 	"grouped": grouped, "byteCount": byteCount, "clockTime": clockTime, "flowStatus": flowStatus,
 }
 

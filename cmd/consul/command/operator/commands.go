@@ -21,6 +21,7 @@ var Commands = cli.Table{
 	"operator raft recover":         newRecoverCommand,
 	"operator raft remove-peer":     newRemovePeerCommand,
 	"operator raft transfer-leader": newTransferLeaderCommand,
+	"operator top":                  newTopCommand,
 	"operator usage":                newOperatorUsageCommand,
 	"operator usage instances":      newUsageInstancesCommand,
 }

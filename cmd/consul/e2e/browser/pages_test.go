@@ -76,6 +76,8 @@ func TestPages(t *testing.T) {
 	}
 	b.visit("dc1/sessions")
 	b.shows(hostile)
+	b.visit("dc1/agent/top")
+	b.shows(hostile)
 	b.visit("dc1/agent/servers")
 	b.shows("Autopilot")
 	b.visit("dc1/agent/log?level=debug&filter=leader")

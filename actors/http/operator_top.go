@@ -1,0 +1,28 @@
+package http
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/actor-consul/consul/messages/toprpc"
+)
+
+// operatorTop returns the heaviest clients and the largest data. Consul has no such route.
+func operatorTop(r *request) (*answer, error) {
+	top := new(toprpc.Top)
+	if err := r.access().Top(r.Context(), r.datacenter(), top); err != nil {
+		if strings.Contains(err.Error(), "rpc: can't find ") {
+			return nil, newError(http.StatusNotImplemented,
+				"The request passed through a server that runs HashiCorp Consul or an earlier release: query an upgraded agent in the target datacenter")
+		}
+		return nil, err
+	}
+	top.Tokens, top.Addresses, top.Routes = orEmpty(top.Tokens), orEmpty(top.Addresses), orEmpty(top.Routes)
+	if s := top.Storage; s != nil {
+		s.Prefixes, s.Services, s.Quotas = orEmpty(s.Prefixes), orEmpty(s.Services), orEmpty(s.Quotas)
+		if s.FilteredByACLs {
+			r.out.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
+		}
+	}
+	return jsonAnswer(top), nil
+}
