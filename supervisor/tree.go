@@ -141,7 +141,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		Datacenter:     cfg.Node.Datacenter,
 		View:           b.fsm.View,
 		Rights:         b.rights(),
-		Accessor:       b.resolver.Accessor,
+		Accessor:       b.accessor(),
 		AgentSecret:    b.resolver.AgentSecret,
 		ACL:            b.aclSettings(),
 		DataDir:        cfg.DataDir,

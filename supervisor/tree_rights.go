@@ -73,6 +73,14 @@ func (b *builder) protected() func() bool {
 	return (&gossip.ProtectedPool{Logger: zap.NewNop(), LAN: &b.lan}).Denies
 }
 
+// accessor returns the function that names a token for fair shares, or nil if Config.Rights replaces the resolver.
+func (b *builder) accessor() func(secret string) string {
+	if b.cfg.Rights != nil {
+		return nil
+	}
+	return b.resolver.Accessor
+}
+
 // rights returns the function that says what a caller may do.
 func (b *builder) rights() func(acl.Caller) acl.Rights {
 	switch {

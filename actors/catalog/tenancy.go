@@ -18,8 +18,8 @@ type foreignTenants struct {
 
 // foreignIn inspects a record and its decoded value.
 func foreignIn(t wire.MessageType, raw []byte, decoded any) foreignTenants {
-	if t == wire.PeeringWriteType || t == wire.PeeringTrustBundleWriteType {
-		decoded = &struct{}{} // they are decoded into maps, and only the top level has the local partition
+	if proto, ok := decoded.(*[]byte); ok && (t == wire.PeeringWriteType || t == wire.PeeringTrustBundleWriteType) {
+		return foreignTenants{stored: wire.CheckPeeringTenancy(*proto)}
 	}
 	return foreignTenants{wire.CheckDroppedTenancy(raw, decoded), wire.CheckTenancy(decoded)}
 }

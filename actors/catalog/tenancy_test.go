@@ -21,20 +21,23 @@ func TestSnapshotsWithForeignTenants(t *testing.T) {
 		service["ID"], service["Service"] = "s", "s"
 		return []any{wire.RegisterRequestType, fields{"Node": "n", "Address": "a", "Service": service}}
 	}
+	peering := func(protobuf string) []any {
+		return slices.Concat(enterprise, []any{wire.PeeringWriteType, []byte("\x0a\x01i\x12\x01p" + protobuf)})
+	}
 	for name, tt := range map[string]struct {
 		records []any
 		merges  bool
 	}{
 		"key":                {[]any{wire.KVSRequestType, fields{"Key": "k", "Namespace": "team"}}, true},
 		"token":              {[]any{wire.ACLTokenSetRequestType, fields{"AccessorID": "a", "SecretID": "s", "Partition": "team"}}, true},
-		"peering":            {[]any{wire.PeeringWriteType, fields{"ID": "i", "Name": "p", "Partition": "team"}}, true},
+		"peering":            {peering("\x1a\x04team"), true},
 		"service":            {node(fields{"Namespace": "team"}), true},
 		"colliding_entries":  {slices.Concat(entry(""), entry("team")), true},
 		"enterprise_entry":   {slices.Concat(enterprise, entry("team")), true},
 		"enterprise_default": {slices.Concat(enterprise, entry("default"), node(fields{"Namespace": "default"})), false},
 		"earlier_release":    {entry("team"), false},
 		"metadata":           {node(fields{"Meta": fields{"Namespace": "team"}}), false},
-		"remote_partition":   {slices.Concat(enterprise, []any{wire.PeeringWriteType, fields{"ID": "i", "Name": "p", "Remote": fields{"Partition": "team"}}}), false},
+		"remote_partition":   {peering("\x8a\x01\x06\x0a\x04team"), false},
 	} {
 		snap := encodeSnapshot(t, fields{"LastIndex": 5}, tt.records...)
 		if _, err := NewFSM().CheckSnapshot(bytes.NewReader(snap)); (err != nil) != tt.merges {

@@ -324,8 +324,8 @@ func TestHealthStreamInterruptsBatch(t *testing.T) {
 		`upsert end {"Reason":"slow"`: func(c *streamCluster) {
 			other := c.connect(c.server, "service=web")
 			other.batch()
-			for i := range 50 { // more than the history keeps
-				c.put("a", "web", "w", "passing", fmt.Sprint(i, strings.Repeat("x", 400<<10)))
+			for i := range 350 { // more than the history keeps
+				c.put("a", "web", "w", "passing", fmt.Sprint(i, strings.Repeat("x", 60<<10)))
 				other.batch()
 			}
 		},

@@ -17,10 +17,13 @@ var pathVariable = regexp.MustCompile(`\{.*?\}`)
 
 // TestForeignTenantsInRequests names a foreign tenant in the parameters and headers of every operation, and everywhere in its body.
 func TestForeignTenantsInRequests(t *testing.T) {
-	a, count := newTestAgent(t).api(t), 0
+	agent := newTestAgent(t)
+	agent.cfg.Facts.Connect = true
+	a, count := agent.withACLs(t), 0
 	for _, group := range apiGroups() {
 		for _, op := range group.Operations {
-			method, path, _ := strings.Cut(pathVariable.ReplaceAllString(op.Request, "web"), " ")
+			request := strings.Replace(op.Request, "preview/{name}", "preview/builtin/service", 1)
+			method, path, _ := strings.Cut(pathVariable.ReplaceAllString(request, clusterID), " ")
 			wantRejected := func(query, body string, headers ...string) {
 				count++
 				if got := call(a, method, path+query, body, headers...); got.Code < 400 || !strings.Contains(got.Body.String(), "Consul Enterprise") {
@@ -37,11 +40,22 @@ func TestForeignTenantsInRequests(t *testing.T) {
 			}
 			for _, doc := range identitytest.Documents(op.Body[0].Type, "team") {
 				body, _ := json.Marshal(doc)
-				wantRejected("?source=a&destination=b", string(body))
+				wantRejected("?source=a&destination=b", withRequiredFields(path, string(body)))
 			}
 		}
 	}
 	t.Logf("%d requests", count)
+}
+
+// withRequiredFields adds the fields that a route checks before the tenant.
+func withRequiredFields(path, body string) string {
+	switch {
+	case strings.HasPrefix(path, "/v1/peering/"):
+		return `{"PeerName":"p",` + body[1:]
+	case path == "/v1/txn" && strings.Count(body, "{") == 1:
+		return `[{"KV":{"Verb":"get","Key":"k"},` + body[2:]
+	}
+	return body
 }
 
 // TestForeignTenantsInConfigEntries does the same for every kind of config entry.

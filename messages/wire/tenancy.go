@@ -175,3 +175,8 @@ var (
 	// peerTenancy is the EnterpriseMeta of an imported object. Its partition is the peer's own, so it may have any name.
 	peerTenancy = ProtoField{Message: ProtoMessage{1: protoNamespace}}
 )
+
+// CheckPeeringTenancy returns an error if the protobuf of a peering or a trust bundle belongs to a foreign partition.
+func CheckPeeringTenancy(proto []byte) error {
+	return ProtoMessage{3: protoPartition}.Unmarshal(proto, &struct{}{})
+}

@@ -136,7 +136,7 @@ func testReclaim(t *testing.T, serviceID, checkID string, olderServers bool) {
 	s.mu.Unlock()
 	must(t, s, web("web", ttlCheck("a", "web"), ttlCheck("b", "web")))
 	if olderServers {
-		<-time.NewTimer(2 * minRetryDelay).C // virtual time
+		time.Sleep(2 * minRetryDelay)
 	}
 	synctest.Wait()
 	if svc, c := s.service("web"), s.check("b"); svc == nil || svc.Service != "web" || c == nil || c.ServiceID != "web" || s.check("x") != nil {

@@ -96,8 +96,8 @@ type entry struct {
 }
 
 // current reports whether the token still has the grant.
-func (e *entry) current(now time.Time) bool {
-	if !e.expires.IsZero() && e.expires.Before(now) {
+func (e *entry) current() bool {
+	if !e.expires.IsZero() && e.expires.Before(time.Now()) {
 		return false
 	}
 	for _, ch := range e.grant.Changed {
@@ -141,12 +141,11 @@ func (r *Resolver) rights(c acl.Caller, remote func(*Resolver, string) acl.Right
 	if !r.cfg.Server {
 		return remote(r, secret)
 	}
-	now := time.Now()
 	was, known := r.grants.get(secret)
-	if known && was.current(now) {
+	if known && was.current() {
 		return was.grant
 	}
-	e, err := r.resolve(secret, now)
+	e, err := r.resolve(secret, time.Now())
 	if err != nil && r.cfg.Remote != nil && (r.cfg.Copied == nil || !r.cfg.Copied()) {
 		return remote(r, secret)
 	}

@@ -58,6 +58,7 @@ func TestReload(t *testing.T) {
 	r.check(r.general())
 	r.check(r.tokens())
 	r.tokenFiles()
+	r.check(r.quotas())
 	r.check(r.limits())
 	r.check(r.dns())
 	r.check(r.tls())
@@ -324,6 +325,25 @@ func (r *reloadTest) tokenFiles() {
 			}
 		}
 		r.covered[key+"_file"] = true
+	}
+}
+
+func (r *reloadTest) quotas() []reloadCase {
+	s, serial := r.server, 0
+	rejects := func(path, body string) func() bool {
+		return func() bool {
+			serial++
+			unique := strings.NewReplacer("$", fmt.Sprint(serial))
+			status, _ := s.request("PUT", unique.Replace(path), "", unique.Replace(body))
+			return status == http.StatusRequestEntityTooLarge
+		}
+	}
+	newKey := rejects("/v1/kv/quota/$", "")
+	newInstance := rejects("/v1/catalog/register", `{"Node": "quota", "Address": "127.0.0.9", "Service": {"Service": "quota", "ID": "$"}}`)
+	return []reloadCase{
+		{on: s, change: values{"limits.quotas.state_max_bytes": 1}, seen: newKey},
+		{on: s, change: values{"limits.quotas.kv": []values{{"prefix": "quota/", "max_keys": 1}}}, seen: newKey},
+		{on: s, change: values{"limits.quotas.services": []values{{"name": "quota", "max_instances": 1}}}, seen: newInstance},
 	}
 }
 

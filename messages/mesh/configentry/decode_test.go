@@ -86,7 +86,7 @@ func fillFields(v reflect.Value, depth int) {
 	}
 	switch v.Kind() {
 	case reflect.String:
-		v.SetString("s")
+		v.SetString("default") // also valid as a namespace
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.Int, reflect.Int64, reflect.Int32:

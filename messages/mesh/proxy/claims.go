@@ -2,8 +2,8 @@ package proxy
 
 import (
 	"cmp"
-	"net"
 	"strconv"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 
@@ -48,12 +48,12 @@ func UseOf(role Role, network, address string) Use {
 	if network == "unix" {
 		return Use{Role: role, Host: address}
 	}
-	host, text, _ := net.SplitHostPort(address) // an invalid address fails when it is used
-	port, err := strconv.Atoi(text)
-	if err != nil || port == 0 {
+	colon := strings.LastIndexByte(address, ':')
+	port, err := strconv.Atoi(address[colon+1:])
+	if colon < 0 || err != nil || port == 0 { // an invalid address fails when it is used
 		return Use{Role: role}
 	}
-	return Use{role, host, port}
+	return Use{role, strings.Trim(address[:colon], "[]"), port}
 }
 
 // Key is equal for all uses that may overlap. Sockets share one key, because different paths can lead to the same file.
