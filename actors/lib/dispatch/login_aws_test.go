@@ -49,9 +49,10 @@ func TestSignedRequests(t *testing.T) {
 			defer s.Close()
 			synctest.Test(t, func(t *testing.T) {
 				text, err := sendSigned(t.Context(), &authmethod.AWSRequest{
-					URL: s.URL + "/", Host: "sts.amazonaws.com", Headers: map[string][]string{"x-amz-date": {"now"}, "Authorization": {"me"}}, Body: "Action=GetCallerIdentity",
+					URL:  strings.Replace(s.URL, "//", "//user:hunter2@", 1) + "/",
+					Host: "sts.amazonaws.com", Headers: map[string][]string{"x-amz-date": {"now"}, "Authorization": {"me"}}, Body: "Action=GetCallerIdentity",
 				}, c.retries)
-				if err != nil && !strings.Contains(err.Error(), c.want) || err == nil && string(text) != c.want {
+				if err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hunter2")) || err == nil && string(text) != c.want {
 					t.Errorf("got %.100q, %v, want %s", text, err, c.want)
 				}
 			})

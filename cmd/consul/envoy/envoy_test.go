@@ -136,6 +136,7 @@ func TestWrongSettings(t *testing.T) {
 		{map[string]any{"envoy_stats_bind_addr": "127.0.0.1:http"}, `"127.0.0.1:http" has no port number`},
 		{map[string]any{"envoy_statsd_url": "127.0.0.1:9125"}, "envoy.stat_sinks.statsd: "},
 		{map[string]any{"envoy_statsd_url": "$NO_SUCH_NAME"}, "$NO_SUCH_NAME, which is not set"},
+		{map[string]any{"envoy_statsd_url": "$PATH"}, `the address "$PATH"`}, // not its value, which may be a secret
 		{map[string]any{"envoy_dogstatsd_url": "udp://127.0.0.1"}, "needs an IP address and a port"},
 		{map[string]any{"envoy_bootstrap_json_tpl": "{{ .Nothing }}"}, "envoy_bootstrap_json_tpl"},
 		{map[string]any{"envoy_bootstrap_json_tpl": "{{"}, "envoy_bootstrap_json_tpl"},

@@ -158,12 +158,15 @@ func TestLookUpProxy(t *testing.T) {
 		"db": {ID: "db", Service: "db"}, "q1": sidecar("q1", "db"), "q2": sidecar("q2", "db"), "bare": {ID: "bare", Service: "bare"},
 		"edge": {ID: "edge", Kind: api.ServiceKindIngressGateway}, "m1": {ID: "m1", Kind: api.ServiceKindMeshGateway}, "m2": {ID: "m2", Kind: api.ServiceKindMeshGateway},
 	}
+	services["api"], services["own"], services["foreign"] = &api.AgentService{ID: "api", Service: "api"}, sidecar("own", "api"), sidecar("foreign", "api")
+	services["own"].Proxy.DestinationServiceName = "api"
 	tests := []struct {
 		instance  string
 		kind      api.ServiceKind
 		want, err string
 	}{
 		{instance: "WEB-1", want: "p"},
+		{instance: "api", want: "own"},
 		{instance: "db", err: "following IDs: q1, q2"},
 		{instance: "web", err: "Use one of its instance IDs: web-1"},
 		{instance: "bare", err: "add `connect { sidecar_service {} }`"},
