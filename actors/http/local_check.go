@@ -76,10 +76,7 @@ func agentCheckRegister(r *request) (*answer, error) {
 		return nil, err
 	}
 	msg.Authorizer = r.localAuthorizer()
-	if _, err := r.registerLocalCheck(msg); err != nil {
-		return nil, err
-	}
-	return emptyAnswer, r.reportRejection("check", msg.Check.CheckID, r.local().NotInCatalog(msg.Check))
+	return r.registerLocalCheck(msg)
 }
 
 // agentCheckDeregister deregisters a check.

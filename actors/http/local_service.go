@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"strings"
 	"time"
 
 	consul "github.com/hashicorp/consul/api"
@@ -14,7 +13,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/definition"
@@ -173,28 +171,7 @@ func agentRegister(r *request) (*answer, error) {
 	if side := msg.Sidecar; side != nil {
 		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
 	}
-	if _, err := r.registerLocalService(msg); err != nil {
-		return nil, err
-	}
-	for ; msg != nil; msg = msg.Sidecar {
-		if err := r.reportRejection("service", msg.Service.ID, r.local().RefusedServices[msg.Service.ID]); err != nil {
-			return nil, err
-		}
-	}
-	return emptyAnswer, nil
-}
-
-// reportRejection tells the client if the catalog has rejected its registration. Most reasons are only a warning, because they
-// resolve themselves, for example when a token has been replicated.
-func (r *request) reportRejection(kind, id, reason string) error {
-	text := fmt.Sprintf("the %s %+.160q is registered with this agent, but not in the catalog: %s", kind, id, reason)
-	if strings.HasSuffix(reason, endpoint.IDTakenMark) {
-		return newError(http.StatusConflict, text+"; give the agent's token node:write so that it can remove that entry, or choose a different ID")
-	}
-	if reason != "" {
-		r.warnings = append(r.warnings, fieldWarning{shortened(kind + " " + id), text})
-	}
-	return nil
+	return r.registerLocalService(msg)
 }
 
 // mayOverrideEnvoy requires mesh:write for Envoy overrides in a registration or its sidecar, if the agent is configured to. The
@@ -232,11 +209,12 @@ func agentServiceUpdate(r *request) (*answer, error) {
 	if _, err := changeLocal(r, msg); err != nil {
 		return nil, err
 	}
-	if rejection := quota.Rejection(r.local().RefusedServices[msg.ID]); rejection != "" {
-		return nil, keptAtAgent(rejection)
+	reason := r.local().RefusedServices[msg.ID]
+	if err := r.reportRejection("service", msg.ID, reason, nil); err != nil {
+		return nil, err
 	}
 	// The caller's token does not replace the service's, which also gets its certificates and may need other permissions.
-	if r.local().RefusedServices[msg.ID] != "" {
+	if reason != "" {
 		return nil, newError(http.StatusConflict, fmt.Sprintf("the service %q is updated at this agent, but not in the catalog: "+
 			"the token that registered it no longer exists or lacks service:write; register the service again with a valid token", msg.ID))
 	}
