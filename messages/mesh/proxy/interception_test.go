@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/consul/api"
@@ -44,6 +45,21 @@ func TestStoredClaimsDoNotTakeAddresses(t *testing.T) {
 			if got := slices.Concat(in.Addresses[db], in.Addresses[imported]); !slices.Equal(got, []string{"240.0.0.1", "10.97.0.1", "10.96.0.1", "240.0.0.2"}) {
 				t.Errorf("%s as %s: the owners have %q", address, tag, got)
 			}
+		}
+	}
+}
+
+func TestRoutesDoNotChangeDirectIdentities(t *testing.T) {
+	for _, to := range []*wire.DiscoveryTarget{{Service: "DB"}, {Service: "db", Datacenter: "dc2"}, {Service: "other", Peer: "peer"}} {
+		db, batch := claimant("db", "direct", "10.1.0.2", 5), claimant("batch", "direct", "10.1.0.2", 6)
+		db.Addressed.Nodes[0].Service.Service, batch.Addressed.Nodes[0].Service.Service = "db", strings.ToLower(to.Service)
+		batch.Chain.Targets[""] = to
+		snap := &Snapshot{
+			Service: &wire.NodeService{Proxy: wire.ConnectProxyConfig{Mode: "transparent"}}, Roots: &wire.IndexedCARoots{},
+			Upstreams: []*Upstream{batch, db},
+		}
+		if got := snap.Interception().Direct[0]; got.Service != "db" || got.Datacenter != "" {
+			t.Errorf("with a route to %+v, the address belongs to %+v", to, got)
 		}
 	}
 }

@@ -45,7 +45,7 @@ type Direct struct {
 
 // directClaims returns the addresses of the instances that are dialed directly.
 func (snap *Snapshot) directClaims() []claim {
-	owners := map[string]claim{} // by address
+	owners, others := map[string]claim{}, map[string]claim{} // by address
 	for _, u := range snap.Upstreams {
 		if u.Chain == nil {
 			continue
@@ -59,13 +59,24 @@ func (snap *Snapshot) directClaims() []claim {
 				// An address may have been reused by another service. It belongs to the most recent registration.
 				address, _ := AddressOf(i, snap.Datacenter)
 				address = wire.CanonicalAddress(address)
-				if have, ok := owners[address]; IsIP(address) && (!ok || have.index < i.Service.ModifyIndex) {
-					owners[address] = claim{service: identity.Local(to.Service), address: address, index: i.Service.ModifyIndex, direct: to}
+				into := owners
+				if !snap.isLocalTarget(to, i.Service) {
+					into = others
+				}
+				if have, ok := into[address]; IsIP(address) && (!ok || have.index < i.Service.ModifyIndex) {
+					into[address] = claim{service: identity.Local(to.Service), address: address, index: i.Service.ModifyIndex, direct: to}
 				}
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(owners), compareAddresses)
+	maps.Copy(others, owners)
+	return slices.SortedFunc(maps.Values(others), compareAddresses)
+}
+
+// isLocalTarget reports whether a target is in the proxy's datacenter, and spells the name as the instance's certificate does. Any
+// service can route to "DB", or to a datacenter with overlapping addresses. That must not change the identity expected at db's address.
+func (snap *Snapshot) isLocalTarget(to *wire.DiscoveryTarget, s *wire.NodeService) bool {
+	return to.Peer == "" && to.Datacenter == snap.Datacenter && to.Service == cmp.Or(s.Proxy.DestinationServiceName, s.Service)
 }
 
 func compareAddresses(a, b claim) int { return strings.Compare(a.address, b.address) }
