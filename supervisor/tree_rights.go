@@ -227,7 +227,7 @@ func (b *builder) registerLocal(ctx context.Context, r *wire.RegisterRequest) er
 // warnOfSharedRouting logs a warning on a server whose ACLs separate services, but let them attract each other's traffic.
 func warnOfSharedRouting(cfg *Config) {
 	if cfg.Server && cfg.Connect.Enabled && cfg.ACL.Enabled && !cfg.ACL.DefaultAllow() && !cfg.Connect.GuardSharedRouting {
-		cfg.Logger.Named("agent").Warn("any service can become the first mesh gateway, or claim an unused address in transparent proxies; " +
+		cfg.Logger.Named("agent").Warn("any service can register as a mesh gateway, or claim an address in transparent proxies; " +
 			"set connect.shared_routing_requires_mesh_write to prevent that")
 	}
 }

@@ -14,24 +14,24 @@ import (
 )
 
 // Some settings of a service attract traffic that is not addressed to its name: the kind mesh-gateway, and the addresses that
-// transparent proxies intercept. Nomad registers gateways with a plain service identity, so by default the first service to claim the
-// kind or an address holds it. With connect.shared_routing_requires_mesh_write, every new claim needs mesh:write. A claim that is
-// already stored can always be written again.
+// transparent proxies intercept. With connect.shared_routing_requires_mesh_write, every new claim needs mesh:write. That is not the
+// default, because Nomad registers gateways with a plain service identity. A claim to another service's cluster IP always needs it.
+// A claim that is already stored can be written again.
 
-// mayClaim authorizes a new claim. holders returns the services that have it now, and is nil if a claim is not exclusive.
-func mayClaim(env *Env, what string, holders func() []string) error {
+// ClaimDeniedMark is part of the error for every denied claim.
+const ClaimDeniedMark = " affects other services and needs this permission, because "
+
+// mayClaim authorizes a new claim. contested reports whether it takes another service's cluster IP, and may be nil.
+func mayClaim(env *Env, what string, contested func() bool) error {
 	why := "connect.shared_routing_requires_mesh_write is set"
 	if !env.ACL.GuardSharedRouting {
-		if holders == nil || env.allows(acl.MeshWrite) {
+		if contested == nil || env.allows(acl.MeshWrite) || !contested() {
 			return nil
 		}
-		if names := holders(); len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return env.allows(acl.ServiceWrite(name)) }) {
-			return nil
-		}
-		why = "another service already uses it"
+		why = "it is another service's virtual address"
 	}
 	if err := env.may(acl.MeshWrite); err != nil {
-		return fmt.Errorf("%w: %s needs this permission, because %s", err, what, why)
+		return fmt.Errorf("%w: %s%s%s", err, what, ClaimDeniedMark, why)
 	}
 	return nil
 }
@@ -43,11 +43,11 @@ func mayClaimInService(env *Env, node string, s *wire.NodeService) (err error) {
 		stored = &wire.NodeService{}
 	}
 	if isMeshGateway(s) && !isMeshGateway(stored) {
-		err = mayClaim(env, "the kind mesh-gateway", func() []string { return meshGatewayNames(env) })
+		err = mayClaim(env, "the kind mesh-gateway", nil)
 	}
 	if address := clusterIP(s); address != "" && address != clusterIP(stored) {
 		what := fmt.Sprintf("the virtual address %.100q", address)
-		err = cmp.Or(err, mayClaim(env, what, func() []string { return clusterIPHolders(env, meshName(s), address) }))
+		err = cmp.Or(err, mayClaim(env, what, func() bool { return !hasClusterIP(env, meshName(s), address) && foreignClusterIPs(env)[address] }))
 	}
 	approved := stored.Proxy.TransparentProxy.DialedDirectly && stored.Address == s.Address && stored.TaggedAddresses["wan"] == s.TaggedAddresses["wan"]
 	if s.Proxy.TransparentProxy.DialedDirectly && !approved && !dialedDirectlyByDefault(env, meshName(s)) {
@@ -78,10 +78,11 @@ func mayClaimInEntry(env *Env, entry wire.ConfigEntry) (err error) {
 	if e.Destination == nil || e.Protocol == stored.Protocol && reflect.DeepEqual(e.Destination, stored.Destination) {
 		return err
 	}
-	holders := servicesByAddress(env, func(n *wire.CheckServiceNode) string { return clusterIP(n.Service) })
+	foreign := foreignClusterIPs(env)
 	for _, address := range e.Destination.Addresses { // several destinations may share an address, each for its own callers
+		isNew := stored.Destination == nil || !slices.Contains(stored.Destination.Addresses, address)
 		what := fmt.Sprintf("the destination address %.100q", address)
-		err = cmp.Or(err, mayClaim(env, what, func() []string { return holders[wire.CanonicalAddress(address)] }))
+		err = cmp.Or(err, mayClaim(env, what, func() bool { return isNew && foreign[wire.CanonicalAddress(address)] }))
 	}
 	return err
 }
@@ -89,14 +90,6 @@ func mayClaimInEntry(env *Env, entry wire.ConfigEntry) (err error) {
 // isMeshGateway ignores case, as the catalog's index of kinds does.
 func isMeshGateway(s *wire.NodeService) bool {
 	return identity.Equal(string(s.Kind), string(wire.ServiceKindMeshGateway))
-}
-
-func meshGatewayNames(env *Env) (names []string) {
-	_, gateways := env.View.MeshGateways(nil)
-	for _, n := range gateways {
-		names = append(names, n.Service.Service)
-	}
-	return names
 }
 
 // meshName returns the service whose traffic an instance receives.
@@ -115,38 +108,22 @@ func clusterIP(s *wire.NodeService) string {
 	return wire.CanonicalAddress(s.TaggedAddresses[wire.TaggedAddressClusterIP].Address)
 }
 
-// clusterIPHolders returns the services that have an address as their cluster IP. If there are none, it returns the other services
-// that use the address for an instance or a destination.
-func clusterIPHolders(env *Env, claimant, address string) []string {
-	_, own := env.View.CheckConnectServiceNodes(nil, claimant)
-	if slices.ContainsFunc(own, func(n wire.CheckServiceNode) bool { return clusterIP(n.Service) == address }) {
-		return []string{claimant} // the usual case, which needs no scan of the catalog
-	}
-	if names := servicesByAddress(env, func(n *wire.CheckServiceNode) string { return clusterIP(n.Service) })[address]; names != nil {
-		return names
-	}
-	names := servicesByAddress(env, func(n *wire.CheckServiceNode) string {
-		return wire.CanonicalAddress(cmp.Or(n.Service.Address, n.Node.Address))
-	})[address]
-	_, destinations := env.View.MeshDestinations(nil)
-	for _, name := range destinations {
-		if slices.ContainsFunc(storedDefaults(env, name).Destination.Addresses, func(a string) bool { return wire.CanonicalAddress(a) == address }) {
-			names = append(names, name)
-		}
-	}
-	// Any service can register such an address, so the caller's own do not make it a holder.
-	return slices.DeleteFunc(names, func(name string) bool { return env.allows(acl.ServiceWrite(name)) })
+// hasClusterIP reports whether an instance of a service already has a cluster IP. This usual case needs no scan of the catalog.
+func hasClusterIP(env *Env, service, address string) bool {
+	_, own := env.View.CheckConnectServiceNodes(nil, service)
+	return slices.ContainsFunc(own, func(n wire.CheckServiceNode) bool { return clusterIP(n.Service) == address })
 }
 
-func servicesByAddress(env *Env, addressOf func(*wire.CheckServiceNode) string) map[string][]string {
-	names := map[string][]string{}
+// foreignClusterIPs returns the cluster IPs of the services that the caller may not write.
+func foreignClusterIPs(env *Env) map[string]bool {
+	foreign := map[string]bool{}
 	_, all := env.View.ServiceDump(nil, nil)
-	for i := range all {
-		if address := addressOf(&all[i]); address != "" {
-			names[address] = append(names[address], meshName(all[i].Service))
+	for _, n := range all {
+		if address := clusterIP(n.Service); address != "" && !env.allows(acl.ServiceWrite(meshName(n.Service))) {
+			foreign[address] = true
 		}
 	}
-	return names
+	return foreign
 }
 
 // storedDefaults returns a service's service-defaults, or an empty entry.

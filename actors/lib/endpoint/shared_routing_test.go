@@ -57,14 +57,14 @@ func TestClaimsInRegistrations(t *testing.T) {
 		"the first gateway":        {plain, gateway("b", "batch", "mesh-gateway"), claimGuarded},
 		"a stored gateway":         {gateway("b", "batch", "mesh-gateway"), gateway("b", "batch", "mesh-gateway"), claimFree},
 		"a second instance":        {gateway("a", "batch", "mesh-gateway"), gateway("b", "batch", "mesh-gateway"), claimGuarded},
-		"a second gateway service": {gateway("a", "edge", "mesh-gateway"), gateway("b", "batch", "mesh-gateway"), claimContested},
-		"in upper case":            {gateway("a", "edge", "mesh-gateway"), gateway("b", "batch", "Mesh-Gateway"), claimContested},
+		"a second gateway service": {gateway("a", "edge", "mesh-gateway"), gateway("b", "batch", "mesh-gateway"), claimGuarded},
+		"in upper case":            {gateway("a", "edge", "mesh-gateway"), gateway("b", "batch", "Mesh-Gateway"), claimGuarded},
 		"a gateway found by name":  {gateway("a", "edge", "terminating-gateway"), gateway("b", "batch", "terminating-gateway"), claimFree},
 		"an unused address":        {plain, withClusterIP("b", "batch", "10.96.0.1"), claimGuarded},
 		"a stored address":         {withClusterIP("b", "batch", "10.96.0.1"), withClusterIP("b", "batch", "10.96.0.1"), claimFree},
 		"the service's address":    {withClusterIP("a", "batch", "10.96.0.1"), withClusterIP("b", "batch", "10.96.0.1"), claimGuarded},
 		"a foreign cluster IP":     {withClusterIP("a", "db", "10.96.0.1"), withClusterIP("b", "batch", "::ffff:10.96.0.1"), claimContested},
-		"a foreign instance":       {plain, withClusterIP("b", "batch", "10.7.0.1"), claimContested},
+		"a foreign instance":       {plain, withClusterIP("b", "batch", "10.7.0.1"), claimGuarded},
 		"dialed directly":          {plain, direct, claimGuarded},
 	} {
 		store := testStore(t)
