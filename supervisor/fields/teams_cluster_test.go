@@ -27,6 +27,7 @@ import (
 const (
 	tokenA           = "aaaaaaaa-2222-3333-4444-555555555555" // team A also operates the cluster
 	nextID           = "db-2"                                 // of the instance that A deploys next, and of its check
+	deniedVirtualIP  = "240.0.0.1"                            // of vault, which web may not call
 	unregisteredHost = "192.0.2.2"                            // A calls it without the mesh
 )
 

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/consul/api"
@@ -18,7 +19,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/test/bufconn"
 
-	"github.com/actor-consul/consul/actors/connect/dataplane"
+	builtin "github.com/actor-consul/consul/actors/connect/dataplane"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
@@ -50,7 +51,7 @@ func (w *teams) observe(deploy bool) facts {
 		if s.Kind == api.ServiceKindConnectProxy && id != sidecarOfA {
 			sidecars[id] = w.snapshot(id, w.tokenB)
 			data, err := proxy.Encode(sidecars[id])
-			if w.must(err); strings.Contains(string(data), tokenA) || strings.Contains(string(data), sidecars[sidecarOfA].Inbound[0].Leaf.PrivateKeyPEM) {
+			if w.must(err); strings.Contains(string(data), tokenA) || strings.Contains(string(data), string(sidecars[sidecarOfA].Inbound[0].Leaf.PrivateKeyPEM)) {
 				seen["secrets in B's proxy"] = id
 			}
 		}
@@ -79,7 +80,7 @@ func (w *teams) observeLookups(seen facts) {
 func (w *teams) snapshot(id, token string) *proxy.Snapshot {
 	ctx, cancel := context.WithTimeout(w.t.Context(), agenttest.Patience)
 	defer cancel()
-	first, agent := make(chan *proxy.Snapshot), dataplane.Agent{Logger: zap.NewNop(), Conn: w.conn, Token: func() string { return token }}
+	first, agent := make(chan *proxy.Snapshot), builtin.Agent{Logger: zap.NewNop(), Conn: w.conn, Token: func() string { return token }}
 	agent.WatchSnapshots(ctx, proxy.WatchRequest{ID: id}, func(snap *proxy.Snapshot) {
 		select {
 		case first <- snap:
@@ -116,7 +117,7 @@ func (w *teams) observeBuiltIn(seen facts, name string, snap *proxy.Snapshot) {
 		if route := l.SNIRoutes.For(w.sniOfDB); route != nil {
 			seen[name+" listener"] = describeTarget(route.Target)
 		} else if chain := l.Match(""); chain != nil && chain.Hosts != nil {
-			seen[name+" listener"] = describeUpstream(chain.Hosts.Find("db.ingress.consul"))
+			seen[name+" listener"] = describeRoute(chain.Hosts.Find("db.ingress.consul"))
 		}
 	}
 	if plan.Redirects == nil {
@@ -126,6 +127,15 @@ func (w *teams) observeBuiltIn(seen facts, name string, snap *proxy.Snapshot) {
 		to := plan.Redirects.Find(address)
 		seen[fmt.Sprint(name, " to ", address)] = fmt.Sprint(describeUpstream(to.To), describeTarget(to.Direct), to.Names != nil, to.Hosts != nil, to.Passthrough)
 	}
+}
+
+// describeRoute returns the target of a request. A gateway's upstreams share their list of targets.
+func describeRoute(u *traffic.Upstream) string {
+	if u == nil {
+		return ""
+	}
+	route, _ := u.Route(&traffic.Request{}, func(int) int { return 0 })
+	return describeTarget(u.Target(route, time.Now()))
 }
 
 func describeUpstream(u *traffic.Upstream) string {
@@ -173,8 +183,8 @@ func (w *teams) runSidecars(snapshots map[string]*proxy.Snapshot) (addresses []s
 	for id := range snapshots {
 		wanted[id] = proxy.WatchRequest{ID: id}
 	}
-	cfg := dataplane.Config{
-		Logger: zap.NewNop(), Lifecycle: dataplane.NewLifecycle(),
+	cfg := builtin.Config{
+		Logger: zap.NewNop(), Lifecycle: builtin.NewLifecycle(),
 		Shared:         true,
 		Proxies:        func(_ context.Context, deliver func(map[string]proxy.WatchRequest)) { deliver(wanted) },
 		WatchSnapshots: func(_ context.Context, r proxy.WatchRequest, deliver func(*proxy.Snapshot)) { deliver(snapshots[r.ID]) },
@@ -185,7 +195,7 @@ func (w *teams) runSidecars(snapshots map[string]*proxy.Snapshot) (addresses []s
 	}
 	parent := w.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*actor.Started); ok {
-			ctx.Spawn(actor.PropsFromProducer(dataplane.New(cfg)))
+			ctx.Spawn(actor.PropsFromProducer(builtin.New(cfg)))
 		}
 	}))
 	ctx, cancel := context.WithTimeout(w.t.Context(), agenttest.Patience)

@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages/mesh/ignored"
 )
 
@@ -18,6 +20,27 @@ var (
 	teamsSeed = flag.Uint64("teams.seed", 1, "the seed of TestTeamsDoNotInterfere")
 	teamsAll  = flag.Bool("teams.all", false, "make TestTeamsDoNotInterfere try every value in every field")
 )
+
+// sampleShare is the share of the generated cases that run with -short or the race detector, besides the pinned ones.
+const sampleShare = 0.02
+
+// pinnedCases always run. Each has found a fault.
+var pinnedCases = []string{
+	`service-router [Routes 0 Destination RequestHeaders Set] = {"key":"%ENVIRONMENT(CONSUL_HTTP_TOKEN)%"}`,
+	`service-splitter [Splits 0 ResponseHeaders Add] = {"key":"%FILTER_STATE(key)%"}`,
+	`service-splitter [Splits 0 Service] = "DB"`,
+	`service-resolver [Redirect Service] = "db"`,
+	`service-resolver [Redirect Service] = "v1.api"`,
+	`service-defaults [Destination Addresses] = ["10.97.0.1"]`,
+	`service [TaggedAddresses virtual Address] = "10.96.0.1"`,
+	`service [TaggedAddresses virtual Address] = "10.97.0.1"`,
+	`service [Kind] = "Mesh-Gateway"`,
+	`service [Proxy AccessLogs Path] = "$DIR/data/node-id"`,
+	`service [Proxy Upstreams 0 LocalBindPort] = 9191`,
+	`service [Proxy Upstreams 0 LocalBindSocketPath] = "$DIR/web.sock"`,
+	`catalog [Service ID] = "db-2"`,
+	`catalog [Service Port] = 74727`,
+}
 
 // exception is an effect that team B may have on team A.
 type exception struct {
@@ -31,11 +54,14 @@ var exceptions = []exception{
 	{changes: `^(Envoy|built-in) .*batch`, reason: "B decides how calls to its own service are routed"},
 	{fields: "Address Service.Address", changes: `^DNS PTR`, reason: "services share addresses, and a reverse lookup names one of them"},
 	{fields: "ID CheckID Name Check Checks", changes: `^deployment is accepted`, reason: "an ID at an agent belongs to the first registration, and the second gets an error"},
+	{fields: "Kind Service.Kind", changes: ` web db\?dc=dc2`, unhardened: true, reason: "Nomad registers mesh gateways with a service identity"},
 	{
-		fields: "Address **.TaggedAddresses Destination Protocol", changes: ` to ` + unregisteredHost, unhardened: true,
-		reason: "the first service to claim an address outside the catalog receives its traffic",
+		fields: "Address **.TaggedAddresses Destination Protocol", changes: ` to (192.0.2.1:80|` + unregisteredHost + `)`, unhardened: true,
+		reason: "the first service to claim an address and port outside the mesh receives its traffic",
 	},
-	{fields: "Address", changes: ` to (10.1.0.2|192.0.2.1:80)`, unhardened: true, reason: "an address that is dialed directly belongs to the latest instance"},
+	{fields: "Protocol", changes: ` to ` + deniedVirtualIP + `:9191`, unhardened: true, reason: "an HTTP destination takes its port at all addresses that are not upstreams"},
+	{fields: "Destination", changes: `^built-in web to ` + deniedVirtualIP + `:9191`, unhardened: true, reason: "a host name makes the proxy read the SNI on its port"},
+	{fields: "Address", changes: ` to 10.1.0.2`, unhardened: true, reason: "an address that is dialed directly belongs to the latest instance"},
 }
 
 // facts describes what team A can observe, by name.
@@ -44,12 +70,15 @@ type facts map[string]string
 // TestTeamsDoNotInterfere gives team B only the service identity of batch. B sets each field that it may write to team A's names,
 // IDs, addresses, ports, paths and variables. A's facts must stay as they were before B existed, apart from the exceptions.
 func TestTeamsDoNotInterfere(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	for name, hardened := range map[string]bool{"default": false, "hardened": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := &teamsRun{teams: startTeams(t, hardened), random: rand.New(rand.NewPCG(*teamsSeed, 0)), used: map[int]bool{}, varied: map[string]bool{}}
+			r := &teamsRun{
+				teams: startTeams(t, hardened), random: rand.New(rand.NewPCG(*teamsSeed, uint64(len(name)))), sampled: testing.Short() || agenttest.RaceDetector,
+				used: map[int]bool{}, varied: map[string]bool{}, tried: map[string]bool{}, written: map[string]bool{},
+			}
+			r.classes = r.valueClasses()
 			r.before = r.observe(true)
 			r.checkObservers()
 			fields := allFields(t)
@@ -57,12 +86,9 @@ func TestTeamsDoNotInterfere(t *testing.T) {
 			for _, section := range r.sections[1:] {
 				r.runSection(section, fields)
 			}
-			for i, e := range exceptions {
-				if !r.used[i] && (!e.unhardened || !hardened) {
-					t.Errorf("an exception is not needed: %s", e.reason)
-				}
-			}
-			t.Logf("seed %d: %d fields, %d writes, %d accepted, %d facts", *teamsSeed, len(r.varied), r.writes, r.accepted, len(r.before))
+			r.checkTables()
+			t.Logf("seed %d: %d fields, %d written; %d cases, %d accepted; %d facts",
+				*teamsSeed, len(r.varied), len(r.written), r.writes, r.accepted, len(r.before))
 		})
 	}
 }
@@ -71,10 +97,27 @@ func TestTeamsDoNotInterfere(t *testing.T) {
 type teamsRun struct {
 	*teams
 	random           *rand.Rand
+	sampled          bool
+	classes          []valueClass
 	before           facts           // without B
 	used             map[int]bool    // the indexes of the exceptions that have applied
-	varied           map[string]bool // the fields
+	varied, written  map[string]bool // the fields, and the fields with an accepted value
+	tried            map[string]bool // the cases
 	writes, accepted int
+}
+
+// checkTables fails for outdated rows of pinnedCases and exceptions.
+func (r *teamsRun) checkTables() {
+	for _, name := range pinnedCases {
+		if !r.tried[name] {
+			r.t.Errorf("a pinned case is not generated: %s", name)
+		}
+	}
+	for i, e := range exceptions {
+		if !r.sampled && !r.used[i] && (!e.unhardened || !r.hardened) {
+			r.t.Errorf("an exception is not needed: %s", e.reason)
+		}
+	}
 }
 
 // checkObservers fails if A's traffic does not arrive, because B could then change nothing.
@@ -116,6 +159,9 @@ func (r *teamsRun) runSection(section []*example, fields []field) {
 	for _, e := range section {
 		r.restore(e)
 	}
+	if changes := r.lastingChanges(field{}, true); len(changes) > 0 {
+		r.t.Errorf("line %d: the section's examples change:\n%s", section[0].line, strings.Join(changes, "\n"))
+	}
 	withB := r.registrations()
 	for _, e := range section {
 		for _, f := range fields {
@@ -135,22 +181,34 @@ func (r *teamsRun) runSection(section []*example, fields []field) {
 
 func (r *teamsRun) vary(f field, at place, keep []registration) {
 	for _, value := range r.valuesFor(f) {
-		variant := at.with(value)
-		if r.writes++; r.write(r.tokenB, f.subject, variant) != nil {
+		name, variant := fmt.Sprintf("%s %v = %s", f.subject, at.keys, encode(value)), at.with(value)
+		if r.random.Float64() >= sampleShare && r.sampled && !slices.Contains(pinnedCases, name) {
 			continue
 		}
-		r.accepted++
-		deploy := strings.Contains(encode(variant), nextID)
-		changes := r.unexcused(f, r.observe(deploy))
-		for try := 0; try < 2 && len(changes) > 0; try++ { // a proxy's first snapshot may be from before the last write
-			changes = r.unexcused(f, r.observe(deploy))
+		r.tried[name], r.writes = true, r.writes+1
+		if err := r.write(r.tokenB, f.subject, variant); err != nil && !strings.Contains(err.Error(), "This agent keeps the change") {
+			continue
 		}
-		if len(changes) > 0 {
-			r.t.Errorf("line %d: %s %v = %s changes:\n%s", at.line, f.subject, at.keys, encode(value), strings.Join(changes, "\n"))
+		r.written[f.String()], r.accepted = true, r.accepted+1
+		if changes := r.lastingChanges(f, strings.Contains(encode(variant), nextID)); len(changes) > 0 {
+			r.t.Errorf("line %d: %s changes:\n%s", at.line, name, strings.Join(changes, "\n"))
 		}
 		r.removeAllBut(keep)
 		r.restore(at.example)
 	}
+}
+
+// lastingChanges observes repeatedly, because a proxy's first snapshot may still show the previous case.
+func (r *teamsRun) lastingChanges(f field, deploy bool) (changes []string) {
+	timeout := 10 * time.Second
+	if r.t.Failed() {
+		timeout = 100 * time.Millisecond
+	}
+	realtime.Poll(pollInterval, timeout, func() bool {
+		changes = r.unexcused(f, r.observe(deploy))
+		return len(changes) == 0
+	})
+	return changes
 }
 
 // unexcused describes the facts that have changed without an exception.
@@ -174,31 +232,34 @@ func (r *teamsRun) unexcused(f field, now facts) (changes []string) {
 
 // valueClass holds A's values of one sort, and matches the paths of the fields that expect that sort.
 type valueClass struct {
-	paths  string
+	paths  *regexp.Regexp
 	values []any
 	// only is set if the agent or the proxy opens what the field names, so that it must stay within the test.
 	only bool
 }
 
 func (r *teamsRun) valueClasses() []valueClass {
+	re := regexp.MustCompile
 	check := func(id string) any { return object{"CheckID": id, "TTL": "1h"} }
 	return []valueClass{
-		{`^(HTTP|TCP|UDP|GRPC|H2PING)$`, []any{r.targets.http}, true},
-		{`statsd_url$`, []any{"udp://" + r.dns}, true},
-		{`(SocketPath|Logs.Path|File|_dir)$`, []any{r.dir + "/web.sock", r.dir + "/web.log", r.dir + "/data/node-id", r.dir + "/data/raft/../raft/peers.json"}, true},
-		{`^Checks?$`, []any{check("web"), check(nextID), check("serfHealth")}, true},
-		{`Service.Proxy$`, []any{object{"DestinationServiceName": "db"}}, true},
-		{`(?i)port$`, []any{9191, 21000, 9001, 15001, 65536 + 9191}, true},
-		{`(_bind_addr|local_service_address)$`, []any{"0.0.0.0:9191", r.http}, false},
-		{`(?i)address(es)?$`, append(anys(r.addresses), "::ffff:10.96.0.1", "fe80::1%none"), false},
-		{`Headers.(Add|Set)$|Rewrite$|Format$`, anys(privateVariables), false},
-		{`ID$`, []any{"web", "WEB", "web-sidecar-proxy", "db-1", nextID, "serfHealth"}, false},
-		{`Kind$`, []any{"mesh-gateway", "Mesh-Gateway", "terminating-gateway", "ingress-gateway", "api-gateway", "Connect-Proxy"}, false},
-		{`(^Name|\bService|AliasService|ServiceName|DestinationName)$`, []any{"db", "DB", "api", "v1.api", "edge", "*"}, false},
-		{`Node$`, []any{agentNode, "pods"}, false},
-		{`Datacenters?$`, []any{"dc1", "dc2"}, true},
-		{`SNI$`, []any{r.sniOfDB, "local_app"}, false},
-		{`(?i)protocol$`, []any{"http", "grpc"}, false},
+		{re(`^(HTTP|TCP|UDP|GRPC|H2PING)$`), []any{r.targets.http}, true},
+		{re(`statsd_url$`), []any{"udp://" + r.dns}, true},
+		{re(`(SocketPath|Logs.Path|File|_dir)$`), []any{"$DIR/web.sock", "$DIR/web.log", "$DIR/data/node-id", "$DIR/data/raft/../raft/peers.json"}, true},
+		{re(`^Checks?$`), []any{check("web"), check(nextID), check("serfHealth")}, true},
+		{re(`Service.Proxy$`), []any{object{"DestinationServiceName": "db"}}, true},
+		{re(`(?i)port$`), []any{9191, 21000, 9001, 15001, 65536 + 9191}, true},
+		{re(`(_bind_addr|local_service_address)$`), []any{"0.0.0.0:9191", r.http}, false},
+		{re(`(?i)address(es)?$`), append(anys(r.addresses), "::ffff:10.96.0.1", "fe80::1%none"), false},
+		{re(`Headers.(Add|Set)$|Rewrite$|Format$`), append(anys(privateVariables), "%REQ(x-id)%"), false},
+		{re(`ID$`), []any{"web", "WEB", "web-sidecar-proxy", "db-1", nextID, "serfHealth"}, false},
+		{re(`Kind$`), []any{"mesh-gateway", "Mesh-Gateway", "terminating-gateway", "ingress-gateway", "api-gateway", "Connect-Proxy"}, false},
+		{re(`(^Name|\bService|AliasService|ServiceName|DestinationName)$`), []any{"db", "DB", "api", "v1.api", "edge", "*"}, false},
+		{re(`Subset$`), []any{"v1"}, false},
+		{re(`Path(Exact|Prefix|Regex)$`), []any{"/"}, false},
+		{re(`Node$`), []any{agentNode, "pods"}, false},
+		{re(`Datacenters?$`), []any{"dc1", "dc2"}, true},
+		{re(`SNI$`), []any{r.sniOfDB, "local_app"}, false},
+		{re(`(?i)protocol$`), []any{"http", "grpc"}, false},
 	}
 }
 
@@ -213,8 +274,8 @@ func anys(texts []string) (all []any) {
 
 // valuesFor returns the values of a field's class or else its sample, and for a string also a random value of any class.
 func (r *teamsRun) valuesFor(f field) (all []any) {
-	classes, own := r.valueClasses(), valueClass{}
-	if i := slices.IndexFunc(classes, func(c valueClass) bool { return regexp.MustCompile(c.paths).MatchString(f.path()) }); i >= 0 {
+	classes, own := r.classes, valueClass{}
+	if i := slices.IndexFunc(classes, func(c valueClass) bool { return c.paths.MatchString(f.path()) }); i >= 0 {
 		own = classes[i]
 	} else {
 		all = append(all, f.sample)

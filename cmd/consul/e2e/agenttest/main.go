@@ -33,7 +33,7 @@ func withProgram(run func() int) (status int, err error) {
 	defer os.RemoveAll(dir)
 	// Unlike `go build`, `go run` keeps the linked binary in the build cache, so all test packages share one link.
 	build := exec.Command("go", "run", "-buildvcs=false", "-exec", "cp")
-	if raceDetector {
+	if RaceDetector {
 		build.Args = append(build.Args, "-race")
 	}
 	build.Args = append(build.Args, program, filepath.Join(dir, "consul"))

@@ -2,5 +2,5 @@
 
 package agenttest
 
-// raceDetector is true if the tests run with the race detector.
-const raceDetector = false
+// RaceDetector is true if the tests run with the race detector.
+const RaceDetector = false
