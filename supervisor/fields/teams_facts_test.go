@@ -3,6 +3,7 @@ package fields
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -28,13 +29,18 @@ import (
 
 const sidecarOfA = "web-sidecar-proxy"
 
-// observe collects team A's facts. With deploy, A also tries to register a new instance.
-func (w *teams) observe(deploy bool) facts {
-	seen, accepted, hidden := facts{}, true, false
-	if deploy {
+// observeDeployment returns whether A can register a new instance. Without try, it assumes so.
+func (w *teams) observeDeployment(try bool) facts {
+	accepted, hidden := true, false
+	if try {
 		accepted, hidden = w.deploy()
 	}
-	seen["deployment is accepted"], seen["deployment is hidden"] = fmt.Sprint(accepted), fmt.Sprint(hidden)
+	return facts{"deployment is accepted": fmt.Sprint(accepted), "deployment is hidden": fmt.Sprint(hidden)}
+}
+
+// observe returns the deployment's facts together with team A's other facts.
+func (w *teams) observe(deployment facts) facts {
+	seen := maps.Clone(deployment)
 	w.observeLookups(seen)
 	sidecars := map[string]*proxy.Snapshot{}
 	for name, id := range map[string]string{"web": sidecarOfA, "edge": "edge", "egress": "egress", "ingress": "ingress"} {

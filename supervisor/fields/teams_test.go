@@ -39,7 +39,7 @@ var pinnedCases = []string{
 	`service [Proxy Upstreams 0 LocalBindPort] = 9191`,
 	`service [Proxy Upstreams 0 LocalBindSocketPath] = "$DIR/web.sock"`,
 	`catalog [Service ID] = "db-2"`,
-	`catalog [Service Port] = 74727`,
+	`catalog [Service Address] = "fe80::1%none"`,
 }
 
 // exception is an effect that team B may have on team A.
@@ -79,7 +79,7 @@ func TestTeamsDoNotInterfere(t *testing.T) {
 				used: map[int]bool{}, varied: map[string]bool{}, tried: map[string]bool{}, written: map[string]bool{},
 			}
 			r.classes = r.valueClasses()
-			r.before = r.observe(true)
+			r.before = r.observe(r.observeDeployment(true))
 			r.checkObservers()
 			fields := allFields(t)
 			r.checkOtherSubjects(fields)
@@ -200,12 +200,13 @@ func (r *teamsRun) vary(f field, at place, keep []registration) {
 
 // lastingChanges observes repeatedly, because a proxy's first snapshot may still show the previous case.
 func (r *teamsRun) lastingChanges(f field, deploy bool) (changes []string) {
+	deployment := r.observeDeployment(deploy) // only once, because it removes what B has stored under the ID
 	timeout := 10 * time.Second
 	if r.t.Failed() {
 		timeout = 100 * time.Millisecond
 	}
 	realtime.Poll(pollInterval, timeout, func() bool {
-		changes = r.unexcused(f, r.observe(deploy))
+		changes = r.unexcused(f, r.observe(deployment))
 		return len(changes) == 0
 	})
 	return changes
