@@ -40,7 +40,7 @@ func (b *builder) grpc() actor.Producer {
 		Peering:    b.address(peering.Name),
 		Telemetry:  b.address(telemetry.Name),
 		Bound:      cfg.GRPC.Bound,
-		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), ExclusiveTargets: cfg.Connect.GuardEnvoyOverrides},
+		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), ExclusiveTargets: cfg.Connect.GuardSharedRouting},
 
 		Memory:            b.memory,
 		MaxConnsPerClient: cfg.GRPC.MaxConnsPerClient,

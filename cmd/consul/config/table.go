@@ -378,7 +378,7 @@ var table = []Key{
 	{"connect.ca_provider", Text, "consul", Supported | Lenient, "mesh CA provider for a new datacenter: `consul` (built in) or `vault`"},
 	{"connect.ca_config", Object, "", Supported, "configuration of the CA provider"},
 	{"connect.vault_secret_dirs", Texts, "", Supported, "absolute paths of directories that Vault auth methods may read credentials from, besides `/run/secrets` and `/var/run/secrets`"},
-	{"connect.shared_routing_requires_mesh_write", Bool, "false", Supported, "require `mesh:write` to register a mesh gateway, to claim an address in transparent proxies, or to add the Lambda extension; set it on every server"},
+	{"connect.shared_routing_requires_mesh_write", Bool, "false", Supported, "require `mesh:write` to register a mesh gateway, to claim an address in transparent proxies, or to add the Lambda extension, and keep a shared proxy from forwarding to a different service; set it on every agent"},
 	{"connect.envoy_overrides_require_mesh_write", Bool, "false", Supported, "require `mesh:write` to add Lua, Wasm or raw Envoy configuration to a service, as in Consul 2.0.4; set it on every agent"},
 	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", Supported, "route server traffic between datacenters through mesh gateways"},
 	{"connect.enable_serverless_plugin", Bool, "false", 0, "serverless plugin of the mesh"},
