@@ -127,8 +127,9 @@ func (s *sources) follow(f types.Object, used map[types.Object]bool) {
 
 // notConfiguration lists the fields that the proxy reads, but that do not decide what happens to traffic.
 var notConfiguration = []string{
-	dataplane + "/traffic.Plan.Problems", // only logged
-	dataplane + "/traffic.Target.Key",    // any change reopens the connections
+	dataplane + "/traffic.Plan.Problems",                 // only logged
+	dataplane + "/traffic.Target.Key",                    // any change reopens the connections
+	module + "messages/wire.EnvoyExtension.EnvoyVersion", // compared with an empty version, which meets every constraint
 }
 
 // digester hashes values, without the fields that the built-in proxy does not read.

@@ -95,7 +95,7 @@ var exposedChecks = map[string][]*wire.CheckType{"checked": {{CheckID: "c", HTTP
 
 func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *meshWorld {
 	w := &meshWorld{t: t, store: state.NewStore(), localChanged: make(chan struct{}), digester: digester{maphash.MakeSeed(), read, map[reflect.Type][]int{}}}
-	w.local.Publish(&messages.LocalView{Changed: w.localChanged, Services: map[string]*wire.NodeService{}})
+	w.local.Publish(&messages.LocalView{Changed: w.localChanged, Services: map[string]*wire.NodeService{"checked": {ID: "checked", Service: "web"}}})
 	err := w.update(func(tx *state.Tx) error {
 		_, err := tx.CAApply(&wire.CARequest{
 			Op: wire.CASetRootsAndConfig, Roots: []*wire.CARoot{{ID: "root", Active: true}}, Config: &wire.CAConfiguration{ClusterID: "11111111-2222-3333-4444-555555555555"},
@@ -214,7 +214,7 @@ func (w *meshWorld) register(body object) error {
 	if err != nil {
 		return err
 	}
-	if err := wire.ValidateProxy(r.Service); err != nil {
+	if err := errors.Join(wire.CheckTenancy(&d), wire.ValidateProxy(r.Service)); err != nil {
 		return err
 	}
 	stored := *r.Service

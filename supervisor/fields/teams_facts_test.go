@@ -195,7 +195,9 @@ func (w *teams) runSidecars(snapshots map[string]*proxy.Snapshot) (addresses []s
 		Proxies:        func(_ context.Context, deliver func(map[string]proxy.WatchRequest)) { deliver(wanted) },
 		WatchSnapshots: func(_ context.Context, r proxy.WatchRequest, deliver func(*proxy.Snapshot)) { deliver(snapshots[r.ID]) },
 		Listen: func(l messages.Listener, _ messages.SocketFile) (net.Listener, error) {
-			bound <- l.Address
+			if l.Network == "unix" || !filepath.IsAbs(l.Address) { // a TCP listener cannot bind a path
+				bound <- l.Address
+			}
 			return bufconn.Listen(1), nil
 		},
 	}
