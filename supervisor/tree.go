@@ -137,7 +137,14 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	}
 	pool.Gateways = b.gatewayDial()
 	b.pool = client.NewPool(pool)
-	b.invoker = dispatch.New(dispatch.Config{
+	b.invoker = b.newInvoker()
+	b.follower = watch.New(b.invoker)
+	return b
+}
+
+func (b *builder) newInvoker() *dispatch.Invoker {
+	cfg := &b.cfg
+	return dispatch.New(dispatch.Config{
 		Datacenter:     cfg.Node.Datacenter,
 		View:           b.fsm.View,
 		Rights:         b.rights(),
@@ -178,8 +185,6 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		Limits:         cfg.Settings.Requests,
 		Exceeded:       logExceeded(cfg.Logger.Named("consul").Named("rpc")),
 	})
-	b.follower = watch.New(b.invoker)
-	return b
 }
 
 // connectionLost tells the gossip pools that a connection to a server has ended.

@@ -86,7 +86,7 @@ func (c *catalogWriter) writeAll(ctx context.Context, writes []*write, done []ou
 		switch {
 		case err == nil:
 			done = c.writeAll(ctx, w.followUps, done)
-		case overQuota(err):
+		case overQuota(err) || needsMeshWrite(err):
 			done = c.writeAll(ctx, w.fallbacks, done)
 		case failsAllWrites(err) || ctx.Err() != nil:
 			return done

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,6 +55,15 @@ func TestPortKeepsItsOwner(t *testing.T) {
 		wantClaimants(t, s.view.Load(), "after a restart", "web2", "batch")
 		must(t, s, &messages.DeregisterService{ID: "web2"})
 		wantClaimants(t, s.view.Load(), "after the owner has left", "batch")
+		synctest.Wait()
+		s.stop()
+
+		s = newStage(t, onDisk)
+		must(t, s, proxyWithUpstream("web3", "web", 9191))
+		wantClaimants(t, s.view.Load(), "after the owner has returned", "web3", "batch")
+		must(t, s, &messages.DeregisterService{ID: "web3"})
+		must(t, s, &messages.DeregisterService{ID: "batch"})
+		must(t, s, proxyWithUpstream("batch", "batch", 9191))
 		synctest.Wait()
 		if left := files(t, filepath.Join(dir, "claims")); len(left) > 0 {
 			t.Errorf("an uncontested port has the files %q", left)
@@ -142,4 +152,30 @@ func testReclaim(t *testing.T, serviceID, checkID string, olderServers bool) {
 	if svc, c := s.service("web"), s.check("b"); svc == nil || svc.Service != "web" || c == nil || c.ServiceID != "web" || s.check("x") != nil {
 		t.Errorf("the catalog has the service %+v and the checks %+v and %+v", svc, c, s.check("x"))
 	}
+}
+
+func TestDeniedChangeKeepsHealthCurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, func(c *Config) {
+			register := c.Register
+			c.Register = func(ctx context.Context, r *wire.RegisterRequest) error {
+				if r.Service != nil && r.Service.Port == 1 {
+					return fmt.Errorf("%w: token lacks permission 'mesh:write'", wire.ErrPermissionDenied)
+				}
+				return register(ctx, r)
+			}
+		})
+		must(t, s, web("web", ttlCheck("a", "web")))
+		synctest.Wait()
+		changed := web("web", ttlCheck("a", "web"))
+		changed.Service.Port = 1
+		must(t, s, changed)
+		for _, status := range []string{wire.HealthPassing, wire.HealthCritical} {
+			must(t, s, &messages.SetCheckStatus{ID: "a", Status: status})
+			time.Sleep(time.Minute)
+			if got := s.check("a").Status; got != status || s.service("web").Port == 1 {
+				t.Errorf("the catalog has the status %s and %+v, want %s and the previous port", got, s.service("web"), status)
+			}
+		}
+	})
 }

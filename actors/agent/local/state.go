@@ -467,7 +467,7 @@ func (s *state) view() *messages.LocalView {
 	})
 	v.Claims = s.claims.view.next(func(key string) ([]proxy.Claim, bool) {
 		order, ok := s.claims.byKey[key]
-		return order, ok
+		return active(order), ok
 	})
 	v.RefusedServices, v.RefusedChecks = s.refusals.byID()
 	return v

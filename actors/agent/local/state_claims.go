@@ -32,7 +32,7 @@ func (c *claims) clone() claims {
 func (c *claims) restore(key string, order []proxy.Claim) {
 	c.byKey[key] = order
 	c.view.change(key)
-	for _, one := range order {
+	for _, one := range active(order) {
 		if c.keysOf[one.ID] == nil {
 			c.keysOf[one.ID] = map[string]bool{}
 		}
@@ -83,17 +83,58 @@ func reordered(order []proxy.Claim, id string, own []proxy.Claim) (next []proxy.
 		}
 	}
 	for i, one := range order {
-		if one.ID != id {
-			next = append(next, one)
+		if one.ID == id {
+			one = placeOf(one)
 		}
-		if lastOfKind := i+1 == len(order) || order[i+1].Use != one.Use || order[i+1].Service != one.Service; one.ID == id || lastOfKind {
+		next = append(next, one)
+		if one.Vacant || i+1 == len(order) || placeOf(order[i+1]) != placeOf(one) {
 			place(one)
 		}
 	}
 	for _, one := range own {
 		place(one)
 	}
-	return next
+	return pruned(next)
+}
+
+// placeOf returns the vacant place that a claim leaves behind.
+func placeOf(c proxy.Claim) proxy.Claim {
+	return proxy.Claim{Use: c.Use, Service: c.Service, Vacant: true}
+}
+
+// maxVacant limits the vacant places in one order.
+const maxVacant = 16
+
+// pruned keeps a vacant place only while another claim waits behind it. Otherwise, a service that deregisters and
+// registers again would lose its address to that claim.
+func pruned(order []proxy.Claim) (kept []proxy.Claim) {
+	address := func(c proxy.Claim) string {
+		if c.Port != 0 {
+			return "" // any host may overlap
+		}
+		return c.Host
+	}
+	filled, last, vacant := map[proxy.Claim]bool{}, map[string]int{}, 0
+	for i, one := range order {
+		if !one.Vacant {
+			filled[placeOf(one)], last[address(one)] = true, i
+		}
+	}
+	for i, one := range order {
+		if one.Vacant {
+			if vacant == maxVacant || filled[one] || last[address(one)] <= i {
+				continue
+			}
+			vacant++
+		}
+		kept = append(kept, one)
+	}
+	return kept
+}
+
+// active returns an order without its vacant places.
+func active(order []proxy.Claim) []proxy.Claim {
+	return slices.DeleteFunc(slices.Clone(order), func(c proxy.Claim) bool { return c.Vacant })
 }
 
 func needsFile(order []proxy.Claim) bool {
@@ -122,7 +163,7 @@ func (c *claims) takeUnsaved() (all []record) {
 
 // freeFor reports whether the agent may assign a port to a proxy.
 func (c *claims) freeFor(id string, port int) bool {
-	order := c.byKey[proxy.Use{Port: port}.Key()]
+	order := active(c.byKey[proxy.Use{Port: port}.Key()])
 	return len(order) == 0 || order[0].ID == id
 }
 

@@ -39,7 +39,7 @@ type write struct {
 	checks  []*check
 
 	followUps []*write // made after this write has succeeded
-	fallbacks []*write // made if this write exceeds a quota
+	fallbacks []*write // made if the servers reject the new definition; see planFallbacks
 }
 
 // fromConfig reports whether the write is about a definition of a configuration file.
@@ -64,7 +64,10 @@ func (w *write) blocked() metric.Counter {
 }
 
 // tokenAdvice returns which token the write needs.
-func (w *write) tokenAdvice(node *wire.Node) string {
+func (w *write) tokenAdvice(node *wire.Node, denial error) string {
+	if needsMeshWrite(denial) {
+		return `add a policy with mesh = "write" to the service's token, or remove the setting that the error names`
+	}
 	service := ""
 	switch r := w.register; {
 	case r != nil && r.Service != nil:

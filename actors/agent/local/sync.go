@@ -225,7 +225,7 @@ func (a *localActor) noteRefusals(done []outcome, complete bool) {
 			a.log.Warn("the servers have rejected "+o.write.subject, zap.Error(o.err))
 			continue
 		}
-		a.log.Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node)))
+		a.log.Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node, o.err)))
 	}
 	changed := !maps.Equal(next, a.state.refusals)
 	if a.state.refusals = next; changed {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/actor-consul/consul/actors/lib/listener"
@@ -88,7 +89,7 @@ func claimedBy(c proxy.Claim) error {
 	if c.ID == "" {
 		return errors.New("the address belongs to the agent; choose a different one")
 	}
-	return fmt.Errorf("the address belongs to the service %q, which registered it first; choose a different one", c.Service)
+	return fmt.Errorf("the address belongs to the service %q, which registered it first; choose a different one, or register related services with one token", c.Service)
 }
 
 // olderClaims returns the other services' claims that precede and exclude a use. resolved replaces its host name, if that is known.
@@ -118,6 +119,8 @@ func excludes(first, later proxy.Claim, exclusiveTargets bool) bool {
 		return true
 	case first.ID == "", later.FromConfig, first.SameToken && !later.FromEntry: // the agent authorizes its clients; one owner may connect its services
 		return false
+	case first.Role == proxy.Advertises && later.Port != 0 && !exclusiveTargets: // a proxy's metrics port is often registered as a service
+		return false
 	case first.Role == proxy.Listens || later.Role == proxy.Listens:
 		return true
 	}
@@ -141,9 +144,10 @@ func overlap(a, b proxy.Use) bool {
 
 // addressesOf returns the IP addresses of a use without a DNS query. A listener's host name counts as every local address.
 func addressesOf(u proxy.Use) []netip.Addr {
-	switch ip, err := netip.ParseAddr(u.Host); {
+	host, _, _ := strings.Cut(u.Host, "%") // package net also leaves a zone on a mapped IPv4 address
+	switch ip, err := netip.ParseAddr(host); {
 	case err == nil:
-		return []netip.Addr{ip.WithZone("").Unmap()}
+		return []netip.Addr{ip.Unmap()}
 	case u.Host == "localhost":
 		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
 	case u.Role == proxy.Listens || u.Host == "":

@@ -63,7 +63,7 @@ func fill(dst any, fields []field, from settings) {
 }
 
 // typeOf returns the Go type of a value of a kind.
-func typeOf(k Kind) reflect.Type {
+func typeOf(k Kind) reflect.Type { //nolint:funlen // a table
 	switch k {
 	case Bool:
 		return reflect.TypeFor[bool]()

@@ -26,7 +26,7 @@ var Table = []Row{
 		"they are for the agent or external monitor, such as consul-esm, that manages the node",
 	},
 
-	{Everywhere, "", "**.Namespace **.Partition **.DestinationNamespace **.DestinationPartition", "namespaces and admin partitions are not supported; new writes that name one are rejected"},
+	{Everywhere, "", "**.Namespace **.Partition **.DestinationNamespace **.DestinationPartition", "namespaces and admin partitions are not supported"},
 	{Everywhere, "service catalog", "**.AI", "AI gateways are not supported"},
 	{Everywhere, "service catalog", "**.Proxy.EnvoyExtensions", "extensions come only from service-defaults and proxy-defaults, as in Consul"},
 	{Everywhere, "service-defaults", "**.Limits.PassiveHealthCheck", "set PassiveHealthCheck next to Limits, not inside it"},

@@ -18,7 +18,7 @@ import (
 type Machine struct {
 	// Claims holds the claims to each port that this proxy and a different service both use, oldest first, by Use.Key.
 	Claims map[string][]Claim
-	// ExclusiveTargets forbids forwarding to the TCP port of a different service's application.
+	// ExclusiveTargets forbids forwarding to the TCP port of a different service's application, and listening on its registered port.
 	ExclusiveTargets bool
 
 	DataDir    string                // the agent's, as an absolute path; empty if it has none
@@ -72,6 +72,7 @@ type Claim struct {
 
 	FromEntry  bool `json:",omitempty"` // a config entry adds the use
 	FromConfig bool `json:",omitempty"` // the use is in the agent's configuration files
+	Vacant     bool `json:",omitempty"` // only at the agent: the instance has left, and its service keeps this place
 	SameToken  bool `json:",omitempty"` // in Machine: one token registered the instance and the receiving proxy
 }
 

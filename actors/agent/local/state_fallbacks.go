@@ -1,6 +1,7 @@
 package local
 
 import (
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/quota"
@@ -10,7 +11,12 @@ import (
 // overQuota reports whether the servers have rejected a write because of a quota or a size limit.
 func overQuota(err error) bool { return quota.Rejection(err.Error()) != "" }
 
-// planFallbacks adds the writes that keep an instance's health current if the catalog has no space for its new definition.
+// needsMeshWrite reports whether the servers have denied a write only because of a setting that affects other services.
+func needsMeshWrite(err error) bool {
+	return permissionDenied(err) && strings.Contains(err.Error(), "'mesh:write'")
+}
+
+// planFallbacks adds the writes that keep an instance's health current if the servers reject its new definition for those reasons.
 func (s *state) planFallbacks(w *write, inCatalog map[string]*wire.HealthCheck, at time.Time) {
 	for _, c := range w.checks {
 		theirs := inCatalog[c.def.CheckID]
