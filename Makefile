@@ -78,6 +78,9 @@ e2e: ## All tests with whole agents, including the long ones, with the race dete
 race: ## The tests of all other packages, with the race detector
 	$(GORACETEST) -timeout 20m $$(go list ./... | grep -vxF "$$(go list $(LONG))") $(ARGS)
 
+teams: ## All cases of the non-interference test; the other tiers run a sample
+	$(GOTEST) ./supervisor/fields -run '^TestTeams' $(ARGS)
+
 fmt: ## Fail if a file is not gofmt'd
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "$$files" >&2; exit 1; }
 
