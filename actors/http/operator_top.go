@@ -19,7 +19,7 @@ func operatorTop(r *request) (*answer, error) {
 	}
 	top.Tokens, top.Addresses, top.Routes = orEmpty(top.Tokens), orEmpty(top.Addresses), orEmpty(top.Routes)
 	if s := top.Storage; s != nil {
-		s.Prefixes, s.Services, s.Quotas = orEmpty(s.Prefixes), orEmpty(s.Services), orEmpty(s.Quotas)
+		s.Kinds, s.Prefixes, s.Services, s.Quotas = orEmpty(s.Kinds), orEmpty(s.Prefixes), orEmpty(s.Services), orEmpty(s.Quotas)
 		if s.FilteredByACLs {
 			r.out.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
 		}

@@ -55,16 +55,17 @@ type ReportingAgent struct {
 type Storage struct {
 	Server             string // whose state and configuration are shown; the leader, if it responded
 	StateBytes         int64
+	Kinds              []StoredData // the parts of StateBytes, which ACLs do not filter
 	Prefixes, Services []StoredData
 	Quotas             []QuotaUsage
 	FilteredByACLs     bool
 }
 
-// StoredData is the size of a key prefix or a service.
+// StoredData is the size of a kind of object, a key prefix or a service.
 type StoredData struct {
 	Name  string // empty for the keys without a slash
 	Bytes int64
-	Count int64 // keys or instances
+	Count int64 // objects, keys or instances
 }
 
 // Title returns the name for display.

@@ -289,3 +289,11 @@ func TestReportRanksPrefixes(t *testing.T) {
 		t.Errorf("got %v, want %v first", got, want)
 	}
 }
+
+func TestReportSplitsTheStateByKind(t *testing.T) {
+	l := newLeader(t, messages.Quotas{}, txn(kv(wire.KVSet, "a", 299), kv(wire.KVSet, "b", 99)))
+	got := Report(l.store.View(), &l.quotas, acl.OnlyOpen)
+	if want := (toprpc.StoredData{Name: "keys", Bytes: 400 + 2*rowOverhead, Count: 2}); !slices.Contains(got.Kinds, want) || len(got.Prefixes) > 0 {
+		t.Errorf("got %+v, want %v and no prefix", got, want)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/toprpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Report returns the largest key prefixes and services and the fullest quotas that the caller may read. It scans the state in order,
@@ -16,13 +17,20 @@ import (
 func Report(view *state.View, cfg *messages.Quotas, caller acl.Rights) *toprpc.Storage {
 	r := &report{view: view, rules: newRules(cfg), caller: caller}
 	r.Prefixes, r.Services, r.Quotas = []toprpc.StoredData{}, []toprpc.StoredData{}, []toprpc.QuotaUsage{}
-	used := amounts{}
+	used, kinds := amounts{}, map[string]amount{}
 	for _, object := range (state.Contents{}).Diff(view.Contents()) {
 		r.rules.charge(object, func(s scope, a amount) {
 			if s.kind != toprpc.ServiceQuota {
 				used.add(s, a)
 			}
+			if s == wholeState {
+				kind := kindOf(object)
+				kinds[kind] = kinds[kind].plus(amount{a.bytes, 1})
+			}
 		})
+	}
+	for name, a := range kinds {
+		r.Kinds = largest(r.Kinds, toprpc.StoredData{Name: name, Bytes: a.bytes, Count: a.count})
 	}
 	r.StateBytes = used[wholeState].bytes
 	for s := range r.rules.limits {
@@ -34,6 +42,24 @@ func Report(view *state.View, cfg *messages.Quotas, caller acl.Rights) *toprpc.S
 	r.addPrefixes()
 	r.addServices()
 	return &r.Storage
+}
+
+func kindOf(object any) string {
+	switch object.(type) {
+	case *wire.DirEntry:
+		return "keys"
+	case *wire.Node, *wire.NodeService, *wire.HealthCheck:
+		return "catalog"
+	case *wire.Session:
+		return "sessions"
+	case *wire.PreparedQuery:
+		return "prepared queries"
+	case wire.ConfigEntry:
+		return "config entries"
+	case *wire.ACLToken:
+		return "ACL tokens"
+	}
+	return "other"
 }
 
 type report struct {
@@ -88,7 +114,9 @@ func (r *report) addServices() {
 			}
 		}
 		r.Services = largest(r.Services, toprpc.StoredData{Name: name, Bytes: sum.bytes, Count: sum.count})
-		r.addQuota(serviceScope(name), sum)
+		if name != wire.ConsulServiceName { // the leader's own writes are exempt
+			r.addQuota(serviceScope(name), sum)
+		}
 	}
 	for s := range r.view.InstancesByService() {
 		if !r.may(acl.ServiceRead(s.Service)) {

@@ -58,3 +58,10 @@ func quotasNode[D definitionType, Q any](plain func(D) Q) nodeDecoder {
 		return all, nil
 	}
 }
+
+// checkQuotas warns about quotas in a client agent's configuration.
+func (r *resolver) checkQuotas() {
+	if q := r.Quotas; !r.Server && q.StateMaxBytes+len(q.KV)+len(q.Services) > 0 {
+		r.warn("limits.quotas.state_max_bytes", "limits.quotas has no effect on a client agent: set it on every server")
+	}
+}

@@ -51,7 +51,7 @@ func resolve(all settings, dev bool, host Host) (*Runtime, []Warning, error) {
 	}
 	for _, step := range []func(){
 		r.secretFiles, r.names, r.meta, r.featureGates, r.httpTimeouts, r.election, r.bind, r.advertise, r.servers, r.listeners, r.ports,
-		r.joins, r.leaving, r.encryption, r.security, r.autoEncrypt, r.sockets, r.consensus, r.logging, r.audit, r.domains, r.recursors, r.queries, r.requestLimits, r.acl, r.autoConfig, r.aclBootstrap, r.access, r.telemetry, r.definitions, r.mesh, r.federation, r.watches, r.entries, r.ignoredFields, r.webInterface,
+		r.joins, r.leaving, r.encryption, r.security, r.autoEncrypt, r.sockets, r.consensus, r.logging, r.audit, r.domains, r.recursors, r.queries, r.requestLimits, r.checkQuotas, r.acl, r.autoConfig, r.aclBootstrap, r.access, r.telemetry, r.definitions, r.mesh, r.federation, r.watches, r.entries, r.ignoredFields, r.webInterface,
 	} {
 		step()
 	}

@@ -343,6 +343,7 @@ func TestWarnings(t *testing.T) {
 		"node_name":   {client("-node", "web_1"), `-node: node name "web_1" may not resolve in all DNS clients: hostnames can contain only letters, digits and dashes`},
 		"long_name":   {client("-node", strings.Repeat("x", 64)), `-node: node name "` + strings.Repeat("x", 64) + `" cannot be resolved in DNS: it is longer than 63 bytes`},
 		"wan_client":  {client("-retry-join-wan", "10.0.0.1"), `-retry-join-wan: retry_join_wan has no effect: this agent is a client, and only servers are in the WAN pool`},
+		"quotas":      {client("-hcl", `limits { quotas { kv { max_keys = 1 } } }`), `limits.quotas has no effect on a client agent: set it on every server`},
 		"wan_off":     {server("-join-wan", "10.0.0.1", "-serf-wan-port", "-1"), `-join-wan: start_join_wan has no effect: ports.serf_wan is -1, so this server is not in the WAN pool`},
 		"unsupported": {client("-hcl", `ports { proxy_min_port = 1, proxy_max_port = 2 }`), `-hcl:1: ports.proxy_max_port, ports.proxy_min_port have no effect: managed proxies no longer exist in Consul`},
 		"ui_metrics": {client("-hcl", `ui_config { metrics_provider = "x" }`),

@@ -83,6 +83,7 @@ func topText(top *toprpc.Top) string {
 	}
 	stored := func(d toprpc.StoredData) []string { return []string{d.Title(), d.Size(), number(d.Count)} }
 	return text + fmt.Sprintf("\n\nStored data at %s: %s", cli.Printable(s.Server), s.Size()) +
+		topTable("Kind Size Objects", s.Kinds, stored) +
 		topTable("Prefix Size Keys", s.Prefixes, stored) +
 		topTable("Service Size Instances", s.Services, stored) +
 		topTable("Quota Used Size Count", s.Quotas, func(q toprpc.QuotaUsage) []string {
