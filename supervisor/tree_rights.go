@@ -74,7 +74,7 @@ func (b *builder) protected() func() bool {
 }
 
 // accessor returns the function that names a token for fair shares, or nil if Config.Rights replaces the resolver.
-func (b *builder) accessor() func(secret string) string {
+func (b *builder) accessor() func(secret string, timeout time.Duration) string {
 	if b.cfg.Rights != nil {
 		return nil
 	}

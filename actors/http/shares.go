@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
@@ -24,18 +25,21 @@ func isUrgent(path string) bool {
 // repeatBatch is how many repetitions of a stored response are counted together. Counting each would be much of its cost.
 const repeatBatch = 16
 
+// identifyTimeout is how long a token's first request waits for its own share. An operator's command often sends only one request.
+const identifyTimeout = 250 * time.Millisecond
+
 // identify finds the client's address, and the owner of the token in its headers.
 func (r *request) identify() {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
 	r.address = from.Addr().Unmap()
-	r.owner = r.api.cfg.Invoker.Accessor(r.api.secretFor(r.tokenOfHeaders()))
+	r.owner = r.api.cfg.Invoker.AwaitAccessor(r.api.secretFor(r.tokenOfHeaders()), identifyTimeout)
 }
 
 // beginShare starts to schedule and count the request. api.finish ends that.
 func (r *request) beginShare(v *verb) {
 	inv := r.api.cfg.Invoker
 	if token := r.param("token"); token != "" {
-		r.owner = inv.Accessor(token)
+		r.owner = inv.AwaitAccessor(token, identifyTimeout)
 	}
 	r.share = inv.Scheduler().Begin(fair.NewCaller(r.owner, r.address, r.route.urgent), r.address, v.name)
 	r.out.share = r.share

@@ -12,7 +12,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-func TestAccessorDoesNotWaitForServers(t *testing.T) {
+func TestAccessorWaitsOnlyOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lookups atomic.Int64
 		r := New(Config{
@@ -20,20 +20,23 @@ func TestAccessorDoesNotWaitForServers(t *testing.T) {
 			Remote: &Remote{Read: func(_ context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
 				lookups.Add(1)
 				time.Sleep(time.Second)
-				if args.TokenID != "secret-0" {
+				if args.TokenID != "secret-0" && args.TokenID != "new" {
 					return nil, wire.ErrACLNotFound
 				}
 				return &wire.ACLTokenResponse{Token: &wire.ACLToken{AccessorID: "accessor"}}, nil
 			}},
 		})
 		for i := range 1000 {
-			if got := r.Accessor(fmt.Sprint("secret-", i)); got != "" {
+			if got := r.Accessor(fmt.Sprint("secret-", i), 0); got != "" {
 				t.Fatalf("before any response: %q", got)
 			}
 		}
 		time.Sleep(time.Hour)
-		if got := r.Accessor("secret-0"); got != "accessor" || lookups.Load() != maxLookups {
+		if got := r.Accessor("secret-0", 0); got != "accessor" || lookups.Load() != maxLookups {
 			t.Errorf("accessor %q after %d lookups", got, lookups.Load())
+		}
+		if got := r.Accessor("new", time.Minute); got != "accessor" {
+			t.Errorf("a caller that waits gets %q", got)
 		}
 	})
 }

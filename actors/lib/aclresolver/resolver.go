@@ -121,10 +121,10 @@ func sameSecret(client, own string) bool {
 }
 
 // Rights returns what a caller may do now.
-func (r *Resolver) Rights(c acl.Caller) acl.Rights { return r.rights(c, (*Resolver).remote) }
+func (r *Resolver) Rights(c acl.Caller) acl.Rights { return r.rights(c, r.remote) }
 
 // rights calls remote for a token that only other servers can resolve.
-func (r *Resolver) rights(c acl.Caller, remote func(*Resolver, string) acl.Rights) acl.Rights {
+func (r *Resolver) rights(c acl.Caller, remote func(secret string) acl.Rights) acl.Rights {
 	secret, isToken := c.Secret()
 	if !r.cfg.Enabled || !isToken {
 		return acl.Unrestricted(c)
@@ -139,7 +139,7 @@ func (r *Resolver) rights(c acl.Caller, remote func(*Resolver, string) acl.Right
 		return r.recovery()
 	}
 	if !r.cfg.Server {
-		return remote(r, secret)
+		return remote(secret)
 	}
 	was, known := r.grants.get(secret)
 	if known && was.current() {
@@ -147,7 +147,7 @@ func (r *Resolver) rights(c acl.Caller, remote func(*Resolver, string) acl.Right
 	}
 	e, err := r.resolve(secret, time.Now())
 	if err != nil && r.cfg.Remote != nil && (r.cfg.Copied == nil || !r.cfg.Copied()) {
-		return remote(r, secret)
+		return remote(secret)
 	}
 	if err != nil && secret != wire.ACLTokenAnonymousSecret && r.countsAsAnonymous(err) {
 		return r.rights(acl.Token(""), remote)

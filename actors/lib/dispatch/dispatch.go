@@ -70,8 +70,8 @@ type Config struct {
 
 	// Rights returns what a caller may do. Default: acl.Unrestricted.
 	Rights func(acl.Caller) acl.Rights
-	// Accessor returns a token's accessor ID without waiting, or "" if it is not known. Optional.
-	Accessor func(secret string) string
+	// Accessor returns a token's accessor ID within the timeout, or "" if it is not known. Optional.
+	Accessor func(secret string, timeout time.Duration) string
 	// AgentSecret returns the secret that requests of this agent itself carry to other agents.
 	// Optional.
 	AgentSecret func() string

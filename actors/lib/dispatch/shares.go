@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
@@ -11,11 +12,14 @@ import (
 func (inv *Invoker) Scheduler() *fair.Scheduler { return inv.scheduler }
 
 // Accessor returns the accessor ID under which a token's requests are counted, or "". It never waits.
-func (inv *Invoker) Accessor(secret string) string {
+func (inv *Invoker) Accessor(secret string) string { return inv.AwaitAccessor(secret, 0) }
+
+// AwaitAccessor is Accessor, but waits until the timeout for the servers to identify a new token.
+func (inv *Invoker) AwaitAccessor(secret string, timeout time.Duration) string {
 	if inv.cfg.Accessor == nil {
 		return ""
 	}
-	return inv.cfg.Accessor(secret)
+	return inv.cfg.Accessor(secret, timeout)
 }
 
 // Sharing returns an Access whose work is scheduled and counted as part of a listener's request.

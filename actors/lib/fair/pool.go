@@ -9,16 +9,16 @@ type Pool struct {
 }
 
 // NewPool returns an empty Pool.
-func NewPool(limit int) *Pool { return &Pool{shares: shares{limit: limit}} }
+func NewPool(limit int) *Pool { return &Pool{shares: newShares(limit)} }
 
 // Limit returns the argument of NewPool.
-func (p *Pool) Limit() int { return p.shares.limit }
+func (p *Pool) Limit() int { return p.shares.common.limit }
 
 // Used returns how many slots are taken.
 func (p *Pool) Used() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.shares.used
+	return p.shares.used()
 }
 
 // Take takes a slot, and returns false if the caller has used up its share.

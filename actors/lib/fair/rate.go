@@ -27,10 +27,10 @@ func NewRate(perSecond, burst float64, previous *Rate) *Rate {
 	switch {
 	case perSecond <= 0 || perSecond > math.MaxInt32:
 		return nil
-	case previous != nil && previous.perSecond == perSecond && previous.shares.limit == limit:
+	case previous != nil && previous.perSecond == perSecond && previous.shares.common.limit == limit:
 		return previous
 	}
-	return &Rate{perSecond: perSecond, shares: shares{limit: limit}, refilled: time.Now()}
+	return &Rate{perSecond: perSecond, shares: newShares(limit), refilled: time.Now()}
 }
 
 // Allow counts a request, and returns false if the caller exceeds its share of the rate.
@@ -41,7 +41,7 @@ func (r *Rate) Allow(c Caller) bool {
 	if !r.shares.take(c) {
 		return false
 	}
-	if r.shares.held[c] == 1 {
+	if r.shares.held(c) == 1 {
 		queue := &r.holders[0]
 		if c.Urgent {
 			queue = &r.holders[1]
@@ -52,7 +52,7 @@ func (r *Rate) Allow(c Caller) bool {
 }
 
 func (r *Rate) refill(now time.Time) {
-	r.credit = min(r.credit+now.Sub(r.refilled).Seconds()*r.perSecond, float64(r.shares.used))
+	r.credit = min(r.credit+now.Sub(r.refilled).Seconds()*r.perSecond, float64(r.shares.used()))
 	r.refilled = now
 	for ; r.credit >= 1; r.credit-- {
 		if len(r.holders[1-r.next]) > 0 {
@@ -60,7 +60,8 @@ func (r *Rate) refill(now time.Time) {
 		}
 		queue := &r.holders[r.next]
 		c := (*queue)[0]
-		if *queue = (*queue)[1:]; r.shares.release(c) > 0 {
+		r.shares.release(c)
+		if *queue = (*queue)[1:]; r.shares.held(c) > 0 {
 			*queue = append(*queue, c)
 		}
 	}

@@ -99,3 +99,15 @@ func TestRateIsDividedFairly(t *testing.T) {
 		})
 	}
 }
+
+func TestUrgentFloodLeavesRoomForOthers(t *testing.T) {
+	p := NewPool(200)
+	for _, c := range []Caller{team(0), {Accessor: "a", Urgent: true}, {Accessor: "b", Urgent: true}} {
+		for range Capacity(p.Limit()) {
+			p.Take(c)
+		}
+	}
+	if !p.Take(team(1)) {
+		t.Error("an ordinary caller gets no slot")
+	}
+}

@@ -133,8 +133,16 @@ func (a *Account) TryTake(n int64) bool {
 
 // allows reports whether an Account may use n bytes more now.
 func (b *Budget) allows(a *Account, n int64) bool {
-	if held := b.clients[a.client]; held+n <= b.limit/2 && held <= 4*(b.limit-b.used-n) { // as in a fair.Pool
+	held := b.clients[a.client]
+	if held+n <= b.limit/2 && held <= 4*(b.limit-b.used-n) { // as in a fair.Pool
 		return true
+	}
+	if held+n <= b.limit/8 { // one client's oversized response must not block the light ones
+		for _, other := range b.clients {
+			if b.used-other+n <= b.limit/4 {
+				return true
+			}
+		}
 	}
 	return b.building[0] == a && b.used-a.held <= b.limit/2
 }

@@ -72,7 +72,8 @@ func TestBudget(t *testing.T) {
 			a.Close()
 		}
 		large := sent(clientA, 400*mib) // alone, an answer may be larger than the budget
-		refused(clientB, mib)
+		refused(clientB, 13*mib)
+		sent(clientB, 12*mib).Close() // an eighth remains for light clients
 		large.Close()
 		if err := small.Take(ctx, 501*mib); err == nil || !strings.Contains(err.Error(), "request less data") {
 			t.Errorf("an answer that is larger than half of the memory: %v", err)
