@@ -17,7 +17,7 @@ const (
 )
 
 const (
-	// turnsPerCore limits the concurrent turns of a caller that is not throttled. More would not finish sooner.
+	// turnsPerCore limits the concurrent turns of a light caller at a shared agent. More would not finish sooner.
 	turnsPerCore = 4
 	// A turn waits out the owed time once that is minPause, the resolution of timers, and for at most maxPause.
 	minPause = time.Millisecond
@@ -126,19 +126,17 @@ func (r *Request) Run(ctx context.Context, work func()) error {
 		return nil
 	}
 	defer r.running.Store(false)
-	s := r.scheduler
-	now, limit := s.now(), turnsPerCore*s.cores
-	if s.throttles(r.account, now) {
-		limit = (s.cores - 1) / max(s.heavy.Load(), 1)
+	t := turn{active: true, began: r.scheduler.now()}
+	if limit, limited := r.scheduler.turnLimit(r.account, t.began); limited {
+		var err error
+		if t.permit, err = r.account.cpu.acquire(ctx, 1, limit); err != nil {
+			return err
+		}
+		if t.waited {
+			t.began = r.scheduler.now()
+		}
 	}
-	p, err := r.account.cpu.acquire(ctx, 1, limit)
-	if err != nil {
-		return err
-	}
-	if p.waited {
-		now = s.now()
-	}
-	r.swapTurn(turn{p, now})
+	r.swapTurn(t)
 	defer r.Yield()
 	work()
 	return nil
@@ -146,8 +144,9 @@ func (r *Request) Run(ctx context.Context, work func()) error {
 
 // turn is the permission to use a core.
 type turn struct {
-	permit
-	began time.Duration
+	permit // zero if the caller was alone
+	active bool
+	began  time.Duration
 }
 
 func (r *Request) swapTurn(next turn) (previous turn) {
@@ -163,12 +162,15 @@ func (r *Request) Yield() {
 		return
 	}
 	t := r.swapTurn(turn{})
-	if t.weight == 0 {
+	if !t.active {
 		return
 	}
 	a, now := r.account, r.scheduler.now()
 	r.measured.Add(int64(now - t.began))
 	a.charge(now, now-t.began)
+	if t.weight == 0 {
+		return
+	}
 	if a.owed.Load() < int64(minPause) {
 		a.cpu.release(t.permit)
 		return
@@ -191,8 +193,10 @@ func (r *Request) Write(ctx context.Context, write func() error) error {
 	}
 	defer r.account.writes.release(p)
 	r.estimated.Add(int64(writeCost + time.Duration(size)*writtenByteCost))
-	if err := r.Run(ctx, func() {}); err != nil { // waits out the time owed for earlier writes
-		return err
+	if window == throttledWriteWindow {
+		if err := r.Run(ctx, func() {}); err != nil { // waits out the time owed for earlier writes
+			return err
+		}
 	}
 	return write()
 }

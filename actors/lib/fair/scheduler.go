@@ -13,8 +13,9 @@ const (
 	heavyFraction = 10
 	heavyBurst    = 50 * time.Millisecond
 	heavyMemory   = 5 * time.Second
-	// sharedFor is how long the agent counts as shared after requests from two different callers.
-	sharedFor = 5 * time.Second
+	// sharedFor is how long the agent counts as shared after requests from two different callers. It is short because throttling costs
+	// a heavy caller throughput, and agents send occasional background requests.
+	sharedFor = 1500 * time.Millisecond
 	// sweepInterval is how often the heavy callers are counted and the idle ones forgotten.
 	sweepInterval = time.Second
 )
@@ -94,6 +95,14 @@ func (s *Scheduler) sweep(now time.Duration) {
 // throttles reports whether a caller is held to its share.
 func (s *Scheduler) throttles(a *account, now time.Duration) bool {
 	return int64(now) < s.sharedUntil.Load() && a.isHeavy(now)
+}
+
+// turnLimit returns how many concurrent turns a caller may have. A caller that is alone has no limit, which saves the queuing.
+func (s *Scheduler) turnLimit(a *account, now time.Duration) (limit int64, limited bool) {
+	if s.throttles(a, now) {
+		return (s.cores - 1) / max(s.heavy.Load(), 1), true
+	}
+	return turnsPerCore * s.cores, int64(now) < s.sharedUntil.Load()
 }
 
 func (a *account) isHeavy(now time.Duration) bool {

@@ -36,7 +36,7 @@ func flood(t *testing.T, s *Scheduler, c Caller, do func(r *Request, work func()
 
 // peak returns a counter's highest value, after the scheduler has had time to adapt.
 func peak(working *atomic.Int64) (most int64) {
-	time.Sleep(2 * sweepInterval)
+	time.Sleep((sweepInterval + sharedFor) / 2)
 	for range 100 {
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
@@ -99,6 +99,7 @@ func TestHeavyWriterKeepsTheLogShort(t *testing.T) {
 func TestStuckTurnsDoNotBlockTheirCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewScheduler(1, NewMeter())
+		wantNoDelay(t, s, team(1))
 		for range turnsPerCore {
 			go func() { _ = s.Begin(team(0), host, "stuck").Run(t.Context(), func() { <-t.Context().Done() }) }()
 		}
