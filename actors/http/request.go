@@ -94,8 +94,8 @@ func (r *request) token() string {
 }
 
 func (r *request) tokenOfHeaders() string {
-	if token := r.Header.Get("X-Consul-Token"); token != "" {
-		return token
+	if tokens := r.Header["X-Consul-Token"]; len(tokens) > 0 && tokens[0] != "" { // Get would canonicalize the name on each call
+		return tokens[0]
 	}
 	// A bearer token has no spaces (RFC 6750), so it ends at the first one.
 	fields := strings.Fields(r.Header.Get("Authorization"))
