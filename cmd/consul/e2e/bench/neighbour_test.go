@@ -24,7 +24,7 @@ import (
 
 var (
 	neighbourBinaries = flag.String("neighbour-binaries", "", "other builds for TestNeighbourFlood and TestNeighbourCost, separated by commas")
-	neighbourFloods   = flag.String("neighbour-floods", "writes,reads,streams,writes reads streams", "the floods of TestNeighbourFlood")
+	neighbourFloods   = flag.String("neighbour-floods", "writes reads streams"+strings.Repeat(",none,writes reads streams", 2), "the floods of TestNeighbourFlood")
 	neighbourFor      = flag.Duration("neighbour-for", 25*time.Second, "the duration of each flood; a session expires after 20s")
 )
 
