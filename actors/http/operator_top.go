@@ -2,16 +2,16 @@ package http
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/toprpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // operatorTop returns the heaviest clients and the largest data. Consul has no such route.
 func operatorTop(r *request) (*answer, error) {
 	top := new(toprpc.Top)
 	if err := r.access().Top(r.Context(), r.datacenter(), top); err != nil {
-		if strings.Contains(err.Error(), "rpc: can't find ") {
+		if wire.IsUnknownMethod(err) {
 			return nil, newError(http.StatusNotImplemented,
 				"The request passed through a server that runs HashiCorp Consul or an earlier release: query an upgraded agent in the target datacenter")
 		}

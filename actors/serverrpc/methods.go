@@ -66,7 +66,7 @@ func Methods() map[string]func() wire.Request {
 	return all
 }
 
-// checkTenancy rejects a request that names a foreign namespace or partition. It leaves out two types that earlier releases have
+// checkTenancy rejects a request that names a foreign namespace or partition. It skips two types that earlier releases have
 // stored with such names. An agent must still sync the health of a proxy with such an upstream, which gets no listener. The endpoints
 // check config entries, because they can compare them with the stored ones.
 func checkTenancy(body []byte, args wire.Request) error {

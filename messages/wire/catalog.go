@@ -139,6 +139,14 @@ func (s *NodeService) BestAddress(wan bool) (string, int) {
 	return addr, port
 }
 
+// RepresentedService returns a sidecar's destination, or any other instance's own service name.
+func (s *NodeService) RepresentedService() string {
+	if s.Kind == ServiceKindConnectProxy {
+		return s.Proxy.DestinationServiceName
+	}
+	return s.Service
+}
+
 // ServiceNode is an instance of a service together with its node. The catalog stores
 // it without the fields of the node, except its name (Node), and sets them in each
 // answer.

@@ -1,6 +1,9 @@
 package wire
 
-import "errors"
+import (
+	"errors"
+	"strings"
+)
 
 // Errors that are sent as text. Clients compare the texts, so they are those of Consul.
 var (
@@ -43,4 +46,9 @@ func ListErrors(texts []string) error {
 		errs[i] = errors.New(text)
 	}
 	return joinFaults(errs)
+}
+
+// IsUnknownMethod reports whether a server lacks the RPC method, as Consul and earlier releases may. err may be nil.
+func IsUnknownMethod(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "rpc: can't find ")
 }

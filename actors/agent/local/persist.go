@@ -377,8 +377,10 @@ func (p *persister) readFolder(k kind) (all []record, problems []error, err erro
 			problems = append(problems, setAside(path, err))
 			continue
 		}
-		if info, err := e.Info(); err == nil && k == kindService {
-			r.written = info.ModTime()
+		if k == kindService {
+			if info, err := e.Info(); err == nil {
+				r.written = info.ModTime()
+			}
 		}
 		all = append(all, r)
 	}

@@ -179,16 +179,17 @@ func (s *state) updateClaims(id string) {
 	if of := s.exposed.proxies[id]; s.isDestination(of, svc.def) {
 		exposed = s.exposed.checks[of]
 	}
-	def, name := *svc.def, ownerOf(svc.def)
-	registered := map[proxy.Use]bool{}
-	for _, use := range proxy.Uses(s.node, &def, exposed) {
+	def, name := *svc.def, svc.def.RepresentedService()
+	uses, registered := proxy.Uses(s.node, &def, exposed), map[proxy.Use]bool{}
+	for _, use := range uses {
 		registered[use] = true
 	}
 	config := s.central[id]
 	if config != nil {
 		mesh.Complete(&def.Proxy, config)
+		uses = proxy.Uses(s.node, &def, exposed)
 	}
-	for _, use := range proxy.Uses(s.node, &def, exposed) {
+	for _, use := range uses {
 		all = append(all, proxy.Claim{Use: use, ID: id, Service: name, FromEntry: !registered[use], FromConfig: registered[use] && svc.fromConfig})
 	}
 	if config == nil && def.Kind == wire.ServiceKindConnectProxy { // until config entries are known, their claims keep their place
@@ -199,12 +200,4 @@ func (s *state) updateClaims(id string) {
 		}
 	}
 	s.claims.replace(id, all)
-}
-
-// ownerOf returns the name of the service that an instance belongs to.
-func ownerOf(def *wire.NodeService) string {
-	if def.Kind == wire.ServiceKindConnectProxy {
-		return def.Proxy.DestinationServiceName
-	}
-	return def.Service
 }

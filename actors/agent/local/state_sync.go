@@ -136,7 +136,7 @@ func (s *state) isDisplaced(theirs *wire.NodeService) bool {
 	}
 	svc := s.services[theirs.ID]
 	_, rejected := s.refusals[recordKey{kindService, theirs.ID}.String()]
-	return svc != nil && rejected && (svc.def.Service != theirs.Service || ownerOf(svc.def) != ownerOf(theirs))
+	return svc != nil && rejected && (svc.def.Service != theirs.Service || svc.def.RepresentedService() != theirs.RepresentedService())
 }
 
 // applyRemote takes over changes from the catalog: overridden tags, and which outputs

@@ -176,7 +176,7 @@ func (r *reader) requestChanges(ctx context.Context) (*wire.ReplicaChanges, erro
 func (r *reader) failed(ctx context.Context, err error, inARow int) time.Duration {
 	r.fallBehind(time.Now().Add(-r.Hold))
 	refused := strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), wire.ErrACLNotFound.Error())
-	unknown := !refused && strings.Contains(err.Error(), "rpc: can't find ")
+	unknown := !refused && wire.IsUnknownMethod(err)
 	if unknown || errors.Is(err, wire.ErrNoReplicas) {
 		pause := retryMax
 		if unknown {

@@ -55,8 +55,10 @@ func realPath(path string) string {
 		return "@" + path[1:]
 	}
 	path, _, _ = strings.Cut(path, "\x00") // a socket's path ends there
-	if dir, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
-		path = dir + separator + path // Join would remove ".." before the links are resolved
+	if !filepath.IsAbs(path) {
+		if dir, err := os.Getwd(); err == nil {
+			path = dir + separator + path // Join would remove ".." before the links are resolved
+		}
 	}
 	for end := len(path); end > 0 && len(path) <= 2*maxPath; end = strings.LastIndex(path[:end], separator) {
 		if resolved, err := filepath.EvalSymlinks(path[:end]); err == nil {

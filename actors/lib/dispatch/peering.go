@@ -48,7 +48,7 @@ var ErrPeeringAtConsul = errors.New("the leader is a HashiCorp Consul server, wh
 
 // LacksPeering reports whether a peering request failed because the server runs Consul or an earlier release.
 func LacksPeering(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), ErrPeeringAtConsul.Error()) || strings.Contains(err.Error(), "rpc: can't find "))
+	return err != nil && (strings.Contains(err.Error(), ErrPeeringAtConsul.Error()) || wire.IsUnknownMethod(err))
 }
 
 func aboutPeerings(m endpoint.Method) bool { return strings.HasPrefix(m.Name(), "Peering.") }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/toprpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -134,7 +134,7 @@ func (a Access) fetchTop(ctx context.Context, s *topSource, part toprpc.Part, ti
 		return top, nil
 	case ctx.Err() != nil:
 		err = fmt.Errorf("no response within %v", timeout)
-	case strings.Contains(err.Error(), "rpc: can't find "):
+	case wire.IsUnknownMethod(err):
 		err = errTopUnsupported
 	}
 	return toprpc.Top{}, err

@@ -39,7 +39,7 @@ func mayClaim(env *Env, what string, contested func() bool) error {
 // mayClaimInService checks the claims that a registration adds.
 func mayClaimInService(env *Env, node string, s *wire.NodeService) (err error) {
 	_, stored := env.View.NodeService(nil, node, s.ID)
-	if stored == nil || !identity.Equal(meshName(stored), meshName(s)) {
+	if stored == nil || !identity.Equal(stored.RepresentedService(), s.RepresentedService()) {
 		stored = &wire.NodeService{}
 	}
 	if isMeshGateway(s) && !isMeshGateway(stored) {
@@ -47,10 +47,12 @@ func mayClaimInService(env *Env, node string, s *wire.NodeService) (err error) {
 	}
 	if address := clusterIP(s); address != "" && address != clusterIP(stored) {
 		what := fmt.Sprintf("the virtual address %.100q", address)
-		err = cmp.Or(err, mayClaim(env, what, func() bool { return !hasClusterIP(env, meshName(s), address) && foreignClusterIPs(env)[address] }))
+		err = cmp.Or(err, mayClaim(env, what, func() bool {
+			return !hasClusterIP(env, s.RepresentedService(), address) && foreignClusterIPs(env)[address]
+		}))
 	}
 	approved := stored.Proxy.TransparentProxy.DialedDirectly && stored.Address == s.Address && stored.TaggedAddresses["wan"] == s.TaggedAddresses["wan"]
-	if s.Proxy.TransparentProxy.DialedDirectly && !approved && !dialedDirectlyByDefault(env, meshName(s)) {
+	if s.Proxy.TransparentProxy.DialedDirectly && !approved && !dialedDirectlyByDefault(env, s.RepresentedService()) {
 		err = cmp.Or(err, mayClaim(env, "DialedDirectly", nil))
 	}
 	return err
@@ -78,11 +80,17 @@ func mayClaimInEntry(env *Env, entry wire.ConfigEntry) (err error) {
 	if e.Destination == nil || e.Protocol == stored.Protocol && reflect.DeepEqual(e.Destination, stored.Destination) {
 		return err
 	}
-	foreign := foreignClusterIPs(env)
+	var foreign map[string]bool // scanned only if a claim depends on it
+	isForeign := func(address string) bool {
+		if foreign == nil {
+			foreign = foreignClusterIPs(env)
+		}
+		return foreign[wire.CanonicalAddress(address)]
+	}
 	for _, address := range e.Destination.Addresses { // several destinations may share an address, each for its own callers
 		isNew := stored.Destination == nil || !slices.Contains(stored.Destination.Addresses, address)
 		what := fmt.Sprintf("the destination address %.100q", address)
-		err = cmp.Or(err, mayClaim(env, what, func() bool { return isNew && foreign[wire.CanonicalAddress(address)] }))
+		err = cmp.Or(err, mayClaim(env, what, func() bool { return isNew && isForeign(address) }))
 	}
 	return err
 }
@@ -90,14 +98,6 @@ func mayClaimInEntry(env *Env, entry wire.ConfigEntry) (err error) {
 // isMeshGateway ignores case, as the catalog's index of kinds does.
 func isMeshGateway(s *wire.NodeService) bool {
 	return identity.Equal(string(s.Kind), string(wire.ServiceKindMeshGateway))
-}
-
-// meshName returns the service whose traffic an instance receives.
-func meshName(s *wire.NodeService) string {
-	if s.Kind == wire.ServiceKindConnectProxy {
-		return s.Proxy.DestinationServiceName
-	}
-	return s.Service
 }
 
 // clusterIP returns the address that an instance asks transparent proxies to intercept, or "".
@@ -119,7 +119,7 @@ func foreignClusterIPs(env *Env) map[string]bool {
 	foreign := map[string]bool{}
 	_, all := env.View.ServiceDump(nil, nil)
 	for _, n := range all {
-		if address := clusterIP(n.Service); address != "" && !env.allows(acl.ServiceWrite(meshName(n.Service))) {
+		if address := clusterIP(n.Service); address != "" && !env.allows(acl.ServiceWrite(n.Service.RepresentedService())) {
 			foreign[address] = true
 		}
 	}

@@ -19,8 +19,8 @@ func VerifyTraffic(view *state.View, rights acl.Rights, report trafficrpc.Servic
 		if !rights.Allows(acl.NodeWrite(p.Node)) {
 			continue
 		}
-		if _, s := view.NodeService(nil, p.Node, p.ID); s != nil && s.Kind != wire.ServiceKindTypical && identity.Equal(representedBy(s), report.Service) {
-			verified.Service = representedBy(s)
+		if _, s := view.NodeService(nil, p.Node, p.ID); s != nil && s.Kind != wire.ServiceKindTypical && identity.Equal(s.RepresentedService(), report.Service) {
+			verified.Service = s.RepresentedService()
 			verified.Proxies = append(verified.Proxies, proxyKey(p.Node, s))
 			terminating = terminating || s.Kind == wire.ServiceKindTerminatingGateway
 		}
@@ -35,14 +35,6 @@ func VerifyTraffic(view *state.View, rights acl.Rights, report trafficrpc.Servic
 		}
 	}
 	return verified, len(verified.Proxies) > 0 || rights.Allows(acl.ServiceWrite(report.Service))
-}
-
-// representedBy returns the service that a proxy represents, or a gateway's name.
-func representedBy(s *wire.NodeService) string {
-	if s.Kind == wire.ServiceKindConnectProxy {
-		return s.Proxy.DestinationServiceName
-	}
-	return s.Service
 }
 
 // proxyKey identifies a registered proxy regardless of how a request spells its node.

@@ -45,11 +45,11 @@ func (c *ProxyCache) services(view *state.View) []proxiedService {
 		if s.Kind == wire.ServiceKindTypical {
 			return
 		}
-		folded := identity.Fold(representedBy(s))
+		folded := identity.Fold(s.RepresentedService())
 		i, known := position[folded]
 		if !known {
 			i, position[folded] = len(all), len(all)
-			all = append(all, proxiedService{name: representedBy(s), folded: folded})
+			all = append(all, proxiedService{name: s.RepresentedService(), folded: folded})
 		}
 		all[i].proxies = append(all[i].proxies, registeredProxy{proxyKey(node, s), node, s.Service})
 	})

@@ -46,7 +46,7 @@ func checkConsumer(c api.ServiceConsumer) error {
 	return nil
 }
 
-// Exports returns the services that an entry exports. It omits those of other namespaces and partitions, which earlier releases have stored.
+// Exports returns the services that an entry exports. It omits services in other namespaces and partitions, which earlier releases have stored.
 func Exports(e *api.ExportedServicesConfigEntry) []api.ExportedService {
 	return slices.DeleteFunc(slices.Clone(e.Services), func(s api.ExportedService) bool { return !identity.IncludesDefault(e.Partition, s.Namespace) })
 }

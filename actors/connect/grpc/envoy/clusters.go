@@ -44,8 +44,8 @@ func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
 	}
 }
 
-// Several upstreams can need a cluster of the same name: any service can route to another one's target, or to a service "v1.db", whose
-// name is also that of db's subset v1. The target with the highest sum of these ranks defines the cluster.
+// Several upstreams can need a cluster of the same name: any service can route to a different service's target, or to a service "v1.db", whose
+// cluster has the same name as db's subset v1. The target with the highest sum of these ranks defines the cluster.
 const (
 	rankOwnService = 1 << iota
 	rankNoSubset
