@@ -53,6 +53,7 @@ import (
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -116,6 +117,8 @@ type builder struct {
 
 	primaryGateways messages.Published[[]string]
 	peerStreams     messages.Published[map[string]wire.PeerStream]
+
+	conditions messages.Published[[]statusrpc.Condition] // of this agent, the worst first; the root publishes them
 }
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {

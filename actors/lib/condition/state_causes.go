@@ -1,0 +1,87 @@
+// Package condition defines the causes of problems with their remedies, and lets actors report conditions to their supervisor.
+//
+// Agents exchange only a cause and its parameters. The remedy comes from this package, so a compromised agent cannot choose the
+// commands that an operator is advised to run.
+package condition
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// Definition describes a cause.
+type Definition struct {
+	Cause    statusrpc.Cause
+	Severity statusrpc.Severity
+	Summary  string // a heading without a final period
+
+	// Remedy may contain {node}, {datacenter}, {service} and {subject}. Commands get the values quoted for a shell. A condition that
+	// arrives by gossip has no service or subject, and shows SERVICE or SUBJECT instead.
+	Remedy []statusrpc.Step
+
+	// After is how long a condition must last before it counts, so that a normal start or election raises no alarm.
+	After time.Duration
+	// Explains lists the symptoms of this cause. They are omitted for a node that has the cause.
+	Explains []statusrpc.Cause
+	// DisablesServer means that a server with this cause does not count towards the failure tolerance.
+	DisablesServer bool
+	// BlocksRequests means that the agent cannot call any server, so its failed requests name this cause.
+	BlocksRequests bool
+}
+
+// definitions is complete once the package is initialized.
+var definitions = map[statusrpc.Cause]Definition{}
+
+func define(d Definition) statusrpc.Cause {
+	definitions[d.Cause] = d
+	return d.Cause
+}
+
+// All returns the definitions, sorted by cause.
+func All() []Definition {
+	return slices.SortedFunc(maps.Values(definitions), func(a, b Definition) int { return cmp.Compare(a.Cause, b.Cause) })
+}
+
+// Unrecognized stands for the causes of later releases.
+var Unrecognized = define(Definition{
+	Cause: "unrecognized", Severity: statusrpc.Warning, Summary: "An agent of a later release reports a problem",
+	Remedy: []statusrpc.Step{{Text: "Read the log of {node}, and upgrade the servers."}},
+})
+
+// Lookup returns the definition of a cause, or else of Unrecognized.
+func Lookup(cause statusrpc.Cause) Definition {
+	if d, ok := definitions[cause]; ok {
+		return d
+	}
+	return definitions[Unrecognized]
+}
+
+// Remedy returns the steps that resolve a condition of a node.
+func Remedy(c statusrpc.Condition, node, datacenter string) []statusrpc.Step {
+	replacer := func(quote func(string) string) *strings.Replacer {
+		return strings.NewReplacer("{node}", quote(node), "{datacenter}", quote(datacenter),
+			"{service}", quote(cmp.Or(c.Service, "SERVICE")), "{subject}", quote(cmp.Or(c.Subject, "SUBJECT")))
+	}
+	text, command := replacer(strings.Clone), replacer(ShellWord)
+	steps := slices.Clone(Lookup(c.Cause).Remedy)
+	for i, s := range steps {
+		steps[i] = statusrpc.Step{Text: text.Replace(s.Text), Command: command.Replace(s.Command)}
+	}
+	return steps
+}
+
+// ShellWord quotes a string as one word of a command that users copy into a shell.
+func ShellWord(text string) string {
+	special := func(c rune) bool {
+		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("-_./:@", c)
+	}
+	if text != "" && !strings.ContainsFunc(text, special) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

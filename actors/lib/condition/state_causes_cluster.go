@@ -1,0 +1,69 @@
+package condition
+
+import (
+	"time"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// The causes that the status actor derives from the gossip pools, Raft and autopilot.
+var (
+	NoLeader = define(Definition{
+		Cause: "no-leader", Severity: statusrpc.Critical, Summary: "There is no leader",
+		Remedy: []statusrpc.Step{
+			{Text: "Start or repair the missing servers. Writes fail until a majority of the voters can reach each other."},
+			{Text: "If they are permanently lost, show the recovery plan on a remaining server:", Command: "consul operator raft recover"},
+		},
+	})
+	ServerFailed = define(Definition{
+		Cause: "server-failed", Severity: statusrpc.Critical, Summary: "A server is not responding", DisablesServer: true,
+		Remedy: []statusrpc.Step{
+			{Text: "Start the agent on {node}, or repair its network."},
+			{Text: "If the machine is permanently gone, remove it:", Command: "consul force-leave -- {node}"},
+		},
+	})
+	AgentFailed = define(Definition{
+		Cause: "agent-failed", Severity: statusrpc.Critical, Summary: "An agent is not responding, so its services count as critical",
+		Remedy: Lookup(ServerFailed).Remedy,
+	})
+	ServerUnhealthy = define(Definition{
+		Cause: "server-unhealthy", Severity: statusrpc.Warning, Summary: "A server does not keep up with the leader", DisablesServer: true,
+		After:  3 * time.Second,
+		Remedy: []statusrpc.Step{{Text: "Check the CPU, disk and network of {node}, and read its log there:", Command: "consul monitor"}},
+	})
+	NoFailureTolerance = define(Definition{
+		Cause: "no-failure-tolerance", Severity: statusrpc.Warning, Summary: "No failure tolerance",
+		Remedy: []statusrpc.Step{{Text: "Repair the servers, or add one. Three servers tolerate one failure, and five tolerate two."}},
+	})
+	DatacenterUnreachable = define(Definition{
+		Cause: "datacenter-unreachable", Severity: statusrpc.Critical, Summary: "A datacenter cannot be reached",
+		Remedy: []statusrpc.Step{{
+			Text: "Start the servers of {subject}, or repair the network. On a server, this shows which have failed:", Command: "consul members -wan",
+		}},
+	})
+	Incomplete = define(Definition{
+		Cause: "status-incomplete", Severity: statusrpc.Warning, Summary: "Other agents may have problems that are not listed",
+		Remedy: []statusrpc.Step{{Text: "Resolve the other problems first. The full list needs a leader that runs this release."}},
+	})
+)
+
+// The causes that the supervisor and the status actor detect in their own agent.
+var (
+	ActorHung = define(Definition{
+		Cause: "actor-hung", Severity: statusrpc.Critical, Summary: "An actor is hung",
+		Remedy: []statusrpc.Step{{Text: "Check the disks of {node}, and restart its agent. Its log has stack traces for a bug report."}},
+	})
+	ActorFailing = define(Definition{
+		Cause: "actor-failing", Severity: statusrpc.Warning, Summary: "An actor has crashed in the last minute",
+		Remedy: []statusrpc.Step{{Text: "The agent restarts it. Report the bug with the output of this command on {node}:", Command: "consul actors"}},
+	})
+	ClockSkew = define(Definition{
+		Cause: "clock-skew", Severity: statusrpc.Warning, Summary: "An agent's clock differs from the leader's",
+		Remedy: []statusrpc.Step{{Text: "Synchronize the clocks of {node} and the leader with NTP. Certificates and tokens depend on them."}},
+	})
+	// CannotReport is the symptom of every cause that keeps an agent from calling the servers with its agent token.
+	CannotReport = define(Definition{
+		Cause: "cannot-report", Severity: statusrpc.Warning, Summary: "An agent cannot report to the leader", After: 20 * time.Second,
+		Remedy: []statusrpc.Step{{Text: "Show the error on {node}:", Command: "consul status"}},
+	})
+)

@@ -1,0 +1,88 @@
+package statusrpc
+
+import (
+	"time"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Severity says how urgent a problem is. It uses the names of health check states.
+type Severity string
+
+// The severities.
+const (
+	Passing  Severity = wire.HealthPassing
+	Warning  Severity = wire.HealthWarning  // something is at risk, or works less well
+	Critical Severity = wire.HealthCritical // something does not work
+)
+
+// Query requests a datacenter's Status.
+type Query struct {
+	Datacenter string
+	// Direct makes the called server respond from its own knowledge, even if it is not the leader.
+	Direct bool
+	wire.QueryOptions
+}
+
+// RequestDatacenter implements wire.Request.
+func (q *Query) RequestDatacenter() string { return q.Datacenter }
+
+// Status is the response of GET /v1/operator/status.
+type Status struct {
+	Datacenter string
+	Health     Severity // of the worst problem, including hidden ones
+	Source     string   // the agent that compiled the status
+	Leader     string   // its node name; empty if unknown
+
+	// FailureTolerance is the number of working voters that may fail without losing quorum. It is nil if unknown.
+	FailureTolerance *int
+	Servers          []Server
+	Agents           int // members of the LAN pool that have not left
+	Versions         []Version
+	LastBackup       *time.Time // when a server last delivered a complete snapshot; nil if unknown
+
+	Problems []Problem // the worst first
+	Hidden   int       // entries that the token may not read
+}
+
+// Server is one of the datacenter's servers.
+type Server struct {
+	Name, Address string
+	Voter         bool
+	Working       bool // it counts towards FailureTolerance, if it is a voter
+}
+
+// Version counts the agents that run one version.
+type Version struct {
+	Version string
+	Agents  int
+}
+
+// MaxEntries limits Problem.Entries.
+const MaxEntries = 100
+
+// Problem groups the conditions with one cause.
+type Problem struct {
+	Cause    Cause
+	Severity Severity
+	Summary  string
+	Count    int // may exceed the length of Entries
+	Entries  []Entry
+}
+
+// Entry is one occurrence of a problem.
+type Entry struct {
+	Node       string    `json:",omitempty"` // a name, or the address of an agent that could not join; empty for the whole datacenter
+	ReportedBy string    `json:",omitempty"` // set if another agent has noticed the problem
+	Service    string    `json:",omitempty"`
+	Subject    string    `json:",omitempty"`
+	Detail     string    `json:",omitempty"`
+	Since      time.Time `json:",omitzero"`
+	Remedy     []Step
+}
+
+// Step is one step of a remedy. Text says where to run Command.
+type Step struct {
+	Text    string
+	Command string `json:",omitempty"` // for a POSIX shell; may have several lines
+}
