@@ -29,6 +29,7 @@
 //	coordinate  the network coordinates of the agents
 //	mesh        what each proxy of the service mesh must know, with one child actor for each
 //	telemetry   the traffic figures of the service mesh
+//	status      the conditions of this agent, and on the leader of all agents
 //	audit       the audit log of the HTTP API
 //	dns         port 8600
 //	http        port 8500

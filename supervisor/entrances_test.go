@@ -423,6 +423,7 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"GET /v1/operator/features":                   {},
 		"GET /v1/operator/feature/":                   {rest: "localized-dns"},
 		"PUT /v1/operator/feature/":                   {rest: "localized-dns", body: `{"Enabled": false}`},
+		"GET /v1/operator/status":                     {},
 		"GET /v1/operator/top":                        {},
 		"GET /v1/operator/usage":                      {},
 		"GET /v1/internal/ui/services":                {},

@@ -76,6 +76,7 @@ func (r *root) sample(ctx actor.Context, due *sampleDue) {
 			r.treatHang(ctx, i)
 		}
 	}
+	r.publishConditions(now)
 }
 
 // updateHang reports the beginning and the end of a hang.

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // child is one line of the tree.
@@ -48,6 +49,9 @@ type root struct {
 
 	startResult chan<- error  // gets nil when all children run, or the reason why they do not; buffered
 	result      chan<- result // buffered
+
+	conditions conditionTable
+	published  *messages.Published[[]statusrpc.Condition] // optional
 
 	lifecycle  *lifecycle
 	states     []childState
@@ -127,6 +131,10 @@ func (r *root) Receive(ctx actor.Context) {
 		r.leaving = msg
 	case *messages.LeaveEnded:
 		r.stopAll(ctx, nil)
+	case *statusrpc.SetConditions:
+		r.conditions.set(msg, time.Now())
+	case *statusrpc.ObserveCondition:
+		r.conditions.observe(msg, time.Now())
 	case *messages.ListActors:
 		msg.Answer(r.list())
 	case *messages.Reload:
@@ -322,6 +330,7 @@ func (r *root) HandleFailure(sys *actor.ActorSystem, sup actor.Supervisor, pid *
 	s.counter.handled.Add(1) // the mailbox does not count a message whose handler panics
 	now := time.Now()
 	s.status.recordFailure(now, reason)
+	r.recordCrash(c.name, now)
 	wait, restart := c.policy.afterFailure(&s.status.failures, now.Sub(s.status.startedAt), rand.Float64())
 	if !restart {
 		sup.StopChildren(pid)

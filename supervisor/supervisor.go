@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // Name is the name of the root actor, and the first part of every PID.
@@ -55,6 +56,8 @@ type treeOptions struct {
 	trace     func(Event)
 	server    serverRole // optional
 	onStopped func()     // called after all actors have stopped; optional
+
+	conditions *messages.Published[[]statusrpc.Condition] // optional
 }
 
 // startTree spawns the children one after the other, each when the one before it is
@@ -68,6 +71,8 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 		reload:      opts.reload,
 		trace:       opts.trace,
 		server:      opts.server,
+		conditions:  conditionTable{},
+		published:   opts.conditions,
 		startResult: startResult,
 		result:      ended,
 		lifecycle:   newLifecycle(len(children)),

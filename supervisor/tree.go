@@ -22,6 +22,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/agent/replica"
 	"github.com/actor-consul/consul/actors/agent/router"
+	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/agent/tokens"
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/connect/authority"
@@ -165,6 +166,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		Authority:      b.address(authority.Name),
 		Mesh:           b.address(mesh.Name),
 		Telemetry:      b.address(telemetry.Name),
+		StatusActor:    b.address(status.Name),
 		Coordinates:    b.address(coordinate.Name),
 		Peering:        b.address(peering.Name),
 		PeerStreams:    &b.peerStreams,
@@ -212,6 +214,8 @@ func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 		trace:     b.cfg.Trace,
 		server:    b.serverRole(),
 		onStopped: b.close,
+
+		conditions: &b.conditions,
 	})
 	if a != nil {
 		a.lan = &b.lan
@@ -290,6 +294,7 @@ func (b *builder) tree() []child {
 		{name: replica.Name, policy: oneForOne, build: b.replica},
 		{name: mesh.Name, policy: oneForOne, build: b.mesh, activity: &b.meshActivity},
 		{name: telemetry.Name, policy: oneForOne, build: b.telemetry},
+		{name: status.Name, policy: oneForOne, build: b.status},
 		{name: audit.Name, policy: oneForOne, build: b.audit, onHang: reportHang},
 		{name: dns.Name, policy: oneForOne, build: b.dns, reconfigure: true},
 		{name: http.Name, policy: oneForOne, build: b.http, reconfigure: true},

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/agent/replica"
 	"github.com/actor-consul/consul/actors/agent/router"
+	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/connect/authority"
 	"github.com/actor-consul/consul/actors/connect/federation"
@@ -261,7 +262,7 @@ func (b *builder) deregisterNode(ctx context.Context, node string) (found bool, 
 }
 
 func (b *builder) subscribers() []ask.Address {
-	all := []ask.Address{b.address(router.Name)}
+	all := []ask.Address{b.address(router.Name), b.address(status.Name)}
 	if b.cfg.Server {
 		all = append(all, b.address(raft.Name), b.address(leader.Name), b.address(autopilot.Name))
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/http/openapi"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/toprpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -47,6 +48,8 @@ func operatorOperations() []openapi.Operation {
 			Permission: "keyring:write", Query: "relay-factor", Body: openapi.JSON[keyringRequest]()},
 		{Request: "DELETE /v1/operator/keyring", ID: "removeGossipKey", Summary: "Remove a gossip encryption key",
 			Permission: "keyring:write", Query: "relay-factor", Body: openapi.JSON[keyringRequest]()},
+		{Request: "GET /v1/operator/status", ID: "getClusterStatus", Summary: "List the cluster's problems and their remedies",
+			Permission: "operator:read", Query: "dc", Response: openapi.JSON[statusrpc.Status]()},
 		{Request: "GET /v1/operator/top", ID: "getTopUsage", Summary: "List the heaviest clients and the largest data",
 			Permission: "operator:read", Query: "dc", Response: openapi.JSON[toprpc.Top]()},
 		{Request: "GET /v1/operator/usage", ID: "getUsage", Summary: "Count the nodes, services and instances",

@@ -12,8 +12,7 @@ func operatorTop(r *request) (*answer, error) {
 	top := new(toprpc.Top)
 	if err := r.access().Top(r.Context(), r.datacenter(), top); err != nil {
 		if wire.IsUnknownMethod(err) {
-			return nil, newError(http.StatusNotImplemented,
-				"The request passed through a server that runs HashiCorp Consul or an earlier release: query an upgraded agent in the target datacenter")
+			return nil, errOlderServerOnPath()
 		}
 		return nil, err
 	}
@@ -25,4 +24,9 @@ func operatorTop(r *request) (*answer, error) {
 		}
 	}
 	return jsonAnswer(top), nil
+}
+
+func errOlderServerOnPath() error {
+	return newError(http.StatusNotImplemented,
+		"The request passed through a server that runs HashiCorp Consul or an earlier release: query an upgraded agent in the target datacenter")
 }

@@ -331,6 +331,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/operator/autopilot/state", get(autopilotState)),
 		at("/v1/operator/keyring", get(keyringOf(messages.ListKeys)), withBody(post(keyringOf(messages.InstallKey)), defaultBody),
 			put(keyringOf(messages.UseKey)), withBody(del(keyringOf(messages.RemoveKey)), defaultBody)),
+		at("/v1/operator/status", get(operatorStatus)),
 		at("/v1/operator/top", get(operatorTop)),
 		at("/v1/operator/usage", get(operatorUsage)),
 		at("/v1/operator/features", get(featureList)),

@@ -1,6 +1,8 @@
 package statusrpc
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -79,6 +81,12 @@ type Entry struct {
 	Detail     string    `json:",omitempty"`
 	Since      time.Time `json:",omitzero"`
 	Remedy     []Step
+}
+
+// Name joins the entry's node, service and subject.
+func (e Entry) Name() string {
+	parts := slices.DeleteFunc([]string{e.Node, e.Service, e.Subject}, func(part string) bool { return part == "" })
+	return strings.Join(slices.Compact(parts), ", ")
 }
 
 // Step is one step of a remedy. Text says where to run Command.

@@ -17,10 +17,22 @@ var (
 	})
 	ServerFailed = define(Definition{
 		Cause: "server-failed", Severity: statusrpc.Critical, Summary: "A server is not responding", DisablesServer: true,
+		Explains: []statusrpc.Cause{ServerUnhealthy},
 		Remedy: []statusrpc.Step{
 			{Text: "Start the agent on {node}, or repair its network."},
-			{Text: "If the machine is permanently gone, remove it:", Command: "consul force-leave -- {node}"},
+			{Text: "If the machine is permanently gone, remove it:", Command: "consul force-leave {node}"},
 		},
+	})
+	StalePeer = define(Definition{
+		Cause: "stale-peer", Severity: statusrpc.Warning, Summary: "A Raft peer is not in the gossip pool", DisablesServer: true,
+		Explains: []statusrpc.Cause{ServerUnhealthy},
+		Remedy: []statusrpc.Step{{
+			Text: "Start the server. If it is permanently gone, remove it while there is a leader:", Command: "consul operator raft remove-peer -id={subject}",
+		}},
+	})
+	NoServers = define(Definition{
+		Cause: "no-servers", Severity: statusrpc.Critical, Summary: "This agent knows no running server",
+		Remedy: []statusrpc.Step{{Text: "Start the servers, and list their addresses in this agent's retry_join."}},
 	})
 	AgentFailed = define(Definition{
 		Cause: "agent-failed", Severity: statusrpc.Critical, Summary: "An agent is not responding, so its services count as critical",
@@ -28,7 +40,7 @@ var (
 	})
 	ServerUnhealthy = define(Definition{
 		Cause: "server-unhealthy", Severity: statusrpc.Warning, Summary: "A server does not keep up with the leader", DisablesServer: true,
-		After:  3 * time.Second,
+		After:  5 * time.Second,
 		Remedy: []statusrpc.Step{{Text: "Check the CPU, disk and network of {node}, and read its log there:", Command: "consul monitor"}},
 	})
 	NoFailureTolerance = define(Definition{
@@ -64,6 +76,6 @@ var (
 	// CannotReport is the symptom of every cause that keeps an agent from calling the servers with its agent token.
 	CannotReport = define(Definition{
 		Cause: "cannot-report", Severity: statusrpc.Warning, Summary: "An agent cannot report to the leader", After: 20 * time.Second,
-		Remedy: []statusrpc.Step{{Text: "Show the error on {node}:", Command: "consul status"}},
+		Remedy: []statusrpc.Step{{Text: "On {node}, wait for the next attempt's error:", Command: "consul monitor -log-level=debug"}},
 	})
 )

@@ -100,6 +100,8 @@ type Config struct {
 	Mesh ask.Address
 	// Telemetry keeps the traffic figures while this server leads. The zero Address: reports and reads fail.
 	Telemetry ask.Address
+	// StatusActor keeps the agents' conditions. The zero Address: reports and reads fail.
+	StatusActor ask.Address
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:
 	// renewals fail.
 	Sessions ask.Address
@@ -183,6 +185,7 @@ type Invoker struct {
 	scheduler *fair.Scheduler
 
 	trafficRequests atomic.Int64 // waiting for the telemetry actor
+	statusReports   atomic.Int64 // waiting for the status actor
 	proxies         endpoint.ProxyCache
 
 	aloneSince atomic.Pointer[time.Time] // since when requests find no server to ask; nil: they find one

@@ -23,7 +23,10 @@ var Operations = []endpoint.Method{
 // Reports lists the operations that every server executes itself, with or without a leader:
 // what it knows about the cluster, and what it does in its gossip pools. A client uses them to
 // find out that there is no leader.
-var Reports = []endpoint.Method{StatusLeader, StatusPeers, ListDatacenters, DatacenterMaps, EventFire, KeyringOperation, AutoEncryptSign, operatorTop}
+var Reports = []endpoint.Method{
+	StatusLeader, StatusPeers, ListDatacenters, DatacenterMaps, EventFire, KeyringOperation, AutoEncryptSign, operatorTop,
+	operatorStatus, reportStatus,
+}
 
 // Operation is one of Operations or Reports. Do executes it.
 type Operation[A, R any] struct {

@@ -36,10 +36,11 @@ func (inv *Invoker) Limit(l messages.RequestLimits) {
 
 // limited returns an error if the request exceeds a limit of this agent. It counts the request.
 // There is no limit for the actors of the agent itself, because the cluster depends on them. Nor is there one for the replicas of
-// client agents: without changes, these would send all reads to the servers. Traffic reports must not use up the limit for
-// writes, and have their own (maxTrafficRequests).
+// client agents: without changes, these would send all reads to the servers. Traffic and status reports must not use up the limit
+// for writes, and have their own (maxTrafficRequests, maxStatusReports).
 func (r *invocation) limited() error {
-	if _, outside := r.caller.Secret(); !outside || strings.HasPrefix(r.method.Name(), "Replica.") || r.method.Name() == reportTrafficMethod {
+	method := r.method.Name()
+	if _, outside := r.caller.Secret(); !outside || strings.HasPrefix(method, "Replica.") || method == reportTrafficMethod || method == reportStatusMethod {
 		return nil
 	}
 	now := r.rates.Load()

@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -106,12 +107,13 @@ func (inv *Invoker) save(ctx context.Context) (*SavedSnapshot, error) {
 		return nil, err
 	}
 	reply.Index, reply.ConsistencyLevel = saved.Index, ""
-	return &SavedSnapshot{QueryMeta: reply.QueryMeta, Archive: &countedArchive{ReadCloser: saved.Archive}, Size: saved.Size}, nil
+	return &SavedSnapshot{QueryMeta: reply.QueryMeta, Archive: &countedArchive{ReadCloser: saved.Archive, status: inv.cfg.StatusActor}, Size: saved.Size}, nil
 }
 
 // countedArchive counts an archive when its reader has reached the end.
 type countedArchive struct {
 	io.ReadCloser
+	status  ask.Address
 	counted bool
 }
 
@@ -121,6 +123,7 @@ func (a *countedArchive) Read(p []byte) (int, error) {
 	if err == io.EOF && !a.counted {
 		a.counted = true
 		metric.SnapshotSaved.Add(1)
+		a.status.Tell(&statusrpc.BackupSaved{})
 	}
 	return n, err
 }

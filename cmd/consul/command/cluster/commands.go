@@ -18,4 +18,5 @@ var Commands = cli.Table{
 	"monitor":     newMonitorCommand,
 	"reload":      newReloadCommand,
 	"rtt":         newRTTCommand,
+	"status":      newStatusCommand,
 }

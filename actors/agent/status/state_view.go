@@ -1,0 +1,217 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// view is one agent's knowledge of its datacenter at one moment.
+type view struct {
+	now              time.Time
+	self, datacenter string
+	own              []statusrpc.Condition
+	members          []messages.Member // sorted by name
+	failedSince      map[string]time.Time
+	routes           *messages.Routes
+	lastBackup       time.Time
+
+	raft      *raftView            // nil on a client agent
+	reports   *reports             // nil except on the leader
+	autopilot *wire.AutopilotState // nil except on the leader
+
+	result statusrpc.Snapshot
+}
+
+type raftView struct {
+	leaderID    string
+	peers       []messages.RaftServer
+	whyNoLeader string
+	lastContact time.Time
+}
+
+func member(sorted []messages.Member, name string) (messages.Member, bool) {
+	i, found := slices.BinarySearchFunc(sorted, name, func(m messages.Member, name string) int { return strings.Compare(m.Name, name) })
+	if !found {
+		return messages.Member{}, false
+	}
+	return sorted[i], true
+}
+
+func (v *view) compile() *statusrpc.Snapshot {
+	v.result.Status = statusrpc.Status{Datacenter: v.datacenter, Source: v.self}
+	if !v.lastBackup.IsZero() {
+		v.result.Status.LastBackup = &v.lastBackup
+	}
+	v.addMembers()
+	if v.raft != nil {
+		v.addPeers()
+		v.addTolerance()
+	}
+	v.addCoverage()
+	for dc, failed := range v.routes.Failed {
+		if dc != v.datacenter && len(failed) > 0 && len(v.routes.Servers[dc]) == 0 {
+			v.add("", statusrpc.Condition{Cause: condition.DatacenterUnreachable, Subject: dc})
+		}
+	}
+	v.result.Conditions = rootCauses(v.result.Conditions)
+	return &v.result
+}
+
+// add records the conditions that a node has reported, or that this agent has derived about it.
+func (v *view) add(node string, conditions ...statusrpc.Condition) {
+	for _, c := range conditions {
+		n := statusrpc.NodeCondition{Node: node, Condition: c}
+		if c.Peer != "" {
+			n.Node, n.ReportedBy, n.Peer = c.Peer, node, ""
+		}
+		v.result.Conditions = append(v.result.Conditions, n)
+	}
+}
+
+func (v *view) addMembers() {
+	status, versions := &v.result.Status, map[string]int{}
+	v.add(v.self, v.own...)
+	for _, m := range v.members {
+		if m.Status == messages.MemberLeft {
+			continue
+		}
+		status.Agents++
+		versions[versionOf(m)]++
+		if m.Name != v.self {
+			v.addMember(m)
+		}
+	}
+	for _, version := range slices.Sorted(maps.Keys(versions)) {
+		status.Versions = append(status.Versions, statusrpc.Version{Version: version, Agents: versions[version]})
+	}
+}
+
+func versionOf(m messages.Member) string {
+	if own := m.Tags[messages.VersionTag]; own != "" {
+		return own
+	}
+	build, _, _ := strings.Cut(m.Tags["build"], ":")
+	return "Consul " + build
+}
+
+// addMember also uses a failed member's report, because RPC may work while gossip does not.
+func (v *view) addMember(m messages.Member) {
+	var reported []statusrpc.Condition
+	if v.reports != nil {
+		reported = v.reports.byNode[m.Name].conditions
+	}
+	v.add(m.Name, reported...)
+	if m.Status == messages.MemberFailed {
+		cause := condition.AgentFailed
+		if _, server := m.Server(); server {
+			cause = condition.ServerFailed
+		}
+		v.add(m.Name, statusrpc.Condition{Cause: cause, Detail: "no gossip from " + m.Addr.String(), Since: v.failedSince[m.Name]})
+		return
+	}
+	for _, c := range decodeTag(m.Tags[tagName]) {
+		if !slices.ContainsFunc(reported, func(r statusrpc.Condition) bool { return r.Cause == c.Cause && r.Peer == "" }) {
+			v.add(m.Name, c)
+		}
+	}
+}
+
+func (v *view) addPeers() {
+	status, names := &v.result.Status, map[string]string{}
+	for _, m := range v.members {
+		if s, ok := m.Server(); ok && (names[s.ID] == "" || m.Status == messages.MemberAlive) {
+			names[s.ID] = m.Name
+		}
+	}
+	for _, p := range v.raft.peers {
+		name := cmp.Or(names[p.ID], p.Address)
+		status.Servers = append(status.Servers, statusrpc.Server{Name: name, Address: p.Address, Voter: p.Voter})
+		if p.ID == v.raft.leaderID {
+			status.Leader = name
+		}
+		if m, known := member(v.members, name); !known || m.Status == messages.MemberLeft {
+			v.add(name, statusrpc.Condition{Cause: condition.StalePeer, Subject: p.ID})
+		}
+		if v.autopilot == nil || v.autopilot.Servers[p.ID] == nil {
+			continue
+		}
+		if h := v.autopilot.Servers[p.ID].Health; !h.Healthy && v.now.Sub(h.StableSince) >= condition.Lookup(condition.ServerUnhealthy).After {
+			v.add(name, condition.Sanitize(statusrpc.Condition{Cause: condition.ServerUnhealthy, Detail: h.Reason, Since: h.StableSince}))
+		}
+	}
+	slices.SortFunc(status.Servers, func(a, b statusrpc.Server) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// addTolerance is stricter than autopilot, which still counts a server whose certificate has expired or whose disk is full.
+func (v *view) addTolerance() {
+	status, disabled := &v.result.Status, map[string]bool{}
+	for _, c := range v.result.Conditions {
+		if condition.Lookup(c.Cause).DisablesServer {
+			disabled[c.Node] = true
+		}
+	}
+	voters, working := 0, 0
+	for i := range status.Servers {
+		s := &status.Servers[i]
+		if s.Working = !disabled[s.Name]; s.Voter {
+			voters++
+			if s.Working {
+				working++
+			}
+		}
+	}
+	if !v.reports.complete(len(v.members), v.now) {
+		return
+	}
+	quorum := voters/2 + 1
+	status.FailureTolerance = new(max(0, working-quorum))
+	if voters > 1 && working <= quorum {
+		v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: fmt.Sprintf("%d of %d voters work, and the quorum is %d", working, voters, quorum)})
+	}
+}
+
+// addCoverage keeps a partial view from looking healthy.
+func (v *view) addCoverage() {
+	c := statusrpc.Condition{Cause: condition.Incomplete}
+	switch {
+	case v.reports.complete(len(v.members), v.now):
+		return
+	case v.reports != nil:
+		c.Detail, c.Since = "the new leader is still collecting their reports; try again in a few seconds", v.reports.began
+	case v.raft != nil && v.raft.leaderID == "":
+		c = statusrpc.Condition{Cause: condition.NoLeader, Detail: v.raft.whyNoLeader, Since: v.raft.lastContact}
+	case v.raft == nil && len(v.routes.Servers[v.datacenter]) == 0:
+		c.Cause = condition.NoServers
+	default:
+		c.Detail = "the leader is unreachable, or runs Consul or an earlier release"
+	}
+	v.add("", c)
+}
+
+// rootCauses sorts conditions, and removes duplicates and the symptoms of a node's other conditions.
+func rootCauses(all []statusrpc.NodeCondition) []statusrpc.NodeCondition {
+	explained := map[string][]statusrpc.Cause{}
+	for _, c := range all {
+		explained[c.Node] = append(explained[c.Node], condition.Lookup(c.Cause).Explains...)
+	}
+	all = slices.DeleteFunc(all, func(c statusrpc.NodeCondition) bool { return slices.Contains(explained[c.Node], c.Cause) })
+	compare := func(a, b statusrpc.NodeCondition) int {
+		if a.Cause == b.Cause && a.Node != b.Node {
+			return cmp.Compare(a.Node, b.Node)
+		}
+		return condition.Compare(a.Condition, b.Condition)
+	}
+	slices.SortFunc(all, func(a, b statusrpc.NodeCondition) int {
+		return cmp.Or(compare(a, b), cmp.Compare(a.ReportedBy, b.ReportedBy))
+	})
+	return slices.CompactFunc(all, func(a, b statusrpc.NodeCondition) bool { return compare(a, b) == 0 })
+}

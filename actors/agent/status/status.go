@@ -1,0 +1,257 @@
+// Package status delivers this agent's conditions to the leader, and compiles the list behind `consul status`.
+//
+//	every actor ──SetConditions──▶ supervisor ──published──▶ status ──Operator.ReportStatus──▶ status on the leader
+//	                                                                ──SetTags, if that fails──▶ gossip
+//	dispatch ──TakeSnapshot──▶ status
+//
+// Reports stay in the leader's memory. Nothing survives a restart or an election: agents with conditions repeat their reports. The
+// actor does not check permissions; dispatch does. See docs/design/status.md.
+package status
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Name is the actor's name.
+const Name = "status"
+
+const (
+	tickInterval = time.Second
+	sendTimeout  = 2 * time.Second
+	// metricInterval puts a value into each of the in-memory sink's ten-second intervals.
+	metricInterval = 8 * time.Second
+)
+
+// Config holds the actor's dependencies. All fields are required.
+type Config struct {
+	Logger               *zap.Logger
+	NodeName, Datacenter string
+	Server               bool
+
+	Own       *messages.Published[[]statusrpc.Condition]
+	LAN       *messages.Published[messages.PoolView]
+	Routes    *messages.Published[messages.Routes]
+	Raft      *messages.Published[messages.RaftStatus]
+	Autopilot *messages.Published[wire.AutopilotState]
+
+	Conditions condition.Reporter
+	Gossip     ask.Address
+	Send       func(context.Context, *statusrpc.Report) (statusrpc.Receipt, error)
+}
+
+// New returns the actor's producer.
+func New(cfg Config) actor.Producer {
+	return func() actor.Actor {
+		return &statusActor{
+			cfg: cfg, log: cfg.Logger.Named("agent"),
+			sender: sender{server: cfg.Server, jitter: rand.Float64()}, failedSince: map[string]time.Time{},
+		}
+	}
+}
+
+type statusActor struct {
+	cfg   Config
+	log   *zap.Logger
+	timer *time.Timer
+
+	sender      sender
+	reports     *reports // nil unless this server leads
+	failedSince map[string]time.Time
+	lastBackup  time.Time
+	metricAt    time.Time // zero while the metric is withdrawn
+}
+
+// An instance ignores the messages that its predecessor has sent to itself.
+type (
+	tickDue    struct{ owner *statusActor }
+	reportSent struct {
+		owner   *statusActor
+		receipt statusrpc.Receipt
+		err     error
+	}
+)
+
+// Receive implements actor.Actor.
+func (a *statusActor) Receive(ctx actor.Context) {
+	now := time.Now()
+	switch msg := ctx.Message().(type) {
+	case *actor.Started:
+		m, _ := member(a.members(), a.cfg.NodeName)
+		a.sender.tag = m.Tags[tagName]
+		self := mailbox.Self(ctx)
+		a.timer = time.AfterFunc(tickInterval, func() { self.Tell(&tickDue{a}) })
+		ctx.Request(ctx.Parent(), &messages.Ready{})
+	case *tickDue:
+		if msg.owner == a {
+			a.tick(ctx, now)
+		}
+	case *reportSent:
+		if msg.owner == a {
+			a.reportSent(msg, now)
+		}
+	case *statusrpc.StoreReport:
+		msg.Answer(a.store(msg.Report, now))
+	case *statusrpc.TakeSnapshot:
+		msg.Answer(a.snapshot(now))
+	case *statusrpc.BackupSaved:
+		a.lastBackup = now.UTC()
+	case *messages.MembersChanged:
+		a.recordFailures(msg, now)
+	case *actor.Stopping, *actor.Restarting:
+		if a.timer != nil {
+			a.timer.Stop()
+		}
+		a.withdrawMetric()
+	default:
+		mailbox.Unhandled(a.log, msg)
+	}
+}
+
+func (a *statusActor) members() []messages.Member {
+	return cmp.Or(a.cfg.LAN.Load(), new(messages.PoolView)).Members
+}
+
+func (a *statusActor) own() []statusrpc.Condition {
+	return *cmp.Or(a.cfg.Own.Load(), new([]statusrpc.Condition))
+}
+
+func (a *statusActor) tick(ctx actor.Context, now time.Time) {
+	a.timer.Reset(tickInterval)
+	if own := a.own(); a.sender.begin(own, len(a.members()), now) {
+		self, send := mailbox.Self(ctx), a.cfg.Send
+		report := &statusrpc.Report{Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.lastBackup}
+		go func() {
+			ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
+			defer cancel()
+			receipt, err := send(ctx, report)
+			self.Tell(&reportSent{a, receipt, err})
+		}()
+	}
+	a.updateTag(now)
+	if raft := a.trackLeadership(now); raft == nil || !raft.Leads() && raft.LeaderAddr != "" {
+		a.withdrawMetric()
+	} else if now.Sub(a.metricAt) >= metricInterval {
+		a.reportMetric(now)
+	}
+}
+
+func (a *statusActor) reportSent(msg *reportSent, now time.Time) {
+	if msg.err != nil {
+		a.log.Debug("cannot report this agent's status to the leader", zap.Error(msg.err))
+	}
+	a.cfg.Conditions.Set("report", a.sender.finish(msg.receipt, msg.err != nil, now)...)
+	a.mergeBackup(msg.receipt.LastBackup, now)
+	a.updateTag(now)
+}
+
+func (a *statusActor) updateTag(now time.Time) {
+	switch tag, changed := a.sender.nextTag(a.own(), len(a.members()), now); {
+	case !changed:
+	case tag == "":
+		a.cfg.Gossip.Tell(&messages.SetTags{Delete: []string{tagName}})
+	default:
+		a.cfg.Gossip.Tell(&messages.SetTags{Set: map[string]string{tagName: tag}})
+	}
+}
+
+// mergeBackup ignores a time in the future, which would hide every later backup.
+func (a *statusActor) mergeBackup(at, now time.Time) {
+	if at.After(a.lastBackup) && !at.After(now) {
+		a.lastBackup = at.UTC()
+	}
+}
+
+// trackLeadership starts each term without reports, and returns the current Raft status.
+func (a *statusActor) trackLeadership(now time.Time) *messages.RaftStatus {
+	raft := a.cfg.Raft.Load()
+	if !raft.Leads() {
+		a.reports = nil
+	} else if a.reports == nil || a.reports.term != raft.Term {
+		a.reports = newReports(raft.Term, now)
+		a.withdrawMetric() // the next tick reports it as the leader
+	}
+	return raft
+}
+
+func (a *statusActor) store(report *statusrpc.Report, now time.Time) statusrpc.Receipt {
+	m, known := member(a.members(), report.Node)
+	if !a.trackLeadership(now).Leads() || !known {
+		return statusrpc.Receipt{Outcome: statusrpc.Deferred}
+	}
+	receipt := statusrpc.Receipt{Outcome: statusrpc.Stored, Now: now}
+	_, server := m.Server()
+	if server {
+		a.mergeBackup(report.LastBackup, now)
+		receipt.LastBackup = a.lastBackup
+	}
+	a.reports.put(m.Name, report.Conditions, server, now)
+	return receipt
+}
+
+func (a *statusActor) recordFailures(msg *messages.MembersChanged, now time.Time) {
+	if msg.Pool != messages.LAN {
+		return
+	}
+	for _, m := range msg.Members {
+		if msg.Change == messages.Failed {
+			a.failedSince[m.Name] = now
+		} else {
+			delete(a.failedSince, m.Name)
+		}
+	}
+}
+
+func (a *statusActor) snapshot(now time.Time) *statusrpc.Snapshot {
+	raft := a.trackLeadership(now)
+	v := view{
+		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.members(), failedSince: a.failedSince,
+		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, lastBackup: a.lastBackup,
+	}
+	if raft != nil {
+		v.raft = &raftView{leaderID: raft.LeaderID, peers: raft.Peers(), whyNoLeader: raft.WhyNoLeader(), lastContact: raft.LastContact()}
+	}
+	if a.reports != nil {
+		a.reports.expire(len(v.members), now)
+		v.autopilot = a.cfg.Autopilot.Load()
+	}
+	return v.compile()
+}
+
+func (a *statusActor) reportMetric(now time.Time) {
+	counts := map[statusrpc.Cause]float64{}
+	for _, c := range a.snapshot(now).Conditions {
+		counts[c.Cause]++
+	}
+	for _, d := range condition.All() {
+		gaugeOf(d).Set(counts[d.Cause])
+	}
+	a.metricAt = now
+}
+
+func (a *statusActor) withdrawMetric() {
+	if a.metricAt.IsZero() {
+		return
+	}
+	a.metricAt = time.Time{}
+	for _, d := range condition.All() {
+		gaugeOf(d).Withdraw()
+	}
+}
+
+func gaugeOf(d condition.Definition) metric.Gauge {
+	return metric.StatusProblems.With(string(d.Cause), string(d.Severity))
+}

@@ -1,0 +1,19 @@
+package http
+
+import "github.com/actor-consul/consul/messages/wire"
+
+// operatorStatus returns the datacenter's problems. Consul has no such route.
+func operatorStatus(r *request) (*answer, error) {
+	status, err := r.access().Status(r.Context(), r.datacenter())
+	if err != nil {
+		if wire.IsUnknownMethod(err) {
+			return nil, errOlderServerOnPath()
+		}
+		return nil, err
+	}
+	status.Servers, status.Versions, status.Problems = orEmpty(status.Servers), orEmpty(status.Versions), orEmpty(status.Problems)
+	if status.Hidden > 0 {
+		r.out.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
+	}
+	return jsonAnswer(&status), nil
+}

@@ -1,0 +1,89 @@
+package condition
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+const (
+	// MaxPerAgent limits an agent's conditions, and maxPerCause keeps one cause from displacing the others.
+	MaxPerAgent = 32
+	maxPerCause = 8
+	// maxText limits each field of a condition, in bytes.
+	maxText = 300
+)
+
+// Compare orders conditions by severity, the worst first, and then by the fields that identify them.
+func Compare(a, b statusrpc.Condition) int {
+	return cmp.Or(CompareCauses(a.Cause, b.Cause), cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Subject, b.Subject))
+}
+
+// CompareCauses orders causes by severity, the worst first, and then by name.
+func CompareCauses(a, b statusrpc.Cause) int {
+	if a == b {
+		return 0
+	}
+	rank := func(c statusrpc.Cause) int {
+		switch {
+		case c == NoLeader:
+			return 0
+		case Lookup(c).Severity == statusrpc.Critical:
+			return 1
+		default:
+			return 2
+		}
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b))
+}
+
+// Bound returns one agent's conditions sorted, sanitized and within the limits.
+func Bound(all []statusrpc.Condition) (kept []statusrpc.Condition) {
+	all = slices.SortedStableFunc(slices.Values(all), Compare)
+	all = slices.CompactFunc(all, func(a, b statusrpc.Condition) bool { return Compare(a, b) == 0 })
+	total, taken := map[statusrpc.Cause]int{}, map[statusrpc.Cause]int{}
+	for _, c := range all {
+		total[c.Cause]++
+	}
+	share := max(1, min(maxPerCause, MaxPerAgent/max(1, len(total))))
+	for _, c := range all {
+		if taken[c.Cause]++; taken[c.Cause] > share || len(kept) == MaxPerAgent {
+			continue
+		}
+		if omitted := total[c.Cause] - share; taken[c.Cause] == share && omitted > 0 {
+			c.Detail = fmt.Sprintf("(and %d more on this agent) %s", omitted, c.Detail)
+		}
+		kept = append(kept, Sanitize(c))
+	}
+	return kept
+}
+
+// Sanitize makes each field one short line of printable text, and replaces a cause that this release does not define.
+func Sanitize(c statusrpc.Condition) statusrpc.Condition {
+	if _, known := definitions[c.Cause]; !known {
+		c.Cause, c.Subject = Unrecognized, string(c.Cause)
+	}
+	if year := c.Since.Year(); year < 2 || year > 9998 { // JSON cannot encode every year
+		c.Since = time.Time{}
+	}
+	c.Peer, c.Service, c.Subject, c.Detail = shortLine(c.Peer), shortLine(c.Service), shortLine(c.Subject), shortLine(c.Detail)
+	return c
+}
+
+func shortLine(text string) string {
+	const ellipsis = "..."
+	if len(text) > maxText {
+		text = text[:maxText-len(ellipsis)] + ellipsis
+	}
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, strings.ToValidUTF8(text, ""))
+}

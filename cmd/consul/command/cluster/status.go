@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// The exit codes of `consul status`, as Nagios plugins and script checks use them.
+const (
+	exitPassing = iota
+	exitWarning
+	exitCritical
+	exitUnknown
+)
+
+// statusTimeout keeps a monitoring system from waiting for a hung agent.
+const statusTimeout = 20 * time.Second
+
+// statusCommand shows what is wrong with a datacenter.
+type statusCommand struct {
+	cli.HTTPCommand
+	format   cli.Choice
+	detailed bool
+}
+
+func newStatusCommand(ui cli.UI) cli.Command {
+	c := &statusCommand{
+		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+			Name:    "status",
+			Summary: "Show the cluster's problems and their remedies",
+			About: `
+Shows the leader, the failure tolerance, versions, the last backup, and the
+problems of all agents, grouped by cause with the worst first. Requires
+operator:read. Without a leader, it shows what the queried agent can find out.
+
+Exits with 0 if there are no problems, 1 for warnings, 2 for critical problems,
+and 3 if the status cannot be read.`,
+			Example: `
+$ consul status
+
+$ consul status -datacenter=dc2 -format=json`,
+		}),
+		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
+	}
+	c.DatacenterFlag()
+	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.Flags.BoolVar(&c.detailed, "detailed", false, "list up to 100 entries for each cause, each with its own remedy")
+	return c
+}
+
+// Run implements cli.Command.
+func (c *statusCommand) Run(args []string) int {
+	agent, _, ok := c.ParseAndConnect(args, 0, 0)
+	if !ok {
+		return exitUnknown
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
+	defer cancel()
+	status := new(statusrpc.Status)
+	if _, err := agent.Raw().Query("/v1/operator/status", status, c.Query().WithContext(ctx)); err != nil {
+		if response, ok := errors.AsType[api.StatusError](err); ok && response.Code == http.StatusNotFound {
+			c.Failed("The agent runs HashiCorp Consul or an earlier release: point -http-addr at an upgraded agent")
+		} else {
+			c.RequestFailed("reading the status", err)
+		}
+		return exitUnknown
+	}
+	if c.format.Word == "json" {
+		c.UI.Output(cli.ToJSON(status))
+	} else {
+		c.UI.Output(statusText(status, c.detailed, time.Now()))
+	}
+	switch status.Health {
+	case statusrpc.Passing:
+		return exitPassing
+	case statusrpc.Warning:
+		return exitWarning
+	case statusrpc.Critical:
+		return exitCritical
+	default:
+		return exitUnknown
+	}
+}

@@ -1,0 +1,129 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// shownEntries limits the entries for each cause without -detailed.
+const shownEntries = 10
+
+func statusText(s *statusrpc.Status, detailed bool, now time.Time) string {
+	parts := []string{statusHeader(s, now)}
+	for _, p := range s.Problems {
+		parts = append(parts, problemText(p, detailed, now))
+	}
+	if s.Hidden > 0 {
+		parts = append(parts, fmt.Sprintf("Hidden by ACLs: %d. To see all problems, use a token that can read all nodes and services.", s.Hidden))
+	} else if s.Health == statusrpc.Passing {
+		parts = append(parts, "No problems.")
+	}
+	return cli.PrintableLines(strings.Join(parts, "\n\n"))
+}
+
+func statusHeader(s *statusrpc.Status, now time.Time) string {
+	var servers, versions []string
+	for _, server := range s.Servers {
+		if !server.Working {
+			server.Name += " (not working)"
+		} else if !server.Voter {
+			server.Name += " (non-voter)"
+		}
+		servers = append(servers, server.Name)
+	}
+	for _, v := range s.Versions {
+		versions = append(versions, fmt.Sprintf("%s (%d of %d agents)", v.Version, v.Agents, s.Agents))
+	}
+	health, tolerance, backup := string(s.Health), "", ""
+	if s.Source != s.Leader {
+		health += ", as far as " + s.Source + " knows"
+	}
+	if s.FailureTolerance != nil {
+		tolerance = strconv.Itoa(*s.FailureTolerance)
+	}
+	if s.LastBackup != nil {
+		backup = roughDuration(now.Sub(*s.LastBackup)) + " ago"
+	}
+	rows := [][]string{
+		{"Datacenter:", s.Datacenter}, {"Health:", health}, {"Leader:", s.Leader}, {"Servers:", strings.Join(servers, ", ")},
+		{"Failure tolerance:", tolerance}, {"Versions:", strings.Join(versions, ", ")}, {"Last backup:", backup},
+	}
+	for _, row := range rows {
+		row[1] = cli.Printable(cmp.Or(row[1], "unknown"))
+	}
+	return cli.Align(rows)
+}
+
+func problemText(p statusrpc.Problem, detailed bool, now time.Time) string {
+	lines, entries := []string{fmt.Sprintf("%s: %s [%s]", strings.ToUpper(string(p.Severity)), p.Summary, p.Cause)}, p.Entries
+	if !detailed {
+		entries = entries[:min(len(entries), shownEntries)]
+	}
+	for _, e := range entries {
+		if text := entryText(e, now); text != "" {
+			lines = append(lines, "  "+cli.Printable(text))
+		}
+		if detailed {
+			lines = append(lines, remedyLines(e)...)
+		}
+	}
+	if p.Count > len(entries) {
+		lines = append(lines, fmt.Sprintf("  and %d more", p.Count-len(entries)))
+	}
+	if !detailed && len(entries) > 0 {
+		heading := "  Remedy:"
+		if p.Count > 1 {
+			heading = "  Remedy for the first entry (-detailed shows the others):"
+		}
+		lines = append(append(lines, heading), remedyLines(entries[0])...)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func entryText(e statusrpc.Entry, now time.Time) string {
+	text := e.Name()
+	if text != "" && e.Detail != "" {
+		text += ": "
+	}
+	text += e.Detail
+	var notes []string
+	if !e.Since.IsZero() {
+		notes = append(notes, "for "+roughDuration(now.Sub(e.Since)))
+	}
+	if e.ReportedBy != "" {
+		notes = append(notes, "reported by "+e.ReportedBy)
+	}
+	if len(notes) > 0 {
+		text += " (" + strings.Join(notes, ", ") + ")"
+	}
+	return strings.TrimSpace(text)
+}
+
+func remedyLines(e statusrpc.Entry) (lines []string) {
+	for _, step := range e.Remedy {
+		lines = append(lines, "    "+cli.Printable(step.Text))
+		for line := range strings.Lines(step.Command) {
+			lines = append(lines, "        "+strings.TrimSuffix(line, "\n"))
+		}
+	}
+	return lines
+}
+
+func roughDuration(d time.Duration) string {
+	switch {
+	case d >= 48*time.Hour:
+		return fmt.Sprintf("%dd", d/(24*time.Hour))
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d >= 2*time.Minute:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	default:
+		return fmt.Sprintf("%ds", max(0, d/time.Second))
+	}
+}

@@ -1,0 +1,33 @@
+package supervisor
+
+import (
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// crashRemembered is how long a restarted actor counts as failing.
+const crashRemembered = time.Minute
+
+// publishConditions adds the hung actors to the conditions that the children have reported. It runs with each sample.
+func (r *root) publishConditions(now time.Time) {
+	hung := &statusrpc.SetConditions{Actor: Name}
+	for i, c := range r.children {
+		if h := r.states[i].hung; h != nil {
+			hung.Conditions = append(hung.Conditions, statusrpc.Condition{Cause: condition.ActorHung, Subject: c.name, Since: h.since})
+		}
+	}
+	r.conditions.set(hung, now)
+	if current := r.conditions.current(now); r.published != nil {
+		r.published.Publish(&current)
+	}
+}
+
+// recordCrash omits the panic's text, which may contain a request's data.
+func (r *root) recordCrash(name string, now time.Time) {
+	r.conditions.forget(name)
+	r.conditions.observe(&statusrpc.ObserveCondition{
+		Actor: Name, Condition: statusrpc.Condition{Cause: condition.ActorFailing, Subject: name}, For: crashRemembered,
+	}, now)
+}
