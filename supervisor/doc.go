@@ -38,7 +38,7 @@
 //	handler     the handlers of the watches in the configuration
 //	job         the programs of consul exec
 //	files       reloads the configuration when one of its files changes
-//	host        the metrics of this machine
+//	host        the free disk space and the metrics of this machine
 //	leave       the leave plan
 //
 // # Failures

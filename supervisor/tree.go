@@ -258,7 +258,7 @@ func (b *builder) has(name string) bool {
 	case files.Name:
 		return b.cfg.WatchFiles != nil
 	case host.Name:
-		return b.cfg.HostMetrics
+		return b.cfg.HostMetrics || b.cfg.DataDir != ""
 	default:
 		return true
 	}
@@ -325,7 +325,7 @@ func (b *builder) audit() actor.Producer {
 }
 
 func (b *builder) host() actor.Producer {
-	return host.New(host.Config{Logger: b.cfg.Logger, DataDir: b.cfg.DataDir})
+	return host.New(host.Config{Logger: b.cfg.Logger, DataDir: b.cfg.DataDir, Metrics: b.cfg.HostMetrics, Conditions: b.reporter(host.Name)})
 }
 
 func (b *builder) files() actor.Producer {
@@ -376,7 +376,10 @@ func (b *builder) leader() actor.Producer {
 		ExpiredTokens: b.expiredTokens(),
 		View:          b.fsm.View,
 		VirtualIPs:    b.cfg.Connect.Enabled,
-		Report:        b.reportMetrics,
+		Report: func() {
+			b.reportMetrics()
+			b.reporter(leader.Name).Set("quotas", b.invoker.QuotaConditions()...)
+		},
 
 		Maintain: func(ctx context.Context, args *wire.MaintenanceRequest) error {
 			return dispatch.Do(ctx, b.access(leader.Name), dispatch.Maintenance, args, new(struct{}))

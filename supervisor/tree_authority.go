@@ -23,6 +23,7 @@ func (b *builder) meshAuthority() actor.Producer {
 		Raft:        b.address(raft.Name),
 		Status:      &b.raft,
 		View:        b.fsm.View,
+		Conditions:  b.reporter(authority.Name),
 		Published:   &b.authority,
 		Datacenters: b.invoker.Datacenters,
 

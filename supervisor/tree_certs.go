@@ -24,7 +24,7 @@ func (b *builder) certs() actor.Producer {
 		FollowRoots: func(ctx context.Context, datacenter string, deliver func(string, uint64, error)) {
 			certs.FollowRoots(ctx, b.follower, datacenter, deliver)
 		},
-		NodeName: b.cfg.Node.Name,
+		NodeName: b.cfg.Node.Name, Conditions: b.reporter(certs.Name), Tokens: b.tokens.Load, MaxRetryDelay: b.credentialInterval,
 		Sign: func(ctx context.Context, args *wire.AutoEncryptRequest) (*wire.SignedResponse, error) {
 			signed := new(wire.SignedResponse)
 			return signed, dispatch.Do(ctx, b.access(certs.Name), dispatch.AutoEncryptSign, args, signed)

@@ -64,6 +64,7 @@ func (b *builder) raftNode() actor.Producer {
 		Probe:       b.pool.Probe,
 		Ping:        b.pool.Ping,
 		RemoveSelf:  b.removeSelf,
+		Conditions:  b.reporter(raft.Name),
 	})
 }
 

@@ -1,7 +1,9 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -26,7 +28,44 @@ func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
 		Logger: b.cfg.Logger, Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
+		Checks: &tokens.Checks{
+			Needs: tokens.Needs{
+				Node: b.cfg.Node.Name, Server: b.cfg.Server, Secondary: !b.primary(), DNS: len(b.cfg.DNS.Addrs) > 0, ACLs: a.Enabled,
+			},
+			Conditions: b.reporter(tokens.Name), ServersHaveACLs: b.serversHaveACLs, Interval: b.credentialInterval, Inspect: b.inspectToken,
+		},
 	})
+}
+
+// serversHaveACLs reports whether a server in the LAN pool has ACLs enabled.
+func (b *builder) serversHaveACLs() bool {
+	pool := b.lan.Load()
+	return pool != nil && slices.ContainsFunc(pool.Members, func(m messages.Member) bool {
+		return m.Tags["role"] == "consul" && m.Tags["acls"] == "1" && m.Status != messages.MemberLeft
+	})
+}
+
+// Client agents check their credentials every minCredentialInterval, unless that would exceed credentialChecksPerSecond in total.
+const (
+	minCredentialInterval     = 5 * time.Second
+	credentialChecksPerSecond = 32
+)
+
+func (b *builder) credentialInterval() time.Duration {
+	if pool := b.lan.Load(); pool != nil && !b.cfg.Server {
+		return max(minCredentialInterval, time.Duration(len(pool.Members))*time.Second/credentialChecksPerSecond)
+	}
+	return minCredentialInterval
+}
+
+func (b *builder) inspectToken(ctx context.Context, secret string, stale bool) (aclresolver.Inspection, error) {
+	secret = cmp.Or(secret, wire.ACLTokenAnonymousSecret)
+	reply := new(wire.ACLTokenResponse)
+	err := dispatch.Read(ctx, b.invoker.As(acl.Token(secret)), endpoint.ACLTokenRead, &wire.ACLTokenGetRequest{
+		TokenID: secret, TokenIDType: wire.ACLTokenBySecret, Expanded: true, Datacenter: b.cfg.Node.Datacenter,
+		QueryOptions: wire.QueryOptions{Token: secret, AllowStale: stale},
+	}, reply)
+	return b.resolver.Inspect(secret, reply, err)
 }
 
 func (b *builder) newResolver() *aclresolver.Resolver {
@@ -153,6 +192,7 @@ func (b *builder) replication() actor.Producer {
 		LAN:        &b.lan,
 		DataDir:    b.cfg.DataDir,
 		Progress:   &b.replicated,
+		Conditions: b.reporter(replication.Name),
 		Read: func(ctx context.Context, m endpoint.ReadMethod, args wire.Request, reply any) error {
 			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
 		},

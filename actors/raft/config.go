@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -38,6 +39,8 @@ type Config struct {
 	Local  ask.Address                              // gets NewLeader
 	// Watchers get LeadershipChanged and NewLeader, after Leader. Optional.
 	Watchers []ask.Address
+
+	Conditions condition.Reporter // optional
 
 	// Dial connects to port 8300 of another server and sends the first byte, which
 	// selects raft there (see serverrpc). Default: over plain TCP.

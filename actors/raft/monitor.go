@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -98,6 +99,7 @@ func (a *raftActor) takeSample(msg *sampleDue) {
 	}
 	a.maintainFence()
 	a.publishProgress()
+	a.reportConditions()
 	if a.complaint() == "" {
 		clear(m.opposes)
 	} else {
@@ -201,6 +203,13 @@ func (a *raftActor) publishProgress() {
 		a.log.Warn("this server is impaired: "+p.Problem, zap.Duration("disk_latency", a.monitor.last.diskLatency.Round(time.Millisecond)), zap.String("leader", a.role.leaderAddr))
 	case before.Problem != noLeaderProblem:
 		a.log.Info("this server is no longer impaired")
+	}
+}
+
+func (a *raftActor) reportConditions() {
+	if all := a.monitor.conditions(a.writeErr); !slices.Equal(all, a.conditions) {
+		a.conditions = all
+		a.cfg.Conditions.Set("monitor", all...)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // New returns the producer of a raft actor. The actor is ready when it has read the log
@@ -42,7 +43,8 @@ type raftActor struct {
 	confirms     confirms
 	leaderCtx    context.Context // canceled when this server stops leading in the current term
 	endLeaderCtx context.CancelFunc
-	writeErr     error // why the log cannot be written; nil: it can
+	writeErr     error                 // why the log cannot be written; nil: it can
+	conditions   []statusrpc.Condition // as last reported
 
 	bootstrapExpect  int // servers needed to bootstrap; 0: do not bootstrap
 	askingPeers      bool

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -162,9 +164,10 @@ func (m *monitor) worstLatency() (worst time.Duration) {
 // assessment is a server's view of itself.
 type assessment struct {
 	messages.RaftProgress
-	behind   time.Duration // how old the state is; 0 if it keeps up
-	lagging  bool          // see messages.RaftStatus
-	abstains bool          // it does not stand for election
+	behind   time.Duration   // how old the state is; 0 if it keeps up
+	lagging  bool            // see messages.RaftStatus
+	abstains bool            // it does not stand for election
+	cause    statusrpc.Cause // of Problem; empty for a missing leader, which the status actor reports
 }
 
 func (m *monitor) assess() (p assessment) {
@@ -176,15 +179,29 @@ func (m *monitor) assess() (p assessment) {
 	p.lagging = l.behind >= forwardFactor*m.timeout && !l.unreachable
 	switch {
 	case m.wasSlow && m.last.diskLatency >= m.timeout:
-		p.Problem = "its disk hangs or is very slow"
+		p.cause, p.Problem = condition.DiskHung, "its disk hangs or is very slow"
 	case l.missing >= m.timeout:
 		p.Problem = noLeaderProblem
 	case l.unreachable && l.silent >= m.timeout:
-		p.Problem = "its requests do not reach the leader"
+		p.cause, p.Problem = condition.ServerCutOff, "its requests do not reach the leader"
 	case p.behind > 0:
-		p.Problem = "its state is not keeping up with the leader's log"
+		p.cause, p.Problem = condition.ServerLagging, "its state is not keeping up with the leader's log"
 	}
 	return p
+}
+
+// conditions returns this server's faults. writeErr is why its log cannot be written, or nil.
+func (m *monitor) conditions(writeErr error) (all []statusrpc.Condition) {
+	if writeErr != nil {
+		all = append(all, statusrpc.Condition{Cause: condition.RaftLogUnwritable, Detail: writeErr.Error()})
+	}
+	if cause := m.assess().cause; cause != "" {
+		all = append(all, statusrpc.Condition{Cause: cause})
+	}
+	if m.wasSlow && m.last.diskLatency >= slowDisk {
+		all = append(all, statusrpc.Condition{Cause: condition.DiskSlow, Detail: "each write takes at least " + slowDisk.String()})
+	}
+	return all
 }
 
 const noLeaderProblem = "it knows no leader"

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,24 +33,49 @@ const (
 // later.
 const autoQuiet = 3
 
-// Messages about the certificate of this client agent.
+// autoRequest identifies one request for the certificate of this agent.
+type autoRequest struct {
+	tokens *messages.AgentTokens // at its start
+	cancel context.CancelFunc
+}
+
+// Messages about the certificate of this client agent. They are ignored once a later request has started.
 type (
-	autoDue    struct{ instance *certsActor }
-	autoIssued struct {
+	autoDue struct {
 		instance *certsActor
-		cert     *autoCert
-		err      error
+		after    *autoRequest
+	}
+	autoIssued struct {
+		request *autoRequest
+		cert    *autoCert
+		err     error
 	}
 )
 
-// requestAuto asks a server for the certificate of this agent, on a goroutine.
+// requestAuto asks a server for the certificate of this agent, on a goroutine. It cancels the previous request.
 func (a *certsActor) requestAuto(ctx actor.Context) {
-	self, base, cfg, settings := mailbox.Self(ctx), a.ctx, a.cfg, a.loads.config.AutoEncrypt
+	if a.autoRequest != nil {
+		a.autoRequest.cancel()
+	}
+	latest, cancel := context.WithCancel(a.ctx)
+	r := &autoRequest{cancel: cancel}
+	if a.cfg.Tokens != nil {
+		r.tokens = a.cfg.Tokens()
+	}
+	a.autoRequest = r
+	self, cfg, settings := mailbox.Self(ctx), a.cfg, a.loads.config.AutoEncrypt
 	go func() {
-		ctx, cancel := context.WithTimeout(base, issueTimeout)
+		ctx, cancel := context.WithTimeout(latest, issueTimeout)
 		defer cancel()
 		cert, err := fetchAuto(ctx, cfg, settings)
-		self.Tell(&autoIssued{a, cert, err})
+		if self.Tell(&autoIssued{r, cert, err}); err == nil {
+			return
+		}
+		select {
+		case <-r.tokens.Replaced():
+			self.Tell(&autoDue{a, r})
+		case <-latest.Done():
+		}
 	}()
 }
 
@@ -93,10 +119,10 @@ func stillValid(signed *wire.SignedResponse, now time.Time) *autoCert {
 // autoIssued puts a new certificate in force, by reading the files again, and plans its renewal.
 func (a *certsActor) autoIssued(ctx actor.Context, msg *autoIssued) {
 	switch {
-	case msg.instance != a:
+	case msg.request != a.autoRequest:
 		return
 	case msg.err == nil:
-		a.autoFailures, a.loads.auto = 0, msg.cert
+		a.autoFailure, a.loads.auto = autoFailure{}, msg.cert
 		a.log.Info("received this agent's certificate from the servers", zap.Time("valid_until", msg.cert.info.until))
 		a.load(ctx, a.loads.config, nil)
 		a.scheduleAuto(ctx, msg.cert.renewAt, autoRetryMax)
@@ -105,10 +131,17 @@ func (a *certsActor) autoIssued(ctx actor.Context, msg *autoIssued) {
 		a.scheduleAuto(ctx, time.Time{}, autoRetryMin)
 		return
 	}
-	if a.autoFailures++; a.autoFailures == autoQuiet+1 {
+	now, f := time.Now(), &a.autoFailure
+	*f = autoFailure{count: f.count + 1, since: cmp.Or(f.since, now), err: msg.err, hadToken: msg.request.tokens.Has(messages.TokenForAgent)}
+	a.reportConditions(now)
+	if f.count == autoQuiet+1 {
 		a.log.Error("no server has issued this agent's certificate (auto_encrypt, auto_config); retrying", zap.Error(msg.err), a.tokenAdvice(msg.err))
 	}
-	a.scheduleAuto(ctx, time.Time{}, backoff.Delay(a.autoFailures, autoRetryMin, autoRetryMax))
+	limit := autoRetryMax
+	if a.cfg.MaxRetryDelay != nil {
+		limit = min(limit, a.cfg.MaxRetryDelay())
+	}
+	a.scheduleAuto(ctx, time.Time{}, backoff.Delay(f.count, autoRetryMin, limit))
 }
 
 // tokenAdvice returns the remedy if the token of this agent does not suffice.
@@ -127,7 +160,7 @@ func LacksRights(err error) bool {
 
 // scheduleAuto has the next request follow at a date, and after a pause.
 func (a *certsActor) scheduleAuto(ctx actor.Context, date time.Time, pause time.Duration) {
-	self := mailbox.Self(ctx)
+	self, due := mailbox.Self(ctx), &autoDue{a, a.autoRequest}
 	a.stopAutoTimer()
-	a.stopAuto = wallclock.AfterFunc(date, pause, func() { self.Tell(&autoDue{a}) })
+	a.stopAuto = wallclock.AfterFunc(date, pause, func() { self.Tell(due) })
 }

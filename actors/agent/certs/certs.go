@@ -34,12 +34,14 @@ package certs
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -50,8 +52,8 @@ import (
 const Name = "certs"
 
 // checkEvery is how often the actor checks how long the certificates are still valid.
-// Metrics are collected in intervals of the same length.
-const checkEvery = 10 * time.Second
+// Each ten-second metrics interval needs at least one check.
+const checkEvery = 5 * time.Second
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
@@ -60,7 +62,8 @@ type Config struct {
 	Keychain *Keychain          // required: receives the certificates
 	Server   bool               // this agent is a server; its certificate must then be that of a server
 
-	Telemetry Telemetry // optional
+	Telemetry  Telemetry          // optional
+	Conditions condition.Reporter // optional
 
 	// IssueLeaf issues a certificate for a service in the mesh, with its key. It is called on
 	// goroutines, may block, and returns when the context ends. Required for GetLeaf.
@@ -78,6 +81,10 @@ type Config struct {
 	First *wire.SignedResponse
 	// Keep stores each certificate from Sign, with its key, for the next start. It is called like Sign. Optional.
 	Keep func(*wire.SignedResponse)
+	// Tokens returns the agent's tokens. When they change, a failed Sign is retried immediately. Optional.
+	Tokens func() *messages.AgentTokens
+	// MaxRetryDelay lowers the limit on the backoff after a failed Sign. Optional.
+	MaxRetryDelay func() time.Duration
 }
 
 // New returns the producer of a certs actor.
@@ -117,8 +124,9 @@ type certsActor struct {
 
 	toPrepare []*messages.PrepareLeaf // the certificate of the first one is being issued
 
-	stopAuto     func() // stops the wait for the next request for the certificate of this agent; nil: there was none
-	autoFailures int    // consecutive ones
+	stopAuto    func()       // stops the wait for the next request for the certificate of this agent; nil: there was none
+	autoRequest *autoRequest // the latest one
+	autoFailure autoFailure
 }
 
 var _ actor.Actor = (*certsActor)(nil)
@@ -145,7 +153,7 @@ func (a *certsActor) Receive(ctx actor.Context) {
 	case *autoIssued:
 		a.autoIssued(ctx, msg)
 	case *autoDue:
-		if msg.instance == a {
+		if msg.instance == a && msg.after == a.autoRequest {
 			a.requestAuto(ctx)
 		}
 	case *messages.LoadCertificates:
@@ -206,6 +214,9 @@ func (a *certsActor) apply(ctx actor.Context, msg *loaded) {
 	}
 	if msg.asked != nil {
 		msg.asked.Answer(messages.CertificatesLoaded{Changed: files})
+		if a.autoFailure.err != nil { // the CA file may have been corrected
+			a.requestAuto(ctx)
+		}
 	}
 	a.reportReady(ctx)
 }
@@ -266,6 +277,7 @@ func (a *certsActor) reportReady(ctx actor.Context) {
 func (a *certsActor) checkExpiry(ctx actor.Context) {
 	now, s := time.Now(), a.cfg.Keychain.newest.Load()
 	a.reportExpiry(s, now)
+	a.reportConditions(now)
 	for _, n := range a.notices.due(s.certs, now) {
 		fields := []zap.Field{zap.String("file", n.file), zap.Time("valid_until", n.until)}
 		if n.severity == severityExpired {
@@ -277,6 +289,14 @@ func (a *certsActor) checkExpiry(ctx actor.Context) {
 	a.stopTimer()
 	self := mailbox.Self(ctx)
 	a.timer = time.AfterFunc(checkEvery, func() { self.Tell(&expiryDue{}) })
+}
+
+func (a *certsActor) reportConditions(now time.Time) {
+	a.cfg.Conditions.Set("certificates", slices.Concat(
+		a.cfg.Telemetry.fileConditions(a.cfg.Keychain.newest.Load(), a.cfg.Server, now),
+		a.autoFailure.conditions(a.loads.auto, now),
+		leafConditions(a.loads.leaves.list(a.awaited, now), now),
+	)...)
 }
 
 var noticeLevels = map[severity]zapcore.Level{severityInfo: zap.InfoLevel, severityWarning: zap.WarnLevel, severityCritical: zap.ErrorLevel}

@@ -47,6 +47,7 @@ type section struct {
 	cert  *tls.Certificate // nil: none
 	roots *x509.CertPool   // nil: none
 	pems  []string         // the files with the certificates in roots
+	cas   []certInfo       // from ca_file or ca_path
 	info  certInfo         // of cert
 }
 
@@ -93,7 +94,7 @@ func (s *set) load(m *sectionFiles, now time.Time, warnings *[]string) (section,
 	if err != nil {
 		return sec, err
 	}
-	if len(roots) > 0 {
+	if sec.cas = roots; len(roots) > 0 {
 		sec.roots = x509.NewCertPool()
 	}
 	for _, f := range m.authorities {

@@ -1,4 +1,6 @@
-// Package host reports the memory, the processors and the disk of this machine as metrics
+// Package host watches the file system of the data directory, and reports a condition if it is full or unusable (disk.go).
+//
+// It also reports the memory, the processors and the disk of this machine as metrics
 // (telemetry.enable_host_metrics). The names are Consul's: host.memory.…, host.cpu.…, host.disk.… of
 // the data directory, and host.uptime. The values come from /proc, so there are none on other
 // systems than Linux.
@@ -13,6 +15,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
@@ -26,12 +29,19 @@ const interval = 9 * time.Second
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
-	Logger  *zap.Logger // required
-	DataDir string      // whose disk is reported; empty: none
+	Logger     *zap.Logger        // required
+	DataDir    string             // whose disk is reported; empty: none
+	Metrics    bool               // report the host metrics
+	Conditions condition.Reporter // optional
+
+	readDisk func(dir string) (*disk, error) // replaced in tests
 }
 
 // New returns the producer of a host actor.
 func New(cfg Config) actor.Producer {
+	if cfg.readDisk == nil {
+		cfg.readDisk = readDisk
+	}
 	return func() actor.Actor { return &hostActor{cfg: cfg, log: cfg.Logger.Named("agent")} }
 }
 
@@ -42,6 +52,7 @@ type hostActor struct {
 	latest  sample
 	timer   *time.Timer // for the next report
 	stopped bool
+	disk    diskWatch
 }
 
 var _ actor.Actor = (*hostActor)(nil)
@@ -59,8 +70,19 @@ type (
 func (a *hostActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.sample(ctx)
+		if a.cfg.Metrics {
+			a.sample(ctx)
+		}
+		if a.cfg.DataDir != "" {
+			a.checkDisk(ctx)
+		}
 		ctx.Request(ctx.Parent(), &messages.Ready{})
+	case *diskDue:
+		if msg.instance == a {
+			a.checkDisk(ctx)
+		}
+	case *diskRead:
+		a.diskRead(msg)
 	case *reportDue:
 		a.sample(ctx)
 	case *sampled:
@@ -69,6 +91,9 @@ func (a *hostActor) Receive(ctx actor.Context) {
 		a.stopped = true
 		if a.timer != nil {
 			a.timer.Stop()
+		}
+		if a.disk.timer != nil {
+			a.disk.timer.Stop()
 		}
 	default:
 		mailbox.Unhandled(a.log, msg)

@@ -16,7 +16,8 @@ func read(dir string) (sample, error) {
 	}
 	errs := []error{s.readMemory(fs), s.readCPUs(fs), s.readUptime()}
 	if dir != "" {
-		errs = append(errs, s.readDisk(dir))
+		s.disk, err = readDisk(dir)
+		errs = append(errs, err)
 	}
 	return s, errors.Join(errs...)
 }
@@ -56,15 +57,14 @@ func (s *sample) readUptime() error {
 	return err
 }
 
-func (s *sample) readDisk(dir string) error {
+func readDisk(dir string) (*disk, error) {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(dir, &stat); err != nil {
-		return err
+		return nil, err
 	}
 	block := float64(stat.Bsize)
-	s.disk = &disk{
+	return &disk{
 		path: dir, size: float64(stat.Blocks) * block, used: float64(stat.Blocks-stat.Bfree) * block, available: float64(stat.Bavail) * block,
-		inodes: float64(stat.Files), inodesUsed: float64(stat.Files - stat.Ffree),
-	}
-	return nil
+		inodes: float64(stat.Files), inodesUsed: float64(stat.Files - stat.Ffree), readOnly: stat.Flags&unix.ST_RDONLY != 0,
+	}, nil
 }

@@ -29,6 +29,7 @@ type disk struct {
 	path                  string
 	size, used, available float64
 	inodes, inodesUsed    float64
+	readOnly              bool
 }
 
 // gauge is the value of a metric.

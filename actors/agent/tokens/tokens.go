@@ -8,8 +8,8 @@
 // the API survive a restart of the agent, in a file that Consul can read, too. If the
 // configuration and the file have different tokens for a use, the newer one is in force.
 //
-// All tokens survive a restart of the actor. The actor does not know what a token allows;
-// actors/lib/aclresolver finds that out.
+// All tokens survive a restart of the actor. The actor periodically asks the servers whether the tokens
+// suit their uses, and reports conditions if not (check.go). It does not authorize requests.
 package tokens
 
 import (
@@ -30,6 +30,7 @@ type Config struct {
 	Persist    bool                                      // keep the tokens that are set over HTTP
 	DataDir    string                                    // for these tokens; empty: they are in memory only
 	Tokens     *messages.Published[messages.AgentTokens] // required: the actor publishes the tokens here
+	Checks     *Checks                                   // nil: the tokens are not checked
 }
 
 // New returns the producer of a tokens actor.
@@ -55,6 +56,7 @@ type tokensActor struct {
 	log *zap.Logger
 	*shared
 	queue []*messages.SetAgentToken // the first is being written to disk
+	check checking
 }
 
 // The actor sends these messages to itself, from the goroutine that uses the disk.
@@ -85,8 +87,11 @@ func (a *tokensActor) Receive(ctx actor.Context) {
 		a.saved(ctx, msg)
 	case *messages.Reconfigure:
 		a.state = state{msg.Tokens, a.state.set}
-		a.publish()
+		a.publish(ctx)
+	case *checked:
+		a.checked(ctx, msg)
 	case *actor.Stopping, *actor.Restarting:
+		a.check.stop()
 		for _, r := range a.queue {
 			r.Refuse(messages.ErrUnavailable)
 		}
@@ -96,12 +101,16 @@ func (a *tokensActor) Receive(ctx actor.Context) {
 	}
 }
 
-func (a *tokensActor) publish() { messages.PublishAgentTokens(a.cfg.Tokens, a.state.tokens()) }
+func (a *tokensActor) publish(ctx actor.Context) {
+	messages.PublishAgentTokens(a.cfg.Tokens, a.state.tokens())
+	a.check.unsettled = 0
+	a.scheduleCheck(ctx, firstRecheck)
+}
 
 // started reads the persisted tokens, on the first start only.
 func (a *tokensActor) started(ctx actor.Context) {
 	if a.read || a.file == "" {
-		a.publish()
+		a.publish(ctx)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 		return
 	}
@@ -121,7 +130,7 @@ func (a *tokensActor) start(ctx actor.Context, msg *loaded) {
 	for _, line := range a.state.conflicts() {
 		a.log.Warn(line)
 	}
-	a.publish()
+	a.publish(ctx)
 	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
 
@@ -145,7 +154,7 @@ func (a *tokensActor) saved(ctx actor.Context, msg *saved) {
 	a.queue = a.queue[1:]
 	if msg.err == nil {
 		a.state.set = msg.state.set
-		a.publish()
+		a.publish(ctx)
 	}
 	msg.request.Settle(messages.Unit{}, msg.err)
 	if len(a.queue) > 0 {

@@ -23,6 +23,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -57,6 +58,7 @@ type Config struct {
 	View        func() *state.View                       // required: returns the latest state
 	Published   *messages.Published[messages.CAHealth]   // required: the actor publishes it
 	Datacenters func() []string                          // required: lists the datacenters in the WAN pool
+	Conditions  condition.Reporter                       // optional
 
 	ThroughGateways bool // servers reach other datacenters through mesh gateways; default: directly
 
@@ -182,6 +184,7 @@ func (a *authorityActor) becomeFollower() {
 	}
 	a.leadership = nil
 	a.cfg.Published.Publish(nil)
+	a.cfg.Conditions.Set("ca")
 }
 
 var errQueueFull = fmt.Errorf("%d other CA configuration changes are queued; try again later", maxQueued)
@@ -271,8 +274,9 @@ func (a *authorityActor) reconciled(msg *reconciled) {
 		a.logFailure(l, msg.err)
 	}
 	a.publish(msg.err)
+	again := a.reportConditions(msg.again)
 	l.stopTimer()
-	l.stopTimer = wallclock.AfterFunc(msg.again, delay, func() { a.self.Tell(&checkDue{l}) })
+	l.stopTimer = wallclock.AfterFunc(again, delay, func() { a.self.Tell(&checkDue{l}) })
 }
 
 // logFailure logs a persistent failure, once per cause.

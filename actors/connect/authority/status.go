@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/authority/vault"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -74,4 +76,20 @@ func (a *authorityActor) publish(checkErr error) {
 		request.Answer(status)
 	}
 	h.awaitResult = nil
+}
+
+// reportConditions reports the result of a check. It returns nextCheck, moved forward if a condition begins or ends before then.
+func (a *authorityActor) reportConditions(nextCheck time.Time) time.Time {
+	h := &a.leadership.health
+	all, nextCheck := expiryConditions(endpoint.CAState(a.cfg.View()), time.Now(), nextCheck)
+	if detail := h.status().Error; detail != "" {
+		if forgotten := h.signFailed.Add(signErrorTTL); h.checkErr != nil {
+			detail = causeOf(h.checkErr)
+		} else if forgotten.Before(nextCheck) {
+			nextCheck = forgotten
+		}
+		all = append(all, statusrpc.Condition{Cause: condition.MeshCAFailing, Detail: detail})
+	}
+	a.cfg.Conditions.Set("ca", all...)
+	return nextCheck
 }

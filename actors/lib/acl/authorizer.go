@@ -177,6 +177,16 @@ func (a *Authorizer) Allows(r Right) bool {
 	return allowed
 }
 
+// ReadsAny reports whether at least one object of a resource may be read.
+func (a *Authorizer) ReadsAny(r Resource) bool {
+	set := setOf(r)
+	if set < 0 || a.unreadable != "" {
+		return false
+	}
+	allowed, _ := a.decide(set, a.sets[set].findAny(readable), readable)
+	return allowed
+}
+
 // check returns whether the caller has a right, and the rule that decides; its grade is noGrade
 // if no rule does.
 func (a *Authorizer) check(r Right) (allowed bool, by grant) {

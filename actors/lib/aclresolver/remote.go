@@ -170,13 +170,18 @@ func notYet(secret string, err error) bool {
 	return secret == wire.ACLTokenAnonymousSecret || strings.Contains(err.Error(), wire.ErrNotBootstrapped.Error())
 }
 
-func (r *Resolver) remoteGrant(secret string, reply *wire.ACLTokenResponse) *acl.Grant {
+// identitiesOf returns the identities of an expanded token and of its roles.
+func identitiesOf(reply *wire.ACLTokenResponse) []*wire.ACLIdentities {
 	identities := []*wire.ACLIdentities{&reply.Token.ACLIdentities}
 	for _, role := range reply.ExpandedRoles {
 		identities = append(identities, &role.ACLIdentities)
 	}
+	return identities
+}
+
+func (r *Resolver) remoteGrant(secret string, reply *wire.ACLTokenResponse) *acl.Grant {
 	return &acl.Grant{
-		Rights:    r.rightsOf(r.compile(reply.ExpandedPolicies, identities), reply.Token.AccessorID),
+		Rights:    r.rightsOf(r.compile(reply.ExpandedPolicies, identitiesOf(reply)), reply.Token.AccessorID),
 		Accessor:  reply.Token.AccessorID,
 		Anonymous: secret == wire.ACLTokenAnonymousSecret,
 	}

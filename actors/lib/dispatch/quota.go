@@ -8,6 +8,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 var noQuotas messages.Quotas
@@ -29,4 +30,13 @@ func (r *invocation) reserveStorage(ctx context.Context, body any) (_ context.Co
 		limits.Count("registration_size")
 	}
 	return ctx, func() {}, err
+}
+
+// QuotaConditions reports the storage quotas for which this server rejects writes. It may block.
+func (inv *Invoker) QuotaConditions() []statusrpc.Condition {
+	all := inv.ledger.Conditions(inv.quotas(), inv.cfg.View) // a former leader also expires its rejections
+	if !inv.cfg.Status.Load().Leads() {
+		return nil
+	}
+	return all
 }

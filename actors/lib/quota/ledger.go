@@ -33,6 +33,8 @@ type Ledger struct {
 	reserved amounts          // the growth of the writes in flight
 	writers  map[objectID]int // how many of them edit an object, or exclusive
 	released chan struct{}    // closed when one of them finishes
+
+	rejected map[scope]rejection
 }
 
 // exclusive marks the objects of a write that fits only because it also frees space. Concurrent writes must not use the same space.
@@ -77,6 +79,7 @@ func (l *Ledger) reserve(cfg *messages.Quotas, view func() *state.View, body any
 		}
 	}
 	if err := l.check(p, net, nil); err != nil {
+		l.recordRejection(net)
 		return nil, nil, err
 	}
 	tight := l.check(p, gross, l.reserved) != nil
@@ -133,6 +136,7 @@ func (l *Ledger) release(p *plan, reserved amounts) {
 func (l *Ledger) update(cfg *messages.Quotas, view *state.View) {
 	if l.idle == nil {
 		l.reserved, l.writers, l.released = amounts{}, map[objectID]int{}, make(chan struct{})
+		l.rejected = map[scope]rejection{}
 		l.idle = time.AfterFunc(idleTimeout, l.forget)
 	}
 	l.idle.Reset(idleTimeout)

@@ -25,6 +25,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -50,6 +51,7 @@ type Config struct {
 	LAN        *messages.Published[messages.PoolView]         // required: it has the versions of the servers
 	DataDir    string                                         // for the snapshots that are saved before local data is replaced; empty: none are saved
 	Progress   *messages.Published[wire.ACLReplicationStatus] // required: the actor publishes it
+	Conditions condition.Reporter                             // optional
 
 	// Read has a server of the primary datacenter answer a read, with the replication token. It is
 	// called on goroutines and may block. Required.
@@ -131,6 +133,7 @@ func (a *replicationActor) becomeFollower() {
 		metric.ReplicationStatus(s.metric()).Withdraw()
 	}
 	a.leadership = nil
+	a.cfg.Conditions.Set("progress")
 }
 
 func (a *replicationActor) attempted(msg *attempted) {
@@ -147,6 +150,7 @@ func (a *replicationActor) attempted(msg *attempted) {
 		a.log.Warn(line, zap.Error(o.err))
 	}
 	a.publish()
+	a.cfg.Conditions.Set("progress", a.leadership.progress.conditions(a.cfg.Primary)...)
 	if o.err == nil {
 		metric.ReplicationIndex(o.subject.metric()).Set(float64(o.index))
 	}

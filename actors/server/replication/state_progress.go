@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -138,6 +140,20 @@ func (p *progress) line(o outcome, end, primary string) string {
 	default:
 		return fmt.Sprintf("could not replicate the %s from the primary datacenter %s; retrying", o.subject, primary)
 	}
+}
+
+// conditions reports the first subject whose last attempt failed. Running without a replication token is a supported setup.
+func (p *progress) conditions(primary string) []statusrpc.Condition {
+	for _, s := range p.subjects {
+		switch end := p.last[s]; end {
+		case "", copied, noToken:
+		case noReply:
+			return []statusrpc.Condition{{Cause: condition.ReplicationFailing, Detail: primary + " cannot be reached"}}
+		default:
+			return []statusrpc.Condition{{Cause: condition.ReplicationFailing, Detail: string(s) + ": " + end}}
+		}
+	}
+	return nil
 }
 
 // The wait after a failed attempt, which doubles with each failure in a row.

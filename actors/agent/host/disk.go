@@ -1,0 +1,78 @@
+package host
+
+import (
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+const (
+	// diskInterval is the time between two checks of the data directory's file system.
+	diskInterval = 3 * time.Second
+	// hungIntervals is how many intervals a check may take. Counting them, instead of elapsed time, tolerates a paused process.
+	hungIntervals = 2
+)
+
+// diskWatch is the actor's state for those checks.
+type diskWatch struct {
+	timer    *time.Timer
+	pending  int // intervals that have begun since the last result
+	reported statusrpc.Condition
+}
+
+// Messages about the disk. Those of an earlier instance are ignored.
+type (
+	diskDue  struct{ instance *hostActor }
+	diskRead struct {
+		instance *hostActor
+		disk     *disk
+		err      error
+	}
+)
+
+// checkDisk starts a check unless one is in flight, so a hung file system blocks only one goroutine.
+func (a *hostActor) checkDisk(ctx actor.Context) {
+	self, cfg := mailbox.Self(ctx), a.cfg
+	switch a.disk.pending {
+	case 0:
+		go func() {
+			d, err := cfg.readDisk(cfg.DataDir)
+			self.Tell(&diskRead{a, d, err})
+		}()
+	case hungIntervals:
+		a.reportDisk(statusrpc.Condition{Cause: condition.DataDirUnusable, Detail: "the file system does not respond"})
+	}
+	a.disk.pending++
+	a.disk.timer = time.AfterFunc(diskInterval, func() { self.Tell(&diskDue{a}) })
+}
+
+func (a *hostActor) diskRead(msg *diskRead) {
+	if msg.instance != a {
+		return
+	}
+	if a.disk.pending = 0; msg.err != nil {
+		a.reportDisk(statusrpc.Condition{Cause: condition.DataDirUnusable, Detail: msg.err.Error()})
+		return
+	}
+	a.reportDisk(msg.disk.condition(a.disk.reported.Cause))
+}
+
+func (a *hostActor) reportDisk(c statusrpc.Condition) {
+	if c == a.disk.reported {
+		return
+	}
+	a.disk.reported = c
+	if c.Cause == "" {
+		a.log.Info("the data directory's file system has recovered", zap.String("path", a.cfg.DataDir))
+		a.cfg.Conditions.Set("disk")
+		return
+	}
+	c.Subject = a.cfg.DataDir
+	a.log.Warn("writes to the data directory may fail: "+c.Detail, zap.String("path", a.cfg.DataDir))
+	a.cfg.Conditions.Set("disk", c)
+}
