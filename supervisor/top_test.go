@@ -21,21 +21,21 @@ func TestTopIsFiltered(t *testing.T) {
 
 	var limited string
 	c.client.await("the reader's own requests", func() bool {
-		limited = readTop(t, c.client, jsonField(token, "SecretID"))
+		limited = readOperator(t, c.client, "top", jsonField(token, "SecretID"))
 		return strings.Contains(limited, jsonField(token, "AccessorID"))
 	})
 	if strings.Contains(limited, "hidden-") || !strings.Contains(limited, `"ours/"`) || !strings.Contains(limited, `"FilteredByACLs":true`) {
 		t.Errorf("the limited token reads %s", limited)
 	}
-	all := readTop(t, c.client, matrixManager)
+	all := readOperator(t, c.client, "top", matrixManager)
 	if strings.Count(all, "hidden-") != 3 || strings.Contains(all, matrixManager) || strings.Contains(all, jsonField(token, "SecretID")) {
 		t.Errorf("the management token reads %s", all)
 	}
 }
 
-func readTop(t *testing.T, s *site, token string) string {
+func readOperator(t *testing.T, s *site, route, token string) string {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.at("http")+"/v1/operator/top", nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.at("http")+"/v1/operator/"+route, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,6 +29,15 @@ groups:
           description: "Find the missing server with `consul operator autopilot state`, then restart or replace it."
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/operations.md#replace-a-server
 
+      - alert: ConsulProblem
+        expr: max by (job, dc, cause) (consul_status_problems{job="consul"} > 0)
+        for: 5m # longer than a restart during an upgrade
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.dc }}: {{ $labels.cause }} ({{ $value }})"
+          description: "`consul status` names the affected agents and the remedy."
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/status.md
+
       - alert: ConsulServerGone
         expr: max by (job, dc) (consul_members_failed{job="consul",role="server"}) > 0
         for: 1m # longer than a normal restart

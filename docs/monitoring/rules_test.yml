@@ -40,6 +40,17 @@ tests:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 24h, exp_samples: [] }
 
+  - name: two agents have a problem while the leader changes
+    interval: 1m
+    input_series:
+      - { series: 'consul_status_problems{job="consul",instance="s1",dc="dc1",cause="clock-skew",severity="warning"}', values: 2 2 2 NaN NaN NaN NaN }
+      - { series: 'consul_status_problems{job="consul",instance="s2",dc="dc1",cause="clock-skew",severity="warning"}', values: _ _ _ 2x5 0x5 }
+    promql_expr_test:
+      - expr: 'count by (alertname, cause) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples: [{ labels: '{alertname="ConsulProblem",cause="clock-skew"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
+
   - name: one of three servers is killed, and comes back after 20 minutes
     interval: 1m
     input_series:

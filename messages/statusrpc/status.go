@@ -94,3 +94,14 @@ type Step struct {
 	Text    string
 	Command string `json:",omitempty"` // for a POSIX shell; may have several lines
 }
+
+// ShellWord quotes a string as one word of a command that users copy into a shell.
+func ShellWord(text string) string {
+	special := func(c rune) bool {
+		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("-_./:@", c)
+	}
+	if text != "" && !strings.ContainsFunc(text, special) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

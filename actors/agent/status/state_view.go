@@ -95,12 +95,17 @@ func (v *view) addMembers() {
 	}
 }
 
+// versionOf adds the revision to a development version, which many builds share.
 func versionOf(m messages.Member) string {
-	if own := m.Tags[messages.VersionTag]; own != "" {
+	build, revision, _ := strings.Cut(m.Tags["build"], ":")
+	switch own := m.Tags[messages.VersionTag]; {
+	case own == "":
+		return "Consul " + build
+	case strings.HasSuffix(own, "-dev") && revision != "":
+		return own + "+" + revision
+	default:
 		return own
 	}
-	build, _, _ := strings.Cut(m.Tags["build"], ":")
-	return "Consul " + build
 }
 
 // addMember also uses a failed member's report, because RPC may work while gossip does not.

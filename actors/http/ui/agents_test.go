@@ -14,7 +14,9 @@ import (
 
 	"github.com/hashicorp/serf/coordinate"
 
+	conditions "github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -44,6 +46,7 @@ func agents(text string) *fakeAPI {
 		"/v1/session/info/s1": wire.Sessions{{ID: "s1", Name: text, Node: text, TTL: "30s", LockDelay: 15 * time.Second, Behavior: wire.SessionKeysDelete}},
 		"/v1/session/info/s2": wire.Sessions{},
 		"/v1/session/locks":   []map[string]string{{"Key": "a/" + text, "Session": "s1"}, {"Key": "b", "Session": "s1"}},
+		"/v1/operator/status": statusOf(conditions.ServerFailed, text, text),
 		"/v1/operator/raft/configuration": wire.RaftConfigurationResponse{Servers: []*wire.RaftServer{
 			{ID: "p2", Node: "(unknown)", Address: "10.0.0.1:8300", Voter: true}, {ID: "p1", Node: "lead", Address: "10.0.0.2:8300", Voter: true, Leader: true},
 		}},
@@ -51,7 +54,6 @@ func agents(text string) *fakeAPI {
 			"p1": map[string]any{"LastIndex": 10, "Healthy": true}, "p2": map[string]any{"LastIndex": 3, "LastContact": "4s", "RedundancyZone": "east"},
 		}},
 		"/v1/operator/usage": map[string]any{"Usage": map[string]any{"dc1": wire.ServiceUsage{Nodes: 5}}},
-		"/v1/agent/metrics":  map[string]any{"Gauges": []any{map[string]any{"Name": "consul.web.agent.tls.cert.expiry", "Value": 49 * 3600}}},
 		"/v1/agent/self": map[string]any{
 			"Config":      map[string]any{"NodeName": text, "Version": "1.19.2", "Server": true},
 			"DebugConfig": map[string]any{"HTTPAddrs": []string{"tcp://127.0.0.1:8500", text}, "ACLsEnabled": false},
@@ -168,60 +170,29 @@ func (f *fakeAPI) has(method, path string) bool {
 	return slices.ContainsFunc(f.asked, func(r *http.Request) bool { return r.Method == method && r.URL.Path == path })
 }
 
+func statusOf(cause statusrpc.Cause, detail string, nodes ...string) statusrpc.Status {
+	snapshot := &statusrpc.Snapshot{Status: statusrpc.Status{Datacenter: "dc1", FailureTolerance: new(0)}}
+	for _, node := range nodes {
+		snapshot.Conditions = append(snapshot.Conditions, statusrpc.NodeCondition{Node: node, Condition: statusrpc.Condition{Cause: cause, Detail: detail}})
+	}
+	return conditions.Group(snapshot, func(statusrpc.NodeCondition) bool { return true })
+}
+
 func TestFindings(t *testing.T) {
-	server := func(name string, change func(*peer)) *peer {
-		p := &peer{ID: name, Name: name, Address: name + ":8300", Role: wire.RaftVoter, Member: "alive", Healthy: true}
-		if change != nil {
-			change(p)
-		}
-		return p
-	}
-	three := func(change func(*peer)) *peers {
-		return &peers{Leader: "a", Watched: true, Tolerance: 1, List: []*peer{server("a", nil), server("b", nil), server("c", change)}}
-	}
-	failed := func(names ...string) (all []*member) {
-		for _, name := range names {
-			all = append(all, &member{Name: name, Status: messages.MemberFailed.Code(), Tags: map[string]string{"id": name}})
-		}
-		return all
-	}
-	many := make([]string, maxFindings+3)
-	for i := range many {
-		many[i] = strconv.Itoa(i)
-	}
-	tests := map[string]struct {
+	dead := newFailing(wire.HealthChecks{{Node: "n", CheckID: wire.SerfCheckID, Status: wire.HealthCritical}})
+	for name, tt := range map[string]struct {
 		health health
-		want   string // status, title and command of each finding, separated by |
+		count  int
+		last   string
 	}{
-		"well":               {health{peers: three(nil)}, ""},
-		"one server":         {health{peers: &peers{Leader: "a", Watched: true, List: []*peer{server("a", nil)}}}, ""},
-		"no right":           {health{peers: &peers{Refused: &Problem{}}}, ""},
-		"no leader":          {health{peers: &peers{List: []*peer{server("a", nil)}}}, "critical There is no leader: consul operator raft recover"},
-		"a failed server":    {health{peers: three(func(p *peer) { p.Member, p.Healthy = "failed", false }), members: failed("c")}, "critical Server c is not responding: consul operator raft remove-peer -id=c"},
-		"a server that lags": {health{peers: three(func(p *peer) { p.Healthy, p.Behind = false, 9 })}, "warning Server c is lagging: consul monitor"},
-		"a full disk": {
-			health{peers: three(func(p *peer) { p.Healthy, p.Reason = false, "the raft log cannot be written: no space left on device" })},
-			"warning Server c is not healthy: consul monitor",
-		},
-		"no tolerance":       {health{peers: &peers{Leader: "a", Watched: true, List: []*peer{server("a", nil), server("b", nil)}}}, "warning No failure tolerance: "},
-		"a failed agent":     {health{peers: three(nil), members: failed("it's")}, `critical The agent on it's is not responding: consul force-leave 'it'\''s'`},
-		"many failed agents": {health{peers: three(nil), members: failed(many...)}, "critical 3 more agents are not responding: "},
-		"a failed agent elsewhere": {health{peers: three(nil), failing: newFailing(wire.HealthChecks{{Node: "n", CheckID: wire.SerfCheckID}})},
-			"critical The agent on n is not responding: consul force-leave n"},
-		"a lost datacenter": {health{peers: three(nil), lost: []string{"dc2"}}, "critical Datacenter dc2 cannot be reached: consul members -wan"},
-		"certificates": {
-			health{peers: three(nil), certs: []cert{{Name: "A", Left: 72 * time.Hour, Code: "x"}, {Name: "B", Left: -1, Code: "y"}, {Name: "C", Left: 2 * certSoon}}},
-			"critical B has expired: y|warning A expires in 3 days: x",
-		},
-	}
-	for name, tt := range tests {
-		var got []string
+		"a failed node":         {health{failing: dead, status: statusOf(conditions.ServerFailed, "", "n")}, 1, "n: A server is not responding"},
+		"without operator:read": {health{failing: dead}, 1, "Node n is down"},
+		"many":                  {health{status: statusOf(conditions.ActorHung, "", strings.Split("abcdefghi", "")...)}, maxFindings + 1, "3 more: An actor is hung"},
+		"unknown":               {health{statusErr: wire.ErrNoServers}, 1, "The cluster's status cannot be read"},
+	} {
 		tt.health.failing = cmp.Or(tt.health.failing, newFailing(nil))
-		for _, f := range tt.health.findings() {
-			got = append(got, f.Status+" "+f.Title+": "+f.Code)
-		}
-		if text := strings.Join(got, "|"); text != tt.want && (tt.want == "" || !strings.HasSuffix(text, tt.want)) {
-			t.Errorf("%s: %s\nwant %s", name, text, tt.want)
+		if got := tt.health.findings(); len(got) != tt.count || got[tt.count-1].Title != tt.last {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
@@ -230,8 +201,8 @@ func TestOverview(t *testing.T) {
 	api := agents("web")
 	h := handler(api)
 	inOrder(t, get(h, "/ui/dc1/overview").Body.String(),
-		`<title>Overview|This needs attention|Services|>1<|1 degraded|Nodes|>5<|Servers|can lose 1 server|Server web|is not responding|remove-peer -id=p2|1 of 2|web is degraded`+
-			`|expires in 2 days|consul tls cert create|Servers|lead|leader|, zone east|lacks 7 entries`)
+		`<title>Overview|This needs attention|Services|>1<|1 degraded|Nodes|>5<|Servers|can lose none|nodes/web">web: A server is not responding|consul force-leave web|1 of 2|web is degraded`+
+			`|Servers|lead|leader|, zone east|lacks 7 entries`)
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/overview").Body.String())
 
 	api.answers["/v1/operator/raft/configuration"] = "403 Permission denied: token with AccessorID 'a' lacks permission 'operator:read'"
@@ -240,6 +211,7 @@ func TestOverview(t *testing.T) {
 	inOrder(t, get(h, "/ui/dc1/agent/servers").Body.String(), `Not allowed|operator = "read"`)
 
 	api.answers["/v1/operator/raft/configuration"] = wire.RaftConfigurationResponse{NoLeaderBecause: "two of three are missing", Servers: []*wire.RaftServer{{ID: "p1", Node: "lead", Voter: true}}}
+	api.answers["/v1/operator/status"] = statusOf(conditions.NoLeader, "two of three are missing", "")
 	api.answers["/v1/operator/usage"] = "500 No cluster leader"
 	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `no leader|There is no leader|two of three are missing|<details open>|raft recover`)
 	if strings.Contains(get(h, "/ui/dc1/overview").Body.String(), "can lose") {
@@ -251,7 +223,7 @@ func TestOverview(t *testing.T) {
 func TestOverviewWithoutRights(t *testing.T) {
 	const refused = "403 Permission denied: token with AccessorID 'a' lacks permission 'operator:read'"
 	api := &fakeAPI{answers: map[string]any{
-		"/v1/operator/raft/configuration": refused, "/v1/operator/usage": refused,
+		"/v1/operator/raft/configuration": refused, "/v1/operator/usage": refused, "/v1/operator/status": refused,
 		"/v1/health/state/critical": wire.HealthChecks{}, "/v1/health/state/warning": wire.HealthChecks{},
 		summariesPath: []any{}, "/v1/acl/token/self": map[string]string{"AccessorID": "a1"},
 	}}

@@ -1,13 +1,9 @@
 package ui
 
 import (
-	"context"
 	"errors"
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
-	"sync"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -44,26 +40,4 @@ func (r *pageRequest) findDatacenters() (all []menuEntry) {
 func isUnreachable(err error) bool {
 	var e *apiError
 	return errors.As(err, &e) && (strings.Contains(e.text, wire.ErrNoDCPath.Error()) || strings.Contains(e.text, wire.ErrDCNotAvailable.Error()))
-}
-
-// lostDatacenters returns the other datacenters of which no server can be reached. A slow one is not lost.
-func (r *pageRequest) lostDatacenters() []string {
-	ctx, cancel := context.WithTimeout(r.http.Context(), leaderPatience)
-	defer cancel()
-	all := r.Datacenters()
-	lost := make([]string, len(all))
-	var asking sync.WaitGroup
-	for i, dc := range all {
-		if dc.Current {
-			continue
-		}
-		asking.Go(func() {
-			_, err := r.call(ctx, http.MethodGet, address("/v1/status/leader", "", url.Values{"dc": {dc.Name}, "stale": {""}}), nil)
-			if isUnreachable(err) {
-				lost[i] = dc.Name
-			}
-		})
-	}
-	asking.Wait()
-	return slices.DeleteFunc(lost, func(name string) bool { return name == "" })
 }

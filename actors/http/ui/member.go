@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -54,7 +55,7 @@ func (m *member) Health() string {
 }
 
 // Word returns the name as a word of a command.
-func (m *member) Word() string { return shellWord(m.Name) }
+func (m *member) Word() string { return statusrpc.ShellWord(m.Name) }
 
 // Role returns server or client.
 func (m *member) Role() string {

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -40,7 +39,8 @@ func overview(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	h.failing = r.withProxies(h.failing, summaries)
-	h.services, h.certs, h.lost = serviceRows(summaries, h.failing), r.certs(), r.lostDatacenters()
+	h.services = serviceRows(summaries, h.failing)
+	h.readStatus(r)
 	h.mesh = r.meshFindings()
 	r.refresh(5 * time.Second)
 	h.calls = r.currentFaults(summaries, trafficRefresh)
@@ -75,25 +75,4 @@ func (v *overviewView) count(h *health) {
 			v.NodesDown++
 		}
 	}
-}
-
-// certs returns the certificates of the agent whose end the API tells. Users who may not read them see none.
-func (r *pageRequest) certs() (all []cert) {
-	var metrics struct {
-		Gauges []struct {
-			Name  string
-			Value float64
-		}
-	}
-	if r.isOwn() && r.glance(&metrics, "/v1/agent/metrics") == nil {
-		for _, g := range metrics.Gauges {
-			if strings.HasSuffix(g.Name, ".agent.tls.cert.expiry") {
-				all = append(all, cert{
-					Name: "This agent's TLS certificate", Left: time.Duration(g.Value) * time.Second,
-					Remedy: "Create a new one, replace the file, and reload:", Code: "consul tls cert create\nconsul reload",
-				})
-			}
-		}
-	}
-	return all
 }

@@ -67,21 +67,10 @@ func Remedy(c statusrpc.Condition, node, datacenter string) []statusrpc.Step {
 		return strings.NewReplacer("{node}", quote(node), "{datacenter}", quote(datacenter),
 			"{service}", quote(cmp.Or(c.Service, "SERVICE")), "{subject}", quote(cmp.Or(c.Subject, "SUBJECT")))
 	}
-	text, command := replacer(strings.Clone), replacer(ShellWord)
+	text, command := replacer(strings.Clone), replacer(statusrpc.ShellWord)
 	steps := slices.Clone(Lookup(c.Cause).Remedy)
 	for i, s := range steps {
 		steps[i] = statusrpc.Step{Text: text.Replace(s.Text), Command: command.Replace(s.Command)}
 	}
 	return steps
-}
-
-// ShellWord quotes a string as one word of a command that users copy into a shell.
-func ShellWord(text string) string {
-	special := func(c rune) bool {
-		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("-_./:@", c)
-	}
-	if text != "" && !strings.ContainsFunc(text, special) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

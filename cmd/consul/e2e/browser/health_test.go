@@ -246,7 +246,7 @@ func TestLostServers(t *testing.T) {
 	b.visit("dc2/kv")
 	b.shows("The datacenter cannot be reached")
 	b.visit("dc1/overview")
-	b.shows("Datacenter dc2 cannot be reached")
+	b.shows("dc2: A datacenter cannot be reached")
 
 	b.visit("dc1/kv") // no index of its reads changes below
 	other.Kill()

@@ -1,0 +1,292 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+var (
+	names = []string{"c1", "c2", "c3", "s1", "s2", "s3"}
+	peers = []messages.RaftServer{{ID: "s1", Voter: true}, {ID: "s2", Voter: true}, {ID: "s3", Voter: true}}
+)
+
+func newMembers(names []string) (all []messages.Member) {
+	for _, name := range names {
+		m := messages.Member{Name: name, Addr: netip.IPv6Loopback(), Status: messages.MemberAlive, Tags: map[string]string{"id": name}}
+		if name[0] == 's' {
+			m.Tags["role"], m.Tags["port"] = "consul", "8300"
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// datacenter connects real status actors through a simulated pool and RPC.
+type datacenter struct {
+	agents          map[string]*agent
+	leader          atomic.Pointer[agent]
+	lan             messages.Published[messages.PoolView]
+	pool            sync.Mutex
+	term            uint64
+	tagChanges, rpc atomic.Int64 // rpc counts only client agents' reports
+}
+
+type agent struct {
+	address ask.Address
+	own     messages.Published[[]statusrpc.Condition]
+	raft    messages.Published[messages.RaftStatus]
+	cutOff  atomic.Bool
+}
+
+func newDatacenter(t *testing.T) *datacenter {
+	d, sys := &datacenter{agents: map[string]*agent{}}, actortest.System(t)
+	d.lan.Publish(&messages.PoolView{Members: newMembers(names)})
+	for i, name := range names {
+		a, server := new(agent), name[0] == 's'
+		gossip := actortest.NewProbeFunc(t, sys, "gossip-"+name, func(ctx actor.Context) bool {
+			if msg, ok := ctx.Message().(*messages.SetTags); ok {
+				d.setTag(i, msg.Set[tagName])
+			}
+			return true
+		})
+		a.address, _ = actortest.Parent(t, sys, New(Config{
+			Logger: zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
+			Own: &a.own, LAN: &d.lan, Raft: &a.raft, Routes: new(messages.Published[messages.Routes]), Autopilot: new(messages.Published[wire.AutopilotState]),
+			Send: func(ctx context.Context, r *statusrpc.Report) (statusrpc.Receipt, error) {
+				if !server {
+					d.rpc.Add(1)
+				}
+				switch leader := d.leader.Load(); {
+				case a.cutOff.Load():
+					return statusrpc.Receipt{}, errors.New("cut off")
+				case leader == nil:
+					return statusrpc.Receipt{}, nil
+				default:
+					return ask.Do(ctx, leader.address, &statusrpc.StoreReport{Report: r})
+				}
+			},
+		}), name)
+		d.agents[name] = a
+	}
+	d.elect("s1")
+	return d
+}
+
+func (d *datacenter) setTag(i int, value string) {
+	d.pool.Lock()
+	defer d.pool.Unlock()
+	members := slices.Clone(d.lan.Load().Members)
+	members[i].Tags = maps.Clone(members[i].Tags)
+	members[i].Tags[tagName] = value
+	d.lan.Publish(&messages.PoolView{Members: members})
+	d.tagChanges.Add(1)
+}
+
+func (d *datacenter) elect(leader string) {
+	d.term++
+	for _, p := range peers {
+		s := &messages.RaftStatus{LeaderID: leader, LeaderAddr: leader, Term: d.term, Peers: func() []messages.RaftServer { return peers }, LastContact: time.Now}
+		if p.ID == leader {
+			s.State = messages.Leader
+		}
+		d.agents[p.ID].raft.Publish(s)
+	}
+	d.leader.Store(d.agents[leader])
+}
+
+func (a *agent) snapshot(t *testing.T) *statusrpc.Snapshot {
+	t.Helper()
+	s, err := ask.Do(t.Context(), a.address, &statusrpc.TakeSnapshot{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func summary(s *statusrpc.Snapshot) string {
+	var all []string
+	for _, c := range s.Conditions {
+		all = append(all, c.Node+":"+string(c.Cause))
+	}
+	return strings.Join(all, " ")
+}
+
+// TestLeaderAgreesWithAgents generates changes of conditions, RPC faults and elections.
+func TestLeaderAgreesWithAgents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, random, hung := newDatacenter(t), rand.New(rand.NewPCG(1, 2)), map[string]bool{}
+		for step := range 300 {
+			for range 1 + random.IntN(4) {
+				switch name := names[random.IntN(len(names))]; random.IntN(4) {
+				case 0:
+					d.agents[name].cutOff.Store(random.IntN(2) == 0)
+				case 1:
+					d.elect("")
+					time.Sleep(time.Duration(random.IntN(20)) * time.Second)
+					d.elect(peers[random.IntN(len(peers))].ID)
+					if got := summary(d.leader.Load().snapshot(t)); !strings.Contains(got, "status-incomplete") {
+						t.Fatalf("step %d: a new leader claims to know everything: %q", step, got)
+					}
+				default:
+					var own []statusrpc.Condition
+					if hung[name] = !hung[name]; hung[name] {
+						own = []statusrpc.Condition{{Cause: condition.ActorHung, Subject: "dns", Since: time.Now()}}
+					}
+					d.agents[name].own.Publish(&own)
+				}
+				time.Sleep(time.Duration(random.IntN(3000)) * time.Millisecond)
+			}
+			time.Sleep(13 * time.Second)
+			var want []string
+			for _, name := range names {
+				if hung[name] {
+					want = append(want, name+":actor-hung")
+				}
+			}
+			before := d.tagChanges.Load()
+			for range 3 {
+				if got := summary(d.leader.Load().snapshot(t)); got != strings.Join(want, " ") || d.tagChanges.Load() != before {
+					t.Fatalf("step %d: got %q after %d needless tag changes, want %q", step, got, d.tagChanges.Load()-before, want)
+				}
+				time.Sleep(7 * time.Second)
+			}
+		}
+	})
+}
+
+func TestHealthyClientsAreQuiet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDatacenter(t)
+		time.Sleep(7 * time.Minute)
+		if d.rpc.Load() != 3 || d.tagChanges.Load() != 0 {
+			t.Errorf("three clients sent %d reports and changed %d tags", d.rpc.Load(), d.tagChanges.Load())
+		}
+	})
+}
+
+func TestOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, saved := newDatacenter(t), time.Now()
+		d.agents["s2"].address.Tell(&statusrpc.BackupSaved{})
+		time.Sleep(10 * time.Second)
+		d.elect("")
+		for _, name := range []string{"c1", "s1"} {
+			d.agents[name].own.Publish(&[]statusrpc.Condition{{Cause: condition.ActorHung}})
+		}
+		time.Sleep(10 * time.Second)
+		s := d.agents["s3"].snapshot(t)
+		if got := summary(s); got != ":no-leader s1:actor-hung" || s.Status.FailureTolerance != nil {
+			t.Errorf("got %q and %+v; only servers should use gossip", got, s.Status)
+		}
+		if at := s.Status.LastBackup; at == nil || !at.Equal(saved) {
+			t.Errorf("the last backup is %v, want %v", at, saved)
+		}
+	})
+}
+
+func leaderView(names []string) *view {
+	now := time.Unix(1e9, 0)
+	return &view{
+		now: now, self: "s1", datacenter: "dc1", members: newMembers(names), routes: new(messages.Routes),
+		raft: &raftView{leaderID: "s1", peers: peers}, reports: newReports(1, now.Add(-time.Hour)),
+	}
+}
+
+func TestCompile(t *testing.T) {
+	unhealthy := func(v *view, since time.Duration) {
+		v.autopilot = &wire.AutopilotState{Servers: map[string]*wire.AutopilotServerState{"s3": {Health: wire.AutopilotServerHealth{StableSince: v.now.Add(-since)}}}}
+	}
+	accusation := []statusrpc.Condition{{Cause: condition.ServerUnhealthy, Peer: "s3"}}
+	for name, tt := range map[string]struct {
+		change func(*view)
+		want   string // the tolerance and the conditions
+	}{
+		"a client left":     {func(v *view) { v.members[0].Status = messages.MemberLeft }, "1 "},
+		"a client failed":   {func(v *view) { v.members[0].Status = messages.MemberFailed }, "1 c1:agent-failed"},
+		"a server failed":   {func(v *view) { v.members[5].Status = messages.MemberFailed; unhealthy(v, time.Hour) }, "0 s3:server-failed :no-failure-tolerance"},
+		"a peer left":       {func(v *view) { v.members[5].Status = messages.MemberLeft }, "0 :no-failure-tolerance s3:stale-peer"},
+		"one slow poll":     {func(v *view) { unhealthy(v, time.Second) }, "1 "},
+		"a lagging server":  {func(v *view) { unhealthy(v, time.Minute) }, "0 :no-failure-tolerance s3:server-unhealthy"},
+		"a client accuses":  {func(v *view) { v.reports.put("c1", accusation, false, v.now) }, "1 "},
+		"servers accuse":    {func(v *view) { v.own = accusation; v.reports.put("s2", accusation, true, v.now) }, "0 :no-failure-tolerance s3:server-unhealthy"},
+		"a strange tag":     {func(v *view) { v.members[0].Tags[tagName] = "@@ x new@1 clock-skew@zzzzzzzzzzzzzz" }, "1 c1:unrecognized"},
+		"a lost datacenter": {func(v *view) { v.routes.Failed = map[string][]messages.Server{"dc2": {{}}} }, "1 :datacenter-unreachable"},
+	} {
+		v := leaderView(names)
+		tt.change(v)
+		s := v.compile()
+		if got := fmt.Sprint(*s.Status.FailureTolerance, " ", summary(s)); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestClockSkew(t *testing.T) {
+	sent := time.Unix(1e9, 0)
+	for leader, want := range map[time.Duration]string{
+		-time.Minute: "it is 1m0s ahead of the leader", -time.Second: "", 15 * time.Second: "", time.Minute: "it is 30s behind the leader",
+	} {
+		got := ""
+		for _, c := range clockSkew(sent, sent.Add(leader), sent.Add(30*time.Second)) {
+			got += c.Detail
+		}
+		if got != want {
+			t.Errorf("%v: got %q, want %q", leader, got, want)
+		}
+	}
+}
+
+func TestLeaderMemoryIsBounded(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	r := newReports(1, now)
+	for i := range 2000 {
+		r.put(strconv.Itoa(i), make([]statusrpc.Condition, condition.MaxPerAgent), false, now)
+	}
+	if len(r.byNode) != 2000 || r.stored > maxStored+2000 {
+		t.Errorf("the leader stores %d conditions of %d agents", r.stored, len(r.byNode))
+	}
+	if r.expire(2000, now.Add(time.Minute)); r.stored != 0 {
+		t.Errorf("%d conditions have not expired", r.stored)
+	}
+}
+
+func BenchmarkCompile(b *testing.B) {
+	for _, size := range []struct{ agents, broken int }{{1000, 0}, {10_000, 0}, {1000, 1000}, {10_000, 10_000}} {
+		b.Run(fmt.Sprintf("agents=%d/broken=%d", size.agents, size.broken), func(b *testing.B) {
+			var clients []string
+			for i := range size.agents {
+				clients = append(clients, fmt.Sprintf("c%05d", i))
+			}
+			v := leaderView(append(clients, "s1", "s2", "s3"))
+			for _, name := range clients[:size.broken] {
+				v.reports.put(name, []statusrpc.Condition{{Cause: condition.ClockSkew}}, false, v.now)
+			}
+			for b.Loop() {
+				fresh := *v
+				fresh.compile()
+			}
+		})
+	}
+}

@@ -1,0 +1,64 @@
+package ui
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// readStatus reads the list of `consul status`. A user without operator:read gets an empty one.
+func (h *health) readStatus(r *pageRequest) {
+	if err := r.glance(&h.status, "/v1/operator/status"); err != nil && !isRefusal(err) {
+		h.statusErr = err
+	}
+	h.peers.applyStatus(&h.status)
+}
+
+// applyStatus replaces autopilot's verdicts with the stricter ones of the status.
+func (p *peers) applyStatus(status *statusrpc.Status) {
+	for _, s := range p.List {
+		s.Healthy = s.Healthy && !slices.ContainsFunc(status.Servers, func(o statusrpc.Server) bool { return o.Address == s.Address && !o.Working })
+	}
+	if status.FailureTolerance != nil {
+		p.Tolerance = *status.FailureTolerance
+	}
+}
+
+func (h *health) statusFindings() (all []finding) {
+	if h.statusErr != nil {
+		return []finding{{Status: wire.HealthWarning, Title: "The cluster's status cannot be read", Text: h.statusErr.Error()}}
+	}
+	for _, p := range h.status.Problems {
+		shown := p.Entries[:min(len(p.Entries), maxFindings)]
+		for _, e := range shown {
+			f := finding{
+				ID: string(p.Cause) + " " + e.Name(), Status: string(p.Severity), Title: p.Summary, Text: e.Detail, Steps: e.Remedy,
+				Down: e.Node == "" && p.Severity == statusrpc.Critical,
+			}
+			if e.Name() != "" {
+				f.Title = e.Name() + ": " + f.Title
+			}
+			if slices.ContainsFunc(h.members, func(m *member) bool { return m.Name == e.Node }) {
+				f.Page = []string{"nodes", e.Node}
+			}
+			all = append(all, f)
+		}
+		if more := p.Count - len(shown); more > 0 {
+			all = append(all, finding{
+				ID: string(p.Cause), Status: string(p.Severity), Title: fmt.Sprintf("%d more: %s", more, p.Summary),
+				Remedy: "List them:", Code: "consul status -detailed -datacenter=" + statusrpc.ShellWord(h.status.Datacenter),
+			})
+		}
+	}
+	return all
+}
+
+// statusExplains reports whether the status accounts for a node whose serfHealth check fails.
+func (h *health) statusExplains(node string) bool {
+	return slices.ContainsFunc(h.status.Problems, func(p statusrpc.Problem) bool {
+		return p.Cause == "agent-failed" && p.Count > len(p.Entries) ||
+			p.Severity == statusrpc.Critical && slices.ContainsFunc(p.Entries, func(e statusrpc.Entry) bool { return e.Node == node })
+	})
+}
