@@ -132,7 +132,10 @@ func (a *certsActor) autoIssued(ctx actor.Context, msg *autoIssued) {
 		return
 	}
 	now, f := time.Now(), &a.autoFailure
-	*f = autoFailure{count: f.count + 1, since: cmp.Or(f.since, now), err: msg.err, hadToken: msg.request.tokens.Has(messages.TokenForAgent)}
+	*f = autoFailure{
+		count: f.count + 1, since: cmp.Or(f.since, now), err: msg.err,
+		hadToken: msg.request.tokens.Has(messages.TokenForAgent), usedJWT: a.cfg.First != nil,
+	}
 	a.reportConditions(now)
 	if f.count == autoQuiet+1 {
 		a.log.Error("no server has issued this agent's certificate (auto_encrypt, auto_config); retrying", zap.Error(msg.err), a.tokenAdvice(msg.err))

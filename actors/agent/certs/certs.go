@@ -295,7 +295,7 @@ func (a *certsActor) reportConditions(now time.Time) {
 	a.cfg.Conditions.Set("certificates", slices.Concat(
 		a.cfg.Telemetry.fileConditions(a.cfg.Keychain.newest.Load(), a.cfg.Server, now),
 		a.autoFailure.conditions(a.loads.auto, now),
-		leafConditions(a.loads.leaves.list(a.awaited, now), now),
+		a.loads.leaves.conditions(now),
 	)...)
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -17,7 +16,7 @@ const (
 	// Servers may still be starting, and other actors report network faults more precisely.
 	autoGrace = 7 * time.Second
 	// leafFailureShown is how long a failed renewal counts if no client requests the certificate again.
-	leafFailureShown = time.Minute
+	leafFailureShown = leafRetry + time.Minute
 )
 
 // fileConditions reports the certificate files that have expired, or reached the warning threshold.
@@ -68,6 +67,7 @@ type autoFailure struct {
 	since    time.Time
 	err      error // of the last request
 	hadToken bool  // acl.tokens.agent was set for it
+	usedJWT  bool  // auto_config falls back to its JWT, so the last error is not about the token
 }
 
 // conditions reports the failure. current is the certificate in use, or nil.
@@ -80,7 +80,7 @@ func (f autoFailure) conditions(current *autoCert, now time.Time) []statusrpc.Co
 		symptom = statusrpc.Condition{Cause: condition.CertificateRenewalFailing, Detail: "valid until " + condition.Date(current.info.until) + "; "}
 	}
 	token := statusrpc.Condition{Cause: condition.AgentTokenDenied, Detail: "the servers deny a certificate because acl.tokens.agent "}
-	switch denied := LacksRights(f.err); {
+	switch denied := LacksRights(f.err) && !f.usedJWT; {
 	case !denied && (now.Sub(f.since) < autoGrace || f.leaderless()):
 		return nil
 	case !denied:
@@ -102,14 +102,14 @@ func (f autoFailure) leaderless() bool {
 	return strings.HasSuffix(f.err.Error(), wire.ErrNoLeader.Error())
 }
 
-// leafConditions reports the service certificates whose renewal has recently failed.
-func leafConditions(leaves []messages.LeafState, now time.Time) (all []statusrpc.Condition) {
-	for _, l := range leaves {
-		if !l.Overdue || now.Sub(l.RenewAt) > leafFailureShown {
+// conditions reports the service certificates whose renewal has recently failed.
+func (l leaves) conditions(now time.Time) (all []statusrpc.Condition) {
+	for key, have := range l {
+		if now.Sub(have.failedAt) > leafFailureShown {
 			continue
 		}
-		c := statusrpc.Condition{Cause: condition.LeafRenewalFailing, Service: l.Service, Detail: "valid until " + condition.Date(l.ValidBefore)}
-		if now.After(l.ValidBefore) {
+		c := statusrpc.Condition{Cause: condition.LeafRenewalFailing, Service: key.service, Detail: "valid until " + condition.Date(have.cert.ValidBefore)}
+		if now.After(have.cert.ValidBefore) {
 			c.Cause = condition.LeafExpired
 		}
 		all = append(all, c)

@@ -49,10 +49,11 @@ func (r activeRoot) latest(other activeRoot) activeRoot {
 
 // leaf is the certificate of a service in the mesh. It is immutable.
 type leaf struct {
-	cert    *wire.IssuedCert
-	root    activeRoot // the active root when it was issued
-	renewAt time.Time
-	overdue bool // a renewal has failed
+	cert     *wire.IssuedCert
+	root     activeRoot // the active root when it was issued
+	renewAt  time.Time
+	overdue  bool      // a renewal has failed
+	failedAt time.Time // of the last failed renewal, also after the certificate has expired
 }
 
 // leaves holds each service's latest certificate.
@@ -89,13 +90,16 @@ func (l leaves) add(key leafKey, cert *wire.IssuedCert, root activeRoot, at time
 // keep returns the old certificate after a failed renewal, or nil if it has expired. The next attempt follows after leafRetry.
 func (l leaves) keep(key leafKey, rootIndex uint64, at time.Time) *leaf {
 	have := l[key]
-	if have == nil || !at.Before(have.cert.ValidBefore) {
+	if have == nil {
 		return nil
 	}
 	next := *have
+	next.failedAt, l[key] = at, &next
+	if !at.Before(have.cert.ValidBefore) {
+		return nil
+	}
 	next.renewAt, next.overdue = at.Round(0).Add(leafRetry), true
 	next.root.index = max(have.root.index, rootIndex) // otherwise every request would retry immediately
-	l[key] = &next
 	return &next
 }
 

@@ -23,13 +23,28 @@ type rejection struct {
 	at     time.Time
 }
 
+// exceededError carries the growth of a write that does not fit.
+type exceededError struct {
+	error
+	growth amounts
+}
+
+// Unwrap returns the error for the client.
+func (e *exceededError) Unwrap() error { return e.error }
+
 // recordRejection remembers the quotas that a rejected write exceeds. A write that is larger than the whole quota is only its
 // client's problem.
-func (l *Ledger) recordRejection(growth amounts) {
-	for s, a := range growth {
+func (l *Ledger) recordRejection(err error) {
+	exceeded, ok := err.(*exceededError) //nolint:errorlint // it is never wrapped
+	if !ok {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for s, a := range exceeded.growth {
 		_, known := l.rejected[s]
-		fits := known || s.kind != toprpc.ServiceQuota || len(l.rejected) < maxRejections
-		if fits && l.rules.check(s, l.used[s], a, 0) != nil && (l.rules.check(s, amount{}, a, 0) == nil || l.full(s)) {
+		tracked := known || s.kind != toprpc.ServiceQuota || len(l.rejected) < maxRejections
+		if tracked && l.rules.check(s, l.used[s], a, 0) != nil && (l.rules.check(s, amount{}, a, 0) == nil || l.full(s)) {
 			l.rejected[s] = rejection{a, time.Now()}
 		}
 	}

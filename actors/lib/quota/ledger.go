@@ -53,6 +53,7 @@ func (l *Ledger) Admit(ctx context.Context, cfg *messages.Quotas, view func() *s
 			continue
 		}
 		if wait == nil {
+			l.recordRejection(err)
 			return release, err
 		}
 		select {
@@ -79,8 +80,7 @@ func (l *Ledger) reserve(cfg *messages.Quotas, view func() *state.View, body any
 		}
 	}
 	if err := l.check(p, net, nil); err != nil {
-		l.recordRejection(net)
-		return nil, nil, err
+		return nil, nil, &exceededError{err, net}
 	}
 	tight := l.check(p, gross, l.reserved) != nil
 	if tight && l.check(p, net, l.reserved) != nil {
