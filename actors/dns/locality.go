@@ -1,6 +1,8 @@
 package dns
 
 import (
+	"slices"
+
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -12,7 +14,8 @@ const weightPerPercent = 1 << 32
 // closest returns the healthy instances that a proxy at the agent's locality would send traffic to. If they are at several
 // distances, it also returns weights that put each distance first in its share of the responses.
 //
-// Instances that cannot answer the query do not count, so a zone without IPv6 addresses does not hide other zones' AAAA records.
+// Instances that cannot answer the query do not count, so a zone without IPv6 addresses does not hide other zones' AAAA records. An
+// instance with weight 0 counts as unavailable, unless all have weight 0.
 func closest(q *query, from wire.Locality, port string, all wire.CheckServiceNodes, healthy []*wire.CheckServiceNode) ([]*wire.CheckServiceNode, []uint64) {
 	distance := func(inst *wire.CheckServiceNode) wire.Distance {
 		return from.DistanceTo(wire.LocalityOf(inst.Node, inst.Service))
@@ -23,8 +26,9 @@ func closest(q *query, from wire.Locality, port string, all wire.CheckServiceNod
 			registered[distance(inst)]++
 		}
 	}
+	allDrained := !slices.ContainsFunc(healthy, func(inst *wire.CheckServiceNode) bool { return weight(inst) > 0 && canAnswer(q, inst) })
 	for _, inst := range healthy {
-		if canAnswer(q, inst) {
+		if canAnswer(q, inst) && (allDrained || weight(inst) > 0) {
 			available[distance(inst)]++
 		}
 	}

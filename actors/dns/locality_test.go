@@ -99,3 +99,17 @@ func TestLocalityKeepsTheLastInstance(t *testing.T) {
 		t.Errorf("got %s, want the only healthy instance", got)
 	}
 }
+
+func TestLocalitySkipsDrainedZone(t *testing.T) {
+	for _, weighted := range []bool{false, true} {
+		s := newFixture(t, func(cfg *Config) { cfg.Locality, cfg.DNS.LocalityAware, cfg.DNS.ARecordWeights = zoneA, true, weighted })
+		near := node("near", "10.0.0.1")
+		near.Locality = zoneA
+		h := s.put(t, near, node("far", "10.0.0.2"), service("near", "web", 1, withWeights(9, 0)), service("far", "web", 2, withWeights(9, 0))).handler(t)
+		for _, step := range []struct{ node, status, want string }{{"near", "warning", "2"}, {"far", "warning", "1"}, {"far", "critical", "1"}} {
+			s.put(t, check(step.node, "", step.status))
+			expectShares(t, firstShares(t, h, dns.TypeA), map[string]float64{"10.0.0." + step.want: 1})
+			expectShares(t, firstShares(t, h, dns.TypeSRV), map[string]float64{step.want: 1})
+		}
+	}
+}

@@ -75,11 +75,13 @@ const (
 	maxKey         = 512
 )
 
-// An answer with several records is cached in up to maxEncodings different orders. Each
-// encoding is sent encodingUses times and then packed again, in a new order.
+// A response with several records has one encoding for each record that can come first, and every query draws one. If these would
+// exceed encodingBytes, fewer random orders take turns instead, but at least minEncodings. Each encoding is sent encodingUses times
+// and then packed again in a new order.
 const (
-	maxEncodings = 16
-	encodingUses = 16
+	encodingBytes = 256 << 10
+	minEncodings  = 16
+	encodingUses  = 16
 )
 
 // packedCache has packed answers that are ready to be sent. It belongs to one goroutine.
@@ -97,7 +99,8 @@ type packedAnswer struct {
 	req       *dns.Msg // with the name in lower case; nil if the only encoding never changes
 	to        route
 	encodings []encoding
-	next      int // the index of the encoding to send next
+	chances   sumTree // of each encoding, if the records have weights
+	next      int     // the index of the encoding to send next, if they take turns
 	size      int
 }
 
@@ -121,10 +124,9 @@ func (c *packedCache) get(key []byte, view *state.View, set *settings, now time.
 		c.drop(string(key), p)
 		return nil, nil
 	}
-	e := &p.encodings[p.next]
-	p.next = (p.next + 1) % len(p.encodings)
+	e, random := p.choose(c.intn)
 	if e.usesLeft == 0 {
-		raw, err := p.pack(c.intn)
+		raw, err := p.pack(startingWith(random, c.intn))
 		if err != nil {
 			c.drop(string(key), p)
 			return nil, nil
@@ -136,6 +138,32 @@ func (c *packedCache) get(key []byte, view *state.View, set *settings, now time.
 	}
 	e.usesLeft--
 	return e.raw, p.cachedResponse
+}
+
+// choose returns the encoding for the next query, and the random number that makes randomIndexes start with that encoding's first
+// record. The number is negative if any record may come first.
+func (p *packedAnswer) choose(intn func(int) int) (*encoding, int) {
+	switch {
+	case p.response == nil || len(p.encodings) < len(p.answer):
+		p.next = (p.next + 1) % len(p.encodings)
+		return &p.encodings[p.next], -1
+	case p.chances != nil:
+		random := intn(drawSteps)
+		return &p.encodings[p.chances.find(random)], random
+	default:
+		random := intn(len(p.encodings))
+		return &p.encodings[random], random
+	}
+}
+
+// startingWith returns a source of random numbers that begins with first, unless first is negative.
+func startingWith(first int, intn func(int) int) func(int) int {
+	return func(n int) (random int) {
+		if random, first = first, -1; random < 0 {
+			return intn(n)
+		}
+		return random
+	}
 }
 
 // put packs a response as the answer to req. It ignores queries with EDNS options, such
@@ -153,14 +181,16 @@ func (c *packedCache) put(req *dns.Msg, to route, response *cachedResponse) {
 		return
 	}
 	p := &packedAnswer{cachedResponse: response, checked: response.madeFrom, req: req, to: to}
+	if raw, err = p.pack(c.intn); err != nil {
+		return
+	}
 	if response.selectable && len(response.answer) > 1 {
-		p.encodings = make([]encoding, min(maxEncodings, len(response.answer)))
-		p.size = memMsg + len(req.Question[0].Name)
-	} else {
-		raw, err := p.pack(c.intn)
-		if err != nil {
-			return
+		p.encodings = make([]encoding, min(len(response.answer), max(minEncodings, encodingBytes/len(raw))))
+		if response.weights != nil && len(p.encodings) == len(response.answer) {
+			p.chances = newSumTree(response.weights)
 		}
+		p.size = memMsg + len(req.Question[0].Name) + 8*len(p.chances)
+	} else {
 		p.encodings = []encoding{{raw, -1}}
 		p.size = len(raw)
 		p.cachedResponse, p.req = response.withoutRecords(), nil // only the conditions are needed from now on

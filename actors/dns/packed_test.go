@@ -175,8 +175,7 @@ func TestPackedSpelling(t *testing.T) {
 }
 
 // TestPackedShuffles checks that every instance comes first about equally often. Half or
-// twice the average is more than five standard deviations away, because each order is
-// sent 16 times.
+// twice the average is more than five standard deviations away.
 func TestPackedShuffles(t *testing.T) {
 	d := newReaderFixture(t, nil)
 	registerMany(t, d.fixture, 20)
@@ -196,6 +195,34 @@ func TestPackedShuffles(t *testing.T) {
 	}
 	if len(first) != 20 {
 		t.Errorf("%d of 20 ever come first", len(first))
+	}
+}
+
+// TestPackedSpreadsBursts checks that the first records of successive responses are independent: two responses at any distance agree
+// no more often than by chance.
+func TestPackedSpreadsBursts(t *testing.T) {
+	for _, weighted := range []bool{false, true} {
+		for _, n := range []int{2, 3, 40} {
+			d := newReaderFixture(t, func(cfg *Config) { cfg.DNS.ARecordWeights = weighted })
+			d.reader.cache = newPackedCache(rand.New(rand.NewPCG(1, 2)).IntN)
+			registerMany(t, d.fixture, n)
+			first := make([]string, 2000)
+			for i := range first {
+				m, _ := d.ask(t, ednsQuery("many.service.consul.", "A"))
+				first[i] = dns.Field(m.Answer[0], 1)
+			}
+			for distance := 1; distance <= 40; distance++ {
+				same := 0
+				for i, address := range first[distance:] {
+					if address == first[i] {
+						same++
+					}
+				}
+				if same > len(first)/n+150 {
+					t.Fatalf("%d instances, weighted %t: %d of %d responses repeat after %d queries", n, weighted, same, len(first), distance)
+				}
+			}
+		}
 	}
 }
 

@@ -101,6 +101,7 @@ func (r *response) selectFor(b bounds, intn func(int) int) *selection {
 }
 
 // randomIndexes yields count different numbers below n, in random order. weights is nil, or holds a weight for each number.
+// The first call of intn determines the first number, which packedAnswer.choose relies on.
 func randomIndexes(n, count int, weights []uint64, intn func(int) int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if weights != nil {

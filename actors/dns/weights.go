@@ -45,18 +45,9 @@ func randomIndex(n int, weights []uint64, intn func(int) int) (index int) {
 // yieldByWeight yields count different indexes of weights. Each is drawn from the remaining indexes with a probability proportional to
 // its weight. Indexes with weight 0 come last, in random order.
 func yieldByWeight(weights []uint64, count int, intn func(int) int, yield func(int) bool) {
-	tree := make(sumTree, 2*len(weights))
-	copy(tree.leaves(), weights)
-	tree.sum()
+	tree := newSumTree(weights)
 	for range count {
-		if tree.total() == 0 {
-			for i, w := range weights {
-				if w == 0 {
-					tree.leaves()[i] = 1
-				}
-			}
-			tree.sum()
-		}
+		tree.refill(weights)
 		if !yield(tree.draw(intn)) {
 			return
 		}
@@ -66,6 +57,30 @@ func yieldByWeight(weights []uint64, count int, intn func(int) int, yield func(i
 // sumTree is a binary tree in which node i is the sum of the nodes 2i and 2i+1. The root is node 1, and the second half holds the
 // weights. A draw takes logarithmic time.
 type sumTree []uint64
+
+// drawSteps is the range of the random number for one draw. The total weight may exceed an int on 32-bit systems.
+const drawSteps = 1 << 30
+
+func newSumTree(weights []uint64) sumTree {
+	t := make(sumTree, 2*len(weights))
+	copy(t.leaves(), weights)
+	t.sum()
+	t.refill(weights)
+	return t
+}
+
+// refill gives the indexes with weight 0 equal chances, once no other index is left.
+func (t sumTree) refill(weights []uint64) {
+	if t.total() > 0 {
+		return
+	}
+	for i, w := range weights {
+		if w == 0 {
+			t.leaves()[i] = 1
+		}
+	}
+	t.sum()
+}
 
 func (t sumTree) leaves() []uint64 { return t[len(t)/2:] }
 func (t sumTree) total() uint64    { return t[1] }
@@ -79,17 +94,22 @@ func (t sumTree) sum() {
 
 // draw picks a leaf by weight, sets its weight to 0, and returns its index. The total must not be 0.
 func (t sumTree) draw(intn func(int) int) int {
-	const steps = 1 << 30 // the total may exceed an int on 32-bit systems
-	at := uint64(float64(t.total()) * float64(intn(steps)) / steps)
+	index := t.find(intn(drawSteps))
+	for i, w := len(t)/2+index, t.leaves()[index]; i > 0; i /= 2 {
+		t[i] -= w
+	}
+	return index
+}
+
+// find returns the index of the leaf that a random number below drawSteps selects.
+func (t sumTree) find(random int) int {
+	at := uint64(float64(t.total()) * float64(random) / drawSteps)
 	node := 1
 	for node < len(t)/2 {
 		if node *= 2; at >= t[node] {
 			at -= t[node]
 			node++
 		}
-	}
-	for i, w := node, t[node]; i > 0; i /= 2 {
-		t[i] -= w
 	}
 	return node - len(t)/2
 }
