@@ -504,3 +504,40 @@ func TestCriticalTimesSurviveRestart(t *testing.T) {
 		}
 	})
 }
+
+func TestFirstFailureIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		s.setProbe("a", always("critical", "refused"))
+		s.register(withInterval("a", time.Second), withTTL("b", time.Hour, ""), registration{id: "c", run: &wire.CheckType{AliasService: "db"}})
+		if err := errors.Join(s.report(t, "b", "critical", "no disk"), s.report(t, "b", "critical", "no disk")); err != nil {
+			t.Fatal(err)
+		}
+		s.advanceTo(time.Minute)
+		s.setProbe("a", always("passing", ""))
+		s.advanceTo(2 * time.Minute)
+		var got []string
+		for _, e := range s.logs.FilterMessageSnippet("Check is now").All() {
+			output, _ := e.ContextMap()["output"].(string)
+			got = append(got, strings.TrimPrefix(e.Message, "Check is now ")+":"+output)
+		}
+		slices.Sort(got)
+		if want := []string{"critical:alias of db", "critical:no disk", "critical:refused", "passing:"}; !slices.Equal(got, want) {
+			t.Errorf("logged %q, want %q", got, want)
+		}
+	})
+}
+
+func TestFailedProbeKeepsCheckCritical(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		var runs atomic.Int64
+		s.setProbe("a", func(context.Context) result { return result{status: []string{"passing", "critical"}[runs.Add(1)%2]} })
+		s.register(withInterval("a", time.Second, func(c *wire.CheckType) {
+			c.SuccessBeforePassing, c.FailuresBeforeWarning, c.FailuresBeforeCritical = 2, 1, 3
+		}))
+		if s.advanceTo(time.Minute); s.status("a") != "critical" {
+			t.Errorf("the check is %s, although it never passed twice in a row", s.status("a"))
+		}
+	})
+}

@@ -47,6 +47,16 @@ func evaluateResponse(run *wire.CheckType, resp *http.Response, limit int) resul
 	return result{status, summary + " Output: " + string(body[:min(len(body), limit)])}
 }
 
+// maxDrainedBody limits the bytes that a check reads only to discard them.
+const maxDrainedBody = 16 << 20
+
+// drain reads the rest of a response within the check's timeout, so that the service does not see a connection reset.
+func drain(resp *http.Response) {
+	if resp.StatusCode != http.StatusSwitchingProtocols { // that body is the connection itself, which has no timeout
+		_, _ = io.CopyN(io.Discard, resp.Body, maxDrainedBody) // the result does not depend on the rest
+	}
+}
+
 // redirectPolicy returns a check's http.Client.CheckRedirect. A redirect whose status the check lists is the result, and a client
 // certificate is presented only to the host that the check names.
 func redirectPolicy(run *wire.CheckType) func(*http.Request, []*http.Request) error {
@@ -57,6 +67,7 @@ func redirectPolicy(run *wire.CheckType) func(*http.Request, []*http.Request) er
 		case run.TLSCertFile != "" && !strings.EqualFold(next.URL.Host, via[0].URL.Host):
 			return fmt.Errorf("a check with a client certificate does not follow redirects away from %s", via[0].URL.Host)
 		default:
+			drain(next.Response)
 			return withoutCredentialsInClear(next, via)
 		}
 	}

@@ -56,6 +56,7 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 		}
 		defer resp.Body.Close()
 		r := evaluateResponse(run, resp, outputLimit(cfg, run))
+		drain(resp)
 		return result{r.status, "HTTP " + method + " " + target.String() + ": " + r.output}
 	}
 }

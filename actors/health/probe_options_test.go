@@ -114,3 +114,23 @@ func TestCheckTLSFiles(t *testing.T) {
 		wantResult(t, failing(t.Context()), "critical", want)
 	}
 }
+
+func TestHTTPCheckReadsWholeResponse(t *testing.T) {
+	page := make([]byte, 12<<20) // more than the socket buffers hold
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		code, _ := strconv.Atoi(r.URL.Path[1:])
+		w.Header().Set("Location", "/200")
+		w.WriteHeader(code)
+		_, err := w.Write(page)
+		if err != nil {
+			t.Errorf("%s: %v", r.URL, err)
+		}
+		for r.URL.RawQuery == "endless" && err == nil {
+			_, err = w.Write(page)
+		}
+	}))
+	defer server.Close()
+	for path, status := range map[string]string{"/200": "passing", "/302": "passing", "/500": "critical", "/200?endless": "passing"} {
+		wantResult(t, runProbe(t, wire.CheckType{HTTP: server.URL + path}, longTimeout), status, "Output")
+	}
+}

@@ -17,7 +17,8 @@ type runner struct {
 	id  string
 	run *wire.CheckType
 
-	timer *runnerTimer // nil: not set
+	timer  *runnerTimer // nil: not set
+	logged string       // the failing status that was logged last; empty while the check passes
 }
 
 // A runnerTimer is one setting of a runner's timer. A timer may fire while it is being
@@ -55,6 +56,18 @@ func (r *runner) fired(msg *timerFired) bool {
 	}
 	r.timer = nil
 	return true
+}
+
+// logChange logs the start and the end of a failure. It ignores the status that local has, because a new check is already critical.
+func (r *runner) logChange(res result) {
+	switch {
+	case res.status == wire.HealthPassing && r.logged != "":
+		r.logged = ""
+		r.log.Info("Check is now passing")
+	case res.status != wire.HealthPassing && res.status != r.logged:
+		r.logged = res.status
+		r.log.Warn("Check is now "+res.status, zap.String("output", firstLine(res.output)))
+	}
 }
 
 // report sends a result to local.

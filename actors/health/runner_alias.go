@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -124,6 +125,8 @@ func (a *aliasActor) nodeChanged(ctx actor.Context, msg *nodeChanged) {
 func (a *aliasActor) reportChange(r result) {
 	if r != a.reported {
 		a.reported = r
+		// The output was read with the registering token, which a reader of the log may not have.
+		a.logChange(result{r.status, "alias of " + cmp.Or(a.run.AliasService, a.run.AliasNode)})
 		a.report(r)
 	}
 }

@@ -83,9 +83,10 @@ func (a *probeActor) handleResult(r result) string {
 		a.log.Debug("Check has not reached its threshold", zap.String("status", r.status))
 		return before
 	}
-	if before != status && status != wire.HealthPassing {
-		a.log.Warn("Check is now "+status, zap.String("output", firstLine(r.output)))
+	if before == wire.HealthCritical && r.status == wire.HealthCritical {
+		status = before // failures_before_warning must not return a critical instance to DNS
 	}
+	a.logChange(result{status, r.output})
 	a.report(result{status, r.output})
 	return status
 }

@@ -79,6 +79,7 @@ func (a *ttlActor) resendDeadline() {
 // handleReport takes over the status that the service reports.
 func (a *ttlActor) handleReport(ctx actor.Context, msg *messages.ReportCheck) {
 	a.startDeadline(ctx)
+	a.logChange(result{msg.Status, msg.Output})
 	a.sendResult(result{msg.Status, truncate(msg.Output, outputLimit(a.cfg, a.run))}, msg)
 }
 
@@ -90,6 +91,7 @@ func (a *ttlActor) startDeadline(ctx actor.Context) {
 // expire makes the check critical.
 func (a *ttlActor) expire() {
 	a.log.Warn("Check missed TTL, is now critical")
+	a.logged = wire.HealthCritical
 	a.sendResult(result{wire.HealthCritical, expiredOutput(a.current().output)}, &messages.ReportCheck{})
 }
 
