@@ -125,6 +125,7 @@ func (tx *Tx) KVSDeleteTree(prefix string) {
 	switch {
 	case len(deleted) == 0:
 	case prefix == "":
+		tx.ReapTombstones(tx.idx) // they would give a list an index from before this deletion
 		tx.raiseIndexes(tableKVs) // all lists are empty now and return the index of the table
 		tx.changed(deletedKeys, "")
 	default:

@@ -84,6 +84,8 @@ func TestKVListIndex(t *testing.T) {
 	f.do(func(tx *Tx) { tx.KVSDeleteTree("") })
 	equal(t, "after deleting all", list(""), "9 ")
 	equal(t, "a prefix after deleting all", list("b/"), "9 ")
+	equal(t, "a prefix with an older tombstone", list("a/"), "9 ")
+	equal(t, "a prefix below an older tombstone", list("a/x/"), "9 ")
 	f.do(func(tx *Tx) { tx.KVSDeleteTree("") })
 	equal(t, "after deleting all keys of an empty store", list(""), "9 ")
 }
