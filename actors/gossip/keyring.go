@@ -191,6 +191,8 @@ func (c Config) explainJoinError(err error, keyed bool) error {
 			advice += ", without the file " + c.file("keyring") + ", which takes precedence"
 		}
 		return &keyMismatch{err, advice}
+	case otherProtocol.MatchString(err.Error()):
+		return explainWrongPort(err)
 	case mixed && keyed:
 		return &keyMismatch{err, "gossip is not encrypted there, but this agent has a key: to encrypt a running pool, use encrypt_verify_incoming and encrypt_verify_outgoing"}
 	case mixed:
