@@ -24,7 +24,8 @@ func inspectFixture(token, defaultPolicy string) (aclresolver.Inspection, error)
 	r := aclresolver.New(aclresolver.Config{Enabled: true, Datacenter: "dc1", Options: acl.Options{DefaultAllow: defaultPolicy == "allow"}})
 	rules, ok := map[string]string{
 		"": "", "own": acl.NodeIdentityRules("n"), "old": acl.NodeIdentityRules("n"), "other": acl.NodeIdentityRules("m"),
-		"narrow": `node_prefix "db" { policy = "read" }`, "keys": `key_prefix "" { policy = "read" }`,
+		"narrow": `node_prefix "db" { policy = "read" } service "db" { policy = "read" }`,
+		"nodes":  `node_prefix "" { policy = "read" }`, "keys": `key_prefix "" { policy = "read" }`,
 	}[token]
 	if !ok {
 		return r.Inspect(token, nil, wire.ErrACLNotFound)
@@ -56,6 +57,7 @@ func TestConditions(t *testing.T) {
 		{server, nil, "allow", ""},
 		{server, secrets{"default": "narrow"}, "deny", ""},
 		{server, nil, "deny", "dns-token"},
+		{server, secrets{"dns": "nodes"}, "deny", "dns-token"},
 		{server, secrets{"dns": "keys"}, "deny", "dns-token"},
 		{server, secrets{"dns": "deleted"}, "deny", "dns-token"},
 		{Needs{Server: true, Secondary: true, ACLs: true}, secrets{"replication": "old"}, "deny", "token-expiring"},

@@ -80,8 +80,7 @@ var faultCauses = map[messages.TokenUse]statusrpc.Cause{
 	messages.TokenForAgent: condition.AgentTokenDenied, messages.TokenForDNS: condition.DNSToken, messages.TokenForRequests: condition.DefaultTokenInvalid,
 }
 
-// fault returns why a token is unfit for a use, or no cause. A DNS token may deliberately be limited to some names, but every
-// response needs a node.
+// fault returns why a token is unfit for a use, or no cause. A DNS token may deliberately be limited to some names.
 func (n Needs) fault(use messages.TokenUse, i aclresolver.Inspection) (cause statusrpc.Cause, reason string) {
 	reads := func(r acl.Resource) bool { return i.Here.ReadsAny(r) && i.AtServers.ReadsAny(r) }
 	switch {
@@ -91,6 +90,8 @@ func (n Needs) fault(use messages.TokenUse, i aclresolver.Inspection) (cause sta
 		reason = "lacks node:write on this node"
 	case use == messages.TokenForDNS && !reads(acl.NodeResource):
 		reason = "cannot read any node"
+	case use == messages.TokenForDNS && !reads(acl.ServiceResource):
+		reason = "cannot read any service"
 	default:
 		return "", ""
 	}

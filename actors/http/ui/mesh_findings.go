@@ -6,13 +6,10 @@ import (
 	"time"
 )
 
-// meshFindings returns what is wrong with the parts of the mesh that are no services: proxies, gateway routes, certificates and peerings. What the
-// user may not read is left out, and so is all if there is no mesh.
-func (r *pageRequest) meshFindings() []finding {
-	all := append(r.proxyFindings(""), r.routeFindings()...)
-	if a, err := r.authority(); err == nil {
-		all = append(all, a.findings()...)
-	}
+// meshFindings returns what is wrong with the parts of the mesh that are no services: proxies, gateway routes and peerings. What the
+// user may not read is left out, and so is all if there is no mesh. The result includes others.
+func (r *pageRequest) meshFindings(others ...finding) []finding {
+	all := slices.Concat(r.proxyFindings(""), r.routeFindings(), others)
 	_ = r.ofLeader(func() error { // the page Peers says why they cannot be read
 		peerings, err := r.peerings()
 		all = append(all, peeringFindings(peerings)...)
@@ -20,6 +17,15 @@ func (r *pageRequest) meshFindings() []finding {
 	})
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(badness(a.Status), badness(b.Status)) })
 	return all
+}
+
+// certificateFindings is for the mesh page. The overview has the same problems in the status list.
+func (r *pageRequest) certificateFindings() []finding {
+	a, err := r.authority()
+	if err != nil {
+		return nil
+	}
+	return a.findings()
 }
 
 // ofLeader reads what only the leader knows, for a page that is of use without it. It does not wait for an election.

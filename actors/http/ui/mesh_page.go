@@ -55,7 +55,7 @@ func meshPage(r *pageRequest) (any, error) {
 	if v.Focus = focusOf(r, g.nodes); v.Focus != nil {
 		v.Faults = m.faults(v.Focus.Health.MeshService)
 	} else {
-		v.Faults, v.Findings, v.searchWords = m.faults(nil), r.meshFindings(), r.search()
+		v.Faults, v.Findings, v.searchWords = m.faults(nil), r.meshFindings(r.certificateFindings()...), r.search()
 	}
 	v.Findings = append(v.unexplainedFaults(g.edges).findings(), v.Findings...)
 	edges := v.selectEdges(g.edges)

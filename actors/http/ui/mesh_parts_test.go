@@ -178,10 +178,10 @@ func TestPeeringToken(t *testing.T) {
 	}
 }
 
-// TestMeshOnOverview: refusals, peerings and certificates are on the first page, too.
+// TestMeshOnOverview: refusals and peerings are on the first page, too.
 func TestMeshOnOverview(t *testing.T) {
 	text := get(handler(withMesh(agents("web"), "web")), "/ui/dc1/overview").Body.String()
-	shows(t, text, "overview", `Envoy web-proxy rejected its configuration|cluster-1: web|Peering west is not active|Run <code>consul peering read</code>.|cannot renew 1 certificate`)
+	shows(t, text, "overview", `Envoy web-proxy rejected its configuration|cluster-1: web|Peering west is not active|Run <code>consul peering read</code>.`)
 }
 
 // TestManyIntentions: with too many services the list is the default. The table then has those that matter most, and a search brings it back.
