@@ -144,6 +144,10 @@ func (a *api) respondError(w *writer, r *request, err error) {
 	if broken != "" { // programs compare the text with Consul's
 		w.Header().Set(wire.WouldBreakHeader, shortened(broken))
 	}
+	if eventSourceShouldRetry(r, e) {
+		a.respondStreamEnd(w, err)
+		return
+	}
 	a.respondText(w, e.status, shortened(text))
 }
 

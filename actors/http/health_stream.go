@@ -80,6 +80,25 @@ func instanceEncoder(wanAddresses bool) func(wire.CheckServiceNode) ([]byte, err
 // streamEnd is the data of the event that ends a stream.
 type streamEnd struct{ Reason, Error string }
 
+// eventSourceShouldRetry reports whether an EventSource's request for a health stream has failed for a temporary reason. Such a client
+// never reconnects after a status other than 200.
+func eventSourceShouldRetry(r *request, e *httpError) bool {
+	temporary := e.status >= http.StatusInternalServerError || e.status == http.StatusTooManyRequests && e.text != tooManyUnknownTokens.text
+	return temporary && r.URL.Path == "/v1/health/stream" && r.Header.Get("Accept") == typeEventStream && !r.URL.Query().Has("once")
+}
+
+// respondStreamEnd responds with a stream that contains only an end event.
+func (a *api) respondStreamEnd(w *writer, err error) {
+	end := streamEnd{"error", shortened(err.Error())}
+	if a.draining.Err() != nil {
+		end.Reason = "leaving"
+	}
+	data, _ := json.Marshal(end) // strings cannot fail
+	w.Header().Set("Content-Type", typeEventStream)
+	w.Header().Set("Cache-Control", "no-store")
+	a.writeBody(w, http.StatusOK, fmt.Appendf(nil, "event: end\ndata: %s\n\n", data))
+}
+
 // runHealthStream writes events until the client disconnects, the agent leaves or the stream fails.
 func runHealthStream(r *request, stream *healthstream.Stream, once bool) {
 	defer stream.Close()

@@ -391,6 +391,28 @@ func TestHealthStreamRequests(t *testing.T) {
 	})
 }
 
+func TestEventSourceSurvivesTemporaryErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newStreamCluster(t)
+		expect := func(query, want string) {
+			t.Helper()
+			got := call(c.server, "GET", "/v1/health/stream?"+query, "", "Accept", typeEventStream, "X-Consul-Token", watcherToken)
+			if text := statusAndBody(got); !strings.HasPrefix(text, want) || (got.Code == http.StatusOK) != (got.Header().Get("Content-Type") == typeEventStream) {
+				t.Errorf("%s: got %q with %v, want %q", query, text, got.Header(), want)
+			}
+		}
+		const end = "200 event: end\ndata: "
+		expect("dc=other", end+`{"Reason":"error","Error":"No path`)
+		expect("dc=other&once", "500")
+		expect("tag=a", "400")
+		c.deleteToken()
+		expect("", "403")
+		c.setRules(readCatalog)
+		c.server.startDraining()
+		expect("dc=other", end+`{"Reason":"leaving"`)
+	})
+}
+
 // deadlineWriter records a response's write deadline.
 type deadlineWriter struct {
 	*httptest.ResponseRecorder
