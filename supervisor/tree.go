@@ -317,7 +317,7 @@ func (b *builder) tree() []child {
 }
 
 func (b *builder) logs() actor.Producer {
-	return logs.New(logs.Config{Logger: b.cfg.Logger, Control: b.cfg.LogControl})
+	return logs.New(logs.Config{Logger: b.cfg.Logger, Control: b.cfg.LogControl, Conditions: b.reporter(logs.Name)})
 }
 
 func (b *builder) audit() actor.Producer {

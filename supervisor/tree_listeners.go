@@ -147,6 +147,7 @@ func (b *builder) http() actor.Producer {
 		Invoker:        b.invoker,
 		TokenView:      &b.tokens,
 		Audit:          b.address(audit.Name),
+		Conditions:     b.reporter(http.Name),
 		Event:          b.address(event.Name),
 		Certs:          b.address(certs.Name),
 		Mesh:           b.address(mesh.Name),

@@ -8,7 +8,10 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // TestAudit checks what the audit log hears of requests, and that a log that cannot be written changes no answer.
@@ -25,6 +28,9 @@ func TestAudit(t *testing.T) {
 		return true
 	}
 	s.cfg.Audit = s.probe(t, "audit")
+	sys := actortest.System(t)
+	supervisor := actortest.NewProbe(t, sys, "supervisor")
+	s.cfg.Conditions.Supervisor = supervisor.Address(sys)
 	a := s.api(t)
 	for request, want := range map[string]string{
 		"GET /v1/status/leader?token=secret": "GET /v1/status/leader?token=%3Chidden%3E 192.0.2.1:1234 curl OK",
@@ -42,5 +48,12 @@ func TestAudit(t *testing.T) {
 	}
 	if n := s.logs.FilterMessageSnippet("cannot write a request to the audit log").Len(); n != 1 {
 		t.Errorf("%d lines about missing requests, want 1", n)
+	}
+	got := actortest.Next[*statusrpc.ObserveCondition](t, supervisor)
+	if got.Condition.Cause != condition.AuditLogFailing || got.For == 0 {
+		t.Errorf("reported %+v", got)
+	}
+	for a.auditor.report(nil); got.For != 0; { // Next fails unless the success clears the condition
+		got = actortest.Next[*statusrpc.ObserveCondition](t, supervisor)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
@@ -49,6 +50,8 @@ type Config struct {
 
 	// Audit is the address for answered requests. Optional: there is no audit log.
 	Audit ask.Address
+	// Conditions receives the failures of the audit log. Optional.
+	Conditions condition.Reporter
 	// Mesh knows the proxies that this agent configures. Required with HasMesh.
 	Mesh    ask.Address
 	HasMesh bool

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -22,13 +23,16 @@ import (
 type Destinations struct {
 	json   bool
 	stderr io.Writer
-	spools []*spool.Spool
+	all    []*destination
 }
 
 // NewDestinations returns an empty set of destinations, which reports write errors to stderr. json is the format of the log.
 func NewDestinations(stderr io.Writer, json bool) *Destinations {
 	d := &Destinations{json: json}
 	d.stderr = d.Stream("stderr", stderr)
+	if json {
+		d.stderr = jsonErrors{d.stderr}
+	}
 	return d
 }
 
@@ -45,19 +49,27 @@ func (d *Destinations) CaptureLibraries() {
 
 // Flush waits, for a limited time, until the destinations have received everything that was logged.
 func (d *Destinations) Flush() {
-	spool.Flush(d.spools...)
-	spool.Flush(d.spools[0]) // standard error, for the write errors of the others
+	var spools []*spool.Spool
+	for _, to := range d.all {
+		spools = append(spools, &to.spool)
+	}
+	spool.Flush(spools...)
+	spool.Flush(spools[0]) // standard error, for the write errors of the others
 }
 
 func (d *Destinations) add(name string, write func(*messages.LogEntry) error) *destination {
 	to := &destination{name: name, stderr: d.stderr}
 	to.spool.Resumed = func(dropped int) error {
-		return write(&messages.LogEntry{
+		err := write(&messages.LogEntry{
 			Time: time.Now(), Level: zapcore.WarnLevel, Logger: "log", Text: "dropped log lines while the destination was stalled or failing",
 			Fields: []zapcore.Field{zap.String("destination", name), zap.Int("lines", dropped)},
 		})
+		if err == nil {
+			to.missing.Add(-int64(dropped))
+		}
+		return err
 	}
-	d.spools = append(d.spools, &to.spool)
+	d.all = append(d.all, to)
 	return to
 }
 
@@ -66,25 +78,35 @@ type destination struct {
 	name    string
 	stderr  io.Writer // nil for standard error itself
 	spool   spool.Spool
-	failing bool // belongs to the spool's goroutine
+	failure atomic.Pointer[error] // of the last write; nil if it succeeded
+	missing atomic.Int64          // the dropped lines that the destination has not been told about
 }
 
 // queue queues a write. A write can return an error although it has written the line, for example if a rotation fails.
 func (d *destination) queue(size int, write func() (written bool, err error)) {
 	queued := d.spool.Add(size, func() error {
 		written, err := write()
-		if err != nil && !d.failing && d.stderr != nil {
-			fmt.Fprintf(d.stderr, "==> Cannot write the log to %s: %v\n", d.name, err)
-		}
-		if d.failing = err != nil; written {
+		if err == nil {
+			d.failure.Store(nil)
 			return nil
 		}
-		metric.LogDropped.With(d.name).Add(1)
+		if d.failure.Swap(new(err)) == nil && d.stderr != nil {
+			fmt.Fprintf(d.stderr, "==> Cannot write the log to %s: %v\n", d.name, err)
+		}
+		if written {
+			return nil
+		}
+		d.countDropped()
 		return err
 	})
 	if !queued {
-		metric.LogDropped.With(d.name).Add(1)
+		d.countDropped()
 	}
+}
+
+func (d *destination) countDropped() {
+	d.missing.Add(1)
+	metric.LogDropped.With(d.name).Add(1)
 }
 
 // A Stream is a sink for lines of text.
@@ -96,8 +118,11 @@ type Stream struct {
 // Stream returns a sink that writes to w.
 func (d *Destinations) Stream(name string, w io.Writer) *Stream {
 	return &Stream{to: w, destination: d.add(name, func(e *messages.LogEntry) error {
-		_, err := w.Write(appendLine(nil, e, d.json))
-		return err
+		line := appendLine(nil, e, d.json)
+		if n, err := w.Write(line); n < len(line) {
+			return err
+		}
+		return nil // also if only the rotation failed
 	})}
 }
 

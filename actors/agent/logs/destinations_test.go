@@ -1,15 +1,22 @@
 package logs
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // stalledPage is a destination that blocks until resume is closed.
@@ -73,6 +80,53 @@ func TestFailingDestinationIsReportedOnce(t *testing.T) {
 		d.Flush()
 		if want := "==> Cannot write the log to stdout: " + io.ErrClosedPipe.Error() + "\n"; stderr.String() != want {
 			t.Errorf("standard error has %q, want %q", stderr.String(), want)
+		}
+	})
+}
+
+// fullDisk is a destination that fails until it is closed.
+type fullDisk chan struct{}
+
+func (d fullDisk) Write(line []byte) (int, error) {
+	select {
+	case <-d:
+		return len(line), nil
+	default:
+		return 0, io.ErrShortWrite
+	}
+}
+
+func TestDroppedLinesAreACondition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stderr bytes.Buffer
+		repaired, sys, d := make(chan struct{}), actortest.System(t), NewDestinations(&stderr, true)
+		log, control := NewLogger(Options{Destinations: d, Sinks: []io.Writer{d.Stream("stdout", &stalledPage{resume: repaired}), d.Stream("file", fullDisk(repaired))}})
+		supervisor := actortest.NewProbe(t, sys, "conditions")
+		actortest.Parent(t, sys, New(Config{Logger: log, Control: control, Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)}}), Name)
+		expect := func(want ...string) {
+			t.Helper()
+			time.Sleep(inspectEvery)
+			synctest.Wait()
+			supervisor.Messages()
+			time.Sleep(inspectEvery)
+			synctest.Wait()
+			var got []string
+			for _, msg := range supervisor.Messages() {
+				got = append(got, msg.(*statusrpc.ObserveCondition).Condition.Detail)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("reported %q, want %q", got, want)
+			}
+		}
+		expect()
+		for range 1000 {
+			log.Info(strings.Repeat("x", 5000))
+		}
+		expect("stdout: stalled, and its buffer is full", "file: short write")
+		close(repaired)
+		expect()
+		if !json.Valid(stderr.Bytes()) {
+			t.Errorf("standard error is not one JSON line: %s", &stderr)
 		}
 	})
 }

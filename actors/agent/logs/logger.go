@@ -20,6 +20,8 @@ type Options struct {
 	Sinks []io.Writer   // each receives every line in one call of Write; may be empty
 
 	Syslog EntryWriter // receives every entry of the sinks; optional
+
+	Destinations *Destinations // that created the sinks, so that the actor can report dropped lines; optional
 }
 
 // EntryWriter is an output that formats the entries itself. It is called by one goroutine at a time.
@@ -33,7 +35,7 @@ type EntryWriter interface {
 // If writing to a sink fails, zap reports that on standard error, once until the sink
 // works again.
 func NewLogger(o Options) (*zap.Logger, *Control) {
-	c := &Control{sink: sink{json: o.JSON}}
+	c := &Control{sink: sink{json: o.JSON}, destinations: o.Destinations}
 	for _, w := range o.Sinks {
 		c.sink.outs = append(c.sink.outs, &output{w: w})
 	}
@@ -57,6 +59,8 @@ type Control struct {
 	level       atomic.Int32 // of the sinks
 	subscribers atomic.Int32 // the lowest level of a subscriber, or noSubscribers
 	change      sync.Mutex   // held while floor is computed from level and subscribers
+
+	destinations *Destinations // may be nil
 
 	sink  sink
 	queue queue

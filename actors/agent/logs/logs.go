@@ -1,9 +1,12 @@
 package logs
 
 import (
+	"time"
+
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -19,6 +22,8 @@ const subscriberBuffer = 512
 type Config struct {
 	Logger  *zap.Logger // the root logger; required
 	Control *Control    // returned with the root logger; required
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns a producer of the actor.
@@ -41,6 +46,7 @@ type logsActor struct {
 	state       *state
 	subscribers map[uint64]chan messages.LogUpdate // by subscription ID; the same IDs as in state
 	batch       []messages.LogEntry                // reused between calls
+	inspection  *time.Timer                        // nil without destinations
 }
 
 var _ actor.Actor = (*logsActor)(nil)
@@ -51,6 +57,11 @@ func (a *logsActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.cfg.Control.attach(mailbox.Self(ctx))
 		ctx.Request(ctx.Parent(), &messages.Ready{})
+		a.inspect(mailbox.Self(ctx))
+	case *inspectionDue:
+		if msg.instance == a {
+			a.inspect(mailbox.Self(ctx))
+		}
 	case *actor.Restarting, *actor.Stopping:
 		a.release()
 	case *actor.Stopped:
@@ -154,6 +165,9 @@ func (a *logsActor) setLevel(name string) {
 // release sends the remaining entries and ends all subscriptions. Later entries wait
 // in the queue for the next instance of the actor.
 func (a *logsActor) release() {
+	if a.inspection != nil {
+		a.inspection.Stop()
+	}
 	a.cfg.Control.attach(ask.Address{})
 	a.takeEntries()
 	for id := range a.subscribers {

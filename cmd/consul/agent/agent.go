@@ -25,7 +25,7 @@ func Run(flags *config.FlagValues, ui *cli.Console) error {
 	return err
 }
 
-func run(flags *config.FlagValues, ui *cli.Console, signals *signals) error {
+func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error) {
 	manager := findServiceManager()
 
 	in, err := load(flags, ui, signals, manager)
@@ -35,11 +35,11 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) error {
 	rt, files := in.rt, in.files
 	defer files.close()
 
-	log, err := openLog(rt, ui)
+	log, err := openLog(rt, ui, in.warnings)
 	if err != nil {
 		return err
 	}
-	defer log.close()
+	defer func() { log.close(err) }()
 
 	ui.Output("==> Starting Consul agent...")
 	sup := settings(rt, files.nodeID)
@@ -107,7 +107,7 @@ type loaded struct {
 
 // load reads the configuration, prints its warnings, and opens the data directory. With auto_config, it waits until the servers
 // have given the agent the rest.
-func load(flags *config.FlagValues, ui cli.UI, signals *signals, manager serviceManager) (in *loaded, err error) {
+func load(flags *config.FlagValues, ui *cli.Console, signals *signals, manager serviceManager) (in *loaded, err error) {
 	in = new(loaded)
 	defer func() {
 		for _, w := range in.warnings {
@@ -116,6 +116,9 @@ func load(flags *config.FlagValues, ui cli.UI, signals *signals, manager service
 	}()
 	if in.rt, in.warnings, err = config.Load(config.Args{Flags: flags, Host: config.ThisHost()}); err == nil {
 		err = CheckIntroductions(in.rt)
+	}
+	if flags.LogJSON() {
+		ui.UI = JSONUI{ui.UI}
 	}
 	if err != nil {
 		return in, err

@@ -40,6 +40,9 @@ func banner(rt *config.Runtime, encrypted bool) string {
 		}
 		fmt.Fprintf(&b, "%18s: %s\n", r[0], r[1])
 	}
+	if rt.LogJSON {
+		return strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(b.String()), "\n", ", ")), " ")
+	}
 	return b.String()
 }
 

@@ -17,6 +17,7 @@ import (
 // agentLog is the root logger and what belongs to it.
 type agentLog struct {
 	*zap.Logger
+	offConsole   *zap.Logger // writes only to log_file and syslog, for messages that the console prints itself
 	control      *logs.Control
 	destinations *logs.Destinations
 	stream       func()           // starts the log on standard output, after the lines that the console has printed so far
@@ -26,7 +27,7 @@ type agentLog struct {
 }
 
 // openLog creates the root logger, which writes to standard output, to log_file and to syslog.
-func openLog(rt *config.Runtime, console *cli.Console) (*agentLog, error) {
+func openLog(rt *config.Runtime, console *cli.Console, warnings []config.Warning) (*agentLog, error) {
 	level, err := logs.ParseLevel(rt.LogLevel)
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func openLog(rt *config.Runtime, console *cli.Console) (*agentLog, error) {
 			return nil, fmt.Errorf("audit log: %w", err)
 		}
 	}
-	options := logs.Options{Level: level, JSON: rt.LogJSON, Sinks: sinks}
+	options := logs.Options{Level: level, JSON: rt.LogJSON, Sinks: sinks, Destinations: l.destinations}
 	if rt.EnableSyslog {
 		if options.Syslog, err = logs.OpenSyslog(logs.SyslogOptions{Facility: rt.FacilityCode, JSON: rt.LogJSON}); err != nil {
 			return nil, err
@@ -57,6 +58,11 @@ func openLog(rt *config.Runtime, console *cli.Console) (*agentLog, error) {
 	stdout.HoldUntil(bannerPrinted)
 	l.stream = sync.OnceFunc(func() { console.AfterOutput(func() { close(bannerPrinted) }) })
 	l.Logger, l.control = logs.NewLogger(options)
+	options.Sinks = sinks[1:]
+	l.offConsole, _ = logs.NewLogger(options)
+	for _, w := range warnings {
+		l.offConsole.Named("agent").Warn("configuration: " + w.String())
+	}
 	return l, nil
 }
 
@@ -77,7 +83,10 @@ func (l *agentLog) reopen() {
 }
 
 // close writes the remaining lines. After a failed start, they may explain the error.
-func (l *agentLog) close() {
+func (l *agentLog) close(fatal error) {
+	if fatal != nil {
+		l.offConsole.Named("agent").Error(fatal.Error())
+	}
 	l.stream()
 	if l.file != nil {
 		l.file.Close()

@@ -95,7 +95,11 @@ type FlagValues struct {
 
 	services    map[string]settings // the services of each file of a service directory that the last Load has found
 	serviceDirs []string            // service_dirs, which only a restart changes; nil: before the first Load
+	logJSON     bool                // log_json in the sources that the last Load could read
 }
+
+// LogJSON reports whether the last [Load] found log_json set, even if it failed.
+func (v *FlagValues) LogJSON() bool { return v.logJSON }
 
 // Flags defines the flags of `consul agent` on fs. Parse fs, then pass the result to [Load].
 func Flags(fs *flag.FlagSet) *FlagValues {

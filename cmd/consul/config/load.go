@@ -56,6 +56,7 @@ func Load(a Args) (*Runtime, []Warning, error) {
 		return nil, nil, Problems{{Text: fmt.Sprintf("Unexpected extra arguments: %v", extra)}} // Consul's text
 	}
 	m := newMerger(defaults())
+	defer func() { a.Flags.logJSON, _ = m.all["log_json"].value.(bool) }()
 	if a.Flags.Dev {
 		m.addDev()
 	}
@@ -65,10 +66,11 @@ func Load(a Args) (*Runtime, []Warning, error) {
 		}
 	}
 	m.add(a.Flags.lists())
-	if err := m.addFiles(a.Flags.Paths, a.Flags.Format, a.Flags.pipes); err != nil {
+	err := m.addFiles(a.Flags.Paths, a.Flags.Format, a.Flags.pipes)
+	m.add(a.Flags.withoutLists()) // also after an error, which -log-json formats
+	if err != nil {
 		return nil, m.warnings, err
 	}
-	m.add(a.Flags.withoutLists())
 	for _, fragment := range a.Flags.HCL {
 		m.addSource("-hcl", formatHCL, []byte(fragment))
 	}

@@ -111,6 +111,9 @@ func (c *connectProxyCommand) Run(args []string) int {
 	if _, ok := c.Parse(args, 0, 0); !ok {
 		return 1
 	}
+	if c.json {
+		c.UI = agent.JSONUI{UI: c.UI}
+	}
 	client := c.HTTP.Config()
 	agent, token, ok := c.ConnectRenewing(client)
 	if !ok {

@@ -189,8 +189,8 @@ func command(binary string, args ...string) *exec.Cmd {
 
 // An agent of Consul prints the end of the banner before the line that it is running.
 var (
-	running     = regexp.MustCompile(`(?m)^==> Consul agent running!$`)
-	endOfBanner = regexp.MustCompile(`(?m)^==> Log data will now stream in`)
+	running     = regexp.MustCompile(`(?m)^==> Consul agent running!$|"@message":"Consul agent running!"`)
+	endOfBanner = regexp.MustCompile(`(?m)(^==> |"@message":")Log data will now stream in`)
 )
 
 // ready waits until the agent has printed that it is running, with the whole banner, and answers over HTTP.

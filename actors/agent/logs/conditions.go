@@ -1,0 +1,51 @@
+package logs
+
+import (
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// inspectEvery is how often the actor checks whether the destinations drop lines.
+const inspectEvery = 2 * time.Second
+
+// inspectionDue is the message of an actor instance's timer.
+type inspectionDue struct{ instance *logsActor }
+
+// inspect reports the destinations that drop lines, and schedules the next inspection.
+func (a *logsActor) inspect(self ask.Address) {
+	if a.cfg.Control.destinations == nil {
+		return
+	}
+	for _, d := range a.cfg.Control.destinations.all {
+		if d.missing.Load() <= 0 {
+			continue
+		}
+		reason := "stalled, and its buffer is full"
+		if err := d.failure.Load(); err != nil {
+			reason = withoutPath(*err).Error()
+			d.retry()
+		}
+		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.LogLinesDropped, Subject: d.name, Detail: d.name + ": " + reason}, 3*inspectEvery)
+	}
+	a.inspection = time.AfterFunc(inspectEvery, func() { self.Tell(&inspectionDue{a}) })
+}
+
+// retry makes the spool write its warning about the dropped lines, so that an agent that logs nothing also notices a repair.
+func (d *destination) retry() {
+	if !d.spool.Add(0, func() error { return nil }) {
+		d.missing.Add(1) // the spool counts it as a line
+	}
+}
+
+// withoutPath removes the file name, which changes with each rotation.
+func withoutPath(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return e.Err
+	}
+	return err
+}
