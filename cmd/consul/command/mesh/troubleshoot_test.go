@@ -2,10 +2,16 @@ package mesh
 
 import (
 	"bytes"
+	"encoding/base64"
+	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/hashicorp/memberlist"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
@@ -34,6 +40,35 @@ func TestTroubleshootPorts(t *testing.T) {
 			}
 		} else if status != 0 || stdout.String() != want {
 			t.Errorf("%+v: exit status %d, stdout %q, stderr %q; want %q", tt, status, &stdout, &stderr, want)
+		}
+	}
+}
+
+func TestTroubleshootUDP(t *testing.T) {
+	key := bytes.Repeat([]byte{7}, 32)
+	encoded := base64.StdEncoding.EncodeToString(key)
+	for _, tt := range []struct {
+		key        []byte
+		file, want string
+	}{{nil, "", "responds"}, {key, encoded + "\n", "responds"}, {key, `["` + encoded + `"]`, "responds"}, {key, "", "needs -gossip-key-file"}, {key, "[]", "neither a key"}} {
+		cfg := memberlist.DefaultLocalConfig()
+		cfg.BindAddr, cfg.BindPort, cfg.SecretKey, cfg.LogOutput = "127.0.0.1", 0, tt.key, io.Discard
+		pool, err := memberlist.Create(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = pool.Shutdown() })
+		args := []string{"troubleshoot", "ports", "-host=127.0.0.1", "-ports=" + strconv.Itoa(cfg.BindPort) + "/udp"}
+		if tt.file != "" {
+			path := filepath.Join(t.TempDir(), "key")
+			if err := os.WriteFile(path, []byte(tt.file), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			args = append(args, "-gossip-key-file="+path)
+		}
+		var stdout, stderr bytes.Buffer
+		if Commands.Run(args, &stdout, &stderr); stdout.Len() > 0 || !strings.Contains(stderr.String(), tt.want) {
+			t.Errorf("key file %q: stdout %q, stderr %q; want %q", tt.file, &stdout, &stderr, tt.want)
 		}
 	}
 }
