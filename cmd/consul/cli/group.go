@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	hcli "github.com/hashicorp/cli"
-
-	"github.com/actor-consul/consul/messages/lib/nearest"
 )
 
 // Group is the first part of the names of several commands, such as "kv" of
@@ -15,7 +13,7 @@ import (
 // list of subcommands there.
 type Group struct {
 	Base
-	subcommands []string // set by the table
+	table Table // set by the table
 }
 
 // NewGroup returns a group of commands.
@@ -33,7 +31,7 @@ func (c *Group) Run(args []string) int {
 	if message := missingMessage(c.Name + " " + args[0]); message != "" {
 		return c.UsageError(errors.New(message))
 	}
-	if near := nearest.Word(args[0], c.subcommands); near != "" {
+	if near := c.table.suggest(c.Name, args[0]); near != "" {
 		return c.UsageError(fmt.Errorf("unknown command %q; did you mean %q?", args[0], near))
 	}
 	return c.UsageError(fmt.Errorf("unknown command %q", args[0]))

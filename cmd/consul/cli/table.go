@@ -60,11 +60,12 @@ func Merge(tables ...Table) Table {
 // Knows reports whether word is a top-level command of this program or of Consul.
 func (t Table) Knows(word string) bool {
 	_, ok := t[word]
-	return ok || slices.Contains(missing, word)
+	return ok || word == "help" || slices.Contains(missing, word)
 }
 
 // Run runs the command that args name and returns the exit status.
 func (t Table) Run(args []string, stdout, stderr io.Writer) int {
+	args = t.withHelpFlag(args)
 	ui := &hcli.BasicUi{Writer: stdout, ErrorWriter: stderr}
 	app := &hcli.CLI{
 		Name:         "consul",
@@ -99,7 +100,7 @@ func (t Table) factories(ui UI) map[string]hcli.CommandFactory {
 		all[name] = func() (Command, error) {
 			c := create(ui)
 			if group, ok := c.(*Group); ok {
-				group.subcommands = t.subcommands(name)
+				group.table = t
 			}
 			return c, nil
 		}
@@ -117,20 +118,20 @@ func (t Table) checkKnown(name string, args []string) string {
 		if message := missingMessage(name); message != "" {
 			return "consul: " + message
 		}
-		return unknownMessage("command", name, slices.Sorted(maps.Keys(t)))
+		return unknownMessage("command", name, t.suggest("", name))
 	}
 	for _, arg := range args {
 		flag := "-" + strings.TrimLeft(arg, "-")
 		if !slices.Contains(globalFlags, flag) && flag != "-h" && flag != "-v" {
-			return unknownMessage("flag", arg, globalFlags)
+			return unknownMessage("flag", arg, nearest.Word(arg, globalFlags))
 		}
 	}
 	return ""
 }
 
-func unknownMessage(what, word string, known []string) string {
+func unknownMessage(what, word, near string) string {
 	message := fmt.Sprintf("consul: unknown %s %q", what, word)
-	if near := nearest.Word(word, known); near != "" {
+	if near != "" {
 		message += fmt.Sprintf("; did you mean %q?", near)
 	}
 	return message

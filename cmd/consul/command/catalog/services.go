@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"errors"
+	"os"
+	"strings"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
@@ -25,7 +27,7 @@ Deregistered service: web`,
 
 // servicesIn returns the services that files define. If ok is false, it has printed the
 // error, and Run must return 1.
-func servicesIn(c *cli.HTTPCommand, paths []string) (services []config.Service, ok bool) {
+func servicesIn(c *cli.HTTPCommand, paths []string, flag string) (services []config.Service, ok bool) {
 	services, warnings, err := config.LoadServices(paths)
 	for _, w := range warnings {
 		c.UI.Warn("WARNING: " + cli.PrintableLines(w.String()))
@@ -35,6 +37,9 @@ func servicesIn(c *cli.HTTPCommand, paths []string) (services []config.Service, 
 	}
 	if err != nil {
 		c.Failed("Error: %s", cli.PrintableLines(err.Error()))
+		if _, err := os.Stat(paths[0]); errors.Is(err, os.ErrNotExist) && !strings.ContainsAny(paths[0], `/\`) {
+			c.Failed("Arguments are files. If you meant a service, use -%s=%s.", flag, cli.Printable(paths[0]))
+		}
 		return nil, false
 	}
 	return services, true

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
@@ -59,6 +60,10 @@ func (c *servicesRegisterCommand) Run(args []string) int {
 		return 1
 	}
 	for _, s := range services {
+		if _, _, err := net.SplitHostPort(s.Address); err == nil || strings.Contains(s.Address, "/") {
+			c.UI.Warn(fmt.Sprintf("WARNING: the address %q of service %q is not an IP address or a host name, so DNS clients and proxies cannot use it. "+
+				"Give only the host as the address, and the port with -port or the port key.", s.Address, s.Name))
+		}
 		if _, err := agent.Raw().Write("/v1/agent/service/register", s, nil, nil); err != nil {
 			return c.Failed("Error registering service %q: %s", s.Name, c.HTTP.Explain(err))
 		}
@@ -78,7 +83,7 @@ func (c *servicesRegisterCommand) services(files []string) (services []*wire.Ser
 	if service != nil {
 		return []*wire.ServiceDefinition{service}, true
 	}
-	defined, ok := servicesIn(&c.HTTPCommand, files)
+	defined, ok := servicesIn(&c.HTTPCommand, files, "name")
 	for i := range defined {
 		d, err := defined[i].Definition()
 		if err != nil {
@@ -98,6 +103,9 @@ func (c *servicesRegisterCommand) fromFlags(files []string) (*wire.ServiceDefini
 	case len(files) > 0 && (c.name != "" || c.id != ""):
 		return nil, errors.New("takes a file with definitions or -name and -id, not both")
 	case len(files) > 0:
+		if c.address+c.socket+c.kind != "" || c.port != 0 || len(c.tags)+len(c.meta)+len(c.tagged) > 0 {
+			c.UI.Warn("WARNING: flags that describe a service, such as -port and -tag, are ignored when a file is given. Set them in the file.")
+		}
 		return nil, nil
 	}
 	d := &wire.ServiceDefinition{

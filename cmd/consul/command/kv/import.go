@@ -65,6 +65,9 @@ func (c *kvImportCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Cannot unmarshal data: %s", cli.PrintableLines(err.Error()))
 	}
+	if err := jsonError(data); err != nil {
+		c.UI.Warn("WARNING: the data is not valid JSON (" + cli.Printable(err.Error()) + "), so it is read as YAML; check the imported values")
+	}
 	for _, pair := range pairs {
 		pair.Key = withPrefix(c.prefix, pair.Key)
 	}

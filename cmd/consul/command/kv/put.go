@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 
@@ -60,6 +62,9 @@ func (c *kvPutCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error! %s", err)
 	}
+	if len(operands) == 2 && !slices.Contains(args, "--") {
+		c.warnIfFlag(operands[1])
+	}
 	done, message, err := c.write(agent.KV(), pair)
 	switch {
 	case err != nil && c.cas:
@@ -71,6 +76,14 @@ func (c *kvPutCommand) Run(args []string) int {
 	}
 	c.UI.Output("Success! " + message)
 	return 0
+}
+
+// warnIfFlag warns about data that looks like one of the command's flags. It omits the flag's value, which may be a token.
+func (c *kvPutCommand) warnIfFlag(data string) {
+	name, _, _ := strings.Cut(strings.TrimLeft(data, "-"), "=")
+	if strings.HasPrefix(data, "-") && c.Flags.Lookup(name) != nil {
+		c.UI.Warn("WARNING: -" + name + " follows KEY, so it is stored as the value. Put flags before KEY, or -- before KEY if this is the value.")
+	}
 }
 
 // pair returns the key with its new value, or an error in the command line.

@@ -26,7 +26,7 @@ func parseTree(data []byte) ([]*api.KVPair, error) {
 			yamlErr = fmt.Errorf("line %d: %s", e.Mark.Line, e.Message)
 		}
 		switch {
-		case yamlErr != nil && bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")):
+		case yamlErr != nil && !errors.Is(yamlErr, errSeparator) && bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")):
 			return nil, err
 		case yamlErr != nil:
 			return nil, yamlErr
@@ -75,6 +75,11 @@ func parseYAMLTrees(data []byte) ([]any, error) {
 			return documents, nil
 		} else if err != nil {
 			return nil, err
+		}
+		if root := node.Content[0]; resemblesJSON(root) {
+			if err := checkSeparators(root); err != nil {
+				return nil, err
+			}
 		}
 		var checked any // the library refuses names that come twice, and aliases that would fill the memory
 		if err := node.Decode(&checked); err != nil {
