@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode/utf8"
+	"unicode"
 
 	"github.com/actor-consul/consul/actors/http/ui/layered"
 )
@@ -19,8 +19,7 @@ const (
 	maxRoomyHeight = 680
 	compactBox     = 26
 	roomyBox       = 44
-	letterWidth    = 6.8
-	boxPadding     = 30
+	maxBoxWidth    = 280
 	minColumnGap   = 26
 	maxColumnGap   = 72
 	mapMargin      = 14
@@ -135,20 +134,48 @@ func stackBoxes(nodes []*mapNode) (stacks [][]*mapBox, stackOf map[*mapNode]int,
 	return stacks, stackOf, boxOf
 }
 
+// boxWidth returns the width that a box needs for its name. The measures follow map.css.
+func (d *mapDrawing) boxWidth(n *mapNode) float64 {
+	const boldFactor, noteSize, noteGap, whereWidth = 1.14, 11, 4, 20
+	fontSize, padding, least := 12.0, 29.0, 84.0
+	if d.Roomy {
+		fontSize, padding, least = 13.05, 33, 98 // the rate must also fit
+	}
+	width := fontSize * textWidth(n.Name)
+	if n.Members != nil {
+		width = width*boldFactor + noteGap + noteSize*textWidth(n.Figure())
+	} else if n.Where != "" {
+		width += whereWidth
+	}
+	return min(max(math.Ceil(padding+width), least), maxBoxWidth)
+}
+
+// textWidth estimates a text's width in em. It assumes DejaVu Sans, which is wider than the other common system fonts.
+func textWidth(text string) (width float64) {
+	for _, c := range text {
+		switch {
+		case strings.ContainsRune("ijlI.", c):
+			width += 0.32
+		case strings.ContainsRune("frt-", c):
+			width += 0.42
+		case strings.ContainsRune("csz_*", c):
+			width += 0.56
+		case strings.ContainsRune("mMW", c), c > unicode.MaxLatin1:
+			width++
+		case c == 'w', unicode.IsUpper(c):
+			width += 0.82
+		default:
+			width += 0.64
+		}
+	}
+	return width
+}
+
 // placeColumns makes each column as wide as its longest name needs, and each gap as wide as the slopes of its lines need.
 func (d *mapDrawing) placeColumns() {
-	const fewestLetters, mostLetters, sizeLetters = 8, 24, 3
 	d.widths = make([]float64, d.Columns)
 	for _, b := range d.Boxes {
-		letters := utf8.RuneCountInString(b.Node.Name)
-		if b.Node.Members != nil || b.Node.Where != "" {
-			letters += sizeLetters
-		}
-		if d.Roomy { // the font is larger, and the rate must fit
-			letters = max(letters+1, fewestLetters+2)
-		}
-		letters = min(max(letters, fewestLetters), mostLetters)
-		d.widths[b.column] = max(d.widths[b.column], boxPadding+letterWidth*float64(letters))
+		d.widths[b.column] = max(d.widths[b.column], d.boxWidth(b.Node))
 	}
 	climbs := make([]float64, d.Columns) // the total height that lines cover to the right of each column
 	for _, l := range d.Lines {

@@ -116,6 +116,8 @@ func (e *mapEdge) evaluate(traffic *trafficFigures) {
 
 func (e *mapEdge) state() (state lineState, note string) {
 	switch f := e.Load.Total(); {
+	case e.To.Health.Missing():
+		return lineFailing, e.To.Name + " is not registered"
 	case e.call != nil && e.call.Denied():
 		return lineDenied, "intentions deny it"
 	case f.DeniedShare() >= minDeniedShare && f.Denied >= f.Failures():

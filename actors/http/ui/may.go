@@ -89,3 +89,8 @@ func (f *frame) settle() (again bool) {
 // MayMiss reports that an empty list of a resource proves nothing, because the user may not read all of it. The template "unseen"
 // then asks for a login.
 func (f *frame) MayMiss(resource string) bool { return !f.May(resource, "read", "") }
+
+// NeedsLogin reports that a list is probably empty because the user is logged out, and not because of a search or a status filter.
+func (f *frame) NeedsLogin(resource, name string) bool {
+	return f.Account().Name == "" && f.Param("filter")+f.Param("status") == "" && !f.May(resource, "read", name)
+}

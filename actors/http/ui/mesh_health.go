@@ -61,6 +61,9 @@ func (h *meshHealth) KindText() string {
 	return strings.NewReplacer("api-", "API ", "-", " ").Replace(string(h.Kind))
 }
 
+// Missing reports that nothing is registered under the name, so no intention can make the service reachable.
+func (h *meshHealth) Missing() bool { return h.down() && h.Instances == 0 }
+
 func (h *meshHealth) down() bool { return h.Status() == wire.HealthCritical }
 
 // harm orders services, the worst first.

@@ -189,7 +189,7 @@ func (m *meshMap) faults(about *wire.MeshService) (all []*meshFault) {
 func (m *meshMap) denials(about *wire.MeshService) (all []*meshFault) {
 	for _, s := range m.Services {
 		for _, l := range m.calls(s) {
-			if l.Denied() && (about == nil || about == s || l.Ends != nil && about == l.Ends.MeshService) {
+			if l.Denied() && !l.Ends.Missing() && (about == nil || about == s || l.Ends != nil && about == l.Ends.MeshService) {
 				all = append(all, &meshFault{Denied: l})
 			}
 		}

@@ -15,6 +15,8 @@ const (
 	// ones that stand for the fewest connections.
 	maxBoxes = 80
 	maxLines = 160
+	// maxAboveMap is how many problems precede the map. The others follow it, unless there is only one more.
+	maxAboveMap = 3
 )
 
 // mapView is the map of the mesh.
@@ -25,6 +27,9 @@ type mapView struct {
 	Faults      []*meshFault
 	Connections int // in the whole mesh
 	Broken      int
+
+	LaterFindings []finding // below the map
+	LaterFaults   []*meshFault
 
 	Focus       *mapNode // the service whose connections are shown
 	Group       string   // the expanded group
@@ -61,9 +66,23 @@ func meshPage(r *pageRequest) (any, error) {
 	edges := v.selectEdges(g.edges)
 	v.Rows, v.RowsMore = cut(r, worstEdgesFirst(edges))
 	v.draw(edges)
+	v.splitProblems()
 	v.Apart, v.ApartMore = cut(r, v.apart(g.nodes))
 	return v, nil
 }
+
+// splitProblems moves the end of a long list of problems below the map.
+func (v *mapView) splitProblems() {
+	if v.Drawing == nil || len(v.Faults)+len(v.Findings) <= maxAboveMap+1 {
+		return
+	}
+	n := min(len(v.Faults), maxAboveMap)
+	v.Faults, v.LaterFaults = v.Faults[:n], v.Faults[n:]
+	v.Findings, v.LaterFindings = v.Findings[:maxAboveMap-n], v.Findings[maxAboveMap-n:]
+}
+
+// Later returns the number of problems below the map.
+func (v *mapView) Later() int { return len(v.LaterFaults) + len(v.LaterFindings) }
 
 // unexplainedFaults returns the critical call faults that no service's health and no intention in v.Faults explains.
 func (v *mapView) unexplainedFaults(edges []*mapEdge) (all callFaults) {

@@ -50,8 +50,10 @@ var meshTests = map[string]string{
 	"services/NAME/topology": `aria-current="page">Connections|down</span><b><a href="/ui/dc1/services/db/instances|0 of 2 instances healthy; called by|denied|as bill, but|intentions/%2A/pay">* → pay|source=web&amp;destination=pay&amp;action=allow">Allow…` +
 		`|Envoy web-proxy rejected|Called by|gate</a>|allowed by the default policy|This service|3 of 4|Calls|3 of 3|denied|0 of 2|old</a>|some requests|through|out</a>|far</b> <small>in dc2`,
 	"services/pay/topology": `Called by|denied|bill</a>|+ 2 that you may not see|No upstreams`,
-	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy rejected its configuration|cluster-1: web|Envoy far-proxy on elm rejected|Peering west is not active: lost|web <small>Open the port. Run <code>consul peering read</code>.|cannot renew 1 certificate` +
-		`|Traffic is not measured|wire denied|wire failing|?service=gate"|?service=web"|<b>out</b>|behind out|Connections|db is down|intentions deny it|in dc2|through out`,
+	"mesh": `<b>6</b> in the mesh|<b>5</b> connections|<b>3</b> outside|down</span>|denied</span>|Envoy web-proxy rejected its configuration|cluster-1: web|4 more problems` +
+		`|Traffic is not measured|wire denied|wire failing|?service=gate"|?service=web"|<b>out</b>|behind out` +
+		`|Envoy far-proxy on elm rejected|Peering west is not active: lost|web <small>Open the port. Run <code>consul peering read</code>.|cannot renew 1 certificate` +
+		`|Connections|db is down|intentions deny it|in dc2|through out`,
 	"mesh?service=db":         `<h2>db</h2>|called by 1, calls 0|down</span>|?service=web"|is-critical chosen|href="/ui/dc1/services/db/topology"`,
 	"mesh?filter=GAT&to=NAME": `<h2>gate</h2>|?service=web`,
 	"mesh/proxies":            `rejected</span>|web-proxy|It rejected <code>cluster-1</code>|>web</pre>|rejected</span>|far-proxy|>elm</a>|port in use|up to date|cured|has accepted another version`,

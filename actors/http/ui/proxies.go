@@ -20,12 +20,15 @@ type proxyRow struct {
 	Agent    string // that configures it; empty: this one
 	BuiltIn  bool
 	Down     string // the output of its critical check
+	Checks   string // for a proxy that is known only from the catalog: the status of its checks, or noChecks
 	messages.ProxyStream
 }
 
 // Status returns how the proxy is.
 func (p proxyRow) Status() string {
 	switch {
+	case p.Checks != "":
+		return p.Checks
 	case p.Down != "", p.Refusing, strings.Contains(p.Problem, proxy.RefusalMark):
 		return wire.HealthCritical
 	case p.Problem != "" || len(p.Unknown) > 0 || p.Described.IsZero():
@@ -38,6 +41,10 @@ func (p proxyRow) Status() string {
 // State returns the status in words.
 func (p proxyRow) State() string {
 	switch status := p.Status(); {
+	case p.Checks == noChecks:
+		return "no checks"
+	case p.Checks != "":
+		return "checks " + p.Checks
 	case p.Down != "":
 		return "down"
 	case p.Refusing:
@@ -82,15 +89,11 @@ type proxiesView struct {
 	List        []proxyRow
 	More        more
 	Own, Others *Problem // why those of this agent, or the troubles at other agents, are missing
-	Down        *Problem // why the proxies that are down are missing
+	Down        *Problem // why proxies from the catalog are missing
 }
 
 // downProxies returns the proxies and gateways that have a critical check. A dead proxy has no stream, so no agent lists it.
-func (r *pageRequest) downProxies() (down []proxyRow, err error) {
-	var summaries []*wire.ServiceSummary
-	if err := r.read(&summaries, summariesPath, ""); err != nil {
-		return nil, err
-	}
+func (r *pageRequest) downProxies(summaries []*wire.ServiceSummary) (down []proxyRow, err error) {
 	f, err := r.failing()
 	if err != nil {
 		return nil, err
@@ -118,18 +121,16 @@ func (r *pageRequest) downProxies() (down []proxyRow, err error) {
 }
 
 // withDown puts the proxies that are down first. One that is still connected keeps its row.
-func (r *pageRequest) withDown(connected, down []proxyRow) []proxyRow {
+func withDown(connected, down []proxyRow, self string) []proxyRow {
 	if len(down) == 0 {
 		return connected
 	}
-	var self struct{ Config struct{ NodeName string } }
-	_ = r.glance(&self, "/v1/agent/self") // it needs the same permission as the list of this agent's proxies
 	places := map[[2]string]int{}
 	for i, p := range down {
 		places[[2]string{p.Agent, p.ID}] = i
 	}
 	for _, p := range connected {
-		if i, found := places[[2]string{cmp.Or(p.Node, p.Agent, self.Config.NodeName), p.ID}]; found {
+		if i, found := places[[2]string{cmp.Or(p.Node, p.Agent, self), p.ID}]; found {
 			p.Down = down[i].Down
 			down[i] = p
 		} else {
@@ -151,13 +152,13 @@ func proxiesPage(r *pageRequest) (any, error) {
 	if others != nil {
 		view.Others = explain(others)
 	}
-	down, err := r.downProxies()
+	all, unread, err := r.withCatalog(all)
 	if err != nil {
 		view.Down = explain(err)
 	}
-	all = r.withDown(all, down)
 	words := r.search()
 	view.List, view.More = cut(r, slices.DeleteFunc(all, func(p proxyRow) bool { return !words.matches(p.ID, p.Node, p.Agent, p.Service, p.EnvoyVersion) }))
+	view.More.All += unread
 	return view, nil
 }
 

@@ -96,6 +96,7 @@ func (r *pageRequest) registeredService() (serviceHead, error) {
 			Status: http.StatusNotFound, Title: "No instances of " + head.Name,
 			Text:   "Nothing is registered under this name, or you lack permission to read it.",
 			Remedy: "The page shows the first instance as soon as it registers.",
+			Login:  r.secret == "",
 		}
 	}
 	return head, err

@@ -19,8 +19,22 @@ type trafficPeriod struct {
 	length      time.Duration
 }
 
-// trafficPeriods ends with the default.
-var trafficPeriods = []trafficPeriod{{"5m", "5 minutes", 5 * time.Minute}, {"15m", "15 minutes", 15 * time.Minute}, {"", "1 hour", time.Hour}}
+// trafficPeriods is sorted by length.
+var trafficPeriods = []trafficPeriod{{"5m", "5 minutes", 5 * time.Minute}, {"15m", "15 minutes", 15 * time.Minute}, {"1h", "1 hour", time.Hour}}
+
+// defaultPeriod returns the shortest period that contains all of a service's traffic, so that new figures do not leave the charts empty.
+func defaultPeriod(t *trafficFigures) (period trafficPeriod) {
+	for _, period = range trafficPeriods {
+		start := t.Now.Add(-period.length)
+		older := func(p telemetry.Pair) bool {
+			return p.Source == telemetry.SourcePrometheus || p.FirstSeen.Before(start) && t.Since.Before(start)
+		}
+		if len(t.Pairs) > 0 && !slices.ContainsFunc(t.Pairs, older) {
+			break
+		}
+	}
+	return period
+}
 
 // serviceTrafficView is the measured traffic to and from a service.
 type serviceTrafficView struct {
@@ -64,7 +78,7 @@ func serviceTraffic(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	period := trafficPeriods[len(trafficPeriods)-1]
+	period := defaultPeriod(head.traffic)
 	if i := slices.IndexFunc(trafficPeriods, func(p trafficPeriod) bool { return p.param == r.Param("period") }); i >= 0 {
 		period = trafficPeriods[i]
 	}

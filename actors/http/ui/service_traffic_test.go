@@ -237,3 +237,13 @@ func TestChartsHaveGaps(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultPeriodFitsTheTraffic(t *testing.T) {
+	for age, want := range map[time.Duration]string{time.Minute: "5 minutes", 6 * time.Minute: "15 minutes", 2 * time.Hour: "1 hour"} {
+		pair := pairOf("gate", "web", telemetry.Counts{Requests: 9})
+		pair.FirstSeen = time.Now().Add(-age)
+		h := handler(measuredAPI{cluster("web"), func(time.Duration) telemetry.Summary { return telemetry.Summary{Pairs: []telemetry.Pair{pair}} }})
+		shows(t, get(h, "/ui/dc1/services/web/traffic").Body.String(), "the default", `aria-current="true">`+want)
+		shows(t, get(h, "/ui/dc1/services/web/traffic?period=1h").Body.String(), "a choice", `aria-current="true">1 hour`)
+	}
+}

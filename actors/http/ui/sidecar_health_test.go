@@ -25,6 +25,7 @@ func deadSidecar(name, id string) *fakeAPI {
 	api := withMesh(cluster("web"), "web")
 	api.answers["/v1/internal/ui/services"], api.answers["/v1/health/state/critical"] = wire.ListServices(all, nil), wire.HealthChecks{dead}
 	api.answers["/v1/health/service/web"], api.answers["/v1/health/connect/web"] = all[:2], all[2:]
+	api.answers["/v1/health/service/"+name] = all[2:]
 	api.answers["/v1/internal/ui/mesh"] = &wire.MeshMap{Services: []*wire.MeshService{{Name: "web", Instances: 2, Critical: 1, Proxied: true}}}
 	api.answers["/v1/internal/ui/node/elm"] = &wire.NodeInfo{Node: "elm", Services: []*wire.NodeService{all[0].Service, all[2].Service}, Checks: wire.HealthChecks{dead}}
 	api.answers["/v1/session/node/elm"], api.answers["/v1/coordinate/nodes"] = wire.Sessions{}, wire.Coordinates{}
@@ -66,6 +67,38 @@ func TestConnectedProxyIsDown(t *testing.T) {
 		text := get(handler(api), "/ui/dc1/mesh/proxies").Body.String()
 		if shows(t, text, node, "down</span>|Envoy 1.40.0"); strings.Count(text, ">envoy-1</th>") != rows {
 			t.Errorf("the agent %s should list envoy-1 %d times:\n%s", node, rows, text)
+		}
+	}
+}
+
+func TestProxiesOfOtherAgents(t *testing.T) {
+	api := deadSidecar("envoy", "envoy-1")
+	for want, check := range map[string]*wire.HealthCheck{
+		"checks passing":  {ServiceID: "b-sidecar-proxy", Status: wire.HealthPassing},
+		"checks critical": {CheckID: "serfHealth", Status: wire.HealthCritical},
+		"no checks":       {CheckID: "serfHealth", Status: wire.HealthPassing},
+	} {
+		api.answers["/v1/health/service/envoy"].(wire.CheckServiceNodes)[1].Checks = wire.HealthChecks{check}
+		shows(t, get(handler(api), "/ui/dc1/mesh/proxies").Body.String(), want, ">envoy-1</th>|"+want+"|>b-sidecar-proxy</th>|>web</a>|>elm</a>")
+	}
+}
+
+func TestMissingUpstreams(t *testing.T) {
+	api, web := healthyShop("web"), &wire.MeshService{Name: "web", Instances: 1, Proxied: true}
+	mesh := &wire.MeshMap{Services: []*wire.MeshService{web}}
+	for _, name := range []string{"a", "b", "c", "d", "tax"} {
+		web.Calls, mesh.Services = append(web.Calls, &wire.MeshCall{To: name, Decision: "deny"}), append(mesh.Services, &wire.MeshService{Name: name})
+	}
+	api.answers["/v1/internal/ui/mesh"], api.answers["/v1/health/service/tax"] = mesh, wire.CheckServiceNodes{}
+	for page, want := range map[string]string{
+		"mesh":                  `missing|>c</a>|more problems below the map|class="map"|tax is not registered|id="problems"|missing|>d</a>`,
+		"services/web/topology": "missing|correct the upstream",
+		"services/tax/topology": "Nothing is registered under this name",
+		"services/tax/traffic":  "No instance of tax is registered|correct the upstream",
+	} {
+		text := get(handler(api), "/ui/dc1/"+page).Body.String()
+		if shows(t, text, page, want); strings.Contains(text, "Allow…") || strings.Contains(text, "has no proxy") {
+			t.Errorf("%s blames an intention or a proxy:\n%s", page, text)
 		}
 	}
 }

@@ -66,9 +66,11 @@ func (b *tab) awaitTraffic(calls []meshCall) {
 func (b *tab) checkMap(size int) {
 	b.t.Helper()
 	b.checkWith("the map", shortenTable+rules)
-	b.do(chromedp.EmulateViewport(1440, 1000))
-	for _, fault := range eval[[]string](b, mapFaults) {
-		b.t.Error(fault)
+	for _, width := range []int64{740, 1440} { // in a narrow window, the boxes are not stretched
+		b.do(chromedp.EmulateViewport(width, 1000))
+		for _, fault := range eval[[]string](b, mapFaults) {
+			b.t.Error(fault)
+		}
 	}
 	if *picture == "" {
 		return
@@ -87,7 +89,7 @@ func (b *tab) checkMap(size int) {
 const shortenTable = `document.querySelectorAll('.connections tbody tr:nth-child(n+9)').forEach((row) => row.remove());
 `
 
-// mapFaults returns the boxes that overlap, and the lines that miss their boxes or pass through others.
+// mapFaults returns the names that are cut, the boxes that overlap, and the lines that miss their boxes or pass through others.
 const mapFaults = `(() => {
 	const found = [], boxes = new Map([...document.querySelectorAll('.canvas foreignObject')].map((e) => [e.dataset.key, e.getBoundingClientRect()]));
 	const frame = document.querySelector('.canvas > svg').getBoundingClientRect(), view = document.querySelector('.canvas [viewBox]').viewBox.baseVal;
@@ -95,6 +97,7 @@ const mapFaults = `(() => {
 	for (const [key, a] of boxes) for (const [other, b] of boxes) {
 		if (key < other && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom) found.push(key + ' overlaps ' + other);
 	}
+	for (const name of document.querySelectorAll('.canvas .node b')) if (name.scrollWidth > name.clientWidth) found.push(name.textContent + ' is cut');
 	for (const line of document.querySelectorAll('.canvas g.wire')) {
 		const path = line.querySelector('.stroke'), length = path.getTotalLength(), { key, from, to } = line.dataset;
 		const at = (distance) => {

@@ -245,10 +245,12 @@ func TestLogin(t *testing.T) {
 	t.Parallel()
 	a := start(t, "-hcl", accessControl)
 	b := open(t, a)
-	b.visit("dc1/nodes")
-	b.shows("No node matches, or you may not see it")
+	for _, page := range []string{"services", "kv", "sessions", "agent/members", "nodes"} {
+		b.visit("dc1/" + page)
+		b.shows("SecretID of a token")
+	}
 	b.do(chromedp.Click(chromedp.CSS(".account a")))
-	b.shows("SecretID of a token")
+	b.hides("Log in to see nodes")
 	b.do(chromedp.SendKeys(chromedp.CSS("#token"), management+"\r"))
 	b.shows("Logged in as")
 	b.shows("alder")
