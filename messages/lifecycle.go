@@ -105,6 +105,8 @@ type Reconfigure struct {
 	// already registered when this message is sent.
 	Services []*RegisterService
 	Checks   []*RegisterCheck
+	// SkippedFiles lists the invalid files in service_dirs.
+	SkippedFiles []string
 
 	Watches []*Watch
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -152,6 +153,20 @@ type ReplaceDefinitions struct {
 	Asked[Unit]
 	Services []*RegisterService
 	Checks   []*RegisterCheck
+
+	// SkippedFiles lists the invalid files in service_dirs. While there are any, the saved state of missing services is kept.
+	SkippedFiles []string
+}
+
+// CheckUpdateDenied reports a TTL update whose token was not accepted. It does not change the check, but may show that the service
+// is still running.
+//
+// From:  http
+// To:    local
+// Reply: none
+type CheckUpdateDenied struct {
+	ID, Status string
+	Token      secret.Text
 }
 
 // SetCheckStatus stores the result of a check. With an empty Status it changes only

@@ -522,6 +522,7 @@ func methodRequests(t *testing.T, ids map[string]string) map[string]wire.Request
 	query := wire.PreparedQuery{Name: "r", Service: wire.ServiceQuery{Service: "web"}}
 	return map[string]wire.Request{
 		"Catalog.Register":                       &wire.RegisterRequest{Node: "n", Address: "10.0.0.1"},
+		"Catalog.ReportCheck":                    &wire.RegisterRequest{Node: "site", Check: &wire.HealthCheck{CheckID: "c", Status: wire.HealthPassing}},
 		"Catalog.Deregister":                     &wire.DeregisterRequest{Node: "site"},
 		"Catalog.NodeServices":                   onNode(),
 		"Catalog.NodeServiceList":                onNode(),

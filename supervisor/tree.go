@@ -100,6 +100,7 @@ type builder struct {
 	ownConns       chan net.Conn // from this agent to its HTTP listener
 	memory         *memory.Budget
 	counted        atomic.Pointer[counted]
+	restarted      bool // the catalog may have check results from before this start
 
 	healthActivity, meshActivity activity // shared by these actors and their children
 
@@ -125,6 +126,7 @@ type builder struct {
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b := &builder{cfg: cfg, sys: sys, ownConns: make(chan net.Conn), fsm: catalog.NewFSM(), keychain: certs.NewKeychain(cfg.Node.Datacenter, cfg.DNS.Domain)}
 	b.life, b.end = context.WithCancel(context.Background())
+	b.restarted = local.HasRun(cfg.DataDir)
 	if cfg.Server {
 		b.fsm.KeepHistory(cfg.KeyHistory)
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/autopilot"
 	"github.com/actor-consul/consul/actors/server/leader"
@@ -235,6 +236,10 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		gateways, registrations = b.gatewayDial(), ask.Address{}
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
+	tags := b.tags()
+	if pool == messages.LAN && b.restarted {
+		tags[healthtag.Name] = healthtag.Starting // the local actor removes it
+	}
 	return gossip.New(gossip.Config{
 		Logger:           cfg.Logger,
 		LogOutput:        logs.StdWriter(cfg.Logger),
@@ -242,7 +247,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		NodeName:         name,
 		NodeID:           cfg.Node.ID,
 		Datacenter:       cfg.Node.Datacenter,
-		Tags:             b.tags(),
+		Tags:             tags,
 		PoolConfig:       settings,
 		DataDir:          cfg.DataDir,
 		EncryptConfig:    cfg.Encrypt,

@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/health"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
@@ -30,6 +31,10 @@ func (b *builder) localState() actor.Producer {
 		Server:             b.cfg.Server,
 		Services:           b.cfg.Settings.Services,
 		Checks:             b.cfg.Settings.Checks,
+		SkippedFiles:       b.cfg.Settings.SkippedFiles,
+		Restarted:          b.restarted,
+		LAN:                b.address(lanName),
+		Conditions:         b.reporter(local.Name),
 		RegistrationConfig: s.RegistrationConfig,
 		DataDir:            b.absoluteDataDir(),
 		View:               &b.local,
@@ -47,6 +52,12 @@ func (b *builder) localState() actor.Producer {
 		Register:        b.registerLocal,
 		DefinitionToken: func() string { return b.tokens.Load().Secret(messages.TokenForDefinitions) },
 		Deregister:      b.deregister(local.Name),
+		Report: func(ctx context.Context, r *wire.RegisterRequest) error {
+			return dispatch.Write(ctx, b.access(local.Name), endpoint.ReportCheck, r, new(struct{}))
+		},
+	}
+	if b.cfg.ACL.Enabled {
+		cfg.InspectToken, cfg.TokenInterval = b.inspectToken, b.credentialInterval
 	}
 	if s.CentralConfig {
 		cfg.FollowCentral = func(ctx context.Context, token string, args *wire.ServiceConfigRequest, deliver func(*wire.ServiceConfigResponse, error)) {
@@ -175,7 +186,7 @@ func (b *builder) reload() func() (*messages.Reconfigure, messages.ReloadReport,
 		if report.Certificates, err = b.reloadCertificates(ctx, settings.TLS); err != nil {
 			return nil, messages.ReloadReport{}, err
 		}
-		defined := &messages.ReplaceDefinitions{Services: settings.Services, Checks: settings.Checks}
+		defined := &messages.ReplaceDefinitions{Services: settings.Services, Checks: settings.Checks, SkippedFiles: settings.SkippedFiles}
 		if _, err := ask.Do(ctx, b.address(local.Name), defined); err != nil {
 			return nil, messages.ReloadReport{}, err
 		}

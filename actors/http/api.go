@@ -294,6 +294,9 @@ func (a *api) handle(r *request, v *verb) (*answer, error) {
 	r.share.Received(len(r.body))
 	if v.right != nil {
 		if err := r.may(v.right(r)); err != nil {
+			if v.denied != nil {
+				v.denied(r)
+			}
 			return nil, err
 		}
 	}

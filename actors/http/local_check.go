@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -87,10 +88,27 @@ func agentCheckDeregister(r *request) (*answer, error) {
 	return changeLocal(r, &messages.DeregisterCheck{ID: r.pathSuffix, Authorizer: r.localAuthorizer()})
 }
 
-// agentCheckResult returns the handler that sets a TTL check to a fixed status.
-func agentCheckResult(status string) handler {
-	return func(r *request) (*answer, error) {
-		return r.report(status, r.param("note"))
+// checkResultVerb sets a TTL check to a fixed status.
+func checkResultVerb(status string) verb {
+	v := put(func(r *request) (*answer, error) { return r.report(status, r.param("note")) }).needing(checkRight)
+	v.denied = func(r *request) { r.reportDenied(status) }
+	return v
+}
+
+func checkUpdateVerb() verb {
+	v := put(agentCheckUpdate).needing(checkRight)
+	v.denied = func(r *request) {
+		var update checkUpdate
+		if r.decode(&update) == nil && wire.ValidStatus(update.Status) {
+			r.reportDenied(update.Status)
+		}
+	}
+	return v
+}
+
+func (r *request) reportDenied(status string) {
+	if r.local().Checks[r.pathSuffix] != nil {
+		r.api.cfg.Local.Tell(&messages.CheckUpdateDenied{ID: r.pathSuffix, Status: status, Token: secret.Text(r.token())})
 	}
 }
 

@@ -31,6 +31,8 @@ type verb struct {
 	duration  metric.Timer // set by newRouteTable
 	name      string       // the method and the path; set by newRouteTable
 	streams   bool         // the request or its answer is a stream, or is too large to be kept in memory
+
+	denied func(*request) // called if the client lacks the right; optional
 }
 
 // A handler answers a request after all checks. The client gets the text of an error, with the
@@ -250,10 +252,10 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/agent/checks", get(agentChecks).needing(anyone)),
 		at("/v1/agent/check/register", put(withWarnings(agentCheckRegister)).needing(anyone)),
 		at("/v1/agent/check/deregister/", put(agentCheckDeregister).needing(checkRight)),
-		at("/v1/agent/check/pass/", put(agentCheckResult(wire.HealthPassing)).needing(checkRight)),
-		at("/v1/agent/check/warn/", put(agentCheckResult(wire.HealthWarning)).needing(checkRight)),
-		at("/v1/agent/check/fail/", put(agentCheckResult(wire.HealthCritical)).needing(checkRight)),
-		at("/v1/agent/check/update/", put(agentCheckUpdate).needing(checkRight)),
+		at("/v1/agent/check/pass/", checkResultVerb(wire.HealthPassing)),
+		at("/v1/agent/check/warn/", checkResultVerb(wire.HealthWarning)),
+		at("/v1/agent/check/fail/", checkResultVerb(wire.HealthCritical)),
+		at("/v1/agent/check/update/", checkUpdateVerb()),
 		at("/v1/agent/health/service/id/", get(agentHealthID).needing(serviceRight(acl.ServiceRead))),
 		at("/v1/agent/health/service/name/", get(agentHealthName).needing(func(r *request) acl.Right { return acl.ServiceRead(r.pathSuffix) })),
 		at("/v1/agent/token/", put(setAgentToken).needing(anyone)),

@@ -51,6 +51,7 @@ func fetch(ctx context.Context, name string, read func(context.Context) (*wire.N
 type catalogWriter struct {
 	register        func(context.Context, *wire.RegisterRequest) error
 	deregister      func(context.Context, *wire.DeregisterRequest) error
+	report          func(context.Context, *wire.RegisterRequest) error
 	definitionToken func() string
 
 	sem       semaphore
@@ -60,7 +61,7 @@ type catalogWriter struct {
 }
 
 func newCatalogWriter(cfg *Config) *catalogWriter {
-	c := &catalogWriter{register: cfg.Register, deregister: cfg.Deregister, definitionToken: cfg.DefinitionToken, sem: newSemaphore()}
+	c := &catalogWriter{register: cfg.Register, deregister: cfg.Deregister, report: cfg.Report, definitionToken: cfg.DefinitionToken, sem: newSemaphore()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -76,7 +77,28 @@ func (c *catalogWriter) execute(ctx context.Context, plan syncPlan) (done []outc
 			return done
 		}
 	}
-	return c.writeAll(ctx, plan.others, done)
+	return c.reportUnwritten(ctx, plan.reports, c.writeAll(ctx, plan.others, done))
+}
+
+// reportUnwritten sends the reports for the checks that no write has delivered. The health tag covers those that fail.
+func (c *catalogWriter) reportUnwritten(ctx context.Context, reports []*write, done []outcome) []outcome {
+	written, rejected := map[string]bool{}, false
+	for _, o := range done {
+		rejected = rejected || o.err != nil && (permissionDenied(o.err) || overQuota(o.err))
+		for _, check := range o.write.checks {
+			written[check.def.CheckID] = written[check.def.CheckID] || o.err == nil
+		}
+	}
+	for _, w := range reports {
+		if c.report == nil || !rejected || written[w.checks[0].def.CheckID] {
+			continue
+		}
+		err := c.write(ctx, w)
+		if done = append(done, outcome{w, err}); err != nil && !overQuota(err) && !strings.HasSuffix(err.Error(), endpoint.IDTakenMark) {
+			break // the others would fail too
+		}
+	}
+	return done
 }
 
 func (c *catalogWriter) writeAll(ctx context.Context, writes []*write, done []outcome) []outcome {
@@ -109,6 +131,9 @@ func (c *catalogWriter) write(ctx context.Context, w *write) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
+	if w.byAgent {
+		return c.report(ctx, w.register)
+	}
 	if r := w.register; r != nil {
 		if r.Token == "" && w.fromConfig() && c.definitionToken != nil {
 			r.Token = c.definitionToken()

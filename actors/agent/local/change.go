@@ -80,6 +80,7 @@ func (a *localActor) change(ctx actor.Context, answer func(messages.Unit, error)
 // applyRegistration applies the records of registrations and deregistrations.
 func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 	changed, known := a.state.changes(records)
+	a.shared.delivery.changed(a.state, records)
 	checksChanged := a.state.apply(records)
 	for _, r := range records {
 		if r.kind != kindService {
@@ -91,6 +92,9 @@ func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 			w.holds = known
 		}
 		a.prepareLeaf(r)
+	}
+	if len(a.tokenFaults) > 0 {
+		a.tokenFaults = a.tokens.faults(a.state.tokenUses(a.tokenOf), time.Now())
 	}
 	a.publish()
 	a.logOddNames(records)
@@ -128,7 +132,13 @@ func (a *localActor) replaceDefinitions(ctx actor.Context, msg *messages.Replace
 	if a.leaving(msg) {
 		return
 	}
-	a.change(ctx, msg.Settle, func() ([]record, error) { return a.state.replaceDefinitions(msg) })
+	answer := func(_ messages.Unit, err error) {
+		if err == nil {
+			a.shared.skippedFiles = msg.SkippedFiles
+		}
+		msg.Settle(messages.Unit{}, err)
+	}
+	a.change(ctx, answer, func() ([]record, error) { return a.state.replaceDefinitions(msg) })
 }
 
 // startNextChange starts the next change in the queue, unless one is being saved.
@@ -173,6 +183,7 @@ func (a *localActor) saved(ctx actor.Context, msg *saved) {
 		c.apply(ctx, msg.records)
 	}
 	c.answer(messages.Unit{}, msg.err)
+	a.reportConditions()
 	a.startNextChange(ctx)
 }
 

@@ -26,6 +26,9 @@
 // first result. The catalog keeps the status that they had before for some seconds:
 // a restart of an agent must not take its services away from their clients.
 //
+// If a status cannot be written with its registration's token, the actor reports it with the agent token, or else in a gossip tag;
+// see docs/design/stale-health.md.
+//
 // Once the leave plan has withdrawn the node, the actor writes nothing to the catalog
 // any more, even after a restart of the actor.
 //
@@ -42,9 +45,12 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/aclresolver"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -63,6 +69,13 @@ type Config struct {
 	// Services and Checks are the definitions from configuration files.
 	Services []*messages.RegisterService
 	Checks   []*messages.RegisterCheck
+	// SkippedFiles lists the invalid files in service_dirs. Optional.
+	SkippedFiles []string
+
+	// Restarted is true if the agent has joined the LAN pool with the tag healthtag.Starting; see HasRun.
+	Restarted  bool
+	LAN        ask.Address        // receives SetTags; default: no receiver
+	Conditions condition.Reporter // optional
 
 	messages.RegistrationConfig
 
@@ -80,6 +93,10 @@ type Config struct {
 	// Optional.
 	DefinitionToken func() string
 
+	// InspectToken reads a token from any server if stale is set, and otherwise from the leader. It may block. nil: ACLs are off.
+	InspectToken  func(ctx context.Context, secret string, stale bool) (aclresolver.Inspection, error)
+	TokenInterval func() time.Duration // between two rounds of inspections; required with InspectToken
+
 	// FollowCentral delivers what config entries add to the registration of a proxy or a gateway, and each change of that until ctx
 	// ends. It may deliver on any goroutine. Optional.
 	FollowCentral func(ctx context.Context, token string, args *wire.ServiceConfigRequest, deliver func(*wire.ServiceConfigResponse, error))
@@ -91,21 +108,30 @@ type Config struct {
 	Read       func(context.Context) (*wire.NodeServices, wire.HealthChecks, error) // required
 	Register   func(context.Context, *wire.RegisterRequest) error                   // required
 	Deregister func(context.Context, *wire.DeregisterRequest) error                 // required
+	// Report calls endpoint.ReportCheck with the agent token. It is called like Register. Optional.
+	Report func(context.Context, *wire.RegisterRequest) error
 }
 
 // New returns the producer of a local actor.
 func New(cfg Config) actor.Producer {
-	return produce(cfg, &shared{
-		persister: newPersister(cfg.DataDir, configRecords(cfg.Services, cfg.Checks)),
-		writer:    newCatalogWriter(&cfg),
-		node:      cfg.Node,
-	})
+	return produce(cfg, newShared(&cfg))
+}
+
+func newShared(cfg *Config) *shared {
+	s := &shared{
+		persister:    newPersister(cfg.DataDir, configRecords(cfg.Services, cfg.Checks)),
+		writer:       newCatalogWriter(cfg),
+		node:         cfg.Node,
+		skippedFiles: cfg.SkippedFiles,
+	}
+	s.persister.skipsFiles = len(cfg.SkippedFiles) > 0
+	return s
 }
 
 func produce(cfg Config, s *shared) actor.Producer {
 	return func() actor.Actor {
 		return &localActor{
-			cfg: cfg, log: cfg.Logger.Named("agent"), central: map[string]*centralWatch{},
+			cfg: cfg, log: cfg.Logger.Named("agent"), central: map[string]*centralWatch{}, rejections: rejections{},
 			shared: s, state: newState(s.node, cfg.Server, rules{
 				scripts: cfg.EnableScriptChecks, localScripts: cfg.EnableScriptChecks || cfg.EnableLocalScriptChecks,
 				ports: portRange{cfg.SidecarMinPort, cfg.SidecarMaxPort}, exposed: portRange{cfg.ExposeMinPort, cfg.ExposeMaxPort},
@@ -121,6 +147,9 @@ type shared struct {
 	persister *persister
 	writer    *catalogWriter
 	node      *wire.Node // with the newest metadata
+	delivery  *delivery  // nil until the registrations are loaded
+
+	skippedFiles []string
 
 	viewChanged chan struct{} // closed when a newer view is published
 }
@@ -165,6 +194,14 @@ type localActor struct {
 
 	rejoinTimer *time.Timer // nil unless a sync is scheduled after a rejoin
 	rechecks    int         // remaining early syncs; see recheckWithin
+
+	tagTimer   *time.Timer // nil unless a tagDue is scheduled
+	rejections rejections
+	conditions []statusrpc.Condition // as last reported
+
+	tokenTimer  *time.Timer
+	tokens      tokenStates
+	tokenFaults rejections
 }
 
 // A selfMessage is a message from a goroutine or a timer of an instance. After a
@@ -189,9 +226,10 @@ type (
 		has remoteState
 		err error
 	}
-	synced         struct{ done []outcome }
-	changesWritten struct{ done []outcome }
-	timerFired     struct{}
+	synced          struct{ done []outcome }
+	changesWritten  struct{ done []outcome }
+	statusesWritten struct{ done []outcome }
+	timerFired      struct{}
 )
 
 // Receive implements actor.Actor.
@@ -232,6 +270,14 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.centralChanged(ctx, msg)
 	case *publishLater:
 		a.publish()
+	case *statusesWritten:
+		a.statusesWritten(ctx, msg)
+	case *tokensDue:
+		a.checkTokens(ctx)
+	case *tokensChecked:
+		a.tokensChecked(ctx, msg)
+	case *tagDue:
+		a.tagDue(ctx)
 	case *rejoinDue:
 		a.rejoinDue(ctx)
 	case *timerFired:
@@ -261,6 +307,8 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 		a.replaceDefinitions(ctx, msg)
 	case *messages.SetCheckStatus:
 		a.setCheckStatus(ctx, msg)
+	case *messages.CheckUpdateDenied:
+		a.checkUpdateDenied(msg)
 	case *messages.AwaitSync:
 		a.awaitSync(msg)
 	case *messages.NewLeader:
@@ -310,6 +358,11 @@ func (a *localActor) loaded(ctx actor.Context, msg *loaded) {
 	if firstStart {
 		a.state.holdStatus(time.Now())
 	}
+	if a.shared.delivery == nil {
+		a.shared.delivery = newDelivery(a.cfg.Restarted, time.Now())
+	}
+	a.reportConditions()
+	a.scheduleTokenCheck(ctx)
 	a.state.restoreTTLResults(msg.records, time.Now())
 	a.state.restoreResults(a.cfg.View.Load())
 	a.publish()
@@ -337,8 +390,10 @@ func (a *localActor) release() {
 		a.cancel()
 	}
 	a.stopTimer()
-	if a.rejoinTimer != nil {
-		a.rejoinTimer.Stop()
+	for _, timer := range []*time.Timer{a.rejoinTimer, a.tagTimer, a.tokenTimer} {
+		if timer != nil {
+			timer.Stop()
+		}
 	}
 	for _, r := range a.early {
 		r.Refuse(messages.ErrUnavailable)

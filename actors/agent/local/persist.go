@@ -29,16 +29,20 @@ const maxFileSize = 1 << 20
 //
 // The files are DIR/services/HASH, DIR/checks/HASH and, for results of TTL checks,
 // DIR/checks/state/HASH. They have Consul's format: this agent reads the files of
-// Consul, and Consul reads its files. Consul and earlier releases ignore DIR/updates/HASH
-// and DIR/claims/HASH.
+// Consul, and Consul reads its files. Consul and earlier releases ignore DIR/updates,
+// DIR/claims and DIR/copies.
 type persister struct {
 	dir    string   // empty: nothing is written to disk
 	config []record // the definitions from configuration files
+
+	skipsFiles bool                         // config lacks the services of an invalid file
+	damaged    messages.Published[[]string] // see recordLosses
 
 	// After a restart of the actor, a goroutine of the previous instance may still be
 	// writing. The next instance waits for it before it reads.
 	sem     semaphore
 	records map[recordKey]record // nil until the files are read
+	lost    []string             // the paths of damaged files without a usable copy
 }
 
 func newPersister(dir string, config []record) *persister {
@@ -73,7 +77,7 @@ const sourceRemote = "remote"
 
 // load returns all registrations, services first. The first call reads the files.
 //
-// A damaged file is renamed and reported in problems, and the other files are still
+// A damaged file is repaired or renamed, and reported in problems, and the other files are still
 // read. If a file cannot be read at all, load returns an error: the file may be valid,
 // and starting without it would remove its service from the catalog.
 func (p *persister) load(ctx context.Context) (all []record, problems []error, err error) {
@@ -99,7 +103,13 @@ func (p *persister) readFiles() (problems []error, err error) {
 		}
 		persisted = append(persisted, records...)
 	}
+	substitutes := p.substitutes(slices.Concat(persisted, p.config))
+	if err := p.writeFiles(substitutes); err != nil {
+		problems = append(problems, err)
+	}
+	persisted, parked := p.park(append(persisted, substitutes...))
 	merged := mergeRecords(persisted, p.config)
+	merged.all = append(merged.all, parked...)
 	for _, r := range merged.overridden {
 		if err := removeFile(p.path(r.recordKey)); err != nil {
 			problems = append(problems, fmt.Errorf("%s is now defined in a configuration file, but its old file cannot be removed: %w", r.recordKey, err))
@@ -118,6 +128,8 @@ func (p *persister) readFiles() (problems []error, err error) {
 	if err := p.writeFiles(merged.rebased); err != nil {
 		problems = append(problems, err)
 	}
+	p.refreshCopies(merged.all)
+	p.recordLosses(nil)
 	p.records = make(map[recordKey]record, len(merged.all))
 	for _, r := range merged.all {
 		p.records[r.recordKey] = r
@@ -139,6 +151,8 @@ func (p *persister) save(ctx context.Context, records []record) error {
 		if err := p.writeFiles(records); err != nil {
 			return err
 		}
+		p.updateCopies(records)
+		p.recordLosses(records)
 	}
 	for _, r := range records {
 		if r.deleted() {
@@ -264,6 +278,9 @@ func decode(k kind, text []byte) (record, error) {
 	case kindUpdate:
 		update := new(configUpdate)
 		err := json.Unmarshal(text, update)
+		if err == nil && update.ID == "" {
+			err = errors.New("the update has no ID")
+		}
 		return record{recordKey: recordKey{k, update.ID}, update: update}, err
 	case kindService:
 		var file serviceFile
@@ -370,10 +387,12 @@ func (p *persister) readFolder(k kind) (all []record, problems []error, err erro
 			continue
 		}
 		r, err := decode(k, text)
-		if err == nil {
-			err = p.fixName(path, r)
-		}
 		if err != nil {
+			restored, problem := p.repair(k, path, err)
+			all, problems = append(all, restored...), append(problems, problem)
+			continue
+		}
+		if err := p.fixName(path, r); err != nil {
 			problems = append(problems, setAside(path, err))
 			continue
 		}

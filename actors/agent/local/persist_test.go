@@ -199,7 +199,7 @@ func TestDamagedFilesAreSetAside(t *testing.T) {
 			s, _, _ := openPersister(t, dir)
 			mustSave(t, s, serviceRecord("w", 1), serviceRecord("sound", 1))
 			path := s.path(recordKey{kindService, "w"})
-			if err := os.WriteFile(path, []byte(tt.text), 0o600); err != nil {
+			if err := errors.Join(os.WriteFile(path, []byte(tt.text), 0o600), os.Remove(s.copyPath(kindService, path))); err != nil {
 				t.Fatal(err)
 			}
 			_, all, problems := openPersister(t, dir)

@@ -252,9 +252,7 @@ func newStageOn(t *testing.T, c *catalog, options ...func(*Config)) *stage {
 		option(&s.cfg)
 	}
 	// As New does, but the test can reach the shared part.
-	s.shared = &shared{
-		persister: newPersister(s.cfg.DataDir, configRecords(s.cfg.Services, s.cfg.Checks)), writer: newCatalogWriter(&s.cfg), node: s.cfg.Node,
-	}
+	s.shared = newShared(&s.cfg)
 	s.local, s.parent = actortest.Parent(t, sys, produce(s.cfg, s.shared), Name)
 	synctest.Wait()
 	return s

@@ -33,6 +33,7 @@ type state struct {
 	unresolved map[string]bool
 
 	updates map[string]*configUpdate // by service ID
+	parked  map[recordKey]record     // see state_parked.go
 
 	refusals refusals // of the last sync
 	exposed  exposures
@@ -73,23 +74,34 @@ type check struct {
 	// outputDue is when the catalog must have the newest output. Zero: it has that
 	// output, or the next sync writes it.
 	outputDue time.Time
-	// restored is true for a check that is critical only because the agent has just
-	// started. Until outputDue, the catalog keeps the status from before.
-	restored bool
+	// heldUntil is set for a check that has no result because the agent has just started. Until then, the catalog keeps the
+	// status from before.
+	heldUntil time.Time
+	// deniedUpdate is the last TTL update that was denied although it had the check's token.
+	deniedUpdate reportedResult
 }
 
 func (c *check) isAlias() bool { return c.run != nil && c.run.AliasNode+c.run.AliasService != "" }
 
 // held reports whether the catalog does not get the status of the check yet.
 func (c *check) held(at time.Time) bool {
-	return c.restored && c.def.Status == wire.HealthCritical && at.Before(c.outputDue)
+	return at.Before(c.heldUntil)
+}
+
+func (s *state) anyHeld(at time.Time) bool {
+	for _, c := range s.checks {
+		if c.held(at) {
+			return true
+		}
+	}
+	return false
 }
 
 func newState(node *wire.Node, server bool, r rules) *state {
 	return &state{
 		registry: newRegistry(), node: node, server: server, rules: r,
 		deregisteredTokens: map[recordKey]string{}, unresolved: map[string]bool{}, exposed: newExposures(),
-		updates: map[string]*configUpdate{}, claims: newClaims(),
+		updates: map[string]*configUpdate{}, claims: newClaims(), parked: map[recordKey]record{},
 	}
 }
 
@@ -141,6 +153,7 @@ func (s *state) serviceRecords(r *messages.RegisterService) ([]record, error) {
 		named[one.id] = true
 		all = append(all, one)
 	}
+	all = append(all, s.unpark(all, r.ReplaceChecks)...)
 	if !r.ReplaceChecks {
 		return all, nil
 	}
@@ -234,6 +247,7 @@ func (s *state) checkRecord(c messages.CheckDefinition, svc *wire.NodeService, f
 // deregistered.
 func (s *state) apply(records []record) (checksChanged bool) {
 	for _, r := range records {
+		delete(s.parked, r.recordKey)
 		switch r.kind {
 		case kindService:
 			s.applyService(r)
@@ -290,7 +304,7 @@ func (s *state) applyCheck(r record) {
 	delete(s.deregisteredTokens, r.recordKey)
 	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig}
 	if before != nil && before.def.ServiceID == r.check.ServiceID {
-		next.expires = before.expires
+		next.expires, next.heldUntil, next.deniedUpdate = before.expires, before.heldUntil, before.deniedUpdate
 	}
 	s.setCheck(next)
 	if svc := s.services[r.check.ServiceID]; svc != nil {
@@ -322,6 +336,12 @@ func (s *state) updateCheck(c *check, svc *wire.NodeService) {
 func (s *state) restore(records []record) (problems []error) {
 	reserved := map[string]bool{} // services of configuration files that this server registers itself
 	for _, r := range sortForRestore(records) {
+		if r.parked != notParked {
+			if s.parked[r.recordKey] = r; r.update != nil {
+				s.applyUpdate(r)
+			}
+			continue
+		}
 		usable, err := s.restoreRecord(r)
 		s.apply(usable)
 		if err == nil {
@@ -429,17 +449,18 @@ func (s *state) setResult(id, status, output string, at time.Time, hold time.Dur
 		return syncNone, unknownCheck(id)
 	case !wire.ValidStatus(status):
 		return syncNone, invalidStatus(id, status)
-	case c.def.Status == status && c.def.Output == output:
+	case c.def.Status == status && c.def.Output == output && (!c.held(at) || status == wire.HealthCritical):
 		return syncNone, nil
 	}
 	next := c.withResult(status, output)
 	s.setCheck(next)
-	if c.held(at) && status == wire.HealthCritical { // it may follow another check that has no result yet
+	if c.held(at) && status == wire.HealthCritical && c.def.Status == status { // it may follow another check that has no result yet
 		next.outputDue = c.outputDue
 		return syncLater, nil
 	}
+	next.heldUntil = time.Time{}
 	unexplained := status != wire.HealthPassing && c.def.Output == "" && c.outputDue.IsZero()
-	if c.def.Status != status || hold == 0 || unexplained {
+	if c.def.Status != status || hold == 0 || unexplained || c.held(at) {
 		return syncNow, nil
 	}
 	next.outputDue = c.outputDue

@@ -33,6 +33,9 @@ func (s *state) replaceDefinitions(r *messages.ReplaceDefinitions) ([]record, er
 		}
 		add(records)
 	}
+	if len(r.SkippedFiles) == 0 {
+		add(draft.abandonParked())
+	}
 	return all, nil
 }
 
@@ -65,6 +68,6 @@ func (s *state) removedDefinitions(r *messages.ReplaceDefinitions) (all []record
 func (s *state) clone() *state {
 	d := *s
 	d.registry, d.deregisteredTokens = s.registry.clone(), maps.Clone(s.deregisteredTokens)
-	d.updates, d.claims = maps.Clone(s.updates), s.claims.clone()
+	d.updates, d.parked, d.claims = maps.Clone(s.updates), maps.Clone(s.parked), s.claims.clone()
 	return &d
 }

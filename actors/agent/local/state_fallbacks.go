@@ -1,9 +1,12 @@
 package local
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -28,6 +31,7 @@ func (s *state) planFallbacks(w *write, inCatalog map[string]*wire.HealthCheck, 
 		}
 		if theirs.Status != c.def.Status && !c.held(at) {
 			status, def := s.checkWrite(c), *theirs
+			def.Notes, _ = endpoint.OwnerReport(theirs)
 			def.Status, def.Output = c.def.Status, c.def.Output
 			status.subject, status.register.Checks = "the status of "+status.subject, wire.HealthChecks{&def}
 			w.fallbacks = append(w.fallbacks, status)
@@ -40,4 +44,34 @@ func (s *state) planFallbacks(w *write, inCatalog map[string]*wire.HealthCheck, 
 			w.fallbacks = append(w.fallbacks, next)
 		}
 	}
+}
+
+// planReports returns the last resort for the checks of some writes: their statuses alone, sent with the agent token. delivered
+// holds the statuses that the catalog has.
+func (s *state) planReports(writes []*write, delivered map[string]string, at time.Time) (all []*write) {
+	for _, w := range writes {
+		for _, c := range w.checks {
+			status := s.observedStatus(c, at)
+			if c.held(at) || status == delivered[c.def.CheckID] && !c.def.MarksMaintenance() { // an order needs an acknowledgement
+				continue
+			}
+			report := s.checkWrite(c.withResult(status, c.def.Output))
+			report.subject, report.byAgent = "the status of "+report.subject, true
+			r := report.register
+			r.Token, r.Check, r.Checks = "", r.Checks[0], nil
+			all = append(all, report)
+		}
+		all = append(all, s.planReports(w.followUps, delivered, at)...)
+	}
+	return all
+}
+
+// planStatuses returns the writes for changed statuses when the agent token cannot read the catalog. The checks' tokens may still work.
+func (s *state) planStatuses(d *delivery, at time.Time) (p syncPlan) {
+	for _, id := range slices.Sorted(maps.Keys(s.checks)) {
+		if c := s.checks[id]; !c.held(at) && (c.def.Status != d.statuses[id] || d.reported[id]) && c.def.Status == s.observedStatus(c, at) {
+			p.others = append(p.others, s.checkWrite(c))
+		}
+	}
+	return p
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -62,6 +63,8 @@ func normalizeCheck(c *wire.HealthCheck, node string, svc *wire.NodeService) (*w
 		return nil, err
 	case def.CheckID == wire.SerfCheckID:
 		return nil, errSerfCheck
+	case healthtag.IsCheck(def.CheckID):
+		return nil, fmt.Errorf("the check ID %q is reserved for the servers; choose another", def.CheckID)
 	case !wire.ValidStatus(def.Status):
 		return nil, invalidStatus(def.CheckID, def.Status)
 	}

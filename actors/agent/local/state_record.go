@@ -51,6 +51,7 @@ type record struct {
 	run           *wire.CheckType
 	token         string
 	fromConfig    bool
+	parked        parking
 	defaultChecks bool // a sidecar proxy from a configuration file without checks: it gets the default ones
 	setsTags      bool // the tags replace any that were overridden in the catalog
 }

@@ -26,6 +26,9 @@ func (r refusals) after(done []outcome, complete bool) (next refusals, news []ou
 		maps.Copy(next, r)
 	}
 	for _, o := range done {
+		if o.write.byAgent {
+			continue
+		}
 		delete(next, o.write.subject)
 		if o.err == nil || !permissionDenied(o.err) && !overQuota(o.err) {
 			continue
@@ -45,6 +48,8 @@ func (r refusals) after(done []outcome, complete bool) (next refusals, news []ou
 	return next, news
 }
 
+var tokenGone = "the token that it was registered with does not exist: " + wire.ErrACLNotFound.Error()
+
 // refusalReason returns the error of the server in the words of the operator. Such an error names the
 // accessor of the token, and never its secret.
 func refusalReason(err error) string {
@@ -52,7 +57,7 @@ func refusalReason(err error) string {
 		return quota.Rejection(err.Error())
 	}
 	if strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) {
-		return "the token that it was registered with does not exist: " + wire.ErrACLNotFound.Error()
+		return tokenGone
 	}
 	_, reason, _ := strings.Cut(err.Error(), wire.ErrPermissionDenied.Error())
 	return wire.ErrPermissionDenied.Error() + reason

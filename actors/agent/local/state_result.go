@@ -68,13 +68,13 @@ const (
 )
 
 // holdStatus keeps the catalog from getting the status of checks at the time at, when
-// the agent has started: they are critical because they have no result yet.
+// the agent has started: they have their initial status, and no result yet.
 func (s *state) holdStatus(at time.Time) {
 	until := at.Add(holdTime + time.Duration(len(s.checks))*holdEach)
 	for _, c := range s.checks {
-		if c.run != nil && c.run.TTL <= 0 && c.def.Status == wire.HealthCritical {
+		if c.run != nil && c.run.TTL <= 0 {
 			next := *c
-			next.restored, next.outputDue = true, until
+			next.heldUntil = until
 			s.setCheck(&next)
 		}
 	}

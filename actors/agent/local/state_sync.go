@@ -34,6 +34,7 @@ type write struct {
 	subject    string // for log lines, such as "service 'web'"
 	register   *wire.RegisterRequest
 	deregister *wire.DeregisterRequest
+	byAgent    bool // register is a report; see planReports
 
 	service *service // the registration when the write was planned
 	checks  []*check
@@ -98,6 +99,7 @@ type syncPlan struct {
 	// others are written even if the ACLs refuse the update of the node itself.
 	isThisNode bool
 	others     []*write
+	reports    []*write // made for the checks whose writes are rejected
 }
 
 func (p *syncPlan) empty() bool { return p.node == nil && len(p.others) == 0 }
@@ -316,11 +318,13 @@ func (s *state) clearOutputDue(c *check) {
 	}
 }
 
-// nextOutputDue returns the earliest outputDue after the time at.
+// nextOutputDue returns the earliest outputDue or heldUntil after the time at.
 func (s *state) nextOutputDue(at time.Time) (due time.Time, ok bool) {
 	for _, c := range s.checks {
-		if c.outputDue.After(at) && (!ok || c.outputDue.Before(due)) {
-			due, ok = c.outputDue, true
+		for _, t := range []time.Time{c.outputDue, c.heldUntil} {
+			if t.After(at) && (!ok || t.Before(due)) {
+				due, ok = t, true
+			}
 		}
 	}
 	return due, ok

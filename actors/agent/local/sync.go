@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -35,6 +37,7 @@ func (a *localActor) sync(ctx actor.Context) {
 	if !a.ready || a.shared.writer.withdrawn.Load() {
 		return
 	}
+	a.scheduleTag(ctx)
 	if a.syncing {
 		a.syncAgain = true
 		return
@@ -70,7 +73,9 @@ func (a *localActor) writeChanges(ctx actor.Context) {
 	if a.syncing || a.shared.writer.withdrawn.Load() {
 		return
 	}
+	a.scheduleTag(ctx)
 	plan := a.state.planChanges(a.due, time.Now())
+	plan.reports = a.state.planReports(plan.others, a.shared.delivery.statuses, time.Now())
 	a.syncing, a.due = true, nil
 	a.currentWaiters, a.nextWaiters = append(a.currentWaiters, a.nextWaiters...), nil
 	send, base, writer := a.selfSender(ctx), a.ctx, a.shared.writer
@@ -108,8 +113,7 @@ func (a *localActor) awaitSync(msg *messages.AwaitSync) {
 func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	a.currentWaiters, a.nextWaiters = append(a.currentWaiters, a.nextWaiters...), nil
 	if msg.err != nil {
-		a.logSyncFailure(msg.err)
-		a.finishSync(ctx, false)
+		a.fetchFailed(ctx, msg.err)
 		return
 	}
 	if ids := a.state.toDeregister(msg.has); len(ids) > 0 {
@@ -131,7 +135,12 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	if msg.has.markedAlive() && !a.syncAgain {
 		a.rechecks = 0
 	}
+	a.shared.delivery.read(a.state, msg.has)
+	if a.shared.delivery.tag != "" { // the leader's checks are still needed
+		msg.has.checks = slices.DeleteFunc(slices.Clone(msg.has.checks), func(c *wire.HealthCheck) bool { return healthtag.IsCheck(c.CheckID) })
+	}
 	plan := a.state.planSync(msg.has, time.Now())
+	plan.reports = a.state.planReports(plan.others, a.shared.delivery.statuses, time.Now())
 	a.due = nil // it is in the plan
 	if plan.empty() {
 		a.noteRefusals(nil, true)
@@ -140,6 +149,25 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	}
 	send, base, writer := a.selfSender(ctx), a.ctx, a.shared.writer
 	go func() { send(&synced{writer.execute(base, plan)}) }()
+}
+
+// fetchFailed ends a sync that could not read the catalog. If the agent token is the cause, it first writes the changed statuses.
+func (a *localActor) fetchFailed(ctx actor.Context, err error) {
+	a.logSyncFailure(err)
+	if !permissionDenied(err) || !a.serverFound && !a.cfg.Restarted {
+		a.finishSync(ctx, false)
+		return
+	}
+	plan := a.state.planStatuses(a.shared.delivery, time.Now())
+	send, base, writer := a.selfSender(ctx), a.ctx, a.shared.writer
+	go func() { send(&statusesWritten{writer.execute(base, plan)}) }()
+}
+
+func (a *localActor) statusesWritten(ctx actor.Context, msg *statusesWritten) {
+	for _, o := range msg.done {
+		a.shared.delivery.written(o)
+	}
+	a.finishSync(ctx, false)
 }
 
 // deregisterMarked deregisters a service that is marked for that in the catalog.
@@ -196,7 +224,10 @@ func (a *localActor) synced(ctx actor.Context, msg *synced) {
 func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 	succeeded = true
 	for _, o := range done {
+		a.shared.delivery.written(o)
 		switch {
+		case o.write.byAgent:
+			a.log.Debug("sent "+o.write.subject+" with the agent token", zap.Error(o.err))
 		case o.err == nil:
 			a.state.markSynced(o.write)
 			verb := "Synced "
@@ -219,6 +250,8 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 // noteRefusals publishes which services and checks the ACLs keep out of the catalog, and logs each
 // refusal once.
 func (a *localActor) noteRefusals(done []outcome, complete bool) {
+	a.rejections.record(a.state, done, complete)
+	a.reportConditions()
 	next, news := a.state.refusals.after(done, complete)
 	for _, o := range news {
 		if overQuota(o.err) {
@@ -271,6 +304,9 @@ func (a *localActor) finishSync(ctx actor.Context, succeeded bool) {
 // written, the others wait for that.
 func (a *localActor) endSync(succeeded bool) {
 	a.syncing, a.inSync = false, succeeded && len(a.state.refusals) == 0
+	if a.inSync && a.shared.delivery.tag != "" {
+		a.updateTag()
+	}
 	if !a.inSync && len(a.due) > 0 { // only a comparison says what else is missing
 		a.syncAgain, a.due = true, nil
 	}

@@ -4,7 +4,7 @@ package endpoint
 // documentation.
 var Methods = []Method{
 	&ListNodes, &ListServices, &ServiceList, &ServiceNodes, &NodeServices, &NodeServiceList, &GatewayServices, &VirtualIPForService, &Proxy, &ProxyCount,
-	&Register, &Deregister,
+	&Register, &Deregister, &ReportCheck,
 	&ChecksInState, &NodeChecks, &ServiceChecks, &HealthServiceNodes, &StatusChanges, &HealthHistory,
 	&KVGet, &KVList, &KVListKeys, &KVApply, &KVHistory,
 	&SessionGet, &SessionList, &NodeSessions, &SessionLocks, &SessionApply,

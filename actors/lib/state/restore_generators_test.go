@@ -137,6 +137,15 @@ func catalogGenerators() []*generator {
 		via(&endpoint.Register, "of a proxy", func(c *cluster) *wire.RegisterRequest {
 			return &wire.RegisterRequest{Node: c.node(), SkipNodeUpdate: true, Service: c.newProxy()}
 		}),
+		via(&endpoint.ReportCheck, "", func(c *cluster) *wire.RegisterRequest {
+			name := c.node()
+			_, node := c.fsm.View().Node(nil, name)
+			r := &wire.RegisterRequest{Node: name, Check: &wire.HealthCheck{CheckID: c.newName(), ServiceID: "web", Status: wire.HealthCritical}}
+			if node != nil {
+				r.ID = node.ID
+			}
+			return r
+		}),
 		via(&endpoint.Deregister, "", func(c *cluster) *wire.DeregisterRequest {
 			return pick(c.oddValues, &wire.DeregisterRequest{Node: c.node()}, &wire.DeregisterRequest{Node: "n1", ServiceID: "web"}, &wire.DeregisterRequest{Node: "n1", CheckID: "c"})
 		}),

@@ -2,11 +2,14 @@ package leader
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -45,6 +48,30 @@ func (c catalog) MonitoredNodes() []string {
 		}
 	}
 	return names
+}
+
+// Instances implements Catalog.
+func (c catalog) Instances(node string) []string {
+	_, found := c.view.NodeServices(nil, node)
+	if found == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(found.Services)), func(id string) bool { return id == wire.ConsulServiceID })
+}
+
+// ReportedChecks implements Catalog.
+func (c catalog) ReportedChecks() map[string]wire.HealthChecks {
+	byNode := map[string]wire.HealthChecks{}
+	for _, status := range []string{wire.HealthWarning, wire.HealthCritical} {
+		_, checks := c.view.ChecksInState(nil, status, nil)
+		for _, check := range checks {
+			if healthtag.IsCheck(check.CheckID) {
+				node := identity.Fold(check.Node)
+				byNode[node] = append(byNode[node], check)
+			}
+		}
+	}
+	return byNode
 }
 
 // NewestTombstone implements Catalog.

@@ -62,6 +62,10 @@ type Catalog interface {
 	NodeName(id string) (name string, found bool)
 	// MonitoredNodes returns the names of all nodes that have a serfHealth check.
 	MonitoredNodes() []string
+	// Instances returns the IDs of a node's services, except "consul".
+	Instances(node string) []string
+	// ReportedChecks returns the checks that leaders have derived from health tags, by folded node name.
+	ReportedChecks() map[string]wire.HealthChecks
 	// NewestTombstone returns the index of the newest tombstone of a key, or 0 if there
 	// is none.
 	NewestTombstone() uint64

@@ -59,6 +59,10 @@ func (c *fakeCatalog) MonitoredNodes() (names []string) {
 	return names
 }
 
+func (*fakeCatalog) Instances(string) []string { return nil }
+
+func (*fakeCatalog) ReportedChecks() map[string]wire.HealthChecks { return nil }
+
 func (c *fakeCatalog) NewestTombstone() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
@@ -34,6 +36,7 @@ func (a *leaderActor) reconcile() {
 		return
 	}
 	a.leadership.busy = true
+	a.pending = a.pending || slices.ContainsFunc(changes, func(c *change) bool { return c.partial })
 	l := a.leadership
 	w := writer{log: a.log, register: a.cfg.Register, deregister: a.cfg.Deregister}
 	thorough := l.disputes >= quickDisputes
@@ -62,7 +65,7 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 		return catalogNode{}
 	}
 	var all []*change
-	alive := aliveByID(pool.Members)
+	alive, reported := aliveByID(pool.Members), catalog.ReportedChecks()
 	for _, m := range a.leadership.renames.current(pool.Members, a.cfg.NodeName, byID, time.Now()) {
 		if m.Tags["dc"] != a.cfg.Datacenter {
 			continue
@@ -75,7 +78,11 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 		if c := a.reconciler.replaceNode(m, known); c != nil {
 			all, known = append(all, c), catalogNode{}
 		}
-		if c := a.reconciler.reconcileMember(m, known); c != nil {
+		switch c := a.reconciler.reconcileMember(m, known); {
+		case m.Status == messages.MemberAlive && known.node != nil:
+			have := reported[identity.Fold(m.Name)]
+			all = append(all, a.reconciler.reconcileReport(m, c, have, reportedChecks(m, known, have, catalog.Instances))...)
+		case c != nil:
 			all = append(all, c)
 		}
 	}

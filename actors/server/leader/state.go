@@ -24,6 +24,7 @@ type change struct {
 	deregister *wire.DeregisterRequest
 	logLine    string // logged before the write
 	failed     string // the member whose failure is the reason for the write, if any
+	partial    bool   // another reconciliation must follow
 }
 
 // reconciler compares members with the catalog. It has the name and datacenter of this

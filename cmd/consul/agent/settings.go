@@ -34,6 +34,8 @@ func reloadable(rt *config.Runtime, nodeID string) (messages.Reconfigure, error)
 		Services: services,
 		Checks:   checks,
 		Watches:  rt.Handlers,
+
+		SkippedFiles: rt.SkippedFiles,
 	}, err
 }
 

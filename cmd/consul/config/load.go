@@ -85,7 +85,7 @@ func Load(a Args) (*Runtime, []Warning, error) {
 	m.warnAboutIDs()
 	rt, more, err := resolve(m.all, a.Flags.Dev, a.Host)
 	if err == nil {
-		a.Flags.services = services
+		a.Flags.services, rt.SkippedFiles = services, m.skipped
 		if a.Flags.serviceDirs == nil {
 			a.Flags.serviceDirs = append([]string{}, rt.ServiceDirs...)
 		}
@@ -99,6 +99,7 @@ type merger struct {
 	unsupported map[string]bool // keys without effect that the user has set
 	warnings    []Warning
 	problems    Problems
+	skipped     []string // files in service directories
 }
 
 func newMerger(lowest settings) *merger {

@@ -132,7 +132,8 @@ type Runtime struct {
 	Services []Service `config:"services"`
 	Checks   []Check   `config:"checks"`
 
-	ServiceDirs []string `config:"service_dirs"` // without those of -service-dir
+	ServiceDirs  []string `config:"service_dirs"` // without those of -service-dir
+	SkippedFiles []string // the invalid files in all service directories
 
 	// Watches and ConfigEntries.Bootstrap are free in form. Handlers and BootstrapEntries are the same, checked.
 	Watches          []map[string]any `config:"watches"`

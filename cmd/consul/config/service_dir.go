@@ -33,7 +33,7 @@ func (m *merger) addServiceDirs(flags *FlagValues) (map[string]settings, error) 
 			}
 			s, problems := m.serviceFile(path)
 			if problems != nil {
-				s = flags.services[path]
+				s, m.skipped = flags.services[path], append(m.skipped, path)
 				m.leaveOut(problems, len(s) > 0)
 			}
 			if len(s) == 0 {

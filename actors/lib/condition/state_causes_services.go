@@ -1,0 +1,53 @@
+package condition
+
+import (
+	"time"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// The causes that concern an agent's services and checks.
+var (
+	ServiceTokenRejected = define(Definition{
+		Cause: "service-token-rejected", Severity: statusrpc.Critical, After: 4 * time.Second,
+		Summary: "A service's token is missing, deleted or lacks permission, so its registration cannot be updated",
+		Remedy: []statusrpc.Step{
+			{Text: "Create a token that does not expire:", Command: "consul acl token create -service-identity={service}"},
+			useRegistrationToken,
+		},
+	})
+	ServiceTokenExpiring = define(Definition{
+		Cause: "service-token-expiring", Severity: statusrpc.Warning, Summary: "The token that registered a service expires soon",
+		Remedy: Lookup(ServiceTokenRejected).Remedy,
+	})
+	CheckTokenRejected = define(Definition{
+		Cause: "check-token-rejected", Severity: statusrpc.Warning, After: 4 * time.Second,
+		Summary: "A node check's token is missing, deleted or lacks permission",
+		Remedy: []statusrpc.Step{
+			{Text: "Create a token that does not expire:", Command: "consul acl token create -node-identity={node}:{datacenter}"},
+			useRegistrationToken,
+		},
+	})
+	RegistrationRejected = define(Definition{
+		Cause: "registration-rejected", Severity: statusrpc.Critical, Summary: "The servers reject a registration", After: 4 * time.Second,
+		Remedy: []statusrpc.Step{{
+			Text: "On {node}, correct {subject} as the error says, or raise the limit that it names on the servers. The agent retries automatically.",
+		}},
+	})
+	ServiceFileSkipped = define(Definition{
+		Cause: "service-file-skipped", Severity: statusrpc.Warning, Summary: "An invalid file of service definitions is skipped",
+		Remedy: []statusrpc.Step{{Text: "On {node}, correct or remove {subject}, and reload. The command prints any remaining error:", Command: "consul reload"}},
+	})
+	RegistrationFileDamaged = define(Definition{
+		Cause: "registration-file-damaged", Severity: statusrpc.Warning, Summary: "A saved service, check or tag update is damaged and has no usable copy",
+		Remedy: []statusrpc.Step{
+			{Text: "On {node}, register the missing service or check again, or repeat the update. Then end any maintenance that names the file:", Command: "consul maint"},
+			{Text: "On {node}, delete the file:", Command: "rm -- {subject} && consul reload"},
+		},
+	})
+)
+
+var useRegistrationToken = statusrpc.Step{
+	Text:    "On {node}, register {subject} again with the new SecretID. If it is defined in a file, set its `token` there, and reload:",
+	Command: "consul reload",
+}
