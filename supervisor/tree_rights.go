@@ -28,13 +28,21 @@ func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
 		Logger: b.cfg.Logger, Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
-		Checks: &tokens.Checks{
-			Needs: tokens.Needs{
-				Node: b.cfg.Node.Name, Server: b.cfg.Server, Secondary: !b.primary(), DNS: len(b.cfg.DNS.Addrs) > 0, ACLs: a.Enabled,
-			},
-			Conditions: b.reporter(tokens.Name), ServersHaveACLs: b.serversHaveACLs, Interval: b.credentialInterval, Inspect: b.inspectToken,
-		},
+		Checks: b.tokenChecks(),
 	})
+}
+
+// tokenChecks returns nil if Config.Rights replaces the resolver, because stored tokens then decide nothing.
+func (b *builder) tokenChecks() *tokens.Checks {
+	if b.cfg.Rights != nil {
+		return nil
+	}
+	return &tokens.Checks{
+		Needs: tokens.Needs{
+			Node: b.cfg.Node.Name, Server: b.cfg.Server, Secondary: !b.primary(), DNS: len(b.cfg.DNS.Addrs) > 0, ACLs: b.cfg.ACL.Enabled,
+		},
+		Conditions: b.reporter(tokens.Name), ServersHaveACLs: b.serversHaveACLs, Interval: b.credentialInterval, Inspect: b.inspectToken,
+	}
 }
 
 // serversHaveACLs reports whether a server in the LAN pool has ACLs enabled.
