@@ -30,7 +30,7 @@ func (a *logsActor) inspect(self ask.Address) {
 			reason = withoutPath(*err).Error()
 			d.retry()
 		}
-		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.LogLinesDropped, Subject: d.name, Detail: d.name + ": " + reason}, 3*inspectEvery)
+		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.LogLinesDropped, Subject: d.name, Detail: reason}, 3*inspectEvery)
 	}
 	a.inspection = time.AfterFunc(inspectEvery, func() { self.Tell(&inspectionDue{a}) })
 }

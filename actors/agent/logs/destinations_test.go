@@ -112,7 +112,8 @@ func TestDroppedLinesAreACondition(t *testing.T) {
 			synctest.Wait()
 			var got []string
 			for _, msg := range supervisor.Messages() {
-				got = append(got, msg.(*statusrpc.ObserveCondition).Condition.Detail)
+				c := msg.(*statusrpc.ObserveCondition).Condition
+				got = append(got, c.Subject+": "+c.Detail)
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("reported %q, want %q", got, want)
