@@ -61,8 +61,8 @@ func (h *meshHealth) KindText() string {
 	return strings.NewReplacer("api-", "API ", "-", " ").Replace(string(h.Kind))
 }
 
-// Missing reports that nothing is registered under the name, so no intention can make the service reachable.
-func (h *meshHealth) Missing() bool { return h.down() && h.Instances == 0 }
+// Missing reports that the service has neither an instance nor a proxy, so no intention can make it reachable.
+func (h *meshHealth) Missing() bool { return h.down() && h.Instances == 0 && !h.Proxied }
 
 func (h *meshHealth) down() bool { return h.Status() == wire.HealthCritical }
 
