@@ -44,10 +44,11 @@ func (a *localActor) updateTag() {
 	}
 }
 
-// checkUpdateDenied accepts a denied TTL update as a sign of life, if it carries the token that registered the check.
+// checkUpdateDenied accepts a denied TTL update as a sign of life, if it carries the token that registered the check. An agent
+// without a server denies valid tokens too, so any update then counts.
 func (a *localActor) checkUpdateDenied(msg *messages.CheckUpdateDenied) {
 	c := a.state.checks[msg.ID]
-	if c != nil && subtle.ConstantTimeCompare([]byte(a.tokenOf(c.token, c.fromConfig)), []byte(msg.Token)) == 1 {
+	if c != nil && (!a.reachable || subtle.ConstantTimeCompare([]byte(a.tokenOf(c.token, c.fromConfig)), []byte(msg.Token)) == 1) {
 		a.state.recordDeniedUpdate(c, msg.Status, time.Now())
 	}
 }

@@ -188,6 +188,7 @@ type localActor struct {
 	due         map[recordKey]bool // what has changed since the current sync began
 	failures    int                // of syncs, in a row
 	refused     int                // syncs in a row in which the ACLs have refused a write
+	reachable   bool               // a server has responded to the last read
 	serverFound bool               // the catalog could be read at least once
 	timer       *time.Timer
 	timerAt     time.Time // when the timer fires; zero: it is not set
@@ -195,9 +196,10 @@ type localActor struct {
 	rejoinTimer *time.Timer // nil unless a sync is scheduled after a rejoin
 	rechecks    int         // remaining early syncs; see recheckWithin
 
-	tagTimer   *time.Timer // nil unless a tagDue is scheduled
-	rejections rejections
-	conditions []statusrpc.Condition // as last reported
+	tagTimer    *time.Timer // nil unless a tagDue is scheduled
+	reportsFrom time.Time   // see reportBackoff
+	rejections  rejections
+	conditions  []statusrpc.Condition // as last reported
 
 	tokenTimer  *time.Timer
 	tokens      tokenStates

@@ -76,6 +76,12 @@ func TestFailuresCausedByTokensAreNotReported(t *testing.T) {
 				}
 			}
 		}
+		s.setReadError(wire.ErrNoServers)
+		o.settle()
+		s.local.Tell(&messages.CheckUpdateDenied{ID: "app", Status: wire.HealthPassing, Token: "unverifiable"})
+		if o.settle(); o.tag != "" {
+			t.Errorf("an agent that cannot verify tokens reports %q", o.tag)
+		}
 	})
 }
 

@@ -75,7 +75,7 @@ func (a *localActor) writeChanges(ctx actor.Context) {
 	}
 	a.scheduleTag(ctx)
 	plan := a.state.planChanges(a.due, time.Now())
-	plan.reports = a.state.planReports(plan.others, a.shared.delivery.statuses, time.Now())
+	plan.reports = a.planReports(plan.others)
 	a.syncing, a.due = true, nil
 	a.currentWaiters, a.nextWaiters = append(a.currentWaiters, a.nextWaiters...), nil
 	send, base, writer := a.selfSender(ctx), a.ctx, a.shared.writer
@@ -112,6 +112,7 @@ func (a *localActor) awaitSync(msg *messages.AwaitSync) {
 // goroutine.
 func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	a.currentWaiters, a.nextWaiters = append(a.currentWaiters, a.nextWaiters...), nil
+	a.reachable = msg.err == nil || permissionDenied(msg.err)
 	if msg.err != nil {
 		a.fetchFailed(ctx, msg.err)
 		return
@@ -140,7 +141,7 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 		msg.has.checks = slices.DeleteFunc(slices.Clone(msg.has.checks), func(c *wire.HealthCheck) bool { return healthtag.IsCheck(c.CheckID) })
 	}
 	plan := a.state.planSync(msg.has, time.Now())
-	plan.reports = a.state.planReports(plan.others, a.shared.delivery.statuses, time.Now())
+	plan.reports = a.planReports(plan.others)
 	a.due = nil // it is in the plan
 	if plan.empty() {
 		a.noteRefusals(nil, true)
@@ -149,6 +150,16 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	}
 	send, base, writer := a.selfSender(ctx), a.ctx, a.shared.writer
 	go func() { send(&synced{writer.execute(base, plan)}) }()
+}
+
+// reportBackoff is how long the agent sends no reports after a server did not know the method. Consul logs each such call.
+const reportBackoff = 5 * time.Minute
+
+func (a *localActor) planReports(writes []*write) []*write {
+	if time.Now().Before(a.reportsFrom) {
+		return nil
+	}
+	return a.state.planReports(writes, a.shared.delivery.statuses, time.Now())
 }
 
 // fetchFailed ends a sync that could not read the catalog. If the agent token is the cause, it first writes the changed statuses.
@@ -226,6 +237,8 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 	for _, o := range done {
 		a.shared.delivery.written(o)
 		switch {
+		case o.write.byAgent && o.err != nil && strings.Contains(o.err.Error(), "can't find method"):
+			a.reportsFrom = time.Now().Add(reportBackoff)
 		case o.write.byAgent:
 			a.log.Debug("sent "+o.write.subject+" with the agent token", zap.Error(o.err))
 		case o.err == nil:
