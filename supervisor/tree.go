@@ -180,6 +180,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		Snapshot:       b.pool.Snapshot,
 		Locate:         b.locate,
 		Failed:         b.address(router.Name),
+		Conditions:     &b.conditions,
 		Client:         !cfg.Server,
 		ReplicaAge:     b.replicaContact.Age,
 		Follow:         func(q *querycache.Query) { go q.Follow(b.life) },
@@ -343,16 +344,19 @@ func (b *builder) access(name string) dispatch.Access { return b.invoker.As(acl.
 
 func (b *builder) router() actor.Producer {
 	return router.New(router.Config{
-		Logger:     b.cfg.Logger,
-		Datacenter: b.cfg.Node.Datacenter,
-		LAN:        &b.lan,
-		WAN:        b.wanView(),
-		Routes:     &b.routes,
-		Client:     !b.cfg.Server,
-		Check:      b.checkServer,
-		InUse:      func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
-		WANPool:    b.address(wanName),
-		LANPool:    b.address(lanName),
+		Logger:       b.cfg.Logger,
+		Datacenter:   b.cfg.Node.Datacenter,
+		LAN:          &b.lan,
+		WAN:          b.wanView(),
+		Routes:       &b.routes,
+		Client:       !b.cfg.Server,
+		Check:        b.checkServer,
+		Diagnose:     b.pool.Diagnose,
+		Certificates: b.keychain.Checks,
+		Conditions:   b.reporter(router.Name),
+		InUse:        func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
+		WANPool:      b.address(wanName),
+		LANPool:      b.address(lanName),
 	})
 }
 

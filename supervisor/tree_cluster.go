@@ -259,6 +259,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		View:             view,
 		Deregister:       forget,
 		Gateways:         gateways,
+		Conditions:       b.reporter(lanName),
 	})
 }
 

@@ -105,6 +105,7 @@ func (b *builder) remoteTokens() *aclresolver.Remote {
 			reply := new(wire.ACLTokenResponse)
 			return reply, dispatch.Read(ctx, b.invoker.As(acl.Token(args.TokenID)), endpoint.ACLTokenRead, args, reply)
 		},
+		Blocked:    func() error { return b.invoker.Blocked() }, // the invoker is created later
 		Protected:  b.protected(),
 		DownPolicy: b.cfg.ACL.DownPolicy,
 		TTL:        min(b.cfg.ACL.TokenTTL, b.cfg.ACL.PolicyTTL, b.cfg.ACL.RoleTTL), // one answer has all three

@@ -21,6 +21,7 @@ type presenceDelegate struct {
 	memberlist.PingDelegate
 	self string
 
+	acked     atomic.Pointer[string] // the last member that responded to a probe over UDP
 	probed    atomic.Bool
 	forceLeft atomic.Bool
 }
@@ -35,6 +36,12 @@ func (d *presenceDelegate) watch(list *memberlist.Config) {
 func (d *presenceDelegate) AckPayload() []byte {
 	d.probed.Store(true)
 	return d.PingDelegate.AckPayload()
+}
+
+// NotifyPingComplete implements memberlist.PingDelegate.
+func (d *presenceDelegate) NotifyPingComplete(other *memberlist.Node, rtt time.Duration, payload []byte) {
+	d.acked.Store(new(other.Name))
+	d.PingDelegate.NotifyPingComplete(other, rtt, payload)
 }
 
 // NotifyMsg implements memberlist.Delegate.
@@ -60,6 +67,7 @@ func (a *gossipActor) checkAbsence() {
 	}
 	lib, b, members := a.lib, a.bridge, a.cfg.View.Load().Members
 	a.startTimer(absenceTimer, lib.config.ProbeInterval)
+	a.diagnose()
 	a.absence.observe(lib.presence.probed.Swap(false), silenceLimit(len(members), lib.config.ProbeInterval), time.Now())
 	if lib.presence.forceLeft.Swap(false) {
 		a.absence.suspected = true

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"slices"
@@ -97,7 +98,7 @@ func (l *library) pingBoth(c addressClaim) (known, claimed bool) {
 	var all sync.WaitGroup
 	var byStream bool
 	all.Go(func() { claimed = l.ping(c.known.Name, c.claimed.Addr, c.claimed.Port) })
-	all.Go(func() { byStream = l.pingStream(c) })
+	all.Go(func() { byStream = l.pingStream(c.known, func([]byte) bool { return true }) })
 	known = l.ping(c.known.Name, c.known.Addr, c.known.Port)
 	all.Wait()
 	return known || byStream, claimed
@@ -109,24 +110,16 @@ func (l *library) ping(name string, addr netip.Addr, port uint16) bool {
 	return err == nil
 }
 
-// pingStream pings the member at its known address by TCP. Another agent at that
-// address closes the stream without an answer, so any data is an answer of the member.
-func (l *library) pingStream(c addressClaim) bool {
+// pingStream pings a member by TCP, and reports whether it sends a valid response. Another agent at its address closes the stream
+// without a response.
+func (l *library) pingStream(m messages.Member, valid func(response []byte) bool) bool {
 	timeout := l.config.ProbeTimeout
-	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(c.known), Name: c.known.Name}, timeout)
+	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, timeout)
 	if err != nil {
 		return false
 	}
 	defer conn.Close()
-	ping := encode(pingMsg, &struct {
-		SeqNo uint32
-		Node  string
-	}{Node: c.known.Name})
-	keys := l.config.Keyring
-	if !l.config.GossipVerifyOutgoing {
-		keys = nil
-	}
-	encrypted, err := encryptStream(keys, ping)
+	encrypted, err := encryptStream(l.outgoingKeys(), encodePing(0, m.Name))
 	if err != nil {
 		return true // the member was not asked, so it does not count as gone
 	}
@@ -134,8 +127,8 @@ func (l *library) pingStream(c addressClaim) bool {
 	if _, err := conn.Write(encrypted); err != nil {
 		return false
 	}
-	n, _ := conn.Read(make([]byte, 1))
-	return n > 0
+	response, _ := io.ReadAll(io.LimitReader(conn, maxHeader))
+	return len(response) > 0 && valid(response)
 }
 
 // relocateTries limits the attempts to update an address. Between the two updates of an

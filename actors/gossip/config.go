@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -59,6 +60,8 @@ type Config struct {
 	Subscribers []ask.Address // receive MembersChanged
 	Events      ask.Address   // receives UserEventReceived; optional
 	Local       ask.Address   // receives PoolRejoined; optional
+
+	Conditions condition.Reporter // optional; only the LAN pool reports any
 
 	View *messages.Published[messages.PoolView] // required; the actor publishes the members in it
 

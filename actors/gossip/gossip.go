@@ -116,6 +116,7 @@ func New(cfg Config) actor.Producer {
 			addressChecks:  recentChecks{},
 			crashChecks:    recentChecks{},
 			duplicates:     newDuplicateWarnings(),
+			diagnosis:      diagnosis{rejections: rejections{}},
 			missedLeaves:   missedLeaves{},
 			requestedJoins: map[string][]*messages.JoinPool{},
 		}
@@ -147,6 +148,7 @@ type gossipActor struct {
 	firstJoinOver  bool                            // the join at the start, or after a reload, needs no more retries
 	search         *serverSearch                   // nil unless servers are missing
 	absence        absence
+	diagnosis      diagnosis
 	reconnecting   bool // a reconnectTried will arrive
 	unregistrable  bool // see registrable
 
@@ -238,6 +240,8 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 		a.joinFound(ctx, msg)
 	case *reconnectTried:
 		a.reconnectTried(msg)
+	case *pathTested:
+		a.pathTested(msg)
 	case *tagsSent:
 		a.tagsSent(ctx, msg.err)
 	case *refutationRequested:

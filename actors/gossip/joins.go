@@ -152,6 +152,7 @@ func (a *gossipActor) joinSnapshotPeers() {
 func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	a.refresh(ctx, nil)
 	msg.err = a.cfg.explainJoinError(msg.err, a.shared.keys != nil)
+	a.recordJoin(msg)
 	if msg.switchedKey {
 		a.log.Warn(a.cfg.logPrefix() + " the pool no longer accepts the key that this agent encrypted with; the agent now uses another key of its keyring, which the pool accepts")
 	}

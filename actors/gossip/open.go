@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -51,6 +52,7 @@ type library struct {
 
 	addressClaims  chan addressClaim // from conflictDelegate
 	reportedLeaves chan []string     // from leaveDelegate: names of members that have left
+	rejections     chan rejection    // from reject
 }
 
 // errPortInUse is in the error of open when the port is in use. A retry may help.
@@ -60,13 +62,14 @@ var errPortInUse = errors.New("address already in use")
 // its start fails, so everything that is likely to fail comes first.
 func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib := &library{keys: p.keys, addressClaims: make(chan addressClaim, maxWaitingClaims), reportedLeaves: make(chan []string, 1)}
+	lib.rejections = make(chan rejection, maxStreams)
 	stored, err := openFiles(p, lib)
 	if err != nil {
 		return nil, err
 	}
-	logger := log.New(&rateLimitedLog{limiter: newLogLimiter(), out: p.cfg.LogOutput}, "", 0)
+	logger := log.New(&rateLimitedLog{limiter: newLogLimiter(), out: p.cfg.LogOutput, reject: lib.reject}, "", 0)
 	file := newKeyringFile(stored, lib.keys, logger)
-	tr, err := listen(p, logger, lib.keys == nil || !p.cfg.EncryptVerifyIncoming)
+	tr, err := listen(p, logger, lib.newLimiter(p.cfg, logger))
 	if err != nil {
 		return nil, err
 	}
@@ -145,11 +148,22 @@ func (l *library) warn(text string) {
 	}
 }
 
+// newLimiter returns a stream limiter that also notices agents with the wrong encryption setting.
+func (l *library) newLimiter(cfg Config, logger *log.Logger) *streamLimiter {
+	limiter := newStreamLimiter(logger, l.keys == nil || !cfg.EncryptVerifyIncoming)
+	limiter.inspect = func(from netip.Addr, head []byte) {
+		if detail := encryptionMismatch(head, l.keys != nil, limiter.plaintext); detail != "" {
+			l.reject(rejection{from: from, cause: condition.GossipKeyMismatch, detail: detail})
+		}
+	}
+	return limiter
+}
+
 // listenTries is how often to ask the system for a free port. A port that is free for
 // TCP may be in use for UDP.
 const listenTries = 10
 
-func listen(p openOptions, logger *log.Logger, plaintext bool) (*transport, error) {
+func listen(p openOptions, logger *log.Logger, limiter *streamLimiter) (*transport, error) {
 	port, tries := p.cfg.Bind.Port(), 1
 	if port == 0 {
 		if port = p.port; port == 0 {
@@ -169,7 +183,7 @@ func listen(p openOptions, logger *log.Logger, plaintext bool) (*transport, erro
 			if p.cfg.Pool == messages.WAN {
 				net = newTunnel(net, p.cfg, logger)
 			}
-			return newTransport(net, newStreamLimiter(logger, plaintext)), nil
+			return newTransport(net, limiter), nil
 		}
 		if tries == 0 {
 			return nil, listenError(p.cfg, port, err)
@@ -225,11 +239,16 @@ func advertisedMember(p openOptions, t *transport) (messages.Member, error) {
 type rateLimitedLog struct {
 	limiter logLimiter
 	out     io.Writer
+	reject  func(rejection)
 }
 
 // Write implements io.Writer.
 func (l *rateLimitedLog) Write(line []byte) (int, error) {
-	text, ok := l.limiter.filter(shortenRefutation(strings.TrimRight(string(line), "\n")), time.Now())
+	text := strings.TrimRight(string(line), "\n")
+	if r, ok := rejectionIn(text); ok {
+		l.reject(r)
+	}
+	text, ok := l.limiter.filter(explainFailedProbe(shortenRefutation(text)), time.Now())
 	if !ok {
 		return len(line), nil
 	}

@@ -41,6 +41,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 		}
 	}
 	for _, change := range mergeChanges(append(changes, a.shared.announced.diff(members)...)) {
+		a.forgetRejections(change)
 		a.notifySubscribers(ctx, change)
 	}
 	a.shared.established = a.shared.established || len(members) > 1

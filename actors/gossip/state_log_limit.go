@@ -104,6 +104,14 @@ func topicOf(line string) (topic, bool) {
 	return about, err == nil
 }
 
+// explainFailedProbe corrects a line of memberlist that blames the network for what may be this agent's configuration.
+func explainFailedProbe(line string) string {
+	if start, ok := strings.CutSuffix(line, ", network may be misconfigured"); ok {
+		return start + "; either this agent's advertise address is wrong or a firewall drops UDP, and `consul status` shows which"
+	}
+	return line
+}
+
 // shortenRefutation shortens a line of memberlist that has the known and the received tags as
 // hundreds of decimal numbers.
 func shortenRefutation(line string) string {

@@ -39,7 +39,8 @@ var errStreamBytes = fmt.Errorf("gossip streams have reached their shared memory
 // and closes streams on its own goroutines.
 type streamLimiter struct {
 	logger    *log.Logger
-	plaintext bool // unencrypted gossip is accepted
+	plaintext bool                               // unencrypted gossip is accepted
+	inspect   func(from netip.Addr, head []byte) // receives the first bytes of each inbound stream; may be nil
 
 	mu          sync.Mutex
 	inboundFrom map[netip.Addr]int // open inbound streams by address
@@ -123,6 +124,7 @@ type stream struct {
 	closed   bool  // guarded by limiter.mu
 
 	reader io.Reader // set by the first Read: the data that check has read, and then the rest
+	head   []byte    // the first bytes, for inspect
 }
 
 // Read implements net.Conn. It fails when all streams together have reached their limit.
@@ -138,7 +140,13 @@ func (s *stream) Read(p []byte) (int, error) {
 			}
 		}
 	}
-	return s.reader.Read(p)
+	n, err := s.reader.Read(p)
+	if missing := len(plainHead) - len(s.head); missing > 0 && s.inbound && s.limiter.inspect != nil {
+		if s.head = append(s.head, p[:min(n, missing)]...); n >= missing {
+			s.limiter.inspect(s.from, s.head)
+		}
+	}
+	return n, err
 }
 
 // Write implements net.Conn.
@@ -190,6 +198,9 @@ func (s *stream) check(r io.Reader) error {
 	kind := make([]byte, 1)
 	if _, err := io.ReadFull(r, kind); err != nil {
 		return err
+	}
+	if kind[0] == encryptMsg { // without a key, memberlist would not read enough for inspect
+		_, _ = io.CopyN(io.Discard, r, int64(len(plainHead)-1))
 	}
 	if kind[0] != compressMsg {
 		return s.checkMessage(kind[0], r)

@@ -1,13 +1,18 @@
 package gossip
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/actor-consul/consul/actors/lib/outbound"
 )
 
 // transport is memberlist's transport with a limit on streams. It can also refuse all
@@ -21,6 +26,8 @@ type transport struct {
 	network
 	limiter   *streamLimiter
 	streams   chan net.Conn
+	packets   chan *memberlist.Packet
+	tap       atomic.Pointer[chan []byte] // receives copies of packets while echo runs
 	done      chan struct{}
 	noStreams atomic.Bool // refuse all streams
 
@@ -37,7 +44,23 @@ type network interface {
 
 // openSockets opens the sockets on this machine.
 func openSockets(c *memberlist.NetTransportConfig) (network, error) {
-	return memberlist.NewNetTransport(c)
+	t, err := memberlist.NewNetTransport(c)
+	if err != nil {
+		return nil, err
+	}
+	bind, _ := netip.ParseAddr(c.BindAddrs[0])
+	return sockets{t, bind}, nil
+}
+
+// sockets opens streams from the bind address, so that an agent that rejects one can name its sender.
+type sockets struct {
+	*memberlist.NetTransport
+	bind netip.Addr
+}
+
+// DialAddressTimeout implements memberlist.NodeAwareTransport.
+func (s sockets) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	return outbound.Dial(context.Background(), net.Dialer{Timeout: timeout}, s.bind, a.Addr)
 }
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
@@ -51,10 +74,32 @@ const connectTimeout = 3 * time.Second
 var errLeavingPool = errors.New("this agent is leaving the pool")
 
 func newTransport(n network, l *streamLimiter) *transport {
-	t := &transport{network: n, limiter: l, streams: make(chan net.Conn), done: make(chan struct{})}
+	t := &transport{network: n, limiter: l, streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), done: make(chan struct{})}
 	go t.acceptStreams()
+	go t.forwardPackets()
 	return t
 }
+
+// forwardPackets passes inbound packets on to memberlist.
+func (t *transport) forwardPackets() {
+	for {
+		select {
+		case p := <-t.network.PacketCh():
+			if tap := t.tap.Load(); tap != nil && len(*tap) < cap(*tap) {
+				*tap <- bytes.Clone(p.Buf)
+			}
+			select {
+			case t.packets <- p:
+			case <-t.done:
+			}
+		case <-t.done:
+			return
+		}
+	}
+}
+
+// PacketCh implements memberlist.Transport.
+func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // acceptStreams passes inbound streams on to memberlist.
 func (t *transport) acceptStreams() {

@@ -94,6 +94,9 @@ func checkServers(ctx context.Context, cfg Config, order []messages.Server, rout
 }
 
 func (a *routerActor) checkDone(msg *checkDone) {
+	for _, f := range msg.result.failed {
+		a.suspect(msg.datacenter, f.server.Addr.String())
+	}
 	failures := 0
 	if len(msg.result.passed) == 0 {
 		failures = a.checks[msg.datacenter].failures + 1

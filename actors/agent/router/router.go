@@ -11,12 +11,14 @@
 //
 // Gossip shows only that a server is alive. When a call is slow, before a rotation, and
 // every ten seconds, the router therefore checks that the first server works (check.go).
+// It also reports why running servers cannot be used, as conditions (survey.go).
 //
 // Nothing survives a restart of the actor: it creates a new order from the pools.
 package router
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -24,9 +26,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // Name is the name the actor is spawned under.
@@ -54,6 +58,12 @@ type Config struct {
 	Check func(ctx context.Context, s messages.Server, padded bool) error
 	// InUse reports whether a call is waiting for a server. Required with Check.
 	InUse func(messages.Server) bool
+
+	// Diagnose returns why the server at address cannot be used, or the zero value. fresh tests a new connection. It may block. Optional.
+	Diagnose func(ctx context.Context, address string, padded, fresh bool) statusrpc.Condition
+	// Certificates returns another pointer whenever the agent has loaded its certificates. Required with Diagnose.
+	Certificates func() *tls.Config
+	Conditions   condition.Reporter // optional
 
 	// WANPool receives requests to join the servers of this datacenter that the WAN pool
 	// lacks. Optional.
@@ -85,6 +95,11 @@ type routerActor struct {
 	cancel     context.CancelFunc
 	checks     map[string]check // by datacenter
 	checkTimer *time.Timer
+
+	survey       survey
+	surveyTimer  *time.Timer
+	certificates *tls.Config
+	reported     []statusrpc.Condition
 }
 
 var _ actor.Actor = (*routerActor)(nil)
@@ -102,6 +117,8 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.self = mailbox.Self(ctx)
 		a.ctx, a.cancel = context.WithCancel(context.Background())
 		a.scheduleChecks()
+		a.survey.client = a.cfg.Client
+		a.scheduleSurvey(retryInterval)
 		a.updateRoutes()
 		a.cfg.Routes.Publish(a.state.routes())
 		a.arm(ctx)
@@ -110,6 +127,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *messages.MembersChanged:
 		a.updateRoutes()
 	case *messages.ServerFailed:
+		a.suspect(msg.Datacenter, msg.Address)
 		if a.state.demote(msg.Datacenter, msg.Address) {
 			a.log.Debug("moved a failed server to the end of the server list", zap.String("address", msg.Address))
 			a.cfg.Routes.Publish(a.state.routes())
@@ -120,6 +138,10 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.checkAll()
 	case *checkDone:
 		a.checkDone(msg)
+	case *surveyDue:
+		a.startSurvey(msg)
+	case *surveyDone:
+		a.surveyDone(msg)
 	case *flood:
 		a.flood(ctx)
 	case *rotateDue:
@@ -127,7 +149,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.arm(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
-		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer, a.checkTimer} {
+		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer, a.checkTimer, a.surveyTimer} {
 			if t != nil {
 				t.Stop()
 			}

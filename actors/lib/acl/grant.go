@@ -6,6 +6,9 @@ type Grant struct {
 	Accessor  string // identifies the token in errors and in the log
 	Anonymous bool   // the token of requests that have none
 
+	// Unchecked says why the rights come from acl.down_policy instead of the token. Optional.
+	Unchecked error
+
 	// Explain returns the rule that decides about a right. nil: the rights do not come from rules.
 	Explain func(Right) Decision
 

@@ -22,6 +22,8 @@ type Remote struct {
 	// Protected reports whether some of the servers deny by default. Another server that says that access control is
 	// off is then not believed. Optional.
 	Protected func() bool
+	// Blocked returns why this agent cannot call any server, or nil. Optional.
+	Blocked func() error
 
 	DownPolicy string        // what to do while no server answers: allow, deny, extend-cache or async-cache
 	TTL        time.Duration // how long a token is believed while no server answers, before DownPolicy decides
@@ -121,7 +123,11 @@ func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
 func (r *Resolver) down(allow bool) acl.Rights {
 	opts := r.cfg.Options
 	opts.DefaultAllow = allow
-	return &acl.Grant{Rights: r.compileAll(nil, opts).Rights(), Accessor: "primary-dc-down"}
+	grant := &acl.Grant{Rights: r.compileAll(nil, opts).Rights(), Accessor: "primary-dc-down"}
+	if r.cfg.Remote.Blocked != nil {
+		grant.Unchecked = r.cfg.Remote.Blocked()
+	}
+	return grant
 }
 
 // readRemote asks the servers about a token, and wakes all requests that wait for the answer.

@@ -77,7 +77,7 @@ func replaceCertificate(flags string) []statusrpc.Step {
 var (
 	CertificateExpired = define(Definition{
 		Cause: "certificate-expired", Severity: statusrpc.Critical, Summary: "A server's certificate has expired", DisablesServer: true,
-		Explains: []statusrpc.Cause{CannotReport, ServerUnhealthy, ServerCutOff, ServerLagging},
+		Explains: []statusrpc.Cause{CannotReport, ServerUnhealthy, ServerCutOff, ServerLagging, ServerUnreachable, CertificateRejected, ServerCertificateInvalid},
 		Remedy: replaceCertificate(`-server -dc={datacenter} -node={node} ` +
 			`$(consul catalog nodes -stale -datacenter={datacenter} | awk -v node={node} '$1 == node {print "-additional-ipaddress=" $3}')`),
 	})
@@ -87,7 +87,7 @@ var (
 	})
 	ClientCertificateExpired = define(Definition{
 		Cause: "client-certificate-expired", Severity: statusrpc.Critical, Summary: "A client agent's certificate has expired",
-		Explains: []statusrpc.Cause{CannotReport}, Remedy: replaceCertificate("-client -dc={datacenter}"),
+		Explains: []statusrpc.Cause{CannotReport, CertificateRejected}, Remedy: replaceCertificate("-client -dc={datacenter}"),
 	})
 	ClientCertificateExpiring = define(Definition{
 		Cause: "client-certificate-expiring", Severity: statusrpc.Warning, Summary: "A client agent's certificate expires soon",

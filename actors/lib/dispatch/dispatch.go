@@ -42,6 +42,7 @@ package dispatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -58,6 +59,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -129,6 +131,8 @@ type Config struct {
 	LAN *messages.Published[messages.PoolView]
 	// Failed receives a message about each server that could not be reached or is slow. Optional.
 	Failed ask.Address
+	// Conditions are this agent's own. A request that fails because of one names it, and is not held. Optional.
+	Conditions *messages.Published[[]statusrpc.Condition]
 
 	// Follow has a query evaluated after each change, for the clients that wait on it; see
 	// querycache.Config. nil: no answer is shared.
@@ -378,36 +382,42 @@ func (r *invocation) dispatch(ctx context.Context) error {
 
 // serve executes the request on this server, or forwards it to the leader.
 func (r *invocation) serve(ctx context.Context) error {
-	return r.hold(ctx, r.blocks(), func() error {
-		if leader := r.otherLeader(); leader != "" {
-			if r.leaderLacks(leader) {
-				return ErrPeeringAtConsul
-			}
-			if err := r.AdmitForwarded(r.args); err != nil {
-				return err
-			}
-			return r.callUntilReplaced(ctx, r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
+	err := r.hold(ctx, r.blocks(), func() error { return r.explainBlocked(r.serveOnce(ctx)) })
+	if err != nil && r.forAgent && errors.As(err, new(*cutOff)) {
+		return r.noLeader() // this text sends the agent to another server
+	}
+	return err
+}
+
+func (r *invocation) serveOnce(ctx context.Context) error {
+	if leader := r.otherLeader(); leader != "" {
+		if r.leaderLacks(leader) {
+			return ErrPeeringAtConsul
 		}
-		if r.forAgent && r.leftWithoutLeader() {
-			return errLeft
+		if err := r.AdmitForwarded(r.args); err != nil {
+			return err
 		}
-		if servers := r.staleReadServers(); len(servers) > 0 {
-			return r.tryServers(ctx, servers)
-		}
-		if duration, ok := timed[r.method.Name()]; ok {
-			defer duration.Since(time.Now())
-		}
-		switch m := r.method.(type) {
-		case endpoint.ReadMethod:
-			return r.read(ctx, m, optionsOf(r.args))
-		case endpoint.WriteMethod:
-			return r.share.Write(ctx, func() error { return r.write(ctx, m) })
-		case operation:
-			return m.runAny(ctx, r.Access, r.args, r.reply)
-		default:
-			return fmt.Errorf("%s is neither a read, a write nor an operation", m.Name())
-		}
-	})
+		return r.callUntilReplaced(ctx, r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
+	}
+	if r.forAgent && r.leftWithoutLeader() {
+		return errLeft
+	}
+	if servers := r.staleReadServers(); len(servers) > 0 {
+		return r.tryServers(ctx, servers)
+	}
+	if duration, ok := timed[r.method.Name()]; ok {
+		defer duration.Since(time.Now())
+	}
+	switch m := r.method.(type) {
+	case endpoint.ReadMethod:
+		return r.read(ctx, m, optionsOf(r.args))
+	case endpoint.WriteMethod:
+		return r.share.Write(ctx, func() error { return r.write(ctx, m) })
+	case operation:
+		return m.runAny(ctx, r.Access, r.args, r.reply)
+	default:
+		return fmt.Errorf("%s is neither a read, a write nor an operation", m.Name())
+	}
 }
 
 // otherDatacenter returns the name of the datacenter that a request is for, or "" if that is the

@@ -68,7 +68,7 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 		servers := r.servers(r.cfg.Datacenter)
 		if len(servers) == 0 {
 			metric.ClientFailed.Add(1)
-			return r.noServers()
+			return r.explainBlocked(r.noServers())
 		}
 		if servers = serversWith(r.method, servers); len(servers) == 0 {
 			if aboutPeerings(r.method) {
@@ -76,7 +76,7 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 			}
 			return wire.ErrNoReplicas
 		}
-		return r.tryServers(ctx, servers)
+		return r.tryUnlessBlocked(ctx, servers)
 	}
 	if answeredAnywhere(r.method) {
 		return try() // not held: a client uses it to find out whether there is a server

@@ -322,7 +322,7 @@ func TestUnreachableServers(t *testing.T) {
 			return &dispatch.Unsent{Err: errors.New("connection refused")}
 		}
 		err := c.put(t.Context(), "dc1")
-		if !errors.Is(err, messages.ErrNoLeader) || err.Error() != "No cluster leader: s-10.0.0.1:8300 (10.0.0.1:8300): connection refused" {
+		if !errors.Is(err, messages.ErrNoLeader) || err.Error() != "Cannot reach the servers: s-10.0.0.1:8300 (10.0.0.1:8300): connection refused" {
 			t.Error(err)
 		}
 	})

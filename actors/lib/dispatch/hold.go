@@ -44,7 +44,7 @@ func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) er
 		return err
 	}
 	err := try()
-	if !transient(err) || errors.Is(err, ErrNoServers) && inv.aloneFor() >= inv.cfg.Hold {
+	if !transient(err) || errors.Is(err, ErrNoServers) && (inv.aloneFor() >= inv.cfg.Hold || inv.Blocked() != nil) {
 		return err
 	}
 	began := time.Now()
@@ -97,12 +97,16 @@ func transient(err error) bool {
 }
 
 // holdExpired returns the error of a request that was held for too long. It says why there is
-// no leader.
+// no leader, or why it was not reached.
 func (inv *Invoker) holdExpired(err error) error {
 	var none *unreached
 	switch {
 	case errors.Is(err, ErrNoServers):
 		return err
+	case errors.As(err, &none) && inv.cfg.Client && !none.anyResponded():
+		return &cutOff{"the servers", none}
+	case errors.As(err, new(*Unsent)):
+		return &cutOff{"the leader", err}
 	case errors.As(err, &none):
 		return fmt.Errorf("%w: %w", messages.ErrNoLeader, none)
 	default:

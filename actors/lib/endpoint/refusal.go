@@ -41,7 +41,11 @@ func (r *refusal) Error() string {
 		return text + "anonymous token lacks permission " + r.right.Permission() +
 			". The anonymous token is used implicitly when a request does not specify a token."
 	}
-	return text + "token with AccessorID '" + r.grant.Accessor + "' lacks permission " + r.right.Permission()
+	text += "token with AccessorID '" + r.grant.Accessor + "' lacks permission " + r.right.Permission()
+	if r.grant.Unchecked != nil {
+		text += ". The token cannot be checked, because " + r.grant.Unchecked.Error()
+	}
+	return text
 }
 
 // Unwrap implements the interface of errors.Is.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -92,10 +93,13 @@ func (c *serverConn) connect(ctx context.Context) (*frame.Mux, error) {
 	mux := frame.NewClient(conn)
 	if err := mux.Greet(ctx); err != nil {
 		mux.Close()
-		if _, isTLS := conn.(*tls.Conn); isTLS {
-			return nil, fmt.Errorf("the server closed the connection after the TLS handshake; perhaps it does not trust this agent's certificate: %w", err)
+		if ctx.Err() != nil || os.IsTimeout(err) {
+			return nil, fmt.Errorf("%w: %w", errSilent, err)
 		}
-		return nil, fmt.Errorf("the server closed the connection immediately; perhaps it requires TLS: %w", err)
+		if _, isTLS := conn.(*tls.Conn); isTLS {
+			return nil, fmt.Errorf("%w: %w", errDistrusted, err)
+		}
+		return nil, fmt.Errorf("%w: %w", errRequiresTLS, err)
 	}
 	return mux, nil
 }

@@ -139,7 +139,7 @@ func explainTLSError(err error) error {
 	case errors.As(err, &record):
 		return fmt.Errorf("the server does not speak TLS: %w", err)
 	case errors.Is(err, io.EOF), errors.Is(err, platform.ErrConnReset):
-		return fmt.Errorf("the server closed the connection; perhaps TLS is not configured there: %w", err)
+		return fmt.Errorf("%w: %w", errLacksTLS, err)
 	default:
 		return err
 	}

@@ -30,7 +30,7 @@ func refusalAdvice(refused api.StatusError) string {
 		return "The agent serves HTTPS on that port: start the address with https://."
 	case strings.Contains(text, "No path to datacenter"):
 		return "No server of that datacenter is in the WAN pool. `consul catalog datacenters` lists the known ones, and `consul join -wan` adds another."
-	case strings.Contains(text, "in a secondary datacenter"):
+	case strings.Contains(text, "in a secondary datacenter"), strings.Contains(text, "`consul status`"):
 		return ""
 	case strings.Contains(text, "ACL support disabled"):
 		return "Set acl.enabled = true in the configuration of all servers and of this agent, and restart them."
@@ -39,7 +39,9 @@ func refusalAdvice(refused api.StatusError) string {
 	case text == "ACL not found":
 		return "No token has this secret ID. " + giveToken
 	case strings.Contains(text, "'primary-dc-down'"):
-		return "The agent cannot reach a server to resolve the token. See the agent's log for the reason."
+		return "The agent cannot reach a server to resolve the token. Run `consul status` for the reason."
+	case strings.Contains(text, "Cannot reach the "):
+		return "Run `consul status` for the cause and the remedy."
 	case right != nil:
 		return fmt.Sprintf("The token needs a policy with this rule: %s. %s", RuleFor(right[1], right[2], right[3]), giveToken)
 	default:

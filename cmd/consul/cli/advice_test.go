@@ -13,7 +13,7 @@ func TestACLAdvice(t *testing.T) {
 		"ACL system must be bootstrapped before making any requests that require authorization: ACL not found": "This cluster has no tokens yet. Run `consul acl bootstrap` once, and pass the token that it prints with -token.",
 		"ACL not found":                     "No token has this secret ID." + another,
 		"Cannot find policy: ACL not found": "",
-		"token with AccessorID 'primary-dc-down' lacks permission 'key:read' on \"a\"": "The agent cannot reach a server to resolve the token. See the agent's log for the reason.",
+		"token with AccessorID 'primary-dc-down' lacks permission 'key:read' on \"a\"": "The agent cannot reach a server to resolve the token. Run `consul status` for the reason.",
 		"Permission denied": "",
 		"Client sent an HTTP request to an HTTPS server.":        "The agent serves HTTPS on that port: start the address with https://.",
 		"token with AccessorID 'a' lacks permission 'acl:write'": `The token needs a policy with this rule: acl = "write".` + another,

@@ -249,7 +249,8 @@ func (c *chaosClient) change(key string, in call, method, query string) {
 func notExecuted(err error, answer string) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial" ||
-		err == nil && (strings.HasPrefix(answer, "No cluster leader") || strings.HasPrefix(answer, "No known Consul servers"))
+		err == nil && (strings.HasPrefix(answer, "No cluster leader") || strings.HasPrefix(answer, "Cannot reach the ") ||
+			strings.HasPrefix(answer, "No known Consul servers"))
 }
 
 // request sends a request, with a random timeout.

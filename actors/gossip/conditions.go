@@ -1,0 +1,160 @@
+package gossip
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// diagnosis is the state behind the LAN pool's conditions.
+type diagnosis struct {
+	reachability
+	testing    bool       // a pathTested will arrive
+	rejections rejections // of other agents; only on a server
+	rejected   rejection  // of this agent's latest join
+	reported   []statusrpc.Condition
+}
+
+// pathTested reports the result of testPaths.
+type pathTested struct {
+	*bridge
+	result pathTest
+}
+
+// diagnose runs once per probe interval. It sends nothing while probes succeed.
+func (a *gossipActor) diagnose() {
+	d, lib, b, acked := &a.diagnosis, a.lib, a.bridge, ""
+	if name := lib.presence.acked.Swap(nil); name != nil {
+		acked = *name
+	}
+	if d.tick(acked) && !d.testing {
+		if witnesses := d.witnesses(a.cfg.View.Load().Members, a.cfg.NodeName, rand.N[int]); len(witnesses) > 0 {
+			d.testing = true
+			go func() { b.send(&pathTested{b, lib.testPaths(witnesses)}) }()
+		} else {
+			d.reachability = reachability{}
+		}
+	}
+	a.collectRejections()
+	a.reportConditions()
+}
+
+func (l *library) testPaths(members []messages.Member) (t pathTest) {
+	var all sync.WaitGroup
+	udp, tcp := make([]bool, len(members)), make([]bool, len(members))
+	for i, m := range members {
+		all.Go(func() { udp[i] = l.ping(m.Name, m.Addr, m.Port) })
+		all.Go(func() { tcp[i] = l.pingStream(m, l.isAck) })
+	}
+	t.echoed = l.echo(members)
+	all.Wait()
+	for i, m := range members {
+		if udp[i] {
+			t.acked = m.Name
+		}
+		if tcp[i] {
+			t.byTCP = append(t.byTCP, m)
+		}
+	}
+	return t
+}
+
+// isAck tells an ack from the error that a member with another key sends.
+func (l *library) isAck(response []byte) bool {
+	plain, err := decryptStream(l.keys, response)
+	plain = openPacket(nil, plain)
+	return err == nil && len(plain) > 0 && plain[0] == ackMsg
+}
+
+func (a *gossipActor) pathTested(msg *pathTested) {
+	d, was := &a.diagnosis, a.diagnosis.cause
+	d.testing = false
+	if d.record(msg.result, isServer(a.lib.self)); d.cause != was && d.cause != "" {
+		c := a.pathCondition()
+		a.log.Error(a.cfg.logPrefix()+" "+c.Detail, zap.String("remedy", condition.Advice(c, a.cfg.NodeName, a.cfg.Datacenter)))
+	}
+	a.reportConditions()
+}
+
+func (a *gossipActor) pathCondition() statusrpc.Condition {
+	format := "other agents respond to %s over TCP, but UDP is blocked"
+	if a.diagnosis.cause == condition.AdvertiseAddress {
+		format = "packets to the advertise address %s do not arrive, although UDP works"
+	}
+	return statusrpc.Condition{Cause: a.diagnosis.cause, Detail: fmt.Sprintf(format, address(a.lib.self))}
+}
+
+// reject records a rejection from one of memberlist's goroutines. If many are waiting, it drops this one.
+func (l *library) reject(r rejection) {
+	select {
+	case l.rejections <- r:
+	default:
+	}
+}
+
+// rejectionExpiry assumes that other agents retry as often as this one, or at the default interval.
+func (a *gossipActor) rejectionExpiry() time.Time {
+	return time.Now().Add(max(a.cfg.RetryInterval, rejoinInterval) + rejectionMargin)
+}
+
+func (a *gossipActor) collectRejections() {
+	for range len(a.lib.rejections) {
+		if r := <-a.lib.rejections; isServer(a.lib.self) {
+			a.diagnosis.rejections.add(r, a.rejectionExpiry())
+		}
+	}
+}
+
+// forgetRejections clears the addresses of members that have joined or restarted.
+func (a *gossipActor) forgetRejections(change *messages.MembersChanged) {
+	if change.Change != messages.Joined && change.Change != messages.Updated {
+		return
+	}
+	a.collectRejections()
+	for _, m := range change.Members {
+		delete(a.diagnosis.rejections, m.Addr)
+	}
+}
+
+// recordJoin remembers why a join was rejected. A server ignores its former peers, which may be misconfigured client agents.
+func (a *gossipActor) recordJoin(j *joinAttempt) {
+	switch {
+	case j.reached > 0, isServer(a.lib.self) && (j.reason == snapshotJoin || j.reason == restartJoin):
+	case errors.As(j.err, new(*keyMismatch)):
+		a.diagnosis.rejected = rejection{cause: condition.GossipKeyMismatch, expires: a.rejectionExpiry()}
+	case j.refused:
+		a.diagnosis.rejected = rejection{cause: condition.JoinRejected, detail: "its log names the conflict", expires: a.rejectionExpiry()}
+	}
+}
+
+// isOutside reports whether this agent needs other servers and has joined none. Otherwise a rejected join is the other side's problem.
+func (a *gossipActor) isOutside() bool {
+	members := a.cfg.View.Load().Members
+	return lacksServers(a.cfg.Pool, a.lib.self, members) && !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer)
+}
+
+func (a *gossipActor) reportConditions() {
+	d, now := &a.diagnosis, time.Now()
+	all := d.rejections.conditions(now)
+	if now.Before(d.rejected.expires) && a.isOutside() {
+		all = []statusrpc.Condition{{Cause: d.rejected.cause, Detail: d.rejected.detail}}
+	} else {
+		d.rejected = rejection{}
+	}
+	if d.cause != "" {
+		all = append(all, a.pathCondition())
+	}
+	if !slices.Equal(all, d.reported) {
+		d.reported = all
+		a.cfg.Conditions.Set("pool", all...)
+	}
+}

@@ -1,0 +1,110 @@
+package gossip
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"io"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/actor-consul/consul/messages"
+	msgpack "github.com/actor-consul/consul/messages/wire"
+)
+
+const (
+	ackMsg            = 2
+	checksumMsg       = 12
+	checksumHeaderLen = 5
+	maxPacket         = 64 << 10
+	// tapBuffer is how many received packets can wait for echo.
+	tapBuffer = 64
+)
+
+// echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
+// whereas the responses to memberlist's own pings go to the advertise address. Only one call may run at a time.
+func (l *library) echo(members []messages.Member) bool {
+	seq := make([]byte, 4)
+	_, _ = rand.Read(seq)
+	seq[0] |= 0x80 // msgpack then encodes all four bytes
+	packets := make(chan []byte, tapBuffer)
+	l.transport.tap.Store(&packets)
+	defer l.transport.tap.Store(nil)
+	for _, m := range members {
+		if packet, err := sealPacket(l.outgoingKeys(), encodePing(binary.BigEndian.Uint32(seq), m.Name)); err == nil {
+			_, _ = l.transport.WriteTo(packet, address(m)) // an error counts as a lost packet
+		}
+	}
+	timeout := time.After(l.config.ProbeTimeout)
+	for {
+		select {
+		case packet := <-packets:
+			if bytes.Contains(openPacket(l.keys, packet), seq) {
+				return true
+			}
+		case <-timeout:
+			return false
+		}
+	}
+}
+
+func encodePing(seq uint32, node string) []byte {
+	return encode(pingMsg, &struct {
+		SeqNo uint32
+		Node  string
+	}{seq, node})
+}
+
+// outgoingKeys returns nil if this agent sends unencrypted gossip.
+func (l *library) outgoingKeys() *memberlist.Keyring {
+	if !l.config.GossipVerifyOutgoing {
+		return nil
+	}
+	return l.config.Keyring
+}
+
+// sealPacket encrypts a message in memberlist's packet format: version, nonce and AES-GCM ciphertext.
+func sealPacket(keys *memberlist.Keyring, msg []byte) ([]byte, error) {
+	if keys == nil {
+		return msg, nil
+	}
+	gcm, err := newGCM(keys.GetPrimaryKey())
+	if err != nil {
+		return nil, err
+	}
+	nonce := make([]byte, gcm.NonceSize())
+	_, _ = rand.Read(nonce)
+	return gcm.Seal(append([]byte{unpaddedVersion}, nonce...), nonce, msg, nil), nil
+}
+
+// openPacket removes a packet's encryption, checksum and compression, as far as it can.
+func openPacket(keys *memberlist.Keyring, packet []byte) []byte {
+	if keys != nil {
+		packet = decryptPacket(keys, packet)
+	}
+	if len(packet) > checksumHeaderLen && packet[0] == checksumMsg {
+		packet = packet[checksumHeaderLen:]
+	}
+	if len(packet) == 0 || packet[0] != compressMsg {
+		return packet
+	}
+	if _, err := msgpack.ReadValue(bytes.NewReader(packet[1:]), nil, maxPacket); err != nil { // the decoder trusts announced lengths
+		return nil
+	}
+	if unpacked, err := decompress(packet[1:]); err == nil {
+		packet, _ = io.ReadAll(io.LimitReader(unpacked, maxPacket))
+	}
+	return packet
+}
+
+func decryptPacket(keys *memberlist.Keyring, packet []byte) []byte {
+	for _, key := range keys.GetKeys() {
+		if gcm, err := newGCM(key); err == nil && len(packet) > gcm.NonceSize() {
+			if plain, err := gcm.Open(nil, packet[1:1+gcm.NonceSize()], packet[1+gcm.NonceSize():], nil); err == nil {
+				return plain
+			}
+		}
+	}
+	return packet
+}

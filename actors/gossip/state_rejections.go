@@ -1,0 +1,84 @@
+package gossip
+
+import (
+	"bytes"
+	"encoding/binary"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+const (
+	// maxRejections limits the reported addresses, because any machine that reaches the gossip port can cause a rejection.
+	maxRejections = 8
+	// rejectionMargin is how much longer than the retry interval a rejection is reported.
+	rejectionMargin = 15 * time.Second
+)
+
+// rejection is another agent's failed attempt to gossip with this one. Only TCP counts, because a UDP source can be forged.
+type rejection struct {
+	from    netip.Addr
+	cause   statusrpc.Cause
+	detail  string
+	expires time.Time
+}
+
+// rejectionIn parses a log line, which is memberlist's only report of a rejected stream.
+func rejectionIn(line string) (r rejection, ok bool) {
+	about, ok := topicOf(line)
+	switch {
+	case !ok:
+		return r, false
+	case about.refuse != "":
+		reason, _, _ := strings.Cut(about.refuse, "; ")
+		return rejection{from: about.addr, cause: condition.JoinRejected, detail: strings.TrimSpace(reason)}, true
+	default:
+		return rejection{from: about.addr, cause: condition.GossipKeyMismatch, detail: "it uses a key that is not in the keyring"},
+			strings.HasPrefix(line, "[ERR] memberlist: failed to receive: no installed keys could decrypt")
+	}
+}
+
+// plainHead begins every unencrypted stream of an agent: compressMsg, and a msgpack map with the key "Algo".
+const plainHead = "\x09\x82\xa4Algo"
+
+// encryptionMismatch inspects a stream's first bytes, and describes the sender if only one side encrypts. Memberlist's own error for
+// that does not tell an agent from a port scanner.
+func encryptionMismatch(head []byte, keyed, plaintext bool) string {
+	switch {
+	case !plaintext && bytes.HasPrefix(head, []byte(plainHead)):
+		return "it does not encrypt its gossip"
+	case !keyed && len(head) > encryptHeaderLen && head[0] == encryptMsg && binary.BigEndian.Uint32(head[1:]) < maxStreamBytes &&
+		head[encryptHeaderLen] == unpaddedVersion:
+		return "it has a key, but the cluster has none; remove its encrypt setting"
+	default:
+		return ""
+	}
+}
+
+// rejections holds the latest rejection of each address.
+type rejections map[netip.Addr]rejection
+
+func (all rejections) add(r rejection, expires time.Time) {
+	previous, known := all[r.from]
+	if previous.cause == r.cause {
+		r = previous // the detail stays the same
+	}
+	if r.expires = expires; known || len(all) < maxRejections {
+		all[r.from] = r
+	}
+}
+
+// conditions removes the expired rejections, and returns the others.
+func (all rejections) conditions(now time.Time) (list []statusrpc.Condition) {
+	maps.DeleteFunc(all, func(_ netip.Addr, r rejection) bool { return now.After(r.expires) })
+	for _, r := range all {
+		list = append(list, statusrpc.Condition{Cause: r.cause, Peer: r.from.String(), Detail: r.detail})
+	}
+	slices.SortFunc(list, condition.Compare)
+	return list
+}

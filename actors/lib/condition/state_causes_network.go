@@ -1,0 +1,120 @@
+package condition
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+func restartAfter(text string) statusrpc.Step {
+	return statusrpc.Step{Text: text + " Then restart the agent:", Command: "systemctl restart consul"}
+}
+
+// cutOff lists the symptoms of an agent that cannot call any server.
+var cutOff = []statusrpc.Cause{CannotReport, NoCertificate, CertificateRenewalFailing, ServerUnhealthy, ServerCutOff, ServerLagging, ServerUnreachable}
+
+// The causes that concern the LAN gossip pool.
+var (
+	GossipKeyMismatch = define(Definition{
+		Cause: "gossip-key-mismatch", Severity: statusrpc.Critical, Summary: "An agent cannot join because its gossip key differs",
+		BlocksRequests: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{
+			{Text: "On a working server, show the cluster's key:", Command: "consul keyring -list-primary"},
+			restartAfter("On {node}, set encrypt to that key, and delete serf/*.keyring in its data directory."),
+		},
+	})
+	JoinRejected = define(Definition{
+		Cause: "join-rejected", Severity: statusrpc.Critical, Summary: "An agent cannot join because of its name, node ID or datacenter",
+		BlocksRequests: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{
+			restartAfter("On {node}, set a unique node_name and the servers' datacenter. If its data directory is a copy, delete node-id there."),
+		},
+	})
+	UDPBlocked = define(Definition{
+		Cause: "udp-blocked", Severity: statusrpc.Warning, Summary: "An agent's gossip works over TCP, but not over UDP",
+		Remedy: []statusrpc.Step{{Text: "Allow UDP and TCP on the gossip port (8301 by default) between {node} and all other agents, in both directions."}},
+	})
+	AdvertiseAddress = define(Definition{
+		Cause: "advertise-address", Severity: statusrpc.Critical, Summary: "An agent is not reachable at the address that it advertises",
+		DisablesServer: true, Explains: []statusrpc.Cause{AgentFailed, ServerFailed, ServerUnhealthy, ServerUnreachable, UDPBlocked, CannotReport},
+		Remedy: []statusrpc.Step{
+			restartAfter("On {node}, set advertise_addr to an address that the other agents can reach. Behind NAT, also forward the gossip port for UDP and TCP."),
+		},
+	})
+)
+
+// The causes that concern connections to the servers' RPC port.
+var (
+	ServersUnreachable = define(Definition{
+		Cause: "servers-unreachable", Severity: statusrpc.Critical, Summary: "An agent cannot reach the RPC port of any server",
+		BlocksRequests: true, DisablesServer: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{
+			{Text: "Allow TCP from {node} to the servers' RPC port (8300 by default)."},
+			{Text: "If the port is open, the path may drop large packets. Correct the MTU on {node}."},
+		},
+	})
+	ServerUnreachable = define(Definition{
+		Cause: "server-unreachable", Severity: statusrpc.Warning, Summary: "One server is running, but connections to its RPC port fail",
+		After: 3 * time.Second,
+		Remedy: []statusrpc.Step{
+			{Text: "Allow TCP from all agents to the RPC port of {subject} (8300 by default), and check the MTU on that path."},
+			{Text: "After a TLS error, compare the ca_file and cert_file of {subject} with the other servers' instead."},
+		},
+	})
+	CAMismatch = define(Definition{
+		Cause: "ca-mismatch", Severity: statusrpc.Critical, Summary: "An agent's CA file lacks the CA that signed the servers' certificates",
+		BlocksRequests: true, DisablesServer: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{thenReload("On {node}, replace its ca_file with a working server's. If the old CA signed its cert_file, replace that too.")},
+	})
+	ServerCertificateInvalid = define(Definition{
+		Cause: "server-certificate-invalid", Severity: statusrpc.Critical,
+		Summary:        "By an agent's clock, the servers' certificates are expired or not yet valid",
+		BlocksRequests: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{
+			{Text: "On {node}, check the time, and synchronize it with NTP if it is wrong:", Command: "date -u"},
+			{Text: "If it is correct, replace the servers' certificates."},
+		},
+	})
+	CertificateRejected = define(Definition{
+		Cause: "certificate-rejected", Severity: statusrpc.Critical, Summary: "The servers reject an agent's certificate",
+		BlocksRequests: true, DisablesServer: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{
+			restartAfter("On {node}, set cert_file and key_file to a certificate from the servers' CA. With auto_encrypt, the restart is enough."),
+		},
+	})
+	TLSMismatch = define(Definition{
+		Cause: "tls-mismatch", Severity: statusrpc.Critical, Summary: "An agent's TLS settings do not match the servers'",
+		BlocksRequests: true, DisablesServer: true, Explains: cutOff,
+		Remedy: []statusrpc.Step{
+			restartAfter("On {node}, use the servers' ca_file, verify_outgoing, verify_server_hostname, tls_min_version and domain."),
+		},
+	})
+)
+
+// Blocker returns the root cause of an agent's inability to call the servers, given its own conditions.
+func Blocker(own []statusrpc.Condition) (root statusrpc.Condition, found bool) {
+	i := slices.IndexFunc(own, func(c statusrpc.Condition) bool { return c.Peer == "" && Lookup(c.Cause).BlocksRequests })
+	for i >= 0 { // Explains has no cycles
+		root, found = own[i], true
+		explains := func(c statusrpc.Condition) bool {
+			return c.Peer == "" && slices.Contains(Lookup(c.Cause).Explains, root.Cause)
+		}
+		if i = slices.IndexFunc(own, func(c statusrpc.Condition) bool { return explains(c) && Lookup(c.Cause).BlocksRequests }); i < 0 {
+			i = slices.IndexFunc(own, explains)
+		}
+	}
+	return root, found
+}
+
+// Advice returns a condition's remedy as one line for the log.
+func Advice(c statusrpc.Condition, node, datacenter string) string {
+	var parts []string
+	for _, s := range Remedy(c, node, datacenter) {
+		if parts = append(parts, s.Text); s.Command != "" {
+			parts = append(parts, "`"+s.Command+"`")
+		}
+	}
+	return strings.Join(parts, " ")
+}

@@ -1,0 +1,104 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// cutOff is the error of a request that could not leave this agent. Nothing was done, so callers handle it like ErrNoLeader. Its text
+// differs, because the cluster may well have a leader.
+type cutOff struct {
+	from string
+	why  error
+}
+
+// Error implements error.
+func (c *cutOff) Error() string { return "Cannot reach " + c.from + ": " + c.why.Error() }
+
+// Unwrap returns ErrNoLeader.
+func (c *cutOff) Unwrap() error { return messages.ErrNoLeader }
+
+// Blocked describes the condition that keeps this agent from calling any server. It returns nil if none is known.
+func (inv *Invoker) Blocked() error {
+	if inv.cfg.Conditions == nil || inv.cfg.Conditions.Load() == nil {
+		return nil
+	}
+	c, found := condition.Blocker(*inv.cfg.Conditions.Load())
+	if !found {
+		return nil
+	}
+	text := condition.Lookup(c.Cause).Summary
+	// Callers match these texts, and would take them for the response to their own request.
+	matched := []error{wire.ErrPermissionDenied, wire.ErrACLNotFound, wire.ErrACLDisabled, wire.ErrNotBootstrapped, wire.ErrNoLeader}
+	if c.Detail != "" && !slices.ContainsFunc(matched, func(e error) bool { return strings.Contains(c.Detail, e.Error()) }) {
+		text += ": " + c.Detail
+	}
+	return fmt.Errorf("this agent reports %s (%s); run `consul status` for the remedy", c.Cause, text)
+}
+
+// explainBlocked replaces a transient error with a final one if a known condition explains it.
+func (inv *Invoker) explainBlocked(err error) error {
+	if !transient(err) {
+		return err
+	}
+	var none *unreached
+	switch why := inv.Blocked(); {
+	case why == nil, errors.As(err, &none) && none.anyResponded():
+		return err
+	case errors.Is(err, ErrNoServers):
+		return fmt.Errorf("%w: %w", ErrNoServers, why)
+	default:
+		return &cutOff{"the servers", why}
+	}
+}
+
+// anyResponded reports whether a server has declined the request, for example while it was starting.
+func (u *unreached) anyResponded() bool {
+	return slices.ContainsFunc(u.tried, func(s triedServer) bool {
+		return errors.Is(s.why, messages.ErrNotLeader) && !errors.As(s.why, new(*Unsent)) && !errors.Is(s.why, errReplaced)
+	})
+}
+
+// tryUnlessBlocked is tryServers for a client agent. If the agent is known to be blocked, it first pings all servers at once. The
+// request then neither waits for each connection to time out, nor fails after the fault is gone.
+func (r *invocation) tryUnlessBlocked(ctx context.Context, servers []messages.Server) error {
+	if wire.IsUnverified(r.method.Name()) { // it requests the certificate, without which pings fail
+		return r.tryServers(ctx, servers)
+	}
+	if why := r.Blocked(); why != nil {
+		i := r.firstToRespond(ctx, servers)
+		if i < 0 {
+			metric.ClientFailed.Add(1)
+			return &cutOff{"the servers", why}
+		}
+		servers = slices.Concat(servers[i:], servers[:i])
+	}
+	return r.explainBlocked(r.tryServers(ctx, servers))
+}
+
+// firstToRespond returns a server's index, or -1.
+func (inv *Invoker) firstToRespond(ctx context.Context, servers []messages.Server) int {
+	results := make(chan int, len(servers))
+	for i, s := range servers {
+		go func() {
+			if _, err := inv.leaderOf(ctx, s, leaderTimeout); errors.As(err, new(*Unsent)) || errors.Is(err, errNoPong) || ctx.Err() != nil {
+				i = -1
+			}
+			results <- i
+		}()
+	}
+	for range servers {
+		if i := <-results; i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
