@@ -39,6 +39,7 @@ type trial struct {
 // fault is a running server's current series of failed trials.
 type fault struct {
 	statusrpc.Condition
+	latest    statusrpc.Cause
 	rounds    int
 	confirmed bool
 }
@@ -69,7 +70,7 @@ func (s *survey) begin(servers []messages.Server, members int, now time.Time) (t
 	}
 	for i, server := range servers {
 		f, failing := s.faults[server.Addr]
-		if i == 0 || failing || members <= smallPool || !s.client || s.suspects[server.Addr.String()] || s.faults[servers[0].Addr].rounds > 0 {
+		if i == 0 || len(s.faults) > 0 || members <= smallPool || !s.client || s.suspects[server.Addr.String()] {
 			// A lost packet stalls the whole connection, so an agent does not risk its only one.
 			padded := s.client && len(servers) > 1 && i == 0 || failing
 			trials = append(trials, trial{server: server, padded: padded, fresh: fresh || failing && f.Cause != condition.ServersUnreachable})
@@ -106,14 +107,15 @@ func (s *survey) finish(trials []trial, now time.Time) []statusrpc.Condition {
 	return s.blameServers(failed)
 }
 
-// extend adds a failed trial to a series. It keeps a cause's first detail, because one fault can produce several errors.
+// extend adds a failed trial to a series. One fault can produce several errors, so a new cause must occur twice in a row.
 func (s *survey) extend(f fault, latest statusrpc.Condition, now time.Time) fault {
 	if f.rounds++; f.rounds == 1 {
 		f.Since = s.began
 	}
-	if f.Cause != latest.Cause {
+	if f.Cause != latest.Cause && (f.rounds == 1 || f.latest == latest.Cause) {
 		f.Cause, f.Detail = latest.Cause, latest.Detail
 	}
+	f.latest = latest.Cause
 	wait := confirmTime
 	if f.Cause == condition.CertificateRejected && s.client && s.accepted {
 		wait = loadTime

@@ -55,7 +55,7 @@ func (a *routerActor) startSurvey(msg *surveyDue) {
 				t := &trials[i]
 				if t.fault = diagnose(ctx, t.server.Addr.String(), t.padded, t.fresh); t.fault.Cause != "" {
 					m, known := lan.Member(t.server.Name)
-					t.down = !known || !lan.Ping(m)
+					t.down = !known || !slices.ContainsFunc([]messages.Member{m, m}, lan.Ping) // one packet may get lost
 				}
 			})
 		}

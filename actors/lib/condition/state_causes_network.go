@@ -21,7 +21,7 @@ var (
 		Cause: "gossip-key-mismatch", Severity: statusrpc.Critical, Summary: "An agent cannot join because its gossip key differs",
 		BlocksRequests: true, Explains: cutOff,
 		Remedy: []statusrpc.Step{
-			{Text: "On a working server, show the cluster's key:", Command: "consul keyring -list-primary"},
+			{Text: "Find the cluster's key on a working server: the first in serf/local.keyring in its data directory, or else its encrypt setting."},
 			restartAfter("On {node}, set encrypt to that key, and delete serf/*.keyring in its data directory."),
 		},
 	})
