@@ -1,0 +1,93 @@
+package router
+
+import (
+	"context"
+	"crypto/tls"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+type surveyCase struct {
+	cause                statusrpc.Cause
+	at                   string // a prefix of the affected addresses
+	lasts                time.Duration
+	server, down, reload bool
+	want                 string // every report, each ending in a semicolon
+}
+
+func TestSurvey(t *testing.T) {
+	blocked := condition.ServersUnreachable
+	for name, tt := range map[string]surveyCase{
+		"port_blocked":       {cause: blocked, lasts: 8 * time.Second, want: "servers-unreachable//;;"},
+		"brief_fault":        {cause: blocked, lasts: 3 * time.Second},
+		"servers_down":       {cause: blocked, lasts: time.Minute, down: true},
+		"one_server":         {cause: blocked, lasts: time.Minute, at: "127.0.0.2", want: "server-unreachable//b;;"},
+		"one_peer":           {cause: blocked, lasts: time.Minute, at: "127.0.0.2", server: true, want: "server-unreachable/b/b;;"},
+		"servers_loading":    {cause: condition.CertificateRejected, lasts: 20 * time.Second},
+		"no_longer_trusted":  {cause: condition.CertificateRejected, lasts: time.Minute, want: "certificate-rejected//;;"},
+		"old_ca_is_reloaded": {cause: condition.CAMismatch, lasts: 8 * time.Second, reload: true, want: "ca-mismatch//;;"},
+	} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, tt.run) })
+	}
+}
+
+func (tt surveyCase) run(t *testing.T) {
+	var lan messages.Published[messages.PoolView]
+	var broken atomic.Bool
+	var certificates atomic.Pointer[tls.Config]
+	certificates.Store(new(tls.Config))
+	view := pool("a.dc1", "b.dc1", "c.dc1")
+	for i := range view.Members {
+		view.Members[i].Name = view.Members[i].Name[:1]
+	}
+	view.Ping = func(messages.Member) bool { return !tt.down }
+	lan.Publish(view)
+	sys := actortest.System(t)
+	supervisor := actortest.NewProbe(t, sys, "supervisor")
+	actortest.Spawn(t, sys, New(Config{
+		Logger: zap.NewNop(), Datacenter: "dc1", LAN: &lan, Routes: new(messages.Published[messages.Routes]), Client: !tt.server,
+		Certificates: certificates.Load, Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+		Diagnose: func(_ context.Context, address string, _, fresh bool) (c statusrpc.Condition) {
+			if broken.Load() && strings.HasPrefix(address, tt.at) && (fresh || !tt.reload) {
+				c.Cause = tt.cause
+			}
+			return c
+		},
+	}), Name)
+	time.Sleep(5500 * time.Millisecond)
+	if broken.Store(true); tt.reload {
+		certificates.Store(new(tls.Config))
+	}
+	time.Sleep(tt.lasts)
+	broken.Store(false)
+	time.Sleep(2 * time.Second)
+	got := ""
+	for _, msg := range supervisor.Messages() {
+		if set, ok := msg.(*statusrpc.SetConditions); ok {
+			for _, c := range set.Conditions {
+				got += string(c.Cause) + "/" + c.Peer + "/" + c.Subject
+			}
+			got += ";"
+		}
+	}
+	if got != tt.want {
+		t.Errorf("reported %q, want %q", got, tt.want)
+	}
+}
+
+func TestSurveyOfLargePool(t *testing.T) {
+	s, now := survey{client: true}, time.Now()
+	if trials := s.begin(make([]messages.Server, 5), 10_000, now); len(trials) != 1 || s.due(10_000, now.Add(99*time.Second)) {
+		t.Errorf("%d trials, want one in 100 s", len(trials))
+	}
+}

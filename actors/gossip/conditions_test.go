@@ -1,0 +1,160 @@
+package gossip
+
+import (
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/memberlist"
+
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+// startReporting also returns a function that lists the agent's causes and their peers. The key is one repeated letter, or none.
+func startReporting(t *testing.T, cfg Config, key string) (*agent, func() string) {
+	t.Helper()
+	var latest atomic.Pointer[statusrpc.SetConditions]
+	latest.Store(new(statusrpc.SetConditions))
+	sys := actortest.System(t)
+	cfg.EncryptKey = base64.StdEncoding.EncodeToString([]byte(strings.Repeat(key, 32)))
+	cfg.Conditions.Supervisor = actortest.NewProbeFunc(t, sys, "supervisor", func(ctx actor.Context) bool {
+		msg, ok := ctx.Message().(*statusrpc.SetConditions)
+		if ok {
+			latest.Store(msg)
+		}
+		return ok
+	}).Address(sys)
+	return start(t, cfg), func() (text string) {
+		for _, c := range latest.Load().Conditions {
+			text += fmt.Sprintf("%s %s", c.Cause, c.Peer)
+		}
+		return strings.TrimSpace(text)
+	}
+}
+
+// firewalled drops outbound UDP on demand, and honours the advertise address.
+type firewalled struct {
+	*memTransport
+	blocked atomic.Bool
+}
+
+func (f *firewalled) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	if f.blocked.Load() {
+		return time.Now(), nil
+	}
+	return f.memTransport.WriteToAddress(b, a)
+}
+
+func (f *firewalled) FinalAdvertiseAddr(_ string, port int) (net.IP, int, error) {
+	return f.addr().IP, port, nil
+}
+
+func TestOnlyTheUnreachableAgentIsBlamed(t *testing.T) {
+	for _, want := range []statusrpc.Cause{condition.UDPBlocked, condition.AdvertiseAddress, ""} {
+		for _, key := range []string{"", "k"} {
+			synctest.Test(t, func(t *testing.T) {
+				on := memTransports(2)
+				wall := &firewalled{memTransport: on[1]}
+				cfg := configOn(wall, "client", "node")
+				if want == condition.AdvertiseAddress {
+					cfg.Advertise = netip.MustParseAddrPort("127.0.0.1:99")
+				}
+				server, ofServer := startReporting(t, configOn(on[0], "server", "consul"), key)
+				client, ofClient := startReporting(t, cfg, key)
+				client.join(t, server)
+				wall.blocked.Store(want == condition.UDPBlocked)
+				on[0].down.Store(want == "")
+				time.Sleep(8 * time.Second)
+				for range 60 {
+					if time.Sleep(time.Second); ofClient() != string(want) || ofServer() != "" {
+						t.Fatalf("key %q: the client reports %q and the server %q, want only %q", key, ofClient(), ofServer(), want)
+					}
+				}
+				wall.blocked.Store(false)
+				if time.Sleep(6 * time.Second); ofClient() == string(condition.UDPBlocked) {
+					t.Error("the condition outlasts the firewall rule")
+				}
+				client.kill(t)
+				server.kill(t)
+				time.Sleep(time.Minute)
+			})
+		}
+	}
+}
+
+func TestRejectedJoinIsReportedOnBothSides(t *testing.T) {
+	for name, tt := range map[string]struct{ serverKey, key, datacenter, want string }{
+		"other_key":        {"a", "b", "dc1", "gossip-key-mismatch"},
+		"no_key":           {"a", "", "dc1", "gossip-key-mismatch"},
+		"needless_key":     {"", "b", "dc1", "gossip-key-mismatch"},
+		"other_datacenter": {"a", "a", "dc2", "join-rejected"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server, ofServer := startReporting(t, config("server"), tt.serverKey)
+			cfg := config("client")
+			cfg.Datacenter, cfg.Tags["dc"], cfg.Tags["role"] = tt.datacenter, tt.datacenter, "node"
+			client, ofClient := startReporting(t, cfg, tt.key)
+			both := func() string { return ofServer() + ", " + ofClient() }
+			eventually(t, func() bool {
+				_, err := do(t, client, &messages.JoinPool{Addresses: []string{server.address()}})
+				return err != nil && both() == tt.want+" 127.0.0.1, "+tt.want
+			}, both)
+			repaired, _ := startReporting(t, config("client"), tt.serverKey)
+			repaired.join(t, server)
+			eventually(t, func() bool { return ofServer() == "" }, ofServer)
+		})
+	}
+}
+
+func TestOtherProtocolsAreNoRejections(t *testing.T) {
+	for _, key := range []string{"", base64.StdEncoding.EncodeToString(make([]byte, 32))} {
+		cfg := config("server").withDefaults()
+		cfg.EncryptKey = key
+		lib, err := open(openOptions{cfg: cfg, tags: cfg.Tags}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, data := range []string{"", "\n", "\n\n\n\n\n\n\n\n", "\tHELP me\r\n", "GET / HTTP/1.0\r\n\r\n", "\x16\x03\x01\x02\x00\x01\x00\x01"} {
+			conn, err := net.DialTCP("tcp", nil, &net.TCPAddr{IP: lib.self.Addr.AsSlice(), Port: int(lib.port)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, _ = io.WriteString(conn, data)
+			_ = conn.CloseWrite()
+			_, _ = io.Copy(io.Discard, conn) // until memberlist has handled the stream
+			if _ = conn.Close(); len(lib.rejections) > 0 {
+				t.Errorf("%q: %+v", data, <-lib.rejections)
+			}
+		}
+		_ = lib.serf.Shutdown()
+	}
+}
+
+func TestRejectionsAreBoundedAndExpire(t *testing.T) {
+	all, now := rejections{}, time.Now()
+	from := func(i byte) rejection {
+		return rejection{from: netip.AddrFrom4([4]byte{10, 0, 0, i}), cause: condition.GossipKeyMismatch}
+	}
+	for i := range byte(100) {
+		all.add(from(i), now)
+	}
+	all.add(from(1), now.Add(time.Minute))
+	if got := all.conditions(now); len(got) != maxRejections {
+		t.Errorf("%d conditions, want %d", len(got), maxRejections)
+	}
+	if got := all.conditions(now.Add(time.Second)); len(got) != 1 || got[0].Peer != "10.0.0.1" {
+		t.Errorf("%v, want only the address that has retried", got)
+	}
+}
