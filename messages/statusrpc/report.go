@@ -1,6 +1,7 @@
 package statusrpc
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -72,5 +73,6 @@ type Snapshot struct {
 // NodeCondition is a condition with the node that it affects. See Entry for the fields.
 type NodeCondition struct {
 	Node, ReportedBy string
+	Address          netip.Addr // invalid unless Node is a member of the LAN pool
 	Condition
 }

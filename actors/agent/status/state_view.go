@@ -73,6 +73,9 @@ func (v *view) add(node string, conditions ...statusrpc.Condition) {
 		if c.Peer != "" {
 			n.Node, n.ReportedBy, n.Peer = c.Peer, node, ""
 		}
+		if m, known := member(v.members, n.Node); known {
+			n.Address = m.Addr
+		}
 		v.result.Conditions = append(v.result.Conditions, n)
 	}
 }

@@ -61,7 +61,7 @@ func TestRemediesQuoteNames(t *testing.T) {
 	for _, name := range []string{"$(: >injected)", "'; : >injected; '", `"; : >injected; "`, "x; : >injected; y"} {
 		var script strings.Builder
 		for _, d := range All() {
-			for _, step := range Remedy(statusrpc.Condition{Cause: d.Cause, Service: name, Subject: name}, name, "dc1") {
+			for _, step := range Remedy(statusrpc.NodeCondition{Node: name, Condition: statusrpc.Condition{Cause: d.Cause, Service: name, Subject: name}}, "dc1") {
 				script.WriteString(step.Command + "\n")
 			}
 		}

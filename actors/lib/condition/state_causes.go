@@ -20,8 +20,8 @@ type Definition struct {
 	Severity statusrpc.Severity
 	Summary  string // a heading without a final period
 
-	// Remedy may contain {node}, {datacenter}, {service} and {subject}. Commands get the values quoted for a shell. A condition that
-	// arrives by gossip has no service or subject, and shows SERVICE or SUBJECT instead.
+	// Remedy may contain {node}, {address}, {datacenter}, {service} and {subject}. Commands get the values quoted for a shell. A
+	// condition that arrives by gossip has no service or subject, and shows SERVICE or SUBJECT instead.
 	Remedy []statusrpc.Step
 
 	// After is how long a condition must last before it counts, so that a normal start or election raises no alarm.
@@ -62,9 +62,9 @@ func Lookup(cause statusrpc.Cause) Definition {
 }
 
 // Remedy returns the steps that resolve a condition of a node.
-func Remedy(c statusrpc.Condition, node, datacenter string) []statusrpc.Step {
+func Remedy(c statusrpc.NodeCondition, datacenter string) []statusrpc.Step {
 	replacer := func(quote func(string) string) *strings.Replacer {
-		return strings.NewReplacer("{node}", quote(node), "{datacenter}", quote(datacenter),
+		return strings.NewReplacer("{node}", quote(c.Node), "{address}", quote(c.Address.String()), "{datacenter}", quote(datacenter),
 			"{service}", quote(cmp.Or(c.Service, "SERVICE")), "{subject}", quote(cmp.Or(c.Subject, "SUBJECT")))
 	}
 	text, command := replacer(strings.Clone), replacer(statusrpc.ShellWord)

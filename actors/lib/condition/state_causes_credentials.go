@@ -78,8 +78,7 @@ var (
 	CertificateExpired = define(Definition{
 		Cause: "certificate-expired", Severity: statusrpc.Critical, Summary: "A server's certificate has expired", DisablesServer: true,
 		Explains: []statusrpc.Cause{CannotReport, ServerUnhealthy, ServerCutOff, ServerLagging, ServerUnreachable, CertificateRejected, ServerCertificateInvalid},
-		Remedy: replaceCertificate(`-server -dc={datacenter} -node={node} ` +
-			`$(consul catalog nodes -stale -datacenter={datacenter} | awk -v node={node} '$1 == node {print "-additional-ipaddress=" $3}')`),
+		Remedy:   replaceCertificate("-server -dc={datacenter} -node={node} -additional-ipaddress={address}"),
 	})
 	CertificateExpiring = define(Definition{
 		Cause: "certificate-expiring", Severity: statusrpc.Warning, Summary: "A server's certificate expires soon",
