@@ -67,6 +67,9 @@ func (s *sender) finish(r statusrpc.Receipt, failed bool, now time.Time) []statu
 	switch {
 	case failed:
 		s.outcome, s.useTag = statusrpc.Deferred, true
+		if slices.ContainsFunc(s.sent, func(c statusrpc.Condition) bool { return c.Peer == "" && condition.PreventsReports(c.Cause) }) {
+			return nil // otherwise the symptom would briefly outlast its cause
+		}
 		return []statusrpc.Condition{{Cause: condition.CannotReport}}
 	case r.Outcome == statusrpc.Stored:
 		s.useTag = false

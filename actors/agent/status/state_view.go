@@ -190,11 +190,13 @@ func (v *view) addTolerance() {
 // addCoverage keeps a partial view from looking healthy.
 func (v *view) addCoverage() {
 	c := statusrpc.Condition{Cause: condition.Incomplete}
-	switch {
+	switch _, blocked := condition.Blocker(v.own); {
 	case v.reports.complete(len(v.members), v.now):
 		return
 	case v.reports != nil:
 		c.Detail, c.Since = "the new leader is still collecting their reports; try again in a few seconds", v.reports.began
+	case blocked && v.raft == nil:
+		c.Detail = "this agent cannot call any server"
 	case v.raft != nil && v.raft.leaderID == "":
 		c = statusrpc.Condition{Cause: condition.NoLeader, Detail: v.raft.whyNoLeader, Since: v.raft.lastContact}
 	case v.raft == nil && len(v.routes.Servers[v.datacenter]) == 0:
@@ -211,7 +213,12 @@ func rootCauses(all []statusrpc.NodeCondition) []statusrpc.NodeCondition {
 	for _, c := range all {
 		explained[c.Node] = append(explained[c.Node], condition.Lookup(c.Cause).Explains...)
 	}
-	all = slices.DeleteFunc(all, func(c statusrpc.NodeCondition) bool { return slices.Contains(explained[c.Node], c.Cause) })
+	all = slices.DeleteFunc(all, func(c statusrpc.NodeCondition) bool {
+		if c.Cause == condition.ServerUnreachable && slices.Contains(explained[c.Subject], c.Cause) {
+			return true // a client agent has noticed that server's condition
+		}
+		return slices.Contains(explained[c.Node], c.Cause)
+	})
 	compare := func(a, b statusrpc.NodeCondition) int {
 		if a.Cause == b.Cause && a.Node != b.Node {
 			return cmp.Compare(a.Node, b.Node)

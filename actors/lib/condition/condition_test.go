@@ -40,7 +40,7 @@ func TestManual(t *testing.T) {
 func TestDefinitions(t *testing.T) {
 	for _, d := range All() {
 		if !regexp.MustCompile(`^[a-z-]{4,32}$`).MatchString(string(d.Cause)) || d.Summary == "" || len(d.Remedy) == 0 ||
-			d.Severity != statusrpc.Warning && d.Severity != statusrpc.Critical {
+			d.Severity != statusrpc.Warning && d.Severity != statusrpc.Critical || d.BlocksRequests && !PreventsReports(d.Cause) {
 			t.Errorf("incomplete definition: %+v", d)
 		}
 		for symptoms, i := slices.Clone(d.Explains), 0; i < len(symptoms); i++ {

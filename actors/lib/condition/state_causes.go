@@ -61,6 +61,11 @@ func Lookup(cause statusrpc.Cause) Definition {
 	return definitions[Unrecognized]
 }
 
+// PreventsReports reports whether a cause can keep an agent from calling the servers with its agent token.
+func PreventsReports(cause statusrpc.Cause) bool {
+	return slices.Contains(Lookup(cause).Explains, CannotReport)
+}
+
 // Remedy returns the steps that resolve a condition of a node.
 func Remedy(c statusrpc.NodeCondition, datacenter string) []statusrpc.Step {
 	replacer := func(quote func(string) string) *strings.Replacer {

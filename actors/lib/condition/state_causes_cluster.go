@@ -17,7 +17,7 @@ var (
 	})
 	ServerFailed = define(Definition{
 		Cause: "server-failed", Severity: statusrpc.Critical, Summary: "A server is not responding", DisablesServer: true,
-		Explains: []statusrpc.Cause{ServerUnhealthy},
+		Explains: []statusrpc.Cause{ServerUnhealthy, ServerUnreachable},
 		Remedy: []statusrpc.Step{
 			{Text: "Start the agent on {node}, or repair its network."},
 			{Text: "If the machine is permanently gone, remove it:", Command: "consul force-leave {node}"},

@@ -167,7 +167,6 @@ func (inv *Invoker) publicStatus(ctx context.Context) (statusrpc.Status, error) 
 	self := snapshot.Status.Source
 	public := &statusrpc.Snapshot{Status: statusrpc.Status{Datacenter: inv.cfg.Datacenter, Source: self}, Conditions: snapshot.Conditions}
 	return condition.Group(public, func(c statusrpc.NodeCondition) bool {
-		d := condition.Lookup(c.Cause)
-		return c.Node == "" || c.Node == self && (d.BlocksRequests || slices.Contains(d.Explains, condition.CannotReport))
+		return c.Node == "" || c.Node == self && condition.PreventsReports(c.Cause)
 	}), nil
 }
