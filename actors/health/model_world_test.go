@@ -403,6 +403,9 @@ func (w *world) step(event func() string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, i := range w.instances {
+		if len(w.results[i.id]) > 0 {
+			w.must(fmt.Errorf("the check of %s does not run", i.id))
+		}
 		i.sync()
 		from, to := before[i], i.health()
 		if slices.ContainsFunc(w.seen[i], func(l level) bool { return l < min(from, to) || l > max(from, to) }) {
