@@ -198,7 +198,7 @@ func checkFiles(t *testing.T, dir string, all secrets) {
 	t.Helper()
 	allowed := map[string][]string{ // by the beginning of the path
 		"raft/": {"initial management", "new token", "prepared query", "second prepared query", "URL of an auth method"}, "acl-tokens.json": {"default token"},
-		"services/": {"initial management"}, "checks/": {"initial management"}, // the token that has registered them
+		"services/": {"initial management"}, "checks/": {"initial management"}, "copies/": {"initial management"}, // the token that has registered them
 	}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {

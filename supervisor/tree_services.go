@@ -56,7 +56,7 @@ func (b *builder) localState() actor.Producer {
 			return dispatch.Write(ctx, b.access(local.Name), endpoint.ReportCheck, r, new(struct{}))
 		},
 	}
-	if b.cfg.ACL.Enabled {
+	if b.cfg.ACL.Enabled && b.cfg.Rights == nil {
 		cfg.InspectToken, cfg.TokenInterval = b.inspectToken, b.credentialInterval
 	}
 	if s.CentralConfig {
