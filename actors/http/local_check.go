@@ -99,7 +99,7 @@ func checkUpdateVerb() verb {
 	v := put(agentCheckUpdate).needing(checkRight)
 	v.denied = func(r *request) {
 		var update checkUpdate
-		if r.decode(&update) == nil && wire.ValidStatus(update.Status) {
+		if r.local().Checks[r.pathSuffix] != nil && r.decode(&update) == nil && wire.ValidStatus(update.Status) {
 			r.reportDenied(update.Status)
 		}
 	}

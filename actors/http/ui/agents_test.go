@@ -217,6 +217,8 @@ func TestOverview(t *testing.T) {
 	if strings.Contains(get(h, "/ui/dc1/overview").Body.String(), "can lose") {
 		t.Error("without a leader, the page says how many servers may fail")
 	}
+	api.answers["/v1/operator/raft/configuration"] = "500 Cannot reach the servers: this agent reports ca-mismatch"
+	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `This agent cannot reach the servers|ca-mismatch|consul status`)
 }
 
 // TestOverviewWithoutRights shows the page to a user who may read nothing, with and without a leader.

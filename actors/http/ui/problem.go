@@ -104,6 +104,11 @@ func explain(err error) *Problem {
 	if !errors.As(err, &e) {
 		return &Problem{Status: http.StatusInternalServerError, Title: "The request failed", Text: err.Error()}
 	}
+	if strings.Contains(e.text, "Cannot reach the ") || strings.Contains(e.text, "`consul status`") {
+		return &Problem{
+			Status: e.status, Title: "This agent cannot reach the servers", Text: e.text, Remedy: "Show the cause and the remedy on its machine:", Code: "consul status",
+		}
+	}
 	if m := lacks.FindStringSubmatch(e.text); m != nil {
 		return missingRight(m[1], m[2], m[3])
 	}
