@@ -12,7 +12,7 @@ func operatorStatus(r *request) (*answer, error) {
 		return nil, err
 	}
 	status.Servers, status.Versions, status.Problems = orEmpty(status.Servers), orEmpty(status.Versions), orEmpty(status.Problems)
-	if status.Hidden > 0 {
+	if status.Hidden > 0 && !status.TokenUnchecked {
 		r.out.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
 	}
 	return jsonAnswer(&status), nil

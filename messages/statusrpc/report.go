@@ -62,6 +62,7 @@ type BackupSaved struct{}
 //	Reply: *Snapshot
 type TakeSnapshot struct {
 	messages.Asked[*Snapshot]
+	ServersSilent bool // this client agent has just called every server in vain
 }
 
 // Snapshot is a Status before ACL filtering and grouping. It is immutable.

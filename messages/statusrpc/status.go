@@ -45,6 +45,9 @@ type Status struct {
 
 	Problems []Problem // the worst first
 	Hidden   int       // entries that the token may not read
+
+	// TokenUnchecked means that the token could not be checked during an outage, so only the causes of the outage are shown.
+	TokenUnchecked bool `json:",omitempty"`
 }
 
 // Server is one of the datacenter's servers.
@@ -83,8 +86,11 @@ type Entry struct {
 	Remedy     []Step
 }
 
-// Name joins the entry's node, service and subject.
+// Name joins the entry's node, service and subject, without repetition.
 func (e Entry) Name() string {
+	if strings.Contains(e.Subject, "'"+e.Service+"'") {
+		e.Service = ""
+	}
 	parts := slices.DeleteFunc([]string{e.Node, e.Service, e.Subject}, func(part string) bool { return part == "" })
 	return strings.Join(slices.Compact(parts), ", ")
 }

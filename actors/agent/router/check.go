@@ -9,8 +9,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 const (
@@ -26,7 +28,8 @@ const (
 // check is the state of the checks of one datacenter's servers.
 type check struct {
 	running  bool
-	failures int // consecutive checks that no server passed
+	suspect  bool // another datacenter has failed a call, and has not passed a check since
+	failures int  // consecutive checks that no server passed
 	next     time.Time
 }
 
@@ -43,7 +46,7 @@ type (
 func (a *routerActor) checkAll() {
 	matters := func(s messages.Server) bool { return a.cfg.InUse(s) || a.state.impaired[s.Addr] }
 	for dc, order := range a.state.order {
-		if a.cfg.Client || a.cfg.Check != nil && dc != a.cfg.Datacenter && slices.ContainsFunc(order, matters) {
+		if a.cfg.Client || a.cfg.Check != nil && dc != a.cfg.Datacenter && (a.checks[dc].suspect || slices.ContainsFunc(order, matters)) {
 			a.check(dc, order)
 		}
 	}
@@ -58,7 +61,7 @@ func (a *routerActor) scheduleChecks() {
 // check looks for the first server in order that works, on a goroutine.
 func (a *routerActor) check(dc string, order []messages.Server) {
 	c := a.checks[dc]
-	if a.cfg.Check == nil || len(order) < 2 || c.running || time.Now().Before(c.next) {
+	if a.cfg.Check == nil || len(order) < 2 && !c.suspect || c.running || time.Now().Before(c.next) {
 		return
 	}
 	c.running = true
@@ -102,8 +105,30 @@ func (a *routerActor) checkDone(msg *checkDone) {
 		failures = a.checks[msg.datacenter].failures + 1
 	}
 	a.checks[msg.datacenter] = check{failures: failures, next: time.Now().Add(backoff.Delay(failures, checkBackoff, maxCheckBackoff))}
+	a.reportDatacenter(msg.datacenter, failures)
 	for _, f := range a.state.applyCheck(msg.datacenter, msg.result) {
 		a.log.Warn(fmt.Sprintf("avoiding server %q (%s)", f.server.Name, f.server.Addr), zap.Error(f.err))
 	}
 	a.cfg.Routes.Publish(a.state.routes())
+}
+
+// recheckLater includes another datacenter in the periodic checks. One that is never called may be unreachable by design.
+func (a *routerActor) recheckLater(dc string) {
+	if c := a.checks[dc]; dc != a.cfg.Datacenter {
+		c.suspect = true
+		a.checks[dc] = c
+	}
+}
+
+// reportDatacenter reports another datacenter whose servers keep failing their checks, although they are alive in the WAN pool.
+func (a *routerActor) reportDatacenter(dc string, failures int) {
+	c := statusrpc.Condition{Cause: condition.DatacenterUnreachable, Subject: dc, Detail: "its servers' RPC port is blocked, or they have no leader"}
+	switch {
+	case dc == a.cfg.Datacenter:
+	case failures == 0:
+		a.cfg.Conditions.Clear(c)
+	default:
+		a.recheckLater(dc)
+		a.cfg.Conditions.Observe(c, 4*checkInterval)
+	}
 }

@@ -128,6 +128,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.updateRoutes()
 	case *messages.ServerFailed:
 		a.suspect(msg.Datacenter, msg.Address)
+		a.recheckLater(msg.Datacenter)
 		if a.state.demote(msg.Datacenter, msg.Address) {
 			a.log.Debug("moved a failed server to the end of the server list", zap.String("address", msg.Address))
 			a.cfg.Routes.Publish(a.state.routes())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // Messages about surveys. An instance ignores its predecessor's.
@@ -74,6 +75,10 @@ func (a *routerActor) surveyDone(msg *surveyDone) {
 		a.check(a.cfg.Datacenter, a.state.order[a.cfg.Datacenter])
 	}
 	conditions := a.survey.finish(msg.trials, time.Now())
+	if dc := a.cfg.Datacenter; a.cfg.Client && a.survey.accepted && len(a.cfg.Routes.Load().Failed[dc]) >= len(a.state.order[dc]) {
+		// Without a quorum, a restarted server may never load the roots that it needs to trust this agent.
+		conditions = slices.DeleteFunc(conditions, func(c statusrpc.Condition) bool { return c.Cause == condition.CertificateRejected })
+	}
 	if slices.Equal(conditions, a.reported) {
 		return
 	}

@@ -22,6 +22,7 @@ type surveyCase struct {
 	at                   string // a prefix of the affected addresses
 	lasts                time.Duration
 	server, down, reload bool
+	noQuorum             bool
 	want                 string // every report, each ending in a semicolon
 }
 
@@ -35,6 +36,7 @@ func TestSurvey(t *testing.T) {
 		"one_peer":           {cause: blocked, lasts: time.Minute, at: "127.0.0.2", server: true, want: "server-unreachable/b/b;;"},
 		"servers_loading":    {cause: condition.CertificateRejected, lasts: 20 * time.Second},
 		"no_longer_trusted":  {cause: condition.CertificateRejected, lasts: time.Minute, want: "certificate-rejected//;;"},
+		"no_quorum":          {cause: condition.CertificateRejected, lasts: time.Minute, noQuorum: true},
 		"old_ca_is_reloaded": {cause: condition.CAMismatch, lasts: 8 * time.Second, reload: true, want: "ca-mismatch//;;"},
 	} {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, tt.run) })
@@ -49,6 +51,9 @@ func (tt surveyCase) run(t *testing.T) {
 	view := pool("a.dc1", "b.dc1", "c.dc1")
 	for i := range view.Members {
 		view.Members[i].Name = view.Members[i].Name[:1]
+		if tt.noQuorum && i > 0 {
+			view.Members[i].Status = messages.MemberFailed
+		}
 	}
 	view.Ping = func(messages.Member) bool { return !tt.down }
 	lan.Publish(view)
@@ -90,4 +95,37 @@ func TestSurveyOfLargePool(t *testing.T) {
 	if trials := s.begin(make([]messages.Server, 5), 10_000, now); len(trials) != 1 || s.due(10_000, now.Add(99*time.Second)) {
 		t.Errorf("%d trials, want one in 100 s", len(trials))
 	}
+}
+
+func TestBlockedDatacenter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lan, wan messages.Published[messages.PoolView]
+		var repaired atomic.Bool
+		lan.Publish(pool("a.dc1"))
+		wan.Publish(pool("a.dc1", "b.dc2"))
+		sys := actortest.System(t)
+		supervisor := actortest.NewProbe(t, sys, "supervisor")
+		router := actortest.Spawn(t, sys, New(Config{
+			Logger: zap.NewNop(), Datacenter: "dc1", LAN: &lan, WAN: &wan, Routes: new(messages.Published[messages.Routes]),
+			Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)}, InUse: func(messages.Server) bool { return false },
+			Check: func(context.Context, messages.Server, bool) error {
+				if repaired.Load() {
+					return nil
+				}
+				return context.DeadlineExceeded
+			},
+		}), Name)
+		expect := func(when string, want bool) {
+			time.Sleep(time.Minute)
+			all := supervisor.Messages()
+			if got := len(all) > 0 && all[len(all)-1].(*statusrpc.ObserveCondition).For > 0; got != want {
+				t.Errorf("%s, dc2 is reported: %v", when, got)
+			}
+		}
+		expect("before any call", false)
+		router.Tell(&messages.ServerFailed{Datacenter: "dc2"})
+		expect("after a failed call", true)
+		repaired.Store(true)
+		expect("after the repair", false)
+	})
 }

@@ -23,6 +23,7 @@ type view struct {
 	failedSince      map[string]time.Time
 	routes           *messages.Routes
 	lastBackup       time.Time
+	serversSilent    bool
 
 	raft      *raftView            // nil on a client agent
 	reports   *reports             // nil except on the leader
@@ -199,7 +200,7 @@ func (v *view) addCoverage() {
 		c.Detail = "this agent cannot call any server"
 	case v.raft != nil && v.raft.leaderID == "":
 		c = statusrpc.Condition{Cause: condition.NoLeader, Detail: v.raft.whyNoLeader, Since: v.raft.lastContact}
-	case v.raft == nil && len(v.routes.Servers[v.datacenter]) == 0:
+	case v.serversSilent:
 		c.Cause = condition.NoServers
 	default:
 		c.Detail = "the leader is unreachable, or runs Consul or an earlier release"
@@ -209,12 +210,15 @@ func (v *view) addCoverage() {
 
 // rootCauses sorts conditions, and removes duplicates and the symptoms of a node's other conditions.
 func rootCauses(all []statusrpc.NodeCondition) []statusrpc.NodeCondition {
-	explained := map[string][]statusrpc.Cause{}
+	explained, unreachable := map[string][]statusrpc.Cause{}, map[string]bool{}
 	for _, c := range all {
 		explained[c.Node] = append(explained[c.Node], condition.Lookup(c.Cause).Explains...)
+		if c.Cause == condition.ServerUnreachable && c.ReportedBy != "" {
+			unreachable[c.Node] = true
+		}
 	}
 	all = slices.DeleteFunc(all, func(c statusrpc.NodeCondition) bool {
-		if c.Cause == condition.ServerUnreachable && slices.Contains(explained[c.Subject], c.Cause) {
+		if c.Cause == condition.ServerUnreachable && c.ReportedBy == "" && (unreachable[c.Subject] || slices.Contains(explained[c.Subject], c.Cause)) {
 			return true // a client agent has noticed that server's condition
 		}
 		return slices.Contains(explained[c.Node], c.Cause)

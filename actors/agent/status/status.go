@@ -106,7 +106,9 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	case *statusrpc.StoreReport:
 		msg.Answer(a.store(msg.Report, now))
 	case *statusrpc.TakeSnapshot:
-		msg.Answer(a.snapshot(now))
+		v := a.view(now)
+		v.serversSilent = msg.ServersSilent
+		msg.Answer(v.compile())
 	case *statusrpc.BackupSaved:
 		a.lastBackup = now.UTC()
 	case *messages.MembersChanged:
@@ -142,7 +144,7 @@ func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 		}()
 	}
 	a.updateTag(now)
-	if raft := a.trackLeadership(now); raft == nil || !raft.Leads() && raft.LeaderAddr != "" {
+	if raft := a.trackLeadership(now); raft == nil || !raft.Leads() && raft.LeaderAddr != "" && a.sender.outcome != statusrpc.Unsupported {
 		a.withdrawMetric()
 	} else if now.Sub(a.metricAt) >= metricInterval {
 		a.reportMetric(now)
@@ -215,9 +217,9 @@ func (a *statusActor) recordFailures(msg *messages.MembersChanged, now time.Time
 	}
 }
 
-func (a *statusActor) snapshot(now time.Time) *statusrpc.Snapshot {
+func (a *statusActor) view(now time.Time) *view {
 	raft := a.trackLeadership(now)
-	v := view{
+	v := &view{
 		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.members(), failedSince: a.failedSince,
 		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, lastBackup: a.lastBackup,
 	}
@@ -228,12 +230,12 @@ func (a *statusActor) snapshot(now time.Time) *statusrpc.Snapshot {
 		a.reports.expire(len(v.members), now)
 		v.autopilot = a.cfg.Autopilot.Load()
 	}
-	return v.compile()
+	return v
 }
 
 func (a *statusActor) reportMetric(now time.Time) {
 	counts := map[statusrpc.Cause]float64{}
-	for _, c := range a.snapshot(now).Conditions {
+	for _, c := range a.view(now).compile().Conditions {
 		counts[c.Cause]++
 	}
 	for _, d := range condition.All() {

@@ -226,15 +226,21 @@ func TestCompile(t *testing.T) {
 		"a client left":    {func(v *view) { v.members[0].Status = messages.MemberLeft }, "1 "},
 		"a client failed":  {func(v *view) { v.members[0].Status = messages.MemberFailed }, "1 c1:agent-failed"},
 		"a server failed":  {func(v *view) { v.members[5].Status = messages.MemberFailed; unhealthy(v, time.Hour) }, "0 s3:server-failed :no-failure-tolerance"},
-		"a peer left":      {func(v *view) { v.members[5].Status = messages.MemberLeft }, "0 :no-failure-tolerance s3:stale-peer"},
+		"a peer left":      {func(v *view) { v.members[5].Status = messages.MemberLeft }, "0 s3:stale-peer :no-failure-tolerance"},
 		"one slow poll":    {func(v *view) { unhealthy(v, time.Second) }, "1 "},
-		"a lagging server": {func(v *view) { unhealthy(v, time.Minute) }, "0 :no-failure-tolerance s3:server-unhealthy"},
+		"a lagging server": {func(v *view) { unhealthy(v, time.Minute) }, "0 s3:server-unhealthy :no-failure-tolerance"},
 		"a client accuses": {func(v *view) { v.reports.put("c1", accusation, false, v.now) }, "1 "},
-		"servers accuse":   {func(v *view) { v.own = accusation; v.reports.put("s2", accusation, true, v.now) }, "0 :no-failure-tolerance s3:server-unhealthy"},
+		"servers accuse":   {func(v *view) { v.own = accusation; v.reports.put("s2", accusation, true, v.now) }, "0 s3:server-unhealthy :no-failure-tolerance"},
 		"a client notices a broken server": {func(v *view) {
 			v.reports.put("s3", []statusrpc.Condition{{Cause: condition.CAMismatch}}, true, v.now)
 			v.reports.put("c1", []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}, false, v.now)
 		}, "0 s3:ca-mismatch :no-failure-tolerance"},
+		"all agents notice a blocked server": {func(v *view) {
+			unhealthy(v, time.Minute)
+			v.own = []statusrpc.Condition{{Cause: condition.ServerUnreachable, Peer: "s3", Subject: "s3"}}
+			v.reports.put("c1", []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}, false, v.now)
+		}, "0 s3:server-unreachable :no-failure-tolerance"},
+		"a full disk":       {func(v *view) { v.own = []statusrpc.Condition{{Cause: condition.DiskFull}} }, "0 s1:disk-full :no-failure-tolerance"},
 		"a strange tag":     {func(v *view) { v.members[0].Tags[tagName] = "@@ x new@1 clock-skew@zzzzzzzzzzzzzz" }, "1 c1:unrecognized"},
 		"a lost datacenter": {func(v *view) { v.routes.Failed = map[string][]messages.Server{"dc2": {{}}} }, "1 :datacenter-unreachable"},
 	} {

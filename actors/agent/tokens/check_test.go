@@ -21,7 +21,7 @@ type secrets = map[messages.TokenUse]string
 
 // inspectFixture simulates servers that know a few tokens, named by their secrets.
 func inspectFixture(token, defaultPolicy string) (aclresolver.Inspection, error) {
-	r := aclresolver.New(aclresolver.Config{Enabled: true, Datacenter: "dc1", Options: acl.Options{DefaultAllow: defaultPolicy == "allow"}})
+	r := aclresolver.New(aclresolver.Config{Enabled: true, NodeName: "n", Datacenter: "dc1", Options: acl.Options{DefaultAllow: defaultPolicy == "allow"}})
 	rules, ok := map[string]string{
 		"": "", "own": acl.NodeIdentityRules("n"), "old": acl.NodeIdentityRules("n"), "other": acl.NodeIdentityRules("m"),
 		"narrow": `node_prefix "db" { policy = "read" } service "db" { policy = "read" }`,
@@ -56,6 +56,7 @@ func TestConditions(t *testing.T) {
 		{client, secrets{"default": "old"}, "deny", "token-expiring"},
 		{server, nil, "allow", ""},
 		{server, secrets{"default": "narrow"}, "deny", ""},
+		{Needs{Node: "n", DNS: true, ACLs: true}, secrets{"default": "own"}, "deny", "dns-token"},
 		{server, nil, "deny", "dns-token"},
 		{server, secrets{"dns": "nodes"}, "deny", "dns-token"},
 		{server, secrets{"dns": "keys"}, "deny", "dns-token"},

@@ -90,6 +90,8 @@ func (n Needs) fault(use messages.TokenUse, i aclresolver.Inspection) (cause sta
 		reason = "lacks node:write on this node"
 	case use == messages.TokenForDNS && !reads(acl.NodeResource):
 		reason = "cannot read any node"
+	case use == messages.TokenForDNS && !n.Server && i.OnlyNodeIdentity && !i.AtServers.Allows(acl.NodeRead(n.Node+"-other")):
+		reason = "is an agent token, which can read only one node"
 	case use == messages.TokenForDNS && !reads(acl.ServiceResource):
 		reason = "cannot read any service"
 	default:

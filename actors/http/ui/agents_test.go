@@ -188,6 +188,7 @@ func TestFindings(t *testing.T) {
 		"a failed node":         {health{failing: dead, status: statusOf(conditions.ServerFailed, "", "n")}, 1, "n: A server is not responding"},
 		"without operator:read": {health{failing: dead}, 1, "Node n is down"},
 		"many":                  {health{status: statusOf(conditions.ActorHung, "", strings.Split("abcdefghi", "")...)}, maxFindings + 1, "3 more: An actor is hung"},
+		"hidden":                {health{status: statusrpc.Status{Hidden: 2}}, 1, "2 problems hidden by ACLs"},
 		"unknown":               {health{statusErr: wire.ErrNoServers}, 1, "The cluster's status cannot be read"},
 	} {
 		tt.health.failing = cmp.Or(tt.health.failing, newFailing(nil))

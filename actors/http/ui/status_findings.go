@@ -52,6 +52,9 @@ func (h *health) statusFindings() (all []finding) {
 			})
 		}
 	}
+	if n := h.status.Hidden; n > 0 {
+		all = append(all, finding{ID: "hidden", Status: wire.HealthWarning, Title: count(n, "problem") + " hidden by ACLs", Text: "Your token cannot read their nodes or services."})
+	}
 	return all
 }
 

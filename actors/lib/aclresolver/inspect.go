@@ -13,6 +13,7 @@ type Inspection struct {
 	// Here and AtServers differ only in the default policy.
 	Here, AtServers  *acl.Authorizer
 	Created, Expires time.Time // Expires is zero if the token never expires
+	OnlyNodeIdentity bool      // it has only the rules of this node's identity
 }
 
 // Exists reports whether the token is valid in this datacenter.
@@ -32,6 +33,7 @@ func (r *Resolver) Inspect(secret string, reply *wire.ACLTokenResponse, err erro
 	}
 	rules := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply))
 	i := Inspection{Here: r.compileAll(rules, opts), Created: reply.Token.CreateTime}
+	i.OnlyNodeIdentity = len(rules) == 1 && rules[0].rules == acl.NodeIdentityRules(r.cfg.NodeName)
 	if reply.SourceDatacenter == r.cfg.Datacenter { // the primary datacenter may have a different default policy
 		opts.DefaultAllow = reply.AgentACLDefaultPolicy != "deny"
 	}

@@ -73,13 +73,21 @@ func TestRemediesQuoteNames(t *testing.T) {
 	}
 }
 
+func TestRemedyWithoutParameters(t *testing.T) {
+	steps := Remedy(statusrpc.NodeCondition{Node: "n", Condition: statusrpc.Condition{Cause: ServiceTokenRejected}}, "dc1")
+	if len(steps) != 1 || steps[0].Command != "" || !strings.Contains(steps[0].Text, "log of n") {
+		t.Errorf("got %+v", steps)
+	}
+}
+
 func TestBound(t *testing.T) {
 	all := []statusrpc.Condition{{Cause: "from-a-later-release", Since: time.Unix(1<<50, 0)}, {Cause: ClockSkew, Detail: "a\x1b[2J\n" + strings.Repeat("é", 1000)}}
 	for i := range 100 {
 		all = append(all, statusrpc.Condition{Cause: ActorHung, Subject: strconv.Itoa(i)})
 	}
+	const maxPerCause = MaxPerAgent / 3
 	got := Bound(all)
-	if len(got) != maxPerCause+2 || !strings.Contains(got[maxPerCause-1].Detail, "92 more") {
+	if len(got) != maxPerCause+2 || !strings.Contains(got[maxPerCause-1].Detail, "90 more") {
 		t.Fatalf("got %+v", got)
 	}
 	if d := got[maxPerCause].Detail; len(d) > maxText || !utf8.ValidString(d) || !strings.HasPrefix(d, "a [2J é") {

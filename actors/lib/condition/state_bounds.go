@@ -12,9 +12,8 @@ import (
 )
 
 const (
-	// MaxPerAgent limits an agent's conditions, and maxPerCause keeps one cause from displacing the others.
+	// MaxPerAgent limits an agent's conditions. Each cause gets an equal share, so that it cannot displace the others.
 	MaxPerAgent = 32
-	maxPerCause = 8
 	// maxText limits each field of a condition, in bytes.
 	maxText = 300
 )
@@ -35,6 +34,8 @@ func CompareCauses(a, b statusrpc.Cause) int {
 			return 0
 		case Lookup(c).Severity == statusrpc.Critical:
 			return 1
+		case c == NoFailureTolerance, c == Incomplete: // consequences of the other problems
+			return 3
 		default:
 			return 2
 		}
@@ -50,7 +51,7 @@ func Bound(all []statusrpc.Condition) (kept []statusrpc.Condition) {
 	for _, c := range all {
 		total[c.Cause]++
 	}
-	share := max(1, min(maxPerCause, MaxPerAgent/max(1, len(total))))
+	share := max(1, MaxPerAgent/max(1, len(total)))
 	for _, c := range all {
 		if taken[c.Cause]++; taken[c.Cause] > share || len(kept) == MaxPerAgent {
 			continue

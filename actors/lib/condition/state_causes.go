@@ -21,7 +21,7 @@ type Definition struct {
 	Summary  string // a heading without a final period
 
 	// Remedy may contain {node}, {address}, {datacenter}, {service} and {subject}. Commands get the values quoted for a shell. A
-	// condition that arrives by gossip has no service or subject, and shows SERVICE or SUBJECT instead.
+	// condition that arrives by gossip has no service or subject, and gets a general remedy if it needs one.
 	Remedy []statusrpc.Step
 
 	// After is how long a condition must last before it counts, so that a normal start or election raises no alarm.
@@ -70,11 +70,14 @@ func PreventsReports(cause statusrpc.Cause) bool {
 func Remedy(c statusrpc.NodeCondition, datacenter string) []statusrpc.Step {
 	replacer := func(quote func(string) string) *strings.Replacer {
 		return strings.NewReplacer("{node}", quote(c.Node), "{address}", quote(c.Address.String()), "{datacenter}", quote(datacenter),
-			"{service}", quote(cmp.Or(c.Service, "SERVICE")), "{subject}", quote(cmp.Or(c.Subject, "SUBJECT")))
+			"{service}", quote(c.Service), "{subject}", quote(c.Subject))
 	}
 	text, command := replacer(strings.Clone), replacer(statusrpc.ShellWord)
 	steps := slices.Clone(Lookup(c.Cause).Remedy)
 	for i, s := range steps {
+		if both := s.Text + s.Command; c.Service == "" && strings.Contains(both, "{service}") || c.Subject == "" && strings.Contains(both, "{subject}") {
+			return []statusrpc.Step{{Text: text.Replace("Read the log of {node}. The details and the remedy appear here once it can report to the leader.")}}
+		}
 		steps[i] = statusrpc.Step{Text: text.Replace(s.Text), Command: command.Replace(s.Command)}
 	}
 	return steps

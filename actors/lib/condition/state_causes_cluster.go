@@ -31,8 +31,8 @@ var (
 		}},
 	})
 	NoServers = define(Definition{
-		Cause: "no-servers", Severity: statusrpc.Critical, Summary: "This agent knows no running server",
-		Remedy: []statusrpc.Step{{Text: "Start the servers, and list their addresses in this agent's retry_join."}},
+		Cause: "no-servers", Severity: statusrpc.Critical, Summary: "No server responds to this agent",
+		Remedy: []statusrpc.Step{{Text: "Check that the servers are running and reachable, and that this agent's retry_join lists them."}},
 	})
 	AgentFailed = define(Definition{
 		Cause: "agent-failed", Severity: statusrpc.Critical, Summary: "An agent is not responding, so its services count as critical",
@@ -49,9 +49,11 @@ var (
 	})
 	DatacenterUnreachable = define(Definition{
 		Cause: "datacenter-unreachable", Severity: statusrpc.Critical, Summary: "A datacenter cannot be reached",
-		Remedy: []statusrpc.Step{{
-			Text: "Start the servers of {subject}, or repair the network. On a server, this shows which have failed:", Command: "consul members -wan",
-		}},
+		After: 12 * time.Second, // the router checks again before then
+		Remedy: []statusrpc.Step{
+			{Text: "Start the servers of {subject}, and allow ports 8300 and 8302 between all servers. On a server, list them with:", Command: "consul members -wan"},
+			{Text: "If the datacenter is permanently gone, remove each of its servers with force-leave -wan -prune."},
+		},
 	})
 	Incomplete = define(Definition{
 		Cause: "status-incomplete", Severity: statusrpc.Warning, Summary: "Other agents may have problems that are not listed",

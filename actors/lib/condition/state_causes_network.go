@@ -57,7 +57,7 @@ var (
 	})
 	ServerUnreachable = define(Definition{
 		Cause: "server-unreachable", Severity: statusrpc.Warning, Summary: "One server is running, but connections to its RPC port fail",
-		After: 3 * time.Second,
+		After: 3 * time.Second, Explains: []statusrpc.Cause{ServerUnhealthy},
 		Remedy: []statusrpc.Step{
 			{Text: "Allow TCP from all agents to the RPC port of {subject} (8300 by default), and check the MTU on that path."},
 			{Text: "After a TLS error, compare the ca_file and cert_file of {subject} with the other servers' instead."},
@@ -81,14 +81,15 @@ var (
 		Cause: "certificate-rejected", Severity: statusrpc.Critical, Summary: "The servers reject an agent's certificate",
 		BlocksRequests: true, DisablesServer: true, Explains: cutOff,
 		Remedy: []statusrpc.Step{
-			restartAfter("On {node}, set cert_file and key_file to a certificate from the servers' CA. With auto_encrypt, the restart is enough."),
+			restartAfter("On {node}, set cert_file and key_file to a certificate from the servers' CA, or make sure that auto_encrypt.tls = true."),
 		},
 	})
 	TLSMismatch = define(Definition{
 		Cause: "tls-mismatch", Severity: statusrpc.Critical, Summary: "An agent's TLS settings do not match the servers'",
 		BlocksRequests: true, DisablesServer: true, Explains: cutOff,
 		Remedy: []statusrpc.Step{
-			restartAfter("On {node}, use the servers' ca_file, verify_outgoing, verify_server_hostname, tls_min_version and domain."),
+			restartAfter("On {node}, use the servers' ca_file, verify_outgoing, verify_server_hostname, tls_min_version and domain. " +
+				"If they require a certificate, also set auto_encrypt.tls = true, or cert_file and key_file."),
 		},
 	})
 )

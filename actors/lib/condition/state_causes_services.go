@@ -47,7 +47,4 @@ var (
 	})
 )
 
-var useRegistrationToken = statusrpc.Step{
-	Text:    "On {node}, register {subject} again with the new SecretID. If it is defined in a file, set its `token` there, and reload:",
-	Command: "consul reload",
-}
+var useRegistrationToken = thenReload("On {node}, register {subject} again with the new SecretID, or set token in the file that defines it.")

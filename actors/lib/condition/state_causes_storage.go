@@ -9,7 +9,7 @@ import (
 // The causes that concern an agent's data directory.
 var (
 	DiskFull = define(Definition{
-		Cause: "disk-full", Severity: statusrpc.Critical, Summary: "An agent's disk is full",
+		Cause: "disk-full", Severity: statusrpc.Critical, Summary: "An agent's disk is full", DisablesServer: true,
 		Remedy: []statusrpc.Step{{
 			Text: "On {node}, enlarge the file system that holds data_dir, or delete other files from it. Do not delete files in data_dir.",
 		}},
@@ -19,7 +19,8 @@ var (
 	})
 	DataDirUnusable = define(Definition{
 		Cause: "data-dir-unusable", Severity: statusrpc.Critical, Summary: "An agent's data directory is missing, read-only or not responding",
-		Remedy: []statusrpc.Step{{Text: "On {node}, repair the file system that holds data_dir, and mount it read-write. If files were lost, restart the agent."}},
+		DisablesServer: true,
+		Remedy:         []statusrpc.Step{{Text: "On {node}, repair the file system that holds data_dir, and mount it read-write. If files were lost, restart the agent."}},
 	})
 )
 

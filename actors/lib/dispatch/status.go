@@ -28,10 +28,10 @@ const (
 
 // operatorStatus serves other agents. Access.Status is the entry point for clients.
 var operatorStatus = &Operation[statusrpc.Query, statusrpc.Status]{
-	method: statusMethod, anywhere: true, needs: needs[statusrpc.Query](acl.OperatorRead),
+	method: statusMethod, anywhere: true,
 	run: func(ctx context.Context, a Access, args *statusrpc.Query, reply *statusrpc.Status) (err error) {
 		if args.Direct {
-			*reply, err = a.localStatus(ctx, a.Rights())
+			*reply, err = a.ownServerStatus(ctx)
 		} else {
 			*reply, err = a.bestStatus(ctx)
 		}
@@ -53,26 +53,44 @@ func (a Access) Status(ctx context.Context, datacenter string) (status statusrpc
 
 // bestStatus returns the leader's status, or else another server's, or else this agent's.
 func (a Access) bestStatus(ctx context.Context) (statusrpc.Status, error) {
-	if r := a.serversStatus(ctx); r != nil {
-		return r.status, r.err
+	best, silent := a.serversStatus(ctx)
+	switch {
+	case best != nil:
+		return best.status, best.err
+	case a.cfg.Client:
+		return a.ownClientStatus(ctx, silent)
+	default:
+		return a.ownServerStatus(ctx)
 	}
-	if !a.cfg.Client {
-		rights := a.Rights()
-		if err := a.mayReadLocalStatus(rights); err != nil {
+}
+
+// ownServerStatus also responds after a restart without a quorum, when this server has not applied its log and lacks tokens.
+func (a Access) ownServerStatus(ctx context.Context) (statusrpc.Status, error) {
+	rights, s := a.Rights(), a.cfg.Status.Load()
+	if err := a.mayReadLocalStatus(rights); err != nil {
+		if s == nil || s.LeaderAddr != "" || !a.TokenUnknown() || a.hasState() && !s.IsReplaying() {
 			return statusrpc.Status{}, err
 		}
-		return a.localStatus(ctx, rights)
+		rights = nil
 	}
+	return a.localStatus(ctx, rights, &statusrpc.TakeSnapshot{})
+}
+
+// ownClientStatus does not wait for a token that only a server can resolve.
+func (a Access) ownClientStatus(ctx context.Context, silent bool) (statusrpc.Status, error) {
+	var rights acl.Rights
 	resolved := make(chan acl.Rights, 1)
 	go func() { resolved <- a.Rights() }()
 	select {
-	case rights := <-resolved:
-		if a.mayReadLocalStatus(rights) == nil {
-			return a.localStatus(ctx, rights)
+	case rights = <-resolved:
+		if err := a.mayReadLocalStatus(rights); err != nil && !silent {
+			return statusrpc.Status{}, err
+		} else if err != nil {
+			rights = nil
 		}
 	case <-time.After(statusGrace):
 	}
-	return a.publicStatus(ctx)
+	return a.localStatus(ctx, rights, &statusrpc.TakeSnapshot{ServersSilent: silent})
 }
 
 // mayReadLocalStatus also admits the recovery token while there is no leader, because other tokens may then be unknown.
@@ -89,13 +107,15 @@ type statusResult struct {
 }
 
 // serversStatus calls every server that may be the leader. It returns the best status or a denial, or nil if there is neither.
-func (a Access) serversStatus(ctx context.Context) (best *statusResult) {
+// silent is false if a server merely lacks the method.
+func (a Access) serversStatus(ctx context.Context) (best *statusResult, silent bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	deadline := time.AfterFunc(statusTimeout, cancel)
 	defer deadline.Stop()
 	secret, _ := a.caller.Secret()
 	addresses := a.statusServers()
+	silent = len(addresses) == len(a.servers(a.cfg.Datacenter))
 	results := make(chan *statusResult, len(addresses))
 	for _, address := range addresses {
 		go func() {
@@ -108,16 +128,18 @@ func (a Access) serversStatus(ctx context.Context) (best *statusResult) {
 	for range addresses {
 		switch r := <-results; {
 		case r.err == nil && r.status.Leader == r.status.Source:
-			return r
+			return r, false
 		case r.err == nil:
 			if best = r; r.status.Leader == "" {
 				deadline.Reset(statusGrace)
 			}
 		case best == nil && isDenial(r.err):
 			best = r
+		case wire.IsUnknownMethod(r.err):
+			silent = false
 		}
 	}
-	return best
+	return best, silent && best == nil
 }
 
 func isDenial(err error) bool {
@@ -139,34 +161,28 @@ func (inv *Invoker) statusServers() (addresses []string) {
 	})
 }
 
-func (inv *Invoker) statusSnapshot(ctx context.Context) (*statusrpc.Snapshot, error) {
+// localStatus returns what this agent knows. rights is nil if the caller's token cannot be checked.
+func (inv *Invoker) localStatus(ctx context.Context, rights acl.Rights, request *statusrpc.TakeSnapshot) (statusrpc.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, remoteStatusTimeout)
 	defer cancel()
-	return ask.Do(ctx, inv.cfg.StatusActor, &statusrpc.TakeSnapshot{})
-}
-
-// localStatus needs no node:read for servers, because operator:read already shows their names and health.
-func (inv *Invoker) localStatus(ctx context.Context, rights acl.Rights) (statusrpc.Status, error) {
-	snapshot, err := inv.statusSnapshot(ctx)
+	snapshot, err := ask.Do(ctx, inv.cfg.StatusActor, request)
 	if err != nil {
 		return statusrpc.Status{}, err
 	}
+	if rights == nil {
+		return publicStatus(*snapshot), nil
+	}
 	return condition.Group(snapshot, func(c statusrpc.NodeCondition) bool {
+		// operator:read already shows the servers' names and health.
 		server := slices.ContainsFunc(snapshot.Status.Servers, func(s statusrpc.Server) bool { return s.Name == c.Node })
 		return (c.Node == "" || server || rights.Allows(acl.NodeRead(c.Node))) && (c.Service == "" || rights.Allows(acl.ServiceRead(c.Service)))
 	}), nil
 }
 
-// publicStatus is for a client agent that cannot check the caller's token. It shows only why no server can be called, as the error of
-// any other request does.
-func (inv *Invoker) publicStatus(ctx context.Context) (statusrpc.Status, error) {
-	snapshot, err := inv.statusSnapshot(ctx)
-	if err != nil {
-		return statusrpc.Status{}, err
-	}
-	self := snapshot.Status.Source
-	public := &statusrpc.Snapshot{Status: statusrpc.Status{Datacenter: inv.cfg.Datacenter, Source: self}, Conditions: snapshot.Conditions}
-	return condition.Group(public, func(c statusrpc.NodeCondition) bool {
-		return c.Node == "" || c.Node == self && condition.PreventsReports(c.Cause)
-	}), nil
+// publicStatus shows only why this agent's requests fail, as their errors do.
+func publicStatus(s statusrpc.Snapshot) statusrpc.Status {
+	s.Status = statusrpc.Status{Datacenter: s.Status.Datacenter, Source: s.Status.Source, TokenUnchecked: true}
+	return condition.Group(&s, func(c statusrpc.NodeCondition) bool {
+		return c.Node == "" || c.Cause == condition.ServerFailed || c.Node == s.Status.Source && condition.PreventsReports(c.Cause)
+	})
 }

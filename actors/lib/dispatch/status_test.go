@@ -70,6 +70,7 @@ func TestStatusThroughClient(t *testing.T) {
 		"hung follower":        "follower 0 2s <nil>",
 		"hung hung leaderless": "leaderless 0 300ms <nil>",
 		"older denies":         " 0 0s Permission denied",
+		"older consul":         " 0 0s ACL not found",
 		"hung":                 "client 1 2s <nil>",
 		"":                     "client 1 0s <nil>",
 	} {

@@ -57,7 +57,7 @@ var (
 		"it stops increasing: backups are not being taken")
 	LogDropped = counter("log.dropped", "log lines dropped because their destination (stdout, stderr, file or syslog) was stalled or failing",
 		"it increases: check the process that reads the log, or the log file's disk", "destination")
-	StatusProblems = gauge("status.problems", "", "entries in `consul status`; reported by the leader, or by each server while there is none",
+	StatusProblems = gauge("status.problems", "", "entries in `consul status`; reported by the leader, or by each server unless the leader does",
 		"it is above 0: run `consul status`", "cause", "severity")
 	ActorHung      = counter("actor.hung", "times that an agent component (actor) was stuck in one message for ten seconds", "it increases: get the details from `consul actors` and the log", "actor")
 	ActorRestarted = counter("actor.restarted", "restarts of failed agent components (actors)", "it increases: get the cause from `consul actors` and report a bug", "actor")

@@ -19,9 +19,12 @@ func statusText(s *statusrpc.Status, detailed bool, now time.Time) string {
 	for _, p := range s.Problems {
 		parts = append(parts, problemText(p, detailed, now))
 	}
-	if s.Hidden > 0 {
+	switch {
+	case s.TokenUnchecked:
+		parts = append(parts, "The agent cannot check your token now, so it shows only the causes of the outage.")
+	case s.Hidden > 0:
 		parts = append(parts, fmt.Sprintf("Hidden by ACLs: %d. To see all problems, use a token that can read all nodes and services.", s.Hidden))
-	} else if s.Health == statusrpc.Passing {
+	case s.Health == statusrpc.Passing:
 		parts = append(parts, "No problems.")
 	}
 	return cli.PrintableLines(strings.Join(parts, "\n\n"))
@@ -48,7 +51,7 @@ func statusHeader(s *statusrpc.Status, now time.Time) string {
 		tolerance = strconv.Itoa(*s.FailureTolerance)
 	}
 	if s.LastBackup != nil {
-		backup = roughDuration(now.Sub(*s.LastBackup)) + " ago"
+		backup = "downloaded " + roughDuration(now.Sub(*s.LastBackup)) + " ago"
 	}
 	rows := [][]string{
 		{"Datacenter:", s.Datacenter}, {"Health:", health}, {"Leader:", s.Leader}, {"Servers:", strings.Join(servers, ", ")},
