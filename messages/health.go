@@ -18,6 +18,7 @@ type ReportCheck struct {
 	ID     string
 	Status string // passing, warning or critical
 	Output string
+	Sender string `json:"-"` // the digest of the client's token
 
 	Authorizer LocalAuthorizer
 }

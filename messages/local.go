@@ -88,8 +88,9 @@ type UpdateService struct {
 // Reply: Unit, once their files are deleted; ErrUnknownService
 type DeregisterService struct {
 	Asked[Unit]
-	ID         string
-	Authorizer LocalAuthorizer `json:"-"`
+	ID           string
+	OverdueCheck string          `json:"-"` // set if this check has been critical for too long
+	Authorizer   LocalAuthorizer `json:"-"`
 }
 
 // RegisterCheck registers a check of this node or of one of its services. It replaces
@@ -184,6 +185,8 @@ type SetCheckStatus struct {
 	// Expires is when the result of a TTL check expires. Such a result is stored on
 	// disk, so that it survives a restart of the agent.
 	Expires time.Time
+	// Sender is the digest of the token that reported the result of a TTL check, or empty if no client did.
+	Sender string `json:"-"`
 	// Authorizer holds the permissions of the client that reported the result of a TTL check.
 	Authorizer LocalAuthorizer `json:"-"`
 }

@@ -52,10 +52,10 @@ func recoverPanic(ctx context.Context, run probe) (r result) {
 }
 
 // deregister deregisters a service and logs a failure.
-func deregister(local ask.Address, service string, log *zap.Logger) {
+func deregister(local ask.Address, service, check string, log *zap.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), deregisterInterval)
 	defer cancel()
-	if _, err := ask.Do(ctx, local, &messages.DeregisterService{ID: service}); err != nil {
+	if _, err := ask.Do(ctx, local, &messages.DeregisterService{ID: service, OverdueCheck: check}); err != nil {
 		log.Error("could not deregister a service that has been critical for too long", zap.String("service", service), zap.Error(err))
 	}
 }

@@ -282,7 +282,7 @@ func (a *healthActor) deregisterOverdue(ctx actor.Context, msg *deregisterDue) {
 	for _, r := range overdueServices(view, a.criticalSince, time.Now()) {
 		a.log.Info("deregistering a service that has been critical for longer than its check allows",
 			zap.String("service", r.service), zap.String("check", r.check), zap.Duration("timeout", r.after))
-		go deregister(a.cfg.Local, r.service, a.log)
+		go deregister(a.cfg.Local, r.service, r.check, a.log)
 	}
 	a.scheduleDeregister(ctx)
 }

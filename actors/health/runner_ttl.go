@@ -100,6 +100,6 @@ func (a *ttlActor) expire() {
 func (a *ttlActor) sendResult(r result, report *messages.ReportCheck) {
 	a.log.Debug("Check status updated", zap.String("status", r.status))
 	a.cfg.Local.Tell(&messages.SetCheckStatus{
-		Asked: report.Asked, ID: a.id, Status: r.status, Output: r.output, Expires: a.deadline, Authorizer: report.Authorizer,
+		Asked: report.Asked, ID: a.id, Status: r.status, Output: r.output, Expires: a.deadline, Sender: report.Sender, Authorizer: report.Authorizer,
 	})
 }

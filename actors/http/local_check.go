@@ -134,7 +134,7 @@ func (r *request) report(status, output string) (*answer, error) {
 		return nil, err
 	}
 	before := r.local().Checks[r.pathSuffix]
-	msg := &messages.ReportCheck{ID: r.pathSuffix, Status: status, Output: output, Authorizer: r.localAuthorizer()}
+	msg := &messages.ReportCheck{ID: r.pathSuffix, Status: status, Output: output, Sender: secret.Digest(r.token()), Authorizer: r.localAuthorizer()}
 	if _, err := ask.Do(r.Context(), r.api.cfg.Health, msg); err != nil {
 		return nil, err
 	}

@@ -45,6 +45,10 @@ func (a *localActor) updateService(ctx actor.Context, msg *messages.UpdateServic
 }
 
 func (a *localActor) deregisterService(ctx actor.Context, msg *messages.DeregisterService) {
+	if !a.inSync && a.state.mayBeRunning(msg.OverdueCheck, time.Now()) {
+		msg.Refuse(errors.New("its check fails only because of a token or a server outage; run `consul status`"))
+		return
+	}
 	a.change(ctx, msg.Settle, func() ([]record, error) { return a.state.deregisterServiceFor(msg.Authorizer, msg.ID) })
 }
 

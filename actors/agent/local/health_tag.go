@@ -1,13 +1,13 @@
 package local
 
 import (
-	"crypto/subtle"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // tagInterval is the time between two evaluations of the health tag, while the catalog may be out of date.
@@ -44,13 +44,21 @@ func (a *localActor) updateTag() {
 	}
 }
 
-// checkUpdateDenied accepts a denied TTL update as a sign of life, if it carries the token that registered the check. An agent
-// without a server denies valid tokens too, so any update then counts.
-func (a *localActor) checkUpdateDenied(msg *messages.CheckUpdateDenied) {
-	c := a.state.checks[msg.ID]
-	if c != nil && (!a.reachable || subtle.ConstantTimeCompare([]byte(a.tokenOf(c.token, c.fromConfig)), []byte(msg.Token)) == 1) {
-		a.state.recordDeniedUpdate(c, msg.Status, time.Now())
+// checkUpdateDenied accepts a denied TTL update as a sign of life, if its token has registered the check or sent the last accepted update.
+func (a *localActor) checkUpdateDenied(ctx actor.Context, msg *messages.CheckUpdateDenied) {
+	c, sender := a.state.checks[msg.ID], secret.Digest(msg.Token.Reveal())
+	if c == nil || c.run == nil || c.run.TTL <= 0 {
+		return
 	}
+	if own := a.tokenOf(c.token, c.fromConfig); sender != c.heartbeats.Sender && (own == "" || sender != secret.Digest(own)) {
+		return
+	}
+	h := heartbeats{c.heartbeats.Sender, msg.Status, time.Now().Add(c.run.TTL)}
+	a.state.setHeartbeats(msg.ID, h)
+	a.nextResultBatch(ctx).records[msg.ID] = record{
+		recordKey: recordKey{kindResult, msg.ID}, result: &reportedResult{c.def.Status, c.def.Output, c.expires, h},
+	}
+	a.startNextChange(ctx)
 }
 
 // tokenOf returns the token of a registration. It is empty for the agent's default token.

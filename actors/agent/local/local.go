@@ -188,7 +188,6 @@ type localActor struct {
 	due         map[recordKey]bool // what has changed since the current sync began
 	failures    int                // of syncs, in a row
 	refused     int                // syncs in a row in which the ACLs have refused a write
-	reachable   bool               // a server has responded to the last read
 	serverFound bool               // the catalog could be read at least once
 	timer       *time.Timer
 	timerAt     time.Time // when the timer fires; zero: it is not set
@@ -310,7 +309,7 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 	case *messages.SetCheckStatus:
 		a.setCheckStatus(ctx, msg)
 	case *messages.CheckUpdateDenied:
-		a.checkUpdateDenied(msg)
+		a.checkUpdateDenied(ctx, msg)
 	case *messages.AwaitSync:
 		a.awaitSync(msg)
 	case *messages.NewLeader:

@@ -56,6 +56,7 @@ func (a *localActor) applyReceivedResults(ctx actor.Context) {
 			msg.Refuse(err)
 			continue
 		}
+		a.state.setHeartbeats(msg.ID, records[0].result.heartbeats)
 		seen[msg.ID], batch.records[msg.ID] = true, records[0]
 		together, batch.waiting = append(together, records...), append(batch.waiting, msg)
 	}

@@ -76,12 +76,37 @@ func TestFailuresCausedByTokensAreNotReported(t *testing.T) {
 				}
 			}
 		}
-		s.setReadError(wire.ErrNoServers)
+	})
+}
+
+// TestDeniedHeartbeats cuts off and restarts an agent whose service sends updates with a separate token.
+func TestDeniedHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, c := t.TempDir(), newCatalog()
+		o, observed := newObservers(t)
+		inDir := func(cfg *Config) { cfg.DataDir = dir }
+		s := newStageOn(t, c, inDir, observed)
+		must(t, s, web("app", messages.CheckDefinition{Check: &wire.HealthCheck{CheckID: "c", Name: "c"}, Run: &wire.CheckType{TTL: 20 * time.Second}}))
+		must(t, s, &messages.SetCheckStatus{ID: "c", Status: wire.HealthPassing, Expires: time.Now().Add(time.Second), Sender: secret.Digest("app")})
 		o.settle()
-		s.local.Tell(&messages.CheckUpdateDenied{ID: "app", Status: wire.HealthPassing, Token: "unverifiable"})
-		if o.settle(); o.tag != "" {
-			t.Errorf("an agent that cannot verify tokens reports %q", o.tag)
+		s.setWriteError(func(string) error { return wire.ErrNoServers })
+		s.setReadError(wire.ErrNoServers)
+		deny := func(token secret.Text, want string) {
+			s.local.Tell(&messages.CheckUpdateDenied{ID: "c", Status: wire.HealthPassing, Token: token})
+			if o.settle(); healthtag.Status(o.tag, "app") != want {
+				t.Errorf("after an update with the token %q, the tag is %q, want %s", token.Reveal(), o.tag, want)
+			}
 		}
+		deny("app", wire.HealthPassing)
+		s.stop()
+		s = newStageOn(t, c, inDir, observed)
+		deny("neighbour", wire.HealthPassing)
+		_ = mustFail(t, s, &messages.DeregisterService{ID: "app", OverdueCheck: "c"})
+		deny("neighbour", wire.HealthCritical)
+		deny("", wire.HealthCritical)
+		deny("app", wire.HealthPassing)
+		time.Sleep(time.Minute)
+		must(t, s, &messages.DeregisterService{ID: "app", OverdueCheck: "c"})
 	})
 }
 
@@ -174,8 +199,15 @@ func TestParkedStateEndsWithTheSkippedFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		p, _, _ := openPersister(t, dir)
-		mustSave(t, p, checkRecord("c", "w"))
+		check := checkRecord("c", "w")
+		check.check.ServiceName = "victim"
+		mustSave(t, p, check)
 		s := newStage(t, func(c *Config) { c.DataDir, c.SkippedFiles = dir, []string{"web.hcl"} })
+		neighbour := web("w")
+		neighbour.Authorizer = func(p messages.LocalPermission) error {
+			return map[string]error{"victim": wire.ErrPermissionDenied}[p.Service]
+		}
+		_ = mustFail(t, s, neighbour)
 		for _, skipped := range [][]string{{"web.hcl"}, nil} {
 			must(t, s, &messages.ReplaceDefinitions{SkippedFiles: skipped})
 			if kept := exists(p.path(recordKey{kindCheck, "c"})); kept != (skipped != nil) {

@@ -77,8 +77,8 @@ type check struct {
 	// heldUntil is set for a check that has no result because the agent has just started. Until then, the catalog keeps the
 	// status from before.
 	heldUntil time.Time
-	// deniedUpdate is the last TTL update that was denied although it had the check's token.
-	deniedUpdate reportedResult
+
+	heartbeats heartbeats
 }
 
 func (c *check) isAlias() bool { return c.run != nil && c.run.AliasNode+c.run.AliasService != "" }
@@ -304,7 +304,7 @@ func (s *state) applyCheck(r record) {
 	delete(s.deregisteredTokens, r.recordKey)
 	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig}
 	if before != nil && before.def.ServiceID == r.check.ServiceID {
-		next.expires, next.heldUntil, next.deniedUpdate = before.expires, before.heldUntil, before.deniedUpdate
+		next.expires, next.heldUntil, next.heartbeats = before.expires, before.heldUntil, before.heartbeats
 	}
 	s.setCheck(next)
 	if svc := s.services[r.check.ServiceID]; svc != nil {

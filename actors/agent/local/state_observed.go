@@ -20,8 +20,8 @@ func (s *state) observedStatus(c *check, at time.Time) string {
 func (s *state) observe(c *check, at time.Time, seen map[string]bool) string {
 	switch {
 	case c.def.Status != wire.HealthCritical:
-	case at.Before(c.deniedUpdate.expires) && !at.Before(c.expires):
-		return c.deniedUpdate.status
+	case at.Before(c.heartbeats.DeniedUntil) && !at.Before(c.expires):
+		return c.heartbeats.DeniedStatus
 	case !c.isAlias():
 	case c.run.AliasNode != "" && !identity.Equal(c.run.AliasNode, s.node.Node):
 		if !strings.HasPrefix(c.def.Output, "Aliased check") { // the target is unreadable
@@ -42,11 +42,28 @@ func (s *state) observe(c *check, at time.Time, seen map[string]bool) string {
 	return c.def.Status
 }
 
-// recordDeniedUpdate records that a TTL check's service is still sending updates, although its token is no longer accepted.
-func (s *state) recordDeniedUpdate(c *check, status string, at time.Time) {
-	if c.run != nil && c.run.TTL > 0 {
+// heartbeats tracks the updates of a TTL check beyond the end of their token. It is saved with the check's result.
+type heartbeats struct {
+	Sender       string    `json:",omitempty"` // the token digest of the last accepted update
+	DeniedStatus string    `json:",omitempty"` // of a later update from that sender, or with the registration's token
+	DeniedUntil  time.Time `json:",omitzero"`
+}
+
+func (s *state) setHeartbeats(id string, h heartbeats) {
+	if c := s.checks[id]; c.heartbeats != h {
 		next := *c
-		next.deniedUpdate = reportedResult{status: status, expires: at.Add(c.run.TTL)}
+		next.heartbeats = h
 		s.setCheck(&next)
 	}
+}
+
+// mayBeRunning reports whether a token or an outage, and not its service, has kept a check critical for its deregistration timeout.
+func (s *state) mayBeRunning(checkID string, at time.Time) bool {
+	c := s.checks[checkID]
+	if c == nil || c.run == nil {
+		return false
+	}
+	h := c.heartbeats
+	return s.observedStatus(c, at) != wire.HealthCritical ||
+		h.DeniedStatus != wire.HealthCritical && at.Before(h.DeniedUntil.Add(c.run.DeregisterCriticalServiceAfter))
 }

@@ -3,6 +3,8 @@ package local
 import (
 	"maps"
 	"slices"
+
+	"github.com/actor-consul/consul/messages"
 )
 
 // A service whose definition cannot be read has not been removed. Its saved checks, maintenance mode and updated tags are parked: they
@@ -81,4 +83,18 @@ func (s *state) abandonParked() (all []record) {
 		}
 	}
 	return all
+}
+
+// parkedPermissions keeps a client from discarding another service's parked records by reusing an ID.
+func (s *state) parkedPermissions(r record) (needed []messages.LocalPermission) {
+	for key, p := range s.parked {
+		switch {
+		case key != r.recordKey && (r.kind != kindService || p.serviceID() != r.id):
+		case p.update != nil:
+			needed = append(needed, writeService(p.update.Service))
+		case p.check.ServiceName != "":
+			needed = append(needed, writeService(p.check.ServiceName))
+		}
+	}
+	return needed
 }

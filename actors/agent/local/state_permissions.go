@@ -23,7 +23,7 @@ func (s *state) authorize(client messages.LocalAuthorizer, records []record) err
 		if r.kind == kindService {
 			needed = s.servicePermissions
 		}
-		if err := client.Require(needed(r)...); err != nil {
+		if err := client.Require(append(needed(r), s.parkedPermissions(r)...)...); err != nil {
 			return err
 		}
 	}

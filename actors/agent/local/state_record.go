@@ -60,6 +60,7 @@ type record struct {
 type reportedResult struct {
 	status, output string
 	expires        time.Time
+	heartbeats     heartbeats
 }
 
 func (r record) deleted() bool {

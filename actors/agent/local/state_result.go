@@ -18,7 +18,10 @@ func (s *state) resultRecord(r *messages.SetCheckStatus) ([]record, error) {
 	if err := r.Authorizer.WriteCheck(c.def); err != nil {
 		return nil, err
 	}
-	last := reportedResult{r.Status, r.Output, r.Expires}
+	last := reportedResult{r.Status, r.Output, r.Expires, c.heartbeats}
+	if r.Sender != "" {
+		last.heartbeats = heartbeats{Sender: r.Sender}
+	}
 	if r.Status == "" {
 		last.status, last.output = c.def.Status, c.def.Output
 	}
@@ -55,6 +58,9 @@ func (s *state) restoreTTLResults(records []record, at time.Time) {
 			status = wire.HealthCritical
 		}
 		next := c.withResult(status, r.result.output)
+		if next.heartbeats = r.result.heartbeats; next.heartbeats.DeniedUntil.Sub(at) > c.run.TTL {
+			next.heartbeats.DeniedUntil = at.Add(c.run.TTL)
+		}
 		next.expires = at.Add(min(r.result.expires.Sub(at), c.run.TTL))
 		s.setCheck(next)
 	}

@@ -112,7 +112,6 @@ func (a *localActor) awaitSync(msg *messages.AwaitSync) {
 // goroutine.
 func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	a.currentWaiters, a.nextWaiters = append(a.currentWaiters, a.nextWaiters...), nil
-	a.reachable = msg.err == nil || permissionDenied(msg.err)
 	if msg.err != nil {
 		a.fetchFailed(ctx, msg.err)
 		return

@@ -1,6 +1,7 @@
 package aclresolver
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -33,7 +34,7 @@ func (r *Resolver) Inspect(secret string, reply *wire.ACLTokenResponse, err erro
 	}
 	rules := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply))
 	i := Inspection{Here: r.compileAll(rules, opts), Created: reply.Token.CreateTime}
-	i.OnlyNodeIdentity = len(rules) == 1 && rules[0].rules == acl.NodeIdentityRules(r.cfg.NodeName)
+	i.OnlyNodeIdentity = len(rules) > 0 && !slices.ContainsFunc(rules, func(n named) bool { return n.rules != acl.NodeIdentityRules(r.cfg.NodeName) })
 	if reply.SourceDatacenter == r.cfg.Datacenter { // the primary datacenter may have a different default policy
 		opts.DefaultAllow = reply.AgentACLDefaultPolicy != "deny"
 	}

@@ -35,7 +35,7 @@ var (
 		}},
 	})
 	ServiceFileSkipped = define(Definition{
-		Cause: "service-file-skipped", Severity: statusrpc.Warning, Summary: "An invalid file of service definitions is skipped",
+		Cause: "service-file-skipped", Severity: statusrpc.Warning, Summary: "An invalid or empty file of service definitions is skipped",
 		Remedy: []statusrpc.Step{{Text: "On {node}, correct or remove {subject}, and reload. The command prints any remaining error:", Command: "consul reload"}},
 	})
 	RegistrationFileDamaged = define(Definition{

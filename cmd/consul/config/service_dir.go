@@ -71,6 +71,10 @@ func (m *merger) serviceFile(path string) (settings, Problems) {
 	if len(problems) > 0 {
 		return nil, problems
 	}
+	if len(data) == 0 { // as a crash may leave it
+		m.skipped = append(m.skipped, path)
+		warnings = append(warnings, Warning{Source: path, Text: "the file is empty; delete it or add a comment if that is intended"})
+	}
 	isOn := func(key string) bool { on, _ := m.all[key].value.(bool); return on }
 	ids := slices.Concat(m.all["services"].ids, m.all["checks"].ids, s["services"].ids)
 	problems = idProblems(ids, isOn("server"), isOn("enable_script_checks") || isOn("enable_local_script_checks"))

@@ -124,3 +124,14 @@ func TestServiceDirReload(t *testing.T) {
 		}
 	}
 }
+
+func TestTruncatedServiceFileCountsAsSkipped(t *testing.T) {
+	dir := write(t, map[string]string{"a.hcl": "", "b.hcl": "# no services yet\n"})
+	rt, _, err := Load(args(t, "-dev", "-service-dir", dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(rt.SkippedFiles, []string{filepath.Join(dir, "a.hcl")}) {
+		t.Errorf("the skipped files are %v", rt.SkippedFiles)
+	}
+}
