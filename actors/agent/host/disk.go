@@ -1,6 +1,8 @@
 package host
 
 import (
+	"errors"
+	"os"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -8,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -41,6 +44,7 @@ func (a *hostActor) checkDisk(ctx actor.Context) {
 	switch a.disk.pending {
 	case 0:
 		go func() {
+			checkDescriptors(cfg.Conditions)
 			d, err := cfg.readDisk(cfg.DataDir)
 			self.Tell(&diskRead{a, d, err})
 		}()
@@ -49,6 +53,15 @@ func (a *hostActor) checkDisk(ctx actor.Context) {
 	}
 	a.disk.pending++
 	a.disk.timer = time.AfterFunc(diskInterval, func() { self.Tell(&diskDue{a}) })
+}
+
+// checkDescriptors reports a condition if the process cannot open another file or connection.
+func checkDescriptors(conditions condition.Reporter) {
+	if file, err := os.Open(os.DevNull); err == nil {
+		_ = file.Close()
+	} else if errors.Is(err, platform.ErrProcessFiles) {
+		conditions.Observe(statusrpc.Condition{Cause: condition.OutOfFiles}, 3*diskInterval)
+	}
 }
 
 func (a *hostActor) diskRead(msg *diskRead) {

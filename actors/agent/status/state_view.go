@@ -120,6 +120,9 @@ func (v *view) addMember(m messages.Member) {
 	}
 	v.add(m.Name, reported...)
 	if m.Status == messages.MemberFailed {
+		if slices.ContainsFunc(v.own, func(c statusrpc.Condition) bool { return c.Cause == condition.GossipBlocked }) {
+			return // every member looks failed from here
+		}
 		cause := condition.AgentFailed
 		if _, server := m.Server(); server {
 			cause = condition.ServerFailed
@@ -132,6 +135,22 @@ func (v *view) addMember(m messages.Member) {
 			v.add(m.Name, c)
 		}
 	}
+}
+
+// gossipBlocked reports whether gossip considers a majority of the voters failed. While there is a leader, that cannot be true.
+func gossipBlocked(members []messages.Member, peers []messages.RaftServer) bool {
+	voters, failed := map[string]bool{}, 0
+	for _, p := range peers {
+		if p.Voter {
+			voters[p.ID] = true
+		}
+	}
+	for _, m := range members {
+		if m.Status == messages.MemberFailed && voters[m.Tags["id"]] {
+			failed++
+		}
+	}
+	return failed > len(voters)/2
 }
 
 func (v *view) addPeers() {

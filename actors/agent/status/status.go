@@ -133,6 +133,9 @@ func (a *statusActor) own() []statusrpc.Condition {
 
 func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 	a.timer.Reset(tickInterval)
+	if raft := a.cfg.Raft.Load(); len(a.failedSince) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.members(), raft.Peers()) {
+		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.GossipBlocked}, 2*tickInterval)
+	}
 	if own := a.own(); a.sender.begin(own, len(a.members()), now) {
 		self, send := mailbox.Self(ctx), a.cfg.Send
 		report := &statusrpc.Report{Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.lastBackup}

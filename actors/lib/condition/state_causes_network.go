@@ -36,9 +36,14 @@ var (
 		Cause: "udp-blocked", Severity: statusrpc.Warning, Summary: "An agent's gossip works over TCP, but not over UDP",
 		Remedy: []statusrpc.Step{{Text: "Allow UDP and TCP on the gossip port (8301 by default) between {node} and all other agents, in both directions."}},
 	})
+	GossipBlocked = define(Definition{
+		Cause: "gossip-blocked", Severity: statusrpc.Critical, Summary: "A server reaches the other servers by Raft, but not by gossip",
+		After: 3 * time.Second, DisablesServer: true, Explains: []statusrpc.Cause{ServerFailed, ServerUnhealthy, UDPBlocked},
+		Remedy: Lookup(UDPBlocked).Remedy,
+	})
 	AdvertiseAddress = define(Definition{
 		Cause: "advertise-address", Severity: statusrpc.Critical, Summary: "An agent is not reachable at the address that it advertises",
-		DisablesServer: true, Explains: []statusrpc.Cause{AgentFailed, ServerFailed, ServerUnhealthy, ServerUnreachable, UDPBlocked, CannotReport},
+		DisablesServer: true, Explains: []statusrpc.Cause{AgentFailed, ServerFailed, ServerUnhealthy, ServerUnreachable, UDPBlocked, GossipBlocked, CannotReport},
 		Remedy: []statusrpc.Step{
 			restartAfter("On {node}, set advertise_addr to an address that the other agents can reach. Behind NAT, also forward the gossip port for UDP and TCP."),
 		},

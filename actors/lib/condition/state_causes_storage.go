@@ -24,6 +24,12 @@ var (
 	})
 )
 
+// OutOfFiles is detected along with the causes of the data directory.
+var OutOfFiles = define(Definition{
+	Cause: "out-of-files", Severity: statusrpc.Critical, Summary: "An agent has run out of file descriptors", DisablesServer: true,
+	Remedy: []statusrpc.Step{restartAfter("On {node}, raise the agent's limit on open files: LimitNOFILE in its systemd unit, or ulimit -n.")},
+})
+
 // The causes that a server's Raft monitor detects.
 var (
 	RaftLogUnwritable = define(Definition{
