@@ -35,10 +35,11 @@ var (
 	agentCounts  = flag.String("agents", "1000,10000", "the numbers of light agents for TestAgents")
 	agentMembers = flag.Int("agents-members", 32, "how many members gossip by themselves, beside the crowd of light agents")
 	agentServers = flag.String("agents-servers", "1,3", "the numbers of servers")
+	agentACLs    = flag.Bool("agents-acls", false, "enable ACLs with the default policy allow, so that the agents check their tokens")
+	steadyTime   = flag.Duration("agents-steady", 20*time.Second, "how long each steady state is measured")
 )
 
 const (
-	steadyTime    = 20 * time.Second // for which the steady state is measured
 	partitionTime = 15 * time.Second
 	herdPatience  = 2 * time.Minute
 	// maxConnecting is how many agents connect at the same time. With more, the simulator itself would miss the time limits
@@ -93,6 +94,9 @@ type datacenter struct {
 	before  float64         // the heap of the leader without agents, in MiB
 	started uint64          // the index at which all agents had started
 
+	reporting bool        // the servers accept status reports
+	faulty    atomic.Bool // every agent has a condition
+
 	running sync.WaitGroup
 	system  *actor.ActorSystem
 	empty   *state.Store
@@ -109,6 +113,9 @@ func newDatacenter(s *scaled, servers, count int) *datacenter {
 	d := &datacenter{scaled: s, count: count, system: actortest.System(s.t), empty: state.NewStore(), connecting: make(chan struct{}, maxConnecting)}
 	for i := range servers {
 		args := []string{"-server", "-bootstrap-expect", fmt.Sprint(servers), "-log-level", "warn", "-hcl", "enable_debug = true"}
+		if *agentACLs {
+			args = append(args, "-hcl", fmt.Sprintf(`acl { enabled = true, default_policy = "allow", tokens { initial_management = %q } }`, lightToken))
+		}
 		if i > 0 {
 			args = append(args, "-retry-join", d.servers[0].LANAddr)
 		}
@@ -162,6 +169,7 @@ func (d *datacenter) startAgents() {
 	for _, a := range d.agents {
 		a.startChores()
 	}
+	d.startReports()
 	d.t.Logf("%d agents have started in %v", d.count, time.Since(began).Round(time.Second))
 }
 
@@ -246,22 +254,30 @@ func (d *datacenter) checkNodes() {
 	}
 }
 
+// steady records the CPU load while nothing changes.
+func (d *datacenter) steady(what string) {
+	stop := d.profile(fmt.Sprint(what, d.count))
+	cpu, own := agenttest.CPUTime(d.agent.Pid()), agenttest.CPUTime(os.Getpid())
+	realtime.Sleep(*steadyTime) // the measured period
+	d.record(what+" (cores)", (agenttest.CPUTime(d.agent.Pid())-cpu).Seconds()/steadyTime.Seconds())
+	d.record(what+", the simulator (cores)", (agenttest.CPUTime(os.Getpid())-own).Seconds()/steadyTime.Seconds())
+	stop()
+}
+
 func (d *datacenter) oneServer() {
 	d.record("heap for each agent (KiB)", (d.heap()-d.before)*1024/float64(d.count))
-	stop := d.profile(fmt.Sprint("steady", d.count))
-	cpu, own := agenttest.CPUTime(d.agent.Pid()), agenttest.CPUTime(os.Getpid())
-	realtime.Sleep(steadyTime) // the measured period
-	d.record("steady state (cores)", (agenttest.CPUTime(d.agent.Pid())-cpu).Seconds()/steadyTime.Seconds())
-	d.record("steady state, the simulator (cores)", (agenttest.CPUTime(os.Getpid())-own).Seconds()/steadyTime.Seconds())
-	stop()
+	d.steady("steady state")
 	if *benchProfile != "" {
 		d.saveProfile("heap", fmt.Sprint("heap", d.count))
 	}
 	d.record("resident (MiB)", d.memory())
 	d.spend("a change reaches all", func() { d.awaitAll(d.mark()) })
+	if d.reporting {
+		d.steadyWithConditions()
+	}
 
 	d.herd("after a restart", func() {
-		d.get("/v1/snapshot") // the server starts from a snapshot that is newer than what the agents have
+		d.get("/v1/snapshot?token=" + lightToken) // the server starts from a snapshot that is newer than what the agents have
 		d.unreachable.Store(true)
 		d.kill(d.agent)
 		began := time.Now()
