@@ -171,6 +171,9 @@ convergence: ## 100,000 generated writes with faults; every copy must equal its 
 gray: ## Half-broken machines, graceful restarts and overload; healthy agents must keep serving (needs root)
 	$(GOTEST) -run '^TestGray$(RUN)' -count=1 -v -artifacts -parallel 8 -timeout 60m ./cmd/consul/e2e -args -chaos $(ARGS)
 
+status: ## Common mistakes in a hardened cluster; consul status must name each, and its remedy must work (needs root)
+	$(GOTEST) -run '^TestStatusOfMistakes$$' -count=1 -v ./cmd/consul/e2e -args -chaos
+
 # ARGS are TestChaos's: -chaos-seed repeats a run, -chaos-servers, -chaos-only and
 # -chaos-time choose what is done and for how long.
 chaos: convergence gray ## Cut, slow, stop, kill and mis-set servers; histories must be linearizable

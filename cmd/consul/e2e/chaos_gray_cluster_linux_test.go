@@ -62,25 +62,28 @@ func (w *gatedWriter) Write(p []byte) (int, error) {
 
 func withEtcd() bool { return *grayEtcd != "" }
 
+// requireRoot skips the test if a privileged operation has failed. Under the test's own make target, it fails the test instead.
+func requireRoot(t *testing.T, err error, command string) {
+	t.Helper()
+	if err != nil && !*chaosAll {
+		t.Skipf("%v: %s", err, command)
+	}
+	check(t, err)
+}
+
 // newGray starts a cluster and waits until it is healthy.
 func newGray(t *testing.T) *gray {
-	require := func(err error) {
-		if err != nil && !*chaosAll {
-			t.Skipf("%v: make gray", err)
-		}
-		check(t, err)
-	}
 	names := []string{"s1", "s2", "s3", "c1", "c2"}
 	if withEtcd() {
 		names = names[:grayServers]
 	}
 	hosts, err := network.New(t, len(names))
-	require(err)
+	requireRoot(t, err, "make gray")
 	g := &gray{chaos: &chaos{t: t, network: hosts, random: rand.New(rand.NewPCG(rand.Uint64(), 0)), history: newHistory()}}
 	for i, name := range names {
 		n := &grayNode{index: i}
 		n.machine, err = hosts.Hosts[i].Intercept(t, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FLOCK, unix.SYS_LISTEN)
-		require(err)
+		requireRoot(t, err, "make gray")
 		n.Agent = agenttest.Launch(t, g.options(n, name))
 		g.nodes, g.agents, g.apis = append(g.nodes, n), append(g.agents, n.Agent), append(g.apis, n.Client())
 	}

@@ -19,31 +19,34 @@ import (
 // injector breaks a victim's machine. repair ends the fault, and reports whether there is evidence that it took effect.
 type injector func(g *gray, victim *grayNode) (repair func() (proven bool))
 
+var grayRoles = []string{"leader", "follower", "client"}
+
 // grayFaults are the rows of TestGrayMatrix.
 var grayFaults = []struct {
 	name        string
 	inject      injector
-	serversOnly bool // client agents do not have the port
-	gossip      bool // does not apply to etcd
+	serversOnly bool     // client agents do not have the port
+	gossip      bool     // does not apply to etcd
+	unlisted    []string // the roles in which the status need not name the victim
 }{
-	{name: "hung-disk", inject: delaySyncs(func() time.Duration { return time.Hour })},
-	{name: "slow-disk", inject: slowDisk},
-	{name: "full-disk", inject: exhaust(unix.RLIMIT_FSIZE, unix.EFBIG)},
+	{name: "hung-disk", inject: delaySyncs(func() time.Duration { return time.Hour }), unlisted: []string{"client"}},
+	{name: "slow-disk", inject: slowDisk, unlisted: []string{"client"}},
+	{name: "full-disk", inject: exhaust(unix.RLIMIT_FSIZE, unix.EFBIG), unlisted: []string{"client"}},
 	{name: "rpc-in", inject: blockPorts(inbound, serverPort), serversOnly: true},
 	{name: "rpc-out", inject: blockPorts(outbound, serverPort)},
 	{name: "lan-in", inject: blockPorts(inbound, lanPort), gossip: true},
-	{name: "lan-out", inject: blockPorts(outbound, lanPort), gossip: true},
+	{name: "lan-out", inject: blockPorts(outbound, lanPort), gossip: true, unlisted: []string{"client"}},
 	{name: "lan-both", inject: blockPorts(inbound|outbound, lanPort), gossip: true},
-	{name: "wan-in", inject: blockPorts(inbound, wanPort), gossip: true, serversOnly: true},
-	{name: "wan-out", inject: blockPorts(outbound, wanPort), gossip: true, serversOnly: true},
-	{name: "wan-both", inject: blockPorts(inbound|outbound, wanPort), gossip: true, serversOnly: true},
-	{name: "api", inject: blockPorts(inbound|outbound, cliPort, httpPort, dnsPort)},
+	{name: "wan-in", inject: blockPorts(inbound, wanPort), gossip: true, serversOnly: true, unlisted: grayRoles},
+	{name: "wan-out", inject: blockPorts(outbound, wanPort), gossip: true, serversOnly: true, unlisted: grayRoles},
+	{name: "wan-both", inject: blockPorts(inbound|outbound, wanPort), gossip: true, serversOnly: true, unlisted: grayRoles},
+	{name: "api", inject: blockPorts(inbound|outbound, cliPort, httpPort, dnsPort), unlisted: grayRoles},
 	{name: "large-packets", inject: dropPackets(inbound|outbound, func(p network.Packet) bool { return p.Size > 1000 })},
-	{name: "packet-loss", inject: dropPackets(inbound|outbound, func(network.Packet) bool { return rand.Float64() < 0.2 })},
-	{name: "blocked-log", inject: blockLog},
+	{name: "packet-loss", inject: dropPackets(inbound|outbound, func(network.Packet) bool { return rand.Float64() < 0.2 }), unlisted: grayRoles},
+	{name: "blocked-log", inject: blockLog, unlisted: grayRoles}, // the buffer does not overflow, so no line is lost
 	{name: "no-descriptors", inject: exhaust(unix.RLIMIT_NOFILE, unix.EMFILE)},
-	{name: "slow-start", inject: startSlowly},
-	{name: "restart", inject: restartGracefully},
+	{name: "slow-start", inject: startSlowly, unlisted: grayRoles},
+	{name: "restart", inject: restartGracefully, unlisted: grayRoles},
 }
 
 var slowDisk = delaySyncs(func() time.Duration { return 200*time.Millisecond + rand.N(2800*time.Millisecond) })

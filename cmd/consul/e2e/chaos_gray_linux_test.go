@@ -17,6 +17,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 const (
@@ -35,14 +36,14 @@ func TestGrayMatrix(t *testing.T) {
 	agenttest.Long(t)
 	var cells []*grayCell
 	t.Cleanup(func() {
-		table := "| Cell | Pause in writes | Elections | Failed requests | Result |\n|---|---|---|---|---|\n"
+		table := "| Cell | Pause in writes | Elections | Failed requests | Status | Result |\n|---|---|---|---|---|---|\n"
 		for _, c := range cells {
 			table += c.row()
 		}
 		t.Log("\n" + table)
 	})
 	for _, f := range grayFaults {
-		for _, role := range []string{"leader", "follower", "client"} {
+		for _, role := range grayRoles {
 			c := &grayCell{name: f.name + "/" + role}
 			if role == "client" && (f.serversOnly || withEtcd()) || f.gossip && withEtcd() || !*chaosAll && !slices.Contains(grayShortForm, c.name) {
 				continue
@@ -50,7 +51,7 @@ func TestGrayMatrix(t *testing.T) {
 			t.Run(c.name, func(t *testing.T) {
 				cells = append(cells, c)
 				t.Parallel()
-				c.run(t, role, f.inject)
+				c.run(t, role, f.inject, !slices.Contains(f.unlisted, role))
 			})
 		}
 	}
@@ -62,11 +63,12 @@ type grayCell struct {
 	name               string
 	writers, resolvers []*probe // at the healthy nodes
 	elections          string
+	causes             []string // that the status lists for the victim
 	problems           []string
 	aborted            string // the result if the test stops in its current phase
 }
 
-func (c *grayCell) run(t *testing.T, role string, inject injector) {
+func (c *grayCell) run(t *testing.T, role string, inject injector, listed bool) {
 	c.aborted = "not run"
 	c.gray = newGray(t)
 	victim := c.victim(role)
@@ -86,6 +88,7 @@ func (c *grayCell) run(t *testing.T, role string, inject injector) {
 	realtime.Poll(100*time.Millisecond, grayOvertime, func() bool { return len(writers())+len(resolvers()) == 0 })
 	c.report("writes stop", writers()...)
 	c.report("DNS stops", resolvers()...)
+	c.checkStatus(victim, listed)
 	if !repair() {
 		c.report("fault not proven", victim.Name)
 	}
@@ -101,6 +104,23 @@ func (c *grayCell) run(t *testing.T, role string, inject injector) {
 		t.Logf("failed requests:\n%v", firstErrors(failures))
 	}
 	c.aborted = ""
+}
+
+// checkStatus records the causes that a healthy server lists for the victim. Other binaries may lack the route.
+func (c *grayCell) checkStatus(victim *grayNode, required bool) {
+	required = required && cmp.Or(*grayEtcd, *consulBinary, *grayBinary) == ""
+	if !realtime.Poll(250*time.Millisecond, grayOvertime, func() bool {
+		var status statusrpc.Status
+		_, _ = c.apis[(victim.index+1)%grayServers].Raw().Query(statusPath, &status, nil) // an error leaves it empty
+		for _, p := range status.Problems {
+			if slices.ContainsFunc(p.Entries, func(e statusrpc.Entry) bool { return e.Node == victim.Name || e.Subject == victim.Name }) {
+				c.causes = append(c.causes, string(p.Cause))
+			}
+		}
+		return len(c.causes) > 0 || !required
+	}) {
+		c.report("not in the status", victim.Name)
+	}
 }
 
 // startClients starts the clients. finish stops them, and checks their locks, DNS responses and history.
@@ -160,8 +180,8 @@ func (c *grayCell) row() string {
 		problems = []string{"failed"} // for example, an agent printed a stack trace
 	}
 	writes := sumOf(c.writers)
-	return fmt.Sprintf("| %s | %.1f s | %s | %d | %s |\n", c.name, writes.pause.Seconds(), cmp.Or(c.elections, "?"),
-		len(writes.failures)+len(sumOf(c.resolvers).failures), cmp.Or(strings.Join(problems, ", "), "ok"))
+	return fmt.Sprintf("| %s | %.1f s | %s | %d | %s | %s |\n", c.name, writes.pause.Seconds(), cmp.Or(c.elections, "?"),
+		len(writes.failures)+len(sumOf(c.resolvers).failures), strings.Join(c.causes, ", "), cmp.Or(strings.Join(problems, ", "), "ok"))
 }
 
 func firstErrors(errs []error) error { return errors.Join(errs[:min(len(errs), 20)]...) }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/miekg/dns"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 const (
@@ -69,19 +71,23 @@ func (c grayClient) put(size int) (err error) {
 
 // resolve looks up the service of a node. It returns errNotInDNS if the agent replies that there is no healthy instance.
 func (c grayClient) resolve(target *grayNode) error {
-	conn, err := c.node.machine.Dial(context.Background(), "udp", c.node.DNSAddr)
+	return resolveService(c.node.machine, c.node.DNSAddr, target.Name, c.Timeout)
+}
+
+func resolveService(host agenttest.Host, server, service string, timeout time.Duration) error {
+	conn, err := host.Dial(context.Background(), "udp", server)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	query := new(dns.Msg).SetQuestion(target.Name+".service.consul.", dns.TypeA)
-	switch reply, _, err := (&dns.Client{Timeout: c.Timeout}).ExchangeWithConn(query, &dns.Conn{Conn: conn}); {
+	query := new(dns.Msg).SetQuestion(service+".service.consul.", dns.TypeA)
+	switch reply, _, err := (&dns.Client{Timeout: timeout}).ExchangeWithConn(query, &dns.Conn{Conn: conn}); {
 	case err != nil:
 		return err
 	case reply.Rcode != dns.RcodeSuccess && reply.Rcode != dns.RcodeNameError:
 		return errors.New(dns.RcodeToString[reply.Rcode])
 	case len(reply.Answer) == 0:
-		return fmt.Errorf("%s is %w", target.Name, errNotInDNS)
+		return fmt.Errorf("%s is %w", service, errNotInDNS)
 	}
 	return nil
 }

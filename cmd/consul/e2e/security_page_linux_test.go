@@ -23,6 +23,8 @@ type securityPage struct {
 	safe     string // the directory of the safe machine
 	machines string // has a directory for each other machine
 
+	start func(*exec.Cmd) error // starts a process on the safe machine
+
 	use, clients, backups string // steps for after the start of the servers
 }
 
@@ -60,7 +62,7 @@ func readSecurityPage(t *testing.T) *securityPage {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "guides", "hardening.md"))
 	check(t, err)
-	return &securityPage{t: t, text: string(text), safe: t.TempDir(), machines: t.TempDir()}
+	return &securityPage{t: t, text: string(text), safe: t.TempDir(), machines: t.TempDir(), start: (*exec.Cmd).Start}
 }
 
 // useLoopback replaces the addresses of the servers by those from 127.0.0.first on, and returns their ports.
@@ -105,18 +107,27 @@ func (p *securityPage) save(name string) {
 // run runs steps on the safe machine.
 func (p *securityPage) run(steps ...string) {
 	p.t.Helper()
-	scripts, err := filepath.Abs("testdata/machines")
-	check(p.t, err)
-	cmd := exec.Command("sh", "-e", "-c", strings.Join(steps, "\n"))
-	cmd.Dir = p.safe
-	cmd.Env = append(os.Environ(), "MACHINES="+p.machines, "PATH="+scripts+":"+os.Getenv("PATH"))
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		p.t.Fatalf("%v:\n%s", err, out)
+	out, code := p.shell(p.start, steps...)
+	if code != 0 {
+		p.t.Fatalf("exit status %d:\n%s", code, out)
 	}
-	if strings.Contains(string(out), "WARNING: /") {
+	if strings.Contains(out, "WARNING: /") {
 		p.t.Errorf("warnings about files:\n%s", out)
 	}
+}
+
+// shell runs steps in the safe machine's directory, and returns their output and exit status. start selects the network.
+func (p *securityPage) shell(start func(*exec.Cmd) error, steps ...string) (string, int) {
+	p.t.Helper()
+	scripts, err := filepath.Abs("testdata/machines")
+	check(p.t, err)
+	var out strings.Builder
+	cmd := exec.Command("sh", "-e", "-c", strings.Join(steps, "\n"))
+	cmd.Dir, cmd.Stdout, cmd.Stderr = p.safe, &out, &out
+	cmd.Env = append(os.Environ(), "MACHINES="+p.machines, "PATH="+scripts+":"+os.Getenv("PATH"), "GORACE=atexit_sleep_ms=0")
+	check(p.t, start(cmd))
+	_ = cmd.Wait() // ProcessState has the result
+	return out.String(), cmd.ProcessState.ExitCode()
 }
 
 // agent starts the agent of a machine.

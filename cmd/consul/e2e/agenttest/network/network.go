@@ -58,6 +58,7 @@ type Packet struct {
 	From, To int // hosts
 	Port     int // the TCP or UDP destination port, or 0
 	Size     int // including the IP header
+	UDP      bool
 }
 
 // Filter drops the packets for which drop returns true, and replaces the previous filter. Calls of drop do not overlap, and end
@@ -147,7 +148,7 @@ func later(a, b time.Time) time.Time {
 // forward sends a packet to its destination, unless the link drops it.
 func (n *Network) forward(from int, packet []byte) {
 	to, ok := destination(packet)
-	if !ok || to >= len(n.Hosts) || n.filtered(Packet{From: from, To: to, Port: destinationPort(packet), Size: len(packet)}) {
+	if !ok || to >= len(n.Hosts) || n.filtered(Packet{From: from, To: to, Port: destinationPort(packet), Size: len(packet), UDP: packet[9] == udp}) {
 		return
 	}
 	delay, ok := n.delay(from, to, len(packet))
@@ -169,9 +170,11 @@ func address(host int) net.IP {
 	return net.IPv4(subnet[0], subnet[1], subnet[2], byte(host+1)).To4()
 }
 
+// The protocol numbers in an IPv4 header.
+const tcp, udp = 6, 17
+
 // destinationPort returns the TCP or UDP destination port of an IPv4 packet, or 0 if it has none.
 func destinationPort(packet []byte) int {
-	const tcp, udp = 6, 17
 	header, protocol, fragmentOffset := int(packet[0]&0xf)*4, packet[9], binary.BigEndian.Uint16(packet[6:])&0x1fff
 	if protocol != tcp && protocol != udp || fragmentOffset != 0 || len(packet) < header+4 {
 		return 0
