@@ -139,34 +139,38 @@ func (v *view) addMember(m messages.Member) {
 
 // gossipBlocked reports whether gossip considers a majority of the voters failed. While there is a leader, that cannot be true.
 func gossipBlocked(members []messages.Member, peers []messages.RaftServer) bool {
-	voters, failed := map[string]bool{}, 0
+	servers, voters, failed := serversByID(members), 0, 0
 	for _, p := range peers {
 		if p.Voter {
-			voters[p.ID] = true
+			if voters++; servers[p.ID].Status == messages.MemberFailed {
+				failed++
+			}
 		}
 	}
+	return failed > voters/2
+}
+
+// serversByID prefers the live member, because a renamed server is also listed as failed.
+func serversByID(members []messages.Member) map[string]messages.Member {
+	servers := map[string]messages.Member{}
 	for _, m := range members {
-		if m.Status == messages.MemberFailed && voters[m.Tags["id"]] {
-			failed++
+		if s, ok := m.Server(); ok && servers[s.ID].Status != messages.MemberAlive {
+			servers[s.ID] = m
 		}
 	}
-	return failed > len(voters)/2
+	return servers
 }
 
 func (v *view) addPeers() {
-	status, names := &v.result.Status, map[string]string{}
-	for _, m := range v.members {
-		if s, ok := m.Server(); ok && (names[s.ID] == "" || m.Status == messages.MemberAlive) {
-			names[s.ID] = m.Name
-		}
-	}
+	status, servers := &v.result.Status, serversByID(v.members)
 	for _, p := range v.raft.peers {
-		name := cmp.Or(names[p.ID], p.Address)
+		m, known := servers[p.ID]
+		name := cmp.Or(m.Name, p.Address)
 		status.Servers = append(status.Servers, statusrpc.Server{Name: name, Address: p.Address, Voter: p.Voter})
 		if p.ID == v.raft.leaderID {
 			status.Leader = name
 		}
-		if m, known := member(v.members, name); !known || m.Status == messages.MemberLeft {
+		if !known || m.Status == messages.MemberLeft {
 			v.add(name, statusrpc.Condition{Cause: condition.StalePeer, Subject: p.ID})
 		}
 		if v.autopilot == nil || v.autopilot.Servers[p.ID] == nil {

@@ -253,6 +253,23 @@ func TestCompile(t *testing.T) {
 	}
 }
 
+func TestLeaderWithoutGossip(t *testing.T) {
+	v := leaderView(names)
+	for _, i := range []int{0, 4, 5} {
+		if gossipBlocked(v.members, peers) {
+			t.Fatalf("gossip counts as blocked before %s has failed", names[i])
+		}
+		v.members[i].Status = messages.MemberFailed
+	}
+	v.own = []statusrpc.Condition{{Cause: condition.GossipBlocked}}
+	if got := summary(v.compile()); !gossipBlocked(v.members, peers) || got != "s1:gossip-blocked :no-failure-tolerance" {
+		t.Errorf("got %q", got)
+	}
+	if gossipBlocked(append(newMembers(names), v.members...), peers) {
+		t.Error("renamed servers count as failed")
+	}
+}
+
 func TestClockSkew(t *testing.T) {
 	sent := time.Unix(1e9, 0)
 	for leader, want := range map[time.Duration]string{

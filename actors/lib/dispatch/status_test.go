@@ -23,7 +23,7 @@ import (
 )
 
 // statusClient returns a client agent that cannot resolve tokens, with servers that behave as their names say.
-func statusClient(t *testing.T, names []string) dispatch.Access {
+func statusClient(t *testing.T, names []string, changes ...func(*dispatch.Config)) dispatch.Access {
 	sys := actortest.System(t)
 	local := actortest.NewProbeFunc(t, sys, "status", func(ctx actor.Context) bool {
 		if msg, ok := ctx.Message().(*statusrpc.TakeSnapshot); ok {
@@ -61,6 +61,9 @@ func statusClient(t *testing.T, names []string) dispatch.Access {
 		}
 		return nil
 	}
+	for _, change := range changes {
+		change(&cfg)
+	}
 	return dispatch.New(cfg).As(acl.Token(""))
 }
 
@@ -89,6 +92,18 @@ func TestReportStatusToOlderServers(t *testing.T) {
 		receipt, err := statusClient(t, strings.Fields(servers)).ReportStatus(t.Context(), &statusrpc.Report{Datacenter: "dc1"})
 		if err != nil || receipt.Outcome != want {
 			t.Errorf("with %q: got %+v and %v, want %v", servers, receipt, err, want)
+		}
+	}
+}
+
+func TestStatusOfServerWithoutTokens(t *testing.T) {
+	for _, leader := range []string{"", "[::1]:0"} {
+		s, err := statusClient(t, []string{"older"}, func(cfg *dispatch.Config) {
+			cfg.Client = false
+			cfg.Status.Publish(&messages.RaftStatus{LeaderAddr: leader, Replaying: func() bool { return true }})
+		}).Status(t.Context(), "")
+		if outage := leader == ""; (err == nil) != outage || s.TokenUnchecked != outage || len(s.Problems) > 0 {
+			t.Errorf("with the leader %q: got %+v and %v", leader, s, err)
 		}
 	}
 }

@@ -19,8 +19,10 @@ const (
 	// Starting is the tag's value from a restart until the agent has confirmed its results.
 	Starting = "starting"
 
-	// MaxClient and MaxServer are the tag's share of the 512 bytes that Serf allows for all tags.
-	MaxClient, MaxServer = 163, 63
+	// MaxClient is the tag's share of the 512 bytes that Serf allows for all tags.
+	MaxClient = 163
+	// MaxServer is smaller, because servers have more tags.
+	MaxServer = 63
 
 	// CheckID is the ID of the leader's check for a whole node, and the prefix of the IDs for instances.
 	CheckID = "_agent_report"
