@@ -125,9 +125,9 @@ func (tx *Tx) KVSDeleteTree(prefix string) {
 	switch {
 	case len(deleted) == 0:
 	case prefix == "":
-		tx.ReapTombstones(tx.idx) // they would give a list an index from before this deletion
 		tx.raiseIndexes(tableKVs) // all lists are empty now and return the index of the table
 		tx.changed(deletedKeys, "")
+		tx.changed(clearedKeys, "")
 	default:
 		tx.addTombstone(prefix)
 	}
@@ -273,6 +273,9 @@ func (q *Queries) KVSList(ws memdb.WatchSet, prefix string) (uint64, wire.DirEnt
 		}
 		if len(entries) == 0 {
 			idx = max(idx, q.treeDeletion(prefix))
+			if cleared := first[lastChange](q.tx, tableLastChanges, byID, string(clearedKeys), ""); cleared != nil && cleared.Index > idx {
+				idx = 0 // the tombstones are older than the deletion
+			}
 		}
 	}
 	if idx == 0 {

@@ -32,6 +32,7 @@ const (
 
 	proxies     Topic = "proxies"      // the number of proxies and gateways; no names
 	deletedKeys Topic = "deleted_keys" // deletions without a tombstone; no names
+	clearedKeys Topic = "cleared_keys" // the deletion of all keys; no names
 	restored    Topic = "restored"     // the snapshot from which this server has started; no names
 )
 
