@@ -281,6 +281,8 @@ func TestDrain(t *testing.T) {
 		t.Fatal(err)
 	}
 	idle := s.stream(t, frame.MultiplexV2)
+	write(t, idle, encodeRequest(t, 1, "Status.Ping", struct{}{})) // otherwise the drain could close it before the server has accepted it
+	readAnswer(t, newReader(idle), new(struct{}))
 	nc := s.dial(t, byte(frame.RPC))
 	wait := wire.QueryOptions{MinQueryIndex: 1000, AllowStale: true} // otherwise the drain could come while raft confirms the leader
 	write(t, nc, encodeRequest(t, 1, "KVS.Get", &wire.KeyRequest{Datacenter: "dc1", Key: "k", QueryOptions: wait}))
