@@ -4,7 +4,7 @@
 // This is the tree of a server, in start order. The agent stops in the opposite order,
 // after the leave plan (plan.go). A client agent has no catalog, serverrpc,
 // gossip-wan, raft, leader, session, autopilot and replication, but a replica of the catalog
-// before dns. An agent has authority, federation, peering, mesh, telemetry, audit, job, files and host only if their features are on. TestDoc
+// before dns. An agent has authority, federation, peering, mesh, telemetry, audit, job and files only if their features are on. TestDoc
 // compares this list with the code.
 //
 //	logs        the recent log lines, for those who monitor the agent
