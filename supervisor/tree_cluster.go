@@ -260,6 +260,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		Deregister:       forget,
 		Gateways:         gateways,
 		Conditions:       b.reporter(lanName),
+		InQuorum:         b.inQuorum,
 	})
 }
 

@@ -19,3 +19,17 @@ func (b *builder) status() actor.Producer {
 func (b *builder) reporter(name string) condition.Reporter {
 	return condition.Reporter{Supervisor: b.self(), Actor: name}
 }
+
+// inQuorum reports whether this server knows a leader and at least two other voters.
+func (b *builder) inQuorum() bool {
+	s, others := b.raft.Load(), 0
+	if s == nil || s.LeaderAddr == "" {
+		return false
+	}
+	for _, p := range s.Peers() {
+		if p.Voter && p.ID != b.cfg.Node.ID {
+			others++
+		}
+	}
+	return others > 1 // of two servers, either could be at fault
+}

@@ -39,7 +39,15 @@ func (a *gossipActor) diagnose() {
 	if d.tick(acked) && !d.testing {
 		if witnesses := d.witnesses(a.cfg.View.Load().Members, a.cfg.NodeName, rand.N[int]); len(witnesses) > 0 {
 			d.testing = true
-			go func() { b.send(&pathTested{b, lib.testPaths(witnesses)}) }()
+			inQuorum := a.cfg.InQuorum != nil && a.cfg.InQuorum()
+			if inQuorum {
+				witnesses = withServers(witnesses, othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName))
+			}
+			go func() {
+				result := lib.testPaths(witnesses)
+				result.inQuorum = inQuorum
+				b.send(&pathTested{b, result})
+			}()
 		} else {
 			d.reachability = reachability{}
 		}
@@ -87,7 +95,10 @@ func (a *gossipActor) pathTested(msg *pathTested) {
 
 func (a *gossipActor) pathCondition() statusrpc.Condition {
 	format := "other agents respond to %s over TCP, but UDP is blocked"
-	if a.diagnosis.cause == condition.AdvertiseAddress {
+	switch a.diagnosis.cause {
+	case condition.GossipBlocked:
+		format = "no agent responds to gossip from %s, although Raft works"
+	case condition.AdvertiseAddress:
 		format = "packets to the advertise address %s do not arrive, although UDP works"
 	}
 	return statusrpc.Condition{Cause: a.diagnosis.cause, Detail: fmt.Sprintf(format, address(a.lib.self))}

@@ -158,3 +158,15 @@ func TestRejectionsAreBoundedAndExpire(t *testing.T) {
 		t.Errorf("%v, want only the address that has retried", got)
 	}
 }
+
+func TestSilenceCountsOnlyWhileRaftWorks(t *testing.T) {
+	for _, inQuorum := range []bool{false, true} {
+		var r reachability
+		for range confirmTests {
+			r.record(pathTest{inQuorum: inQuorum}, true)
+		}
+		if (r.cause == "gossip-blocked") != inQuorum {
+			t.Errorf("in a quorum: %v, cause %q", inQuorum, r.cause)
+		}
+	}
+}

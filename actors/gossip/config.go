@@ -62,6 +62,7 @@ type Config struct {
 	Local       ask.Address   // receives PoolRejoined; optional
 
 	Conditions condition.Reporter // optional; only the LAN pool reports any
+	InQuorum   func() bool        // reports whether Raft works between this server and others; optional
 
 	View *messages.Published[messages.PoolView] // required; the actor publishes the members in it
 

@@ -20,6 +20,8 @@ type pathTest struct {
 	acked  string            // a member whose UDP ack has arrived at the advertise address
 	echoed bool              // a UDP ack has arrived at the ping's source address
 	byTCP  []messages.Member // the members that respond over TCP
+
+	inQuorum bool // the test included every other live server, and Raft works with some of them
 }
 
 // cause returns what an unacknowledged test shows. If a server has only one client to compare with, the client takes the blame.
@@ -29,6 +31,8 @@ func (t pathTest) cause(server bool) statusrpc.Cause {
 		return condition.AdvertiseAddress
 	case len(t.byTCP) > 1, len(t.byTCP) == 1 && (!server || isServer(t.byTCP[0])):
 		return condition.UDPBlocked
+	case len(t.byTCP) == 0 && t.inQuorum:
+		return condition.GossipBlocked
 	default:
 		return ""
 	}
@@ -78,4 +82,10 @@ func (r *reachability) witnesses(members []messages.Member, self string, randomI
 		others = slices.Delete(others, i, i+1)
 	}
 	return chosen
+}
+
+// withServers adds all servers among others to the witnesses, which could otherwise be only clients that have really failed.
+func withServers(witnesses, others []messages.Member) []messages.Member {
+	servers := slices.DeleteFunc(others, func(m messages.Member) bool { return !isServer(m) })
+	return append(slices.DeleteFunc(witnesses, isServer), servers...)
 }
