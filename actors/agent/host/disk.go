@@ -28,7 +28,7 @@ type diskWatch struct {
 	reported statusrpc.Condition
 }
 
-// Messages about the disk. Those of an earlier instance are ignored.
+// Messages about the disk. An instance ignores its predecessor's messages.
 type (
 	diskDue  struct{ instance *hostActor }
 	diskRead struct {

@@ -80,7 +80,7 @@ func (c *catalogWriter) execute(ctx context.Context, plan syncPlan) (done []outc
 	return c.reportUnwritten(ctx, plan.reports, c.writeAll(ctx, plan.others, done))
 }
 
-// reportUnwritten sends the reports for the checks that no write has delivered. The health tag covers those that fail.
+// reportUnwritten sends the reports for the checks that no write has delivered. The health tag covers failed reports.
 func (c *catalogWriter) reportUnwritten(ctx context.Context, reports []*write, done []outcome) []outcome {
 	written, rejected := map[string]bool{}, false
 	for _, o := range done {

@@ -236,7 +236,7 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 	for _, o := range done {
 		a.shared.delivery.written(o)
 		switch {
-		case o.write.byAgent && o.err != nil && strings.Contains(o.err.Error(), "can't find method"):
+		case o.write.byAgent && o.err != nil && wire.IsUnknownMethod(o.err):
 			a.reportsFrom = time.Now().Add(reportBackoff)
 		case o.write.byAgent:
 			a.log.Debug("sent "+o.write.subject+" with the agent token", zap.Error(o.err))

@@ -14,7 +14,7 @@ const (
 	noChecks = "unknown"
 )
 
-// withCatalog adds the registered proxies to those that agents report, most severe first. It also returns the number of proxies beyond
+// withCatalog merges the registered and the reported proxies, most severe first. It also returns the number of proxies beyond
 // maxProxyServices. After an error, the list is incomplete.
 func (r *pageRequest) withCatalog(reported []proxyRow) (all []proxyRow, unread int, err error) {
 	var summaries []*wire.ServiceSummary
@@ -50,7 +50,7 @@ func (p proxyRow) harm() int {
 	return badness(p.Status())
 }
 
-// registeredProxies reads proxies and gateways from the catalog. total also counts those that it did not read. If there are too many
+// registeredProxies reads proxies and gateways from the catalog. total also counts the unread proxies. If there are too many
 // services, the search selects them by name and node.
 func (r *pageRequest) registeredProxies(summaries []*wire.ServiceSummary) (all []proxyRow, total int, err error) {
 	services := slices.DeleteFunc(slices.Clone(summaries), func(s *wire.ServiceSummary) bool { return s.PeerName != "" || s.Kind == wire.ServiceKindTypical })

@@ -47,9 +47,7 @@ var (
 	})
 	ACLNotEnabled = define(Definition{
 		Cause: "acl-not-enabled", Severity: statusrpc.Warning, Summary: "ACLs are enabled on the servers, but not on an agent",
-		Remedy: []statusrpc.Step{{
-			Text: "On {node}, set acl.enabled = true and the servers' acl.default_policy. Then restart the agent:", Command: "systemctl restart consul",
-		}},
+		Remedy: []statusrpc.Step{restartAfter("On {node}, set acl.enabled = true and the servers' acl.default_policy.")},
 	})
 	ReplicationFailing = define(Definition{
 		Cause: "replication-failing", Severity: statusrpc.Warning, Summary: "Replication from the primary datacenter is failing",

@@ -13,7 +13,7 @@ const (
 	reportedOutput    = "The agent cannot update the catalog, and reports this status by gossip. Run `consul status` for the cause."
 )
 
-// reportedChecks returns the checks that an alive member's health tag calls for, given those that its node has.
+// reportedChecks returns the checks that an alive member's health tag calls for. have lists the node's current report checks.
 func reportedChecks(m messages.Member, stored catalogNode, have wire.HealthChecks, instances func(node string) []string) (want wire.HealthChecks) {
 	tag := m.Tags[healthtag.Name]
 	switch {
