@@ -50,6 +50,30 @@ func listOf(items []string, conjunction string) string {
 	return strings.Join(items[:last], ", ") + " " + conjunction + " " + items[last]
 }
 
+// permissionTable returns one row for the routes of each API area, such as /v1/agent, that need the same permission.
+func permissionTable(permissions map[string]string, order []string) string {
+	type group struct{ area, permission string }
+	var groups []group
+	routes := map[group][]string{}
+	for _, route := range order {
+		_, path, _ := strings.Cut(route, " /")
+		area, _, _ := strings.Cut(strings.TrimPrefix(path, "v1/"), "/")
+		g := group{area, permissions[route]}
+		if routes[g] == nil {
+			groups = append(groups, g)
+		}
+		if strings.HasSuffix(path, "/") {
+			route += "…"
+		}
+		routes[g] = append(routes[g], "`"+route+"`")
+	}
+	var table strings.Builder
+	for _, g := range groups {
+		fmt.Fprintf(&table, "| %s | %s |\n", strings.Join(routes[g], ", "), g.permission)
+	}
+	return table.String()
+}
+
 // checkAPIDoc compares the table of routes in the manual with the rights that the routes have asked for.
 func checkAPIDoc(t *testing.T, rows map[string]string, order []string) {
 	t.Helper()
@@ -62,15 +86,7 @@ func checkAPIDoc(t *testing.T, rows map[string]string, order []string) {
 		t.Fatalf("%s has no table that begins with\n%s", apiDoc, apiDocTable)
 	}
 	_, after, _ := strings.Cut(rest, "\n\n")
-	var table strings.Builder
-	for _, route := range order {
-		method, path, _ := strings.Cut(route, " ")
-		if strings.HasSuffix(path, "/") && path != "/" {
-			path += "…"
-		}
-		fmt.Fprintf(&table, "| `%s %s` | %s |\n", method, path, rows[route])
-	}
-	if want := before + apiDocTable + table.String() + "\n" + after; want != string(text) {
+	if want := before + apiDocTable + permissionTable(rows, order) + "\n" + after; want != string(text) {
 		if !*rewrite {
 			t.Errorf("the table of %s is not that of the code: go test ./supervisor -run EveryRoute -args -rewrite", apiDoc)
 			return

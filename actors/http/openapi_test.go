@@ -135,7 +135,7 @@ func TestOpenAPIPermissions(t *testing.T) {
 	}
 	_, rows, _ := strings.Cut(string(page), "| Request | Permission |")
 	for route, have := range documented {
-		row := regexp.MustCompile("(?m)^. `" + regexp.QuoteMeta(route) + "…?` (.*)").FindStringSubmatch(rows)
+		row := regexp.MustCompile("`" + regexp.QuoteMeta(route) + "…?`[^|]*(.*)").FindStringSubmatch(rows)
 		if row == nil {
 			t.Errorf("the manual has no row for %s", route)
 			continue
