@@ -43,7 +43,7 @@ func TestManual(t *testing.T) {
 		}
 		chapter, after, more := strings.Cut(rest, "\n## ")
 		intro, _, _ := strings.Cut(chapter, "\n| ")
-		text = before + head + strings.TrimRight(intro, "\n") + "\n\n" + lists[title]
+		text = before + strings.TrimRight(head+intro, "\n") + "\n\n" + lists[title]
 		if more {
 			text += "\n## " + after
 		}
