@@ -155,7 +155,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is rejecting {{ $value | humanize }} requests per second: {{ $labels.limit }}"
           description: "The log names the client and the setting. Fix the client or raise the limit."
-          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/design/limits.md
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/reference/limits.md
 
       - alert: ConsulCertificateEnds
         # The agent logs warnings from 30 days before expiry. HashiCorp Consul reports 0 when TLS is disabled.

@@ -112,7 +112,7 @@ func (e *envoys) send(conn *grpc.ClientConn, method, token string, request []byt
 	return conn.Invoke(ctx, method, wire.Opaque(request), &emptypb.Empty{})
 }
 
-// TestLimits tries the limits in docs/design/limits.md.
+// TestLimits tries the limits in docs/reference/limits.md.
 func TestLimits(t *testing.T) {
 	e := newEnvoys(t)
 	conn := e.dial(plain, insecure.NewCredentials())

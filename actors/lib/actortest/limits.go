@@ -9,7 +9,7 @@ import (
 )
 
 // limitsPage has the table of all limits on input.
-const limitsPage = "docs/design/limits.md"
+const limitsPage = "docs/reference/limits.md"
 
 // A limit is a row of the table in limitsPage.
 type limit struct {
@@ -18,7 +18,7 @@ type limit struct {
 	refusal string // part of the error
 }
 
-// TryLimits tries each limit that the table in docs/design/limits.md has for an entrance: input at
+// TryLimits tries each limit that the table in docs/reference/limits.md has for an entrance: input at
 // the limit is accepted, one more and ten times as much are refused with the words of the table. Nor
 // may the refused input take more memory than its size explains. A try sends input of size n, and
 // returns the error that the sender gets.
