@@ -26,7 +26,8 @@ const module = "github.com/actor-consul/consul/"
 var layers = []struct{ dir, may, why string }{
 	{"messages/lib", "messages/lib", "utilities are the lowest layer"},
 	{"messages", "messages", "messages depend on no actor"},
-	{"actors/http/ui", "actors/http/ui messages", "the web interface reaches the agent only through the HTTP API"},
+	{"actors/lib/mesh", "actors/lib/mesh messages", "the web interface imports these rules, so they must not reach the agent"},
+	{"actors/http/ui", "actors/http/ui actors/lib/mesh messages", "the web interface reaches the agent only through the HTTP API"},
 	{"actors", "actors/lib messages", "actors share only actors/lib and messages, and know each other by address"},
 	{"supervisor", "actors messages", "the supervisor knows the actors, but no command"},
 	{"cmd/consul/e2e", "cmd/consul/e2e messages/lib", "the test kit sees an agent from outside"},
@@ -124,7 +125,7 @@ func pure(path string) bool {
 	if strings.HasSuffix(path, "_test.go") {
 		return false
 	}
-	for _, dir := range []string{"messages/mesh/", "actors/lib/acl/", "actors/lib/discoverychain/", "actors/lib/state/", "actors/lib/endpoint/", "actors/lib/authmethod/", "actors/serverrpc/subscribe/", "actors/connect/dataplane/traffic/", "actors/connect/grpc/envoy/", "actors/connect/grpc/delta/"} {
+	for _, dir := range []string{"messages/mesh/", "actors/lib/mesh/", "actors/lib/acl/", "actors/lib/discoverychain/", "actors/lib/state/", "actors/lib/endpoint/", "actors/lib/authmethod/", "actors/serverrpc/subscribe/", "actors/connect/dataplane/traffic/", "actors/connect/grpc/envoy/", "actors/connect/grpc/delta/"} {
 		if strings.HasPrefix(path, dir) {
 			return true
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
-	"github.com/actor-consul/consul/messages/mesh/ignored"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

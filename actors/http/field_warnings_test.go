@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 )
 
 func TestWarningsAboutIgnoredFields(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/ignored"
 )
 
 func TestWritesWithAnOlderServer(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/actor-consul/consul/messages/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 )
 
 const pollInterval = 5 * time.Millisecond

@@ -1,5 +1,5 @@
 // Package fields checks that every field of the official client's config entries and registrations has an effect, is rejected, or is
-// listed in messages/mesh/ignored.
+// listed in actors/lib/mesh/ignored.
 //
 //	client types ──reflection──▶ fields ──vary each one in testdata──▶ a world ──observe──▶ what has changed
 //
@@ -20,7 +20,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/actor-consul/consul/messages/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 )
 
 // observer is a place where a field can have an effect.

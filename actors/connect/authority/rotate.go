@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/messages/mesh/rotation"
+	"github.com/actor-consul/consul/actors/lib/mesh/rotation"
 )
 
 // rotate replaces the built-in provider's key and root, and keeps the configuration.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/messages/mesh/rotation"
+	"github.com/actor-consul/consul/actors/lib/mesh/rotation"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/rotation"
+	"github.com/actor-consul/consul/actors/lib/mesh/rotation"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

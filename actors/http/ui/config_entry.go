@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -3,7 +3,7 @@ package ui
 import (
 	"encoding/json"
 
-	"github.com/actor-consul/consul/messages/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

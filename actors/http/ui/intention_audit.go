@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/intentionaudit"
+	"github.com/actor-consul/consul/actors/lib/mesh/intentionaudit"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

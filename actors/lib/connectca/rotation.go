@@ -3,7 +3,7 @@ package connectca
 import (
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/rotation"
+	"github.com/actor-consul/consul/actors/lib/mesh/rotation"
 )
 
 // Regenerate returns the state with a new key and root of the built-in provider, cross-signed by the active root. A configured key

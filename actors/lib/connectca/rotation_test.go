@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/rotation"
+	"github.com/actor-consul/consul/actors/lib/mesh/rotation"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

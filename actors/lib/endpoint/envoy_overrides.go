@@ -2,8 +2,8 @@ package endpoint
 
 import (
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/mesh/overrides"
 	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/overrides"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

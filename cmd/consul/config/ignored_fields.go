@@ -1,6 +1,6 @@
 package config
 
-import "github.com/actor-consul/consul/messages/mesh/ignored"
+import "github.com/actor-consul/consul/actors/lib/mesh/ignored"
 
 // ignoredFields warns of the fields of services and bootstrap config entries that have no effect.
 func (r *resolver) ignoredFields() {

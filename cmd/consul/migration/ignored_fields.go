@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/actor-consul/consul/messages/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 )
 
 // reportIgnored reports the fields of config entries that have no effect here, and returns whether there are any. It skips the

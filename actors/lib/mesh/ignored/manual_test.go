@@ -10,7 +10,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "regenerate the tables of docs/reference/ignored-fields.md")
 
-const manual, marker = "../../../docs/reference/ignored-fields.md", "<!-- generated from messages/mesh/ignored/table.go -->\n"
+const manual, marker = "../../../../docs/reference/ignored-fields.md", "<!-- generated from actors/lib/mesh/ignored/table.go -->\n"
 
 func TestManual(t *testing.T) {
 	have, err := os.ReadFile(manual)
@@ -24,7 +24,7 @@ func TestManual(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if string(have) != want {
-		t.Errorf("%s differs from the table: run go test ./messages/mesh/ignored -args -rewrite", manual)
+		t.Errorf("%s differs from the table: run go test ./actors/lib/mesh/ignored -args -rewrite", manual)
 	}
 }
 
