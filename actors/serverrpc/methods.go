@@ -117,6 +117,9 @@ var _ endpoint.Method = forwardedMethod{}
 // Name implements endpoint.Method.
 func (m forwardedMethod) Name() string { return m.name }
 
+// RunsIn implements endpoint.Method.
+func (m forwardedMethod) RunsIn() endpoint.Placement { return endpoint.AnyDC }
+
 // NewArgs implements endpoint.Method.
 func (m forwardedMethod) NewArgs() wire.Request { return m.newArgs() }
 

@@ -18,7 +18,7 @@ import (
 
 // IntentionApply changes an intention for Consul's client agents. The leader executes it. The
 // rights are those to the config entry.
-var IntentionApply = &Operation[wire.IntentionRequest, string]{method: "Intention.Apply", run: intentionApply}
+var IntentionApply = &Operation[wire.IntentionRequest, string]{method: "Intention.Apply", Placement: endpoint.PrimaryUnlessInternal, run: intentionApply}
 
 func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
 	i := new(wire.Intention)

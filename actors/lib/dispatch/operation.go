@@ -31,6 +31,7 @@ var Reports = []endpoint.Method{
 // Operation is one of Operations or Reports. Do executes it.
 type Operation[A, R any] struct {
 	method string
+	endpoint.Placement
 	// needs returns the right that the caller must have. nil: run checks the rights itself,
 	// because they depend on the state.
 	needs func(args *A) acl.Right

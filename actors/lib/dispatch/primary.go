@@ -4,33 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
-)
-
-// The primary datacenter owns config entries, policies, roles and global tokens. The other datacenters
-// copy them (actors/server/replication), and send it what clients write.
-
-// configWrites are the methods that change config entries.
-var configWrites = []string{"ConfigEntry.Apply", "ConfigEntry.Delete", "Intention.Apply"}
-
-// ownACLMethods are the methods about access control that are not about policies, roles and global
-// tokens. Every datacenter executes them itself.
-var ownACLMethods = []string{
-	"ACL.BootstrapTokens", "ACL.ReplicationStatus", "ACL.Authorize", "ACL.Login",
-	"ACL.OIDCAuthURL", "ACL.OIDCCallback", "ACL.OIDCMethods",
-	"ACL.AuthMethodRead", "ACL.AuthMethodList", "ACL.AuthMethodSet", "ACL.AuthMethodDelete",
-	"ACL.BindingRuleRead", "ACL.BindingRuleList", "ACL.BindingRuleSet", "ACL.BindingRuleDelete",
-}
-
-// Where there are copies, these methods read them.
-var (
-	policyReads = []string{"ACL.PolicyRead", "ACL.PolicyList", "ACL.PolicyBatchRead", "ACL.RoleRead", "ACL.RoleList", "ACL.RoleBatchRead"}
-	tokenReads  = []string{"ACL.TokenRead", "ACL.TokenList", "ACL.TokenBatchRead", "ACL.PolicyResolve", "ACL.RoleResolve"}
 )
 
 // errExportedServices is Consul's text.
@@ -71,27 +48,23 @@ func (r *invocation) explainAbsence(dc string, err error) error {
 }
 
 func (r *invocation) belongsToPrimary() bool {
-	name := r.method.Name()
-	if name == endpoint.FederationStateApply.Name() {
+	acls := &r.cfg.ACL
+	switch r.method.RunsIn() {
+	case endpoint.PrimaryDC:
 		return true
-	}
-	if slices.Contains(configWrites, name) {
+	case endpoint.PrimaryUnlessInternal:
 		_, isToken := r.caller.Secret()
 		return isToken // the agent itself writes entries of its own datacenter only
-	}
-	if !r.cfg.ACL.Enabled || !strings.HasPrefix(name, "ACL.") || slices.Contains(ownACLMethods, name) {
-		return false
-	}
-	copied := r.cfg.ACL.Copied()
-	switch {
-	case slices.Contains(policyReads, name):
-		return !copied.Policies
-	case slices.Contains(tokenReads, name):
-		return !copied.Tokens
-	case name == endpoint.ACLLogout.Name():
-		return copied.Tokens && !r.ofLocalToken()
+	case endpoint.PrimaryOrPolicyReplica:
+		return acls.Enabled && !acls.Copied().Policies
+	case endpoint.PrimaryOrTokenReplica:
+		return acls.Enabled && !acls.Copied().Tokens
+	case endpoint.PrimaryUnlessLocalToken:
+		return acls.Enabled && (!acls.Copied().Tokens || !r.ofLocalToken())
+	case endpoint.PrimaryIfReplicatedToken:
+		return acls.Enabled && acls.Copied().Tokens && !r.ofLocalToken()
 	default:
-		return !copied.Tokens || !r.ofLocalToken()
+		return false
 	}
 }
 

@@ -24,7 +24,7 @@ func (env *Env) mayLogins(right acl.Right) error {
 }
 
 // ACLAuthMethodRead returns an auth method.
-var ACLAuthMethodRead = Read[wire.ACLAuthMethodGetRequest, wire.ACLAuthMethodResponse]{"ACL.AuthMethodRead", aclAuthMethodRead}
+var ACLAuthMethodRead = Read[wire.ACLAuthMethodGetRequest, wire.ACLAuthMethodResponse]{"ACL.AuthMethodRead", AnyDC, aclAuthMethodRead}
 
 func aclAuthMethodRead(env *Env, args *wire.ACLAuthMethodGetRequest, reply *wire.ACLAuthMethodResponse) error {
 	if err := env.mayLogins(acl.ACLRead); err != nil {
@@ -39,7 +39,7 @@ func aclAuthMethodRead(env *Env, args *wire.ACLAuthMethodGetRequest, reply *wire
 }
 
 // ACLAuthMethodList returns all auth methods without their configuration.
-var ACLAuthMethodList = Read[wire.ACLAuthMethodListRequest, wire.ACLAuthMethodListResponse]{"ACL.AuthMethodList", aclAuthMethodList}
+var ACLAuthMethodList = Read[wire.ACLAuthMethodListRequest, wire.ACLAuthMethodListResponse]{"ACL.AuthMethodList", AnyDC, aclAuthMethodList}
 
 func aclAuthMethodList(env *Env, _ *wire.ACLAuthMethodListRequest, reply *wire.ACLAuthMethodListResponse) error {
 	if err := env.mayLogins(acl.ACLRead); err != nil {
@@ -55,7 +55,7 @@ func aclAuthMethodList(env *Env, _ *wire.ACLAuthMethodListRequest, reply *wire.A
 
 // ACLAuthMethodSet creates or changes an auth method.
 var ACLAuthMethodSet = Change[wire.ACLAuthMethodSetRequest, wire.ACLAuthMethodBatchSet, wire.ACLAuthMethod]{
-	"ACL.AuthMethodSet", wire.ACLAuthMethodSetRequestType, prepareACLAuthMethod,
+	"ACL.AuthMethodSet", AnyDC, wire.ACLAuthMethodSetRequestType, prepareACLAuthMethod,
 	func(env *Env, result any, reply *wire.ACLAuthMethod) error {
 		if err, ok := result.(error); ok {
 			return fmt.Errorf("Failed to apply auth method upsert request: %w", err)
@@ -105,7 +105,7 @@ func prepareACLAuthMethod(env *Env, args *wire.ACLAuthMethodSetRequest, reply *w
 
 // ACLAuthMethodDelete deletes an auth method, its binding rules, and the tokens of its logins.
 var ACLAuthMethodDelete = Change[wire.ACLAuthMethodDeleteRequest, wire.ACLAuthMethodBatchDelete, bool]{
-	"ACL.AuthMethodDelete", wire.ACLAuthMethodDeleteType, prepareACLAuthMethodDelete, deleted[bool]("auth method"),
+	"ACL.AuthMethodDelete", AnyDC, wire.ACLAuthMethodDeleteType, prepareACLAuthMethodDelete, deleted[bool]("auth method"),
 }
 
 func prepareACLAuthMethodDelete(env *Env, args *wire.ACLAuthMethodDeleteRequest, reply *bool) (*wire.ACLAuthMethodBatchDelete, error) {

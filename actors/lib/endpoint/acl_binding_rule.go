@@ -11,7 +11,7 @@ import (
 )
 
 // ACLBindingRuleRead returns a binding rule.
-var ACLBindingRuleRead = Read[wire.ACLBindingRuleGetRequest, wire.ACLBindingRuleResponse]{"ACL.BindingRuleRead", aclBindingRuleRead}
+var ACLBindingRuleRead = Read[wire.ACLBindingRuleGetRequest, wire.ACLBindingRuleResponse]{"ACL.BindingRuleRead", AnyDC, aclBindingRuleRead}
 
 func aclBindingRuleRead(env *Env, args *wire.ACLBindingRuleGetRequest, reply *wire.ACLBindingRuleResponse) error {
 	if err := env.mayLogins(acl.ACLRead); err != nil {
@@ -25,7 +25,7 @@ func aclBindingRuleRead(env *Env, args *wire.ACLBindingRuleGetRequest, reply *wi
 }
 
 // ACLBindingRuleList returns the binding rules of an auth method, or all.
-var ACLBindingRuleList = Read[wire.ACLBindingRuleListRequest, wire.ACLBindingRuleListResponse]{"ACL.BindingRuleList", aclBindingRuleList}
+var ACLBindingRuleList = Read[wire.ACLBindingRuleListRequest, wire.ACLBindingRuleListResponse]{"ACL.BindingRuleList", AnyDC, aclBindingRuleList}
 
 func aclBindingRuleList(env *Env, args *wire.ACLBindingRuleListRequest, reply *wire.ACLBindingRuleListResponse) error {
 	if err := env.mayLogins(acl.ACLRead); err != nil {
@@ -37,7 +37,7 @@ func aclBindingRuleList(env *Env, args *wire.ACLBindingRuleListRequest, reply *w
 
 // ACLBindingRuleSet creates a binding rule, or changes the one with the ID.
 var ACLBindingRuleSet = Change[wire.ACLBindingRuleSetRequest, wire.ACLBindingRuleBatchSet, wire.ACLBindingRule]{
-	"ACL.BindingRuleSet", wire.ACLBindingRuleSetRequestType, prepareACLBindingRule,
+	"ACL.BindingRuleSet", AnyDC, wire.ACLBindingRuleSetRequestType, prepareACLBindingRule,
 	func(env *Env, result any, reply *wire.ACLBindingRule) error {
 		if err, ok := result.(error); ok {
 			return fmt.Errorf("Failed to apply binding rule upsert request: %w", err)
@@ -123,7 +123,7 @@ func checkBindingRule(env *Env, r *wire.ACLBindingRule, blank *authmethod.Identi
 
 // ACLBindingRuleDelete deletes a binding rule.
 var ACLBindingRuleDelete = Change[wire.ACLBindingRuleDeleteRequest, wire.ACLBindingRuleBatchDelete, bool]{
-	"ACL.BindingRuleDelete", wire.ACLBindingRuleDeleteType, prepareACLBindingRuleDelete, deleted[bool]("binding rule"),
+	"ACL.BindingRuleDelete", AnyDC, wire.ACLBindingRuleDeleteType, prepareACLBindingRuleDelete, deleted[bool]("binding rule"),
 }
 
 func prepareACLBindingRuleDelete(env *Env, args *wire.ACLBindingRuleDeleteRequest, reply *bool) (*wire.ACLBindingRuleBatchDelete, error) {

@@ -15,7 +15,7 @@ import (
 // ACLBootstrap creates the first management token. It is not in Methods, because the leader looks for
 // the reset index in a file: actors/lib/dispatch does that.
 var ACLBootstrap = Change[wire.ACLBootstrapRequest, wire.ACLTokenBootstrap, wire.ACLToken]{
-	"ACL.BootstrapTokens", wire.ACLBootstrapRequestType, prepareACLBootstrap, writtenToken,
+	"ACL.BootstrapTokens", AnyDC, wire.ACLBootstrapRequestType, prepareACLBootstrap, writtenToken,
 }
 
 func prepareACLBootstrap(env *Env, args *wire.ACLBootstrapRequest, reply *wire.ACLToken) (*wire.ACLTokenBootstrap, error) {

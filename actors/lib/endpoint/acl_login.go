@@ -18,7 +18,7 @@ const ACLLoginMethod = "ACL.Login"
 // does that.
 func ACLLogin(id *authmethod.Identity) *Change[wire.ACLLoginRequest, wire.ACLTokenBatchSet, wire.ACLToken] {
 	return &Change[wire.ACLLoginRequest, wire.ACLTokenBatchSet, wire.ACLToken]{
-		ACLLoginMethod, wire.ACLTokenSetRequestType,
+		ACLLoginMethod, AnyDC, wire.ACLTokenSetRequestType,
 		func(env *Env, args *wire.ACLLoginRequest, reply *wire.ACLToken) (*wire.ACLTokenBatchSet, error) {
 			method, err := LoginMethod(env, args)
 			if err != nil {
@@ -94,7 +94,7 @@ func loginToken(env *Env, method *wire.ACLAuthMethod, meta map[string]string, id
 
 // ACLLogout deletes the token of the caller, which a login has created.
 var ACLLogout = Change[wire.ACLLogoutRequest, wire.ACLTokenBatchDelete, bool]{
-	"ACL.Logout", wire.ACLTokenDeleteRequestType, prepareACLLogout, deleted[bool]("token"),
+	"ACL.Logout", PrimaryIfReplicatedToken, wire.ACLTokenDeleteRequestType, prepareACLLogout, deleted[bool]("token"),
 }
 
 func prepareACLLogout(env *Env, args *wire.ACLLogoutRequest, reply *bool) (*wire.ACLTokenBatchDelete, error) {

@@ -21,7 +21,7 @@ const (
 )
 
 // ACLOIDCMethods lists the names of the OIDC auth methods. It needs no permission, because users choose one before they have a token.
-var ACLOIDCMethods = Read[wire.DCSpecificRequest, wire.ACLOIDCMethodsResponse]{"ACL.OIDCMethods", aclOIDCMethods}
+var ACLOIDCMethods = Read[wire.DCSpecificRequest, wire.ACLOIDCMethodsResponse]{"ACL.OIDCMethods", AnyDC, aclOIDCMethods}
 
 func aclOIDCMethods(env *Env, _ *wire.DCSpecificRequest, reply *wire.ACLOIDCMethodsResponse) error {
 	if err := env.mayLogins(acl.Anyone); err != nil {
@@ -105,7 +105,7 @@ func CheckStateUnused(env *Env, p *oidcstate.Login) error {
 // ACLOIDCUseState records that a login has finished. The caller must hold the lock on its UsedStatesKey.
 func ACLOIDCUseState(p *oidcstate.Login) *Change[wire.ACLOIDCCallbackRequest, wire.SystemMetadataRequest, wire.ACLToken] {
 	return &Change[wire.ACLOIDCCallbackRequest, wire.SystemMetadataRequest, wire.ACLToken]{
-		ACLOIDCCallbackMethod, wire.SystemMetadataRequestType,
+		ACLOIDCCallbackMethod, AnyDC, wire.SystemMetadataRequestType,
 		func(env *Env, _ *wire.ACLOIDCCallbackRequest, _ *wire.ACLToken) (*wire.SystemMetadataRequest, error) {
 			return prepareUsedState(env, p)
 		},

@@ -11,7 +11,7 @@ import (
 )
 
 // ACLPolicyRead returns a policy.
-var ACLPolicyRead = Read[wire.ACLPolicyGetRequest, wire.ACLPolicyResponse]{"ACL.PolicyRead", aclPolicyRead}
+var ACLPolicyRead = Read[wire.ACLPolicyGetRequest, wire.ACLPolicyResponse]{"ACL.PolicyRead", PrimaryOrPolicyReplica, aclPolicyRead}
 
 func aclPolicyRead(env *Env, args *wire.ACLPolicyGetRequest, reply *wire.ACLPolicyResponse) error {
 	if err := env.mayACL(acl.ACLRead); err != nil {
@@ -30,7 +30,7 @@ func aclPolicyRead(env *Env, args *wire.ACLPolicyGetRequest, reply *wire.ACLPoli
 }
 
 // ACLPolicyList returns all policies without their rules.
-var ACLPolicyList = Read[wire.ACLPolicyListRequest, wire.ACLPolicyListResponse]{"ACL.PolicyList", aclPolicyList}
+var ACLPolicyList = Read[wire.ACLPolicyListRequest, wire.ACLPolicyListResponse]{"ACL.PolicyList", PrimaryOrPolicyReplica, aclPolicyList}
 
 func aclPolicyList(env *Env, _ *wire.ACLPolicyListRequest, reply *wire.ACLPolicyListResponse) error {
 	if err := env.mayACL(acl.ACLRead); err != nil {
@@ -45,7 +45,7 @@ func aclPolicyList(env *Env, _ *wire.ACLPolicyListRequest, reply *wire.ACLPolicy
 }
 
 // ACLPolicyBatchRead returns policies by their IDs, for a datacenter that copies them.
-var ACLPolicyBatchRead = Read[wire.ACLPolicyBatchGetRequest, wire.ACLPolicyBatchResponse]{"ACL.PolicyBatchRead", aclPolicyBatchRead}
+var ACLPolicyBatchRead = Read[wire.ACLPolicyBatchGetRequest, wire.ACLPolicyBatchResponse]{"ACL.PolicyBatchRead", PrimaryOrPolicyReplica, aclPolicyBatchRead}
 
 func aclPolicyBatchRead(env *Env, args *wire.ACLPolicyBatchGetRequest, reply *wire.ACLPolicyBatchResponse) error {
 	readable := env.allows(acl.ACLRead)
@@ -61,7 +61,7 @@ func aclPolicyBatchRead(env *Env, args *wire.ACLPolicyBatchGetRequest, reply *wi
 
 // ACLPolicySet creates a policy, or changes the one with the ID.
 var ACLPolicySet = Change[wire.ACLPolicySetRequest, wire.ACLPolicyBatchSet, wire.ACLPolicy]{
-	"ACL.PolicySet", wire.ACLPolicySetRequestType, prepareACLPolicy,
+	"ACL.PolicySet", PrimaryUnlessLocalToken, wire.ACLPolicySetRequestType, prepareACLPolicy,
 	func(env *Env, result any, reply *wire.ACLPolicy) error {
 		if err, ok := result.(error); ok {
 			return fmt.Errorf("Failed to apply policy upsert request: %w", err)
@@ -148,7 +148,7 @@ func existingPolicy(env *Env, p *wire.ACLPolicy) (*wire.ACLPolicy, error) {
 
 // ACLPolicyDelete deletes a policy. The reply is its name.
 var ACLPolicyDelete = Change[wire.ACLPolicyDeleteRequest, wire.ACLPolicyBatchDelete, string]{
-	"ACL.PolicyDelete", wire.ACLPolicyDeleteRequestType, prepareACLPolicyDelete, deleted[string]("policy"),
+	"ACL.PolicyDelete", PrimaryUnlessLocalToken, wire.ACLPolicyDeleteRequestType, prepareACLPolicyDelete, deleted[string]("policy"),
 }
 
 // deleted returns the Result of a method that deletes something. Prepare has filled in the reply.

@@ -21,7 +21,7 @@ func ownToken(env *Env, secret string) (*wire.ACLToken, error) {
 }
 
 // ACLPolicyResolve returns policies of the caller's own token, or of its roles.
-var ACLPolicyResolve = Read[wire.ACLPolicyBatchGetRequest, wire.ACLPolicyBatchResponse]{"ACL.PolicyResolve", aclPolicyResolve}
+var ACLPolicyResolve = Read[wire.ACLPolicyBatchGetRequest, wire.ACLPolicyBatchResponse]{"ACL.PolicyResolve", PrimaryOrTokenReplica, aclPolicyResolve}
 
 func aclPolicyResolve(env *Env, args *wire.ACLPolicyBatchGetRequest, reply *wire.ACLPolicyBatchResponse) error {
 	t, err := ownToken(env, args.Token)
@@ -46,7 +46,7 @@ func aclPolicyResolve(env *Env, args *wire.ACLPolicyBatchGetRequest, reply *wire
 }
 
 // ACLRoleResolve returns roles of the caller's own token.
-var ACLRoleResolve = Read[wire.ACLRoleBatchGetRequest, wire.ACLRoleBatchResponse]{"ACL.RoleResolve", aclRoleResolve}
+var ACLRoleResolve = Read[wire.ACLRoleBatchGetRequest, wire.ACLRoleBatchResponse]{"ACL.RoleResolve", PrimaryOrTokenReplica, aclRoleResolve}
 
 func aclRoleResolve(env *Env, args *wire.ACLRoleBatchGetRequest, reply *wire.ACLRoleBatchResponse) error {
 	t, err := ownToken(env, args.Token)
@@ -79,7 +79,7 @@ func ownObjects[T any](ids []string, own map[string]bool, get func(id string) *T
 }
 
 // ACLAuthorize says for each of several rights whether the caller has it.
-var ACLAuthorize = Read[wire.RemoteACLAuthorizationRequest, []wire.ACLAuthorizationResponse]{"ACL.Authorize", aclAuthorize}
+var ACLAuthorize = Read[wire.RemoteACLAuthorizationRequest, []wire.ACLAuthorizationResponse]{"ACL.Authorize", AnyDC, aclAuthorize}
 
 func aclAuthorize(env *Env, args *wire.RemoteACLAuthorizationRequest, reply *[]wire.ACLAuthorizationResponse) error {
 	if err := env.mayACL(acl.Anyone); err != nil {
@@ -112,7 +112,7 @@ func Authorize(rights acl.Rights, requests []wire.ACLAuthorizationRequest) ([]wi
 // ACLReplicationStatus says how far this datacenter has copied the ACLs of the primary one. The leader
 // knows it.
 var ACLReplicationStatus = Read[wire.DCSpecificRequest, wire.ACLReplicationStatus]{
-	"ACL.ReplicationStatus", func(env *Env, _ *wire.DCSpecificRequest, reply *wire.ACLReplicationStatus) error {
+	"ACL.ReplicationStatus", AnyDC, func(env *Env, _ *wire.DCSpecificRequest, reply *wire.ACLReplicationStatus) error {
 		if env.ACL.Replication != nil {
 			if s := env.ACL.Replication(); s != nil {
 				*reply = *s

@@ -10,7 +10,7 @@ import (
 )
 
 // ACLRoleRead returns a role.
-var ACLRoleRead = Read[wire.ACLRoleGetRequest, wire.ACLRoleResponse]{"ACL.RoleRead", aclRoleRead}
+var ACLRoleRead = Read[wire.ACLRoleGetRequest, wire.ACLRoleResponse]{"ACL.RoleRead", PrimaryOrPolicyReplica, aclRoleRead}
 
 func aclRoleRead(env *Env, args *wire.ACLRoleGetRequest, reply *wire.ACLRoleResponse) error {
 	if err := env.mayACL(acl.ACLRead); err != nil {
@@ -29,7 +29,7 @@ func aclRoleRead(env *Env, args *wire.ACLRoleGetRequest, reply *wire.ACLRoleResp
 }
 
 // ACLRoleList returns all roles, or those that link to a policy.
-var ACLRoleList = Read[wire.ACLRoleListRequest, wire.ACLRoleListResponse]{"ACL.RoleList", aclRoleList}
+var ACLRoleList = Read[wire.ACLRoleListRequest, wire.ACLRoleListResponse]{"ACL.RoleList", PrimaryOrPolicyReplica, aclRoleList}
 
 func aclRoleList(env *Env, args *wire.ACLRoleListRequest, reply *wire.ACLRoleListResponse) error {
 	if err := env.mayACL(acl.ACLRead); err != nil {
@@ -44,7 +44,7 @@ func aclRoleList(env *Env, args *wire.ACLRoleListRequest, reply *wire.ACLRoleLis
 }
 
 // ACLRoleBatchRead returns roles by their IDs, for a datacenter that copies them.
-var ACLRoleBatchRead = Read[wire.ACLRoleBatchGetRequest, wire.ACLRoleBatchResponse]{"ACL.RoleBatchRead", aclRoleBatchRead}
+var ACLRoleBatchRead = Read[wire.ACLRoleBatchGetRequest, wire.ACLRoleBatchResponse]{"ACL.RoleBatchRead", PrimaryOrPolicyReplica, aclRoleBatchRead}
 
 func aclRoleBatchRead(env *Env, args *wire.ACLRoleBatchGetRequest, reply *wire.ACLRoleBatchResponse) error {
 	readable := env.allows(acl.ACLRead)
@@ -60,7 +60,7 @@ func aclRoleBatchRead(env *Env, args *wire.ACLRoleBatchGetRequest, reply *wire.A
 
 // ACLRoleSet creates a role, or changes the one with the ID.
 var ACLRoleSet = Change[wire.ACLRoleSetRequest, wire.ACLRoleBatchSet, wire.ACLRole]{
-	"ACL.RoleSet", wire.ACLRoleSetRequestType, prepareACLRole,
+	"ACL.RoleSet", PrimaryUnlessLocalToken, wire.ACLRoleSetRequestType, prepareACLRole,
 	func(env *Env, result any, reply *wire.ACLRole) error {
 		if err, ok := result.(error); ok {
 			return fmt.Errorf("Failed to apply role upsert request: %w", err)
@@ -114,7 +114,7 @@ func identifyRole(env *Env, r *wire.ACLRole) (err error) {
 
 // ACLRoleDelete deletes a role. The reply is its name.
 var ACLRoleDelete = Change[wire.ACLRoleDeleteRequest, wire.ACLRoleBatchDelete, string]{
-	"ACL.RoleDelete", wire.ACLRoleDeleteRequestType, prepareACLRoleDelete, deleted[string]("role"),
+	"ACL.RoleDelete", PrimaryUnlessLocalToken, wire.ACLRoleDeleteRequestType, prepareACLRoleDelete, deleted[string]("role"),
 }
 
 func prepareACLRoleDelete(env *Env, args *wire.ACLRoleDeleteRequest, reply *string) (*wire.ACLRoleBatchDelete, error) {

@@ -11,7 +11,7 @@ import (
 
 // ACLTokenRead returns a token by its accessor, or by its secret. The secret is proof enough that the
 // caller may read it.
-var ACLTokenRead = Read[wire.ACLTokenGetRequest, wire.ACLTokenResponse]{"ACL.TokenRead", aclTokenRead}
+var ACLTokenRead = Read[wire.ACLTokenGetRequest, wire.ACLTokenResponse]{"ACL.TokenRead", PrimaryOrTokenReplica, aclTokenRead}
 
 func aclTokenRead(env *Env, args *wire.ACLTokenGetRequest, reply *wire.ACLTokenResponse) error {
 	var t *wire.ACLToken
@@ -54,7 +54,7 @@ func shownToken(env *Env, t *wire.ACLToken) *wire.ACLToken {
 var errTokenFilters = errors.New("can only filter by one of policy, role, serviceName, or methodName at a time")
 
 // ACLTokenList returns the tokens that match a filter.
-var ACLTokenList = Read[wire.ACLTokenListRequest, wire.ACLTokenListResponse]{"ACL.TokenList", aclTokenList}
+var ACLTokenList = Read[wire.ACLTokenListRequest, wire.ACLTokenListResponse]{"ACL.TokenList", PrimaryOrTokenReplica, aclTokenList}
 
 func aclTokenList(env *Env, args *wire.ACLTokenListRequest, reply *wire.ACLTokenListResponse) error {
 	if err := env.mayACL(acl.ACLRead); err != nil {
@@ -100,7 +100,7 @@ func hasServiceIdentity(t *wire.ACLToken, service string) bool {
 
 // ACLTokenBatchRead returns tokens by their accessors, for a datacenter that copies them. Expired
 // tokens are among them.
-var ACLTokenBatchRead = Read[wire.ACLTokenBatchGetRequest, wire.ACLTokenBatchResponse]{"ACL.TokenBatchRead", aclTokenBatchRead}
+var ACLTokenBatchRead = Read[wire.ACLTokenBatchGetRequest, wire.ACLTokenBatchResponse]{"ACL.TokenBatchRead", PrimaryOrTokenReplica, aclTokenBatchRead}
 
 func aclTokenBatchRead(env *Env, args *wire.ACLTokenBatchGetRequest, reply *wire.ACLTokenBatchResponse) error {
 	readable := env.allows(acl.ACLRead)

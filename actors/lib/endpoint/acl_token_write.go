@@ -14,7 +14,7 @@ const MinTokenTTL = time.Minute
 
 // ACLTokenSet creates a token, or changes the one with the accessor.
 var ACLTokenSet = Change[wire.ACLTokenSetRequest, wire.ACLTokenBatchSet, wire.ACLToken]{
-	"ACL.TokenSet", wire.ACLTokenSetRequestType, prepareACLToken, writtenToken,
+	"ACL.TokenSet", PrimaryUnlessLocalToken, wire.ACLTokenSetRequestType, prepareACLToken, writtenToken,
 }
 
 func writtenToken(env *Env, result any, reply *wire.ACLToken) error {
@@ -151,7 +151,7 @@ func completeToken(env *Env, t *wire.ACLToken) (err error) {
 
 // ACLTokenClone creates a token with the rights of another one.
 var ACLTokenClone = Change[wire.ACLTokenSetRequest, wire.ACLTokenBatchSet, wire.ACLToken]{
-	"ACL.TokenClone", wire.ACLTokenSetRequestType, prepareACLTokenClone, writtenToken,
+	"ACL.TokenClone", PrimaryUnlessLocalToken, wire.ACLTokenSetRequestType, prepareACLTokenClone, writtenToken,
 }
 
 func prepareACLTokenClone(env *Env, args *wire.ACLTokenSetRequest, reply *wire.ACLToken) (*wire.ACLTokenBatchSet, error) {
@@ -184,7 +184,7 @@ func prepareACLTokenClone(env *Env, args *wire.ACLTokenSetRequest, reply *wire.A
 
 // ACLTokenDelete deletes a token. The reply is its accessor.
 var ACLTokenDelete = Change[wire.ACLTokenDeleteRequest, wire.ACLTokenBatchDelete, string]{
-	"ACL.TokenDelete", wire.ACLTokenDeleteRequestType, prepareACLTokenDelete, deleted[string]("token"),
+	"ACL.TokenDelete", PrimaryUnlessLocalToken, wire.ACLTokenDeleteRequestType, prepareACLTokenDelete, deleted[string]("token"),
 }
 
 func prepareACLTokenDelete(env *Env, args *wire.ACLTokenDeleteRequest, reply *string) (*wire.ACLTokenBatchDelete, error) {

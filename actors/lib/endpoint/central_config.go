@@ -36,7 +36,7 @@ func mergeCentralConfig(env *Env, meta *wire.QueryMeta, s *wire.NodeService) (*w
 }
 
 // VirtualIPForService returns a mesh service's virtual IP, or "". The DNS listeners of Consul's client agents call it.
-var VirtualIPForService = Read[wire.ServiceSpecificRequest, string]{"Catalog.VirtualIPForService", virtualIPForService}
+var VirtualIPForService = Read[wire.ServiceSpecificRequest, string]{"Catalog.VirtualIPForService", AnyDC, virtualIPForService}
 
 func virtualIPForService(env *Env, args *wire.ServiceSpecificRequest, reply *string) error {
 	if err := env.may(acl.ServiceRead(args.ServiceName)); err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // ConfigEntryGet returns one config entry.
-var ConfigEntryGet = Read[wire.ConfigEntryQuery, wire.ConfigEntryResponse]{"ConfigEntry.Get", configEntryGet}
+var ConfigEntryGet = Read[wire.ConfigEntryQuery, wire.ConfigEntryResponse]{"ConfigEntry.Get", AnyDC, configEntryGet}
 
 func configEntryGet(env *Env, args *wire.ConfigEntryQuery, reply *wire.ConfigEntryResponse) error {
 	sample, err := wire.NewConfigEntry(args.Kind, args.Name)
@@ -34,7 +34,7 @@ func configEntryGet(env *Env, args *wire.ConfigEntryQuery, reply *wire.ConfigEnt
 }
 
 // ConfigEntryList returns the config entries of a kind.
-var ConfigEntryList = Read[wire.ConfigEntryQuery, wire.IndexedConfigEntries]{"ConfigEntry.List", configEntryList}
+var ConfigEntryList = Read[wire.ConfigEntryQuery, wire.IndexedConfigEntries]{"ConfigEntry.List", AnyDC, configEntryList}
 
 func configEntryList(env *Env, args *wire.ConfigEntryQuery, reply *wire.IndexedConfigEntries) error {
 	if _, err := wire.NewConfigEntry(args.Kind, ""); err != nil {
@@ -61,7 +61,7 @@ func configEntryList(env *Env, args *wire.ConfigEntryQuery, reply *wire.IndexedC
 }
 
 // ConfigEntryListAll returns the config entries of several kinds, for a datacenter that copies them.
-var ConfigEntryListAll = Read[wire.ConfigEntryListAllRequest, wire.IndexedGenericConfigEntries]{"ConfigEntry.ListAll", configEntryListAll}
+var ConfigEntryListAll = Read[wire.ConfigEntryListAllRequest, wire.IndexedGenericConfigEntries]{"ConfigEntry.ListAll", AnyDC, configEntryListAll}
 
 func configEntryListAll(env *Env, args *wire.ConfigEntryListAllRequest, reply *wire.IndexedGenericConfigEntries) error {
 	kinds := args.Kinds
@@ -81,7 +81,7 @@ func configEntryListAll(env *Env, args *wire.ConfigEntryListAllRequest, reply *w
 
 // ConfigEntryApply writes a config entry. The reply is false if the index of a check-and-set
 // has prevented that.
-var ConfigEntryApply = Write[wire.ConfigEntryRequest, bool]{"ConfigEntry.Apply", wire.ConfigEntryRequestType, prepareEntry, resultEntry}
+var ConfigEntryApply = Write[wire.ConfigEntryRequest, bool]{"ConfigEntry.Apply", PrimaryUnlessInternal, wire.ConfigEntryRequestType, prepareEntry, resultEntry}
 
 func prepareEntry(env *Env, args *wire.ConfigEntryRequest, reply *bool) (bool, error) {
 	*reply = false
@@ -127,7 +127,7 @@ func checkSubsetFilters(e *api.ServiceResolverConfigEntry) error {
 
 // ConfigEntryDelete deletes a config entry.
 var ConfigEntryDelete = Write[wire.ConfigEntryRequest, wire.ConfigEntryDeleteResponse]{
-	"ConfigEntry.Delete", wire.ConfigEntryRequestType, prepareEntryDelete,
+	"ConfigEntry.Delete", PrimaryUnlessInternal, wire.ConfigEntryRequestType, prepareEntryDelete,
 	func(env *Env, result any, reply *wire.ConfigEntryDeleteResponse) error {
 		return resultEntry(env, result, &reply.Deleted)
 	},

@@ -12,7 +12,7 @@ import (
 )
 
 // ConnectCARoots returns the trusted CA roots, without their secrets.
-var ConnectCARoots = Read[wire.DCSpecificRequest, wire.IndexedCARoots]{"ConnectCA.Roots", connectCARoots}
+var ConnectCARoots = Read[wire.DCSpecificRequest, wire.IndexedCARoots]{"ConnectCA.Roots", AnyDC, connectCARoots}
 
 func connectCARoots(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCARoots) error {
 	if err := env.may(acl.Anyone); err != nil {
@@ -35,7 +35,7 @@ func connectCARoots(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCARo
 }
 
 // ConnectCAConfigurationGet returns the CA configuration.
-var ConnectCAConfigurationGet = Read[wire.DCSpecificRequest, wire.CAConfiguration]{"ConnectCA.ConfigurationGet", connectCAConfigurationGet}
+var ConnectCAConfigurationGet = Read[wire.DCSpecificRequest, wire.CAConfiguration]{"ConnectCA.ConfigurationGet", AnyDC, connectCAConfigurationGet}
 
 func connectCAConfigurationGet(env *Env, _ *wire.DCSpecificRequest, reply *wire.CAConfiguration) error {
 	if err := env.may(acl.OperatorWrite); err != nil { // the configuration may have secrets
@@ -152,7 +152,7 @@ func permissionFor(cert *wire.IssuedCert) acl.Right {
 
 // ConnectCAApply changes the CA's state. Only the leader uses it. It is not in Methods, so no other agent can call it.
 var ConnectCAApply = Write[wire.CARequest, bool]{
-	"ConnectCA.Apply", wire.ConnectCARequestType,
+	"ConnectCA.Apply", AnyDC, wire.ConnectCARequestType,
 	func(env *Env, _ *wire.CARequest, _ *bool) (bool, error) {
 		err := env.may(acl.OperatorWrite)
 		return err == nil, err

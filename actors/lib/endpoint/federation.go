@@ -9,7 +9,7 @@ import (
 )
 
 // FederationStateList returns the mesh gateways that the datacenters publish for each other.
-var FederationStateList = Read[wire.DCSpecificRequest, wire.IndexedFederationStates]{"FederationState.List", federationStateList}
+var FederationStateList = Read[wire.DCSpecificRequest, wire.IndexedFederationStates]{"FederationState.List", AnyDC, federationStateList}
 
 func federationStateList(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedFederationStates) error {
 	if err := env.may(acl.OperatorRead); err != nil {
@@ -20,7 +20,7 @@ func federationStateList(env *Env, _ *wire.DCSpecificRequest, reply *wire.Indexe
 }
 
 // FederationStateGet returns the state of one datacenter.
-var FederationStateGet = Read[wire.FederationStateQuery, wire.FederationStateResponse]{"FederationState.Get", federationStateGet}
+var FederationStateGet = Read[wire.FederationStateQuery, wire.FederationStateResponse]{"FederationState.Get", AnyDC, federationStateGet}
 
 func federationStateGet(env *Env, args *wire.FederationStateQuery, reply *wire.FederationStateResponse) error {
 	if err := env.may(acl.OperatorRead); err != nil {
@@ -31,7 +31,7 @@ func federationStateGet(env *Env, args *wire.FederationStateQuery, reply *wire.F
 }
 
 // FederationGateways returns the mesh gateways of every datacenter that has any. A gateway reads them with its own token.
-var FederationGateways = Read[wire.DCSpecificRequest, wire.DatacenterIndexedCheckServiceNodes]{"FederationState.ListMeshGateways", federationGateways}
+var FederationGateways = Read[wire.DCSpecificRequest, wire.DatacenterIndexedCheckServiceNodes]{"FederationState.ListMeshGateways", AnyDC, federationGateways}
 
 func federationGateways(env *Env, _ *wire.DCSpecificRequest, reply *wire.DatacenterIndexedCheckServiceNodes) error {
 	index, states := env.View.FederationStates(env.Watch)
@@ -53,7 +53,7 @@ func federationGateways(env *Env, _ *wire.DCSpecificRequest, reply *wire.Datacen
 }
 
 // FederationStateApply writes or deletes a datacenter's federation state. Each datacenter's leader calls it in the primary.
-var FederationStateApply = Write[wire.FederationStateRequest, bool]{"FederationState.Apply", wire.FederationStateRequestType, prepareFederationState, resultBool}
+var FederationStateApply = Write[wire.FederationStateRequest, bool]{"FederationState.Apply", PrimaryDC, wire.FederationStateRequestType, prepareFederationState, resultBool}
 
 func prepareFederationState(env *Env, args *wire.FederationStateRequest, _ *bool) (bool, error) {
 	if err := env.may(acl.OperatorWrite); err != nil {

@@ -15,7 +15,7 @@ import (
 // HealthHistory returns the health of a service and of its instances in the last hour. Without the name of a service, it returns that
 // of all services that have changed, and does not block. Instances that the caller may not read do not count. Consul has no such
 // method.
-var HealthHistory = Read[wire.ServiceSpecificRequest, wire.IndexedHealthHistory]{"Health.History", healthHistory}
+var HealthHistory = Read[wire.ServiceSpecificRequest, wire.IndexedHealthHistory]{"Health.History", AnyDC, healthHistory}
 
 func healthHistory(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedHealthHistory) error {
 	h, wanted := &reply.History, identity.Fold(args.ServiceName)

@@ -15,13 +15,13 @@ import (
 // The methods with which Consul's client agents read intentions.
 var (
 	// IntentionList returns all intentions.
-	IntentionList = Read[wire.IntentionListRequest, wire.IndexedIntentions]{"Intention.List", intentionList}
+	IntentionList = Read[wire.IntentionListRequest, wire.IndexedIntentions]{"Intention.List", AnyDC, intentionList}
 	// IntentionGet returns the intention with an ID, or with a source and a destination.
-	IntentionGet = Read[wire.IntentionQueryRequest, wire.IndexedIntentions]{"Intention.Get", intentionGet}
+	IntentionGet = Read[wire.IntentionQueryRequest, wire.IndexedIntentions]{"Intention.Get", AnyDC, intentionGet}
 	// IntentionMatch returns the intentions that apply to a source or a destination.
-	IntentionMatch = Read[wire.IntentionQueryRequest, wire.IndexedIntentionMatches]{"Intention.Match", intentionMatch}
+	IntentionMatch = Read[wire.IntentionQueryRequest, wire.IndexedIntentionMatches]{"Intention.Match", AnyDC, intentionMatch}
 	// IntentionCheck reports whether a service may connect to another.
-	IntentionCheck = Read[wire.IntentionQueryRequest, wire.IntentionDecision]{"Intention.Check", intentionCheck}
+	IntentionCheck = Read[wire.IntentionQueryRequest, wire.IntentionDecision]{"Intention.Check", AnyDC, intentionCheck}
 )
 
 // dataOrigin says that intentions are config entries, as since Consul 1.9.

@@ -7,7 +7,7 @@ import (
 )
 
 // NodeInfo returns a node with its services and checks.
-var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", withPeers(nodeInfo)}
+var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", AnyDC, withPeers(nodeInfo)}
 
 func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeDump) error {
 	idx, dump := env.catalog().NodeInfo(env.Watch, args.Node)
@@ -19,7 +19,7 @@ func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeD
 }
 
 // NodeDump returns all nodes with their services and checks.
-var NodeDump = Read[wire.DCSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeDump", withPeers(nodeDump)}
+var NodeDump = Read[wire.DCSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeDump", AnyDC, withPeers(nodeDump)}
 
 func nodeDump(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodeDump) error {
 	filter, err := compile[*wire.NodeInfo](env, args.Filter)
@@ -49,7 +49,7 @@ func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump, filter *Fil
 }
 
 // ServiceDump returns every instance of every service with its node and checks.
-var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"Internal.ServiceDump", withPeers(serviceDump)}
+var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"Internal.ServiceDump", AnyDC, withPeers(serviceDump)}
 
 func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
 	filter, err := compile[wire.CheckServiceNode](env, args.Filter)
@@ -76,7 +76,7 @@ func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNod
 }
 
 // CatalogOverview counts the nodes, services and checks by their health.
-var CatalogOverview = Read[wire.DCSpecificRequest, wire.CatalogSummary]{"Internal.CatalogOverview", catalogOverview}
+var CatalogOverview = Read[wire.DCSpecificRequest, wire.CatalogSummary]{"Internal.CatalogOverview", AnyDC, catalogOverview}
 
 func catalogOverview(env *Env, _ *wire.DCSpecificRequest, reply *wire.CatalogSummary) error {
 	if err := env.may(acl.OperatorRead); err != nil {

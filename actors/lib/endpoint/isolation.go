@@ -11,10 +11,10 @@ import (
 // Both methods need the same permission as a restore.
 var (
 	// SnapshotIsolation lists the external systems that the servers do not contact, because the state is a snapshot from other servers.
-	SnapshotIsolation = Read[wire.DCSpecificRequest, wire.SnapshotIsolation]{"Snapshot.Isolation", snapshotIsolation}
+	SnapshotIsolation = Read[wire.DCSpecificRequest, wire.SnapshotIsolation]{"Snapshot.Isolation", AnyDC, snapshotIsolation}
 	// SnapshotActivate ends that isolation, and returns the systems that were isolated.
 	SnapshotActivate = Change[wire.SnapshotActivateRequest, wire.SystemMetadataRequest, wire.SnapshotIsolation]{
-		"Snapshot.Activate", wire.SystemMetadataRequestType, prepareActivation, resultErr[wire.SnapshotIsolation],
+		"Snapshot.Activate", AnyDC, wire.SystemMetadataRequestType, prepareActivation, resultErr[wire.SnapshotIsolation],
 	}
 )
 

@@ -11,7 +11,7 @@ import (
 )
 
 // KVGet returns a key.
-var KVGet = Read[wire.KeyRequest, wire.IndexedDirEntries]{"KVS.Get", kvGet}
+var KVGet = Read[wire.KeyRequest, wire.IndexedDirEntries]{"KVS.Get", AnyDC, kvGet}
 
 func kvGet(env *Env, args *wire.KeyRequest, reply *wire.IndexedDirEntries) error {
 	if err := env.may(acl.KeyRead(args.Key)); err != nil {
@@ -28,7 +28,7 @@ func kvGet(env *Env, args *wire.KeyRequest, reply *wire.IndexedDirEntries) error
 }
 
 // KVList returns the keys with a prefix and their values.
-var KVList = Read[wire.KeyRequest, wire.IndexedDirEntries]{"KVS.List", kvList}
+var KVList = Read[wire.KeyRequest, wire.IndexedDirEntries]{"KVS.List", AnyDC, kvList}
 
 func kvList(env *Env, args *wire.KeyRequest, reply *wire.IndexedDirEntries) error {
 	if err := env.may(acl.KeyList(args.Key)); err != nil {
@@ -43,7 +43,7 @@ func kvList(env *Env, args *wire.KeyRequest, reply *wire.IndexedDirEntries) erro
 }
 
 // KVListKeys returns the keys with a prefix, up to a separator.
-var KVListKeys = Read[wire.KeyListRequest, wire.IndexedKeyList]{"KVS.ListKeys", kvListKeys}
+var KVListKeys = Read[wire.KeyListRequest, wire.IndexedKeyList]{"KVS.ListKeys", AnyDC, kvListKeys}
 
 func kvListKeys(env *Env, args *wire.KeyListRequest, reply *wire.IndexedKeyList) error {
 	if err := env.may(acl.KeyList(args.Prefix)); err != nil {
@@ -72,7 +72,7 @@ func kvListKeys(env *Env, args *wire.KeyListRequest, reply *wire.IndexedKeyList)
 
 // KVApply changes keys. The reply is false if the index of a check-and-set, or a lock, has
 // prevented the change.
-var KVApply = Write[wire.KVSRequest, bool]{"KVS.Apply", wire.KVSRequestType, prepareKV, resultBool}
+var KVApply = Write[wire.KVSRequest, bool]{"KVS.Apply", AnyDC, wire.KVSRequestType, prepareKV, resultBool}
 
 func prepareKV(env *Env, args *wire.KVSRequest, reply *bool) (bool, error) {
 	*reply = false

@@ -11,7 +11,7 @@ const maxChangedKeys = 200
 // KVHistory returns the last versions of a key, or the last changes below a prefix. Consul has no such method.
 //
 // Earlier values take the right to write the key: a secret that was replaced is not for everybody who may read the new one.
-var KVHistory = Read[wire.KeyHistoryRequest, wire.KeyHistory]{"KVS.History", kvHistory}
+var KVHistory = Read[wire.KeyHistoryRequest, wire.KeyHistory]{"KVS.History", AnyDC, kvHistory}
 
 func kvHistory(env *Env, args *wire.KeyHistoryRequest, reply *wire.KeyHistory) error {
 	var err error

@@ -11,7 +11,7 @@ import (
 )
 
 // GatewayServiceDump returns every instance of the services behind a gateway of the mesh.
-var GatewayServiceDump = Read[wire.ServiceSpecificRequest, wire.IndexedServiceDump]{"Internal.GatewayServiceDump", gatewayServiceDump}
+var GatewayServiceDump = Read[wire.ServiceSpecificRequest, wire.IndexedServiceDump]{"Internal.GatewayServiceDump", AnyDC, gatewayServiceDump}
 
 func gatewayServiceDump(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedServiceDump) error {
 	if args.ServiceName == "" {
@@ -41,7 +41,7 @@ func gatewayServiceDump(env *Env, args *wire.ServiceSpecificRequest, reply *wire
 
 // ServiceGateways returns the instances of the gateways of a kind through which a service is reachable. Client agents of
 // Consul ask for it.
-var ServiceGateways = Read[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{"Internal.ServiceGateways", serviceGateways}
+var ServiceGateways = Read[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{"Internal.ServiceGateways", AnyDC, serviceGateways}
 
 func serviceGateways(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedCheckServiceNodes) error {
 	if args.ServiceName == "" {
@@ -60,7 +60,7 @@ const maxManualVIPs = 8
 
 // AssignManualVIPs gives a service further virtual addresses, and takes them from other services.
 var AssignManualVIPs = Change[wire.ManualVirtualIPsRequest, wire.ServiceVirtualIP, wire.ManualVirtualIPsResponse]{
-	"Internal.AssignManualServiceVIPs", wire.UpdateVirtualIPRequestType, prepareManualVIPs,
+	"Internal.AssignManualServiceVIPs", AnyDC, wire.UpdateVirtualIPRequestType, prepareManualVIPs,
 	func(_ *Env, result any, reply *wire.ManualVirtualIPsResponse) error {
 		if err, ok := result.(error); ok {
 			return fmt.Errorf("raft apply failed: %w", err)
@@ -89,7 +89,7 @@ func prepareManualVIPs(env *Env, args *wire.ManualVirtualIPsRequest, _ *wire.Man
 }
 
 // DiscoveryChainGet returns the discovery chain of a service.
-var DiscoveryChainGet = Read[wire.DiscoveryChainRequest, wire.DiscoveryChainResponse]{"DiscoveryChain.Get", discoveryChainGet}
+var DiscoveryChainGet = Read[wire.DiscoveryChainRequest, wire.DiscoveryChainResponse]{"DiscoveryChain.Get", AnyDC, discoveryChainGet}
 
 func discoveryChainGet(env *Env, args *wire.DiscoveryChainRequest, reply *wire.DiscoveryChainResponse) (err error) {
 	if err := env.may(acl.ServiceRead(args.Name)); err != nil {

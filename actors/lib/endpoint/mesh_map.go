@@ -9,7 +9,7 @@ import (
 )
 
 // MeshMap returns the mesh's services, their connections, and the intention decision for each. Consul has no such method.
-var MeshMap = Read[wire.DCSpecificRequest, wire.IndexedMeshMap]{"Internal.MeshMap", meshMap}
+var MeshMap = Read[wire.DCSpecificRequest, wire.IndexedMeshMap]{"Internal.MeshMap", AnyDC, meshMap}
 
 func meshMap(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedMeshMap) error {
 	index, changed, services, outside := env.View.MeshMap(env.Watch, env.Datacenter)

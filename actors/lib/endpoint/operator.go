@@ -9,7 +9,7 @@ import (
 )
 
 // CoordinateListNodes lists the coordinates of all nodes.
-var CoordinateListNodes = Read[wire.DCSpecificRequest, wire.IndexedCoordinates]{"Coordinate.ListNodes", coordinateListNodes}
+var CoordinateListNodes = Read[wire.DCSpecificRequest, wire.IndexedCoordinates]{"Coordinate.ListNodes", AnyDC, coordinateListNodes}
 
 func coordinateListNodes(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCoordinates) error {
 	reply.Index, reply.Coordinates = env.View.Coordinates(env.Watch)
@@ -18,7 +18,7 @@ func coordinateListNodes(env *Env, _ *wire.DCSpecificRequest, reply *wire.Indexe
 }
 
 // CoordinateNode lists the coordinates of a node.
-var CoordinateNode = Read[wire.NodeSpecificRequest, wire.IndexedCoordinates]{"Coordinate.Node", coordinateNode}
+var CoordinateNode = Read[wire.NodeSpecificRequest, wire.IndexedCoordinates]{"Coordinate.Node", AnyDC, coordinateNode}
 
 func coordinateNode(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedCoordinates) error {
 	if err := env.may(acl.NodeRead(args.Node)); err != nil {
@@ -40,7 +40,7 @@ func CheckCoordinateUpdate(env *Env, node string) (known bool, err error) {
 }
 
 // AutopilotGetConfiguration returns the autopilot configuration.
-var AutopilotGetConfiguration = Read[wire.DCSpecificRequest, wire.AutopilotConfig]{"Operator.AutopilotGetConfiguration", autopilotGetConfiguration}
+var AutopilotGetConfiguration = Read[wire.DCSpecificRequest, wire.AutopilotConfig]{"Operator.AutopilotGetConfiguration", AnyDC, autopilotGetConfiguration}
 
 func autopilotGetConfiguration(env *Env, _ *wire.DCSpecificRequest, reply *wire.AutopilotConfig) error {
 	if err := env.may(acl.OperatorRead); err != nil {
@@ -57,7 +57,7 @@ func autopilotGetConfiguration(env *Env, _ *wire.DCSpecificRequest, reply *wire.
 // AutopilotSetConfiguration replaces the autopilot configuration. The reply is false if the
 // index of a check-and-set has prevented that.
 var AutopilotSetConfiguration = Write[wire.AutopilotSetConfigRequest, bool]{
-	"Operator.AutopilotSetConfiguration", wire.AutopilotRequestType,
+	"Operator.AutopilotSetConfiguration", AnyDC, wire.AutopilotRequestType,
 	func(env *Env, _ *wire.AutopilotSetConfigRequest, _ *bool) (bool, error) {
 		err := env.may(acl.OperatorWrite)
 		return err == nil, err
@@ -66,7 +66,7 @@ var AutopilotSetConfiguration = Write[wire.AutopilotSetConfigRequest, bool]{
 }
 
 // OperatorUsage counts the nodes and services of the catalog.
-var OperatorUsage = Read[wire.OperatorUsageRequest, wire.Usage]{"Operator.Usage", operatorUsage}
+var OperatorUsage = Read[wire.OperatorUsageRequest, wire.Usage]{"Operator.Usage", AnyDC, operatorUsage}
 
 func operatorUsage(env *Env, args *wire.OperatorUsageRequest, reply *wire.Usage) error {
 	if err := env.may(acl.OperatorRead); err != nil {
@@ -79,7 +79,7 @@ func operatorUsage(env *Env, args *wire.OperatorUsageRequest, reply *wire.Usage)
 }
 
 // FeatureGates lists the feature gates of this server's release.
-var FeatureGates = Read[wire.DCSpecificRequest, wire.IndexedFeatureGates]{"Operator.FeatureGates", featureGates}
+var FeatureGates = Read[wire.DCSpecificRequest, wire.IndexedFeatureGates]{"Operator.FeatureGates", AnyDC, featureGates}
 
 func featureGates(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedFeatureGates) error {
 	if err := env.may(acl.OperatorRead); err != nil {

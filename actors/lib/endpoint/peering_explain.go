@@ -8,7 +8,7 @@ import (
 
 // PeeringListWith is PeeringList with the leader's stream statuses, keyed by peering ID, and with explanations.
 func PeeringListWith(streams map[string]wire.PeerStream) *Read[wire.DCSpecificRequest, wire.IndexedPeerings] {
-	return &Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.Describe", func(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedPeerings) error {
+	return &Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.Describe", AnyDC, func(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedPeerings) error {
 		if err := peeringList(env, args, reply); err != nil {
 			return err
 		}

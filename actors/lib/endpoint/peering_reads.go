@@ -12,17 +12,17 @@ import (
 // The peering reads. Consul servers have no "Peering." RPC methods; they offer the equivalents over gRPC.
 var (
 	// PeeringList returns the stored peerings, without the leader's stream statuses.
-	PeeringList = Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.List", peeringList}
+	PeeringList = Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.List", AnyDC, peeringList}
 	// PeeringServers returns the addresses of peers' servers, for mesh gateways.
-	PeeringServers = Read[wire.DCSpecificRequest, wire.IndexedPeerServers]{"Peering.Servers", peeringServers}
+	PeeringServers = Read[wire.DCSpecificRequest, wire.IndexedPeerServers]{"Peering.Servers", AnyDC, peeringServers}
 	// TrustBundles returns the peers' CA roots, for proxies.
-	TrustBundles = Read[wire.TrustBundleRequest, wire.IndexedTrustBundles]{"Peering.TrustBundles", trustBundles}
+	TrustBundles = Read[wire.TrustBundleRequest, wire.IndexedTrustBundles]{"Peering.TrustBundles", AnyDC, trustBundles}
 	// ExportedServicesForPeer returns the names of the services exported to a peer.
-	ExportedServicesForPeer = Read[wire.ServiceDumpRequest, wire.IndexedServiceList]{"Internal.ExportedServicesForPeer", exportedServicesForPeer}
+	ExportedServicesForPeer = Read[wire.ServiceDumpRequest, wire.IndexedServiceList]{"Internal.ExportedServicesForPeer", AnyDC, exportedServicesForPeer}
 	// ExportedPeeredServices returns the same for every peer that has exports.
-	ExportedPeeredServices = Read[wire.DCSpecificRequest, wire.IndexedExportedServiceList]{"Internal.ExportedPeeredServices", exportedPeeredServices}
+	ExportedPeeredServices = Read[wire.DCSpecificRequest, wire.IndexedExportedServiceList]{"Internal.ExportedPeeredServices", AnyDC, exportedPeeredServices}
 	// ImportedServices returns the services imported from all peers.
-	ImportedServices = Read[wire.DCSpecificRequest, wire.IndexedPeeredServiceList]{"Peering.ImportedServices", importedServices}
+	ImportedServices = Read[wire.DCSpecificRequest, wire.IndexedPeeredServiceList]{"Peering.ImportedServices", AnyDC, importedServices}
 )
 
 func importedServices(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPeeredServiceList) error {
@@ -119,17 +119,17 @@ func exportedTo(env *Env, peer string, meta *wire.QueryMeta) []wire.ServiceName 
 // The reads that the leader watches to keep a peer up to date. They are not in Methods, so no other agent can call them.
 var (
 	// PeerExports returns the services that are exported to a peer.
-	PeerExports = Read[wire.DCSpecificRequest, wire.PeerExports]{"Peering.Exports", func(env *Env, args *wire.DCSpecificRequest, reply *wire.PeerExports) error {
+	PeerExports = Read[wire.DCSpecificRequest, wire.PeerExports]{"Peering.Exports", AnyDC, func(env *Env, args *wire.DCSpecificRequest, reply *wire.PeerExports) error {
 		reply.Index, reply.Services = env.View.Exports(env.Watch, args.PeerName, env.Datacenter)
 		return env.may(acl.PeeringRead)
 	}}
 	// PeerGateways returns the mesh gateways through which peers reach these services.
-	PeerGateways = Read[wire.DCSpecificRequest, wire.IndexedCheckServiceNodes]{"Peering.Gateways", func(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCheckServiceNodes) error {
+	PeerGateways = Read[wire.DCSpecificRequest, wire.IndexedCheckServiceNodes]{"Peering.Gateways", AnyDC, func(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCheckServiceNodes) error {
 		reply.Index, reply.Nodes = env.View.MeshGateways(env.Watch)
 		return env.may(acl.PeeringRead)
 	}}
 	// PeerAddresses returns the addresses at which peers reach the servers.
-	PeerAddresses = Read[wire.DCSpecificRequest, wire.IndexedAddresses]{"Peering.Addresses", func(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedAddresses) error {
+	PeerAddresses = Read[wire.DCSpecificRequest, wire.IndexedAddresses]{"Peering.Addresses", AnyDC, func(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedAddresses) error {
 		reply.Index, reply.Addresses = env.View.AddressesForPeers(env.Watch)
 		return env.may(acl.PeeringRead)
 	}}

@@ -20,12 +20,12 @@ import (
 // The peering writes. Establishing a peering needs the network, so the peering actor does that.
 var (
 	// PeeringGenerateToken returns a token that another cluster uses to dial this one. It invalidates any earlier token for the peer.
-	PeeringGenerateToken = Change[wire.PeeringRequest, wire.ProtoEntry, string]{"Peering.GenerateToken", wire.PeeringWriteType, prepareToken, resultErr[string]}
+	PeeringGenerateToken = Change[wire.PeeringRequest, wire.ProtoEntry, string]{"Peering.GenerateToken", AnyDC, wire.PeeringWriteType, prepareToken, resultErr[string]}
 	// PeeringExchangeSecret redeems a peering token and returns the dialer's stream secret. The token's establishment secret is the
 	// only credential that it needs.
-	PeeringExchangeSecret = Change[wire.PeeringSecretRequest, wire.ProtoEntry, string]{"Peering.ExchangeSecret", wire.PeeringSecretsWriteType, prepareExchange, resultErr[string]}
+	PeeringExchangeSecret = Change[wire.PeeringSecretRequest, wire.ProtoEntry, string]{"Peering.ExchangeSecret", AnyDC, wire.PeeringSecretsWriteType, prepareExchange, resultErr[string]}
 	// PeeringDelete marks a peering for deletion. The leader then notifies the peer and removes the imported data.
-	PeeringDelete = Change[wire.PeeringRequest, wire.ProtoEntry, struct{}]{"Peering.Delete", wire.PeeringWriteType, preparePeeringDelete, resultErr[struct{}]}
+	PeeringDelete = Change[wire.PeeringRequest, wire.ProtoEntry, struct{}]{"Peering.Delete", AnyDC, wire.PeeringWriteType, preparePeeringDelete, resultErr[struct{}]}
 )
 
 // Errors that other packages match. They begin with Consul's messages.

@@ -16,7 +16,7 @@ import (
 var ErrQueryNotFound = errors.New("Query not found")
 
 // PreparedQueryGet returns a prepared query by its ID.
-var PreparedQueryGet = Read[wire.PreparedQuerySpecificRequest, wire.IndexedPreparedQueries]{"PreparedQuery.Get", preparedQueryGet}
+var PreparedQueryGet = Read[wire.PreparedQuerySpecificRequest, wire.IndexedPreparedQueries]{"PreparedQuery.Get", AnyDC, preparedQueryGet}
 
 func preparedQueryGet(env *Env, args *wire.PreparedQuerySpecificRequest, reply *wire.IndexedPreparedQueries) error {
 	idx, q := env.View.PreparedQueryGet(env.Watch, args.QueryID)
@@ -31,7 +31,7 @@ func preparedQueryGet(env *Env, args *wire.PreparedQuerySpecificRequest, reply *
 }
 
 // PreparedQueryList lists the prepared queries.
-var PreparedQueryList = Read[wire.DCSpecificRequest, wire.IndexedPreparedQueries]{"PreparedQuery.List", preparedQueryList}
+var PreparedQueryList = Read[wire.DCSpecificRequest, wire.IndexedPreparedQueries]{"PreparedQuery.List", AnyDC, preparedQueryList}
 
 func preparedQueryList(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPreparedQueries) error {
 	reply.Index, reply.Queries = env.View.PreparedQueries(env.Watch)
@@ -47,7 +47,7 @@ func preparedQueryList(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedP
 }
 
 // PreparedQueryExplain returns the query that would be executed for an ID or a name.
-var PreparedQueryExplain = Read[wire.PreparedQueryExecuteRequest, wire.PreparedQueryExplainResponse]{"PreparedQuery.Explain", preparedQueryExplain}
+var PreparedQueryExplain = Read[wire.PreparedQueryExecuteRequest, wire.PreparedQueryExplainResponse]{"PreparedQuery.Explain", AnyDC, preparedQueryExplain}
 
 func preparedQueryExplain(env *Env, args *wire.PreparedQueryExecuteRequest, reply *wire.PreparedQueryExplainResponse) error {
 	q, err := resolveQuery(env, args)
@@ -97,7 +97,7 @@ func redacted(env *Env, queries wire.PreparedQueries) wire.PreparedQueries {
 
 // PreparedQueryApply creates, updates or deletes a prepared query. The reply is its ID.
 var PreparedQueryApply = Write[wire.PreparedQueryRequest, string]{
-	"PreparedQuery.Apply", wire.PreparedQueryRequestType, preparePreparedQuery, resultPreparedQuery,
+	"PreparedQuery.Apply", AnyDC, wire.PreparedQueryRequestType, preparePreparedQuery, resultPreparedQuery,
 }
 
 // resultPreparedQuery does not change the reply: Prepare has filled it in.

@@ -22,7 +22,7 @@ type Execution struct {
 // PreparedQueryExecute executes a prepared query in this datacenter. It is not in Methods,
 // because the failover to other datacenters needs more than the state:
 // actors/lib/dispatch adds it.
-var PreparedQueryExecute = Read[wire.PreparedQueryExecuteRequest, Execution]{"PreparedQuery.Execute", preparedQueryExecute}
+var PreparedQueryExecute = Read[wire.PreparedQueryExecuteRequest, Execution]{"PreparedQuery.Execute", AnyDC, preparedQueryExecute}
 
 func preparedQueryExecute(env *Env, args *wire.PreparedQueryExecuteRequest, reply *Execution) error {
 	q, err := resolveQuery(env, args)
@@ -39,7 +39,7 @@ func preparedQueryExecute(env *Env, args *wire.PreparedQueryExecuteRequest, repl
 // PreparedQueryExecuteRemote executes a query that another datacenter has sent. It does not
 // sort the instances by distance: the client is far from all of them.
 var PreparedQueryExecuteRemote = Read[wire.PreparedQueryExecuteRemoteRequest, wire.PreparedQueryExecuteResponse]{
-	"PreparedQuery.ExecuteRemote", preparedQueryExecuteRemote,
+	"PreparedQuery.ExecuteRemote", AnyDC, preparedQueryExecuteRemote,
 }
 
 func preparedQueryExecuteRemote(env *Env, args *wire.PreparedQueryExecuteRemoteRequest, reply *wire.PreparedQueryExecuteResponse) error {

@@ -17,7 +17,7 @@ var (
 
 // Proxy returns a proxy's registration, merged with the settings from config entries. Consul has no such method, because its
 // servers resolve this locally for gRPC.
-var Proxy = Read[wire.ProxyRequest, wire.ProxyResponse]{"Catalog.Proxy", proxy}
+var Proxy = Read[wire.ProxyRequest, wire.ProxyResponse]{"Catalog.Proxy", AnyDC, proxy}
 
 func proxy(env *Env, args *wire.ProxyRequest, reply *wire.ProxyResponse) error {
 	var node *wire.Node
@@ -59,7 +59,7 @@ func proxyNode(env *Env, node *wire.Node, s *wire.NodeService) *wire.Node {
 }
 
 // ProxyCount returns the number of proxies and gateways. Consul servers have no such method.
-var ProxyCount = Read[wire.DCSpecificRequest, wire.ProxyCount]{"Catalog.ProxyCount", proxyCount}
+var ProxyCount = Read[wire.DCSpecificRequest, wire.ProxyCount]{"Catalog.ProxyCount", AnyDC, proxyCount}
 
 func proxyCount(env *Env, _ *wire.DCSpecificRequest, reply *wire.ProxyCount) error {
 	if err := env.may(acl.OperatorRead); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // Register puts a node, services and checks into the catalog.
 var Register = Write[wire.RegisterRequest, struct{}]{
-	"Catalog.Register", wire.RegisterRequestType, prepareRegister, resultErr[struct{}],
+	"Catalog.Register", AnyDC, wire.RegisterRequestType, prepareRegister, resultErr[struct{}],
 }
 
 func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, error) {
@@ -161,7 +161,7 @@ func prepareCheck(node string, c *wire.HealthCheck) {
 
 // Deregister removes a service, a check or a node from the catalog.
 var Deregister = Write[wire.DeregisterRequest, struct{}]{
-	"Catalog.Deregister", wire.DeregisterRequestType, prepareDeregister, resultErr[struct{}],
+	"Catalog.Deregister", AnyDC, wire.DeregisterRequestType, prepareDeregister, resultErr[struct{}],
 }
 
 func prepareDeregister(env *Env, args *wire.DeregisterRequest, _ *struct{}) (bool, error) {

@@ -16,7 +16,7 @@ const (
 )
 
 // ReplicaSnapshot returns a page of the catalog.
-var ReplicaSnapshot = Read[wire.ReplicaSnapshotRequest, wire.ReplicaSnapshot]{"Replica.Snapshot", replicaSnapshot}
+var ReplicaSnapshot = Read[wire.ReplicaSnapshotRequest, wire.ReplicaSnapshot]{"Replica.Snapshot", AnyDC, replicaSnapshot}
 
 func replicaSnapshot(env *Env, args *wire.ReplicaSnapshotRequest, reply *wire.ReplicaSnapshot) error {
 	if err := env.may(readAll...); err != nil {
@@ -28,7 +28,7 @@ func replicaSnapshot(env *Env, args *wire.ReplicaSnapshotRequest, reply *wire.Re
 }
 
 // ReplicaChanges returns the changes of the catalog after an index.
-var ReplicaChanges = Read[wire.ReplicaChangesRequest, wire.ReplicaChanges]{"Replica.Changes", replicaChanges}
+var ReplicaChanges = Read[wire.ReplicaChangesRequest, wire.ReplicaChanges]{"Replica.Changes", AnyDC, replicaChanges}
 
 func replicaChanges(env *Env, args *wire.ReplicaChangesRequest, reply *wire.ReplicaChanges) error {
 	if err := env.may(readAll...); err != nil {

@@ -13,7 +13,7 @@ import (
 // node:write, which already allows deleting the check or failing the whole node. It never changes a node or a service, and never sets
 // a better status than the check's owner last wrote. It uses only Node, ID and Check of its arguments.
 var ReportCheck = Write[wire.RegisterRequest, struct{}]{
-	"Catalog.ReportCheck", wire.RegisterRequestType, prepareReportCheck, resultErr[struct{}],
+	"Catalog.ReportCheck", AnyDC, wire.RegisterRequestType, prepareReportCheck, resultErr[struct{}],
 }
 
 // ownerStatusNote precedes the owner's status at the end of a check's notes, while ReportCheck overrides that status. Every release

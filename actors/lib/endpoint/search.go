@@ -22,7 +22,7 @@ const (
 
 // Search finds services, nodes, keys and the other things that the caller may read, by their names, addresses, tags and metadata. It
 // does not look into values or secrets, and does not block. Consul has no such method.
-var Search = Read[wire.SearchRequest, wire.SearchResult]{"Internal.Search", search}
+var Search = Read[wire.SearchRequest, wire.SearchResult]{"Internal.Search", AnyDC, search}
 
 func search(env *Env, args *wire.SearchRequest, reply *wire.SearchResult) error {
 	if len(args.Text) > maxSearchText {

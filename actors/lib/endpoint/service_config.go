@@ -14,7 +14,7 @@ import (
 
 // ResolveServiceConfig returns the settings of a service and its proxy that come from the config
 // entries proxy-defaults and service-defaults.
-var ResolveServiceConfig = Read[wire.ServiceConfigRequest, wire.ServiceConfigResponse]{"ConfigEntry.ResolveServiceConfig", resolveServiceConfig}
+var ResolveServiceConfig = Read[wire.ServiceConfigRequest, wire.ServiceConfigResponse]{"ConfigEntry.ResolveServiceConfig", AnyDC, resolveServiceConfig}
 
 func resolveServiceConfig(env *Env, args *wire.ServiceConfigRequest, reply *wire.ServiceConfigResponse) error {
 	if err := env.may(acl.ServiceRead(args.Name)); err != nil {

@@ -13,7 +13,7 @@ import (
 func canReadSession(a acl.Rights, s *wire.Session) bool { return a.Allows(acl.SessionRead(s.Node)) }
 
 // SessionGet returns a session.
-var SessionGet = Read[wire.SessionSpecificRequest, wire.IndexedSessions]{"Session.Get", sessionGet}
+var SessionGet = Read[wire.SessionSpecificRequest, wire.IndexedSessions]{"Session.Get", AnyDC, sessionGet}
 
 func sessionGet(env *Env, args *wire.SessionSpecificRequest, reply *wire.IndexedSessions) error {
 	idx, sess := env.View.SessionGet(env.Watch, args.ID())
@@ -27,7 +27,7 @@ func sessionGet(env *Env, args *wire.SessionSpecificRequest, reply *wire.Indexed
 }
 
 // SessionList lists all sessions.
-var SessionList = Read[wire.SessionSpecificRequest, wire.IndexedSessions]{"Session.List", sessionList}
+var SessionList = Read[wire.SessionSpecificRequest, wire.IndexedSessions]{"Session.List", AnyDC, sessionList}
 
 func sessionList(env *Env, _ *wire.SessionSpecificRequest, reply *wire.IndexedSessions) error {
 	reply.Index, reply.Sessions = env.View.Sessions(env.Watch)
@@ -36,7 +36,7 @@ func sessionList(env *Env, _ *wire.SessionSpecificRequest, reply *wire.IndexedSe
 }
 
 // NodeSessions lists the sessions of a node.
-var NodeSessions = Read[wire.NodeSpecificRequest, wire.IndexedSessions]{"Session.NodeSessions", nodeSessions}
+var NodeSessions = Read[wire.NodeSpecificRequest, wire.IndexedSessions]{"Session.NodeSessions", AnyDC, nodeSessions}
 
 func nodeSessions(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedSessions) error {
 	reply.Index, reply.Sessions = env.View.NodeSessions(env.Watch, args.Node)
@@ -46,7 +46,7 @@ func nodeSessions(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedS
 }
 
 // SessionLocks lists the keys that sessions have locked, without their values. Consul has no such method.
-var SessionLocks = Read[wire.DCSpecificRequest, wire.IndexedDirEntries]{"Session.Locks", sessionLocks}
+var SessionLocks = Read[wire.DCSpecificRequest, wire.IndexedDirEntries]{"Session.Locks", AnyDC, sessionLocks}
 
 func sessionLocks(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedDirEntries) error {
 	reply.Index, reply.Entries = env.View.Locks(env.Watch)
@@ -58,7 +58,7 @@ func sessionLocks(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedDirEnt
 // SessionRenew returns the session to renew, none if it has ended, and checks that the caller
 // may renew it. It is not in Methods, because the session actor of the leader keeps the
 // deadlines and does the rest: actors/lib/dispatch asks it.
-var SessionRenew = Read[wire.SessionSpecificRequest, wire.IndexedSessions]{"Session.Renew", sessionRenew}
+var SessionRenew = Read[wire.SessionSpecificRequest, wire.IndexedSessions]{"Session.Renew", AnyDC, sessionRenew}
 
 func sessionRenew(env *Env, args *wire.SessionSpecificRequest, reply *wire.IndexedSessions) error {
 	idx, sess := env.View.SessionGet(nil, args.ID())
@@ -74,7 +74,7 @@ func sessionRenew(env *Env, args *wire.SessionSpecificRequest, reply *wire.Index
 }
 
 // SessionApply creates or ends a session. The reply is the ID of the new session.
-var SessionApply = Write[wire.SessionRequest, string]{"Session.Apply", wire.SessionRequestType, prepareSession, resultSession}
+var SessionApply = Write[wire.SessionRequest, string]{"Session.Apply", AnyDC, wire.SessionRequestType, prepareSession, resultSession}
 
 func resultSession(_ *Env, result any, reply *string) error {
 	switch r := result.(type) {

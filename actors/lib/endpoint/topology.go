@@ -11,7 +11,7 @@ import (
 )
 
 // ServiceTopology returns a service's upstreams and downstreams.
-var ServiceTopology = Read[wire.ServiceSpecificRequest, wire.IndexedServiceTopology]{"Internal.ServiceTopology", serviceTopology}
+var ServiceTopology = Read[wire.ServiceSpecificRequest, wire.IndexedServiceTopology]{"Internal.ServiceTopology", AnyDC, serviceTopology}
 
 func serviceTopology(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedServiceTopology) error {
 	if args.ServiceName == "" {
@@ -163,7 +163,7 @@ func (l *linkedServices) instances() (all wire.CheckServiceNodes) {
 }
 
 // GatewayIntentions returns the intentions that apply to a gateway's services.
-var GatewayIntentions = Read[wire.IntentionQueryRequest, wire.IndexedIntentions]{"Internal.GatewayIntentions", gatewayIntentions}
+var GatewayIntentions = Read[wire.IntentionQueryRequest, wire.IndexedIntentions]{"Internal.GatewayIntentions", AnyDC, gatewayIntentions}
 
 func gatewayIntentions(env *Env, args *wire.IntentionQueryRequest, reply *wire.IndexedIntentions) error {
 	if args.Match == nil || len(args.Match.Entries) != 1 {

@@ -20,7 +20,7 @@ const (
 )
 
 // TxnRead executes a transaction that only reads.
-var TxnRead = Read[wire.TxnReadRequest, wire.TxnReadResponse]{"Txn.Read", txnRead}
+var TxnRead = Read[wire.TxnReadRequest, wire.TxnReadResponse]{"Txn.Read", AnyDC, txnRead}
 
 func txnRead(env *Env, args *wire.TxnReadRequest, reply *wire.TxnReadResponse) error {
 	if reply.Errors = prepareOps(env, args.Ops); len(reply.Errors) > 0 {
@@ -34,7 +34,7 @@ func txnRead(env *Env, args *wire.TxnReadRequest, reply *wire.TxnReadResponse) e
 }
 
 // TxnApply executes a transaction: all of its operations or none.
-var TxnApply = Write[wire.TxnRequest, wire.TxnResponse]{"Txn.Apply", wire.TxnRequestType, prepareTxn, resultTxn}
+var TxnApply = Write[wire.TxnRequest, wire.TxnResponse]{"Txn.Apply", AnyDC, wire.TxnRequestType, prepareTxn, resultTxn}
 
 func prepareTxn(env *Env, args *wire.TxnRequest, reply *wire.TxnResponse) (bool, error) {
 	reply.Errors = prepareOps(env, args.Ops)

@@ -10,11 +10,11 @@ import (
 // the proxy at all.
 var (
 	// IntentionUpstreams lists the services that intentions allow a service to call.
-	IntentionUpstreams = Read[wire.ServiceSpecificRequest, wire.IndexedServiceList]{"Internal.IntentionUpstreams", intentionUpstreams}
+	IntentionUpstreams = Read[wire.ServiceSpecificRequest, wire.IndexedServiceList]{"Internal.IntentionUpstreams", AnyDC, intentionUpstreams}
 	// IntentionUpstreamsDestination is the same for destinations, which are hosts outside the catalog.
-	IntentionUpstreamsDestination = Read[wire.ServiceSpecificRequest, wire.IndexedServiceList]{"Internal.IntentionUpstreamsDestination", intentionDestinations}
+	IntentionUpstreamsDestination = Read[wire.ServiceSpecificRequest, wire.IndexedServiceList]{"Internal.IntentionUpstreamsDestination", AnyDC, intentionDestinations}
 	// PeeredUpstreams lists the imported services that have a virtual IP.
-	PeeredUpstreams = Read[wire.DCSpecificRequest, wire.IndexedPeeredServiceList]{"Internal.PeeredUpstreams", peeredUpstreams}
+	PeeredUpstreams = Read[wire.DCSpecificRequest, wire.IndexedPeeredServiceList]{"Internal.PeeredUpstreams", AnyDC, peeredUpstreams}
 )
 
 func intentionUpstreams(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedServiceList) error {
