@@ -161,12 +161,11 @@ type PoolView struct {
 
 // Member returns the member of that name.
 func (v *PoolView) Member(name string) (Member, bool) {
-	for _, m := range v.Members {
-		if m.Name == name {
-			return m, true
-		}
+	i, found := slices.BinarySearchFunc(v.Members, name, func(m Member, name string) int { return strings.Compare(m.Name, name) })
+	if !found {
+		return Member{}, false
 	}
-	return Member{}, false
+	return v.Members[i], true
 }
 
 // AliveAmong returns which of the named members are alive. v may be nil.

@@ -164,7 +164,7 @@ func (b *builder) signGiven(ctx context.Context, args *wire.AutoEncryptRequest) 
 	var refused error
 	if b.keychain.Identified(time.Now()) {
 		refused = dispatch.Do(ctx, b.access(certs.Name), dispatch.ConnectCASign, &wire.CASignRequest{Datacenter: args.Datacenter, CSR: args.CSR}, &signed.IssuedCert)
-		if refused == nil || !certs.LacksRights(refused) {
+		if !wire.IsDenied(refused) {
 			return signed, refused
 		}
 	}

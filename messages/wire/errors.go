@@ -52,3 +52,10 @@ func ListErrors(texts []string) error {
 func IsUnknownMethod(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "rpc: can't find ")
 }
+
+// IsDenied reports whether a request failed because its token lacks a permission or does not exist. It also matches the text,
+// because errors from other agents have no type. err may be nil.
+func IsDenied(err error) bool {
+	return err != nil && (errors.Is(err, ErrPermissionDenied) ||
+		strings.Contains(err.Error(), ErrPermissionDenied.Error()) || strings.Contains(err.Error(), ErrACLNotFound.Error()))
+}

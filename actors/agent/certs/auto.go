@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -149,16 +148,10 @@ func (a *certsActor) autoIssued(ctx actor.Context, msg *autoIssued) {
 
 // tokenAdvice returns the remedy if the token of this agent does not suffice.
 func (a *certsActor) tokenAdvice(err error) zap.Field {
-	if !LacksRights(err) {
+	if !wire.IsDenied(err) {
 		return zap.Skip()
 	}
 	return zap.String("remedy", fmt.Sprintf("set acl.tokens.agent to a token from `consul acl token create -node-identity=%s:%s`", a.cfg.NodeName, a.cfg.Keychain.datacenter))
-}
-
-// LacksRights reports whether a server has refused a request because of the token of this agent.
-func LacksRights(err error) bool {
-	text := err.Error() // that of another agent has no type
-	return strings.Contains(text, wire.ErrACLNotFound.Error()) || strings.Contains(text, wire.ErrPermissionDenied.Error())
 }
 
 // scheduleAuto has the next request follow at a date, and after a pause.

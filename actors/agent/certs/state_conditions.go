@@ -80,7 +80,7 @@ func (f autoFailure) conditions(current *autoCert, now time.Time) []statusrpc.Co
 		symptom = statusrpc.Condition{Cause: condition.CertificateRenewalFailing, Detail: "valid until " + condition.Date(current.info.until) + "; "}
 	}
 	token := statusrpc.Condition{Cause: condition.AgentTokenDenied, Detail: "the servers deny a certificate because acl.tokens.agent "}
-	switch denied := LacksRights(f.err) && !f.usedJWT; {
+	switch denied := wire.IsDenied(f.err) && !f.usedJWT; {
 	case !denied && (now.Sub(f.since) < autoGrace || f.leaderless()):
 		return nil
 	case !denied:

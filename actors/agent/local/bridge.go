@@ -73,7 +73,7 @@ func (c *catalogWriter) execute(ctx context.Context, plan syncPlan) (done []outc
 	if plan.node != nil {
 		err := c.write(ctx, plan.node)
 		done = append(done, outcome{plan.node, err})
-		if err != nil && (!plan.isThisNode || !permissionDenied(err) && !overQuota(err)) {
+		if err != nil && (!plan.isThisNode || !wire.IsDenied(err) && !overQuota(err)) {
 			return done
 		}
 	}
@@ -84,7 +84,7 @@ func (c *catalogWriter) execute(ctx context.Context, plan syncPlan) (done []outc
 func (c *catalogWriter) reportUnwritten(ctx context.Context, reports []*write, done []outcome) []outcome {
 	written, rejected := map[string]bool{}, false
 	for _, o := range done {
-		rejected = rejected || o.err != nil && (permissionDenied(o.err) || overQuota(o.err))
+		rejected = rejected || o.err != nil && (wire.IsDenied(o.err) || overQuota(o.err))
 		for _, check := range o.write.checks {
 			written[check.def.CheckID] = written[check.def.CheckID] || o.err == nil
 		}
@@ -176,12 +176,6 @@ func (c *catalogWriter) withdraw(r *wire.DeregisterRequest, budget time.Duration
 	defer c.sem.release()
 	cancelRunning.Stop()
 	return c.deregister(ctx, r)
-}
-
-// permissionDenied reports whether the ACLs have refused a write.
-func permissionDenied(err error) bool {
-	return errors.Is(err, wire.ErrPermissionDenied) || // an error from another server is only text
-		strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), "ACL not found")
 }
 
 // failsAllWrites reports whether all further writes would fail for the same reason.

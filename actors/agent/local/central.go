@@ -113,7 +113,7 @@ func (a *localActor) centralChanged(ctx actor.Context, msg *centralChanged) {
 			a.publishDue = true
 			a.selfSender(ctx)(&publishLater{})
 		}
-	case permissionDenied(msg.err):
+	case wire.IsDenied(msg.err):
 		differs = a.state.resolve(w.id, a.state.central[w.id])
 		a.log.Warn(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err), zap.String("remedy", `its token needs service:read for "`+w.args.Name+`"`))
 	default:

@@ -46,7 +46,7 @@ func (s *state) rejection(o outcome) (c statusrpc.Condition, ok bool) {
 	switch text := o.err.Error(); {
 	case overQuota(o.err) || needsMeshWrite(o.err):
 		return c, true
-	case permissionDenied(o.err):
+	case wire.IsDenied(o.err):
 		c.Cause = tokenCause(c.Service)
 		return c, w.service != nil || len(w.checks) > 0
 	default: // an error from a server is only text

@@ -78,7 +78,7 @@ func (d *delivery) read(s *state, has remoteState) {
 // written records the outcome of a write.
 func (d *delivery) written(o outcome) {
 	switch w := o.write; {
-	case o.err != nil && (permissionDenied(o.err) || overQuota(o.err)):
+	case o.err != nil && (wire.IsDenied(o.err) || overQuota(o.err)):
 	case o.err != nil: // it may have been applied
 		for _, c := range w.checks {
 			if healthtag.Worse(d.statuses[c.def.CheckID], c.def.Status) {

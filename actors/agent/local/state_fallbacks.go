@@ -16,7 +16,7 @@ func overQuota(err error) bool { return quota.Rejection(err.Error()) != "" }
 
 // needsMeshWrite reports whether the servers have denied a write only because of a setting that affects other services.
 func needsMeshWrite(err error) bool {
-	return permissionDenied(err) && strings.Contains(err.Error(), "'mesh:write'")
+	return wire.IsDenied(err) && strings.Contains(err.Error(), "'mesh:write'")
 }
 
 // planFallbacks adds the writes that keep an instance's health current if the servers reject its new definition for those reasons.

@@ -30,7 +30,7 @@ func (r refusals) after(done []outcome, complete bool) (next refusals, news []ou
 			continue
 		}
 		delete(next, o.write.subject)
-		if o.err == nil || !permissionDenied(o.err) && !overQuota(o.err) {
+		if o.err == nil || !wire.IsDenied(o.err) && !overQuota(o.err) {
 			continue
 		}
 		one := refusal{reason: refusalReason(o.err)}

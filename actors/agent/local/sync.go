@@ -164,7 +164,7 @@ func (a *localActor) planReports(writes []*write) []*write {
 // fetchFailed ends a sync that could not read the catalog. If the agent token is the cause, it first writes the changed statuses.
 func (a *localActor) fetchFailed(ctx actor.Context, err error) {
 	a.logSyncFailure(err)
-	if !permissionDenied(err) || !a.serverFound && !a.cfg.Restarted {
+	if !wire.IsDenied(err) || !a.serverFound && !a.cfg.Restarted {
 		a.finishSync(ctx, false)
 		return
 	}
@@ -249,7 +249,7 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 			a.log.Info(verb + o.write.subject)
 		case errors.Is(o.err, messages.ErrLeaving): // expected: the node is withdrawn
 		case overQuota(o.err): // logged by noteRefusals
-		case permissionDenied(o.err): // logged below
+		case wire.IsDenied(o.err): // logged below
 			o.write.blocked().Add(1)
 		default:
 			a.log.Warn("could not sync "+o.write.subject, zap.Error(o.err))

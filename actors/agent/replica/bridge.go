@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -175,7 +174,7 @@ func (r *reader) requestChanges(ctx context.Context) (*wire.ReplicaChanges, erro
 // failed returns when to try again.
 func (r *reader) failed(ctx context.Context, err error, inARow int) time.Duration {
 	r.fallBehind(time.Now().Add(-r.Hold))
-	refused := strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), wire.ErrACLNotFound.Error())
+	refused := wire.IsDenied(err)
 	unknown := !refused && wire.IsUnknownMethod(err)
 	if unknown || errors.Is(err, wire.ErrNoReplicas) {
 		pause := retryMax

@@ -39,14 +39,6 @@ type raftView struct {
 	lastContact time.Time
 }
 
-func member(sorted []messages.Member, name string) (messages.Member, bool) {
-	i, found := slices.BinarySearchFunc(sorted, name, func(m messages.Member, name string) int { return strings.Compare(m.Name, name) })
-	if !found {
-		return messages.Member{}, false
-	}
-	return sorted[i], true
-}
-
 func (v *view) compile() *statusrpc.Snapshot {
 	v.result.Status = statusrpc.Status{Datacenter: v.datacenter, Source: v.self}
 	if !v.lastBackup.IsZero() {
@@ -74,7 +66,7 @@ func (v *view) add(node string, conditions ...statusrpc.Condition) {
 		if c.Peer != "" {
 			n.Node, n.ReportedBy, n.Peer = c.Peer, node, ""
 		}
-		if m, known := member(v.members, n.Node); known {
+		if m, known := (&messages.PoolView{Members: v.members}).Member(n.Node); known {
 			n.Address = m.Addr
 		}
 		v.result.Conditions = append(v.result.Conditions, n)

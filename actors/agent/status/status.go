@@ -90,7 +90,7 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	now := time.Now()
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		m, _ := member(a.members(), a.cfg.NodeName)
+		m, _ := a.pool().Member(a.cfg.NodeName)
 		a.sender.tag = m.Tags[tagName]
 		self := mailbox.Self(ctx)
 		a.timer = time.AfterFunc(tickInterval, func() { self.Tell(&tickDue{a}) })
@@ -123,8 +123,8 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	}
 }
 
-func (a *statusActor) members() []messages.Member {
-	return cmp.Or(a.cfg.LAN.Load(), new(messages.PoolView)).Members
+func (a *statusActor) pool() *messages.PoolView {
+	return cmp.Or(a.cfg.LAN.Load(), new(messages.PoolView))
 }
 
 func (a *statusActor) own() []statusrpc.Condition {
@@ -133,10 +133,10 @@ func (a *statusActor) own() []statusrpc.Condition {
 
 func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 	a.timer.Reset(tickInterval)
-	if raft := a.cfg.Raft.Load(); len(a.failedSince) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.members(), raft.Peers()) {
+	if raft := a.cfg.Raft.Load(); len(a.failedSince) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.pool().Members, raft.Peers()) {
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.GossipBlocked}, 2*tickInterval)
 	}
-	if own := a.own(); a.sender.begin(own, len(a.members()), now) {
+	if own := a.own(); a.sender.begin(own, len(a.pool().Members), now) {
 		self, send := mailbox.Self(ctx), a.cfg.Send
 		report := &statusrpc.Report{Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.lastBackup}
 		go func() {
@@ -164,7 +164,7 @@ func (a *statusActor) reportSent(msg *reportSent, now time.Time) {
 }
 
 func (a *statusActor) updateTag(now time.Time) {
-	switch tag, changed := a.sender.nextTag(a.own(), len(a.members()), now); {
+	switch tag, changed := a.sender.nextTag(a.own(), len(a.pool().Members), now); {
 	case !changed:
 	case tag == "":
 		a.cfg.Gossip.Tell(&messages.SetTags{Delete: []string{tagName}})
@@ -193,7 +193,7 @@ func (a *statusActor) trackLeadership(now time.Time) *messages.RaftStatus {
 }
 
 func (a *statusActor) store(report *statusrpc.Report, now time.Time) statusrpc.Receipt {
-	m, known := member(a.members(), report.Node)
+	m, known := a.pool().Member(report.Node)
 	if !a.trackLeadership(now).Leads() || !known {
 		return statusrpc.Receipt{Outcome: statusrpc.Deferred}
 	}
@@ -223,7 +223,7 @@ func (a *statusActor) recordFailures(msg *messages.MembersChanged, now time.Time
 func (a *statusActor) view(now time.Time) *view {
 	raft := a.trackLeadership(now)
 	v := &view{
-		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.members(), failedSince: a.failedSince,
+		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.pool().Members, failedSince: a.failedSince,
 		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, lastBackup: a.lastBackup,
 	}
 	if raft != nil {

@@ -3,7 +3,6 @@ package authority
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
@@ -77,12 +76,12 @@ func failureLine(ca *connectca.State, err error, throughGateways bool) string {
 	if signer := ca.Signer(); signer != nil {
 		line = fmt.Sprintf("cannot update the mesh CA; its certificate is valid until %s; retrying", signer.NotAfter.UTC().Format(time.DateTime+" MST"))
 	}
-	switch text := err.Error(); { // an error from another server is only a string
+	switch {
 	case errors.Is(err, wire.ErrNoDCPath) && throughGateways:
 		return line + ". Check that primary_gateways names mesh gateways of the primary datacenter, and that they are running"
 	case errors.Is(err, wire.ErrNoDCPath):
 		return line + ". Join the primary datacenter with `consul join -wan ADDRESS` or retry_join_wan"
-	case strings.Contains(text, wire.ErrPermissionDenied.Error()) || strings.Contains(text, wire.ErrACLNotFound.Error()):
+	case wire.IsDenied(err):
 		return line + `. The servers need a token with operator = "write" as acl.tokens.replication`
 	}
 	return line

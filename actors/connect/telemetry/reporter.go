@@ -2,7 +2,6 @@ package telemetry
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -105,10 +104,10 @@ func (a *telemetryActor) reportSent(msg *reportSent) {
 // retryDelay logs why a report has failed, and returns the delay before the next attempt.
 func (a *telemetryActor) retryDelay(err error) time.Duration {
 	a.log.Debug("cannot report traffic figures to the leader", zap.Error(err))
-	switch text := err.Error(); {
-	case strings.Contains(text, "rpc: can't find "):
+	switch {
+	case wire.IsUnknownMethod(err):
 		return backoff.Random(1, unsupportedBackoff, unsupportedBackoff)
-	case strings.Contains(text, wire.ErrPermissionDenied.Error()), strings.Contains(text, wire.ErrACLNotFound.Error()):
+	case wire.IsDenied(err):
 		a.warn("cannot report traffic figures: the agent token needs node:write on this node", zap.Error(err))
 	}
 	return backoff.Random(a.reporter.failures, minInterval, maxBackoff)

@@ -97,6 +97,9 @@ func (c *authorityCert) Role() string {
 	}
 }
 
+// certSoon is how long before its expiry a CA certificate is shown with a warning.
+const certSoon = 30 * 24 * time.Hour
+
 // Status says whether a certificate in use ends soon. An intermediate is renewed after half of its life, however short that is.
 func (c *authorityCert) Status() string {
 	left, soon := time.Until(c.NotAfter), certSoon

@@ -5,18 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-const (
-	// maxFindings is how many findings of a kind the overview has. One more says how many others there are.
-	maxFindings = 6
-	// certSoon is how long before the end of a certificate the overview warns.
-	certSoon = 30 * 24 * time.Hour
-)
+// maxFindings is how many findings of a kind the overview has. One more says how many others there are.
+const maxFindings = 6
 
 // finding is something that is wrong: what, why, and what to do.
 type finding struct {

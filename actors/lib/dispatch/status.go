@@ -3,7 +3,6 @@ package dispatch
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
@@ -133,17 +132,13 @@ func (a Access) serversStatus(ctx context.Context) (best *statusResult, silent b
 			if best = r; r.status.Leader == "" {
 				deadline.Reset(statusGrace)
 			}
-		case best == nil && isDenial(r.err):
+		case best == nil && wire.IsDenied(r.err):
 			best = r
 		case wire.IsUnknownMethod(r.err):
 			silent = false
 		}
 	}
 	return best, silent && best == nil
-}
-
-func isDenial(err error) bool {
-	return strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), wire.ErrACLNotFound.Error())
 }
 
 // statusServers returns the addresses at which this agent may find the leader. It skips Consul's servers, which log unknown methods.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -145,7 +144,7 @@ func startLoop[A, R any](ctx context.Context, q *queries, name string, read endp
 		},
 		Failed: func(ctx context.Context, err error, inARow int) time.Duration {
 			q.update(ctx, func() {
-				if q.stale[name] = true; inARow >= maxAttempts || isDenied(err) {
+				if q.stale[name] = true; inARow >= maxAttempts || wire.IsDenied(err) {
 					q.err = err
 				}
 			})
@@ -180,9 +179,4 @@ func (q *queries) update(ctx context.Context, change func()) {
 	case q.changed <- struct{}{}:
 	default:
 	}
-}
-
-// isDenied matches the text, because errors from other agents have no type.
-func isDenied(err error) bool {
-	return strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) || strings.Contains(err.Error(), wire.ErrACLNotFound.Error())
 }
