@@ -301,6 +301,17 @@ func TestIdentityHasOneOwner(t *testing.T) {
 	})
 }
 
+// TestKeysHaveOneFolding forbids a second implementation of keyname.Fold, which could make a check and a decoder disagree.
+func TestKeysHaveOneFolding(t *testing.T) {
+	eachFile(t, func(path string, _ *ast.File) {
+		for line := range strings.Lines(read(t, path)) {
+			if strings.Contains(line, `"_", ""`) && !strings.Contains(line, "nearest.Word") && !strings.HasSuffix(path, "_test.go") {
+				t.Errorf("%s removes underscores: compare keys with messages/lib/keyname", path)
+			}
+		}
+	})
+}
+
 // TestMetricsAreDeclared forbids to report a metric by its name: those of messages/lib/metric are in
 // docs/reference/metrics.md, and have a help text.
 func TestMetricsAreDeclared(t *testing.T) {

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	consul "github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -88,7 +88,7 @@ func eachField(object []byte, do func(name string, value json.RawMessage) error)
 		return err
 	}
 	for name, value := range fields {
-		if err := do(strings.ToLower(strings.ReplaceAll(name, "_", "")), value); err != nil {
+		if err := do(keyname.Fold(name), value); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/lib/nearest"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -123,7 +124,7 @@ type jsonFields struct {
 // fold returns a name of a body as byName has it.
 func (f *jsonFields) fold(name string) string {
 	if f.snake {
-		name = strings.ReplaceAll(name, "_", "")
+		return keyname.Fold(name)
 	}
 	return strings.ToLower(name)
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // MarshalJSON implements json.Marshaler. It writes durations as text and puts them
@@ -217,7 +219,7 @@ func (p *ExposePath) UnmarshalJSON(data []byte) error {
 // case. Package json itself ignores the case of names. If both spellings of a name
 // are present, the one without underscores wins.
 func unmarshalSnake(data []byte, out any) error {
-	if !bytes.ContainsRune(data, '_') {
+	if !bytes.ContainsRune(data, '_') && !bytes.ContainsRune(data, 'İ') { // package json folds all other characters as keyname does
 		return json.Unmarshal(data, out)
 	}
 	var obj map[string]json.RawMessage
@@ -225,12 +227,12 @@ func unmarshalSnake(data []byte, out any) error {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(obj)) { // sorted, since two keys may name the same field
-		if !strings.Contains(key, "_") {
+		if !strings.ContainsAny(key, "_İ") {
 			continue
 		}
 		val := obj[key]
 		delete(obj, key)
-		name := strings.ReplaceAll(key, "_", "")
+		name := keyname.Fold(key)
 		if !hasFold(obj, name) {
 			obj[name] = val
 		}

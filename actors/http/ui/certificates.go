@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -192,7 +193,7 @@ func (*certificatesView) Expires(end time.Time) string { return expires(end) }
 // LeafTTL returns the configured TTL of leaf certificates, or "". The API spells each setting as it was written.
 func (v *certificatesView) LeafTTL() string {
 	for key, value := range v.Config.Config {
-		if strings.EqualFold(strings.ReplaceAll(key, "_", ""), "LeafCertTTL") {
+		if keyname.Equal(key, "LeafCertTTL") {
 			return fmt.Sprint(value)
 		}
 	}

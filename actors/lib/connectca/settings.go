@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -25,8 +26,7 @@ const spellingKey = "KeySpelling"
 
 // canonical returns a setting's canonical name. Users may also write leaf_cert_ttl, in any case.
 func canonical(key string) string {
-	plain := strings.ReplaceAll(key, "_", "")
-	if i := slices.IndexFunc(settingNames, func(name string) bool { return strings.EqualFold(plain, name) }); i >= 0 {
+	if i := slices.IndexFunc(settingNames, func(name string) bool { return keyname.Equal(key, name) }); i >= 0 {
 		return settingNames[i]
 	}
 	return key

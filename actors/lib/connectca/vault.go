@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -89,7 +90,7 @@ var loginSecrets = []string{"secret_id", "password", "jwt"}
 // Setting returns a setting by name. Users may write MountPath or mount_path, in any case.
 func Setting(settings any, name string) any {
 	for key, value := range Block(settings) {
-		if strings.EqualFold(strings.ReplaceAll(key, "_", ""), name) {
+		if keyname.Equal(key, name) {
 			return value
 		}
 	}
@@ -117,7 +118,7 @@ func Block(setting any) map[string]any {
 func changeLogin(settings map[string]any, change func(params map[string]any)) {
 	method := maps.Clone(Block(settings["AuthMethod"]))
 	for key, value := range method {
-		if params := maps.Clone(Block(value)); params != nil && strings.EqualFold(key, "Params") {
+		if params := maps.Clone(Block(value)); params != nil && keyname.Equal(key, "Params") {
 			change(params)
 			method[key], settings["AuthMethod"] = params, method
 		}

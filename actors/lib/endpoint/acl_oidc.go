@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/authmethod"
 	"github.com/actor-consul/consul/actors/lib/oidcstate"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -46,11 +47,11 @@ func hideClientCredentials(env *Env, m *wire.ACLAuthMethod) *wire.ACLAuthMethod 
 	hidden := *m
 	hidden.Config = maps.Clone(m.Config)
 	for key, value := range hidden.Config {
-		switch { // the keys are case-insensitive
+		switch {
 		case value == nil || value == "":
-		case strings.EqualFold(key, "OIDCClientSecret"):
+		case keyname.Equal(key, "OIDCClientSecret"):
 			hidden.Config[key] = wire.ACLHiddenSecret
-		case strings.EqualFold(key, "OIDCClientAssertion"):
+		case keyname.Equal(key, "OIDCClientAssertion"):
 			hidden.Config[key] = map[string]any{"PrivateKey": map[string]any{"PemKey": wire.ACLHiddenSecret}}
 		}
 	}

@@ -2,13 +2,13 @@ package agent
 
 import (
 	"os"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/cmd/consul/cloud/discover"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/version"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 	"github.com/actor-consul/consul/supervisor"
 )
@@ -173,7 +173,7 @@ func connect(c config.Connect) supervisor.Connect {
 	s.VaultSecretDirs, s.GuardEnvoyOverrides = c.VaultSecretDirs, c.GuardEnvoyOverrides
 	s.GuardSharedRouting = c.GuardSharedRouting
 	for key, value := range c.CAConfig {
-		if strings.EqualFold(strings.ReplaceAll(key, "_", ""), "clusterid") {
+		if keyname.Equal(key, "clusterid") {
 			s.ClusterID, _ = value.(string)
 			continue
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // Use is a set of flags that say how the agent treats a key.
@@ -126,11 +128,10 @@ func (s *section) add(path string, e *entry) {
 
 // fold returns the form in which names are compared.
 func (s *section) fold(name string) string {
-	name = strings.ToLower(name)
 	if s.camelCase {
-		name = strings.ReplaceAll(name, "_", "")
+		return keyname.Fold(name)
 	}
-	return name
+	return strings.ToLower(name)
 }
 
 // splitPath splits at dots, except before a digit: "telemetry.disable_compat_1.9" is a key of telemetry.

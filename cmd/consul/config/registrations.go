@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -110,7 +110,7 @@ var listKeys = []string{"upstreams", "paths", "checks", "envoyextensions", "port
 func wrapLists(from map[string]any) map[string]any {
 	wrapped := make(map[string]any, len(from))
 	for key, value := range from {
-		name := strings.ToLower(strings.ReplaceAll(key, "_", ""))
+		name := keyname.Fold(key)
 		if object, ok := value.(map[string]any); ok && name != "config" {
 			value = wrapLists(object)
 			if slices.Contains(listKeys, name) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // Unused is a group of keys that a running agent of Consul uses, and that have no effect here.
@@ -65,7 +67,7 @@ func flatten(path string, object, into map[string]any) {
 
 // plainName is what the name of a key and its name in DebugConfig have in common.
 func plainName(name string) string {
-	return strings.ToLower(strings.NewReplacer(".", "", "_", "").Replace(name))
+	return keyname.Fold(strings.ReplaceAll(name, ".", ""))
 }
 
 func nameShown(path string) string {

@@ -3,7 +3,8 @@ package identity
 import (
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // Default is the name of the only namespace, and of the only admin partition.
@@ -63,7 +64,7 @@ func (s Scope) CheckIncludes(name string) error {
 
 // ScopeOf reports whether a field or key of Consul's API names a namespace or a partition. It ignores case and underscores.
 func ScopeOf(field string) (Scope, bool) {
-	switch Fold(strings.ReplaceAll(field, "_", "")) {
+	switch keyname.Fold(field) {
 	case "namespace", "sourcens", "destinationns", "destinationnamespace", "evaluateinnamespace", "authmethodnamespace", "bindnamespace":
 		return Namespace, true
 	case "partition", "sourcepartition", "destinationpartition", "evaluateinpartition", "nodepartition":

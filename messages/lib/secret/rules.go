@@ -4,8 +4,11 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 var typeRules = map[reflect.Type]rule{
@@ -51,7 +54,10 @@ var objectKeys = []string{"passivehealthcheck", "meshgateway", "authmethod", "pa
 
 // keyRule returns the rule for a value in a free-form object.
 func keyRule(key string) rule {
-	switch key = strings.ToLower(strings.ReplaceAll(key, "_", "")); {
+	if utf8.RuneCountInString(key) != len(key) { // only ASCII spellings are public
+		return asText
+	}
+	switch key = keyname.Fold(key); {
 	case key == "address":
 		return asURL
 	case slices.Contains(publicKeys, key):

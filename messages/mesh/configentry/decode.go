@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/lib/nearest"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -133,10 +134,10 @@ func structFields(v map[string]any, t reflect.Type, path *keyPath) (any, error) 
 		f, ok := fields.find(key)
 		at := &keyPath{above: path, key: key}
 		switch {
-		case !ok && path == nil && plainKey(key) == "kind": // some entries have no field for it
+		case !ok && path == nil && keyname.Fold(key) == "kind": // some entries have no field for it
 			named["Kind"] = v[key]
 			continue
-		case !ok && slices.Contains(serverFields, plainKey(key)):
+		case !ok && slices.Contains(serverFields, keyname.Fold(key)):
 			if err := wire.CheckUntypedTenancy(v[key]); err != nil {
 				return nil, err
 			}
@@ -177,10 +178,7 @@ func (p *keyPath) String() string {
 	}
 }
 
-// plainKey is what is the same for all spellings of a key.
-func plainKey(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "")) }
-
-// structKeys has the fields of a struct by plainKey.
+// structKeys has the fields of a struct by keyname.Fold.
 type structKeys map[string]reflect.StructField
 
 var knownFields sync.Map // by reflect.Type: structKeys
@@ -194,20 +192,20 @@ func fieldsOf(t reflect.Type) structKeys {
 		if !f.IsExported() || f.Anonymous {
 			continue
 		}
-		keys[plainKey(f.Name)] = f
+		keys[keyname.Fold(f.Name)] = f
 		if alias := f.Tag.Get("alias"); alias != "" {
-			keys[plainKey(alias)] = f
+			keys[keyname.Fold(alias)] = f
 		}
 	}
 	if f, ok := extraFields[t]; ok {
-		keys[plainKey(f.Name)] = f
+		keys[keyname.Fold(f.Name)] = f
 	}
 	knownFields.Store(t, keys)
 	return keys
 }
 
 func (k structKeys) find(key string) (reflect.StructField, bool) {
-	f, ok := k[plainKey(key)]
+	f, ok := k[keyname.Fold(key)]
 	return f, ok
 }
 

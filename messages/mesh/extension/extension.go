@@ -11,12 +11,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -64,7 +64,7 @@ func Read(name string, args map[string]any) (any, error) {
 func decode(args map[string]any, into any) error {
 	decoder, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
 		Result: into, WeaklyTypedInput: true,
-		MatchName: func(key, field string) bool { return strings.EqualFold(strings.ReplaceAll(key, "_", ""), field) },
+		MatchName: keyname.Equal,
 	})
 	if err != nil {
 		return err

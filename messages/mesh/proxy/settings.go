@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/go-viper/mapstructure/v2"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // Sidecar holds the Proxy.Config keys that sidecars use.
@@ -151,7 +153,7 @@ func settingsOf[S any](config map[string]any) (S, error) {
 			if rest, ok := strings.CutPrefix(key, oldPrefix); ok {
 				key = "envoy_gateway_" + rest
 			}
-			return strings.EqualFold(strings.ReplaceAll(key, "_", ""), strings.ReplaceAll(field, "_", ""))
+			return keyname.Equal(key, field)
 		},
 	})
 	if err != nil {

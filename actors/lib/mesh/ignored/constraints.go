@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -64,7 +65,7 @@ func fieldOf(owner reflect.Value, name string) reflect.Value {
 		return indirect(owner.FieldByName(name))
 	case reflect.Map:
 		for key, value := range owner.Seq2() {
-			if fold(key.String()) == fold(name) {
+			if keyname.Equal(key.String(), name) {
 				return indirect(value)
 			}
 		}

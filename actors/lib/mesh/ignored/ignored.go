@@ -17,6 +17,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // Header is the HTTP response header that carries a write's warnings, one per line.
@@ -130,7 +132,7 @@ func (f *finder) visit(v reflect.Value, path []string) {
 }
 
 func (f *finder) visitField(key string, v, owner reflect.Value, parent []string) {
-	name := fold(key)
+	name := keyname.Fold(key)
 	if len(parent) == maxDepth || len(f.found) == maxWarnings || slices.Contains(userKeyed, name) {
 		return
 	}

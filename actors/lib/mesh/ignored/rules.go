@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/keyname"
 )
 
 // pattern is one path of a row.
@@ -19,7 +20,7 @@ type pattern struct {
 func patternsOf(subjects, paths string) (all []pattern) {
 	for path := range strings.FieldsSeq(paths) {
 		path, anywhere := strings.CutPrefix(path, "**.")
-		all = append(all, pattern{strings.Fields(subjects), strings.Split(fold(path), "."), anywhere})
+		all = append(all, pattern{strings.Fields(subjects), strings.Split(keyname.Fold(path), "."), anywhere})
 	}
 	return all
 }
@@ -31,11 +32,8 @@ func (p pattern) matches(subject string, path []string) bool {
 	if p.anywhere {
 		path = path[max(0, len(path)-len(p.keys)):]
 	}
-	return slices.EqualFunc(p.keys, path, func(want, key string) bool { return want == fold(key) })
+	return slices.EqualFunc(p.keys, path, func(want, key string) bool { return want == keyname.Fold(key) })
 }
-
-// fold returns the form that all spellings of a key share.
-func fold(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "")) }
 
 // rule decides whether the value of a field deserves a warning. owner is the struct or map that contains the field.
 type rule struct {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -96,9 +97,8 @@ func (l *List) addConfig(place string, config map[string]any) {
 	}
 }
 
-// IsEscapeHatch reports whether a key of Proxy.Config or Upstream.Config holds raw Envoy configuration. As in the decoders of these
-// settings, underscores and case do not count, including Unicode letters that fold to ASCII.
+// IsEscapeHatch reports whether a key of Proxy.Config or Upstream.Config holds raw Envoy configuration.
 func IsEscapeHatch(key string) bool {
-	key = strings.ToLower(strings.ToUpper(strings.ReplaceAll(key, "_", "")))
+	key = keyname.Fold(key)
 	return strings.HasPrefix(key, "envoy") && (strings.HasSuffix(key, "json") || strings.HasSuffix(key, "jsontpl"))
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -75,7 +76,7 @@ func signsWithIntermediate(r *wire.CARoot, root *x509.Certificate) bool {
 // hasRootCert reports whether RootCert is set. The API spells each setting as it was written.
 func hasRootCert(config *wire.CAConfiguration) bool {
 	for key, value := range config.Config {
-		if text, _ := value.(string); text != "" && strings.EqualFold(strings.ReplaceAll(key, "_", ""), "RootCert") {
+		if text, _ := value.(string); text != "" && keyname.Equal(key, "RootCert") {
 			return true
 		}
 	}
