@@ -35,9 +35,9 @@ func canonical(key string) string {
 // Settings returns a copy of the CA settings with their canonical names.
 func Settings(given map[string]any) map[string]any {
 	settings := make(map[string]any, len(given))
-	for key, value := range given {
-		if name := canonical(key); name == key || given[name] == nil { // the canonical spelling wins
-			settings[name] = value
+	for _, key := range slices.Sorted(maps.Keys(given)) {
+		if name := canonical(key); settings[name] == nil || name == key && given[key] != nil { // the canonical spelling wins
+			settings[name] = given[key]
 		}
 	}
 	return settings

@@ -89,9 +89,10 @@ var loginSecrets = []string{"secret_id", "password", "jwt"}
 
 // Setting returns a setting by name. Users may write MountPath or mount_path, in any case.
 func Setting(settings any, name string) any {
-	for key, value := range Block(settings) {
+	block := Block(settings)
+	for _, key := range slices.Sorted(maps.Keys(block)) { // sorted, so that every caller gets the same of two spellings
 		if keyname.Equal(key, name) {
-			return value
+			return block[key]
 		}
 	}
 	return nil

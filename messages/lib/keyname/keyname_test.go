@@ -95,6 +95,18 @@ func TestDecodersAndChecksAgree(t *testing.T) {
 	}
 }
 
+func TestTwoSpellingsAlwaysGiveOneValue(t *testing.T) {
+	for range 100 {
+		own, _ := proxy.SidecarOf(object{"bind_port": 1, "bindport": 2, "BindAddress": "exact", "BIND_ADDRESS": "other", "protocol": nil})
+		scope := extension.ScopeOf(api.BuiltinLuaExtension, object{"LISTENER": "inbound", "listener": "outbound"})
+		ca := object{"ca_file": 1, "cafile": 2}
+		got := fmt.Sprintln(own.BindPort, own.BindAddress, scope.Inbound, connectca.Setting(ca, "CAFile"), connectca.Settings(ca)["CAFile"])
+		if got != "1 exact true 1 1\n" {
+			t.Fatalf("got %s", got)
+		}
+	}
+}
+
 func TestGuardedKeys(t *testing.T) {
 	for key, want := range map[string]bool{
 		"envoy_bootstrap_json_tpl": true, "envoy_extra_static_clusters_json": true, "envoy_stats_config_json": true, "envoy_tracing_json": true,

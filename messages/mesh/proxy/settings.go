@@ -142,19 +142,21 @@ func ToUpstreamOf(config map[string]any) (ToUpstream, error) {
 // oldPrefix is the prefix that gateway keys had before Consul 1.8, when there were only mesh gateways.
 const oldPrefix = "envoy_mesh_gateway_"
 
+func matchKey(key, field string) bool {
+	if rest, ok := strings.CutPrefix(key, oldPrefix); ok {
+		key = "envoy_gateway_" + rest
+	}
+	return keyname.Equal(key, field)
+}
+
 func settingsOf[S any](config map[string]any) (S, error) {
 	var s S
 	if len(config) == 0 {
 		return s, nil
 	}
 	decoder, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
-		Result: &s, WeaklyTypedInput: true, DecodeHook: mapstructure.StringToTimeDurationHookFunc(),
-		MatchName: func(key, field string) bool {
-			if rest, ok := strings.CutPrefix(key, oldPrefix); ok {
-				key = "envoy_gateway_" + rest
-			}
-			return keyname.Equal(key, field)
-		},
+		Result: &s, WeaklyTypedInput: true, MatchName: matchKey,
+		DecodeHook: mapstructure.ComposeDecodeHookFunc(keyname.Resolve(matchKey), mapstructure.StringToTimeDurationHookFunc()),
 	})
 	if err != nil {
 		return s, err
