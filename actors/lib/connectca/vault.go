@@ -85,7 +85,7 @@ func (r *Admitted) checkNames(cert *x509.Certificate) error {
 }
 
 // loginSecrets are the parameters of Vault's auth methods that are secret.
-var loginSecrets = []string{"secret_id", "password", "jwt"}
+var loginSecrets = []string{"secret_id", "password", "jwt", "token"}
 
 // Setting returns a setting by name. Users may write MountPath or mount_path, in any case.
 func Setting(settings any, name string) any {

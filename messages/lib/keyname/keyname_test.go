@@ -82,7 +82,7 @@ func TestDecodersAndChecksAgree(t *testing.T) {
 		{"CA redaction", "private_key token", func(key string) bool { return redacted(object{key: "s3cret"}) }},
 		{"the Vault login", "params", func(key string) bool { return connectca.Setting(object{key: 1}, "Params") != nil }},
 		{"Vault redaction", "params", func(key string) bool {
-			return redacted(object{"auth_method": object{key: object{"password": "s3cret"}}})
+			return redacted(object{"auth_method": object{key: object{"password": "s3cret", "token": "s3cret"}}})
 		}},
 	} {
 		for key := range strings.FieldsSeq(tt.keys) {
