@@ -118,7 +118,11 @@ const (
 func findPath(frame []byte) (start, end int) {
 	flags, rest := http2.Flags(frame[4]), frame[frameHeaderSize:]
 	if flags.Has(http2.FlagHeadersPadded) {
-		rest = rest[min(1, len(rest)):]
+		if len(rest) == 0 || int(rest[0]) >= len(rest) {
+			return 0, 0
+		}
+		frame = frame[:len(frame)-int(rest[0])]
+		rest = frame[frameHeaderSize+1:]
 	}
 	if flags.Has(http2.FlagHeadersPriority) {
 		rest = rest[min(5, len(rest)):]

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,12 +64,44 @@ func FuzzPathMasker(f *testing.F) {
 	})
 }
 
-// FuzzPathMaskerFrames checks that any header block still yields one well-formed frame.
+// decodeHeaders returns the fields of a HEADERS frame, followed by the entries that it has added to the HPACK table.
+func decodeHeaders(in io.Reader) ([]hpack.HeaderField, error) {
+	frame, err := http2.NewFramer(nil, in).ReadFrame()
+	if err != nil {
+		return nil, err
+	}
+	decoder := hpack.NewDecoder(4096, nil)
+	fields, err := decoder.DecodeFull(frame.(*http2.HeadersFrame).HeaderBlockFragment())
+	for index := byte(62); err == nil && index < 0x7f; index++ {
+		entry, missing := decoder.DecodeFull([]byte{0x80 | index})
+		if missing != nil {
+			break
+		}
+		fields = append(fields, entry...)
+	}
+	return fields, err
+}
+
+// onlyMasked reports whether a field is unchanged, or is a path of the same length that unmaskPath restores or the server rejects.
+func onlyMasked(sent, got hpack.HeaderField) bool {
+	if sent.Name == ":path" && sent != got && len(sent.Value) == len(got.Value) {
+		r := &http.Request{RequestURI: got.Value}
+		_ = unmaskPath(r) // the target need not be valid
+		if r.RequestURI == sent.Value || strings.Contains(sent.Value, percentMask) && strings.Contains(got.Value, "\x7f") {
+			got.Value = sent.Value
+		}
+	}
+	return sent == got
+}
+
+// FuzzPathMaskerFrames checks that any header block still yields one well-formed frame, and that a valid one keeps its meaning.
 func FuzzPathMaskerFrames(f *testing.F) {
 	for _, block := range []string{"", "\x04", "\x04\x02/%", "\x04\x02/\xff", "\x00\x05:path\x02/%", "\x04\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", "\x3f\xe1\x1f\x44\x81\xff"} {
 		f.Add([]byte(block), uint8(http2.FlagHeadersEndHeaders))
 		f.Add([]byte(block), uint8(0xff))
 	}
+	path := hpack.AppendHuffmanString(nil, "/aaaaaaaaaaaaaaaa%") // in the padding, where it means nothing
+	f.Add(append([]byte{byte(len(path) + 2), 0x82, 0x04, huffmanBit | byte(len(path))}, path...), uint8(http2.FlagHeadersPadded))
 	var long bytes.Buffer // fits into a frame only with Huffman coding
 	_ = hpack.NewEncoder(&long).WriteField(hpack.HeaderField{Name: ":path", Value: "/" + strings.Repeat("a", bufferSize) + "%"})
 	f.Add(long.Bytes(), uint8(http2.FlagHeadersEndHeaders))
@@ -79,6 +112,10 @@ func FuzzPathMaskerFrames(f *testing.F) {
 		head, err := http2.ReadFrameHeader(in)
 		if rest, _ := io.ReadAll(in); err != nil || int(head.Length) != len(rest) || len(rest) > max(len(block), bufferSize) || head.Flags != http2.Flags(flags) {
 			t.Errorf("%v is followed by %d bytes: %v", head, len(rest), err)
+		}
+		got, err := decodeHeaders(masked(frames.Bytes()))
+		if sent, invalid := decodeHeaders(&frames); invalid == nil && (err != nil || !slices.EqualFunc(sent, got, onlyMasked)) {
+			t.Errorf("%v arrives as %v, %v", sent, got, err)
 		}
 	})
 }

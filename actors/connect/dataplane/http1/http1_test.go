@@ -53,6 +53,45 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
+// FuzzResponse checks that net/http parses every response that the client accepts identically, and ends it at the same byte.
+func FuzzResponse(f *testing.F) {
+	const chunks = "Transfer-Encoding: Chunked\r\nTrailer: X-T\r\n\r\n2;x\r\nab\r\n0\r\nX-T: 1\r\n\r\nrest"
+	for _, status := range []string{"1 200 OK", "0 200", "1 103 ", "1 204 No Content", "1 304 x", "1 +200 OK", "1 0200 OK"} {
+		for _, rest := range []string{chunks, "x-a: 1\nX-A:  2 \n\nab", "Connection: keep-alive\r\nContent-Length: 2\r\nContent-Length: 2\r\n\r\nabrest"} {
+			f.Add("HTTP/1."+status+"\r\n"+rest, http.MethodGet)
+			f.Add("HTTP/1."+status+"\nConnection: close\n"+rest, http.MethodHead)
+		}
+	}
+	f.Fuzz(func(t *testing.T, input, method string) {
+		in, other := bufio.NewReader(strings.NewReader(input)), bufio.NewReader(strings.NewReader(input))
+		ours, err := readResponse(in)
+		if err != nil || len(input) > 4096 { // net/http has a lower limit for trailers
+			return
+		}
+		if bodiless(method, ours.StatusCode) {
+			ours.ContentLength = 0
+		}
+		ourBody, err := io.ReadAll(&body{in: in, left: ours.ContentLength})
+		if _, invalid := announced(ours.Header); err != nil || invalid != nil { // net/http rejects forbidden trailers, and the client drops them
+			return
+		}
+		theirs, err := http.ReadResponse(other, &http.Request{Method: method})
+		if err != nil {
+			t.Fatalf("net/http rejects it: %v", err)
+		}
+		theirBody, err := io.ReadAll(theirs.Body)
+		for _, name := range []string{"Cache-Control", "Connection", "Trailer"} { // net/http adds or removes these
+			delete(ours.Header, name)
+			delete(theirs.Header, name)
+		}
+		a := []any{ours.Proto, ours.Status, ours.StatusCode, ours.Header, ours.Close || ours.ContentLength == noLength, string(ourBody), in.Buffered()}
+		b := []any{theirs.Proto, theirs.Status, theirs.StatusCode, theirs.Header, theirs.Close, string(theirBody), other.Buffered()}
+		if err != nil || !reflect.DeepEqual(a, b) {
+			t.Errorf("here     %v\nnet/http %v, %v", a, b, err)
+		}
+	})
+}
+
 // served returns the client's end of a connection to a server.
 func served(draining context.Context, handler http.HandlerFunc) net.Conn {
 	client, c := net.Pipe()

@@ -214,7 +214,7 @@ func readResponse(in *bufio.Reader) (*http.Response, error) {
 	digits, _, _ := strings.Cut(status, " ")
 	code, err := strconv.Atoi(digits)
 	minor, known := versions[version]
-	if err != nil || !known || code < 100 || code > 999 {
+	if err != nil || !known || code < 100 || len(digits) != 3 {
 		return nil, errFirstLine
 	}
 	resp := &http.Response{Status: status, StatusCode: code, Proto: version, ProtoMajor: 1, ProtoMinor: minor}

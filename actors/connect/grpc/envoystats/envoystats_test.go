@@ -3,6 +3,7 @@ package envoystats
 import (
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	metricsv3 "github.com/envoyproxy/go-control-plane/envoy/service/metrics/v3"
 	prom "github.com/prometheus/client_model/go"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -199,6 +201,58 @@ func TestDamagedReportsDoNotPanic(t *testing.T) {
 				report[i] ^= flip
 			}
 		}
+	}
+}
+
+// FuzzReports checks that any report yields only consistent samples about the proxy's own services, and that the scanner agrees
+// with the protobuf library.
+func FuzzReports(f *testing.F) {
+	latency := &prom.MetricFamily{Name: new("cluster.api.upstream_rq_time"), Metric: []*prom.Metric{{Summary: summary(9, 1, 20, 300)}}}
+	f.Add(connections(f))
+	f.Add([]byte("\x80\x80\x80\x80\x10\x00")) // a field number that is too large
+	f.Add(encode(f, stats{"api.upstream_rq_completed": 9, "api.grpc.a.b.14": 2, "1~api.upstream_rq_total": 8}.report(latency)))
+	f.Add(encode(f, stats{"db.upstream_cx_total": 5, "db.upstream_cx_overflow": math.Inf(1), "db.upstream_cx_active": 1}.report()))
+	f.Fuzz(func(t *testing.T, report []byte) {
+		in, inErr := Inbound(report, proxyOf(wire.ServiceKindTerminatingGateway))
+		out, outErr := Outbound(report, callees)
+		if err := proto.Unmarshal(report, new(emptypb.Empty)); err != nil && (inErr == nil || outErr == nil) {
+			t.Fatalf("accepted, but the library says: %v", err)
+		}
+		for _, s := range in {
+			if entries := s.Requests + s.Connections; s.Linked != "db" || s.Denied+s.FailedConnections > entries || entries > uint64(len(report)) {
+				t.Errorf("inbound: %+v", s)
+			}
+		}
+		for _, s := range out {
+			var timed uint64
+			for i, b := range s.Latency {
+				if timed += b.Count; b.Count == 0 || timed > maxCount || b.Index >= telemetry.Buckets || i > 0 && b.Index <= s.Latency[i-1].Index {
+					t.Errorf("histogram: %v", s.Latency)
+				}
+			}
+			if !slices.Contains([]string{"api", "db", "grpc"}, s.Other.Name) || s.Errors > s.Requests || s.Requests > maxCount*uint64(len(report)) {
+				t.Errorf("outbound: %+v", s)
+			}
+		}
+		var metrics metricsv3.StreamMetricsMessage
+		if (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(report, &metrics) == nil {
+			checkRequests(t, &metrics)
+		}
+	})
+}
+
+// checkRequests compares the scanner's count of one cluster's requests with the count in the decoded report.
+func checkRequests(t *testing.T, report *metricsv3.StreamMetricsMessage) {
+	report.EnvoyMetrics = slices.DeleteFunc(report.EnvoyMetrics, func(f *prom.MetricFamily) bool { return len(f.Metric) == 0 })
+	var want uint64
+	for _, family := range report.EnvoyMetrics {
+		family.Name, family.Metric[0].Gauge = new("cluster.api.upstream_rq_completed"), nil
+		if value := family.Metric[0].GetCounter().GetValue(); value > 0 {
+			want += uint64(min(value, maxCount))
+		}
+	}
+	if got, err := Outbound(encode(t, report), callees); err != nil || append(got, telemetry.Sample{})[0].Requests != want {
+		t.Errorf("got %+v, %v; want %d requests", got, err, want)
 	}
 }
 

@@ -23,7 +23,7 @@ type message []byte
 // next returns the first field, and the rest of the message. The number is 0 if the field is malformed.
 func (m message) next() (number protowire.Number, value, rest message) {
 	number, kind, n := protowire.ConsumeTag(m)
-	if n < 0 || kind == protowire.StartGroupType { // Envoy has no groups, and skipping them recurses
+	if n < 0 || !number.IsValid() || kind == protowire.StartGroupType { // Envoy has no groups, and skipping them recurses
 		return 0, nil, nil
 	}
 	size := protowire.ConsumeFieldValue(number, kind, m[n:])
