@@ -99,7 +99,7 @@ type Server struct {
 const OwnTag = "actors"
 
 // VersionTag holds this project's version, on servers and client agents. The tag "build" has the compatible Consul version
-// instead, followed by the revision. Agents of Consul and of releases before 0.2.0 lack the tag.
+// instead, followed by the revision. Agents of Consul and of releases before 0.4.0 lack the tag.
 const VersionTag = "actor_consul"
 
 // Server reads the tags of a member. It returns false if the member is not a server

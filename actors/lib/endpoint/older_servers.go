@@ -20,7 +20,7 @@ const OlderServerMark = " cannot be used until every server of this datacenter s
 // ConsulRelease is a major and minor version of Consul.
 type ConsulRelease struct{ Major, Minor int }
 
-// The first Consul releases whose servers store a field. Our own servers store all of them from 0.2.0 on.
+// The first Consul releases whose servers store a field. Our own servers store all of them from 0.4.0 on.
 var (
 	sessionChecksSince = ConsulRelease{1, 21}
 	servicePortsSince  = ConsulRelease{1, 22}

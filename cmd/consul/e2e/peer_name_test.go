@@ -11,7 +11,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-// TestDataWithPeerNames opens a data directory and a backup that release 9601dad wrote and cannot read. Transactions gave the
+// TestDataWithPeerNames opens a data directory and a backup that release 0.3.0 wrote and cannot read. Transactions gave the
 // instance web2 and the check c a PeerName before both of the server's snapshots. The key "after" and the instance web3 are only in
 // the log.
 func TestDataWithPeerNames(t *testing.T) {

@@ -1,7 +1,9 @@
 package version
 
 import (
+	"os"
 	"runtime/debug"
+	"strings"
 	"testing"
 )
 
@@ -14,7 +16,7 @@ func TestBuild(t *testing.T) {
 	}{
 		{
 			name: "outside_a_repository",
-			want: Build{Version: "0.2.0-dev", Date: unknownDate},
+			want: Build{Version: next + "-dev", Date: unknownDate},
 		},
 		{
 			name: "clean_tree",
@@ -23,12 +25,12 @@ func TestBuild(t *testing.T) {
 				{Key: "vcs.time", Value: "2026-03-04T05:06:07+02:00"},
 				{Key: "vcs.modified", Value: "false"},
 			},
-			want: Build{Version: "0.2.0-dev", Revision: "01234567", Date: "2026-03-04T03:06:07Z"},
+			want: Build{Version: next + "-dev", Revision: "01234567", Date: "2026-03-04T03:06:07Z"},
 		},
 		{
 			name: "go_install_of_a_commit",
 			tag:  "v0.3.2-0.20261222134943-f33bf09aabcd",
-			want: Build{Version: "0.2.0-dev", Revision: "f33bf09a", Date: "2026-12-22T13:49:43Z"},
+			want: Build{Version: next + "-dev", Revision: "f33bf09a", Date: "2026-12-22T13:49:43Z"},
 		},
 		{
 			name: "go_install_of_a_version",
@@ -41,7 +43,7 @@ func TestBuild(t *testing.T) {
 				{Key: "vcs.modified", Value: "true"},
 				{Key: "vcs.revision", Value: "0123456789abcdef"},
 			},
-			want: Build{Version: "0.2.0-dev", Revision: "01234567+CHANGES", Date: unknownDate},
+			want: Build{Version: next + "-dev", Revision: "01234567+CHANGES", Date: unknownDate},
 		},
 		{
 			name: "odd_values",
@@ -49,12 +51,12 @@ func TestBuild(t *testing.T) {
 				{Key: "vcs.revision", Value: "abc"},
 				{Key: "vcs.time", Value: "yesterday"},
 			},
-			want: Build{Version: "0.2.0-dev", Revision: "abc", Date: unknownDate},
+			want: Build{Version: next + "-dev", Revision: "abc", Date: unknownDate},
 		},
 	}
 	for tag, want := range map[string]string{
-		"v0.3.1": "0.3.1", "v1.0.0-rc.1": "1.0.0-rc.1", "v0.3.1+dirty": "0.3.1+dirty", "(devel)": "0.2.0-dev",
-		"v0.3.2-0.20261222134943-f33bf09aabcd": "0.2.0-dev", "v0.0.0-20261222134943-f33bf09aabcd+dirty": "0.2.0-dev",
+		"v0.3.1": "0.3.1", "v1.0.0-rc.1": "1.0.0-rc.1", "v0.3.1+dirty": "0.3.1+dirty", "(devel)": next + "-dev",
+		"v0.3.2-0.20261222134943-f33bf09aabcd": next + "-dev", "v0.0.0-20261222134943-f33bf09aabcd+dirty": next + "-dev",
 	} {
 		if got := build(tag, nil).Version; got != want {
 			t.Errorf("the version of %s is %s, want %s", tag, got, want)
@@ -70,12 +72,27 @@ func TestBuild(t *testing.T) {
 }
 
 func TestLinkedValues(t *testing.T) {
-	recorded := Build{Version: "0.2.0-dev", Revision: "01234567", Date: unknownDate}
+	recorded := Build{Version: next + "-dev", Revision: "01234567", Date: unknownDate}
 	if got := recorded.override("", "", ""); got != recorded {
 		t.Errorf("without linked values: got %+v, want %+v", got, recorded)
 	}
 	want := Build{Version: "1.2.0", Revision: "89abcdef+CHANGES", Date: "2026-03-04T03:06:07Z"}
 	if got := recorded.override("v1.2.0", "89abcdef+CHANGES", "2026-03-04T05:06:07+02:00"); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestNextVersionIsDocumented(t *testing.T) {
+	for file, want := range map[string]string{
+		"SECURITY.md":  "`" + next + "-dev` | yes |",
+		"CHANGELOG.md": "\n| " + next + " | unreleased |",
+	} {
+		text, err := os.ReadFile("../../../" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q; see \"Make a release\" in CONTRIBUTING.md", file, want)
+		}
 	}
 }

@@ -23,7 +23,7 @@ const (
 )
 
 var errNoTraffic = errors.New("the agent or the leader does not collect traffic figures; " +
-	"they require release 0.2.0 or later on both, and HashiCorp Consul does not have them")
+	"they require release 0.4.0 or later on both, and HashiCorp Consul does not have them")
 
 // trafficClient reads the traffic figures and related data. Instead of printing a warning when ACLs filter a response, it records that.
 type trafficClient struct {
