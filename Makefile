@@ -13,8 +13,16 @@ export GOEXPERIMENT := nojsonv2
 endif
 WITH_GO_127 := GOTOOLCHAIN=go1.27.3 GOEXPERIMENT=nojsonv2
 
+# All targets compile with the same flags, so that each package is compiled once. disable_pgv omits 5 MB of Envoy's code that nothing
+# calls. The binary is stripped, so debug information would be discarded. The compiler and the linker need a third less CPU time with
+# fewer garbage collections and one thread each; Go already runs one of them per core.
+TAGS := disable_pgv
+TOOL := '-toolexec=env GOGC=800 GOMEMLIMIT=1GiB GOMAXPROCS=1'
+export CGO_ENABLED := 0
+export GOFLAGS := -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(TOOL) $(shell go env GOFLAGS)
+
 # Without cdproto_jsoncompat, the browser tests' library needs the new implementation on Go 1.27.
-BROWSER_TAGS := browser,cdproto_jsoncompat
+BROWSER_TAGS := $(TAGS),browser,cdproto_jsoncompat
 
 help: ## Show this list
 	@awk -F':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -29,9 +37,12 @@ STAMP  = $(LINKED)Version=$(or $(VERSION),$(shell git describe --tags --match 'v
 	$(LINKED)Revision=$(shell git describe --always --exclude '*' --abbrev=8 --dirty=+CHANGES 2>/dev/null) \
 	$(LINKED)Date=$(shell git log -1 --format=%cI 2>/dev/null)
 
-# disable_pgv leaves out code of Envoy's messages that nothing calls, and that the linker keeps: 5 MB.
 build: ## Build ./bin/consul, stripped
-	CGO_ENABLED=0 go build -tags disable_pgv -trimpath -ldflags '-s -w $(STAMP)' -o $(BIN) ./cmd/consul
+	go build -ldflags '-s -w $(STAMP)' -o $(BIN) ./cmd/consul
+
+# The table at the top of the changelog has each release's version and revision, newest first.
+LAST_RELEASE = $(shell awk '/^\| [0-9.]+ \| `/ { print $$2; exit }' CHANGELOG.md 2>/dev/null)
+revision     = $(or $(shell awk -F'`' 'index($$0, "| $(1) | `") == 1 { print $$2 }' CHANGELOG.md),$(1))
 
 # PLATFORM="linux/amd64 …" builds only those.
 package: ## Packages for Debian, Red Hat, containers and all platforms, below bin/package
@@ -40,18 +51,34 @@ package: ## Packages for Debian, Red Hat, containers and all platforms, below bi
 release: ## Packages, images, checksums, SBOM and notes of VERSION=X.Y.Z, in bin/release
 	packaging/release.sh "$(VERSION)" $(PLATFORM)
 
-# CASES="upgrade systemd" runs only those files of packaging/test; PREVIOUS is the version to upgrade.
+# CASES="upgrade systemd" runs only those files of packaging/test; PREVIOUS is the revision or .deb to upgrade.
 package-test: ## Install, upgrade and remove the package of `make package` in a fresh Debian (needs root)
 	for p in debootstrap rpmbuild systemd-nspawn; do command -v $$p >/dev/null || apt-get install -y -q debootstrap rpm systemd-container || exit 1; done
-	PREVIOUS="$(PREVIOUS)" packaging/test/run.sh
+	PREVIOUS="$(or $(PREVIOUS),$(call revision,$(LAST_RELEASE)))" packaging/test/run.sh
+
+# The nightly suite: this machine's packages, built and tested.
+packages:
+	$(MAKE) package PLATFORM=linux/$(shell go env GOARCH)
+	$(MAKE) package-test
 
 # The tiers are described in docs/design/testing.md. The target vet makes the separate analysis of `go test` redundant.
 GOTEST := go test -vet=off
 
-test: vet ## Vet, and the quick tests: no other program, no long waits
-	$(GOTEST) -short -p 4 $(OVERLAP) ./... $(ARGS)
+# Other projects' servers may listen on all addresses, so they get a network namespace.
+ISOLATED := $(GOTEST) -count=1 -v -exec $(CURDIR)/.ci/isolate
+
+# The packages of `make e2e`, and all others. The manual's examples are among the others, so `make test` runs the real binary too.
+E2E    = $(filter-out %/manual,$(shell go list ./cmd/consul/e2e/...))
+OTHERS = $(filter-out $(E2E),$(shell go list ./...))
+
+test: ## The quick tests (ARGS=-short=false adds the long tests of the same packages)
+	@$(GOTEST) -short -p 4 $(OVERLAP) $(OTHERS) $(ARGS)
 
 check: fmt lint vet race e2e ## Everything a change must pass
+
+# SUITES="chaos fuzz" selects suites, JOBS runs several at once, and CONSUL=PATH is for the suite mixed.
+nightly: ## The long suites, with a result for each (needs root)
+	@.ci/nightly $(SUITES)
 
 vet: ## go vet, including the tests behind build tags
 	go vet -tags bench,$(BROWSER_TAGS) ./...
@@ -60,9 +87,6 @@ vet: ## go vet, including the tests behind build tags
 imports:
 	$(WITH_GO_127) go list -deps -test -tags bench,$(BROWSER_TAGS) ./... >/dev/null
 
-# Only these packages have tests that -short skips.
-LONG := ./cmd/consul/e2e/... ./supervisor/...
-
 # Tests with whole agents mostly wait, so more of them run in parallel than there are cores.
 OVERLAP ?= -parallel 4
 
@@ -70,16 +94,19 @@ OVERLAP ?= -parallel 4
 RACE ?= -race
 
 # With Go 1.26, the race detector crashes when two synctest timers fire at once (golang/go#78156). Go downloads the newer toolchain.
-GORACETEST = $(if $(RACE),$(if $(filter go1.26%,$(GO_VERSION)),$(WITH_GO_127))) $(GOTEST) $(RACE)
+GORACETEST = $(if $(RACE),CGO_ENABLED=1 $(if $(filter go1.26%,$(GO_VERSION)),$(WITH_GO_127))) $(GOTEST) $(RACE)
 
-e2e: ## All tests with whole agents, including the long ones, with the race detector
-	$(GORACETEST) $(OVERLAP) -timeout 20m $(LONG) $(ARGS)
+e2e: ## The tests with agents in separate processes, with the race detector
+	@$(GORACETEST) $(OVERLAP) -timeout 30m $(E2E) $(ARGS)
 
-race: ## The tests of all other packages, with the race detector
-	$(GORACETEST) -timeout 20m $$(go list ./... | grep -vxF "$$(go list $(LONG))") $(ARGS)
+race: ## The tests of all other packages, including the long ones, with the race detector
+	@$(GORACETEST) $(OVERLAP) -timeout 30m $(OTHERS) $(ARGS)
 
-teams: ## All cases of the non-interference test; the other tiers run a sample
+teams: ## All cases of the test that teams do not interfere with each other
 	$(GOTEST) ./supervisor/fields -run '^TestTeams' $(ARGS)
+
+conformance: build ## The official Go client's own tests, in a network namespace (RUN=PATTERN selects tests)
+	.ci/conformance $(BIN) '$(RUN)'
 
 fmt: ## Fail if a file is not gofmt'd
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "$$files" >&2; exit 1; }
@@ -98,15 +125,24 @@ lint: ## golangci-lint, as .golangci.yml has it
 		go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI) run; \
 	fi
 
-PLATFORMS := windows/amd64 darwin/amd64 freebsd/amd64 linux/386 linux/arm
+# VULNDB=file:///DIRECTORY selects a local copy of the database.
+export VULNDB ?= https://vuln.go.dev
 
-platforms: ## Vet the program and its tests for each platform that it can be built for
-	@for p in $(PLATFORMS); do echo "$$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go vet ./... || exit 1; done
+vulnerabilities: ## Fail if the program calls code with a known vulnerability
+	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -tags $(TAGS) ./cmd/consul
 
-BENCH := go test -tags bench -count=1 -v ./cmd/consul/e2e/bench
+# Each other operating system, and one 32-bit processor. The binaries are discarded, so they are not optimized.
+PLATFORMS := windows/amd64 darwin/arm64 freebsd/amd64 linux/arm
+
+platforms: ## Build the program for the other platforms
+	@for p in $(PLATFORMS); do \
+		echo "$$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/consul || exit 1; \
+	done
+
+BENCH := $(GOTEST) -tags $(TAGS),bench -count=1 -v ./cmd/consul/e2e/bench
 
 bench: build ## Speed and size, each beside a bare ceiling of the same run
-	go test -run '^$$' -bench . -benchmem ./supervisor ./actors/... ./messages/...
+	$(GOTEST) -run '^$$' -bench . -benchmem ./supervisor ./actors/... ./messages/...
 	$(BENCH) -run '^TestBench' -timeout 30m -args $(ARGS)
 
 # With ARGS="-consul-binary PATH" it measures a Consul of HashiCorp's.
@@ -135,38 +171,42 @@ dnsperf: build ## DNS as dnsperf sees it, beside a bare server (installs Debian'
 	$(BENCH) -run '^TestDNSPerf$$' -timeout 10m
 
 crash: ## kill -9 at 200 random moments under write load; nothing acknowledged may be lost
-	go test -run '^TestCrash' -count=1 -v -timeout 90m ./cmd/consul/e2e -args -crashes 200 -ttl-crashes 500
+	$(GOTEST) -run '^TestCrash' -count=1 -v -timeout 90m ./cmd/consul/e2e -args -crashes 200 -ttl-crashes 500
 
 cluster: ## Clusters that leave, die, restart, move and span datacenters
 	$(GORACETEST) -run '^TestCluster' -count=1 -v ./cmd/consul/e2e -args -cluster
 
-# FROM is a revision, which is built from the git history, or the path of a binary.
-FROM ?= 9601dadb
+failover: ## The leader leaves, and is killed, while clients write and resolve names
+	$(GOTEST) -run '^TestClusterFailover$$' -count=1 -v ./cmd/consul/e2e -args -cluster
+
+# FROM is a version or a revision, which is built from the git history, or the path of a binary.
+FROM ?= $(LAST_RELEASE)
 FROM_BINARY = $(or $(wildcard $(FROM)),bin/releases/$(FROM)/consul)
 
 bin/releases/%/consul:
-	git rev-parse -q --verify '$*^{commit}' || { echo "$* is neither a file nor a revision in this clone" >&2; exit 1; }
+	@git rev-parse -q --verify '$(call revision,$*)^{commit}' || \
+		{ echo "$* is not a file, a release or a revision in this clone; a shallow clone needs git fetch --unshallow" >&2; exit 1; }
 	rm -rf $(@D) && mkdir -p $(@D)/source
-	git archive $* | tar -x -C $(@D)/source
-	go -C $(@D)/source build -trimpath -buildvcs=false -o ../consul ./cmd/consul; status=$$?; rm -rf $(@D)/source; exit $$status
+	git archive $(call revision,$*) | tar -x -C $(@D)/source
+	go -C $(@D)/source build -buildvcs=false -ldflags '-s -w' -o ../consul ./cmd/consul; status=$$?; rm -rf $(@D)/source; exit $$status
 
 upgrade: $(FROM_BINARY) ## Upgrade two datacenters with a mesh from the previous release under load, and roll back
-	go test -count=1 -v -timeout 20m ./cmd/consul/e2e/upgrade -args -previous $(abspath $<)
+	$(GOTEST) -count=1 -v -timeout 20m ./cmd/consul/e2e/upgrade -args -previous $(abspath $<)
 
 sequences: ## 300 orders of stops, kills, leaves and starts in virtual time, 30 with processes
-	go test -run '^TestSequences$$' -count=1 -v -timeout 30m ./supervisor -args -sequences 300
-	go test -run '^TestSequences$$' -count=1 -v -timeout 60m ./cmd/consul/e2e -args -sequences 30
+	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 30m ./supervisor -args -sequences 300
+	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 60m ./cmd/consul/e2e -args -sequences 30
 
 lifeguard: ## Members that stand still again and again; nobody who is well may be taken for failed
-	go test -run '^TestLifeguard$$' -count=1 -v -timeout 30m ./actors/gossip -args -lifeguard
+	$(GOTEST) -run '^TestLifeguard$$' -count=1 -v -timeout 30m ./actors/gossip -args -lifeguard
 
 # SEED repeats a run; 0 picks a seed.
 SEED ?= 0
 
 convergence: ## 100,000 generated writes with faults; every copy must equal its source
-	go test -run '^TestConvergence$$' -count=1 -v -artifacts -timeout 60m ./cmd/consul/e2e/convergence -args -convergence-operations 100000 -convergence-seed $(SEED)
+	$(GOTEST) -run '^TestConvergence$$' -count=1 -v -artifacts -timeout 60m ./cmd/consul/e2e/convergence -args -convergence-operations 100000 -convergence-seed $(SEED)
 
-# RUN=Matrix/hung-disk/leader selects one cell. In ARGS, -gray-binary, -consul-binary or -gray-etcd names another binary.
+# RUN=Matrix/hung-disk/leader selects one cell. In ARGS, -binary, -consul-binary or -gray-etcd names another binary.
 # The agents' logs are kept in _artifacts.
 gray: ## Half-broken machines, graceful restarts and overload; healthy agents must keep serving (needs root)
 	$(GOTEST) -run '^TestGray$(RUN)' -count=1 -v -artifacts -parallel 8 -timeout 60m ./cmd/consul/e2e -args -chaos $(ARGS)
@@ -174,10 +214,12 @@ gray: ## Half-broken machines, graceful restarts and overload; healthy agents mu
 status: ## Common mistakes in a hardened cluster; consul status must name each, and its remedy must work (needs root)
 	$(GOTEST) -run '^TestStatusOfMistakes$$' -count=1 -v ./cmd/consul/e2e -args -chaos
 
+chaos: convergence gray linearizable ## The three suites that inject faults into running clusters (needs root)
+
 # ARGS are TestChaos's: -chaos-seed repeats a run, -chaos-servers, -chaos-only and
 # -chaos-time choose what is done and for how long.
-chaos: convergence gray ## Cut, slow, stop, kill and mis-set servers; histories must be linearizable
-	go test -run '^TestChaos$$' -count=1 -v -artifacts -timeout 90m ./cmd/consul/e2e -args -chaos $(ARGS)
+linearizable: ## Cut, slow, stop, kill and mis-set servers; histories must be linearizable
+	$(GOTEST) -run '^TestChaos$$' -count=1 -v -artifacts -timeout 90m ./cmd/consul/e2e -args -chaos $(ARGS)
 	$(GORACETEST) -run '^TestDNSCrashes$$' -count=1 -v ./supervisor -args -dns-crashes 30
 
 RESOLVERS := unbound bind9 dnsmasq-base haproxy
@@ -214,27 +256,35 @@ bench-proxies: $(ENVOY)/envoy/_bin/envoy ## The built-in proxy's speed and memor
 transparent: ## Transparent proxies, in a network namespace of their own (needs root; installs Debian's packages)
 	for p in iptables nft ip; do PATH=$$PATH:/usr/sbin command -v $$p >/dev/null || apt-get install -y -q iptables nftables iproute2 || exit 1; done
 	go mod download
-	PATH=$$PATH:/usr/sbin go test -exec 'unshare --net' -run '^TestTransparent$$' -count=1 -v ./cmd/consul/e2e -args -transparent $(ARGS)
+	PATH=$$PATH:/usr/sbin $(GOTEST) -exec 'unshare --net' -run '^TestTransparent$$' -count=1 -v ./cmd/consul/e2e -args -transparent $(ARGS)
 
 picture: ## Regenerate the README's picture, and other screenshots of the map in bin/pictures (needs Chromium)
 	mkdir -p bin/pictures
-	go test -tags $(BROWSER_TAGS) -count=1 -run '^TestMap$$' ./cmd/consul/e2e/browser -args -picture $(CURDIR)/bin/pictures
+	$(GOTEST) -tags $(BROWSER_TAGS) -count=1 -run '^TestMap$$' ./cmd/consul/e2e/browser -args -picture $(CURDIR)/bin/pictures
 	cp bin/pictures/map-50-light.png docs/mesh.png
 
-# With ARGS="-consul-binary PATH", a Consul of HashiCorp's takes part, too. Its proxies need Envoy.
-INTEROP_ENVOY = $(if $(findstring -consul-binary,$(ARGS)),$(ENVOY)/envoy/_bin/envoy)
-CONSUL_BINARY = $(filter -consul-binary=%,$(subst -consul-binary ,-consul-binary=,$(strip $(ARGS))))
-
-interop: $(INTEROP_ENVOY) ## DNS through unbound, bind9, dnsmasq and haproxy (installs Debian's packages)
+resolvers: ## DNS through unbound, bind9, dnsmasq and haproxy (installs Debian's packages)
 	for p in unbound named dnsmasq haproxy; do PATH=$$PATH:/usr/sbin command -v $$p >/dev/null || apt-get install -y -q $(RESOLVERS) || exit 1; done
-	PATH=$$PATH:/usr/sbin go test -run '^TestResolvers$$$(if $(findstring -consul-binary,$(ARGS)),|^TestInterop)' -count=1 -v -timeout 20m ./cmd/consul/e2e -args -resolvers $(INTEROP_ENVOY:%=-envoy $(CURDIR)/%) $(ARGS)
-	$(if $(CONSUL_BINARY),go test -run '^TestInterop' -count=1 -v ./cmd/consul/config -args $(CONSUL_BINARY))
+	go mod download
+	PATH=$$PATH:/usr/sbin $(ISOLATED) -run '^TestResolvers$$' ./cmd/consul/e2e -args -resolvers $(ARGS)
+
+# ARGS="-consul-binary PATH" is the same as CONSUL=PATH.
+CONSUL ?= $(patsubst -consul-binary=%,%,$(filter -consul-binary=%,$(subst -consul-binary ,-consul-binary=,$(strip $(ARGS)))))
+
+interop: resolvers $(if $(CONSUL),mixed) ## The target resolvers, and with CONSUL=PATH also mixed
+
+mixed: $(ENVOY)/envoy/_bin/envoy ## Clusters, federation and peering with the HashiCorp Consul 1.16 in CONSUL=PATH
+	@test -x '$(CONSUL)' || { echo 'pass the path of a Consul binary: make mixed CONSUL=PATH' >&2; exit 1; }
+	go mod download
+	$(ISOLATED) -run '^TestInterop' -timeout 30m ./cmd/consul/e2e -args -envoy $(CURDIR)/$< -consul-binary $(abspath $(CONSUL)) $(ARGS)
+	$(ISOLATED) -run '^TestInterop' ./cmd/consul/config -args -consul-binary $(abspath $(CONSUL))
 
 monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed (installs Debian's package)
 	command -v promtool >/dev/null || apt-get install -y -q --no-install-recommends prometheus
 	promtool check rules docs/monitoring/rules.yml
 	promtool test rules docs/monitoring/rules_test.yml
-	go test -run '^TestMonitoring$$' -count=1 -v ./cmd/consul/e2e -args -monitoring $(ARGS)
+	go mod download
+	$(ISOLATED) -run '^TestMonitoring$$' ./cmd/consul/e2e -args -monitoring $(ARGS)
 
 # A find is kept below testdata/fuzz, where `make test` plays it again. FUZZ chooses targets.
 # Making inputs smaller is bounded: it may take a minute for each that is of interest.
@@ -242,18 +292,12 @@ TIME ?= 1m
 FUZZ ?= Fuzz
 
 fuzz: ## Every decoder with hostile input, for TIME (1m) each, on one core
-	@failed=; for at in $$(grep -rno --include='*_test.go' '^func $(FUZZ)[A-Za-z]*' . | sed -E 's/\/[^/]*:[0-9]*:func /:/'); do \
-		echo "$$at"; go test -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
+	@failed=; for at in $$(grep -rno --include='*_test.go' '^func $(FUZZ)[A-Za-z0-9]*' ./actors ./cmd ./messages ./supervisor | sed -E 's/\/[^/]*:[0-9]*:func /:/'); do \
+		echo "$$at"; $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
 	done; test -z "$$failed" || { echo "found something:$$failed"; exit 1; }
 
 flaky: ## The actor tests 20 times over
 	$(GORACETEST) -count=20 ./actors/... ./supervisor/...
-
-# The suite is the official Go client's own; SUITE says where its runner is.
-SUITE ?= ../shared/conformance/api-suite.sh
-
-conformance: build ## The official Go client's own tests (needs openssl and python3)
-	bash $(SUITE) $(BIN) v1.34.5
 
 # Every target is a command; none is a file.
 .PHONY: $(shell sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' $(firstword $(MAKEFILE_LIST)))

@@ -12,10 +12,11 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    # .ci/run installs Debian's packages. --init reaps the processes that tests kill.
+    # .ci/run installs Debian's packages. --init reaps the processes that tests kill. The tests create network namespaces, TUN
+    # devices and mounts, which an unprivileged container may not do.
     container:
       image: golang:1.26-bookworm
-      options: --init
+      options: --init --privileged
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4

@@ -1,0 +1,55 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "suites=$(.ci/nightly --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  suite:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
+    runs-on: ubuntu-24.04
+    container: # as in ci.yml
+      image: golang:1.26-bookworm
+      options: --init --privileged
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/prepare
+      - name: Download HashiCorp Consul
+        if: matrix.suite == 'mixed'
+        run: |
+          curl -fsSL -o /tmp/consul.zip https://releases.hashicorp.com/consul/1.16.4/consul_1.16.4_linux_amd64.zip
+          python3 -m zipfile -e /tmp/consul.zip bin/hashicorp
+          chmod +x bin/hashicorp/consul
+      - run: make nightly SUITES=${{ matrix.suite }} CONSUL=bin/hashicorp/consul
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: ${{ matrix.suite }}
+          path: |
+            bin/nightly
+            _artifacts
+            **/testdata/fuzz
