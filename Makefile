@@ -153,7 +153,7 @@ agents: build ## Servers with 1,000 and 10,000 simulated client agents, and the 
 	$(BENCH) -run '^TestAgents$$' -timeout 1h -args $(ARGS)
 
 # B may be a list with commas. ETCD=PATH adds the target writes.
-sidebyside: ## Load two running agents in turns: A=127.0.0.1:8500 B=127.0.0.2:8500
+sidebyside: build ## Load two running agents in turns: A=127.0.0.1:8500 B=127.0.0.2:8500
 	for p in wrk dnsperf; do command -v $$p >/dev/null || apt-get install -y -q $$p || exit 1; done
 	$(BENCH) -run '^TestSideBySide$$' -timeout 20m -args -side-by-side $(A),$(B)
 	$(if $(ETCD),$(MAKE) writes)
@@ -249,7 +249,7 @@ envoy: $(ENVOY)/envoy/_bin/envoy ## The same requests through real Envoys and bu
 parity: $(ENVOY)/envoy/_bin/envoy ## Compare the built-in proxy with Envoy on generated cases (ARGS="-seed 0 -cases 10000")
 	$(GOTEST) -count=1 -v -timeout 2h ./cmd/consul/e2e/parity -args -envoy $(CURDIR)/$< $(ARGS)
 
-bench-proxies: $(ENVOY)/envoy/_bin/envoy ## The built-in proxy's speed and memory beside Envoy's
+bench-proxies: $(ENVOY)/envoy/_bin/envoy build ## The built-in proxy's speed and memory beside Envoy's
 	$(BENCH) -run '^TestBenchProxies$$' -timeout 20m -args -envoy $(CURDIR)/$< $(ARGS)
 
 # With ARGS="-envoy PATH", Envoy takes part, too.

@@ -9,6 +9,7 @@ import (
 
 	httpactor "github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -35,6 +36,7 @@ var withoutEnd = []string{"PUT /v1/agent/leave", "GET /v1/agent/monitor", "GET /
 // through a client agent. The rights of the client's token there must decide, whether it has any here or not, and
 // nobody else's.
 func TestOtherDatacenterChecksTheCaller(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	there, w, ids := farm(t)
 	defer there.stop()

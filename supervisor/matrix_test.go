@@ -16,6 +16,7 @@ import (
 	httpactor "github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/actors/http/ui"
 	"github.com/actor-consul/consul/actors/serverrpc"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 const matrixFile = "testdata/permission_matrix.txt"
@@ -127,6 +128,7 @@ func (c *matrixCluster) placesFor(row matrixRow) []matrixPlace {
 // TestPermissionMatrix sends a request that is aimed at a victim's data to every entry point, at every kind of agent, with every
 // kind of untrusted caller. The management token is the control: it shows that the request would have worked.
 func TestPermissionMatrix(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c, rows := newMatrixCluster(t), matrixRows(t)
 	// Reads come first, and forms before other writes: the controls leave objects behind that name the victim and that others may read.

@@ -29,6 +29,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest/sequence"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/autopilot"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -52,6 +53,7 @@ const (
 // pauses. While a majority of the peer set runs, there must be a leader within
 // leaderBudget. At the end, all servers must have every acknowledged entry.
 func TestSequences(t *testing.T) {
+	tier.Long(t)
 	if *sequenceSeed >= 0 {
 		simulateSequence(t, uint64(*sequenceSeed))
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -104,6 +105,7 @@ func (b *blockingRead) String() string {
 // on one server and now on another, which has restored a snapshot. A client must get an answer
 // whenever it differs from the one that it has.
 func TestBlockingReadsMissNothing(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprintf("seed_%d", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 2))

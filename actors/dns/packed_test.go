@@ -15,6 +15,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -289,6 +290,7 @@ func TestPackedIsBounded(t *testing.T) {
 // TestMemorySize sends many queries of one kind. The heap must not grow by much more than
 // the caches have counted, and the caches must respect their limits.
 func TestMemorySize(t *testing.T) {
+	tier.Long(t)
 	heap := func() int {
 		runtime.GC()
 		var m runtime.MemStats

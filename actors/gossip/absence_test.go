@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -22,6 +23,7 @@ func startClients(t *testing.T, at []*memTransport) (server *agent, clients []*a
 }
 
 func TestReturnAfterForceLeave(t *testing.T) {
+	tier.Long(t)
 	for _, away := range []time.Duration{0, 15 * time.Second, 40 * time.Second, 10 * time.Minute} {
 		for _, prune := range []bool{false, true} {
 			t.Run(fmt.Sprint(away, "_prune_", prune), func(t *testing.T) {
@@ -58,6 +60,7 @@ func TestRefutationOfReturnedMemberIsAnnounced(t *testing.T) {
 }
 
 func TestHealthyPoolRarelyReconnects(t *testing.T) {
+	tier.Long(t)
 	inVirtualTime(t, 20, func(t *testing.T, at []*memTransport) {
 		_, clients := startClients(t, at)
 		for _, c := range clients {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -73,6 +74,7 @@ func TestLeavingMembersUnreachable(t *testing.T) {
 // the server comes back and the third agent is gone. Without a request to refute its
 // leave, the server would stay "leaving" for that agent.
 func TestStaleLeaveIntent(t *testing.T) {
+	tier.Long(t)
 	cfg := config("b")
 	cfg.Bind = actortest.FreeAddr(t)
 	third, b := start(t, config("c")), start(t, cfg)

@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
 func TestRestartKeepsTheIdentity(t *testing.T) {
+	tier.Long(t)
 	for _, dir := range []string{"", t.TempDir()} {
 		t.Run(fmt.Sprintf("data_dir_%t", dir != ""), func(t *testing.T) {
 			cfg := config("b")

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -128,6 +129,7 @@ func wantNearby(near, all []*modelInstance) []string {
 // TestDiscoveryModel compares DNS and ?passing with the model after each event of generated histories. In between, every catalog
 // write must keep each instance between its health before and after the event, so even a brief gap or revival fails the test.
 func TestDiscoveryModel(t *testing.T) {
+	tier.Long(t)
 	for n := range *modelSeeds {
 		seed := firstSeed + n
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

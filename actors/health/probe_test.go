@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/lib/grpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -66,6 +67,7 @@ func TestScriptProbe(t *testing.T) {
 
 // TestLongOutput runs programs that write more than is kept.
 func TestLongOutput(t *testing.T) {
+	tier.Long(t)
 	got := runProbe(t, wire.CheckType{ScriptArgs: wire.ShellCommand("", "head -c 268435456 /dev/zero | tr '\\0' x; echo end")}, longTimeout)
 	if len(got.output) > DefaultOutputMaxSize+100 {
 		t.Errorf("%d bytes are kept", len(got.output))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -36,6 +37,7 @@ func TestShapeOf(t *testing.T) {
 // TestMemoryOfBodies checks that no body makes the agent allocate more than a fixed multiple of the
 // largest body: short elements of large types, and long keys with many values.
 func TestMemoryOfBodies(t *testing.T) {
+	tier.Long(t)
 	a := newTestAgent(t).api(t)
 	for _, tt := range []struct{ method, target, begin, unit, end string }{
 		{"PUT", "/v1/agent/service/register", `{"Name":"web","Checks":[`, `{},`, `{}]}`},

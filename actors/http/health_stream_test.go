@@ -28,6 +28,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/healthstream/streamtest"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -317,6 +318,7 @@ func TestHealthStreamACLs(t *testing.T) {
 
 // TestHealthStreamInterruptsBatch changes something while the client is in the middle of a snapshot.
 func TestHealthStreamInterruptsBatch(t *testing.T) {
+	tier.Long(t)
 	for want, change := range map[string]func(*streamCluster){
 		`upsert end {"Reason":"denied"`: (*streamCluster).deleteToken,
 		`upsert reset sync`:             func(c *streamCluster) { c.setRules("") },

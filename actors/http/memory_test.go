@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestRequestMemory reads a large list while other requests use the whole budget, and afterwards.
 func TestRequestMemory(t *testing.T) {
+	tier.Long(t)
 	s := newTestAgent(t)
 	s.cfg.Memory = memory.New(4<<20, 100<<20)
 	a := s.api(t)

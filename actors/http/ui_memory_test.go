@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // TestUIMemory sends a large form and reads a large page while the budget has room only for the API's own response, and afterwards.
 func TestUIMemory(t *testing.T) {
+	tier.Long(t)
 	const budget, size = 8 << 20, 400 << 10
 	s := newTestAgent(t)
 	s.cfg.UI.Path, s.cfg.Memory = "/ui/", memory.New(budget, 100<<20)

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -127,6 +128,7 @@ func layout(t *testing.T, path string) (frames []int64, end int64) {
 }
 
 func TestFlippedBytes(t *testing.T) {
+	tier.Long(t)
 	killed, stopped := writeLog(t)
 	files := segments(t, killed.dir)
 	if len(files) < 3 {
@@ -162,6 +164,7 @@ func TestFlippedBytes(t *testing.T) {
 }
 
 func TestFlippedBytesOfTheVotes(t *testing.T) {
+	tier.Long(t)
 	_, stopped := writeLog(t)
 	const name = "raft/wal/wal-meta.db"
 	data, err := os.ReadFile(filepath.Join(stopped.dir, name))

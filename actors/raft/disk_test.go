@@ -21,6 +21,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -214,6 +215,7 @@ func TestDiskWritesEachTwice(t *testing.T) {
 // has recorded that. It also kills it at each earlier point while it writes the end of
 // the segment. The last entry may then be lost, because it was not acknowledged.
 func TestDiskKilledBetweenFiles(t *testing.T) {
+	tier.Long(t)
 	dir, name, last := fullSegment(t)
 	file, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {

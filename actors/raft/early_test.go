@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -80,6 +81,7 @@ func TestEarlySender(t *testing.T) {
 
 // TestReplicatesDuringSync holds the leader's sync. A follower must store the entry meanwhile, and no server may apply it.
 func TestReplicatesDuringSync(t *testing.T) {
+	tier.Long(t)
 	disks := map[string]*faultyFS{"a": newFaulty(), "b": newFaulty(), "c": newFaulty()}
 	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir(); c.files = disks[c.NodeID]; c.RaftMultiplier = 2 })
 	leader, followers := leaderOf(t, all...)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -17,6 +18,7 @@ import (
 // third one stopped. The remaining two were a quorum, but elected no leader: the server
 // with the newest log was not a voter in the peer set of the other one.
 func TestVoterThatAnotherServerDoesNotKnow(t *testing.T) {
+	tier.Long(t)
 	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
 	leader, followers := leaderOf(t, all...)
 	leader.leads()

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -36,6 +37,7 @@ func (s *testServer) hangDisk() (repair func()) {
 }
 
 func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	hung, others := newMonitoredCluster(t)
 	repair := hung.hangDisk()
@@ -55,6 +57,7 @@ func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
 
 // TestLeaderStaysWithoutABetterQuorum hangs two disks of three. The third server must not disturb the leader.
 func TestLeaderStaysWithoutABetterQuorum(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	leader, followers := newMonitoredCluster(t)
 	repairs := []func(){followers[0].hangDisk(), leader.hangDisk()}

@@ -21,6 +21,7 @@ import (
 	"testing/synctest"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // observer is a place where a field can have an effect.
@@ -246,6 +247,7 @@ func TestMain(m *testing.M) {
 
 // TestMeshFields varies the fields of config entries, and the proxy settings of registrations.
 func TestMeshFields(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	examples, read := readExamples(t, "mesh.txt"), fieldsReadByBuiltInProxy(t)
 	fields := slices.DeleteFunc(allFields(t), func(f field) bool { return !f.ofMesh() })
@@ -256,6 +258,7 @@ func TestMeshFields(t *testing.T) {
 
 // TestRegistrationFields varies the other fields of services, checks and catalog registrations.
 func TestRegistrationFields(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	examples, agent := readExamples(t, "registrations.txt"), startAgent(t)
 	known := agent.behaviours(t)

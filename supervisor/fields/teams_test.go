@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 var (
@@ -21,7 +22,7 @@ var (
 	teamsAll  = flag.Bool("teams.all", false, "make TestTeamsDoNotInterfere try every value in every field")
 )
 
-// sampleShare is the share of the generated cases that run with -short or the race detector, besides the pinned ones.
+// sampleShare is the share of the generated cases that run with the race detector, besides the pinned ones.
 const sampleShare = 0.02
 
 // pinnedCases always run. Each has found a fault.
@@ -70,12 +71,13 @@ type facts map[string]string
 // TestTeamsDoNotInterfere gives team B only the service identity of batch. B sets each field that it may write to team A's names,
 // IDs, addresses, ports, paths and variables. A's facts must stay as they were before B existed, apart from the exceptions.
 func TestTeamsDoNotInterfere(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for name, hardened := range map[string]bool{"default": false, "hardened": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := &teamsRun{
-				teams: startTeams(t, hardened), random: rand.New(rand.NewPCG(*teamsSeed, uint64(len(name)))), sampled: testing.Short() || agenttest.RaceDetector,
+				teams: startTeams(t, hardened), random: rand.New(rand.NewPCG(*teamsSeed, uint64(len(name)))), sampled: agenttest.RaceDetector,
 				used: map[int]bool{}, varied: map[string]bool{}, tried: map[string]bool{}, written: map[string]bool{},
 			}
 			r.classes = r.valueClasses()

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -19,6 +20,7 @@ import (
 // TestLeaves asks for the certificate of a service again and again. There is one until it must
 // be renewed, and the index grows with each.
 func TestLeaves(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		made, broken := 0, false
 		at, _ := actortest.Parent(t, actortest.System(t), New(Config{

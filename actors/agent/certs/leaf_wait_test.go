@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -145,6 +146,7 @@ func TestNewRoot(t *testing.T) {
 
 // TestRenewal checks that certificates are renewed in time while a client waits, and only then.
 func TestRenewal(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		index := m.want("the first", m.get("web", "", 0, time.Hour), "web1", true)
@@ -194,6 +196,7 @@ func TestFailedRenewal(t *testing.T) {
 
 // TestPrepareLeaf checks that only a service's first certificate is issued in advance.
 func TestPrepareLeaf(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		prepare := func(service string) []string {

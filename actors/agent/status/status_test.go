@@ -21,6 +21,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -135,6 +136,7 @@ func summary(s *statusrpc.Snapshot) string {
 
 // TestLeaderAgreesWithAgents generates changes of conditions, RPC faults and elections.
 func TestLeaderAgreesWithAgents(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		d, random, hung := newDatacenter(t), rand.New(rand.NewPCG(1, 2)), map[string]bool{}
 		for step := range 300 {

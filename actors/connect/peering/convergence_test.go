@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -23,6 +24,7 @@ var generatedServices = []string{"web", "db", "cache"}
 // TestImportsEqualExports mixes generated writes with restores, elections and partitions on both sides. After each quiet period, each
 // cluster must have exactly what the other one exports.
 func TestImportsEqualExports(t *testing.T) {
+	tier.Long(t)
 	for seed := range *seeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -18,6 +19,7 @@ func (c *cluster) registerLarge(size int) {
 }
 
 func TestLargeService(t *testing.T) {
+	tier.Long(t)
 	for name, tt := range map[string]struct {
 		dialer   func(*wire.PeerMessage) bool
 		size     int

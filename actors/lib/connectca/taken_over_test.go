@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -67,6 +68,7 @@ func issues(t *testing.T, ca *State) {
 
 // TestKeysOfConsul signs with every kind of key that Consul generates, in every format, and rotates to another.
 func TestKeysOfConsul(t *testing.T) {
+	tier.Long(t)
 	for _, kind := range []keyKind{{"ec", 224}, {"ec", 256}, {"ec", 384}, {"ec", 521}, {"rsa", 2048}, {"rsa", 4096}} {
 		ca := takenOver(t, kind)
 		issues(t, ca)

@@ -21,6 +21,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -39,6 +40,7 @@ const (
 // TestAcceptedWritesCanBeRestored sends writes through every write endpoint and as every type of log entry. Each is a valid request in
 // which at least one field has an unusual value, and every field has its turn. Snapshots must then restore to the same tables.
 func TestAcceptedWritesCanBeRestored(t *testing.T) {
+	tier.Long(t)
 	for seed := *restoreSeed; seed < *restoreSeed+*restoreRounds; seed++ {
 		t.Run(fmt.Sprint("seed_", seed), func(t *testing.T) { runWrites(t, oddValues{rand.New(rand.NewPCG(seed, 0))}) })
 	}

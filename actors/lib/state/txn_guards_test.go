@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -68,6 +69,7 @@ func (c lockCase) populate(tx *Tx) (err error) {
 // TestGuardLocks compares guarded transactions with a model that checks the lock delay before each lock operation. Sessions are
 // invalidated in the transaction, and between the leader's check and the entry.
 func TestGuardLocks(t *testing.T) {
+	tier.Long(t)
 	outcomes := map[string]int{}
 	for seed := range uint64(4000) {
 		c, store := lockCase{rand.New(rand.NewPCG(seed, 0))}, NewStore()

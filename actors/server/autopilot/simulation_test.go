@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -355,21 +356,14 @@ func (sim *simulation) restoreAll() {
 	}
 }
 
-// seeds returns how many of n seeds a random test plays: a fifth with -short.
-func seeds(n uint64) uint64 {
-	if testing.Short() {
-		return n / 5
-	}
-	return n
-}
-
 // TestRandomEvents plays 1,000 datacenters, each with its own seed. No change may cost
 // the quorum, remove a live server or take a vote away (see applyChange). When all
 // servers are alive again, the peer set must be complete.
 func TestRandomEvents(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	made := 0
-	for seed := range seeds(1000) {
+	for seed := range uint64(1000) {
 		sim := newSimulation(t, seed, 1+int(seed%6))
 		sim.conf.MinQuorum = uint(seed % 5)
 		sim.logf("seed %d", seed)
@@ -383,7 +377,7 @@ func TestRandomEvents(t *testing.T) {
 		sim.checkFinalState()
 		made += sim.changes
 	}
-	if made < 10*int(seeds(1000)) {
+	if made < 10_000 {
 		t.Errorf("only %d changes were made, which is too few to show anything", made)
 	}
 }
@@ -420,8 +414,9 @@ func (sim *simulation) checkFinalState() {
 // TestRandomEventsInZones is TestRandomEvents with three redundancy zones. When all servers are alive again, each zone
 // must have a voter, and there must be no more than three if the zones have enough servers.
 func TestRandomEventsInZones(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	for seed := range seeds(250) {
+	for seed := range uint64(250) {
 		sim := newSimulation(t, seed, 1+int(seed%6))
 		sim.conf.RedundancyZoneTag = "zone"
 		sim.logf("seed %d", seed)

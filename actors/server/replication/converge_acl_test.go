@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -96,6 +97,7 @@ var derivedFields = regexp.MustCompile(`"(CreateIndex|ModifyIndex|Hash)":[^,}]*`
 
 // TestACLsConverge takes a secondary datacenter through a sequence of unrelated states.
 func TestACLsConverge(t *testing.T) {
+	tier.Long(t)
 	for _, defaultAllow := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t, "s", func(c *Config) { c.DefaultAllow = defaultAllow })

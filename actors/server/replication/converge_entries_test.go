@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -167,6 +168,7 @@ func (f *fixture) interrupt(seed int, next *state.View, allowed func(*state.View
 
 // TestEntriesConverge takes a secondary datacenter through a sequence of unrelated valid states.
 func TestEntriesConverge(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, "s", func(c *Config) { c.ACL = false })
 		f.lead(1)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // question is one that a reader can ask. It goes to the rows with certain fields in an index.
@@ -204,6 +206,7 @@ func (s *held) check(t *testing.T, newest *Txn, written []string) (changed, open
 // state must stay as it was. When an answer changes, its channel must be closed, no matter when it was made. The
 // channel of a row must be open while the row is there, and that of other answers while no write comes near them.
 func TestLikeModel(t *testing.T) {
+	tier.Long(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	word := func(most int) string {
 		text := make([]byte, random.IntN(most+1))

@@ -9,11 +9,13 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // TestKillWholeGroup stops a shell whose own child ignores SIGTERM. That process must not outlive the lock.
 func TestKillWholeGroup(t *testing.T) {
+	tier.Long(t)
 	output, input, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

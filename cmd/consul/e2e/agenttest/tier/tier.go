@@ -1,0 +1,12 @@
+// Package tier keeps slow tests out of `make test`. It has no dependencies, so any test can import it.
+package tier
+
+import "testing"
+
+// Long marks a test that takes more than about two seconds. It is skipped with -short, and runs in CI.
+func Long(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("a long test: run it without -short")
+	}
+}
