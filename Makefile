@@ -13,6 +13,9 @@ export GOEXPERIMENT := nojsonv2
 endif
 WITH_GO_127 := GOTOOLCHAIN=go1.27.3 GOEXPERIMENT=nojsonv2
 
+# Releases are built and scanned with the toolchain in go.mod, even if Go is set not to switch toolchains.
+WITH_RELEASE_GO = GOEXPERIMENT= GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' go.mod)
+
 # All targets compile with the same flags, so that each package is compiled once. disable_pgv omits 5 MB of Envoy's code that nothing
 # calls. The binary is stripped, so debug information would be discarded. The compiler and the linker need a third less CPU time with
 # fewer garbage collections and one thread each; Go already runs one of them per core.
@@ -49,7 +52,7 @@ package: ## Packages for Debian, Red Hat, containers and all platforms, below bi
 	packaging/build.sh $(PLATFORM)
 
 release: ## Packages, images, checksums, SBOM and notes of VERSION=X.Y.Z, in bin/release
-	packaging/release.sh "$(VERSION)" $(PLATFORM)
+	$(WITH_RELEASE_GO) packaging/release.sh "$(VERSION)" $(PLATFORM)
 
 # CASES="upgrade systemd" runs only those files of packaging/test; PREVIOUS is the revision or .deb to upgrade.
 package-test: ## Install, upgrade and remove the package of `make package` in a fresh Debian (needs root)
@@ -128,8 +131,8 @@ lint: ## golangci-lint, as .golangci.yml has it
 # VULNDB=file:///DIRECTORY selects a local copy of the database.
 export VULNDB ?= https://vuln.go.dev
 
-vulnerabilities: ## Fail if the program calls code with a known vulnerability
-	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -tags $(TAGS) ./cmd/consul
+vulnerabilities: ## Fail if a release would call code with a known vulnerability
+	$(WITH_RELEASE_GO) go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -tags $(TAGS) ./cmd/consul
 
 # Each other operating system, and one 32-bit processor. The binaries are discarded, so they are not optimized.
 PLATFORMS := windows/amd64 darwin/arm64 freebsd/amd64 linux/arm

@@ -2,6 +2,8 @@ module github.com/actor-consul/consul
 
 go 1.26.7
 
+toolchain go1.26.10
+
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/anishathalye/porcupine v1.3.1
