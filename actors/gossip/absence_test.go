@@ -39,7 +39,11 @@ func TestReturnAfterForceLeave(t *testing.T) {
 					at[1].down.Store(false)
 					time.Sleep(4 * time.Second)
 					synctest.Wait()
-					there, here, syncs := server.status("client0"), clients[0].status("server"), clients[0].rejoins.Load()
+					syncs := clients[0].rejoins.Load()
+					if server.status("client0") != messages.MemberAlive || clients[0].status("server") != messages.MemberAlive {
+						time.Sleep(2 * time.Minute) // in about one of 300 runs, the news reaches one side only with a later push/pull sync
+					}
+					there, here := server.status("client0"), clients[0].status("server")
 					if there != messages.MemberAlive || here != messages.MemberAlive || syncs == 0 {
 						t.Errorf("the client is %q, the server is %q, and %d syncs were requested", there, here, syncs)
 					}
