@@ -156,7 +156,10 @@ func flagVariables(f *ast.File) (names []string) {
 }
 
 // environment lists the expressions whose value depends on where and how the tests run.
-var environment = []string{"testing.Short", "os.Getenv", "os.LookupEnv", "os.Getuid", "os.Geteuid", "exec.LookPath", "runtime.GOOS", "runtime.GOARCH"}
+var environment = []string{
+	"testing.Short", "os.Getenv", "os.LookupEnv", "os.Getuid", "os.Geteuid", "exec.LookPath", "runtime.GOOS", "runtime.GOARCH",
+	"*agenttest.Binary", "*agenttest.Envoy", "*agenttest.ConsulBinary",
+}
 
 // silentReturns finds conditions that let a test or subtest pass without running. It reports an early return that depends on a
 // flag or the environment, or that only logs a reason. It also reports such a condition if it encloses the whole test.

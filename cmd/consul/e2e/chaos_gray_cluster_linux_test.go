@@ -8,9 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,10 +21,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
 )
 
-var (
-	grayBinary = flag.String("gray-binary", "", "run the TestGray tests with another build of this project; see also -consul-binary")
-	grayEtcd   = flag.String("gray-etcd", "", "run TestGrayMatrix and TestGrayOverload with this etcd")
-)
+var grayEtcd = flag.String("gray-etcd", "", "run TestGrayMatrix and TestGrayOverload with this etcd")
 
 const (
 	grayServers = 3
@@ -62,68 +57,61 @@ func (w *gatedWriter) Write(p []byte) (int, error) {
 
 func withEtcd() bool { return *grayEtcd != "" }
 
-// requireRoot skips the test if a privileged operation has failed. Under the test's own make target, it fails the test instead.
-func requireRoot(t *testing.T, err error, command string) {
+// requireRoot is agenttest.Require, but always fails under the test's own make target.
+func requireRoot(t *testing.T, err error) {
 	t.Helper()
-	if err != nil && !*chaosAll {
-		t.Skipf("%v: %s", err, command)
+	if *chaosAll {
+		check(t, err)
 	}
-	check(t, err)
+	agenttest.Require(t, err)
 }
 
 // newGray starts a cluster and waits until it is healthy.
 func newGray(t *testing.T) *gray {
-	names := []string{"s1", "s2", "s3", "c1", "c2"}
+	clients := 2
 	if withEtcd() {
-		names = names[:grayServers]
+		clients = 0
 	}
-	hosts, err := network.New(t, len(names))
-	requireRoot(t, err, "make gray")
+	hosts, err := network.New(t, grayServers+clients)
+	requireRoot(t, err)
 	g := &gray{chaos: &chaos{t: t, network: hosts, random: rand.New(rand.NewPCG(rand.Uint64(), 0)), history: newHistory()}}
-	for i, name := range names {
-		n := &grayNode{index: i}
-		n.machine, err = hosts.Hosts[i].Intercept(t, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FLOCK, unix.SYS_LISTEN)
-		requireRoot(t, err, "make gray")
-		n.Agent = agenttest.Launch(t, g.options(n, name))
-		g.nodes, g.agents, g.apis = append(g.nodes, n), append(g.agents, n.Agent), append(g.apis, n.Client())
+	g.use(agenttest.LaunchCluster(t, agenttest.Spec{
+		Servers: grayServers, Clients: clients, Hosts: hosts.Hosts, Customize: g.addNode,
+		Options: agenttest.Options{Binary: cmp.Or(*grayEtcd, *agenttest.ConsulBinary), LogDir: t.ArtifactDir(), Ports: agenttest.Ports{RPC: agenttest.Default}},
+	}))
+	for i, n := range g.nodes {
+		n.Agent = g.agents[i]
 	}
-	g.servers = g.agents[:grayServers]
 	g.awaitHealthy()
 	return g
 }
 
-// options configures a node. Each agent has a service with the node's name, and a log file among the test's artifacts.
-func (g *gray) options(n *grayNode, name string) agenttest.Options {
-	file, err := os.Create(filepath.Join(g.t.ArtifactDir(), name+".log"))
-	check(g.t, err)
-	g.t.Cleanup(func() { file.Close() })
-	var join, members []string
+// addNode gives an agent a machine that can be broken, and a service with the node's name.
+func (g *gray) addNode(i int, o *agenttest.Options) {
+	machine, err := g.network.Hosts[i].Intercept(g.t, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FLOCK, unix.SYS_LISTEN)
+	requireRoot(g.t, err)
+	n := &grayNode{index: i, machine: machine}
+	if i >= grayServers {
+		o.Name = fmt.Sprint("c", i-grayServers+1) // no name is a prefix of another
+	}
+	g.nodes, o.Host = append(g.nodes, n), machine
+	o.Args = append(o.Args, "-hcl", fmt.Sprintf(`service { name = %q, check { tcp = "%s:%d", interval = "2s" } }`, o.Name, o.Addr, httpPort))
+	var members []string
 	for i, h := range g.network.Hosts[:grayServers] {
-		join, members = append(join, h.IP), append(members, fmt.Sprintf("s%d=http://%s:%d", i+1, h.IP, serverPort))
+		members = append(members, fmt.Sprintf("s%d=http://%s:%d", i+1, h.IP, serverPort))
 	}
-	o := agenttest.Options{
-		Name: name, Addr: n.machine.IP, Host: n.machine, Binary: cmp.Or(*grayEtcd, *consulBinary, *grayBinary), DataDir: filepath.Join(g.t.TempDir(), "data"),
-		Ports: agenttest.Ports{HTTP: httpPort, DNS: dnsPort, RPC: agenttest.Default, Server: serverPort, SerfLAN: lanPort, SerfWAN: wanPort},
-		Args: append(agenttest.RetryJoin(join), "-hcl", fmt.Sprintf(`
-			disable_update_check = true
-			service { name = %q, check { tcp = "%s:%d", interval = "2s" } }`, name, n.machine.IP, httpPort)),
-	}
-	if n.index < grayServers {
-		o.Args = append(o.Args, "-server", "-bootstrap-expect", fmt.Sprint(grayServers))
-	}
-	if *consulBinary != "" {
+	if *agenttest.ConsulBinary != "" {
 		o.Args = append(o.Args, "-hcl", "performance { raft_multiplier = 1 }") // its setting for production
 	}
 	o.Launch = func(cmd *exec.Cmd) {
-		n.log.to = io.MultiWriter(cmd.Stdout, file)
+		n.log.to = cmd.Stdout
 		cmd.Stdout, cmd.Stderr = &n.log, &n.log
 		if withEtcd() {
 			client, peer := fmt.Sprintf("http://%s:%d", o.Addr, httpPort), fmt.Sprintf("http://%s:%d", o.Addr, serverPort)
-			cmd.Args = []string{"etcd", "--name", name, "--data-dir", o.DataDir, "--initial-cluster", strings.Join(members, ","),
+			cmd.Args = []string{"etcd", "--name", o.Name, "--data-dir", o.DataDir, "--initial-cluster", strings.Join(members, ","),
 				"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer}
 		}
 	}
-	return o
 }
 
 // awaitHealthy waits until all nodes accept writes and resolve all services, and all servers are voters.
@@ -141,7 +129,7 @@ func (g *gray) awaitHealthy() {
 			n.Await("resolve the service of "+other.Name, func() bool { return n.client(grayTimeout).resolve(other) == nil })
 		}
 	}
-	g.nodes[0].Await("list all servers as voters", func() bool { return len(g.voters()) == grayServers })
+	agenttest.AwaitVoters(g.servers...)
 }
 
 func (g *gray) voters() []*api.RaftServer {

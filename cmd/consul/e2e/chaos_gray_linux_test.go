@@ -108,7 +108,7 @@ func (c *grayCell) run(t *testing.T, role string, inject injector, listed bool) 
 
 // checkStatus records the causes that a healthy server lists for the victim. Other binaries may lack the route.
 func (c *grayCell) checkStatus(victim *grayNode, required bool) {
-	required = required && cmp.Or(*grayEtcd, *consulBinary, *grayBinary) == ""
+	required = required && cmp.Or(*grayEtcd, *agenttest.ConsulBinary, *agenttest.Binary) == ""
 	if !realtime.Poll(250*time.Millisecond, grayOvertime, func() bool {
 		var status statusrpc.Status
 		_, _ = c.apis[(victim.index+1)%grayServers].Raw().Query(statusPath, &status, nil) // an error leaves it empty

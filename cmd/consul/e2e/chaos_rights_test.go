@@ -16,10 +16,6 @@ import (
 // chaosManager is the secret of the management token of the cluster. Agents use it for requests without a token.
 const chaosManager = "00000000-0000-4000-8000-00000000c0de"
 
-// denyByDefault has the arguments of an agent with access control.
-var denyByDefault = []string{"-hcl", fmt.Sprintf(
-	`acl { enabled = true, default_policy = "deny", tokens { initial_management = %[1]q, agent = %[1]q, default = %[1]q } }`, chaosManager)}
-
 const (
 	// guardedKey can be read with the tokens of chaosTokens.
 	guardedKey = "rights/key"

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -106,52 +105,27 @@ func newChaos(t *testing.T, servers, clients int) *chaos {
 	}
 	t.Logf("to repeat it: make chaos ARGS='-chaos-servers %d -chaos-seed %d'", servers, seed)
 	c := &chaos{t: t, random: rand.New(rand.NewPCG(seed, 0)), history: newHistory()}
-	var err error
-	if c.network, err = network.New(t, servers+1); err != nil && *chaosAll {
-		t.Fatal(err) // the short form only pauses a server, and can do that on loopback addresses
+	spec := agenttest.Spec{Servers: servers, Clients: 1, Options: agenttest.Options{Client: "127.0.0.1", Args: agenttest.ACLs(chaosManager, "agent", "default")}}
+	if hosts, err := network.New(t, servers+1); err == nil {
+		c.network, spec.Hosts = hosts, hosts.Hosts
+	} else if *chaosAll {
+		t.Fatal(err) // the short form only pauses a server, which needs no network
 	}
-	var more []string
 	if c.random.IntN(2) == 0 {
 		t.Log("the servers make frequent snapshots, so a server that is behind receives one instead of log entries")
-		more = frequentSnapshots
+		spec.ServerArgs = frequentSnapshots
 	}
-	c.launch(servers, more)
-	for _, a := range c.agents {
-		c.apis = append(c.apis, a.Client())
-	}
-	c.awaitLeader()
+	c.use(agenttest.StartCluster(t, spec))
+	agenttest.AwaitLeader(c.servers...)
 	paces := append(slices.Repeat([]pace{normalPace, shortTimeout, shortTimeout, shortTimeout}, clients), noTimeout)
 	c.load, c.tokens = newChaosLoad(c, paces...), newChaosTokens(c)
 	return c
 }
 
-// launch starts the agents in parallel, the servers with additional arguments.
-func (c *chaos) launch(servers int, more []string) {
-	c.t.Helper()
-	var all []agenttest.Options
-	var join []string
-	for i := range servers + 1 {
-		o := agenttest.Options{Name: fmt.Sprintf("s%d", i+1), Args: append([]string{"-server", "-bootstrap-expect", fmt.Sprint(servers)}, more...)}
-		if i == servers {
-			o.Name, o.Args = "client", nil
-		}
-		if c.network != nil {
-			o.Addr, o.Client, o.Host = c.network.Hosts[i].IP, "127.0.0.1", c.network.Hosts[i]
-			o.Ports = agenttest.Ports{HTTP: 8500, DNS: 8600, RPC: 8400, Server: 8300, SerfLAN: 8301, SerfWAN: 8302}
-		} else {
-			o.Addr = loopback(121 + i)
-			o.Ports = agenttest.Reserve(c.t, o.Addr)
-		}
-		all = append(all, o)
-		join = append(join, net.JoinHostPort(o.Addr, fmt.Sprint(o.Ports.SerfLAN)))
-	}
-	for _, o := range all {
-		o.Args = append(append(o.Args, denyByDefault...), agenttest.RetryJoin(join[:servers])...)
-		c.agents = append(c.agents, agenttest.Launch(c.t, o))
-	}
-	c.servers = c.agents[:servers]
+func (c *chaos) use(started *agenttest.Cluster) {
+	c.servers, c.agents = started.Servers, started.Agents()
 	for _, a := range c.agents {
-		a.AwaitOutput(`^==> Consul agent running!$`)
+		c.apis = append(c.apis, a.Client())
 	}
 }
 
@@ -195,25 +169,13 @@ func (c *chaos) wait(least, more time.Duration) {
 func (c *chaos) checkRecovery() {
 	c.t.Helper()
 	began := time.Now()
-	c.awaitLeader()
+	agenttest.AwaitLeader(c.servers...)
 	agreed := time.Since(began)
 	c.load.awaitAll()
 	c.t.Logf("after the last fault, the servers agreed on a leader after %v, and all agents served after %v", rounded(agreed), rounded(time.Since(began)))
 	if *chaosAll && agreed > recovery {
 		c.t.Errorf("the servers agreed on a leader after %v, want it within %v", rounded(agreed), recovery)
 	}
-}
-
-// awaitLeader waits until all servers agree on a leader.
-func (c *chaos) awaitLeader() {
-	c.t.Helper()
-	c.agents[0].Await("agree on a leader with the others", func() bool {
-		first, err := c.apis[0].Status().Leader()
-		return err == nil && first != "" && !slices.ContainsFunc(c.apis[1:len(c.servers)], func(a *api.Client) bool {
-			addr, err := a.Status().Leader()
-			return err != nil || addr != first
-		})
-	})
 }
 
 // leader returns the index of the leader, by the answers of a majority of the servers.

@@ -17,12 +17,12 @@ func TestClusterDNS(t *testing.T) {
 	}
 	const queries = 100_000
 	c := newCluster(t, 131)
-	c.awaitVoters(c.servers...)
-	leader := c.awaitLeader(c.servers...)
-	stable := c.others(leader)[0] // the only server that keeps running
-	other := c.others(leader, stable)[0]
+	agenttest.AwaitVoters(c.Servers...)
+	leader := c.Leader()
+	stable := c.Others(leader)[0] // the only server that keeps running
+	other := c.Others(leader, stable)[0]
 	const name = "consul.service.consul."
-	for _, a := range c.servers {
+	for _, a := range c.Servers {
 		a.Await("have all servers in DNS", func() bool {
 			addrs, err := resolve(a, name)
 			return err == nil && len(addrs) == 3
@@ -39,15 +39,15 @@ func TestClusterDNS(t *testing.T) {
 			ends = append(ends, c.lookUp(name, stable), c.lookUp(query, c.client))
 		}
 		leader.Kill()
-		c.awaitLeader(stable, other)
+		agenttest.AwaitLeader(stable, other)
 		c.awaitMember(leader.Name, agenttest.Failed, stable, c.client)
 		leader.Restart()
-		c.awaitVoters(c.servers...)
+		agenttest.AwaitVoters(c.Servers...)
 		other.Kill()
 		realtime.Sleep(time.Second) // as long as a restart takes in practice
 		other.Restart()
-		c.awaitLeader(c.servers...)
-		c.awaitVoters(c.servers...)
+		c.Leader()
+		agenttest.AwaitVoters(c.Servers...)
 		for i, end := range ends {
 			s := end()
 			done += s.done
@@ -56,9 +56,9 @@ func TestClusterDNS(t *testing.T) {
 		if t.Failed() {
 			return
 		}
-		leader = c.awaitLeader(c.servers...)
+		leader = c.Leader()
 		if leader == stable {
-			leader = c.others(stable, other)[0] // stable must keep running, so a follower is killed this time
+			leader = c.Others(stable, other)[0] // stable must keep running, so a follower is killed this time
 		}
 	}
 	t.Logf("%d queries, none without an answer", done)

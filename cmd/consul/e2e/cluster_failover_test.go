@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/consul/api"
-
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
@@ -21,8 +19,7 @@ func TestClusterFailover(t *testing.T) {
 	if !*clusters {
 		t.Skip("takes minutes: make cluster")
 	}
-	c := &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(111, []string{"", "", ""})
+	c := newServers(t, 3, 111)
 	for round := range failoverRounds {
 		c.measure(fmt.Sprintf("round %d, the leader leaves", round), agenttest.Left, 300*time.Millisecond, time.Second, (*agenttest.Agent).Interrupt)
 		c.measure(fmt.Sprintf("round %d, the leader is killed", round), agenttest.Failed, 2*time.Second, 6*time.Second, (*agenttest.Agent).Kill)
@@ -35,13 +32,13 @@ func TestClusterFailover(t *testing.T) {
 func (c *cluster) measure(what string, status int, gap, seen time.Duration, end func(*agenttest.Agent)) {
 	t := c.t
 	t.Log(what)
-	leader := c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
-	remain := c.others(leader)
+	leader := c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
+	remain := c.Others(leader)
 	for _, s := range remain {
 		s.Await("resolve all servers", func() bool {
 			addrs, err := resolve(s, "consul.service.consul.")
-			return err == nil && len(addrs) == len(c.servers)
+			return err == nil && len(addrs) == len(c.Servers)
 		})
 	}
 	writes := c.write(remain[0])
@@ -55,7 +52,7 @@ func (c *cluster) measure(what string, status int, gap, seen time.Duration, end 
 		leader.Wait()
 		t.Logf("its process has ended after %v (target %v)", rounded(time.Since(began)), 5*time.Second)
 	}
-	c.awaitLeader(remain...)
+	agenttest.AwaitLeader(remain...)
 	c.writeSome(remain[1])
 	s := writes()
 	c.report("writes", s, status == agenttest.Left)

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -25,94 +22,34 @@ var clusters = flag.Bool("cluster", false, "also run the long tests of clusters"
 // contact, and a busy machine can stall a process for that long.
 var steadyLeader = []string{"-hcl", "performance { raft_multiplier = 5 }"}
 
-// cluster is the servers of a datacenter, and a client agent.
+// cluster is a datacenter, with the writes that it has acknowledged.
 type cluster struct {
-	t       *testing.T
-	servers []*agenttest.Agent
-	client  *agenttest.Agent
-	args    []string // for all agents
+	*agenttest.Cluster
+	t      *testing.T
+	client *agenttest.Agent // the first client agent, if there is one
 
 	loads int      // the number of write loads so far, for unique keys
 	acked []string // the keys of acknowledged writes; the value of each is the key itself
-	apis  map[*agenttest.Agent]*api.Client
 }
 
-// newCluster starts three servers and a client agent on loopback addresses from
-// 127.0.0.first on, and waits until they have a leader.
+// newCluster starts three servers and a client agent on loopback addresses from 127.0.0.first on.
 func newCluster(t *testing.T, first int, args ...string) *cluster {
-	t.Helper()
-	c := &cluster{t: t, args: args, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(first, []string{"", "", ""})
-	servers := c.addresses()
-	c.client = agenttest.Start(t, agenttest.Options{Name: "client", Addr: loopback(first + len(c.servers)), Args: append(agenttest.RetryJoin(servers), args...)})
-	c.awaitLeader(c.servers...)
-	return c
+	return startCluster(t, agenttest.Spec{Servers: 3, Clients: 1, Options: agenttest.Options{Addr: loopback(first), Args: args}})
+}
+
+// startCluster starts a cluster with a client agent, and waits until it has a leader.
+func startCluster(t *testing.T, spec agenttest.Spec) *cluster {
+	c := agenttest.StartCluster(t, spec)
+	c.Leader()
+	return &cluster{Cluster: c, t: t, client: c.Clients[0]}
+}
+
+// newServers starts n servers on loopback addresses from 127.0.0.first on, and does not wait for a leader.
+func newServers(t *testing.T, n, first int, args ...string) *cluster {
+	return &cluster{t: t, Cluster: agenttest.StartCluster(t, agenttest.Spec{Servers: n, Options: agenttest.Options{Addr: loopback(first), Args: args}})}
 }
 
 func loopback(last int) string { return fmt.Sprintf("127.0.0.%d", last) }
-
-// launch starts the servers in parallel, on addresses from 127.0.0.first on, with the given
-// data directories. An empty one means a new directory.
-func (c *cluster) launch(first int, dataDirs []string) {
-	c.t.Helper()
-	all := make([]agenttest.Options, len(dataDirs))
-	var lan []string
-	for i, dir := range dataDirs {
-		addr := loopback(first + i)
-		ports := agenttest.Reserve(c.t, addr)
-		all[i] = agenttest.Options{Name: fmt.Sprintf("s%d", i+1), Addr: addr, Ports: ports, DataDir: dir}
-		lan = append(lan, net.JoinHostPort(addr, fmt.Sprint(ports.SerfLAN)))
-	}
-	c.servers = nil
-	for _, o := range all {
-		o.Args = append([]string{"-server", "-bootstrap-expect", fmt.Sprint(len(all))}, append(agenttest.RetryJoin(lan), c.args...)...)
-		c.servers = append(c.servers, agenttest.Launch(c.t, o))
-	}
-	for _, s := range c.servers {
-		s.AwaitOutput(`^==> Consul agent running!$`)
-	}
-}
-
-// addresses returns the LAN gossip addresses of the servers.
-func (c *cluster) addresses() (all []string) {
-	for _, s := range c.servers {
-		all = append(all, s.LANAddr)
-	}
-	return all
-}
-
-// api returns a client for the agent's HTTP API. It is the same one for each call.
-func (c *cluster) api(a *agenttest.Agent) *api.Client {
-	if c.apis[a] == nil {
-		c.apis[a] = a.Client()
-	}
-	return c.apis[a]
-}
-
-// others returns the servers except the given ones.
-func (c *cluster) others(except ...*agenttest.Agent) []*agenttest.Agent {
-	return slices.DeleteFunc(slices.Clone(c.servers), func(s *agenttest.Agent) bool { return slices.Contains(except, s) })
-}
-
-// awaitLeader waits until the servers agree that one of them is the leader, and returns it.
-func (c *cluster) awaitLeader(servers ...*agenttest.Agent) (leader *agenttest.Agent) {
-	c.t.Helper()
-	began := time.Now()
-	servers[0].Await("agree on a leader with the others", func() bool {
-		leader = nil
-		for _, s := range servers {
-			addr, err := c.api(s).Status().Leader()
-			i := slices.IndexFunc(servers, func(s *agenttest.Agent) bool { return s.ServerAddr == addr })
-			if err != nil || i < 0 || leader != nil && leader != servers[i] {
-				return false
-			}
-			leader = servers[i]
-		}
-		return true
-	})
-	c.t.Logf("%s leads, after %v", leader.Name, rounded(time.Since(began)))
-	return leader
-}
 
 // awaitMember waits until each of the agents sees the member with this status.
 func (c *cluster) awaitMember(name string, status int, agents ...*agenttest.Agent) {
@@ -122,32 +59,6 @@ func (c *cluster) awaitMember(name string, status int, agents ...*agenttest.Agen
 		a.AwaitMember(name, status)
 	}
 	c.t.Logf("all see %s with status %d, after %v", name, status, rounded(time.Since(began)))
-}
-
-// awaitVoters waits until exactly these servers are the voters of the peer set.
-func (c *cluster) awaitVoters(servers ...*agenttest.Agent) {
-	c.t.Helper()
-	began := time.Now()
-	var want []string
-	for _, s := range servers {
-		want = append(want, s.Name+" "+s.ServerAddr)
-	}
-	slices.Sort(want)
-	servers[0].Await("have the voters "+strings.Join(want, ", "), func() bool {
-		conf, err := c.api(servers[0]).Operator().RaftGetConfiguration(nil)
-		if err != nil {
-			return false
-		}
-		var have []string
-		for _, s := range conf.Servers {
-			if s.Voter {
-				have = append(have, s.Node+" "+s.Address)
-			}
-		}
-		slices.Sort(have)
-		return slices.Equal(have, want)
-	})
-	c.t.Logf("%d voters, after %v", len(want), rounded(time.Since(began)))
 }
 
 // load is the outcome of requests that were repeated while the test did something else.
@@ -210,7 +121,7 @@ func (c *cluster) report(what string, s *load, noFailures bool) {
 // write writes new keys through an agent, one after the other, until end is called.
 func (c *cluster) write(through *agenttest.Agent) (end func() *load) {
 	c.loads++
-	kv, number := c.api(through).KV(), c.loads
+	kv, number := through.Client().KV(), c.loads
 	var acked []string
 	stop := c.repeat(func(ctx context.Context, n int) error {
 		key := fmt.Sprintf("cluster/%d/%d", number, n)
@@ -232,7 +143,7 @@ func (c *cluster) writeSome(through *agenttest.Agent) {
 	c.t.Helper()
 	for i := range 10 {
 		key := fmt.Sprintf("cluster/some/%d/%d", len(c.acked), i)
-		if _, err := c.api(through).KV().Put(&api.KVPair{Key: key, Value: []byte(key)}, nil); err != nil {
+		if _, err := through.Client().KV().Put(&api.KVPair{Key: key, Value: []byte(key)}, nil); err != nil {
 			c.t.Fatalf("a write through %s: %v", through.Name, err)
 		}
 		c.acked = append(c.acked, key)
@@ -244,12 +155,12 @@ func (c *cluster) writeSome(through *agenttest.Agent) {
 func (c *cluster) verify(servers ...*agenttest.Agent) {
 	c.t.Helper()
 	for _, s := range servers {
-		pairs, _, err := c.api(s).KV().List("cluster/", nil)
+		pairs, _, err := s.Client().KV().List("cluster/", nil)
 		if lost := c.lost(pairs); err != nil || len(lost) > 0 {
 			c.t.Errorf("%s: %v, lost %d of %d acknowledged writes: %q", s.Name, err, len(lost), len(c.acked), lost[:min(5, len(lost))])
 		}
 		s.Await("have every acknowledged write in its own copy", func() bool {
-			pairs, _, err := c.api(s).KV().List("cluster/", &api.QueryOptions{AllowStale: true})
+			pairs, _, err := s.Client().KV().List("cluster/", &api.QueryOptions{AllowStale: true})
 			return err == nil && len(c.lost(pairs)) == 0
 		})
 	}
@@ -271,7 +182,7 @@ func (c *cluster) lost(pairs api.KVPairs) (lost []string) {
 
 // readStale repeats a stale read from a server until end is called.
 func (c *cluster) readStale(from *agenttest.Agent) (end func() *load) {
-	catalog := c.api(from).Catalog()
+	catalog := from.Client().Catalog()
 	return c.repeat(func(ctx context.Context, _ int) error {
 		nodes, _, err := catalog.Nodes((&api.QueryOptions{AllowStale: true}).WithContext(ctx))
 		if err == nil && len(nodes) == 0 {

@@ -31,10 +31,8 @@ func TestClusterKeyring(t *testing.T) {
 	}
 	first, second, third, fourth := key("1", 16), key("2", 24), key("3", 32), key("4", 32)
 	c := newCluster(t, 81, "-encrypt", first)
-	k := &keyringCluster{cluster: c, other: agenttest.Start(t, agenttest.Options{
-		Name: "other", Addr: loopback(85), Args: append(agenttest.RetryJoin(c.addresses()), "-encrypt", first),
-	})}
-	for _, a := range k.all() {
+	k := &keyringCluster{cluster: c, other: c.AddClient("")}
+	for _, a := range k.Agents() {
 		c.awaitMember(k.other.Name, agenttest.Alive, a)
 	}
 	k.awaitKeys(map[string]int{first: 5}, map[string]int{first: 3})
@@ -47,7 +45,7 @@ func TestClusterKeyring(t *testing.T) {
 	k.awaitKeys(map[string]int{second: 5}, map[string]int{second: 3})
 	k.files(second)
 
-	operator := c.api(c.servers[1]).Operator()
+	operator := c.Servers[1].Client().Operator()
 	k.until("install over HTTP", func() error { return operator.KeyringInstall(third, nil) })
 	k.until("use over HTTP", func() error { return operator.KeyringUse(third, &api.WriteOptions{RelayFactor: 1}) })
 	k.until("remove over HTTP", func() error { return operator.KeyringRemove(second, nil) })
@@ -58,8 +56,8 @@ func TestClusterKeyring(t *testing.T) {
 	k.awaitEvents(fired())
 	k.missed(third, fourth)
 	k.other.Restart() // its arguments still have the first key, which was removed
-	c.awaitMember(k.other.Name, agenttest.Alive, k.all()...)
-	k.noneFailed(append(slices.Clone(c.servers), c.client)...)
+	c.awaitMember(k.other.Name, agenttest.Alive, k.Agents()...)
+	k.noneFailed(append(slices.Clone(c.Servers), c.client)...)
 }
 
 type keyringCluster struct {
@@ -67,15 +65,11 @@ type keyringCluster struct {
 	other *agenttest.Agent // the second client agent
 }
 
-func (k *keyringCluster) all() []*agenttest.Agent {
-	return append(slices.Clone(k.servers), k.client, k.other)
-}
-
 // until repeats a request until it succeeds. All members must confirm a change of the keys, and
 // the answer of one may be late.
 func (k *keyringCluster) until(what string, request func() error) {
 	k.t.Helper()
-	k.servers[0].Await(what, func() bool {
+	k.Servers[0].Await(what, func() bool {
 		err := request()
 		if err != nil {
 			k.t.Logf("%s: %v; trying again", what, err)
@@ -88,7 +82,7 @@ func (k *keyringCluster) until(what string, request func() error) {
 func (k *keyringCluster) keyring(verb, key string, more ...string) {
 	k.t.Helper()
 	k.until("keyring -"+verb, func() error {
-		stdout, stderr, status := k.servers[0].Consul(append([]string{"keyring", "-" + verb + "=" + key}, more...)...)
+		stdout, stderr, status := k.Servers[0].Consul(append([]string{"keyring", "-" + verb + "=" + key}, more...)...)
 		if status != 0 || !strings.HasSuffix(stdout, "==> Done!\n") {
 			return fmt.Errorf("status %d, %s%s", status, stdout, stderr)
 		}
@@ -111,12 +105,12 @@ func (k *keyringCluster) awaitKeys(lan, wan map[string]int) {
 	}
 	want := lines("WAN", wan) + lines("dc1 (LAN)", lan)
 	k.until("list the keys", func() error {
-		if stdout, stderr, status := k.servers[0].Consul("keyring", "-list"); status != 0 || !strings.Contains(stdout, want) {
+		if stdout, stderr, status := k.Servers[0].Consul("keyring", "-list"); status != 0 || !strings.Contains(stdout, want) {
 			return fmt.Errorf("status %d, %s%s; want%s", status, stdout, stderr, want)
 		}
 		return nil
 	})
-	operator := k.api(k.servers[2]).Operator()
+	operator := k.Servers[2].Client().Operator()
 	for _, local := range []bool{false, true} {
 		k.until("list the keys over HTTP", func() error {
 			all, err := operator.KeyringList(&api.QueryOptions{RelayFactor: 1, LocalOnly: local})
@@ -144,9 +138,9 @@ func (k *keyringCluster) awaitKeys(lan, wan map[string]int) {
 func (k *keyringCluster) files(key string) {
 	k.t.Helper()
 	want := fmt.Sprintf("[%q]", key)
-	for _, a := range k.all() {
+	for _, a := range k.Agents() {
 		names := []string{"local.keyring"}
-		if slices.Contains(k.servers, a) {
+		if slices.Contains(k.Servers, a) {
 			names = append(names, "remote.keyring")
 		}
 		for _, name := range names {
@@ -165,11 +159,11 @@ func (k *keyringCluster) files(key string) {
 // refused sends invalid requests, which must be refused.
 func (k *keyringCluster) refused(primary, gone string) {
 	k.t.Helper()
-	operator := k.api(k.servers[1]).Operator()
+	operator := k.Servers[1].Client().Operator()
 	if err := operator.KeyringRemove(primary, nil); err == nil || !strings.Contains(err.Error(), "primary key") {
 		k.t.Errorf("the key in use was removed: %v", err)
 	}
-	if _, stderr, status := k.servers[1].Consul("keyring", "-remove", primary); status != 1 || !strings.Contains(stderr, "primary key") || !strings.Contains(stderr, "dc1 (LAN) error: 5/5 nodes reported failure") {
+	if _, stderr, status := k.Servers[1].Consul("keyring", "-remove", primary); status != 1 || !strings.Contains(stderr, "primary key") || !strings.Contains(stderr, "dc1 (LAN) error: 5/5 nodes reported failure") {
 		k.t.Errorf("keyring -remove of the key in use: status %d, %s", status, stderr)
 	}
 	if err := operator.KeyringUse(gone, nil); err == nil || !strings.Contains(err.Error(), "not in the keyring") {
@@ -182,7 +176,7 @@ func (k *keyringCluster) refused(primary, gone string) {
 	if _, err := operator.KeyringList(&api.QueryOptions{RelayFactor: 6}); !errors.As(err, &refusal) || refusal.Code != http.StatusBadRequest {
 		k.t.Errorf("relay-factor=6: %v, want it refused", err)
 	}
-	if rings, err := k.api(k.client).Operator().KeyringList(nil); err != nil || len(rings) == 0 || rings[0].Keys[primary] == 0 {
+	if rings, err := k.client.Client().Operator().KeyringList(nil); err != nil || len(rings) == 0 || rings[0].Keys[primary] == 0 {
 		k.t.Errorf("a client agent lists the keys %v, %v", rings, err)
 	}
 }
@@ -192,7 +186,7 @@ func (k *keyringCluster) refused(primary, gone string) {
 func (k *keyringCluster) missed(all, some string) {
 	k.t.Helper()
 	k.other.Kill()
-	remain := k.all()[:4]
+	remain := k.Agents()[:4]
 	k.awaitMember(k.other.Name, agenttest.Failed, remain...)
 	k.keyring("install", some)
 	k.awaitKeys(map[string]int{all: 4, some: 4}, map[string]int{all: 3, some: 3}) // so that gossip does not deliver the request later
@@ -205,7 +199,7 @@ func (k *keyringCluster) missed(all, some string) {
 
 // fire fires events through a client agent until end is called, which returns their names.
 func (k *keyringCluster) fire() (end func() []string) {
-	event := k.api(k.client).Event()
+	event := k.client.Client().Event()
 	var fired []string
 	stop := k.repeat(func(ctx context.Context, n int) error {
 		name := fmt.Sprintf("event-%03d", n)
@@ -229,9 +223,9 @@ func (k *keyringCluster) fire() (end func() []string) {
 func (k *keyringCluster) awaitEvents(names []string) {
 	k.t.Helper()
 	newest := names[max(0, len(names)-250):] // an agent stores no more
-	for _, a := range k.all() {
+	for _, a := range k.Agents() {
 		a.Await(fmt.Sprintf("have all %d events", len(newest)), func() bool {
-			events, _, err := k.api(a).Event().List("", nil)
+			events, _, err := a.Client().Event().List("", nil)
 			return err == nil && !slices.ContainsFunc(newest, func(name string) bool {
 				return !slices.ContainsFunc(events, func(e *api.UserEvent) bool { return e.Name == name })
 			})

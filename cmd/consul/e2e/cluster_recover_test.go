@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/consul/api"
-
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
@@ -15,18 +13,17 @@ import (
 func TestRecover(t *testing.T) {
 	agenttest.Long(t)
 	t.Parallel()
-	c := &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(91, []string{"", "", ""})
-	leader := c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	c := newServers(t, 3, 91)
+	leader := c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 	c.writeSome(leader)
-	c.verify(c.servers...)
-	if _, stderr, status := c.servers[0].Consul("operator", "raft", "recover", "-confirm"); status != 1 || !strings.Contains(stderr, "is the leader, so no recovery is needed") {
+	c.verify(c.Servers...)
+	if _, stderr, status := c.Servers[0].Consul("operator", "raft", "recover", "-confirm"); status != 1 || !strings.Contains(stderr, "is the leader, so no recovery is needed") {
 		t.Errorf("with a leader: status %d, %q", status, stderr)
 	}
 
-	last := c.others(leader)[0]
-	lost := c.others(last)
+	last := c.Others(leader)[0]
+	lost := c.Others(last)
 	for _, s := range lost {
 		s.Kill()
 	}
@@ -38,26 +35,24 @@ func TestRecover(t *testing.T) {
 		t.Fatalf("the plan: status %d, %s%s", status, stdout, stderr)
 	}
 	t.Logf("the plan is\n%s", stdout)
-	if addr, err := c.api(last).Status().Leader(); err != nil || addr != "" {
+	if addr, err := last.Client().Status().Leader(); err != nil || addr != "" {
 		t.Errorf("%s leads, although nothing was recovered; %v", addr, err)
 	}
 	if stdout, stderr, status := last.Consul("operator", "raft", "recover", "-confirm"); status != 0 || !strings.Contains(stdout, "Recovered the peer set.") {
 		t.Fatalf("recovery: status %d, %s%s", status, stdout, stderr)
 	}
-	c.awaitLeader(last)
-	c.awaitVoters(last)
+	agenttest.AwaitLeader(last)
+	agenttest.AwaitVoters(last)
 	c.writeSome(last)
 	c.verify(last)
 
-	c.servers = []*agenttest.Agent{last}
-	for i, name := range []string{"s4", "s5"} {
-		args := append([]string{"-server"}, agenttest.RetryJoin([]string{last.LANAddr})...)
-		c.servers = append(c.servers, agenttest.Start(t, agenttest.Options{Name: name, Addr: loopback(94 + i), Args: args}))
-	}
-	c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
-	c.writeSome(c.servers[1])
-	c.verify(c.servers...)
+	c.Servers = []*agenttest.Agent{last}
+	c.AddServer("")
+	c.AddServer("")
+	c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
+	c.writeSome(c.Servers[1])
+	c.verify(c.Servers...)
 }
 
 // TestBootstrapBeside starts a server with -bootstrap that joins the pool of an existing
@@ -66,14 +61,13 @@ func TestRecover(t *testing.T) {
 func TestBootstrapBeside(t *testing.T) {
 	agenttest.Long(t)
 	t.Parallel()
-	c := &cluster{t: t, args: steadyLeader, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(101, []string{"", "", ""})
-	leader := c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	c := newServers(t, 3, 101, steadyLeader...)
+	leader := c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 	c.writeSome(leader)
-	stray := agenttest.Start(t, agenttest.Options{Name: "stray", Addr: loopback(104), Args: agenttest.Bootstrap(agenttest.RetryJoin(c.addresses())...)})
+	stray := agenttest.Start(t, agenttest.Options{Name: "stray", Addr: loopback(104), Args: agenttest.Bootstrap(c.Join()...)})
 	stray.AwaitLeader()
-	for _, a := range append(c.others(leader), leader) {
+	for _, a := range append(c.Others(leader), leader) {
 		c.awaitMember("stray", agenttest.Alive, a)
 	}
 	leader.AwaitOutput(`server "stray" \(ID "[^"]+", 127\.0\.0\.104:\d+\) has its own peer set \(127\.0\.0\.104:\d+\) and is not added to this one \(127\.0\.0\.10.* this peer set is larger: stop "stray", move its`)
@@ -81,20 +75,20 @@ func TestBootstrapBeside(t *testing.T) {
 	if addr := stray.AwaitLeader(); addr != stray.ServerAddr {
 		t.Errorf("the leader of stray's cluster is %s", addr)
 	}
-	if still := c.awaitLeader(c.servers...); still != leader {
+	if still := c.Leader(); still != leader {
 		t.Errorf("the leader has changed from %s to %s", leader.Name, still.Name)
 	}
-	c.awaitVoters(c.servers...)
+	agenttest.AwaitVoters(c.Servers...)
 	c.writeSome(leader)
-	c.verify(c.servers...)
+	c.verify(c.Servers...)
 
 	// Client agents use the larger cluster, even if they join through stray.
 	for i := range 3 {
 		client := agenttest.Start(t, agenttest.Options{Name: fmt.Sprintf("c%d", i), Addr: loopback(196 + i), Args: agenttest.RetryJoin([]string{stray.LANAddr})})
-		for _, a := range append([]*agenttest.Agent{stray}, c.servers...) {
+		for _, a := range append([]*agenttest.Agent{stray}, c.Servers...) {
 			c.awaitMember(a.Name, agenttest.Alive, client)
 		}
 		c.writeSome(client)
 	}
-	c.verify(c.servers...)
+	c.verify(c.Servers...)
 }

@@ -35,26 +35,26 @@ func TestCluster(t *testing.T) {
 // the servers.
 func (c *cluster) forms() {
 	t := c.t
-	for _, a := range append(slices.Clone(c.servers), c.client) {
-		for _, b := range append(slices.Clone(c.servers), c.client) {
+	for _, a := range c.Agents() {
+		for _, b := range c.Agents() {
 			c.awaitMember(b.Name, agenttest.Alive, a)
 		}
 	}
-	c.awaitVoters(c.servers...)
-	if _, err := c.api(c.client).KV().Put(&api.KVPair{Key: "through", Value: []byte("the client")}, nil); err != nil {
+	agenttest.AwaitVoters(c.Servers...)
+	if _, err := c.client.Client().KV().Put(&api.KVPair{Key: "through", Value: []byte("the client")}, nil); err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range c.servers {
-		if pair, _, err := c.api(s).KV().Get("through", nil); err != nil || pair == nil || string(pair.Value) != "the client" {
+	for _, s := range c.Servers {
+		if pair, _, err := s.Client().KV().Get("through", nil); err != nil || pair == nil || string(pair.Value) != "the client" {
 			t.Errorf("%s has %v, %v", s.Name, pair, err)
 		}
 	}
-	if err := c.api(c.servers[1]).Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}); err != nil {
+	if err := c.Servers[1].Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}); err != nil {
 		t.Fatal(err)
 	}
 	c.client.Await("resolve a service of a server", func() bool {
 		addrs, err := resolve(c.client, "web.service.consul.")
-		return err == nil && slices.Equal(addrs, []string{c.servers[1].Addr})
+		return err == nil && slices.Equal(addrs, []string{c.Servers[1].Addr})
 	})
 }
 
@@ -62,8 +62,8 @@ func (c *cluster) forms() {
 // rejoin afterwards.
 func (c *cluster) leaderLeaves() {
 	t := c.t
-	leader := c.awaitLeader(c.servers...)
-	remain := c.others(leader)
+	leader := c.Leader()
+	remain := c.Others(leader)
 	end := c.write(remain[0])
 	c.writeSome(remain[1]) // the load has begun
 	began := time.Now()
@@ -73,29 +73,29 @@ func (c *cluster) leaderLeaves() {
 		t.Errorf("exit status after Ctrl-C = %d", status)
 	}
 	t.Logf("%s is gone, after %v", leader.Name, rounded(time.Since(began)))
-	c.awaitLeader(remain...)
-	c.awaitVoters(remain...)
+	agenttest.AwaitLeader(remain...)
+	agenttest.AwaitVoters(remain...)
 	c.writeSome(remain[1])
 	c.report("writes while the leader leaves", end(), true)
 	c.verify(remain...)
 
 	leader.Restart()
-	c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 	c.verify(leader)
 }
 
 // leaderDies kills the leader, and returns it. It checks that no acknowledged write is lost, and
 // that stale reads and DNS queries do not fail meanwhile.
 func (c *cluster) leaderDies() (dead *agenttest.Agent) {
-	dead = c.awaitLeader(c.servers...)
-	remain := c.others(dead)
+	dead = c.Leader()
+	remain := c.Others(dead)
 	writes := c.write(remain[0])
 	stale := [...]func() *load{c.readStale(remain[0]), c.readStale(remain[1])}
 	lookups := c.lookUp("consul.service.consul.", c.client)
 	c.writeSome(remain[1]) // the load has begun
 	dead.Kill()
-	c.awaitLeader(remain...)
+	agenttest.AwaitLeader(remain...)
 	c.awaitMember(dead.Name, agenttest.Failed, append(remain, c.client)...)
 	c.writeSome(c.client)
 	for i, end := range stale {
@@ -111,7 +111,7 @@ func (c *cluster) leaderDies() (dead *agenttest.Agent) {
 // killed, before gossip has detected that.
 func (c *cluster) leavingAtOnceIsRefused() {
 	t := c.t
-	followers := c.others(c.awaitLeader(c.servers...))
+	followers := c.Others(c.Leader())
 	dead, leaver := followers[0], followers[1]
 	dead.Kill()
 	if _, stderr, status := leaver.Consul("leave"); status != 1 || !strings.Contains(stderr, "quorum") || !strings.Contains(stderr, dead.ServerAddr) {
@@ -119,15 +119,15 @@ func (c *cluster) leavingAtOnceIsRefused() {
 	}
 	c.writeSome(leaver)
 	dead.Restart()
-	c.awaitVoters(c.servers...)
-	c.verify(c.servers...)
+	agenttest.AwaitVoters(c.Servers...)
+	c.verify(c.Servers...)
 }
 
 // leavingIsRefused checks that a server can leave only with -force while one of three is dead,
 // and that the cluster recovers when both are back.
 func (c *cluster) leavingIsRefused(dead *agenttest.Agent) {
 	t := c.t
-	remain := c.others(dead)
+	remain := c.Others(dead)
 	leaver, last := remain[0], remain[1]
 	const reason = "leaving would cost the datacenter its quorum"
 	if _, stderr, status := leaver.Consul("leave"); status != 1 || !strings.Contains(stderr, reason) || !strings.Contains(stderr, dead.ServerAddr) {
@@ -143,12 +143,12 @@ func (c *cluster) leavingIsRefused(dead *agenttest.Agent) {
 	c.awaitMember(leaver.Name, agenttest.Left, last)
 
 	dead.Restart()
-	c.awaitLeader(dead, last)
+	agenttest.AwaitLeader(dead, last)
 	c.verify(dead, last)
 	leaver.Restart()
-	c.awaitVoters(c.servers...)
+	agenttest.AwaitVoters(c.Servers...)
 	c.writeSome(leaver)
-	c.verify(c.servers...)
+	c.verify(c.Servers...)
 }
 
 // TestClusterRestart restarts all servers of a cluster, in different ways. Without -cluster, it
@@ -162,29 +162,29 @@ func TestClusterRestart(t *testing.T) {
 		restart func()
 	}{
 		{"killed_at_once", false, func() {
-			for _, s := range c.servers {
+			for _, s := range c.Servers {
 				s.Kill()
 			}
-			for _, s := range c.servers {
+			for _, s := range c.Servers {
 				s.Restart()
 			}
 		}},
 		{"left_one_after_the_other", false, func() {
-			for _, s := range c.servers {
+			for _, s := range c.Servers {
 				s.Interrupt()
 				if status := s.Wait(); status != 0 {
 					t.Errorf("%s: exit status after Ctrl-C = %d", s.Name, status)
 				}
 			}
-			for _, s := range c.servers {
+			for _, s := range c.Servers {
 				s.Restart()
 			}
 		}},
 		{"killed_one_after_the_other", true, func() { // hashicorp/consul#8118
-			for _, s := range c.servers {
+			for _, s := range c.Servers {
 				s.Restart()
-				c.awaitLeader(c.servers...)
-				c.awaitVoters(c.servers...)
+				c.Leader()
+				agenttest.AwaitVoters(c.Servers...)
 			}
 		}},
 	}
@@ -194,19 +194,19 @@ func TestClusterRestart(t *testing.T) {
 			continue
 		}
 		t.Log(way.name)
-		c.awaitVoters(c.servers...)
+		agenttest.AwaitVoters(c.Servers...)
 		c.writeSome(c.client)
 		end := c.write(c.client)
 		way.restart()
-		c.awaitLeader(c.servers...)
-		c.awaitVoters(c.servers...)
+		c.Leader()
+		agenttest.AwaitVoters(c.Servers...)
 		c.client.Await("accept writes again", func() bool {
-			_, err := c.api(c.client).KV().Put(&api.KVPair{Key: "again"}, nil)
+			_, err := c.client.Client().KV().Put(&api.KVPair{Key: "again"}, nil)
 			return err == nil
 		})
 		c.writeSome(c.client)
 		c.report("writes through the client", end(), false)
-		c.verify(c.servers...)
+		c.verify(c.Servers...)
 	}
 }
 
@@ -215,17 +215,17 @@ func TestClusterRestart(t *testing.T) {
 func TestClusterMoves(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 51)
-	c.awaitVoters(c.servers...)
+	agenttest.AwaitVoters(c.Servers...)
 	end := c.write(c.client)
 	c.writeSome(c.client)
 	c.client.Kill()
 	c.report("writes through the client", end(), false)
 	c.move(61)
-	c.awaitLeader(c.servers...)
-	c.verify(c.servers...)
-	c.awaitVoters(c.servers...) // at their new addresses
-	c.writeSome(c.servers[0])
-	c.knowsAddresses(c.servers[0])
+	c.Leader()
+	c.verify(c.Servers...)
+	agenttest.AwaitVoters(c.Servers...) // at their new addresses
+	c.writeSome(c.Servers[0])
+	c.knowsAddresses(c.Servers[0])
 }
 
 // TestClusterMovesUnderAClient does the same while a client agent keeps running. The client
@@ -237,7 +237,7 @@ func TestClusterMovesUnderAClient(t *testing.T) {
 	agenttest.Long(t)
 	t.Parallel()
 	c := newCluster(t, 111)
-	c.awaitVoters(c.servers...)
+	agenttest.AwaitVoters(c.Servers...)
 	end := c.write(c.client)
 	c.writeSome(c.client)
 	c.awaitInSnapshots(c.client)
@@ -247,15 +247,15 @@ func TestClusterMovesUnderAClient(t *testing.T) {
 		t.Fatal("an agent does not see all new addresses")
 	}
 	t.Logf("all agents see the new addresses, after %v", rounded(time.Since(began)))
-	c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 	c.client.Await("accept writes again", func() bool {
-		_, err := c.api(c.client).KV().Put(&api.KVPair{Key: "again"}, nil)
+		_, err := c.client.Client().KV().Put(&api.KVPair{Key: "again"}, nil)
 		return err == nil
 	})
 	c.report("writes through the client", end(), false)
 	c.writeSome(c.client)
-	c.verify(c.servers...)
+	c.verify(c.Servers...)
 	c.knowsAddresses(c.client)
 	c.clientMoves(141)
 }
@@ -264,19 +264,19 @@ func TestClusterMovesUnderAClient(t *testing.T) {
 // the same data. The service must stay in the catalog, and get the new address soon.
 func (c *cluster) clientMoves(last int) {
 	t := c.t
-	if err := c.api(c.client).Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}); err != nil {
+	if err := c.client.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}); err != nil {
 		t.Fatal(err)
 	}
 	const node = "client.node.consul."
 	serviceAt := func(want string) func() bool {
 		return func() bool {
-			found, _, err := c.api(c.servers[0]).Catalog().Service("web", "", nil)
-			addrs, dnsErr := resolve(c.servers[0], node)
+			found, _, err := c.Servers[0].Client().Catalog().Service("web", "", nil)
+			addrs, dnsErr := resolve(c.Servers[0], node)
 			return err == nil && len(found) == 1 && found[0].Address == want && dnsErr == nil && slices.Equal(addrs, []string{want})
 		}
 	}
-	c.servers[0].Await("have the service of the client", serviceAt(c.client.Addr))
-	catalog := c.api(c.servers[0]).Catalog()
+	c.Servers[0].Await("have the service of the client", serviceAt(c.client.Addr))
+	catalog := c.Servers[0].Client().Catalog()
 	end := c.repeat(func(ctx context.Context, _ int) error {
 		found, _, err := catalog.Service("web", "", (&api.QueryOptions{}).WithContext(ctx))
 		if err == nil && len(found) != 1 {
@@ -285,19 +285,20 @@ func (c *cluster) clientMoves(last int) {
 		return err
 	})
 	c.client.Kill()
-	c.client = agenttest.Launch(t, agenttest.Options{Name: "client", Addr: loopback(last), DataDir: c.client.DataDir, Args: agenttest.RetryJoin(c.addresses())})
+	c.client = agenttest.Launch(t, agenttest.Options{Name: "client", Addr: loopback(last), DataDir: c.client.DataDir, Args: c.Join()})
+	c.Clients[0] = c.client
 	if !c.seesAllMoved(agenttest.Patience / 2) {
 		t.Error("an agent does not see the new address of the client")
 	}
-	c.servers[0].Await("have the service at the new address of the client", serviceAt(c.client.Addr))
-	c.awaitMember(c.client.Name, agenttest.Alive, append(c.servers, c.client)...)
+	c.Servers[0].Await("have the service at the new address of the client", serviceAt(c.client.Addr))
+	c.awaitMember(c.client.Name, agenttest.Alive, append(c.Servers, c.client)...)
 	c.report("reads of the service", end(), true)
 }
 
 // seesAllMoved reports whether, within a time, every agent sees all agents alive at their
 // current addresses.
 func (c *cluster) seesAllMoved(within time.Duration) bool {
-	all := append(slices.Clone(c.servers), c.client)
+	all := c.Agents()
 	for deadline := time.After(within); ; {
 		if !slices.ContainsFunc(all, func(a *agenttest.Agent) bool { return !c.sees(a, all) }) {
 			return true
@@ -312,7 +313,7 @@ func (c *cluster) seesAllMoved(within time.Duration) bool {
 
 // sees reports whether an agent sees all given agents alive at their current addresses.
 func (c *cluster) sees(a *agenttest.Agent, agents []*agenttest.Agent) bool {
-	members, _ := c.api(a).Agent().Members(false)
+	members, _ := a.Client().Agent().Members(false)
 	return !slices.ContainsFunc(agents, func(s *agenttest.Agent) bool {
 		i := slices.IndexFunc(members, func(m *api.AgentMember) bool { return m.Name == s.Name })
 		return i < 0 || members[i].Status != agenttest.Alive || members[i].Addr != s.Addr
@@ -321,17 +322,16 @@ func (c *cluster) sees(a *agenttest.Agent, agents []*agenttest.Agent) bool {
 
 // move kills the servers, and starts them with their data on addresses from 127.0.0.first on.
 func (c *cluster) move(first int) {
-	var dirs []string
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		s.Kill()
-		dirs = append(dirs, s.DataDir)
 	}
-	c.launch(first, dirs)
+	keepData := func(i int, o *agenttest.Options) { o.DataDir = c.Servers[i].DataDir }
+	c.Servers = agenttest.StartCluster(c.t, agenttest.Spec{Servers: 3, Options: agenttest.Options{Addr: loopback(first)}, Customize: keepData}).Servers
 }
 
 // knowsAddresses waits until an agent's DNS has the current addresses of all servers.
 func (c *cluster) knowsAddresses(a *agenttest.Agent) {
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		a.Await("resolve "+s.Name+" to its current address", func() bool {
 			addrs, err := resolve(a, s.Name+".node.consul.")
 			return err == nil && slices.Equal(addrs, []string{s.Addr})
@@ -342,9 +342,9 @@ func (c *cluster) knowsAddresses(a *agenttest.Agent) {
 // awaitInSnapshots waits until an agent is in the Serf snapshot of each server. Serf writes its
 // snapshot only when the next event arrives, so each attempt fires one.
 func (c *cluster) awaitInSnapshots(a *agenttest.Agent) {
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		s.Await("have "+a.Name+" in its Serf snapshot", func() bool {
-			_, _, fireErr := c.api(s).Event().Fire(&api.UserEvent{Name: "noted"}, nil)
+			_, _, fireErr := s.Client().Event().Fire(&api.UserEvent{Name: "noted"}, nil)
 			snapshot, err := os.ReadFile(filepath.Join(s.DataDir, "serf", "local.snapshot"))
 			return fireErr == nil && err == nil && bytes.Contains(snapshot, []byte("alive: "+a.Name+" "))
 		})
@@ -358,28 +358,24 @@ func TestClusterWAN(t *testing.T) {
 		t.Skip("takes minutes: make cluster")
 	}
 	t.Parallel()
-	c := &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}}
-	near := agenttest.Start(t, agenttest.Options{Name: "near", Addr: loopback(71), Args: agenttest.Bootstrap()})
-	far := agenttest.Start(t, agenttest.Options{Name: "far", Addr: loopback(72), Args: agenttest.Bootstrap("-datacenter", "dc2")})
-	c.client = agenttest.Start(t, agenttest.Options{Name: "client", Addr: loopback(73), Args: agenttest.RetryJoin([]string{near.LANAddr})})
-	near.AwaitLeader()
-	far.AwaitLeader()
+	c := startCluster(t, agenttest.Spec{Servers: 1, Clients: 1, Options: agenttest.Options{Addr: loopback(72)}})
+	near, far := c.Servers[0], agenttest.StartServer(t, agenttest.Options{Name: "far", Addr: loopback(71), Args: []string{"-datacenter", "dc2"}})
 	c.client.AwaitOutput(`Synced node info$`)
 	if stdout, stderr, status := near.Consul("join", "-wan", far.WANAddr); status != 0 || !strings.HasPrefix(stdout, "Successfully joined cluster by contacting 1 nodes.") {
 		t.Fatalf("consul join -wan: status %d, %q, %q", status, stdout, stderr)
 	}
 	near.Await("know both datacenters", func() bool {
-		all, err := c.api(near).Catalog().Datacenters()
+		all, err := near.Client().Catalog().Datacenters()
 		return err == nil && slices.Equal(all, []string{"dc1", "dc2"})
 	})
 	for _, a := range []*agenttest.Agent{near, far} {
 		a.Await("show both servers in members -wan", func() bool {
 			stdout, _, status := a.Consul("members", "-wan", "-status=alive")
-			return status == 0 && strings.Contains(stdout, "near.dc1 ") && strings.Contains(stdout, "far.dc2 ")
+			return status == 0 && strings.Contains(stdout, "s1.dc1 ") && strings.Contains(stdout, "far.dc2 ")
 		})
 	}
 
-	kv := c.api(c.client).KV()
+	kv := c.client.Client().KV()
 	if _, err := kv.Put(&api.KVPair{Key: "k", Value: []byte("from afar")}, &api.WriteOptions{Datacenter: "dc2"}); err != nil {
 		t.Fatal(err)
 	}
@@ -389,17 +385,16 @@ func TestClusterWAN(t *testing.T) {
 	if pair, _, err := kv.Get("k", nil); err != nil || pair != nil {
 		t.Errorf("it is in dc1 too: %v, %v", pair, err)
 	}
-	if pair, _, err := c.api(far).KV().Get("k", nil); err != nil || pair == nil {
+	if pair, _, err := far.Client().KV().Get("k", nil); err != nil || pair == nil {
 		t.Errorf("in dc2: %v, %v", pair, err)
 	}
 	for _, a := range []*agenttest.Agent{near, c.client} {
-		_, _, err := c.api(a).KV().Get("k", &api.QueryOptions{Datacenter: "nowhere"})
+		_, _, err := a.Client().KV().Get("k", &api.QueryOptions{Datacenter: "nowhere"})
 		var refusal api.StatusError
 		if !errors.As(err, &refusal) || refusal.Code != http.StatusInternalServerError || !strings.HasPrefix(refusal.Body, "No path to datacenter") {
 			t.Errorf("%s, of an unknown datacenter: %v", a.Name, err)
 		}
 	}
-	c.servers = []*agenttest.Agent{near}
 	c.serversFollow(far)
 	c.datacenterFails(far)
 }
@@ -407,12 +402,11 @@ func TestClusterWAN(t *testing.T) {
 // serversFollow checks that a server that joins the LAN pool also joins the WAN pool, and that
 // the other datacenter sees it leave.
 func (c *cluster) serversFollow(far *agenttest.Agent) {
-	near := c.servers[0]
-	second := agenttest.Start(c.t, agenttest.Options{Name: "second", Addr: loopback(74), Args: append([]string{"-server"}, agenttest.RetryJoin([]string{near.LANAddr})...)})
+	second := c.AddServer("")
 	status := func(want string) func() bool {
 		return func() bool {
 			stdout, _, _ := far.Consul("members", "-wan", "-status="+want)
-			return strings.Contains(stdout, "second.dc1 ")
+			return strings.Contains(stdout, "s2.dc1 ")
 		}
 	}
 	began := time.Now()
@@ -428,7 +422,7 @@ func (c *cluster) serversFollow(far *agenttest.Agent) {
 // datacenterFails checks that a datacenter whose servers have all failed stays in the list of
 // datacenters, and that it is reachable again after they are back.
 func (c *cluster) datacenterFails(far *agenttest.Agent) {
-	near := c.servers[0]
+	near := c.Servers[0]
 	far.Kill()
 	began := time.Now()
 	near.Await("regard the other datacenter as failed", func() bool {
@@ -437,7 +431,7 @@ func (c *cluster) datacenterFails(far *agenttest.Agent) {
 	})
 	c.t.Logf("the other datacenter has failed, after %v", rounded(time.Since(began)))
 	for _, a := range []*agenttest.Agent{near, c.client} {
-		_, _, err := c.api(a).KV().Get("k", &api.QueryOptions{Datacenter: "dc2"})
+		_, _, err := a.Client().KV().Get("k", &api.QueryOptions{Datacenter: "dc2"})
 		const want = "Remote DC has no server currently reachable: far ("
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "the server is marked as failed in the WAN pool") {
 			c.t.Errorf("%s: %v, want %s...", a.Name, err, want)
@@ -446,7 +440,7 @@ func (c *cluster) datacenterFails(far *agenttest.Agent) {
 			c.t.Errorf("%s: DNS answers %s, want SERVFAIL", a.Name, got)
 		}
 	}
-	if all, err := c.api(near).Catalog().Datacenters(); err != nil || !slices.Equal(all, []string{"dc1", "dc2"}) {
+	if all, err := near.Client().Catalog().Datacenters(); err != nil || !slices.Equal(all, []string{"dc1", "dc2"}) {
 		c.t.Errorf("datacenters: %v, %v", all, err)
 	}
 	far.Restart()

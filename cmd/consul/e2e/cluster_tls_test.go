@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/consul/api"
-
 	"github.com/actor-consul/consul/actors/lib/agentca/catest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
@@ -52,35 +50,24 @@ func newTLSCluster(t *testing.T, first int, ca *catest.CA) *tlsCluster {
 	dir, err := os.MkdirTemp("", "tls") //nolint:usetesting // short, for the socket
 	check(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	c := &tlsCluster{
-		cluster: &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}},
-		dir:     dir, caFile: filepath.Join(dir, "ca.pem"), certs: map[*agenttest.Agent]catest.Files{},
-	}
+	c := &tlsCluster{cluster: &cluster{t: t}, dir: dir, caFile: filepath.Join(dir, "ca.pem"), certs: map[*agenttest.Agent]catest.Files{}}
 	catest.Copy(t, c.caFile, ca.File)
-	var lan []string
-	var all []agenttest.Options
-	for i := range 3 {
-		addr := loopback(first + i)
-		ports := agenttest.Reserve(t, addr)
-		all = append(all, agenttest.Options{Name: fmt.Sprintf("s%d", i+1), Addr: addr, Ports: ports})
-		lan = append(lan, net.JoinHostPort(addr, fmt.Sprint(ports.SerfLAN)))
-	}
-	for _, o := range all {
-		f := ca.Server()
-		o.Args = slices.Concat([]string{"-server", "-bootstrap-expect", "3", "-config-file", c.config(o.Name, f, true, nil)}, agenttest.RetryJoin(lan), steadyLeader)
-		a := agenttest.Launch(t, o)
-		c.servers, c.certs[a] = append(c.servers, a), f
-	}
-	addr, f := loopback(first+3), ca.Client()
+	addr, files := loopback(first+3), []catest.Files{ca.Server(), ca.Server(), ca.Server(), ca.Client()}
 	port := agenttest.FreePortOn(t, addr)
 	c.https, c.socket = fmt.Sprintf("https://%s:%d", addr, port), "unix://"+filepath.Join(dir, "http")
-	more := map[string]any{
+	more := map[string]map[string]any{"client": {
 		"ports": map[string]any{"https": port}, "unix_sockets": map[string]any{"mode": "0600"},
 		"addresses": map[string]any{"http": addr + " " + c.socket},
+	}}
+	c.cluster = startCluster(t, agenttest.Spec{
+		Servers: 3, Clients: 1, Options: agenttest.Options{Addr: loopback(first)}, ServerArgs: steadyLeader,
+		Customize: func(i int, o *agenttest.Options) {
+			o.Args = append(o.Args, "-config-file", c.config(o.Name, files[i], true, more[o.Name]))
+		},
+	})
+	for i, a := range c.Agents() {
+		c.certs[a] = files[i]
 	}
-	c.client = agenttest.Start(t, agenttest.Options{Name: "client", Addr: addr, Args: append([]string{"-config-file", c.config("client", f, true, more)}, agenttest.RetryJoin(lan)...)})
-	c.certs[c.client] = f
-	c.awaitLeader(c.servers...)
 	return c
 }
 
@@ -125,7 +112,7 @@ func (c *tlsCluster) answersTheCommandLine(ca *catest.CA) {
 // an address of its own. The leader must close them, and log each address once.
 func (c *tlsCluster) refusesConnections(ours, theirs *catest.CA) {
 	t := c.t
-	leader := c.awaitLeader(c.servers...)
+	leader := c.Leader()
 	const handshakeFailed = "closed a connection: the TLS handshake failed"
 	for i, tt := range []struct {
 		name  string
@@ -154,7 +141,7 @@ func (c *tlsCluster) refusesConnections(ours, theirs *catest.CA) {
 			}
 		})
 	}
-	if still := c.awaitLeader(c.servers...); still != leader {
+	if still := c.Leader(); still != leader {
 		t.Errorf("the leader has changed from %s to %s", leader.Name, still.Name)
 	}
 }
@@ -193,21 +180,21 @@ func (c *tlsCluster) refusesFalseServers(ca *catest.CA) {
 	t := c.t
 	f := ca.Client()
 	addr := loopback(105)
-	args := append([]string{"-server"}, agenttest.RetryJoin(c.addresses())...)
+	args := append([]string{"-server"}, c.Join()...)
 	honest := agenttest.Launch(t, agenttest.Options{Name: "s4", Addr: addr, Args: append(args, "-config-file", c.config("honest", f, true, nil))})
 	if status := honest.Wait(); status != 1 || !strings.Contains(honest.Output(), "is not for server.dc1.consul but for client.dc1.consul") {
 		t.Errorf("exit status %d: %s", status, honest.Output())
 	}
 	intruder := agenttest.Start(t, agenttest.Options{Name: "s5", Addr: addr, Args: append(args, "-config-file", c.config("intruder", f, false, nil))})
-	c.awaitMember(intruder.Name, agenttest.Alive, c.servers...)
-	c.awaitLeader(c.servers...).AwaitOutput(`s5.* is not added yet: .*certificate`)
+	c.awaitMember(intruder.Name, agenttest.Alive, c.Servers...)
+	c.Leader().AwaitOutput(`s5.* is not added yet: .*certificate`)
 	c.writeSome(c.client)
-	self, err := c.api(intruder).Agent().Self()
+	self, err := intruder.Client().Agent().Self()
 	check(t, err)
 	if raft := self["Stats"]["raft"].(map[string]any); raft["last_log_index"] != "0" {
 		t.Errorf("it has received the log up to index %v", raft["last_log_index"])
 	}
-	c.awaitVoters(c.servers...)
+	agenttest.AwaitVoters(c.Servers...)
 	intruder.Kill()
 	c.writeSome(c.client)
 }
@@ -216,7 +203,7 @@ func (c *tlsCluster) refusesFalseServers(ca *catest.CA) {
 // log that in one line.
 func (c *tlsCluster) keepsValidCertificate(ca *catest.CA) {
 	t := c.t
-	s := c.servers[0]
+	s := c.Servers[0]
 	f := c.certs[s]
 	kept := catest.Files{Cert: filepath.Join(c.dir, "kept.pem"), Key: filepath.Join(c.dir, "kept-key.pem")}
 	kept.Replace(t, f)
@@ -238,7 +225,7 @@ func (c *tlsCluster) keepsValidCertificate(ca *catest.CA) {
 // client agent may fail.
 func (c *tlsCluster) rotates(old, next *catest.CA) {
 	t := c.t
-	agents := append(slices.Clone(c.servers), c.client)
+	agents := c.Agents()
 	end := c.write(c.client)
 	catest.Copy(t, c.caFile, old.File, next.File)
 	c.reload(agents...)
@@ -252,19 +239,19 @@ func (c *tlsCluster) rotates(old, next *catest.CA) {
 	}
 	catest.Copy(t, c.caFile, next.File)
 	c.reload(agents...)
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		c.writeSome(s)
 	}
 	c.report("writes while the authority changes", end(), true)
-	c.verify(c.servers...)
+	c.verify(c.Servers...)
 
-	for i, s := range c.servers {
+	for i, s := range c.Servers {
 		intrude(t, fmt.Sprintf("127.0.12.%d", i+1), s.ServerAddr, next.Config(old.Server()), "\x01")
 		s.AwaitOutput(fmt.Sprintf(`the TLS handshake failed .*unknown authority.* from=127\.0\.12\.%d:`, i+1))
 	}
-	again := c.others(c.awaitLeader(c.servers...))[0] // after the restart, all its connections are new
+	again := c.Others(c.Leader())[0] // after the restart, all its connections are new
 	again.Restart()
-	c.awaitLeader(c.servers...)
+	c.Leader()
 	c.writeSome(again)
 	c.verify(again)
 }
@@ -279,7 +266,7 @@ func (c *tlsCluster) reload(agents ...*agenttest.Agent) {
 				c.t.Errorf("%s: consul reload: %s", a.Name, errs)
 			}
 		case 1:
-			check(c.t, c.api(a).Agent().Reload())
+			check(c.t, a.Client().Agent().Reload())
 		default:
 			before := strings.Count(a.Output(), "reloaded the configuration")
 			a.Signal(syscall.SIGHUP)

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -16,18 +15,8 @@ func TestCrashCluster(t *testing.T) {
 	agenttest.Long(t)
 	t.Parallel()
 	c := newCrash(t)
-	var join []string
-	for i := range 3 {
-		a := agenttest.Start(t, agenttest.Options{
-			Name: fmt.Sprintf("crash-%d", i), Addr: fmt.Sprintf("127.0.0.%d", 71+i),
-			Args: append(append([]string{"-server", "-bootstrap-expect", "3"}, frequentSnapshots...), join...),
-		})
-		c.servers = append(c.servers, a)
-		join = append(join, "-retry-join", a.LANAddr)
-	}
-	for _, a := range c.servers {
-		a.AwaitLeader()
-	}
+	c.servers = newServers(t, 3, 71, frequentSnapshots...).Servers
+	c.leader()
 	faults := []func(){c.loseOne, c.loseLeader, c.loseAll, c.loseQuorum, c.pauseLeader}
 	rounds := max(len(faults), *crashes/8)
 	for c.round = range rounds {
@@ -57,18 +46,7 @@ func (c *crash) progress() {
 // randomServer returns a random server.
 func (c *crash) randomServer() *agenttest.Agent { return c.servers[c.random.IntN(len(c.servers))] }
 
-// leader returns the leader.
-func (c *crash) leader() *agenttest.Agent {
-	c.t.Helper()
-	addr := c.servers[0].AwaitLeader()
-	for _, a := range c.servers {
-		if a.ServerAddr == addr {
-			return a
-		}
-	}
-	c.t.Fatalf("the leader %s is none of the servers", addr)
-	return nil
-}
+func (c *crash) leader() *agenttest.Agent { return agenttest.AwaitLeader(c.servers...) }
 
 func (c *crash) loseOne() { c.kill(c.randomServer()) }
 

@@ -32,8 +32,7 @@ const (
 func TestCrashTTL(t *testing.T) {
 	agenttest.Long(t)
 	t.Parallel()
-	a := agenttest.Start(t, agenttest.Options{Name: "ttl", Args: agenttest.Bootstrap("-log-level", "warn")})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "ttl", Args: []string{"-log-level", "warn"}})
 	client := a.Client()
 	if err := client.Agent().ServiceRegister(&api.AgentServiceRegistration{
 		Name: "web", Check: &api.AgentServiceCheck{TTL: crashTTL.String()},

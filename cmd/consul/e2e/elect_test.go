@@ -10,15 +10,9 @@ import (
 // two servers.
 func TestTwoServersElect(t *testing.T) {
 	t.Parallel()
-	one := agenttest.Start(t, agenttest.Options{Name: "one", Args: []string{"-server", "-bootstrap-expect=2"}})
-	two := agenttest.Start(t, agenttest.Options{Name: "two", Args: []string{"-server", "-bootstrap-expect=2", "-retry-join", one.LANAddr}})
-	leader := one
-	if addr := one.AwaitLeader(); addr == two.ServerAddr {
-		leader = two
-	} else if addr != one.ServerAddr {
-		t.Fatalf("the leader is %s, which is neither of the servers", addr)
-	}
-	for _, a := range []*agenttest.Agent{one, two} {
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 2})
+	one, two, leader := c.Servers[0], c.Servers[1], c.Leader()
+	for _, a := range c.Servers {
 		a.AwaitOutput(`\[INFO\] consul: adding server for datacenter: dc1, addr: ` + one.ServerAddr + `$`)
 		a.AwaitOutput(`\[INFO\] consul: adding server for datacenter: dc1, addr: ` + two.ServerAddr + `$`)
 		a.AwaitOutput(`\[INFO\] consul: New leader elected: ` + leader.Name + `$`)

@@ -47,8 +47,7 @@ func TestForgotten(t *testing.T) {
 func TestLeftWithoutServers(t *testing.T) {
 	agenttest.Long(t)
 	t.Parallel()
-	server := agenttest.Start(t, agenttest.Options{Name: "server", Addr: loopback(106), Args: agenttest.Bootstrap()})
-	server.AwaitLeader()
+	server := agenttest.StartServer(t, agenttest.Options{Name: "server", Addr: loopback(106)})
 	join := agenttest.RetryJoin([]string{server.LANAddr})
 	stays := agenttest.Start(t, agenttest.Options{Name: "stays", Addr: loopback(107), Args: join})
 	leaves := agenttest.Start(t, agenttest.Options{Name: "leaves", Addr: loopback(108), Args: join})

@@ -16,8 +16,7 @@ import (
 // succeed. After the limit is removed, the server must accept writes again.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	a := agenttest.Start(t, agenttest.Options{Name: "full", Args: agenttest.Bootstrap()})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "full"})
 	a.AwaitOutput(`Synced node info$`)
 	kv := a.Client().KV()
 	put := func(key string) error {

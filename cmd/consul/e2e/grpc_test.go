@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul-server-connection-manager/discovery"
-	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/proto-public/pbdataplane"
 	"github.com/hashicorp/consul/proto-public/pbserverdiscovery"
 
@@ -21,10 +20,9 @@ import (
 func TestConnectionManager(t *testing.T) {
 	t.Parallel()
 	port := agenttest.FreePortOn(t, "0.0.0.0") // free on all addresses: clients know one port for all servers
-	c := &cluster{t: t, args: []string{"-grpc-port", fmt.Sprint(port), "-grpc-tls-port", "-1"}, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(181, []string{"", "", ""})
+	c := newServers(t, 3, 181, "-grpc-port", fmt.Sprint(port), "-grpc-tls-port", "-1")
 	var all []string
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		all = append(all, s.Addr)
 	}
 	watcher, err := discovery.NewWatcher(t.Context(), discovery.Config{
@@ -62,7 +60,7 @@ func TestConnectionManager(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		end(c.servers[slices.Index(all, host)])
+		end(c.Servers[slices.Index(all, host)])
 		for before := state.Address.String(); state.Address.String() == before; {
 			state = next(t, moved)
 		}

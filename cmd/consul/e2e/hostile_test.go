@@ -21,8 +21,7 @@ import (
 // where the protocol requires it, and log one line where an operator may need to know.
 func TestHostileInput(t *testing.T) {
 	t.Parallel()
-	a := agenttest.Start(t, agenttest.Options{Name: "target", Args: agenttest.Bootstrap()})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "target"})
 	a.AwaitOutput(`Synced node info$`)
 
 	const enormous = "\xdd\xff\xff\xff\xff" // msgpack: a list of 4,294,967,295 items

@@ -18,7 +18,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -48,26 +47,25 @@ func newP256Key(t *testing.T) *ecdsa.PrivateKey {
 }
 
 func startIntentionCluster(t *testing.T, args ...string) *intentionCluster {
-	m := &mesh{t: t, client: &http.Client{Timeout: agenttest.Patience}, program: *intentionsBinary}
-	c := &intentionCluster{mesh: m, key: newP256Key(t)}
-	der, err := x509.MarshalECPrivateKey(c.key)
-	m.must(err)
+	key := newP256Key(t)
+	der, err := x509.MarshalECPrivateKey(key)
+	check(t, err)
 	ca := fmt.Sprintf("connect { ca_config { private_key = %q } }", pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}))
-	m.grpc = m.port()
-	args = append(args, "-hcl", ca, "-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", strconv.Itoa(m.port()))
-	m.agent = agenttest.Start(t, agenttest.Options{Binary: m.program, Args: agenttest.Bootstrap(args...)})
-	m.agent.Await("have a CA, and be ready for peers", func() bool {
-		roots, _, err := m.agent.Client().Connect().CARoots(nil)
-		servers, _, _ := m.agent.Client().Health().Service("consul", "", true, nil)
-		if err != nil || len(roots.Roots) == 0 || len(servers) == 0 {
-			return false
-		}
-		block, _ := pem.Decode([]byte(roots.Roots[0].RootCertPEM))
-		c.domain = roots.TrustDomain
-		c.root, err = x509.ParseCertificate(block.Bytes)
-		return err == nil
+	server := agenttest.StartServer(t, agenttest.Options{GRPC: true, Peering: true, Args: append(args, "-hcl", ca)})
+	server.AwaitRegistered(1)
+	roots := awaitRoots(server)
+	block, _ := pem.Decode([]byte(roots.Roots[0].RootCertPEM))
+	root, err := x509.ParseCertificate(block.Bytes)
+	check(t, err)
+	return &intentionCluster{&mesh{t: t, agent: server, client: server.HTTPClient()}, key, root, roots.TrustDomain}
+}
+
+func awaitRoots(a *agenttest.Agent) (roots *api.CARootList) {
+	a.Await("have a CA", func() bool {
+		roots, _, _ = a.Client().Connect().CARoots(nil)
+		return roots != nil && len(roots.Roots) > 0
 	})
-	return c
+	return roots
 }
 
 // leaf returns the certificate that the agent issues for a service.
@@ -128,13 +126,7 @@ func startIntentionMesh(t *testing.T, policy string, peers map[string]*intention
 	m.clusters = map[string]*intentionCluster{"": m.intentionCluster}
 	for name, peer := range peers {
 		m.clusters[name] = &intentionCluster{&mesh{t: t, agent: peer.agent}, peer.key, peer.root, peer.domain} // reports to this subtest
-		m.agent.Await("peer with "+name, func() bool {
-			token, _, err := peer.agent.Client().Peerings().GenerateToken(t.Context(), api.PeeringGenerateTokenRequest{PeerName: policy}, nil)
-			if err == nil {
-				_, _, err = m.agent.Client().Peerings().Establish(t.Context(), api.PeeringEstablishRequest{PeerName: name, PeeringToken: token.PeeringToken}, nil)
-			}
-			return err == nil
-		})
+		agenttest.Peer(m.agent, policy, peer.agent, name)
 	}
 	m.addProviders()
 	backend := meshtest.ServeHTTP(m.t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, backendMarker, r.RequestURI) })
@@ -227,8 +219,8 @@ func (m *intentionMesh) startProxy(plane string, args ...string) {
 	}
 	admin := m.port()
 	m.admins = append(m.admins, admin)
-	args = append([]string{"envoy", "-envoy-binary", *envoyBinary, "-grpc-addr", at(m.grpc), "-admin-bind", at(admin)}, args...)
-	m.run(append(args, "--", "--log-level", "warning", "--concurrency", "1", "--drain-time-s", "0", "--disable-hot-restart")...)
+	args = append([]string{"envoy", "-envoy-binary", *agenttest.Envoy, "-grpc-addr", m.agent.GRPCAddr, "-admin-bind", at(admin)}, args...)
+	m.proxies().Run(m.t, append(args, "--", "--log-level", "warning", "--concurrency", "1", "--drain-time-s", "0", "--disable-hot-restart")...)
 }
 
 // drained reports whether no Envoy still serves connections with an earlier configuration.

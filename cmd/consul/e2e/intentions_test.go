@@ -23,7 +23,6 @@ var (
 	intentionsSeed   = flag.Uint64("intentions-seed", 1, "the random seed of TestIntentionsAgree; 0: a new one")
 	intentionsRounds = flag.Int("intentions-rounds", 0, "the configurations of TestIntentionsAgree for each default policy; 0: 12 with -envoy, else 4")
 	intentionsCases  = flag.Int("intentions-cases", 250, "the requests of TestIntentionsAgree for each configuration")
-	intentionsBinary = flag.String("intentions-binary", "", "run TestIntentionsAgree against this binary instead of building one")
 )
 
 const (
@@ -43,7 +42,7 @@ func TestIntentionsAgree(t *testing.T) {
 		seed = rand.Uint64()
 	}
 	if rounds == 0 {
-		rounds = map[bool]int{false: 4, true: 12}[*envoyBinary != ""]
+		rounds = map[bool]int{false: 4, true: 12}[*agenttest.Envoy != ""]
 	}
 	peers := map[string]*intentionCluster{}
 	for _, name := range intentionPeers {
@@ -120,7 +119,7 @@ func (m *intentionMesh) awaitMarkers(plane string, d *meshDestination, probes []
 	}
 	// The built-in gateways of earlier releases ignore the TLS version.
 	hasVersion := func(r meshReply, builtInGateway bool) bool {
-		return r.version == version || builtInGateway && *intentionsBinary != ""
+		return r.version == version || builtInGateway && *agenttest.Binary != ""
 	}
 	builtInExit := plane == builtIn && d.proxy == terminatingGateway
 	current := func(r meshReply) bool { return r.reached() && hasVersion(r, builtInExit) }
@@ -313,7 +312,7 @@ func (r *intentionReport) finish() {
 	for _, s := range pathSpellings {
 		features = append(features, s.name+" path")
 	}
-	if *envoyBinary != "" {
+	if *agenttest.Envoy != "" {
 		features = append(features, customSidecar)
 	}
 	for _, feature := range features {

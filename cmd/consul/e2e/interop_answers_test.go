@@ -27,13 +27,12 @@ var interopAnswers string
 // TestInteropAnswers sends the same writes and requests to a server of Consul and to ours, and compares what they
 // tell client agents.
 func TestInteropAnswers(t *testing.T) {
-	if *consulBinary == "" {
+	if *agenttest.ConsulBinary == "" {
 		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
 	}
 	var servers []*agenttest.Agent
 	for i, theirs := range []bool{true, false} {
-		s := interopAgent(t, theirs, "server", 97+i, append(agenttest.Bootstrap(), "-hcl", "connect { enabled = true }")...)
-		s.AwaitLeader()
+		s := agenttest.StartServer(t, agenttest.Options{Name: "server", Addr: loopback(97 + i), Binary: interopBinary(theirs), Args: []string{"-hcl", "connect { enabled = true }"}})
 		s.Await("have a certificate authority", func() bool {
 			roots, _, err := s.Client().Agent().ConnectCARoots(nil)
 			return err == nil && len(roots.Roots) == 1

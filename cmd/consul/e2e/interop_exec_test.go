@@ -9,13 +9,14 @@ import (
 
 // TestInteropExec has `consul exec` of Consul and of ours run a program on an agent of each, at whose server it may be.
 func TestInteropExec(t *testing.T) {
-	if *consulBinary == "" {
+	if *agenttest.ConsulBinary == "" {
 		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
 	}
-	settings := []string{"-hcl", `disable_remote_exec = false`}
-	server := interopAgent(t, false, "ours", 21, append(settings, agenttest.Bootstrap()...)...)
-	server.AwaitLeader()
-	client := interopAgent(t, true, "theirs", 21, append(settings, agenttest.RetryJoin([]string{server.LANAddr})...)...)
+	c := agenttest.StartCluster(t, agenttest.Spec{
+		Servers: 1, Options: agenttest.Options{Args: []string{"-hcl", "disable_remote_exec = false"}},
+		Customize: func(i int, o *agenttest.Options) { o.Name = []string{"ours", "theirs"}[i] },
+	})
+	server, client := c.Leader(), c.AddClient(*agenttest.ConsulBinary)
 	client.Await("find the server", func() bool {
 		peers, err := client.Client().Status().Peers()
 		return err == nil && len(peers) == 1

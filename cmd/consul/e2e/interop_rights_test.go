@@ -21,34 +21,34 @@ var interopRights = []string{"-hcl", fmt.Sprintf(
 // then ours by Consul's. Policies, roles, tokens and what they allow must survive each step, and archives must move
 // in both directions.
 func TestInteropRights(t *testing.T) {
-	if *consulBinary == "" {
+	if *agenttest.ConsulBinary == "" {
 		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
 	}
-	theirs := interopAgent(t, true, "theirs", 101, append(interopRights, agenttest.Bootstrap()...)...)
-	theirs.AwaitLeader()
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 1, Options: agenttest.Options{Addr: loopback(101), Binary: *agenttest.ConsulBinary, Token: chaosManager, Args: interopRights}})
+	theirs := c.Leader()
 	guarded := fillWithRights(t, theirs)
 
-	client := interopAgent(t, true, "client", 102, append(interopRights, agenttest.RetryJoin([]string{theirs.LANAddr})...)...)
+	client := c.AddClient(*agenttest.ConsulBinary)
 	guarded.check(client)
 
-	ours := interopAgent(t, false, "ours", 103, append(append(interopRights, "-server", "-bootstrap-expect=2"), agenttest.RetryJoin([]string{theirs.LANAddr})...)...)
-	awaitPeers(theirs, 2)
+	ours := c.AddServer("", "-bootstrap-expect=2")
+	agenttest.AwaitVoters(theirs, ours)
 	guarded.check(ours)
 	archive := filepath.Join(t.TempDir(), "consul.snap")
 	guarded.save(theirs, archive)
 
 	leaveForGood(theirs)
-	awaitPeers(ours, 1)
+	agenttest.AwaitVoters(ours)
 	ours.AwaitLeader()
 	guarded.check(ours)
 	guarded.check(client) // Consul's client agent at our server
 	guarded.restore(ours, archive)
 	guarded.save(ours, archive)
 
-	back := interopAgent(t, true, "back", 104, append(append(interopRights, "-server", "-bootstrap-expect=2"), agenttest.RetryJoin([]string{ours.LANAddr})...)...)
-	awaitPeers(ours, 2)
+	back := c.AddServer(*agenttest.ConsulBinary, "-bootstrap-expect=2")
+	agenttest.AwaitVoters(ours, back)
 	leaveForGood(ours)
-	awaitPeers(back, 1)
+	agenttest.AwaitVoters(back)
 	back.AwaitLeader()
 	guarded.check(back)
 	guarded.restore(back, archive)
@@ -59,9 +59,6 @@ type rightsOfTokens struct {
 	t      *testing.T
 	tokens map[string]string // the secret by the name of what gives the rights
 }
-
-// managed returns the client of a manager.
-func managed(a *agenttest.Agent) *api.Client { return withToken(a, chaosManager) }
 
 func withToken(a *agenttest.Agent, secret string) *api.Client {
 	cfg := api.DefaultConfig()
@@ -77,7 +74,7 @@ func withToken(a *agenttest.Agent, secret string) *api.Client {
 func fillWithRights(t *testing.T, a *agenttest.Agent) *rightsOfTokens {
 	t.Helper()
 	r := &rightsOfTokens{t: t, tokens: map[string]string{}}
-	acl := managed(a).ACL()
+	acl := a.Manager().ACL()
 	a.Await("have the first token", func() bool { _, _, err := acl.TokenReadSelf(nil); return err == nil })
 	policy, _, err := acl.PolicyCreate(&api.ACLPolicy{Name: "reads", Rules: `key_prefix "open/" { policy = "read" }`}, nil)
 	if err != nil {
@@ -98,7 +95,7 @@ func fillWithRights(t *testing.T, a *agenttest.Agent) *rightsOfTokens {
 		r.tokens[name] = made.SecretID
 	}
 	for _, key := range []string{"open/k", "closed/k"} {
-		if _, err := managed(a).KV().Put(&api.KVPair{Key: key, Value: []byte(key)}, nil); err != nil {
+		if _, err := a.Manager().KV().Put(&api.KVPair{Key: key, Value: []byte(key)}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -141,28 +138,13 @@ func (r *rightsOfTokens) restore(a *agenttest.Agent, archive string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	if _, err := managed(a).ACL().TokenDelete(token.AccessorID, nil); err != nil {
+	if _, err := a.Manager().ACL().TokenDelete(token.AccessorID, nil); err != nil {
 		r.t.Fatal(err)
 	}
 	if _, errs, status := a.Consul("snapshot", "restore", "-token="+chaosManager, archive); status != 0 {
 		r.t.Fatalf("%s does not restore the snapshot: %s", a.Name, errs)
 	}
 	r.check(a)
-}
-
-// awaitPeers waits until a server has a number of voters in its peer set.
-func awaitPeers(a *agenttest.Agent, n int) {
-	operator := managed(a).Operator()
-	a.Await(fmt.Sprintf("have %d voters", n), func() bool {
-		set, err := operator.RaftGetConfiguration(nil)
-		voters := 0
-		for i := 0; err == nil && i < len(set.Servers); i++ {
-			if set.Servers[i].Voter {
-				voters++
-			}
-		}
-		return voters == n
-	})
 }
 
 // leaveForGood has an agent leave its cluster, and waits for the end of its process.

@@ -1,9 +1,7 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -14,12 +12,10 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-var consulBinary = flag.String("consul-binary", "", "a Consul of HashiCorp's, 1.16 or before, for TestInterop and the TestGray tests")
-
 // TestInterop joins a client agent of Consul to our server, and our client agent to a server of Consul.
 // docs/design/formats.md has more results.
 func TestInterop(t *testing.T) {
-	if *consulBinary == "" {
+	if *agenttest.ConsulBinary == "" {
 		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
 	}
 	tests := []struct {
@@ -32,9 +28,8 @@ func TestInterop(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			server := interopAgent(t, tt.theirServer, "server", tt.first, agenttest.Bootstrap()...)
-			server.AwaitLeader()
-			client := interopAgent(t, tt.theirAgent, "client", tt.first+1, agenttest.RetryJoin([]string{server.LANAddr})...)
+			c := agenttest.StartCluster(t, agenttest.Spec{Servers: 1, Options: agenttest.Options{Addr: loopback(tt.first), Binary: interopBinary(tt.theirServer)}})
+			server, client := c.Leader(), c.AddClient(interopBinary(tt.theirAgent))
 			if tt.theirAgent {
 				interopStreams(t, server, client)
 			}
@@ -46,15 +41,13 @@ func TestInterop(t *testing.T) {
 // TestInteropServers joins a server of Consul to one of ours. The leader must add it to the peer set: otherwise, a
 // cluster could not be migrated back to Consul by replacing its servers one by one.
 func TestInteropServers(t *testing.T) {
-	if *consulBinary == "" {
+	if *agenttest.ConsulBinary == "" {
 		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
 	}
-	ours := interopAgent(t, false, "ours", 95, agenttest.Bootstrap()...)
-	ours.AwaitLeader()
-	if _, err := ours.Client().KV().Put(&api.KVPair{Key: "k", Value: []byte("v")}, nil); err != nil {
-		t.Fatal(err)
-	}
-	theirs := interopAgent(t, true, "theirs", 96, append(agenttest.RetryJoin([]string{ours.LANAddr}), "-server", "-bootstrap-expect=2")...)
+	c := newServers(t, 1, 95)
+	ours := c.Leader()
+	setKey(t, ours, "k", "v")
+	theirs := c.AddServer(*agenttest.ConsulBinary, "-bootstrap-expect=2")
 	ours.Await("have the other server in the peer set", func() bool {
 		set, err := ours.Client().Operator().RaftGetConfiguration(nil)
 		return err == nil && len(set.Servers) == 2
@@ -65,26 +58,12 @@ func TestInteropServers(t *testing.T) {
 	})
 }
 
-// interopAgent starts an agent of Consul, if theirs is set, or of ours.
-func interopAgent(t *testing.T, theirs bool, name string, host int, args ...string) *agenttest.Agent {
-	t.Helper()
-	o := agenttest.Options{Name: name, Addr: loopback(host), Args: args}
-	if !theirs {
-		return agenttest.Start(t, o)
+// interopBinary returns Options.Binary for an agent of Consul, if theirs is set, or of ours.
+func interopBinary(theirs bool) string {
+	if theirs {
+		return *agenttest.ConsulBinary
 	}
-	o.Args = slices.Concat([]string{"-hcl", "disable_update_check = true"}, args) // it would ask a host on the Internet
-	p := agenttest.Reserve(t, o.Addr)
-	o.Ports, o.Binary = p, *consulBinary
-	o.Ports.RPC = agenttest.Default // Consul has no such flag since 0.8
-	a := agenttest.Launch(t, o)
-	a.Await("accept connections for gossip", func() bool {
-		conn, err := net.Dial("tcp", a.LANAddr)
-		if err == nil {
-			conn.Close()
-		}
-		return err == nil
-	})
-	return a
+	return ""
 }
 
 // interopStreams sends blocking queries for a service through the client agent while the service changes, while a

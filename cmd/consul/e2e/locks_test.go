@@ -34,12 +34,12 @@ func TestClusterLocks(t *testing.T) {
 	lock, semaphore := &holdLog{}, &holdLog{}
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
-	for i, a := range append(slices.Clone(c.servers), c.client, c.client) {
-		acquire := acquireLock(c.api(a))
+	for i, a := range append(slices.Clone(c.Servers), c.client, c.client) {
+		acquire := acquireLock(a.Client())
 		clients.Go(func() { lock.compete(ctx, fmt.Sprintf("%d at %s", i, a.Name), acquire) })
 	}
 	for i := range slots + 2 {
-		acquire := acquireSemaphore(c.api(c.client))
+		acquire := acquireSemaphore(c.client.Client())
 		clients.Go(func() { semaphore.compete(ctx, fmt.Sprint(i), acquire) })
 	}
 	progress := func() {
@@ -69,43 +69,43 @@ func TestClusterLocks(t *testing.T) {
 
 // killLeader kills the leader, and restarts it when there is a new one.
 func (c *cluster) killLeader() {
-	leader := c.awaitLeader(c.servers...)
+	leader := c.Leader()
 	leader.Kill()
-	c.awaitLeader(c.others(leader)...)
+	agenttest.AwaitLeader(c.Others(leader)...)
 	leader.Restart()
-	c.awaitLeader(c.servers...)
+	c.Leader()
 }
 
 // leaveLeader makes the leader leave, and restarts it.
 func (c *cluster) leaveLeader() {
-	leader := c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	leader := c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 	leader.Interrupt()
 	if status := leader.Wait(); status != 0 {
 		c.t.Errorf("%s: exit status after Ctrl-C = %d", leader.Name, status)
 	}
-	c.awaitLeader(c.others(leader)...)
+	agenttest.AwaitLeader(c.Others(leader)...)
 	leader.Restart()
-	c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 }
 
 // killAll kills all servers and restarts them, so that all state in memory is lost.
 func (c *cluster) killAll() {
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		s.Kill()
 	}
-	for _, s := range c.servers {
+	for _, s := range c.Servers {
 		s.Restart()
 	}
-	c.awaitLeader(c.servers...)
+	c.Leader()
 }
 
 // checkLockDelay ends the session of a client that holds a lock. While fault happens to the
 // servers, another client tries to get the lock. It must not succeed before the end of the delay.
 func (c *cluster) checkLockDelay(fault func(*cluster)) {
 	c.t.Helper()
-	client := c.api(c.client)
+	client := c.client.Client()
 	key := fmt.Sprintf("delayed/%d", rand.Uint64())
 	session := func() (id string) {
 		c.client.Await("create a session", func() bool {

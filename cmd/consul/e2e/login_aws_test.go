@@ -79,8 +79,7 @@ func TestLoginWithAWS(t *testing.T) {
 	aws := httptest.NewServer(http.HandlerFunc(mockAWS))
 	defer aws.Close()
 	const management = "11111111-aaaa-4aaa-8aaa-111111111111"
-	a := agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap("-hcl", `acl { enabled = true default_policy = "deny" tokens { initial_management = "`+management+`" } }`)})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Args: agenttest.ACLs(management)})
 	as := &api.WriteOptions{Token: management}
 	method := &api.ACLAuthMethod{Name: "aws", Type: "aws-iam", Config: map[string]any{
 		"BoundIAMPrincipalARNs": []string{"arn:aws:iam::123456789012:role/team/*"}, "EnableIAMEntityDetails": true, "IAMEntityTags": []string{"service"},

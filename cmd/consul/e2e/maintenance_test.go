@@ -17,10 +17,8 @@ import (
 func TestMaintenanceFromAnotherAgent(t *testing.T) {
 	t.Parallel()
 	const root = "11111111-2222-3333-4444-555555555555"
-	server := agenttest.Start(t, agenttest.Options{Name: "alder", Args: agenttest.Bootstrap("-hcl",
-		`acl { enabled = true default_policy = "deny" tokens { initial_management = "`+root+`" } }`)})
-	admin := server.Client()
-	admin.AddHeader("X-Consul-Token", root)
+	server := agenttest.StartServer(t, agenttest.Options{Name: "alder", Token: root, Args: agenttest.ACLs(root)})
+	admin := server.Manager()
 	token := func(wanted *api.ACLToken) (secret string) {
 		server.Await("create a token", func() bool {
 			made, _, err := admin.ACL().TokenCreate(wanted, nil)
@@ -33,9 +31,8 @@ func TestMaintenanceFromAnotherAgent(t *testing.T) {
 	}
 	ofNode := token(&api.ACLToken{NodeIdentities: []*api.ACLNodeIdentity{{NodeName: "oak", Datacenter: "dc1"}}})
 	ofWeb := token(&api.ACLToken{Description: "team web", ServiceIdentities: []*api.ACLServiceIdentity{{ServiceName: "web"}}})
-	oak := agenttest.Start(t, agenttest.Options{Name: "oak", Args: []string{"-retry-join", server.LANAddr, "-hcl",
+	oak := agenttest.Start(t, agenttest.Options{Name: "oak", Token: root, Args: []string{"-retry-join", server.LANAddr, "-hcl",
 		fmt.Sprintf(`acl { enabled = true default_policy = "deny" tokens { agent = %q } } service { name = "web" token = %q }`, ofNode, ofWeb)}})
-	oak.Client().AddHeader("X-Consul-Token", root)
 	server.Await("have web and its agent", func() bool {
 		all, _, _ := admin.Health().Service("web", "", true, nil)
 		return len(all) == 1 && len(all[0].Checks) == 1
@@ -55,7 +52,7 @@ func TestMaintenanceFromAnotherAgent(t *testing.T) {
 	}
 	own := func() (text string) {
 		t.Helper()
-		checks, err := oak.Client().Agent().Checks()
+		checks, err := oak.Manager().Agent().Checks()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,7 +72,7 @@ func TestMaintenanceFromAnotherAgent(t *testing.T) {
 	}
 	ask(ofWeb, "oak?service=web&enable=false", http.StatusOK)
 
-	if err := oak.Client().Agent().EnableNodeMaintenance("by hand"); err != nil {
+	if err := oak.Manager().Agent().EnableNodeMaintenance("by hand"); err != nil {
 		t.Fatal(err)
 	}
 	ask(root, "oak?enable=false", http.StatusOK)
@@ -86,9 +83,8 @@ func TestMaintenanceFromAnotherAgent(t *testing.T) {
 	ask(root, "oak?enable=true&duration=1h", http.StatusOK)
 	begun = own()
 	oak.Restart()
-	oak.Client().AddHeader("X-Consul-Token", root)
 	oak.Await("keep the maintenance over a restart", func() bool {
-		checks, _ := oak.Client().Agent().Checks()
+		checks, _ := oak.Manager().Agent().Checks()
 		return len(checks) == 1 && strings.HasSuffix(begun, checks[api.NodeMaint].Output+"\n") && strings.Contains(checks[api.NodeMaint].Output, "Until: ")
 	})
 	ask(root, "oak?enable=true&duration=2s", http.StatusOK)

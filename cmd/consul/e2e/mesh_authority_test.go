@@ -8,15 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 )
 
 // meshSite is a datacenter with a service and its proxy on a client agent. The service calls that of another datacenter.
@@ -24,45 +23,20 @@ type meshSite struct {
 	*cluster
 	mesh     *mesh
 	name     string
-	next     int // the last byte of the address of the next agent
+	theirs   bool
 	upstream int // the port that leads to the other datacenter
 }
 
 // newMeshSite starts the agents of a datacenter whose primary one is dc1. theirs: they and the proxy are Consul's.
 func newMeshSite(t *testing.T, name, other string, theirs bool, servers, first int) *meshSite {
-	s := &meshSite{name: name, next: first, cluster: &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}, args: []string{
-		"-datacenter", name, "-hcl", `primary_datacenter = "dc1", connect { enabled = true }, autopilot { server_stabilization_time = "1s" }`,
-	}}}
-	for range servers {
-		s.addServer(theirs, "-bootstrap-expect", strconv.Itoa(servers))
-	}
-	s.awaitLeader(s.servers...)
-	m := &mesh{t: t, client: &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
-	s.mesh, s.upstream, m.grpc = m, m.port(), m.port()
-	s.client = s.start(theirs, "-grpc-port", strconv.Itoa(m.grpc))
-	m.agent = s.client
-	m.must(s.client.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
-		Name: "web", Address: "127.0.0.1", Port: m.instance(name),
-		Connect: &api.AgentServiceConnect{SidecarService: &api.AgentServiceRegistration{
-			Address: "127.0.0.1", Port: m.port(), Check: &api.AgentServiceCheck{Name: "up", TTL: "1h", Status: api.HealthPassing},
-			Proxy: &api.AgentServiceConnectProxyConfig{Upstreams: []api.Upstream{{DestinationName: "web", Datacenter: other, LocalBindPort: s.upstream}}},
-		}},
-	}))
-	if theirs {
-		m.program = *consulBinary
-	}
+	c := startCluster(t, agenttest.Spec{Servers: servers, Clients: 1, Options: agenttest.Options{
+		Name: name + "-", Addr: loopback(first + 1), Binary: interopBinary(theirs), GRPC: true,
+		Args: []string{"-datacenter", name, "-hcl", `primary_datacenter = "dc1", connect { enabled = true }, autopilot { server_stabilization_time = "1s" }`},
+	}})
+	s := &meshSite{cluster: c, mesh: newMesh(t, c.client), name: name, theirs: theirs, upstream: agenttest.FreePort(t)}
+	s.mesh.client.Timeout = 20 * time.Second
+	s.mesh.proxies().RegisterWithSidecar(t, "web", s.mesh.instance(name), api.Upstream{DestinationName: "web", Datacenter: other, LocalBindPort: s.upstream})
 	return s
-}
-
-func (s *meshSite) start(theirs bool, args ...string) *agenttest.Agent {
-	s.next++
-	a := interopAgent(s.t, theirs, fmt.Sprint(s.name, "-", s.next), s.next, slices.Concat(args, s.args, agenttest.RetryJoin(s.addresses()))...)
-	a.Await("answer over HTTP", func() bool { _, err := s.api(a).Agent().Self(); return err == nil })
-	return a
-}
-
-func (s *meshSite) addServer(theirs bool, args ...string) {
-	s.servers = append(s.servers, s.start(theirs, append(args, "-server")...))
 }
 
 // meshPair has two datacenters whose services call each other all the time.
@@ -74,13 +48,13 @@ type meshPair struct {
 
 func newMeshPair(t *testing.T, primary, secondary *meshSite) *meshPair {
 	p := &meshPair{t, primary, secondary, []*meshSite{primary, secondary}}
-	secondary.mesh.must(secondary.servers[0].Client().Agent().Join(primary.servers[0].WANAddr, true))
+	secondary.mesh.must(secondary.Servers[0].Client().Agent().Join(primary.Servers[0].WANAddr, true))
 	p.awaitRoot("")
 	for _, s := range p.sites {
-		if s.mesh.program == "" {
-			s.mesh.run("proxy", "-sidecar-for", "web", "-grpc-addr", s.client.Addr+":"+strconv.Itoa(s.mesh.grpc))
+		if s.theirs {
+			meshtest.Proxies{Agent: s.client, Binary: *agenttest.ConsulBinary}.Run(t, "proxy", "-sidecar-for", "web")
 		} else {
-			s.mesh.run("proxy", "-sidecar-for", "web")
+			s.mesh.start(builtIn, "-sidecar-for", "web")
 		}
 	}
 	for i, s := range p.sites {
@@ -151,7 +125,7 @@ func (p *meshPair) rotate(bits int) {
 
 // TestInteropAuthority has a datacenter of Consul and one of ours share an authority. Consul's servers are then replaced by ours.
 func TestInteropAuthority(t *testing.T) {
-	if *consulBinary == "" {
+	if *agenttest.ConsulBinary == "" {
 		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
 	}
 	for role, theirs := range map[string]int{"their_primary": 0, "their_secondary": 1} {
@@ -160,14 +134,14 @@ func TestInteropAuthority(t *testing.T) {
 			p.during("a rotation", func() { p.rotate(384) })
 			s := p.sites[theirs]
 			p.during("new servers", func() {
-				leader := s.awaitLeader(s.servers...)
-				for _, old := range append(s.others(leader), leader) {
-					s.addServer(false)
-					s.awaitVoters(s.servers...)
+				leader := s.Leader()
+				for _, old := range append(s.Others(leader), leader) {
+					s.AddServer("")
+					agenttest.AwaitVoters(s.Servers...)
 					s.mesh.must(old.Client().Agent().Leave())
 					old.Wait()
-					s.servers = s.others(old)
-					s.awaitVoters(s.servers...)
+					s.Servers = s.Others(old)
+					agenttest.AwaitVoters(s.Servers...)
 				}
 			})
 			p.during("a rotation afterwards", func() { p.rotate(256) })
@@ -182,11 +156,11 @@ func TestClusterAuthority(t *testing.T) {
 	}
 	p := newMeshPair(t, newMeshSite(t, "dc1", "dc2", false, 3, 170), newMeshSite(t, "dc2", "dc1", false, 3, 180))
 	p.during("no answer from the primary datacenter", func() {
-		for _, s := range p.primary.servers {
+		for _, s := range p.primary.Servers {
 			s.Pause()
 			defer s.Resume()
 		}
-		p.secondary.awaitLeader(p.secondary.servers...).AwaitOutput("cannot update the mesh CA")
+		p.secondary.Leader().AwaitOutput("cannot update the mesh CA")
 		_, _, err := p.secondary.client.Client().Agent().ConnectCALeaf("late", nil)
 		p.secondary.mesh.must(err)
 	})
@@ -196,12 +170,11 @@ func TestClusterAuthority(t *testing.T) {
 		saved, err := io.ReadAll(archive)
 		s.mesh.must(errors.Join(err, archive.Close()))
 		p.during("a new leader in "+s.name+", and a rotation", func() {
-			leader := s.awaitLeader(s.servers...)
+			leader := s.Leader()
 			leader.Kill()
-			s.awaitLeader(s.others(leader)...)
+			agenttest.AwaitLeader(s.Others(leader)...)
 			p.rotate([]int{384, 521}[i])
 			leader.Restart()
-			delete(s.apis, leader)
 		})
 		p.during("a restore in "+s.name, func() {
 			gone := p.awaitRoot("")

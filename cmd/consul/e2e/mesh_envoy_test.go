@@ -1,13 +1,9 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,47 +16,37 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 )
 
-var envoyBinary = flag.String("envoy", "", "also run the tests of the mesh with the Envoy in this file; see make envoy")
-
 // mesh is an agent with the Envoys that it configures.
 type mesh struct {
-	t       *testing.T
-	agent   *agenttest.Agent
-	grpc    int
-	client  *http.Client
-	program string               // that has the proxies; empty: ours
-	runAs   *syscall.SysProcAttr // the user of the proxies; nil: that of the test
+	t      *testing.T
+	agent  *agenttest.Agent
+	client *http.Client
+	runAs  *syscall.SysProcAttr // the user of the proxies; nil: that of the test
+}
+
+func newMesh(t *testing.T, agent *agenttest.Agent) *mesh {
+	return &mesh{t: t, agent: agent, client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
 }
 
 // startMesh starts a server with a gRPC port.
 func startMesh(t *testing.T, args ...string) *mesh {
-	t.Helper()
-	m := &mesh{t: t, client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
-	m.grpc = m.port()
-	m.agent = agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap(append(args, "-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", "-1")...)})
-	m.agent.AwaitLeader()
-	return m
+	return newMesh(t, agenttest.StartServer(t, agenttest.Options{GRPC: true, Args: args}))
 }
 
 // port returns a port that nobody uses.
 func (m *mesh) port() int { return agenttest.FreePort(m.t) }
 
 // proxies returns the launcher for this mesh's proxies.
-func (m *mesh) proxies() meshtest.Proxies {
-	return meshtest.Proxies{Agent: m.agent, GRPC: m.grpc, Binary: m.program, Envoy: *envoyBinary, RunAs: m.runAs}
-}
+func (m *mesh) proxies() meshtest.Proxies { return meshtest.Proxies{Agent: m.agent, RunAs: m.runAs} }
 
 // envoy starts an Envoy.
 func (m *mesh) envoy(args ...string) { m.start(meshtest.Envoy, args...) }
-
-// run runs a command below `consul connect` until the test ends, and returns its process ID.
-func (m *mesh) run(args ...string) int { return m.proxies().Run(m.t, args...) }
 
 func at(port int) string { return meshtest.At(port) }
 
 // serve starts a service that answers with its name and, after it, with the answer of the next one. It returns its port.
 func (m *mesh) serve(name string, next int) int {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	return meshtest.ServeHTTP(m.t, func(w http.ResponseWriter, _ *http.Request) {
 		if next == 0 {
 			fmt.Fprint(w, name)
 			return
@@ -71,9 +57,7 @@ func (m *mesh) serve(name string, next int) int {
 			return
 		}
 		fmt.Fprint(w, name+" "+text)
-	}))
-	m.t.Cleanup(server.Close)
-	return server.Listener.Addr().(*net.TCPAddr).Port
+	})
 }
 
 // ask asks the service at a port of this machine, over a new connection.
@@ -111,23 +95,14 @@ func (m *mesh) outside(name string, port int) {
 	m.must(err)
 }
 
-func (m *mesh) write(entry api.ConfigEntry) {
-	m.t.Helper()
-	_, _, err := m.agent.Client().ConfigEntries().Set(entry, nil)
-	m.must(err)
-}
+func (m *mesh) write(entry api.ConfigEntry) { m.t.Helper(); m.agent.WriteConfig(m.t, entry) }
 
-func (m *mesh) must(err error) {
-	m.t.Helper()
-	if err != nil {
-		m.t.Fatal(err)
-	}
-}
+func (m *mesh) must(err error) { m.t.Helper(); check(m.t, err) }
 
 // TestEnvoy sends requests from outside through an ingress gateway, two services with their proxies, and a terminating gateway,
 // all of them real Envoys. The agent may die without a request that fails, and an intention that denies takes effect.
 func TestEnvoy(t *testing.T) {
-	if *envoyBinary == "" {
+	if *agenttest.Envoy == "" {
 		t.Skip("needs Envoy: make envoy")
 	}
 	t.Parallel()

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
@@ -35,11 +36,11 @@ type countedLoad struct {
 
 // TestFiguresMatchLoad compares the traffic figures with what a client has counted, for each kind of proxy.
 func TestFiguresMatchLoad(t *testing.T) {
-	if *envoyBinary == "" {
+	if *agenttest.Envoy == "" {
 		t.Skip("needs Envoy: make envoy")
 	}
 	t.Parallel()
-	for _, plane := range meshtest.Planes(*envoyBinary) {
+	for _, plane := range meshtest.Planes(*agenttest.Envoy) {
 		t.Run(plane, func(t *testing.T) {
 			t.Parallel()
 			l := &countedLoad{mesh: startMesh(t), ports: map[string]int{}, counted: map[string]telemetry.Counts{}}

@@ -2,14 +2,11 @@ package e2e
 
 import (
 	"encoding/json"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/consul/api"
 
@@ -27,16 +24,12 @@ type farSide struct {
 
 // newFarSide starts the server of a datacenter.
 func newFarSide(t *testing.T, name string, config map[string]any) *farSide {
-	m := &mesh{t: t, client: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
-	m.grpc = m.port()
 	text, err := json.Marshal(config)
-	m.must(err)
+	check(t, err)
 	file := filepath.Join(t.TempDir(), "server.json")
-	m.must(os.WriteFile(file, text, 0o600))
-	args := agenttest.Bootstrap("-config-file", file, "-grpc-port", strconv.Itoa(m.grpc), "-grpc-tls-port", strconv.Itoa(m.port()))
-	m.agent = agenttest.Start(t, agenttest.Options{Name: "s", Args: args})
-	m.agent.AwaitLeader()
-	return &farSide{mesh: m, name: name, toOther: m.port()}
+	check(t, os.WriteFile(file, text, 0o600))
+	server := agenttest.StartServer(t, agenttest.Options{Name: "s", GRPC: true, Peering: true, Args: []string{"-config-file", file}})
+	return &farSide{mesh: newMesh(t, server), name: name}
 }
 
 // federated returns the configuration of a server behind gateways. Its address in the WAN pool has no listener, and is the same in all
@@ -57,19 +50,7 @@ func (s *farSide) gateway(id string, port int) (pid int) {
 	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
 		Kind: api.ServiceKindMeshGateway, ID: id, Name: "gateway", Address: "127.0.0.1", Port: port, Meta: map[string]string{"consul-wan-federation": "1"},
 	}))
-	return s.run("proxy", "-gateway", "mesh", "-proxy-id", id, "-grpc-addr", at(s.grpc))
-}
-
-// web runs a service that answers with the name of its datacenter, and has an upstream.
-func (s *farSide) web(upstream api.Upstream) {
-	upstream.DestinationName, upstream.LocalBindPort = "web", s.toOther
-	port := s.instance(s.name)
-	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: port}))
-	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
-		Kind: api.ServiceKindConnectProxy, Name: "web-proxy", Address: "127.0.0.1", Port: s.port(),
-		Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: "web", LocalServicePort: port, Upstreams: []api.Upstream{upstream}},
-	}))
-	s.run("proxy", "-proxy-id", "web-proxy", "-grpc-addr", at(s.grpc))
+	return s.proxies().Start(s.t, builtIn, "-gateway", "mesh", "-proxy-id", id)
 }
 
 // reads waits until the server reads from the other datacenter.
@@ -115,8 +96,8 @@ func TestFederationThroughGateways(t *testing.T) {
 		t.Errorf("a join by address: %v", err)
 	}
 
-	one.web(api.Upstream{Datacenter: "dc2", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeLocal}})
-	two.web(api.Upstream{Datacenter: "dc1", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeRemote}})
+	one.toOther = one.startWeb(builtIn, one.name, api.Upstream{Datacenter: "dc2", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeLocal}})
+	two.toOther = two.startWeb(builtIn, two.name, api.Upstream{Datacenter: "dc1", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeRemote}})
 	one.calls(two)
 	two.calls(one)
 
@@ -146,15 +127,9 @@ func TestPeersThroughGateways(t *testing.T) {
 		allow(s, other, api.IntentionActionAllow)
 		s.gateway("a", ports[i])
 	}
-	east.web(api.Upstream{DestinationPeer: "west", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeLocal}})
-	west.web(api.Upstream{DestinationPeer: "east"})
-	west.agent.Await("establish the peering", func() bool {
-		token, _, err := east.agent.Client().Peerings().GenerateToken(t.Context(), api.PeeringGenerateTokenRequest{PeerName: "west"}, nil)
-		if err == nil {
-			_, _, err = west.agent.Client().Peerings().Establish(t.Context(), api.PeeringEstablishRequest{PeerName: "east", PeeringToken: token.PeeringToken}, nil)
-		}
-		return err == nil
-	})
+	east.toOther = east.startWeb(builtIn, east.name, api.Upstream{DestinationPeer: "west", MeshGateway: api.MeshGatewayConfig{Mode: api.MeshGatewayModeLocal}})
+	west.toOther = west.startWeb(builtIn, west.name, api.Upstream{DestinationPeer: "east"})
+	agenttest.Peer(west.agent, "west", east.agent, "east")
 	east.calls(west)
 	west.calls(east)
 	peering, _, err := west.agent.Client().Peerings().Read(t.Context(), "east", nil)

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -24,12 +23,8 @@ import (
 // has. Nothing is taken from it, and it gets its endpoints again.
 func TestProxyKeepsEndpoints(t *testing.T) {
 	t.Parallel()
-	server := agenttest.Start(t, agenttest.Options{Name: "server", Args: agenttest.Bootstrap("-hcl", "connect { enabled = true }")})
-	server.AwaitLeader()
-	port := agenttest.FreePort(t)
-	agent := agenttest.Start(t, agenttest.Options{Name: "client", Args: []string{
-		"-retry-join", server.LANAddr, "-retry-interval", "1s", "-hcl", "connect { enabled = true }", "-hcl", fmt.Sprintf("ports { grpc = %d }", port),
-	}})
+	c := startCluster(t, agenttest.Spec{Servers: 1, Clients: 1, Options: agenttest.Options{GRPC: true, Args: []string{"-hcl", "connect { enabled = true }"}}})
+	server, agent := c.Servers[0], c.client
 	_, err := server.Client().Catalog().Register(&api.CatalogRegistration{Node: "n", Address: "10.0.0.1", Service: &api.AgentService{
 		ID: "db", Service: "db", Port: 5432, Connect: &api.AgentServiceConnect{Native: true},
 	}}, nil)
@@ -42,7 +37,7 @@ func TestProxyKeepsEndpoints(t *testing.T) {
 		}}) == nil
 	})
 
-	p := &keptProxy{t: t, address: fmt.Sprintf("127.0.0.1:%d", port), has: map[string]map[string]string{}}
+	p := &keptProxy{t: t, address: agent.GRPCAddr, has: map[string]map[string]string{}}
 	p.awaitEndpoints()
 	before := p.names()
 	server.Kill()

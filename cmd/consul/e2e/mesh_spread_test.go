@@ -26,13 +26,12 @@ func TestProxiesAreSpread(t *testing.T) {
 	t.Parallel()
 	const proxies, first = 12, 191
 	port := agenttest.FreePortOn(t, "0.0.0.0") // free on all addresses: clients know one port for all servers
-	c := &cluster{t: t, args: []string{"-grpc-port", fmt.Sprint(port), "-grpc-tls-port", "-1", "-hcl", "connect { enabled = true }"}, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(first, []string{"", ""})
-	c.awaitLeader(c.servers...)
+	c := newServers(t, 2, first, "-grpc-port", fmt.Sprint(port), "-grpc-tls-port", "-1", "-hcl", "connect { enabled = true }")
+	c.Leader()
 	addresses := []string{loopback(first), loopback(first + 1), loopback(first + 2)}
 	for i := range proxies {
 		name := fmt.Sprint("web", i)
-		_, err := c.api(c.servers[0]).Catalog().Register(&api.CatalogRegistration{Node: "n", Address: "10.0.0.1", SkipNodeUpdate: i > 0, Service: &api.AgentService{
+		_, err := c.Servers[0].Client().Catalog().Register(&api.CatalogRegistration{Node: "n", Address: "10.0.0.1", SkipNodeUpdate: i > 0, Service: &api.AgentService{
 			Kind: api.ServiceKindConnectProxy, ID: name, Service: name + "-proxy", Port: 20000 + i,
 			Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: name, LocalServicePort: 80},
 		}}, nil)
@@ -51,12 +50,12 @@ func TestProxiesAreSpread(t *testing.T) {
 	shared := func(most int) {
 		t.Helper()
 		var here []int
-		c.servers[0].Await(fmt.Sprint("share the proxies: at most ", most, " for each server"), func() bool {
+		c.Servers[0].Await(fmt.Sprint("share the proxies: at most ", most, " for each server"), func() bool {
 			total := 0
 			here = nil
-			for _, s := range c.servers {
+			for _, s := range c.Servers {
 				var connected []struct{ ID string }
-				if _, err := c.api(s).Raw().Query("/v1/agent/proxies", &connected, nil); err != nil || len(connected) > most {
+				if _, err := s.Client().Raw().Query("/v1/agent/proxies", &connected, nil); err != nil || len(connected) > most {
 					return false
 				}
 				here, total = append(here, len(connected)), total+len(connected)
@@ -64,15 +63,13 @@ func TestProxiesAreSpread(t *testing.T) {
 			return total == proxies
 		})
 		for _, p := range all {
-			c.servers[0].Await("configure "+p.id, func() bool { return p.complete.Load() })
+			c.Servers[0].Await("configure "+p.id, func() bool { return p.complete.Load() })
 		}
 		t.Logf("the servers have %v proxies", here)
 	}
 	shared(7)
 	began := time.Now()
-	c.servers = append(c.servers, agenttest.Start(t, agenttest.Options{
-		Name: "s3", Addr: addresses[2], Args: append([]string{"-server"}, append(agenttest.RetryJoin(c.addresses()), c.args...)...),
-	}))
+	c.AddServer("")
 	shared(5)
 	t.Logf("the new server had its share after %v", rounded(time.Since(began)))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -28,27 +27,24 @@ type monitoredMesh struct {
 	broken       atomic.Bool // api fails, and web also makes calls that intentions deny
 }
 
-// startMesh starts the proxies at the client agent, whose gRPC port is grpc, and keeps calling through them.
-func (m *monitoredCluster) startMesh(grpc int, token string) {
+// startMesh starts the proxies at the client agent, and keeps calling through them.
+func (m *monitoredCluster) startMesh(token string) {
 	t, mesh := m.t, &m.mesh
-	for _, entry := range []api.ConfigEntry{
+	m.Servers[0].WriteConfig(t,
 		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "api", Protocol: "http"},
 		&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "api", Sources: []*api.SourceIntention{{Name: "web", Permissions: []*api.IntentionPermission{
 			{Action: api.IntentionActionAllow, HTTP: &api.IntentionHTTPPermission{PathExact: "/"}},
 		}}}},
-	} {
-		_, _, err := m.api(m.servers[0]).ConfigEntries().Set(entry, nil)
-		check(t, err)
-	}
+	)
 	service := meshtest.ServeHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
 		if mesh.broken.Load() {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})
-	proxies, planes := meshtest.Proxies{Agent: m.client, GRPC: grpc, Envoy: *monitoringEnvoy}, meshtest.Planes(*monitoringEnvoy)
+	proxies, planes := meshtest.Proxies{Agent: m.client, Envoy: *monitoringEnvoy}, meshtest.Planes(*monitoringEnvoy)
 	mesh.metricsPorts, mesh.pids = map[string]int{}, map[string]int{}
 	mesh.startProxy = func(service string) {
-		mesh.pids[service] = proxies.Start(t, planes[len(planes)-1], "-proxy-id", service, "-token", token, "-grpc-addr", net.JoinHostPort(m.client.Addr, fmt.Sprint(grpc)))
+		mesh.pids[service] = proxies.Start(t, planes[len(planes)-1], "-proxy-id", service, "-token", token)
 	}
 	toAPI, toDB := agenttest.FreePort(t), agenttest.FreePort(t)
 	for name, upstreams := range map[string][]api.Upstream{"api": nil, "db": nil, "web": {{DestinationName: "api", LocalBindPort: toAPI}, {DestinationName: "db", LocalBindPort: toDB}}} {

@@ -63,15 +63,15 @@ func TestMonitoring(t *testing.T) {
 	m.dashboardHasData()
 	m.alertsHaveData()
 	m.awaitAlerts("ConsulBackupMissing")
-	archive, _, err := m.api(m.client).Snapshot().Save(nil)
+	archive, _, err := m.client.Client().Snapshot().Save(nil)
 	check(t, err)
 	_, err = io.Copy(io.Discard, archive)
 	check(t, err)
 	m.awaitAlerts()
 	m.breakMesh()
 
-	leader := m.awaitLeader(m.servers...)
-	first := m.others(leader)[0]
+	leader := m.Leader()
+	first := m.Others(leader)[0]
 	first.Kill()
 	m.awaitAlerts("ConsulAgentDown", "ConsulNoServerMayFail", "ConsulServerGone", "ConsulUnhealthy")
 	leader.Kill()
@@ -93,22 +93,18 @@ func newMonitoredCluster(t *testing.T) *monitoredCluster {
 	).Replace(string(text))
 	ca := catest.New(t, "monitored")
 	catest.Copy(t, filepath.Join(m.dir, "consul-ca.pem"), ca.File)
-	grpc := agenttest.FreePortOn(t, loopback(first))
 	files, telemetry := ca.Server(), filepath.Join(t.TempDir(), "metrics.hcl")
 	check(t, os.WriteFile(telemetry, []byte(fenced(m.page, "hcl")[1]), 0o600))
-	m.cluster = newCluster(t, first, "-config-file", telemetry, "-hcl", fmt.Sprintf(`
-		ports { https = %d, grpc = %d }
+	args := append(agenttest.ACLs(management, "agent", "default"), "-config-file", telemetry, "-hcl", fmt.Sprintf(`
+		ports { https = %d }
 		performance { raft_multiplier = 5 } # so that the leader stays, however busy the machine is
 		tls {
 			defaults { ca_file = %q, cert_file = %q, key_file = %q, verify_incoming = true, verify_outgoing = true }
 			https { verify_incoming = false }
-		}
-		acl {
-			enabled = true, default_policy = "deny"
-			tokens { initial_management = %q, agent = %[6]q, default = %[6]q }
-		}`, m.https, grpc, ca.File, files.Cert, files.Key, management))
+		}`, m.https, ca.File, files.Cert, files.Key))
+	m.cluster = startCluster(t, agenttest.Spec{Servers: 3, Clients: 1, Options: agenttest.Options{Addr: loopback(first), GRPC: true, Peering: true, Args: args}})
 	m.createToken()
-	m.startMesh(grpc, management)
+	m.startMesh(management)
 	m.startPrometheus()
 	return m
 }
@@ -116,8 +112,8 @@ func newMonitoredCluster(t *testing.T) *monitoredCluster {
 // createToken creates the token for Prometheus, with the rules in the manual.
 func (m *monitoredCluster) createToken() {
 	m.t.Helper()
-	acl := m.api(m.servers[0]).ACL()
-	m.servers[0].Await("know the management token", func() bool {
+	acl := m.Servers[0].Client().ACL()
+	m.Servers[0].Await("know the management token", func() bool {
 		_, _, err := acl.TokenReadSelf(nil)
 		return err == nil
 	})
@@ -126,9 +122,9 @@ func (m *monitoredCluster) createToken() {
 	token, _, err := acl.TokenCreate(&api.ACLToken{Policies: []*api.ACLLink{{Name: "metrics"}}}, nil)
 	check(m.t, err)
 	check(m.t, os.WriteFile(filepath.Join(m.dir, "consul-token"), []byte(token.SecretID), 0o600))
-	m.servers[0].Await("know the service by which Prometheus finds the agents, on each of them", func() bool {
-		found, _, err := m.api(m.servers[0]).Catalog().Service("consul-metrics", "", nil)
-		return err == nil && len(found) == len(m.servers)+1
+	m.Servers[0].Await("know the service by which Prometheus finds the agents, on each of them", func() bool {
+		found, _, err := m.Servers[0].Client().Catalog().Service("consul-metrics", "", nil)
+		return err == nil && len(found) == len(m.Servers)+1
 	})
 }
 
@@ -141,7 +137,7 @@ func (m *monitoredCluster) startPrometheus() {
 	job := config["scrape_configs"].([]any)[0].(map[string]any)
 	delete(job, "consul_sd_configs")
 	var targets []any
-	for _, a := range append(slices.Clone(m.servers), m.client) {
+	for _, a := range m.Agents() {
 		targets = append(targets, map[string]any{
 			"targets": []string{net.JoinHostPort(a.Addr, fmt.Sprint(m.https))},
 			"labels":  map[string]string{"__meta_consul_dc": "dc1", "__meta_consul_node": a.Name},
@@ -155,7 +151,7 @@ func (m *monitoredCluster) startPrometheus() {
 	check(m.t, os.WriteFile(filepath.Join(m.dir, "prometheus.yml"), text, 0o600))
 	check(m.t, os.WriteFile(filepath.Join(m.dir, "consul-rules.yml"), quickRules(m.t), 0o600))
 
-	addr := net.JoinHostPort(m.servers[0].Addr, fmt.Sprint(agenttest.FreePortOn(m.t, m.servers[0].Addr)))
+	addr := net.JoinHostPort(m.Servers[0].Addr, fmt.Sprint(agenttest.FreePortOn(m.t, m.Servers[0].Addr)))
 	m.url = "http://" + addr
 	cmd := exec.CommandContext(m.t.Context(), "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address="+addr)
 	cmd.Dir = m.dir
@@ -183,7 +179,7 @@ func quickRules(t *testing.T) []byte {
 
 // use writes and reads until ctx ends, so that there is something to measure.
 func (m *monitoredCluster) use(ctx context.Context) {
-	clients := []*api.Client{m.servers[0].Client(), m.servers[1].Client(), m.servers[2].Client()}
+	clients := []*api.Client{m.Servers[0].Client(), m.Servers[1].Client(), m.Servers[2].Client()}
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for i := 0; ctx.Err() == nil; i++ {

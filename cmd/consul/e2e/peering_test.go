@@ -3,9 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,55 +19,24 @@ import (
 // peerSide is a cluster that has a peer. Its mesh has the agent to which the test speaks.
 type peerSide struct {
 	*mesh
+	*agenttest.Cluster
 	name, peer string
-	host       int // the last part of the address of the newest agent
-	servers    []*agenttest.Agent
 	toPeer     int // the port of the upstream that leads to the peer
 }
 
-// newPeerSide starts the servers of a cluster and, if there are several, a client agent. With theirs, they are agents of Consul.
-func newPeerSide(t *testing.T, name, peer string, host, servers int, theirs bool) *peerSide {
-	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	s := &peerSide{mesh: &mesh{t: t, client: client}, name: name, peer: peer, host: host}
-	for range servers {
-		s.addServer(theirs, "-bootstrap-expect", strconv.Itoa(servers))
+// newPeerSide starts the servers of a cluster and, if there are several, a client agent. An empty binary means ours.
+func newPeerSide(t *testing.T, name, peer string, first, servers int, binary string) *peerSide {
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: servers, Options: agenttest.Options{
+		Name: name + "-", Addr: loopback(first), Binary: binary, GRPC: true, Peering: true, Args: []string{"-hcl", "performance { raft_multiplier = 2 }"},
+	}})
+	s := &peerSide{mesh: newMesh(t, c.Servers[0]), Cluster: c, name: name, peer: peer}
+	if servers > 1 {
+		s.agent = c.AddClient(binary)
 	}
-	if s.agent = s.servers[0]; servers > 1 {
-		s.agent = s.launch(theirs)
-	}
-	s.agent.Await("have an authority, and all servers in the catalog", func() bool {
-		roots, _, _ := s.agent.Client().Connect().CARoots(nil)
-		found, _, _ := s.agent.Client().Health().Service("consul", "", true, nil)
-		return roots != nil && len(roots.Roots) > 0 && len(found) == servers
-	})
+	s.agent.AwaitRegistered(servers)
+	awaitRoots(s.agent)
 	s.write(&api.ExportedServicesConfigEntry{Name: "default", Services: []api.ExportedService{{Name: "*", Consumers: []api.ServiceConsumer{{Peer: peer}}}}})
 	return s
-}
-
-func (s *peerSide) launch(theirs bool, args ...string) *agenttest.Agent {
-	s.host, s.grpc = s.host+1, s.port()
-	for _, server := range s.servers {
-		args = append(args, "-retry-join", server.LANAddr)
-	}
-	args = append(args, "-retry-interval", "200ms", "-grpc-port", strconv.Itoa(s.grpc), "-hcl", "performance { raft_multiplier = 2 }")
-	return interopAgent(s.t, theirs, fmt.Sprint(s.name, s.host), s.host, args...)
-}
-
-func (s *peerSide) addServer(theirs bool, args ...string) {
-	s.servers = append(s.servers, s.launch(theirs, append(args, "-server", "-grpc-tls-port", strconv.Itoa(s.port()))...))
-}
-
-func (s *peerSide) leader() (leader *agenttest.Agent) {
-	s.agent.Await("know the leader", func() bool {
-		address, _ := s.agent.Client().Status().Leader()
-		for _, server := range s.servers {
-			if !server.Ended() && strings.HasPrefix(address, server.Addr+":") {
-				leader = server
-			}
-		}
-		return leader != nil
-	})
-	return leader
 }
 
 // consul runs a command, and returns what it prints.
@@ -86,16 +53,8 @@ func (s *peerSide) consul(args ...string) string {
 func (s *peerSide) dial(acceptor *peerSide) {
 	s.t.Helper()
 	s.consul("peering", "establish", "-name", s.peer, "-peering-token", strings.TrimSpace(acceptor.consul("peering", "generate-token", "-name", s.name)))
-	s.awaitState(api.PeeringStateActive)
-	acceptor.awaitState(api.PeeringStateActive)
-}
-
-func (s *peerSide) awaitState(want api.PeeringState) {
-	s.t.Helper()
-	s.agent.Await(fmt.Sprint("have a peering that is ", want), func() bool {
-		p, _, err := s.agent.Client().Peerings().Read(s.t.Context(), s.peer, nil)
-		return err == nil && p != nil && p.State == want
-	})
+	s.agent.AwaitPeering(s.peer, api.PeeringStateActive)
+	acceptor.agent.AwaitPeering(acceptor.peer, api.PeeringStateActive)
 }
 
 // imported returns the instances of a service of the peer. ok is false if the agent cannot say it.
@@ -124,30 +83,14 @@ func (s *peerSide) reaches(other *peerSide) {
 var lastPort atomic.Int64
 
 // meshService runs a mesh gateway, and a service with a sidecar whose upstream is the same service at the peer.
-func (s *peerSide) meshService(envoy bool) {
+func (s *peerSide) meshService(plane string) {
 	s.write(&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": "http"}})
 	s.write(&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "web", Sources: []*api.SourceIntention{
 		{Name: "web", Peer: s.peer, Action: api.IntentionActionAllow}, {Name: "*", Peer: s.peer, Action: api.IntentionActionDeny},
 	}})
-	s.toPeer = s.port()
-	port := s.instance(s.name)
-	for _, r := range []*api.AgentServiceRegistration{
-		{Name: "web", Port: port},
-		{Kind: api.ServiceKindMeshGateway, Name: "gateway", Address: "127.0.0.1", Port: s.port()},
-		{Kind: api.ServiceKindConnectProxy, Name: "web-proxy", Address: "127.0.0.1", Port: s.port(), Proxy: &api.AgentServiceConnectProxyConfig{
-			DestinationServiceName: "web", LocalServicePort: port, Upstreams: []api.Upstream{{DestinationName: "web", DestinationPeer: s.peer, LocalBindPort: s.toPeer}},
-		}},
-	} {
-		s.must(s.agent.Client().Agent().ServiceRegister(r))
-	}
-	for _, args := range [][]string{{"-gateway", "mesh", "-proxy-id", "gateway"}, {"-proxy-id", "web-proxy"}} {
-		args = append(args, "-grpc-addr", s.agent.Addr+":"+strconv.Itoa(s.grpc))
-		if envoy {
-			s.envoy(args...)
-		} else {
-			s.run(append([]string{"proxy"}, args...)...)
-		}
-	}
+	s.must(s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Kind: api.ServiceKindMeshGateway, Name: "gateway", Address: "127.0.0.1", Port: s.port()}))
+	s.start(plane, "-gateway", "mesh", "-proxy-id", "gateway")
+	s.toPeer = s.startWeb(plane, s.name, api.Upstream{DestinationPeer: s.peer})
 }
 
 // keepAsking asks again and again, until end is called. That reports each problem, and returns how often it has asked.
@@ -195,7 +138,7 @@ func keepsImports(t *testing.T, sides ...*peerSide) (end func() int) {
 // TestPeering goes through the life of a peering between two servers.
 func TestPeering(t *testing.T) {
 	t.Parallel()
-	east, west := newPeerSide(t, "east", "west", 220, 1, false), newPeerSide(t, "west", "east", 221, 1, false)
+	east, west := newPeerSide(t, "east", "west", 221, 1, ""), newPeerSide(t, "west", "east", 222, 1, "")
 	east.dial(west)
 	east.reaches(west)
 	west.reaches(east)
@@ -221,7 +164,7 @@ func TestPeering(t *testing.T) {
 	end()
 
 	west.consul("peering", "delete", "-name", "east")
-	east.awaitState(api.PeeringStateTerminated)
+	east.agent.AwaitPeering(east.peer, api.PeeringStateTerminated)
 	east.agent.Await("remove what it has imported", func() bool { found, ok := east.imported("probe"); return ok && len(found) == 0 })
 }
 
@@ -230,7 +173,7 @@ func TestClusterPeering(t *testing.T) {
 	if !*clusters {
 		t.Skip("takes minutes: make cluster")
 	}
-	east, west := newPeerSide(t, "east", "west", 223, 3, false), newPeerSide(t, "west", "east", 227, 3, false)
+	east, west := newPeerSide(t, "east", "west", 224, 3, ""), newPeerSide(t, "west", "east", 228, 3, "")
 	east.dial(west)
 	both := func(after string) {
 		began := time.Now()
@@ -241,50 +184,38 @@ func TestClusterPeering(t *testing.T) {
 	both("at first")
 	end := keepsImports(t, east, west)
 	for _, s := range []*peerSide{east, west} {
-		leader := s.leader()
+		leader := s.Leader()
 		leader.Kill()
-		s.leader()
+		agenttest.AwaitLeader(s.Others(leader)...)
 		both("a new leader in " + s.name + " after a kill")
 		leader.Restart()
-		s.awaitHealthy(3)
+		s.agent.AwaitHealthy(3)
 
-		leader = s.leader()
+		leader = s.Leader()
 		leader.Pause()
-		s.agent.Await("have another leader", func() bool {
-			other := s.servers[(slices.Index(s.servers, leader)+1)%3]
-			address, _ := other.Client().Status().Leader()
-			return address != "" && !strings.HasPrefix(address, leader.Addr+":")
-		})
+		agenttest.AwaitLeader(s.Others(leader)...)
 		both("a new leader in " + s.name + " while the old one stands still")
 		leader.Resume()
-		s.awaitHealthy(3)
+		s.agent.AwaitHealthy(3)
 
-		archive, _, err := s.leader().Client().Snapshot().Save(nil)
+		archive, _, err := s.Leader().Client().Snapshot().Save(nil)
 		s.must(err)
-		s.must(s.leader().Client().Snapshot().Restore(nil, archive))
+		s.must(s.Leader().Client().Snapshot().Restore(nil, archive))
 		s.must(archive.Close())
 		both("a restore in " + s.name)
 	}
 	t.Logf("the imported services were looked for %d times", end())
 }
 
-func (s *peerSide) awaitHealthy(voters int) {
-	s.t.Helper()
-	s.agent.Await(fmt.Sprint("have ", voters, " healthy voters"), func() bool {
-		health, err := s.agent.Client().Operator().AutopilotServerHealth(nil)
-		return err == nil && len(health.Servers) == voters && !slices.ContainsFunc(health.Servers, func(h api.ServerHealth) bool { return !h.Healthy || !h.Voter })
-	})
-}
-
 // TestInteropPeering peers with a cluster of Consul, and replaces its servers one by one, the leader last. Requests go both
 // ways through the mesh all the time; at Consul's side, its client agent configures the proxies.
 func TestInteropPeering(t *testing.T) {
-	if *consulBinary == "" || *envoyBinary == "" {
+	if *agenttest.ConsulBinary == "" || *agenttest.Envoy == "" {
 		t.Skip("needs HashiCorp Consul and Envoy: make interop ARGS='-consul-binary PATH'")
 	}
 	for _, role := range []string{"dials", "accepts"} {
 		t.Run("Consul_"+role, func(t *testing.T) {
-			ours, theirs := newPeerSide(t, "ours", "theirs", 232, 1, false), newPeerSide(t, "theirs", "ours", 233, 3, true)
+			ours, theirs := newPeerSide(t, "ours", "theirs", 233, 1, ""), newPeerSide(t, "theirs", "ours", 234, 3, *agenttest.ConsulBinary)
 			if role == "dials" {
 				theirs.dial(ours)
 			} else {
@@ -293,29 +224,29 @@ func TestInteropPeering(t *testing.T) {
 			both := func() { ours.reaches(theirs); theirs.reaches(ours) }
 			both()
 			kept, requests := keepsImports(t, ours, theirs), keepRequesting(ours, theirs)
-			old := slices.Clone(theirs.servers)
-			first := slices.Index(old, theirs.leader())
+			old := slices.Clone(theirs.Servers)
+			first := slices.Index(old, theirs.Leader())
 			for i := range old {
-				theirs.addServer(false)
-				theirs.awaitHealthy(4)
+				theirs.AddServer("")
+				theirs.agent.AwaitHealthy(4)
 				leaving := old[(first+1+i)%len(old)]
 				theirs.must(leaving.Client().Agent().Leave())
-				theirs.awaitHealthy(3)
+				theirs.agent.AwaitHealthy(3)
 				both()
 			}
-			theirs.awaitState(api.PeeringStateActive)
+			theirs.agent.AwaitPeering(theirs.peer, api.PeeringStateActive)
 			t.Logf("%d requests through the mesh; the imported services were looked for %d times", requests(), kept())
 
 			theirs.consul("peering", "delete", "-name", "ours") // their client agent asks our servers
-			ours.awaitState(api.PeeringStateTerminated)
+			ours.agent.AwaitPeering(ours.peer, api.PeeringStateTerminated)
 		})
 	}
 }
 
 // keepRequesting sends requests through the mesh both ways.
 func keepRequesting(ours, theirs *peerSide) (end func() (requests int)) {
-	ours.meshService(false)
-	theirs.meshService(true)
+	ours.meshService(builtIn)
+	theirs.meshService(envoyPlane)
 	ask := func() string {
 		for _, s := range []*peerSide{ours, theirs} {
 			if got := s.get(s.toPeer, "/"); got != s.peer+"/" {

@@ -160,15 +160,12 @@ func (r *reloadTest) staleness() []reloadCase {
 func (r *reloadTest) public() {
 	n, err := network.New(r.t, 1)
 	if err != nil {
-		r.t.Run("public clients", func(t *testing.T) { t.Skipf("%v; run it as root on Linux: make test", err) })
+		r.t.Run("public clients", func(t *testing.T) { agenttest.Require(t, err) })
 		r.covered["dns_config.udp_response_rate"], r.covered["dns_config.recurse_for_all"] = true, true
 		return
 	}
 	host := n.Hosts[0]
-	a := startReloaded(r.t, agenttest.Options{
-		Name: "public", Host: host, Addr: host.IP, Client: "127.0.0.1", Args: agenttest.Bootstrap(),
-		Ports: agenttest.Ports{HTTP: 8500, DNS: 8600, RPC: 8400, Server: 8300, SerfLAN: 8301, SerfWAN: 8302},
-	}, values{"addresses.dns": network.PublicIP})
+	a := startReloaded(r.t, agenttest.Options{Name: "public", Host: host, Addr: host.IP, Client: "127.0.0.1", Args: agenttest.Bootstrap()}, values{"addresses.dns": network.PublicIP})
 	a.AwaitLeader()
 	limited := func() bool {
 		conn, err := host.Dial(r.t.Context(), "udp", net.JoinHostPort(network.PublicIP, "8600"))

@@ -24,8 +24,7 @@ const manyNodes = 2000
 // does not exist.
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	a := agenttest.Start(t, agenttest.Options{Name: "replay", Args: agenttest.Bootstrap("-log-level", "warn")})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "replay", Args: []string{"-log-level", "warn"}})
 	registerNodes(t, a, manyNodes)
 	newest := fmt.Sprintf("n%d", manyNodes-1)
 	a.Kill()

@@ -96,8 +96,7 @@ func TestResolvers(t *testing.T) {
 	if !*runResolvers {
 		t.Skip("needs unbound, bind9, dnsmasq and haproxy: make interop")
 	}
-	a := agenttest.Start(t, agenttest.Options{Name: "gold", Args: agenttest.Bootstrap("-hcl", "dns_config { enable_truncate = true }")})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "gold", Args: []string{"-hcl", "dns_config { enable_truncate = true }"}})
 	populate(t, a)
 	for _, r := range resolvers {
 		t.Run(r.name, func(t *testing.T) { r.check(t, a) })

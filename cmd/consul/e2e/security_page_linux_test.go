@@ -25,6 +25,7 @@ type securityPage struct {
 
 	start func(*exec.Cmd) error // starts a process on the safe machine
 
+	token                 string // the management token, after prepare
 	use, clients, backups string // steps for after the start of the servers
 }
 
@@ -90,6 +91,9 @@ func (p *securityPage) prepare() {
 		p.t.Fatalf("the numbered sections have %d steps; this test knows 6", len(steps))
 	}
 	p.run(steps[:3]...)
+	token, err := os.ReadFile(filepath.Join(p.safe, "management.token"))
+	check(p.t, err)
+	p.token = strings.TrimSpace(string(token))
 	variables, _, _ := strings.Cut(steps[2], "\n")
 	p.use, p.clients, p.backups = variables+"\n"+steps[3], steps[4], steps[5]
 }
@@ -133,7 +137,7 @@ func (p *securityPage) shell(start func(*exec.Cmd) error, steps ...string) (stri
 // agent starts the agent of a machine.
 func (p *securityPage) agent(machine, addr string, ports agenttest.Ports, more ...string) *agenttest.Agent {
 	p.t.Helper()
-	return agenttest.Launch(p.t, agenttest.Options{Name: machine, Addr: addr, Ports: ports, Args: append([]string{"-config-dir", p.config(machine)}, more...)})
+	return agenttest.Launch(p.t, agenttest.Options{Name: machine, Addr: addr, Ports: ports, Token: p.token, Args: append([]string{"-config-dir", p.config(machine)}, more...)})
 }
 
 // config returns the path of the configuration of a machine, or of a file in it.

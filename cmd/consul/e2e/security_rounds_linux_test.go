@@ -3,7 +3,6 @@ package e2e
 import (
 	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -64,17 +63,12 @@ func TestClusterClosesInRounds(t *testing.T) {
 // restart gives agents the file for this round, and restarts one after the other.
 func (r *rounds) restart(agents ...*agenttest.Agent) {
 	r.t.Helper()
-	token, err := os.ReadFile(filepath.Join(r.safe, "management.token"))
-	check(r.t, err)
 	for _, a := range agents {
 		check(r.t, os.WriteFile(r.config(a.Name, "opening.hcl"), []byte(r.opening), 0o600))
 		a.Terminate()
 		a.Wait()
 		a.Restart()
-		a.Await("see three healthy servers", func() bool {
-			health, err := a.Client().Operator().AutopilotServerHealth(&api.QueryOptions{Token: strings.TrimSpace(string(token))})
-			return err == nil && health.Healthy && health.FailureTolerance == 1
-		})
+		a.AwaitHealthy(3)
 		if r.opening != "" {
 			r.write()
 		}

@@ -40,12 +40,11 @@ func TestSequences(t *testing.T) {
 	case *sequences > 0:
 		last = uint64(*sequences)
 	}
-	c := &cluster{t: t, apis: map[*agenttest.Agent]*api.Client{}}
-	c.launch(81, []string{"", "", ""})
-	c.awaitLeader(c.servers...)
-	c.awaitVoters(c.servers...)
+	c := newServers(t, 3, 81)
+	c.Leader()
+	agenttest.AwaitVoters(c.Servers...)
 	for seed := first; seed < last; seed++ {
-		s := &sequenceRun{cluster: c, seed: seed, model: sequence.NewModel(len(c.servers))}
+		s := &sequenceRun{cluster: c, seed: seed, model: sequence.NewModel(len(c.Servers))}
 		s.run()
 		if t.Failed() {
 			t.Fatalf("to repeat it: -args -sequence-seed %d", seed)
@@ -64,9 +63,9 @@ type sequenceRun struct {
 
 func (d *sequenceRun) run() {
 	end := d.writeAnywhere()
-	for i, s := range sequence.New(d.seed, len(d.servers), sequenceSteps) {
+	for i, s := range sequence.New(d.seed, len(d.Servers), sequenceSteps) {
 		d.t.Logf("seed %d, step %d: %s", d.seed, i, s)
-		a := d.servers[s.Server]
+		a := d.Servers[s.Server]
 		switch s.Act {
 		case sequence.Kill:
 			a.Kill()
@@ -86,26 +85,26 @@ func (d *sequenceRun) run() {
 		}
 		realtime.Sleep(s.Pause / pauseDivisor) // the pause that the sequence prescribes
 	}
-	for i, a := range d.servers {
+	for i, a := range d.Servers {
 		if !d.model.Up().Has(i) {
 			a.Restart()
 			d.model.Do(sequence.Step{Server: i, Act: sequence.Start})
 		}
 	}
 	d.mustLead()
-	d.awaitVoters(d.servers...)
-	for _, a := range d.servers {
-		d.awaitMember(a.Name, agenttest.Alive, d.servers...)
+	agenttest.AwaitVoters(d.Servers...)
+	for _, a := range d.Servers {
+		d.awaitMember(a.Name, agenttest.Alive, d.Servers...)
 	}
 	d.report(fmt.Sprintf("seed %d: writes", d.seed), end(), false)
-	d.verify(d.servers...)
+	d.verify(d.Servers...)
 	d.t.Logf("seed %d: there had to be a leader %d times, and it took at most %v; %d acknowledged writes, none lost", d.seed, d.checks, rounded(d.longest), len(d.acked))
 }
 
 // running returns the running servers.
 func (d *sequenceRun) running() (all []*agenttest.Agent) {
 	for _, i := range d.model.Up().Servers() {
-		all = append(all, d.servers[i])
+		all = append(all, d.Servers[i])
 	}
 	return all
 }
@@ -125,7 +124,7 @@ func (d *sequenceRun) mustLead() {
 	var err error
 	if !realtime.Poll(10*time.Millisecond, budget, func() bool {
 		key := fmt.Sprintf("cluster/led/%d/%d", d.seed, n)
-		_, err = d.api(up[n%len(up)]).KV().Put(&api.KVPair{Key: key, Value: []byte(key)}, (&api.WriteOptions{}).WithContext(ctx))
+		_, err = up[n%len(up)].Client().KV().Put(&api.KVPair{Key: key, Value: []byte(key)}, (&api.WriteOptions{}).WithContext(ctx))
 		n++
 		return err == nil
 	}) {
@@ -141,7 +140,7 @@ func (d *sequenceRun) observe() {
 	if err != nil {
 		return
 	}
-	if _, err := d.api(up).KV().Put(&api.KVPair{Key: "observed"}, nil); err != nil {
+	if _, err := up.Client().KV().Put(&api.KVPair{Key: "observed"}, nil); err != nil {
 		return
 	}
 	if after, err := d.voters(up); err == nil && after == before {
@@ -150,12 +149,12 @@ func (d *sequenceRun) observe() {
 }
 
 func (d *sequenceRun) voters(a *agenttest.Agent) (all sequence.Set, err error) {
-	conf, err := d.api(a).Operator().RaftGetConfiguration(nil)
+	conf, err := a.Client().Operator().RaftGetConfiguration(nil)
 	if err != nil {
 		return 0, err
 	}
 	for _, s := range conf.Servers {
-		i := slices.IndexFunc(d.servers, func(a *agenttest.Agent) bool { return a.ServerAddr == s.Address })
+		i := slices.IndexFunc(d.Servers, func(a *agenttest.Agent) bool { return a.ServerAddr == s.Address })
 		if s.Voter && i >= 0 {
 			all |= sequence.Of(i)
 		}
@@ -168,8 +167,8 @@ func (d *sequenceRun) voters(a *agenttest.Agent) (all sequence.Set, err error) {
 func (c *cluster) writeAnywhere() (end func() *load) {
 	c.loads++
 	var kvs []*api.KV
-	for _, s := range c.servers {
-		kvs = append(kvs, c.api(s).KV())
+	for _, s := range c.Servers {
+		kvs = append(kvs, s.Client().KV())
 	}
 	number := c.loads
 	var acked []string

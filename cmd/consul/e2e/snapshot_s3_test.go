@@ -30,8 +30,7 @@ func TestBackupInS3(t *testing.T) {
 	if err := os.WriteFile(settings, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a := agenttest.Start(t, agenttest.Options{Name: "web", Args: agenttest.Bootstrap("-config-file", settings, "-log-level=trace")})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "web", Args: []string{"-config-file", settings, "-log-level=trace"}})
 	consul := func(want string, args ...string) {
 		t.Helper()
 		stdout, stderr, status := a.Consul(args...)

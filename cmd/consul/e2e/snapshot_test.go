@@ -49,8 +49,7 @@ func keyIs(t *testing.T, a *agenttest.Agent, when, key, want string) {
 // TestSnapshotOfAnAgent saves a snapshot, writes more, restores the snapshot, and kills the agent.
 func TestSnapshotOfAnAgent(t *testing.T) {
 	t.Parallel()
-	a := agenttest.Start(t, agenttest.Options{Name: "keeper", Args: agenttest.Bootstrap()})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "keeper"})
 	setKey(t, a, "k", "saved")
 	path := filepath.Join(t.TempDir(), "backup.snap")
 	if out := must(t, a, "snapshot", "save", path); !strings.HasPrefix(out, "Saved and verified snapshot to index ") {
@@ -99,8 +98,7 @@ func TestSnapshotOfAnAgent(t *testing.T) {
 func TestSnapshotOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "backup.snap")
-	old := agenttest.Start(t, agenttest.Options{Name: "server", Args: agenttest.Bootstrap()})
-	old.AwaitLeader()
+	old := agenttest.StartServer(t, agenttest.Options{Name: "server"})
 	old.AwaitOutput("Synced node info$")
 	_, err := old.Client().Catalog().Register(&api.CatalogRegistration{
 		Node: "external", Address: "10.9.9.9", Service: &api.AgentService{Service: "db", Port: 5432},
@@ -111,8 +109,7 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 	must(t, old, "snapshot", "save", path)
 	old.Kill()
 
-	fresh := agenttest.Start(t, agenttest.Options{Name: "server", Args: agenttest.Bootstrap()})
-	fresh.AwaitLeader()
+	fresh := agenttest.StartServer(t, agenttest.Options{Name: "server"})
 	fresh.AwaitOutput("Synced node info$")
 	must(t, fresh, "snapshot", "restore", path)
 	id, err := os.ReadFile(filepath.Join(fresh.DataDir, "node-id"))
@@ -137,8 +134,7 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 // TestSnapshotThatIsNone restores data that is no snapshot. That must fail, and not change the state.
 func TestSnapshotThatIsNone(t *testing.T) {
 	t.Parallel()
-	a := agenttest.Start(t, agenttest.Options{Name: "keeper", Args: agenttest.Bootstrap()})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "keeper"})
 	setKey(t, a, "k", "v")
 	req, err := http.NewRequest(http.MethodPut, "http://"+a.HTTPAddr+"/v1/snapshot", strings.NewReader("foo"))
 	if err != nil {

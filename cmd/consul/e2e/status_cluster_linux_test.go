@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -26,7 +25,6 @@ import (
 type hardened struct {
 	*securityPage
 	nodes []*hardenedNode // the three servers, and then the client agents
-	token string          // the management token
 
 	broken    sync.Map // the names of the nodes that the status may list
 	sightings sightings
@@ -45,7 +43,7 @@ type hardenedNode struct {
 func newHardened(t *testing.T, clients []string) *hardened {
 	names := append([]string{"s1", "s2", "s3"}, clients...)
 	hosts, err := network.New(t, len(names)+1)
-	requireRoot(t, errors.Join(err, withTmpfs(exec.Command("true"), t.TempDir()).Run()), "make status")
+	requireRoot(t, errors.Join(err, withTmpfs(exec.Command("true"), t.TempDir()).Run()))
 	h := &hardened{securityPage: readSecurityPage(t)}
 	h.sightings = sightings{first: map[finding]time.Time{}, last: map[finding]time.Time{}, blamed: map[finding]bool{}}
 	h.start = hosts.Hosts[len(names)].Start
@@ -57,9 +55,6 @@ func newHardened(t *testing.T, clients []string) *hardened {
 		n.machine, h.text = n.host.IP, strings.ReplaceAll(h.text, fmt.Sprintf("10.1.10.%d", 38+i), n.host.IP)
 	}
 	h.prepare()
-	token, err := os.ReadFile(filepath.Join(h.safe, "management.token"))
-	check(t, err)
-	h.token = strings.TrimSpace(string(token))
 	for _, n := range h.servers() {
 		n.launch()
 	}
@@ -100,7 +95,7 @@ func (n *hardenedNode) launch() {
 	h, disk := n.cluster, n.cluster.t.TempDir()
 	o := agenttest.Options{
 		Name: n.name, Addr: n.host.IP, Client: "127.0.0.1", Host: n.host, DataDir: filepath.Join(disk, "data"),
-		Ports: agenttest.Ports{HTTP: httpPort, DNS: dnsPort, RPC: unset, Server: unset, SerfLAN: unset, SerfWAN: unset},
+		Ports: agenttest.Ports{RPC: unset, Server: unset, SerfLAN: unset, SerfWAN: unset},
 		Args:  []string{"-config-dir", h.config(n.machine)},
 	}
 	if slices.Contains(h.servers(), n) {

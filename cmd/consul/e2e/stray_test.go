@@ -13,8 +13,7 @@ import (
 // until the client continues.
 func TestRestartKeepsWhoDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	server := agenttest.Start(t, agenttest.Options{Name: "server", Args: agenttest.Bootstrap()})
-	server.AwaitLeader()
+	server := agenttest.StartServer(t, agenttest.Options{Name: "server"})
 	client := agenttest.Start(t, agenttest.Options{Name: "client", Args: agenttest.RetryJoin([]string{server.LANAddr})})
 	if err := client.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}); err != nil {
 		t.Fatal(err)

@@ -97,8 +97,7 @@ const written = 20 // the number of keys that killedServer writes
 // killedServer returns a server that has acknowledged some writes and was killed.
 func killedServer(t *testing.T) *agenttest.Agent {
 	t.Helper()
-	a := agenttest.Start(t, agenttest.Options{Name: "keeper", Args: agenttest.Bootstrap()})
-	a.AwaitLeader()
+	a := agenttest.StartServer(t, agenttest.Options{Name: "keeper"})
 	for i := range written {
 		if _, err := a.Client().KV().Put(&api.KVPair{Key: fmt.Sprint("k", i), Value: bytes.Repeat([]byte("v"), 100)}, nil); err != nil {
 			t.Fatal(err)
@@ -169,12 +168,7 @@ func (all tree) write(t *testing.T, dir string) {
 	}
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = agenttest.Check
 
 func lastLine(text string) string {
 	text = strings.TrimSuffix(text, "\n")

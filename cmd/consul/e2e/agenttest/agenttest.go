@@ -4,7 +4,8 @@
 //	test ──Start, Signal, Kill, Restart──▶ process of the program
 //	     ◀──output, addresses, exit status──
 //
-// The program is the "consul" that Main has built, unless Options.Binary names another.
+// StartServer and StartCluster start whole datacenters.
+// The program is the "consul" that Main has installed, unless Options.Binary names another.
 // A package that uses agenttest must call Main in its TestMain.
 //
 // When a test ends, its agents are killed. A test fails if one of its agents has printed a
@@ -53,21 +54,44 @@ type Options struct {
 	Args    []string // more arguments, after the flags for name, addresses, ports and data; see Bootstrap
 	Env     []string // more environment variables
 	DataDir string   // default: a new one, removed after the test
-	Binary  string   // the program; default: the "consul" that Main has built
+	Binary  string   // default: the binary under test
+	Token   string   // the management token, for Agent.Manager; see ACLs
+	LogDir  string   // a directory that keeps the output of all runs in NAME.log; optional
+	GRPC    bool     // open a plaintext gRPC port for proxies; see Agent.GRPCAddr
+	Peering bool     // open a gRPC port with TLS for peers
 
-	// Ports that are 0 are replaced by free ports.
+	// Ports that are 0 are replaced by free ports or, on a Host, by the standard ports.
 	Ports Ports
 
 	// Launch may change the command before it starts, for example to set limits.
 	// Optional.
 	Launch func(*exec.Cmd)
 
-	// Host is the machine that the agent runs on; nil means this one. With another Host,
-	// Ports must be set, and Client must be the address on that host where the test can reach
-	// the agent.
+	// Host is the machine that the agent runs on; nil means this one.
 	Host   Host
 	Client string // the address for -client; default: Addr
 }
+
+func (o *Options) setDefaults(t testing.TB) {
+	t.Helper()
+	o.Name, o.Addr = cmp.Or(o.Name, "agent"), cmp.Or(o.Addr, "127.0.0.1")
+	o.Client = cmp.Or(o.Client, o.Addr)
+	if o.DataDir == "" {
+		o.DataDir = filepath.Join(t.TempDir(), "data")
+	}
+	if o.isConsul() {
+		o.Ports.RPC = Default // Consul has had no such flag since 0.8
+	}
+	if o.Host != nil {
+		for i, port := range o.Ports.all() {
+			*port = cmp.Or(*port, *standardPorts.all()[i])
+		}
+	}
+	o.Ports.fill(t, o.Addr)
+}
+
+// isConsul reports whether the agent is HashiCorp Consul.
+func (o *Options) isConsul() bool { return o.Binary != "" && o.Binary == *ConsulBinary }
 
 // Host is a machine in a test network, such as [network.Host].
 type Host interface {
@@ -87,14 +111,17 @@ type Agent struct {
 	Ports   Ports
 
 	// Addr is an IP address. The others are IP address and port.
-	Addr, HTTPAddr, DNSAddr, RPCAddr, ServerAddr, LANAddr, WANAddr string
+	Addr, HTTPAddr, DNSAddr, RPCAddr, ServerAddr, LANAddr, WANAddr, GRPCAddr string
 
 	t      testing.TB
 	opts   Options
 	cmd    *exec.Cmd
 	exited chan struct{} // closed when the process has ended
-	api    func() *api.Client
 	output *output
+	log    io.Writer // output, and the file in Options.LogDir
+
+	http            *http.Client // shared by client and manager
+	client, manager *api.Client
 }
 
 // Start starts an agent and waits until it is running and answers over HTTP. It does not
@@ -120,38 +147,49 @@ func Start(t testing.TB, o Options) *Agent {
 func Launch(t testing.TB, o Options) *Agent {
 	t.Helper()
 	DependOnSources(t)
-	if o.Name == "" {
-		o.Name = "agent"
-	}
-	if o.Addr == "" {
-		o.Addr = "127.0.0.1"
-	}
-	if o.DataDir == "" {
-		o.DataDir = filepath.Join(t.TempDir(), "data")
-	}
-	o.Ports.fill(t, o.Addr)
+	o.setDefaults(t)
 	p := o.Ports
-	if o.Client == "" {
-		o.Client = o.Addr
-	}
 	a := &Agent{
 		Name: o.Name, DataDir: o.DataDir, Ports: p, Addr: o.Addr,
 		HTTPAddr: at(o.Client, p.HTTP), DNSAddr: at(o.Client, p.DNS), RPCAddr: at(o.Client, p.RPC),
 		ServerAddr: at(o.Addr, p.Server), LANAddr: at(o.Addr, p.SerfLAN), WANAddr: at(o.Addr, p.SerfWAN),
 		t: t, opts: o, output: &output{},
 	}
+	a.opts.Args = append(a.reserveGRPC(), o.Args...)
+	a.http, a.log = a.HTTPClient(), a.output
+	a.client, a.manager = a.newClient(""), a.newClient(o.Token)
+	if o.LogDir != "" {
+		file, err := os.Create(filepath.Join(o.LogDir, o.Name+".log"))
+		Check(t, err)
+		t.Cleanup(func() { file.Close() })
+		a.log = io.MultiWriter(a.output, file)
+	}
 	a.launch()
 	t.Cleanup(a.cleanup)
 	return a
 }
 
+// reserveGRPC reserves the gRPC ports that the options ask for, and returns their flags.
+func (a *Agent) reserveGRPC() (flags []string) {
+	if a.opts.GRPC {
+		port := FreePort(a.t)
+		a.GRPCAddr, flags = at(a.opts.Client, port), []string{"-grpc-port", fmt.Sprint(port)}
+	}
+	if a.opts.Peering {
+		flags = append(flags, "-grpc-tls-port", fmt.Sprint(FreePort(a.t)))
+	} else if a.opts.GRPC || a.opts.isConsul() { // Consul does not start if the default port is in use
+		flags = append(flags, "-grpc-tls-port", "-1")
+	}
+	return flags
+}
+
 // launch starts the process.
 func (a *Agent) launch() {
 	a.t.Helper()
-	a.api = sync.OnceValue(a.newClient)
+	a.http.CloseIdleConnections() // to the previous process
 	a.cmd = command(a.opts.Binary, a.args()...)
 	a.cmd.Env = append(a.cmd.Env, a.opts.Env...)
-	a.cmd.Stdout, a.cmd.Stderr = a.output, a.output // the same writer, which keeps the order of the lines
+	a.cmd.Stdout, a.cmd.Stderr = a.log, a.log // the same writer, which keeps the order of the lines
 	if a.opts.Launch != nil {
 		a.opts.Launch(a.cmd)
 	}
@@ -176,6 +214,9 @@ func (a *Agent) start(cmd *exec.Cmd) error {
 
 func (a *Agent) args() []string {
 	args := []string{"agent", "-node", a.Name, "-data-dir", a.DataDir, "-bind", a.Addr, "-client", a.opts.Client}
+	if a.opts.isConsul() {
+		args = append(args, "-hcl", "disable_update_check = true") // it would contact a host on the Internet
+	}
 	return append(append(args, a.Ports.flags()...), a.opts.Args...)
 }
 
@@ -208,7 +249,7 @@ func (a *Agent) ready() error {
 	}
 	if err := a.poll("print that it is running", func() bool {
 		text := a.output.String()
-		return running.MatchString(text) && endOfBanner.MatchString(text)
+		return a.opts.isConsul() || running.MatchString(text) && endOfBanner.MatchString(text)
 	}); err != nil {
 		return err
 	}
@@ -280,21 +321,35 @@ func (a *Agent) AwaitOutput(expr string) (match string) {
 // Output returns the standard output and standard error since the last start.
 func (a *Agent) Output() string { return a.output.String() }
 
-// Client returns the client for the agent's HTTP API. It is the same for each call until the
-// next restart, so that the test does not exceed the agent's limit of connections from one
-// address. Requests time out after Patience.
-func (a *Agent) Client() *api.Client { return a.api() }
+// Client returns the client for the agent's HTTP API. It is the same for each call, so that the test does not exceed the agent's
+// limit of connections from one address. Requests time out after Patience.
+func (a *Agent) Client() *api.Client { return a.client }
 
-func (a *Agent) newClient() *api.Client {
-	a.t.Helper()
-	cfg := api.DefaultConfig()
-	cfg.Address = a.HTTPAddr
-	cfg.HttpClient = a.HTTPClient()
-	client, err := api.NewClient(cfg)
-	if err != nil {
-		a.t.Fatal(err)
-	}
+// Manager is like Client, but sends Options.Token.
+func (a *Agent) Manager() *api.Client { return a.manager }
+
+func (a *Agent) newClient(token string) *api.Client {
+	client, err := api.NewClient(&api.Config{Address: a.HTTPAddr, HttpClient: a.http, Token: token})
+	Check(a.t, err)
 	return client
+}
+
+// WriteConfig writes config entries.
+func (a *Agent) WriteConfig(t testing.TB, entries ...api.ConfigEntry) {
+	t.Helper()
+	for _, entry := range entries {
+		if _, _, err := a.Manager().ConfigEntries().Set(entry, nil); err != nil {
+			t.Fatalf("%s %s: %v", entry.GetKind(), entry.GetName(), err)
+		}
+	}
+}
+
+// Dial connects to an address from the agent's host.
+func (a *Agent) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if a.opts.Host != nil {
+		return a.opts.Host.Dial(ctx, network, address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
 // HTTPClient returns a new HTTP client, which can connect to HTTPAddr. It has its own
@@ -302,9 +357,7 @@ func (a *Agent) newClient() *api.Client {
 func (a *Agent) HTTPClient() *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
-	if a.opts.Host != nil {
-		transport.DialContext = a.opts.Host.Dial
-	}
+	transport.DialContext, transport.Proxy = a.Dial, nil
 	return &http.Client{Transport: transport, Timeout: Patience}
 }
 

@@ -16,6 +16,8 @@ type Ports struct {
 	HTTP, DNS, RPC, Server, SerfLAN, SerfWAN int
 }
 
+var standardPorts = Ports{HTTP: 8500, DNS: 8600, RPC: 8400, Server: 8300, SerfLAN: 8301, SerfWAN: 8302}
+
 func (p *Ports) all() []*int {
 	return []*int{&p.HTTP, &p.DNS, &p.RPC, &p.Server, &p.SerfLAN, &p.SerfWAN}
 }

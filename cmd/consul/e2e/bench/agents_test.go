@@ -111,20 +111,15 @@ type datacenter struct {
 
 func newDatacenter(s *scaled, servers, count int) *datacenter {
 	d := &datacenter{scaled: s, count: count, system: actortest.System(s.t), empty: state.NewStore(), connecting: make(chan struct{}, maxConnecting)}
-	for i := range servers {
-		args := []string{"-server", "-bootstrap-expect", fmt.Sprint(servers), "-log-level", "warn", "-hcl", "enable_debug = true"}
-		if *agentACLs {
-			args = append(args, "-hcl", fmt.Sprintf(`acl { enabled = true, default_policy = "allow", tokens { initial_management = %q } }`, lightToken))
-		}
-		if i > 0 {
-			args = append(args, "-retry-join", d.servers[0].LANAddr)
-		}
-		a := agenttest.Start(s.t, agenttest.Options{Name: fmt.Sprint("s", i), Addr: fmt.Sprint("127.0.0.", 1+i), Binary: *benchBinary, Args: args})
-		d.servers = append(d.servers, a)
+	args := []string{"-log-level", "warn", "-hcl", "enable_debug = true"}
+	if *agentACLs {
+		args = append(args, "-hcl", fmt.Sprintf(`acl { enabled = true, default_policy = "allow", tokens { initial_management = %q } }`, lightToken))
+	}
+	c := agenttest.StartCluster(s.t, agenttest.Spec{Servers: servers, Options: agenttest.Options{Addr: "127.0.0.1", Args: args}})
+	d.servers, s.agent = c.Servers, c.Leader()
+	for _, a := range d.servers {
 		d.alive = append(d.alive, messages.Server{Name: a.Name, Datacenter: "dc1", Addr: netip.MustParseAddrPort(a.ServerAddr)})
 	}
-	leader := d.servers[0].AwaitLeader()
-	s.agent = d.servers[slices.IndexFunc(d.servers, func(a *agenttest.Agent) bool { return a.ServerAddr == leader })]
 	s.t.Cleanup(func() {
 		for _, a := range d.agents {
 			d.running.Go(a.stop)

@@ -77,10 +77,9 @@ func TestBenchBalancing(t *testing.T) {
 // balanced registers a service's instances and its resolver.
 func (m *mesh) balanced(name, policy string, meta map[string]string) *balancedService {
 	s := &balancedService{name: name, port: agenttest.FreePort(m.t)}
-	_, _, err := m.proxies.Agent.Client().ConfigEntries().Set(&api.ServiceResolverConfigEntry{
+	m.proxies.Agent.WriteConfig(m.t, &api.ServiceResolverConfigEntry{
 		Kind: api.ServiceResolver, Name: name, LoadBalancer: &api.LoadBalancer{Policy: policy}, Meta: meta,
-	}, nil)
-	check(m.t, err)
+	})
 	for i := range balancedInstances {
 		port := meshtest.ServeHTTP(m.t, func(w http.ResponseWriter, r *http.Request) {
 			latency := balancedLatency

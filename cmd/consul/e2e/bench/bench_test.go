@@ -25,10 +25,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
-var (
-	benchBinary  = flag.String("bench-binary", "../../../../bin/consul", "the program to measure")
-	benchProfile = flag.String("bench-profile", "", "directory for profiles of the agent: of the CPU for each figure, and of the heap")
-)
+var benchProfile = flag.String("bench-profile", "", "directory for profiles of the agent: of the CPU for each figure, and of the heap")
 
 // TestBench measures a server: the time until it leads, its memory, and its throughput. Each
 // throughput is compared with a ceiling: a bare server that answers with the same bytes, or the syncs
@@ -75,15 +72,9 @@ func (b *benchmark) add(f figure) {
 
 // start measures the size of the program and the time of its start. Afterwards, the agent is a leader.
 func (b *benchmark) start() {
-	binary, err := filepath.Abs(*benchBinary)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	size, err := os.Stat(binary)
-	if err != nil {
-		b.t.Fatalf("%v; run make build first", err)
-	}
-	opts := agenttest.Options{Name: "bench", Binary: binary, Args: agenttest.Bootstrap("-log-level", "warn", "-hcl", "enable_debug = true")}
+	size, err := os.Stat(*agenttest.Binary)
+	check(b.t, err)
+	opts := agenttest.Options{Name: "bench", Args: agenttest.Bootstrap("-log-level", "warn", "-hcl", "enable_debug = true")}
 	var took []time.Duration
 	for range 5 {
 		if b.agent != nil {

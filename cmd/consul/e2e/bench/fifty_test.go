@@ -4,9 +4,7 @@ package bench
 
 import (
 	"fmt"
-	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,19 +17,23 @@ import (
 // TestBenchFifty runs three servers and 47 client agents on one machine. It measures how long it takes until all of
 // them see another agent join, leave or fail, and the memory of each. It asserts only that they see it.
 func TestBenchFifty(t *testing.T) {
-	binary, err := filepath.Abs(*benchBinary)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := &fifty{t: t, binary: binary}
 	began := time.Now()
-	f.start()
+	f := &fifty{t: t, Cluster: agenttest.StartCluster(t, agenttest.Spec{
+		Servers: 3, Clients: 47, Options: agenttest.Options{Addr: "127.15.2.1", Args: []string{"-log-level", "warn"}},
+	})}
+	f.Leader()
+	for _, a := range f.Agents() {
+		a.Await("see all fifty", func() bool {
+			members, _ := a.Client().Agent().Members(false)
+			return len(members) == 50
+		})
+	}
 	f.add("all fifty see each other", time.Since(began))
 	realtime.Sleep(restTime) // the agents return unused memory meanwhile
-	f.measureMemory("client agent, idle", f.clients)
-	f.measureMemory("server, idle", f.servers)
+	f.measureMemory("client agent, idle", f.Clients)
+	f.measureMemory("server, idle", f.Servers)
 
-	guest := agenttest.Start(t, f.agent(len(f.all()), f.join...))
+	guest := agenttest.Start(t, agenttest.Options{Name: "guest", Addr: "127.15.2.51", Args: append(f.Join(), "-log-level", "warn")})
 	f.measureStatus("all see a join", guest, agenttest.Alive)
 	guest.Interrupt()
 	f.measureStatus("all see it leave", guest, agenttest.Left)
@@ -45,59 +47,16 @@ func TestBenchFifty(t *testing.T) {
 
 // fifty is a cluster of fifty agents.
 type fifty struct {
-	t       *testing.T
-	servers []*agenttest.Agent
-	clients []*agenttest.Agent
-	binary  string
-	join    []string // the arguments for a client agent
-	lines   []string // of the output
-}
-
-func (f *fifty) agent(n int, args ...string) agenttest.Options {
-	args = append([]string{"-log-level", "warn"}, args...)
-	return agenttest.Options{Name: fmt.Sprintf("n%02d", n), Addr: fmt.Sprintf("127.15.2.%d", n+1), Binary: f.binary, Args: args}
-}
-
-func (f *fifty) start() {
-	var servers []agenttest.Options
-	var lan []string
-	for i := range 3 {
-		o := f.agent(i)
-		o.Ports = agenttest.Reserve(f.t, o.Addr)
-		servers = append(servers, o)
-		lan = append(lan, net.JoinHostPort(o.Addr, fmt.Sprint(o.Ports.SerfLAN)))
-	}
-	f.join = agenttest.RetryJoin(lan)
-	for _, o := range servers {
-		o.Args = append(append(o.Args, "-server", "-bootstrap-expect", "3"), f.join...)
-		f.servers = append(f.servers, agenttest.Launch(f.t, o))
-	}
-	for i := 3; i < 50; i++ {
-		f.clients = append(f.clients, agenttest.Launch(f.t, f.agent(i, f.join...)))
-	}
-	for _, a := range f.all() {
-		a.AwaitOutput(`^==> Consul agent running!$`)
-	}
-	for _, a := range f.servers {
-		a.AwaitLeader()
-	}
-	for _, a := range f.all() {
-		a.Await("see all fifty", func() bool {
-			members, _ := a.Client().Agent().Members(false)
-			return len(members) == 50
-		})
-	}
-}
-
-func (f *fifty) all() []*agenttest.Agent {
-	return append(slices.Clone(f.servers), f.clients...)
+	*agenttest.Cluster
+	t     *testing.T
+	lines []string // of the output
 }
 
 // measureStatus measures the time until all agents see the guest with a status.
 func (f *fifty) measureStatus(what string, guest *agenttest.Agent, status int) {
 	f.t.Helper()
 	began := time.Now()
-	for _, a := range f.all() {
+	for _, a := range f.Agents() {
 		a.AwaitMember(guest.Name, status)
 	}
 	f.add(what, time.Since(began))

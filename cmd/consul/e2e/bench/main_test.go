@@ -3,18 +3,13 @@
 package bench
 
 import (
-	"flag"
+	"cmp"
 	"log"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-)
-
-var (
-	consulBinary = flag.String("consul-binary", "", "measure this HashiCorp Consul in TestScale and TestBenchMesh")
-	envoyBinary  = flag.String("envoy", "", "also measure this Envoy in TestBenchProxies")
 )
 
 // helpers maps an environment variable to the helper process that the test binary becomes when the variable is set. The variable
@@ -35,12 +30,16 @@ func TestMain(m *testing.M) {
 			return
 		}
 	}
+	*agenttest.Binary = "../../../../bin/consul" // the default; make build writes it
 	agenttest.Main(m)
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+// startServer starts a single server with profiles and no connection limit, and waits until it is initialized.
+func startServer(t *testing.T, o agenttest.Options, args ...string) *agenttest.Agent {
+	o.Name, o.Args = cmp.Or(o.Name, "bench"), append(args, "-log-level", "warn", "-hcl", "enable_debug = true, limits { http_max_conns_per_client = 0 }")
+	a := agenttest.StartServer(t, o)
+	a.AwaitRegistered(1)
+	return a
 }
+
+var check = agenttest.Check

@@ -34,25 +34,17 @@ const (
 	benchMeshChanges = 100 // of instances
 )
 
+// startMeshBenchmark starts a server with ACLs and a gRPC port.
+func startMeshBenchmark(t *testing.T, binary string) *meshBenchmark {
+	args := append(agenttest.ACLs(secretOf(*benchProxies), "default"), "-hcl", "connect { enabled = true, ca_config { csr_max_per_second = 0 } }")
+	return &meshBenchmark{benchmark: benchmark{t: t, agent: startServer(t, agenttest.Options{Binary: binary, GRPC: true}, args...)}}
+}
+
 // TestBenchMesh connects many proxies to one server, each with a token of its own and some upstreams, and measures what they cost:
 // memory, the time until all have an intention that concerns all, and the CPU time for an instance that changes. It asserts nothing.
 // With -consul-binary it measures a Consul of HashiCorp's.
 func TestBenchMesh(t *testing.T) {
-	port := agenttest.Reserve(t, "127.0.0.1").HTTP
-	b := &meshBenchmark{benchmark: benchmark{t: t}}
-	o := agenttest.Options{Name: "bench", Addr: "127.0.0.1", Binary: *benchBinary, Args: agenttest.Bootstrap("-log-level", "warn",
-		"-hcl", "enable_debug = true", "-hcl", "limits { http_max_conns_per_client = 0 }", "-hcl", "connect { enabled = true, ca_config { csr_max_per_second = 0 } }",
-		"-hcl", fmt.Sprintf("ports { grpc = %d, grpc_tls = -1 }", port),
-		"-hcl", fmt.Sprintf(`acl { enabled = true, default_policy = "deny", tokens { initial_management = %[1]q, default = %[1]q } }`, secretOf(*benchProxies)))}
-	if o.Ports = agenttest.Reserve(t, o.Addr); *consulBinary != "" {
-		o.Binary, o.Ports.RPC = *consulBinary, agenttest.Default
-	}
-	b.agent = agenttest.Launch(t, o)
-	b.awaitLeader()
-	b.agent.Await("the first token", func() bool {
-		_, err := b.agent.Client().Agent().Self()
-		return err == nil
-	})
+	b := startMeshBenchmark(t, *agenttest.ConsulBinary)
 	began := time.Now()
 	b.each(b.register)
 	fmt.Printf("\n%d proxies with %d upstreams each, registered in %.1f s\n", *benchProxies, benchUpstreams, time.Since(began).Seconds())
@@ -61,7 +53,7 @@ func TestBenchMesh(t *testing.T) {
 
 	stop := b.profileUntil("connect")
 	b.proxies = make([]*benchProxy, *benchProxies)
-	b.each(func(i int) error { return b.connect(i, fmt.Sprintf("127.0.0.1:%d", port)) })
+	b.each(func(i int) error { return b.connect(i, b.agent.GRPCAddr) })
 	b.await("listeners", connected)
 	fmt.Printf("  all have their configuration after %.1f s, with %.1f s CPU\n", time.Since(connected).Seconds(), (agenttest.CPUTime(b.agent.Pid()) - cpu).Seconds())
 	stop()
@@ -222,9 +214,7 @@ func (b *meshBenchmark) intention(action string) {
 	})
 	cpu, began := agenttest.CPUTime(b.agent.Pid()), time.Now()
 	entry := &api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "*", Sources: []*api.SourceIntention{{Name: "*", Action: api.IntentionAction(action)}}}
-	if _, _, err := b.agent.Client().ConfigEntries().Set(entry, nil); err != nil {
-		b.t.Fatal(err)
-	}
+	b.agent.WriteConfig(b.t, entry)
 	took := b.await("the intention", began)
 	cancel()
 	writer.Wait()

@@ -51,7 +51,7 @@ func startSharedServers(t *testing.T) (all []*sharedServer) {
 		cmd.Dir = dir
 		check(t, cmd.Run())
 	}
-	for i, binary := range append([]string{*benchBinary}, strings.FieldsFunc(*neighbourBinaries, func(c rune) bool { return c == ',' })...) {
+	for i, binary := range append([]string{*agenttest.Binary}, strings.FieldsFunc(*neighbourBinaries, func(c rune) bool { return c == ',' })...) {
 		port := agenttest.FreePort(t)
 		s := &sharedServer{t: t, name: filepath.Base(binary), https: fmt.Sprint("127.0.0.1:", port)}
 		if i == 0 {
@@ -63,10 +63,7 @@ func startSharedServers(t *testing.T) (all []*sharedServer) {
 			tls { https { cert_file = "%[2]s.pem", key_file = "%[2]s-key.pem" } }
 			acl { enabled = true, default_policy = "deny", tokens { initial_management = %[3]q, default = %[3]q } }`,
 			port, filepath.Join(dir, "dc1-server-consul-0"), secretOf(operatorToken)))})
-		s.agent.Await("register its node", func() bool {
-			checks, _, _ := s.agent.Client().Health().Node(s.agent.Name, nil)
-			return len(checks) > 0
-		})
+		s.agent.AwaitRegistered(1)
 		s.addTeam("noisy", noisyToken)
 		s.addTeam("quiet", quietToken)
 		all = append(all, s)

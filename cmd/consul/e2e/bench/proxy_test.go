@@ -41,7 +41,7 @@ func TestBenchProxies(t *testing.T) {
 		t.Run(protocol, func(t *testing.T) { benchProtocol(t, protocol, out) })
 	}
 	t.Run("memory", func(t *testing.T) {
-		for _, plane := range meshtest.Planes(*envoyBinary) {
+		for _, plane := range meshtest.Planes(*agenttest.Envoy) {
 			t.Run(plane, func(t *testing.T) { benchSidecarMemory(t, plane, out) })
 		}
 	})
@@ -55,12 +55,9 @@ type mesh struct {
 
 // startMesh starts a server whose services all use one protocol.
 func startMesh(t *testing.T, protocol string) *mesh {
-	port := agenttest.FreePort(t)
-	a := agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap("-log-level", "warn", "-grpc-port", fmt.Sprint(port), "-grpc-tls-port", "-1")})
-	a.AwaitLeader()
-	_, _, err := a.Client().ConfigEntries().Set(&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": protocol}}, nil)
-	check(t, err)
-	return &mesh{t: t, proxies: meshtest.Proxies{Agent: a, GRPC: port, Envoy: *envoyBinary}}
+	a := startServer(t, agenttest.Options{GRPC: true})
+	a.WriteConfig(t, &api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": protocol}})
+	return &mesh{t: t, proxies: meshtest.Proxies{Agent: a}}
 }
 
 // get returns the response body from a local port, over a new connection. It returns "" if the request fails.
@@ -107,7 +104,7 @@ func benchProtocol(t *testing.T, protocol string, out io.Writer) {
 		t.Setenv("GOMAXPROCS", *benchProxyThreads) // the agent and this process have already read it
 	}
 	var pairs []*benchPair
-	for _, plane := range meshtest.Planes(*envoyBinary) {
+	for _, plane := range meshtest.Planes(*agenttest.Envoy) {
 		p := &benchPair{mesh: m, entrance: agenttest.FreePort(t)}
 		m.proxies.Register(t, plane+"-api", api.AgentServiceConnectProxyConfig{LocalServicePort: service})
 		m.proxies.Register(t, plane+"-web", api.AgentServiceConnectProxyConfig{LocalServicePort: 1, Upstreams: []api.Upstream{{DestinationName: plane + "-api", LocalBindPort: p.entrance}}})
@@ -136,9 +133,9 @@ func benchProtocol(t *testing.T, protocol string, out io.Writer) {
 	for i, all := range results {
 		slices.SortFunc(all, func(a, b passage) int { return cmp.Compare(a.cost, b.cost) })
 		if r := all[len(all)/2]; protocol == "tcp" {
-			fmt.Fprintf(out, "tcp\t%s\t%.0f MB/s\t%.2f s of CPU for 1 GB\t\t\n", meshtest.Planes(*envoyBinary)[i], r.rate/1e6, r.cost.Seconds())
+			fmt.Fprintf(out, "tcp\t%s\t%.0f MB/s\t%.2f s of CPU for 1 GB\t\t\n", meshtest.Planes(*agenttest.Envoy)[i], r.rate/1e6, r.cost.Seconds())
 		} else {
-			fmt.Fprintf(out, "%s\t%s\t%.0f/s\t%d µs of CPU\tp99 %.1f ms\t\n", protocol, meshtest.Planes(*envoyBinary)[i], r.rate, r.cost.Microseconds(), r.p99.Seconds()*1000)
+			fmt.Fprintf(out, "%s\t%s\t%.0f/s\t%d µs of CPU\tp99 %.1f ms\t\n", protocol, meshtest.Planes(*agenttest.Envoy)[i], r.rate, r.cost.Microseconds(), r.p99.Seconds()*1000)
 		}
 	}
 	if *benchProfile != "" {

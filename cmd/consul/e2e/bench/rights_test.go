@@ -62,14 +62,7 @@ func TestBenchRights(t *testing.T) {
 
 func startForRights(t *testing.T, name string, args ...string) *benchmark {
 	b := &benchmark{t: t, tokens: benchUsedTokens}
-	b.agent = agenttest.Start(t, agenttest.Options{Name: name, Binary: *benchBinary, Args: agenttest.Bootstrap(append(args, "-log-level", "warn",
-		"-hcl", "enable_debug = true", "-hcl", "limits { http_max_conns_per_client = 0 }",
-		"-hcl", `telemetry { prometheus_retention_time = "24h" }`)...)})
-	b.awaitLeader()
-	b.agent.Await("the first token", func() bool {
-		_, err := b.agent.Client().Agent().Self()
-		return err == nil
-	})
+	b.agent = startServer(t, agenttest.Options{Name: name}, append(args, "-hcl", `telemetry { prometheus_retention_time = "24h" }`)...)
 	b.fill()
 	return b
 }

@@ -75,16 +75,11 @@ func (s *scaled) record(row string, value float64) {
 }
 
 func (s *scaled) launch(name string, args ...string) *agenttest.Agent {
-	o := agenttest.Options{Name: name, Addr: *scaleAddr, Binary: *benchBinary, DataDir: s.dataDir, Args: []string{
+	o := agenttest.Options{Name: name, Addr: *scaleAddr, Binary: *agenttest.ConsulBinary, DataDir: s.dataDir, Args: []string{
 		"-server", "-log-level", "warn", "-hcl", "enable_debug = true",
 		"-hcl", "limits { http_max_conns_per_client = 0 rpc_max_conns_per_client = 0 }",
 	}}
 	o.Args = append(o.Args, args...)
-	if *consulBinary != "" {
-		o.Binary, o.Ports = *consulBinary, agenttest.Reserve(s.t, o.Addr)
-		o.Ports.RPC = agenttest.Default
-		o.Args = append(o.Args, "-hcl", "ports { grpc = -1 grpc_tls = -1 }")
-	}
 	return agenttest.Launch(s.t, o)
 }
 
@@ -285,14 +280,14 @@ func (s *scaled) threeServers() {
 	s.awaitLeader()
 	join := append(patient, agenttest.RetryJoin([]string{first.LANAddr})...)
 	servers := []*agenttest.Agent{first, s.launch("two", join...), s.launch("three", join...)}
-	s.awaitVoters(first)
+	first.AwaitHealthy(3)
 	file := s.size.writeArchive(s.t, "three")
 	s.spend("restore, leader of three", func() { s.restore(file) })
 	for _, follower := range servers[1:] {
 		s.agent = follower
 		s.awaitKey(keyName(s.size.keys-1) + "?stale")
 	}
-	s.awaitVoters(first)
+	first.AwaitHealthy(3)
 	s.agent = servers[1]
 	spent := agenttest.CPUTime(servers[1].Pid()) + agenttest.CPUTime(servers[2].Pid())
 	gap := s.probe()
@@ -304,14 +299,6 @@ func (s *scaled) threeServers() {
 	for _, a := range servers[1:] {
 		a.Kill()
 	}
-}
-
-// awaitVoters waits until one server may fail.
-func (s *scaled) awaitVoters(leader *agenttest.Agent) {
-	leader.Await("have three voters", func() bool {
-		health, err := leader.Client().Operator().AutopilotServerHealth(nil)
-		return err == nil && health.Healthy && health.FailureTolerance == 1
-	})
 }
 
 // scaleTable formats the figures of all sizes, and the growth from the first to the last.

@@ -34,10 +34,7 @@ const streamChanges = 1000
 // TestBenchStream compares one health stream with one blocking query per service. Each change is delivered before the next one is
 // written, so no changes are combined.
 func TestBenchStream(t *testing.T) {
-	b := &benchmark{t: t}
-	b.agent = agenttest.Start(t, agenttest.Options{Name: "bench", Binary: *benchBinary, Args: agenttest.Bootstrap("-log-level", "warn",
-		"-hcl", "limits { http_max_conns_per_client = 0 }")})
-	b.awaitLeader()
+	b := &benchmark{t: t, agent: startServer(t, agenttest.Options{})}
 	s := &streamBench{benchmark: b, critical: map[[2]int]bool{}}
 	s.register()
 	fmt.Printf("\n%d services of %d instances, %d changes\n\n", *streamServices, *streamInstances, streamChanges)

@@ -44,7 +44,7 @@ func TestBenchProxyCost(t *testing.T) {
 		t.Run(protocol, func(t *testing.T) {
 			m := startMesh(t, protocol)
 			service := m.benchService(protocol)
-			pairs := []*benchPair{m.startPair("baseline", *baselineBinary, protocol, service), m.startPair("current", *benchBinary, protocol, service)}
+			pairs := []*benchPair{m.startPair("baseline", *baselineBinary, protocol, service), m.startPair("current", *agenttest.Binary, protocol, service)}
 			var costs [2][]time.Duration
 			var ratios []float64
 			for round := range *costRounds {
@@ -80,12 +80,11 @@ func (m *mesh) startPair(name, binary, protocol string, service int) *benchPair 
 // TestBenchTrafficReports measures what the traffic figures cost a server to which many built-in proxies are attached. Each has its own
 // token and connection, watches its config snapshots, and reports ten callees and ten callers with the real reporter.
 func TestBenchTrafficReports(t *testing.T) {
-	b := &meshBenchmark{benchmark: benchmark{t: t}}
-	port := b.startTrafficServer()
+	b := startMeshBenchmark(t, "")
 	b.each(b.register)
 	agents := make([]*dataplane.Agent, *benchProxies)
 	b.each(func(i int) (err error) {
-		agents[i], err = b.attach(i, port)
+		agents[i], err = b.attach(i)
 		return err
 	})
 	fmt.Printf("\n%d proxies with %d upstreams each\n", *benchProxies, benchUpstreams)
@@ -117,26 +116,9 @@ func TestBenchTrafficReports(t *testing.T) {
 	}
 }
 
-// startTrafficServer starts a server with ACLs, and returns its gRPC port.
-func (b *meshBenchmark) startTrafficServer() int {
-	port := agenttest.FreePort(b.t)
-	b.agent = agenttest.Launch(b.t, agenttest.Options{Name: "bench", Binary: *benchBinary, Args: agenttest.Bootstrap("-log-level", "warn", "-hcl", fmt.Sprintf(`
-		enable_debug = true
-		limits { http_max_conns_per_client = 0 }
-		connect { enabled = true, ca_config { csr_max_per_second = 0 } }
-		ports { grpc = %d, grpc_tls = -1 }
-		acl { enabled = true, default_policy = "deny", tokens { initial_management = %[2]q, default = %[2]q } }`, port, secretOf(*benchProxies)))})
-	b.awaitLeader()
-	b.agent.Await("the first token", func() bool {
-		_, err := b.agent.Client().Agent().Self()
-		return err == nil
-	})
-	return port
-}
-
 // attach connects a simulated built-in proxy, and waits for its first config snapshot.
-func (b *meshBenchmark) attach(i, port int) (*dataplane.Agent, error) {
-	conn, err := grpc.NewClient(meshtest.At(port), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithReadBufferSize(4<<10), grpc.WithWriteBufferSize(4<<10))
+func (b *meshBenchmark) attach(i int) (*dataplane.Agent, error) {
+	conn, err := grpc.NewClient(b.agent.GRPCAddr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithReadBufferSize(4<<10), grpc.WithWriteBufferSize(4<<10))
 	if err != nil {
 		return nil, err
 	}

@@ -12,9 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -60,7 +58,7 @@ func TestBenchUnauthorized(t *testing.T) {
 			f.running.Go(func() { reads = probeLatency(ctx, f.readKey) })
 			f.running.Go(func() { calls = probeLatency(ctx, f.callGRPC) })
 			sender := exec.CommandContext(ctx, os.Args[0])
-			sender.Env = append(os.Environ(), fmt.Sprint(floodVariable, "=", i, " ", f.grpcAddr, " ", f.agent.ServerAddr, " ", f.agent.HTTPAddr))
+			sender.Env = append(os.Environ(), fmt.Sprint(floodVariable, "=", i, " ", f.agent.GRPCAddr, " ", f.agent.ServerAddr, " ", f.agent.HTTPAddr))
 			if err := sender.Run(); ctx.Err() == nil {
 				t.Errorf("the sender has exited early: %v", err)
 			}
@@ -128,21 +126,13 @@ func floods() []floodLoad {
 
 // flood is a server under load.
 type flood struct {
-	agent    *agenttest.Agent
-	grpcAddr string
-	running  sync.WaitGroup
+	agent   *agenttest.Agent
+	running sync.WaitGroup
 }
 
 func startFlood(t *testing.T) *flood {
-	binary, err := filepath.Abs(*benchBinary)
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := strconv.Itoa(agenttest.Reserve(t, "127.0.0.1").HTTP)
-	f := &flood{grpcAddr: "127.0.0.1:" + port}
-	f.agent = agenttest.Start(t, agenttest.Options{Binary: binary, Env: []string{floodGoLimit}, Args: agenttest.Bootstrap(
-		"-ui", "-log-level", "warn", "-grpc-port", port, "-grpc-tls-port", "-1", "-hcl",
-		`connect { enabled = true } acl { enabled = true default_policy = "deny" tokens { initial_management = "`+floodToken+`" } }`)})
+	args := append(agenttest.ACLs(floodToken), "-ui", "-log-level", "warn", "-hcl", "connect { enabled = true }")
+	f := &flood{agent: agenttest.StartServer(t, agenttest.Options{GRPC: true, Env: []string{floodGoLimit}, Args: args})}
 	f.agent.Await("accept the token", func() bool { return f.readKey(t.Context()) == nil })
 	return f
 }
@@ -173,7 +163,7 @@ func (f *flood) readKey(ctx context.Context) error {
 
 // callGRPC connects and makes one call, as a proxy does when it starts.
 func (f *flood) callGRPC(ctx context.Context) error {
-	conn, err := grpc.NewClient("passthrough:///"+f.grpcAddr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+f.agent.GRPCAddr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		return err
 	}

@@ -38,11 +38,7 @@ const (
 // TestBenchWatch measures the cost of many blocking queries for the same service: at rest, during unrelated writes, and
 // when the service changes. It asserts nothing; docs/reference/performance.md has the figures.
 func TestBenchWatch(t *testing.T) {
-	b := &benchmark{t: t}
-	b.agent = agenttest.Start(t, agenttest.Options{Name: "bench", Binary: *benchBinary, Args: agenttest.Bootstrap("-log-level", "warn",
-		"-hcl", "enable_debug = true", "-hcl", "limits { http_max_conns_per_client = 0 }",
-		"-hcl", `telemetry { prometheus_retention_time = "24h" }`)})
-	b.awaitLeader()
+	b := &benchmark{t: t, agent: startServer(t, agenttest.Options{}, "-hcl", `telemetry { prometheus_retention_time = "24h" }`)}
 	b.watch()
 }
 

@@ -78,12 +78,12 @@ func TestWrites(t *testing.T) {
 }
 
 func startClusters(t *testing.T, servers int) []*cluster {
-	all := []*cluster{startAgents(t, "this build", *benchBinary, servers)}
+	all := []*cluster{startAgents(t, "this build", *agenttest.Binary, servers)}
 	for binary := range strings.FieldsFuncSeq(*writeOthers, func(r rune) bool { return r == ',' }) {
 		all = append(all, startAgents(t, filepath.Base(binary), binary, servers))
 	}
-	if *consulBinary != "" {
-		all = append(all, startAgents(t, "Consul", *consulBinary, servers))
+	if *agenttest.ConsulBinary != "" {
+		all = append(all, startAgents(t, "Consul", *agenttest.ConsulBinary, servers))
 	}
 	if *etcdBinary != "" {
 		all = append(all, startEtcd(t, servers))
@@ -93,23 +93,13 @@ func startClusters(t *testing.T, servers int) []*cluster {
 
 func startAgents(t *testing.T, name, binary string, servers int) *cluster {
 	c := &cluster{name: name}
-	var agents []*benchmark
-	var join []string
-	for i := range servers {
-		o := agenttest.Options{Name: fmt.Sprint("server", i), Binary: binary, Ports: agenttest.Reserve(t, "127.0.0.1"), Args: append(agenttest.RetryJoin(join),
-			"-server", "-bootstrap-expect", fmt.Sprint(servers), "-log-level", "warn",
-			"-hcl", "enable_debug = true", "-hcl", "ports { grpc_tls = -1 }", "-hcl", "limits { http_max_conns_per_client = 1000 }")}
-		if binary == *consulBinary {
-			o.Ports.RPC = agenttest.Default
-		}
-		agents = append(agents, &benchmark{t: t, agent: agenttest.Launch(t, o)})
-		join = append(join, fmt.Sprint("127.0.0.1:", o.Ports.SerfLAN))
-		c.pids = append(c.pids, agents[i].agent.Pid())
+	started := agenttest.StartCluster(t, agenttest.Spec{Servers: servers, Options: agenttest.Options{Binary: binary, Args: []string{
+		"-log-level", "warn", "-hcl", "enable_debug = true", "-hcl", "ports { grpc_tls = -1 }", "-hcl", "limits { http_max_conns_per_client = 1000 }",
+	}}})
+	leader := started.Leader()
+	for _, a := range slices.Insert(started.Others(leader), 0, leader) {
+		c.agents, c.pids = append(c.agents, &benchmark{t: t, agent: a}), append(c.pids, a.Pid())
 	}
-	agents[0].awaitLeader()
-	leader := agents[0].agent.AwaitLeader()
-	at := slices.IndexFunc(agents, func(b *benchmark) bool { return leader == fmt.Sprint("127.0.0.1:", b.agent.Ports.Server) })
-	c.agents = slices.Concat(agents[at:], agents[:at])
 	config := api.DefaultConfig()
 	config.Address, config.Transport.MaxIdleConnsPerHost = c.agents[0].agent.HTTPAddr, 100
 	client, err := api.NewClient(config)

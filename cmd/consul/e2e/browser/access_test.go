@@ -59,8 +59,7 @@ func TestReader(t *testing.T) {
 	t.Parallel()
 	a := start(t, "-hcl", accessControl)
 	fill(t, a)
-	client := a.Client()
-	client.AddHeader("X-Consul-Token", management)
+	client := a.Manager()
 	b := open(t, a)
 	for rules, offered := range map[string]bool{``: false, `service "web" { policy = "write" intentions = "write" }`: true} {
 		policy, _, err := client.ACL().PolicyCreate(&api.ACLPolicy{Name: fmt.Sprint(offered), Rules: `service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } ` + rules}, nil)

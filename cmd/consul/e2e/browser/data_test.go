@@ -25,8 +25,7 @@ const long = "a-service-with-a-name-that-is-longer-than-any-screen-of-a-phone-is
 // changed, unlike those that a cluster has from the beginning.
 func fill(t *testing.T, a *agenttest.Agent) []string {
 	t.Helper()
-	client := a.Client()
-	client.AddHeader("X-Consul-Token", management)
+	client := a.Manager()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -107,7 +106,7 @@ func fillShop(t *testing.T, a *agenttest.Agent) {
 				&api.TxnOp{Service: &api.ServiceTxnOp{Verb: api.ServiceSet, Node: node.Node, Service: api.AgentService{ID: id, Service: s.name, Port: 8080, Tags: strings.Fields(s.tags), Meta: map[string]string{"version": fmt.Sprint("2.", i/10)}}}},
 				&api.TxnOp{Check: &api.CheckTxnOp{Verb: api.CheckSet, Check: check}})
 		}
-		if ok, answer, _, err := a.Client().Txn().Txn(ops, nil); !ok {
+		if ok, answer, _, err := a.Manager().Txn().Txn(ops, nil); !ok {
 			t.Fatal(answer, err)
 		}
 	}

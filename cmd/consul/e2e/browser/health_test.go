@@ -232,12 +232,9 @@ func phone(b *tab) {
 // TestLostServers loses another datacenter, and then the leader, while a page is open.
 func TestLostServers(t *testing.T) {
 	t.Parallel()
-	server := func(name string, more ...string) *agenttest.Agent {
-		return agenttest.Start(t, agenttest.Options{Name: name, Args: append([]string{"-server", "-ui"}, more...)})
-	}
-	a := server("alder", "-bootstrap-expect", "2")
-	other := server("birch", "-bootstrap-expect", "2", "-retry-join", a.LANAddr)
-	far := server("cedar", "-bootstrap", "-datacenter", "dc2", "-retry-join-wan", a.WANAddr)
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 2, ServerArgs: []string{"-ui"}})
+	a, other := c.Servers[0], c.Servers[1]
+	far := launch(t, "-datacenter", "dc2", "-retry-join-wan", a.WANAddr)
 	a.AwaitLeader()
 	a.Await("know dc2", func() bool { all, _ := a.Client().Catalog().Datacenters(); return strings.Join(all, " ") == "dc1 dc2" })
 	b := open(t, a)

@@ -4,7 +4,6 @@ package browser
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -26,7 +25,7 @@ import (
 const exampleNode = "elm"
 
 // registerExample stores an example mesh, with one instance of each service.
-func registerExample(t *testing.T, client *api.Client, services []string, calls []meshCall) {
+func registerExample(t *testing.T, a *agenttest.Agent, services []string, calls []meshCall) {
 	t.Helper()
 	ops := api.TxnOps{{Node: &api.NodeTxnOp{Verb: api.NodeSet, Node: api.Node{Node: exampleNode, Address: "10.1.10.2"}}}}
 	egress := &api.TerminatingGatewayConfigEntry{Kind: api.TerminatingGateway, Name: "egress"}
@@ -56,15 +55,11 @@ func registerExample(t *testing.T, client *api.Client, services []string, calls 
 		}
 	}
 	for some := range slices.Chunk(ops, 64) {
-		if ok, response, _, err := client.Txn().Txn(some, nil); !ok {
+		if ok, response, _, err := a.Client().Txn().Txn(some, nil); !ok {
 			t.Fatal(response, err)
 		}
 	}
-	for _, e := range entries {
-		if _, _, err := client.ConfigEntries().Set(e, nil); err != nil {
-			t.Fatal(err)
-		}
-	}
+	a.WriteConfig(t, entries...)
 }
 
 // exampleRegistrations returns a service and, last, its proxy if it has one.
@@ -87,9 +82,9 @@ func exampleRegistrations(name string, calls []meshCall) []api.AgentService {
 }
 
 // simulateProxies reports an example's traffic until the test ends, with the gRPC method that the built-in proxy uses.
-func simulateProxies(t *testing.T, a *agenttest.Agent, grpcPort int, services []string, calls []meshCall) {
+func simulateProxies(t *testing.T, a *agenttest.Agent, services []string, calls []meshCall) {
 	t.Helper()
-	conn, err := grpc.NewClient(fmt.Sprint("127.0.0.1:", grpcPort), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(a.GRPCAddr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}

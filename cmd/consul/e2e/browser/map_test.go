@@ -11,8 +11,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
-
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // TestMap draws meshes of 10, 50 and 500 services, whose traffic comes from simulated proxies.
@@ -24,8 +22,7 @@ func TestMap(t *testing.T) {
 		mesh string
 		use  func(*tab, []meshCall)
 	}{{10, smallMesh, useSmallMap}, {50, mediumMesh, drawsEveryCall}, {500, largeMesh(), useLargeMap}} {
-		port := agenttest.FreePort(t)
-		a := start(t, "-grpc-port", strconv.Itoa(port))
+		a := start(t)
 		if browser == nil {
 			browser = open(t, a)
 			browser.others.Store(true)
@@ -33,8 +30,8 @@ func TestMap(t *testing.T) {
 		t.Run(strconv.Itoa(example.size), func(t *testing.T) {
 			b := &tab{t: t, ctx: browser.ctx, agent: a}
 			services, calls := parseMesh(example.mesh)
-			registerExample(t, a.Client(), services, calls)
-			simulateProxies(t, a, port, services, calls)
+			registerExample(t, a, services, calls)
+			simulateProxies(t, a, services, calls)
 			b.awaitTraffic(calls)
 			b.visit("dc1/mesh")
 			b.shows(fmt.Sprint(example.size, " in the mesh"))

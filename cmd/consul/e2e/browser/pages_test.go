@@ -20,29 +20,21 @@ const hostile = `<script>alert(1)</script>"'><img src=x onerror=alert(1)>`
 // launch starts a single server, and does not wait for its election.
 func launch(t *testing.T, more ...string) *agenttest.Agent {
 	t.Helper()
-	return agenttest.Start(t, agenttest.Options{Name: "alder", Args: agenttest.Bootstrap(append([]string{"-ui"}, more...)...)})
+	return agenttest.Start(t, agenttest.Options{Name: "alder", Token: management, GRPC: true, Args: agenttest.Bootstrap(append([]string{"-ui"}, more...)...)})
 }
 
 // start starts a single server that is ready for use.
 func start(t *testing.T, more ...string) *agenttest.Agent {
 	t.Helper()
 	a := launch(t, more...)
-	awaitInitialized(a)
+	a.AwaitRegistered(1)
 	return a
-}
-
-// awaitInitialized waits until a server is in the catalog. The leader registers it after it has created the CA and the management token.
-func awaitInitialized(a *agenttest.Agent) {
-	a.Await("register itself", func() bool {
-		stored, _, err := a.Client().Catalog().Service("consul", "", &api.QueryOptions{Token: management})
-		return err == nil && len(stored) > 0
-	})
 }
 
 // register registers a service of another node with a check.
 func register(t *testing.T, a *agenttest.Agent, service, status, output string) {
 	t.Helper()
-	_, err := a.Client().Catalog().Register(&api.CatalogRegistration{
+	_, err := a.Manager().Catalog().Register(&api.CatalogRegistration{
 		Node: "oak", Address: "10.1.10.1", SkipNodeUpdate: true,
 		Service: &api.AgentService{ID: service, Service: service, Port: 80, Tags: []string{"v1"}},
 		Check:   &api.AgentCheck{CheckID: service, Name: service, Status: status, Output: output, ServiceID: service},
@@ -71,7 +63,7 @@ func TestPages(t *testing.T) {
 		b.visit(path)
 		b.shows(hostile)
 	}
-	if _, _, err := a.Client().Session().Create(&api.SessionEntry{Name: hostile}, nil); err != nil {
+	if _, _, err := a.Manager().Session().Create(&api.SessionEntry{Name: hostile}, nil); err != nil {
 		t.Fatal(err)
 	}
 	b.visit("dc1/sessions")
@@ -99,7 +91,7 @@ func TestUpdates(t *testing.T) {
 	b := open(t, a)
 	ofNode := func(output string) {
 		t.Helper()
-		_, err := a.Client().Catalog().Register(&api.CatalogRegistration{
+		_, err := a.Manager().Catalog().Register(&api.CatalogRegistration{
 			Node: "oak", SkipNodeUpdate: true, Check: &api.AgentCheck{CheckID: "disk", Status: api.HealthPassing, Output: output},
 		}, nil)
 		if err != nil {

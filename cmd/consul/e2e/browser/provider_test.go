@@ -77,13 +77,6 @@ func startProvider(t *testing.T, a *agenttest.Agent, client oidcClient) *provide
 	return p
 }
 
-// manager returns a client with the management token.
-func manager(a *agenttest.Agent) *api.Client {
-	client := a.Client()
-	client.SetHeaders(http.Header{"X-Consul-Token": {management}})
-	return client
-}
-
 // addMethod creates the auth method staff, which makes the group operators managers. change may modify its configuration.
 func (p *provider) addMethod(t *testing.T, a *agenttest.Agent, change func(*api.OIDCAuthMethodConfig)) {
 	t.Helper()
@@ -94,7 +87,7 @@ func (p *provider) addMethod(t *testing.T, a *agenttest.Agent, change func(*api.
 	if change != nil {
 		change(config)
 	}
-	acl := manager(a).ACL()
+	acl := a.Manager().ACL()
 	method := &api.ACLAuthMethod{Name: "staff", Type: "oidc", DisplayName: "Example Staff", MaxTokenTTL: time.Hour, Config: config.RenderToConfig()}
 	if _, _, err := acl.AuthMethodCreate(method, nil); err != nil {
 		t.Fatal(err)

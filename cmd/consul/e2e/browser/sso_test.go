@@ -15,7 +15,6 @@ import (
 	"net/url"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +30,7 @@ const ssoButton = "Log in with Example Staff"
 // ssoTokens returns how many tokens the auth method has.
 func ssoTokens(t *testing.T, a *agenttest.Agent) int {
 	t.Helper()
-	tokens, _, err := manager(a).ACL().TokenListFiltered(api.ACLTokenFilterOptions{AuthMethod: "staff"}, nil)
+	tokens, _, err := a.Manager().ACL().TokenListFiltered(api.ACLTokenFilterOptions{AuthMethod: "staff"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,21 +148,12 @@ func TestSSOFromCommandLine(t *testing.T) {
 // TestSSOAcrossServers begins a login at the leader, kills it, and finishes the login at another server.
 func TestSSOAcrossServers(t *testing.T) {
 	t.Parallel()
-	var servers []*agenttest.Agent
-	for i := range 3 {
-		args := []string{"-server", "-bootstrap-expect=3", "-hcl", accessControl, "-hcl", `autopilot { server_stabilization_time = "100ms" }`}
-		if i > 0 {
-			args = append(args, "-retry-join", servers[0].LANAddr)
-		}
-		servers = append(servers, agenttest.Start(t, agenttest.Options{Name: fmt.Sprint("server", i), Args: args}))
-	}
-	servers[0].Await("three voters", func() bool {
-		raft, err := manager(servers[0]).Operator().RaftGetConfiguration(nil)
-		return err == nil && len(raft.Servers) == 3 && !slices.ContainsFunc(raft.Servers, func(s *api.RaftServer) bool { return !s.Voter })
-	})
-	leaderAddr := servers[0].AwaitLeader()
-	at := slices.IndexFunc(servers, func(s *agenttest.Agent) bool { return s.ServerAddr == leaderAddr })
-	leader, second, third := servers[at], servers[(at+1)%3], servers[(at+2)%3]
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 3, Options: agenttest.Options{
+		Token: management, Args: []string{"-hcl", accessControl, "-hcl", `autopilot { server_stabilization_time = "100ms" }`},
+	}})
+	agenttest.AwaitVoters(c.Servers...)
+	leader := c.Leader()
+	second, third := c.Others(leader)[0], c.Others(leader)[1]
 
 	redirects := make(chan url.Values, 1)
 	client := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -192,7 +182,7 @@ func TestSSOAcrossServers(t *testing.T) {
 	redirect := <-redirects
 	leader.Kill()
 	for _, s := range []*agenttest.Agent{second, third} {
-		s.Await("a new leader", func() bool { _, err := manager(s).KV().Put(&api.KVPair{Key: "k"}, nil); return err == nil })
+		s.Await("a new leader", func() bool { _, err := s.Manager().KV().Put(&api.KVPair{Key: "k"}, nil); return err == nil })
 	}
 	if err := finish(second, redirect.Get("state"), redirect.Get("code")); err != nil {
 		t.Fatal(err)

@@ -15,8 +15,7 @@ import (
 func TestTools(t *testing.T) {
 	t.Parallel()
 	a := start(t, "-hcl", accessControl)
-	client := a.Client()
-	client.AddHeader("X-Consul-Token", management)
+	client := a.Manager()
 	register(t, a, "web", api.HealthPassing, "") // on a node without an agent
 	b := open(t, a)
 	b.logIn()

@@ -6,12 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"io"
 	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -28,8 +26,6 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 )
-
-var envoyBinary = flag.String("envoy", "", "the path of an Envoy binary")
 
 // callInterval is the time between two calls from one caller to one callee.
 const callInterval = 50 * time.Millisecond
@@ -58,12 +54,11 @@ type flow struct {
 
 func startLiveMesh(t *testing.T) *liveMesh {
 	t.Helper()
-	if *envoyBinary == "" {
+	if *agenttest.Envoy == "" {
 		t.Skip("needs Envoy: run `make browser`")
 	}
-	port := agenttest.FreePort(t)
-	a := start(t, "-grpc-port", strconv.Itoa(port), "-grpc-tls-port", "-1")
-	m := &liveMesh{t: t, agent: a, proxies: meshtest.Proxies{Agent: a, GRPC: port, Envoy: *envoyBinary}}
+	a := start(t)
+	m := &liveMesh{t: t, agent: a, proxies: meshtest.Proxies{Agent: a}}
 	m.configure()
 
 	healthy := meshtest.ServeHTTP(t, func(http.ResponseWriter, *http.Request) {})
@@ -89,19 +84,12 @@ func startLiveMesh(t *testing.T) *liveMesh {
 	return m
 }
 
-func (m *liveMesh) must(err error) {
-	m.t.Helper()
-	if err != nil {
-		m.t.Fatal(err)
-	}
-}
-
 func (m *liveMesh) configure() {
 	exceptAdmin := []*api.IntentionPermission{
 		{Action: api.IntentionActionDeny, HTTP: &api.IntentionHTTPPermission{PathPrefix: "/admin"}},
 		{Action: api.IntentionActionAllow, HTTP: &api.IntentionHTTPPermission{PathPrefix: "/"}},
 	}
-	for _, entry := range []api.ConfigEntry{
+	m.agent.WriteConfig(m.t,
 		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "tax", Protocol: "http"},
 		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "stock", Protocol: "grpc"},
 		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "payments", Protocol: "http"},
@@ -112,16 +100,13 @@ func (m *liveMesh) configure() {
 			{Weight: 80, ServiceSubset: "v1"}, {Weight: 20, ServiceSubset: "v2"},
 		}},
 		&api.ServiceIntentionsConfigEntry{Kind: api.ServiceIntentions, Name: "payments", Sources: []*api.SourceIntention{{Name: "*", Permissions: exceptAdmin}}},
-	} {
-		_, _, err := m.agent.Client().ConfigEntries().Set(entry, nil)
-		m.must(err)
-	}
+	)
 }
 
 // add registers an instance without checks, and starts its proxy.
 func (m *liveMesh) add(name, version, plane string, port int, upstreams []api.Upstream) {
 	id := name + version
-	m.must(m.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{ID: id, Name: name, Port: port}))
+	agenttest.Check(m.t, m.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{ID: id, Name: name, Port: port}))
 	m.proxies.Register(m.t, id+"-proxy", api.AgentServiceConnectProxyConfig{
 		DestinationServiceName: name, DestinationServiceID: id, LocalServicePort: port, Upstreams: upstreams,
 	}, version)
@@ -131,7 +116,7 @@ func (m *liveMesh) add(name, version, plane string, port int, upstreams []api.Up
 // awaitProxies waits until all proxies listen and report.
 func (m *liveMesh) awaitProxies() {
 	proxies, err := m.agent.Client().Agent().ServicesWithFilter(`Kind == "connect-proxy"`)
-	m.must(err)
+	agenttest.Check(m.t, err)
 	for id, p := range proxies {
 		m.agent.Await("the public listener of "+id, func() bool {
 			conn, err := net.Dial("tcp", meshtest.At(p.Port))
@@ -140,7 +125,7 @@ func (m *liveMesh) awaitProxies() {
 	}
 	m.agent.Await("reports from all proxies", func() bool {
 		response, err := m.agent.HTTPClient().Get("http://" + m.agent.HTTPAddr + "/v1/connect/traffic")
-		m.must(err)
+		agenttest.Check(m.t, err)
 		defer response.Body.Close()
 		var summary telemetry.Summary
 		reporting := 0

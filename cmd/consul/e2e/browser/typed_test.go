@@ -26,9 +26,7 @@ func (b *tab) value(id string) string {
 
 func put(t *testing.T, a *agenttest.Agent, key, value string) {
 	t.Helper()
-	client := a.Client()
-	client.AddHeader("X-Consul-Token", management)
-	if _, err := client.KV().Put(&api.KVPair{Key: key, Value: []byte(value)}, nil); err != nil {
+	if _, err := a.Manager().KV().Put(&api.KVPair{Key: key, Value: []byte(value)}, nil); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -57,9 +55,7 @@ func TestTypedDuringUpdate(t *testing.T) {
 	b.visit("dc1/kv/app/motd/edit")
 	b.do(chromedp.SendKeys(chromedp.CSS("#value"), "mine "))
 	typed = b.value("value")
-	client := a.Client()
-	client.AddHeader("X-Consul-Token", management)
-	if _, err := client.KV().Delete("app/motd", nil); err != nil {
+	if _, err := a.Manager().KV().Delete("app/motd", nil); err != nil {
 		t.Fatal(err)
 	}
 	b.shows("There is no key app/motd")
@@ -93,7 +89,7 @@ func TestTypedWithoutAgent(t *testing.T) {
 	eval[bool](b, `document.getElementById('value').value = document.getElementById('value').value.slice(0, 4), true`)
 	b.button()
 	b.shows("Saved app/motd")
-	if pair, _, err := a.Client().KV().Get("app/motd", nil); err != nil || pair == nil || string(pair.Value) != "mine" {
+	if pair, _, err := a.Manager().KV().Get("app/motd", nil); err != nil || pair == nil || string(pair.Value) != "mine" {
 		t.Errorf("the key is %v, %v", pair, err)
 	}
 }
@@ -101,13 +97,9 @@ func TestTypedWithoutAgent(t *testing.T) {
 // TestTypedWithoutLeader saves a policy and a key while there is no leader, and again when there is one.
 func TestTypedWithoutLeader(t *testing.T) {
 	t.Parallel()
-	server := func(name string, more ...string) *agenttest.Agent {
-		args := append([]string{"-server", "-bootstrap-expect", "2", "-ui", "-hcl", accessControl}, more...)
-		return agenttest.Start(t, agenttest.Options{Name: name, Args: args})
-	}
-	a := server("alder")
-	other := server("birch", "-retry-join", a.LANAddr)
-	awaitInitialized(a)
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 2, Options: agenttest.Options{Token: management, Args: []string{"-ui", "-hcl", accessControl}}})
+	a, other := c.Servers[0], c.Servers[1]
+	a.AwaitRegistered(2)
 	b := open(t, a)
 	b.logIn()
 	b.offline.Store(true)
@@ -118,7 +110,7 @@ func TestTypedWithoutLeader(t *testing.T) {
 		b.visit(page.path)
 		b.do(chromedp.SendKeys(chromedp.CSS("#name"), "motd"), chromedp.SendKeys(chromedp.CSS("#"+page.field), "# mine"))
 		other.Kill()
-		a.Await("lose the leader", func() bool { leader, err := a.Client().Status().Leader(); return err == nil && leader == "" })
+		a.Await("lose the leader", func() bool { leader, err := a.Manager().Status().Leader(); return err == nil && leader == "" })
 		b.button()
 		b.shows("The datacenter has no leader")
 		if got := b.value(page.field); got != "# mine" {
@@ -161,7 +153,7 @@ func TestOutage(t *testing.T) {
 	for _, name := range []string{"db", "search"} {
 		register(t, a, name, api.HealthCritical, "connection refused")
 	}
-	_, err := a.Client().Catalog().Register(&api.CatalogRegistration{
+	_, err := a.Manager().Catalog().Register(&api.CatalogRegistration{
 		Node: "ash", Address: "10.1.10.2", Service: &api.AgentService{ID: "search", Service: "search"},
 		Check: &api.AgentCheck{CheckID: "_service_maintenance:search", Status: api.HealthCritical, Notes: "new disks", ServiceID: "search"},
 	}, nil)

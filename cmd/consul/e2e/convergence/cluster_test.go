@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -44,7 +43,6 @@ acl { tokens { dns = "` + dnsToken + `", agent_recovery = "` + joinToken + `" } 
 
 // serverConfig keeps the raft log short, so that a server that is behind receives a snapshot.
 const serverConfig = `
-server = true
 connect { enabled = true }
 session_ttl_min = "1s"
 raft_snapshot_threshold = 1000
@@ -54,19 +52,16 @@ autopilot { server_stabilization_time = "100ms" }`
 
 // member is an agent that keeps its name and addresses when it restarts or loses its data.
 type member struct {
-	*agenttest.Agent // only the test's goroutine uses it
-	options          agenttest.Options
-	host             int
-	http             *http.Client
-	url              string
-	down             atomic.Bool // writers avoid it
+	*agenttest.Agent
+	http *http.Client
+	down atomic.Bool // writers avoid it
 }
 
 // cluster is a primary datacenter with three servers and a client agent, a secondary datacenter, and a peer.
 type cluster struct {
 	t                       *testing.T
-	logs                    string           // the directory for the agents' output
-	network                 *network.Network // nil if network namespaces are not permitted
+	network                 *network.Network // members[i] runs on host i; nil if no selected fault needs it
+	primary                 *agenttest.Cluster
 	members, servers        []*member
 	client, secondary, peer *member
 	providerURL             string // of the OIDC provider
@@ -80,72 +75,69 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, logs string) *cluster {
-	c := &cluster{t: t, logs: filepath.Join(logs, filepath.Base(t.Name())), backups: map[*member]string{}}
-	c.must(os.MkdirAll(c.logs, 0o700))
-	var err error
-	if c.network, err = network.New(t, 6); err != nil {
-		t.Logf("%v; agents are paused instead of partitioned", err)
+	c := &cluster{t: t, backups: map[*member]string{}}
+	logs = filepath.Join(logs, filepath.Base(t.Name()))
+	c.must(os.MkdirAll(logs, 0o700))
+	if needsNetwork(t) {
+		var err error
+		c.network, err = network.New(t, 6)
+		c.must(err)
 	}
 	const management = `acl { tokens { initial_management = "` + rootToken + `", agent = "` + rootToken + `" } }`
+	const replication = `acl { enable_token_replication = true, tokens { replication = "` + rootToken + `", agent = "` + rootToken + `" } }`
 	const primary = `primary_datacenter = "dc1"`
-	for _, name := range []string{"s1", "s2", "s3"} {
-		c.servers = append(c.servers, c.add(name, serverConfig, management, primary, `bootstrap_expect = 3`))
-	}
-	c.client = c.add("client", primary, `acl { tokens { agent = "`+clientToken+`" } }`, `telemetry { prometheus_retention_time = "1h" }`)
-	c.secondary = c.add("secondary", serverConfig, primary, `bootstrap = true`, `datacenter = "dc2"`,
-		`acl { enable_token_replication = true, tokens { replication = "`+rootToken+`", agent = "`+rootToken+`" } }`)
-	c.peer = c.add("peer", serverConfig, management, `bootstrap = true`, `datacenter = "other"`)
-
+	c.startDatacenter(logs, "secondary-", 1, "-datacenter", "dc2", "-hcl", primary, "-hcl", replication)
+	c.startDatacenter(logs, "peer-", 1, "-datacenter", "other", "-hcl", management)
+	c.primary = c.startDatacenter(logs, "", 3, "-hcl", primary, "-hcl", management)
+	c.secondary, c.peer, c.servers = c.members[0], c.members[1], slices.Clone(c.members[2:])
 	c.startProvider()
-	c.launch(slices.Concat(c.servers, []*member{c.peer, c.secondary})...)
 	c.joinServers()
 	c.put(c.servers[0], "acl/token", `{"SecretID":"`+clientToken+`","NodeIdentities":[{"NodeName":"client","Datacenter":"dc1"}]}`)
 	c.put(c.servers[0], "acl/policy", `{"Name":"dns-all","Rules":"node_prefix \"\" { policy = \"read\" } service_prefix \"\" { policy = \"read\" }"}`)
 	c.put(c.servers[0], "acl/policy", `{"Name":"dns-some","Rules":"node_prefix \"\" { policy = \"read\" } service_prefix \"svc-1\" { policy = \"read\" }"}`)
 	c.setDNSPolicy("dns-all")
-	c.launch(c.client)
+	c.client = c.add(c.primary.AddClient("", "-hcl", primary, "-hcl", `acl { tokens { agent = "`+clientToken+`" } }, telemetry { prometheus_retention_time = "1h" }`))
 	c.repair()
-	c.establishPeering()
+	agenttest.Peer(c.peer.Agent, "other", c.servers[0].Agent, "dc1")
+	c.servers[0].AwaitPeering("other", api.PeeringStateActive)
 	c.streams = []*streamtest.Copy{c.watchHealth(c.client), c.watchHealth(slices.Concat(c.servers, []*member{c.client, c.secondary})...)}
 	c.backUp()
 	return c
 }
 
-// add configures a member without starting it.
-func (c *cluster) add(name string, config ...string) *member {
-	m := &member{host: len(c.members), options: agenttest.Options{Name: name, Binary: *binary, Addr: "127.0.0.1", Client: "127.0.0.1"}}
-	o, grpc := &m.options, 8503
-	transport := &http.Transport{MaxIdleConnsPerHost: 2 * workers, DisableCompression: true}
+// startDatacenter starts servers on the next free hosts, and adds them to the members.
+func (c *cluster) startDatacenter(logs, prefix string, servers int, args ...string) *agenttest.Cluster {
+	spec := agenttest.Spec{
+		Servers: servers, ServerArgs: append(args, "-hcl", serverConfig),
+		Options: agenttest.Options{Name: prefix, Client: "127.0.0.1", Token: rootToken, LogDir: logs, Peering: true, Args: []string{"-hcl", commonConfig}},
+		Customize: func(_ int, o *agenttest.Options) {
+			o.Args = append(o.Args, "-hcl", fmt.Sprintf("addresses { grpc_tls = %q }", o.Addr))
+		},
+	}
 	if c.network != nil {
-		host := c.network.Hosts[m.host]
-		o.Addr, o.Host, transport.DialContext = host.IP, host, host.Dial
-		o.Ports = agenttest.Ports{HTTP: 8500, DNS: 8600, RPC: 8400, Server: 8300, SerfLAN: 8301, SerfWAN: 8302}
-	} else {
-		o.Ports, grpc = agenttest.Reserve(c.t, o.Addr), agenttest.FreePort(c.t)
+		spec.Hosts = c.network.Hosts[len(c.members):]
 	}
-	if slices.Contains(config, serverConfig) {
-		config = append(config, fmt.Sprintf(`ports { grpc_tls = %d }, addresses { grpc_tls = %q }`, grpc, o.Addr))
+	dc := agenttest.StartCluster(c.t, spec)
+	for _, s := range dc.Servers {
+		c.add(s)
 	}
-	for _, text := range append(config, commonConfig) {
-		o.Args = append(o.Args, "-hcl", text)
-	}
-	m.http, m.url = &http.Client{Transport: transport, Timeout: requestTimeout}, fmt.Sprintf("http://127.0.0.1:%d/v1/", o.Ports.HTTP)
-	c.members = append(c.members, m)
+	return dc
+}
+
+func (c *cluster) add(a *agenttest.Agent) *member {
+	transport := &http.Transport{DialContext: a.Dial, MaxIdleConnsPerHost: 2 * workers, DisableCompression: true}
 	c.t.Cleanup(transport.CloseIdleConnections)
-	c.t.Cleanup(func() { c.saveOutput(m) })
+	m := &member{Agent: a, http: &http.Client{Transport: transport, Timeout: requestTimeout}}
+	c.members = append(c.members, m)
 	return m
 }
 
-// launch starts members with empty data directories.
-func (c *cluster) launch(members ...*member) {
+// restartEmpty restarts killed members without their data.
+func (c *cluster) restartEmpty(members ...*member) {
 	for _, m := range members {
-		c.saveOutput(m)
-		m.Agent = agenttest.Launch(c.t, m.options)
+		c.must(os.RemoveAll(m.DataDir))
 	}
-	for _, m := range members {
-		m.AwaitOutput(`^==> Consul agent running!$`)
-		m.down.Store(false)
-	}
+	c.restart(members...)
 }
 
 func (c *cluster) kill(members ...*member) {
@@ -157,22 +149,9 @@ func (c *cluster) kill(members ...*member) {
 
 func (c *cluster) restart(members ...*member) {
 	for _, m := range members {
-		c.saveOutput(m)
 		m.Restart()
 		m.down.Store(false)
 	}
-}
-
-// saveOutput appends the output of a member's process to its log file, which go test keeps with -artifacts.
-func (c *cluster) saveOutput(m *member) {
-	if m.Agent == nil {
-		return
-	}
-	f, err := os.OpenFile(filepath.Join(c.logs, m.Name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	c.must(err)
-	defer f.Close()
-	_, err = f.WriteString(m.Output())
-	c.must(err)
 }
 
 // joinServers joins the primary's servers, and waits until all three vote.
@@ -203,40 +182,12 @@ func (c *cluster) repair() {
 	}
 }
 
-func (c *cluster) establishPeering() {
-	var token api.PeeringGenerateTokenResponse
-	c.must(json.Unmarshal([]byte(c.retry(c.servers[0], http.MethodPost, "peering/token", `{"PeerName":"other"}`)), &token))
-	c.retry(c.peer, http.MethodPost, "peering/establish", toJSON(api.PeeringEstablishRequest{PeerName: "dc1", PeeringToken: token.PeeringToken}))
-	c.await("an active peering", func() error {
-		var peering api.Peering
-		if err := c.servers[0].get("peering/other", &peering); err != nil || peering.State == api.PeeringStateActive {
-			return err
-		}
-		return fmt.Errorf("its state is %q", peering.State)
-	})
-}
-
 // leader returns the primary datacenter's leader.
-func (c *cluster) leader() (leader *member) {
-	c.await("a leader", func() error {
-		for _, s := range c.servers {
-			var address string
-			if s.get("status/leader", &address) == nil && address == s.ServerAddr {
-				leader = s
-				return nil
-			}
-		}
-		return errors.New("no server leads")
-	})
-	return leader
+func (c *cluster) leader() *member {
+	return c.servers[slices.Index(c.primary.Servers, c.primary.Leader())]
 }
 
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
+func (c *cluster) must(err error) { c.t.Helper(); agenttest.Check(c.t, err) }
 
 // poll calls try until it succeeds, and returns its last error after the timeout.
 func poll(timeout time.Duration, try func() error) error {
@@ -249,12 +200,7 @@ func poll(timeout time.Duration, try func() error) error {
 	}
 }
 
-func (c *cluster) await(what string, try func() error) {
-	c.t.Helper()
-	if err := poll(agenttest.Patience, try); err != nil {
-		c.t.Fatalf("waiting for %s: %v", what, err)
-	}
-}
+func (c *cluster) await(what string, try func() error) { c.t.Helper(); agenttest.Retry(c.t, what, try) }
 
 // retry repeats a request until it succeeds, and returns the response.
 func (c *cluster) retry(m *member, method, path, body string) (response string) {
@@ -281,7 +227,7 @@ func (e *statusError) Error() string { return fmt.Sprintf("%d %.200s", e.status,
 
 // send sends a request with the management token. The path follows /v1/.
 func (m *member) send(method, path, body string) (string, error) {
-	req, err := http.NewRequestWithContext(context.Background(), method, m.url+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(context.Background(), method, "http://"+m.HTTPAddr+"/v1/"+path, strings.NewReader(body))
 	if err != nil {
 		return "", err
 	}
@@ -308,16 +254,9 @@ func (m *member) get(path string, into any) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("GET %s on %s: %w", path, m.options.Name, err)
+		return fmt.Errorf("GET %s on %s: %w", path, m.Name, err)
 	}
 	return json.Unmarshal([]byte(text), into)
-}
-
-func (m *member) dial(ctx context.Context, address string) (net.Conn, error) {
-	if m.options.Host != nil {
-		return m.options.Host.Dial(ctx, "tcp", address)
-	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
 func toJSON(v any) string {

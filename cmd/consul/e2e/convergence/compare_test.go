@@ -268,7 +268,7 @@ func (r *reader) resolve(name string, kind uint16, timeout time.Duration) {
 	if r.err != nil {
 		return
 	}
-	conn, err := r.dial(context.Background(), r.DNSAddr)
+	conn, err := r.Dial(context.Background(), "tcp", r.DNSAddr)
 	if r.err = err; err != nil {
 		return
 	}

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
 )
 
 var (
-	binary      = flag.String("convergence-binary", "consul", "test this `PROGRAM`, such as an earlier release")
 	seedFlag    = flag.Uint64("convergence-seed", 1, "the seed of the generated steps; 0 picks one")
 	operations  = flag.Int("convergence-operations", 4000, "the number of generated writes")
 	faultNames  = flag.String("convergence-faults", "", "inject only these faults, separated by commas, or `none`")
@@ -37,6 +37,10 @@ func TestMain(m *testing.M) { agenttest.Main(m) }
 // TestConvergence plays generated writes and faults on a primary datacenter with a client agent, a secondary datacenter and a peer.
 func TestConvergence(t *testing.T) {
 	agenttest.Long(t)
+	if needsNetwork(t) {
+		_, err := network.New(t, 1)
+		agenttest.Require(t, err)
+	}
 	seed := *seedFlag
 	if seed == 0 {
 		seed = rand.Uint64N(1e9) + 1

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -63,19 +65,18 @@ func (c *cluster) partition(r *rand.Rand, m *member) string {
 	return "isolated " + m.Name
 }
 
-// isolate cuts a member off from all others, or pauses it if there is no simulated network.
+// needsNetwork reports whether a selected fault calls isolate.
+func needsNetwork(t *testing.T) bool {
+	return slices.ContainsFunc(selectedFaults(t), func(name string) bool { return strings.HasPrefix(name, "partition-") || name == "recover" })
+}
+
+// isolate cuts a member off from all others.
 func (c *cluster) isolate(m *member) (reconnect func()) {
 	m.down.Store(true)
-	heal := m.Resume
-	if c.network == nil {
-		m.Pause()
-	} else {
-		heal = c.network.Heal
-		for _, other := range c.members {
-			c.network.Partition([]int{m.host}, []int{other.host})
-		}
+	for other := range c.members {
+		c.network.Partition([]int{slices.Index(c.members, m)}, []int{other})
 	}
-	return func() { heal(); m.down.Store(false) }
+	return func() { c.network.Heal(); m.down.Store(false) }
 }
 
 func (c *cluster) backUp() {
@@ -108,7 +109,7 @@ func (c *cluster) recoverWithoutQuorum(r *rand.Rand) string {
 		}
 		return nil
 	})
-	c.launch(lost...)
+	c.restartEmpty(lost...)
 	return survivor.Name + " survived"
 }
 
@@ -116,7 +117,7 @@ func (c *cluster) recoverWithoutQuorum(r *rand.Rand) string {
 func (c *cluster) rebuildFromBackup(*rand.Rand) string {
 	defer c.locks.rollback()()
 	c.kill(c.servers...)
-	c.launch(c.servers...)
+	c.restartEmpty(c.servers...)
 	c.joinServers()
 	return "new servers restored " + c.restore(c.servers[0])
 }

@@ -38,7 +38,7 @@ func (c *cluster) watchHealth(agents ...*member) *streamtest.Copy {
 func (m *member) streamHealth(ctx context.Context, timeout time.Duration, copied *streamtest.Copy) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, m.url+"health/stream?dc=dc1", nil) // the URL is valid
+	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.HTTPAddr+"/v1/health/stream?dc=dc1", nil) // the URL is valid
 	req.Header.Set("X-Consul-Token", rootToken)
 	req.Header.Set("Last-Event-ID", copied.LastEventID())
 	resp, err := m.http.Transport.RoundTrip(req) // without the client's timeout

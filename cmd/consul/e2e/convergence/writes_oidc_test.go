@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -21,7 +22,7 @@ func (c *cluster) startProvider() {
 	}
 	const address = "127.0.0.1:8556"
 	for _, s := range c.servers {
-		listener, err := c.network.Hosts[s.host].Listen(address)
+		listener, err := c.network.Hosts[slices.Index(c.members, s)].Listen(address)
 		c.must(err)
 		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: new(oidctest.Provider)}}
 		server.Start()

@@ -87,7 +87,7 @@ func (w *writer) send(method, path, body string) (response string, ok bool) {
 	if err != nil {
 		outcome = err.Error()
 	}
-	w.requests = append(w.requests, fmt.Sprintf("%s %s /v1/%s %s => %s", w.via.options.Name, method, path, body, outcome))
+	w.requests = append(w.requests, fmt.Sprintf("%s %s /v1/%s %s => %s", w.via.Name, method, path, body, outcome))
 	return response, err == nil && response != "false"
 }
 

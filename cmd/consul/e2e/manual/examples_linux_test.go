@@ -77,7 +77,7 @@ func play(t *testing.T, steps []step) {
 	for _, s := range steps {
 		for _, program := range otherPrograms.FindAllString(s.command, -1) {
 			if _, err := exec.LookPath(program); err != nil {
-				unavailable(t, "%s needs %s", s.at, program)
+				agenttest.Require(t, fmt.Errorf("%s needs %s", s.at, program))
 			}
 		}
 	}
@@ -130,15 +130,6 @@ func runStep(t *testing.T, sh *shell, s step) {
 	}
 }
 
-// unavailable skips a page on a machine that cannot run it. In CI, that is a failure.
-func unavailable(t *testing.T, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
-}
-
 func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -146,9 +137,4 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = agenttest.Check

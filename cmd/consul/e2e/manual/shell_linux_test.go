@@ -2,6 +2,7 @@ package manual
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // shellArg makes the test binary set up its new namespaces and become the shell.
@@ -44,7 +47,7 @@ func startShell(t *testing.T, dir string) *shell {
 	check(t, err)
 	s := &shell{in: in, status: bufio.NewReader(out), logs: t.TempDir()}
 	if err := cmd.Start(); err != nil {
-		unavailable(t, "cannot create a network namespace: %v", err)
+		agenttest.Require(t, fmt.Errorf("cannot create a network namespace: %w", err))
 	}
 	t.Cleanup(func() {
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) //nolint:errcheck // the shell may have exited
@@ -52,7 +55,7 @@ func startShell(t *testing.T, dir string) *shell {
 	})
 	// The trap stops the background commands if the test is killed. The binary is already built, so make must not build it.
 	if !s.send(`trap 'kill -9 0' EXIT; make() { command make -o build "$@"; }`) {
-		unavailable(t, "cannot set up a network namespace")
+		agenttest.Require(t, errors.New("cannot set up a network namespace"))
 	}
 	return s
 }

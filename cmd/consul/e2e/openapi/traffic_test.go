@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +26,7 @@ import (
 	"github.com/actor-consul/consul/actors/http/openapi/openapitest"
 	"github.com/actor-consul/consul/actors/lib/oidctest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/mesh/configentry/configentrytest"
@@ -47,9 +47,7 @@ const serverConfig = `
 func TestRealTraffic(t *testing.T) {
 	agenttest.Long(t)
 	script, err := os.ReadFile("testdata/requests.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	agenttest.Check(t, err)
 	c := startCluster(t)
 	for line := range strings.Lines(string(script)) {
 		c.run(t, strings.TrimSpace(line))
@@ -68,7 +66,6 @@ func TestRealTraffic(t *testing.T) {
 // cluster runs the script.
 type cluster struct {
 	server, second, peer *agenttest.Agent
-	grpcAddr             string // of server, without TLS
 	validator            *openapitest.Validator
 	values               map[string]string // of the placeholders
 	covered              map[string]bool   // by operation ID
@@ -78,18 +75,14 @@ func startCluster(t *testing.T) *cluster {
 	metrics := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up") }))
 	t.Cleanup(metrics.Close)
 	ui := fmt.Sprintf(`ui_config { enabled = true, metrics_proxy { base_url = %q } }`, metrics.URL)
-	grpcPort := agenttest.FreePort(t)
-	mesh := func(port int, more ...string) []string {
-		return append(more, "-hcl", fmt.Sprintf(`connect { enabled = true } peering { enabled = true } ports { grpc = %d, grpc_tls = %d }`, port, agenttest.FreePort(t)))
+	start := func(name string, args ...string) *agenttest.Agent { // the script joins and peers the servers
+		args = append(args, "-server", "-hcl", "connect { enabled = true } peering { enabled = true }")
+		return agenttest.Start(t, agenttest.Options{Name: name, GRPC: true, Peering: true, Args: args})
 	}
-	c := &cluster{
-		server:   agenttest.Start(t, agenttest.Options{Args: agenttest.Bootstrap(mesh(grpcPort, "-hcl", serverConfig, "-hcl", ui)...)}),
-		peer:     agenttest.Start(t, agenttest.Options{Name: "peer", Args: agenttest.Bootstrap(mesh(-1, "-datacenter", "dc2")...)}),
-		grpcAddr: "127.0.0.1:" + strconv.Itoa(grpcPort),
-		covered:  map[string]bool{},
-	}
-	c.second = agenttest.Start(t, agenttest.Options{Name: "second", Args: mesh(-1, "-server", "-hcl", serverConfig)})
-	third := agenttest.Start(t, agenttest.Options{Name: "third", Args: mesh(-1, "-server", "-hcl", serverConfig)})
+	c := &cluster{covered: map[string]bool{}}
+	c.server, c.peer = start("agent", "-bootstrap", "-hcl", serverConfig, "-hcl", ui), start("peer", "-bootstrap", "-datacenter", "dc2")
+	c.second = start("second", "-hcl", serverConfig)
+	third := start("third", "-hcl", serverConfig)
 	key, token := signedJWT(t)
 	c.values = map[string]string{
 		"token": managementToken, "jwt": token, "jwt-key": strconv.Quote(key),
@@ -98,40 +91,30 @@ func startCluster(t *testing.T) *cluster {
 	provider := httptest.NewServer(new(oidctest.Provider))
 	t.Cleanup(provider.Close)
 	oidcConfig, err := json.Marshal(oidctest.Config(provider.URL))
-	if err != nil {
-		t.Fatal(err)
-	}
+	agenttest.Check(t, err)
 	c.values["oidc-config"] = string(oidcConfig)
 	c.values["proxy-port"], c.values["upstream-port"] = strconv.Itoa(agenttest.FreePort(t)), strconv.Itoa(agenttest.FreePort(t))
 	resp, err := c.server.HTTPClient().Get("http://" + c.server.HTTPAddr + "/v1/openapi.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	agenttest.Check(t, err)
 	defer resp.Body.Close()
 	document, err := io.ReadAll(resp.Body)
 	if err == nil {
 		c.validator, err = openapitest.New(document)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	agenttest.Check(t, err)
 	return c
 }
 
 func signedJWT(t *testing.T) (publicKey, token string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	agenttest.Check(t, err)
 	claims := jwt.Claims{Subject: "web", NotBefore: jwt.NewNumericDate(time.Now()), Expiry: jwt.NewNumericDate(time.Now().Add(time.Hour))}
 	der, errKey := x509.MarshalPKIXPublicKey(key.Public())
 	signer, errSigner := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
 	if err = errors.Join(errKey, errSigner); err == nil {
 		token, err = jwt.Signed(signer).Claims(claims).Serialize()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	agenttest.Check(t, err)
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})), token
 }
 
@@ -180,7 +163,7 @@ func (c *cluster) run(t *testing.T, line string) {
 	case words[0] == "kill-second":
 		c.second.Kill()
 	case words[0] == "proxy":
-		c.startProxy(t, words[1])
+		meshtest.Proxies{Agent: c.server}.Start(t, meshtest.BuiltIn, "-token", managementToken, "-sidecar-for", words[1])
 	default:
 		s := parseStep(line)
 		var err error
@@ -204,22 +187,10 @@ func (c *cluster) writeEveryKind(t *testing.T) {
 		}
 		entry := configentrytest.Example(t, kind, name)
 		body, err := json.Marshal(configentry.Render(entry))
-		if err != nil {
-			t.Fatal(err)
-		}
+		agenttest.Check(t, err)
 		c.run(t, "peer PUT /v1/config "+string(body))
 		c.run(t, "peer GET /v1/config/"+kind)
 	}
-}
-
-// startProxy runs the built-in sidecar proxy of a service until the test ends.
-func (c *cluster) startProxy(t *testing.T, service string) {
-	proxy := exec.CommandContext(t.Context(), "consul", "connect", "proxy", "-http-addr", c.server.HTTPAddr, "-grpc-addr", c.grpcAddr,
-		"-token", managementToken, "-sidecar-for", service)
-	if err := proxy.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = proxy.Wait() }) // the context has killed it
 }
 
 // errNotYet marks the failures that a retry may resolve.

@@ -43,10 +43,8 @@ type service struct {
 
 // startMesh starts an agent, a caller's proxy and a service for each protocol, all with proxies of one data plane.
 func startMesh(t *testing.T, plane string) map[string]*service {
-	port := agenttest.FreePort(t)
-	agent := agenttest.Start(t, agenttest.Options{Binary: *consulBinary, Args: agenttest.Bootstrap("-grpc-port", strconv.Itoa(port), "-grpc-tls-port", "-1")})
-	agent.AwaitLeader()
-	proxies := meshtest.Proxies{Agent: agent, GRPC: port, Binary: *consulBinary, Envoy: *envoyBinary}
+	agent := agenttest.StartServer(t, agenttest.Options{GRPC: true})
+	proxies := meshtest.Proxies{Agent: agent}
 	services, signer := map[string]*service{}, addJWTProvider(t, agent)
 	var upstreams []api.Upstream
 	for _, protocol := range protocols {
@@ -74,11 +72,10 @@ func addJWTProvider(t *testing.T, agent *agenttest.Agent) jose.Signer {
 	check(t, err)
 	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public()}}})
 	check(t, err)
-	_, _, err = agent.Client().ConfigEntries().Set(&api.JWTProviderConfigEntry{
+	agent.WriteConfig(t, &api.JWTProviderConfigEntry{
 		Kind: api.JWTProvider, Name: "issuer", Issuer: "issuer",
 		JSONWebKeySet: &api.JSONWebKeySet{Local: &api.LocalJWKS{JWKS: base64.StdEncoding.EncodeToString(keys)}},
-	}, nil)
-	check(t, err)
+	})
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
 	check(t, err)
 	return signer
@@ -142,11 +139,7 @@ func (s *service) accept(ln net.Listener, instance string) {
 	}
 }
 
-func (s *service) write(entry api.ConfigEntry) {
-	if _, _, err := s.agent.Client().ConfigEntries().Set(entry, nil); err != nil {
-		s.t.Fatalf("%s %s: %v", entry.GetKind(), entry.GetName(), err)
-	}
-}
+func (s *service) write(entry api.ConfigEntry) { s.agent.WriteConfig(s.t, entry) }
 
 // configure applies the routes of cases that share their settings, and waits until they are in effect.
 func (s *service) configure(cases []*testCase, p pace) {
@@ -234,9 +227,4 @@ func (s *service) awaitVersion(port int, subset string) {
 	}
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = agenttest.Check

@@ -16,17 +16,15 @@ import (
 const defaultSeed, defaultCases = 1, 720
 
 var (
-	envoyBinary  = flag.String("envoy", "", "the Envoy binary; see make parity")
-	consulBinary = flag.String("binary", "", "the consul binary; by default, it is built from this tree")
-	seedFlag     = flag.Uint64("seed", defaultSeed, "the seed of the cases; 0 picks a new one")
-	casesFlag    = flag.Int("cases", defaultCases, "the number of cases")
-	caseFlag     = flag.Int("case", -1, "run only the case with this number, and print both records")
-	strictFlag   = flag.Bool("strict", false, "do not repeat a case that differs; this finds rare faults, but needs an idle machine")
-	shrinkFlag   = flag.Int("shrink", 2, "how many failed cases of each protocol to simplify")
+	seedFlag   = flag.Uint64("seed", defaultSeed, "the seed of the cases; 0 picks a new one")
+	casesFlag  = flag.Int("cases", defaultCases, "the number of cases")
+	caseFlag   = flag.Int("case", -1, "run only the case with this number, and print both records")
+	strictFlag = flag.Bool("strict", false, "do not repeat a case that differs; this finds rare faults, but needs an idle machine")
+	shrinkFlag = flag.Int("shrink", 2, "how many failed cases of each protocol to simplify")
 )
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); *envoyBinary != "" && *consulBinary == "" {
+	if flag.Parse(); *agenttest.Envoy != "" {
 		agenttest.Main(m)
 	}
 	m.Run()
@@ -34,7 +32,7 @@ func TestMain(m *testing.M) {
 
 // TestGeneratedCases runs each case through Envoys and through built-in proxies, and compares the records.
 func TestGeneratedCases(t *testing.T) {
-	if *envoyBinary == "" {
+	if *agenttest.Envoy == "" {
 		t.Skip("needs Envoy: make parity")
 	}
 	seed := *seedFlag

@@ -33,8 +33,7 @@ type cluster struct {
 	http           *http.Client
 	root           string // the management token
 	dir, logs      string
-	ports          []int
-	grpc           string
+	ports          []int // for the configuration files
 
 	backend  string   // the address of the service behind every check, watch and URL
 	received sync.Map // the requests that it has received, as text
@@ -47,12 +46,7 @@ type cluster struct {
 	reported map[string]int // the number of leaks, by secret
 }
 
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
+func (c *cluster) must(err error) { c.t.Helper(); agenttest.Check(c.t, err) }
 
 func (c *cluster) file(path string) string {
 	text, err := os.ReadFile(path)
@@ -60,12 +54,7 @@ func (c *cluster) file(path string) string {
 	return string(text)
 }
 
-// port returns a free port. The first two are reserved for the configuration files.
-func (c *cluster) port() int {
-	port := c.ports[len(c.ports)-1]
-	c.ports = c.ports[:len(c.ports)-1]
-	return port
-}
+func (c *cluster) port() int { return agenttest.FreePort(c.t) }
 
 func local(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 
@@ -98,18 +87,15 @@ func newCluster(t *testing.T) *cluster {
 	c.values["a private key"] = "PRIVATE KEY-----" // of the CA, of a leaf, or of the inline certificate
 	c.readable("a private key", `^auditor .*/config/inline-certificate`)
 	c.values["the CA key"] = strings.Split(c.caKey, "\n")[1]
-	c.ports = agenttest.FreePorts(t, 20)
+	c.ports = agenttest.FreePorts(t, 2)
 	return c
 }
 
 func (c *cluster) startAgents() {
-	grpc := c.port()
-	c.grpc = local(grpc)
-	args := append(c.writeConfig("server", ""), "-grpc-port", strconv.Itoa(grpc), "-grpc-tls-port", strconv.Itoa(c.port()))
-	c.server = agenttest.Start(c.t, agenttest.Options{Name: "server", Binary: *binary, Args: agenttest.Bootstrap(args...)})
+	c.server = agenttest.StartServer(c.t, agenttest.Options{Name: "server", Token: c.root, GRPC: true, Peering: true, Args: c.writeConfig("server", "")})
 	c.awaitText(c.server, "/v1/config/service-router/web", "Routes")
 	c.awaitText(c.server, "/v1/connect/ca/roots", "BEGIN CERTIFICATE")
-	c.client = agenttest.Start(c.t, agenttest.Options{Name: "client", Binary: *binary, Args: append(c.writeConfig("client", ""), "-join", c.server.LANAddr)})
+	c.client = agenttest.Start(c.t, agenttest.Options{Name: "client", Args: append(c.writeConfig("client", ""), "-join", c.server.LANAddr)})
 }
 
 // send returns the status and the whole response, headers included. Status 0 is a failed connection.
@@ -158,7 +144,7 @@ func (c *cluster) run(name, token string, args ...string) *exec.Cmd {
 	out, err := os.Create(filepath.Join(c.logs, name+".log"))
 	c.must(err)
 	defer out.Close()
-	cmd := exec.CommandContext(c.t.Context(), *binary, args...)
+	cmd := exec.CommandContext(c.t.Context(), "consul", args...)
 	cmd.Env = append(cmd.Environ(), "CONSUL_HTTP_ADDR="+c.server.HTTPAddr, "CONSUL_HTTP_TOKEN="+token)
 	cmd.Stdout, cmd.Stderr = out, out
 	c.must(cmd.Start())
@@ -222,19 +208,13 @@ func rsaKey(t *testing.T) string {
 
 // startPeer establishes a peering with another cluster. A mesh gateway gets a certificate only for services that a peer imports.
 func (c *cluster) startPeer() {
-	args := agenttest.Bootstrap("-datacenter", "dc2", "-grpc-tls-port", strconv.Itoa(c.port()))
-	peer := agenttest.Start(c.t, agenttest.Options{Name: "peer", Binary: *binary, Args: args})
-	c.awaitText(peer, "/v1/connect/ca/roots", "BEGIN CERTIFICATE")
-	token := c.write(http.MethodPost, "/v1/peering/token", object{"PeerName": "peer"})["PeeringToken"].(string)
-	decoded, err := base64.StdEncoding.DecodeString(token)
+	peer := agenttest.StartServer(c.t, agenttest.Options{Name: "peer", Peering: true, Args: []string{"-datacenter", "dc2"}})
+	peer.AwaitRegistered(1)
+	decoded, err := base64.StdEncoding.DecodeString(agenttest.Peer(peer, "peer", c.server, "main"))
 	c.must(err)
 	var content struct{ EstablishmentSecret string }
 	c.must(json.Unmarshal(decoded, &content))
 	c.values["peering secret"] = content.EstablishmentSecret
-	peer.Await("establish the peering", func() bool {
-		status, _, _ := c.send(http.MethodPost, peer.HTTPAddr+"/v1/peering/establish", "", object{"PeerName": "main", "PeeringToken": token})
-		return status == http.StatusOK
-	})
 }
 
 // jwt returns a string that has the form of a JWT, with a marker as its signature.
@@ -266,7 +246,7 @@ func (c *cluster) startProxies() {
 	}
 	for id, kind := range ids {
 		c.admin[id] = local(c.port())
-		c.run(id, c.token("proxy"), "connect", "proxy", "-gateway="+kind, "-proxy-id", id, "-grpc-addr", c.grpc, "-admin-bind", c.admin[id], "-log-level", "trace")
+		c.run(id, c.token("proxy"), "connect", "proxy", "-gateway="+kind, "-proxy-id", id, "-grpc-addr", c.server.GRPCAddr, "-admin-bind", c.admin[id], "-log-level", "trace")
 	}
 	for id, admin := range c.admin {
 		c.server.Await("give a certificate to the proxy "+id, func() bool {

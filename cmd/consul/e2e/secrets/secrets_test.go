@@ -3,7 +3,6 @@ package secrets
 import (
 	"bytes"
 	"compress/gzip"
-	"flag"
 	"html"
 	"io"
 	"io/fs"
@@ -19,8 +18,6 @@ import (
 	httpapi "github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
-
-var binary = flag.String("binary", "consul", "test this `PROGRAM`, such as an earlier release")
 
 func TestMain(m *testing.M) { agenttest.Main(m) }
 

@@ -19,7 +19,7 @@ func (d *deployment) check(stage string) {
 	d.checkIntentions(stage)
 	for _, dc := range d.datacenters {
 		acknowledged := d.load.acknowledgedWrites(dc)
-		for _, a := range dc.agents() {
+		for _, a := range dc.Agents() {
 			d.await(stage+": the acknowledged writes at "+a.Name, func() error { return hasKeys(a.Client(), acknowledged) })
 			d.await(stage+": DNS at "+a.Name, func() error { return resolveShop(a.DNSAddr) })
 		}

@@ -43,7 +43,7 @@ func startLoad(d *deployment) *load {
 	d.Cleanup(l.running.Wait)
 	for _, dc := range d.datacenters {
 		var clients []*api.Client
-		for _, a := range dc.agents() {
+		for _, a := range slices.Concat(dc.Clients, dc.Servers) {
 			clients = append(clients, a.Client())
 			d.await("DNS at "+a.Name, func() error { return resolveShop(a.DNSAddr) })
 		}
@@ -112,7 +112,7 @@ func resolveShop(server string) error {
 func (l *load) resolve(dc *datacenter) error {
 	l.queries.Add(1)
 	var failures error
-	for _, a := range dc.agents() {
+	for _, a := range slices.Concat(dc.Clients, dc.Servers) {
 		err := resolveShop(a.DNSAddr)
 		if err == nil || errors.Is(err, errWrongAnswer) {
 			return err

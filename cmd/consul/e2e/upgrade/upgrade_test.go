@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
@@ -54,7 +55,7 @@ func TestUpgradeAndRollback(t *testing.T) {
 
 // replaceServers restarts the followers with another binary, and then the leader, which first hands over its leadership.
 func (d *deployment) replaceServers(dc *datacenter, binary, direction string) {
-	for todo := slices.Clone(dc.servers); len(todo) > 0; {
+	for todo := slices.Clone(dc.Servers); len(todo) > 0; {
 		leader := dc.client.AwaitLeader()
 		next := slices.IndexFunc(todo, func(s *agenttest.Agent) bool { return s.ServerAddr != leader })
 		if next < 0 {
@@ -80,9 +81,12 @@ func (d *deployment) replaceClient(dc *datacenter, binary, direction string) {
 
 func (d *deployment) replaceProxies(dc *datacenter, binary, direction string) {
 	d.load.expectMeshOutage(func() {
-		for _, p := range dc.proxies {
-			p.stop()
-			p.start(binary)
+		for service, p := range dc.proxies {
+			if p.Process.Signal(syscall.SIGTERM) != nil {
+				_ = p.Process.Kill()
+			}
+			_ = p.Wait()
+			d.startProxy(dc, binary, service)
 		}
 		d.check(direction + " of the proxies in " + dc.name)
 	})

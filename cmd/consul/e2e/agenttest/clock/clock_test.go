@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // TestMain is also the main function of the process whose clock is set. For each line of its
@@ -58,7 +60,7 @@ func TestSet(t *testing.T) {
 	for _, offset := range []time.Duration{0, time.Hour, -24 * time.Hour, 0} {
 		switch err := Set(cmd.Process.Pid, offset); {
 		case errors.Is(err, ErrUnsupported), errors.Is(err, os.ErrPermission):
-			t.Skipf("%v; run it as root on Linux: make e2e", err)
+			agenttest.Require(t, fmt.Errorf("%w; run it as root on Linux: make e2e", err))
 		case err != nil:
 			t.Fatal(err)
 		}

@@ -43,10 +43,9 @@ func At(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(por
 
 // Proxies registers and starts the proxies of one agent.
 type Proxies struct {
-	Agent  *agenttest.Agent
-	GRPC   int                  // the agent's gRPC port
-	Binary string               // default: the "consul" that agenttest.Main has built
-	Envoy  string               // the path of the Envoy binary; optional
+	Agent  *agenttest.Agent     // started with Options.GRPC
+	Binary string               // default: the binary under test
+	Envoy  string               // default: -envoy
 	RunAs  *syscall.SysProcAttr // the user of the proxies; nil: the test's user
 }
 
@@ -63,18 +62,31 @@ func (p Proxies) Register(t testing.TB, id string, config api.AgentServiceConnec
 	}
 }
 
+// RegisterWithSidecar registers a service and its sidecar, for a proxy with -sidecar-for.
+func (p Proxies) RegisterWithSidecar(t testing.TB, name string, port int, upstreams ...api.Upstream) {
+	t.Helper()
+	service := &api.AgentServiceRegistration{Name: name, Address: "127.0.0.1", Port: port, Connect: &api.AgentServiceConnect{
+		SidecarService: &api.AgentServiceRegistration{
+			Address: "127.0.0.1", Port: agenttest.FreePort(t), Proxy: &api.AgentServiceConnectProxyConfig{Upstreams: upstreams},
+			// The default TCP check would keep the service critical for up to ten seconds after each start.
+			Check: &api.AgentServiceCheck{Name: "up", TTL: "1h", Status: api.HealthPassing},
+		},
+	}}
+	agenttest.Retry(t, "register "+name, func() error { return p.Agent.Manager().Agent().ServiceRegister(service) })
+}
+
 // Start runs one proxy of a data plane until the test ends, and returns its process ID.
 func (p Proxies) Start(t testing.TB, plane string, args ...string) int {
 	t.Helper()
 	if plane == BuiltIn {
-		return p.Run(t, append([]string{"proxy", "-grpc-addr", At(p.GRPC)}, args...)...)
+		return p.Run(t, append([]string{"proxy", "-grpc-addr", p.Agent.GRPCAddr}, args...)...).Process.Pid
 	}
-	envoy := []string{"envoy", "-envoy-binary", p.Envoy, "-grpc-addr", At(p.GRPC), "-admin-bind", At(agenttest.FreePort(t))}
-	return p.Run(t, slices.Concat(envoy, args, []string{"--", "--log-level", "warning", "--concurrency", "1"})...)
+	envoy := []string{"envoy", "-envoy-binary", cmp.Or(p.Envoy, *agenttest.Envoy), "-grpc-addr", p.Agent.GRPCAddr, "-admin-bind", At(agenttest.FreePort(t))}
+	return p.Run(t, slices.Concat(envoy, args, []string{"--", "--log-level", "warning", "--concurrency", "1"})...).Process.Pid
 }
 
-// Run runs a subcommand of `consul connect` until the test ends, and returns its process ID.
-func (p Proxies) Run(t testing.TB, args ...string) int {
+// Run runs a subcommand of `consul connect` until the test ends.
+func (p Proxies) Run(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(cmp.Or(p.Binary, "consul"), append([]string{"connect"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "CONSUL_HTTP_ADDR="+p.Agent.HTTPAddr)
@@ -90,5 +102,5 @@ func (p Proxies) Run(t testing.TB, args ...string) int {
 			t.Logf("output of consul connect %s:\n%s", strings.Join(args, " "), out.String())
 		}
 	})
-	return cmd.Process.Pid
+	return cmd
 }

@@ -1,4 +1,4 @@
-package network
+package network_test
 
 import (
 	"context"
@@ -6,18 +6,19 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
 )
 
 // TestHosts connects from one host to another, with the links intact, cut in either direction,
 // filtered, and slow.
 func TestHosts(t *testing.T) {
-	n, err := New(t, 2)
-	if err != nil {
-		t.Skipf("%v; run it as root on Linux: make e2e", err)
-	}
+	n, err := network.New(t, 2)
+	agenttest.Require(t, err)
 	a, b := n.Hosts[0], n.Hosts[1]
-	var ln net.Listener
-	if err := b.within(func() (err error) { ln, err = net.Listen("tcp", net.JoinHostPort(b.IP, "8500")); return err }); err != nil {
+	ln, err := b.Listen(net.JoinHostPort(b.IP, "8500"))
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { ln.Close() })
@@ -31,7 +32,7 @@ func TestHosts(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	reach := func(from *Host, timeout time.Duration) error {
+	reach := func(from *network.Host, timeout time.Duration) error {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		conn, err := from.Dial(ctx, "tcp", ln.Addr().String())
@@ -55,12 +56,12 @@ func TestHosts(t *testing.T) {
 		}
 		n.Heal()
 	}
-	n.Filter(func(p Packet) bool { return p.From == 0 && p.To == 1 && p.Port == 8500 })
+	n.Filter(func(p network.Packet) bool { return p.From == 0 && p.To == 1 && p.Port == 8500 })
 	if err := reach(a, 50*time.Millisecond); err == nil {
 		t.Error("the port is blocked, but the hosts can connect")
 	}
 	n.Heal()
-	n.Slow(0, 1, Quality{Delay: 5 * time.Millisecond, Jitter: 5 * time.Millisecond, Loss: 0.1, Rate: 1 << 20})
+	n.Slow(0, 1, network.Quality{Delay: 5 * time.Millisecond, Jitter: 5 * time.Millisecond, Loss: 0.1, Rate: 1 << 20})
 	if err := reach(a, time.Minute); err != nil {
 		t.Error(err)
 	}
