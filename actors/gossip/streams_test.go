@@ -123,7 +123,7 @@ func TestStreamCheck(t *testing.T) {
 		{name: "compressed_sync", content: compressed(t, sync), reserved: 2*nodeBytes + 3 + len(sync)},
 		{name: "highly_compressed", content: compressed(t, long), reserved: len(long)},
 		{name: "user_message", content: encoded(t, userMsg, map[string]any{"UserMsgLen": 100}), reserved: 100},
-		{name: "garbage", content: []byte("\x06\xc1\xff\xfe garbage")},
+		{name: "garbage", content: []byte("\x06\xc1\xff\xfe garbage"), refused: msgpack.ErrMalformed},
 		{name: "incomplete", content: sync[:10], refused: io.ErrUnexpectedEOF},
 		{name: "incomplete_nodes", content: syncAnnouncing(t, 2, 3), refused: io.ErrUnexpectedEOF},
 		{name: "garbage_compressed", content: encoded(t, compressMsg, map[string]any{"Algo": 0, "Buf": []byte("\xff\xff\xff\xff")})},

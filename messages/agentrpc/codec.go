@@ -2,9 +2,6 @@ package agentrpc
 
 import (
 	"bufio"
-	"bytes"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 
@@ -22,11 +19,11 @@ const (
 
 var (
 	// ErrTooLarge is returned when a value exceeds the limit.
-	ErrTooLarge = errors.New("message is too large")
+	ErrTooLarge = wire.ErrTooLarge
 
 	// ErrMalformed is returned when the data is not valid msgpack for the expected
 	// value.
-	ErrMalformed = errors.New("message is malformed")
+	ErrMalformed = wire.ErrMalformed
 )
 
 // handle has the msgpack settings of Consul's RPC: the newer format, which
@@ -85,7 +82,7 @@ func Decode(b []byte, v any) error {
 type Decoder struct {
 	r     *bufio.Reader
 	limit int
-	value bytes.Buffer
+	value []byte
 }
 
 // NewDecoder returns a decoder for r that accepts values of at most limit bytes.
@@ -111,71 +108,10 @@ func (d *Decoder) Await() error {
 
 // Next returns the bytes of the next value of the stream. They are valid until the
 // next call. After an error other than io.EOF, the stream cannot be used any more.
-//
-// Next finds the end of the value by reading its elements one by one, without
-// recursion. It returns ErrTooLarge as soon as an array or a map states more elements
-// than fit into the limit.
-func (d *Decoder) Next() ([]byte, error) {
-	d.value.Reset()
-	for missing := 1; missing > 0; missing-- { // elements that must still follow
-		elements, err := d.element()
-		if err != nil {
-			if d.value.Len() > 0 && errors.Is(err, io.EOF) {
-				err = io.ErrUnexpectedEOF
-			}
-			return nil, err
-		}
-		missing += elements
-		if missing-1 > d.room() {
-			return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, d.limit)
-		}
+func (d *Decoder) Next() (_ []byte, err error) {
+	var v wire.ValueReader
+	if d.value, err = v.Append(d.r, d.value[:0], d.limit); v.Declared > int64(d.limit) {
+		err = fmt.Errorf("%w: it declares a length of %d, the limit is %d bytes", ErrTooLarge, v.Declared, d.limit)
 	}
-	return d.value.Bytes(), nil
-}
-
-func (d *Decoder) room() int { return d.limit - d.value.Len() }
-
-// element reads one element into d.value, without the elements that it contains, and
-// returns their number.
-func (d *Decoder) element() (elements int, err error) {
-	tag, err := d.r.ReadByte()
-	if err != nil {
-		return 0, err
-	}
-	d.value.WriteByte(tag)
-	switch f := formats[tag]; {
-	case f.invalid:
-		return 0, fmt.Errorf("%w: invalid type byte 0x%02x", ErrMalformed, tag)
-	case f.lengthSize == 0:
-		return f.elements, d.read(f.fixed)
-	default:
-		n, err := d.number(f.lengthSize)
-		if err != nil {
-			return 0, err
-		}
-		if n > uint64(d.limit) {
-			return 0, fmt.Errorf("%w: it declares a length of %d, the limit is %d bytes", ErrTooLarge, n, d.limit)
-		}
-		return int(n) * f.elements, d.read(int(n)*f.bytes + f.fixed)
-	}
-}
-
-// number reads a big-endian number of 1, 2 or 4 bytes into d.value, and returns it. It may
-// be too large for an int of 32 bits.
-func (d *Decoder) number(size int) (uint64, error) {
-	if err := d.read(size); err != nil {
-		return 0, err
-	}
-	var wide [8]byte
-	copy(wide[8-size:], d.value.Bytes()[d.value.Len()-size:])
-	return binary.BigEndian.Uint64(wide[:]), nil
-}
-
-// read reads n bytes into d.value. It allocates memory only for data that arrives.
-func (d *Decoder) read(n int) error {
-	if n > d.room() {
-		return fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, d.limit)
-	}
-	_, err := io.CopyN(&d.value, d.r, int64(n))
-	return err
+	return d.value, err
 }

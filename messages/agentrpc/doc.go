@@ -22,6 +22,4 @@
 // 0.7 ignore unknown fields. So a body may get new fields, but an answer without a body
 // must not get one. Additions of ours are marked as such below; old servers answer our
 // commands with UnsupportedCommand.
-//
-// The package imports no other package of ours.
 package agentrpc

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// EncodeAround encodes a struct, and returns the bytes before and after the value of one of its fields, whose name is shorter than 32
-// bytes. It returns false if the struct cannot be encoded, or has no such field.
+// EncodeAround encodes a struct, and returns the bytes before and after the value of one of its fields.
+// It returns false if the struct cannot be encoded, or has no such field.
 func EncodeAround(v any, field string) (before, after []byte, ok bool) {
 	entry, err := Encode(0, v)
 	if err != nil {
 		return nil, nil, false
 	}
 	all := entry[1:]
-	elements, size := element(all)
-	key := append([]byte{0xa0 | byte(len(field))}, field...)
-	rest, found := all[size:], false
-	for i := range elements {
+	e, _ := ParseElement(all)
+	key := appendText(nil, field)
+	rest, found := all[e.size():], false
+	for i := range e.Children {
 		next, _, err := skip(rest)
 		switch {
 		case err != nil:
@@ -29,7 +29,7 @@ func EncodeAround(v any, field string) (before, after []byte, ok bool) {
 	return nil, nil, false
 }
 
-// EncodeDuration returns the value of a field that is a duration.
+// EncodeDuration returns a duration in msgpack.
 func EncodeDuration(d time.Duration) []byte {
 	entry, _ := Encode(0, d) // a number can be encoded
 	return entry[1:]

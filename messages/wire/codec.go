@@ -16,6 +16,9 @@ import (
 // ErrTooLarge is returned when a value to decode exceeds the limit.
 var ErrTooLarge = errors.New("message is too large")
 
+// ErrMalformed is returned for data that is not valid msgpack.
+var ErrMalformed = errors.New("message is malformed")
+
 // ErrEmpty is returned for a log entry without a type byte.
 var ErrEmpty = errors.New("message is empty")
 
@@ -39,6 +42,9 @@ func newHandle() *codec.MsgpackHandle {
 	h.MaxDepth = MaxDepth
 	h.Raw = true       // write values of the type codec.Raw, which OpaqueConfigEntry keeps
 	h.Canonical = true // sort the keys of maps, so that equal states have equal bytes
+	// The value of a repeated key must replace the earlier one. Otherwise the library decodes it into the earlier value, which
+	// may be a map in an interface, where CheckMaps does not expect one.
+	h.MapValueReset = true
 	return h
 }
 
@@ -117,9 +123,6 @@ func Decode(buf []byte, limit int, out any) error {
 }
 
 func decodeByLibrary(buf []byte, out any) error {
-	if _, _, err := skip(buf); err != nil {
-		return err
-	}
 	if err := decode(buf, out); err != nil {
 		return err
 	}
@@ -129,17 +132,25 @@ func decodeByLibrary(buf []byte, out any) error {
 // decoders has decoders that are not in use: making one takes as long as decoding a small value.
 var decoders = sync.Pool{New: func() any { return codec.NewDecoderBytes([]byte{}, Handle) }}
 
-func decode(buf []byte, out any) error {
-	if err := CheckMaps(buf, out); err != nil {
+func decode(buf []byte, out any) error { return (&sequence{buf}).Decode(out) }
+
+// sequence holds the values that have not been decoded yet.
+type sequence struct{ rest []byte }
+
+// Decode checks the next value as CheckMaps does, and makes the library decode it into out.
+func (s *sequence) Decode(out any) error {
+	rest, err := targetPlan(out).check(s.rest, 0, nil)
+	if err != nil {
 		return err
 	}
 	d := decoders.Get().(*codec.Decoder)
-	d.ResetBytes(buf)
+	d.ResetBytes(s.rest[:len(s.rest)-len(rest)])
 	if err := d.Decode(out); err != nil {
 		return err
 	}
-	d.ResetBytes([]byte{}) // it must not keep buf
+	d.ResetBytes([]byte{}) // it must not keep the message
 	decoders.Put(d)
+	s.rest = rest
 	return nil
 }
 

@@ -246,20 +246,6 @@ func newDecoder(data []byte) (*sequence, error) {
 	return &sequence{data}, nil
 }
 
-// sequence holds the values that have not been decoded yet.
-type sequence struct{ rest []byte }
-
-// Decode reads the next value into out.
-func (s *sequence) Decode(out any) error {
-	rest, _, err := skip(s.rest)
-	if err != nil {
-		return err
-	}
-	value := s.rest[:len(s.rest)-len(rest)]
-	s.rest = rest
-	return decode(value, out)
-}
-
 // decodeKind reads a kind and returns an empty entry of that kind to decode into, or
 // nil if the kind is empty.
 func decodeKind(dec *sequence) (e ConfigEntry, kind string, err error) {

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -223,7 +222,7 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 	var raw codec.Raw
 	dec.MustDecode(&raw)
 	if _, proxies := s.ConfigEntry.(*api.ProxyConfigEntry); proxies {
-		if elements, _ := element(raw); elements == 0 { // a byte string, not a map
+		if e, _ := ParseElement(raw); e.Children == 0 { // a byte string, not a map
 			var text []byte
 			codec.NewDecoderBytes(raw, Handle).MustDecode(&text)
 			raw = text
@@ -233,8 +232,10 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 		panic(err) // the decoder returns it
 	}
 	var all map[string]any
-	if err := cmp.Or(decode(raw, s.ConfigEntry), decode(raw, &all)); err != nil {
-		panic(err) // the decoder returns it
+	for _, out := range []any{s.ConfigEntry, &all} {
+		if err := decode(raw, out); err != nil {
+			panic(err) // the decoder returns it
+		}
 	}
 	for _, field := range notNewer {
 		delete(all, field)

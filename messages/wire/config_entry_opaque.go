@@ -115,19 +115,19 @@ func (e *OpaqueConfigEntry) CodecDecodeSelf(dec *codec.Decoder) {
 
 // elementsOf returns the elements of an array, or the keys and values of a map in turn, each in msgpack. Another value has none.
 func elementsOf(raw codec.Raw) (values []codec.Raw, isMap bool, err error) {
-	if len(raw) == 0 {
+	e, fits := ParseElement(raw)
+	if !fits {
 		return nil, false, errTruncated
 	}
-	n, size := element(raw)
-	rest := raw[size:]
-	for range n {
+	rest := raw[e.size():]
+	for range e.Children {
 		length, ok := ValueSize(rest)
 		if !ok {
 			return nil, false, errTruncated
 		}
 		values, rest = append(values, rest[:length]), rest[length:]
 	}
-	return values, raw[0] >= 0x80 && raw[0] < 0x90 || raw[0] >= 0xde && raw[0] < 0xe0, nil
+	return values, e.Kind == MapElement, nil
 }
 
 // PlainValue reads a msgpack value into what JSON can show. Servers of Consul have maps whose keys are the names of services, as

@@ -14,13 +14,16 @@
 // Most files have the name of an RPC endpoint or of a part of the API, such as
 // catalog.go and kv.go. The others are:
 //
-//	query.go     what every request and reply embeds
-//	log.go       the types of raft log entries
-//	codec.go     encoding and decoding of msgpack
-//	msgpack.go   size checks before untrusted msgpack is decoded
-//	json.go      the variants of JSON that clients send
-//	validate.go  rules for values that apply everywhere
+//	query.go       what every request and reply embeds
+//	log.go         the types of raft log entries
+//	codec.go       encoding and decoding of msgpack
+//	plan*.go       cached type information, and the fast encoder and decoder that use it
+//	msgpack*.go    the format table, the stream reader, and size checks for untrusted msgpack
+//	check_maps.go  type checks before the library decodes untrusted msgpack
+//	protobuf*.go   encoding and decoding of protobuf
+//	json.go        the variants of JSON that clients send
+//	validate.go    rules for values that apply everywhere
 //
-// The package imports no other package of ours. It decodes any message with the right
-// types; actors/lib/endpoint checks what a request must contain.
+// The package decodes any message with the right types; actors/lib/endpoint checks what a
+// request must contain.
 package wire

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding"
 	"reflect"
 	"slices"
@@ -11,8 +12,8 @@ import (
 )
 
 // The msgpack library looks up the type of each value that it encodes or decodes, and
-// searches the name of each field. A plan has the results of these lookups for one type.
-// plan_encode.go and plan_decode.go follow it, and leave all that is unusual to the library.
+// searches for each field by name. A plan caches the results of these lookups for one type.
+// plan_encode.go and plan_decode.go follow it, and leave unusual cases to the library.
 // The library defines the format: TestPlansMatchLibrary and FuzzPlans compare the two.
 
 // plan says how the values of a type are encoded and decoded. It is immutable.
@@ -22,7 +23,16 @@ type plan struct {
 	elem    *plan       // of a pointer, a slice or a map
 	fields  []planField // of a struct, sorted by name as the library writes them
 	sparse  bool        // a field has omitempty
+
+	// CheckMaps uses the remaining fields, which are also set for types that the library decodes.
+	typ      reflect.Type
+	shape    reflect.Kind          // Map, Slice or Struct; Invalid for other types, and for types that decode themselves
+	children []*plan               // a map's key and value, a slice's element, or a struct's fields in source order
+	byName   map[string]*planField // the outermost struct field of each name
 }
+
+// shadows reports whether a struct has two fields with the same name.
+func (p *plan) shadows() bool { return p.shape == reflect.Struct && len(p.byName) < len(p.children) }
 
 type planKind uint8
 
@@ -51,7 +61,7 @@ type planField struct {
 	zero      string // key and the encoded zero value; empty: only the library knows that value
 }
 
-// of returns the field in a struct.
+// of returns this field's value in the struct v.
 func (f *planField) of(v reflect.Value) reflect.Value {
 	for _, i := range f.index {
 		v = v.Field(i)
@@ -68,8 +78,8 @@ func planOf(t reflect.Type) *plan {
 	}
 	made := planner{}
 	p := made.plan(t)
-	for t, p := range made {
-		p.setZeros(t)
+	for _, p := range made {
+		p.setZeros()
 	}
 	for t, p := range made {
 		plans.Store(t, p)
@@ -77,7 +87,7 @@ func planOf(t reflect.Type) *plan {
 	return p
 }
 
-// planner has the plans that are being made. A type may contain itself.
+// planner holds the plans under construction, so that recursive types can refer to them.
 type planner map[reflect.Type]*plan
 
 func (made planner) plan(t reflect.Type) *plan {
@@ -88,25 +98,35 @@ func (made planner) plan(t reflect.Type) *plan {
 		return p
 	}
 	k := t.Kind()
-	p := &plan{kind: planKindOf(t), nilable: k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || k == reflect.Interface}
+	p := &plan{typ: t, kind: planKindOf(t), nilable: k == reflect.Pointer || k == reflect.Slice || k == reflect.Map || k == reflect.Interface}
 	made[t] = p
-	switch p.kind {
-	case asPointer, asSlice, asMap:
+	switch {
+	case decodesItself(t):
+	case k == reflect.Pointer:
 		p.elem = made.plan(t.Elem())
-	case asStruct:
-		fields, ok := made.fields(t, nil)
-		slices.SortFunc(fields, func(a, b planField) int { return strings.Compare(a.name, b.name) })
-		all := len(fields)
-		if fields = slices.CompactFunc(fields, func(a, b planField) bool { return a.name == b.name }); !ok || len(fields) < all {
-			p.kind = byLibrary
-			break
+	case k == reflect.Slice || k == reflect.Array:
+		p.elem = made.plan(t.Elem())
+		p.shape, p.children = reflect.Slice, []*plan{p.elem}
+	case k == reflect.Map:
+		p.elem = made.plan(t.Elem())
+		p.shape, p.children = reflect.Map, []*plan{made.plan(t.Key()), p.elem}
+	case k == reflect.Struct:
+		p.shape, p.byName = reflect.Struct, map[string]*planField{}
+		if made.addFields(p, t, nil); p.kind == byLibrary || p.shadows() {
+			p.kind, p.fields = byLibrary, nil
 		}
-		p.fields, p.sparse = fields, slices.ContainsFunc(fields, func(f planField) bool { return f.omitEmpty })
+		slices.SortFunc(p.fields, func(a, b planField) int { return strings.Compare(a.name, b.name) })
 	}
 	return p
 }
 
-// ownFormats are the interfaces with which a type tells the library how to encode it.
+func decodesItself(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[codec.Selfer]()) ||
+		p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]()) && p.Implements(reflect.TypeFor[encoding.BinaryUnmarshaler]())
+}
+
+// ownFormats are the interfaces that give a type a custom encoding.
 var ownFormats = []reflect.Type{
 	reflect.TypeFor[codec.Selfer](), reflect.TypeFor[codec.MissingFielder](), reflect.TypeFor[codec.MapBySlice](),
 	reflect.TypeFor[encoding.BinaryMarshaler](),
@@ -144,41 +164,46 @@ func planKindOf(t reflect.Type) planKind {
 	}
 }
 
-// fields returns the fields of a struct that is embedded at index. It returns false if the
-// library has special rules for one of them.
-func (made planner) fields(t reflect.Type, index []int) (all []planField, ok bool) {
+// addFields adds the fields of the struct t, which is embedded at index, by the library's rules. An unusual field leaves
+// the whole struct to the library.
+func (made planner) addFields(p *plan, t reflect.Type, index []int) {
 	for f := range t.Fields() {
-		tag, at := f.Tag.Get("codec"), slices.Concat(index, f.Index)
+		tag, at, k := f.Tag.Get("codec"), slices.Concat(index, f.Index), f.Type.Kind()
+		if f.Name == "_struct" { // its tag has options for the whole struct
+			p.kind = byLibrary
+		}
+		if tag == "-" || !f.IsExported() && !f.Anonymous {
+			continue
+		}
 		name, option, _ := strings.Cut(tag, ",")
-		switch k := f.Type.Kind(); {
-		case f.Name == "_struct": // its tag has options for the whole struct
-			return nil, false
-		case tag == "-" || !f.IsExported() && !f.Anonymous:
-		case f.Anonymous && k == reflect.Struct && tag == "":
-			embedded, ok := made.fields(f.Type, at)
-			if !ok {
-				return nil, false
-			}
-			all = append(all, embedded...)
-		case f.Anonymous, option != "" && (option != "omitempty" || k == reflect.Struct || k == reflect.Array),
-			k == reflect.Func, k == reflect.Chan, k == reflect.Complex64, k == reflect.Complex128, k == reflect.UnsafePointer:
-			return nil, false
+		unsupported := k == reflect.Func || k == reflect.Complex64 || k == reflect.Complex128 || k == reflect.UnsafePointer
+		if unsupported || k == reflect.Chan || f.Anonymous && (k != reflect.Struct || tag != "") ||
+			option != "" && (option != "omitempty" || k == reflect.Struct || k == reflect.Array) {
+			p.kind = byLibrary
+		}
+		switch inline := f.Anonymous && name == ""; {
+		case inline && k == reflect.Struct:
+			made.addFields(p, f.Type, at)
+		case unsupported || !f.IsExported():
+		case inline && k == reflect.Pointer && f.Type.Elem().Kind() == reflect.Struct:
+			made.addFields(p, f.Type.Elem(), at)
 		default:
-			if name == "" {
-				name = f.Name
+			name = cmp.Or(name, f.Name)
+			field := planField{plan: made.plan(f.Type), name: name, index: at, omitEmpty: option != "", key: string(appendText(nil, name))}
+			if other := p.byName[name]; other == nil || len(at) < len(other.index) {
+				p.byName[name] = &field
 			}
-			all = append(all, planField{plan: made.plan(f.Type), name: name, index: at, omitEmpty: option != "", key: string(appendText(nil, name))})
+			p.fields, p.children, p.sparse = append(p.fields, field), append(p.children, field.plan), p.sparse || field.omitEmpty
 		}
 	}
-	return all, true
 }
 
-// setZeros sets planField.zero. Most fields of a message are empty, often whole structs of them. The decoder passes such
+// setZeros sets planField.zero. Most fields of a message are empty, often whole structs of them. The decoder skips such
 // a field with one comparison.
-func (p *plan) setZeros(t reflect.Type) {
+func (p *plan) setZeros() {
 	for i := range p.fields {
 		if f := &p.fields[i]; f.knowsZero() {
-			f.zero = string(new(planEncoder).value([]byte(f.key), f.plan, f.of(reflect.Zero(t))))
+			f.zero = string(new(planEncoder).value([]byte(f.key), f.plan, f.of(reflect.Zero(p.typ))))
 		}
 	}
 }

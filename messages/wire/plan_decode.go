@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// planDecoder decodes values by their plans. It reads what encoders of Go write: the fields of a struct are sorted by name, and each
-// is there at most once. It gives up on all other input, valid or not, and so has no errors of its own: the library then decodes
+// planDecoder decodes values by their plans. It expects the output of Go's encoders: struct fields are sorted by name, and each
+// occurs at most once. It gives up on all other input, valid or not, and so has no errors of its own: the library then decodes
 // the whole message again.
 //
 // Its methods decode into zero values, and return false to give up.
@@ -20,14 +20,14 @@ type planDecoder struct {
 	at    int // the next byte; moving a slice instead would need a write barrier each time
 	depth int
 
-	// recent has short texts of earlier values. Names, statuses and keys of metadata repeat, and then need no new memory.
+	// recent interns short strings, because names, statuses and metadata keys repeat.
 	recent [256]string
 }
 
 const (
 	// maxPlanDepth is so far below MaxDepth that the library alone decides what is nested too deeply.
 	maxPlanDepth = MaxDepth / 2
-	// maxRecentText is shorter than a UUID, so tokens and IDs, which rarely repeat, do not evict other texts.
+	// maxRecentText is shorter than a UUID, so tokens and IDs, which rarely repeat, do not evict other strings.
 	maxRecentText = 32
 )
 
@@ -106,20 +106,22 @@ func (d *planDecoder) value(p *plan, v reflect.Value) bool {
 
 // container decodes a slice, a map or a struct.
 func (d *planDecoder) container(p *plan, v reflect.Value) bool {
-	n, isMap, ok := d.length()
-	if !ok || isMap == (p.kind == asSlice) || d.depth == maxPlanDepth {
+	e, ok := ParseElement(d.buf[d.at:])
+	if !ok || !e.isContainer() || (e.Kind == ArrayElement) != (p.kind == asSlice) || d.depth == maxPlanDepth {
 		return false
 	}
+	n := int(e.Children)
+	d.at += e.Header
 	d.depth++
 	switch p.kind {
 	case asSlice:
 		ok = d.slice(p, v, n)
 	case asMap:
-		ok = d.anyMap(p, v, n)
+		ok = d.anyMap(p, v, n/2)
 	case asStringMap:
-		ok = d.stringMap(v, n)
+		ok = d.stringMap(v, n/2)
 	default:
-		ok = d.fields(p, v, n)
+		ok = d.fields(p, v, n/2)
 	}
 	d.depth--
 	return ok
@@ -160,7 +162,7 @@ func (d *planDecoder) anyMap(p *plan, v reflect.Value, n int) bool {
 		key.SetString(s)
 		v.SetMapIndex(key, elem)
 	}
-	return v.Len() == n // the library merges the values of equal keys
+	return v.Len() == n // repeated keys are left to the library
 }
 
 func (d *planDecoder) stringMap(v reflect.Value, n int) bool {
@@ -206,7 +208,7 @@ func (d *planDecoder) fields(p *plan, v reflect.Value, n int) bool {
 	return true
 }
 
-// find returns the number of a field, or -1.
+// find returns a field's index, or -1.
 func (p *plan) find(name []byte) int {
 	at := sort.Search(len(p.fields), func(i int) bool { return p.fields[i].name >= string(name) })
 	if at == len(p.fields) || p.fields[at].name != string(name) {
@@ -215,8 +217,8 @@ func (p *plan) find(name []byte) int {
 	return at
 }
 
-// isPlainName reports whether the library ignores an unknown field of that name. It refuses an empty name, and may take one
-// that is not ASCII for another.
+// isPlainName reports whether the library ignores an unknown field of that name. It rejects an empty name, and may mistake
+// a non-ASCII name for another field.
 func isPlainName(name []byte) bool {
 	return len(name) > 0 && !slices.ContainsFunc(name, func(b byte) bool { return b >= utf8.RuneSelf })
 }
@@ -224,7 +226,7 @@ func isPlainName(name []byte) bool {
 // left returns the number of bytes that are not read yet.
 func (d *planDecoder) left() int { return len(d.buf) - d.at }
 
-// take passes the next bytes if they are the expected ones, and there are any.
+// take consumes the next bytes if they equal expected. An empty string never matches.
 func (d *planDecoder) take(expected string) bool {
 	n := len(expected)
 	if n == 0 || n > d.left() || d.buf[d.at+n-1] != expected[n-1] || string(d.buf[d.at:d.at+n]) != expected {
@@ -234,21 +236,15 @@ func (d *planDecoder) take(expected string) bool {
 	return true
 }
 
-// skip passes a value. It gives up on extensions.
+// skip consumes a value. It gives up on extensions.
 func (d *planDecoder) skip() bool {
-	if d.left() == 0 {
+	e, fits := ParseElement(d.buf[d.at:])
+	if !fits || e.Kind == InvalidElement || e.Kind == ExtensionElement || d.depth == maxPlanDepth {
 		return false
 	}
-	if tag := d.buf[d.at]; tag == tagNil+1 || tagBytes8+2 < tag && tag < tagFloat32 || tagInt8+3 < tag && tag < tagText8 {
-		return false
-	}
-	elements, size := element(d.buf[d.at:])
-	if size > int64(d.left()) || d.depth == maxPlanDepth {
-		return false
-	}
-	d.at += int(size)
+	d.at += int(e.size())
 	d.depth++
-	for range elements {
+	for range e.Children {
 		if !d.skip() {
 			return false
 		}
@@ -285,40 +281,11 @@ func (d *planDecoder) integer() (n uint64, negative, ok bool) {
 	}
 }
 
-// length reads the beginning of an array or a map.
-func (d *planDecoder) length() (n int, isMap, ok bool) {
-	var stated uint64
-	switch tag := d.buf[d.at]; {
-	case tagSmallMap <= tag && tag < tagShortText:
-		stated, isMap, ok = uint64(tag&15), tag < tagSmallArray, true
-		d.at++
-	case tagArray16 <= tag && tag <= tagMap16+1:
-		stated, ok = d.number(2 << (tag & 1))
-		isMap = tag >= tagMap16
-	}
-	return int(stated), isMap, ok && stated <= uint64(d.left())
-}
-
-// text reads text or bytes. The result is a part of the message.
-func (d *planDecoder) text() (b []byte, ok bool) {
-	if d.left() == 0 {
-		return nil, false
-	}
-	var n uint64
-	switch tag := d.buf[d.at]; {
-	case tagShortText <= tag && tag < tagNil:
-		n, ok = uint64(tag&31), true
-		d.at++
-	case tagText8 <= tag && tag <= tagText8+2:
-		n, ok = d.number(1 << (tag - tagText8))
-	case tagBytes8 <= tag && tag <= tagBytes8+2:
-		n, ok = d.number(1 << (tag - tagBytes8))
-	}
-	if !ok || n > uint64(d.left()) {
-		return nil, false
-	}
-	d.at += int(n)
-	return d.buf[d.at-int(n) : d.at], true
+// text reads a string or a byte string. The result shares memory with the message.
+func (d *planDecoder) text() ([]byte, bool) {
+	b, size := parseString(d.buf[d.at:])
+	d.at += size
+	return b, size > 0
 }
 
 func (d *planDecoder) string() (string, bool) {

@@ -12,25 +12,6 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// The first bytes of msgpack values. Those of other sizes follow each: 0xcd is a uint16.
-const (
-	tagSmallMap   = 0x80
-	tagSmallArray = 0x90
-	tagShortText  = 0xa0
-	tagNil        = 0xc0
-	tagFalse      = 0xc2
-	tagTrue       = 0xc3
-	tagBytes8     = 0xc4
-	tagFloat32    = 0xca
-	tagFloat64    = 0xcb
-	tagUint8      = 0xcc
-	tagInt8       = 0xd0
-	tagText8      = 0xd9
-	tagText16     = 0xda
-	tagArray16    = 0xdc
-	tagMap16      = 0xde
-)
-
 // planEncoder encodes values by their plans. It writes the same bytes as the library. Its methods append to a buffer and return it.
 type planEncoder struct {
 	w   io.Writer // nil: the buffer keeps all bytes
@@ -40,17 +21,17 @@ type planEncoder struct {
 
 	spare   []byte         // an empty buffer
 	library *codec.Encoder // nil until it is needed
-	part    []byte         // what library writes to
+	part    []byte         // the library's output
 }
 
 const (
 	// flushSize is the size from which an encoder with a writer empties its buffer.
 	flushSize = 16 << 10
-	// maxKeptBuffer limits the buffers of an encoder that is used again.
+	// maxKeptBuffer limits the buffers of a pooled encoder.
 	maxKeptBuffer = 64 << 10
 )
 
-// encoders has encoders that are not in use.
+// encoders pools idle encoders.
 var encoders = sync.Pool{New: func() any { return new(planEncoder) }}
 
 // release makes the encoder and its buffer available for the next message.
@@ -69,7 +50,7 @@ func (e *planEncoder) flush(buf []byte) []byte {
 	return buf[:0]
 }
 
-// raw appends bytes as they are. Many of them go to the writer without a copy.
+// raw appends bytes unchanged. A large slice goes directly to the writer.
 func (e *planEncoder) raw(buf, b []byte) []byte {
 	if e.w == nil || len(b) < flushSize {
 		return append(buf, b...)
@@ -154,7 +135,7 @@ func (e *planEncoder) anyMap(buf []byte, p *plan, v reflect.Value) []byte {
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 	buf = appendLength(buf, tagSmallMap, 16, tagMap16, len(keys))
 	compact := e.compact
-	e.compact = false // where a value of a map lacks a field, the library keeps that of the value before
+	e.compact = false // the library fills a map value's missing fields from the previous value
 	for _, key := range keys {
 		buf = e.element(appendText(buf, key.String()), p.elem, v.MapIndex(key))
 	}
@@ -209,7 +190,7 @@ func isOmitted(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// appendLength appends the beginning of a text, an array or a map. A length below limit is a part of the tag small.
+// appendLength appends the header of a string, an array or a map. A length below limit is packed into the type byte small.
 func appendLength(buf []byte, small byte, limit int, tag16 byte, n int) []byte {
 	switch {
 	case n < limit:
@@ -221,7 +202,7 @@ func appendLength(buf []byte, small byte, limit int, tag16 byte, n int) []byte {
 	}
 }
 
-// appendText appends text in msgpack's old raw format, which has no length of one byte.
+// appendText appends text in msgpack's old raw format, which lacks the 8-bit length.
 func appendText(buf []byte, text string) []byte {
 	return append(appendLength(buf, tagShortText, 32, tagText16, len(text)), text...)
 }

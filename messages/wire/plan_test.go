@@ -95,7 +95,7 @@ func fill(r *rand.Rand, v reflect.Value, depth int) {
 		}
 	case k == reflect.Struct:
 		for f, field := range v.Fields() {
-			if f.IsExported() || f.Anonymous {
+			if f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct {
 				fill(r, field, depth+1)
 			}
 		}
@@ -148,9 +148,9 @@ func sameDecoding(t testing.TB, typ reflect.Type, data []byte) (byPlan bool) {
 // respell returns the first value of data as another encoder may write it: with other sizes of numbers and lengths, bytes for text,
 // and unknown fields. If it is wild, it also changes the meaning, and may make it invalid.
 func respell(r *rand.Rand, data []byte, wild bool) (value, rest []byte) {
-	elements, size := element(data)
-	tag, head, rest := data[0], data[:size], data[size:]
-	parts := make([][]byte, elements)
+	e, _ := ParseElement(data)
+	tag, head, rest := data[0], data[:e.size()], data[e.size():]
+	parts := make([][]byte, e.Children)
 	for i := range parts {
 		parts[i], rest = respell(r, rest, wild)
 	}

@@ -144,7 +144,7 @@ func CheckDroppedTenancy(buf []byte, out any) error {
 	if !setsField(buf, identity.Namespace) && !setsField(buf, identity.Partition) {
 		return nil
 	}
-	_, err := checkMaps(buf, reflect.TypeOf(out), 0, checkDroppedField)
+	_, err := targetPlan(out).check(buf, 0, checkDroppedField)
 	return err
 }
 
@@ -157,16 +157,16 @@ func setsField(buf []byte, suffix identity.Scope) (found bool) {
 	}
 }
 
-func checkDroppedField(field string, value []byte) (reflect.Type, error) {
+func checkDroppedField(field string, value []byte) (*plan, error) {
 	if scope, ok := identity.ScopeOf(field); ok {
-		name, _, _ := cutFieldName(value) // a value of another type names nothing
-		return nil, scope.CheckIncludes(string(name))
+		name, _ := parseString(value) // a value of another type names nothing
+		return discarded, scope.CheckIncludes(string(name))
 	}
-	return tenancyContainers[field], nil
+	return targetPlan(tenancyContainers[field]), nil
 }
 
 // tenancyContainers holds the shapes of Consul Enterprise's fields that have tenants inside them.
-var tenancyContainers = map[string]reflect.Type{"EnterpriseMeta": reflect.TypeFor[struct{}](), "NamespaceRules": reflect.TypeFor[[]struct{}]()}
+var tenancyContainers = map[string]any{"EnterpriseMeta": struct{}{}, "NamespaceRules": []struct{}{}}
 
 // The protobuf fields that name a tenant. Unmarshal checks them, and Marshal omits them.
 var (

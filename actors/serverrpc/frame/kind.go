@@ -1,6 +1,10 @@
 package frame
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // Kind is the first byte of a connection. It selects the protocol of the bytes that follow.
 type Kind byte
@@ -44,4 +48,7 @@ func (k Kind) Protocol() string { return kindProtocols[k] }
 var kindProtocols = map[Kind]string{RPC: "consul/rpc-single", MultiplexV2: "consul/rpc-multi", Snapshot: "consul/rpc-snapshot", GRPC: "consul/rpc-grpc"}
 
 // BeginsRequest reports whether a RequestHeader can begin with b. A RequestHeader is a msgpack map.
-func BeginsRequest(b byte) bool { return b&0xf0 == 0x80 || b == 0xde || b == 0xdf }
+func BeginsRequest(b byte) bool {
+	e, _ := wire.ParseElement([]byte{b})
+	return e.Kind == wire.MapElement
+}

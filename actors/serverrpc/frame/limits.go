@@ -32,28 +32,10 @@ const (
 	bytesPerElement = 2
 )
 
-// elementCount counts the elements of a value, including its arrays and maps.
-type elementCount struct {
-	limits               Limits
-	elements, containers int
-	afterNil             bool // the last element was nil
-}
-
-// add counts an element by its first byte. A nil after a nil is in an array, because in a map there is a
-// name between them. It may stand for a struct, so it counts like an empty map.
-func (c *elementCount) add(first byte, kind valueKind) {
-	isNil := first == 0xc0
-	c.elements++
-	if kind == array || kind == mapping || isNil && c.afterNil {
-		c.containers++
-	}
-	c.afterNil = isNil
-}
-
-// check returns an error if a value of size bytes has more elements than the limits permit.
-func (c *elementCount) check(size int) error {
-	if c.elements > freeElements+size/bytesPerElement || c.containers > freeContainers+size/c.limits.BytesPerContainer {
-		return fmt.Errorf("%w: %d elements and %d arrays and maps in %d bytes", ErrTooDense, c.elements, c.containers, size)
+// checkDensity returns an error if a value of size bytes has more elements than the limits permit.
+func (l Limits) checkDensity(elements, containers, size int) error {
+	if elements > freeElements+size/bytesPerElement || containers > freeContainers+size/l.BytesPerContainer {
+		return fmt.Errorf("%w: %d elements and %d arrays and maps in %d bytes", ErrTooDense, elements, containers, size)
 	}
 	return nil
 }

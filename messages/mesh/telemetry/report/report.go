@@ -5,7 +5,6 @@
 package report
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -72,7 +71,8 @@ func DecodeRequest(data []byte) (r Request, err error) {
 
 // DecodeSamples decodes Request.Samples. It is safe for untrusted input.
 func DecodeSamples(data []byte) (samples []telemetry.Sample, err error) {
-	if n, ok := arrayLength(data); !ok || n > MaxSamples {
+	// A sample can take one byte on the wire, so the length is checked before decoding.
+	if e, _ := wire.ParseElement(data); e.Kind != wire.ArrayElement && e.Kind != wire.NilElement || e.Children > MaxSamples {
 		return nil, fmt.Errorf("it is not a list of at most %d samples", MaxSamples)
 	}
 	if err := proxy.Decode(data, &samples); err != nil {
@@ -84,20 +84,6 @@ func DecodeSamples(data []byte) (samples []telemetry.Sample, err error) {
 		}
 	}
 	return samples, nil
-}
-
-// arrayLength returns the length of a msgpack array. A sample can take one byte on the wire, so the length is checked before decoding.
-func arrayLength(data []byte) (n int, ok bool) {
-	const null, fixArray, array16 = 0xc0, 0x90, 0xdc
-	switch {
-	case len(data) == 1 && data[0] == null:
-		return 0, true
-	case len(data) >= 1 && data[0]&0xf0 == fixArray:
-		return int(data[0] & 0x0f), true
-	case len(data) >= 3 && data[0] == array16:
-		return int(binary.BigEndian.Uint16(data[1:])), true
-	}
-	return 0, false
 }
 
 func check(s *telemetry.Sample) error {
