@@ -57,25 +57,14 @@ const (
 )
 
 func readChunkInfo(b []byte) (p chunkInfo, err error) {
-	for len(b) > 0 {
-		num, typ, n := protowire.ConsumeTag(b)
-		if n < 0 {
+	for field, err := range wire.ProtoValues(b) {
+		if err != nil {
 			return p, errChunkInfo
 		}
-		b = b[n:]
-		if typ != protowire.VarintType {
-			if n = protowire.ConsumeFieldValue(num, typ, b); n < 0 {
-				return p, errChunkInfo
-			}
-			b = b[n:]
+		if field.Kind != protowire.VarintType {
 			continue
 		}
-		v, n := protowire.ConsumeVarint(b)
-		if n < 0 {
-			return p, errChunkInfo
-		}
-		b = b[n:]
-		switch num {
+		switch v := field.Varint; field.Number {
 		case fieldOp:
 			p.op = v
 		case fieldSeq:

@@ -1,28 +1,38 @@
 package wire
 
-import "slices"
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"time"
+)
 
-// AutoConfigMethod is the method with which a new client agent asks the servers for its configuration (auto_config). Like
-// AutoEncryptMethod, a client may call it without a certificate. Consul's servers answer it only on connections for that.
+// AutoConfigMethod is the RPC method that a new client agent calls to get its configuration (auto_config). Like
+// AutoEncryptMethod, a client may call it without a certificate. Consul's servers accept it only on a dedicated connection type.
 const AutoConfigMethod = "AutoConfig.InitialConfiguration"
 
-// IsUnverified reports whether clients may call a method without a certificate, on a connection of its own kind.
+// IsUnverified reports whether clients may call a method without a certificate, on a dedicated connection type.
 func IsUnverified(method string) bool {
 	return method == AutoEncryptMethod || method == AutoConfigMethod
 }
 
-// AutoConfigRequest introduces a new client agent. It is a protobuf message inside of msgpack.
+var (
+	autoConfigRequest  = taggedMessage(reflect.TypeFor[AutoConfigRequest]())
+	autoConfigResponse = taggedMessage(reflect.TypeFor[AutoConfigResponse]())
+)
+
+// AutoConfigRequest requests a new client agent's configuration. It is a protobuf message inside of msgpack.
 type AutoConfigRequest struct {
 	Datacenter string `proto:"1"` // of the client
 	Node       string `proto:"2"`
 	Segment    string `proto:"4"`
-	JWT        string `proto:"5" secret:"text"` // proves who the client is; must not be logged
+	JWT        string `proto:"5" secret:"text"` // authenticates the client; must not be logged
 	Token      string `proto:"6" secret:"text"` // an ACL token that the client has already
 	CSR        string `proto:"7"`               // PEM; empty: the client wants no certificate
 	Partition  string `proto:"8"`
 }
 
-// RequestDatacenter implements Request. The servers of another datacenter refuse the request themselves.
+// RequestDatacenter implements Request. The servers of another datacenter reject the request themselves.
 func (r *AutoConfigRequest) RequestDatacenter() string { return "" }
 
 // IsRead implements Request. A request creates a token.
@@ -38,28 +48,34 @@ func (r *AutoConfigRequest) TokenSecret() string { return r.Token }
 func (r *AutoConfigRequest) SetTokenSecret(token string) { r.Token = token }
 
 // MarshalBinary implements encoding.BinaryMarshaler.
-func (r *AutoConfigRequest) MarshalBinary() ([]byte, error) { return marshalProto(r), nil }
+func (r *AutoConfigRequest) MarshalBinary() ([]byte, error) { return autoConfigRequest.Marshal(r), nil }
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
-func (r *AutoConfigRequest) UnmarshalBinary(data []byte) error { return unmarshalProto(data, r) }
+func (r *AutoConfigRequest) UnmarshalBinary(data []byte) error {
+	return autoConfigRequest.Unmarshal(data, r)
+}
 
-// AutoConfigResponse is what a new client agent gets. The agent keeps it in its data directory, as JSON in the form of
-// Consul's agents. It has secrets, and must not be logged.
+// AutoConfigResponse holds a new client agent's configuration. The agent stores it in its data directory, in the same JSON format as
+// Consul's agents. It contains secrets, and must not be logged.
 type AutoConfigResponse struct {
 	Config      *AgentConfig     `proto:"1" json:",omitempty"`
 	CARoots     *ProtoCARoots    `proto:"2" json:",omitempty"`
 	Certificate *ProtoIssuedCert `proto:"3" json:",omitempty"` // nil: the servers sign none
-	// ExtraCACertificates are the authorities of the certificates of the servers, in PEM.
+	// ExtraCACertificates are the CAs of the servers' certificates, in PEM.
 	ExtraCACertificates []string `proto:"4" json:",omitempty"`
 }
 
 // MarshalBinary implements encoding.BinaryMarshaler.
-func (r *AutoConfigResponse) MarshalBinary() ([]byte, error) { return marshalProto(r), nil }
+func (r *AutoConfigResponse) MarshalBinary() ([]byte, error) {
+	return autoConfigResponse.Marshal(r), nil
+}
 
 // UnmarshalBinary implements encoding.BinaryUnmarshaler.
-func (r *AutoConfigResponse) UnmarshalBinary(data []byte) error { return unmarshalProto(data, r) }
+func (r *AutoConfigResponse) UnmarshalBinary(data []byte) error {
+	return autoConfigResponse.Unmarshal(data, r)
+}
 
-// AgentConfig has the settings that the servers give to a new client agent.
+// AgentConfig holds the settings that the servers give to a new client agent.
 type AgentConfig struct {
 	Datacenter        string        `proto:"1" json:",omitempty"`
 	PrimaryDatacenter string        `proto:"2" json:",omitempty"`
@@ -71,7 +87,7 @@ type AgentConfig struct {
 	Partition         string        `proto:"9" json:",omitempty"`
 }
 
-// AgentACL has the settings of access control for a client agent.
+// AgentACL holds a client agent's ACL settings.
 type AgentACL struct {
 	Enabled             bool         `proto:"1" json:",omitempty"`
 	PolicyTTL           string       `proto:"2" json:",omitempty"`
@@ -83,7 +99,7 @@ type AgentACL struct {
 	Tokens              *OwnACLToken `proto:"8" json:",omitempty"`
 }
 
-// OwnACLToken has the token with which a client agent does its own work.
+// OwnACLToken holds a client's agent token.
 type OwnACLToken struct {
 	Agent string `proto:"5" json:",omitempty" secret:"text"`
 }
@@ -117,7 +133,7 @@ type ProtoCARoots struct {
 	QueryMeta    *ProtoIndex   `proto:"4" json:",omitempty"`
 }
 
-// ProtoIndex is the index at which the authorities were read. Consul's agents wait for newer ones.
+// ProtoIndex is the index at which the CA roots were read. Consul's agents wait for newer ones.
 type ProtoIndex struct {
 	Index uint64 `proto:"1" json:",omitempty,string"`
 }
@@ -156,7 +172,7 @@ type ProtoIssuedCert struct {
 	RaftIndex     *ProtoRaftIndex `proto:"11" json:",omitempty"`
 }
 
-// NewProtoCARoots converts the trusted authorities of the mesh.
+// NewProtoCARoots converts the mesh's CA roots.
 func NewProtoCARoots(all *IndexedCARoots) *ProtoCARoots {
 	p := &ProtoCARoots{ActiveRootID: all.ActiveRootID, TrustDomain: all.TrustDomain, QueryMeta: &ProtoIndex{all.Index}}
 	for _, r := range all.Roots {
@@ -177,4 +193,39 @@ func NewProtoIssuedCert(c *IssuedCert) *ProtoIssuedCert {
 		ValidAfter: NewProtoTime(c.ValidAfter), ValidBefore: NewProtoTime(c.ValidBefore),
 		RaftIndex: &ProtoRaftIndex{c.CreateIndex, c.ModifyIndex},
 	}
+}
+
+// ProtoTime is a protobuf Timestamp. In JSON it is an RFC 3339 string.
+type ProtoTime struct {
+	Seconds int64 `proto:"1"`
+	Nanos   int32 `proto:"2"`
+}
+
+// NewProtoTime converts t. It returns nil for the zero time.
+func NewProtoTime(t time.Time) *ProtoTime {
+	if t.IsZero() {
+		return nil
+	}
+	return &ProtoTime{t.Unix(), int32(t.Nanosecond())}
+}
+
+// Time converts t, which may be nil.
+func (t *ProtoTime) Time() time.Time {
+	if t == nil {
+		return time.Time{}
+	}
+	return time.Unix(t.Seconds, int64(t.Nanos)).UTC()
+}
+
+// MarshalJSON implements json.Marshaler.
+func (t *ProtoTime) MarshalJSON() ([]byte, error) { return json.Marshal(t.Time()) }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *ProtoTime) UnmarshalJSON(data []byte) error {
+	var plain time.Time
+	if err := json.Unmarshal(data, &plain); err != nil {
+		return err
+	}
+	*t = ProtoTime{plain.Unix(), int32(plain.Nanosecond())}
+	return nil
 }

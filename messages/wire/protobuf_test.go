@@ -29,3 +29,9 @@ func TestProtoMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestProtoNumberInPlaceOfMap(t *testing.T) {
+	if fields, err := PeeringMessage.Decode(appendProtoVarint(nil, 5, 1)); err == nil {
+		t.Errorf("a number is accepted as Meta: %v", fields)
+	}
+}

@@ -109,21 +109,10 @@ func proxyError(err error) error {
 
 // unknownString returns a string field that the compiled message type does not know.
 func unknownString(m proto.Message, field protowire.Number) string {
-	rest := m.ProtoReflect().GetUnknown()
-	for len(rest) > 0 {
-		number, kind, n := protowire.ConsumeTag(rest)
-		if n < 0 {
-			break
+	for v, err := range wire.ProtoValues(m.ProtoReflect().GetUnknown()) {
+		if err == nil && v.Number == field && v.Kind == protowire.BytesType {
+			return string(v.Bytes)
 		}
-		rest = rest[n:]
-		if number == field && kind == protowire.BytesType {
-			text, _ := protowire.ConsumeString(rest)
-			return text
-		}
-		if n = protowire.ConsumeFieldValue(number, kind, rest); n < 0 {
-			break
-		}
-		rest = rest[n:]
 	}
 	return ""
 }

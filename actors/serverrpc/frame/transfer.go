@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -28,17 +30,13 @@ func AppendTransferLeader(b []byte, id string) []byte {
 
 // ReadTransferLeader returns the ID in such a request.
 func ReadTransferLeader(b []byte) (id string, err error) {
-	for len(b) > 0 {
-		n, kind, size := protowire.ConsumeField(b)
-		if size < 0 {
-			return "", errors.New("cannot decode the TransferLeaderRequest: " + protowire.ParseError(size).Error())
+	for v, err := range wire.ProtoValues(b) {
+		if err != nil {
+			return "", errors.New("cannot decode the TransferLeaderRequest: " + err.Error())
 		}
-		if n == 1 && kind == protowire.BytesType {
-			_, _, tag := protowire.ConsumeTag(b)
-			value, _ := protowire.ConsumeBytes(b[tag:])
-			id = string(value)
+		if v.Number == 1 && v.Kind == protowire.BytesType {
+			id = string(v.Bytes)
 		}
-		b = b[size:]
 	}
 	return id, nil
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Topic selects the data of a subscription.
@@ -165,28 +166,13 @@ var (
 
 // eachField calls read for each field of a message, in their order.
 func eachField(b []byte, read func(protowire.Number, fieldValue) error) error {
-	for len(b) > 0 {
-		number, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return protowire.ParseError(n)
+	for v, err := range wire.ProtoValues(b) {
+		if err == nil {
+			err = read(v.Number, fieldValue{v.Kind, v.Bytes, v.Varint})
 		}
-		b = b[n:]
-		v := fieldValue{kind: kind}
-		switch kind {
-		case protowire.VarintType:
-			v.varint, n = protowire.ConsumeVarint(b)
-		case protowire.BytesType:
-			v.bytes, n = protowire.ConsumeBytes(b)
-		default:
-			n = protowire.ConsumeFieldValue(number, kind, b)
-		}
-		if n < 0 {
-			return protowire.ParseError(n)
-		}
-		if err := read(number, v); err != nil {
+		if err != nil {
 			return err
 		}
-		b = b[n:]
 	}
 	return nil
 }
