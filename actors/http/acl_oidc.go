@@ -50,7 +50,7 @@ func withOIDCErrors(next handler) handler {
 			err = newError(http.StatusBadRequest, text)
 		case strings.Contains(text, wire.ErrOIDCUnavailable.Error()):
 			err = newError(http.StatusBadGateway, text)
-		case strings.Contains(text, "can't find method ACL.OIDC"):
+		case wire.IsUnknownMethod(err):
 			err = newError(http.StatusNotImplemented, "A server does not support OIDC logins; upgrade all servers of the datacenter: "+text)
 		}
 		return nil, err

@@ -63,7 +63,7 @@ func rotateRoot(r *pageRequest) (string, error) {
 	case err == nil:
 	case rotationReason(err.Error()) != "":
 		return "", &Problem{Status: http.StatusConflict, Title: failed, Text: rotationReason(err.Error())}
-	case strings.Contains(err.Error(), "can't find method"):
+	case wire.IsUnknownMethod(err):
 		return "", &Problem{
 			Status: http.StatusNotImplemented, Title: failed, Text: "The leader runs HashiCorp Consul or an earlier release.",
 			Remedy: "Upgrade the servers, or set a new PrivateKey with:", Code: "consul connect ca set-config",

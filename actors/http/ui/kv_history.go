@@ -83,7 +83,7 @@ func keyHistory(r *pageRequest) (any, error) {
 
 // withoutHistory explains the error of servers that keep no history.
 func withoutHistory(err error) error {
-	if serversLack(err) {
+	if wire.IsUnknownMethod(err) {
 		return &Problem{Status: http.StatusNotImplemented, Title: "The servers keep no history", Text: "They run HashiCorp Consul or an earlier release."}
 	}
 	return err

@@ -133,7 +133,7 @@ func changeMaintenance(r *pageRequest) (string, error) {
 	}
 	params := []string{"enable", enable, "reason", strings.TrimSpace(form.Get("reason"))}
 	err := r.write(http.MethodPut, nil, nil, "/v1/catalog/maintenance/", node, append(params, "service", id, "duration", form.Get("duration"))...)
-	if err != nil && (serversLack(err) || r.leader == leaderLost) && form.Get("duration") == "" && r.isHere(node) {
+	if err != nil && (wire.IsUnknownMethod(err) || r.leader == leaderLost) && form.Get("duration") == "" && r.isHere(node) {
 		path := "/v1/agent/maintenance"
 		if id != "" {
 			path = "/v1/agent/service/maintenance/"
@@ -141,7 +141,7 @@ func changeMaintenance(r *pageRequest) (string, error) {
 		err = r.write(http.MethodPut, nil, nil, path, id, params...)
 	}
 	switch {
-	case serversLack(err):
+	case wire.IsUnknownMethod(err):
 		return "", &Problem{
 			Status: http.StatusNotImplemented, Title: "The servers do not support this", Text: "The leader runs HashiCorp Consul or an earlier release. Nothing was changed.",
 			Remedy: "Enable maintenance without an end time in the web interface of the agent on " + node + ", or use the CLI there:", Code: "consul maint -help",

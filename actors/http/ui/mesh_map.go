@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -40,7 +39,7 @@ var noMap = &Problem{
 func (r *pageRequest) mesh() (*meshMap, error) {
 	m := &meshMap{byName: map[string]*wire.MeshService{}, callers: map[string][]*link{}, exits: map[string]string{}}
 	if err := r.read(&m.MeshMap, "/v1/internal/ui/mesh", ""); err != nil {
-		if strings.Contains(err.Error(), "can't find method") {
+		if wire.IsUnknownMethod(err) {
 			return nil, noMap
 		}
 		return nil, err

@@ -51,7 +51,7 @@ func searchAll(r *pageRequest) (any, error) {
 	var groups []wire.SearchGroup
 	if view.Text != "" {
 		switch err := r.read(&groups, "/v1/internal/ui/search", "", "text", view.Text, "limit", strconv.Itoa(limit)); {
-		case serversLack(err):
+		case wire.IsUnknownMethod(err):
 			view.Failure = "Global search is unavailable: the servers run HashiCorp Consul or an earlier release. Use the search on each list instead."
 		case err != nil:
 			return nil, err
@@ -68,11 +68,6 @@ func searchAll(r *pageRequest) (any, error) {
 	}
 	slices.SortStableFunc(view.Groups, func(a, b foundGroup) int { return cmp.Compare(a.rank, b.rank) })
 	return view, nil
-}
-
-// serversLack reports that the servers do not have a method of this release.
-func serversLack(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "rpc: can't find")
 }
 
 func (r *pageRequest) foundGroup(g wire.SearchGroup, offerAll bool) foundGroup {

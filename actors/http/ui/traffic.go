@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 	"github.com/actor-consul/consul/messages/trafficrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -75,7 +76,7 @@ func (r *pageRequest) readTraffic(window time.Duration, params ...string) *traff
 // whyUnmeasured explains an error from the traffic route, and reports whether it will last until an operator changes something.
 func whyUnmeasured(err error) (reason string, permanent bool) {
 	var e *apiError
-	if notFound(err) || strings.Contains(err.Error(), "can't find method") || errors.As(err, &e) && e.status == http.StatusNotImplemented {
+	if notFound(err) || wire.IsUnknownMethod(err) || errors.As(err, &e) && e.status == http.StatusNotImplemented {
 		return "The leader runs HashiCorp Consul or an earlier release, which does not collect traffic figures.", true
 	}
 	if strings.Contains(err.Error(), "connect.enabled") {

@@ -3,11 +3,11 @@ package mesh
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // caRotateCommand replaces the built-in CA's key and root.
@@ -46,7 +46,7 @@ func (c *caRotateCommand) Run(args []string) int {
 		return 0
 	case response.Code == http.StatusConflict:
 		return c.Failed("Error: %s", cli.Printable(response.Body))
-	case response.Code == http.StatusNotFound || strings.Contains(response.Body, "can't find method"):
+	case response.Code == http.StatusNotFound || wire.IsUnknownMethod(err):
 		return c.Failed("Error: this agent or its leader runs Consul or an earlier release. Upgrade it, or set a new PrivateKey with `consul connect ca set-config`")
 	}
 	return c.RequestFailed("rotating the root certificate", err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/trafficrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -64,7 +65,7 @@ func (c *trafficClient) read(ctx context.Context, path string, into any) error {
 func (c *trafficClient) traffic(ctx context.Context) (s trafficrpc.Traffic, err error) {
 	err = c.read(ctx, trafficPath, &s)
 	var status api.StatusError
-	if errors.As(err, &status) && (status.Code == http.StatusNotFound || status.Code == http.StatusNotImplemented || strings.Contains(status.Body, "can't find method")) {
+	if errors.As(err, &status) && (status.Code == http.StatusNotFound || status.Code == http.StatusNotImplemented || wire.IsUnknownMethod(err)) {
 		return s, fmt.Errorf("%w (HTTP status %d)", errNoTraffic, status.Code)
 	}
 	return s, err
