@@ -201,7 +201,7 @@ var uncheckedDecoders = map[string]string{
 	"messages/wire/config_entry_newer.go CodecEncodeSelf": "it decodes what it has just encoded",
 	"messages/wire/config_entry_newer.go CodecDecodeSelf": "it decodes a byte string in a checked message",
 	"messages/agentrpc/codec.go Decode":                   "it calls CheckMaps first",
-	"actors/agent/event/state.go decode":                  "it calls ValueSize first",
+	"actors/agent/event/state.go decode":                  "it calls CheckMaps first",
 	"actors/gossip/tags.go decodeTags":                    "it calls CheckMaps first",
 	"actors/gossip/streams.go decompress":                 "its input comes from ReadValue, or from this process",
 	"actors/gossip/streams.go checkMessage":               "its input comes from ReadValue",

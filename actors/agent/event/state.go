@@ -55,8 +55,8 @@ func encode(e *messages.UserEvent) ([]byte, error) {
 // decode reads an event from the pool. Any member can send one, so it may be invalid.
 func decode(payload []byte) (messages.UserEvent, error) {
 	var e messages.UserEvent
-	if _, ok := wire.ValueSize(payload); !ok {
-		return e, errors.New("the event is truncated")
+	if err := wire.CheckMaps(payload, &e); err != nil {
+		return e, err
 	}
 	if err := codec.NewDecoderBytes(payload, handle).Decode(&e); err != nil {
 		return e, err
