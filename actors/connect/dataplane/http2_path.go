@@ -114,6 +114,9 @@ const (
 	stringLengthBits = 0x7f
 )
 
+// The name :path as an HPACK string.
+const plainPathName, huffmanPathName = "\x05:path", "\x84\xb9\x58\xd3\x3f"
+
 // findPath returns the bounds of the HPACK string that is the literal value of :path in a HEADERS frame, or an empty range.
 func findPath(frame []byte) (start, end int) {
 	flags, rest := http2.Flags(frame[4]), frame[frameHeaderSize:]
@@ -141,12 +144,13 @@ func findPath(frame []byte) (start, end int) {
 		default:
 			index, rest = hpackInteger(rest, 0x0f)
 		}
-		var name []byte
+		isPath := index == 4 || index == 5 // the static entries
 		if index == 0 {
-			name, rest = hpackString(rest)
+			isPath = bytes.HasPrefix(rest, []byte(plainPathName)) || bytes.HasPrefix(rest, []byte(huffmanPathName))
+			_, rest = hpackString(rest)
 		}
 		start = len(frame) - len(rest)
-		if _, rest = hpackString(rest); rest != nil && (index == 4 || index == 5 || string(name) == ":path") { // 4 and 5 are static entries
+		if _, rest = hpackString(rest); rest != nil && isPath {
 			return start, len(frame) - len(rest)
 		}
 	}

@@ -64,6 +64,14 @@ func FuzzPathMasker(f *testing.F) {
 	})
 }
 
+func TestPathWithHuffmanCodedNameIsMasked(t *testing.T) {
+	var frames bytes.Buffer
+	_ = http2.NewFramer(&frames, nil).WriteRawFrame(http2.FrameHeaders, 0, 1, []byte("\x00"+huffmanPathName+"\x02/%"))
+	if got, err := decodeHeaders(masked(frames.Bytes())); !slices.Equal(got, []hpack.HeaderField{{Name: ":path", Value: "/" + percentMask}}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 // decodeHeaders returns the fields of a HEADERS frame, followed by the entries that it has added to the HPACK table.
 func decodeHeaders(in io.Reader) ([]hpack.HeaderField, error) {
 	frame, err := http2.NewFramer(nil, in).ReadFrame()
@@ -102,7 +110,8 @@ func FuzzPathMaskerFrames(f *testing.F) {
 	}
 	path := hpack.AppendHuffmanString(nil, "/aaaaaaaaaaaaaaaa%") // in the padding, where it means nothing
 	f.Add(append([]byte{byte(len(path) + 2), 0x82, 0x04, huffmanBit | byte(len(path))}, path...), uint8(http2.FlagHeadersPadded))
-	var long bytes.Buffer // fits into a frame only with Huffman coding
+	f.Add([]byte("\x00\x85:path\x02/%"), uint8(0)) // the Huffman code of another name
+	var long bytes.Buffer                          // fits into a frame only with Huffman coding
 	_ = hpack.NewEncoder(&long).WriteField(hpack.HeaderField{Name: ":path", Value: "/" + strings.Repeat("a", bufferSize) + "%"})
 	f.Add(long.Bytes(), uint8(http2.FlagHeadersEndHeaders))
 	f.Fuzz(func(t *testing.T, block []byte, flags uint8) {
