@@ -54,15 +54,6 @@ func both(source, copied *reader, read func(*reader)) {
 	read(copied)
 }
 
-// invalidRoutingLogged reports whether the secondary's latest config replication error is an invalid discovery chain in the primary.
-// The secondary is not required to copy such a chain.
-func (c *cluster) invalidRoutingLogged() bool {
-	log := c.secondary.Output()
-	latest := strings.LastIndex(log, "could not replicate the config entries")
-	line, _, _ := strings.Cut(log[max(latest, 0):], "\n")
-	return latest >= 0 && strings.Contains(line, "the primary datacenter has invalid routing")
-}
-
 // removeRouting deletes the primary's exports, ingress gateways, intentions, routers, splitters and resolvers. It retries rejected
 // deletions, because an entry cannot be deleted while another depends on it.
 func (c *cluster) removeRouting() {

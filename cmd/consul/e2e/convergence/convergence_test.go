@@ -141,8 +141,8 @@ func (r *result) playQuietPeriod(c *cluster, timeout time.Duration) {
 	found := c.locks.check(r.compared)
 	if len(found) == 0 || *keepGoing {
 		differing := c.awaitConvergence(timeout, r.compared)
-		if len(differing) == 1 && differing[0].subject == secondaryConfig && c.invalidRoutingLogged() {
-			c.t.Logf("removing the primary's invalid routing, as the secondary's log asks: %s", differing[0])
+		if len(differing) == 1 && differing[0].subject == secondaryConfig && !c.primaryRouting().valid() {
+			c.t.Logf("removing the primary's invalid routing, which a secondary is not required to copy: %s", differing[0])
 			c.removeRouting()
 			differing = c.awaitConvergence(timeout, r.compared)
 		}
