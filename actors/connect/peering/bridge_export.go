@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -154,7 +155,7 @@ func watchExport[A, R any](ctx context.Context, e *exporter, read endpoint.Read[
 // export. While a slow peer holds that up, the watcher waits, and then continues with the latest reply.
 func watchPrepared[A, R any](ctx context.Context, e *exporter, read endpoint.Read[A, R], args *A, prepare func(*R) func()) {
 	watch.Read(ctx, e.Watches, acl.Agent(Name), read, args, func(u watch.Update[R]) {
-		if u.Err != nil {
+		if u.Err != nil || !holdUntil(ctx, e.isPeered) {
 			return
 		}
 		use := prepare(u.Reply)
@@ -168,6 +169,23 @@ func watchPrepared[A, R any](ctx context.Context, e *exporter, read endpoint.Rea
 		case <-ctx.Done():
 		}
 	})
+}
+
+// holdUntil holds back a reply while the latest state forbids sending it, and returns false if ctx is canceled first. A watch is
+// canceled only some time after its peering or export was deleted, so its reply may contain later writes. The reply cannot be
+// dropped, because the deletion may be undone before it cancels the watch.
+func holdUntil(ctx context.Context, allowed func() bool) bool {
+	for !allowed() {
+		if !wallclock.Pause(ctx, retryDelay) {
+			return false
+		}
+	}
+	return true
+}
+
+func (e *exporter) isPeered() bool {
+	_, err := e.current()
+	return err == nil
 }
 
 // subscribe starts sending one resource type. The service list is sent along with the instances.
@@ -227,6 +245,9 @@ func (e *exporter) watchInstances(ctx context.Context, name string) (stop contex
 	}
 	args := &wire.ServiceSpecificRequest{Datacenter: e.Datacenter, ServiceName: name}
 	watchPrepared(watching, e, endpoint.HealthServiceNodes, args, func(r *wire.IndexedCheckServiceNodes) func() {
+		if !holdUntil(watching, func() bool { return e.View().IsExported(name, e.peering.Name) }) {
+			return func() {}
+		}
 		instances := exportedInstances(r.Nodes)
 		encoded, claims := serviceResource(name, instances), claimsOf(name, instances)
 		return func() {

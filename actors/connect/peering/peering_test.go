@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+	hraft "github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -186,6 +189,41 @@ func TestDeletion(t *testing.T) {
 			second.imports(web)
 			second.deletePeering()
 			first.deletePeering()
+		})
+	}
+}
+
+// TestNoExportAfterDeletion commits a deletion and a registration in one batch, so that the watch of the service races with its
+// cancellation.
+func TestNoExportAfterDeletion(t *testing.T) {
+	for round := range 40 {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			w.fromDialer = func(m *wire.PeerMessage) bool {
+				if m.Response != nil && bytes.Contains(m.Response.Resource.Value, []byte("late-node")) {
+					t.Errorf("round %d: the peer received a later write", round)
+				}
+				return true
+			}
+			c := w.east
+			c.must(c.establish(w.west.token()))
+			m, args := endpoint.WriteMethod(&endpoint.PeeringDelete), wire.Request(&wire.PeeringRequest{PeerName: c.peer})
+			if round%2 == 1 {
+				m, args = &endpoint.ConfigEntryDelete, &wire.ConfigEntryRequest{Entry: &api.ExportedServicesConfigEntry{Name: "default"}}
+			}
+			body, err := m.PrepareAny(&endpoint.Env{View: c.View(), Rights: acl.Everything, Now: time.Now()}, args, m.NewReply())
+			c.must(err)
+			deletion, err := wire.Encode(m.EntryType(), body)
+			c.must(err)
+			late, err := wire.Encode(wire.RegisterRequestType, &wire.RegisterRequest{Node: "late-node", Service: &wire.NodeService{ID: "web", Service: "web"}})
+			c.must(err)
+			time.Sleep(time.Second)
+			c.applying.Lock()
+			c.index += 2
+			c.ApplyBatch([]*hraft.Log{{Index: c.index - 1, Data: deletion}, {Index: c.index, Data: late}})
+			c.applying.Unlock()
+			time.Sleep(2 * terminateTimeout)
+			w.west.imports()
 		})
 	}
 }

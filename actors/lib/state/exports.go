@@ -60,6 +60,14 @@ func (q *Queries) ExportedTo(ws memdb.WatchSet, peer string) (uint64, []wire.Ser
 	return max(q.maxIndex(tableServices, tableConfigEntries), 1), names
 }
 
+// IsExported reports whether the exported-services entry lets a peer see a service.
+func (q *Queries) IsExported(service, peer string) bool {
+	return slices.ContainsFunc(q.exports(nil), func(s api.ExportedService) bool {
+		return (s.Name == service || s.Name == wire.WildcardName) &&
+			slices.ContainsFunc(s.Consumers, func(c api.ServiceConsumer) bool { return c.Peer == peer })
+	})
+}
+
 // isPlainService reports whether a service has an instance that is neither a proxy nor a gateway.
 func (q *Queries) isPlainService(ws memdb.WatchSet, name string) bool {
 	ch, rows := scanWatch[nodeService](q.tx, tableServices, byService, name)
