@@ -163,13 +163,8 @@ func intentionCreate(r *request) (*answer, error) {
 	if i.ID != "" {
 		return nil, newError(http.StatusBadRequest, "ID must be empty when creating a new intention")
 	}
-	if i.ID, err = uuid.GenerateUUID(); err != nil {
-		return nil, err
-	}
-	if err := r.changeIntentions(dispatch.SetIntention(i)); err != nil {
-		return nil, err
-	}
-	return jsonAnswer(idResponse{i.ID}), nil
+	id, err := r.applyIntention(wire.IntentionCreate, i)
+	return jsonAnswer(idResponse{id}), err
 }
 
 // intentionUpdate replaces the intention with an ID.
@@ -182,10 +177,8 @@ func intentionUpdate(r *request) (*answer, error) {
 		return nil, err
 	}
 	i.ID = r.pathSuffix
-	if err := r.changeIntentions(dispatch.UpdateIntention(i)); err != nil {
-		return nil, err
-	}
-	return jsonAnswer(idResponse{i.ID}), nil
+	id, err := r.applyIntention(wire.IntentionUpdate, i)
+	return jsonAnswer(idResponse{id}), err
 }
 
 // intentionDelete deletes the intention with an ID.
@@ -193,7 +186,8 @@ func intentionDelete(r *request) (*answer, error) {
 	if err := checkIntentionID(r.pathSuffix); err != nil {
 		return nil, err
 	}
-	return jsonAnswer(true), r.changeIntentions(dispatch.DeleteIntention(&wire.Intention{ID: r.pathSuffix}))
+	_, err := r.applyIntention(wire.IntentionDelete, &wire.Intention{ID: r.pathSuffix})
+	return jsonAnswer(true), err
 }
 
 // intentionPutExact sets the intention of a source and a destination.
@@ -224,6 +218,14 @@ func intentionDeleteExact(r *request) (*answer, error) {
 		return nil, err
 	}
 	return jsonAnswer(true), r.changeIntentions(dispatch.DeleteIntention(&wire.Intention{SourcePeer: source.Peer, SourceName: source.Name, DestinationName: destination}))
+}
+
+// applyIntention changes an intention that has an ID, and returns the ID.
+func (r *request) applyIntention(op wire.IntentionOp, i *wire.Intention) (string, error) {
+	if err := r.checkTenancy(refuseTenancy); err != nil {
+		return "", err
+	}
+	return r.access().ApplyIntention(r.Context(), &wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i})
 }
 
 // changeIntentions writes the config entry that change returns.

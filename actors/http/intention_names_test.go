@@ -47,6 +47,8 @@ func TestPeerNotationInIntentionNames(t *testing.T) {
 		{"add_replacement", "PUT /v1/connect/intentions/exact?destination=db&source=peer:east/web", deny, 200, "true"},
 		{"delete_stored_by_id", "DELETE " + byID, "", 200, "true"},
 		{"replacement_stays", "GET /v1/connect/intentions/check?destination=db&source=peer:east/web", "", 200, `{"Allowed":false}`},
+		{"delete_stored_by_name", "DELETE /v1/connect/intentions/exact?destination=db&source=peer:west/web", "", 200, "true"},
+		{"no_longer_stored", "PUT /v1/config", entry + `{"Name":"peer:west/web","Action":"allow"}]}`, 500, remedy},
 		{"delete_stored_by_entry", "PUT /v1/config", entry + `{"Name":"web","Peer":"west","Action":"deny"}]}`, 200, "true"},
 	} {
 		method, target, _ := strings.Cut(tt.request, " ")

@@ -1,6 +1,8 @@
 package http
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestWritesWithAnOlderServer(t *testing.T) {
@@ -28,5 +31,38 @@ func TestWritesWithAnOlderServer(t *testing.T) {
 		`{"Name": "web", "Connect": {"SidecarService": {"Proxy": {"Upstreams": [{"DestinationName": "db", "DestinationPort": "sql", "LocalBindPort": 1}]}}}}`)
 	if warning := got.Header().Get(ignored.Header); got.Code != http.StatusOK || !strings.Contains(warning, `the server "old"`) {
 		t.Errorf("agent: status %d, %q, warning %q", got.Code, got.Body, warning)
+	}
+}
+
+// TestIntentionsWithIDsAtOtherServers checks which methods a client agent calls. Consul keeps IDs and metadata only in Intention.Apply,
+// which 0.1.0 lacks.
+func TestIntentionsWithIDsAtOtherServers(t *testing.T) {
+	const id = "/aaaaaaaa-0000-4000-8000-000000000000"
+	var routes messages.Published[messages.Routes]
+	routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {{Datacenter: "dc1", Addr: netip.MustParseAddrPort("10.0.0.1:8300")}}}})
+	s := newTestAgent(t)
+	for _, tt := range []struct{ method, path, lacks, want string }{
+		{"POST", "", "", "Intention.Apply"},
+		{"PUT", id, "", "Intention.Apply"},
+		{"DELETE", id, "", "Intention.Apply"},
+		{"POST", "", "Intention.Apply", "ConfigEntry.Apply"},
+	} {
+		var last string
+		s.cfg.Invoker = dispatch.New(dispatch.Config{
+			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: &routes,
+			Call: func(_ context.Context, _, method string, _ wire.Request, reply any) error {
+				if last = method; method == tt.lacks {
+					return errors.New("rpc: can't find method " + method)
+				}
+				if written, ok := reply.(*bool); ok {
+					*written = true
+				}
+				return nil
+			},
+		})
+		got := call(s.api(t), tt.method, "/v1/connect/intentions"+tt.path, `{"SourceName":"a","DestinationName":"b","Action":"deny","Meta":{"k":"v"}}`)
+		if got.Code != http.StatusOK || last != tt.want {
+			t.Errorf("%+v: called %s: %d %s", tt, last, got.Code, got.Body)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
@@ -16,9 +17,18 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// IntentionApply changes an intention for Consul's client agents. The leader executes it. The
-// rights are those to the config entry.
+// IntentionApply changes an intention. The leader executes it. The rights are those to the config entry.
 var IntentionApply = &Operation[wire.IntentionRequest, string]{method: "Intention.Apply", Placement: endpoint.PrimaryUnlessInternal, run: intentionApply}
+
+// ApplyIntention creates, updates or deletes an intention that has an ID, and returns the ID. The leader must make the change:
+// Consul's servers drop the IDs from a config entry that an agent writes, and reject its intentions' metadata.
+func (a Access) ApplyIntention(ctx context.Context, args *wire.IntentionRequest) (id string, err error) {
+	err = Do(ctx, a, IntentionApply, args, &id)
+	if err != nil && strings.HasSuffix(err.Error(), "can't find method "+IntentionApply.Name()) { // the server runs 0.1.0
+		err = intentionApply(ctx, a, args, &id)
+	}
+	return id, err
+}
 
 func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
 	i := new(wire.Intention)
@@ -89,10 +99,7 @@ func UpdateIntention(i *wire.Intention) IntentionChange {
 func DeleteIntention(i *wire.Intention) IntentionChange {
 	return func(entries []wire.ConfigEntry) (*wire.ServiceIntentions, error) {
 		if i.ID == "" {
-			if was := configentry.IntentionsOf(entries, i.DestinationName); was != nil {
-				return configentry.RemoveIntention(was, "", i.Source()), nil
-			}
-			return nil, nil
+			return withoutSource(configentry.IntentionsOf(entries, i.DestinationName), i.Source()), nil
 		}
 		was, err := configentry.FindIntention(entries, i.ID)
 		if err != nil {
@@ -100,6 +107,20 @@ func DeleteIntention(i *wire.Intention) IntentionChange {
 		}
 		return configentry.RemoveIntention(was, i.ID, wire.IntentionSource{}), nil
 	}
+}
+
+// withoutSource returns a copy of an entry without a source, or nil if there is none to remove. Consul and earlier releases can store
+// peer:PEER/SERVICE as the name of a local service. That source is removed if the peer's service has no intention.
+func withoutSource(was *wire.ServiceIntentions, source wire.IntentionSource) *wire.ServiceIntentions {
+	if was == nil {
+		return nil
+	}
+	for _, s := range []wire.IntentionSource{source, {Name: source.String()}} {
+		if e := configentry.RemoveIntention(was, "", s); len(e.Sources) < len(was.Sources) {
+			return e
+		}
+	}
+	return nil
 }
 
 // maxIntentionTries limits how often a write is tried if other clients change the same entry.
