@@ -125,6 +125,7 @@ type builder struct {
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b := &builder{cfg: cfg, sys: sys, ownConns: make(chan net.Conn), fsm: catalog.NewFSM(), keychain: certs.NewKeychain(cfg.Node.Datacenter, cfg.DNS.Domain)}
+	b.fsm.VirtualIPs = cfg.Connect.Enabled
 	b.life, b.end = context.WithCancel(context.Background())
 	b.restarted = local.HasRun(cfg.DataDir)
 	if cfg.Server {

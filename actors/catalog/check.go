@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // CheckSnapshot returns an error if Restore would fail for this snapshot, or would merge namespaces or partitions. It reads the
@@ -13,14 +15,25 @@ import (
 // It must be called before raft restores a snapshot, because raft cannot recover from a
 // failed restore. The function restore then does the same as Restore, but only compares the
 // content with what was checked. If it differs, restore returns false and changes nothing.
-func (f *FSM) CheckSnapshot(r io.Reader) (restore func(io.Reader) (bool, error), err error) {
+//
+// missing holds the system metadata records that the snapshot lacks. Raft appends them, so that no write is applied without them.
+func (f *FSM) CheckSnapshot(r io.Reader) (restore func(io.Reader) (bool, error), missing []byte, err error) {
 	var digest maphash.Hash // its seed is random and secret, so other content cannot be made to match
 	store, result, err := readState(io.TeeReader(r, &digest))
 	if err != nil {
-		return nil, fmt.Errorf("read the state from a snapshot: %w", err)
+		return nil, nil, fmt.Errorf("read the state from a snapshot: %w", err)
 	}
 	if result.Merged != nil {
-		return nil, fmt.Errorf("objects of other namespaces or partitions would be merged into the default one; delete them in the source cluster and save a new snapshot: %w", result.Merged)
+		return nil, nil, fmt.Errorf("objects of other namespaces or partitions would be merged into the default one; delete them in the source cluster and save a new snapshot: %w", result.Merged)
+	}
+	view := store.View()
+	for _, e := range view.MissingMetadata(f.VirtualIPs) {
+		e.CreateIndex, e.ModifyIndex = view.LastIndex(), view.LastIndex()
+		record, err := wire.Encode(wire.SystemMetadataRequestType, e)
+		if err != nil {
+			return nil, nil, err
+		}
+		missing = append(missing, record...)
 	}
 	checked := digest.Sum64()
 	return func(r io.Reader) (bool, error) {
@@ -33,5 +46,5 @@ func (f *FSM) CheckSnapshot(r io.Reader) (restore func(io.Reader) (bool, error),
 		}
 		f.replaceState(store, result)
 		return true, nil
-	}, nil
+	}, missing, nil
 }

@@ -20,7 +20,7 @@ func TestCheckSnapshot(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			before := a.View()
-			_, err := a.CheckSnapshot(strings.NewReader(tt.snapshot))
+			_, _, err := a.CheckSnapshot(strings.NewReader(tt.snapshot))
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("CheckSnapshot = %v, want %q", err, tt.want)
 			}
@@ -46,7 +46,7 @@ func TestCheckSnapshot(t *testing.T) {
 func TestRestoreChecked(t *testing.T) {
 	good := persist(t, populated(t).FSM)
 	f := NewFSM()
-	restore, err := f.CheckSnapshot(bytes.NewReader(good))
+	restore, _, err := f.CheckSnapshot(bytes.NewReader(good))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,5 +64,20 @@ func TestRestoreChecked(t *testing.T) {
 	}
 	if !bytes.Equal(persist(t, f), good) {
 		t.Error("the state is not that of the snapshot")
+	}
+}
+
+func TestCheckSnapshotReturnsMissingMetadata(t *testing.T) {
+	for virtualIPs, unset := range map[bool]int{true: 0, false: 2} {
+		f := NewFSM()
+		f.VirtualIPs = virtualIPs
+		bare := persist(t, f)
+		_, missing, err := f.CheckSnapshot(bytes.NewReader(bare))
+		if err != nil || restoreBytes(f, append(bare, missing...)) != nil || len(f.View().MissingMetadata(true)) != unset {
+			t.Errorf("virtual IPs %t: the restored state lacks %v: %v", virtualIPs, f.View().MissingMetadata(true), err)
+		}
+		if _, missing, err = f.CheckSnapshot(bytes.NewReader(persist(t, f))); len(missing) > 0 || err != nil {
+			t.Errorf("virtual IPs %t: a complete snapshot lacks %q: %v", virtualIPs, missing, err)
+		}
 	}
 }

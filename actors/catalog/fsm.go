@@ -23,6 +23,9 @@ const MaxEntry = state.MaxEntry
 // Apply returns the result for the proposer of the entry: an error or, for some types, a
 // value. See appliers in apply.go.
 type FSM struct {
+	// VirtualIPs enables virtual IPs in the snapshots that operators restore. It is set before raft starts.
+	VirtualIPs bool
+
 	store     atomic.Pointer[state.Store]
 	broken    atomic.Pointer[stateBroken] // set when applying an entry has panicked
 	listener  atomic.Pointer[ask.Address] // the catalog actor, while it runs

@@ -40,7 +40,7 @@ func TestSnapshotsWithForeignTenants(t *testing.T) {
 		"remote_partition":   {peering("\x8a\x01\x06\x0a\x04team"), false},
 	} {
 		snap := encodeSnapshot(t, fields{"LastIndex": 5}, tt.records...)
-		if _, err := NewFSM().CheckSnapshot(bytes.NewReader(snap)); (err != nil) != tt.merges {
+		if _, _, err := NewFSM().CheckSnapshot(bytes.NewReader(snap)); (err != nil) != tt.merges {
 			t.Errorf("%s: CheckSnapshot = %v", name, err)
 		}
 		if _, result, err := readState(bytes.NewReader(snap)); err != nil || (result.Merged != nil) != tt.merges {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,9 +23,9 @@ import (
 //
 // CheckSnapshot returns a function that restores the snapshot without the work of reading it
 // again. It gets another reader of the snapshot. If that has other content, the function
-// returns false, and the state is unchanged.
+// returns false, and the state is unchanged. missing holds records to append to the snapshot.
 type snapshotChecker interface {
-	CheckSnapshot(io.Reader) (restore checkedRestore, err error)
+	CheckSnapshot(io.Reader) (restore checkedRestore, missing []byte, err error)
 }
 
 type checkedRestore = func(io.Reader) (done bool, err error)
@@ -232,13 +233,14 @@ func (n *node) readArchive(from io.Reader) (got received, err error) {
 		}
 	}()
 	got.file = file
+	var missing []byte
 	got.meta, err = archive.Check(io.TeeReader(whileRunning{n.stream.ctx, from}, file), archive.Limits{}, func(meta *raft.SnapshotMeta, state io.Reader) (err error) {
 		if meta != nil { // otherwise the checked state may differ from the restored one, which is then read again
 			if state, err = n.isolated(meta, state); err != nil {
 				return err
 			}
 		}
-		got.restore, err = n.checkState(whileRunning{n.stream.ctx, state})
+		got.restore, missing, err = n.checkState(whileRunning{n.stream.ctx, state})
 		return err
 	})
 	if err != nil {
@@ -250,23 +252,27 @@ func (n *node) readArchive(from io.Reader) (got received, err error) {
 	if got.state, err = archive.State(file); err == nil {
 		got.state, err = n.isolated(got.meta, got.state)
 	}
+	if len(missing) > 0 { // the checked state lacks these records, so the snapshot is read again
+		got.state, got.restore = io.MultiReader(got.state, bytes.NewReader(missing)), nil
+		got.meta.Size += int64(len(missing))
+	}
 	return got, err
 }
 
 // checkState has the state machine check that it can restore a state.
-func (n *node) checkState(state io.Reader) (restore checkedRestore, err error) {
+func (n *node) checkState(state io.Reader) (restore checkedRestore, missing []byte, err error) {
 	c, ok := n.cfg.FSM.(snapshotChecker)
 	if !ok {
-		return nil, nil
+		return nil, nil, nil
 	}
 	err = guard("check a snapshot", func() (err error) {
-		restore, err = c.CheckSnapshot(state)
+		restore, missing, err = c.CheckSnapshot(state)
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("the snapshot cannot be restored: %w", err)
+		return nil, nil, fmt.Errorf("the snapshot cannot be restored: %w", err)
 	}
-	return restore, nil
+	return restore, missing, nil
 }
 
 // whileRunning is a reader that fails when the node is stopped, so that a stop does not

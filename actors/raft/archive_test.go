@@ -182,12 +182,12 @@ type checkingFSM struct {
 	checked int  // how often one was restored that was checked
 }
 
-func (p *checkingFSM) CheckSnapshot(r io.Reader) (checkedRestore, error) {
+func (p *checkingFSM) CheckSnapshot(r io.Reader) (checkedRestore, []byte, error) {
 	if p.crash {
 		panic("boom")
 	}
 	if _, err := io.Copy(io.Discard, r); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	return func(r io.Reader) (bool, error) {
 		if !p.same {
@@ -196,7 +196,7 @@ func (p *checkingFSM) CheckSnapshot(r io.Reader) (checkedRestore, error) {
 		}
 		p.checked++
 		return true, p.Restore(io.NopCloser(r))
-	}, p.reason
+	}, nil, p.reason
 }
 
 func TestRestoreIsAllOrNothing(t *testing.T) {

@@ -55,6 +55,23 @@ func TestOnlyOtherServersIsolateASnapshot(t *testing.T) {
 	}
 }
 
+// completingFSM finds a record missing from every snapshot.
+type completingFSM struct{ isolatingFSM }
+
+func (*completingFSM) CheckSnapshot(r io.Reader) (checkedRestore, []byte, error) {
+	_, err := io.Copy(io.Discard, r)
+	return nil, []byte("metadata"), err
+}
+
+func TestMissingRecordsAreRestoredWithTheSnapshot(t *testing.T) {
+	fsm := new(completingFSM)
+	s := newServer(t, "a", func(c *Config) { c.Bootstrap, c.DataDir, c.FSM = true, t.TempDir(), fsm }).start().leads()
+	s.mustPut("x")
+	if err := s.restore(s.save()); err != nil || !slices.Equal(fsm.get(), []string{"x", "metadata"}) {
+		t.Errorf("restored %q: %v", fsm.get(), err)
+	}
+}
+
 func TestSavedBy(t *testing.T) {
 	meta := &raft.SnapshotMeta{Configuration: raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:8300"}, {ID: "b", Address: "b:8300"}}}}
 	for _, tt := range []struct {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -67,4 +70,24 @@ func TestIntentionApply(t *testing.T) {
 			t.Errorf("%v, want %s", err, text)
 		}
 	}
+}
+
+// TestWritesWaitForIntentionMigration has a ready leader whose restored state is from before Consul 1.9.
+func TestWritesWaitForIntentionMigration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		s.lead()
+		for _, op := range []wire.IntentionOp{wire.IntentionCreate, wire.IntentionDeleteAll} {
+			s.index++
+			if err := s.store.Update(s.index, time.Now(), func(tx *state.Tx) error {
+				return tx.IntentionApply(&wire.IntentionRequest{Op: op, Intention: &wire.Intention{ID: "aaaaaaaa-0000-4000-8000-000000000000"}})
+			}); err != nil {
+				t.Fatal(err)
+			}
+			deny := dispatch.SetIntention(&wire.Intention{SourceName: "a", DestinationName: "web", Action: "deny"})
+			if err := s.inv.As(anonymous).ChangeIntentions(t.Context(), "dc1", deny); (err == nil) != (op == wire.IntentionDeleteAll) {
+				t.Errorf("after %s: %v", op, err)
+			}
+		}
+	})
 }

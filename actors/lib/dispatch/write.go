@@ -15,9 +15,9 @@ const anyTerm = 0
 // write checks a write against the state and commits it to the log.
 func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 	// The state of a leader that is not ready may be old: it may lack the lock delays of
-	// sessions that have just ended.
+	// sessions that have just ended. The migration of a restored snapshot's intentions would overwrite newer ones.
 	s := r.cfg.Status.Load()
-	if !s.Leads() || !s.Ready {
+	if !s.Leads() || !s.Ready || r.cfg.View().IntentionsNeedMigration() {
 		return messages.ErrNotLeader
 	}
 	body, err := r.prepare(ctx, m)

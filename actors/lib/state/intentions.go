@@ -83,6 +83,11 @@ func (q *Queries) TableIntentions() []*wire.Intention {
 	return scanAll[wire.Intention](q.tx, tableIntentions, byID+prefixOf)
 }
 
+// IntentionsNeedMigration reports whether the leader has yet to move the table's intentions to config entries.
+func (q *Queries) IntentionsNeedMigration() bool {
+	return q.SystemMetadata(nil, wire.MetadataIntentionFormat) == "" && len(q.TableIntentions()) > 0
+}
+
 func (tx *Tx) restoreIntention(i *wire.Intention) error {
 	insert(tx.tx, tableIntentions, i)
 	tx.raiseIndexesTo(i.ModifyIndex, tableIntentions)

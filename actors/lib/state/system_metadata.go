@@ -42,6 +42,20 @@ func (q *Queries) SystemMetadata(ws memdb.WatchSet, key string) string {
 	return ""
 }
 
+// MissingMetadata returns the entries that must be written before any client's write, because they determine how it is applied. If
+// intentions need migration, the migration sets their format.
+func (q *Queries) MissingMetadata(virtualIPs bool) (missing []*wire.SystemMetadataEntry) {
+	require := func(needed bool, key, value string) {
+		if needed && q.SystemMetadata(nil, key) == "" {
+			missing = append(missing, &wire.SystemMetadataEntry{Key: key, Value: value})
+		}
+	}
+	require(!q.IntentionsNeedMigration(), wire.MetadataIntentionFormat, wire.IntentionsInConfigEntries)
+	require(virtualIPs, wire.MetadataVirtualIPs, "true")
+	require(virtualIPs, wire.MetadataGatewayVirtualIPs, "true")
+	return missing
+}
+
 // sharesLog reports whether entries are applied exactly as servers of Consul apply them.
 //
 // Earlier releases of this program differed in some rules. A log that their leaders have

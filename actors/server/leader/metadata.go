@@ -19,7 +19,7 @@ func writeMetadata(ctx context.Context, term *leading.Term, cfg Config) error {
 	if err := migrateIntentions(ctx, term, cfg.View(), cfg.Datacenter); err != nil {
 		return fmt.Errorf("migrate legacy intentions to config entries: %w", err)
 	}
-	missing := missingMetadata(cfg.View(), cfg.VirtualIPs)
+	missing := cfg.View().MissingMetadata(cfg.VirtualIPs)
 	failed := make([]error, len(missing))
 	var running sync.WaitGroup
 	for i, entry := range missing { // concurrently, so that Raft can commit them in one batch
@@ -36,11 +36,10 @@ func writeMetadata(ctx context.Context, term *leading.Term, cfg Config) error {
 // migrateIntentions moves intentions from the table that Consul used before version 1.9 to config entries. Clearing the table
 // also sets the intention format.
 func migrateIntentions(ctx context.Context, term *leading.Term, view *state.View, datacenter string) error {
-	table := view.TableIntentions()
-	if len(table) == 0 || view.SystemMetadata(nil, wire.MetadataIntentionFormat) != "" {
+	if !view.IntentionsNeedMigration() {
 		return nil
 	}
-	for _, entry := range configentry.IntentionEntries(table) {
+	for _, entry := range configentry.IntentionEntries(view.TableIntentions()) {
 		configentry.Normalize(entry)
 		request := &wire.ConfigEntryRequest{Datacenter: datacenter, Op: wire.ConfigEntryUpsert, Entry: entry}
 		if err := propose(ctx, term, wire.ConfigEntryRequestType, request); err != nil {
@@ -48,18 +47,4 @@ func migrateIntentions(ctx context.Context, term *leading.Term, view *state.View
 		}
 	}
 	return propose(ctx, term, wire.IntentionRequestType, &wire.IntentionRequest{Datacenter: datacenter, Op: wire.IntentionDeleteAll})
-}
-
-func missingMetadata(view *state.View, virtualIPs bool) (missing []*wire.SystemMetadataEntry) {
-	require := func(key, value string) {
-		if view.SystemMetadata(nil, key) == "" {
-			missing = append(missing, &wire.SystemMetadataEntry{Key: key, Value: value})
-		}
-	}
-	require(wire.MetadataIntentionFormat, wire.IntentionsInConfigEntries)
-	if virtualIPs {
-		require(wire.MetadataVirtualIPs, "true")
-		require(wire.MetadataGatewayVirtualIPs, "true")
-	}
-	return missing
 }
