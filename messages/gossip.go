@@ -133,6 +133,19 @@ func (m Member) Server() (Server, bool) {
 	}, true
 }
 
+// ConsulVersions returns the versions of the servers that run Consul. A failed server counts, because it may return. v may be nil.
+func (v *PoolView) ConsulVersions() (versions []string) {
+	if v == nil {
+		return nil
+	}
+	for _, m := range v.Members {
+		if s, ok := m.Server(); ok && s.Consul && s.Status != MemberLeft {
+			versions = append(versions, s.Version)
+		}
+	}
+	return versions
+}
+
 // PoolView is the state of a pool at one moment.
 type PoolView struct {
 	Pool      Pool

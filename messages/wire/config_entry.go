@@ -66,7 +66,11 @@ type ConfigEntryRequest struct {
 	Op         ConfigEntryOp
 	Datacenter string
 	Entry      ConfigEntry
+	// WithConsul selects ConsulChainRules. The leader sets it while a server of its datacenter runs Consul.
+	WithConsul bool `json:"-" codec:",omitempty"`
 	WriteRequest
+
+	encoderRules ChainRules // set by decoding
 }
 
 // RequestDatacenter implements Request.
@@ -90,7 +94,7 @@ func (r *ConfigEntryRequest) MarshalBinary() ([]byte, error) {
 	}
 	type plain ConfigEntryRequest
 	out := plain(*r)
-	out.Entry = sent(r.Entry)
+	out.Entry = sent(r.entryWithProtocol())
 	return encodeAll(r.Entry.GetKind(), &out)
 }
 
@@ -111,7 +115,7 @@ func (r *ConfigEntryRequest) UnmarshalRecord(data []byte, maxEntry int) error {
 		return err
 	}
 	if r.Entry = nil; entry != nil {
-		r.Entry = &sentEntry{entry, maxEntry}
+		r.Entry = &sentEntry{ConfigEntry: entry, allowance: maxEntry}
 	}
 	if err := dec.Decode((*plain)(r)); err != nil {
 		return err
@@ -120,7 +124,7 @@ func (r *ConfigEntryRequest) UnmarshalRecord(data []byte, maxEntry int) error {
 	if !ok { // the kind is empty, or the entry is nil
 		return ErrNoConfigEntry
 	}
-	r.Entry = decoded.ConfigEntry
+	r.Entry, r.encoderRules = decoded.ConfigEntry, decoded.rules
 	return checkKind(r.Entry, kind)
 }
 

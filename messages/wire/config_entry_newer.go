@@ -171,7 +171,8 @@ func AddNewerFields(text []byte, entry ConfigEntry) ([]byte, error) {
 // in the log.
 type sentEntry struct {
 	ConfigEntry
-	allowance int // when decoding, allow as many arrays and maps as for an entry of this many bytes
+	allowance int        // when decoding, allow as many arrays and maps as for an entry of this many bytes
+	rules     ChainRules // set by decoding
 }
 
 var _ codec.Selfer = (*sentEntry)(nil)
@@ -237,6 +238,7 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 			panic(err) // the decoder returns it
 		}
 	}
+	s.rules = encoderRules(s.ConfigEntry, all)
 	for _, field := range notNewer {
 		delete(all, field)
 	}

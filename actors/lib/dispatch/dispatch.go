@@ -227,7 +227,7 @@ func (inv *Invoker) envOf(ctx context.Context, rights acl.Rights) *endpoint.Env 
 		View: inv.cfg.View(), Rights: rights, Now: time.Now(), Ended: FilterTime(ctx),
 		RightsOf:      inv.rightsOf,
 		SessionTTLMin: inv.cfg.SessionTTLMin, ServiceMaxMeta: inv.cfg.ServiceMaxMeta, Datacenter: inv.cfg.Datacenter, ACL: inv.cfg.ACL, Shuffle: rand.Shuffle,
-		DenyIntentions: inv.cfg.DenyIntentions, NoPeering: inv.cfg.Peering.PID() == nil, OlderServer: inv.olderServer,
+		DenyIntentions: inv.cfg.DenyIntentions, NoPeering: inv.cfg.Peering.PID() == nil, OlderServer: inv.olderServer, LAN: inv.cfg.LAN,
 	}
 }
 

@@ -109,7 +109,7 @@ func prepareEntry(env *Env, args *wire.ConfigEntryRequest, reply *bool) (bool, e
 			return false, err
 		}
 	}
-	err := admitEntry(env, args.Entry)
+	err := cmp.Or(admitEntry(env, args.Entry), env.View.AdmitConfigEntry(args, env.withConsul()))
 	return err == nil, err
 }
 
@@ -137,7 +137,10 @@ func prepareEntryDelete(env *Env, args *wire.ConfigEntryRequest, _ *wire.ConfigE
 	if args.Op != wire.ConfigEntryDeleteCAS {
 		args.Op = wire.ConfigEntryDelete
 	}
-	err := mayWriteEntry(env, args.Entry)
+	if err := mayWriteEntry(env, args.Entry); err != nil {
+		return false, err
+	}
+	err := env.View.AdmitConfigEntry(args, env.withConsul())
 	return err == nil, err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -51,6 +52,8 @@ type Env struct {
 	Datacenter string
 	// OlderServer returns the name of a server that lacks what Consul added in a release, or "". nil: there is none.
 	OlderServer func(since ConsulRelease) string
+	// LAN is the LAN pool. nil: no server runs Consul.
+	LAN *messages.Published[messages.PoolView]
 	// forwarding is set by AdmitForwarded, which runs before the write is authorized.
 	forwarding bool
 	// NoPeering refuses new peerings with other clusters.

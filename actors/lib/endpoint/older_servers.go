@@ -36,6 +36,9 @@ func (env *Env) allServersSupport(since ConsulRelease) bool {
 	return env.requireSupport("", since) == nil
 }
 
+// withConsul reports whether a server of this datacenter runs Consul.
+func (env *Env) withConsul() bool { return env.LAN != nil && len(env.LAN.Load().ConsulVersions()) > 0 }
+
 // requireSupport returns an error if a server would drop a field that Consul added in a release.
 func (env *Env) requireSupport(field string, since ConsulRelease) error {
 	if env.OlderServer == nil {

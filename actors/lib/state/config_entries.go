@@ -30,27 +30,31 @@ func (tx *Tx) ConfigEntryApply(r *wire.ConfigEntryRequest) (bool, error) {
 		return false, err
 	}
 	existing := first[configEntry](tx.tx, tableConfigEntries, byID, kind, name)
-	switch r.Op {
-	case wire.ConfigEntryUpsert, wire.ConfigEntryDelete:
-	case wire.ConfigEntryUpsertCAS, wire.ConfigEntryUpsertWithStatusCAS:
-		if modifyIndex(existing) != r.Entry.GetModifyIndex() {
-			return false, nil
-		}
-	case wire.ConfigEntryDeleteCAS:
-		if existing == nil || existing.GetModifyIndex() != r.Entry.GetModifyIndex() {
-			return false, nil
-		}
-	default:
-		return false, fmt.Errorf("invalid config entry operation type: %v", r.Op)
+	if ok, err := indexMatches(r, existing); !ok {
+		return false, err
 	}
 	var err error
 	switch {
 	case r.Op != wire.ConfigEntryDelete && r.Op != wire.ConfigEntryDeleteCAS:
-		err = tx.setConfigEntry(r.Entry, existing, r.Op == wire.ConfigEntryUpsertWithStatusCAS)
+		err = tx.setConfigEntry(r.Entry, existing, r.Op == wire.ConfigEntryUpsertWithStatusCAS, r.ChainRules())
 	case existing != nil:
-		err = tx.deleteConfigEntry(existing)
+		err = tx.deleteConfigEntry(existing, r.ChainRules())
 	}
 	return err == nil, err
+}
+
+// indexMatches returns false if the request is a CAS with the wrong index.
+func indexMatches(r *wire.ConfigEntryRequest, existing *configEntry) (bool, error) {
+	switch r.Op {
+	case wire.ConfigEntryUpsert, wire.ConfigEntryDelete:
+		return true, nil
+	case wire.ConfigEntryUpsertCAS, wire.ConfigEntryUpsertWithStatusCAS:
+		return modifyIndex(existing) == r.Entry.GetModifyIndex(), nil
+	case wire.ConfigEntryDeleteCAS:
+		return existing != nil && existing.GetModifyIndex() == r.Entry.GetModifyIndex(), nil
+	default:
+		return false, fmt.Errorf("invalid config entry operation type: %v", r.Op)
+	}
 }
 
 // modifyIndex returns the index that a CAS must have: 0 if there is no entry.
@@ -63,7 +67,7 @@ func modifyIndex(row *configEntry) uint64 {
 
 // setConfigEntry writes an entry. existing is the entry that it replaces, or nil. The status
 // of a gateway or route stays as it is, unless withStatus is set.
-func (tx *Tx) setConfigEntry(e wire.ConfigEntry, existing *configEntry, withStatus bool) error {
+func (tx *Tx) setConfigEntry(e wire.ConfigEntry, existing *configEntry, withStatus bool, rules wire.ChainRules) error {
 	row := newConfigEntry(e)
 	e = row.ConfigEntry
 	var was wire.ConfigEntry
@@ -78,7 +82,7 @@ func (tx *Tx) setConfigEntry(e wire.ConfigEntry, existing *configEntry, withStat
 		if !withStatus {
 			keepStatus(e, was)
 		}
-		if err := tx.checkConfigEntry(e.GetKind(), e.GetName(), e, was); err != nil {
+		if err := tx.checkConfigEntry(e.GetKind(), e.GetName(), e, was, rules); err != nil {
 			return err
 		}
 	}
@@ -98,10 +102,10 @@ func (tx *Tx) setConfigEntry(e wire.ConfigEntry, existing *configEntry, withStat
 	return nil
 }
 
-func (tx *Tx) deleteConfigEntry(existing *configEntry) error {
+func (tx *Tx) deleteConfigEntry(existing *configEntry, rules wire.ChainRules) error {
 	kind, name := existing.GetKind(), existing.GetName()
 	if tx.sharesLog() {
-		if err := tx.checkConfigEntry(kind, name, nil, existing.ConfigEntry); err != nil {
+		if err := tx.checkConfigEntry(kind, name, nil, existing.ConfigEntry, rules); err != nil {
 			return err
 		}
 	}

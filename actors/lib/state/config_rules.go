@@ -30,6 +30,7 @@ type proposedEntries struct {
 	kind, name string           // of the entry that is written
 	entry      wire.ConfigEntry // nil if it is deleted
 	isCurrent  bool             // entry is the present one: nothing is written
+	asConsul   bool             // check every chain that Consul checks, even if the write cannot change it
 }
 
 // proposed returns the config entries as they would be with another one of this kind and name, or without it.
@@ -69,8 +70,12 @@ func (s storedEntries) Entries(kind string) iter.Seq[wire.ConfigEntry] {
 
 // checkConfigEntry returns an error if the config entries would not fit together after a
 // write. next is nil if the entry is deleted, existing is nil if it is new.
-func (tx *Tx) checkConfigEntry(kind, name string, next, existing wire.ConfigEntry) error {
-	p := tx.proposed(kind, name, next)
+func (q *Queries) checkConfigEntry(kind, name string, next, existing wire.ConfigEntry, rules wire.ChainRules) error {
+	if e, ok := next.(*api.ProxyConfigEntry); ok && rules == wire.ConsulChainRulesWithoutProtocol {
+		next = withoutProtocol(e)
+	}
+	p := q.proposed(kind, name, next)
+	p.asConsul = rules != wire.OwnChainRules
 	if name == "" {
 		return errServiceName
 	}
@@ -81,12 +86,12 @@ func (tx *Tx) checkConfigEntry(kind, name string, next, existing wire.ConfigEntr
 		return err
 	}
 	after := p.invalidChains()
-	if len(after) == 0 {
-		return nil
+	if len(after) == 0 || p.asConsul {
+		return p.refusal(after)
 	}
 	// Earlier releases accepted entries that do not fit. These must not keep users from mending
 	// them one by one.
-	current := tx.proposed(kind, name, existing)
+	current := q.proposed(kind, name, existing)
 	current.isCurrent = true
 	before := map[string]bool{}
 	for _, b := range current.invalidChains() {
@@ -97,12 +102,31 @@ func (tx *Tx) checkConfigEntry(kind, name string, next, existing wire.ConfigEntr
 	if e, ok := next.(*api.ProxyConfigEntry); ok && len(after) > 0 {
 		// Consul tries these entries without their protocol. What it accepts is accepted here, too: programs write entries in an order
 		// that works there. InvalidChains says what is broken meanwhile.
-		p = tx.proposed(kind, name, withoutProtocol(e))
+		p = q.proposed(kind, name, withoutProtocol(e))
 		if len(slices.DeleteFunc(p.invalidChains(), wasBroken)) == 0 {
 			return nil
 		}
 	}
 	return p.refusal(after)
+}
+
+// AdmitConfigEntry sets a request's WithConsul field before the leader proposes it. With Consul's servers, it returns the error that
+// they would reject the write with. Such a write must stay out of the log, because earlier releases ignore the field.
+func (q *Queries) AdmitConfigEntry(r *wire.ConfigEntryRequest, withConsul bool) error {
+	if r.WithConsul = withConsul; !withConsul {
+		return nil
+	}
+	kind, name, next := r.Entry.GetKind(), r.Entry.GetName(), wire.PlainEntry(r.Entry)
+	if ok, err := indexMatches(r, first[configEntry](q.tx, tableConfigEntries, byID, kind, name)); !ok {
+		return err
+	}
+	existing := q.findEntry(kind, name)
+	if r.Op == wire.ConfigEntryDelete || r.Op == wire.ConfigEntryDeleteCAS {
+		if next = nil; existing == nil {
+			return nil
+		}
+	}
+	return q.checkConfigEntry(kind, name, next, existing, wire.ConsulChainRules)
 }
 
 func withoutProtocol(e *api.ProxyConfigEntry) *api.ProxyConfigEntry {
@@ -154,7 +178,10 @@ func (p proposedEntries) affected() *affected {
 		}
 	default:
 		p.addAffectedBy(p.name, a)
-		return a
+		if !p.asConsul {
+			return a
+		}
+		a.intentions = proposedOf[*wire.ServiceIntentions](p, api.ServiceIntentions)
 	}
 	for _, e := range a.ingresses {
 		for _, service := range relatedServices(e) {

@@ -193,11 +193,11 @@ func mayChangeByID(e *wire.ServiceIntentions) error {
 
 // setSources replaces the sources in the config entry that has the intentions of a destination. Without sources, it deletes the
 // entry. was has the other fields of the entry; nil: they are empty. ids says whether the sources have IDs, because
-// clients name these intentions by ID.
+// clients name these intentions by ID. Only Consul's leaders write such changes, so Consul's rules apply.
 func (tx *Tx) setSources(was *wire.ServiceIntentions, destination string, sources []*api.SourceIntention, ids bool) error {
 	existing := first[configEntry](tx.tx, tableConfigEntries, byID, wire.IntentionKind, destination)
 	if len(sources) == 0 && existing != nil {
-		return tx.deleteConfigEntry(existing)
+		return tx.deleteConfigEntry(existing, wire.ConsulChainRules)
 	}
 	next := &wire.ServiceIntentions{Kind: wire.IntentionKind, Name: destination}
 	if was != nil {
@@ -209,7 +209,7 @@ func (tx *Tx) setSources(was *wire.ServiceIntentions, destination string, source
 		return err
 	}
 	if existing != nil {
-		return tx.setConfigEntry(wire.WithNewerFields(next, existing.whole), existing, false)
+		return tx.setConfigEntry(wire.WithNewerFields(next, existing.whole), existing, false, wire.ConsulChainRules)
 	}
-	return tx.setConfigEntry(next, nil, false)
+	return tx.setConfigEntry(next, nil, false, wire.ConsulChainRules)
 }

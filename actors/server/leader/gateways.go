@@ -22,6 +22,9 @@ func reconcileGateways(term *leading.Term, cfg Config, log *zap.Logger) {
 		updates, err := cfg.Gateways(view, ws, time.Now())
 		for _, u := range updates {
 			if err == nil {
+				err = view.AdmitConfigEntry(u, len(cfg.LAN.Load().ConsulVersions()) > 0)
+			}
+			if err == nil {
 				u.Datacenter = cfg.Datacenter
 				_, err = term.Propose(ctx, wire.ConfigEntryRequestType, u)
 			}

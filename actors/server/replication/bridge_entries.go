@@ -46,7 +46,8 @@ func (r *replicator) replicateEntries(ctx context.Context, b *backups) {
 func (r *replicator) syncEntries(ctx context.Context, reply *wire.IndexedGenericConfigEntries, b *backups) error {
 	view := r.View()
 	_, stored := view.AllConfigEntries(nil)
-	kinds, withheld := replicatedKinds(r.consulVersions())
+	consulVersions := r.LAN.Load().ConsulVersions()
+	kinds, withheld := replicatedKinds(consulVersions)
 	local, target := entriesOf(stored, kinds), entriesOf(reply.Entries, kinds)
 	// The anonymous token is not told when something is hidden from it.
 	complete := !reply.ResultsFilteredByACLs && (!r.ACL || r.DefaultAllow || r.Tokens.Load().Has(messages.TokenForReplication))
@@ -62,7 +63,7 @@ func (r *replicator) syncEntries(ctx context.Context, reply *wire.IndexedGeneric
 		problems = append(problems, fmt.Errorf("%s must wait until every server of this datacenter supports that kind; upgrade or remove the older Consul servers",
 			waiting.ordered()[0]))
 	}
-	plan := planEntries(view, local, target)
+	plan := planEntries(view, local, target, len(consulVersions) > 0)
 	if complete && plan.err != nil { // in an incomplete list, a chain may be invalid only because an entry is hidden
 		problems = append(problems, inconsistency(reply.Entries))
 	}
@@ -79,18 +80,6 @@ func (r *replicator) syncEntries(ctx context.Context, reply *wire.IndexedGeneric
 	}
 	r.report(outcome{subject: configEntries, index: reply.Index, err: errors.Join(append(problems, plan.err)...)})
 	return nil
-}
-
-// consulVersions returns the versions of this datacenter's servers that run Consul. A failed server counts, because it may return.
-func (r *replicator) consulVersions() (versions []string) {
-	if pool := r.LAN.Load(); pool != nil {
-		for _, m := range pool.Members {
-			if s, ok := m.Server(); ok && s.Consul && s.Status != messages.MemberLeft {
-				versions = append(versions, s.Version)
-			}
-		}
-	}
-	return versions
 }
 
 // unknownToPrimary returns the kinds that have local entries, and that the primary datacenter's version does not know. Its list then

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -167,10 +169,20 @@ func (f *fixture) interrupt(seed int, next *state.View, allowed func(*state.View
 }
 
 // TestEntriesConverge takes a secondary datacenter through a sequence of unrelated valid states.
-func TestEntriesConverge(t *testing.T) {
+func TestEntriesConverge(t *testing.T) { entriesConverge(t) }
+
+// TestEntriesConvergeWithConsul does so under the stricter rules of a Consul server in the secondary datacenter.
+func TestEntriesConvergeWithConsul(t *testing.T) {
+	tags := map[string]string{"role": "consul", "port": "8300", "build": "1.19.2:abc", "ft_fs": "1"}
+	entriesConverge(t, messages.Member{Addr: netip.MustParseAddr("127.0.0.1"), Status: messages.MemberAlive, Tags: tags})
+}
+
+func entriesConverge(t *testing.T, servers ...messages.Member) {
+	t.Helper()
 	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, "s", func(c *Config) { c.ACL = false })
+		f.lan.Publish(&messages.PoolView{Members: servers})
 		f.lead(1)
 		for seed := range *pairs {
 			next := randomEntries(t, rand.New(rand.NewPCG(uint64(seed), 1)))

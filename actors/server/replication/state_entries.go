@@ -122,7 +122,7 @@ type entryPlan struct {
 }
 
 // planEntries returns the writes that turn the local entries of a view into the target.
-func planEntries(view *state.View, local, target entrySet) entryPlan {
+func planEntries(view *state.View, local, target entrySet, withConsul bool) entryPlan {
 	target = withReachableIDs(local, target)
 	changes := local.changesTo(target)
 	if len(changes) == 0 {
@@ -136,7 +136,7 @@ func planEntries(view *state.View, local, target entrySet) entryPlan {
 	}
 	var direct *planner
 	for rebuilt := (scope{}); ; {
-		p := &planner{sandbox: view.ConfigSandbox(), current: maps.Clone(local), errs: map[entryKey]error{}}
+		p := &planner{sandbox: view.ConfigSandbox(), current: maps.Clone(local), errs: map[entryKey]error{}, withConsul: withConsul}
 		blocked := p.run(local, target, rebuilt)
 		if len(blocked) == 0 {
 			return entryPlan{writes: p.writes, losses: lostEntries(local, p.current)}
@@ -163,6 +163,8 @@ type planner struct {
 	current entrySet
 	writes  []*wire.ConfigEntryRequest
 	errs    map[entryKey]error // the latest rejection of each entry
+
+	withConsul bool // see wire.ConfigEntryRequest
 }
 
 // run plans the way from the local entries to the target, and returns the changes that remain blocked. The routing of the services in
@@ -229,9 +231,9 @@ func (p *planner) write(key entryKey, e wire.ConfigEntry) bool {
 
 // put tries one write in the sandbox, and records it if it is accepted.
 func (p *planner) put(key entryKey, e wire.ConfigEntry) bool {
-	r := &wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: e}
+	r := &wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: e, WithConsul: p.withConsul}
 	if e == nil {
-		r = &wire.ConfigEntryRequest{Op: wire.ConfigEntryDelete, Entry: p.current[key]}
+		r.Op, r.Entry = wire.ConfigEntryDelete, p.current[key]
 	}
 	if err := p.sandbox.Apply(r); err != nil {
 		p.errs[key] = err
