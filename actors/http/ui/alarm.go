@@ -8,8 +8,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// alarm says in the title and the icon of the window that something is down.
-type alarm struct{ Text string } // empty: nothing is
+// alarm signals an outage in the browser tab's title and icon.
+type alarm struct{ Text string } // empty: no alarm
 
 // alarmAbout returns the alarm for a datacenter with these services and call faults.
 func (r *pageRequest) alarmAbout(services []serviceRow, faults callFaults) *alarm {
@@ -27,7 +27,7 @@ func (r *pageRequest) alarmAbout(services []serviceRow, faults callFaults) *alar
 	}
 }
 
-// countDown returns how many of the services are down. The worst are first.
+// countDown counts the services that are down. They must be sorted worst first.
 func countDown(services []serviceRow) int {
 	if i := slices.IndexFunc(services, func(s serviceRow) bool { return s.Share.Status() != wire.HealthCritical }); i >= 0 {
 		return i
@@ -38,7 +38,7 @@ func countDown(services []serviceRow) int {
 // Alarm returns the alarm, or nil if the page has not read the health of all services. assets/alarm.js then asks for alarmText.
 func (r *pageRequest) Alarm() *alarm { return r.alarm }
 
-// alarmText answers with the text of the alarm. A user who may not read the services gets none.
+// alarmText responds with the alarm's text. It does not count services that the user may not read.
 func alarmText(r *pageRequest) (any, error) {
 	var all []*wire.ServiceSummary
 	var services []serviceRow

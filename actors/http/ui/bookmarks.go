@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// bookmarks lead from the addresses of Consul's interface that have no page here to the page with the same subject. Such addresses
-// stand in wikis, alerts and other tools. Both sides are below the path of the interface; the first line that matches counts.
+// bookmarks redirects Consul UI URLs that have no page here to the equivalent page, because wikis, alerts and other tools link to them.
+// Both paths are relative to Config.Path. The first match wins.
 var bookmarks = []struct {
 	from *regexp.Regexp
 	to   string
@@ -23,7 +23,7 @@ var bookmarks = []struct {
 	{regexp.MustCompile(`^([^/]+/acls)$`), "$1/tokens"},
 }
 
-// noPage answers an address without a page.
+// noPage handles a URL that matches no page.
 func noPage(r *pageRequest) (any, error) {
 	path := strings.TrimPrefix(r.http.URL.EscapedPath(), r.ui.cfg.Path)
 	for _, b := range bookmarks {

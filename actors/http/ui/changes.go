@@ -6,7 +6,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// maxChanges is how many lines about changes the overview has.
+// maxChanges limits the status changes that the overview lists.
 const maxChanges = 8
 
 // changes returns the last changes of checks, the newest first. Servers of Consul do not know them.
@@ -17,22 +17,22 @@ func (r *pageRequest) changes() (all []wire.StatusChange) {
 	return all
 }
 
-// changeRow is the last change of a check, or of several checks of a service that have changed alike.
+// changeRow is a check's latest status change. It can stand for several checks of one service that made the same transition.
 type changeRow struct {
 	wire.StatusChange
-	Times  int       // how often the check has changed in the hour before
-	First  time.Time // of these changes
+	Times  int       // the number of changes in the hour up to this one
+	First  time.Time // the time of the earliest of them
 	Checks int
 }
 
-// Flaps reports that the check has changed more often than forth and back.
+// Flaps reports whether the check changed more often than a single failure and recovery would explain.
 func (c *changeRow) Flaps() bool { return c.Times > 2 }
 
 // Within returns the time between the first and the last change.
 func (c *changeRow) Within() string { return lasted(max(time.Minute, c.Time.Sub(c.First))) }
 
-// latest returns a line for each of the checks that have changed last, so that neither a check that flaps nor a service with many
-// instances hides the others. The changes are the newest first.
+// latest groups the most recent changes into rows, so that neither a flapping check nor a service with many instances hides the others.
+// changes must be sorted newest first.
 func latest(changes []wire.StatusChange) (rows []*changeRow) {
 	var checks []*changeRow
 	byCheck := map[[2]string]*changeRow{}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// keep stores a text in the browser, encrypted, for the next requests. kind is the beginning of the cookie's name. Without
-// maxAge, the browser deletes the text when it ends.
+// keep stores a string in an encrypted cookie for later requests. kind is the prefix of the cookie's name. If maxAge is 0, the cookie lasts
+// until the browser closes.
 func (r *pageRequest) keep(kind, text string, valid time.Duration, maxAge int) {
 	http.SetCookie(r.out, r.sealedCookie(kind, text, valid, maxAge))
 }
@@ -17,7 +17,7 @@ func (r *pageRequest) sealedCookie(kind, text string, valid time.Duration, maxAg
 	return r.cookie(name, r.ui.sealer.seal(name, text, time.Now().Add(valid)), maxAge)
 }
 
-// kept returns the text of keep.
+// kept returns the string that keep stored.
 func (r *pageRequest) kept(kind string) (string, error) {
 	name := r.ui.sealer.name(kind, r.http.Host)
 	c, err := r.http.Cookie(name)
@@ -27,7 +27,7 @@ func (r *pageRequest) kept(kind string) (string, error) {
 	return r.ui.sealer.open(name, c.Value, time.Now())
 }
 
-// forget deletes the text of keep.
+// forget deletes the cookie that keep set.
 func (r *pageRequest) forget(kind string) {
 	http.SetCookie(r.out, r.cookie(r.ui.sealer.name(kind, r.http.Host), "", -1))
 }
@@ -40,7 +40,7 @@ func (r *pageRequest) cookie(name, value string, maxAge int) *http.Cookie {
 	}
 }
 
-// overHTTPS reports that the browser uses HTTPS, if only up to a proxy.
+// overHTTPS reports whether the browser uses HTTPS, even if a proxy terminates it.
 func overHTTPS(hr *http.Request) bool {
 	return hr.TLS != nil || strings.HasPrefix(hr.Header.Get("Origin"), "https://") || strings.EqualFold(hr.Header.Get("X-Forwarded-Proto"), "https")
 }

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// A diagram has boxes in columns, and arrows between them. The boxes are HTML, so that they have links and fit their texts. The arrows
-// are an SVG behind them, which is stretched to the same size. Both agree without a script because the columns are equally wide and
-// consist of equally high tracks: see assets/mesh.css.
+// A diagram consists of boxes in columns, joined by arrows. The boxes are HTML, so they can contain links and fit their text. The arrows
+// are an SVG behind them, stretched to the same size. The two line up without a script because all columns have the same width and all
+// tracks the same height: see assets/mesh.css.
 type diagram struct {
 	Columns []*diagramColumn
 	Height  int // of the SVG, which is diagramWidth wide
 	Lines   []diagramLine
 
-	aligned bool // boxes are near to where their arrows come from
+	aligned bool // place boxes near the sources of their arrows
 	arrows  []*arrow
 	lanes   map[lane]*box
 }
@@ -39,7 +39,7 @@ type box struct {
 
 	column      int
 	middle      float64 // in tracks
-	left, right []*box  // what arrows link it to in the next columns
+	left, right []*box  // the connected boxes in the adjacent columns
 	linked      bool    // an arrow touches it
 }
 
@@ -56,7 +56,7 @@ type lane struct {
 	class  string
 }
 
-// diagramLine is an arrow as paths of SVG.
+// diagramLine holds an arrow's SVG paths.
 type diagramLine struct{ Path, Tip, Class string }
 
 func newDiagram(titles ...string) *diagram {
@@ -98,7 +98,7 @@ func (d *diagram) connect(from, to *box, class string) *arrow {
 	return a
 }
 
-// untangle orders the columns so that few arrows cross, apart from the first ones that are fixed. Boxes without arrows come last.
+// untangle sorts the boxes to reduce crossings. fixed is the number of leading columns to skip. Boxes without arrows come last.
 func (d *diagram) untangle(fixed int) {
 	for range 2 {
 		for _, c := range slices.Backward(d.Columns[fixed:]) {
@@ -111,7 +111,7 @@ func (d *diagram) untangle(fixed int) {
 	d.aligned = true
 }
 
-// order sorts a column by the mean height of the neighbours of its boxes.
+// order sorts a column's boxes by the mean vertical position of their neighbours.
 func (d *diagram) order(c *diagramColumn, neighbours func(*box) []*box) {
 	d.place()
 	wanted := make(map[*box]float64, len(c.Boxes))
@@ -123,7 +123,7 @@ func (d *diagram) order(c *diagramColumn, neighbours func(*box) []*box) {
 	slices.SortStableFunc(c.Boxes, func(a, b *box) int { return cmp.Compare(wanted[a], wanted[b]) })
 }
 
-// among returns the mean height of other boxes, or that of the box if there are none.
+// among returns the mean vertical position of others, or b's own position if others is empty.
 func (b *box) among(others []*box) float64 {
 	if len(others) == 0 {
 		return b.middle
@@ -145,7 +145,7 @@ func (b *box) tracks() int {
 	return 2
 }
 
-// place gives each box its height, and returns the number of tracks.
+// place sets each box's vertical position, and returns the number of tracks.
 func (d *diagram) place() (tracks int) {
 	for _, c := range d.Columns {
 		tracks = max(tracks, c.used())
@@ -168,7 +168,7 @@ func (c *diagramColumn) used() (tracks int) {
 	return tracks
 }
 
-// shift places the boxes. shifts has for each how many of the free tracks are above it.
+// shift positions the boxes. shifts[i] is the number of free tracks above box i.
 func (c *diagramColumn) shift(shifts []int, free int) {
 	used, shift := 0, 0
 	for i, b := range c.Boxes {
@@ -179,8 +179,7 @@ func (c *diagramColumn) shift(shifts []int, free int) {
 	c.Below = free - shift
 }
 
-// towardsArrows returns the shifts with which the boxes are nearest to where their arrows come from. Boxes that would overlap there move
-// as a group.
+// towardsArrows returns the shifts that bring the boxes closest to the sources of their arrows. Boxes that would overlap move as a group.
 func (c *diagramColumn) towardsArrows(free int) (shifts []int) {
 	type group struct{ sum, size float64 }
 	var groups []group
@@ -198,7 +197,7 @@ func (c *diagramColumn) towardsArrows(free int) (shifts []int) {
 	return shifts
 }
 
-// draw makes the lines. It is the last step.
+// draw computes the arrows' paths. Call it last.
 func (d *diagram) draw() *diagram {
 	n := float64(len(d.Columns))
 	s := scale{gap: 80, track: 36} // the gaps are those of assets/mesh.css; tracks have about this height
@@ -213,7 +212,7 @@ func (d *diagram) draw() *diagram {
 	return d
 }
 
-// scale has the measures of a diagram, in the units of its SVG.
+// scale holds a diagram's dimensions, in SVG units.
 type scale struct{ width, gap, track float64 }
 
 // edge returns the middle of the left (-1) or the right (1) side of a box.
@@ -221,7 +220,7 @@ func (s scale) edge(b *box, side float64) (x, y float64) {
 	return float64(b.column)*(s.width+s.gap) + s.width*(1+side)/2, b.middle * s.track
 }
 
-// line returns the paths of an arrow. One within a column is a bow beside it.
+// line returns an arrow's paths. An arrow within one column is drawn as an arc beside the column.
 func (s scale) line(a *arrow) diagramLine {
 	const tip = 7
 	from, to := a.way[0], a.way[len(a.way)-1]

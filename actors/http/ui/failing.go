@@ -6,12 +6,12 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// failing has the checks of a datacenter that do not pass. Together with the summaries of the services, they give the state of
-// each instance. Lists do not read the checks that pass, of which there are many.
+// failing holds a datacenter's warning and critical checks. Together with the service summaries, they determine each instance's state, so
+// list pages need not read the many passing checks.
 type failing struct {
 	all       wire.HealthChecks
 	ofNode    map[string]wire.HealthChecks
-	ofService map[site][]wire.HealthChecks // for each instance that has some
+	ofService map[site][]wire.HealthChecks // one element per instance with failing checks
 }
 
 // site is a service on a node.
@@ -31,7 +31,7 @@ func (r *pageRequest) failing() (*failing, error) {
 
 func newFailing(all wire.HealthChecks) *failing {
 	f := &failing{all: all, ofNode: map[string]wire.HealthChecks{}, ofService: map[site][]wire.HealthChecks{}}
-	numbers := map[[2]string]int{} // of the instances at their sites
+	numbers := map[[2]string]int{} // each instance's index within its site
 	for _, c := range all {
 		if c.ServiceID == "" {
 			f.ofNode[c.Node] = append(f.ofNode[c.Node], c)
@@ -51,7 +51,7 @@ func newFailing(all wire.HealthChecks) *failing {
 // instances yields the node of each instance of a service, and the failing checks of the instance and of that node.
 func (f *failing) instances(s *wire.ServiceSummary) iter.Seq2[string, wire.HealthChecks] {
 	return func(yield func(string, wire.HealthChecks) bool) {
-		number := 0 // of the instance on its node
+		number := 0 // the instance's index on its node
 		for i, node := range s.Nodes {
 			if number++; i == 0 || s.Nodes[i-1] != node { // they are sorted
 				number = 0
@@ -67,11 +67,11 @@ func (f *failing) instances(s *wire.ServiceSummary) iter.Seq2[string, wire.Healt
 	}
 }
 
-// listed reports that lists have a service. They leave out the proxies of the mesh, as in Consul, unless one fails by itself and
+// listed reports whether a service appears in lists. As in Consul, mesh proxies are omitted, unless a proxy's own check fails and
 // withProxies has not found the instance behind it.
 func (f *failing) listed(s *wire.ServiceSummary) bool {
 	if s.PeerName != "" || s.Kind != wire.ServiceKindConnectProxy {
-		return s.PeerName == "" // the page of a peer lists its services
+		return s.PeerName == "" // imported services are listed on the peer's page
 	}
 	for _, checks := range f.instances(s) {
 		for _, c := range checks {

@@ -12,13 +12,13 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// gatewaysView has the gateways by their purpose, the worst of each first.
+// gatewaysView groups the gateways by purpose. Each group is sorted worst first.
 type gatewaysView struct {
 	In, Out, Between []*gateway
-	Datacenters      []federated // that mesh gateways lead to
+	Datacenters      []federated // reachable through mesh gateways
 }
 
-// gateway is a gateway with what it leads to.
+// gateway is a gateway and the services that it routes to.
 type gateway struct {
 	Health     *meshHealth
 	Configured bool // it has a config entry
@@ -27,16 +27,16 @@ type gateway struct {
 	Troubles   []string // the conditions of an API gateway and its routes that are not met
 }
 
-// gatewayWay is a service that a gateway leads to.
+// gatewayWay is a gateway's route to one service.
 type gatewayWay struct {
 	Listener string   // such as ":443 http, TLS"
-	Hosts    []string // that clients ask for
+	Hosts    []string // the requested host names
 	Route    *api.ResourceReference
-	TLS      string // how a terminating gateway speaks to the service
+	TLS      string // a terminating gateway's TLS settings for the service
 
 	Service string
 	Health  *meshHealth // nil: the service is *, or the user may not read it
-	Link    *link       // what intentions say; nil: nothing
+	Link    *link       // the intention decision; nil: none
 }
 
 // federated is another datacenter with its mesh gateways.
@@ -99,7 +99,7 @@ func (l gatewayList) configured(name string, kind wire.ServiceKind) *gateway {
 	return l.all[name]
 }
 
-// lead adds a way to a gateway.
+// lead adds a route to a gateway, with the service's health and the intention decision.
 func (l gatewayList) lead(g *gateway, w gatewayWay) {
 	w.Health = l.healthOf(l.byName[w.Service])
 	for _, c := range g.Health.Calls {
@@ -181,7 +181,7 @@ func gatewayRoutes(http []*api.HTTPRouteConfigEntry, tcp []*api.TCPRouteConfigEn
 	return all
 }
 
-// wants reports that the route asks for a listener of a gateway, or for any of its listeners if the name is empty.
+// wants reports whether the route names a gateway's listener as a parent. An empty listener name matches any listener.
 func (r gatewayRoute) wants(gateway, listener string) bool {
 	return slices.ContainsFunc(r.parents, func(p api.ResourceReference) bool {
 		return p.Name == gateway && (p.SectionName == "" || listener == "" || p.SectionName == listener)
@@ -215,7 +215,7 @@ func (l gatewayList) addAPI(e *api.APIGatewayConfigEntry, routes []gatewayRoute)
 	}
 }
 
-// unmet returns the conditions of an entry that say that something does not work.
+// unmet returns the messages of an entry's status conditions that indicate a problem.
 func unmet(prefix string, status api.ConfigEntryStatus) (all []string) {
 	for _, c := range status.Conditions {
 		if (c.Type == "Conflicted") == (c.Status == api.ConditionStatusTrue) {
@@ -225,7 +225,7 @@ func unmet(prefix string, status api.ConfigEntryStatus) (all []string) {
 	return slices.Compact(all)
 }
 
-// harm orders ways, the worst first.
+// harm returns the route's sort key. Lower is worse.
 func (w gatewayWay) harm() int {
 	if w.Link != nil && w.Link.Denied() {
 		return -1
@@ -233,7 +233,7 @@ func (w gatewayWay) harm() int {
 	return w.Health.harm()
 }
 
-// view returns the gateways and ways that match the search.
+// view returns the gateways and routes that match the search.
 func (l gatewayList) view(r *pageRequest) *gatewaysView {
 	view, words := new(gatewaysView), r.search()
 	for _, g := range slices.SortedFunc(maps.Values(l.all), func(a, b *gateway) int {
@@ -259,7 +259,7 @@ func (l gatewayList) view(r *pageRequest) *gatewaysView {
 	return view
 }
 
-// federated returns the other datacenters that have told which mesh gateways they have. A user who may not read that sees none.
+// federated returns the other datacenters that have published their mesh gateways, or none if the user may not read federation states.
 func (r *pageRequest) federated() (all []federated) {
 	var states []*wire.FederationState
 	if r.read(&states, "/v1/internal/federation-states", "") != nil {
@@ -273,7 +273,7 @@ func (r *pageRequest) federated() (all []federated) {
 	return all
 }
 
-// Addresses returns where other datacenters reach the first mesh gateways.
+// Addresses returns the WAN addresses of up to three mesh gateways.
 func (f federated) Addresses() (all []string) {
 	for _, n := range f.MeshGateways[:min(3, len(f.MeshGateways))] {
 		all = append(all, endpoint(n.BestAddress(true)))

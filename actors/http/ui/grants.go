@@ -11,13 +11,13 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// grant is a right in words, such as "may write the keys below config/". The forms of tokens and roles make a policy of them.
+// grant is a permission in plain words, such as "may write the keys below config/". The token and role forms turn grants into a policy.
 type grant struct{ Access, Resource, Name string }
 
 // grantRows is how many grants a form has room for.
 const grantRows = 4
 
-// grantAccesses and grantResources are the choices of a grant, as a rule has them and in words.
+// grantAccesses and grantResources list a grant's options, as pairs of rule keyword and label.
 var (
 	grantAccesses  = [][2]string{{"write", "may write"}, {"read", "may read"}, {"deny", "may not use"}}
 	grantResources = [][2]string{
@@ -32,7 +32,7 @@ func (grant) Accesses() [][2]string { return grantAccesses }
 // Resources returns the choices for Resource.
 func (grant) Resources() [][2]string { return grantResources }
 
-// Grants returns the rows of the form. The parameter "folder" of the address fills in the first one.
+// Grants returns the form's rows. The URL parameter "folder" prefills the first row.
 func (r *pageRequest) Grants() []grant {
 	rows := make([]grant, grantRows)
 	rows[0].Name = r.Param("folder")
@@ -43,7 +43,7 @@ func (r *pageRequest) Grants() []grant {
 	return rows
 }
 
-// rule returns the grant in the language of policies. "Below a/b" does not include a/bc.
+// rule returns the grant as a policy rule. "Below a/b" does not include a/bc.
 func (g grant) rule() string {
 	if strings.HasPrefix(g.Resource, "key") {
 		g.Name = strings.TrimLeft(g.Name, "/")
@@ -54,7 +54,7 @@ func (g grant) rule() string {
 	return fmt.Sprintf("%s %q { policy = %q }\n", g.Resource, g.Name, g.Access)
 }
 
-// typedRules returns the rules that the user has asked for: those that are typed first, so that a mistake in them has its line.
+// typedRules returns the typed rules followed by the grants. In this order, an error's line number matches the user's text.
 func (r *pageRequest) typedRules() string {
 	rules := ""
 	if typed := lines(r.http.PostForm.Get("rules")); strings.TrimSpace(typed) != "" {
@@ -68,8 +68,8 @@ func (r *pageRequest) typedRules() string {
 	return rules
 }
 
-// withGrants saves a token or a role. If the form has new rights, it first creates a policy of them, and adds it to the links. owner
-// is the name of the token or the role. If that cannot be saved, the policy is deleted again.
+// withGrants saves the token or role named owner. If the form adds permissions, it first creates a policy for them and appends it to links.
+// If the save fails, it deletes that policy.
 func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, save func() error) error {
 	p := &wire.ACLPolicy{Rules: r.typedRules()}
 	if p.Rules == "" {
@@ -89,15 +89,15 @@ func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, save func(
 	*links = append(*links, wire.ACLLink{ID: p.ID})
 	err := save()
 	if err != nil {
-		_ = r.write(http.MethodDelete, nil, nil, "/v1/acl/policy/", p.ID) // if it stays, it gives no token a right
+		_ = r.write(http.MethodDelete, nil, nil, "/v1/acl/policy/", p.ID) // a leftover policy is unlinked, so it grants nothing
 	}
 	return err
 }
 
-// notInPolicyName matches what the name of a policy must not have.
+// notInPolicyName matches the characters to replace in a generated policy name.
 var notInPolicyName = regexp.MustCompile(`[^a-z0-9_]+`)
 
-// freePolicyName returns a name that is like a text, and that no policy has.
+// freePolicyName derives an unused policy name from text.
 func freePolicyName(text string, all []*wire.ACLPolicyStub) string {
 	const longest = 60
 	like := notInPolicyName.ReplaceAllString(strings.ToLower(text), "-")

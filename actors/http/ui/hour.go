@@ -17,18 +17,18 @@ import (
 type hour struct {
 	wire.HealthHour
 	start time.Time
-	link  func(from, to time.Time) string // the address of the changes in a time; nil: the picture has no links
+	link  func(from, to time.Time) string // returns the URL of a period's changes; nil: the chart has no links
 }
 
 // period is a run of minutes with the same state.
 type period struct {
 	Class       string // a letter of wire.HealthHour.Minutes
 	X, Width    int    // in minutes
-	Y           int    // of its top, from 0 to 6: the worse, the higher, so that colour is not the only sign
+	Y           int    // the top edge, from 0 to 6; worse states are taller, so that colour is not the only cue
 	Title, Link string
 }
 
-// minuteLooks say how the states of minutes look, and what they are called for a service and for an instance.
+// minuteLooks maps a minute's state to its bar height, and to its labels for a service and an instance.
 var minuteLooks = map[byte]struct {
 	height            int
 	service, instance string
@@ -43,10 +43,10 @@ func (h hour) word(letter byte) string {
 	return minuteLooks[letter].instance
 }
 
-// Linked reports that the picture has links.
+// Linked reports whether the chart has links.
 func (h hour) Linked() bool { return h.link != nil }
 
-// Periods returns the parts of the picture. Minutes that are unknown, or without instances, have none.
+// Periods returns the chart's bars. Minutes that are unknown or had no instances get no bar.
 func (h hour) Periods() (all []period) {
 	for rest := h.Minutes; rest != ""; {
 		letter, x := rest[0], len(h.Minutes)-len(rest)
@@ -65,7 +65,7 @@ func (h hour) Periods() (all []period) {
 	return all
 }
 
-// Summary says in words what the picture shows.
+// Summary describes the chart in words.
 func (h hour) Summary() string {
 	var parts []string
 	for _, letter := range []byte{wire.MinuteCritical, wire.MinuteWarning} {
@@ -81,14 +81,14 @@ func (h hour) Summary() string {
 	return strings.Join(parts, ", ")
 }
 
-// hours has the last hour of all services.
+// hours holds the health history of all services for the last hour.
 type hours struct {
 	wire.HealthHistory
 	changed map[string]string // the minutes, by service
 }
 
-// Hours returns the last hour of all services, for their list. It is nil if the servers do not know it. The page is made again when
-// the health changes, so this read is not repeated for live updates.
+// Hours returns the health history for the service list, or nil if the servers cannot provide it. Live updates do not watch this read,
+// because any health change already renders the page again.
 func (r *pageRequest) Hours() *hours {
 	h := &hours{changed: map[string]string{}}
 	got, err := r.call(r.http.Context(), http.MethodGet, address("/v1/health/history", "", r.query([]string{"stale", ""})), nil)
@@ -110,7 +110,7 @@ func (h *hours) Of(row serviceRow) hour {
 		now = row.Direct
 	}
 	if status := now.Status(); !ok {
-		if now.Good() == 0 { // for clients, it is down in a maintenance, too
+		if now.Good() == 0 { // to clients, a service in maintenance is also down
 			status = wire.HealthCritical
 		}
 		minutes = strings.Repeat(string(wire.MinuteUnknown), h.Unknown) + strings.Repeat(status[:1], wire.HourMinutes-h.Unknown)
@@ -164,10 +164,10 @@ func (r *pageRequest) addProxyHistory(h *wire.HealthHistory, head serviceHead) {
 // hourView is the last hour of a service.
 type hourView struct {
 	Head      serviceHead
-	Marks     []string  // the times below the pictures
-	Since     time.Time // the server does not know what was before; zero: it knows the whole hour
+	Marks     []string  // the labels of the time axis
+	Since     time.Time // the start of the server's history; zero: it covers the whole hour
 	Service   hour
-	Instances []hour // that have changed
+	Instances []hour // only instances whose status changed
 	Changes   []wire.InstanceChange
 	More      more
 	Chosen    bool // the user has chosen a period
@@ -212,9 +212,9 @@ func (r *pageRequest) linkedHour(h wire.HealthHour, start time.Time) hour {
 	}}
 }
 
-// choseChange reports whether a change is in the period that the address names.
+// choseChange reports whether a change matches the period and instance selected in the URL.
 func (r *pageRequest) choseChange(c wire.InstanceChange) bool {
-	from, _ := strconv.ParseInt(r.Param("from"), 10, 64) // a period that cannot be read has no changes
+	from, _ := strconv.ParseInt(r.Param("from"), 10, 64) // an unparsable bound counts as 0
 	to, _ := strconv.ParseInt(r.Param("to"), 10, 64)
 	return from <= c.Time.Unix() && c.Time.Unix() < to && (r.Param("instance") == "" || r.Param("instance") == c.Node+"/"+c.ServiceID)
 }

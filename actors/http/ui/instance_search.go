@@ -8,17 +8,17 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Limits of a search in instances. Each word is a request to the API.
+// Limits for searching instances. Each word costs one API request.
 const (
 	maxInstanceWords = 4
 	maxWordTags      = 20
 )
 
-// instanceWords has the words of a search that some instance of a service or on a node has, by the name of the service or the node.
+// instanceWords maps each service name and node name to the search words that match at least one of its instances.
 type instanceWords struct{ services, nodes map[string][]string }
 
-// instancesWith lets the API search for what the summaries of services do not say: which instances have some metadata, such as
-// version=2.3.1, or one of these tags.
+// instancesWith queries the API for instances that match the search by metadata, such as version=2.3.1, or by one of these tags. The
+// service summaries lack that detail.
 func (r *pageRequest) instancesWith(tags []string) instanceWords {
 	found := instanceWords{map[string][]string{}, map[string][]string{}}
 	words := strings.Fields(r.Param("filter"))

@@ -10,15 +10,15 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// maxMatrix is how many sources and how many destinations the table of intentions has. With more, the list is the default.
+// maxMatrix limits the rows and the columns of the intention matrix. If more are needed, the page defaults to the list.
 const maxMatrix = 40
 
-// matrix says for each source and each destination what intentions decide. Only services that an intention names have a row or a column.
-// The first row and the first column stand for all others.
+// matrix shows the intention decision for each source and destination. Only services named by an intention or a denied connection get a row
+// or column. The wildcard row and column come first, and stand for all other services.
 type matrix struct {
 	Destinations []string
 	Rows         []matrixRow
-	Cut          bool   // it has not all rows or columns
+	Cut          bool   // some rows or columns are omitted
 	Default      string // allow or deny
 }
 
@@ -45,7 +45,7 @@ func newMatrix(m *meshMap, all []*wire.Intention, about []intentionRow, insist b
 		}
 		sources[source], destinations[destination] = true, true
 	}
-	if len(about) == len(all) { // without a search, the services of denied connections are there, too
+	if len(about) == len(all) { // without a search, also include the services of denied connections
 		add(wire.IntentionSource{Name: wire.WildcardName}, wire.WildcardName)
 		for _, f := range m.denials(nil) {
 			add(wire.IntentionSource{Name: f.Denied.From.Name}, f.Denied.To)
@@ -81,7 +81,7 @@ func newMatrix(m *meshMap, all []*wire.Intention, about []intentionRow, insist b
 	return t
 }
 
-// Class returns how the cell looks.
+// Class returns the cell's CSS classes.
 func (c matrixCell) Class() string {
 	class := c.Action
 	if c.Own {
@@ -96,7 +96,7 @@ func (c matrixCell) Class() string {
 	return class
 }
 
-// Words says what the look of the cell says.
+// Words returns the text equivalent of the cell's styling.
 func (c matrixCell) Words() string {
 	words := map[string]string{"allow": "allowed", "deny": "denied", "some": "L7"}[c.Action]
 	if !c.Own {
@@ -111,7 +111,7 @@ func (c matrixCell) Words() string {
 	return words
 }
 
-// MatrixQuery returns how the address of a cell begins: the table stays as it is.
+// MatrixQuery returns the start of a cell's query string, which preserves the current view and filter.
 func (r *pageRequest) MatrixQuery() string {
 	query := "?"
 	for _, name := range []string{"view", "filter"} {

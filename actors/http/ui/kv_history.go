@@ -19,7 +19,7 @@ func (r *pageRequest) versions(name string) (all []wire.KeyVersion) {
 	return all
 }
 
-// lastWrite returns the write that has made the newest of some versions, or nil if it is not remembered.
+// lastWrite returns the latest version, or nil if the server has no record of its write.
 func lastWrite(versions []wire.KeyVersion) *wire.KeyVersion {
 	if len(versions) == 0 || versions[0].Time.IsZero() {
 		return nil
@@ -27,7 +27,7 @@ func lastWrite(versions []wire.KeyVersion) *wire.KeyVersion {
 	return &versions[0]
 }
 
-// historyView has the versions of a key, and what the chosen one has changed.
+// historyView holds a key's versions, and the diff of the selected version.
 type historyView struct {
 	Name     string
 	Versions []wire.KeyVersion // the newest first
@@ -71,7 +71,7 @@ func keyHistory(r *pageRequest) (any, error) {
 	if view.Restore != nil && view.Restore.Deleted {
 		view.Restore = nil
 	}
-	e, err := r.entry(name) // a lock changes the index without making a version
+	e, err := r.entry(name) // locking changes the index without creating a version
 	if e != nil {
 		view.Index = e.ModifyIndex
 	}
@@ -89,11 +89,11 @@ func withoutHistory(err error) error {
 	return err
 }
 
-// restoreKey saves an earlier version as a new one, if the key is still as the user has seen it.
+// restoreKey saves an earlier version as a new one, unless the key has changed since the user loaded the page.
 func restoreKey(r *pageRequest) (string, error) {
 	_, name := kvTarget(r.http)
 	var all []wire.KeyVersion
-	if err := r.read(&all, historyPath, "", "key", name, "values", "", "stale", ""); err != nil { // from the server that has shown it
+	if err := r.read(&all, historyPath, "", "key", name, "values", "", "stale", ""); err != nil { // stale, to read from the same server as the page
 		return "", withoutHistory(err)
 	}
 	at := slices.IndexFunc(all, func(v wire.KeyVersion) bool { return version(v.Index) == r.http.PostFormValue("version") && !v.Deleted })
@@ -111,7 +111,7 @@ func restoreKey(r *pageRequest) (string, error) {
 	return r.Key(name, kvRead), nil
 }
 
-// changesView has the last change of each key below a folder, also of the deleted ones.
+// changesView holds the latest change to each key under a prefix, including deleted keys.
 type changesView struct {
 	Name string
 	List []wire.KeyVersion
@@ -123,7 +123,7 @@ func folderChanges(r *pageRequest) (any, error) {
 	return view, withoutHistory(r.read(&view.List, historyPath, "", "key", name, "recurse", ""))
 }
 
-// Version returns the address of a version of a key.
+// Version returns the URL of a key version.
 func (r *pageRequest) Version(v wire.KeyVersion) string {
 	return r.Key(v.Key, kvHistory) + "&version=" + version(v.Index)
 }

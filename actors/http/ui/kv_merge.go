@@ -12,11 +12,11 @@ import (
 
 // edit replaces lines of a text.
 type edit struct {
-	from, to int // the first line, and the one behind the last; the first of the text is 0
+	from, to int // the line range [from, to), counted from 0
 	lines    string
 }
 
-// editsOf returns the edits that make one text into another, in order. Both end with an end of line.
+// editsOf returns the edits that turn before into after, in order. Both must end with a newline.
 func editsOf(before, after string) (all []edit) {
 	at, open := 0, false
 	for i, line := range strings.SplitAfter(string(diff.Diff("", []byte(before), "", []byte(after))), "\n") {
@@ -45,8 +45,7 @@ func editsOf(before, after string) (all []edit) {
 	return all
 }
 
-// mergeLines returns a text with the changes of two users. It returns false if both have changed the same lines, or have added lines at
-// the same place.
+// mergeLines performs a three-way merge. It returns false if the two sides changed the same lines, or inserted lines at the same place.
 func mergeLines(base, mine, theirs string) (string, bool) {
 	base += "\n"
 	edits := slices.Concat(editsOf(base, mine+"\n"), editsOf(base, theirs+"\n"))
@@ -64,7 +63,7 @@ func mergeLines(base, mine, theirs string) (string, bool) {
 	return strings.TrimSuffix(out.String()+strings.Join(lines[at:], ""), "\n"), true
 }
 
-// mergeValues returns the value of a key with the changes of two users, or nil if they do not fit together.
+// mergeValues merges two users' changes to a key's value. It returns nil if they cannot be merged, or if the result equals mine.
 func mergeValues(name string, base, mine, theirs []byte) []byte {
 	if !isText(base) || !isText(mine) || !isText(theirs) {
 		return nil
@@ -80,10 +79,10 @@ func mergeValues(name string, base, mine, theirs []byte) []byte {
 	return merged
 }
 
-// maxNesting is how deep JSON may be to be indented. The size of the result grows with the square of the depth.
+// maxNesting limits the depth of the JSON to indent, because the output grows with the square of the depth.
 const maxNesting = 64
 
-// indented returns JSON with one value in a line. It returns nil for other values.
+// indented formats JSON with one value per line. It returns nil if the input is not JSON or is nested too deeply.
 func indented(value []byte) []byte {
 	depth := 0
 	for _, c := range value {
@@ -104,7 +103,7 @@ func indented(value []byte) []byte {
 	return out.Bytes()
 }
 
-// minified returns JSON without spaces, with an end of line or without. It returns other values as they are.
+// minified returns compact JSON, optionally with a trailing newline. Input that is not JSON is returned unchanged.
 func minified(value []byte, endOfLine bool) []byte {
 	var out bytes.Buffer
 	if json.Compact(&out, value) != nil {
@@ -116,13 +115,13 @@ func minified(value []byte, endOfLine bool) []byte {
 	return out.Bytes()
 }
 
-// isMinified reports that a value is JSON in one line, which minified makes again from its indented form.
+// isMinified reports whether a value is single-line JSON that minified can restore exactly from its indented form.
 func isMinified(value []byte) bool {
 	tidy := indented(value)
 	return bytes.ContainsRune(tidy, '\n') && bytes.Equal(value, minified(tidy, bytes.HasSuffix(value, []byte("\n"))))
 }
 
-// readable returns a value as people compare and edit it: minified JSON is indented.
+// readable prepares a value for comparing and editing: it indents minified JSON.
 func readable(value []byte) []byte {
 	if isMinified(value) {
 		return indented(value)
@@ -130,7 +129,7 @@ func readable(value []byte) []byte {
 	return value
 }
 
-// compare is diffRows for values as people read them. That both lack an end of line is no difference.
+// compare calls diffRows on the readable form of two values. It ignores a trailing newline that both lack.
 func compare(left, right []byte) []diffRow {
 	left, right = readable(left), readable(right)
 	lacksEnd := func(v []byte) bool { return isText(v) && !bytes.HasSuffix(v, []byte("\n")) }

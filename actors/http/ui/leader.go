@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// changePatience is how long a change waits for a leader, which the servers elect within seconds. The API would wait longer,
-	// and for each of its requests anew.
+	// changePatience is how long a write waits for a leader. An election takes only seconds. The API would wait longer, and would wait again
+	// for each request.
 	changePatience = 2 * time.Second
-	// leaderPoll is the time between two questions whether there is a leader.
+	// leaderPoll is the interval between checks for a leader.
 	leaderPoll = 250 * time.Millisecond
-	// stalePatience is how long the API may take to answer without a leader, for a whole page.
+	// stalePatience is the timeout for all of a page's API requests together when there is no leader.
 	stalePatience = time.Second
 )
 
@@ -33,7 +33,7 @@ const (
 
 var errLeaderLost = errors.New("the leader was lost")
 
-// askLeader sends a request to the API that takes a leader. It fails soon if there is none.
+// askLeader sends an API request that requires a leader. It fails fast if there is none.
 func (r *pageRequest) askLeader(method string, u *url.URL, body []byte) (*response, error) {
 	if !r.awaitLeader() {
 		return nil, noLeader()
@@ -78,7 +78,7 @@ func noLeader() *Problem {
 	}
 }
 
-// awaitLeader reports whether the datacenter has a leader. Changes wait for one for a while.
+// awaitLeader reports whether the datacenter has a leader. A POST request waits up to changePatience for one.
 func (r *pageRequest) awaitLeader() bool {
 	for until := time.Now().Add(changePatience); r.leader == leaderUnknown; {
 		switch {
@@ -93,7 +93,7 @@ func (r *pageRequest) awaitLeader() bool {
 
 func (r *pageRequest) loseLeader() { r.leader, r.until = leaderLost, time.Now().Add(stalePatience) }
 
-// losesLeader returns true when the datacenter has had no leader for a while, and false when ctx ends.
+// losesLeader blocks until the datacenter has had no leader for changePatience. It returns false if ctx is done first.
 func (r *pageRequest) losesLeader(ctx context.Context) bool {
 	for seen := time.Now(); wallclock.Pause(ctx, leaderPoll); {
 		if r.hasLeader(ctx) {
@@ -105,8 +105,8 @@ func (r *pageRequest) losesLeader(ctx context.Context) bool {
 	return false
 }
 
-// hasLeader asks whether the datacenter has a leader. A client agent that reaches no server has none. If the API refuses to
-// answer, the next request will tell.
+// hasLeader reports whether the datacenter has a leader. It returns false on a client agent that cannot reach a server. If the API rejects
+// the query, it returns true and leaves the error to the next request.
 func (r *pageRequest) hasLeader(ctx context.Context) bool {
 	var leader string
 	got, err := r.call(ctx, http.MethodGet, address("/v1/status/leader", "", r.query([]string{"stale", ""})), nil)

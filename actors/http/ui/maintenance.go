@@ -10,10 +10,10 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// upkeep is the maintenance of a node or of an instance, or the lack of one.
+// upkeep is the maintenance status of a node or instance.
 type upkeep struct {
 	Node, Service, ID string            // the last two are empty for a node
-	Link              string            // of the page that changes it
+	Link              string            // the URL of the maintenance form
 	Check             *wire.HealthCheck // nil: it is in use
 	wire.MaintenanceTerms
 }
@@ -30,7 +30,7 @@ func (r *pageRequest) Maintenance(node, service, id string, checks wire.HealthCh
 	return u
 }
 
-// MayMaintain reports whether the user may begin and end a maintenance.
+// MayMaintain reports whether the user may enable and disable maintenance mode.
 func (f *frame) MayMaintain(u upkeep) bool {
 	if u.ID == "" {
 		return f.May("node", "write", u.Node)
@@ -41,10 +41,10 @@ func (f *frame) MayMaintain(u upkeep) bool {
 // Name returns the name of the node or the instance.
 func (u upkeep) Name() string { return cmp.Or(u.ID, u.Node) }
 
-// Back returns the address of the page of the node or the instance.
+// Back returns the URL of the node's or instance's page.
 func (u upkeep) Back() string { return strings.TrimSuffix(u.Link, "/maintenance") }
 
-// Reason returns the reason. It is empty if the check has the text for a maintenance without one.
+// Reason returns the reason for the maintenance, or "" if the check has only the default message.
 func (u upkeep) Reason() string {
 	if u.Check == nil || u.Check.Notes == wire.MaintenanceCheck(u.ID, "").Notes {
 		return ""
@@ -55,16 +55,16 @@ func (u upkeep) Reason() string {
 // Ends says when the maintenance ends, such as "in 2 hours".
 func (u upkeep) Ends() string { return within(&u.End) }
 
-// Waits reports that the agent of the node does not know of the maintenance yet.
+// Waits reports whether the node's agent has yet to pick up the maintenance request.
 func (u upkeep) Waits() bool { return u.Check.Type == wire.MaintenanceOrderType }
 
-// maintenanceView is the form that begins or changes a maintenance.
+// maintenanceView is the form that enables or updates maintenance mode.
 type maintenanceView struct {
 	upkeep
 	Last []string // the services that would have no usable instance left
 }
 
-// Subject returns what the form is about.
+// Subject returns the maintenance status that the form edits.
 func (v maintenanceView) Subject() upkeep { return v.upkeep }
 
 // maintenanceEnds are the durations to choose from.
@@ -73,7 +73,7 @@ var maintenanceEnds = []struct{ Value, Name string }{
 	{"12h", "in 12 hours"}, {"24h", "in 1 day"}, {"72h", "in 3 days"}, {"168h", "in 7 days"},
 }
 
-// Choices returns the ends to choose from. The first one leaves the end as it is.
+// Choices returns the options for the end time. The first option keeps the current setting.
 func (v maintenanceView) Choices() []struct{ Value, Name string } {
 	if v.End.IsZero() {
 		return maintenanceEnds
@@ -81,7 +81,7 @@ func (v maintenanceView) Choices() []struct{ Value, Name string } {
 	return slices.Insert(slices.Clone(maintenanceEnds), 0, struct{ Value, Name string }{time.Until(v.End).Round(time.Second).String(), v.Ends() + ", as before"})
 }
 
-// maintained returns the node and the ID of the instance that the address names.
+// maintained returns the node name and instance ID from the URL.
 func (r *pageRequest) maintained() (node, id string) {
 	return cmp.Or(r.Part("node"), r.Part("name")), r.Part("id")
 }
@@ -111,10 +111,10 @@ func maintenancePage(r *pageRequest) (any, error) {
 	return view, nil
 }
 
-// maxAffected is of how many services of a node the form looks for other instances.
+// maxAffected limits how many of a node's services the form checks for remaining instances.
 const maxAffected = 32
 
-// isLastUsable reports that clients get instances of a service, and only those on a node, or only the one with an ID there.
+// isLastUsable reports whether a service has usable instances and all are on this node. If id is set, only that instance may be usable.
 func (r *pageRequest) isLastUsable(service, node, id string) bool {
 	var usable []*wire.CheckServiceNode
 	err := r.read(&usable, "/v1/health/service/", service, "not-critical", "")
@@ -122,8 +122,8 @@ func (r *pageRequest) isLastUsable(service, node, id string) bool {
 		!slices.ContainsFunc(usable, func(n *wire.CheckServiceNode) bool { return n.Node.Node != node || id != "" && n.Service.ID != id })
 }
 
-// changeMaintenance begins or ends a maintenance. If the servers cannot do that, the agent that shows the page can still do it for its
-// own node.
+// changeMaintenance enables or disables maintenance mode. If the servers cannot, the agent that serves the page can still do so for its own
+// node.
 func changeMaintenance(r *pageRequest) (string, error) {
 	node, id := r.maintained()
 	form := r.http.PostForm

@@ -7,15 +7,15 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// toService returns the view of an address that leads to a page of the service in it.
+// toService returns a handler that redirects to a page of the service named in the URL.
 func toService(page string) func(*pageRequest) (any, error) {
 	return func(r *pageRequest) (any, error) { return nil, redirect(r.Link("services", r.Part("name"), page)) }
 }
 
-// peeringPart leads to the page of a peer, which Consul has in parts: imported-services, exported-services and addresses.
+// peeringPart redirects Consul's peer tabs (imported-services, exported-services and addresses) to the peer's page.
 func peeringPart(r *pageRequest) (any, error) { return nil, redirect(r.Link("peers", r.Part("name"))) }
 
-// intentionByID leads to the page of an intention. Consul's interface names an intention by its ID, or by its services.
+// intentionByID redirects to an intention's page. Consul's UI identifies an intention by its ID or by its services.
 func intentionByID(r *pageRequest) (any, error) {
 	id := r.Part("id")
 	if id == "create" { // below a service
@@ -31,7 +31,7 @@ func intentionByID(r *pageRequest) (any, error) {
 	return nil, redirect(r.Link("intentions", i.Source().String(), i.DestinationName))
 }
 
-// servicesOfID reads the names that Consul's interface has for intentions. Their parts are escaped once more:
+// servicesOfID parses the intention identifiers in Consul's UI URLs. Each part is escaped a second time:
 //
 //	PARTITION:NAMESPACE:SOURCE:PARTITION:NAMESPACE:DESTINATION
 //	peer:PEER:NAMESPACE:SOURCE:PARTITION:NAMESPACE:DESTINATION

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// meshFindings returns what is wrong with the parts of the mesh that are no services: proxies, gateway routes and peerings. What the
-// user may not read is left out, and so is all if there is no mesh. The result includes others.
+// meshFindings returns the problems with proxies, gateway routes and peerings, merged with others. It omits objects that the user may not
+// read, and adds nothing if there is no mesh.
 func (r *pageRequest) meshFindings(others ...finding) []finding {
 	all := slices.Concat(r.proxyFindings(""), r.routeFindings(), others)
-	_ = r.ofLeader(func() error { // the page Peers says why they cannot be read
+	_ = r.ofLeader(func() error { // the Peers page reports this error
 		peerings, err := r.peerings()
 		all = append(all, peeringFindings(peerings)...)
 		return err
@@ -28,7 +28,7 @@ func (r *pageRequest) certificateFindings() []finding {
 	return a.findings()
 }
 
-// ofLeader reads what only the leader knows, for a page that is of use without it. It does not wait for an election.
+// ofLeader runs a read that requires the leader, for a page that is still useful without the result. It does not wait for an election.
 func (r *pageRequest) ofLeader(read func() error) error {
 	if r.leaderless {
 		return noLeader()

@@ -6,14 +6,14 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// meshHealth is how a service of the mesh is, in instances. It is nil for a service of which nothing is known here.
+// meshHealth is a mesh service's health, as instance counts. A nil value means that the health is unknown.
 type meshHealth struct {
 	*wire.MeshService
 	Unwatched   bool // it is behind a terminating gateway, and known by its host names only
 	ProxiesDown proxiesDown
 }
 
-// healthOfInstances counts instances. strict says that a warning is as bad as a failure.
+// healthOfInstances counts instances by status. If strict is set, a warning counts as critical.
 func healthOfInstances(name string, all wire.CheckServiceNodes, strict bool) *meshHealth {
 	s := &wire.MeshService{Name: name, Instances: len(all)}
 	var down proxiesDown
@@ -53,7 +53,7 @@ func (h *meshHealth) Share() share {
 	return share{Passing: h.Good() - h.Warning, Warning: h.Warning, Critical: h.Critical}
 }
 
-// IsGateway reports that the service leads across the border of the mesh.
+// IsGateway reports whether the service is a gateway of any kind.
 func (h *meshHealth) IsGateway() bool { return h.Kind != wire.ServiceKindTypical }
 
 // KindText returns the kind of a gateway in words.
@@ -66,7 +66,7 @@ func (h *meshHealth) Missing() bool { return h.down() && h.Instances == 0 && !h.
 
 func (h *meshHealth) down() bool { return h.Status() == wire.HealthCritical }
 
-// harm orders services, the worst first.
+// harm returns the service's sort key. Lower is worse.
 func (h *meshHealth) harm() int {
 	if h.Status() == "" {
 		return len(statuses)
@@ -74,7 +74,7 @@ func (h *meshHealth) harm() int {
 	return badness(h.Status())
 }
 
-// class returns how the box of the service looks.
+// class returns the CSS class of the service's box.
 func (h *meshHealth) class() string {
 	if h.Status() == "" {
 		return "far"

@@ -8,12 +8,12 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// meshMap is what a page knows of the mesh.
+// meshMap is the mesh map, indexed for a page's lookups.
 type meshMap struct {
 	*wire.MeshMap
 	byName  map[string]*wire.MeshService
 	callers map[string][]*link // by the name of the service that is called
-	exits   map[string]string  // the terminating gateways that lead to services
+	exits   map[string]string  // each service's terminating gateway
 
 	proxiesDown map[string]proxiesDown // by service
 }
@@ -22,9 +22,9 @@ type meshMap struct {
 type link struct {
 	*wire.MeshCall
 	From  *wire.MeshService
-	Ends  *meshHealth // the service of To; nil: it is elsewhere
+	Ends  *meshHealth // the health of To; nil: it is not a local service
 	Other *meshHealth // From or Ends, as seen from the service whose connections a page shows
-	Exit  string      // the terminating gateway on the way; empty: none
+	Exit  string      // the terminating gateway in front of To, if any
 
 	Faults callFaults // set only for the Connections tab
 }
@@ -83,7 +83,7 @@ func (m *meshMap) link(from *wire.MeshService, c *wire.MeshCall) *link {
 	return l
 }
 
-// healthOf returns how a service is, or nil for nil.
+// healthOf returns a service's health, or nil if s is nil.
 func (m *meshMap) healthOf(s *wire.MeshService) *meshHealth {
 	if s == nil {
 		return nil
@@ -102,7 +102,7 @@ func (m *meshMap) DefaultAction() string {
 // rule names an intention.
 type rule struct{ Source, Destination string }
 
-// Rule returns the intention that decides about the connection, or nil if the default policy does.
+// Rule returns the intention that applies to the connection, or nil if the default policy applies.
 func (l *link) Rule() *rule {
 	const all = wire.WildcardName
 	for _, r := range []rule{{l.From.Name, l.To}, {all, l.To}, {l.From.Name, all}, {all, all}} {
@@ -113,13 +113,13 @@ func (l *link) Rule() *rule {
 	return nil
 }
 
-// Own reports that the intention that decides is about these two services only.
+// Own reports whether the applicable intention names both services, without a wildcard.
 func (l *link) Own() bool { return l.Precedence == wire.IntentionPrecedence(l.From.Name, l.To) }
 
-// Denied reports that the connection does not work, although its caller is set up for it.
+// Denied reports whether the connection is denied, although its caller is configured to use it.
 func (l *link) Denied() bool { return l.Decision == "deny" }
 
-// Class returns how the arrow of the connection looks.
+// Class returns the CSS class of the connection's arrow.
 func (l *link) Class() string {
 	switch {
 	case l.Denied():
@@ -135,7 +135,7 @@ func (l *link) Class() string {
 	}
 }
 
-// Where says where the called service is, if it is not one of this datacenter.
+// Where describes the callee's location. It returns "" for a service in this datacenter.
 func (l *link) Where() string {
 	switch {
 	case l.Query:
@@ -167,8 +167,8 @@ func (f *meshFault) Key() string {
 	return f.Service.Name
 }
 
-// faults returns what is broken: services without a healthy instance, those with most callers first, and denied connections. about is
-// nil, or the service that the faults must concern.
+// faults returns the broken services, sorted by severity and then by number of callers, followed by the denied connections. If about is not
+// nil, it returns only the faults that affect that service.
 func (m *meshMap) faults(about *wire.MeshService) (all []*meshFault) {
 	for _, s := range m.Services {
 		callers, h := m.callers[s.Name], m.healthOf(s)

@@ -12,10 +12,10 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// exportsName is the name of the config entry that says which services peers get.
+// exportsName is the name of the exported-services config entry.
 const exportsName = "default"
 
-// peeringView is a peer with the services that go each way.
+// peeringView is a peer with its imported and exported services.
 type peeringView struct {
 	*peering
 	Imported, Exported         []peerService
@@ -23,7 +23,7 @@ type peeringView struct {
 	Services                   []string // names to choose from
 }
 
-// peerService is a service that one cluster gets from the other.
+// peerService is an imported or exported service.
 type peerService struct {
 	Name   string
 	Health *meshHealth // nil: it is not known
@@ -31,7 +31,7 @@ type peerService struct {
 
 func (s peerService) harm() int { return s.Health.harm() }
 
-// peering reads the peering that the address names.
+// peering reads the peering named in the URL.
 func (r *pageRequest) peering() (*peering, error) {
 	all, err := r.peerings()
 	if err != nil {
@@ -54,7 +54,7 @@ func peeringPage(r *pageRequest) (any, error) {
 	var own, theirs []*wire.ServiceSummary
 	exports := new(api.ExportedServicesConfigEntry)
 	if err := r.read(exports, "/v1/config/"+api.ExportedServices+"/", exportsName); err != nil && !notFound(err) {
-		exports.Services = nil // the user may not read the entry: the peering tells what is sent
+		exports.Services = nil // the user may not read the entry, so use the stream's list of exports
 		for _, name := range p.StreamStatus.ExportedServices {
 			exports.Services = append(exports.Services, api.ExportedService{Name: name, Consumers: []api.ServiceConsumer{{Peer: p.Name}}})
 		}
@@ -85,7 +85,7 @@ func peeringPage(r *pageRequest) (any, error) {
 	return view, nil
 }
 
-// peerServices returns services with their health. It reads the instances of those with a check that does not pass.
+// peerServices returns services with their health. It reads instances only for services with a failing check.
 func (r *pageRequest) peerServices(names []string, summaries []*wire.ServiceSummary, peer string) (all []peerService) {
 	byName, reads, words := map[string]*wire.ServiceSummary{}, 0, r.search()
 	for _, s := range summaries {
@@ -110,7 +110,7 @@ func (r *pageRequest) peerServices(names []string, summaries []*wire.ServiceSumm
 	return all
 }
 
-// changeExports lets a peer have a service, or no longer. The other exports stay as they are.
+// changeExports starts or stops exporting a service to a peer. Other exports are unchanged.
 func changeExports(r *pageRequest) (string, error) {
 	peer, e := api.ServiceConsumer{Peer: r.Part("name")}, new(api.ExportedServicesConfigEntry)
 	if err := r.current(e, "/v1/config/"+api.ExportedServices+"/", exportsName); err != nil && !notFound(err) {

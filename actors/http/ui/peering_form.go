@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// peeringForm begins a peering: one cluster makes a token, and the other one connects with it.
+// peeringForm sets up a peering: one cluster generates a token, and the other uses it to connect.
 type peeringForm struct {
-	Token string // that was made for the peer just now; it is shown once
+	Token string // the newly generated peering token, which is shown only once
 }
 
 func newPeering(r *pageRequest) (any, error) { return peeringForm{r.made}, nil }

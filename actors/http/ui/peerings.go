@@ -14,13 +14,13 @@ import (
 // peering is the link to another cluster, which is called a peer.
 type peering struct {
 	api.Peering
-	Explanation struct { // servers of Consul give none
+	Explanation struct { // empty with Consul's servers
 		Reason, Remedy string
 		Since          time.Time
 	}
 }
 
-// peeringWords say what the states of peerings mean.
+// peeringWords maps peering states to their labels.
 var peeringWords = map[api.PeeringState]string{
 	api.PeeringStateActive: "active", api.PeeringStatePending: "waiting for the peer", api.PeeringStateEstablishing: "connecting",
 	api.PeeringStateFailing: "lost", api.PeeringStateDeleting: "being deleted", api.PeeringStateTerminated: "terminated by the peer",
@@ -29,7 +29,7 @@ var peeringWords = map[api.PeeringState]string{
 // Words returns the state in words.
 func (p *peering) Words() string { return cmp.Or(peeringWords[p.State], "unknown") }
 
-// Status returns how bad the state is.
+// Status maps the peering's state to a health status.
 func (p *peering) Status() string {
 	switch p.State {
 	case api.PeeringStateActive:
@@ -41,7 +41,7 @@ func (p *peering) Status() string {
 	}
 }
 
-// Heard returns when the peer has last sent something; zero: never.
+// Heard returns the time of the peer's last message, or zero if it has sent none.
 func (p *peering) Heard() (last time.Time) {
 	for _, t := range []*time.Time{p.StreamStatus.LastHeartbeat, p.StreamStatus.LastReceive} {
 		if t != nil && t.After(last) {
@@ -51,7 +51,7 @@ func (p *peering) Heard() (last time.Time) {
 	return last
 }
 
-// peerings reads the peerings, the worst first. The API cannot wait for their changes.
+// peerings reads the peerings, worst first. The route does not support blocking queries, so the page polls.
 func (r *pageRequest) peerings() (all []*peering, err error) {
 	err = r.read(&all, "/v1/peerings", "", "explain", "")
 	if r.reads[len(r.reads)-1].index = 0; r.every == 0 {

@@ -11,20 +11,20 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// meshRefresh is how often a page reads again what has no index: proxies, leaf certificates and the streams of peerings.
+// meshRefresh is the polling interval for data that has no index to watch: proxies, leaf certificates and peering streams.
 const meshRefresh = 10 * time.Second
 
 // proxyRow is an Envoy or a built-in proxy.
 type proxyRow struct {
 	ID, Node string
-	Agent    string // that configures it; empty: this one
+	Agent    string // the agent that configures the proxy; empty: this agent
 	BuiltIn  bool
 	Down     string // the output of its critical check
 	Checks   string // for a proxy that is known only from the catalog: the status of its checks, or noChecks
 	messages.ProxyStream
 }
 
-// Status returns how the proxy is.
+// Status returns the proxy's health status.
 func (p proxyRow) Status() string {
 	switch {
 	case p.Checks != "":
@@ -58,8 +58,8 @@ func (p proxyRow) State() string {
 	}
 }
 
-// proxies returns this agent's proxies and any failing proxies on other agents, most severe first. The errors say why the
-// first or the latter are missing.
+// proxies returns this agent's proxies and any failing proxies on other agents, most severe first. own and others are the errors from
+// reading each group.
 func (r *pageRequest) proxies() (all []proxyRow, own, others error) {
 	if r.isOwn() {
 		own = r.glance(&all, "/v1/agent/proxies")
@@ -69,7 +69,7 @@ func (r *pageRequest) proxies() (all []proxyRow, own, others error) {
 	here := all
 	for _, t := range troubles {
 		if slices.ContainsFunc(here, func(p proxyRow) bool { return p.ID == t.ID && p.Connected.Equal(t.Connected) }) {
-			continue // this agent knows better
+			continue // prefer this agent's own record
 		}
 		p := proxyRow{ID: t.ID, Agent: t.Agent, ProxyStream: messages.ProxyStream{Service: t.Service, Connected: t.Connected, Problem: t.Problem}}
 		if p.Refusing = !t.Refused.IsZero(); p.Refusing {
@@ -88,7 +88,7 @@ func (r *pageRequest) proxies() (all []proxyRow, own, others error) {
 type proxiesView struct {
 	List        []proxyRow
 	More        more
-	Own, Others *Problem // why those of this agent, or the troubles at other agents, are missing
+	Own, Others *Problem // why this agent's proxies, or other agents' proxy errors, are missing
 	Down        *Problem // why proxies from the catalog are missing
 }
 
@@ -162,8 +162,8 @@ func proxiesPage(r *pageRequest) (any, error) {
 	return view, nil
 }
 
-// proxyFindings returns the proxies that do not have the configuration that they should have: those of a service, or all if its name is
-// empty. What the user may not read is left out.
+// proxyFindings reports the proxies that are not running their intended configuration, for one service or, if service is empty, for all. It
+// omits proxies that the user may not read.
 func (r *pageRequest) proxyFindings(service string) (all []finding) {
 	proxies, _, _ := r.proxies()
 	page := []string{"mesh", "proxies"}

@@ -10,7 +10,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// checked is the beginning of an output that only says what was checked.
+// checked matches the prefix of a check's output that only names the check's target.
 var checked = regexp.MustCompile(`^(?:HTTP [A-Z]+ \S+: |\w+ "?https?://\S+: )?(?:(?:dial|read) (?:tcp|udp|unix) \S+: )?(?:connect: |read: )?`)
 
 // gist returns in a few words why a check does not pass. It is the same for instances that fail for the same reason.
@@ -32,17 +32,16 @@ func worstOf(checks wire.HealthChecks) *wire.HealthCheck {
 	return slices.MinFunc(checks, byHarm)
 }
 
-// reason has the things that do not pass for one reason.
+// reason groups the items that fail for the same reason.
 type reason[T any] struct {
-	Check *wire.HealthCheck // the worst one of the first thing
+	Check *wire.HealthCheck // the first item's worst check
 	Of    []T
 }
 
-// State returns the state of the things.
+// State returns the items' common state.
 func (r *reason[T]) State() string { return stateOf(wire.HealthChecks{r.Check}) }
 
-// reasonsOf groups the things that do not pass by the gist of their worst check, in which digits do not count. The worst reason
-// comes first, and then the most frequent one.
+// reasonsOf groups failing items by the gist of their worst check, ignoring digits. The groups are sorted by severity, then by size.
 func reasonsOf[T any](things []T, checks func(T) wire.HealthChecks) (all []*reason[T]) {
 	type kind struct {
 		harm int

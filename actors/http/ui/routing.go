@@ -18,24 +18,24 @@ import (
 type routingView struct {
 	Head     serviceHead
 	Protocol string
-	Plain    bool // no config entry changes the way
+	Plain    bool // no config entry affects the routing
 	Routes   []*route
 	Diagram  *diagram
 	Findings []finding
 	Weights  *weightsForm // nil: the service has no splitter
 	Compared *comparison  // nil: the routes have only one target
 
-	Request string   // what the user asks about, such as GET /admin; empty: nothing
-	Headers []string // of the request, and an empty one for another
-	Mistake string   // why what was typed is no request
-	Taken   *route   // by the request
-	Path    string   // that the service gets, if the route changes it
+	Request string   // the user's test request, such as GET /admin; empty: none
+	Headers []string // its headers, plus an empty field for adding one
+	Mistake string   // why the input is not a valid request
+	Taken   *route   // the route that matches the request
+	Path    string   // the rewritten path, if the route changes it
 }
 
-// IsHTTP reports that proxies look at each request.
+// IsHTTP reports whether proxies route individual requests instead of connections.
 func (v *routingView) IsHTTP() bool { return v.Protocol != "tcp" }
 
-// discoveryChain has what a page needs of the answer of /v1/discovery-chain.
+// discoveryChain holds the fields that the page needs from the /v1/discovery-chain response.
 type discoveryChain struct {
 	Protocol, StartNode string
 	Default             bool
@@ -56,7 +56,7 @@ type chainNode struct {
 
 // route is a rule of a router, or stands for all requests to a service without one.
 type route struct {
-	Number     int // in the config entry, from 1; 0: it takes what is left
+	Number     int // its position in the config entry, from 1; 0: the catch-all route
 	Conditions []string
 	Options    []string
 	Shares     []*portion // at least one
@@ -65,7 +65,7 @@ type route struct {
 	rule api.ServiceRoute
 }
 
-// portion is a part of the requests of a route.
+// portion is the share of a route's requests that goes to one target.
 type portion struct {
 	Weight   float32 // per cent
 	Splitter string  // the name of the config entry; empty: there is no split
@@ -119,7 +119,7 @@ func (r *route) http() api.ServiceRouteHTTPMatch {
 	return *r.rule.Match.HTTP
 }
 
-// shares returns where a splitter or a resolver leads. The compiler has joined splitters that lead to splitters.
+// shares returns the targets of a splitter or resolver. The chain compiler has already flattened nested splitters.
 func (c *discoveryChain) shares(n *chainNode) (all []*portion) {
 	if n.Resolver != nil {
 		return []*portion{{Weight: 100, Target: c.resolve(n)}}
@@ -164,7 +164,7 @@ func (v *routingView) ask(r *pageRequest) {
 	}
 	request.Path, request.Query, request.Header = cmp.Or(match.RawPath(u), "/"), match.ParseQuery(u.RawQuery), headers
 	v.Request = request.Method + " " + cmp.Or(match.RawTarget(u), "/")
-	v.Taken = v.Routes[slices.IndexFunc(v.Routes, func(one *route) bool { return match.ForRoute(one.rule.Match).Matches(request) })] // the last one takes all
+	v.Taken = v.Routes[slices.IndexFunc(v.Routes, func(one *route) bool { return match.ForRoute(one.rule.Match).Matches(request) })] // the last route always matches
 	if path := match.Rewrite(&v.Taken.rule, request.Path); path != request.Path {
 		v.Path = path
 	}
@@ -175,7 +175,7 @@ type routingDiagram struct {
 	*diagram
 	boxes   map[string]*box // by column and key
 	joined  map[[2]*box]*arrow
-	targets int // their column
+	targets int // the index of the targets' column
 }
 
 func (v *routingView) draw() *diagram {
@@ -204,7 +204,7 @@ func (v *routingView) draw() *diagram {
 	return d.draw()
 }
 
-// addRoute adds the way of a route. taken says that the request of the user goes this way.
+// addRoute adds a route's boxes and arrows. taken highlights them as the path of the user's test request.
 func (d *routingDiagram) addRoute(number int, r *route, taken bool) {
 	start := d.boxOf(0, fmt.Sprint(number), "route", r)
 	for i, s := range r.Shares {
@@ -228,7 +228,7 @@ func (d *routingDiagram) boxOf(column int, key, class string, of any) *box {
 	return d.boxes[id]
 }
 
-// join adds an arrow unless there is one, and returns its end.
+// join connects two boxes unless they are already connected, and returns the second box.
 func (d *routingDiagram) join(from, to *box, class string, taken bool) *box {
 	ends := [2]*box{from, to}
 	if d.joined[ends] == nil {

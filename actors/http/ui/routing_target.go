@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// maxCounted is for how many targets a page counts the instances. Each is a read.
+	// maxCounted limits the targets whose instances a page counts, because each target costs a read.
 	maxCounted = 24
-	// farPatience is how long a page waits for what it can do without: all other datacenters together, or the leader.
+	// farPatience is the timeout for a page's optional reads: from all other datacenters together, or from the leader.
 	farPatience = 2 * time.Second
 )
 
@@ -22,7 +22,7 @@ const (
 type target struct {
 	ID, Service, ServiceSubset, Datacenter, Peer string
 	Subset                                       api.ServiceResolverSubset
-	External                                     bool // it has a name of its own outside of the mesh
+	External                                     bool // it is addressed by a name outside the mesh
 
 	Title    string      `json:"-"`
 	Resolved bool        `json:"-"` // the service has a resolver
@@ -30,10 +30,10 @@ type target struct {
 	Health   *meshHealth `json:"-"` // nil: it is not known
 }
 
-// countTargets names the targets of the chain of a service, and counts their instances.
+// countTargets sets the title of each target in a service's chain, and counts its instances.
 func (r *pageRequest) countTargets(c *discoveryChain, service string) {
 	until, leaderless := r.until, r.leaderless
-	defer func() { r.leaderless = leaderless }() // that another datacenter has no leader is not said of this one
+	defer func() { r.leaderless = leaderless }() // another datacenter's missing leader must not be reported for this one
 	farUntil := time.Now().Add(farPatience)
 	for i, id := range slices.Sorted(maps.Keys(c.Targets)) {
 		t := c.Targets[id]
@@ -67,8 +67,8 @@ func (t *target) title(service string) string {
 	return title
 }
 
-// targetHealth counts the instances of a target as proxies do: the filter of a subset is about the proxies of the service, or about the
-// service itself if it is behind a terminating gateway.
+// targetHealth counts a target's instances as proxies do: a subset's filter applies to the service's proxies, or to the service itself if
+// it is behind a terminating gateway.
 func (r *pageRequest) targetHealth(t *target) *meshHealth {
 	var where []string
 	switch {

@@ -13,7 +13,7 @@ import (
 
 const splitterPath = "/v1/config/" + api.ServiceSplitter + "/"
 
-// weightsForm changes the weights of the splitter of a service.
+// weightsForm edits the weights of a service's splitter.
 type weightsForm struct {
 	Version string
 	Splits  []weightField
@@ -30,7 +30,7 @@ func newWeightsForm(e *api.ServiceSplitterConfigEntry) *weightsForm {
 	return form
 }
 
-// String returns the weights as a text: "90 % v4, 10 % v3".
+// String formats the weights: "90 % v4, 10 % v3".
 func (f *weightsForm) String() string {
 	var all []string
 	for _, s := range f.Splits {
@@ -48,7 +48,7 @@ func (r *pageRequest) weights(service string) *weightsForm {
 	return newWeightsForm(e)
 }
 
-// saveWeights changes the weights of a splitter, and nothing else of it.
+// saveWeights updates a splitter's weights, and preserves its other fields.
 func saveWeights(r *pageRequest) (string, error) {
 	name, e := r.Part("name"), new(api.ServiceSplitterConfigEntry)
 	if err := r.current(e, splitterPath, name); err != nil {

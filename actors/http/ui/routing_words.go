@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// routeConditions says in words what a request must have to take a route.
+// routeConditions describes a route's match criteria in words.
 func routeConditions(m api.ServiceRouteHTTPMatch) (all []string) {
 	if len(m.Methods) > 0 {
 		all = append(all, strings.Join(m.Methods, " or "))
@@ -31,7 +31,7 @@ func routeConditions(m api.ServiceRouteHTTPMatch) (all []string) {
 	return all
 }
 
-// condition says how a part of a request must be. One of the values is set, or none.
+// condition describes one match criterion. At most one of exact, prefix, suffix and regex is set.
 func condition(what, exact, prefix, suffix, regex string) string {
 	switch {
 	case exact != "":
@@ -67,7 +67,7 @@ func routeOptions(d *api.ServiceRouteDestination) (all []string) {
 	return all
 }
 
-// shadows reports that an earlier route takes every request of a later one. It may miss that for regular expressions.
+// shadows reports whether an earlier route matches every request that a later one does. Regular expressions can cause false negatives.
 func shadows(earlier, later api.ServiceRouteHTTPMatch) bool {
 	path, prefix := later.PathExact+later.PathPrefix, earlier.PathPrefix
 	if earlier.CaseInsensitive {

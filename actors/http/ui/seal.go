@@ -15,14 +15,14 @@ import (
 	"time"
 )
 
-// sealer encrypts what the interface keeps in cookies. Browsers send the cookies of a host to all of its ports, so that other
-// programs at this host receive them, too.
+// sealer encrypts the web interface's cookies. Browsers send a host's cookies to all of its ports, so other processes on that host also
+// receive them.
 type sealer struct {
 	aead cipher.AEAD
-	id   string // of the key, for the names of cookies
+	id   string // identifies the key in cookie names
 }
 
-// sealedVersion begins each value, so that a later version can have another format.
+// sealedVersion prefixes each value, so that a later release can change the format.
 const sealedVersion = "1."
 
 // newSealer derives its key from a secret, for one datacenter. Without a secret, the key lasts as long as the process.
@@ -44,13 +44,13 @@ func newSealer(secret []byte, datacenter string) *sealer {
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
 	if err != nil {
-		panic(err) // only for ciphers with other blocks than AES
+		panic(err) // only for a cipher other than AES
 	}
 	return &sealer{aead: aead, id: hex.EncodeToString(derive("name", 4))}
 }
 
-// name returns the name of a cookie. It differs by the port of the agent and by the key, so that a browser can keep the logins
-// to several clusters at one host. host is the header Host.
+// name returns a cookie's name. It includes the agent's port and the key's ID, so that a browser can stay logged in to several clusters on
+// one host. host is the Host header.
 func (s *sealer) name(kind, host string) string {
 	if _, port, err := net.SplitHostPort(host); err == nil && port != "" && strings.Trim(port, "0123456789") == "" {
 		kind += "-" + port
@@ -58,7 +58,7 @@ func (s *sealer) name(kind, host string) string {
 	return kind + "-" + s.id
 }
 
-// seal returns the value of a cookie, which is valid until a time.
+// seal encrypts text into a cookie value that expires at the given time.
 func (s *sealer) seal(name, text string, until time.Time) string {
 	plain := binary.BigEndian.AppendUint64(nil, uint64(until.Unix()))
 	return sealedVersion + base64.RawURLEncoding.EncodeToString(s.aead.Seal(nil, nil, append(plain, text...), []byte(name)))

@@ -13,28 +13,28 @@ import (
 const (
 	// fewFound is how many matches of each kind the search shows, unless the user asks for one kind.
 	fewFound = 5
-	// maxSearchText is how many bytes of a text the API searches for.
+	// maxSearchText is the API's limit on the search text, in bytes.
 	maxSearchText = 256
 )
 
-// searchView is what a search over everything has found. assets/search.js shows the same groups in a box over any page.
+// searchView holds the results of a global search. assets/search.js shows the same groups in an overlay on any page.
 type searchView struct {
 	Text    string
 	Groups  []foundGroup // the one with the best match first
 	Failure string       // why only pages were searched
 }
 
-// foundGroup has the best matches of a kind.
+// foundGroup holds the best matches of one kind.
 type foundGroup struct {
 	Title      string
 	List       []foundThing
 	Count      int
-	All        string // the address of all matches; empty: the list has them
+	All        string // the URL that lists all matches; empty: no link is offered
 	Incomplete bool
 	rank       int
 }
 
-// foundThing is a match with the address of its page.
+// foundThing is a match with a link to its page.
 type foundThing struct{ Name, Detail, Link string }
 
 var kindTitles = map[wire.SearchKind]string{
@@ -56,7 +56,7 @@ func searchAll(r *pageRequest) (any, error) {
 		case err != nil:
 			return nil, err
 		}
-		r.reads[len(r.reads)-1].index = 0 // each write would repeat the search
+		r.reads[len(r.reads)-1].index = 0 // do not watch this read: every write would repeat the search
 	}
 	for _, g := range groups {
 		if kind == "" || kind == g.Kind {
@@ -112,8 +112,7 @@ func (r *pageRequest) foundThing(kind wire.SearchKind, m wire.SearchMatch) found
 	return thing
 }
 
-// foundPages returns the pages whose names match. The pages of a service are among them if it is the only one that was found, or has
-// exactly this name.
+// foundPages returns the pages whose names match. It adds a service's pages if that service is the only one found, or an exact match.
 func (r *pageRequest) foundPages(groups []wire.SearchGroup) foundGroup {
 	all := slices.Concat((&frame{pageRequest: r}).Menu(), r.MeshPages(), []menuEntry{{Name: "Agent log", Link: r.Link("agent", "log")}})
 	if r.ui.cfg.ACLs {
@@ -131,7 +130,7 @@ func (r *pageRequest) foundPages(groups []wire.SearchGroup) foundGroup {
 	if len(groups) > 0 && groups[0].Kind == wire.SearchServices && len(groups[0].Matches) > 0 {
 		if best := groups[0].Matches[0]; best.Rank == 0 || groups[0].Count == 1 {
 			g.rank = best.Rank
-			for _, p := range r.ServicePages(best.Name)[1:] { // the service itself leads to the first one
+			for _, p := range r.ServicePages(best.Name)[1:] { // the service's own result links to the first page
 				g.List = append(g.List, foundThing{Name: best.Name + " › " + p.Name, Link: p.Link})
 			}
 		}

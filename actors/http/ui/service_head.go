@@ -6,7 +6,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// serviceHead is what all pages of a service begin with. The template of the same name shows it.
+// serviceHead is the header shared by all of a service's pages. The template of the same name renders it.
 type serviceHead struct {
 	Name      string
 	Instances []*wire.CheckServiceNode
@@ -16,7 +16,7 @@ type serviceHead struct {
 	calls   callFaults      // Faults, and calls to the service that were denied
 }
 
-// serviceHead reads the instances and the current traffic of the service that the address names.
+// serviceHead reads the instances and current traffic of the service named in the URL.
 func (r *pageRequest) serviceHead() (serviceHead, error) {
 	head := serviceHead{Name: r.Part("name")}
 	var err error
@@ -41,13 +41,13 @@ func (h serviceHead) ProxiesDown() (n proxiesDown) {
 // Share counts the instances by their state.
 func (h serviceHead) Share() share { return shareOf(h.Instances) }
 
-// servicePages are the pages of a service, with the addresses that they have in Consul.
+// servicePages lists a service's pages. Pages that Consul also has use Consul's paths.
 var servicePages = []struct{ path, name string }{
 	{"instances", "Instances"}, {"history", "Last hour"}, {"traffic", "Traffic"}, {"topology", "Connections"},
 	{"routing", "Routing"}, {"intentions", "Intentions"}, {"tags", "Metadata"},
 }
 
-// ServicePages returns the choices above the pages of a service.
+// ServicePages returns the tabs of a service's pages.
 func (r *pageRequest) ServicePages(name string) (all []menuEntry) {
 	for _, part := range servicePages {
 		path := "services/{name}/" + part.path

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// serviceTagsView has the tags and the metadata of a service.
+// serviceTagsView lists a service's tags and metadata.
 type serviceTagsView struct {
 	Head serviceHead
 	List []traitRow
@@ -18,7 +18,7 @@ type traitRow struct {
 	Share share
 }
 
-// serviceTags shows which tags and metadata the instances of a service have, and how those with each are.
+// serviceTags shows the health of a service's instances by tag and by metadata value.
 func serviceTags(r *pageRequest) (any, error) {
 	head, err := r.registeredService()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// inMaintenance is the state of an instance or a node that has no other critical check than its maintenance.
+// inMaintenance is the state of an instance or node that is critical only because of maintenance mode.
 const inMaintenance = "maintenance"
 
 // stateOf returns the state of an instance or a node with these checks: a status, or inMaintenance.
@@ -56,7 +56,7 @@ func (s share) plus(o share) share {
 // All returns the number of instances.
 func (s share) All() int { return s.Good() + s.Maintenance + s.Critical }
 
-// Good returns the number of instances that clients get. As in DNS, those with a warning are among them.
+// Good returns the number of instances that clients can discover. As in DNS, this includes instances with a warning.
 func (s share) Good() int { return s.Passing + s.Warning }
 
 // Status returns the status of the service. It is critical if clients get no instance, unless all are in maintenance.
@@ -74,7 +74,7 @@ func (s share) Status() string {
 // Word returns the status as a word.
 func (s share) Word() string { return word(s.Status()) }
 
-// word returns the word for the state of a whole service or node, which is not that of its worst check.
+// word returns the label for a service's or node's overall state, which can differ from the status of its worst check.
 func word(state string) string {
 	switch state {
 	case wire.HealthCritical:
@@ -88,7 +88,7 @@ func word(state string) string {
 	}
 }
 
-// compare orders services, the worst first: by their status, and then by the part of their instances that is in a bad state.
+// compare orders services worst first: by status, then by their fraction of unhealthy instances.
 func (s share) compare(o share) int {
 	larger := func(mine, theirs int) int { return cmp.Compare(theirs*s.All(), mine*o.All()) }
 	return cmp.Or(
@@ -105,7 +105,7 @@ func (s share) Bar() template.HTML {
 	const (
 		width      = 72.0
 		mostBlocks = 24
-		thinnest   = 3.0 // of a stripe: one instance of a thousand can be seen
+		thinnest   = 3.0 // the minimum stripe width, which keeps one instance in a thousand visible
 	)
 	counts := []int{s.Passing, s.Warning, s.Maintenance, s.Critical}
 	gap, least, step := 0.0, thinnest, width

@@ -22,14 +22,14 @@ type topologyView struct {
 	Findings []finding
 	Faults   []*meshFault
 	Diagram  *diagram
-	Many     bool // a search helps
+	Many     bool // there are enough connections to offer a search
 }
 
 // topologyNote is a box that stands for services which a column does not show.
 type topologyNote struct {
 	More   more
 	Hidden int    // services that the user may not see
-	Text   string // there are none at all
+	Text   string // shown if the column has no services
 }
 
 func topology(r *pageRequest) (any, error) {
@@ -118,7 +118,7 @@ func classWithErrors(h *meshHealth, status string) string {
 	return h.class()
 }
 
-// worstLinks returns the connections that match the search: those with a fault, and the first of the others.
+// worstLinks returns the connections that match the search, sorted and limited by cutWorst.
 func (r *pageRequest) worstLinks(all []*link) ([]*link, more) {
 	words := r.search()
 	found := slices.DeleteFunc(slices.Clone(all), func(l *link) bool { return !words.matches(l.OtherName(), l.Via) })
@@ -135,8 +135,7 @@ func cutWorst[T any](r *pageRequest, all []T, harm func(T) int) ([]T, more) {
 	return all, more{len(all), len(all)}
 }
 
-// otherHarm orders the connections of a service by how the other end is: denied ones first, and then those that fail or
-// lead to services that are down.
+// otherHarm returns a connection's sort key. Denied connections come first, then connections that fail or whose other end is down.
 func (l *link) otherHarm() int {
 	if l.Denied() {
 		return -1

@@ -13,14 +13,14 @@ const (
 	// maxTroubles is how many groups of failing instances the page of a service describes, and maxTraits how many traits of each.
 	maxTroubles = 4
 	maxTraits   = 3
-	// byChance is the largest probability with which failing instances may share a trait by chance, if healthy ones have it, too.
+	// byChance is the significance level: a trait that healthy instances also have is suspect only if a coincidence is at most this likely.
 	byChance = 0.02
 )
 
-// trait is what instances can have in common: a tag, metadata of their own or of their node, or the node.
+// trait is a property that instances can share: a tag, service or node metadata, or the node.
 type trait struct {
 	Kind string // one of traitKinds
-	Text string // as a search finds it
+	Text string // in the form that a search matches
 }
 
 // traitKinds are the kinds of traits, in the order in which pages show them.
@@ -40,16 +40,16 @@ func (t trait) compare(o trait) int {
 	return cmp.Or(cmp.Compare(slices.Index(traitKinds, t.Kind), slices.Index(traitKinds, o.Kind)), cmp.Compare(t.Text, o.Text))
 }
 
-// trouble describes several instances that fail alike.
+// trouble describes a group of instances that fail in the same way.
 type trouble struct {
 	State   string
 	Count   int
 	Check   *wire.HealthCheck // says why; nil: they have different reasons
-	Since   time.Time         // when the first of them got its state; zero: not known
+	Since   time.Time         // when the first instance entered this state; zero: unknown
 	Suspect []suspect
 }
 
-// suspect is a trait that all instances of a trouble have, and few others.
+// suspect is a trait shared by all instances in a failing group, and by few healthy instances.
 type suspect struct {
 	trait
 	Healthy int // instances that pass and have it
@@ -96,12 +96,12 @@ func countTraits(rows []InstanceRow) map[trait]int {
 	return counts
 }
 
-// suspects returns the traits that tell a group of instances from those that pass, the clearest first. healthy counts the traits of
-// the instances that pass.
+// suspects returns the traits that distinguish a group from the passing instances, most distinctive first. healthy counts the passing
+// instances with each trait.
 func suspects(group []InstanceRow, healthy map[trait]int, passing int) (all []suspect) {
 	counts := countTraits(group)
 	for _, t := range slices.SortedFunc(maps.Keys(counts), trait.compare) {
-		chance := 1.0 // that as many instances, drawn from the group and the healthy ones, all have the trait
+		chance := 1.0 // the probability that an equally large random sample of the group and the healthy instances all have the trait
 		for i := range group {
 			chance *= float64(healthy[t]+i+1) / float64(passing+i+1)
 		}

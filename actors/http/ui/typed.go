@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// typedForm has what a user has sent with a form, for a page that cannot be shown again: its form needs more than the API
-// answers now, because there is no leader, or because the login has ended.
+// typedForm preserves a submitted form whose page cannot be rendered again. That happens when the page's API reads fail because there is no
+// leader or the login has expired.
 type typedForm struct{ Fields []typedField }
 
 // typedField is a field of any form.
@@ -16,11 +16,11 @@ type typedField struct {
 	Hidden      bool // the user has not typed it
 }
 
-// unseen are the fields that are not typed. Those of tokens and policies are choices, whose values are IDs.
+// unseen lists the fields that the user does not type. In the ACL forms, they are selections whose values are IDs.
 var unseen = []string{"index", "count", "seen", "hex", "crlf", "anyway", "base", "merge", "minify", "version", "access", "resource", "move", "enable", "policy", "role", "local", "type", "locality", "action", "by"}
 
-// retype shows what the user has typed in a form of all its fields, if the page of the form cannot be shown. The form has the
-// same address and fields, and can be sent again.
+// retype shows the user's input in a generic form if the original page cannot be rendered. The form has the same URL and fields, so it can
+// be resubmitted.
 func (f *frame) retype() {
 	if f.View != nil || f.problem == nil || f.http.Method != http.MethodPost || f.page.path == "" {
 		return // the login has no path, and its field is a secret
