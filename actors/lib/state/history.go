@@ -2,18 +2,17 @@ package state
 
 import "time"
 
-// history is what a server remembers of earlier states, for people who ask what has changed. It is made from the log entries that
-// the server applies, and is not part of snapshots.
+// history records recent changes for operators to inspect. Each server builds it from the log entries that it applies. It is not part of
+// snapshots.
 //
-// It is outside of the tables, so that a write costs one append. A view has a copy of this value, and the writer only appends behind
-// the ends of its slices, or replaces them. What an aborted batch has appended is overwritten later.
+// It is stored outside the tables, so a write costs one append. Each view holds a copy of this struct, and the writer only appends past the
+// ends of its slices, or replaces them. Entries appended by an aborted batch are overwritten later.
 type history struct {
 	keys   keyHistory
 	health healthHistory
 }
 
-// KeepHistory makes the store remember the health of instances, and earlier versions of keys up to a number of bytes. It is called
-// before the first write.
+// KeepHistory makes the store record instance health changes, and up to keyBytes of earlier key versions. Call it before the first write.
 func (s *Store) KeepHistory(keyBytes int) {
 	s.history = history{keys: keyHistory{limit: keyBytes}, health: healthHistory{on: true}}
 }
@@ -21,10 +20,10 @@ func (s *Store) KeepHistory(keyBytes int) {
 // origin says when and by whom a write was made.
 type origin struct {
 	at     time.Time
-	secret string // of its token; may be empty
+	secret string // the writing token's secret; may be empty
 }
 
-// SetOrigin tells the history when the leader has appended the write to the log, and with which token.
+// SetOrigin records when the leader appended the write to the log, and which token made the write.
 func (tx *Tx) SetOrigin(at time.Time, secret string) {
 	tx.origin = origin{at, secret}
 	if h := &tx.history.health; h.on && h.since.IsZero() {

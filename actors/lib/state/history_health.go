@@ -10,23 +10,23 @@ import (
 )
 
 const (
-	// maxInstanceChanges is how many changes of instances a server remembers.
+	// maxInstanceChanges limits the instance status changes that a server keeps.
 	maxInstanceChanges = 8192
-	// maxKeptOutput is how many bytes of the output of a check a change has.
+	// maxKeptOutput limits the check output stored with a change, in bytes.
 	maxKeptOutput = 200
 )
 
-// healthHistory has the changes of the status of instances, the oldest first.
+// healthHistory holds instance status changes, oldest first.
 type healthHistory struct {
 	on      bool
-	since   time.Time // it has all changes after this time; zero: there was no write yet
+	since   time.Time // the history is complete after this time; zero: no write yet
 	changes []wire.InstanceChange
 }
 
 // keepsHealth reports whether instanceChanged must be called.
 func (tx *Tx) keepsHealth() bool { return tx.history != nil && tx.history.health.on }
 
-// instanceChanged records it if an instance has another status than before. Either may be nil.
+// instanceChanged records a change in an instance's status, if there is one. Either argument may be nil.
 func (tx *Tx) instanceChanged(before, after *wire.CheckServiceNode) {
 	from, _ := StatusOf(before)
 	to, worst := StatusOf(after)
@@ -67,8 +67,8 @@ func StatusOf(n *wire.CheckServiceNode) (status string, worst *wire.HealthCheck)
 	return status, worst
 }
 
-// shrink keeps the changes of the last hour, and at most half of the limit. Of the changes of an instance to the same status in one
-// minute it keeps the last, so that a flapping check does not evict the others.
+// shrink keeps the last hour's changes, up to half of the limit. If an instance changed to the same status several times in one minute, it
+// keeps only the last of these changes, so that a flapping check does not evict other instances' history.
 func (h *healthHistory) shrink(now time.Time) {
 	type instance struct{ node, id string }
 	type inMinute struct {
@@ -85,7 +85,7 @@ func (h *healthHistory) shrink(now time.Time) {
 		}
 		key := inMinute{instance{c.Node, c.ServiceID}, c.Time.Unix() / 60, c.To}
 		if seen[key] {
-			kept[oldest[key.instance]].From = c.From // each change begins where the one before it ends
+			kept[oldest[key.instance]].From = c.From // keep From equal to the previous change's To
 			continue
 		}
 		seen[key], oldest[key.instance], kept = true, len(kept), append(kept, c)
@@ -94,8 +94,7 @@ func (h *healthHistory) shrink(now time.Time) {
 	h.changes = kept
 }
 
-// InstanceChanges yields the changes of the status of instances, the newest first. They are complete after the time since; zero: no
-// time is known.
+// InstanceChanges yields instance status changes, newest first. since is the time after which they are complete, or zero if unknown.
 func (v *View) InstanceChanges() (since time.Time, all iter.Seq2[int, wire.InstanceChange]) {
 	return v.history.health.since, slices.Backward(v.history.health.changes)
 }

@@ -15,12 +15,12 @@ import (
 const (
 	// maxKeyChanges is how many changes of one key are kept, so that a key that changes all the time does not evict the others.
 	maxKeyChanges = 10
-	// keyChangeBytes is the memory of a change without its texts.
+	// keyChangeBytes is the memory that a change uses, excluding its strings and value.
 	keyChangeBytes = 256
 )
 
-// keyChange is a write that has changed the value or the flags of a key. It has the version that the write has replaced. The version
-// that it has made is in the next change of the key, or else in the table.
+// keyChange records a write that changed a key's value or flags. It holds the replaced version. The new version is in the key's next change
+// or, if there is none, in the table.
 type keyChange struct {
 	key    string
 	before *wire.DirEntry // nil: the write has created the key
@@ -37,15 +37,15 @@ func (c *keyChange) size() int {
 	return n
 }
 
-// keyHistory has the last changes of keys, the oldest first. If it has a change of a key, it has all later ones of that key.
+// keyHistory holds recent key changes, oldest first. If it contains a change, it also contains all later changes to that key.
 type keyHistory struct {
 	changes      []keyChange
 	bytes, limit int
 
-	writer *wire.ACLToken // of the last change, and probably of the next one; nil after a change of any token
+	writer *wire.ACLToken // caches the last writer's token, which the next write probably uses; reset when any token changes
 }
 
-// keyChanged records a write that replaces one version of a key by another. Either may be nil. Locks are not versions.
+// keyChanged records a write that replaces one version of a key with another. Either may be nil. Locking alone creates no version.
 func (tx *Tx) keyChanged(key string, before, after *wire.DirEntry) {
 	if tx.history == nil || tx.history.keys.limit <= 0 ||
 		before != nil && after != nil && before.Flags == after.Flags && bytes.Equal(before.Value, after.Value) {
@@ -65,7 +65,7 @@ func (tx *Tx) author() wire.Author {
 	if secret == "" {
 		return wire.Author{}
 	}
-	if h.writer == nil || h.writer.SecretID != secret { // the leader has checked the secret, so the time of this tells nothing
+	if h.writer == nil || h.writer.SecretID != secret { // the leader has already verified the secret, so timing reveals nothing
 		if h.writer = first[wire.ACLToken](tx.tx, tableACLTokens, bySecret, secretKey(secret)); h.writer == nil {
 			return wire.Author{}
 		}
@@ -73,14 +73,14 @@ func (tx *Tx) author() wire.Author {
 	return wire.Author{AccessorID: h.writer.AccessorID, Description: h.writer.Description}
 }
 
-// tokenChanged makes the next change of a key look for its token again.
+// tokenChanged clears the cached token, so that the next key change looks it up again.
 func (tx *Tx) tokenChanged() {
 	if tx.history != nil {
 		tx.history.keys.writer = nil
 	}
 }
 
-// shrink keeps the newest changes of each key, in half of the limit, so that it is rarely needed.
+// shrink keeps each key's latest changes. It trims the history to half of the limit, so that it rarely has to run.
 func (h *keyHistory) shrink() {
 	kept, ofKey := make([]keyChange, 0, len(h.changes)+1), make(map[string]int, len(h.changes)/2)
 	h.bytes = 0
@@ -98,7 +98,7 @@ func (h *keyHistory) shrink() {
 	h.changes = kept
 }
 
-// version returns the version that the change has made. after is nil if it has deleted the key.
+// version returns the version that the change created. after is nil if the change deleted the key.
 func (c *keyChange) version(after *wire.DirEntry) wire.KeyVersion {
 	v := wire.KeyVersion{Key: c.key, Deleted: true}
 	if after != nil {

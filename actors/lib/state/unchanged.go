@@ -5,9 +5,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Programs that keep the catalog or a tree of keys up to date write the same again and again. The
-// queries in this file recognize such writes, so that they need no log entry. They may answer false
-// for a write that changes nothing, but never true for one that changes something or is refused.
+// Tools that sync the catalog or a key prefix write the same data repeatedly. The queries in this file detect such writes, so that they
+// need no log entry. They may return false for a write that changes nothing, but never true for one that changes something or would be
+// rejected.
 
 // HasEntry reports whether KVSSet would change nothing.
 func (q *Queries) HasEntry(e *wire.DirEntry) bool {
@@ -36,8 +36,8 @@ func (q *Queries) HasRegistration(req *wire.RegisterRequest) bool {
 	return true
 }
 
-// keepsService reports whether registering a service would change nothing. Without weights, a service of the mesh may get
-// virtual addresses, too.
+// keepsService reports whether registering a service would change nothing. It does not fill in default weights for a mesh service, because
+// registering one without weights may also assign virtual IPs.
 func (q *Queries) keepsService(node string, s *wire.NodeService) bool {
 	if s.Weights == nil && s.Kind == wire.ServiceKindTypical && !s.Connect.Native {
 		s = storedService(s)
@@ -45,7 +45,7 @@ func (q *Queries) keepsService(node string, s *wire.NodeService) bool {
 	return q.hasService(node, s, true)
 }
 
-// hasCheck reports whether EnsureCheck would change nothing. A critical check also ends sessions.
+// hasCheck reports whether EnsureCheck would change nothing. It is false for a critical check, which also invalidates sessions.
 func (q *Queries) hasCheck(check wire.HealthCheck) bool {
 	if check.CheckID == "" || check.PeerName != "" || check.Status == "" || check.Status == wire.HealthCritical {
 		return false

@@ -1,8 +1,8 @@
 package tables
 
-// missing has a node for each group of keys that have no row. It is there for readers who watch for a row to appear: without it,
-// they would watch the nearest node of the tree, which changes with each row around it. In a small table, these are all.
-// It is immutable after the commit of the write that has created it.
+// missing holds a placeholder node for each hash group of absent keys, for readers that watch for a row to appear. They would otherwise
+// watch the nearest tree node, which changes with every nearby row, and in a small table with every row. It is immutable once the write
+// that created it commits.
 type missing struct {
 	writer uint64
 	groups [1 << 10]*node
@@ -17,7 +17,7 @@ func newMissing() *missing {
 	return m
 }
 
-// groupOf hashes a key with FNV-1a. Package hash would move the key of each lookup to the heap.
+// groupOf hashes a key with FNV-1a. Using package hash would make every lookup key escape to the heap.
 func groupOf[K string | []byte](key K) uint32 {
 	hash := uint32(2166136261)
 	for i := range len(key) {
@@ -26,10 +26,10 @@ func groupOf[K string | []byte](key K) uint32 {
 	return (hash ^ hash>>16) % uint32(len(missing{}.groups))
 }
 
-// watch returns the Watch for the first row whose key begins with whole fields.
+// watch returns a Watch that fires when a row with this key prefix appears. The prefix must consist of whole fields.
 func (m *missing) watch(fields []byte) Watch { return Watch{m.groups[groupOf(fields)], false} }
 
-// appears returns the groups after a new key, which may be the first one with each of its beginnings.
+// appears returns the groups after a key is inserted. It replaces the node for each prefix, because the key may be the first to have it.
 func (w *writer) appears(m *missing, key string) *missing {
 	if m == nil || w.filling {
 		return m
