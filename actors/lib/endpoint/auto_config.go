@@ -9,17 +9,17 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// The errors for new client agents that are refused their configuration. The texts are Consul's.
+// Errors for rejected auto-config requests. The messages match Consul's.
 var (
 	errNoNodeName     = errors.New("Cannot generate auto config response without a node name")
 	errClaimAssertion = fmt.Errorf("%w: Failed JWT claim assertion", wire.ErrPermissionDenied)
 )
 
-// outsideOfText are the characters with which a value could end the text in an assertion that it is filled into.
+// outsideOfText lists the characters that would let an interpolated value break out of its string in an assertion.
 const outsideOfText = "`'\"\\ \t\r\n\v\f\u0085\u00a0"
 
-// CheckIntroduction returns an error unless the identity of a new client agent fits to what the agent asks for. It fits if all
-// assertions select it. ${node}, ${segment} and ${partition} in them are those of the request.
+// CheckIntroduction authorizes an auto-config request: the client's identity must satisfy all claim assertions. Their variables ${node},
+// ${segment} and ${partition} take their values from the request.
 func CheckIntroduction(env *Env, assertions []string, args *wire.AutoConfigRequest, id *authmethod.Identity) error {
 	if args.Node == "" {
 		return errNoNodeName
@@ -53,7 +53,7 @@ func asserts(env *Env, text string, variables map[string]string, id *authmethod.
 	return selects(env, filled, id)
 }
 
-// CheckAssertion returns what is wrong with a claim assertion of the configuration. blank is an identity without values.
+// CheckAssertion validates a configured claim assertion. blank is an identity without values.
 func CheckAssertion(text string, blank *authmethod.Identity) error {
 	_, err := asserts(&Env{}, text, map[string]string{"node": "fake", "segment": "fake", "partition": "fake"}, blank)
 	return err

@@ -7,17 +7,16 @@ import (
 	"unicode/utf8"
 )
 
-// ErrFilterTime is returned for a request whose filters take too long. A short regular expression can take
-// seconds for each text.
+// ErrFilterTime is returned when a request's filters time out. Even a short regular expression can take seconds per string.
 var ErrFilterTime = errors.New("the filter timed out after 5 seconds: use simpler regular expressions, without repetitions such as {0,1000}, or request fewer items")
 
-// effort is the work on the filters of one request. It ends with the request.
+// effort stops the evaluation of a request's filters when they time out or the request is cancelled.
 type effort struct {
 	ended func() error // see Env.Ended
-	err   error        // why it has ended. The results of the filters then mean nothing
+	err   error        // why evaluation stopped; if set, the filters' results are invalid
 }
 
-// over reports whether the work has ended.
+// over reports whether evaluation must stop.
 func (e *effort) over() bool {
 	if e.err == nil && e.ended != nil {
 		e.err = e.ended()
@@ -25,8 +24,8 @@ func (e *effort) over() bool {
 	return e.err != nil
 }
 
-// shortText is how many bytes a regular expression is compared with at once. The largest expression takes
-// less than a second for so many.
+// shortText is the longest string, in bytes, that is matched without checking for cancellation. The largest regular expression takes less
+// than a second on a string of this size.
 const shortText = 4 << 10
 
 func (e *effort) matches(re *regexp.Regexp, text string) bool {
@@ -39,12 +38,12 @@ func (e *effort) matches(re *regexp.Regexp, text string) bool {
 	return re.MatchReader(&longText{effort: e, text: text})
 }
 
-// longText is a text that ends early when the work does.
+// longText reads a string, and returns io.EOF early if evaluation must stop.
 type longText struct {
 	effort *effort
 	text   string
 	at     int
-	next   int // where to ask again whether the work has ended
+	next   int // the offset of the next cancellation check
 }
 
 // ReadRune implements io.RuneReader.

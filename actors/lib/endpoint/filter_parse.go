@@ -10,23 +10,23 @@ import (
 	"github.com/hashicorp/go-bexpr/grammar"
 )
 
-// The limits of a filter expression: its length in bytes, how deep its brackets and its "not" nest, and
-// the steps to parse one comparison.
+// The limits of a filter expression: its length in bytes, the nesting depth of parentheses and "not", and the parser steps for one
+// comparison.
 const (
 	MaxFilterLength = 8 << 10
 	maxFilterDepth  = 100
 	maxFilterSteps  = 1 << 18
 )
 
-// parser reads "and", "or", "not" and brackets. It leaves the comparisons to the grammar of go-bexpr, which
-// takes four times as long for each level of brackets.
+// parser handles "and", "or", "not" and parentheses. It uses go-bexpr's grammar only for comparisons, because that grammar takes four times
+// as long with each level of parentheses.
 type parser struct {
 	text  string
-	at    int // the beginning of what is not parsed yet
+	at    int // the offset of the unparsed input
 	depth int
 }
 
-// The parts of an expression, at its beginning.
+// Patterns for the parts of an expression, anchored at the start of the unparsed input.
 var (
 	spaces     = regexp.MustCompile(`^[ \t\r\n]*`)
 	notWord    = regexp.MustCompile(`^not[ \t\r\n]+`)
@@ -36,7 +36,7 @@ var (
 	comparison = comparisonPattern()
 )
 
-// comparisonPattern returns what finds the end of a comparison. Its groups are the operands and the word "in".
+// comparisonPattern returns a pattern that matches one whole comparison. It captures the operands and the word "in".
 func comparisonPattern() *regexp.Regexp {
 	const (
 		text    = "\"[^\"]*\"|`[^`]*`"
@@ -66,7 +66,7 @@ func parseFilter(text string) (grammar.Expression, error) {
 	return e, nil
 }
 
-// skip goes on after what matches, and reports whether that is anything.
+// skip consumes the input that matches a pattern, and reports whether it consumed any.
 func (p *parser) skip(what *regexp.Regexp) bool {
 	found := what.FindString(p.text[p.at:])
 	p.at += len(found)
@@ -79,7 +79,7 @@ func (p *parser) and() (grammar.Expression, error) {
 	return p.chain(andWord, grammar.BinaryOpAnd, p.not)
 }
 
-// chain parses operands with a word between them.
+// chain parses a sequence of operands joined by one operator.
 func (p *parser) chain(word *regexp.Regexp, op grammar.BinaryOperator, operand func() (grammar.Expression, error)) (grammar.Expression, error) {
 	var operands []grammar.Expression
 	for len(operands) == 0 || p.skip(word) {
@@ -118,7 +118,7 @@ func (p *parser) not() (grammar.Expression, error) {
 	return nil, err
 }
 
-// group parses a comparison, or an expression in brackets.
+// group parses a comparison, or an expression in parentheses.
 func (p *parser) group() (grammar.Expression, error) {
 	if !strings.HasPrefix(p.text[p.at:], "(") {
 		if e, ok := p.compare(); ok {
@@ -168,7 +168,7 @@ func (p *parser) compare() (grammar.Expression, bool) {
 	return match, true
 }
 
-// noComparison returns the error of go-bexpr for what is not parsed yet.
+// noComparison returns go-bexpr's error for the unparsed input.
 func (p *parser) noComparison() error {
 	if collection.MatchString(p.text[p.at:]) {
 		return errors.New("any and all are not supported; a selector through a list, such as Checks.Status, matches if any element does")
@@ -178,7 +178,7 @@ func (p *parser) noComparison() error {
 			return r
 		}
 		return ' '
-	}, p.text[:p.at]) // the error has the position in the whole text
+	}, p.text[:p.at]) // padding, so that the error's position refers to the whole expression
 	if _, err := grammar.Parse("", []byte(before+p.text[p.at:]), grammar.MaxExpressions(maxFilterSteps)); err != nil {
 		return err
 	}
