@@ -11,11 +11,11 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// AutoConfig says which new client agents get their configuration from this server, and what is in it.
+// AutoConfig defines how this server authorizes auto-config requests, and which settings it returns.
 type AutoConfig struct {
-	Method     *wire.ACLAuthMethod // which JWTs prove who a client is
-	Assertions []string            // what their claims must say; see endpoint.CheckIntroduction
-	// Settings returns what all clients get.
+	Method     *wire.ACLAuthMethod // validates the clients' JWTs
+	Assertions []string            // conditions on the JWT's claims; see endpoint.CheckIntroduction
+	// Settings returns the settings common to all clients.
 	Settings func() *wire.AutoConfigResponse
 }
 
@@ -86,7 +86,7 @@ func (a Access) certify(ctx context.Context, args *wire.AutoConfigRequest, answe
 	return nil
 }
 
-// nodeToken creates the token with which a client agent does its own work.
+// nodeToken creates a client's agent token.
 func (a Access) nodeToken(ctx context.Context, node string) (*wire.ACLToken, error) {
 	token := new(wire.ACLToken)
 	r := &invocation{Access: a, method: &endpoint.ACLTokenSet, reply: token, args: &wire.ACLTokenSetRequest{Create: true, ACLToken: wire.ACLToken{

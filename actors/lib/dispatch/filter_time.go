@@ -7,10 +7,10 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 )
 
-// maxFilterTime is how long the filters of one request may take. endpoint.ErrFilterTime names it.
+// maxFilterTime is the timeout for evaluating one request's filters. The message of endpoint.ErrFilterTime repeats the value.
 const maxFilterTime = 5 * time.Second
 
-// FilterTime returns the function endpoint.Env.Ended for a request that begins now and ends with ctx.
+// FilterTime returns an endpoint.Env.Ended function that fails once maxFilterTime has passed or ctx is done.
 func FilterTime(ctx context.Context) func() error {
 	until := time.Now().Add(maxFilterTime)
 	return func() error {

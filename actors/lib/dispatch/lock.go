@@ -8,19 +8,19 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// locking has the keys whose locks requests are acquiring at this leader: one request at a time for each key.
+// locking serializes lock acquisitions on the leader: one request at a time for each key.
 //
-// A session that ends releases its locks, and nobody may acquire them during the lock delay, because the former holder may not know yet.
-// The leader checks the delay before it proposes the entry: an entry has no place for what was checked, and each server has its own
-// clock. Without the order, another client could acquire the lock and lose its session between the check and the entry, and the entry
-// would ignore the delay.
+// An invalidated session releases its locks, and no client may acquire them during the lock delay, because the former holder may not know
+// yet. The leader checks the delay before it proposes the log entry: the entry has no field for what was checked, and each server has its
+// own clock. Without serialization, another client could acquire the lock and lose its session after the check but before the entry is
+// applied, and the entry would bypass the delay.
 type locking struct {
 	mu   sync.Mutex
 	keys map[string]chan struct{} // closed when the request for the key has ended
 }
 
-// enter lets a request acquire the locks of keys, or returns a channel that is closed when it can try again. The caller calls leave when
-// its entry is applied.
+// enter reserves the keys for a request. If one is already reserved, it returns a channel that is closed when the request can retry.
+// Otherwise the caller must call leave once its log entry is applied.
 func (l *locking) enter(keys []string) (leave func(), wait <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // awsRetryAfter is the time between two attempts to reach AWS.
 const awsRetryAfter = 500 * time.Millisecond
 
-// askAWS has AWS say who has signed the requests of a login.
+// askAWS sends a login's signed requests to AWS, and returns the signer's identity.
 func askAWS(ctx context.Context, c *authmethod.AWS, token string) (*authmethod.Identity, error) {
 	login, err := c.Login(token)
 	if err != nil {
@@ -36,8 +36,8 @@ func askAWS(ctx context.Context, c *authmethod.AWS, token string) (*authmethod.I
 	return c.Identity(login, caller, entity)
 }
 
-// sendSigned sends a request that a client has signed, and returns the answer. It tries again where AWS was not reached or has
-// failed.
+// sendSigned sends a request that a client has signed, and returns the response body. It retries after network errors, server errors and
+// throttling.
 func sendSigned(ctx context.Context, r *authmethod.AWSRequest, retries int) ([]byte, error) {
 	for {
 		text, again, err := sendOnce(ctx, r)

@@ -17,21 +17,21 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Maintenance begins or ends the maintenance of any node or instance. Consul has no such method. The leader executes it:
+// Maintenance enables or disables maintenance mode for any node or instance. Consul has no such method. The leader executes it:
 //
-//  1. It writes the check that marks the maintenance into the catalog, as an order. Clients follow it from then on.
-//  2. It fires an event that makes the agent of the node read the catalog. The caller's token never goes to that agent.
-//  3. The agent takes the order over, and writes the check as its own, or deletes it.
+//  1. It writes the maintenance check to the catalog, marked as an order (a pending request). Clients see it immediately.
+//  2. It fires an event that makes the node's agent read the catalog. The caller's token is never sent to that agent.
+//  3. The agent applies the order: it registers the check as its own, or deletes it.
 //
-// An agent that is down does that when it is back. A node without an agent needs no order.
+// An agent that is down applies the order when it returns. A node without an agent needs no order.
 var Maintenance = &Operation[wire.MaintenanceRequest, struct{}]{method: "Catalog.Maintenance", run: maintenance}
 
 const (
-	// orderTimeout is how long an agent may take to take an order over.
+	// orderTimeout is how long the leader waits for the agent to apply an order.
 	orderTimeout = 6 * time.Second
-	// orderRepeat is the time after which the event is fired again: gossip may lose it.
+	// orderRepeat is the interval for resending the event, because gossip may lose it.
 	orderRepeat = 2 * time.Second
-	// maxReason is how many bytes the reason of a maintenance may have.
+	// maxReason limits the maintenance reason, in bytes.
 	maxReason = 4 << 10
 )
 
@@ -61,7 +61,7 @@ func maintenance(ctx context.Context, a Access, args *wire.MaintenanceRequest, _
 	if err := a.setMaintenanceCheck(ctx, args, check); err != nil || agent.Status != wire.HealthPassing {
 		return err
 	}
-	ctx = context.WithoutCancel(ctx) // an order must not stay if the agent would drop it
+	ctx = context.WithoutCancel(ctx) // an order that the agent would drop must be rolled back even if the caller disconnects
 	if a.orderTaken(ctx, args) {
 		return nil
 	}
@@ -72,8 +72,7 @@ func maintenance(ctx context.Context, a Access, args *wire.MaintenanceRequest, _
 		args.Node, orderTimeout)
 }
 
-// checkMaintenance returns an error unless the request is valid, and the caller may make it. The rights are those for the maintenance
-// at the agent itself.
+// checkMaintenance validates and authorizes the request. It requires the same permissions as the agent's own maintenance routes.
 func (a Access) checkMaintenance(args *wire.MaintenanceRequest) error {
 	view := a.cfg.View()
 	_, node := view.Node(nil, args.Node)
@@ -83,7 +82,7 @@ func (a Access) checkMaintenance(args *wire.MaintenanceRequest) error {
 	case args.ServiceID != "" && service != nil:
 		right = acl.ServiceWrite(service.Service)
 	case args.ServiceID != "":
-		right = acl.NodeRead(args.Node) // to learn that there is no such instance
+		right = acl.NodeRead(args.Node) // needed to learn that the instance does not exist
 	}
 	switch err := a.May(right); {
 	case err != nil:
@@ -111,7 +110,7 @@ func (a Access) maintenanceTerms(args *wire.MaintenanceRequest) wire.Maintenance
 	return terms
 }
 
-// setMaintenanceCheck writes the check that marks a maintenance. nil deletes it.
+// setMaintenanceCheck writes the maintenance check, or deletes it if check is nil.
 func (a Access) setMaintenanceCheck(ctx context.Context, args *wire.MaintenanceRequest, check *wire.HealthCheck) error {
 	if check == nil {
 		gone := &wire.DeregisterRequest{Datacenter: args.Datacenter, Node: args.Node, CheckID: wire.MaintenanceID(args.ServiceID)}
@@ -121,7 +120,7 @@ func (a Access) setMaintenanceCheck(ctx context.Context, args *wire.MaintenanceR
 	return Write(ctx, a, endpoint.Register, &wire.RegisterRequest{Datacenter: args.Datacenter, Node: args.Node, SkipNodeUpdate: true, Check: &own}, new(struct{}))
 }
 
-// orderTaken tells the agent of a node that there is an order, and reports whether it takes it over in time.
+// orderTaken notifies the node's agent of a maintenance order, and reports whether the agent applied it within orderTimeout.
 func (a Access) orderTaken(ctx context.Context, args *wire.MaintenanceRequest) bool {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
@@ -137,7 +136,7 @@ func (a Access) orderTaken(ctx context.Context, args *wire.MaintenanceRequest) b
 		if time.Since(fired) >= orderRepeat {
 			fired = time.Now()
 			event := messages.UserEvent{Name: messages.OrderEvent, NodeFilter: "(?i)^" + regexp.QuoteMeta(args.Node) + "$"}
-			_, _ = ask.Do(ctx, a.cfg.Events, &messages.FireEvent{Event: event}) // after an error it is repeated
+			_, _ = ask.Do(ctx, a.cfg.Events, &messages.FireEvent{Event: event}) // the loop retries after an error
 		}
 		wait, stop := context.WithDeadline(ctx, fired.Add(orderRepeat))
 		ws.Add(view.Abandoned()) // as in watch.State, which this package cannot import

@@ -10,32 +10,32 @@ import (
 
 // Outcome says how the request of another agent was executed.
 type Outcome struct {
-	// Shared is the answer of which the reply is a copy, if other requesters share that.
+	// Shared is the cached result that the reply was copied from, if other requesters share it.
 	Shared *querycache.Answer
 	// Parked is set for a blocking query that has no reply yet. The requester must call its Sleep.
 	Parked *Parked
 }
 
-// Parked is a blocking query that waits without a goroutine. A server has one for each query of each client agent, and their
-// stacks would be most of its memory. The requester takes turns between Sleep and Continue.
+// Parked is a blocking query that waits without a goroutine. A server holds one for each query of each client agent, so goroutine stacks
+// would take most of its memory. The requester calls Sleep and Continue alternately.
 type Parked struct {
 	read   *LocalRead
 	state  atomic.Int32
 	resume func()
 
 	timer     *time.Timer
-	stopWatch func() bool // of the context
+	stopWatch func() bool // stops watching the context
 }
 
 // The states of a Parked.
 const (
 	awake int32 = iota
 	asleep
-	woken // since it has last looked at the answer
+	woken // wake was called since the result was last checked
 )
 
-// Sleep returns at once. It calls resume on another goroutine when there may be another answer, the time is up, or ctx has
-// ended. resume must call Continue.
+// Sleep returns immediately. It calls resume on another goroutine when the result may have changed, the query times out, or ctx is done.
+// resume must call Continue.
 func (p *Parked) Sleep(ctx context.Context, resume func()) {
 	p.read.request.waiting.Add(1)
 	p.resume = resume
@@ -52,7 +52,7 @@ func (p *Parked) wake() {
 	}
 }
 
-// Continue goes on where AnswerForAgent has ended, and has the same results.
+// Continue resumes the query that AnswerForAgent parked. Its return values have the same meaning.
 func (p *Parked) Continue(ctx context.Context) (Outcome, error) {
 	r := p.read.request
 	r.waiting.Add(-1)

@@ -9,17 +9,17 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// ErrElsewhere ends a Subscription whose read this agent can no longer answer from a state of its own. A server can.
+// ErrElsewhere closes a Subscription that this agent can no longer serve from local state. The caller can query a server instead.
 var ErrElsewhere = errors.New("this agent has no local state to serve the read from")
 
-// Subscription follows a read on the state of this agent: that of a server, or the replica of a client agent. It has no
-// goroutine. It is used by one goroutine at a time.
+// Subscription watches a read on this agent's local state: a server's state store, or a client agent's replica. It runs no goroutine, and
+// is not safe for concurrent use.
 type Subscription struct {
 	read *LocalRead
 	wake func()
 }
 
-// Reply is a reply to a read that is followed. Others may share it: it must not be changed.
+// Reply is a result of a watched read. It may be shared, and must not be modified.
 type Reply struct {
 	Value any // a pointer to the reply type of the read; its QueryMeta is not filled in
 	Index uint64
@@ -27,8 +27,7 @@ type Reply struct {
 	cached *querycache.Answer // nil: a server has answered
 }
 
-// Encoding returns the result of encode. If others share the reply, encode runs once for all who use the same name (see
-// querycache.Answer.Encoding).
+// Encoding returns the result of encode. For a shared reply, encode runs only once per name (see querycache.Answer.Encoding).
 func (r *Reply) Encoding(name string, encode func() (encoding any, size int)) any {
 	if r.cached == nil {
 		encoding, _ := encode()
@@ -37,9 +36,8 @@ func (r *Reply) Encoding(name string, encode func() (encoding any, size int)) an
 	return r.cached.Encoding(name, encode)
 }
 
-// Subscribe begins to follow a read. wake is called, on any goroutine, whenever Next may have another reply; it must not
-// block. Subscribe returns nil if this agent cannot answer the read from a state of its own. args must not be changed
-// afterwards.
+// Subscribe starts watching a read. wake is called, on any goroutine, whenever Next may have a new reply; it must not block. Subscribe
+// returns nil if this agent cannot serve the read from local state. args must not be modified afterwards.
 func (a Access) Subscribe(m endpoint.ReadMethod, args wire.Read, wake func()) *Subscription {
 	r := &invocation{Access: a, method: m, args: args}
 	*args.Options() = wire.QueryOptions{AllowStale: true, Filter: args.Options().Filter}
@@ -47,26 +45,26 @@ func (a Access) Subscribe(m endpoint.ReadMethod, args wire.Read, wake func()) *S
 		return nil
 	}
 	l := r.startRead(m, args.Options())
-	if !l.shared || r.limited() != nil { // else a server answers, or explains the limit
+	if !l.shared || r.limited() != nil { // leave it to a server to respond, or to report the limit
 		return nil
 	}
 	return &Subscription{read: l, wake: wake}
 }
 
-// Next returns the newest reply if it is another one than that of the call before, else nil. After ErrElsewhere the
-// subscription has ended. Other errors are those of the read: the next call may succeed.
+// Next returns the latest reply, or nil if it has not changed since the previous call. ErrElsewhere means that the subscription is closed.
+// Other errors come from the read, and the next call may succeed.
 func (s *Subscription) Next(ctx context.Context) (*Reply, error) {
 	l := s.read
 	if l.request.cfg.Client && !l.request.replicaMayAnswer() {
 		return nil, s.end()
 	}
 	for changed := false; ; {
-		if l.subscribed != l.query && !l.subscribe(s.wake) { // the first call, or the caller has other rights
+		if l.subscribed != l.query && !l.subscribe(s.wake) { // the first call, or the caller's permissions have changed
 			return nil, s.end()
 		}
 		done, err := l.next(ctx)
 		changed = changed || done
-		if err != nil && !l.shared { // the caller got the error of a query of its own, since that may name its token
+		if err != nil && !l.shared { // the error came from a private query, because it may name the caller's token
 			l.findQuery(l.request.Rights())
 		}
 		switch {
