@@ -6,7 +6,7 @@ import "time"
 type KeyHistoryRequest struct {
 	Datacenter string
 	Key        string
-	Recurse    bool // Key is a prefix: return the last change of each key that has it
+	Recurse    bool // treat Key as a prefix, and return the latest change to each key under it
 	Values     bool // return the values, too; not with Recurse
 	QueryOptions
 }
@@ -14,7 +14,7 @@ type KeyHistoryRequest struct {
 // RequestDatacenter implements Request.
 func (r *KeyHistoryRequest) RequestDatacenter() string { return r.Datacenter }
 
-// KeyVersion is a key as a write has left it.
+// KeyVersion is the state of a key after a write.
 type KeyVersion struct {
 	Key     string
 	Index   uint64    // of the write
@@ -27,16 +27,16 @@ type KeyVersion struct {
 	Value   []byte `json:",omitempty"`
 }
 
-// Author is the token of a write, as it was then.
+// Author identifies the token used for a write, with its description at that time.
 type Author struct{ AccessorID, Description string }
 
-// KeyHistory answers KVS.History.
+// KeyHistory is the response to KVS.History.
 type KeyHistory struct {
 	Versions []KeyVersion // the newest first
 	QueryMeta
 }
 
-// InstanceChange says when an instance of a service has got another status: that of its worst check.
+// InstanceChange records a change in a service instance's status, which is the status of its worst check.
 type InstanceChange struct {
 	Time                     time.Time // by the clock of the leader
 	Node, Service, ServiceID string
@@ -44,10 +44,10 @@ type InstanceChange struct {
 	Check, Output            string `json:",omitempty"` // the name of the worst check and the beginning of its output, unless it passes
 }
 
-// HourMinutes is how many minutes the history of health has.
+// HourMinutes is the length of the health history, in minutes.
 const HourMinutes = 60
 
-// The letters of HealthHour.Minutes. A minute has the worst state that it has seen.
+// The letters in HealthHour.Minutes. Each stands for the worst state during that minute.
 const (
 	MinuteUnknown  = '?' // the server does not remember it
 	MinuteAbsent   = '-' // no instance was registered
@@ -68,15 +68,15 @@ type HealthHistory struct {
 	Start   time.Time // of the first minute
 	Unknown int       // how many of the first minutes the server does not remember
 
-	// Services has the service that was asked for, or else all that have changed.
+	// Services holds the requested service or, if none was requested, every service whose health changed.
 	Services []HealthHour
-	// Instances and Changes are those of the service that was asked for: the instances that have changed, and their changes, the newest
+	// Instances and Changes are set only for a requested service. They list its instances whose status changed, and those changes, newest
 	// first.
 	Instances []HealthHour     `json:",omitempty"`
 	Changes   []InstanceChange `json:",omitempty"`
 }
 
-// IndexedHealthHistory answers Health.History.
+// IndexedHealthHistory is the response to Health.History.
 type IndexedHealthHistory struct {
 	History HealthHistory
 	QueryMeta

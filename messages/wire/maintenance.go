@@ -7,21 +7,21 @@ import (
 
 // The types of the checks that mark maintenance.
 const (
-	// MaintenanceType is that of a check which the agent of the node has.
+	// MaintenanceType marks a check that the node's agent owns.
 	MaintenanceType = "maintenance"
-	// MaintenanceOrderType is that of a check which the servers have written, and which the agent of the node has not taken over
-	// yet. A critical one begins the maintenance, and a passing one ends it.
+	// MaintenanceOrderType marks a check that the servers wrote and the node's agent has not yet applied. A critical check enables maintenance
+	// mode, and a passing check disables it.
 	MaintenanceOrderType = "maintenance-order"
 )
 
-// MaintenanceRequest begins or ends the maintenance of a node, or of an instance on it.
+// MaintenanceRequest enables or disables maintenance mode for a node or one of its instances.
 type MaintenanceRequest struct {
 	Datacenter string
 	Node       string
 	ServiceID  string // empty: the whole node
 	Enable     bool
 	Reason     string
-	Duration   time.Duration // 0: it has no end
+	Duration   time.Duration // 0: until disabled
 	WriteRequest
 }
 
@@ -54,11 +54,11 @@ func (c *HealthCheck) MarksMaintenance() bool {
 	return c.Status == HealthCritical && strings.HasPrefix(c.CheckID, "_") && c.CheckID == MaintenanceID(c.ServiceID)
 }
 
-// MaintenanceTerms say who has begun a maintenance, and when it ends. They are the output of its check, so that every version of
-// Consul stores and shows them.
+// MaintenanceTerms records who enabled maintenance mode, and when it expires. The terms are kept in the check's output, so that every
+// Consul version stores and shows them.
 type MaintenanceTerms struct {
 	Author     string    // may be empty
-	Begin, End time.Time // End is zero if it has none
+	Begin, End time.Time // End is zero if the maintenance does not expire
 }
 
 // String returns the terms as lines: "Since: 2026-01-02T03:04:05Z", "Until: …" and "By: …".
@@ -73,7 +73,7 @@ func (t MaintenanceTerms) String() string {
 	return text
 }
 
-// ParseMaintenanceTerms is the reverse of MaintenanceTerms.String. What the text lacks is zero.
+// ParseMaintenanceTerms parses the output of MaintenanceTerms.String. Missing fields stay zero.
 func ParseMaintenanceTerms(output string) (t MaintenanceTerms) {
 	for line := range strings.SplitSeq(output, "\n") {
 		switch name, value, _ := strings.Cut(line, ": "); name {

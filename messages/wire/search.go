@@ -1,17 +1,17 @@
 package wire
 
-// SearchRequest asks for everything that has all words of a text, in any case.
+// SearchRequest searches for objects that match every word in Text, ignoring case.
 type SearchRequest struct {
 	Datacenter string
 	Text       string
-	Limit      int // of the matches of each kind
+	Limit      int // the maximum number of matches per kind
 	QueryOptions
 }
 
 // RequestDatacenter implements Request.
 func (r *SearchRequest) RequestDatacenter() string { return r.Datacenter }
 
-// SearchKind is a kind of thing that a search finds.
+// SearchKind is a kind of searchable object.
 type SearchKind string
 
 // The kinds that a search finds.
@@ -26,23 +26,23 @@ const (
 	SearchRoles         SearchKind = "role"
 )
 
-// SearchMatch is a thing that a search has found.
+// SearchMatch is one search result.
 type SearchMatch struct {
 	Name   string
 	Path   []string // identifies it among its kind: service, node and ID of an instance; kind and name of an entry; else one name or ID
 	Detail string   `json:",omitempty"` // what matches, if the name does not
-	Rank   int      // 0: the text is its name; the higher, the less it fits
+	Rank   int      // 0: an exact name match; higher ranks are weaker matches
 }
 
-// SearchGroup has the best matches of a kind.
+// SearchGroup holds the best matches of one kind.
 type SearchGroup struct {
 	Kind       SearchKind
 	Matches    []SearchMatch
-	Count      int  // of all matches
+	Count      int  // the total number of matches
 	Incomplete bool `json:",omitempty"` // there are too many of this kind to search all
 }
 
-// SearchResult answers Internal.Search.
+// SearchResult is the response to Internal.Search.
 type SearchResult struct {
 	Groups []SearchGroup
 	QueryMeta

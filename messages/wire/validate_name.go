@@ -9,8 +9,8 @@ import (
 // MaxName is how long the name or ID of a node, a service or a check may be, in bytes.
 const MaxName = 1024
 
-// CheckName returns an error for a name or an ID with which a person could not find its object again. It is for new objects:
-// those that are stored already stay.
+// CheckName rejects a name or ID that would make its object hard for a user to find again. It applies only to new objects: stored objects
+// stay valid.
 func CheckName(what, name string) error {
 	if len(name) > MaxName {
 		return fmt.Errorf("the %s has %d bytes. Must be at most %d", what, len(name), MaxName)
