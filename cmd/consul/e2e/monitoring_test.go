@@ -73,9 +73,9 @@ func TestMonitoring(t *testing.T) {
 	leader := m.Leader()
 	first := m.Others(leader)[0]
 	first.Kill()
-	m.awaitAlerts("ConsulAgentDown", "ConsulNoServerMayFail", "ConsulServerGone", "ConsulUnhealthy")
+	m.awaitAlerts("ConsulAgentDown", "ConsulNoServerMayFail", "ConsulProblem", "ConsulServerGone", "ConsulUnhealthy")
 	leader.Kill()
-	m.awaitAlerts("ConsulAgentDown", "ConsulNoLeader", "ConsulServerGone")
+	m.awaitAlerts("ConsulAgentDown", "ConsulNoLeader", "ConsulProblem", "ConsulServerGone")
 	first.Restart()
 	leader.Restart()
 	m.awaitAlerts()
