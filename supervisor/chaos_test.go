@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	serverclient "github.com/actor-consul/consul/actors/serverrpc/client"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/cmd/consul/rpcclient"
 	"github.com/actor-consul/consul/messages"
 )
@@ -30,7 +30,7 @@ const (
 // write is lost. The cases come from the tree, so a new actor is covered automatically.
 // They run one at a time, because each counts the goroutines of the process.
 func TestCrash(t *testing.T) {
-	agenttest.Long(t)
+	tier.Long(t)
 	for _, c := range newTestBuilder(t).tree() {
 		t.Run(c.name, func(t *testing.T) {
 			if c.policy == noRestart {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -25,7 +25,7 @@ const queriesPerCrash = 3400
 // TestDNSCrashes sends queries without a pause while the dns actor fails once a second. A
 // client that repeats a failed query after a moment, as resolvers do, must get an answer.
 func TestDNSCrashes(t *testing.T) {
-	agenttest.Long(t)
+	tier.Long(t)
 	s := newSite(t)
 	s.start()
 	defer s.stop()

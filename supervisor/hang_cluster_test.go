@@ -10,13 +10,13 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/server/session"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
 // TestHungLeaderHandsOver hangs the session actor on the leader of three servers.
 func TestHungLeaderHandsOver(t *testing.T) {
-	agenttest.Long(t)
+	tier.Long(t)
 	t.Parallel()
 	hangable := func(tree []child) {
 		c := &tree[slices.IndexFunc(tree, func(c child) bool { return c.name == session.Name })]

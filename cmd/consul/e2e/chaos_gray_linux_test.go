@@ -31,9 +31,8 @@ const (
 var grayShortForm = []string{"hung-disk/leader", "lan-both/leader", "slow-start/follower"}
 
 // TestGrayMatrix partly breaks one machine in each cell, and checks that the clients of all other agents are still served. It
-// prints a table of the results. See "Gray failures" in docs/design/testing.md.
+// prints a table of the results. See "Gray failures" in doc.go.
 func TestGrayMatrix(t *testing.T) {
-	agenttest.Long(t)
 	var cells []*grayCell
 	t.Cleanup(func() {
 		table := "| Cell | Pause in writes | Elections | Failed requests | Status | Result |\n|---|---|---|---|---|---|\n"
@@ -189,7 +188,6 @@ func firstErrors(errs []error) error { return errors.Join(errs[:min(len(errs), 2
 // TestGrayRestarts restarts servers with SIGTERM under heavy load; every other restart is the leader's. No request to a client
 // agent may fail.
 func TestGrayRestarts(t *testing.T) {
-	agenttest.Long(t)
 	if withEtcd() {
 		t.Skip("etcd has no client agents: make gray")
 	}

@@ -54,7 +54,6 @@ var scenarios = []struct {
 //
 // The seed repeats the faults and their times, but the processes may behave differently.
 func TestChaos(t *testing.T) {
-	agenttest.Long(t)
 	if !*chaosAll {
 		t.Parallel()
 		c := newChaos(t, 3, 1)

@@ -11,7 +11,6 @@ import (
 // TestRecover kills two of three servers permanently, recovers the third while it is running,
 // and adds two new servers.
 func TestRecover(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	c := newServers(t, 3, 91)
 	leader := c.Leader()
@@ -59,7 +58,6 @@ func TestRecover(t *testing.T) {
 // cluster. Neither side adds the other to its peer set, both log that, and neither leader nor
 // the data change.
 func TestBootstrapBeside(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	c := newServers(t, 3, 101, steadyLeader...)
 	leader := c.Leader()

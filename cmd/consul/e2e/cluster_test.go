@@ -21,7 +21,6 @@ import (
 // TestCluster tests three servers and a client agent: the cluster forms, its leader leaves,
 // its leader is killed, and a leave that would cost the quorum is refused.
 func TestCluster(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	c := newCluster(t, 31)
 	c.forms()
@@ -234,7 +233,6 @@ func TestClusterMoves(t *testing.T) {
 // the agents would find each other after a minute. Then the client moves; its service must
 // stay in the catalog throughout.
 func TestClusterMovesUnderAClient(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	c := newCluster(t, 111)
 	agenttest.AwaitVoters(c.Servers...)

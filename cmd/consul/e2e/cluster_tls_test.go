@@ -33,7 +33,6 @@ type tlsCluster struct {
 // refused, and the certificates are replaced by those of another authority without a failed
 // write.
 func TestClusterTLS(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	ours, theirs, next := catest.New(t, "ours"), catest.New(t, "theirs"), catest.New(t, "next")
 	c := newTLSCluster(t, 101, ours)

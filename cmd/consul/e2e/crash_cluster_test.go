@@ -12,7 +12,6 @@ import (
 // quorum is lost, and restarts them; and it suspends the leader until there is another one. Afterwards,
 // every server must have all acknowledged writes.
 func TestCrashCluster(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	c := newCrash(t)
 	c.servers = newServers(t, 3, 71, frequentSnapshots...).Servers

@@ -30,7 +30,6 @@ const (
 // the catalog may show the check as critical before its deadline, or as passing long after it: a
 // restart must not change the deadline.
 func TestCrashTTL(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	a := agenttest.StartServer(t, agenttest.Options{Name: "ttl", Args: []string{"-log-level", "warn"}})
 	client := a.Client()

@@ -51,7 +51,6 @@ func TestRememberedQuery(t *testing.T) {
 // TestMaxStale kills the only server while a client agent has max_stale = "1s". After a second, the agent must
 // answer with SERVFAIL until the server is back.
 func TestMaxStale(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	server := agenttest.Start(t, agenttest.Options{Name: "server", Addr: loopback(97), Args: agenttest.Bootstrap()})
 	client := agenttest.Start(t, agenttest.Options{

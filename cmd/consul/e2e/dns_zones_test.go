@@ -17,7 +17,6 @@ import (
 // TestDNSZones runs two instances in each of the zones a and b, and in another region's zone c. A client agent in zone a and a server in
 // zone b answer queries without interruption while the agents that host the instances crash and return.
 func TestDNSZones(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	prefer := []string{"-hcl", "dns_config { locality_aware_lookup = true }"}
 	server := startInZone(t, "server", "eu", "b", agenttest.Bootstrap(prefer...))

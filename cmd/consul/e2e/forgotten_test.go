@@ -45,7 +45,6 @@ func TestForgotten(t *testing.T) {
 // TestLeftWithoutServers makes a client agent leave while the only server is down. When the server is
 // back, it must deregister the node: another client agent still has it in the pool as left.
 func TestLeftWithoutServers(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	server := agenttest.StartServer(t, agenttest.Options{Name: "server", Addr: loopback(106)})
 	join := agenttest.RetryJoin([]string{server.LANAddr})

@@ -26,7 +26,6 @@ type growth struct {
 // TestGrowth does each kind of work with n and with 10 n things, and compares the processor time of the agent. Work whose cost
 // grows with the square takes 100 times as much.
 func TestGrowth(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	for name, g := range map[string]growth{
 		"start":    {args: definitions(t)},

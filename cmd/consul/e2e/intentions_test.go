@@ -35,7 +35,6 @@ const (
 // TestIntentionsAgree generates intentions and requests. The built-in proxy, Envoy (with -envoy), the check endpoint and
 // `consul intention check` must decide each request as the reference model does.
 func TestIntentionsAgree(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	seed, rounds := *intentionsSeed, *intentionsRounds
 	if seed == 0 {

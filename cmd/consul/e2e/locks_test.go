@@ -28,7 +28,6 @@ const slots = 2
 // any time, and at most two the semaphore. After the end of a session, the lock delay must pass
 // before another client gets the lock, even if the leader changes.
 func TestClusterLocks(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	c := newCluster(t, 161)
 	lock, semaphore := &holdLog{}, &holdLog{}

@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -138,7 +137,6 @@ func exited(pid int) bool {
 //
 //	go test ./cmd/consul/e2e -v -run 'TestProxyRe(load|start)' -args -proxy-restarts=20 -proxy-redis
 func TestProxyReload(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	m := startMesh(t)
 	u, load := m.proxyUnit(), m.proxyLoad()
@@ -182,7 +180,6 @@ func TestProxyReload(t *testing.T) {
 
 // TestProxyRestart stops and starts the proxies under load. The socket store must keep every connection from being refused.
 func TestProxyRestart(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	m := startMesh(t)
 	u, load := m.proxyUnit(), m.proxyLoad()

@@ -22,7 +22,6 @@ import (
 // TestProxiesAreSpread connects proxies to two servers, with the library that consul-dataplane has, and adds a third server. The servers
 // share the proxies. A proxy that goes to another server loses nothing, and gets nothing again but a certificate.
 func TestProxiesAreSpread(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	const proxies, first = 12, 191
 	port := agenttest.FreePortOn(t, "0.0.0.0") // free on all addresses: clients know one port for all servers

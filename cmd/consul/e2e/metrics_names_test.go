@@ -43,7 +43,6 @@ var everyServer = strings.Fields(`
 // TestMetricNames sends requests of all types to a client agent and a server. Each must then have the metrics for them,
 // with Consul's names.
 func TestMetricNames(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	const telemetry = `telemetry { prometheus_retention_time = "1h", disable_hostname = true, enable_host_metrics = true }`
 	server := agenttest.Start(t, agenttest.Options{Name: "server", Addr: loopback(81), Args: agenttest.Bootstrap("-hcl", telemetry)})

@@ -11,7 +11,6 @@ import (
 // TestRenamed restarts a client agent under another name. When the member with the old name has failed, the node must
 // still be in the catalog under the new name, with its services and sessions.
 func TestRenamed(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	server := agenttest.Start(t, agenttest.Options{Name: "server", Addr: loopback(99), Args: agenttest.Bootstrap()})
 	join := agenttest.RetryJoin([]string{server.LANAddr})

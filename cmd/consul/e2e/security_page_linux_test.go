@@ -31,7 +31,6 @@ type securityPage struct {
 
 // TestSecurityPage checks that a reader who copies the page gets a cluster that works and is closed.
 func TestSecurityPage(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	const first = 171
 	p := readSecurityPage(t)

@@ -31,7 +31,6 @@ const (
 // of the peer set is running, there must soon be a leader. At the end, all servers must have all
 // acknowledged writes, see each other, and be voters.
 func TestSequences(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	first, last := uint64(0), uint64(2)
 	switch {

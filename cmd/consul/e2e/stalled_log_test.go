@@ -34,7 +34,6 @@ func fullPipe(t *testing.T) *os.File {
 
 // TestStalledLog runs an agent with one stalled destination. The other one must receive the log up to its last line.
 func TestStalledLog(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	for _, stalled := range []string{"stdout", "file"} {
 		t.Run(stalled, func(t *testing.T) {

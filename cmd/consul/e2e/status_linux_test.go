@@ -21,10 +21,8 @@ import (
 
 const statusPath = "/v1/operator/status"
 
-// TestStatusOfMistakes makes common mistakes in a hardened cluster, and repairs them as `consul status` advises. See "Status" in
-// docs/design/testing.md.
+// TestStatusOfMistakes makes common mistakes in a hardened cluster, and repairs them as `consul status` advises. See doc.go.
 func TestStatusOfMistakes(t *testing.T) {
-	agenttest.Long(t)
 	t.Parallel()
 	steady, disruptive, clients := steadyMistakes(), disruptiveMistakes(), []string{"web-1"}
 	for _, m := range slices.Concat(steady, disruptive) {

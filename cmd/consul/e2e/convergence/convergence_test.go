@@ -36,7 +36,6 @@ func TestMain(m *testing.M) { agenttest.Main(m) }
 
 // TestConvergence plays generated writes and faults on a primary datacenter with a client agent, a secondary datacenter and a peer.
 func TestConvergence(t *testing.T) {
-	agenttest.Long(t)
 	if needsNetwork(t) {
 		_, err := network.New(t, 1)
 		agenttest.Require(t, err)

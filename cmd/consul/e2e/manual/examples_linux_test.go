@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // stepTimeout is how long a command is repeated until it gives the result that the page shows.
@@ -53,7 +54,7 @@ func TestExamples(t *testing.T) {
 		pages++
 		t.Run(strings.ReplaceAll(name, "/", "_"), func(t *testing.T) {
 			if !slices.Contains(quickPages, name) {
-				agenttest.Long(t)
+				tier.Long(t)
 			}
 			t.Parallel()
 			play(t, slices.Concat(p.before, p.steps))

@@ -45,7 +45,6 @@ const serverConfig = `
 
 // TestRealTraffic sends testdata/requests.txt to real agents, and validates each request and response against the document that they serve.
 func TestRealTraffic(t *testing.T) {
-	agenttest.Long(t)
 	script, err := os.ReadFile("testdata/requests.txt")
 	agenttest.Check(t, err)
 	c := startCluster(t)
