@@ -354,6 +354,7 @@ func TestCopiesOfPrimary(t *testing.T) {
 	}{
 		{"read policies", &endpoint.ACLPolicyList, &wire.ACLPolicyListRequest{}, ""},
 		{"read tokens", &endpoint.ACLTokenList, &wire.ACLTokenListRequest{}, ""},
+		{"explain a local token", &endpoint.ACLExplain, &wire.ACLExplainRequest{Accessor: local, Resource: "key", Access: "read", Name: "k"}, ""},
 		{"write a policy", &endpoint.ACLPolicySet, &wire.ACLPolicySetRequest{}, away},
 		{"create a local token", &endpoint.ACLTokenSet, newToken, ""},
 		{"create a global token", &endpoint.ACLTokenSet, token(""), away},

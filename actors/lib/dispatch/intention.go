@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
@@ -24,7 +23,7 @@ var IntentionApply = &Operation[wire.IntentionRequest, string]{method: "Intentio
 // Consul's servers drop the IDs from a config entry that an agent writes, and reject its intentions' metadata.
 func (a Access) ApplyIntention(ctx context.Context, args *wire.IntentionRequest) (id string, err error) {
 	err = Do(ctx, a, IntentionApply, args, &id)
-	if err != nil && strings.HasSuffix(err.Error(), "can't find method "+IntentionApply.Name()) { // the server runs 0.1.0
+	if wire.IsUnknownMethod(err) { // the server runs 0.1.0
 		err = intentionApply(ctx, a, args, &id)
 	}
 	return id, err

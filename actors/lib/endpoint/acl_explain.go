@@ -7,7 +7,7 @@ import (
 
 // ACLExplain says whether a token has a right, and which rule of which policy decides that. Consul has no
 // such method. Everybody may ask about the own token.
-var ACLExplain = Read[wire.ACLExplainRequest, wire.ACLExplanation]{"ACL.Explain", PrimaryUnlessLocalToken, aclExplain}
+var ACLExplain = Read[wire.ACLExplainRequest, wire.ACLExplanation]{"ACL.Explain", PrimaryOrTokenReplica, aclExplain}
 
 func aclExplain(env *Env, args *wire.ACLExplainRequest, reply *wire.ACLExplanation) error {
 	right, err := acl.ParseRight(args.Resource, args.Access, args.Name)
