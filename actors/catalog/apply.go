@@ -19,6 +19,8 @@ type entry struct {
 
 	appended time.Time // to the log, by the clock of the leader
 	token    string    // of a write of keys, for their history
+
+	beforeUpgrade bool // see FSM.SetUpgradeIndex
 }
 
 // writer receives the writes of an entry: it is the store, or a batch.
@@ -95,6 +97,7 @@ func newApplier[T any](do func(*entry, *T) (any, error)) applier {
 func (e *entry) update(fn func(*state.Tx) error) error {
 	return e.to.Update(e.index, e.now, func(tx *state.Tx) error {
 		tx.SetOrigin(e.appended, e.token)
+		tx.ForceOwnChainRules(e.beforeUpgrade)
 		return fn(tx)
 	})
 }

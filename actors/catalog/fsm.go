@@ -35,6 +35,7 @@ type FSM struct {
 	skipped      map[wire.MessageType]bool // unknown types that were reported already
 	chunks       chunks                    // of incomplete entries
 	replayEnd    uint64                    // index of the last entry that was in the log when raft started
+	upgradeIndex uint64                    // see SetUpgradeIndex
 	restoreIndex uint64                    // log index at which the next restored snapshot takes effect
 	prepare      func(*state.Store)        // is called for each new store; may be nil
 	changesFile  changesFile
@@ -114,7 +115,7 @@ func (f *FSM) Apply(log *raft.Log) (result any) {
 func (f *FSM) write(to writer, do applier, t wire.MessageType, log *raft.Log, body []byte) (result any, err error) {
 	now := time.Now()
 	defer durations[t&^wire.IgnoreUnknownTypeFlag].Since(now)
-	e := &entry{to: to, index: log.Index, now: f.timeOf(log, now), body: body}
+	e := &entry{to: to, index: log.Index, now: f.timeOf(log, now), body: body, beforeUpgrade: log.Index < f.upgradeIndex}
 	if e.appended = log.AppendedAt; e.appended.IsZero() {
 		e.appended = e.now
 	}
@@ -137,6 +138,10 @@ func (f *FSM) assemble(log *raft.Log) (data []byte, whole bool, err error) {
 // SetReplayEnd sets the index of the last entry that was in the log when raft started.
 // Entries up to it are replayed from disk. Raft calls it before the first Apply.
 func (f *FSM) SetReplayEnd(index uint64) { f.replayEnd = index }
+
+// SetUpgradeIndex says that a release before 0.5.0 received the entries below this index. They are replayed by that release's rules,
+// because later writes may depend on the result. Raft calls it before the first Apply.
+func (f *FSM) SetUpgradeIndex(index uint64) { f.upgradeIndex = index }
 
 // timeOf returns the time from which the lock delays of an entry count.
 //

@@ -25,6 +25,8 @@ var (
 	// keyStoppedAt is the last index of the log at an orderly stop. It is deleted when
 	// the log is opened, because the next write makes it wrong.
 	keyStoppedAt = []byte("StoppedAt")
+	// keyUpgradeIndex is the first log index that this server did not receive while it ran a release before 0.5.0.
+	keyUpgradeIndex = []byte("UpgradeIndex")
 )
 
 // disk stores the log, the term and the votes of a server. After a failed write

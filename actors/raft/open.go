@@ -52,6 +52,9 @@ func open(cfg Config, notify func(any)) (n *node, err error) {
 	if err := n.openStores(); err != nil {
 		return n, err
 	}
+	if err := n.loadUpgradeIndex(); err != nil {
+		return n, err
+	}
 	n.openTransport()
 	lib := cfg.raftConfig()
 	lib.NotifyCh = n.leaderChanges
@@ -222,6 +225,23 @@ func (n *node) checkSnapshots() error {
 		return n.journal.DeleteRange(first, last)
 	}
 	return nil
+}
+
+// loadUpgradeIndex passes keyUpgradeIndex to a state machine that needs it. The first start of this release stores it.
+func (n *node) loadUpgradeIndex() error {
+	fsm, ok := n.cfg.FSM.(interface{ SetUpgradeIndex(index uint64) })
+	if !ok {
+		return nil
+	}
+	index, err := n.journal.GetUint64(keyUpgradeIndex)
+	if err == nil && index == 0 {
+		if index, err = n.journal.LastIndex(); err == nil {
+			index++
+			err = n.journal.SetUint64(keyUpgradeIndex, index)
+		}
+	}
+	fsm.SetUpgradeIndex(index)
+	return err
 }
 
 // startReplay records the last index that was in the log before raft started. It also

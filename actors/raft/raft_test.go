@@ -75,6 +75,29 @@ func TestReplaying(t *testing.T) {
 	}
 }
 
+type upgradedFSM struct {
+	*words
+	index uint64
+}
+
+func (f *upgradedFSM) SetUpgradeIndex(index uint64) { f.index = index }
+
+func TestUpgradeIndexIsStoredOnce(t *testing.T) {
+	s := newServer(t, "a", func(c *Config) { c.Bootstrap, c.DataDir = true, t.TempDir() }).start().leads()
+	restart := func() *upgradedFSM {
+		s.mustPut("x")
+		s.stop()
+		fsm := &upgradedFSM{words: &words{}}
+		s.cfg.FSM = fsm
+		s.start().leads()
+		return fsm
+	}
+	first, second := restart(), restart()
+	if want := first.written + 1; want == 1 || first.index != want || second.index != want {
+		t.Errorf("the upgrade index is %d and then %d, want %d", first.index, second.index, want)
+	}
+}
+
 func TestReadIndexWaitsForTheLeaderToBeReady(t *testing.T) {
 	s := newServer(t, "a", bootstrap).start().awaitLeader()
 	if _, ok := s.status.Load().LocalReadIndex(); ok {

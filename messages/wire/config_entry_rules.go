@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// ChainRules selects how servers check a config entry write against the discovery chains. The log entry alone determines the rules,
-// so every server and every replay decides alike.
+// ChainRules selects how servers check a config entry write against the discovery chains. The log entry determines the rules,
+// so every server decides alike. Only the entries that an earlier release received on this server keep that release's rules.
 type ChainRules int
 
 const (

@@ -43,6 +43,16 @@ func (tx *Tx) ConfigEntryApply(r *wire.ConfigEntryRequest) (bool, error) {
 	return err == nil, err
 }
 
+// ForceOwnChainRules overrides the chain rules that the log entry selects.
+func (tx *Tx) ForceOwnChainRules(force bool) { tx.ownRules = force }
+
+func (tx *Tx) chainRules(selected wire.ChainRules) wire.ChainRules {
+	if tx.ownRules {
+		return wire.OwnChainRules
+	}
+	return selected
+}
+
 // indexMatches returns false if the request is a CAS with the wrong index.
 func indexMatches(r *wire.ConfigEntryRequest, existing *configEntry) (bool, error) {
 	switch r.Op {
@@ -82,7 +92,7 @@ func (tx *Tx) setConfigEntry(e wire.ConfigEntry, existing *configEntry, withStat
 		if !withStatus {
 			keepStatus(e, was)
 		}
-		if err := tx.checkConfigEntry(e.GetKind(), e.GetName(), e, was, rules); err != nil {
+		if err := tx.checkConfigEntry(e.GetKind(), e.GetName(), e, was, tx.chainRules(rules)); err != nil {
 			return err
 		}
 	}
@@ -105,7 +115,7 @@ func (tx *Tx) setConfigEntry(e wire.ConfigEntry, existing *configEntry, withStat
 func (tx *Tx) deleteConfigEntry(existing *configEntry, rules wire.ChainRules) error {
 	kind, name := existing.GetKind(), existing.GetName()
 	if tx.sharesLog() {
-		if err := tx.checkConfigEntry(kind, name, nil, existing.ConfigEntry, rules); err != nil {
+		if err := tx.checkConfigEntry(kind, name, nil, existing.ConfigEntry, tx.chainRules(rules)); err != nil {
 			return err
 		}
 	}

@@ -116,6 +116,7 @@ type Tx struct {
 	restoring    bool            // keep the indexes that the records of a snapshot have
 	manyMeta     bool            // see AllowManyMeta
 	comparePorts bool            // see ComparePorts
+	ownRules     bool            // see ForceOwnChainRules
 	stale        []staleInstance // rows of the instances table to update
 	history      *history        // nil while a snapshot is restored
 	origin       origin
