@@ -28,7 +28,7 @@ export GOFLAGS := -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(TOOL) $(sh
 BROWSER_TAGS := $(TAGS),browser,cdproto_jsoncompat
 
 help: ## Show this list
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 run: build ## Build, and run a single server with the web interface and the mesh (ARGS="-flag …" adds flags)
 	./$(BIN) agent -server -bootstrap -ui -bind 127.0.0.1 -grpc-port 8502 -data-dir $(DATA) $(ARGS)

@@ -102,7 +102,7 @@ func newChaos(t *testing.T, servers, clients int) *chaos {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("to repeat it: make chaos ARGS='-chaos-servers %d -chaos-seed %d'", servers, seed)
+	t.Logf("to repeat it: make linearizable ARGS='-chaos-servers %d -chaos-seed %d'", servers, seed)
 	c := &chaos{t: t, random: rand.New(rand.NewPCG(seed, 0)), history: newHistory()}
 	spec := agenttest.Spec{Servers: servers, Clients: 1, Options: agenttest.Options{Client: "127.0.0.1", Args: agenttest.ACLs(chaosManager, "agent", "default")}}
 	if hosts, err := network.New(t, servers+1); err == nil {
