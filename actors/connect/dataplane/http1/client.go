@@ -23,8 +23,8 @@ import (
 const (
 	// maxInline is the largest body that is written before the response is read, if it has already arrived. It fits into a socket's buffer.
 	maxInline = 16 << 10
-	// maxInterim is how many 1xx responses may precede the final one.
-	maxInterim = 8
+	// maxInterimBytes limits the total size of the 1xx responses before the final one.
+	maxInterimBytes = 1 << 20
 	// sweepEvery is how often idle connections are checked.
 	sweepEvery = 10 * time.Second
 	// bodyWriteTimeout is how long to wait, after the response, for the goroutine that writes the request body.
@@ -33,7 +33,7 @@ const (
 
 var (
 	errNoResponse = errors.New("the connection closed before the response")
-	errInterim    = errors.New("too many 1xx responses")
+	errInterim    = errors.New("the 1xx responses exceed 1 MiB")
 )
 
 // ErrTarget is the error for a request that cannot be written in HTTP/1.
@@ -242,8 +242,13 @@ func (cc *clientConn) readHead() (*http.Response, error) {
 	if _, err := cc.in.Peek(1); err != nil {
 		return nil, fmt.Errorf("%w: %w", errNoResponse, err)
 	}
-	for range maxInterim {
-		resp, err := readResponse(cc.in)
+	for size := 0; size <= maxInterimBytes; {
+		lines, err := readLines(cc.in, false, MaxHeadBytes)
+		if err != nil {
+			return nil, err
+		}
+		size += len(lines)
+		resp, err := parseResponse(lines)
 		if err != nil || resp.StatusCode >= http.StatusOK || resp.StatusCode == http.StatusSwitchingProtocols {
 			return resp, err
 		}

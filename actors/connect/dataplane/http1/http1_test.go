@@ -64,7 +64,11 @@ func FuzzResponse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, input, method string) {
 		in, other := bufio.NewReader(strings.NewReader(input)), bufio.NewReader(strings.NewReader(input))
-		ours, err := readResponse(in)
+		lines, err := readLines(in, false, MaxHeadBytes)
+		if err != nil {
+			return
+		}
+		ours, err := parseResponse(lines)
 		if err != nil || len(input) > 4096 { // net/http has a lower limit for trailers
 			return
 		}

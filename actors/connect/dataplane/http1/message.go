@@ -203,12 +203,8 @@ func announced(h http.Header) (trailer http.Header, err error) {
 	return trailer, nil
 }
 
-// readResponse reads a response's status line and headers. The result has no Body yet, and its ContentLength may be chunked or noLength.
-func readResponse(in *bufio.Reader) (*http.Response, error) {
-	lines, err := readLines(in, false, MaxHeadBytes)
-	if err != nil {
-		return nil, err
-	}
+// parseResponse parses a response's status line and headers. The result has no Body yet, and its ContentLength may be chunked or noLength.
+func parseResponse(lines string) (*http.Response, error) {
 	first, lines := cutLine(lines)
 	version, status, _ := strings.Cut(first, " ")
 	digits, _, _ := strings.Cut(status, " ")
