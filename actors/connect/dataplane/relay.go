@@ -169,6 +169,7 @@ func (p *sidecar) relay(x *exchange, limits timeouts, breaker *traffic.CircuitBr
 	removeHopHeaders(resp.Header)
 	x.begin(resp.Response)
 	if x.err = x.copyBody(resp.Response, timer); x.err != nil {
+		resp.incomplete, resp.truncated = true, x.truncated
 		panic(http.ErrAbortHandler) // the client must not mistake the response for complete
 	}
 	for name, values := range resp.Trailer {

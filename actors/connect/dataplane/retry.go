@@ -35,7 +35,9 @@ func (p *sidecar) send(x *exchange, r *http.Request, route *traffic.Route, targe
 		if outcome.NotSent || outcome.Reset {
 			choice.Exclude = append(choice.Exclude, instance)
 		}
-		choice.Turn, choice.Now = target.Turn(), time.Now()
+		if choice.Now = time.Now(); len(choice.Exclude) == 0 { // otherwise Pick ignores the turn, and an instance would lose it
+			choice.Turn = target.Turn()
+		}
 		instance = target.Pool.Pick(choice)
 		var delay time.Duration
 		if !outcome.NotSent || instance == nil || len(choice.Exclude) >= maxTries { // a request that was never sent moves to another instance without using a retry
@@ -45,7 +47,7 @@ func (p *sidecar) send(x *exchange, r *http.Request, route *traffic.Route, targe
 			delay = traffic.RetryBackoff(retries, rand.Float64())
 		}
 		if instance == nil { // all have been tried
-			choice.Exclude = nil
+			choice.Exclude, choice.Turn = nil, target.Turn()
 			instance = target.Pool.Pick(choice)
 		}
 		if body, ok = bodies.next(); !ok {
@@ -86,7 +88,7 @@ func (p *sidecar) try(r *http.Request, body *attemptBody, route *traffic.Route, 
 		target.Pool.Report(instance, outcome.Failed(), now)
 	}
 	if counts && route.MeasuresLatency() {
-		instance.Observe(body.latency(begun, now), outcome, now)
+		observe(instance, resp, body, body.latency(begun, now), outcome, now)
 	}
 	if err != nil {
 		left()
@@ -94,6 +96,21 @@ func (p *sidecar) try(r *http.Request, body *attemptBody, route *traffic.Route, 
 	}
 	resp.release = left
 	return resp, outcome, nil
+}
+
+// observe records an attempt for latency-aware load balancing. A response that starts well can still fail, so it counts when it ends.
+func observe(instance *traffic.Instance, resp *reply, body *attemptBody, latency time.Duration, start traffic.Outcome, now time.Time) {
+	if resp == nil || start.Failed() || start.GRPCStatus != "" || start.Status == http.StatusSwitchingProtocols {
+		instance.Observe(latency, start, now)
+		return
+	}
+	instance.ObserveStart(latency, start, now)
+	resp.ended = func() {
+		end := start
+		end.GRPCStatus, end.Reset = resp.Trailer.Get("Grpc-Status"), resp.truncated && !body.unreadable()
+		end.Canceled = resp.incomplete && !end.Reset
+		instance.ObserveEnd(latency, end, now, time.Now())
+	}
 }
 
 // outcomeOf classifies the result of an attempt.

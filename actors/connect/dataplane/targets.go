@@ -72,11 +72,18 @@ type reply struct {
 	*http.Response
 	counted func(status int)
 	release func() // decrements the instance's active requests; may be nil
+	ended   func() // records the final outcome; may be nil
+
+	incomplete bool // the client did not get the whole body
+	truncated  bool // the instance is the cause
 }
 
 func (r *reply) close() {
 	_ = r.Body.Close()
 	r.counted(r.StatusCode)
+	if r.ended != nil {
+		r.ended()
+	}
 	if r.release != nil {
 		r.release()
 	}

@@ -79,6 +79,29 @@ func (i *Instance) Observe(latency time.Duration, o Outcome, now time.Time) {
 	}
 }
 
+// ObserveStart records the start of a response that may still fail. It can only raise the latency.
+func (i *Instance) ObserveStart(latency time.Duration, o Outcome, now time.Time) {
+	for o.succeeded() {
+		last := i.estimate.Load()
+		current, failures := i.averages(now)
+		if current >= latency.Seconds() || i.estimate.CompareAndSwap(last, &estimate{at: now, latency: latency.Seconds(), failures: failures}) {
+			return
+		}
+	}
+}
+
+// ObserveEnd records the outcome of a response that began at started. After a long stream, its latency is out of date, and
+// only a failure counts.
+func (i *Instance) ObserveEnd(latency time.Duration, o Outcome, started, now time.Time) {
+	if now.Sub(started) < decayTime {
+		i.Observe(latency, o, now)
+		return
+	}
+	if o.Failed() || o.rateLimited() {
+		i.Observe(0, o, now)
+	}
+}
+
 // averages returns the instance's latency and failure rate, decayed until now.
 func (i *Instance) averages(now time.Time) (latency, failures float64) {
 	e := i.estimate.Load()

@@ -33,9 +33,9 @@ func (i *Instance) Begin() (end func()) {
 
 // Pool holds a target's healthy instances.
 type Pool struct {
-	all       []weighted
-	unhealthy int // the number of instances that are not in all
-	ejected   int // the maximum, in percent
+	all       []weighted // by priority, and then heaviest first
+	unhealthy int        // the number of instances that are not in all
+	ejected   int        // the maximum, in percent
 	checks    proxy.PassiveHealthCheck
 
 	prioritized bool                // closer instances are preferred
@@ -69,7 +69,7 @@ func newTargetPool(t *proxy.Target, datacenter string, onlyPassing bool, checks 
 	}
 	p.unhealthy = len(nodes) - len(p.all)
 	slices.SortFunc(p.all, func(a, b weighted) int {
-		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.Address, b.Address))
+		return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(b.weight, a.weight), cmp.Compare(a.Address, b.Address))
 	})
 	return p
 }
@@ -134,7 +134,9 @@ func (p *Pool) Pick(c Choice) *Instance {
 		return byLatency(able, c.Random, c.Now)
 	case "random":
 	default: // round robin
-		return inTurn(able, c.Turn)
+		if len(c.Exclude) == 0 { // otherwise a failing instance's turns could all go to the same neighbor
+			return inTurn(able, c.Turn)
+		}
 	}
 	return byWeight(able, c.Random)
 }
@@ -155,7 +157,24 @@ func (p *Pool) candidates(c Choice) []weighted {
 
 func byWeight(all []weighted, random func(n int) int) *Instance { return at(all, random(total(all))) }
 
-func inTurn(all []weighted, turn uint64) *Instance { return at(all, int(turn%uint64(total(all)))) }
+// inTurn is weighted round robin without runs. The heaviest instance's turns are spread evenly over a cycle, as in Bresenham's line
+// algorithm, and the others divide the remaining turns in the same way. Its only state is the turn, which outlives a plan.
+func inTurn(all []weighted, turn uint64) *Instance {
+	if !slices.ContainsFunc(all, func(w weighted) bool { return w.weight != all[0].weight }) {
+		return all[turn%uint64(len(all))].Instance
+	}
+	cycle := uint64(total(all))
+	turn %= cycle
+	for _, w := range all[:len(all)-1] {
+		weight := uint64(w.weight)
+		taken, credit := turn*weight/cycle, turn*weight%cycle
+		if credit+weight >= cycle {
+			return w.Instance
+		}
+		turn, cycle = turn-taken, cycle-weight
+	}
+	return all[len(all)-1].Instance
+}
 
 func total(all []weighted) (sum int) {
 	for _, w := range all {

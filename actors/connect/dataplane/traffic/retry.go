@@ -10,11 +10,11 @@ import (
 // Outcome is the result of one attempt to send a request.
 type Outcome struct {
 	NotSent    bool   // connecting failed, or the instance refused the stream
-	Reset      bool   // the connection closed before the response
-	Canceled   bool   // the client gave up before the response
+	Reset      bool   // the connection closed before the response was complete
+	Canceled   bool   // the client gave up before then
 	Overloaded bool   // the response reports a circuit breaker overflow
 	Status     int    // the response's HTTP status
-	GRPCStatus string // from a trailers-only response
+	GRPCStatus string // from a trailers-only response or, once the response has ended, its trailers
 }
 
 // Failed reports whether an outcome counts as an error of the instance. As in Envoy, a gRPC status counts if it maps to a 5xx status.
