@@ -13,10 +13,11 @@ import (
 )
 
 // admission tracks a mesh client's connection or request. If a new intention denies it, it is closed after the drain time.
+// Every connection also has an admission for other configuration changes; see keepWhile.
 type admission struct {
 	guard         *guard
 	close         func()
-	id            *url.URL
+	id            *url.URL // nil unless it enforces intentions
 	allowed       func(*activePlan) bool
 	allowedAtOpen bool // whether it was allowed when it was opened
 
@@ -112,7 +113,11 @@ func (p *sidecar) review(a *admission, now *activePlan) {
 		a.cancelClose()
 	case before:
 		a.closing = time.AfterFunc(p.cfg.Drain, func() {
-			p.log.Info("closing a connection or request: intentions no longer allow it", zap.Stringer("source", a.id))
+			if a.id == nil {
+				p.log.Info("closing a connection: its listener, protocol, destination or security settings have changed")
+			} else {
+				p.log.Info("closing a connection or request: intentions no longer allow it", zap.Stringer("source", a.id))
+			}
 			a.close()
 		})
 	}

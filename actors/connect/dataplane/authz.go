@@ -128,8 +128,10 @@ func bufferBody(r *http.Request, authz *proxy.Authz) (*authzBody, *denial) {
 }
 
 // checked wraps a connector so that a TCP connection must pass the checks of its direction first.
-func (p *sidecar) checked(c net.Conn, checks *proxy.Checks, connect connector) connector {
+func (p *sidecar) checked(c net.Conn, checksOf func(*activePlan) *proxy.Checks, connect connector) connector {
 	return func() (net.Conn, func(), error) {
+		checks := checksOf(p.active.Load())
+		p.keepWhile(c, func(now *activePlan) bool { return !addsChecks(checks, checksOf(now)) })
 		if checks.Connections != nil {
 			return nil, nil, checks.Connections
 		}

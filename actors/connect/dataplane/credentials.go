@@ -24,6 +24,8 @@ type activePlan struct {
 	id    string                    // its SPIFFE ID
 	roots map[string]*x509.CertPool // CA roots by trust domain
 
+	roles map[listenerSpec]bool // of its listeners
+
 	inboundTLS *tls.Config
 	accessLog  *accessLog // nil if access logging is off
 	otelLogs   []*otelLog

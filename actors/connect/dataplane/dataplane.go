@@ -54,7 +54,7 @@ type Config struct {
 	Listen func(messages.Listener, listener.SocketFile) (net.Listener, error)
 	Memory int64 // the bytes that the process may use; 0: no limit
 
-	Drain time.Duration // grace period for open connections when a proxy is deregistered or an intention denies them
+	Drain time.Duration // grace period for open connections when a proxy is deregistered or a new plan invalidates them
 	// Certificates is the directory that replaces SDS for ingress gateways. It contains NAME.crt and NAME.key.
 	Certificates string
 	// Tracing receives the spans of sampled requests. Default: none are recorded.

@@ -12,7 +12,7 @@ import (
 // dialExternal connects to an instance outside the mesh, with TLS if the gateway's config entry asks for it. The TLS files are on
 // this host.
 func (p *sidecar) dialExternal(ctx context.Context, to *traffic.Target, address string) (net.Conn, error) {
-	d := net.Dialer{}
+	d, begun := net.Dialer{Timeout: to.ConnectTimeout}, time.Now()
 	if k := to.External.KeepAlive; k != nil {
 		d.KeepAliveConfig = net.KeepAliveConfig{
 			Enable: true, Idle: time.Duration(k.KeepAliveTime) * time.Second, Interval: time.Duration(k.KeepAliveInterval) * time.Second, Count: k.KeepAliveProbes,
@@ -26,7 +26,10 @@ func (p *sidecar) dialExternal(ctx context.Context, to *traffic.Target, address 
 	if to.External.Link.CAFile == "" {
 		return conn, nil
 	}
-	secure, err := p.handshakeExternal(ctx, to, conn)
+	secure, err := p.externalClient(to, conn)
+	if err == nil {
+		err = p.bursts.handshake(ctx, address, begun, to.ConnectTimeout, secure.HandshakeContext)
+	}
 	if err != nil {
 		conn.Close()
 		return nil, err
@@ -34,8 +37,8 @@ func (p *sidecar) dialExternal(ctx context.Context, to *traffic.Target, address 
 	return secure, nil
 }
 
-// handshakeExternal performs the TLS handshake with an instance outside the mesh.
-func (p *sidecar) handshakeExternal(ctx context.Context, to *traffic.Target, conn net.Conn) (net.Conn, error) {
+// externalClient returns the TLS client for a connection to an instance outside the mesh.
+func (p *sidecar) externalClient(to *traffic.Target, conn net.Conn) (*tls.Conn, error) {
 	link := to.External.Link
 	files, _ := p.files.LoadOrStore([3]string{link.CAFile, link.CertFile, link.KeyFile}, &externalTLSFiles{caBundle{file: link.CAFile}, keyPair{cert: link.CertFile, key: link.KeyFile}})
 	of := files.(*externalTLSFiles)
@@ -58,8 +61,7 @@ func (p *sidecar) handshakeExternal(ctx context.Context, to *traffic.Target, con
 		config.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks the authority
 		config.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, config.RootCAs) }
 	}
-	secure := tls.Client(conn, config)
-	return secure, secure.HandshakeContext(ctx)
+	return tls.Client(conn, config), nil
 }
 
 // externalTLSFiles holds the files that a gateway uses for TLS to a service outside the mesh.

@@ -53,7 +53,7 @@ func (p *sidecar) serveGateway(name string, c net.Conn, web *httpServer) {
 		return
 	}
 	if gateway.SNIRoutes != nil {
-		if c = p.routeBySNI(gateway, c); c == nil {
+		if c = p.routeBySNI(name, gateway, c); c == nil {
 			return
 		}
 	}
@@ -76,6 +76,7 @@ func (p *sidecar) serveGateway(name string, c net.Conn, web *httpServer) {
 	if at == nil || (at.TLS == nil) == some {
 		return
 	}
+	p.keepWhileChain(c, name, from.server, at)
 	switch from.headersKB = at.MaxRequestHeadersKB; {
 	case at.Hosts != nil:
 		web.serve(c, from)
@@ -83,7 +84,7 @@ func (p *sidecar) serveGateway(name string, c net.Conn, web *httpServer) {
 		from.client = clientOf(c, at.TLS.Leaf.ServiceURI)
 		web.serve(c, from)
 	case at.To != nil:
-		p.outbound(at.To, c)
+		p.outbound(func(now *activePlan) *traffic.Upstream { return now.filterChain(name, from.server).To }, c)
 	case at.Linked != nil:
 		from.client = clientOf(c, at.TLS.Leaf.ServiceURI)
 		p.serveLinkedService(name, at.Linked, c, web, from)

@@ -19,13 +19,16 @@ import (
 
 // routeBySNI forwards a mesh gateway's connection by its SNI. If the gateway must terminate TLS itself, it returns the connection
 // instead.
-func (p *sidecar) routeBySNI(gateway *traffic.GatewayListener, c net.Conn) net.Conn {
+func (p *sidecar) routeBySNI(listener string, gateway *traffic.GatewayListener, c net.Conn) net.Conn {
 	c, name, err := p.readServerName(c)
 	switch route := gateway.SNIRoutes.For(name); {
 	case errors.Is(err, io.EOF): // the gateway's health check sends nothing
 	case err != nil:
 		p.log.Debug("closed a connection that does not begin with TLS", zap.Stringer("from", c.RemoteAddr()), zap.Error(err))
 	case route != nil:
+		if route.ExportedTarget != "" { // other routes come and go with their instances
+			p.keepWhileExported(c, listener, name, route.ExportedTarget)
+		}
 		metrics := p.stats.tcp.with("mesh_gateway_local", "", "", "", "")
 		p.proxyTCP(c, metrics, meter.Key{}, route.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(route.Route, route.Target) })
 	case gateway.Match(name) != nil:

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -15,13 +17,15 @@ import (
 const (
 	maxConnections = 10000 // concurrent; max_inbound_connections overrides it
 	maxHandshakes  = 100   // in progress per client address; further connections wait for their turn
+	// handshakeWait is how long a connection waits for its turn. By default, a calling proxy waits as long during a burst.
+	handshakeWait = maxBurstTimeouts * traffic.DefaultConnectTimeout
 	// How long a client may go without reading data that is waiting for it. TCP gets longer, because a database client may pause
 	// while it processes a row.
 	httpStallTimeout = 5 * time.Minute
 	tcpStallTimeout  = time.Hour
 )
 
-// guard tracks a proxy's inbound connections.
+// guard tracks the connections of a proxy's clients.
 type guard struct {
 	open       atomic.Int64
 	logged     limitLog
@@ -58,7 +62,7 @@ type handshakeQueue struct {
 }
 
 // beginHandshake waits until a client's address has fewer than maxHandshakes in progress. A calling proxy is one address, so bursts
-// are normal. It returns false after handshakeTimeout, or if that address already occupies half of the allowed connections.
+// are normal. It returns false after handshakeWait, or if that address already occupies half of the allowed connections.
 func (p *sidecar) beginHandshake(c net.Conn) (done func(), ok bool) {
 	from := netip.Addr{}
 	if tcp, ok := c.RemoteAddr().(*net.TCPAddr); ok {
@@ -72,11 +76,14 @@ func (p *sidecar) beginHandshake(c net.Conn) (done func(), ok bool) {
 		}
 		select {
 		case queue.slots <- struct{}{}:
+			if position > maxHandshakes {
+				runtime.Gosched() // Go runs a woken goroutine first, so the queue would starve the connections that have left it
+			}
 			return func() {
 				<-queue.slots
 				p.guard.dequeue(from)
 			}, true
-		case <-time.After(handshakeTimeout):
+		case <-time.After(handshakeWait):
 		}
 	}
 	p.guard.dequeue(from)

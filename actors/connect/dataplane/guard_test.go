@@ -81,7 +81,7 @@ func TestHandshakeQueue(t *testing.T) {
 		}
 		finish()
 		expect("after the first have finished", maxHandshakes, 1)
-		time.Sleep(handshakeTimeout)
+		time.Sleep(handshakeWait)
 		expect("after the timeout", maxHandshakes, maxHandshakes+1)
 		if finish(); len(p.guard.handshakes) != 0 {
 			t.Errorf("the queue is kept: %v", p.guard.handshakes)

@@ -13,6 +13,7 @@ func (p *sidecar) newSizedServer(open context.Context, handler http.Handler) *ht
 	var byLimit sync.Map
 	return &httpServer{sized: func(from *downstream) *httpServer {
 		kb := cmp.Or(from.headersKB, p.active.Load().Own.MaxRequestHeadersKB)
+		p.reuseWhile(from.conn, func(now *activePlan) bool { return cmp.Or(from.headersKB, now.Own.MaxRequestHeadersKB) == kb })
 		server, ok := byLimit.Load(kb)
 		if !ok {
 			created := p.newHTTPServer(open, handler)

@@ -21,7 +21,7 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/match"
 )
 
-// idleTimeout is how long a client may be silent, between requests or within a body.
+// idleTimeout is how long a client may be silent, before a request or within a body.
 const idleTimeout = 5 * time.Minute
 
 // httpServer serves a listener's requests over HTTP/1 or HTTP/2, whichever the client speaks.
@@ -105,24 +105,28 @@ func (w *httpServer) serveAnonymous(c net.Conn) { w.serve(c, &downstream{}) }
 
 // serve serves a connection until it should be closed.
 func (w *httpServer) serve(c net.Conn, from *downstream) {
-	if w.sized != nil {
+	if from.conn = c; w.sized != nil {
 		w = w.sized(from)
 	}
-	opened := peek(c)
-	from.conn = c
+	opened, h1 := peek(c), *w.h1
+	if !opened.awaitUse(h1.HeaderTimeout) {
+		return
+	}
+	if accepted, ok := layer[*acceptedConn](c); ok {
+		h1.Draining = accepted.open // a connection can also drain while its listener stays open
+	}
 	ctx := context.WithValue(w.ctx, downstreamKey{}, from)
-	switch begin := opened.first(len("PRI"), w.h1.HeaderTimeout); string(begin) {
-	case "":
+	switch begin := opened.first(len("PRI"), h1.HeaderTimeout); string(begin) {
 	case "PRI": // the HTTP/2 preface
 		notice := &goAwayConn{Conn: maskPaths(opened)}
-		defer context.AfterFunc(w.h1.Draining, notice.announce)()
+		defer context.AfterFunc(h1.Draining, notice.announce)()
 		g := &http2Conn{batch(notice), ctx}
 		if !w.h2().push(g) {
 			g.Close()
 		}
 		<-g.done
 	default:
-		w.h1.Serve(ctx, opened, opened.in)
+		h1.Serve(ctx, opened, opened.in)
 	}
 }
 

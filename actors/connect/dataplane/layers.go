@@ -2,7 +2,9 @@ package dataplane
 
 import (
 	"bufio"
+	"errors"
 	"net"
+	"os"
 	"time"
 )
 
@@ -63,13 +65,31 @@ func (c *peekedConn) first(n int, timeout time.Duration) []byte {
 	return begin
 }
 
+// awaitUse waits for the client's first byte, and reports whether it has arrived. Pools open connections in advance, so an unused
+// connection may be idle for as long as a used one. Once it is draining, it gets only one more interval.
+func (c *peekedConn) awaitUse(interval time.Duration) bool {
+	if c.in.Buffered() > 0 {
+		return true
+	}
+	defer c.SetReadDeadline(time.Time{})
+	accepted, ok := layer[*acceptedConn](c)
+	for left := idleTimeout; left > 0; left -= interval {
+		draining := ok && accepted.open.Err() != nil
+		_ = c.SetReadDeadline(time.Now().Add(interval))
+		if _, err := c.in.Peek(1); draining || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err == nil
+		}
+	}
+	return false
+}
+
 // speaksTLS reports whether the client's first byte starts a TLS handshake.
 func speaksTLS(c *peekedConn, timeout time.Duration) bool {
 	return string(c.first(1, timeout)) == "\x16"
 }
 
-// speaksHTTP reports whether the client's first byte could start a method name, which is in upper case.
-func speaksHTTP(c *peekedConn, timeout time.Duration) bool {
-	begin := c.first(1, timeout)
-	return len(begin) == 0 || 'A' <= begin[0] && begin[0] <= 'Z'
+// speaksHTTP reports whether the client's first byte could start a method name, which is in upper case. Call awaitUse first.
+func speaksHTTP(c *peekedConn) bool {
+	begin, err := c.in.Peek(1)
+	return err == nil && 'A' <= begin[0] && begin[0] <= 'Z'
 }

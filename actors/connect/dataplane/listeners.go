@@ -23,7 +23,7 @@ type boundListener struct {
 	drain context.CancelFunc // stops its connections from accepting further requests
 }
 
-// listenerSpec describes a listener. If it changes, the listener is replaced.
+// listenerSpec describes a listener. If its role or mode changes, the listener is replaced.
 type listenerSpec struct {
 	upstream string // the upstream's ID; "" for the public listener
 	network  string
@@ -86,7 +86,7 @@ func (p *sidecar) syncListeners(ctx actor.Context) {
 		}
 		key := o.network + " " + o.address
 		needed[key] = true
-		if d := p.listeners[key]; d != nil && d.listenerSpec == o || p.directionOf(o).open.Err() != nil {
+		if d := p.listeners[key]; d != nil && d.role() == o.role() && d.mode == o.mode || p.directionOf(o).open.Err() != nil {
 			continue
 		} else if d != nil {
 			p.closeListener(key)
@@ -128,7 +128,7 @@ func (p *sidecar) closeListener(key string) {
 	d.close()
 }
 
-// close closes the listener. Its connections stay open, but accept no further requests.
+// close closes the listener. Its connections accept no further requests.
 func (l *boundListener) close() {
 	_ = l.ln.Close()
 	l.drain()
@@ -139,6 +139,11 @@ type acceptedConn struct {
 	net.Conn
 	keepIdle context.Context
 	buffers  *memory.Budget
+
+	open       context.Context // once canceled, the connection accepts no further requests
+	drain      context.CancelFunc
+	admission  *admission
+	conditions []planCondition // protected by guard.mu
 }
 
 // NetConn returns the underlying connection.
@@ -149,7 +154,8 @@ func (p *sidecar) startListener(o listenerSpec, ln net.Listener) *boundListener 
 	d := p.directionOf(o)
 	open, drain := context.WithCancel(d.open)
 	context.AfterFunc(open, func() { _ = ln.Close() })
-	handle := p.handlerOf(open, o)
+	handle, role := p.handlerOf(open, o), o.role()
+	needed := func(now *activePlan) bool { return now.roles[role] }
 	admit := func(c net.Conn) {
 		if o.protocol != metricsProtocol && !p.memory.admit() {
 			_ = c.Close()
@@ -161,7 +167,13 @@ func (p *sidecar) startListener(o listenerSpec, ln net.Listener) *boundListener 
 			defer p.recoverPanic()
 			defer c.Close()
 			defer context.AfterFunc(p.ctx, func() { c.Close() })()
-			handle(&acceptedConn{c, d.keepIdle, p.memory.buffers})
+			accepted := &acceptedConn{Conn: c, keepIdle: d.keepIdle, buffers: p.memory.buffers}
+			accepted.open, accepted.drain = context.WithCancel(open)
+			defer accepted.drain()
+			accepted.admission = accepted.newAdmission(&p.guard)
+			defer accepted.admission.release()
+			p.keepWhile(accepted, needed)
+			handle(accepted)
 		}()
 	}
 	d.connections.Enter() // so that a drain also waits for a connection that is just being accepted
@@ -175,6 +187,7 @@ func (p *sidecar) startListener(o listenerSpec, ln net.Listener) *boundListener 
 // handlerOf returns a listener's connection handler. open is canceled when the listener closes.
 func (p *sidecar) handlerOf(open context.Context, o listenerSpec) func(net.Conn) {
 	requests := proxy.IsHTTP(o.protocol)
+	upstream := func(now *activePlan) *traffic.Upstream { return now.Upstreams[o.upstream] }
 	switch {
 	case o.gateway != "":
 		web := p.newProxyServer(open, p.gatewayHandler(o.gateway))
@@ -195,9 +208,9 @@ func (p *sidecar) handlerOf(open context.Context, o listenerSpec) func(net.Conn)
 		return p.limited(func(c net.Conn) { p.inbound(c, nil) })
 	case requests:
 		web := p.newProxyServer(open, p.outboundHandler(o.upstream))
-		return func(c net.Conn) { p.outboundOrRequests(p.active.Load().Upstreams[o.upstream], c, web, &downstream{}) }
+		return func(c net.Conn) { p.outboundOrRequests(upstream, c, web, &downstream{}) }
 	}
-	return func(c net.Conn) { p.outbound(p.active.Load().Upstreams[o.upstream], c) }
+	return func(c net.Conn) { p.outbound(upstream, c) }
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

@@ -29,6 +29,7 @@ type sidecar struct {
 	targets targets
 	authz   authzClients
 	guard   guard
+	bursts  bursts
 	meter   meter.Meter
 	issuers dispatch.Issuers // of JWTs
 	stats   *stats           // set before the first listener opens
@@ -128,6 +129,7 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	for _, problem := range slices.Concat(next.Problems, next.certificateProblems(p.cfg.Certificates), jwksProblems(next.RequiredProviders())) {
 		p.log.Warn("part of the configuration cannot be applied", zap.Error(problem))
 	}
+	next.roles = listenerRoles(next)
 	p.active.Publish(next)
 	p.reauthorize(next)
 	if last == nil {

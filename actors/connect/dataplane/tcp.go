@@ -32,7 +32,8 @@ const (
 func (p *sidecar) inbound(c net.Conn, web *httpServer) {
 	now := p.active.Load()
 	if port := now.Permissive(); port != 0 && int(originalDestination(c).Port()) == port {
-		p.proxyTCP(c, p.stats.permitted(), meter.Key{Side: telemetry.Inbound}, localCluster, p.checked(c, &now.Enforced.Inbound, p.toLocal("")))
+		p.keepWhile(c, func(now *activePlan) bool { return now.Permissive() == port })
+		p.proxyTCP(c, p.stats.permitted(), meter.Key{Side: telemetry.Inbound}, localCluster, p.checked(c, inboundChecks, p.toLocal("")))
 		return
 	}
 	secure, id, port := p.handshake(c)
@@ -40,17 +41,21 @@ func (p *sidecar) inbound(c net.Conn, web *httpServer) {
 		return
 	}
 	defer secure.Close()
+	p.keepWhileInbound(secure, port)
 	if c = secure; web != nil {
 		opened := peek(secure)
-		if c = opened; speaksHTTP(opened, p.cfg.headerTimeout()) {
+		if !opened.awaitUse(p.cfg.headerTimeout()) {
+			return
+		}
+		if c = opened; speaksHTTP(opened) {
 			defer p.admit(c, id, ownService, (*traffic.Inbound).MaySendSome).release()
 			web.serve(c, &downstream{client: clientOf(c, now.id), port: port})
 			return
 		}
+		p.keepWhile(c, func(now *activePlan) bool { return !now.Enforced.Inbound.InspectsRequests() })
 	}
-	checks := &p.active.Load().Enforced.Inbound
-	connect := p.checked(c, checks, p.toLocal(port))
-	if web != nil && checks.InspectsRequests() {
+	connect := p.checked(c, inboundChecks, p.toLocal(port))
+	if web != nil && p.active.Load().Enforced.Inbound.InspectsRequests() {
 		connect = rejecting(errNotHTTP)
 	}
 	p.proxyTCPFrom(c, id, ownService, p.stats.accepted(), localCluster, connect)
@@ -184,26 +189,35 @@ func (a *activePlan) local() string {
 	return hostPort(cmp.Or(config.LocalServiceAddress, "127.0.0.1"), config.LocalServicePort)
 }
 
+// upstreamFinder returns the upstream that a plan has for a connection, or nil.
+type upstreamFinder func(*activePlan) *traffic.Upstream
+
 // outboundOrRequests serves a connection to an HTTP upstream. It falls back to L4 if the client does not speak HTTP.
-func (p *sidecar) outboundOrRequests(u *traffic.Upstream, c net.Conn, web *httpServer, from *downstream) {
-	if u != nil {
+func (p *sidecar) outboundOrRequests(find upstreamFinder, c net.Conn, web *httpServer, from *downstream) {
+	opened := peek(c)
+	if !opened.awaitUse(p.cfg.headerTimeout()) {
+		return
+	}
+	if u := find(p.active.Load()); u != nil {
 		from.pair = p.active.Load().outboundPair(u.Callee)
 	}
-	if opened := peek(c); speaksHTTP(opened, p.cfg.headerTimeout()) {
+	if speaksHTTP(opened) {
 		web.serve(opened, from)
 	} else if p.active.Load().Enforced.Outbound.InspectsRequests() {
 		p.log.Info("rejected a connection", zap.Error(errNotHTTP))
 	} else {
-		p.outbound(u, opened)
+		p.keepWhile(c, func(now *activePlan) bool { return !now.Enforced.Outbound.InspectsRequests() })
+		p.outbound(find, opened)
 	}
 }
 
-// outbound proxies a connection to an instance of an upstream. u is nil if the upstream has just been removed.
-func (p *sidecar) outbound(u *traffic.Upstream, c net.Conn) {
-	if u == nil {
+// outbound proxies a connection to an instance of an upstream, for as long as the upstream has the same primary target.
+func (p *sidecar) outbound(find upstreamFinder, c net.Conn) {
+	now := p.active.Load()
+	u := find(now)
+	if u == nil { // it has just been removed
 		return
 	}
-	now := p.active.Load()
 	metrics := p.stats.by(p.stats.tcp, u, now.Datacenter)
 	route, ok := u.Route(&traffic.Request{Header: http.Header{}}, rand.IntN)
 	target := u.Target(route, time.Now())
@@ -211,9 +225,13 @@ func (p *sidecar) outbound(u *traffic.Upstream, c net.Conn) {
 		p.proxyTCP(c, metrics, now.outboundPair(u.Callee), u.ID, rejecting(errNoRoute))
 		return
 	}
-	enforced := now.Enforced
-	connect := p.checked(c, &enforced.Outbound, func() (net.Conn, func(), error) { return p.connectTo(route, target) })
-	if why := enforced.Upstreams[u.ID]; why != nil {
+	id, primary := u.ID, route.Target
+	p.keepWhile(c, func(now *activePlan) bool {
+		next := find(now)
+		return next != nil && next.ID == id && next.LeadsTo(primary) && now.Enforced.Upstreams[id] == nil
+	})
+	connect := p.checked(c, outboundChecks, func() (net.Conn, func(), error) { return p.connectTo(route, target) })
+	if why := now.Enforced.Upstreams[u.ID]; why != nil {
 		connect = rejecting(why)
 	}
 	p.proxyTCP(c, metrics, now.outboundPair(target.Callee), target.SNI, connect)
@@ -283,12 +301,10 @@ func (p *sidecar) dial(ctx context.Context, target *traffic.Target, address stri
 }
 
 func (p *sidecar) dialTarget(ctx context.Context, target *traffic.Target, address string, protocols []string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, target.ConnectTimeout)
-	defer cancel()
 	if target.External != nil {
 		return p.dialExternal(ctx, target, address)
 	}
-	var d net.Dialer
+	d, begun := net.Dialer{Timeout: target.ConnectTimeout}, time.Now()
 	plain, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
@@ -296,7 +312,7 @@ func (p *sidecar) dialTarget(ctx context.Context, target *traffic.Target, addres
 	conn, config := p.stats.to(target).measure(plain), p.active.Load().clientTLS(target)
 	config.NextProtos = slices.Concat(target.PortALPN, protocols)
 	secure := tls.Client(&coalescingConn{Conn: conn}, config)
-	if err := secure.HandshakeContext(ctx); err != nil {
+	if err := p.bursts.handshake(ctx, address, begun, target.ConnectTimeout, secure.HandshakeContext); err != nil {
 		conn.Close()
 		return nil, err
 	}

@@ -26,32 +26,32 @@ func (p *sidecar) redirected(c net.Conn, web *httpServer) {
 		p.log.Info("rejected a connection that was not redirected: `consul connect redirect-traffic` sets that up, on Linux")
 		return
 	}
-	to := redirects.Find(from.original)
-	if to.Names != nil || to.Hosts != nil {
+	dialed := dialedAddress{address: from.original}
+	if to := redirects.Find(from.original); to.Names != nil || to.Hosts != nil {
 		opened := peek(c)
 		if c = opened; speaksTLS(opened, p.cfg.headerTimeout()) {
-			var name string
-			c, name, _ = peekServerName(opened)
-			to.To, to.Hosts = to.Names[strings.ToLower(name)], nil
+			c, dialed.server, _ = peekServerName(opened)
+			dialed.tls = true
 		}
 	}
-	checks := &p.active.Load().Enforced.Outbound
+	to := dialed.redirect(p.active.Load())
+	p.keepWhile(c, dialed.servedAs(to))
 	switch address := from.original.String(); {
 	case to.To != nil && proxy.IsHTTP(to.To.Protocol):
-		p.outboundOrRequests(to.To, c, web, from)
+		p.outboundOrRequests(dialed.upstream, c, web, from)
 	case to.To != nil:
-		p.outbound(to.To, c)
+		p.outbound(dialed.upstream, c)
 	case to.Hosts != nil:
 		web.serve(c, from)
 	case to.Direct != nil:
 		now := p.active.Load()
 		metrics := p.stats.upstream(p.stats.tcp, to.Direct.Service, now.Datacenter)
-		p.proxyTCP(c, metrics, now.outboundPair(to.Direct.Callee), to.Direct.SNI, p.checked(c, checks, func() (net.Conn, func(), error) {
+		p.proxyTCP(c, metrics, now.outboundPair(to.Direct.Callee), to.Direct.SNI, p.checked(c, outboundChecks, func() (net.Conn, func(), error) {
 			conn, err := p.dial(p.ctx, to.Direct, address)
 			return conn, func() {}, err
 		}))
 	case to.Passthrough:
-		p.proxyTCP(c, p.stats.passthrough(), meter.Key{}, originalDstCluster, p.checked(c, checks, func() (net.Conn, func(), error) {
+		p.proxyTCP(c, p.stats.passthrough(), meter.Key{}, originalDstCluster, p.checked(c, outboundChecks, func() (net.Conn, func(), error) {
 			conn, err := (&net.Dialer{Timeout: traffic.DefaultConnectTimeout}).DialContext(p.ctx, "tcp", address)
 			return conn, func() {}, err
 		}))
@@ -61,13 +61,45 @@ func (p *sidecar) redirected(c net.Conn, web *httpServer) {
 	}
 }
 
+// dialedAddress holds the properties of a redirected connection that select its destination.
+type dialedAddress struct {
+	address netip.AddrPort
+	tls     bool   // it was inspected, and begins with a TLS handshake
+	server  string // its SNI
+}
+
+func (d dialedAddress) redirect(a *activePlan) (to traffic.Redirect) {
+	if a.Redirects != nil {
+		to = a.Redirects.Find(d.address)
+	}
+	if d.tls && to.To == nil {
+		to.To, to.Hosts = to.Names[strings.ToLower(d.server)], nil
+	}
+	return to
+}
+
+func (d dialedAddress) upstream(a *activePlan) *traffic.Upstream { return d.redirect(a).To }
+
+// servedAs returns the condition for keeping a connection that was sent to a destination.
+func (d dialedAddress) servedAs(to traffic.Redirect) planCondition {
+	upstream, hosts, direct := to.To != nil, to.Hosts != nil, to.Direct != nil
+	requests := upstream && proxy.IsHTTP(to.To.Protocol)
+	return func(now *activePlan) bool {
+		switch next := d.redirect(now); {
+		case next.To != nil:
+			return upstream && proxy.IsHTTP(next.To.Protocol) == requests
+		case hosts:
+			return next.Hosts != nil
+		default: // like any TCP connection, a direct one outlives its instance's registration
+			return direct || !upstream && next.Passthrough
+		}
+	}
+}
+
 // redirectedHandler forwards the HTTP requests on redirected connections.
 func (p *sidecar) redirectedHandler() func(*exchange) {
 	return func(x *exchange) {
-		var to traffic.Redirect
-		if x.plan.Redirects != nil {
-			to = x.plan.Redirects.Find(x.from.original)
-		}
+		to := dialedAddress{address: x.from.original}.redirect(x.plan)
 		if to.Hosts != nil {
 			to.To = to.Hosts.Find(x.r.Host)
 		}

@@ -21,6 +21,8 @@ type SNIRoutes map[string]*SNIRoute
 type SNIRoute struct {
 	Route  Route
 	Target *Target
+
+	ExportedTarget string // the target's ID, if the route leads to an exported service
 }
 
 // For returns the route for a server name, or nil. The longest wildcard wins.
@@ -91,7 +93,7 @@ func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export, settings proxy.Ga
 	}
 	pool := proxy.Pool{SNI: "exported~" + to.SNI, Instances: u.Targets[to.ID].Instances, OnlyPassing: to.Subset.OnlyPassing}
 	route := p.newSNIRoute(proxy.SNIRoute{Pool: pool}, &api.ServiceResolverConfigEntry{ConnectTimeout: to.ConnectTimeout}, settings)
-	route.Route.Balancer = nodeBalancer(node)
+	route.Route.Balancer, route.ExportedTarget = nodeBalancer(node), to.ID
 	for _, name := range names {
 		gl.SNIRoutes[name] = route
 	}

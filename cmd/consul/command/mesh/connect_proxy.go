@@ -94,7 +94,7 @@ $ consul connect proxy -gateway=ingress -register -service=edge -address=10.0.0.
 	f.StringVar(&c.gateway.name, "gateway", "", "run as a gateway of this `KIND`: api, ingress, mesh or terminating")
 	c.gateway.addAddresses(f)
 	f.StringVar(&c.certificates, "certificates", "", "load an ingress gateway's SDS certificates from `DIR`, as NAME.crt and NAME.key")
-	f.DurationVar(&c.drain, "drain-time", 10*time.Second, "give requests and connections `DURATION` to finish when the proxy stops or a new intention denies them")
+	f.DurationVar(&c.drain, "drain-time", 10*time.Second, "give requests and connections `DURATION` to finish when the proxy stops or a configuration change closes them")
 	f.DurationVar(&c.reloadDrain, "reload-drain-time", 15*time.Minute, "after a reload, let the old process serve its open connections for at most `DURATION`")
 	f.StringVar(&c.pidFile, "pid-file", "", "write the ID of the process that accepts connections to `FILE`")
 	f.StringVar(&c.admin, "admin-bind", "", "serve the proxies' state and metrics on `ADDR`, such as localhost:19000")

@@ -1,0 +1,77 @@
+package dataplane
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// The TLS handshakes of a burst compete for CPU time at both ends, so together they can exceed the connect timeout although the
+// instance is healthy. Their timeout therefore restarts whenever one of them succeeds late. An instance that completes none, or
+// that completes some quickly while others hang, gets no extra time. A queue would instead limit the connection rate over a WAN.
+const (
+	minBurst         = 16 // concurrent handshakes with one address
+	maxBurstTimeouts = 6  // limits a handshake, in multiples of the connect timeout
+)
+
+// bursts tracks a proxy's outgoing TLS handshakes.
+type bursts struct {
+	mu        sync.Mutex
+	byAddress map[string]*burst
+}
+
+type burst struct {
+	pending  int
+	progress time.Time // of the last late success
+}
+
+// handshake runs the TLS handshake of a connection attempt that started at begun, and cancels it at the connect timeout.
+func (all *bursts) handshake(ctx context.Context, address string, begun time.Time, timeout time.Duration, run func(context.Context) error) (err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	all.mu.Lock()
+	b := all.join(address)
+	var timer *time.Timer
+	timer = time.AfterFunc(timeout-time.Since(begun), func() {
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		if left := min(time.Until(b.progress.Add(timeout)), maxBurstTimeouts*timeout-time.Since(begun)); left > 0 && ctx.Err() == nil {
+			timer.Reset(left)
+		} else {
+			cancel(context.DeadlineExceeded)
+		}
+	})
+	all.mu.Unlock()
+	defer timer.Stop()
+	defer func() { all.leave(address, err == nil && time.Since(begun) > timeout/2) }()
+	if err = run(ctx); err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// join requires all.mu.
+func (all *bursts) join(address string) *burst {
+	if all.byAddress == nil {
+		all.byAddress = map[string]*burst{}
+	}
+	b := all.byAddress[address]
+	if b == nil {
+		b = &burst{}
+		all.byAddress[address] = b
+	}
+	b.pending++
+	return b
+}
+
+func (all *bursts) leave(address string, succeededLate bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	b := all.byAddress[address]
+	if succeededLate && b.pending >= minBurst {
+		b.progress = time.Now()
+	}
+	if b.pending--; b.pending == 0 {
+		delete(all.byAddress, address)
+	}
+}
