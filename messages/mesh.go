@@ -50,7 +50,7 @@ type ProxyUpdate struct {
 	Snapshot *proxy.Snapshot
 	// Unknown lists what the snapshot lacks and why, for operators. A later update may fill it in.
 	Unknown []string
-	// Partial is true if the snapshot may be incomplete. The proxy then keeps any other resources that it has.
+	// Partial is true if the snapshot may be incomplete. The proxy then keeps any other clusters that it has.
 	Partial bool
 	// Err is the reason why the subscription has ended. The requester must subscribe again.
 	Err error

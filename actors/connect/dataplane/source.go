@@ -32,10 +32,11 @@ type Agent struct {
 func (a *Agent) WatchSnapshots(ctx context.Context, wanted proxy.WatchRequest, deliver func(*proxy.Snapshot)) {
 	go func() {
 		problem := ""
+		var last *proxy.Snapshot
 		for failures := 1; ctx.Err() == nil; failures++ {
 			err := a.stream(ctx, wanted, func(snap *proxy.Snapshot) {
-				failures, problem = 0, ""
-				deliver(snap)
+				failures, problem, last = 0, "", snap.WithLastKnown(last)
+				deliver(last)
 			})
 			if text := watchProblem(err); ctx.Err() == nil && text != problem {
 				problem = text

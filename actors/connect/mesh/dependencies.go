@@ -204,7 +204,7 @@ func (dep queryOf) watch(ctx context.Context, s *source, deliver func(any, error
 			args := &wire.PreparedQueryExecuteRequest{Datacenter: dep.datacenter, QueryIDOrName: dep.name, Connect: true, Source: wire.QuerySource{Datacenter: s.Datacenter, Node: s.Node.Node}}
 			err := dispatch.Do(ctx, s.Invoker.As(s.caller), dispatch.PreparedQueryExecute, args, &reply)
 			if err != nil {
-				failures++
+				failures, last = failures+1, nil
 				deliver(nil, err)
 				wallclock.Pause(ctx, backoff.Random(failures, minBackoff, maxBackoff))
 				continue

@@ -34,6 +34,7 @@ type fixture struct {
 	store *state.Store
 	index uint64
 	reach atomic.Pointer[connection]
+	wan   atomic.Pointer[connection] // to dc2, which has the same instances as dc1; nil: there is no dc2
 
 	local   messages.Published[messages.LocalView]
 	tokens  messages.Published[messages.AgentTokens]
@@ -88,7 +89,7 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 			m, _ := endpoint.Lookup(method)
 			err := errors.New("not called")
 			if reach.ctx.Err() == nil {
-				err = server.As(acl.Token(args.(interface{ TokenSecret() string }).TokenSecret())).Invoke(ctx, m, args, reply)
+				err = f.serve(ctx, server, m, args, reply)
 			}
 			if reach.ctx.Err() != nil { // the connection is lost
 				return &dispatch.Unsent{Err: reach.ctx.Err()}
@@ -128,6 +129,29 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 		return f.actor
 	}), Name)
 	return f
+}
+
+// serve executes a client agent's request at the server.
+func (f *fixture) serve(ctx context.Context, server *dispatch.Invoker, m endpoint.Method, args wire.Request, reply any) error {
+	access, wan := server.As(acl.Token(args.(interface{ TokenSecret() string }).TokenSecret())), f.wan.Load()
+	remote, ok := args.(*wire.ServiceSpecificRequest)
+	if !ok || wan == nil || remote.Datacenter != "dc2" {
+		return access.Invoke(ctx, m, args, reply)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(wan.ctx, cancel)()
+	local := *remote
+	local.Datacenter = "dc1"
+	if err := access.Invoke(ctx, m, &local, reply); wan.ctx.Err() == nil {
+		return err
+	}
+	return wire.ErrDCNotAvailable
+}
+
+func (f *fixture) connectWAN() {
+	ctx, cancel := context.WithCancel(f.Context())
+	f.wan.Store(&connection{ctx, cancel})
 }
 
 // connection is the connection to the server.
@@ -270,6 +294,9 @@ func textOfUpdate(u messages.ProxyUpdate) string {
 			for _, t := range maps.All(up.Targets) {
 				if t.Instances != nil {
 					text += fmt.Sprintf("=%d", len(t.Instances.Nodes))
+				}
+				if t.LastResort {
+					text += " (last resort)"
 				}
 			}
 		}

@@ -9,7 +9,7 @@
 // and stops the unused ones, so no dependency list is maintained by hand.
 //
 // A proxy keeps its configuration through failures: while a watch fails, its last result stays in effect. A snapshot with new
-// dependencies is held back until each has a result or an error, for at most watchTimeout.
+// dependencies is held back until each has a result or an error, for at most watchTimeout. state_unknown.go has the rules.
 //
 // NACKs and other proxy errors are reported to the leader, where this actor stores them (proxy_errors.go).
 //

@@ -117,9 +117,9 @@ func TestUnknownDatacenter(t *testing.T) {
 		f := newFixture(t, true)
 		f.publish("web", sidecar("db", "far@dc2"))
 		w := f.watch("", "")
-		w.want("at first", watchTimeout+time.Second, "port 21000 db=0 far?dc=dc2, partial, unknown: instances of far dc2: No path to datacenter")
+		w.want("at first", watchTimeout+time.Second, "port 21000 db=0 far?dc=dc2 (last resort), unknown: instances of far dc2: No path to datacenter")
 		f.register("n1", inMesh("db-1"))
-		w.want("with an instance", time.Second, "port 21000 db=1 far?dc=dc2, partial, unknown: instances of far dc2: No path to datacenter")
+		w.want("with an instance", time.Second, "port 21000 db=1 far?dc=dc2 (last resort), unknown: instances of far dc2: No path to datacenter")
 	})
 }
 

@@ -2,18 +2,21 @@ package mesh
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // watchTimeout is how long a snapshot waits for pending watches. They then count as unknown, so that an unresponsive datacenter
-// does not delay other changes.
+// does not delay other changes. It is also how long a datacenter must be unreachable before failover avoids it.
 const watchTimeout = 3 * time.Second
 
 // Messages to the actor of a proxy.
@@ -35,12 +38,25 @@ type (
 	update struct{}
 	// watchTimedOut tells the actor to stop waiting for pending watches.
 	watchTimedOut struct{ timer *time.Timer }
+	// graceExpired reports that a watch's datacenter has been unreachable for watchTimeout.
+	graceExpired struct {
+		of    *activeWatch
+		timer *time.Timer
+	}
 )
 
 // activeWatch is a running watch on a dependency.
 type activeWatch struct {
 	dependency dependency
 	cancel     context.CancelFunc
+	grace      *time.Timer // runs while its datacenter is unreachable but not yet lost
+}
+
+func (w *activeWatch) endGrace() {
+	if w.grace != nil {
+		w.grace.Stop()
+		w.grace = nil
+	}
 }
 
 // proxyActor maintains one proxy's snapshot. All fields belong to the mailbox.
@@ -95,8 +111,11 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 		a.register(ctx, msg)
 	case *resultReceived:
 		if a.watches[msg.to.dependency] == msg.to {
+			a.trackDatacenter(ctx, msg.to, msg.result.err)
 			a.record(ctx, msg.to.dependency, msg.result)
 		}
+	case *graceExpired:
+		a.markLost(ctx, msg)
 	case *update:
 		a.due = false
 		a.update(ctx)
@@ -108,6 +127,9 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 		}
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
+		for _, w := range a.watches {
+			w.endGrace()
+		}
 		a.stopWaiting()
 	default:
 		mailbox.Unhandled(a.log, msg)
@@ -127,10 +149,49 @@ func (a *proxyActor) register(ctx actor.Context, msg *registered) {
 	a.record(ctx, localProxyOf{a.key.service}, watchResult{value: msg.proxy})
 }
 
-// record stores a watch result. An error does not replace the previous value.
+// trackDatacenter starts or ends a watch's grace period. Without one, a server that restarts or has yet to rejoin the WAN pool would
+// cause a failover.
+func (a *proxyActor) trackDatacenter(ctx actor.Context, w *activeWatch, err error) {
+	if _, ok := w.dependency.(instancesOf); !ok || !dispatch.DatacenterUnreachable(err) {
+		w.endGrace()
+	} else if w.grace == nil && !a.results.results[w.dependency].lost {
+		self, msg := mailbox.Self(ctx), &graceExpired{of: w}
+		msg.timer = time.AfterFunc(watchTimeout, func() { self.Tell(msg) })
+		w.grace = msg.timer
+	}
+}
+
+func (a *proxyActor) markLost(ctx actor.Context, msg *graceExpired) {
+	w := msg.of
+	if a.watches[w.dependency] != w || w.grace != msg.timer {
+		return
+	}
+	result := a.results.results[w.dependency]
+	w.grace, result.lost = nil, true
+	a.results.results[w.dependency] = result
+	a.log.Warn("a datacenter is unreachable; the proxy keeps its last known instances, but prefers other failover targets",
+		zap.String("proxy", a.key.service), zap.String("dependency", dependencyName(w.dependency)), zap.Error(result.err))
+	a.change(ctx)
+}
+
+// undecided reports whether the first snapshot must wait for a grace period. The proxy may have failed over before the agent
+// restarted, and must not return to a lost datacenter.
+func (a *proxyActor) undecided(next *proxy.Snapshot) bool {
+	if a.latest.Snapshot != nil || next == nil || !slices.ContainsFunc(next.Upstreams, func(u *proxy.Upstream) bool { return len(u.Targets) > 1 }) {
+		return false
+	}
+	for _, w := range a.watches {
+		if w.grace != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// record stores a watch result. An error does not replace the previous value, unless it reports a deletion.
 func (a *proxyActor) record(ctx actor.Context, dep dependency, next watchResult) {
-	if next.err != nil {
-		next.value = a.results.results[dep].value
+	if next.err != nil && !queryIsGone(next.err) {
+		next.value, next.lost = a.results.results[dep].value, a.results.results[dep].lost
 		a.log.Debug("a proxy's watch failed; keeping its last result",
 			zap.String("proxy", a.key.service), zap.String("dependency", dependencyName(dep)), zap.Error(next.err))
 	}
@@ -181,11 +242,11 @@ func (a *proxyActor) update(ctx actor.Context) {
 	next := messages.ProxyUpdate{Snapshot: a.results.buildSnapshot(settings{datacenter: a.cfg.Datacenter, defaultDeny: a.cfg.DefaultDeny, domains: a.cfg.Domains}, a.key)}
 	a.syncWatches(ctx, next.Snapshot != nil)
 	if next.Err = a.results.fatalError(next.Snapshot); next.Err == nil {
-		if a.results.pending() {
+		if a.results.pending() || a.undecided(next.Snapshot) {
 			a.startWaiting(ctx)
 			return
 		}
-		next.Unknown, next.Partial = a.results.unknown()
+		next.Unknown, next.Partial = a.results.unknown(next.Snapshot)
 		if next.Snapshot == nil { // the proxy keeps its last snapshot
 			next.Snapshot, next.Partial = a.latest.Snapshot, true
 		}
@@ -223,7 +284,7 @@ func (a *proxyActor) syncWatches(ctx actor.Context, forget bool) {
 		var until context.Context
 		until, w.cancel = context.WithCancel(a.ctx)
 		a.watches[dep] = w
-		dep.watch(until, a.source, func(value any, err error) { self.Tell(&resultReceived{w, watchResult{value, err}}) })
+		dep.watch(until, a.source, func(value any, err error) { self.Tell(&resultReceived{w, watchResult{value: value, err: err}}) })
 	}
 	for dep, w := range a.watches {
 		if _, ok := a.results.needed[dep]; !ok && forget {

@@ -19,6 +19,8 @@ type watchResults struct {
 
 	// cache and previous hold values derived from the results, for the current and the previous build.
 	cache, previous map[any]any
+
+	lastLeaf *wire.IssuedCert // see gatewayLeaf
 }
 
 func newWatchResults() *watchResults { return &watchResults{results: map[dependency]watchResult{}} }
@@ -27,6 +29,7 @@ func newWatchResults() *watchResults { return &watchResults{results: map[depende
 type watchResult struct {
 	value any
 	err   error
+	lost  bool // the watch has timed out, or its datacenter has been unreachable for watchTimeout. Only a new value clears it
 }
 
 // need records a dependency and returns its result, or nil if there is none yet.

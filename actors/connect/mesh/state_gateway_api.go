@@ -8,7 +8,6 @@ import (
 
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // buildAPIGateway fills in an API gateway's part of the snapshot. The leader has already bound its routes and certificates.
@@ -45,7 +44,7 @@ func (res *watchResults) buildAPIGateway(snap *proxy.Snapshot) bool {
 		addHTTPRoutes(l, name, bound.Listeners[at].Routes, *routes)
 		services.add(l, e.Defaults)
 	}
-	g.Leaf = need[wire.IssuedCert](res, leafOf{service: name, names: apiNames(g)})
+	g.Leaf = res.gatewayLeaf(leafOf{service: name, names: apiNames(g)})
 	for _, service := range slices.Sorted(maps.Keys(services)) {
 		if u := res.upstream(snap, service, res.apiUpstream(service, services[service])); u != nil {
 			snap.Upstreams = append(snap.Upstreams, u)

@@ -30,7 +30,7 @@ func (res *watchResults) buildIngress(snap *proxy.Snapshot, domains string) bool
 		return &proxy.Ingress{Entry: e, Services: servedBy(e, links.Services)}
 	})
 	snap.Ingress.Services = served.Services
-	snap.Ingress.Leaf = need[wire.IssuedCert](res, leafOf{service: name, names: ingressNames(snap.Datacenter, domains, e)})
+	snap.Ingress.Leaf = res.gatewayLeaf(leafOf{service: name, names: ingressNames(snap.Datacenter, domains, e)})
 	for _, settings := range cached(res, served, func() []*wire.Upstream { return ingressUpstreams(served) }) {
 		if u := res.upstream(snap, settings.DestinationName, settings); u != nil {
 			snap.Upstreams = append(snap.Upstreams, u)

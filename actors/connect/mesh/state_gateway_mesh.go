@@ -32,14 +32,12 @@ func (res *watchResults) buildMeshGateway(snap *proxy.Snapshot, domains string) 
 	return true
 }
 
-// otherDatacenters returns the other datacenters that have mesh gateways. Each is queried directly. If servers federate through
-// this gateway, that query itself depends on the result, so the federation states are also used and the newer list wins.
+// otherDatacenters returns the other datacenters that have mesh gateways. Each is queried directly, and its federation state stands in
+// until it responds. If servers federate through this gateway, that query itself depends on the result, so the newer list wins.
 func (res *watchResults) otherDatacenters(snap *proxy.Snapshot) (all []*proxy.MeshDatacenter) {
 	found := map[string]*proxy.Instances{}
-	if snap.Service.FederatesServers() {
-		if reported := need[map[string]*proxy.Instances](res, federatedGateways{}); reported != nil {
-			maps.Copy(found, *reported)
-		}
+	if reported := need[map[string]*proxy.Instances](res, federatedGateways{}); reported != nil {
+		maps.Copy(found, *reported)
 	}
 	if names := need[[]string](res, datacenters{}); names != nil {
 		for _, name := range *names {
@@ -47,6 +45,9 @@ func (res *watchResults) otherDatacenters(snap *proxy.Snapshot) (all []*proxy.Me
 				continue
 			}
 			direct := need[proxy.Instances](res, gatewaysOf{name})
+			if direct != nil && !snap.Service.FederatesServers() {
+				delete(found, name)
+			}
 			if direct != nil && len(direct.Nodes) > 0 && (found[name] == nil || lastChange(direct) >= lastChange(found[name])) {
 				found[name] = direct
 			}

@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -37,7 +36,7 @@ func (res *watchResults) imported(snap *proxy.Snapshot, service, peer string, mo
 	}
 	t.Instances = need[proxy.Instances](res, importedInstancesOf{service, peer})
 	if mode == api.MeshGatewayModeLocal {
-		t.Gateways = cmp.Or(need[proxy.Instances](res, gatewaysOf{snap.Datacenter}), noInstances)
+		res.throughGateways(t, snap.Datacenter)
 	}
 	return t
 }
@@ -46,6 +45,7 @@ func (res *watchResults) imported(snap *proxy.Snapshot, service, peer string, mo
 func (res *watchResults) peerUpstream(snap *proxy.Snapshot, settings *wire.Upstream) *proxy.Upstream {
 	t := res.imported(snap, settings.DestinationName, settings.DestinationPeer, api.MeshGatewayMode(settings.MeshGateway.Mode))
 	if t.Peer == nil {
+		res.omit(snap, upstreamID(settings), settings, peersOf{})
 		return nil
 	}
 	return &proxy.Upstream{ID: upstreamID(settings), Settings: settings, Targets: map[string]*proxy.Target{"": t}}

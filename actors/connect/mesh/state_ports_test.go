@@ -27,7 +27,7 @@ func TestNamedPortTargets(t *testing.T) {
 	} {
 		res := resultsOf(map[dependency]any{
 			chainOf{service: "db", in: "dc1", gateway: "local"}: chainWith(), chainOf{service: "db", in: "dc2", gateway: "local"}: chainWith(),
-			instancesOf{service: "db", datacenter: "dc1"}: sidecars, instancesOf{service: "db", datacenter: "dc2"}: sidecars,
+			instancesOf{service: "db", datacenter: "dc1"}: sidecars, instancesOf{service: "db", datacenter: "dc2"}: sidecars, gatewaysOf{"dc1"}: noInstances,
 		})
 		snap := sidecarWith(wire.Upstream{DestinationName: "db", DestinationPort: c.port, Datacenter: c.datacenter, LocalBindPort: 1, MeshGateway: wire.MeshGatewayConfig{Mode: "local"}})
 		snap.Roots = &wire.IndexedCARoots{TrustDomain: "x.consul"}

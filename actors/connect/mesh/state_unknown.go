@@ -9,10 +9,18 @@ import (
 	"unicode"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
+
+// Stale or missing data affects only the part of a snapshot that depends on it:
+//
+//   - A failed watch keeps its last value. If a target's datacenter is lost, the target becomes the last resort for failover.
+//     Losing the local servers says nothing about any target, and changes nothing.
+//   - A target without a value has nil instances, and the proxy keeps the ones that it has.
+//   - An upstream without a chain or peer is listed as pending, and the proxy keeps the one that it has.
 
 // errNoResponse marks a dependency whose watch has timed out.
 var errNoResponse = errors.New("no response yet")
@@ -31,7 +39,7 @@ func (res *watchResults) pending() bool {
 func (res *watchResults) timeOut() {
 	for dep := range res.needed {
 		if res.results[dep] == (watchResult{}) {
-			res.results[dep] = watchResult{err: errNoResponse}
+			res.results[dep] = watchResult{err: errNoResponse, lost: true}
 		}
 	}
 }
@@ -42,14 +50,14 @@ func (res *watchResults) forgetErrors() {
 		if known.value == nil {
 			delete(res.results, dep)
 		} else {
-			res.results[dep] = watchResult{value: known.value}
+			res.results[dep] = watchResult{value: known.value, lost: known.lost}
 		}
 	}
 }
 
-// unknown lists the missing dependencies and their errors, for operators. partial is false if the only causes are denied
-// permissions, or servers that lack the RPC method, as Consul's do for peer trust bundles.
-func (res *watchResults) unknown() (texts []string, partial bool) {
+// unknown lists the missing dependencies and their errors, for operators. partial is true if snap, which may be nil, lacks
+// clusters that the proxy should keep.
+func (res *watchResults) unknown(snap *proxy.Snapshot) (texts []string, partial bool) {
 	for dep := range res.needed {
 		known := res.results[dep]
 		if known.value != nil || known.err == nil {
@@ -60,11 +68,68 @@ func (res *watchResults) unknown() (texts []string, partial bool) {
 		} else {
 			texts = append(texts, dependencyName(dep)+": "+known.err.Error())
 		}
-		text := known.err.Error()
-		partial = partial || !strings.Contains(text, wire.ErrPermissionDenied.Error()) && !dispatch.LacksPeering(known.err)
+		partial = partial || snap != nil && res.awaits(dep) && hidesClusters(snap, dep, known.err)
 	}
 	slices.Sort(texts)
-	return texts, partial
+	return texts, partial || snap != nil && snap.Mesher == nil && len(snap.Pending) > 0
+}
+
+// awaits reports whether a dependency has no value but can be expected to get one. It cannot if permission is denied, if a prepared
+// query does not exist, or if the servers lack the RPC method, as Consul's do for peer trust bundles.
+func (res *watchResults) awaits(dep dependency) bool {
+	known := res.results[dep]
+	if known.value != nil || known.err == nil {
+		return known.value == nil
+	}
+	return !strings.Contains(known.err.Error(), wire.ErrPermissionDenied.Error()) && !queryIsGone(known.err) && !dispatch.LacksPeering(known.err)
+}
+
+// hidesClusters reports whether a proxy should keep its other clusters while a dependency is missing. Mesh and terminating gateways
+// select clusters by SNI, so a cluster that they keep stays reachable.
+func hidesClusters(snap *proxy.Snapshot, dep dependency, err error) bool {
+	switch dep.(type) {
+	case gatewaysOf, gatewaysTo, queryOf:
+		return false
+	case instancesOf, importedInstancesOf, imports, entryOf:
+		if i, ok := dep.(instancesOf); ok && i.datacenter != snap.Datacenter {
+			return false
+		}
+		return snap.Mesher != nil && errors.Is(err, errNoResponse)
+	}
+	return snap.Mesher == nil && snap.Service.Kind != wire.ServiceKindTerminatingGateway
+}
+
+// omit lists an upstream as pending if it is waiting for a dependency.
+func (res *watchResults) omit(snap *proxy.Snapshot, id string, settings *wire.Upstream, missing dependency) {
+	if res.awaits(missing) {
+		snap.Pending = append(snap.Pending, &proxy.Upstream{ID: id, Settings: settings})
+	}
+}
+
+// throughGateways routes a target through a datacenter's mesh gateways.
+func (res *watchResults) throughGateways(t *proxy.Target, datacenter string) {
+	if t.Gateways = need[proxy.Instances](res, gatewaysOf{datacenter}); t.Gateways == nil {
+		t.Instances, t.Gateways = nil, noInstances
+		return
+	}
+	t.LastResort = t.LastResort || !slices.ContainsFunc(t.Gateways.Nodes, func(n wire.CheckServiceNode) bool {
+		healthy, _ := proxy.HealthOf(&n, false)
+		return healthy
+	})
+}
+
+// gatewayLeaf returns a gateway's certificate, or its previous one until the CA has signed the new names. Otherwise an unavailable CA
+// would keep a deleted listener open.
+func (res *watchResults) gatewayLeaf(dep leafOf) *wire.IssuedCert {
+	if leaf := need[wire.IssuedCert](res, dep); leaf != nil || res.lastLeaf == nil || res.lastLeaf.Service != dep.service {
+		res.lastLeaf = leaf
+	}
+	return res.lastLeaf
+}
+
+// queryIsGone reports whether an error means that a prepared query does not exist.
+func queryIsGone(err error) bool {
+	return err != nil && strings.Contains(err.Error(), endpoint.ErrQueryNotFound.Error())
 }
 
 // dependencyName describes a dependency: instancesOf{"web", "dc1"} becomes "instances of web dc1".

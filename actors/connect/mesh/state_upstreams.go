@@ -32,7 +32,11 @@ func (res *watchResults) registeredUpstreams(snap *proxy.Snapshot) []*proxy.Upst
 			continue
 		}
 		if settings.DestinationType == string(api.UpstreamDestTypePreparedQuery) {
-			found := need[proxy.Instances](res, queryOf{name: settings.DestinationName, datacenter: cmp.Or(settings.Datacenter, snap.Datacenter)})
+			query := queryOf{name: settings.DestinationName, datacenter: cmp.Or(settings.Datacenter, snap.Datacenter)}
+			found := need[proxy.Instances](res, query)
+			if found == nil && !res.awaits(query) {
+				found = noInstances
+			}
 			all = append(all, &proxy.Upstream{ID: upstreamID(settings), Settings: settings, Targets: map[string]*proxy.Target{"": {Instances: found}}})
 			continue
 		}
@@ -70,11 +74,13 @@ func (res *watchResults) upstream(snap *proxy.Snapshot, id string, settings *wir
 		own, _ := proxy.ToUpstreamOf(settings.Config) // invalid settings are ignored
 		return own
 	})
-	chain := need[proxy.Chain](res, chainOf{
+	dep := chainOf{
 		service: settings.DestinationName, in: cmp.Or(settings.Datacenter, snap.Datacenter), gateway: settings.MeshGateway.Mode,
 		protocol: own.Protocol, timeout: time.Duration(own.ConnectTimeoutMs) * time.Millisecond,
-	})
+	}
+	chain := need[proxy.Chain](res, dep)
 	if chain == nil {
+		res.omit(snap, id, settings, dep)
 		return nil
 	}
 	u := &proxy.Upstream{ID: id, Settings: settings, Chain: chain, Targets: map[string]*proxy.Target{}}
@@ -98,16 +104,18 @@ func (res *watchResults) target(snap *proxy.Snapshot, t *wire.DiscoveryTarget) *
 		return res.imported(snap, t.Service, t.Peer, t.MeshGateway.Mode)
 	}
 	there := cmp.Or(t.Datacenter, snap.Datacenter)
-	found := &proxy.Target{Instances: need[proxy.Instances](res, instancesOf{service: t.Service, datacenter: there, filter: t.Subset.Filter})}
+	instances := instancesOf{service: t.Service, datacenter: there, filter: t.Subset.Filter}
+	found := &proxy.Target{Instances: need[proxy.Instances](res, instances)}
 	found.Near = preferredLocality(snap, t)
 	if there == snap.Datacenter {
 		return found
 	}
+	found.LastResort = res.results[instances].lost
 	switch t.MeshGateway.Mode {
 	case api.MeshGatewayModeLocal:
-		found.Gateways = cmp.Or(need[proxy.Instances](res, gatewaysOf{snap.Datacenter}), noInstances)
+		res.throughGateways(found, snap.Datacenter)
 	case api.MeshGatewayModeRemote:
-		found.Gateways = cmp.Or(need[proxy.Instances](res, gatewaysOf{there}), noInstances)
+		res.throughGateways(found, there)
 	}
 	return found
 }

@@ -66,9 +66,9 @@ func TestTargets(t *testing.T) {
 		t.Fatalf("%d upstreams, want 1", len(found))
 	}
 	for id, want := range map[string]proxy.Target{
-		"here": {Instances: here}, "direct": {Instances: theirs}, "local": {Instances: theirs, Gateways: gateways},
-		"remote": {Instances: theirs, Gateways: noInstances}, // not yet known: the proxy must not bypass them
-		"peer":   {},                                         // and not to a service of ours with the same name
+		"here": {Instances: here}, "direct": {Instances: theirs}, "local": {Instances: theirs, Gateways: gateways, LastResort: true},
+		"remote": {Gateways: noInstances}, // not yet known: the proxy must not bypass them
+		"peer":   {},                      // and not to a service of ours with the same name
 	} {
 		if got := found[0].Targets[id]; *got != want {
 			t.Errorf("target %s: %+v, want %+v", id, *got, want)

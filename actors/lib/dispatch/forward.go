@@ -30,6 +30,12 @@ var (
 	ErrUnavailable = wire.ErrDCNotAvailable
 )
 
+// DatacenterUnreachable reports whether an error, which may be another server's text, says that this datacenter's servers cannot
+// reach those of a different one.
+func DatacenterUnreachable(err error) bool {
+	return err != nil && (strings.Contains(err.Error(), ErrNoPath.Error()) || strings.Contains(err.Error(), ErrUnavailable.Error()))
+}
+
 // otherLeader returns the address of the leader, if the leader has to answer and is
 // another server. This server answers a stale read itself, unless it has no state yet, lags, or does
 // not know the caller's token: the token may be newer than its state.

@@ -99,6 +99,7 @@ func (d *feed) first() *watcher {
 // run repeats the query until ctx is canceled.
 func (d *feed) run(ctx context.Context) {
 	last := new(feedResult)
+	local := 0 // how many of the consecutive failures came before this datacenter's servers responded again
 	loop := Loop[*dispatch.Reply]{
 		Pause: minInterval, Wait: maxQueryTime,
 		Ask: func(ctx context.Context, opts wire.QueryOptions) (*dispatch.Reply, uint64, error) {
@@ -116,11 +117,16 @@ func (d *feed) run(ctx context.Context) {
 			if last.reply == nil || index != last.reply.Index {
 				last = &feedResult{reply: latest}
 			}
+			local = 0
 			d.publish(last)
 			return nil
 		},
 		Failed: func(_ context.Context, err error, inARow int) time.Duration {
 			d.publish(&feedResult{err: err})
+			if dispatch.DatacenterUnreachable(err) { // a server that has just returned is about to rejoin the WAN pool
+				return backoffAfter(inARow - local)
+			}
+			local = inARow
 			return backoffAfter(inARow)
 		},
 	}

@@ -180,8 +180,7 @@ func (w *watcher) pollFeed() {
 	case latest == nil: // no response yet
 	case latest.err != nil:
 		w.report(latest.err)
-	case latest.reply == w.last:
-		w.recovered()
+	case latest.reply == w.last && w.problem == "": // after an error, an unchanged reply reports the recovery
 	default:
 		w.offer(latest.reply, w.feed)
 	}

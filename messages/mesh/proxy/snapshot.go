@@ -34,6 +34,9 @@ type Snapshot struct {
 
 	Inbound   []*Inbound  // the services that the proxy accepts connections for
 	Upstreams []*Upstream // sorted by ID
+	// Pending lists the upstreams that are omitted because their chain or peer is unknown, each with only its ID and settings. A
+	// proxy that already has one keeps it.
+	Pending []*Upstream
 
 	// At most one of these is set, depending on the kind of gateway.
 	Ingress *Ingress
@@ -85,13 +88,16 @@ type Upstream struct {
 
 // Target is a set of instances that can receive traffic.
 type Target struct {
-	// Instances is nil while they are unknown, for example because their datacenter is unreachable.
+	// Instances is nil while they or their gateways are unknown, for example because their datacenter is unreachable. A proxy
+	// then keeps the ones that it has.
 	Instances *Instances
 	// Gateways holds the mesh gateways to connect through. If it is nil, the proxy connects directly.
 	Gateways *Instances
 	Peer     *Peer // nil for instances in this cluster
 	// Near is the proxy's locality if it prefers the closest instances, and otherwise zero. It does not apply to Gateways.
 	Near wire.Locality
+	// LastResort moves the target behind all others in a failover order, because its instances' health may not reflect reality.
+	LastResort bool
 }
 
 // Destination is a service that represents hosts outside the mesh.

@@ -48,7 +48,8 @@ type Target struct {
 	Breaker  *CircuitBreaker
 	External *ExternalOptions // nil if connections use mesh TLS
 
-	turn *atomic.Uint64 // shared across plans
+	turn       *atomic.Uint64 // shared across plans
+	lastResort bool           // see proxy.Target
 }
 
 func newTurn() *atomic.Uint64 { return new(atomic.Uint64) }
@@ -106,7 +107,7 @@ func nodesOf(found *proxy.Instances) wire.CheckServiceNodes {
 func newTarget(snap *proxy.Snapshot, u *proxy.Upstream, id string, own proxy.ToUpstream, known func(string) *Instance) *Target {
 	t, timeout := u.Targets[id], time.Duration(own.ConnectTimeoutMs)*time.Millisecond
 	nodes, onlyPassing := nodesOf(t.Instances), false
-	target := &Target{Service: u.Settings.DestinationName, Registered: len(nodes)}
+	target := &Target{Service: u.Settings.DestinationName, Registered: len(nodes), lastResort: t.LastResort}
 	if u.Chain != nil {
 		to := u.Chain.Targets[id]
 		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
@@ -175,15 +176,21 @@ func (u *Upstream) Route(r *Request, random func(n int) int) (route Route, ok bo
 }
 
 // Target picks the route's failover target: the first with a healthy, non-ejected instance, or else the first with any healthy instance.
+// Last resorts come after the other targets.
 func (u *Upstream) Target(rt Route, now time.Time) *Target {
 	first := u.targets[rt.Target]
-	if len(rt.Failover) == 0 || first != nil && first.Pool.Available(now) {
+	if len(rt.Failover) == 0 || first != nil && !first.lastResort && first.Pool.Available(now) {
 		return first
 	}
-	all := []*Target{first}
-	for _, id := range rt.Failover {
-		all = append(all, u.targets[id])
+	var all, lastResorts []*Target
+	for _, id := range append([]string{rt.Target}, rt.Failover...) {
+		if t := u.targets[id]; t != nil && t.lastResort {
+			lastResorts = append(lastResorts, t)
+		} else {
+			all = append(all, t)
+		}
 	}
+	all = append(all, lastResorts...)
 	for _, usable := range []func(*Target) bool{func(t *Target) bool { return t.Pool.Available(now) }, func(t *Target) bool { return !t.Pool.Empty() }} {
 		if i := slices.IndexFunc(all, func(t *Target) bool { return t != nil && usable(t) }); i >= 0 {
 			return all[i]

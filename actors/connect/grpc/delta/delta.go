@@ -10,8 +10,8 @@
 //   - A NACKed resource is not resent until it changes. Envoy keeps the previous version, so its clusters are also kept.
 //   - Unless a NACK lists the resources that it rejects, Envoy may have discarded the whole response. Its resources are resent in
 //     ever smaller responses, until each has been ACKed or NACKed alone.
-//   - After a reconnect, Envoy lists its versions and gets only the differences. Nothing is removed while the offer is
-//     incomplete.
+//   - After a reconnect, Envoy lists its versions and gets only the differences. Placeholders do not replace those versions.
+//   - While the offer is incomplete, only listeners are removed.
 package delta
 
 import (
@@ -45,6 +45,7 @@ type subscription struct {
 	all       bool // a wildcard subscription
 	names     map[string]bool
 	has       map[string]string // by name: the version last sent, or reported on connect; "" if it must be resent
+	inherited map[string]bool   // true: the version reported on connect is still in use; false: it or its parent has been replaced
 	rejected  map[string]bool   // NACKed, so the proxy has an older version or none
 	pending   *response         // sent but not yet ACKed or NACKed
 	limit     int               // the most resources per response while searching for the cause of a NACK; 0 otherwise
@@ -62,7 +63,7 @@ type response struct {
 func New() *Stream {
 	s := &Stream{}
 	for k := range s.kinds {
-		s.kinds[k] = subscription{names: map[string]bool{}, has: map[string]string{}, rejected: map[string]bool{}}
+		s.kinds[k] = subscription{names: map[string]bool{}, has: map[string]string{}, inherited: map[string]bool{}, rejected: map[string]bool{}}
 	}
 	return s
 }
@@ -87,7 +88,10 @@ func (s *Stream) Receive(r *discovery.DeltaDiscoveryRequest) (*NACK, error) {
 	if !k.begun {
 		k.begun = true
 		k.all = len(r.GetResourceNamesSubscribe()) == 0
-		maps.Copy(k.has, r.GetInitialResourceVersions())
+		for name, version := range r.GetInitialResourceVersions() {
+			_, replaced := k.inherited[name]
+			k.has[name], k.inherited[name] = version, !replaced
+		}
 	}
 	k.unsubscribe(r.GetResourceNamesUnsubscribe())
 	for _, name := range r.GetResourceNamesSubscribe() {
@@ -106,6 +110,7 @@ func (s *Stream) Receive(r *discovery.DeltaDiscoveryRequest) (*NACK, error) {
 func (k *subscription) unsubscribe(names []string) {
 	for _, name := range names {
 		delete(k.names, name)
+		delete(k.inherited, name)
 		switch {
 		case name == Wildcard:
 			k.all = false
@@ -185,11 +190,13 @@ func (s *Stream) invalidateDependents(kind envoy.Kind, name string) {
 		return
 	}
 	for _, need := range s.offered.Of[kind][name].Needs {
+		s.kinds[kind+1].inherited[need] = false
 		if lost := s.kinds[kind+1].has; lost[need] != "" {
 			lost[need] = ""
 		}
 	}
 }
 
-// Offer replaces the desired resources. Unless the offer is complete, the proxy also keeps any others that it has.
+// Offer replaces the desired resources. Unless the offer is complete, the proxy also keeps any others that it has,
+// except for listeners.
 func (s *Stream) Offer(r *envoy.Resources, complete bool) { s.offered, s.complete = r, complete }

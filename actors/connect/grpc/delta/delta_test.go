@@ -13,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
 )
 
-// step is a request or an offer, with the expected responses. Resources are written NAME@VERSION, and removals -NAME.
+// step is a request or an offer, with the expected responses. Resources are written NAME@VERSION, placeholders NAME@?, and removals -NAME.
 type step struct {
 	about string
 
@@ -26,6 +26,7 @@ type step struct {
 
 	offer   map[envoy.Kind]string // instead of a request
 	partial bool                  // the offer is incomplete
+	pending string                // listeners
 	final   bool
 
 	want string // KIND:NONCE resources; …
@@ -47,7 +48,7 @@ func (s step) request() *discovery.DeltaDiscoveryRequest {
 }
 
 func (s step) resources() *envoy.Resources {
-	all := &envoy.Resources{}
+	all := &envoy.Resources{Pending: strings.Fields(s.pending)}
 	for kind := range all.Of {
 		all.Of[kind], all.Final[kind] = map[string]*envoy.Resource{}, s.final
 		for _, r := range strings.Fields(s.offer[envoy.Kind(kind)]) {
@@ -57,6 +58,7 @@ func (s step) resources() *envoy.Resources {
 				need = name
 			}
 			all.Of[kind][name] = resource(version, need)
+			all.Of[kind][name].Placeholder = version == "?"
 		}
 	}
 	return all
@@ -135,11 +137,21 @@ func TestStream(t *testing.T) {
 			{kind: endpoint, nonce: "00000002"},
 			{kind: cluster, nonce: "00000001", want: "cluster:3 -c"},
 		},
-		"nothing is removed before everything is known": {
-			{kind: cluster, initial: "a@1 b@1"}, {kind: listener, initial: "x@1 y@1"},
-			{offer: map[envoy.Kind]string{cluster: "a@1", listener: "x@1"}, partial: true},
-			{offer: map[envoy.Kind]string{cluster: "a@1", listener: "x@1"}, want: "listener:1 -y"},
-			{kind: listener, nonce: "00000001", want: "cluster:2 -b"},
+		"an incomplete offer keeps clusters and pending listeners": {
+			{kind: cluster, initial: "a@1 b@1"}, {kind: listener, initial: "x@1 y@1 z@1"},
+			{offer: map[envoy.Kind]string{cluster: "a@1", listener: "x@1"}, partial: true, pending: "y", want: "listener:1 -z"},
+			{kind: listener, nonce: "00000001"},
+			{offer: map[envoy.Kind]string{cluster: "a@1", listener: "x@1"}, want: "listener:2 -y"},
+			{kind: listener, nonce: "00000002", want: "cluster:3 -b"},
+		},
+		"placeholders spare inherited endpoints": {
+			{offer: map[envoy.Kind]string{cluster: "changed@2 new@1 query@? same@1", endpoint: "changed@? new@? query@? same@?"}},
+			{kind: cluster, initial: "changed@1 query@1 same@1", want: "cluster:1 changed@2 new@1"},
+			{kind: endpoint, initial: "changed@1 query@1 same@1", subscribe: "changed new query same", want: "endpoint:2 changed@? new@?"},
+			{kind: endpoint, nonce: "00000002"},
+			{offer: map[envoy.Kind]string{endpoint: "same@2"}, want: "endpoint:3 same@2"},
+			{kind: endpoint, nonce: "00000003"},
+			{about: "the subset has a new filter", offer: map[envoy.Kind]string{endpoint: "same@?"}, want: "endpoint:4 same@?"},
 		},
 		"no resources": {
 			{kind: cluster}, {kind: listener}, {kind: route, subscribe: "r"},

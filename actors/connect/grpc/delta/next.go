@@ -37,7 +37,7 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 	}
 	r := &discovery.DeltaDiscoveryResponse{}
 	for name, resource := range s.offered.Of[kind] {
-		if (k.all || k.names[name]) && k.has[name] != resource.Version {
+		if (k.all || k.names[name]) && k.has[name] != resource.Version && (!resource.Placeholder || !k.inherited[name]) {
 			r.Resources = append(r.Resources, &discovery.Resource{Name: name, Version: resource.Version, Resource: resource.Body})
 		}
 	}
@@ -100,11 +100,11 @@ func (s *Stream) settled() bool {
 // gone returns the resources that the proxy has but should not. Resources subscribed to by name are left for the proxy to drop.
 func (s *Stream) gone(kind envoy.Kind) (names []string) {
 	k := &s.kinds[kind]
-	if !s.complete && len(s.offered.Withdrawn) == 0 || !k.begun || !k.all {
+	if !s.complete && kind != envoy.Listener || !k.begun || !k.all {
 		return nil
 	}
 	for name := range k.has {
-		if s.offered.Of[kind][name] == nil && (s.complete || kind == envoy.Listener && slices.Contains(s.offered.Withdrawn, name)) {
+		if s.offered.Of[kind][name] == nil && (kind != envoy.Listener || !slices.Contains(s.offered.Pending, name)) {
 			names = append(names, name)
 		}
 	}
@@ -122,11 +122,13 @@ func (s *Stream) send(kind envoy.Kind, r *discovery.DeltaDiscoveryResponse) *dis
 	for _, resource := range r.Resources {
 		k.pending.names = append(k.pending.names, resource.Name)
 		k.has[resource.Name] = resource.Version
+		delete(k.inherited, resource.Name)
 		s.invalidateDependents(kind, resource.Name)
 	}
 	for _, name := range r.RemovedResources {
 		k.pending.names = append(k.pending.names, name)
 		delete(k.has, name)
+		delete(k.inherited, name)
 	}
 	return r
 }

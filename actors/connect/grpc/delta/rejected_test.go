@@ -40,7 +40,7 @@ func TestOnlyTheRejectedListenerIsBlamed(t *testing.T) {
 		if responses != want || !slices.Equal(blamed, []string{"ab"}) {
 			t.Errorf("%q: %d responses, want %d; blamed %v", text, responses, want, blamed)
 		}
-		s.Offer(&envoy.Resources{Withdrawn: []string{"ab"}}, false)
+		s.Offer(&envoy.Resources{Pending: []string{"a", "b"}}, false)
 		if removed := s.Next().GetRemovedResources(); !slices.Equal(removed, []string{"ab"}) {
 			t.Errorf("%q: a partial offer removes %v", text, removed)
 		}

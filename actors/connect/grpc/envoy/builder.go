@@ -103,6 +103,7 @@ func (b *Builder) buildDraft(snap *proxy.Snapshot, f fallback) *draft {
 		c.extend(b, "")
 	}
 	c.callLambdas(b)
+	c.keepUnknown()
 	c.problems = append(c.problems, snap.RouteProblems()...)
 	c.problems = append(c.problems, snap.RateLimits().Problems...)
 	b.cache = c.needed

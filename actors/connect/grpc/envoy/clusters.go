@@ -29,15 +29,20 @@ func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
 			c.targetCluster(u, s, name, node, node.Resolver.Target)
 			continue
 		}
-		var clusters []string
+		var clusters, lastResorts []string
 		for i, id := range append([]string{node.Resolver.Target}, node.Resolver.Failover.Targets...) {
 			if clusterOf(u)(id) == "" {
 				continue
 			}
 			cluster := failoverName(i, name)
-			clusters = append(clusters, cluster)
+			if t := u.Targets[id]; t != nil && t.LastResort {
+				lastResorts = append(lastResorts, cluster)
+			} else {
+				clusters = append(clusters, cluster)
+			}
 			c.targetCluster(u, s, cluster, node, id)
 		}
+		clusters = append(clusters, lastResorts...)
 		c.addShared(&u.Chain.Derived, Cluster, name, strings.Join(clusters, " "), func() proto.Message {
 			return aggregate(name, clusters, node.Resolver.ConnectTimeout)
 		})

@@ -2,6 +2,8 @@ package envoy
 
 import (
 	"fmt"
+	"sort"
+	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -25,21 +27,57 @@ func (c *draft) endpoints(cluster string, t *proxy.Target, onlyPassing bool) {
 	switch {
 	case t == nil || t.Instances == nil: // without a response, Envoy would keep waiting
 		c.add(Endpoint, cluster, assignment(cluster, &endpointv3.LocalityLbEndpoints{}))
+		c.markPlaceholder(Endpoint, cluster)
 	case t.Gateways == nil:
 		c.warn(cluster, unreachable(t.Instances, c.Datacenter))
 		c.addShared(&t.Instances.Derived, Endpoint, cluster, inputs{datacenter: c.Datacenter, onlyPassing: onlyPassing, near: t.Near}, func() proto.Message {
 			if t.Prioritized() {
-				return byPriority(cluster, t, c.Datacenter, onlyPassing)
+				return withoutSpillover(byPriority(cluster, t, c.Datacenter, onlyPassing))
 			}
-			return assignment(cluster, instances(t.Instances, c.Datacenter, onlyPassing, corev3.HealthStatus_UNKNOWN))
+			return withoutSpillover(assignment(cluster, instances(t.Instances, c.Datacenter, onlyPassing, corev3.HealthStatus_UNKNOWN)))
 		})
 	default:
 		health := anyHealthy(t.Instances, onlyPassing)
+		if health == corev3.HealthStatus_HEALTHY && anyHealthy(t.Gateways, false) == health {
+			health = corev3.HealthStatus_UNKNOWN // the gateways' own health counts, unless that would leave none
+		}
 		c.warn(cluster, unreachable(t.Gateways, c.Datacenter))
 		c.addShared(&t.Gateways.Derived, Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health}, func() proto.Message {
-			return assignment(cluster, instances(t.Gateways, c.Datacenter, false, health))
+			return withoutSpillover(assignment(cluster, instances(t.Gateways, c.Datacenter, false, health)))
 		})
 	}
+}
+
+// maxOverprovisioning makes one healthy instance in 10,000 take all of its priority's traffic.
+const maxOverprovisioning = 1_000_000
+
+// withoutSpillover makes a failover target keep all traffic while it has a healthy instance. Envoy passes on the share that the
+// target's priorities lack the capacity for, so the overprovisioning factor is raised until they have enough. With healthy instances
+// at several priorities, the lowest such factor preserves their proportions.
+func withoutSpillover(a *endpointv3.ClusterLoadAssignment) *endpointv3.ClusterLoadAssignment {
+	if !strings.HasPrefix(a.GetClusterName(), failoverPrefix) {
+		return a
+	}
+	healthy := map[*endpointv3.LocalityLbEndpoints]int64{}
+	for _, group := range a.GetEndpoints() {
+		for _, e := range group.GetLbEndpoints() {
+			if e.GetHealthStatus() == corev3.HealthStatus_HEALTHY {
+				healthy[group]++
+			}
+		}
+	}
+	factor := maxOverprovisioning
+	if len(healthy) > 1 {
+		factor = max(proxy.Overprovisioning, sort.Search(maxOverprovisioning, func(factor int) bool {
+			var capacity int64
+			for group, n := range healthy {
+				capacity += int64(factor) * n / int64(len(group.GetLbEndpoints()))
+			}
+			return capacity >= 100
+		}))
+	}
+	a.Policy = &endpointv3.ClusterLoadAssignment_Policy{OverprovisioningFactor: number(factor)}
+	return a
 }
 
 func assignment(cluster string, instances *endpointv3.LocalityLbEndpoints) *endpointv3.ClusterLoadAssignment {

@@ -24,9 +24,11 @@ func clusterName(hash, target string) string {
 	return target
 }
 
+const failoverPrefix = "failover-target~"
+
 // failoverName returns the name of an aggregate cluster's member. Member 0 is the primary target.
 func failoverName(member int, aggregate string) string {
-	return "failover-target~" + strconv.Itoa(member) + "~" + aggregate
+	return failoverPrefix + strconv.Itoa(member) + "~" + aggregate
 }
 
 // passthroughName returns the cluster name for instances that are dialed directly.

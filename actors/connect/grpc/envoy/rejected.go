@@ -123,7 +123,6 @@ func (c *draft) replaceListener(name string, from fallback, cause error, rebuild
 	l := new(listenerv3.Listener)
 	if from > refusingAll || proto.Unmarshal(r.Body.GetValue(), l) != nil {
 		delete(c.resources.Of[Listener], name)
-		c.resources.Withdrawn = append(c.resources.Withdrawn, name)
 		c.problems = append(c.problems, proxy.Refusal("the listener "+name, cause))
 		return withdrawn
 	}

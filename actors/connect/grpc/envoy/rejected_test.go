@@ -39,8 +39,8 @@ func fallbacksOf(t *testing.T, b *Builder, snap *proxy.Snapshot, name string, ma
 			t.Errorf("after %q, the fallback changes without a rejection", versions)
 		}
 	}
-	if len(built.Withdrawn) != 1 {
-		t.Errorf("withdrawn: %v", built.Withdrawn)
+	if len(built.Pending) > 0 {
+		t.Errorf("Envoy keeps the listeners %v", built.Pending)
 	}
 	return strings.Join(versions, ", ")
 }

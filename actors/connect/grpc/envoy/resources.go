@@ -57,6 +57,8 @@ type Resource struct {
 	Needs []string
 	// Alone is set if the resource must be sent in its own response: Envoy discards all secrets of a response if it rejects one.
 	Alone bool
+	// Placeholder is set if the resource's data is unknown. A proxy that has brought a version from an earlier stream keeps that.
+	Placeholder bool
 }
 
 // Resources is the whole configuration of a proxy.
@@ -64,10 +66,10 @@ type Resources struct {
 	Of [Kinds]map[string]*Resource // by kind and name
 	// Final marks the kinds that get a first response even if it is empty. Otherwise the proxy waits for the first resource.
 	Final [Kinds]bool
-	// Partial is true if a resource had to be omitted. The proxy may keep an earlier version of it.
+	// Partial is true if a resource had to be omitted. The proxy may keep an earlier version of it, unless it is a listener.
 	Partial bool
-	// Withdrawn names the listeners that the proxy must remove even if the configuration is partial.
-	Withdrawn []string
+	// Pending names the listeners that are configured but cannot be built yet. A proxy that has them keeps them.
+	Pending []string
 }
 
 func newResources() *Resources {

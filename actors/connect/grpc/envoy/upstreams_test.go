@@ -94,9 +94,9 @@ func TestUpstreamWithFailoverThroughGateways(t *testing.T) {
 	}
 	endpoints := outgoing(t, sidecarOf(u), Endpoint)
 	want := map[string]string{
-		"failover-target~0~db.default.dc1.internal.td": `{"clusterName":"failover-target~0~db.default.dc1.internal.td","endpoints":[{"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.2","portValue":21000}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}]}`,
-		// The health is the instances', not the gateways'.
-		"failover-target~2~db.default.dc1.internal.td": `{"clusterName":"failover-target~2~db.default.dc1.internal.td","endpoints":[{"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.5","portValue":8443}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}]}`,
+		"failover-target~0~db.default.dc1.internal.td": `{"clusterName":"failover-target~0~db.default.dc1.internal.td","endpoints":[{"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.2","portValue":21000}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}],"policy":{"overprovisioningFactor":1000000}}`,
+		// No gateway is healthy, so the instances' health counts.
+		"failover-target~2~db.default.dc1.internal.td": `{"clusterName":"failover-target~2~db.default.dc1.internal.td","endpoints":[{"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.5","portValue":8443}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}],"policy":{"overprovisioningFactor":1000000}}`,
 	}
 	if !maps.Equal(endpoints, want) {
 		t.Errorf("endpoints\n got %v\nwant %v", endpoints, want)

@@ -1,0 +1,75 @@
+package envoy
+
+import (
+	"slices"
+
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/envoytype"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// keepUnknown lets Envoy keep the resources that the snapshot lacks the data for, and no others.
+func (c *draft) keepUnknown() {
+	for _, u := range c.Upstreams {
+		if u.Settings.DestinationType == preparedQuery && u.Targets[""].Instances == nil {
+			c.markPlaceholder(Cluster, queryName(c.Snapshot, u)) // it lists the instances' identities
+		}
+	}
+	for _, u := range c.Pending {
+		c.resources.Pending = append(c.resources.Pending, c.listenersOf(u)...)
+	}
+	if c.Service.Kind == wire.ServiceKindTerminatingGateway {
+		c.resources.Partial = false // a cluster must not outlive the filter chain that guards it
+	}
+}
+
+// markPlaceholder sets Resource.Placeholder, if the resource exists.
+func (c *draft) markPlaceholder(kind Kind, name string) {
+	if shared := c.resources.Of[kind][name]; shared != nil {
+		own := *shared
+		own.Placeholder = true
+		c.resources.Of[kind][name] = &own
+	}
+}
+
+// listenersOf returns the names of the listeners that cannot be built without an upstream.
+func (c *draft) listenersOf(u *proxy.Upstream) (names []string) {
+	if c.Service.Kind == wire.ServiceKindConnectProxy {
+		name, _ := upstreamAddress(u)
+		if custom := new(listenerv3.Listener); envoytype.Read(c.settingsOf(u).Listener, custom) == nil {
+			return []string{name, custom.GetName()}
+		}
+		return []string{name}
+	}
+	settings, _ := proxy.GatewayOf(c.Service.Proxy.Config) // draft.gateway reports the error
+	for _, port := range c.gatewayPortsTo(u.ID) {
+		for _, host := range c.BoundHosts(settings) {
+			names = append(names, listenerName(u.ID, host, port))
+		}
+	}
+	return names
+}
+
+// gatewayPortsTo returns the ports at which an ingress or API gateway forwards connections to a service.
+func (c *draft) gatewayPortsTo(service string) (ports []int) {
+	switch {
+	case c.Ingress != nil:
+		for _, s := range c.Ingress.Services {
+			if l := &c.Ingress.Entry.Listeners[s.Listener]; s.Name == service && !proxy.IsHTTP(l.Protocol) {
+				ports = append(ports, l.Port)
+			}
+		}
+	case c.API != nil:
+		for _, l := range c.API.Listeners {
+			for _, route := range l.TCPRoutes {
+				if slices.ContainsFunc(route.Services, func(s api.TCPService) bool { return s.Name == service }) {
+					ports = append(ports, l.Port)
+				}
+			}
+		}
+	}
+	return ports
+}

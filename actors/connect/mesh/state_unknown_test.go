@@ -1,0 +1,87 @@
+package mesh
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func TestLostDatacenter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const current, lost = "port 21000 db=1 db?dc=dc2=1", "port 21000 db=1 db?dc=dc2=1 (last resort)"
+		f := newFixture(t, true)
+		f.connectWAN()
+		f.register("n1", inMesh("db-1"))
+		f.publish("web", sidecar("db", "db@dc2"))
+		w := f.watch("", "")
+		w.want("at first", time.Second, current)
+
+		f.disconnect()
+		w.want("without local servers", time.Hour, "nothing")
+		f.connect()
+		w.want("with local servers again", time.Minute, current)
+
+		f.wan.Load().lose()
+		w.want("during the grace period", watchTimeout-time.Second, "nothing")
+		w.want("without dc2", 2*time.Second, lost)
+		f.disconnect()
+		w.want("without any servers", time.Hour, "nothing")
+		f.connect()
+		w.want("with only the local servers", time.Minute, lost)
+		f.connectWAN()
+		w.want("after dc2 has returned unchanged", time.Minute, current)
+	})
+}
+
+func TestMissingData(t *testing.T) {
+	snap := sidecarWith(
+		wire.Upstream{DestinationName: "slow", LocalBindPort: 1}, wire.Upstream{DestinationName: "denied", LocalBindPort: 2},
+		wire.Upstream{DestinationName: "db", DestinationPeer: "deleted", LocalBindPort: 3},
+		wire.Upstream{DestinationName: "deleted", DestinationType: "prepared_query", LocalBindPort: 4},
+		wire.Upstream{DestinationName: "far", DestinationType: "prepared_query", Datacenter: "dc2", LocalBindPort: 5},
+	)
+	res := resultsOf(map[dependency]any{peersOf{}: new([]*proxy.Peer)})
+	for dep, err := range map[dependency]error{
+		chainOf{service: "slow", in: "dc1"}: errNoResponse, chainOf{service: "denied", in: "dc1"}: wire.ErrPermissionDenied,
+		queryOf{"deleted", "dc1"}: endpoint.ErrQueryNotFound, queryOf{"far", "dc2"}: wire.ErrNoDCPath,
+	} {
+		res.results[dep] = watchResult{err: err}
+	}
+	queries := res.registeredUpstreams(snap)
+	if got := idsOf(snap.Pending); got != "slow" {
+		t.Errorf("pending upstreams: %q", got)
+	}
+	if deleted, far := queries[0].Targets[""].Instances, queries[1].Targets[""].Instances; deleted != noInstances || far != nil {
+		t.Errorf("a deleted query has %v, want no instances; an unreachable one has %v, want nil", deleted, far)
+	}
+}
+
+func TestListenerIsDeletedWithoutCA(t *testing.T) {
+	res := resultsOf(map[dependency]any{
+		servicesAt{"edge"}: &wire.IndexedGatewayServices{}, leafOf{service: "edge", names: "admin.example"}: &wire.IssuedCert{Service: "edge"},
+	})
+	for _, listeners := range [][]api.IngressListener{{{Services: []api.IngressService{{Hosts: []string{"admin.example"}}}}}, nil} {
+		e := &api.IngressGatewayConfigEntry{TLS: api.GatewayTLSConfig{Enabled: true}, Listeners: listeners}
+		res.results[entryOf{api.IngressGateway, "edge"}] = watchResult{value: &wire.ConfigEntryResponse{Entry: e}}
+		if !res.buildIngress(&proxy.Snapshot{Service: &wire.NodeService{Service: "edge"}}, "") {
+			t.Errorf("no snapshot with %d listeners", len(listeners))
+		}
+	}
+}
+
+func TestGatewaysOfUnreachableDatacenter(t *testing.T) {
+	reported := &proxy.Instances{Nodes: wire.CheckServiceNodes{{}}}
+	res := resultsOf(map[dependency]any{
+		federatedGateways{}: &map[string]*proxy.Instances{"unreachable": reported, "emptied": reported},
+		datacenters{}:       &[]string{"dc1", "emptied"}, gatewaysOf{"emptied"}: noInstances,
+	})
+	if got := res.otherDatacenters(sidecarWith()); len(got) != 1 || got[0].Name != "unreachable" {
+		t.Errorf("the gateway routes to %v", got)
+	}
+}
