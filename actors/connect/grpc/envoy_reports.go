@@ -67,6 +67,7 @@ type reportStream struct {
 
 	snap    *proxy.Snapshot // nil until the stream is authorized
 	callees envoy.Callees   // of snap; nil until they are needed
+	stats   envoystats.Stream
 }
 
 // serve authorizes the stream for the proxy that its headers name, and only then reads reports. After an error, Envoy opens a new
@@ -159,7 +160,7 @@ func (r *reportStream) translate(report []byte) (err error) {
 		if r.callees == nil {
 			r.callees = envoy.CalleesOf(r.snap)
 		}
-		samples, err = envoystats.Outbound(report, r.callees)
+		samples, err = r.stats.Outbound(report, r.callees, time.Now())
 	} else {
 		samples, err = envoystats.Inbound(report, r.snap)
 	}

@@ -62,6 +62,56 @@ var callees = envoy.Callees{
 	"db":          {Service: named("db")},
 }
 
+// outbound translates the first report of a stream.
+func outbound(report []byte, callees envoy.Callees) ([]telemetry.Sample, error) {
+	return new(Stream).Outbound(report, callees, time.Now())
+}
+
+// TestRequestsThatOutlastAFlush sends reports about a cluster that has failed over, so all traffic belongs to its second member.
+func TestRequestsThatOutlastAFlush(t *testing.T) {
+	const (
+		sent, active, canceled = "1~api.upstream_rq_total", "1~api.upstream_rq_active", "1~api.upstream_rq_cancelled"
+		closed, reset          = "1~api.upstream_cx_destroy_local_with_active_rq", "1~api.upstream_rq_tx_reset"
+		done, failed, retried  = "api.upstream_rq_completed", "api.upstream_rq_5xx", "api.upstream_rq_retry"
+	)
+	long := func(s stats) []stats { return slices.Repeat([]stats{s}, 10) }
+	for name, tt := range map[string]struct {
+		reports          []stats
+		requests, errors uint64
+	}{
+		"hung, HTTP/1":       {[]stats{{sent: 5, active: 5}, {closed: 5}}, 5, 5},
+		"hung, HTTP/2":       {[]stats{{sent: 5, active: 5}, {sent: 5, reset: 5, active: 5}}, 5, 5},
+		"hung handshake":     {[]stats{{canceled: 5}}, 5, 5},
+		"partly hung":        {[]stats{{sent: 9, done: 4, closed: 5}, {sent: 1, done: 1}}, 10, 5},
+		"hung retry":         {[]stats{{sent: 2, retried: 1, active: 1}, {closed: 1}}, 1, 1},
+		"hung and overflow":  {[]stats{{sent: 4, "1~api.upstream_rq_active_overflow": 1, done: 1, failed: 1, reset: 4}, {}}, 5, 5},
+		"hung, open streams": {append([]stats{{sent: 50, done: 50, active: 50}, {sent: 5, reset: 5, active: 50}}, long(stats{active: 50})...), 55, 5},
+		"hung, lost report":  {[]stats{{sent: 1, done: 9}, {}, {sent: 5, reset: 5}}, 14, 5},
+		"timeout":            {[]stats{{sent: 5, active: 5}, {closed: 5, "api.upstream_rq_timeout": 5, done: 5, failed: 5}, {}}, 5, 5},
+		"closed streams":     {[]stats{{sent: 5, done: 5, active: 5}, {reset: 5}, {}}, 5, 0},
+		"closed and slow":    {[]stats{{sent: 5, done: 5, active: 5}, {sent: 3, reset: 5, active: 3}, {active: 3}, {done: 3}, {}}, 8, 0},
+		"retries and polls":  {append([]stats{{sent: 3, active: 3}}, long(stats{sent: 2, retried: 1, closed: 1, done: 1, active: 3})...), 10, 0},
+		"racing counters":    {[]stats{{sent: 11, done: 10, reset: 3}, {sent: 9, done: 10, reset: 3}, {}}, 20, 0},
+	} {
+		var stream Stream
+		var got telemetry.Counts
+		for i, report := range tt.reports {
+			samples, err := stream.Outbound(encode(t, report.report()), callees, time.Unix(int64(2*i), 0))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, s := range samples {
+				if got.Add(s.Counts); s.Other != callees["1~api"].Service {
+					t.Errorf("%s: report %d counts for %v", name, i, s.Other)
+				}
+			}
+		}
+		if got != (telemetry.Counts{Requests: tt.requests, Errors: tt.errors}) {
+			t.Errorf("%s: got %+v, want %d errors in %d requests", name, got, tt.errors, tt.requests)
+		}
+	}
+}
+
 func TestOutbound(t *testing.T) {
 	type counts = telemetry.Counts
 	for name, tt := range map[string]struct {
@@ -96,7 +146,7 @@ func TestOutbound(t *testing.T) {
 			tt.want.Side = telemetry.Outbound
 			want = append(want, *tt.want)
 		}
-		if got, err := Outbound(encode(t, tt.stats.report()), callees); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := outbound(encode(t, tt.stats.report()), callees); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v; want %+v", name, got, err, want)
 		}
 	}
@@ -107,7 +157,7 @@ func TestLatencyKeepsCountAndQuantiles(t *testing.T) {
 	for _, count := range []uint64{0, 1, 2, 7, 1000, 123456} {
 		s := summary(count, values...)
 		family := &prom.MetricFamily{Name: new("cluster.api.upstream_rq_time"), Metric: []*prom.Metric{{Summary: s}}}
-		samples, err := Outbound(encode(t, stats{"api.upstream_rq_completed": 1}.report(family)), callees)
+		samples, err := outbound(encode(t, stats{"api.upstream_rq_completed": 1}.report(family)), callees)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -187,14 +237,14 @@ func TestTerminatingGatewayReportsOnlyLinkedServices(t *testing.T) {
 func TestDamagedReportsDoNotPanic(t *testing.T) {
 	latency := &prom.MetricFamily{Name: new("cluster.api.upstream_rq_time"), Metric: []*prom.Metric{{Summary: summary(math.MaxUint64, 1, math.Inf(1), math.NaN())}}}
 	for _, report := range [][]byte{connections(t), encode(t, stats{"api.grpc.a.b.14": math.Inf(1)}.report(latency))} {
-		if _, err := Outbound(report[:len(report)-1], callees); err == nil {
+		if _, err := outbound(report[:len(report)-1], callees); err == nil {
 			t.Error("a truncated report is accepted")
 		}
 		for i := range report {
 			for _, flip := range []byte{1, 0x10, 0x80} {
 				report[i] ^= flip
 				_, _ = Inbound(report, proxyOf(wire.ServiceKindTerminatingGateway))
-				samples, _ := Outbound(report, callees)
+				samples, _ := outbound(report, callees)
 				if len(samples) > 0 && samples[0].Requests > maxCount {
 					t.Errorf("a damaged report has %d requests", samples[0].Requests)
 				}
@@ -214,7 +264,7 @@ func FuzzReports(f *testing.F) {
 	f.Add(encode(f, stats{"db.upstream_cx_total": 5, "db.upstream_cx_overflow": math.Inf(1), "db.upstream_cx_active": 1}.report()))
 	f.Fuzz(func(t *testing.T, report []byte) {
 		in, inErr := Inbound(report, proxyOf(wire.ServiceKindTerminatingGateway))
-		out, outErr := Outbound(report, callees)
+		out, outErr := outbound(report, callees)
 		if err := proto.Unmarshal(report, new(emptypb.Empty)); err != nil && (inErr == nil || outErr == nil) {
 			t.Fatalf("accepted, but the library says: %v", err)
 		}
@@ -251,7 +301,7 @@ func checkRequests(t *testing.T, report *metricsv3.StreamMetricsMessage) {
 			want += uint64(min(value, maxCount))
 		}
 	}
-	if got, err := Outbound(encode(t, report), callees); err != nil || append(got, telemetry.Sample{})[0].Requests != want {
+	if got, err := outbound(encode(t, report), callees); err != nil || append(got, telemetry.Sample{})[0].Requests != want {
 		t.Errorf("got %+v, %v; want %d requests", got, err, want)
 	}
 }
@@ -269,7 +319,7 @@ func BenchmarkOutbound(b *testing.B) {
 	report := encode(b, all.report())
 	b.SetBytes(int64(len(report)))
 	for b.Loop() {
-		if samples, _ := Outbound(report, known); len(samples) != 10 {
+		if samples, _ := outbound(report, known); len(samples) != 10 {
 			b.Fatal(samples)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
+	"github.com/actor-consul/consul/actors/lib/mesh/clusterstats"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 )
 
@@ -21,38 +23,17 @@ const (
 
 // cluster holds one cluster's stats for a flush interval.
 type cluster struct {
-	responses, serverErrors, grpcErrors uint64
-	attempts                            uint64 // requests sent, including retries
-	latency                             message
-
-	connections, connectFailures uint64
-	rejected                     uint64 // connections that were not attempted: no healthy instance, or a circuit breaker
-	open, sent, received         uint64
+	stats   clusterstats.Values
+	latency message
 }
 
-// counter returns the field that holds a stat, or nil.
-func (c *cluster) counter(stat []byte) *uint64 {
-	switch string(stat) {
-	case "upstream_rq_completed":
-		return &c.responses
-	case "upstream_rq_5xx": // includes Envoy's own responses to resets, timeouts and a lack of healthy instances
-		return &c.serverErrors
-	case "upstream_rq_total":
-		return &c.attempts
-	case "upstream_cx_total":
-		return &c.connections
-	case "upstream_cx_connect_fail":
-		return &c.connectFailures
-	case "upstream_cx_none_healthy", "upstream_cx_overflow":
-		return &c.rejected
-	case "upstream_cx_active":
-		return &c.open
-	case "upstream_cx_tx_bytes_total":
-		return &c.sent
-	case "upstream_cx_rx_bytes_total":
-		return &c.received
-	}
-	return nil
+// Stream translates the consecutive metrics reports of one Envoy. The zero value is ready.
+type Stream struct{ histories map[string]*history }
+
+// history holds the state of an HTTP cluster's requests that outlast a flush interval.
+type history struct {
+	abandoned clusterstats.Tracker
+	target    string // the cluster or failover member that most recently got the most attempts
 }
 
 // flush collects the stats of one report.
@@ -62,7 +43,7 @@ type flush struct {
 }
 
 // Outbound returns the samples in an encoded StreamMetricsMessage whose counters are deltas.
-func Outbound(report []byte, callees envoy.Callees) ([]telemetry.Sample, error) {
+func (s *Stream) Outbound(report []byte, callees envoy.Callees, now time.Time) ([]telemetry.Sample, error) {
 	if err := message(report).check(); err != nil {
 		return nil, err
 	}
@@ -72,9 +53,25 @@ func Outbound(report []byte, callees envoy.Callees) ([]telemetry.Sample, error) 
 			f.add(name, family.get(familyMetrics))
 		}
 	}
+	last, members := s.histories, map[string]bool{}
+	s.histories = make(map[string]*history, len(last))
+	for _, callee := range callees {
+		for _, name := range callee.Members {
+			members[name] = true
+		}
+	}
 	var samples []telemetry.Sample
-	for _, name := range slices.Sorted(maps.Keys(f.clusters)) {
-		if sample, ok := f.sample(name); ok {
+	for _, name := range slices.Sorted(maps.Keys(callees)) {
+		var sample telemetry.Sample
+		var used bool
+		switch {
+		case !f.isHTTP(name):
+			sample, used = f.connections(name)
+		case !members[name]:
+			s.histories[name] = cmp.Or(last[name], new(history))
+			sample, used = f.requests(name, s.histories[name], now)
+		}
+		if used {
 			samples = append(samples, sample)
 		}
 	}
@@ -100,8 +97,10 @@ func (f flush) add(name []byte, metric message) {
 	}
 	if len(stat) <= 2 {
 		f.addStatus(scope, stat, value)
-	} else if c := f.cluster(scope); c != nil && c.counter(stat) != nil {
-		*c.counter(stat) += value
+	} else if kind, known := clusterstats.ByName[string(stat)]; known {
+		if c := f.cluster(scope); c != nil {
+			c.stats[kind] += float64(value)
+		}
 	}
 }
 
@@ -116,7 +115,7 @@ func (f flush) addStatus(scope, status []byte, count uint64) {
 			continue
 		}
 		if c := f.cluster(scope[:at]); c != nil {
-			c.grpcErrors += count
+			c.stats[clusterstats.GRPCErrors] += float64(count)
 			return
 		}
 	}
@@ -126,37 +125,46 @@ func (f flush) addStatus(scope, status []byte, count uint64) {
 func (f flush) cluster(name []byte) *cluster {
 	c := f.clusters[string(name)]
 	if c == nil && f.callees[string(name)] != nil {
-		c = new(cluster)
+		c = &cluster{stats: clusterstats.Values{}}
 		f.clusters[string(name)] = c
 	}
 	return c
 }
 
-// sample returns a cluster's traffic, and whether it had any. An open TCP connection counts even if it is idle.
-func (f flush) sample(name string) (telemetry.Sample, bool) {
-	c, callee := f.clusters[name], f.callees[name]
-	s := telemetry.Sample{Side: telemetry.Outbound, Other: callee.Service, Subset: callee.Subset}
-	if !callee.HTTP && c.responses == 0 {
-		s.Connections, s.FailedConnections = c.connections+c.rejected, c.connectFailures+c.rejected
-		s.BytesSent, s.BytesReceived = c.sent, c.received
-		return s, s.Counts != telemetry.Counts{} || c.open > 0
+// stats returns a cluster's values, which are nil if the report has none.
+func (f flush) stats(name string) clusterstats.Values {
+	if c := f.clusters[name]; c != nil {
+		return c.stats
 	}
-	if member := f.busiest(callee.Members); member != nil {
-		s.Other, s.Subset = member.Service, member.Subset
-	}
-	// Envoy's own errors for gRPC requests are in both counters. A stream's status may arrive in a later report than its headers.
-	s.Errors = max(c.serverErrors, c.grpcErrors)
-	s.Requests, s.Latency = max(c.responses, s.Errors), histogramOf(c.latency)
-	return s, s.Requests > 0 || len(s.Latency) > 0
+	return nil
 }
 
-// busiest returns the failover target that got the most requests, or nil if none got any.
-func (f flush) busiest(members []string) (busiest *envoy.Callee) {
-	var most uint64
-	for _, name := range members {
-		if attempts := cmp.Or(f.clusters[name], &cluster{}).attempts; attempts > most {
-			busiest, most = f.callees[name], attempts
+func (f flush) isHTTP(name string) bool {
+	return f.callees[name].HTTP || f.stats(name)[clusterstats.Responses] > 0
+}
+
+func sampleFor(callee *envoy.Callee, counts telemetry.Counts) telemetry.Sample {
+	return telemetry.Sample{Side: telemetry.Outbound, Other: callee.Service, Subset: callee.Subset, Counts: counts}
+}
+
+// connections returns a TCP cluster's traffic, and whether it had any. An open connection counts even if it is idle.
+func (f flush) connections(name string) (telemetry.Sample, bool) {
+	s := sampleFor(f.callees[name], f.stats(name).TCP())
+	return s, s.Counts != telemetry.Counts{} || f.stats(name)[clusterstats.Open] > 0
+}
+
+// requests returns the traffic of an HTTP cluster and its failover members, and whether there was any.
+func (f flush) requests(name string, h *history, now time.Time) (telemetry.Sample, bool) {
+	all, most := clusterstats.Values{}, 0.0
+	for _, target := range append([]string{name}, f.callees[name].Members...) {
+		all.Add(f.stats(target))
+		if routed := f.stats(target).Routed(); routed > most {
+			h.target, most = target, routed
 		}
 	}
-	return busiest
+	s := sampleFor(cmp.Or(f.callees[h.target], f.callees[name]), all.HTTP(h.abandoned.Next(all, now)))
+	if c := f.clusters[name]; c != nil {
+		s.Latency = histogramOf(c.latency)
+	}
+	return s, s.Requests > 0 || len(s.Latency) > 0
 }
