@@ -287,6 +287,7 @@ monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed
 	promtool check rules docs/monitoring/rules.yml
 	promtool test rules docs/monitoring/rules_test.yml
 	go mod download
+	go test ./actors/http/promtraffic
 	$(ISOLATED) -run '^TestMonitoring$$' ./cmd/consul/e2e -args -monitoring $(ARGS)
 
 # A find is kept below testdata/fuzz, where `make test` plays it again. FUZZ chooses targets.

@@ -1,11 +1,15 @@
 package http
 
 import (
+	consul "github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/http/promtraffic"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // trafficPrometheus returns the Prometheus server that completes the request's figures, if there is one. It skips other datacenters,
@@ -25,6 +29,14 @@ func (r *request) addPrometheusTraffic(traffic *trafficrpc.Traffic) {
 	sees := func(s telemetry.Service) bool { return f.showsIf(endpoint.SeesTraffic(f.rights, s)) }
 	r.api.prometheus.Complete(r.Context(), &traffic.Summary, promtraffic.Request{
 		Server: server, Datacenter: r.datacenter(), Service: r.param("service"), Series: r.flag("series"),
-		Sees: sees, Hide: traffic.Hidden.Recorder(r.param("service"), r.flag("failing"), sees),
+		Resolvers: r.serviceResolvers, Sees: sees, Hide: traffic.Hidden.Recorder(r.param("service"), r.flag("failing"), sees),
 	})
+}
+
+// serviceResolvers returns the service resolvers that the request's token may read.
+func (r *request) serviceResolvers() ([]wire.ConfigEntry, error) {
+	args, reply := &wire.ConfigEntryQuery{Kind: consul.ServiceResolver, Datacenter: r.datacenter()}, new(wire.IndexedConfigEntries)
+	args.AllowStale = true
+	err := dispatch.Read(r.Context(), r.access(), endpoint.ConfigEntryList, args, reply)
+	return reply.Entries, err
 }

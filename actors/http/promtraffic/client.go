@@ -54,8 +54,10 @@ func New(until context.Context, client *http.Client) *Client {
 
 // query identifies a request to Prometheus.
 type query struct {
-	baseURL, promQL string
-	span            time.Duration // for a range query, which ends now; 0: an instant query
+	baseURL string
+	selection
+	period time.Duration // of each value
+	span   time.Duration // for a range query, which ends now; 0: an instant query
 }
 
 // result is the immutable outcome of a query.
@@ -65,16 +67,20 @@ type result struct {
 	err  error
 }
 
+// labels identifies a row.
+type labels struct {
+	Figure     figure `json:"figure"`
+	Caller     string `json:"consul_source_service"`
+	Callee     string `json:"consul_destination_service"`
+	Subset     string `json:"consul_destination_service_subset"`
+	Datacenter string `json:"consul_destination_datacenter"`
+	Peer       string `json:"consul_destination_peer"`
+	Target     string `json:"consul_destination_full_target"` // the cluster's name
+}
+
 // row is one time series in a response.
 type row struct {
-	Labels struct {
-		Figure     figure `json:"figure"`
-		Caller     string `json:"consul_source_service"`
-		Callee     string `json:"consul_destination_service"`
-		Subset     string `json:"consul_destination_service_subset"`
-		Datacenter string `json:"consul_destination_datacenter"`
-		Peer       string `json:"consul_destination_peer"`
-	} `json:"metric"`
+	Labels labels  `json:"metric"`
 	Value  point   `json:"value"`
 	Values []point `json:"values"` // in a range query
 }
@@ -199,15 +205,22 @@ func rowsOf(body []byte) ([]row, error) {
 	return response.Data.Result, nil
 }
 
-func (q query) request(ctx context.Context, headers map[string]string) (*http.Request, error) {
-	path, form := "api/v1/query", url.Values{"query": {q.promQL}, "timeout": {queryTimeout.String()}}
+// form returns the path and parameters for a query that ends now.
+func (q query) form(now time.Time) (string, url.Values) {
+	unix := func(t time.Time) []string { return []string{strconv.FormatInt(t.Unix(), 10)} }
 	if q.span > 0 {
-		now := time.Now()
-		path += "_range"
-		form.Set("start", strconv.FormatInt(now.Add(-q.span).Unix(), 10))
-		form.Set("end", strconv.FormatInt(now.Unix(), 10))
-		form.Set("step", seriesStep.String())
+		return "api/v1/query_range", url.Values{
+			"query": {q.promQL(q.period, time.Millisecond)}, "start": unix(now.Add(-q.span)), "end": unix(now), "step": {seriesStep.String()},
+		}
 	}
+	// A subquery's steps are aligned to the clock. To include the latest scrape, evaluate at the next step and look back from there.
+	next := now.Truncate(stepOf(q.period)).Add(stepOf(q.period))
+	return "api/v1/query", url.Values{"query": {q.promQL(q.period, max(next.Sub(now), time.Millisecond))}, "time": unix(next)}
+}
+
+func (q query) request(ctx context.Context, headers map[string]string) (*http.Request, error) {
+	path, form := q.form(time.Now())
+	form.Set("timeout", queryTimeout.String())
 	target, err := url.JoinPath(q.baseURL, path)
 	if err != nil {
 		return nil, err

@@ -53,7 +53,7 @@ func complete(t *testing.T, c *Client, service string) *telemetry.Summary {
 	}
 	c.Complete(t.Context(), s, Request{
 		Server:     messages.MetricsProxy{BaseURL: "http://user:hush@prometheus.test/base", Headers: map[string]string{"X-Tenant": "seven"}},
-		Datacenter: "dc1", Service: service, Series: service != "", Sees: func(s telemetry.Service) bool { return s.Name != "secret" },
+		Datacenter: "dc1", Resolvers: resolvers, Service: service, Series: service != "", Sees: func(s telemetry.Service) bool { return s.Name != "secret" },
 	})
 	return s
 }
@@ -62,14 +62,18 @@ func clientOf(t *testing.T, f fake) *Client { return New(t.Context(), &http.Clie
 
 func TestReportsHiddenPairs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clientOf(t, func(*http.Request) (int, string) { return http.StatusOK, resultOf("old secret - http 9") })
-		s, hidden := &telemetry.Summary{Coverage: []telemetry.Coverage{{Service: "old", Proxies: 1}}}, ""
-		c.Complete(t.Context(), s, Request{
-			Server: messages.MetricsProxy{BaseURL: "http://prometheus.test"}, Datacenter: "dc1",
-			Sees: func(s telemetry.Service) bool { return s.Name != "secret" },
-			Hide: func(caller, callee telemetry.Service, _ bool) { hidden = caller.Name + ">" + callee.Name },
+		c := clientOf(t, func(*http.Request) (int, string) {
+			return http.StatusOK, resultOf("old secret - responses 9", "old secret - server_errors 9")
 		})
-		if len(s.Pairs) > 0 || hidden != "old>secret" {
+		s, hidden := &telemetry.Summary{Seconds: 60, Coverage: []telemetry.Coverage{{Service: "old", Proxies: 1}}}, ""
+		c.Complete(t.Context(), s, Request{
+			Server: messages.MetricsProxy{BaseURL: "http://prometheus.test"}, Datacenter: "dc1", Resolvers: resolvers,
+			Sees: func(s telemetry.Service) bool { return s.Name != "secret" },
+			Hide: func(caller, callee telemetry.Service, failing bool) {
+				hidden = fmt.Sprint(caller.Name, ">", callee.Name, " ", failing)
+			},
+		})
+		if len(s.Pairs) > 0 || hidden != "old>secret true" {
 			t.Errorf("got the pairs %+v, and %q as hidden", s.Pairs, hidden)
 		}
 	})
@@ -108,8 +112,8 @@ func TestAddsOnlyMissingAndVisiblePairs(t *testing.T) {
 }
 
 func TestNamesAreEscaped(t *testing.T) {
-	q := selection{datacenter: "dc1", callers: []string{"a.b", `c"}`}, service: "d\"}\n\\"}.promQL(time.Minute)
-	for _, want := range []string{`consul_source_service=~"a\\.b|c\"\\}"`, `consul_destination_service="d\"}\n\\"`} {
+	q := selection{datacenter: "dc1", callers: anyOf([]string{"a.b", `c"}`}), service: "d\"}\n\\"}.promQL(time.Minute, time.Second)
+	for _, want := range []string{`consul_source_service=~"a\\.b|c\"\\}"`, `consul_source_service="d\"}\n\\"`} {
 		if !strings.Contains(q, want) {
 			t.Errorf("the query lacks %s: %s", want, q)
 		}

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -27,36 +28,49 @@ type Request struct {
 	Series     bool                                                 // only with Service
 	Sees       func(telemetry.Service) bool                         // whether the reader may see a service
 	Hide       func(caller, callee telemetry.Service, failing bool) // if set, it is called for the pairs that are omitted because of Sees
+	Resolvers  func() ([]wire.ConfigEntry, error)                   // the service resolvers that the reader may see
 }
 
 // Complete adds the pairs whose caller has proxies that do not report, unless the summary already has their traffic. It records a
 // failure in the summary.
 func (c *Client) Complete(ctx context.Context, summary *telemetry.Summary, req Request) {
-	wanted := selection{datacenter: req.Datacenter, service: req.Service}
+	var callers []string
 	for _, cover := range summary.Coverage {
 		if cover.Reporting < cover.Proxies {
-			wanted.callers = append(wanted.callers, cover.Service)
+			callers = append(callers, cover.Service)
 		}
 	}
-	if len(wanted.callers) == 0 {
+	if len(callers) == 0 {
 		return
+	}
+	resolvers, err := req.Resolvers()
+	if err != nil {
+		summary.PrometheusError = "cannot read the service resolvers: " + err.Error()
+		return
+	}
+	names, wanted := newDirectory(req, resolvers, summary.Coverage), selection{datacenter: req.Datacenter, service: req.Service}
+	if len(callers) <= maxNamedCallers {
+		wanted.callers = anyOf(callers)
+	}
+	if req.Service != "" {
+		wanted.primaries = anyOf(names.leadingTo(req.Service))
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	// The window's exact length changes with each request, and would defeat the cache.
-	period := max(time.Duration(summary.Seconds*float64(time.Second)).Round(minPeriod), minPeriod)
-	awaitTotals := c.start(req.Server, query{baseURL: req.Server.BaseURL, promQL: wanted.promQL(period)})
+	window := max(time.Duration(summary.Seconds*float64(time.Second)).Round(minPeriod), minPeriod)
+	awaitTotals := c.start(req.Server, query{baseURL: req.Server.BaseURL, selection: wanted, period: window})
 	var series []row
 	var seriesErr error
 	if req.Series {
-		series, seriesErr = c.start(req.Server, query{req.Server.BaseURL, wanted.promQL(minPeriod), period})(ctx)
+		series, seriesErr = c.start(req.Server, query{req.Server.BaseURL, wanted, minPeriod, window})(ctx)
 	}
 	totals, err := awaitTotals(ctx)
 	if failure := cmp.Or(err, seriesErr); failure != nil {
 		summary.PrometheusError = failure.Error()
 	}
-	m := merger{summary: summary, Request: req, pairs: map[ends]*pair{}, idle: map[ends]int{}}
-	m.collect(totals, series)
+	m := merger{summary: summary, Request: req, clusters: clustersOf(totals, series), pairs: map[ends]pair{}, idle: map[ends]int{}}
+	m.collect(totals, names)
 	m.merge()
 }
 
@@ -67,19 +81,20 @@ func (e ends) folded() ends {
 	return e
 }
 
-// pair holds a pair's rows by subset. The subset "" also holds the whole pair's percentiles.
-type pair struct{ totals, series map[string][]*row }
+// pair holds a pair's traffic by subset.
+type pair map[string][]part
 
 // merger adds query results to one summary.
 type merger struct {
 	Request
-	summary *telemetry.Summary
-	pairs   map[ends]*pair
-	idle    map[ends]int // the positions of the reported pairs without traffic in the window, which a result replaces
+	summary  *telemetry.Summary
+	clusters map[labels]*cluster
+	pairs    map[ends]pair
+	idle     map[ends]int // the positions of the reported pairs without traffic in the window, which a result replaces
 }
 
-// collect groups the rows of the pairs to add, and updates the coverage.
-func (m *merger) collect(totals, series []row) {
+// collect finds the missing pairs that had traffic or an open connection, and updates the coverage.
+func (m *merger) collect(totals []row, names *directory) {
 	silent, reported := map[string]*telemetry.Coverage{}, map[ends]bool{}
 	for i := range m.summary.Coverage {
 		if c := &m.summary.Coverage[i]; c.Reporting < c.Proxies {
@@ -94,44 +109,40 @@ func (m *merger) collect(totals, series []row) {
 		}
 	}
 	for i := range totals {
-		r := &totals[i]
-		switch e := m.endsOf(r); {
-		case silent[e.caller.Name] == nil:
-		case r.Labels.Figure == scraped:
-			silent[e.caller.Name].Prometheus = true
-		case e.callee.Name == "" || reported[e.folded()]:
-		case !m.Sees(e.caller) || !m.Sees(e.callee):
-			if m.Hide != nil {
-				m.Hide(e.caller, e.callee, false)
+		if l := totals[i].Labels; l.Figure == scraped && silent[l.Caller] != nil {
+			silent[l.Caller].Prometheus = true
+		}
+	}
+	for _, c := range m.clusters {
+		for position := range c.totals {
+			if _, used := (part{c, position}).figures(m.window()); !used || silent[c.labels.Caller] == nil {
+				continue
 			}
-		default:
+			to := names.member(names.primaryOf(c.labels), position)
+			e := ends{telemetry.Service{Name: c.labels.Caller}, to.Service}
+			if to.Name == "" || reported[e.folded()] || m.Service != "" && e.caller.Name != m.Service && !identity.Equal(to.Name, m.Service) {
+				continue
+			}
 			if m.pairs[e] == nil {
-				m.pairs[e] = &pair{map[string][]*row{}, map[string][]*row{}}
+				m.pairs[e] = pair{}
 			}
-			m.pairs[e].totals[r.Labels.Subset] = append(m.pairs[e].totals[r.Labels.Subset], r)
-		}
-	}
-	for i := range series {
-		if r, p := &series[i], m.pairs[m.endsOf(&series[i])]; p != nil {
-			p.series[r.Labels.Subset] = append(p.series[r.Labels.Subset], r)
+			m.pairs[e][to.subset] = append(m.pairs[e][to.subset], part{c, position})
 		}
 	}
 }
 
-func (m *merger) endsOf(r *row) ends {
-	callee := telemetry.Service{Name: r.Labels.Callee, Datacenter: r.Labels.Datacenter, Peer: r.Labels.Peer}
-	if callee.Peer != "" || callee.Datacenter == m.Datacenter {
-		callee.Datacenter = ""
-	}
-	return ends{telemetry.Service{Name: r.Labels.Caller}, callee}
-}
+func (m *merger) window() period { return period{seconds: m.summary.Seconds} }
 
-// merge adds the collected pairs that had traffic or an open connection.
+// merge adds the collected pairs that the reader may see.
 func (m *merger) merge() {
 	s := m.summary
-	for e, rows := range m.pairs {
+	for e, parts := range m.pairs {
 		p := telemetry.Pair{Caller: e.caller, Callee: e.callee, Source: telemetry.SourcePrometheus}
-		if !m.measure(&p, rows) {
+		m.measure(&p, parts)
+		if !m.Sees(e.caller) || !m.Sees(e.callee) {
+			if m.Hide != nil {
+				m.Hide(e.caller, e.callee, display.Flow{Figures: p.Figures}.Failing())
+			}
 			continue
 		}
 		// Prometheus' rates do not tell when in the window the traffic occurred, or whether it was denied.
@@ -156,38 +167,47 @@ func compare(a, b telemetry.Service) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Datacenter, b.Datacenter), cmp.Compare(a.Peer, b.Peer))
 }
 
-// measure fills in a pair's figures, and reports whether it is in use.
-func (m *merger) measure(p *telemetry.Pair, rows *pair) (used bool) {
-	whole := valuesOf(slices.Concat(slices.Collect(maps.Values(rows.totals))...), false, current)
-	p.Figures = whole.figures(m.summary.Seconds)
-	p.Series = m.seriesOf(slices.Concat(slices.Collect(maps.Values(rows.series))...), false)
-	for _, name := range slices.Sorted(maps.Keys(rows.totals)) {
-		if name != "" {
-			figures := valuesOf(rows.totals[name], true, current).figures(m.summary.Seconds)
-			p.Subsets = append(p.Subsets, telemetry.Subset{Name: name, Figures: figures, Series: m.seriesOf(rows.series[name], true)})
+// measure fills in a pair's figures.
+func (m *merger) measure(p *telemetry.Pair, subsets pair) {
+	var all []part
+	for _, name := range slices.Sorted(maps.Keys(subsets)) {
+		parts := subsets[name]
+		if all = append(all, parts...); name != "" {
+			p.Subsets = append(p.Subsets, telemetry.Subset{Name: name, Figures: sum(parts, nil, m.window()), Series: m.seriesOf(parts, nil)})
 		}
 	}
-	if whole[isHTTP] > 0 {
-		return whole[responses] > 0
+	var combined *cluster
+	if key := all[0].labels.service(); len(all) > 1 && !slices.ContainsFunc(all, func(t part) bool { return t.labels.service() != key }) {
+		combined = m.clusters[key]
 	}
-	return whole[connections]+whole[unavailable]+whole[open] > 0
+	p.Figures, p.Series = sum(all, combined, m.window()), m.seriesOf(all, combined)
 }
 
-// seriesOf returns a series with the same steps as the summary's other series.
-func (m *merger) seriesOf(rows []*row, subset bool) (series []telemetry.Point) {
+// sum adds up some parts. Percentiles cannot be added, so they come from the rows in combined, unless that is nil.
+func sum(parts []part, combined *cluster, p period) (total telemetry.Figures) {
+	for _, t := range parts {
+		f, _ := t.figures(p)
+		add(&total, f)
+	}
+	if combined != nil {
+		v, _ := combined.values(0, p)
+		total.P50, total.P95, total.P99 = v[p50], v[p95], v[p99]
+	}
+	return total
+}
+
+// seriesOf is sum for each step of the summary's other series.
+func (m *merger) seriesOf(parts []part, combined *cluster) (series []telemetry.Point) {
 	total := cmp.Or(m.summary.Inbound, m.summary.Outbound)
-	if len(rows) == 0 || total == nil {
+	if total == nil || !slices.ContainsFunc(parts, func(t part) bool { return len(t.series) > 0 }) {
 		return nil
 	}
 	for _, step := range total.Series {
-		end := float64(step.Time.Unix()) + step.Seconds
-		step.Figures = valuesOf(rows, subset, func(r *row) float64 { return r.at(end) }).figures(step.Seconds)
+		step.Figures = sum(parts, combined, period{step.Seconds, float64(step.Time.Unix()) + step.Seconds})
 		series = append(series, step)
 	}
 	return series
 }
-
-func current(r *row) float64 { return r.Value.value }
 
 // at returns the row's value at a Unix time. A row has no points while its value is 0. A cached row ends before the present.
 func (r *row) at(unix float64) float64 {
@@ -199,34 +219,6 @@ func (r *row) at(unix float64) float64 {
 		return r.Values[after-1].value
 	}
 	return 0
-}
-
-// values holds the figures of a pair or subset at one time.
-type values map[figure]float64
-
-// valuesOf adds up the rows of one subset, or of a whole pair. Percentiles cannot be added, so a pair has its own rows for them.
-func valuesOf(rows []*row, subset bool, read func(*row) float64) values {
-	v := values{}
-	for _, r := range rows {
-		if f := r.Labels.Figure; subset || r.Labels.Subset == "" || f != p50 && f != p95 && f != p99 {
-			v[f] += read(r)
-		}
-	}
-	return v
-}
-
-// figures converts rates to the counts for a period.
-func (v values) figures(seconds float64) (f telemetry.Figures) {
-	count := func(rate float64) uint64 { return uint64(math.Round(rate * seconds)) }
-	if v[isHTTP] > 0 {
-		f.Requests = count(v[responses])
-		f.Errors = min(f.Requests, count(max(v[serverErrors], v[grpcErrors]))) // Envoy's own errors for gRPC requests are in both
-		f.P50, f.P95, f.P99 = v[p50], v[p95], v[p99]
-		return f
-	}
-	f.Connections, f.FailedConnections = count(v[connections]+v[unavailable]), count(v[failures]+v[unavailable])
-	f.BytesSent, f.BytesReceived = count(v[sent]), count(v[received])
-	return f
 }
 
 // addTo adds a pair to a total.
