@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
 	"github.com/actor-consul/consul/messages/mesh/extension"
 	"github.com/actor-consul/consul/messages/mesh/headervalue"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -93,6 +95,7 @@ func (l *otelLog) add(r *logsv1.LogRecord) {
 	case l.queue <- r:
 	default:
 		l.dropped.Add(1)
+		l.sidecar.stats.accessDropped.Inc()
 	}
 	if l.sending.CompareAndSwap(false, true) {
 		go l.send()
@@ -107,9 +110,7 @@ func (l *otelLog) send() {
 		if ctx.Err() != nil {
 			return
 		}
-		if err := l.exportWithRetries(ctx, batch); err != nil {
-			l.sidecar.log.Warn("cannot send access log records to the OpenTelemetry collector", zap.Int("records", len(batch)), zap.Error(err))
-		}
+		l.deliver(ctx, batch)
 		if n := l.dropped.Swap(0); n > 0 {
 			l.sidecar.log.Warn("dropped access log records: the OpenTelemetry collector is too slow", zap.Int64("records", n))
 		}
@@ -136,13 +137,27 @@ func (l *otelLog) collect() (batch []*logsv1.LogRecord) {
 	return batch
 }
 
+// deliver exports a batch, and reports the records that are lost.
+func (l *otelLog) deliver(ctx context.Context, batch []*logsv1.LogRecord) {
+	err := l.exportWithRetries(ctx, batch)
+	if err == nil {
+		return
+	}
+	lost := int64(len(batch))
+	if rejection, ok := errors.AsType[*tracing.RejectedError](err); ok {
+		lost = min(lost, rejection.Count)
+	}
+	l.sidecar.stats.accessDropped.Add(float64(lost))
+	l.sidecar.log.Warn("cannot send access log records to the OpenTelemetry collector", zap.Int64("records", lost), zap.Error(err))
+}
+
 func (l *otelLog) exportWithRetries(ctx context.Context, batch []*logsv1.LogRecord) error {
 	if len(batch) == 0 {
 		return nil
 	}
 	for retries, delay := l.Retries, l.BaseBackoff; ; retries, delay = retries-1, min(2*delay, l.MaxBackoff) {
 		err := l.export(ctx, batch)
-		if err == nil || retries == 0 {
+		if err == nil || retries == 0 || errors.As(err, new(*tracing.RejectedError)) {
 			return err
 		}
 		select {
@@ -163,7 +178,12 @@ func (l *otelLog) export(ctx context.Context, batch []*logsv1.LogRecord) error {
 		return err
 	}
 	labels := []proxy.Attribute{{Key: "log_name", Value: l.Name}, {Key: "cluster_name", Value: plan.Name()}, {Key: "node_name", Value: plan.Service.ID}} // as in Envoy
-	return l.sidecar.callGRPC(ctx, l.AuthzGRPC, to, exportMethod, &logsv1.LogsData{ResourceLogs: []*logsv1.ResourceLogs{{
+	var response emptypb.Empty                                                                                                                           // keeps all fields as unknown ones
+	err = l.sidecar.callGRPC(ctx, l.AuthzGRPC, to, exportMethod, &logsv1.LogsData{ResourceLogs: []*logsv1.ResourceLogs{{
 		Resource: &resourcev1.Resource{Attributes: proxy.OTelAttributes(append(labels, l.Resource...))}, ScopeLogs: []*logsv1.ScopeLogs{{LogRecords: batch}},
-	}}}, &emptypb.Empty{})
+	}}}, &response)
+	if err != nil {
+		return err
+	}
+	return tracing.Rejection(response.ProtoReflect().GetUnknown())
 }

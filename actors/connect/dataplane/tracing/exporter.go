@@ -27,6 +27,7 @@ import (
 const (
 	maxQueued     = 4096 // spans, including the batch that is being sent
 	maxBatch      = 512
+	maxResponse   = 1 << 20 // bytes
 	batchDelay    = time.Second
 	exportTimeout = 10 * time.Second
 	flushTimeout  = 2 * time.Second // when the process stops
@@ -117,10 +118,14 @@ type sender struct {
 func (s *sender) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
 	err := s.SpanExporter.ExportSpans(ctx, spans)
 	s.queued.Add(-int64(len(spans)))
-	for _, span := range spans {
-		if counters := span.(queuedSpan).counters; err != nil {
+	rejection, partial := errors.AsType[*RejectedError](err)
+	for i, span := range spans {
+		switch counters := span.(queuedSpan).counters; {
+		case partial && int64(i) < rejection.Count: // the collector does not say which spans
+			counters.rejected.Inc()
+		case !partial && err != nil:
 			counters.exportFailed.Inc()
-		} else {
+		default:
 			counters.exported.Inc()
 		}
 	}
@@ -174,9 +179,14 @@ func (c client) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans
 		return err
 	}
 	defer resp.Body.Close()
-	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection can be reused
-	if resp.StatusCode/100 != 2 {
+	response, err := io.ReadAll(http.MaxBytesReader(nil, resp.Body, maxResponse))
+	switch {
+	case resp.StatusCode/100 != 2:
 		return fmt.Errorf("the collector responded with status %d", resp.StatusCode)
+	case err != nil:
+		return fmt.Errorf("cannot read the collector's response: %w", err)
+	case strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json"):
+		return jsonRejection(response)
 	}
-	return nil
+	return Rejection(response)
 }

@@ -23,7 +23,7 @@ type Tracer struct{ tracer trace.Tracer }
 // Proxy identifies the proxy in its spans.
 type Proxy struct{ Service, ID, Datacenter string }
 
-type counters struct{ exported, queueFull, exportFailed prometheus.Counter }
+type counters struct{ exported, queueFull, exportFailed, rejected prometheus.Counter }
 
 // Tracer returns a proxy's tracer, and registers its metrics. It returns nil on a nil Exporter.
 func (e *Exporter) Tracer(p Proxy, metrics prometheus.Registerer) *Tracer {
@@ -35,7 +35,9 @@ func (e *Exporter) Tracer(p Proxy, metrics prometheus.Registerer) *Tracer {
 	metrics.MustRegister(exported, dropped)
 	provider := sdktrace.NewTracerProvider(
 		sdktrace.WithSampler(e.sampler),
-		sdktrace.WithSpanProcessor(enqueuer{e.batcher, &e.sender.queued, &counters{exported, dropped.WithLabelValues("queue_full"), dropped.WithLabelValues("export_failed")}}),
+		sdktrace.WithSpanProcessor(enqueuer{e.batcher, &e.sender.queued, &counters{
+			exported, dropped.WithLabelValues("queue_full"), dropped.WithLabelValues("export_failed"), dropped.WithLabelValues("rejected"),
+		}}),
 		sdktrace.WithResource(resource.NewSchemaless(text("service.name", p.Service), text("service.instance.id", p.ID), text("consul.datacenter", p.Datacenter))),
 	)
 	return &Tracer{provider.Tracer("consul-proxy")}

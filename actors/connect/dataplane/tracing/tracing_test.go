@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -152,6 +153,37 @@ func TestRejectedRequest(t *testing.T) {
 		span := data.GetResourceSpans()[0].GetScopeSpans()[0].GetSpans()[0]
 		if span.GetStatus().GetCode() != want || !strings.Contains(string(body), "/a%2Fb%FF") {
 			t.Errorf("exported %v", span)
+		}
+	}
+}
+
+func TestRejectedSpansAreDropped(t *testing.T) {
+	for response, want := range map[string]float64{
+		"\x0a\x0e\x08\x01\x12\x0aover quota": 1,
+		"\x0a\x02\x08\x63":                   1, // more than were sent
+		"\x0a\x09\x12\x07warning":            0,
+		"OK":                                 0,
+		`{"partialSuccess": {"rejectedSpans": "1"}}`: 1,
+		`{"partialSuccess": {}}`:                     0,
+	} {
+		var responded atomic.Bool
+		tracer, flush := start(t, 1, func(w http.ResponseWriter, _ *http.Request) {
+			if response[0] == '{' {
+				w.Header().Set("Content-Type", "application/json")
+			}
+			if !responded.Swap(true) {
+				_, _ = io.WriteString(w, response)
+			}
+		})
+		spans := 3.0
+		if strings.HasSuffix(response, "\x63") {
+			spans = 1
+		}
+		for range int(spans) {
+			tracer.Start(request(""), Client).End(Result{Status: http.StatusOK})
+		}
+		if got := flush(); got["rejected"] != want || got["exported"] != spans-want || got["export_failed"] != 0 {
+			t.Errorf("%q: counted %v", response, got)
 		}
 	}
 }
