@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net"
 	"net/http"
-	"sync"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
@@ -101,7 +100,6 @@ func (a *activePlan) filterChain(gateway, server string) *traffic.FilterChain {
 
 // gatewayHandler forwards the HTTP requests that a gateway receives.
 func (p *sidecar) gatewayHandler(name string) func(*exchange) {
-	metrics := sync.OnceValue(func() *statSet { return p.stats.http.with("ingress_upstream_"+name, "", "", "", "") })
 	return func(x *exchange) {
 		x.span = p.tracer.Start(x.r, tracing.Server)
 		switch at := x.plan.filterChain(name, x.from.server); {
@@ -113,7 +111,7 @@ func (p *sidecar) gatewayHandler(name string) func(*exchange) {
 		case at.Export != nil:
 			p.forwardExported(x, at.Export)
 		case at.Hosts != nil:
-			x.count(metrics())
+			x.count(p.stats.ingress(name))
 			p.forwardToHost(x, at)
 		default:
 			x.fail(errNoRoute)

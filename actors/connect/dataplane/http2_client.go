@@ -237,6 +237,18 @@ func (c *http2Client) forget(address string, closed *http.ClientConn) {
 	}
 }
 
+// busy reports whether a request is in flight, or is waiting for a connection.
+func (c *http2Client) busy() bool {
+	var all []*http.ClientConn
+	c.mu.Lock()
+	dialing := len(c.dials) > 0
+	for _, conns := range c.conns {
+		all = append(all, conns...)
+	}
+	c.mu.Unlock()
+	return dialing || slices.ContainsFunc(all, func(conn *http.ClientConn) bool { return conn.InFlight() > 0 })
+}
+
 // Close cancels connection attempts and closes all connections.
 func (c *http2Client) Close() {
 	var all []*http.ClientConn

@@ -50,6 +50,7 @@ type sidecar struct {
 	listeners map[string]*boundListener // by network and address
 	neighbors map[string]bool           // services outside this process that share its network namespace; see bind
 	retry     listener.Retry
+	leftovers leftovers
 	leaving   bool // it has been deregistered
 }
 
@@ -86,6 +87,10 @@ func (p *sidecar) Receive(ctx actor.Context) {
 		p.apply(ctx, msg.snapshot)
 	case *retryBind:
 		p.syncListeners(ctx)
+	case *sweepDue:
+		if p.leftovers.stop(); p.stats != nil && p.sweep(time.Now()) { // a restarted actor may not have a plan yet
+			p.leftovers.schedule(ctx)
+		}
 	case *deregistered:
 		p.leave()
 	case *actor.Stopping:
@@ -132,6 +137,7 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	next.roles = listenerRoles(next)
 	p.active.Publish(next)
 	p.reauthorize(next)
+	p.leftovers.schedule(ctx)
 	if last == nil {
 		p.log.Info("the proxy is configured", zap.String("service", next.Name()), zap.Int("upstreams", len(next.Upstreams)))
 		p.startReporting()
@@ -158,6 +164,7 @@ func (p *sidecar) leave() {
 // close closes the listeners.
 func (p *sidecar) close() {
 	p.retry.Stop()
+	p.leftovers.stop()
 	p.admin.proxies.CompareAndDelete(p.name, p)
 	for key := range p.listeners {
 		p.closeListener(key)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
@@ -20,11 +21,12 @@ import (
 // stats holds a proxy's metrics. Names and labels match Envoy's in a Consul mesh, so that existing dashboards work.
 type stats struct {
 	registry                          *prometheus.Registry
-	labeled                           prometheus.Registerer // adds the labels that identify the proxy
-	http, listener, tcp               *family               // by listener
-	cluster                           *family               // by destination
-	local, inbound, inList            *statSet              // the local service, and the public listener
-	clusters, upstreams               sync.Map
+	peered                            *prometheus.Registry   // for series with a peer label; in one registry, all series of a metric need the same labels
+	labeled                           prometheus.Registerer  // adds the labels that identify the proxy
+	http, listener, tcp               *family                // by listener
+	cluster                           *family                // by destination
+	local, inbound, inList            *statSet               // the local service, and the public listener
+	sets                              sync.Map               // *statSet, by statKey
 	limits                            *prometheus.CounterVec // by limit
 	accessDropped                     prometheus.Counter
 	rateLimited                       prometheus.Counter
@@ -48,15 +50,19 @@ const (
 
 // newStats returns the metrics for a service's proxy.
 func newStats(service, datacenter string) *stats {
-	s := &stats{registry: prometheus.NewRegistry()}
-	r := prometheus.WrapRegistererWith(prometheus.Labels{
+	s := &stats{registry: prometheus.NewRegistry(), peered: prometheus.NewRegistry()}
+	source := prometheus.Labels{
 		"local_cluster": service, "consul_source_service": service, "consul_source_datacenter": datacenter, "consul_source_namespace": identity.Default, "consul_source_partition": identity.Default,
-	}, s.registry)
+	}
+	r, peered := prometheus.WrapRegistererWith(source, s.registry), prometheus.WrapRegistererWith(source, s.peered)
 	s.labeled = r
 	s.http = newFamily(r, "envoy_http_downstream", append([]string{"envoy_http_conn_manager_prefix"}, upstreamLabels...))
 	s.listener = newFamily(r, "envoy_listener_http_downstream", []string{"envoy_http_conn_manager_prefix"})
 	s.tcp = newFamily(r, "envoy_tcp_downstream", append([]string{"envoy_tcp_prefix"}, upstreamLabels...))
 	s.cluster = newFamily(r, "envoy_cluster_upstream", clusterLabels)
+	for f, label := range map[*family]string{s.http: "consul_upstream_peer", s.tcp: "consul_upstream_peer", s.cluster: "consul_destination_peer"} {
+		f.peered = newFamily(peered, f.name, append([]string{label}, f.labels...))
+	}
 	s.local = s.cluster.with(localCluster, "", "", "", "", "", "", "", "")
 	s.inbound, s.inList = s.http.with(publicListener, "", "", "", ""), s.listener.with(publicListener)
 	listener := func(name string) func() *statSet {
@@ -88,7 +94,7 @@ func newStats(service, datacenter string) *stats {
 
 // ServeHTTP serves the metrics.
 func (s *stats) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	promhttp.HandlerFor(prometheus.Gatherers{s.registry, s.peered}, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
 // metricsHandler serves the dedicated metrics listener.
@@ -98,21 +104,69 @@ func (p *sidecar) metricsHandler() http.Handler {
 	return mux
 }
 
+// statKey identifies the metrics of a target, an upstream or a gateway's listener.
+type statKey struct {
+	family           *family
+	name             string // a target's SNI, or a service
+	datacenter, peer string
+	listener         string
+}
+
+// set returns the metrics with a key, and creates them on first use.
+func (s *stats) set(key statKey, create func() *statSet) *statSet {
+	kept, known := s.sets.Load(key)
+	if !known {
+		kept, _ = s.sets.LoadOrStore(key, create())
+	}
+	set := kept.(*statSet)
+	set.used.mark()
+	return set
+}
+
+// keysOf returns the keys that a plan's traffic can use.
+func (s *stats) keysOf(plan *traffic.Plan) map[statKey]bool {
+	keys := map[statKey]bool{}
+	for _, t := range plan.AllTargets() {
+		keys[statKey{family: s.cluster, name: t.SNI}] = true
+	}
+	for _, t := range plan.DirectTargets() {
+		keys[statKey{family: s.tcp, name: t.Service, datacenter: plan.Datacenter}] = true
+	}
+	for name := range plan.Listeners {
+		keys[statKey{listener: name}] = true
+	}
+	for _, f := range []*family{s.http, s.tcp} {
+		for _, u := range plan.Upstreams {
+			keys[upstreamKey(f, u, plan.Datacenter)] = true
+		}
+		for _, in := range plan.Inbound {
+			if in.Behind != nil {
+				keys[statKey{family: f, name: in.Service, datacenter: plan.Datacenter}] = true
+			}
+		}
+	}
+	return keys
+}
+
 // to returns a target's metrics.
 func (s *stats) to(t *traffic.Target) *statSet {
-	if have, ok := s.clusters.Load(t.SNI); ok {
-		return have.(*statSet)
-	}
-	p := identity.SplitSNI(t.SNI)
-	trust, _, _ := strings.Cut(p.TrustDomain, ".")
-	created := s.cluster.with(p.Service, p.Service, p.Subset, p.Namespace, p.Datacenter, p.Routing, trust, p.Target, p.Target+"."+p.Routing+"."+trust)
-	kept, _ := s.clusters.LoadOrStore(t.SNI, created)
-	return kept.(*statSet)
+	return s.set(statKey{family: s.cluster, name: t.SNI}, func() *statSet {
+		p := identity.SplitSNI(t.SNI)
+		if strings.Contains(t.Service, ".") { // the SNI is ambiguous
+			p.Service, p.Subset, p.Namespace = t.Service, t.Callee.Subset, identity.Default
+		}
+		trust, _, _ := strings.Cut(p.TrustDomain, ".")
+		return s.cluster.withPeer(t.Peer, p.Service, p.Service, p.Subset, p.Namespace, p.Datacenter, p.Routing, trust, p.Target, p.Target+"."+p.Routing+"."+trust)
+	})
+}
+
+func upstreamKey(f *family, u *traffic.Upstream, datacenter string) statKey {
+	return statKey{family: f, name: u.Settings.DestinationName, datacenter: cmp.Or(u.Settings.Datacenter, datacenter), peer: u.Settings.DestinationPeer}
 }
 
 // by returns the metrics of an upstream's listener.
 func (s *stats) by(f *family, u *traffic.Upstream, datacenter string) *statSet {
-	return s.upstream(f, u.Settings.DestinationName, cmp.Or(u.Settings.Datacenter, datacenter))
+	return s.upstreamSet(upstreamKey(f, u, datacenter))
 }
 
 // through returns a terminating gateway's metrics for a linked service.
@@ -121,19 +175,26 @@ func (s *stats) through(f *family, e *traffic.LinkedService, datacenter string) 
 }
 
 func (s *stats) upstream(f *family, service, datacenter string) *statSet {
-	type key struct {
-		*family
-		service, datacenter string
-	}
-	kept, known := s.upstreams.Load(key{f, service, datacenter})
-	if !known {
-		kept, _ = s.upstreams.LoadOrStore(key{f, service, datacenter}, f.with(toUpstream, service, datacenter, identity.Default, identity.Default))
-	}
-	return kept.(*statSet)
+	return s.upstreamSet(statKey{family: f, name: service, datacenter: datacenter})
+}
+
+func (s *stats) upstreamSet(key statKey) *statSet {
+	return s.set(key, func() *statSet {
+		return key.family.withPeer(key.peer, toUpstream, key.name, key.datacenter, identity.Default, identity.Default)
+	})
+}
+
+// ingress returns the metrics of an ingress or API gateway's HTTP listener.
+func (s *stats) ingress(listener string) *statSet {
+	return s.set(statKey{listener: listener}, func() *statSet { return s.http.with("ingress_upstream_"+listener, "", "", "", "") })
 }
 
 // family holds the metrics that share a name prefix.
 type family struct {
+	name   string
+	labels []string
+	peered *family // the same metrics for a cluster peer's services
+
 	total, completed, classes, codes                       *prometheus.CounterVec // requests
 	connections, received, sent, failed, noRoute, overflow *prometheus.CounterVec
 	active, open                                           *prometheus.GaugeVec
@@ -155,6 +216,7 @@ func newFamily(r prometheus.Registerer, name string, labels []string) *family {
 		return v
 	}
 	f := &family{
+		name: name, labels: labels,
 		total: counter("_rq_total", "requests"), completed: counter("_rq_completed", "completed requests"),
 		classes: counter("_rq_xx", "responses by status class", "envoy_response_code_class"), codes: counter("_rq", "responses by status code", "envoy_response_code"),
 		connections: counter("_cx_total", "connections"), received: counter("_cx_rx_bytes_total", "bytes received"), sent: counter("_cx_tx_bytes_total", "bytes sent"),
@@ -173,9 +235,10 @@ type statSet struct {
 	active, open prometheus.Gauge
 	time         prometheus.Observer
 	classes      [6]prometheus.Counter // by the first digit of the status
-	codes        *prometheus.CounterVec
+	family       *family
+	used         usage
 	values       []string
-	byStatus     sync.Map // caches the counters from codes
+	byStatus     sync.Map // caches the counters from family.codes
 }
 
 func (f *family) with(values ...string) *statSet {
@@ -183,12 +246,43 @@ func (f *family) with(values ...string) *statSet {
 		total: f.total.WithLabelValues(values...), completed: f.completed.WithLabelValues(values...), connections: f.connections.WithLabelValues(values...),
 		received: f.received.WithLabelValues(values...), sent: f.sent.WithLabelValues(values...), failed: f.failed.WithLabelValues(values...),
 		noRoute: f.noRoute.WithLabelValues(values...), overflow: f.overflow.WithLabelValues(values...), active: f.active.WithLabelValues(values...),
-		open: f.open.WithLabelValues(values...), time: f.time.WithLabelValues(values...), codes: f.codes, values: values,
+		open: f.open.WithLabelValues(values...), time: f.time.WithLabelValues(values...), family: f, values: values,
 	}
 	for class := 1; class < len(s.classes); class++ {
 		s.classes[class] = f.classes.WithLabelValues(append([]string{strconv.Itoa(class)}, values...)...)
 	}
 	return s
+}
+
+// withPeer is with for a service that may belong to a cluster peer.
+func (f *family) withPeer(peer string, values ...string) *statSet {
+	if peer == "" {
+		return f.with(values...)
+	}
+	return f.peered.with(append([]string{peer}, values...)...)
+}
+
+// busy reports whether the metrics have been used since the previous call, or have a request or connection in flight.
+func (s *statSet) busy() bool {
+	var active, open dto.Metric
+	_, _ = s.active.Write(&active), s.open.Write(&open) // a gauge cannot fail
+	return s.used.take() || active.GetGauge().GetValue()+open.GetGauge().GetValue() > 0
+}
+
+// unregister removes the series.
+func (s *statSet) unregister() {
+	f := s.family
+	for _, v := range []interface{ DeleteLabelValues(...string) bool }{
+		f.total, f.completed, f.connections, f.received, f.sent, f.failed, f.noRoute, f.overflow, f.active, f.open, f.time,
+	} {
+		v.DeleteLabelValues(s.values...)
+	}
+	for class := range s.classes {
+		f.classes.DeleteLabelValues(append([]string{strconv.Itoa(class)}, s.values...)...)
+	}
+	for status := range s.byStatus.Range {
+		f.codes.DeleteLabelValues(append([]string{strconv.Itoa(status.(int))}, s.values...)...)
+	}
 }
 
 // begin counts a request. Call the result with the response's status, or with 0 if there is no response.
@@ -217,7 +311,7 @@ func (s *statSet) finish(status int, took time.Duration) {
 func (s *statSet) code(status int) prometheus.Counter {
 	counter, known := s.byStatus.Load(status)
 	if !known {
-		counter, _ = s.byStatus.LoadOrStore(status, s.codes.WithLabelValues(append([]string{strconv.Itoa(status)}, s.values...)...))
+		counter, _ = s.byStatus.LoadOrStore(status, s.family.codes.WithLabelValues(append([]string{strconv.Itoa(status)}, s.values...)...))
 	}
 	return counter.(prometheus.Counter)
 }

@@ -28,6 +28,17 @@ type dialer func(ctx context.Context, address string, protocols ...string) (net.
 type connPool struct {
 	h1 *http1.Client
 	h2 *http2Client
+
+	used usage
+}
+
+// busy reports whether the pool has been used since the previous call, or closing it would interrupt a request.
+func (c *connPool) busy() bool { return c.used.take() || c.h2.busy() }
+
+// close closes the connections. HTTP/1 requests finish first.
+func (c *connPool) close() {
+	c.h1.Close()
+	c.h2.Close()
 }
 
 // to returns a target's pool.
@@ -46,6 +57,7 @@ func (t *targets) local(p *sidecar) *connPool {
 
 func (t *targets) of(key string, dial dialer) *connPool {
 	if have, ok := t.byKey.Load(key); ok {
+		have.(*connPool).used.mark()
 		return have.(*connPool)
 	}
 	created := &connPool{
@@ -61,8 +73,7 @@ func (t *targets) of(key string, dial dialer) *connPool {
 // close closes the connections, once the proxy has stopped.
 func (t *targets) close() {
 	t.byKey.Range(func(_, c any) bool {
-		c.(*connPool).h1.Close()
-		c.(*connPool).h2.Close()
+		c.(*connPool).close()
 		return true
 	})
 }
