@@ -225,28 +225,39 @@ groups:
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/monitoring.md#mesh-proxies
 
       - alert: ConsulMeshErrors
-        # These are the responses that callers get, after retries. The last line ignores a few errors on a quiet connection.
+        # These are the responses that callers get, after retries. The first half counts 5xx statuses. The second half adds the requests
+        # that ended without a response, which have no counter. "> 0.1" ignores a few errors on a quiet connection.
         expr: >-
-          sum by (dc, consul_source_service, consul_upstream_service) (rate(envoy_http_downstream_rq_xx{job="consul-proxies",envoy_http_conn_manager_prefix="upstream",envoy_response_code_class="5"}[5m]))
-          / sum by (dc, consul_source_service, consul_upstream_service) (rate(envoy_http_downstream_rq_xx{job="consul-proxies",envoy_http_conn_manager_prefix="upstream"}[5m])) > 0.05
-          and sum by (dc, consul_source_service, consul_upstream_service) (rate(envoy_http_downstream_rq_xx{job="consul-proxies",envoy_http_conn_manager_prefix="upstream"}[5m])) > 0.1
+          sum by (dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (rate(envoy_http_downstream_rq_xx{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*",envoy_response_code_class="5"}[5m]))
+          / (sum by (dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (rate(envoy_http_downstream_rq_xx{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*"}[5m])) > 0.1) > 0.05
+          or
+          1 - (sum by (dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (increase(envoy_http_downstream_rq_xx{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*",envoy_response_code_class!="5"}[5m]))
+          + clamp_min(sum by (dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (delta(envoy_http_downstream_rq_active{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*"}[5m])), 0))
+          / sum by (dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (increase(envoy_http_downstream_rq_total{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*"}[5m])) > 0.05
+          and sum by (dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (rate(envoy_http_downstream_rq_total{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*"}[5m])) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.consul_source_service }} → {{ $labels.consul_upstream_service }}: {{ $value | humanizePercentage }} of requests are failing"
-          description: "Check the health and the log of {{ $labels.consul_upstream_service }}, and its Traffic page in the web interface."
+          summary: "{{ $labels.consul_source_service }} → {{ or $labels.consul_upstream_service $labels.envoy_http_conn_manager_prefix }}{{ with $labels.consul_upstream_peer }} in peer {{ . }}{{ end }}: {{ $value | humanizePercentage }} of requests are failing"
+          description: "Check the health and the log of {{ or $labels.consul_upstream_service `the service behind this listener` }}, and its Traffic page in the web interface."
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/monitoring.md#mesh-proxies
 
       - alert: ConsulMeshSlow
         # In milliseconds. Exclude services with long polls or streams, whose requests are meant to last.
         expr: >-
-          histogram_quantile(0.95, sum by (le, dc, consul_source_service, consul_upstream_service)
-          (rate(envoy_http_downstream_rq_time_bucket{job="consul-proxies",envoy_http_conn_manager_prefix="upstream"}[5m]))) > 5000
+          histogram_quantile(0.95, sum by (le, dc, consul_source_service, consul_upstream_service, consul_upstream_peer, envoy_http_conn_manager_prefix)
+          (rate(envoy_http_downstream_rq_time_bucket{job="consul-proxies",envoy_http_conn_manager_prefix=~"upstream|upstream_peered|ingress_upstream.*"}[5m]))) > 5000
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.consul_source_service }} → {{ $labels.consul_upstream_service }}: 5% of requests take over {{ $value | humanize }} ms"
-          description: "Requests time out after 15 seconds by default. Check the load on {{ $labels.consul_upstream_service }}, and the latency of its own upstreams."
+          summary: "{{ $labels.consul_source_service }} → {{ or $labels.consul_upstream_service $labels.envoy_http_conn_manager_prefix }}{{ with $labels.consul_upstream_peer }} in peer {{ . }}{{ end }}: 5% of requests take over {{ $value | humanize }} ms"
+          description: "Requests time out after 15 seconds by default. Check the load on {{ or $labels.consul_upstream_service `the service behind this listener` }}, and the latency of its own upstreams."
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/monitoring.md#mesh-proxies
 
       - alert: ConsulMeshDenials

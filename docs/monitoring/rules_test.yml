@@ -252,6 +252,39 @@ tests:
           - { labels: '{alertname="ConsulMeshErrors",consul_upstream_service="failing"}', value: 1 }
           - { labels: '{alertname="ConsulMeshSlow",consul_upstream_service="slow"}', value: 1 }
 
+  - name: a peer, a gateway and a hung service fail, and streams do not
+    interval: 1m
+    input_series:
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="envoy",envoy_http_conn_manager_prefix="upstream_peered",consul_upstream_service="db",consul_upstream_peer="two",envoy_response_code_class="5"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="built-in",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db",consul_upstream_peer="two",envoy_response_code_class="5"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="built-in",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db",envoy_response_code_class="2"}', values: 0+9000x30 }
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="gateway",envoy_http_conn_manager_prefix="ingress_upstream_8080",envoy_response_code_class="5"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_time_bucket{job="consul-proxies",dc="dc1",consul_source_service="envoy",envoy_http_conn_manager_prefix="upstream_peered",consul_upstream_service="db",consul_upstream_peer="two",le="5000"}', values: 0x30 }
+      - { series: 'envoy_http_downstream_rq_time_bucket{job="consul-proxies",dc="dc1",consul_source_service="envoy",envoy_http_conn_manager_prefix="upstream_peered",consul_upstream_service="db",consul_upstream_peer="two",le="10000"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_time_bucket{job="consul-proxies",dc="dc1",consul_source_service="envoy",envoy_http_conn_manager_prefix="upstream_peered",consul_upstream_service="db",consul_upstream_peer="two",le="+Inf"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_time_bucket{job="consul-proxies",dc="dc1",consul_source_service="gateway",envoy_http_conn_manager_prefix="ingress_upstream_8080",le="5000"}', values: 0x30 }
+      - { series: 'envoy_http_downstream_rq_time_bucket{job="consul-proxies",dc="dc1",consul_source_service="gateway",envoy_http_conn_manager_prefix="ingress_upstream_8080",le="10000"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_time_bucket{job="consul-proxies",dc="dc1",consul_source_service="gateway",envoy_http_conn_manager_prefix="ingress_upstream_8080",le="+Inf"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_total{job="consul-proxies",dc="dc1",consul_source_service="hung",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="hung",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db",envoy_response_code_class="2"}', values: 0x30 }
+      - { series: 'envoy_http_downstream_rq_active{job="consul-proxies",dc="dc1",consul_source_service="hung",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db"}', values: 2x30 }
+      - { series: 'envoy_http_downstream_rq_total{job="consul-proxies",dc="dc1",consul_source_service="opens-streams",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="opens-streams",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db",envoy_response_code_class="2"}', values: 0x30 }
+      - { series: 'envoy_http_downstream_rq_active{job="consul-proxies",dc="dc1",consul_source_service="opens-streams",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_total{job="consul-proxies",dc="dc1",consul_source_service="closes-streams",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_xx{job="consul-proxies",dc="dc1",consul_source_service="closes-streams",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db",envoy_response_code_class="2"}', values: 0+60x30 }
+      - { series: 'envoy_http_downstream_rq_active{job="consul-proxies",dc="dc1",consul_source_service="closes-streams",envoy_http_conn_manager_prefix="upstream",consul_upstream_service="db"}', values: 9000-100x30 }
+    promql_expr_test:
+      - expr: count by (alertname, consul_source_service) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="ConsulMeshErrors",consul_source_service="envoy"}', value: 1 }
+          - { labels: '{alertname="ConsulMeshErrors",consul_source_service="built-in"}', value: 1 }
+          - { labels: '{alertname="ConsulMeshErrors",consul_source_service="gateway"}', value: 1 }
+          - { labels: '{alertname="ConsulMeshErrors",consul_source_service="hung"}', value: 1 }
+          - { labels: '{alertname="ConsulMeshSlow",consul_source_service="envoy"}', value: 1 }
+          - { labels: '{alertname="ConsulMeshSlow",consul_source_service="gateway"}', value: 1 }
+
   - name: intentions keep denying requests and connections, and deny one test
     interval: 1m
     input_series:
