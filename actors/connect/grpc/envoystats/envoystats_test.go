@@ -87,6 +87,8 @@ func TestRequestsThatOutlastAFlush(t *testing.T) {
 		"hung and overflow":  {[]stats{{sent: 4, "1~api.upstream_rq_active_overflow": 1, done: 1, failed: 1, reset: 4}, {}}, 5, 5},
 		"hung, open streams": {append([]stats{{sent: 50, done: 50, active: 50}, {sent: 5, reset: 5, active: 50}}, long(stats{active: 50})...), 55, 5},
 		"hung, lost report":  {[]stats{{sent: 1, done: 9}, {}, {sent: 5, reset: 5}}, 14, 5},
+		"truncated":          {[]stats{{sent: 5, done: 5, "1~api.upstream_rq_rx_reset": 2}}, 5, 2},
+		"retried reset":      {[]stats{{sent: 7, retried: 2, done: 5, "1~api.upstream_rq_rx_reset": 2}}, 5, 0},
 		"timeout":            {[]stats{{sent: 5, active: 5}, {closed: 5, "api.upstream_rq_timeout": 5, done: 5, failed: 5}, {}}, 5, 5},
 		"closed streams":     {[]stats{{sent: 5, done: 5, active: 5}, {reset: 5}, {}}, 5, 0},
 		"closed and slow":    {[]stats{{sent: 5, done: 5, active: 5}, {sent: 3, reset: 5, active: 3}, {active: 3}, {done: 3}, {}}, 8, 0},

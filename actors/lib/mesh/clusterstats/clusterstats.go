@@ -19,9 +19,10 @@ const (
 	Responses    Stat = "responses"     // counted at the response's headers, after retries
 	ServerErrors Stat = "server_errors" // includes Envoy's own responses to resets, timeouts, overflows and a lack of healthy instances
 	GRPCErrors   Stat = "grpc_errors"
-	Attempts     Stat = "attempts" // includes retries, and attempts that failed to get a connection
-	Canceled     Stat = "canceled" // attempts that Envoy gave up while they waited for a connection
-	Resets       Stat = "resets"   // attempts that Envoy gave up later, before or after the response's headers
+	Attempts     Stat = "attempts"      // includes retries, and attempts that failed to get a connection
+	Canceled     Stat = "canceled"      // attempts that Envoy gave up while they waited for a connection
+	Resets       Stat = "resets"        // attempts that Envoy gave up later, before or after the response's headers
+	RemoteResets Stat = "remote_resets" // HTTP/2 only: the HTTP/1 counter includes WebSockets that closed normally
 	Retries      Stat = "retries"
 	Timeouts     Stat = "timeouts"
 	Active       Stat = "active" // attempts that are awaiting or receiving a response
@@ -46,6 +47,7 @@ var ByName = map[string]Stat{
 	"upstream_rq_cancelled":                    Canceled,
 	"upstream_cx_destroy_local_with_active_rq": Resets, // HTTP/1
 	"upstream_rq_tx_reset":                     Resets, // HTTP/2
+	"upstream_rq_rx_reset":                     RemoteResets,
 	"upstream_rq_retry":                        Retries,
 	"upstream_rq_timeout":                      Timeouts,
 	"upstream_rq_active":                       Active,
@@ -76,8 +78,8 @@ func (v Values) Routed() float64 { return v[Attempts] + v[Canceled] + v[NoneHeal
 
 // HTTP returns the counts for an HTTP service. abandoned is the result of Abandoned or of Tracker.Next.
 func (v Values) HTTP(abandoned float64) telemetry.Counts {
-	// Envoy's own errors for gRPC requests are in both counters. A stream's status may arrive in a later period than its headers.
-	failed := max(v[ServerErrors], v[GRPCErrors])
+	// One failure can be in all three counters. A stream may fail in a later period than its headers.
+	failed := max(v[ServerErrors], v[GRPCErrors], v[RemoteResets]-v[Retries])
 	return telemetry.Counts{Requests: count(max(v[Responses], failed) + abandoned), Errors: count(failed + abandoned)}
 }
 
