@@ -16,7 +16,7 @@ type mapNode struct {
 	Health  *meshHealth // nil for a group, and for a service that is not in this mesh
 	Exit    *mapNode    // the terminating gateway that it is behind
 	Members []*mapNode  // only for a group
-	Load    load        // the traffic that it receives; if nothing calls it, the traffic that it sends
+	Load    load        // the traffic that it receives; if it receives none, the traffic that it sends
 
 	callers, callees []*mapNode
 	errors           lineState // the worst state that errors give to one of its incoming connections
@@ -78,13 +78,15 @@ func (m *meshMap) graph(traffic *trafficFigures, critical callFaults) mapGraph {
 		}
 	}
 	g := mapGraph{slices.SortedFunc(maps.Values(b.nodes), compareNodes), slices.SortedFunc(maps.Values(b.edges), compareEdges)}
+	receives := map[*mapNode]bool{}
 	for _, e := range g.edges {
 		e.evaluate(traffic)
 		e.From.callees, e.To.callers = append(e.From.callees, e.To), append(e.To.callers, e.From)
 		e.To.count(e)
+		receives[e.To] = !e.To.Load.Total().Idle()
 	}
 	for _, e := range g.edges {
-		if len(e.From.callers) == 0 {
+		if len(e.From.callers) == 0 || !receives[e.From] && !e.Load.Total().Idle() {
 			e.From.count(e)
 		}
 	}

@@ -114,17 +114,17 @@ func collapse(edges []*mapEdge, open func(*mapNode) bool) []*mapEdge {
 	return edges
 }
 
-// addGroupLoads gives each group the traffic that it receives from outside or, if there are no such connections, the traffic that it sends.
+// addGroupLoads gives each group the traffic that it receives from outside or, if there is none, the traffic that it sends.
 func addGroupLoads(merged []*mapEdge) {
-	called := map[*mapNode]bool{}
+	called, receives := map[*mapNode]bool{}, map[*mapNode]bool{}
 	for _, e := range merged {
 		if e.To.Members != nil && e.From != e.To {
-			called[e.To] = true
 			e.To.Load.add(e.Load)
+			called[e.To], receives[e.To] = true, !e.To.Load.Total().Idle()
 		}
 	}
 	for _, e := range merged {
-		if e.From.Members != nil && !called[e.From] {
+		if e.From.Members != nil && (!called[e.From] || !receives[e.From] && !e.Load.Total().Idle()) {
 			e.From.Load.add(e.Load)
 		}
 	}

@@ -196,3 +196,20 @@ func TestTerminatingGatewayOnMap(t *testing.T) {
 		t.Errorf("the gateway is at %v, followed by %s at %v, with the frames %v", gateway.mapRect, next.Node.Name, next.mapRect, d.Frames)
 	}
 }
+
+func TestMapDoesNotCallSenderIdle(t *testing.T) {
+	v := mapOf(t, meshOf("admin>worker worker>db db>disk"), measuredCalls(map[string]telemetry.Counts{
+		"admin>worker": {}, "worker>db": {Requests: 600}, "db>disk": {Requests: 60},
+	}), "")
+	want := map[string]string{"admin": "no traffic", "worker": "10 req/s", "db": "10 req/s"}
+	for _, e := range v.Rows {
+		if got := e.From.Subtitle(); got != want[e.From.Name] {
+			t.Errorf("%s has %q, want %q", e.From.Name, got, want[e.From.Name])
+		}
+		group := &mapNode{Members: []*mapNode{e.From}}
+		addGroupLoads([]*mapEdge{{From: new(mapNode), To: group, Load: load{Measured: true}}, {From: group, To: e.To, Load: e.Load}})
+		if got := group.Subtitle(); got != e.Load.Rate() {
+			t.Errorf("a group that sends %s has %q", e.Load.Rate(), got)
+		}
+	}
+}
