@@ -100,8 +100,8 @@ func saveConfigEntry(r *pageRequest) (string, error) {
 			Next:   &menuEntry{Name: "Create an entry", Link: r.Link("config", "create")},
 		}
 	}
-	var saved bool
-	if err := r.write(http.MethodPut, &saved, []byte(text), "/v1/config", "", "cas", r.http.PostForm.Get("index")); err != nil {
+	saved, err := r.putEntry(entry.Kind, entry.Name, r.http.PostForm.Get("index"), []byte(text))
+	if err != nil {
 		return "", refused(err, "The entry was not saved").showKey(text)
 	}
 	if !saved {
@@ -128,7 +128,13 @@ func (r *pageRequest) changedEntry(kind, name string) error {
 	if err != nil {
 		return err
 	}
-	return r.unchanged(version(index), "entry", text)
+	if err := r.unchanged(version(index), "entry", text); err != nil {
+		return err
+	}
+	return &Problem{
+		Status: http.StatusConflict, Title: "Edit conflict", Text: "The primary datacenter has a different version of this entry. Nothing was changed.",
+		Remedy: "Edit the entry in the primary datacenter.",
+	}
 }
 
 // invalidKey finds the name of a field in an error about it: invalid config key "Sources[0].Acton", or
@@ -161,8 +167,10 @@ func removeConfigEntry(r *pageRequest) (any, error) {
 
 func deleteConfigEntry(r *pageRequest) (string, error) {
 	kind, name := r.Part("kind"), r.Part("name")
-	var deleted bool
-	if err := r.write(http.MethodDelete, &deleted, nil, "/v1/config/", kind+"/"+name, "cas", r.http.PostForm.Get("index")); err != nil {
+	deleted, err := r.checkAndSet(kind, name, r.http.PostForm.Get("index"), func(index string, done *bool) error {
+		return r.write(http.MethodDelete, done, nil, "/v1/config/", kind+"/"+name, "cas", index)
+	})
+	if err != nil {
 		return "", refused(err, "The entry was not deleted")
 	}
 	if !deleted {

@@ -63,8 +63,7 @@ func (c *entryChange) Text() string {
 // applyChanges writes config entries in order, each with check-and-set. If one fails, the problem lists those that were written.
 func (r *pageRequest) applyChanges(changes []*entryChange, failed string) error {
 	for i, c := range changes {
-		var saved bool
-		err := r.write(http.MethodPut, &saved, []byte(c.Text()), "/v1/config", "", "cas", version(c.index))
+		saved, err := r.putEntry(c.Kind, c.Name, version(c.index), []byte(c.Text()))
 		if err == nil && !saved {
 			err = &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "Another client has just changed the " + c.Kind + " " + c.Name + ".", Remedy: "Submit the form again."}
 		}

@@ -69,8 +69,8 @@ func saveWeights(r *pageRequest) (string, error) {
 	if sum != 100*100 {
 		return "", &Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("The weights add up to %v %%", sum/100), Text: "They must add up to 100 %. Nothing was saved."}
 	}
-	var saved bool
-	if err := r.write(http.MethodPut, &saved, e, "/v1/config", "", "cas", was.Version); err != nil {
+	saved, err := r.putEntry(api.ServiceSplitter, name, was.Version, e)
+	if err != nil {
 		return "", refused(err, "The weights were not saved")
 	}
 	if !saved {

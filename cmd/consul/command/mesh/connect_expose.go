@@ -60,7 +60,7 @@ func (c *connectExposeCommand) Run(args []string) int {
 			return c.Failed("Invalid service name: %s", err)
 		}
 	}
-	entry, err := c.entry(agent.ConfigEntries())
+	entry, err := c.entry(agent.ConfigEntries(), "")
 	if err != nil {
 		return c.RequestFailed("fetching existing ingress gateway configuration", err)
 	}
@@ -72,6 +72,9 @@ func (c *connectExposeCommand) Run(args []string) int {
 		c.UI.Output(fmt.Sprintf("Updating service definition for %q on listener with port %d", c.service, c.port))
 	}
 	done, _, err := agent.ConfigEntries().CAS(entry, entry.ModifyIndex, nil)
+	if err == nil && !done {
+		done, err = c.retryFromPrimary(agent)
+	}
 	switch {
 	case err != nil:
 		return c.RequestFailed("writing ingress config entry", err)
@@ -82,9 +85,28 @@ func (c *connectExposeCommand) Run(args []string) int {
 	return c.allow(agent.Connect())
 }
 
+// retryFromPrimary applies the change to the primary datacenter's entry. A secondary forwards the write there, but its replica of the
+// entry has a different index.
+func (c *connectExposeCommand) retryFromPrimary(agent *api.Client) (done bool, err error) {
+	self, _ := agent.Agent().Self() // without agent:read, the conflict is reported
+	primary, _ := self["Config"]["PrimaryDatacenter"].(string)
+	if primary == "" {
+		return false, nil
+	}
+	entry, err := c.entry(agent.ConfigEntries(), primary)
+	if err != nil {
+		return false, err
+	}
+	if _, err := expose(entry, c.port, c.protocol, c.service, c.hosts); err != nil {
+		return false, err
+	}
+	done, _, err = agent.ConfigEntries().CAS(entry, entry.ModifyIndex, nil)
+	return done, err
+}
+
 // entry returns the config entry of the gateway, or a new one.
-func (c *connectExposeCommand) entry(entries *api.ConfigEntries) (*api.IngressGatewayConfigEntry, error) {
-	found, _, err := entries.Get(api.IngressGateway, c.gateway, nil)
+func (c *connectExposeCommand) entry(entries *api.ConfigEntries, datacenter string) (*api.IngressGatewayConfigEntry, error) {
+	found, _, err := entries.Get(api.IngressGateway, c.gateway, &api.QueryOptions{Datacenter: datacenter})
 	var refused api.StatusError
 	switch e, ok := found.(*api.IngressGatewayConfigEntry); {
 	case errors.As(err, &refused) && refused.Code == 404:
