@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -76,9 +75,12 @@ var (
 		if err := r.mayThere(acl.IntentionRead(destination)); err != nil {
 			return nil, err
 		}
-		for _, i := range wire.Intentions(entries) {
-			if i.Source() == source && i.DestinationName == destination {
-				return &shownIntention{i}, nil
+		all := wire.Intentions(entries)
+		for _, s := range []wire.IntentionSource{source, {Name: source.String()}} { // peer:PEER/SERVICE may be stored as a local name
+			for _, i := range all {
+				if i.Source() == s && i.DestinationName == destination {
+					return &shownIntention{i}, nil
+				}
 			}
 		}
 		return nil, newError(http.StatusNotFound, wire.ErrIntentionNotFound.Error())
@@ -204,7 +206,8 @@ func intentionPutExact(r *request) (*answer, error) {
 		return nil, newError(http.StatusBadRequest, fmt.Sprintf("SourcePeer is %q, but the parameter source is %q; want source=%s", i.SourcePeer, source, wire.IntentionSource{Peer: i.SourcePeer, Name: source.Name}))
 	}
 	i.ID, i.SourcePeer, i.SourceName, i.DestinationName = "", source.Peer, source.Name, destination
-	return jsonAnswer(true), r.changeIntentions(dispatch.SetIntention(i))
+	i.SourceNS, i.SourcePartition, i.DestinationNS, i.DestinationPartition = "", "", "", ""
+	return jsonAnswer(true), r.applyIntentionByName(wire.IntentionUpsert, i)
 }
 
 // intentionDeleteExact deletes the intention of a source and a destination, if there is
@@ -217,7 +220,7 @@ func intentionDeleteExact(r *request) (*answer, error) {
 	if err := r.mayThere(acl.IntentionWrite(destination)); err != nil {
 		return nil, err
 	}
-	return jsonAnswer(true), r.changeIntentions(dispatch.DeleteIntention(&wire.Intention{SourcePeer: source.Peer, SourceName: source.Name, DestinationName: destination}))
+	return jsonAnswer(true), r.applyIntentionByName(wire.IntentionDelete, &wire.Intention{SourcePeer: source.Peer, SourceName: source.Name, DestinationName: destination})
 }
 
 // applyIntention changes an intention that has an ID, and returns the ID.
@@ -228,12 +231,12 @@ func (r *request) applyIntention(op wire.IntentionOp, i *wire.Intention) (string
 	return r.access().ApplyIntention(r.Context(), &wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i})
 }
 
-// changeIntentions writes the config entry that change returns.
-func (r *request) changeIntentions(change dispatch.IntentionChange) error {
+// applyIntentionByName sets or deletes the intention for a source and a destination.
+func (r *request) applyIntentionByName(op wire.IntentionOp, i *wire.Intention) error {
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return err
 	}
-	return r.access().ChangeIntentions(r.Context(), r.datacenter(), change)
+	return r.access().ApplyIntentionByName(r.Context(), &wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i})
 }
 
 // intention reads an intention from the body.

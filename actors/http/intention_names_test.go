@@ -18,6 +18,7 @@ func TestPeerNotationInIntentionNames(t *testing.T) {
 		byID   = "/v1/connect/intentions/" + id
 		deny   = `{"SourceName":"peer:east/web","DestinationName":"db","Action":"deny"}`
 		entry  = `{"Kind":"service-intentions","Name":"db","Sources":[`
+		group  = `{"SourceName":"web","SourceSamenessGroup":"all","DestinationName":"db","Action":"allow"}`
 		remedy = "set Peer and Name separately"
 	)
 	s := newTestAgent(t)
@@ -26,6 +27,8 @@ func TestPeerNotationInIntentionNames(t *testing.T) {
 		Kind: wire.IntentionKind, Name: "db", Sources: []*consulapi.SourceIntention{
 			{Name: "peer:east/web", Action: "allow", Type: "consul", LegacyID: id, LegacyCreateTime: &now, LegacyUpdateTime: &now},
 			{Name: "peer:west/web", Action: "allow", Type: "consul"},
+			{Name: "web", Peer: "west", Action: "allow", Type: "consul"},
+			{Name: "peer:south/web", Action: "allow", Type: "consul"},
 		},
 	}})
 	if err != nil {
@@ -44,8 +47,13 @@ func TestPeerNotationInIntentionNames(t *testing.T) {
 		{"new_source", "PUT /v1/config", entry + `{"Name":"peer:north/web","Action":"deny"}]}`, 500, remedy},
 		{"new_action", "PUT /v1/config", entry + `{"Name":"peer:west/web","Action":"deny"}]}`, 500, remedy},
 		{"read_stored", "GET " + byID, "", 200, `"SourceName":"peer:east/web"`},
-		{"add_replacement", "PUT /v1/connect/intentions/exact?destination=db&source=peer:east/web", deny, 200, "true"},
+		{"read_stored_by_name", "GET /v1/connect/intentions/exact?destination=db&source=peer:east/web", "", 200, `"SourceName":"peer:east/web"`},
 		{"delete_stored_by_id", "DELETE " + byID, "", 200, "true"},
+		{"add_replacement", "PUT /v1/connect/intentions/exact?destination=db&source=peer:east/web", deny, 200, "true"},
+		{"replace_stored", "PUT /v1/connect/intentions/exact?destination=db&source=peer:south/web", deny, 200, "true"},
+		{"replaced", "GET /v1/connect/intentions?filter=SourceName+matches+south", "", 200, "[]"},
+		{"sameness_group", "POST /v1/connect/intentions", group, 500, "Enterprise"},
+		{"sameness_group_by_name", "PUT /v1/connect/intentions/exact?destination=db&source=web", group, 500, "Enterprise"},
 		{"replacement_stays", "GET /v1/connect/intentions/check?destination=db&source=peer:east/web", "", 200, `{"Allowed":false}`},
 		{"delete_stored_by_name", "DELETE /v1/connect/intentions/exact?destination=db&source=peer:west/web", "", 200, "true"},
 		{"no_longer_stored", "PUT /v1/config", entry + `{"Name":"peer:west/web","Action":"allow"}]}`, 500, remedy},

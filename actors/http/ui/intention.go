@@ -27,6 +27,9 @@ type intentionView struct {
 	Default     string // the default intention policy; empty: unknown
 }
 
+// LiteralPeer reports whether peer:PEER/SERVICE is stored as the name of a local service.
+func (v intentionView) LiteralPeer() bool { return !v.New && wire.HasPeerPrefix(v.SourceName) }
+
 func newIntention(r *pageRequest) (any, error) {
 	i := &wire.Intention{SourceName: r.Typed("source", r.Param("source")), DestinationName: r.Typed("destination", r.Param("destination"))}
 	i.Action = api.IntentionAction(r.Param("action"))
@@ -145,7 +148,7 @@ func (r *pageRequest) putIntention(source, destination string, was *wire.Intenti
 	if err := r.applyChanges(first, "The protocol was not changed, and the intention was not saved"); err != nil {
 		return "", err
 	}
-	if was.ID != "" && body.Permissions == nil {
+	if was.ID != "" && body.Permissions == nil && !wire.HasPeerPrefix(source) {
 		body.Meta = was.Meta
 		err = r.write(http.MethodPut, nil, body, "/v1/connect/intentions/", was.ID)
 	} else {

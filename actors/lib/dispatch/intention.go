@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -29,13 +31,32 @@ func (a Access) ApplyIntention(ctx context.Context, args *wire.IntentionRequest)
 	return id, err
 }
 
+// ApplyIntentionByName sets or deletes the intention for a source and a destination. Check-and-set needs the primary datacenter's
+// index, so an agent that cannot be sure which datacenter that is lets the servers forward the whole change.
+func (a Access) ApplyIntentionByName(ctx context.Context, args *wire.IntentionRequest) error {
+	// Consul's leaders confuse a local source with a cluster peer's source of the same name, so their clients write the entry themselves.
+	withConsul := slices.ContainsFunc(a.servers(a.cfg.Datacenter), func(s messages.Server) bool { return s.Consul })
+	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (a.otherDatacenter(args.Datacenter) != "" || a.cfg.Client && !withConsul) {
+		// Consul and releases before 0.5.0 reject a source in a cluster peer.
+		if _, err := a.ApplyIntention(ctx, args); err == nil || !strings.Contains(err.Error(), wire.ErrIntentionPeer.Error()) {
+			return err
+		}
+	}
+	return intentionApply(ctx, a, args, new(string))
+}
+
+var errSamenessGroup = errors.New("SourceSamenessGroup: Sameness groups are a Consul Enterprise feature; create an intention for each cluster peer instead")
+
 func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
 	i := new(wire.Intention)
 	if args.Intention != nil {
 		*i = *args.Intention
 	}
-	if i.SourcePeer != "" {
+	switch byName := args.Op == wire.IntentionUpsert || args.Op == wire.IntentionDelete && i.ID == ""; {
+	case i.SourcePeer != "" && !byName:
 		return wire.ErrIntentionPeer
+	case i.SourceSamenessGroup != "":
+		return errSamenessGroup
 	}
 	if err := cmp.Or(identity.CheckTenancy(i.SourceNS, i.SourcePartition), identity.CheckTenancy(i.DestinationNS, i.DestinationPartition)); err != nil {
 		return err
@@ -76,7 +97,11 @@ type IntentionChange func([]wire.ConfigEntry) (*wire.ServiceIntentions, error)
 // SetIntention adds an intention, or replaces the one for the same source.
 func SetIntention(i *wire.Intention) IntentionChange {
 	return func(entries []wire.ConfigEntry) (*wire.ServiceIntentions, error) {
-		return configentry.SetIntention(configentry.IntentionsOf(entries, i.DestinationName), i, time.Now())
+		was := configentry.IntentionsOf(entries, i.DestinationName)
+		if was != nil && i.SourcePeer != "" {
+			was = withoutLiteral(was, i.Source())
+		}
+		return configentry.SetIntention(was, i, time.Now())
 	}
 }
 
@@ -108,18 +133,21 @@ func DeleteIntention(i *wire.Intention) IntentionChange {
 	}
 }
 
-// withoutSource returns a copy of an entry without a source, or nil if there is none to remove. Consul and earlier releases can store
-// peer:PEER/SERVICE as the name of a local service. That source is removed if the peer's service has no intention.
+// withoutSource returns a copy of an entry without a source, or nil if there is none to remove.
 func withoutSource(was *wire.ServiceIntentions, source wire.IntentionSource) *wire.ServiceIntentions {
 	if was == nil {
 		return nil
 	}
-	for _, s := range []wire.IntentionSource{source, {Name: source.String()}} {
-		if e := configentry.RemoveIntention(was, "", s); len(e.Sources) < len(was.Sources) {
-			return e
-		}
+	if e := configentry.RemoveIntention(withoutLiteral(was, source), "", source); len(e.Sources) < len(was.Sources) {
+		return e
 	}
 	return nil
+}
+
+// withoutLiteral returns a copy of an entry without the local source named peer:PEER/SERVICE, which Consul and earlier releases can
+// store. It has no effect, and lists show it exactly like the peer's service.
+func withoutLiteral(was *wire.ServiceIntentions, source wire.IntentionSource) *wire.ServiceIntentions {
+	return configentry.RemoveIntention(was, "", identity.Local(source.String()))
 }
 
 // maxIntentionTries limits how often a write is tried if other clients change the same entry.
@@ -152,6 +180,9 @@ func (a Access) ChangeIntentions(ctx context.Context, datacenter string, change 
 		if done, err := a.writeIntentions(ctx, datacenter, e, all.Entries); done || err != nil {
 			return err
 		}
+	}
+	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && a.otherDatacenter(datacenter) != "" {
+		return fmt.Errorf("%w. If %s is a secondary datacenter, send the request to the primary", errIntentionsBusy, datacenter)
 	}
 	if a.cfg.Client && a.cfg.ACL.IsPrimary(a.cfg.Datacenter) {
 		return errIntentionsOfCopy

@@ -30,3 +30,12 @@ func fullSource(i *api.Intention) *api.Intention {
 	full.SourceName, full.SourcePeer = wire.IntentionSource{Peer: i.SourcePeer, Name: i.SourceName}.String(), ""
 	return &full
 }
+
+// warnOfLiteralPeers warns about each intention whose source only looks like a cluster peer's service.
+func warnOfLiteralPeers(ui cli.UI, list ...*api.Intention) {
+	for _, i := range list {
+		if wire.HasPeerPrefix(i.SourceName) {
+			ui.Error("Warning: " + cli.Printable(i.String()) + " has no effect, because its source is stored as a local service's name. Create it again, or delete it.")
+		}
+	}
+}

@@ -122,8 +122,9 @@ func (c *intentionCreateCommand) create(connect *api.Connect, i *api.Intention) 
 	switch {
 	case err != nil:
 		return err
+	case peered && was != nil && wire.HasPeerPrefix(was.SourceName): // stored as a local name, without effect; the upsert replaces it
 	case was != nil && !c.replace:
-		return fmt.Errorf("the intention %s already exists; use -replace to replace it", was)
+		return fmt.Errorf("the intention %s already exists; use -replace to replace it", fullSource(was))
 	case was != nil && was.ID != "":
 		i.ID = was.ID
 		_, err = connect.IntentionUpdate(i, nil) //nolint:staticcheck // it keeps the ID

@@ -54,6 +54,7 @@ func (c *intentionGetCommand) Run(args []string) int {
 		return c.Failed("Intention not found with source %q and destination %q", operands[0], operands[1])
 	}
 	c.UI.Output(intentionText(fullSource(i)))
+	warnOfLiteralPeers(c.UI, i)
 	return 0
 }
 

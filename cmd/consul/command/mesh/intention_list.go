@@ -46,6 +46,7 @@ func (c *intentionListCommand) Run(args []string) int {
 		return cli.ExitNoMatch
 	}
 	c.UI.Output(intentionsTable(list, isTerminal(os.Stdout)))
+	warnOfLiteralPeers(c.UI, list...)
 	return 0
 }
 
