@@ -27,6 +27,7 @@ var layers = []struct{ dir, may, why string }{
 	{"messages/lib", "messages/lib", "utilities are the lowest layer"},
 	{"messages", "messages", "messages depend on no actor"},
 	{"actors/lib/mesh", "actors/lib/mesh messages", "the web interface imports these rules, so they must not reach the agent"},
+	{"actors/lib/discoverychain", "messages", "the intention audit imports the compiler, so it must not reach the agent"},
 	{"actors/http/ui", "actors/http/ui actors/lib/mesh messages", "the web interface reaches the agent only through the HTTP API"},
 	{"actors", "actors/lib messages", "actors share only actors/lib and messages, and know each other by address"},
 	{"supervisor", "actors messages", "the supervisor knows the actors, but no command"},
@@ -40,6 +41,8 @@ var exceptions = map[string]string{
 	"cmd/consul/agent actors/agent/logs":                   "the root logger exists before the first actor",
 	"cmd/consul/command/mesh actors/agent/logs":            "the built-in proxy logs in the same format as an agent",
 	"cmd/consul/agent actors/agent/certs":                  "consul validate checks certificates without starting an agent",
+
+	"actors/lib/mesh/intentionaudit actors/lib/discoverychain": "the audit compiles chains as the servers do, and the compiler is pure",
 }
 
 // actorDir matches the directory of an actor, or of a package in actors/lib.

@@ -25,7 +25,7 @@ type auditView struct {
 	Missing    auditSection
 	Others     []auditSection
 	Unmeasured string
-	Selected   []intentionaudit.Connection
+	Selected   []intentionaudit.Finding
 }
 
 // auditSection is a list of the report, cut to the length of a page.
@@ -44,7 +44,11 @@ func (r *pageRequest) auditSection(s intentionaudit.Section) auditSection {
 func intentionAudit(r *pageRequest) (any, error) {
 	if r.http.Method == http.MethodPost && r.problem == nil {
 		selected, err := r.selectedConnections()
-		return &auditView{Selected: selected}, err
+		view := new(auditView)
+		for _, c := range selected {
+			view.Selected = append(view.Selected, intentionaudit.Finding{Connection: c, Note: r.http.PostForm.Get("note " + c.String())})
+		}
+		return view, err
 	}
 	if r.until.IsZero() {
 		r.until = time.Now().Add(auditTimeout)
@@ -58,8 +62,12 @@ func intentionAudit(r *pageRequest) (any, error) {
 	if err := cmp.Or(r.read(&in.Intentions, "/v1/connect/intentions", ""), r.glance(&in.Mesh, "/v1/internal/ui/mesh")); err != nil {
 		return nil, err
 	}
+	var err error
+	if in.Routing, err = intentionaudit.ReadRouting(func(path string, into any) error { return r.glance(into, path) }); err != nil {
+		return nil, err
+	}
 	in.Filtered = r.hidden || r.ui.cfg.ACLs && r.secret == "" // the API does not tell anonymous callers about filtering
-	in.Exports = !notFound(r.glance(new(json.RawMessage), "/v1/config/exported-services/default"))
+	in.Exports = !notFound(r.glance(&in.Exported, "/v1/config/exported-services/default"))
 	view := &auditView{Report: intentionaudit.Run(in)}
 	view.Missing = r.auditSection(view.Report.MissingSection())
 	for _, s := range view.Report.OtherSections() {

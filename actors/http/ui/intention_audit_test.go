@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"encoding/json"
 	"html"
 	"net/http"
 	"net/url"
@@ -26,6 +27,9 @@ func auditedCluster() *fakeAPI {
 	api.answers["/v1/connect/intentions"] = []*wire.Intention{{SourceName: "db", DestinationName: "old", Action: "allow"}, {SourceName: "x", DestinationName: "y", Action: "allow"}}
 	api.answers["/v1/internal/ui/mesh"] = wire.MeshMap{DefaultAllow: true, Services: []*wire.MeshService{{Name: "db", Instances: 1}, {Name: "tax", Instances: 1}}}
 	api.answers["/v1/config"] = true
+	for _, kind := range []string{"router", "splitter", "resolver"} {
+		api.answers["/v1/config/service-"+kind] = []string{}
+	}
 	return api
 }
 
@@ -86,5 +90,22 @@ func TestAuditWritesOnlyAfterConfirmation(t *testing.T) {
 		if len(writes) > 0 && writes[0] != "cas=0&dc=dc2" {
 			t.Errorf("%s: the write has the parameters %s", name, writes[0])
 		}
+	}
+}
+
+func TestAuditPageExplainsFailoverTargets(t *testing.T) {
+	const why = "failover target of db (service-resolver/db)"
+	api := auditedCluster()
+	api.answers["/v1/config/service-resolver"] = json.RawMessage(`[{"Kind": "service-resolver", "Name": "db", "Failover": {"*": {"Service": "backup"}}}]`)
+	m := meshOf("web>db")
+	m.DefaultAllow, api.answers["/v1/internal/ui/mesh"] = true, m
+	page := html.UnescapeString(get(handler(api), auditPath).Body.String())
+	for _, want := range []string{`name="note web => backup" value="` + why, why + "</td>", "from routing", "config entries of db"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("%q is missing:\n%s", want, page)
+		}
+	}
+	if page := post(handler(api), auditPath, url.Values{"connection": {"web => backup"}, "note web => backup": {why}}).Body.String(); !strings.Contains(page, why) {
+		t.Errorf("the confirmation lacks the reason:\n%s", page)
 	}
 }

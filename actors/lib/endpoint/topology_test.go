@@ -163,3 +163,36 @@ gateapi-gateway 1/1 >d allow0 gateway`
 		t.Errorf("a caller who may read d learns\n%s", got)
 	}
 }
+
+func TestMeshMapUsesCentralProxyMode(t *testing.T) {
+	s := linkedStore(t)
+	for _, e := range []wire.ConfigEntry{
+		&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Mode: api.ProxyModeTransparent},
+		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "c", Mode: api.ProxyModeDirect},
+	} {
+		write(t, s, func(tx *state.Tx) error {
+			_, err := tx.ConfigEntryApply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: e})
+			return err
+		})
+	}
+	_, _, services, _ := s.View().MeshMap(nil, "dc1")
+	for _, service := range services {
+		if want := service.Proxied && service.Name != "c"; service.Transparent != want {
+			t.Errorf("%s: Transparent is %t", service.Name, service.Transparent)
+		}
+	}
+}
+
+func TestCoverageOmitsMeshGateways(t *testing.T) {
+	s := linkedStore(t)
+	write(t, s, func(tx *state.Tx) error {
+		return tx.EnsureService("n", &wire.NodeService{ID: "wan", Service: "wan", Kind: wire.ServiceKindMeshGateway})
+	})
+	var names []string
+	for _, service := range new(ProxyCache).services(s.View()) {
+		names = append(names, service.name)
+	}
+	if want := []string{"a", "b", "c", "d", "gate"}; !slices.Equal(names, want) {
+		t.Errorf("the proxies of %q must report, want %q", names, want)
+	}
+}

@@ -42,7 +42,7 @@ func (c *ProxyCache) services(view *state.View) []proxiedService {
 	var all []proxiedService
 	position := map[string]int{}
 	view.EachService(nil, nil, func(node string, s *wire.NodeService) {
-		if s.Kind == wire.ServiceKindTypical {
+		if s.Kind == wire.ServiceKindTypical || s.Kind == wire.ServiceKindMeshGateway { // mesh gateways measure nothing
 			return
 		}
 		folded := identity.Fold(s.RepresentedService())

@@ -39,6 +39,7 @@ type mapped struct {
 	*wire.MeshService
 	in    bool // the service is in the mesh
 	calls map[call]bool
+	mode  *string // cached by defaultMode
 }
 
 // unhealthyProxy is a proxy whose checks are not passing, which also affects its service instance.
@@ -109,7 +110,7 @@ func (m *mapper) addProxy(n *wire.CheckServiceNode, status string) {
 			m.unhealthy = append(m.unhealthy, unhealthyProxy{*own, status})
 		}
 	}
-	if proxy.Mode == "transparent" && !s.Transparent {
+	if !s.Transparent && cmp.Or(string(proxy.Mode), m.defaultMode(s)) == "transparent" {
 		s.Transparent = true
 		m.addDefaults(s)
 	}
@@ -120,6 +121,20 @@ func (m *mapper) addProxy(n *wire.CheckServiceNode, status string) {
 		}
 		m.connect(s, wire.MeshCall{To: u.DestinationName, Datacenter: u.Datacenter, Peer: u.DestinationPeer, Query: u.DestinationType == "prepared_query", Port: u.LocalBindPort})
 	}
+}
+
+// defaultMode returns the proxy mode from the config entries. A registration that bypasses the agents does not include it.
+func (m *mapper) defaultMode(s *mapped) string {
+	if s.mode == nil {
+		entries, mode := discoverychain.Entries(m.findEntry), ""
+		if own := entries.Defaults(s.Name); own != nil && own.Mode != "" {
+			mode = string(own.Mode)
+		} else if all := entries.ProxyDefaults(); all != nil {
+			mode = string(all.Mode)
+		}
+		s.mode = &mode
+	}
+	return *s.mode
 }
 
 // addDefaults adds the upstreams named in a service's service-defaults. Transparent proxies have them without registering them.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -28,9 +29,14 @@ type auditor struct {
 	rules
 	coverage
 	evidence
+	chains
 	report *Report
 	seen   map[Connection]*observation
 	used   map[*wire.Intention]bool
+
+	working map[call]bool
+	needs   map[Connection]need
+	inPeers map[string]bool // the needed connections whose destination is in a cluster peer
 }
 
 // observation merges the pairs that differ only in their datacenters.
@@ -52,13 +58,22 @@ func Run(in Input) *Report {
 		a.report.Proxies += c.Proxies
 		a.report.Reporting += c.Reporting
 	}
+	a.chains, a.working, a.needs, a.inPeers = newChains(in.Routing, a.registered), map[call]bool{}, map[Connection]need{}, map[string]bool{}
 	a.observe()
+	a.followChains()
 	for c, o := range a.seen {
-		a.classify(c, o)
+		if o.works || !a.allowedNow(c) || a.needs[c].certainty < inferred { // a target that is down is still needed for failback
+			delete(a.needs, c)
+			a.classify(c, o)
+		}
+	}
+	for c, n := range a.needs {
+		a.classifyNeed(c, n)
 	}
 	a.findIdle()
 	a.findUnused()
 	r := a.report
+	r.Warnings = append(r.Warnings, a.routingWarnings()...)
 	for _, list := range []*[]Finding{&r.Missing, &r.Review, &r.Denied, &r.Idle, &r.Unused, &r.NoData} {
 		slices.SortFunc(*list, func(a, b Finding) int { return compare(a.Connection, b.Connection) })
 		*list = append([]Finding{}, slices.Compact(*list)...) // an empty list is [] in JSON
@@ -74,6 +89,9 @@ func compare(a, b Connection) int {
 func (a *auditor) observe() {
 	a.seen = make(map[Connection]*observation, len(a.Traffic.Pairs))
 	for _, p := range a.Traffic.Pairs {
+		if p.Caller.Datacenter == "" || p.Caller.Peer != "" {
+			a.observeCall(p)
+		}
 		byCallee := p.Source == telemetry.SourceCallee || p.Source == telemetry.SourceBoth
 		if p.Callee.Peer != "" || a.isGateway(p.Callee) || a.forwards(p.Caller) && !byCallee {
 			continue
@@ -90,6 +108,14 @@ func (a *auditor) observe() {
 		o.works, o.doubt = o.works || doubt == "" && !p.LastAllowed.IsZero(), cmp.Or(o.doubt, doubt)
 		o.lastSeen, o.lastAllowed = later(o.lastSeen, p.LastSeen), later(o.lastAllowed, p.LastAllowed)
 		o.confirmed = o.confirmed || display.MeasuredByCallee(p)
+	}
+}
+
+// observeCall records a pair as evidence that its caller uses a discovery chain, if the pair works and is still allowed.
+func (a *auditor) observeCall(p telemetry.Pair) {
+	c := call{identity.Service{Name: p.Caller.Name, Peer: p.Caller.Peer}, identity.Service{Name: p.Callee.Name, Peer: p.Callee.Peer}}
+	if !a.forwards(p.Caller) && !p.LastAllowed.IsZero() && a.doubt(p) == "" && (c.to.Peer != "" || a.allowedNow(between(c.from, c.to.Name))) {
+		a.working[c] = true
 	}
 }
 
@@ -120,7 +146,7 @@ func (a *auditor) classify(c Connection, o *observation) {
 	case o.lastAllowed.IsZero() && !d.PerRequest(): // Envoy reports only the denials among a caller's requests
 		add(&r.Denied, "all of its traffic was denied")
 	case d.By != nil && a.Mesh.DefaultAllow && fallsThrough(d.By):
-		add(&r.Review, fmt.Sprintf("the default policy decides the requests that match no permission of %s; add a final permission with PathPrefix = \"/\"", d.By))
+		add(&r.Review, fallThroughNote(d.By))
 	case d.By != nil && !isCatchAll(d.By):
 		r.Covered++
 	case conflict != nil:
@@ -134,28 +160,33 @@ func (a *auditor) classify(c Connection, o *observation) {
 	}
 }
 
-// findIdle lists the upstreams that default deny would block, but whose use was not seen.
+// findIdle lists the targets that default deny would block, of the upstreams whose use was not seen.
 func (a *auditor) findIdle() {
 	for _, s := range a.Mesh.Services {
-		routed := map[string]bool{} // upstreams whose config entries lead to other services
-		for _, call := range s.Calls {
-			routed[call.Via] = true
+		if a.forwards(telemetry.Service{Name: s.Name}) {
+			continue
 		}
+		targets := map[string]string{}
 		for _, call := range s.Calls {
-			if routed[call.To] && call.Datacenter == "" && !a.registered[call.To] {
-				continue // a router's implicit last route leads to its own name, even if no service has it
+			if name := dialedName(call); a.byName[identity.KeyOf(name)] != nil {
+				maps.Copy(targets, a.localTargets(name))
+			} else if call.Peer == "" && !call.Query {
+				targets[call.To] = ""
 			}
-			c := Connection{Source: s.Name, Destination: call.To}
-			if call.Peer != "" || call.Query || a.forwards(telemetry.Service{Name: s.Name}) || a.seen[c] != nil {
+		}
+		for target, why := range targets {
+			c := Connection{Source: s.Name, Destination: target}
+			if by := a.decide(c).By; a.seen[c] != nil || a.needs[c].certainty != 0 || by != nil && !isCatchAll(by) {
 				continue
 			}
-			if by := a.decide(c).By; by == nil || isCatchAll(by) {
-				note := "not measured"
-				if _, ok := a.measuredSince(c); ok {
-					note = "no traffic"
-				}
-				a.report.Idle = append(a.report.Idle, Finding{Connection: c, Note: note})
+			note := "not measured"
+			if _, ok := a.measuredSince(c); ok {
+				note = "no traffic"
 			}
+			if why != "" {
+				note += "; " + why
+			}
+			a.report.Idle = append(a.report.Idle, Finding{Connection: c, Note: note})
 		}
 	}
 }
@@ -187,6 +218,10 @@ func fallsThrough(i *wire.Intention) bool {
 	return len(i.Permissions) > 0 && !slices.ContainsFunc(i.Permissions, func(p *api.IntentionPermission) bool {
 		return p != nil && p.HTTP != nil && p.HTTP.PathPrefix == "/" && len(p.HTTP.Methods)+len(p.HTTP.Header) == 0
 	})
+}
+
+func fallThroughNote(i *wire.Intention) string {
+	return fmt.Sprintf("the default policy decides the requests that match no permission of %s; add a final permission with PathPrefix = \"/\"", i)
 }
 
 // plainName matches the names that Write accepts. Proxies choose the names in their reports, so this excludes wildcards, the

@@ -108,7 +108,12 @@ func TestRun(t *testing.T) {
 		in.Mesh.Services[0].Calls = []*wire.MeshCall{{To: "db"}, {To: "db", Via: "old"}, {To: "cache"}, {To: "q", Query: true}, {To: "far", Peer: "east"}}
 	}
 	routed := func(name string) func(*Input) {
-		return func(in *Input) { in.Mesh.Services[0].Calls = []*wire.MeshCall{{To: "db", Via: name}, {To: name}} }
+		return func(in *Input) {
+			in.Mesh.Services[0].Calls = []*wire.MeshCall{{To: "db", Via: name}, {To: name}}
+			in.Routing = []wire.ConfigEntry{&api.ServiceRouterConfigEntry{Kind: api.ServiceRouter, Name: name, Routes: []api.ServiceRoute{{
+				Match: &api.ServiceRouteMatch{HTTP: &api.ServiceRouteHTTPMatch{PathPrefix: "/db"}}, Destination: &api.ServiceRouteDestination{Service: "db"},
+			}}}}
+		}
 	}
 	silent := func(in *Input) { in.Traffic.Coverage[1].Reporting = 1 }
 	for name, tt := range map[string]struct {
@@ -130,7 +135,7 @@ func TestRun(t *testing.T) {
 		"letter case":              {"api>DB=deny", "web>db", "review web => db", nil},
 		"unknown destination":      {"", "web>ghost=caller web>gone", "review web => ghost; review web => gone", nil},
 		"router without a service": {"", "web>db", "missing web => db", routed("rt")},
-		"router of a service":      {"", "web>db", "missing web => db; idle web => legacy", routed("legacy")},
+		"router of a service":      {"", "web>db", "missing web => db; missing web => legacy", routed("legacy")},
 		"odd names":                {"", "*>db web>* >db a/b>db peer:*/web>db", "review web => *; review  => db; review * => db; review a/b => db; review peer:*/web => db", nil},
 		"caller only":              {"", "web>db=caller web>db=denied", "missing web => db?", nil},
 		"other clusters":           {"", "web>db web>db=remote web>far=remote web>api=imported", "missing web => db; missing web => far?", nil},

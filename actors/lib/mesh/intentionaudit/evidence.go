@@ -1,6 +1,7 @@
 package intentionaudit
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
@@ -16,17 +17,26 @@ const closedAfter = 30 * time.Second
 type evidence struct {
 	registered map[string]bool // local services that have an instance or a proxy, or are linked to a terminating gateway
 	seesAll    map[string]bool // local services that have reported allowed requests, which only the built-in proxy does
+	remote     map[string]bool // services that an upstream expects in another datacenter
+	native     []string        // services without a proxy, which use no discovery chains
+	services   map[string]*wire.MeshService
 }
 
 func newEvidence(in Input) evidence {
-	e := evidence{registered: map[string]bool{}, seesAll: map[string]bool{}}
+	e := evidence{
+		registered: map[string]bool{}, seesAll: map[string]bool{}, remote: map[string]bool{},
+		native: servicesWithoutCoverage(in), services: map[string]*wire.MeshService{},
+	}
 	for _, s := range in.Mesh.Services {
+		e.services[s.Name] = s
 		if s.Instances > 0 || s.Proxied {
 			e.registered[s.Name] = true
 		}
-		if s.Kind == wire.ServiceKindTerminatingGateway {
-			for _, call := range s.Calls {
-				e.registered[call.To] = true
+		for _, call := range s.Calls {
+			if s.Kind == wire.ServiceKindTerminatingGateway {
+				e.registered[cmp.Or(call.Via, call.To)] = true
+			} else if call.Datacenter != "" {
+				e.remote[call.To] = true
 			}
 		}
 	}
@@ -40,7 +50,7 @@ func newEvidence(in Input) evidence {
 
 // doubt returns the reason why a pair does not justify an intention, or "" if it does.
 func (a *auditor) doubt(p telemetry.Pair) string {
-	local := p.Callee.Datacenter == ""
+	local := p.Callee.Datacenter+p.Callee.Peer == ""
 	switch {
 	case local && !a.registered[p.Callee.Name]:
 		return "the destination is not a registered service or a configured destination"

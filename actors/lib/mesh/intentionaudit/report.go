@@ -6,7 +6,10 @@
 package intentionaudit
 
 import (
+	"slices"
 	"time"
+
+	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -20,6 +23,8 @@ type Input struct {
 	Traffic    telemetry.Summary
 	Intentions []*wire.Intention // sorted as by wire.Intentions
 	Mesh       wire.MeshMap
+	Routing    []wire.ConfigEntry // see ReadRouting
+	Exported   api.ExportedServicesConfigEntry
 	Federated  bool // other datacenters share the intentions
 	Exports    bool // services are exported to cluster peers, or may be
 	Filtered   bool // ACLs may have hidden some of the above
@@ -36,9 +41,9 @@ type Report struct {
 	Warnings           []string // reasons why the lists may be incomplete
 
 	Covered int       // the number of seen connections that default deny does not affect
-	Missing []Finding // seen connections that default deny would break, and that Write can allow
-	Review  []Finding // seen connections that default deny may break, and that need a decision
-	Denied  []Finding // seen connections that are denied already
+	Missing []Finding // seen or needed connections that default deny would break, and that Write can allow
+	Review  []Finding // seen or needed connections that default deny may break, and that need a decision
+	Denied  []Finding // seen or needed connections that are denied already
 	Idle    []Finding // configured upstreams without an intention and without seen traffic
 	Unused  []Finding // allow and L7 intentions that decided no connection, although the proxies report
 	NoData  []Finding // allow and L7 intentions whose use is not measured
@@ -64,6 +69,7 @@ type Finding struct {
 	Connection
 	LastSeen   time.Time `json:",omitzero"`
 	CallerOnly bool      `json:",omitempty"` // the destination's proxies did not confirm the traffic
+	Via        string    `json:",omitempty"` // the name whose discovery chain needs the connection, if no working traffic was seen
 	Note       string    `json:",omitempty"`
 }
 
@@ -73,9 +79,28 @@ type Section struct {
 	Findings     []Finding
 }
 
+// HasTimes reports whether any of the findings was seen.
+func (s Section) HasTimes() bool {
+	return slices.ContainsFunc(s.Findings, func(f Finding) bool { return !f.LastSeen.IsZero() })
+}
+
 // MissingSection returns the connections that need an intention.
 func (r *Report) MissingSection() Section {
-	return Section{"Missing intentions", "These connections were seen, and default deny would break them.", r.Missing}
+	about := "These connections were seen, and default deny would break them."
+	if r.unseen() > 0 {
+		about = "These connections were seen or are needed for routing, and default deny would break them."
+	}
+	return Section{"Missing intentions", about, r.Missing}
+}
+
+// unseen returns the number of missing intentions that come from discovery chains.
+func (r *Report) unseen() (n int) {
+	for _, f := range r.Missing {
+		if f.Via != "" {
+			n++
+		}
+	}
+	return n
 }
 
 // OtherSections returns the remaining lists that are not empty, most urgent first.
@@ -107,7 +132,11 @@ func (r *Report) Period() string { return duration(r.Now.Sub(r.Since)) }
 
 // Conclusion sums up the report in a sentence or two.
 func (r *Report) Conclusion() string {
-	switch {
+	switch unseen := r.unseen(); {
+	case unseen > 0 && unseen == len(r.Missing):
+		return "Default deny would break " + count(unseen, "connection") + " that routing needs."
+	case unseen > 0:
+		return "Default deny would break " + count(len(r.Missing)-unseen, "seen connection") + ", and " + count(unseen, "connection") + " that routing needs."
 	case len(r.Missing) > 0:
 		return "Default deny would break " + count(len(r.Missing), "seen connection") + "."
 	case len(r.Review) > 0:

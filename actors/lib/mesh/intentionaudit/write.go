@@ -14,7 +14,7 @@ import (
 )
 
 // description marks the intentions that Write creates.
-const description = "Created by the intention audit from observed traffic"
+const description = "Created by the intention audit"
 
 // Store accesses the service-intentions config entries. It must read from the primary datacenter's leader, whose indexes are the
 // ones that check-and-set compares.

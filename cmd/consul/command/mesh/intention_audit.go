@@ -30,9 +30,10 @@ func newIntentionAuditCommand(ui cli.UI) cli.Command {
 		Summary: "Compare the intentions with the measured traffic",
 		About: `
 Prepares the switch from default allow to default deny. It lists the seen
-connections that default deny would break, the upstreams that have neither
-traffic nor an intention, and the intentions that nothing has used. The data
-begins when the current leader was elected.
+connections that default deny would break, the other routing and failover
+targets that those callers need, the upstreams that have neither traffic nor
+an intention, and the intentions that nothing has used. The data begins when
+the current leader was elected.
 
 With -write, it creates an allow intention for each connection listed under
 "Missing intentions", after you confirm. It never changes or overrides a deny
@@ -138,7 +139,10 @@ func auditInput(ctx context.Context, client *trafficClient) (in intentionaudit.I
 	if err := client.read(ctx, "/v1/internal/ui/mesh", &in.Mesh); err != nil {
 		return in, err
 	}
-	in.Exports = !isNotFound(client.read(ctx, "/v1/config/exported-services/default", new(json.RawMessage)))
+	if in.Routing, err = intentionaudit.ReadRouting(func(path string, into any) error { return client.read(ctx, path, into) }); err != nil {
+		return in, err
+	}
+	in.Exports = !isNotFound(client.read(ctx, "/v1/config/exported-services/default", &in.Exported))
 	datacenters, err := client.Catalog().Datacenters()
 	in.Federated, in.Filtered = len(datacenters) > 1, client.filtered
 	return in, err
@@ -152,10 +156,13 @@ func auditText(r *intentionaudit.Report, suggestWrite bool) string {
 	}
 	for _, s := range append([]intentionaudit.Section{r.MissingSection()}, r.OtherSections()...) {
 		var rows [][]string
+		hasTimes := s.HasTimes()
 		for _, f := range s.Findings {
 			row := []string{cli.Printable(f.String())}
 			if !f.LastSeen.IsZero() {
 				row = append(row, "last seen "+shortTime(f.LastSeen))
+			} else if hasTimes {
+				row = append(row, "from routing")
 			}
 			rows = append(rows, append(row, cli.Printable(f.Note)))
 		}

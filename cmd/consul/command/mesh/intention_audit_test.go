@@ -18,6 +18,9 @@ func auditResponses() map[string]string {
 		"GET /v1/config/service-intentions/*":   "!404 ",
 		"GET /v1/config/service-intentions/api": `{"Kind": "service-intentions", "Name": "api", "Sources": [{"Name": "x", "Action": "deny"}], "ModifyIndex": 7}`,
 		"GET /v1/config/service-intentions/db":  "!403 Permission denied",
+		"GET /v1/config/service-router":         "[]",
+		"GET /v1/config/service-splitter":       "[]",
+		"GET /v1/config/service-resolver":       "[]",
 		"PUT /v1/config":                        "true",
 	}
 }
