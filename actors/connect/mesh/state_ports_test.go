@@ -3,7 +3,11 @@ package mesh
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/actors/lib/discoverychain"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -39,5 +43,93 @@ func TestNamedPortTargets(t *testing.T) {
 		if !strings.HasPrefix(u.Port.Problem, c.problem) || (u.Port.Problem == "") != (c.problem == "") {
 			t.Errorf("%s: the problem is %q, want %q", c.id, u.Port.Problem, c.problem)
 		}
+	}
+}
+
+// withDefaults returns sidecars with the ports http and metrics, one for each default port. "-" has no named ports.
+func withDefaults(defaults string) *proxy.Instances {
+	all := &proxy.Instances{}
+	for name := range strings.FieldsSeq(defaults) {
+		s := &wire.NodeService{}
+		if name != "-" {
+			s.Proxy.LocalServicePorts = wire.ServicePorts{{Name: "http", Port: 1, Default: name == "http"}, {Name: "metrics", Port: 2, Default: name == "metrics"}}
+		}
+		all.Nodes = append(all.Nodes, wire.CheckServiceNode{Service: s})
+	}
+	return all
+}
+
+// portUpstream returns db's compiled chain, and the upstream for one of its ports after its sidecars have gone through a history.
+func portUpstream(t *testing.T, port, standby string, history ...string) (chain *proxy.Chain, u *proxy.Upstream) {
+	t.Helper()
+	entries := map[string]wire.ConfigEntry{"service-resolver/db": &api.ServiceResolverConfigEntry{
+		Name: "db", ConnectTimeout: time.Second, RequestTimeout: time.Minute, LoadBalancer: &api.LoadBalancer{Policy: "maglev"},
+		DefaultSubset: "v1", Subsets: map[string]api.ServiceResolverSubset{"v1": {OnlyPassing: true}},
+		Failover: map[string]api.ServiceResolverFailover{"*": {Service: "standby"}},
+	}}
+	compiled, err := discoverychain.Compile(func(kind, name string) wire.ConfigEntry { return entries[kind+"/"+name] }, discoverychain.Request{Service: "db", Datacenter: "dc1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	chain = proxy.NewChain(compiled)
+	res := resultsOf(map[dependency]any{chainOf{service: "db", in: "dc1"}: chain, instancesOf{service: "standby", datacenter: "dc1"}: withDefaults(standby)})
+	snap := sidecarWith(wire.Upstream{DestinationName: "db", DestinationPort: port, LocalBindPort: 1})
+	snap.Roots = &wire.IndexedCARoots{}
+	for _, own := range history {
+		res.results[instancesOf{service: "db", datacenter: "dc1"}] = watchResult{value: withDefaults(own)}
+		res.previous, res.cache = res.cache, map[any]any{}
+		u = res.registeredUpstreams(snap)[0]
+	}
+	return chain, u
+}
+
+func TestPortsKeepTheirChainWhateverIsRegistered(t *testing.T) {
+	states := []string{"http", "http -", "-", ""}
+	for _, standby := range states {
+		for _, before := range states {
+			for _, now := range states {
+				known := strings.Contains(standby+before+now, "http")
+				if chain, u := portUpstream(t, "http", standby, before, now, now); (u.Chain == chain) != known || !known && u.Port.Problem == "" {
+					t.Errorf("sidecars %q, then %q, standby %q: the default port has the upstream %+v", before, now, standby, u)
+				}
+				_, u := portUpstream(t, "metrics", standby, before, now)
+				node, to := u.Chain.Nodes[u.Chain.StartNode], u.Chain.Targets[u.ID]
+				want := wire.DiscoveryResolver{Target: u.ID, ConnectTimeout: time.Second, RequestTimeout: time.Minute}
+				if *node.Resolver != want || node.LoadBalancer == nil || u.Chain.Default || to.ServiceSubset != "" || len(u.Targets) != 1 {
+					t.Errorf("sidecars %q, then %q, standby %q: the other port has the resolver %+v", before, now, standby, node.Resolver)
+				}
+			}
+		}
+	}
+}
+
+func TestDefaultPortChangesDuringRollout(t *testing.T) {
+	chain, u := portUpstream(t, "http", "-", "http metrics")
+	if u.Chain.StartNode != chain.StartNode || len(u.Targets) != 2 {
+		t.Fatalf("the chain is %+v", u.Chain.DiscoveryChain)
+	}
+	for id, to := range chain.Targets {
+		if want := map[string]int{"db": 2, "standby": 1}[to.Service]; len(u.Targets[id].Instances.Nodes) != want || u.SelectsPort(id) != (to.Service == "db") {
+			t.Errorf("%s has the sidecars %+v", id, u.Targets[id].Instances.Nodes)
+		}
+	}
+}
+
+func TestImplicitPortKeepsItsSettings(t *testing.T) {
+	sidecars := withDefaults("http")
+	res := resultsOf(map[dependency]any{chainOf{service: "db", in: "dc1"}: chainWith(), instancesOf{service: "db", datacenter: "dc1"}: sidecars})
+	snap := sidecarWith(wire.Upstream{DestinationName: "db", DestinationPort: "metrics"})
+	snap.Roots = &wire.IndexedCARoots{}
+	if all := res.implicitPorts(snap, &wire.Upstream{DestinationName: "db"}, sidecars); len(all) != 1 || all[0].Settings != &snap.Service.Proxy.Upstreams[0] {
+		t.Errorf("the upstreams %s do not have the registered settings", idsOf(all))
+	}
+}
+
+func TestPortIsPendingWhileSidecarsAreUnknown(t *testing.T) {
+	res := resultsOf(map[dependency]any{chainOf{service: "db", in: "dc2"}: chainWith()})
+	snap := sidecarWith(wire.Upstream{DestinationName: "db", DestinationPort: "http", Datacenter: "dc2", LocalBindPort: 1})
+	snap.Roots = &wire.IndexedCARoots{}
+	if all := res.registeredUpstreams(snap); len(all) != 0 || idsOf(snap.Pending) != "db?dc=dc2&port=http" {
+		t.Errorf("the upstreams are %q, and %q are pending", idsOf(all), idsOf(snap.Pending))
 	}
 }

@@ -30,10 +30,20 @@ type NamedPort struct {
 	Problem string
 }
 
-// ALPN returns the values that a caller must offer first. It returns nil for the default port, where p is nil.
-func (p *NamedPort) ALPN() []string {
-	if p == nil {
+// SelectsPort reports whether connections to a target select the upstream's named port. The name belongs to the upstream's service,
+// so other services and cluster peers in its chain are reached at their default port.
+func (u *Upstream) SelectsPort(target string) bool {
+	if u.Port == nil {
+		return false
+	}
+	to := u.Chain.Targets[target]
+	return to.Peer == "" && to.Service == u.Settings.DestinationName
+}
+
+// PortALPN returns the values that a caller must offer first to a target. It returns nil for the default port.
+func (u *Upstream) PortALPN(target string) []string {
+	if !u.SelectsPort(target) {
 		return nil
 	}
-	return []string{PortALPN(p.Name), AnyPortALPN}
+	return []string{PortALPN(u.Port.Name), AnyPortALPN}
 }

@@ -82,7 +82,7 @@ type Upstream struct {
 	Targets map[string]*Target
 	// Destination is set if the service represents hosts outside the mesh. Its target then holds the terminating gateways.
 	Destination *Destination
-	// Port is set if the upstream leads to a named port other than the default. Its chain then has a single target.
+	// Port is set if the upstream leads to a named port that is not every sidecar's default port.
 	Port *NamedPort
 }
 

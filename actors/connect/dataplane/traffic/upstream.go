@@ -76,7 +76,7 @@ func newUpstream(snap *proxy.Snapshot, u *proxy.Upstream, last *Upstream, known 
 		}
 		target.identify(snap, u, id, nodesOf(t.Instances))
 		target.Callee = targetCallee(snap, u, id, target, before.Callee)
-		target.PortALPN = u.Port.ALPN()
+		target.PortALPN = u.PortALPN(id)
 		target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities, target.PortALPN)
 		target.turn, target.Breaker, target.HTTP2 = before.turn, newCircuitBreaker(own.Limits, up.Protocol, before.Breaker), proxy.UsesHTTP2(up.Protocol)
 		up.targets[id] = target

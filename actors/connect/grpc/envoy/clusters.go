@@ -119,7 +119,7 @@ func (c *draft) ownCluster(u *proxy.Upstream, s *upstreamSettings, name string, 
 		}
 		if withTLS {
 			common := c.meshTLS(leafSecret, rootsSecret, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
-			common.AlpnProtocols = u.Port.ALPN()
+			common.AlpnProtocols = u.PortALPN(id)
 			cluster.TransportSocket = c.outgoingTLS(to.SNI, common)
 		}
 		setLBPolicy(cluster, node.LoadBalancer)
