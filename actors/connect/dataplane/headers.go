@@ -52,7 +52,9 @@ func (x *exchange) changeHeaders(resp *http.Response, by *api.HTTPHeaderModifier
 		}
 	}
 	evaluate(by.Set, true)
+	set := len(changes)
 	evaluate(by.Add, false)
+	slices.SortFunc(changes[set:], func(a, b change) int { return strings.Compare(a.name, b.name) }) // two spellings of one header, in Envoy's order
 	for _, c := range changes {
 		if c.replace {
 			h.Del(c.name)

@@ -48,6 +48,9 @@ type headerMatcher struct {
 // joinedHeaders are common list headers whose lines Envoy joins when it parses a request.
 var joinedHeaders = []string{"accept", "accept-encoding", "cache-control", "via", "x-forwarded-for"}
 
+// IsJoined reports whether a route matches the lines of a header as one list.
+func IsJoined(header string) bool { return slices.Contains(joinedHeaders, lowerASCII(header)) }
+
 // matches tests the lines of a repeated header separately unless they are joined, as Envoy does.
 func (h *headerMatcher) matches(values []string) bool {
 	switch {
@@ -90,7 +93,7 @@ func ForRoute(match *api.ServiceRouteMatch) *Matcher {
 	http := match.HTTP
 	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, http.CaseInsensitive), methods: http.Methods}
 	for _, h := range http.Header {
-		joined := slices.Contains(joinedHeaders, lowerASCII(h.Name))
+		joined := IsJoined(h.Name)
 		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, h.Invert && h.Present, joined, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
 	}
 	for _, q := range http.QueryParam {

@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -21,6 +20,7 @@ type apiRule struct {
 	api.HTTPMatch
 	*api.HTTPRouteRule
 	policy apigateway.Policy
+	name   string // for errors
 }
 
 var errUnbound = errors.New("the route is not bound to the listener: see the Status of the route")
@@ -30,7 +30,7 @@ var errUnbound = errors.New("the route is not bound to the listener: see the Sta
 func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, bound bool) (all []apiRule) {
 	foreign := wire.CheckTenancy(route) // stored by an earlier release
 	for i := range route.Rules {
-		rule := &route.Rules[i]
+		rule, name := &route.Rules[i], fmt.Sprintf("rule %d of http-route/%s", i, route.Name)
 		policy := apigateway.PolicyOf(b.API.Entry, l.APIGatewayListener, rule, b.provider)
 		policy.Err = cmp.Or(foreign, policy.Err)
 		if !bound {
@@ -39,7 +39,7 @@ func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, boun
 			policy.Err = cmp.Or(policy.Err, errors.New("the discovery chains of the route's services are unknown: check that the gateway's token has service:read on them"))
 		}
 		if policy.Err != nil {
-			policy = apigateway.Policy{Err: Refusal(fmt.Sprintf("rule %d of http-route/%s", i, route.Name), policy.Err)}
+			policy = apigateway.Policy{Err: Refusal(name, policy.Err)}
 			b.report(policy.Err)
 		}
 		matches := rule.Matches
@@ -47,7 +47,7 @@ func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, boun
 			matches = []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchPrefix, Value: "/"}}}
 		}
 		for _, m := range matches {
-			all = append(all, apiRule{m, rule, policy})
+			all = append(all, apiRule{m, rule, policy, name})
 		}
 	}
 	return all
@@ -111,14 +111,10 @@ func (b *apiBuilder) hosts(listeners []*APIListener) (hosts []VirtualHost) {
 		if restricted && len(names) > 1 && strings.Contains(name, "*") {
 			rules[name] = slices.Insert(rules[name], 0, denying(api.HTTPMatch{}, headerRegex(":authority", malformedHost)))
 		}
-		host := VirtualHost{
-			Name: fmt.Sprintf("%s-%s-%x", b.API.Entry.Name, l.Name, crc32.ChecksumIEEE([]byte(name))), Domains: domains[i], Chain: b.apiChain(rules[name]),
-		}
-		for _, r := range rules[name] {
-			host.Policies = append(host.Policies, r.policy)
-		}
+		host := b.apiHost(rules[name])
+		host.Name, host.Domains = fmt.Sprintf("%s-%s-%x", b.API.Entry.Name, l.Name, crc32.ChecksumIEEE([]byte(name))), domains[i]
 		if len(host.Domains) > 0 {
-			hosts = append(hosts, host.withRewriteGuards())
+			hosts = append(hosts, host)
 		}
 	}
 	slices.SortFunc(hosts, func(a, b VirtualHost) int { return strings.Compare(a.Name, b.Name) })
@@ -167,82 +163,4 @@ func rank(is bool) int {
 		return 1
 	}
 	return 0
-}
-
-// apiChain returns a discovery chain whose router holds the rules and leads into their services' chains. The services' splitters
-// and resolvers apply, but their routers do not.
-func (snap *Snapshot) apiChain(rules []apiRule) *wire.DiscoveryChain {
-	router := &wire.DiscoveryNode{Type: "router"}
-	joined := &wire.DiscoveryChain{StartNode: "router", Nodes: map[string]*wire.DiscoveryNode{}}
-	for _, u := range snap.Upstreams {
-		maps.Copy(joined.Nodes, u.Chain.Nodes)
-	}
-	for i, r := range rules {
-		to := &api.ServiceRouteDestination{RequestHeaders: changesOf(r.Filters.Headers), ResponseHeaders: changesOf(r.ResponseFilters.Headers)}
-		valid, _ := apigateway.ValidPart(r.HTTPMatch) // the policy has the error
-		route := &wire.DiscoveryRoute{Definition: &api.ServiceRoute{Match: &api.ServiceRouteMatch{HTTP: apiMatch(valid)}, Destination: to}}
-		if router.Routes = append(router.Routes, route); r.policy.Err != nil || r.policy.Deny {
-			continue // it has no destination
-		}
-		to.PrefixRewrite = apigateway.RewriteOf(r.HTTPRouteRule, r.Services[0]) // the same for all services
-		if f := r.Filters.TimeoutFilter; f != nil {
-			to.RequestTimeout, to.IdleTimeout = f.RequestTimeout, f.IdleTimeout
-		}
-		if f := r.Filters.RetryFilter; f != nil {
-			to.NumRetries, to.RetryOn, to.RetryOnStatusCodes, to.RetryOnConnectFailure = f.NumRetries, f.RetryOn, f.RetryOnStatusCodes, f.RetryOnConnectFailure
-		}
-		next := "rule " + strconv.Itoa(i)
-		if len(r.Services) == 1 {
-			s := &r.Services[0]
-			next = snap.entryNode(s.Name)
-			to.RequestHeaders = changesOf(r.Filters.Headers, s.Filters.Headers)
-			to.ResponseHeaders = changesOf(r.ResponseFilters.Headers, s.ResponseFilters.Headers)
-		} else if splits := snap.apiSplits(joined, r.Services); len(splits) > 0 {
-			joined.Nodes[next] = &wire.DiscoveryNode{Type: "splitter", Splits: splits}
-		}
-		route.NextNode = next
-	}
-	joined.Nodes["router"] = router
-	return joined
-}
-
-// entryNode returns the node where a service's chain continues after its router: its splitter or resolver.
-func (snap *Snapshot) entryNode(service string) string {
-	u := snap.UpstreamTo(service)
-	if u == nil {
-		return ""
-	}
-	if start := u.Chain.Nodes[u.Chain.StartNode]; start != nil && len(start.Routes) > 0 {
-		return start.Routes[len(start.Routes)-1].NextNode
-	}
-	return u.Chain.StartNode
-}
-
-// apiSplits returns the splits for a rule with several services. Envoy cannot nest splits, so a service with a splitter is
-// replaced by that splitter's splits. A service whose chain is not yet known is omitted.
-func (snap *Snapshot) apiSplits(chain *wire.DiscoveryChain, services []api.HTTPService) (all []*wire.DiscoverySplit) {
-	sum := 0
-	for _, s := range services {
-		sum += s.Weight
-	}
-	for _, s := range services {
-		node := chain.Nodes[snap.entryNode(s.Name)]
-		if s.Weight <= 0 || node == nil {
-			continue
-		}
-		share := float32(s.Weight) / float32(sum) * 100
-		own := &api.ServiceSplit{RequestHeaders: changesOf(s.Filters.Headers), ResponseHeaders: changesOf(s.ResponseFilters.Headers)}
-		if node.Splits == nil {
-			all = append(all, &wire.DiscoverySplit{Weight: share, NextNode: snap.entryNode(s.Name), Definition: own})
-			continue
-		}
-		for _, inner := range node.Splits {
-			definition := cmp.Or(inner.Definition, &api.ServiceSplit{})
-			all = append(all, &wire.DiscoverySplit{Weight: share * inner.Weight / 100, NextNode: inner.NextNode, Definition: &api.ServiceSplit{
-				RequestHeaders:  both(own.RequestHeaders, definition.RequestHeaders),
-				ResponseHeaders: both(definition.ResponseHeaders, own.ResponseHeaders),
-			}})
-		}
-	}
-	return all
 }

@@ -69,7 +69,7 @@ func (snap *Snapshot) APIPorts() (ports []*APIPort, problems []error) {
 	for _, l := range snap.API.Listeners {
 		byPort[l.Port] = append(byPort[l.Port], l)
 	}
-	b := &apiBuilder{Snapshot: snap}
+	b := newAPIBuilder(snap)
 	for _, l := range snap.API.Listeners {
 		if listeners := byPort[l.Port]; listeners[0] == l {
 			if p := b.port(listeners); p != nil {
@@ -84,6 +84,14 @@ func (snap *Snapshot) APIPorts() (ports []*APIPort, problems []error) {
 type apiBuilder struct {
 	*Snapshot
 	problems []error
+
+	routerKB  map[*Upstream]int     // the size of the routes that each router has added
+	skipped   map[*Upstream]int     // how often one of its routes could not be applied
+	protected map[string][]apiRoute // see protectedRoutes; nil until it is needed
+}
+
+func newAPIBuilder(snap *Snapshot) *apiBuilder {
+	return &apiBuilder{Snapshot: snap, routerKB: map[*Upstream]int{}, skipped: map[*Upstream]int{}}
 }
 
 func (b *apiBuilder) report(err error) {

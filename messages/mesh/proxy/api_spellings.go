@@ -39,7 +39,7 @@ func (r apiRule) restricted() bool { return !r.policy.Open() }
 // denying returns a rule that denies the requests which have a match and some more headers.
 func denying(m api.HTTPMatch, headers ...api.HTTPHeaderMatch) apiRule {
 	m.Headers = slices.Concat(m.Headers, headers)
-	return apiRule{m, &api.HTTPRouteRule{}, apigateway.Policy{Deny: true}}
+	return apiRule{HTTPMatch: m, HTTPRouteRule: &api.HTTPRouteRule{}, policy: apigateway.Policy{Deny: true}}
 }
 
 func headerRegex(name, regex string) api.HTTPHeaderMatch {

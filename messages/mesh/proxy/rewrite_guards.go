@@ -18,15 +18,11 @@ func (h VirtualHost) withRewriteGuards() VirtualHost {
 	var routes []*wire.DiscoveryRoute
 	var policies []apigateway.Policy
 	original := h.Chain.Nodes[h.Chain.StartNode].Routes
-	for i, r := range original {
+	for _, r := range original {
 		for _, guard := range rewriteGuards(r.Definition) {
 			routes, policies = append(routes, guard), append(policies, apigateway.Policy{Deny: true, GuardsRewrite: true})
 		}
-		var policy apigateway.Policy
-		if h.Policies != nil {
-			policy = h.Policies[i]
-		}
-		routes, policies = append(routes, r), append(policies, policy)
+		routes, policies = append(routes, r), append(policies, apigateway.Policy{})
 	}
 	if len(routes) > len(original) {
 		h.Chain, h.Policies = withRouter(*h.Chain, routes), policies

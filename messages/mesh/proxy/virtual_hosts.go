@@ -21,7 +21,13 @@ type VirtualHost struct {
 	RequestHeaders, ResponseHeaders *api.HTTPHeaderModifiers
 	// Policies holds the policy of each route of the chain's router, in order. nil: all routes are open.
 	Policies []apigateway.Policy
+	// Shares divides a rule's requests among its services. A proxy draws one number below WholeShare for each request, and a route
+	// that is listed here matches only if the number is below its share. Unlike splits, such routes have their own settings.
+	Shares map[*wire.DiscoveryRoute]int
 }
+
+// WholeShare is the share that includes every request.
+const WholeShare = 1_000_000
 
 // domains assigns host names to a listener's virtual hosts. Envoy NACKs duplicates, so the first virtual host keeps a name.
 type domains struct {

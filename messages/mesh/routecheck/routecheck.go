@@ -36,7 +36,7 @@ const (
 const (
 	maxHeaderBytes    = 16 << 10 // for a name or a value
 	maxQueryNameBytes = 1 << 10
-	maxHeaderChanges  = 500 // half of Envoy's limit, because an API gateway merges a rule's changes with a splitter's
+	maxHeaderChanges  = 500 // half of Envoy's limit, because an API gateway merges a rule's changes with a router's
 )
 
 // Line returns an error unless a string can be part of an HTTP header.
@@ -55,7 +55,7 @@ func QueryName(name string) error {
 	return nil
 }
 
-var unicodeClass = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\\[pP](?:\{\^?([^}]*)\}|(.))|\\.`)
+var unicodeClass = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\\[pP](?:\{\^?([^}]*)\}|(.))|(\\x\{0*[1-9a-fA-F][0-9a-fA-F]{2,}\}|\\[4-7][0-7]{2})|\\.`)
 
 // Regex returns an error for a regular expression that Go or Envoy's RE2 cannot compile. Go knows more names for Unicode classes.
 func Regex(expression string) error {
@@ -63,6 +63,9 @@ func Regex(expression string) error {
 		return err
 	}
 	for _, found := range unicodeClass.FindAllStringSubmatch(expression, -1) {
+		if found[3] != "" { // Envoy 1.40 compiles regexes as Latin-1
+			return fmt.Errorf("Envoy rejects the escape %s: write the character itself", found[0])
+		}
 		name := found[1] + found[2]
 		if name == "LC" || name == "Cn" || name != "" && name != "Any" && unicode.Categories[name] == nil && unicode.Scripts[name] == nil {
 			return fmt.Errorf(`Envoy does not know the class %s: use a name such as \p{L} or \p{Greek}`, found[0])

@@ -46,3 +46,11 @@ func TestRoutes(t *testing.T) {
 		}
 	}
 }
+
+func TestRegexEscapesFitLatin1(t *testing.T) {
+	for regex, valid := range map[string]bool{`\x{00ff}\377`: true, `\\x{100}`: true, `\x{100}`: false, `[a-\x{10FFFF}]`: false, `\400`: false} {
+		if err := Regex(regex); (err == nil) != valid {
+			t.Errorf("%s: %v", regex, err)
+		}
+	}
+}

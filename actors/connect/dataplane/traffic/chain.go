@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -51,6 +52,7 @@ type chain struct {
 	*wire.DiscoveryChain
 	matchers map[*wire.DiscoveryRoute]*match.Matcher
 	denying  map[*wire.DiscoveryRoute]bool
+	shares   map[*wire.DiscoveryRoute]int // see proxy.VirtualHost
 }
 
 func newChain(c *wire.DiscoveryChain) *chain {
@@ -69,7 +71,10 @@ func newChain(c *wire.DiscoveryChain) *chain {
 
 // resolve runs a request through the chain. random returns a number from 0 to n-1. ok is false if no target is reached.
 func (c *chain) resolve(r *Request, random func(n int) int) (route Route, ok bool) {
-	node := c.Nodes[c.StartNode]
+	node, drawn := c.Nodes[c.StartNode], 0
+	if len(c.shares) > 0 {
+		drawn = random(proxy.WholeShare)
+	}
 	for range len(c.Nodes) { // a valid chain has no cycle; this bounds an invalid one
 		if node == nil {
 			return route, false
@@ -91,7 +96,7 @@ func (c *chain) resolve(r *Request, random func(n int) int) (route Route, ok boo
 			}
 			node = c.Nodes[split.NextNode]
 		default:
-			entry := c.matchRoute(node, r)
+			entry := c.matchRoute(node, r, drawn)
 			if entry == nil {
 				return route, false
 			}
@@ -123,10 +128,10 @@ func (rt *Route) setResolver(r *wire.DiscoveryResolver) {
 	}
 }
 
-// matchRoute returns the first matching route, or nil.
-func (c *chain) matchRoute(node *wire.DiscoveryNode, r *Request) *wire.DiscoveryRoute {
+// matchRoute returns the first matching route, or nil. drawn selects among the routes that have shares.
+func (c *chain) matchRoute(node *wire.DiscoveryNode, r *Request, drawn int) *wire.DiscoveryRoute {
 	for _, entry := range node.Routes {
-		if c.matchers[entry].Matches(r) {
+		if share, shared := c.shares[entry]; (!shared || drawn < share) && c.matchers[entry].Matches(r) {
 			return entry
 		}
 	}

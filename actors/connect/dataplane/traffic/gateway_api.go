@@ -106,7 +106,7 @@ func forwarding(provider api.JWTProviderConfigEntry) *api.JWTProviderConfigEntry
 // Allow reports whether the first rule of a virtual host that matches a request allows it. The error explains why that rule refuses
 // all requests. A request that matches no rule is allowed here, and then finds no route.
 func (p *Policies) Allow(host *Upstream, r *Request, claims JWTClaims) (bool, error) {
-	entry := host.chain.matchRoute(host.chain.Nodes[host.chain.StartNode], r)
+	entry := host.chain.matchRoute(host.chain.Nodes[host.chain.StartNode], r, 0) // all shares of a rule have the same policy
 	if entry == nil {
 		return true, nil
 	}

@@ -20,6 +20,20 @@ type pattern struct {
 	to             *Upstream
 }
 
+// shareTargets offers the upstreams' targets to a gateway's virtual hosts. If several chains lead to a service, its own upstream
+// provides the limits, as in Envoy.
+func (p *Plan) shareTargets() {
+	for _, ownOnly := range []bool{false, true} {
+		for _, u := range p.Snapshot.Upstreams {
+			for id, t := range p.Upstreams[u.ID].targets {
+				if !ownOnly || t.Service == u.Settings.DestinationName {
+					p.targets[id] = t
+				}
+			}
+		}
+	}
+}
+
 // hosts compiles virtual hosts.
 func (p *Plan) hosts(all []proxy.VirtualHost, protocol string) *Hosts {
 	h := &Hosts{exact: map[string]*Upstream{}}
@@ -28,7 +42,7 @@ func (p *Plan) hosts(all []proxy.VirtualHost, protocol string) *Hosts {
 			ID: v.Name, Settings: &wire.Upstream{DestinationName: v.Name}, Protocol: protocol, chain: newChain(v.Chain), targets: p.targets,
 			requestHeaders: v.RequestHeaders, responseHeaders: v.ResponseHeaders,
 		}
-		to.chain.denying = map[*wire.DiscoveryRoute]bool{}
+		to.chain.denying, to.chain.shares = map[*wire.DiscoveryRoute]bool{}, v.Shares
 		for i, policy := range v.Policies {
 			to.chain.denying[v.Chain.Nodes[v.Chain.StartNode].Routes[i]] = policy.Deny
 		}

@@ -25,7 +25,7 @@ func (c *chain) leadsTo(from, target string, depth int) bool {
 	case len(node.Splits) > 0:
 		return slices.ContainsFunc(node.Splits, func(s *wire.DiscoverySplit) bool { return s.Weight > 0 && c.leadsTo(s.NextNode, target, depth-1) })
 	}
-	entry := c.matchRoute(node, &Request{Header: noHeaders{}})
+	entry := c.matchRoute(node, &Request{Header: noHeaders{}}, 0)
 	return entry != nil && c.leadsTo(entry.NextNode, target, depth-1)
 }
 

@@ -3,7 +3,6 @@ package traffic
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -82,8 +81,8 @@ func New(snap *proxy.Snapshot, last *Plan) *Plan {
 			before = last.Upstreams[u.ID]
 		}
 		p.Upstreams[u.ID] = newUpstream(snap, u, before, p.instance)
-		maps.Copy(p.targets, p.Upstreams[u.ID].targets)
 	}
+	p.shareTargets()
 	if p.In == nil {
 		p.addGatewayListeners()
 	} else {

@@ -91,16 +91,18 @@ func TestAPIGatewayRoutes(t *testing.T) {
 	a := snap.Upstreams[0]
 	target := a.Chain.StartNode
 	a.Chain.Nodes["splitter:a"] = &wire.DiscoveryNode{Type: "splitter", Splits: []*wire.DiscoverySplit{{Weight: 50, NextNode: target}, {Weight: 50, NextNode: target, Definition: &api.ServiceSplit{RequestHeaders: &api.HTTPHeaderModifiers{Remove: []string{"y"}}}}}}
-	a.Chain.Nodes["router:a"] = &wire.DiscoveryNode{Type: "router", Routes: []*wire.DiscoveryRoute{{NextNode: target}, {NextNode: "splitter:a"}}}
+	a.Chain.Nodes["router:a"] = &wire.DiscoveryNode{Type: "router", Routes: []*wire.DiscoveryRoute{{NextNode: "splitter:a"}}}
 	a.Chain.StartNode = "router:a"
 	built, err := new(Builder).Build(snap)
 	if err == nil || !strings.HasPrefix(err.Error(), "rule 0 of http-route/second refuses traffic: a JWT requirement names no provider") {
 		t.Errorf("error %v", err)
 	}
-	const toA, toB = `"name":"a.default.dc1.internal.td"`, `"name":"b.default.dc1.internal.td"`
+	const toA = `"name":"a.default.dc1.internal.td"`
 	expect(t, built, Route, map[string][]string{"80": {
 		`"virtualHosts":[{"name":"gw-l-`, `"domains":["a.example.com","a.example.com."],"routes":[`, `{"match":{"prefix":"/for-some-only"},"directResponse":{"status":503,`,
-		`{"match":{"prefix":"/split"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":3750},{` + toA + `,"weight":3750,"requestHeadersToRemove":["y"]},{` + toB + `,"weight":2500}]}}},` +
+		`{"match":{"prefix":"/split","runtimeFraction":{"defaultValue":{"numerator":750000,"denominator":"MILLION"}}},` +
+			`"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":5001},{` + toA + `,"weight":5000,"requestHeadersToRemove":["y"]}]}}},` +
+			`{"match":{"prefix":"/split"},"route":{"cluster":"b.default.dc1.internal.td"}},` +
 			`{"match":{"prefix":"/long"},"route":{"weightedClusters":{"clusters":[{` + toA + `,"weight":5000},{` + toA + `,"weight":5000,"requestHeadersToRemove":["y"]}]}},` +
 			`"requestHeadersToAdd":[{"header":{"key":"x","value":"service"},"appendAction":"OVERWRITE_IF_EXISTS_OR_ADD"}]},` +
 			`{"match":{"prefix":"/"},"route":{"cluster":"b.default.dc1.internal.td"}}]}]`,

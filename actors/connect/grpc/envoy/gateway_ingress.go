@@ -119,6 +119,7 @@ func (g *gateway) virtualHosts(name string, hosts []proxy.VirtualHost) *routev3.
 	c := &routev3.RouteConfiguration{Name: name, ValidateClusters: boolean(true)}
 	for _, h := range hosts {
 		routes := chainRoutes(h.Chain, func(target string) string { return clusters[target] })
+		applyShares(routes, h)
 		for _, route := range routes {
 			rewriteHost(route.GetRoute(), h.RequestHeaders)
 		}

@@ -1,0 +1,209 @@
+package traffic
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// edge is an API gateway in front of the services checkout and shop.
+type edge struct {
+	*Plan
+	host     *Upstream
+	policies *Policies
+	problems string
+}
+
+// newEdge returns a gateway for the rules of an http-route and the routes of shop's router, both as JSON.
+func newEdge(t *testing.T, rules, routes string) *edge {
+	t.Helper()
+	route, router := &api.HTTPRouteConfigEntry{Name: "r"}, &api.ServiceRouterConfigEntry{Name: "shop"}
+	if err := cmp.Or(json.Unmarshal([]byte("["+rules+"]"), &route.Rules), json.Unmarshal([]byte("["+routes+"]"), &router.Routes)); err != nil {
+		t.Fatal(err)
+	}
+	entries := map[string]wire.ConfigEntry{
+		"service-router/shop": router, "proxy-defaults/global": &api.ProxyConfigEntry{Config: map[string]any{"protocol": "http"}},
+	}
+	snap := snapshot()
+	for _, name := range []string{"checkout", "shop"} {
+		chain, err := discoverychain.Compile(func(kind, name string) wire.ConfigEntry { return entries[kind+"/"+name] }, discoverychain.Request{Service: name, Datacenter: "dc1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		u := &proxy.Upstream{ID: name, Settings: &wire.Upstream{DestinationName: name}, Chain: proxy.NewChain(chain), Targets: map[string]*proxy.Target{}}
+		for id := range chain.Targets {
+			u.Targets[id] = &proxy.Target{}
+		}
+		snap.Upstreams = append(snap.Upstreams, u)
+	}
+	entry := &api.APIGatewayConfigEntry{Listeners: []api.APIGatewayListener{{Protocol: "http"}}}
+	snap.API = &proxy.API{Entry: entry, Listeners: []*proxy.APIListener{{APIGatewayListener: &entry.Listeners[0], HTTPRoutes: []*api.HTTPRouteConfigEntry{route}}}}
+	snap.Tokens = &proxy.JWTProviders{Providers: map[string]*api.JWTProviderConfigEntry{"idp": {Name: "idp", JSONWebKeySet: &api.JSONWebKeySet{Remote: &api.RemoteJWKS{}}}}}
+	plan := New(snap, nil)
+	ports, problems := snap.APIPorts()
+	return &edge{plan, plan.hosts(ports[0].Hosts, "http").Find("h"), plan.policiesOf(ports[0]), fmt.Sprint(problems)}
+}
+
+// hop is a request, and the outcome of routing it.
+type hop struct {
+	Method, Path, Query, Service string
+	Header                       http.Header
+	Timeout                      time.Duration
+	Retries                      uint32
+	Denied                       bool
+}
+
+func (h hop) Values(name string) []string {
+	if name == ":path" {
+		return []string{strings.TrimSuffix(h.Path+"?"+h.Query, "?")}
+	}
+	return h.Header.Values(name)
+}
+
+func (h hop) request() *Request {
+	return &Request{Method: h.Method, Path: h.Path, Query: match.ParseQuery(h.Query), Header: h}
+}
+
+// through routes the request. The settings of an earlier hop win.
+func (h hop) through(u *Upstream, percentile int) hop {
+	route, ok := u.Route(h.request(), func(n int) int { return n * percentile / 100 })
+	if !ok {
+		return hop{Denied: route.Denied}
+	}
+	h.Service, h.Path, h.Header = u.targets[route.Target].Service, route.Path(h.Path), h.Header.Clone()
+	if h.Timeout = cmp.Or(h.Timeout, route.Timeout); route.Definition != nil {
+		h.Retries = cmp.Or(h.Retries, route.Definition.Destination.NumRetries)
+	}
+	for _, m := range route.RequestHeaders {
+		for _, name := range m.Remove {
+			h.Header.Del(name)
+		}
+		for name, value := range m.Set {
+			h.Header.Set(name, value)
+		}
+		for name, value := range m.Add {
+			h.Header.Add(name, value)
+			slices.Sort(h.Header.Values(name))
+		}
+	}
+	return h
+}
+
+type choices struct{ *rand.Rand }
+
+func (c choices) of(all ...string) string { return all[c.IntN(len(all))] }
+
+func (c choices) path() string {
+	return c.of("/", "/a", "/a", "/A", "/b") + c.of("", "", "/", "/b", "/B", "b")
+}
+
+func (c choices) rule() string {
+	return fmt.Sprintf(`{"Matches":[{"Path":{%s}%s}],"Filters":{"Headers":[{%s}]%s%s},"Services":[{"Name":"shop","Weight":3}%s]}`,
+		c.of(`"Match":"prefix","Value":"/"`, `"Match":"prefix","Value":"`+c.path()+`"`, `"Match":"exact","Value":"`+c.path()+`"`, `"Match":"regex","Value":"/a[/b]*$"`),
+		c.of("", "", "", `,"Method":"GET"`, `,"Headers":[{"Match":"present","Name":"x"}]`, `,"Query":[{"Match":"present","Name":"q"}]`),
+		c.of("", `"Set":{"X":"1"}`, `"Remove":["x"]`, `"Add":{"x":"1"}`, `"Add":{"y":"rule"}`), c.of("", `,"URLRewrite":{"Path":"`+c.path()+`"}`),
+		c.of("", `,"TimeoutFilter":{"RequestTimeout":7}`, `,"RetryFilter":{"NumRetries":7}`, `,"JWT":{"Providers":[{"Name":"idp"}]}`),
+		c.of("", `,{"Name":"checkout","Weight":1}`))
+}
+
+func (c choices) route(service string) string {
+	path, rewrite := c.of(`"PathPrefix":"`, `"PathPrefix":"`, `"PathExact":"`)+c.path()+`"`+c.of("", `,"CaseInsensitive":true`), c.of("", c.path())
+	if c.IntN(3) == 0 {
+		path, rewrite = `"PathRegex":"`+c.of("", "/[ab/]*b", "^/a(/b|$)")+`"`, ""
+	}
+	return fmt.Sprintf(`{"Match":{"HTTP":{%s%s}},"Destination":{"Service":%q,"PrefixRewrite":%q%s}}`, path,
+		c.of("", "", "", `,"Methods":["POST"]`, `,"QueryParam":[{"Name":"q","Exact":"b"}]`, `,"Header":[{"Name":"x",`+
+			c.of(`"Exact":"1"`, `"Exact":"2"`, `"Exact":"1","Invert":true`, `"Present":true,"Invert":true`)+`}]`),
+		service, rewrite, c.of("", `,"RequestTimeout":"3s","NumRetries":3`, `,"RequestHeaders":{"Add":{"y":"router"},"Set":{"z":"1"}}`))
+}
+
+// A gateway must route like a gateway without routers, followed by a sidecar. Routers must not change which requests it denies.
+func TestAPIGatewayAgreesWithSidecar(t *testing.T) {
+	c, routed := choices{rand.New(rand.NewPCG(1, 2))}, 0
+	for range 400 {
+		rules, routes := c.rule()+","+c.rule(), c.route("one")+","+c.route("two")+","+c.route("three")
+		plain, full := newEdge(t, rules, ""), newEdge(t, rules, routes)
+		for range 60 {
+			h := hop{Method: c.of("GET", "POST"), Path: c.path() + c.of("", "", "/b"), Query: c.of("", "q=b"), Header: http.Header{"X": strings.Fields(c.of("", "1", "2"))}}
+			percentile := c.IntN(100)
+			want := h.through(plain.host, percentile)
+			if want.Service != "" {
+				want = want.through(full.Upstreams[want.Service], 0)
+			}
+			before, _ := plain.policies.Allow(plain.host, h.request(), nil)
+			after, _ := full.policies.Allow(full.host, h.request(), nil)
+			if got := h.through(full.host, percentile); fmt.Sprint(got) != fmt.Sprint(want) || before != after {
+				t.Fatalf("%+v\nbecomes %+v, allowed %t\nwant    %+v, allowed %t\n%s\n%s\n%s", h, got, after, want, before, rules, routes, full.problems)
+			}
+			if slices.Contains([]string{"one", "two", "three"}, want.Service) {
+				routed++
+			}
+		}
+	}
+	if routed < 1000 {
+		t.Errorf("only %d requests matched a route", routed)
+	}
+}
+
+func TestRoutersDoNotWeakenAPIGateways(t *testing.T) {
+	rule := func(prefix, filters, service string) string {
+		return fmt.Sprintf(`{"Matches":[{"Path":{"Match":"prefix","Value":%q}}],"Filters":{%s},"Services":[{"Name":%q}]}`, prefix, filters, service)
+	}
+	pay := func(to string) string { return `{"Match":{"HTTP":{"PathPrefix":"/pay/"}},"Destination":{` + to + `}}` }
+	const jwt, toRoot, toCheckout = `"JWT":{"Providers":[{"Name":"idp"}]}`, `"URLRewrite":{"Path":"/"}`, `"Service":"checkout"`
+	open := rule("/", "", "shop")
+	for name, c := range map[string]struct{ rules, routes, path, want, problem string }{
+		"protected service": {open + "," + rule("/c/", jwt+","+toRoot, "checkout"), pay(toCheckout), "/pay/", "shop /pay/ map[]", "JWT requirement of rule 1"},
+		"protected path":    {open + "," + rule("/admin", jwt, "shop"), pay(`"PrefixRewrite":"/"`), "/pay/admin", "shop /pay/admin map[]", "JWT requirement of rule 1"},
+		"unprotected path":  {open + "," + rule("/admin", jwt, "checkout"), pay(toCheckout), "/pay/", "checkout /pay/ map[]", "[]"},
+		"same JWT":          {rule("/", jwt, "shop") + "," + rule("/c/", jwt+","+toRoot, "checkout"), pay(toCheckout), "/pay/", "checkout /pay/ map[]", "[]"},
+		"rule's guard":      {rule("/s/", toRoot, "shop"), pay(toCheckout), "/s/pay/../../x", "denied", "[]"},
+		"router's guard":    {open, pay(`"PrefixRewrite":"/public/"`), "/pay/%2e%2e/x", "denied", "[]"},
+		"private variable":  {open, pay(toCheckout + `,"RequestHeaders":{"Set":{"x":"%ENVIRONMENT(KEY)%"}}`), "/pay/", "checkout /pay/ map[]", "[]"},
+		"gateway's headers": {
+			rule("/", `"Headers":[{"Set":{"X":"rule"},"Remove":["Y"]}]`, "shop"), pay(toCheckout + `,"RequestHeaders":{"Add":{"x":"1"},"Set":{"y":"1"}}`),
+			"/pay/", "checkout /pay/ map[X:[rule]]", "[]",
+		},
+		"computed header": {
+			rule("/", `"Headers":[{"Set":{"X":"%HOSTNAME%"}}]`, "shop"), `{"Match":{"HTTP":{"Header":[{"Name":"x","Exact":"a"}]}}}`,
+			"/", "shop / map[X:[%HOSTNAME%]]", "route 0 of service-router/shop does not apply to rule 0 of http-route/r",
+		},
+		"too many routes": {strings.Repeat(open+",", 70) + open, strings.Repeat(pay("")+",", 70) + pay(""), "/", "shop / map[]", "more than 4096 routes"},
+	} {
+		e := newEdge(t, c.rules, c.routes)
+		h, got := hop{Path: c.path, Header: http.Header{}}.through(e.host, 0), "denied"
+		if !h.Denied {
+			got = fmt.Sprintf("%s %s %v", h.Service, h.Path, h.Header)
+		}
+		if got != c.want || !strings.Contains(e.problems, c.problem) || len(e.policies.byRoute) > 4200 {
+			t.Errorf("%s: got %q, %d routes and the problems %.300s, want %q and %q", name, got, len(e.policies.byRoute), e.problems, c.want, c.problem)
+		}
+	}
+}
+
+func TestAPIGatewayServicesKeepWeightsAndLimits(t *testing.T) {
+	e := newEdge(t, `{"Services":[{"Name":"shop","Weight":3},{"Name":"checkout","Weight":1}]}`, `{"Match":{"HTTP":{"PathPrefix":"/pay"}},"Destination":{"Service":"checkout"}}`)
+	for percentile, want := range map[int]string{0: "shop", 74: "shop", 75: "checkout", 99: "checkout"} {
+		if got := (hop{Path: "/"}).through(e.host, percentile).Service; got != want {
+			t.Errorf("percentile %d goes to %q, want %q", percentile, got, want)
+		}
+	}
+	for id, own := range e.Upstreams["checkout"].targets {
+		if e.host.targets[id] != own {
+			t.Error("checkout has the limits of shop, whose router also leads to it")
+		}
+	}
+}

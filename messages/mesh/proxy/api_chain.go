@@ -1,0 +1,162 @@
+package proxy
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/apigateway"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// A proxy applies one route to a request, so an API gateway's rule becomes one route for each route of its services' routers. These
+// routes together match exactly the rule's requests, and all have its policy.
+
+// maxRouterKB limits the routes that one service's router adds to a gateway. Each route counts as at least 1 KB.
+const maxRouterKB = 4096
+
+// apiHost returns a virtual host whose router holds the rules and leads into their services' chains.
+func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
+	router := &wire.DiscoveryNode{Type: "router"}
+	h := VirtualHost{Chain: &wire.DiscoveryChain{StartNode: "router", Nodes: map[string]*wire.DiscoveryNode{"router": router}}, Shares: map[*wire.DiscoveryRoute]int{}}
+	for _, u := range b.Upstreams {
+		maps.Copy(h.Chain.Nodes, u.Chain.Nodes)
+	}
+	add := func(policy apigateway.Policy, routes ...*wire.DiscoveryRoute) {
+		for _, route := range routes {
+			router.Routes, h.Policies = append(router.Routes, route), append(h.Policies, policy)
+		}
+	}
+	guard := apigateway.Policy{Deny: true, GuardsRewrite: true}
+	for _, r := range rules {
+		if r.policy.Err != nil || r.policy.Deny {
+			add(r.policy, &wire.DiscoveryRoute{Definition: &api.ServiceRoute{Match: r.match()}})
+			continue
+		}
+		add(guard, rewriteGuards(r.routeTo(r.Services[0]))...) // all services have the same rewrite
+		services := slices.DeleteFunc(slices.Clone(r.Services), func(s api.HTTPService) bool { return b.UpstreamTo(s.Name) == nil })
+		var routes []*wire.DiscoveryRoute
+		for i, share := range sharesOf(services) {
+			for _, route := range b.usableRoutes(r, services[i]) {
+				if route.rewrites() {
+					add(guard, rewriteGuards(route.Definition)...)
+				}
+				if routes = append(routes, route.DiscoveryRoute); len(services) > 1 {
+					h.Shares[route.DiscoveryRoute] = share
+				}
+			}
+		}
+		add(r.policy, routes...)
+	}
+	return h
+}
+
+// sharesOf returns the cumulative weights of a rule's services. The last one is WholeShare.
+func sharesOf(services []api.HTTPService) (shares []int) {
+	var total, sum float64
+	for _, s := range services {
+		total += float64(max(s.Weight, 1))
+	}
+	for _, s := range services {
+		sum += float64(max(s.Weight, 1))
+		shares = append(shares, int(sum/total*WholeShare))
+	}
+	return shares
+}
+
+func (r apiRule) match() *api.ServiceRouteMatch {
+	valid, _ := apigateway.ValidPart(r.HTTPMatch) // the policy has the error
+	return &api.ServiceRouteMatch{HTTP: apiMatch(valid)}
+}
+
+// routeTo returns the rule's route to one of its services, without that service's router.
+func (r apiRule) routeTo(s api.HTTPService) *api.ServiceRoute {
+	changes := func(rule, service []api.HTTPHeaderFilter) *api.HTTPHeaderModifiers {
+		if len(r.Services) > 1 { // like the changes of a split and its route
+			return followedBy(changesOf(service), changesOf(rule))
+		}
+		return changesOf(rule, service)
+	}
+	to := &api.ServiceRouteDestination{
+		PrefixRewrite:  apigateway.RewriteOf(r.HTTPRouteRule, s),
+		RequestHeaders: changes(r.Filters.Headers, s.Filters.Headers), ResponseHeaders: changes(r.ResponseFilters.Headers, s.ResponseFilters.Headers),
+	}
+	if f := r.Filters.TimeoutFilter; f != nil {
+		to.RequestTimeout, to.IdleTimeout = f.RequestTimeout, f.IdleTimeout
+	}
+	if f := r.Filters.RetryFilter; f != nil {
+		to.NumRetries, to.RetryOn, to.RetryOnStatusCodes, to.RetryOnConnectFailure = f.NumRetries, f.RetryOn, f.RetryOnStatusCodes, f.RetryOnConnectFailure
+	}
+	return &api.ServiceRoute{Match: r.match(), Destination: to}
+}
+
+// apiRoute is a gateway's rule combined with one route of a service's router.
+type apiRoute struct {
+	*wire.DiscoveryRoute
+	rule  apiRule
+	to    *Upstream
+	outer *api.ServiceRoute // the rule alone
+	inner *api.ServiceRoute // the router's route; nil for the requests that match none
+	index int               // of that route
+}
+
+// rewrites reports whether the router changes the path.
+func (r apiRoute) rewrites() bool {
+	return r.inner != nil && r.inner.Destination != nil && r.inner.Destination.PrefixRewrite != ""
+}
+
+// usableRoutes is routesTo without the routes that would bypass a JWT requirement.
+func (b *apiBuilder) usableRoutes(r apiRule, s api.HTTPService) []apiRoute {
+	all := b.routesTo(r, s)
+	usual := all[len(all)-1].services()
+	return slices.DeleteFunc(all, func(route apiRoute) bool {
+		protected := b.bypassedRule(route, usual)
+		if protected != "" {
+			b.skip(route, fmt.Errorf("it could bypass the JWT requirement of %s; require the same JWT, or route these requests in the http-route", protected))
+		}
+		return protected != ""
+	})
+}
+
+func (b *apiBuilder) skip(r apiRoute, why error) {
+	const maxReports = 20 // for one router
+	if b.skipped[r.to]++; b.skipped[r.to] <= maxReports {
+		b.report(fmt.Errorf("route %d of service-router/%s does not apply to %s: %w", r.index, r.to.ID, r.rule.name, why))
+	} else if b.skipped[r.to] == maxReports+1 {
+		b.report(fmt.Errorf("more routes of service-router/%s do not apply: correct the reported ones to see them", r.to.ID))
+	}
+}
+
+// routesTo returns a rule's routes to a service whose chain is known. The last one matches all of the rule's requests.
+func (b *apiBuilder) routesTo(r apiRule, s api.HTTPService) (all []apiRoute) {
+	u, outer := b.UpstreamTo(s.Name), r.routeTo(s)
+	rest := apiRoute{DiscoveryRoute: &wire.DiscoveryRoute{Definition: outer, NextNode: u.Chain.StartNode}, rule: r, to: u, outer: outer}
+	start := u.Chain.Nodes[u.Chain.StartNode]
+	if start == nil || len(start.Routes) == 0 {
+		return []apiRoute{rest}
+	}
+	last := len(start.Routes) - 1 // the compiler's catch-all route
+	rest.NextNode = start.Routes[last].NextNode
+	for i, inner := range start.Routes[:last] {
+		route := apiRoute{rule: r, to: u, outer: outer, inner: cmp.Or(inner.Definition, &api.ServiceRoute{}), index: i}
+		joined, err := u.Chain.joinRoutes(outer, route.inner, r.Filters.RetryFilter != nil)
+		if err != nil {
+			b.skip(route, err)
+		}
+		if joined == nil {
+			continue
+		}
+		text, _ := json.Marshal(joined) // plain data
+		if b.routerKB[u] += 1 + len(text)>>10; b.routerKB[u] > maxRouterKB {
+			b.report(fmt.Errorf("service-router/%s does not apply to %s: it would add more than %d routes or kilobytes to the gateway; use fewer routes, matches or host names", u.ID, r.name, maxRouterKB))
+			return []apiRoute{rest}
+		}
+		route.DiscoveryRoute = &wire.DiscoveryRoute{Definition: joined, NextNode: inner.NextNode}
+		all = append(all, route)
+	}
+	return append(all, rest)
+}
