@@ -65,6 +65,7 @@ func reportEnforced(c *cluster, byKind map[string][]json.RawMessage) map[string]
 		affected[kind] = len(c.findings) > before
 	}
 	reportInvalidRoutes(c, byKind, affected)
+	reportGatewayChains(c, byKind, affected)
 	return affected
 }
 

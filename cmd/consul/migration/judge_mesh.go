@@ -101,7 +101,7 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 			c.add(Fine, subject, "in effect as before", advice)
 		}
 	}
-	return nil
+	return reportPortChains(ctx, c, byKind)
 }
 
 func judgePeerings(c *cluster, peerings []*api.Peering) {
