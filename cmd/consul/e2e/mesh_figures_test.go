@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +33,7 @@ type countedLoad struct {
 	*mesh
 	ports   map[string]int              // by pair, such as "web>api"
 	counted map[string]telemetry.Counts // by pair
+	hanging atomic.Bool                 // api has received a request that it does not respond to
 }
 
 // TestFiguresMatchLoad compares the traffic figures with what a client has counted, for each kind of proxy.
@@ -94,7 +96,7 @@ func (l *countedLoad) configure() {
 	l.outside("slow", meshtest.ServeHTTP(l.t, func(http.ResponseWriter, *http.Request) {
 		realtime.Sleep(slowResponse) // the latency to measure
 	}))
-	for service, port := range map[string]int{"api": meshtest.ServeHTTP(l.t, respondAsAsked), "rpc": meshtest.ServeGRPCHealth(l.t), "db": meshtest.Serve(l.t, answerPings)} {
+	for service, port := range map[string]int{"api": meshtest.ServeHTTP(l.t, l.respondAsAsked), "rpc": meshtest.ServeGRPCHealth(l.t), "db": meshtest.Serve(l.t, answerPings)} {
 		l.proxies().Register(l.t, service, api.AgentServiceConnectProxyConfig{LocalServicePort: port})
 	}
 	for caller, callees := range map[string]string{"web": "api gone slow rpc rpc-gone db", "intruder": "api slow rpc db"} {
@@ -107,12 +109,15 @@ func (l *countedLoad) configure() {
 	}
 }
 
-func respondAsAsked(w http.ResponseWriter, r *http.Request) {
+func (l *countedLoad) respondAsAsked(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/fail":
 		w.WriteHeader(http.StatusInternalServerError)
 	case "/missing":
 		w.WriteHeader(http.StatusNotFound)
+	case "/hang":
+		l.hanging.Store(true)
+		<-r.Context().Done()
 	case "/reset":
 		panic(http.ErrAbortHandler)
 	}
@@ -145,6 +150,18 @@ func (l *countedLoad) round() {
 			send(i)
 		}
 	}
+	l.abandon("web>api")
+	l.abandon("edge>api")
+}
+
+// abandon sends a request, and gives up once the service has received it.
+func (l *countedLoad) abandon(pair string) {
+	conn, err := net.Dial("tcp", at(l.ports[pair]))
+	l.must(err)
+	defer conn.Close()
+	fmt.Fprint(conn, "GET /hang HTTP/1.1\r\nHost: api\r\n\r\n")
+	l.agent.Await("forward a request for "+pair, func() bool { return l.hanging.Swap(false) })
+	l.countResponse(pair, false, true)
 }
 
 func (l *countedLoad) count(pair string, more telemetry.Counts) {
@@ -216,8 +233,10 @@ func (m *mesh) traffic(query string) (summary telemetry.Summary) {
 	return summary
 }
 
-// awaitsCaller reports whether only the callee has reported allowed traffic so far. Its counts may be complete, but it knows no subsets.
-func awaitsCaller(p telemetry.Pair) bool { return p.Denied == 0 && p.Source == telemetry.SourceCallee }
+// awaitsCaller reports whether the caller's report is still due. The callee's counts may be complete, but it knows no subsets.
+func awaitsCaller(p telemetry.Pair) bool {
+	return p.Denied == 0 && p.Source == telemetry.SourceCallee || p.Callee.Name == "api" && (len(p.Subsets) == 0 || p.Subsets[0].Requests < p.Requests)
+}
 
 // compare waits until the figures equal the counted load, and then checks the rest of the summary.
 func (l *countedLoad) compare() {
