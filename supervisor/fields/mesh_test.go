@@ -73,6 +73,7 @@ type meshWorld struct {
 	localChanged chan struct{}
 	proxies      []*watchedProxy
 	digester     digester
+	versions     *versionAudit
 
 	changed *example         // the example that was last replaced
 	entry   wire.ConfigEntry // what has replaced it, if it is a config entry
@@ -95,6 +96,7 @@ var exposedChecks = map[string][]*wire.CheckType{"checked": {{CheckID: "c", HTTP
 
 func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *meshWorld {
 	w := &meshWorld{t: t, store: state.NewStore(), localChanged: make(chan struct{}), digester: digester{maphash.MakeSeed(), read, map[reflect.Type][]int{}}}
+	w.versions = newVersionAudit(t)
 	w.local.Publish(&messages.LocalView{Changed: w.localChanged, Services: map[string]*wire.NodeService{"checked": {ID: "checked", Service: "web"}}})
 	err := w.update(func(tx *state.Tx) error {
 		_, err := tx.CAApply(&wire.CARequest{
@@ -300,6 +302,7 @@ func (w *meshWorld) digestForEnvoy(b *envoy.Builder, snap *proxy.Snapshot) (sum 
 	for _, named := range resources.Of {
 		for _, r := range named {
 			sum += maphash.String(w.digester.seed, r.Version)
+			w.versions.checkIfNew(snap, r)
 		}
 	}
 	if settings, _ := bootstrap.ReadSettings(snap.Service.Proxy.Config); !reflect.ValueOf(settings).IsZero() {

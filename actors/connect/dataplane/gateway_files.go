@@ -1,12 +1,13 @@
 package dataplane
 
 import (
-	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -27,12 +28,12 @@ func keyPairsOf(t *traffic.ServerTLS, directory string) (all []*keyPair, err err
 	return all, nil
 }
 
-// fromFiles returns the function that picks the certificate for a handshake: the first one that is valid for the server name, or
-// else the first one. Files are read again when they change. While a pair is unusable, for example because only one of its two files
-// has been replaced yet, its previous contents stay in use.
+// fromFiles returns the function that picks the certificate for a handshake: the first of those that fit best. Files are read again when
+// they change. While a pair is unusable, for example because only one of its two files has been replaced yet, its previous contents stay
+// in use.
 func fromFiles(pairs []*keyPair) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return func(hello *tls.ClientHelloInfo) (chosen *tls.Certificate, _ error) {
-		var fitting *tls.Certificate
+		best := -1
 		for _, pair := range pairs {
 			c, err := pair.get()
 			if err != nil {
@@ -40,12 +41,32 @@ func fromFiles(pairs []*keyPair) func(*tls.ClientHelloInfo) (*tls.Certificate, e
 					return nil, err
 				}
 			}
-			if chosen = cmp.Or(chosen, c); fitting == nil && hello.SupportsCertificate(c) == nil {
-				fitting = c
+			if rank := certificateRank(*hello, c); rank > best {
+				chosen, best = c, rank
 			}
 		}
-		return cmp.Or(fitting, chosen), nil
+		return chosen, nil
 	}
+}
+
+// certificateRank orders certificates as Envoy does: an exact name before a wildcard, and then ECDSA before other keys.
+func certificateRank(hello tls.ClientHelloInfo, c *tls.Certificate) (rank int) {
+	server, names := strings.ToLower(hello.ServerName), proxy.CertificateNames(c.Leaf)
+	_, domain, _ := strings.Cut(server, ".")
+	switch hello.ServerName = ""; {
+	case hello.SupportsCertificate(c) != nil:
+		return 0
+	case slices.Contains(names, server):
+		rank = 3
+	case server == "" || slices.Contains(names, "*."+domain):
+		rank = 1
+	default:
+		return 0
+	}
+	if c.Leaf.PublicKeyAlgorithm == x509.ECDSA {
+		rank++
+	}
+	return rank
 }
 
 // certificateProblems checks the certificate files of a gateway as they are now.

@@ -102,6 +102,7 @@ func TestBadRequests(t *testing.T) {
 		"a request in a body":   {"POST /secret HTTP/1.1\r\nHost: a\r\nContent-Length: 33\r\n\r\n" + hidden + last, "403 200"},
 		"a URL without a host":  {"GET x:/a HTTP/1.1\r\nHost: a\r\n\r\n" + last, "400 200"},
 		"a whole URL":           {"GET http://a/secret HTTP/1.1\r\nHost: a\r\n\r\n" + last, "403 200"},
+		"an upgrade to TLS":     {"GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: TLS/1.2\r\n\r\n" + hidden + last, "200 403 200"},
 		"an upgrade to HTTP/2":  {"GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n" + hidden + last, "200 403 200"},
 		"removing the caller":   {"GET / HTTP/1.1\r\nHost: a\r\nConnection: X-Forwarded-Client-Cert\r\n\r\n" + last, "200 200"},
 	} {

@@ -153,6 +153,7 @@ func (p *envoyStream) request(r *discovery.DeltaDiscoveryRequest) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	if nack != nil {
+		nack.Text += versionHint(p.builder.EnvoyVersion)
 		metric.XDSRefused.Add(1)
 		p.log.Error("Envoy rejected xDS resources (NACK) and keeps their previous versions; they are not resent until they change",
 			zap.Strings("resources", nack.Names), zap.String("reason", nack.Text))

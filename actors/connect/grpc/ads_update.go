@@ -116,6 +116,7 @@ func (p *envoyStream) build(snap *proxy.Snapshot) error {
 		p.log.Warn("part of a proxy's configuration cannot be applied", zap.Error(err))
 	}
 	if p.resources == nil {
+		p.warnIfOld()
 		metric.XDSStreamStart.Since(p.status.Load().Connected)
 	}
 	p.resources = resources

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/envoyreport"
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 )
 
 // Bootstrap holds the inputs of the bootstrap configuration.
@@ -31,6 +32,7 @@ type Bootstrap struct {
 	Ready        string // the address of a listener that serves only /ready, or ""
 
 	OmitDeprecatedTags bool
+	Version            envoyversion.Version // of Envoy; "": unknown
 
 	Settings Settings
 }

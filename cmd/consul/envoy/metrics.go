@@ -14,6 +14,7 @@ import (
 	"strconv"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 )
 
 // Prometheus configures the Prometheus listener. Its address is in Settings.
@@ -112,13 +113,21 @@ func (b *Bootstrap) addListeners(p *parts) error {
 			})
 		}
 		p.listeners = append(p.listeners, object{
-			"name": w.name + "_listener", "address": Address{host, int(port)}.json(), "filter_chains": []any{b.Prometheus.chain(w, cluster)},
+			"name": w.name + "_listener", "address": Address{host, int(port)}.json(), "filter_chains": []any{b.Prometheus.chain(w, cluster, b.http1Options())},
 		})
 	}
 	if b.Prometheus.CertFile != "" && len(listeners) > 0 {
 		p.secrets = append(p.secrets, b.Prometheus.secrets()...)
 	}
 	return nil
+}
+
+// http1Options returns the HTTP/1 options of those listeners. An old Envoy does not start with them, so the version must be known.
+func (b *Bootstrap) http1Options() object {
+	if b.Version == "" || !b.Version.Has(envoyversion.IgnoredUpgrades) {
+		return object{}
+	}
+	return object{"ignore_http_11_upgrade": []any{object{"safe_regex": object{"regex": envoyversion.IgnoredUpgradePattern}}}}
 }
 
 // nameOf returns the name of a user-defined or generated cluster.
@@ -138,12 +147,12 @@ func nameOf(cluster any) string {
 }
 
 // chain returns the listener's filter chain: the endpoint is routed to a cluster, and any other path gets 404.
-func (p Prometheus) chain(w adminListener, cluster string) object {
+func (p Prometheus) chain(w adminListener, cluster string, http1 object) object {
 	chain := object{"filters": []any{object{
 		"name": "envoy.filters.network.http_connection_manager",
 		"typed_config": object{
 			"@type":       typeURL + "extensions.filters.network.http_connection_manager.v3.HttpConnectionManager",
-			"stat_prefix": w.name, "codec_type": "HTTP1",
+			"stat_prefix": w.name, "codec_type": "HTTP1", "http_protocol_options": http1,
 			"route_config": object{"name": "self_admin_route", "virtual_hosts": []any{object{
 				"name": "self_admin", "domains": []any{"*"},
 				"routes": []any{

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages/mesh/envoyreport"
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 )
 
 const (
@@ -18,6 +19,9 @@ const (
 // reportsTraffic reports whether Envoy is to send traffic reports. A template decides about the whole bootstrap. A stats matcher
 // may remove the stats that the agent reads, and the traffic would then appear to be zero.
 func (b *Bootstrap) reportsTraffic() bool {
+	if !b.Version.Has(envoyversion.TrafficReports) {
+		return false
+	}
 	var stats struct {
 		Matcher      json.RawMessage `json:"stats_matcher"`
 		MatcherCamel json.RawMessage `json:"statsMatcher"`

@@ -6,7 +6,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/miekg/dns"
@@ -40,7 +39,11 @@ func checkInlineCertificate(e *api.InlineCertificateConfigEntry) error {
 	if _, err := tls.X509KeyPair([]byte(e.Certificate), []byte(e.PrivateKey)); err != nil {
 		return err
 	}
-	for _, host := range append(slices.Clone(certificate.DNSNames), certificate.Subject.CommonName) {
+	hosts := certificate.DNSNames
+	if name := certificate.Subject.CommonName; name != "" && len(hosts)+len(certificate.IPAddresses) == 0 {
+		hosts = []string{name} // clients use the common name only if there are no alternative names
+	}
+	for _, host := range hosts {
 		if _, isName := dns.IsDomainName(host); !isName {
 			return fmt.Errorf("host %q must be a valid DNS hostname", host)
 		}

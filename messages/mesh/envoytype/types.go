@@ -121,6 +121,12 @@ type registry struct {
 
 var all = new(registry)
 
+// Resolver finds the types of the messages that an Any contains.
+var Resolver interface {
+	protoregistry.MessageTypeResolver
+	protoregistry.ExtensionTypeResolver
+} = all
+
 // FindMessageByName implements protoregistry.MessageTypeResolver.
 func (r *registry) FindMessageByName(name protoreflect.FullName) (protoreflect.MessageType, error) {
 	if known, err := protoregistry.GlobalTypes.FindMessageByName(name); err == nil {

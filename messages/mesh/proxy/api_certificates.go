@@ -7,41 +7,82 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 )
 
-// CertificateNames returns the server names that select each certificate. Names shared by several certificates are omitted.
-func CertificateNames(certificates []*api.InlineCertificateConfigEntry) (hosts [][]string, problems error) {
-	owners := map[string]int{}
-	for _, c := range certificates {
-		names, err := namesIn(c.Certificate)
+// inlineCertificate is a parsed inline-certificate entry.
+type inlineCertificate struct {
+	entry        *api.InlineCertificateConfigEntry
+	names        []string
+	expires      time.Time
+	valid, hasIP bool
+}
+
+// assignNames gives each server name to one of the certificates that have it: a valid one, then the one that expires last, then the
+// first. fallback serves other names, and clients without SNI. It is nil only if there are no entries.
+func assignNames(entries []*api.InlineCertificateConfigEntry, now time.Time) (named []APICertificate, fallback *api.InlineCertificateConfigEntry, problems error) {
+	var all []*inlineCertificate
+	owners := map[string]*inlineCertificate{}
+	for _, e := range entries {
+		c, err := parseInline(e, now)
 		if err != nil {
-			problems = errors.Join(problems, fmt.Errorf("%s: %w", c.Name, err))
+			problems = errors.Join(problems, fmt.Errorf("%s: %w", e.Name, err))
 		}
-		for _, name := range names {
-			owners[name]++
+		for _, name := range c.names {
+			if owner := owners[name]; owner == nil || c.valid && !owner.valid || c.valid == owner.valid && c.expires.After(owner.expires) {
+				owners[name] = c
+			}
 		}
-		hosts = append(hosts, names)
+		all = append(all, c)
 	}
-	for i := range hosts {
-		hosts[i] = slices.DeleteFunc(hosts[i], func(name string) bool { return owners[name] > 1 })
+	best := -1
+	for _, c := range all {
+		hosts := slices.DeleteFunc(slices.Clone(c.names), func(name string) bool {
+			_, domain, _ := strings.Cut(name, ".")
+			wildcard := owners["*."+domain]
+			return owners[name] != c || !c.valid && wildcard != nil && wildcard.valid
+		})
+		if len(hosts) > 0 {
+			named = append(named, APICertificate{Name: c.entry.Name, Hosts: hosts, Inline: c.entry})
+		}
+		if rank := c.fallbackRank(len(hosts) > 0); rank > best {
+			fallback, best = c.entry, rank
+		}
 	}
-	return hosts, problems
+	return named, fallback, problems
+}
+
+// fallbackRank prefers a valid certificate, then one for an IP address, whose clients send no SNI, then one that is not superseded.
+func (c *inlineCertificate) fallbackRank(ownsNames bool) (rank int) {
+	for _, merit := range []bool{c.valid, c.hasIP, ownsNames} {
+		if rank *= 2; merit {
+			rank++
+		}
+	}
+	return rank
 }
 
 var errNoCertificate = errors.New("no PEM certificate found")
 
-// namesIn returns a certificate's server names, without duplicates.
-func namesIn(certificate string) ([]string, error) {
-	block, _ := pem.Decode([]byte(certificate))
+// parseInline reads the first certificate of an entry's chain. After an error, the result is invalid and has no names.
+func parseInline(e *api.InlineCertificateConfigEntry, now time.Time) (*inlineCertificate, error) {
+	block, _ := pem.Decode([]byte(e.Certificate))
 	if block == nil {
-		return nil, errNoCertificate
+		return &inlineCertificate{entry: e}, errNoCertificate
 	}
 	c, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
-		return nil, err
+		return &inlineCertificate{entry: e}, err
 	}
+	return &inlineCertificate{
+		entry: e, names: CertificateNames(c), expires: c.NotAfter, valid: !now.Before(c.NotBefore) && !now.After(c.NotAfter), hasIP: len(c.IPAddresses) > 0,
+	}, nil
+}
+
+// CertificateNames returns the server names that select a certificate, without duplicates.
+func CertificateNames(c *x509.Certificate) []string {
 	names := slices.Clone(c.DNSNames)
 	if len(names) == 0 && strings.Contains(c.Subject.CommonName, ".") {
 		names = []string{c.Subject.CommonName}
@@ -52,5 +93,5 @@ func namesIn(certificate string) ([]string, error) {
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
 		return name == "" || strings.Contains(strings.TrimPrefix(name, "*."), "*") // Envoy would NACK it
-	}), nil
+	})
 }

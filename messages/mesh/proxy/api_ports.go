@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 
@@ -202,12 +203,18 @@ func (b *apiBuilder) certificates(listeners []*APIListener, sds api.GatewayTLSSD
 			all = append(all, c)
 		}
 	}
+	named, fallback, err := assignNames(inline, time.Now())
+	if err != nil {
+		b.report(fmt.Errorf("the certificates of listener %q: %w", listeners[0].Name, err))
+	}
 	switch {
 	case len(rest.Files) > 0:
 	case sds.CertResource != "":
 		rest.SDS = &sds
 	case len(inline) == 1:
-		rest, inline = APICertificate{Name: inline[0].Name, Inline: inline[0]}, nil
+		rest, named = APICertificate{Name: fallback.Name, Inline: fallback}, nil
+	default:
+		rest.Inline = fallback
 	}
 	for _, c := range b.serviceCertificates(listeners) {
 		if slices.Contains(c.Hosts, "*") {
@@ -216,12 +223,8 @@ func (b *apiBuilder) certificates(listeners []*APIListener, sds api.GatewayTLSSD
 			add(c)
 		}
 	}
-	hosts, err := CertificateNames(inline)
-	if err != nil {
-		b.report(fmt.Errorf("the certificates of listener %q: %w", listeners[0].Name, err))
-	}
-	for i, c := range inline {
-		add(APICertificate{Name: c.Name, Hosts: hosts[i], Inline: c})
+	for _, c := range named {
+		add(c)
 	}
 	return append(all, rest)
 }

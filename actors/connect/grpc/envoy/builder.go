@@ -11,6 +11,7 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -22,7 +23,7 @@ import (
 //	cacheSection       does the same for everything that a function adds
 //	addShared          builds it once for all proxies that share a value in their snapshots
 type Builder struct {
-	EnvoyVersion   string // extensions may depend on it; "": unknown
+	EnvoyVersion   string // "": unknown; see downgrades
 	ReportsCluster string // the bootstrap's cluster for traffic reports; "": the proxy sends none
 
 	cache    map[any]any // the values that the last build used, by their inputs
@@ -35,6 +36,7 @@ type Builder struct {
 // draft is the configuration being built.
 type draft struct {
 	*proxy.Snapshot
+	version   envoyversion.Version
 	resources *Resources
 	problems  []error
 	// protective lists the resources that Envoy must not keep an older version of. See Builder.Rejected.
@@ -95,6 +97,7 @@ func (b *Builder) Build(snap *proxy.Snapshot) (*Resources, error) {
 // buildDraft builds the configuration, regardless of what Envoy has rejected.
 func (b *Builder) buildDraft(snap *proxy.Snapshot, f fallback) *draft {
 	c := &draft{Snapshot: snap, fallback: f, resources: newResources(), previous: b.cache, needed: map[any]any{}, reportsCluster: b.ReportsCluster}
+	c.version = envoyversion.Version(b.EnvoyVersion)
 	c.log()
 	if snap.Service.Kind == wire.ServiceKindConnectProxy {
 		c.sidecar(b)
@@ -106,6 +109,7 @@ func (b *Builder) buildDraft(snap *proxy.Snapshot, f fallback) *draft {
 	c.keepUnknown()
 	c.problems = append(c.problems, snap.RouteProblems()...)
 	c.problems = append(c.problems, snap.RateLimits().Problems...)
+	c.downgrade()
 	b.cache = c.needed
 	return c
 }

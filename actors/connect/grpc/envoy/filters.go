@@ -12,9 +12,11 @@ import (
 	routerv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -69,6 +71,7 @@ func (c *draft) manager(protocol, statPrefix string) *httpv3.HttpConnectionManag
 		UpgradeConfigs:      []*httpv3.HttpConnectionManager_UpgradeConfig{{UpgradeType: "websocket"}},
 		HttpFilters:         []*httpv3.HttpFilter{httpFilter(router, &routerv3.Router{})},
 	}
+	ignoreUpgrades(m)
 	if proxy.UsesHTTP2(protocol) {
 		m.Http2ProtocolOptions = &corev3.Http2ProtocolOptions{}
 	}
@@ -78,6 +81,14 @@ func (c *draft) manager(protocol, statPrefix string) *httpv3.HttpConnectionManag
 			httpFilter("envoy.filters.http.grpc_http1_bridge", &bridgev3.Config{}))
 	}
 	return m
+}
+
+// ignoreUpgrades makes a connection manager serve a request that offers TLS or another HTTP version, instead of responding with 403.
+func ignoreUpgrades(m *httpv3.HttpConnectionManager) {
+	m.HttpProtocolOptions = cmp.Or(m.GetHttpProtocolOptions(), &corev3.Http1ProtocolOptions{})
+	m.HttpProtocolOptions.IgnoreHttp_11Upgrade = append(m.HttpProtocolOptions.IgnoreHttp_11Upgrade, &matcherv3.StringMatcher{
+		MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: envoyversion.IgnoredUpgradePattern}},
+	})
 }
 
 // noTracing leaves the sampling decision to the applications.

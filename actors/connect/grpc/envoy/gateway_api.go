@@ -9,8 +9,8 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"github.com/hashicorp/consul/api"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -97,8 +97,8 @@ func (g *gateway) jwtFilters(names []string) ([]*httpv3.HttpFilter, error) {
 		return nil, err
 	}
 	for _, provider := range content["providers"].(fields) {
-		provider.(fields)["clear_route_cache"] = true // Envoy picks a route before the metadata exists
-		provider.(fields)["forward"] = true           // the intentions of the service may require the same JWT
+		provider.(fields)["clear_route_cache"] = g.version.Has(envoyversion.RoutingByJWT) // Envoy picks a route before the metadata exists
+		provider.(fields)["forward"] = true                                               // the intentions of the service may require the same JWT
 	}
 	config, err := typedConfig("filters.http.jwt_authn.v3.JwtAuthentication", content)
 	if err != nil {
@@ -130,29 +130,26 @@ func (g *gateway) certificateChains(p *proxy.APIPort, filter func(certificate st
 // only then does Envoy watch their directory and reload them.
 func (g *gateway) apiCertificate(c proxy.APICertificate) *tlsv3.CommonTlsContext {
 	common := &tlsv3.CommonTlsContext{}
-	use := func(secret string) {
-		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, &tlsv3.SdsSecretConfig{Name: secret, SdsConfig: ads()})
+	use := func(secret *tlsv3.Secret) {
+		e := encode(secret, nil)
+		if e.err == nil {
+			e.resource.Alone = true // its files may be missing, or Envoy may not support its key
+		}
+		g.put(Secret, secret.GetName(), e)
+		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, &tlsv3.SdsSecretConfig{Name: secret.GetName(), SdsConfig: ads()})
 	}
 	switch {
 	case c.SDS != nil:
 		return certificateFrom(c.SDS)
 	case c.Inline != nil:
-		secret := "certificate:" + c.Name
-		g.addCached(Secret, secret, c.Inline, func() proto.Message { return certificate(secret, c.Inline.Certificate, c.Inline.PrivateKey) })
-		use(secret)
+		use(certificate("certificate:"+c.Inline.Name, c.Inline.Certificate, c.Inline.PrivateKey))
 	case len(c.Files) == 0:
 		return g.meshTLS(leafSecret, rootsSecret)
 	}
 	for _, f := range c.Files {
-		secret := "file-system-certificate:" + f.Name
-		e := encode(&tlsv3.Secret{Name: secret, Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
+		use(&tlsv3.Secret{Name: "file-system-certificate:" + f.Name, Type: &tlsv3.Secret_TlsCertificate{TlsCertificate: &tlsv3.TlsCertificate{
 			CertificateChain: file(f.Certificate), PrivateKey: file(f.PrivateKey),
-		}}}, nil)
-		if e.err == nil {
-			e.resource.Alone = true // the files may be missing
-		}
-		g.put(Secret, secret, e)
-		use(secret)
+		}}})
 	}
 	return common
 }

@@ -58,7 +58,7 @@ func TestAPIGatewayCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, built, Listener, map[string][]string{"http:10.0.0.5:443": {
-		`"filterChainMatch":{"serverNames":["a.example.com"]}`, `"filterChainMatch":{"serverNames":["b.example.com"]}`,
+		`"filterChainMatch":{"serverNames":["a.example.com","both.example.com"]}`, `"filterChainMatch":{"serverNames":["b.example.com"]}`,
 		`"tlsMinimumProtocolVersion":"TLSv1_2"`, `"name":"certificate:one"`, `"statPrefix":"ingress_upstream_default"`,
 	}})
 	if len(built.Of[Secret]) != 4 { // including the gateway's leaf and the roots

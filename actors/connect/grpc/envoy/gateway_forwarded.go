@@ -6,15 +6,19 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // withForwarding returns HTTP filter chains that set the forwarded headers. Connections from trusted proxies get a copy of each chain
 // that keeps theirs. Envoy's use_remote_address is not enough: it keeps the addresses that a client claims, and it counts trusted hops
 // regardless of who connects.
-func withForwarding(chains []*listenerv3.FilterChain, f *proxy.Forwarding) (all []*listenerv3.FilterChain, _ error) {
+func withForwarding(chains []*listenerv3.FilterChain, f *proxy.Forwarding, version envoyversion.Version) (all []*listenerv3.FilterChain, _ error) {
 	if f == nil {
 		return chains, nil
+	}
+	if err := version.Require(envoyversion.EarlyHeaderMutation, "forwarded_headers and trusted_proxies"); err != nil {
+		return nil, err // it would keep the headers that clients forge
 	}
 	var trusted []*corev3.CidrRange
 	for _, network := range f.Trusted {

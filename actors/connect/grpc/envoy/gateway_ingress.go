@@ -92,7 +92,7 @@ func (g *gateway) ingressRequests(l *api.IngressListener, services []proxy.Serve
 
 // requests adds an HTTP listener at each of the gateway's bind addresses.
 func (g *gateway) requests(protocol string, port int, bySNI bool, chains []*listenerv3.FilterChain, routes []string) {
-	chains, err := withForwarding(chains, g.forwarding)
+	chains, err := withForwarding(chains, g.forwarding, g.version)
 	for _, host := range g.BoundHosts(g.Gateway) {
 		name := listenerName(protocol, host, port)
 		if err != nil {
@@ -123,7 +123,7 @@ func (g *gateway) virtualHosts(name string, hosts []proxy.VirtualHost) *routev3.
 		for _, route := range routes {
 			rewriteHost(route.GetRoute(), h.RequestHeaders)
 		}
-		host := &routev3.VirtualHost{Name: h.Name, Domains: h.Domains, Routes: withPolicies(routes, h.Policies)}
+		host := &routev3.VirtualHost{Name: h.Name, Domains: h.Domains, Routes: withPolicies(routes, g.enforceable(h))}
 		host.RequestHeadersToAdd, host.RequestHeadersToRemove = headerChanges(h.RequestHeaders)
 		host.ResponseHeadersToAdd, host.ResponseHeadersToRemove = headerChanges(h.ResponseHeaders)
 		c.VirtualHosts = append(c.VirtualHosts, host)

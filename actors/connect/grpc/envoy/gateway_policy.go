@@ -9,10 +9,32 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // deniedText is the response of Envoy's RBAC filter, so a gateway denies a request as a sidecar does.
 const deniedText = "RBAC: access denied"
+
+// enforceable returns a virtual host's policies. The rules that the proxy's version cannot enforce refuse traffic.
+func (g *gateway) enforceable(h proxy.VirtualHost) []apigateway.Policy {
+	unsupported := g.version.Require(envoyversion.RoutingByJWT, "JWT requirements at an API gateway")
+	if unsupported == nil {
+		return h.Policies
+	}
+	var why error
+	policies := slices.Clone(h.Policies)
+	for i, policy := range policies {
+		if len(policy.JWT) > 0 && policy.Err == nil && !policy.Deny {
+			why = proxy.Refusal("each rule of "+h.Name+" that requires a JWT", unsupported)
+			policies[i].Err = why
+		}
+	}
+	if why != nil {
+		g.problems = append(g.problems, why)
+	}
+	return policies
+}
 
 // withPolicies applies the policy of each route of an API gateway. A rule that requires a JWT becomes routes that also match on the
 // verified claims, followed by a route that denies the rule's remaining requests. The requirement is part of the routes rather than

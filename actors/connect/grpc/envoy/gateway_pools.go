@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -80,13 +81,18 @@ func (g *gateway) byDNS(cluster *clusterv3.Cluster, hosts ...*endpointv3.LbEndpo
 	g.resolve(cluster, static(cluster.Name, hosts...), logical)
 }
 
+const dnsRefreshRate = 10 * time.Second
+
 // resolve makes Envoy resolve a cluster's hosts through DNS. With oneAtATime it behaves like LOGICAL_DNS, and otherwise like STRICT_DNS.
 func (c *draft) resolve(cluster *clusterv3.Cluster, hosts *endpointv3.ClusterLoadAssignment, oneAtATime bool) {
-	config, err := typedConfig("clusters.dns.v3.DnsCluster", fields{"dns_refresh_rate": "10s", "dns_lookup_family": "V4_ONLY", "all_addresses_in_single_endpoint": oneAtATime})
+	cluster.EdsClusterConfig, cluster.LoadAssignment = nil, hosts
+	if !c.version.Has(envoyversion.DNSCluster) {
+		useDNSType(cluster, oneAtATime)
+		return
+	}
+	config, err := typedConfig("clusters.dns.v3.DnsCluster", fields{"dns_refresh_rate": seconds(dnsRefreshRate), "dns_lookup_family": "V4_ONLY", "all_addresses_in_single_endpoint": oneAtATime})
 	c.warn(cluster.GetName(), err)
-	cluster.EdsClusterConfig = nil
 	cluster.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{Name: "envoy.clusters.dns", TypedConfig: config}}
-	cluster.LoadAssignment = hosts
 }
 
 // static returns a load assignment with fixed hosts.

@@ -191,6 +191,7 @@ func (c *draft) protect(chain *listenerv3.FilterChain, in *proxy.Inbound, http b
 		return err
 	}
 	c.normalize(m)
+	ignoreUpgrades(m)
 	if len(in.Peers) > 0 && m.GetForwardClientCertDetails() == httpv3.HttpConnectionManager_SANITIZE && m.GetRouteConfig() != nil {
 		keepForwardedCaller(m)
 	}

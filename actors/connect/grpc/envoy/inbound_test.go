@@ -120,7 +120,7 @@ func TestRemoteKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := plain(t, built.Of[Listener][public]), `"remoteJwks":{"httpUri":{"uri":"https://keys.example/x","cluster":"jwks_cluster_okta","timeout":"0.500s"},"asyncFetch":{},"retryPolicy":{"numRetries":2}}`; !strings.Contains(got, want) {
+	if got, want := plain(t, built.Of[Listener][public]), `"remoteJwks":{"httpUri":{"uri":"https://keys.example/x","cluster":"jwks_cluster_okta","timeout":"0.500s"},"asyncFetch":{"fastListener":true},"retryPolicy":{"numRetries":2}}`; !strings.Contains(got, want) {
 		t.Errorf("the listener is %s, want %s in it", got, want)
 	}
 	got := plain(t, built.Of[Cluster]["jwks_cluster_okta"])

@@ -7,6 +7,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -25,12 +26,14 @@ type intentionFilters struct {
 func (c *draft) intentionFiltersFor(in *proxy.Inbound, http bool) (*intentionFilters, error) {
 	type inputs struct {
 		http, defaultDeny bool
+		legacyPrincipals  bool
 		normalization     match.Normalization
 		domains           string
 		peers             string
 		jwtProviders      *proxy.JWTProviders
 	}
 	r := &rules{http: http, defaultDeny: c.DefaultDeny, domains: anyOf(c.Roots.TrustDomains()), peers: map[string]string{}, normalization: match.NormalizationOf(c.Mesh)}
+	r.legacyPrincipals = !c.version.Has(envoyversion.URIPrincipal)
 	var peers strings.Builder
 	for _, p := range in.Peers {
 		r.peers[p.Name] = p.TrustDomain
@@ -39,7 +42,8 @@ func (c *draft) intentionFiltersFor(in *proxy.Inbound, http bool) (*intentionFil
 	if c.Tokens != nil {
 		r.jwtProviders = c.Tokens.Providers
 	}
-	g := proxy.Derive(&in.Intentions.Derived, inputs{http, r.defaultDeny, r.normalization, r.domains, peers.String(), c.Tokens}, func() *intentionFilters { return r.filters(in.Intentions) })
+	key := inputs{http, r.defaultDeny, r.legacyPrincipals, r.normalization, r.domains, peers.String(), c.Tokens}
+	g := proxy.Derive(&in.Intentions.Derived, key, func() *intentionFilters { return r.filters(in.Intentions) })
 	c.problem("intentions with "+in.Service, errors.Join(g.incomplete, g.err))
 	return g, g.err
 }

@@ -23,6 +23,8 @@ type rules struct {
 	domains       string            // a pattern for this mesh's trust domains
 	peers         map[string]string // the trust domains of the peers that the service is exported to, by peer name
 	jwtProviders  map[string]*api.JWTProviderConfigEntry
+
+	legacyPrincipals bool // the Envoy cannot match only the URI of a certificate
 }
 
 func (r *rules) policy(list []*wire.Intention) *mesh.Policy {

@@ -22,7 +22,7 @@ import (
 // rbacRequest evaluates RBAC rules as Envoy's documentation describes them.
 type rbacRequest struct {
 	match.Request
-	uri      string // in the client certificate
+	uri, dns string // in the client certificate
 	hasJWT   bool
 	compiled map[string]*regexp.Regexp
 }
@@ -51,7 +51,7 @@ func (r *rbacRequest) meets(condition fields) bool {
 		case "not_id", "not_rule":
 			return !r.meets(f)
 		case "authenticated":
-			return r.fits(f["principal_name"].(fields), r.uri)
+			return r.fits(f["principal_name"].(fields), r.uri) || r.fits(f["principal_name"].(fields), r.dns)
 		case "custom":
 			return r.fits(f["typed_config"].(fields)["san_matcher"].(fields)["matcher"].(fields), r.uri)
 		case "url_path":

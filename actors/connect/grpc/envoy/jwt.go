@@ -169,7 +169,7 @@ func remoteJWKS(provider string, r *api.RemoteJWKS) fields {
 	}
 	keys := fields{
 		"http_uri":    fields{"uri": r.URI, "cluster": jwksClusterName(provider), "timeout": seconds(timeout)},
-		"async_fetch": fields{"fast_listener": r.FetchAsynchronously},
+		"async_fetch": fields{"fast_listener": true}, // otherwise a hung key server delays the whole listener, and its new intentions
 	}
 	if r.CacheDuration > 0 {
 		keys["cache_duration"] = seconds(r.CacheDuration)
@@ -224,7 +224,7 @@ func jwksCluster(provider string, r *api.RemoteJWKS) (fields, error) {
 	}
 	name := jwksClusterName(provider)
 	cluster := fields{
-		"name": name, "type": string(api.DiscoveryTypeStrictDNS),
+		"name": name, "type": string(api.DiscoveryTypeStrictDNS), "wait_for_warm_on_init": false, // a hung DNS server delays nothing else
 		"load_assignment": fields{"cluster_name": name, "endpoints": []fields{{"lb_endpoints": []fields{{
 			"endpoint": fields{"address": fields{"socket_address": fields{"address": u.Hostname(), "port_value": port}}},
 		}}}}},

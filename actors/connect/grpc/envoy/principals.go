@@ -40,7 +40,7 @@ func namePattern(name string, anyEscape bool) string {
 		switch {
 		case match.Unreserved(c) && !anyEscape:
 			pattern.WriteString(literal)
-		case c <= ' ' || c > '~' || strings.IndexByte("%/?#", c) >= 0:
+		case needsEscape(c):
 			pattern.WriteString(escaped)
 		default:
 			pattern.WriteString("(?:" + literal + "|" + escaped + ")")
@@ -48,6 +48,8 @@ func namePattern(name string, anyEscape bool) string {
 	}
 	return pattern.String()
 }
+
+func needsEscape(c byte) bool { return c <= ' ' || c > '~' || strings.IndexByte("%/?#", c) >= 0 }
 
 // identity returns the pattern of a source's SPIFFE IDs, in any datacenter. part matches one path segment.
 func (r *rules) identity(source wire.IntentionSource, part string) string {
@@ -63,23 +65,30 @@ func (r *rules) identity(source wire.IntentionSource, part string) string {
 
 // principal returns the condition that the caller belongs to a source. A peer's service connects with its own certificate, or sends HTTP
 // requests through a local mesh gateway, which names it in X-Forwarded-Client-Cert. The same intention decides on both routes.
-func (r *rules) principal(source wire.IntentionSource) fields {
-	certificate := "^" + r.identity(source, anyPart) + "$"
-	if source.Peer == "" {
-		return withIdentity(certificate)
+// grants is true if a match can only add to the caller's access, and false if it can only reduce it.
+func (r *rules) principal(source wire.IntentionSource, grants bool) fields {
+	pattern := "^" + r.identity(source, anyPart) + "$"
+	certificate := withIdentity(pattern)
+	switch {
+	case source.Peer == "":
+		return certificate
+	case !r.legacyPrincipals:
+		certificate = withURI(pattern)
+	case grants:
+		certificate = callers.all(certificate, callers.except(withIdentity(otherIdentities(r.peers[source.Peer], source.Name))))
 	}
 	if !r.http {
-		return withURI(certificate)
+		return certificate
 	}
 	forwarded := fields{"header": fields{"name": clientCert, "string_match": matches(mesh.ForwardedPattern(r.identity(source, anyForwardedPart)))}}
-	return callers.one(callers.all(withIdentity("^"+identity.KindGateway.Pattern(r.domains, anyPart, "")+"$"), forwarded), withURI(certificate))
+	return callers.one(callers.all(withIdentity("^"+identity.KindGateway.Pattern(r.domains, anyPart, "")+"$"), forwarded), certificate)
 }
 
 // caller returns the condition that a rule decides for the caller.
 func (r *rules) caller(rule *mesh.Rule) fields {
-	conditions := []fields{r.principal(rule.From)}
+	conditions := []fields{r.principal(rule.From, r.defaultDeny)}
 	for _, source := range rule.Except {
-		conditions = append(conditions, callers.except(r.principal(source)))
+		conditions = append(conditions, callers.except(r.principal(source, !r.defaultDeny)))
 	}
 	return callers.all(conditions...)
 }
@@ -87,9 +96,9 @@ func (r *rules) caller(rule *mesh.Rule) fields {
 // unidentified returns the condition that the caller is not a service of this mesh or of a known peer: for example an agent, or a mesh
 // gateway that forwards for a local service. No intention matches such a caller, so default allow would let it bypass every deny.
 func (r *rules) unidentified() fields {
-	known := []fields{r.principal(wire.IntentionSource{Name: wire.WildcardName})}
+	known := []fields{r.principal(wire.IntentionSource{Name: wire.WildcardName}, true)}
 	for _, peer := range slices.Sorted(maps.Keys(r.peers)) {
-		known = append(known, r.principal(wire.IntentionSource{Peer: peer, Name: wire.WildcardName}))
+		known = append(known, r.principal(wire.IntentionSource{Peer: peer, Name: wire.WildcardName}, true))
 	}
 	return callers.except(callers.one(known...))
 }

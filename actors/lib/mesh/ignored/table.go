@@ -40,6 +40,7 @@ var Table = []Row{
 	{Everywhere, "http-route", "Rules.Services.Filters.RetryFilter Rules.Services.Filters.TimeoutFilter", "set it in the rule's Filters, where it applies to all of the rule's services"},
 	{Everywhere, "http-route", "**.ExtProc.StatPrefix **.ExtProc.Overrides", "external processing is not supported, and a rule that enables it rejects all requests"},
 	{Everywhere, "jwt-provider", "JSONWebKeySet.Remote.UseSNI", "SNI is always sent"},
+	{Everywhere, "jwt-provider", "JSONWebKeySet.Remote.FetchAsynchronously", "a listener never waits for a JWKS"},
 	{Everywhere, "mesh", "ValidateClusters", "Envoy always validates the clusters of routes"},
 
 	{
@@ -58,7 +59,7 @@ var Table = []Row{
 	{BuiltIn, proxies, "**.AccessLogs.DisableListenerLogs", "it never logs connections that match no listener"},
 	{BuiltIn, proxies, "**.envoy_dns_discovery_type", "it resolves a host name for each connection"},
 	{BuiltIn, "jwt-provider", "**.JWKSCluster.DiscoveryType", "it resolves a host name for each connection"},
-	{BuiltIn, "jwt-provider", "**.RequestTimeoutMs **.JWKSCluster.ConnectTimeout **.FetchAsynchronously **.Remote.RetryPolicy", "it fetches keys on demand, with a fixed timeout and retry delay"},
+	{BuiltIn, "jwt-provider", "**.RequestTimeoutMs **.JWKSCluster.ConnectTimeout **.Remote.RetryPolicy", "it fetches keys on demand, with a fixed timeout and retry delay"},
 	{BuiltIn, "jwt-provider", "**.CaCertificateProviderInstance", "it has no certificate provider plugins; use TrustedCA"},
 	{BuiltIn, "jwt-provider", "CacheConfig", "it does not cache verified JWTs"},
 	{BuiltIn, "", "**.ConsecutiveGatewayFailure **.EnforcingConsecutiveGatewayFailure", "it counts all errors alike, towards MaxFailures"},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/envoy"
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -27,6 +28,7 @@ type connectEnvoyCommand struct {
 	bootstrap, anyVersion, debug bool
 	binary, adminBind, adminLog  string
 	noCentralConfig, omitOldTags bool
+	version                      string
 	readyAddress                 string
 	readyPort                    int
 	prometheus                   envoy.Prometheus
@@ -59,7 +61,7 @@ $ consul connect envoy -sidecar-for=web -bootstrap > envoy.json`,
 	f.BoolVar(&c.bootstrap, "bootstrap", false, "print Envoy's bootstrap configuration instead of starting Envoy")
 	f.StringVar(&c.binary, "envoy-binary", "", "`PATH` of the Envoy binary (default envoy in $PATH)")
 	f.BoolVar(&c.anyVersion, "ignore-envoy-compatibility", false, "start Envoy even if its version is too old")
-	f.String("envoy-version", "", "ignored; accepted for compatibility")
+	f.StringVar(&c.version, "envoy-version", "", "Envoy `VERSION` that -bootstrap generates the configuration for")
 	f.BoolVar(&c.debug, "enable-config-gen-logging", false, "print debug messages to standard error")
 	f.StringVar(&c.adminBind, "admin-bind", "localhost:19000", "`ADDR` of Envoy's admin interface; anyone who can reach it controls the proxy")
 	f.StringVar(&c.adminLog, "admin-access-log-path", envoy.NoLog, "log admin requests to `FILE`; deprecated, set AccessLogs in proxy-defaults instead")
@@ -96,6 +98,11 @@ func (c *connectEnvoyCommand) Run(args []string) int {
 			c.UI.Info("Registered service: " + cli.Printable(name))
 		}
 	}
+	var binary string
+	var unusable error // reported after errors in the configuration
+	if !c.bootstrap {
+		binary, unusable = c.findEnvoy()
+	}
 	config, err := c.config(agent)
 	if err != nil {
 		return c.Failed("%s", c.HTTP.Explain(err))
@@ -104,9 +111,8 @@ func (c *connectEnvoyCommand) Run(args []string) int {
 		c.UI.Output(string(config))
 		return 0
 	}
-	binary, err := c.findEnvoy()
-	if err != nil {
-		return c.Failed("%s", err)
+	if unusable != nil {
+		return c.Failed("%s", unusable)
 	}
 	c.note("start %s", binary)
 	return c.Failed("%s", envoy.Start(binary, config, args))
@@ -129,7 +135,7 @@ func (c *connectEnvoyCommand) check() error {
 	return nil
 }
 
-// findEnvoy returns the program to run, if its version will do.
+// findEnvoy returns the program to run, if its version will do, and records that version.
 func (c *connectEnvoyCommand) findEnvoy() (string, error) {
 	binary, err := exec.LookPath(cmp.Or(c.binary, "envoy"))
 	switch {
@@ -137,12 +143,13 @@ func (c *connectEnvoyCommand) findEnvoy() (string, error) {
 		return "", fmt.Errorf("Couldn't find envoy binary: %w", err)
 	case err != nil:
 		return "", fmt.Errorf("Couldn't find envoy binary: %w. Install Envoy, set its path with -envoy-binary, or print its configuration with -bootstrap", err)
-	case c.anyVersion:
-		return binary, nil
 	}
 	ctx, cancel := cli.SignalContext()
 	defer cancel()
 	version, err := envoy.Version(ctx, binary)
+	if c.version = cmp.Or(version, c.version); c.anyVersion {
+		return binary, nil
+	}
 	if err != nil {
 		return "", err
 	}
@@ -168,6 +175,7 @@ func (c *connectEnvoyCommand) config(agent *api.Client) ([]byte, error) {
 	}
 	b := &envoy.Bootstrap{
 		Token: client.Token, Prometheus: c.prometheus, OmitDeprecatedTags: c.omitOldTags, AdminLogPath: c.adminLog,
+		Version: envoyversion.Parse(c.version),
 	}
 	registered, err := c.proxy.find(agent, &c.gateway)
 	if err != nil {
@@ -184,6 +192,9 @@ func (c *connectEnvoyCommand) config(agent *api.Client) ([]byte, error) {
 		return nil, err
 	}
 	b.Agent.AcceptsReports = c.acceptsReports()
+	if err := b.Version.Require(envoyversion.TrafficReports, "traffic reports"); err != nil && b.Agent.AcceptsReports {
+		c.UI.Warn(err.Error())
+	}
 	if !c.bootstrap { // Envoy may run elsewhere
 		c.warnUnreachable(b.Agent)
 	}
