@@ -29,7 +29,11 @@ func (p *sidecar) forwardToHost(x *exchange, at *traffic.FilterChain) {
 	host := at.Hosts.Find(x.r.Host)
 	if host != nil && at.Policies != nil {
 		delete(x.r.Header, traffic.CertHeader) // the policy must see the request that is routed
-		tokens := p.verifiedJWTs(&traffic.Inbound{Providers: at.Policies.Providers}, x.r, requestOf(x.r))
+		request := requestOf(x.r)
+		tokens := p.verifiedJWTs(at.Policies.Providers, x.r, request, func(claims traffic.JWTClaims) bool {
+			allowed, _ := at.Policies.Allow(host, request, claims)
+			return allowed
+		})
 		if allowed, err := at.Policies.Allow(host, requestOf(x.r), tokens); err != nil {
 			x.fail(unenforceable(err))
 			return

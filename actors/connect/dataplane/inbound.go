@@ -62,7 +62,7 @@ func (p *sidecar) admitRequest(x *exchange, service func(*activePlan) *traffic.I
 	sender, ok := in.Sender(x.from.id, request)
 	x.pair = x.plan.inboundPair(in, sender, ok, x.from.datacenter)
 	if ok {
-		claims = p.verifiedJWTs(in, x.r, request)
+		claims = p.verifiedJWTs(in.Providers, x.r, request, func(c traffic.JWTClaims) bool { return in.MaySend(sender, request, c) })
 	}
 	if !ok || !in.MaySend(sender, request, claims) {
 		p.stats.deniedRequests.Inc()

@@ -2,7 +2,6 @@ package dataplane
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"os"
 
@@ -31,10 +30,7 @@ func checkJWKS(local *api.LocalJWKS) error {
 		text, err = os.ReadFile(local.Filename)
 	}
 	if err == nil {
-		var keys []any
-		if keys, err = traffic.KeysIn(text); err == nil && len(keys) == 0 {
-			err = errors.New("the JWKS contains no public signing key")
-		}
+		_, err = traffic.KeysIn(text)
 	}
 	if err != nil {
 		return fmt.Errorf("%s cannot be used: %w", source, err)

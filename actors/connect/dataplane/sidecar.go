@@ -31,10 +31,10 @@ type sidecar struct {
 	guard   guard
 	bursts  bursts
 	meter   meter.Meter
-	issuers dispatch.Issuers // of JWTs
-	stats   *stats           // set before the first listener opens
-	tracer  *tracing.Tracer  // likewise; nil if tracing is off
-	files   sync.Map         // *externalTLSFiles, by their paths
+	jwks    jwksCache
+	stats   *stats          // set before the first listener opens
+	tracer  *tracing.Tracer // likewise; nil if tracing is off
+	files   sync.Map        // *externalTLSFiles, by their paths
 
 	in, out *direction // the inbound and the upstream listeners
 	memory  *memoryGuard
@@ -58,7 +58,7 @@ func newSidecar(cfg *Config, admin *admin, memory *memoryGuard, name string, req
 	return &sidecar{
 		cfg: cfg, admin: admin, name: name, log: cfg.Logger.Named("proxy").With(zap.String("proxy", name)), request: request,
 		listeners: map[string]*boundListener{}, neighbors: map[string]bool{}, retry: listener.Retry{Every: bindRetry},
-		in: cfg.Lifecycle.newDirection(), out: cfg.Lifecycle.newDirection(), memory: memory,
+		in: cfg.Lifecycle.newDirection(), out: cfg.Lifecycle.newDirection(), memory: memory, jwks: jwksCache{fetch: dispatch.FetchJWKS},
 	}
 }
 

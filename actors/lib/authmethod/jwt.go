@@ -203,11 +203,6 @@ func (c *JWT) allowedAlgorithms() (allowed []jose.SignatureAlgorithm) {
 	return allowed
 }
 
-// Claims returns what a token says that one of the keys has signed: the claims that every token may have, and all.
-func Claims(token string, keys []any) (*jwt.Claims, map[string]any, error) {
-	return signedClaims(token, keys, algorithms)
-}
-
 func signedClaims(token string, keys []any, allowed []jose.SignatureAlgorithm) (*jwt.Claims, map[string]any, error) {
 	parsed, err := jwt.ParseSigned(token, allowed)
 	if err != nil {

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -86,13 +87,13 @@ func (i *issuers) try(ctx context.Context, from issuerURL, maxAge time.Duration,
 	return verify(known)
 }
 
-// Issuers has the keys of issuers of JSON web tokens. It reads them when they are needed. The zero value is ready for use.
-type Issuers struct{ known issuers }
-
-// Try calls verify with the keys at a URL, which are not older than maxAge, and again if that fails and there are newer ones. ca is the
-// authority of the server in PEM; "": those of the system.
-func (i *Issuers) Try(ctx context.Context, url, ca string, maxAge time.Duration, verify func(keys []any) error) error {
-	return i.known.try(ctx, issuerURL{jwks: url, ca: ca}, maxAge, func(k issuerKeys) error { return verify(k.keys) })
+// FetchJWKS returns the JSON at a URL, with the timeout and size limit of a login. ca is the server's CA in PEM; "": the system's roots.
+func FetchJWKS(ctx context.Context, url, ca string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	var text json.RawMessage
+	err := (&remoteJSON{method: http.MethodGet, url: secret.URL(url), ca: ca}).into(ctx, &text)
+	return text, err
 }
 
 // keysOf returns the keys of an issuer, not older than maxAge.

@@ -85,6 +85,7 @@ func (p *Plan) policiesOf(port *proxy.APIPort) *Policies {
 	all.Providers = providersOf(required, p.Tokens)
 	for _, provider := range all.Providers {
 		provider.JWTProviderConfigEntry = forwarding(*provider.JWTProviderConfigEntry)
+		provider.anyIssuer = provider.Issuer == ""
 	}
 	return all
 }

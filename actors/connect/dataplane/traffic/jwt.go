@@ -3,17 +3,16 @@ package traffic
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/go-jose/go-jose/v4/json"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/authmethod"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -21,7 +20,9 @@ import (
 // Provider is a JWT provider.
 type Provider struct {
 	*api.JWTProviderConfigEntry
-	Keys []any // the keys embedded in the config entry
+	Keys []Key // the keys embedded in the config entry
+	// anyIssuer is set at an API gateway if the provider has no Issuer. As in Consul, intentions always compare the issuer.
+	anyIssuer bool
 }
 
 // providersOf returns the providers that intentions name, sorted. An unknown provider is skipped, so no JWT satisfies it.
@@ -55,15 +56,6 @@ func providersOf(list []*wire.Intention, known *proxy.JWTProviders) (all []*Prov
 	return all
 }
 
-// KeysIn returns the public keys in a JWKS (RFC 7517).
-func KeysIn(text []byte) ([]any, error) {
-	var set struct{ Keys []map[string]any }
-	if err := json.Unmarshal(text, &set); err != nil {
-		return nil, err
-	}
-	return authmethod.PublicKeys(set.Keys)
-}
-
 // FoundJWT is a JWT found in a request.
 type FoundJWT struct {
 	Token  string
@@ -85,7 +77,7 @@ func (p *Provider) Find(r *Request) (all []FoundJWT) {
 		switch {
 		case l.Header != nil:
 			for _, value := range r.Header.Values(l.Header.Name) {
-				if token, ok := strings.CutPrefix(value, l.Header.ValuePrefix); ok {
+				if _, token, ok := strings.Cut(value, l.Header.ValuePrefix); ok { // as in Envoy, other text may precede the prefix
 					place := FoundJWT{Token: strings.TrimSpace(token)}
 					if !l.Header.Forward {
 						place.Remove = l.Header.Name
@@ -109,19 +101,78 @@ func (p *Provider) Find(r *Request) (all []FoundJWT) {
 	return all
 }
 
-var errProvider = errors.New("the JWT has the wrong issuer or audience")
+// JWT is a parsed JWT. Its claims must not be trusted unless SignedBy is true.
+type JWT struct {
+	Claims map[string]any
 
-// Verify checks that the provider issued a JWT, and returns its claims.
-func (p *Provider) Verify(token string, keys []any, now time.Time) (map[string]any, error) {
-	claims, all, err := authmethod.Claims(token, keys)
-	if err != nil {
-		return nil, err
+	algorithm, keyID   string
+	content, signature []byte
+}
+
+// SignedBy reports whether one of the keys has signed the JWT.
+func (t *JWT) SignedBy(keys []Key) bool {
+	return slices.ContainsFunc(keys, func(k Key) bool { return k.signed(t) })
+}
+
+var (
+	errProvider     = errors.New("the JWT has the wrong issuer or audience")
+	errMalformedJWT = errors.New("the JWT does not have three parts, or has critical extensions")
+)
+
+// Parse checks everything about a JWT that needs no key, so that a JWT for another provider never causes a JWKS fetch.
+func (p *Provider) Parse(token string, now time.Time) (*JWT, error) {
+	parts := strings.SplitN(token, ".", 4)
+	if len(parts) != 3 {
+		return nil, errMalformedJWT
 	}
-	if claims.Issuer != p.Issuer || len(p.Audiences) > 0 && !slices.ContainsFunc(p.Audiences, claims.Audience.Contains) {
+	var header struct {
+		Algorithm string   `json:"alg"`
+		KeyID     string   `json:"kid"`
+		Critical  []string `json:"crit"`
+	}
+	var claims struct {
+		jwt.Claims
+		Expires *float64 `json:"exp"` // some issuers write "never" as the largest integer, which is not a valid time
+	}
+	signature, err := decodeBase64URL(parts[2])
+	t := &JWT{content: []byte(parts[0] + "." + parts[1]), signature: signature}
+	switch err = cmp.Or(err, decodePart(parts[0], &header), decodePart(parts[1], &claims), decodePart(parts[1], &t.Claims)); {
+	case err != nil:
+		return nil, err
+	case header.Critical != nil:
+		return nil, errMalformedJWT
+	case claims.Issuer != p.Issuer && !p.anyIssuer, !p.acceptsAudience(claims.Audience):
 		return nil, errProvider
 	}
+	t.algorithm, t.keyID = header.Algorithm, header.KeyID
+	if claims.Expires != nil {
+		claims.Expiry = new(jwt.NumericDate(min(max(*claims.Expires, 0), 1<<40)))
+	}
 	claims.IssuedAt = nil // Envoy ignores it
-	return all, claims.ValidateWithLeeway(jwt.Expected{Time: now}, time.Duration(p.ClockSkewSeconds)*time.Second)
+	return t, claims.ValidateWithLeeway(jwt.Expected{Time: now}, time.Duration(p.ClockSkewSeconds)*time.Second)
+}
+
+// decodePart decodes a header or payload. Unlike encoding/json, the decoder is case-sensitive and rejects repeated names.
+func decodePart[T any](part string, into *T) error {
+	text, err := decodeBase64URL(part)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+// acceptsAudience compares audiences as Envoy does, without an HTTP scheme and a trailing slash.
+func (p *Provider) acceptsAudience(audiences []string) bool {
+	bare := func(audience string) string {
+		rest, found := strings.CutPrefix(audience, "http://")
+		if !found {
+			rest = strings.TrimPrefix(rest, "https://")
+		}
+		return strings.TrimSuffix(rest, "/")
+	}
+	return len(p.Audiences) == 0 || slices.ContainsFunc(p.Audiences, func(want string) bool {
+		return slices.ContainsFunc(audiences, func(have string) bool { return bare(have) == bare(want) })
+	})
 }
 
 // Payload returns a valid JWT's payload, for the provider's forwarding header.

@@ -77,8 +77,8 @@ func TestJWTs(t *testing.T) {
 			t.Fatalf("%s: found %v", name, found)
 		}
 		shown := JWTClaims{}
-		if claims, err := in.Providers[0].Verify(found[0].Token, in.Providers[0].Keys, now); err == nil {
-			shown["okta"] = append(shown["okta"], claims)
+		if parsed, err := in.Providers[0].Parse(found[0].Token, now); err == nil && parsed.SignedBy(in.Providers[0].Keys) {
+			shown["okta"] = append(shown["okta"], parsed.Claims)
 		}
 		if got := in.MaySend(wire.IntentionSource{Name: "web"}, r, shown); got != tt.want {
 			t.Errorf("%s: allowed %t", name, got)
