@@ -110,7 +110,7 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	if before := p.active.Load(); before != nil {
 		last = before.Plan
 	}
-	next, err := newActivePlan(traffic.New(snap, last), p.cfg.Certificates)
+	next, err := newActivePlan(traffic.New(snap.At(time.Now()), last), p.cfg.Certificates)
 	if err != nil {
 		p.log.Error("cannot apply the new configuration; keeping the previous one", zap.Error(err))
 		return

@@ -107,7 +107,7 @@ func (p *envoyStream) build(snap *proxy.Snapshot) error {
 		return nil
 	}
 	callOf(p.stream.Context()).authorize()
-	resources, err := p.builder.Build(snap)
+	resources, err := p.builder.Build(snap.At(time.Now()))
 	problem := ""
 	if err != nil {
 		problem = err.Error()

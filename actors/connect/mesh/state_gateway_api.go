@@ -53,8 +53,8 @@ func (res *watchResults) buildAPIGateway(snap *proxy.Snapshot) bool {
 	return g.Leaf != nil && complete
 }
 
-// apiNames returns the DNS names of a gateway's mesh certificate. Clients see it on a TLS listener that has no other certificate for
-// their server name.
+// apiNames returns the DNS names of a gateway's mesh certificate. Clients see it on a TLS listener that has no other certificate.
+// A built-in proxy of 0.4.0 also presents it for a name that none of several certificates has.
 func apiNames(g *proxy.API) string {
 	var names []string
 	for _, l := range g.Entry.Listeners {

@@ -12,6 +12,16 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
+// At returns the snapshot with the time at which a proxy applies it, which decides whether an API gateway's certificates are valid.
+func (snap *Snapshot) At(now time.Time) *Snapshot {
+	if snap.API == nil {
+		return snap
+	}
+	dated, gateway := *snap, *snap.API
+	dated.API, gateway.now = &gateway, now.Unix()
+	return &dated
+}
+
 // inlineCertificate is a parsed inline-certificate entry.
 type inlineCertificate struct {
 	entry        *api.InlineCertificateConfigEntry

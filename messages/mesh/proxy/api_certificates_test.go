@@ -27,6 +27,7 @@ func TestCertificateSelection(t *testing.T) {
 		}
 		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
+	b := &apiBuilder{Snapshot: (&Snapshot{API: &API{}}).At(time.Now())}
 	usual := valid(-1, 5, "a.test")
 	for name, tt := range map[string]struct{ first, second, want string }{
 		"distinct":                  {usual, valid(-1, 9, "b.test"), "1[a.test] 2[b.test] 1[]"},
@@ -45,7 +46,7 @@ func TestCertificateSelection(t *testing.T) {
 			Certificates:       []*api.InlineCertificateConfigEntry{{Name: "1", Certificate: tt.first}, {Name: "2", Certificate: tt.second}},
 		}
 		var got []string
-		for _, c := range new(apiBuilder).certificates([]*APIListener{l}, api.GatewayTLSSDSConfig{}) {
+		for _, c := range b.certificates([]*APIListener{l}, api.GatewayTLSSDSConfig{}) {
 			source := "mesh"
 			if c.Inline != nil {
 				source = c.Inline.Name

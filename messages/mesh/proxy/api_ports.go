@@ -203,7 +203,7 @@ func (b *apiBuilder) certificates(listeners []*APIListener, sds api.GatewayTLSSD
 			all = append(all, c)
 		}
 	}
-	named, fallback, err := assignNames(inline, time.Now())
+	named, fallback, err := assignNames(inline, time.Unix(b.API.now, 0))
 	if err != nil {
 		b.report(fmt.Errorf("the certificates of listener %q: %w", listeners[0].Name, err))
 	}

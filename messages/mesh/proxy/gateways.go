@@ -25,6 +25,8 @@ type API struct {
 	Entry     *api.APIGatewayConfigEntry // nil if the entry does not exist
 	Listeners []*APIListener             // those that have a route or lack a certificate, in the order of the entry
 	Leaf      *wire.IssuedCert
+
+	now int64 // Unix time; see Snapshot.At
 }
 
 // APIListener is a listener with the routes and certificates that the leader has bound to it.

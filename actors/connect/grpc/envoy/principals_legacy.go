@@ -15,7 +15,8 @@ import (
 // A condition that grants access therefore also requires that the certificate has no other SPIFFE ID. RE2 has no negation, so that
 // pattern is spelled out: at each position, a name either deviates, or matches and deviates later.
 
-const spiffeScheme = "spiffe://"
+// spiffeScheme is the part of a SPIFFE ID before the trust domain.
+var spiffeScheme = strings.TrimSuffix(identity.DomainPrefix(""), "/")
 
 // otherIdentities returns the pattern of the names that start like a SPIFFE ID, but are not one of a peer's source.
 func otherIdentities(trustDomain, service string) string {
