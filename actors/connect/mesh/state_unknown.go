@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -20,7 +21,7 @@ import (
 //   - A failed watch keeps its last value. If a target's datacenter is lost, the target becomes the last resort for failover.
 //     Losing the local servers says nothing about any target, and changes nothing.
 //   - A target without a value has nil instances, and the proxy keeps the ones that it has.
-//   - An upstream without a chain or peer is listed as pending, and the proxy keeps the one that it has.
+//   - An upstream whose chain, peer or named port is unknown is listed as pending, and the proxy keeps the one that it has.
 
 // errNoResponse marks a dependency whose watch has timed out.
 var errNoResponse = errors.New("no response yet")
@@ -104,6 +105,22 @@ func (res *watchResults) omit(snap *proxy.Snapshot, id string, settings *wire.Up
 	if res.awaits(missing) {
 		snap.Pending = append(snap.Pending, &proxy.Upstream{ID: id, Settings: settings})
 	}
+}
+
+// omitUnknownPort lists an upstream as pending, and returns true, while no known sidecar says whether its named port is the default.
+// Its clusters depend on that.
+func (res *watchResults) omitUnknownPort(snap *proxy.Snapshot, u *proxy.Upstream) bool {
+	own := instancesOf{service: u.Settings.DestinationName, datacenter: cmp.Or(u.Settings.Datacenter, snap.Datacenter)}
+	if need[proxy.Instances](res, own) != nil || !res.awaits(own) {
+		return false
+	}
+	for _, t := range u.Targets {
+		if portsOf(t.Instances)[u.Settings.DestinationPort] != nil {
+			return false
+		}
+	}
+	res.omit(snap, u.ID, u.Settings, own)
+	return true
 }
 
 // throughGateways routes a target through a datacenter's mesh gateways.

@@ -45,8 +45,9 @@ func TestMissingData(t *testing.T) {
 		wire.Upstream{DestinationName: "db", DestinationPeer: "deleted", LocalBindPort: 3},
 		wire.Upstream{DestinationName: "deleted", DestinationType: "prepared_query", LocalBindPort: 4},
 		wire.Upstream{DestinationName: "far", DestinationType: "prepared_query", Datacenter: "dc2", LocalBindPort: 5},
+		wire.Upstream{DestinationName: "db", DestinationPort: "sql", Datacenter: "dc2", LocalBindPort: 6},
 	)
-	res := resultsOf(map[dependency]any{peersOf{}: new([]*proxy.Peer)})
+	res := resultsOf(map[dependency]any{peersOf{}: new([]*proxy.Peer), chainOf{service: "db", in: "dc2"}: chainWith()})
 	for dep, err := range map[dependency]error{
 		chainOf{service: "slow", in: "dc1"}: errNoResponse, chainOf{service: "denied", in: "dc1"}: wire.ErrPermissionDenied,
 		queryOf{"deleted", "dc1"}: endpoint.ErrQueryNotFound, queryOf{"far", "dc2"}: wire.ErrNoDCPath,
@@ -54,7 +55,7 @@ func TestMissingData(t *testing.T) {
 		res.results[dep] = watchResult{err: err}
 	}
 	queries := res.registeredUpstreams(snap)
-	if got := idsOf(snap.Pending); got != "slow" {
+	if got := idsOf(snap.Pending); got != "db?dc=dc2&port=sql slow" {
 		t.Errorf("pending upstreams: %q", got)
 	}
 	if deleted, far := queries[0].Targets[""].Instances, queries[1].Targets[""].Instances; deleted != noInstances || far != nil {

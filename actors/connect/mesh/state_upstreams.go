@@ -68,7 +68,7 @@ func upstreamID(u *wire.Upstream) string {
 	return id
 }
 
-// upstream returns an upstream with its targets, or nil while its discovery chain is unknown.
+// upstream returns an upstream with its targets, or nil while its discovery chain or named port is unknown.
 func (res *watchResults) upstream(snap *proxy.Snapshot, id string, settings *wire.Upstream) *proxy.Upstream {
 	own := cached(res, settings, func() proxy.ToUpstream {
 		own, _ := proxy.ToUpstreamOf(settings.Config) // invalid settings are ignored
@@ -89,6 +89,9 @@ func (res *watchResults) upstream(snap *proxy.Snapshot, id string, settings *wir
 	}
 	u.Chain = res.orderFailover(snap, u)
 	if settings.DestinationPort != "" {
+		if res.omitUnknownPort(snap, u) {
+			return nil
+		}
 		return res.toNamedPort(snap, u)
 	}
 	return u
