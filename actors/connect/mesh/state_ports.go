@@ -3,6 +3,7 @@ package mesh
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 	"time"
@@ -114,6 +115,8 @@ func portChain(snap *proxy.Snapshot, u *proxy.Upstream, isDefault bool) *proxy.C
 	chain := *u.Chain.DiscoveryChain
 	chain.CustomizationHash = "port~" + u.Settings.DestinationPort // gives the port its own Envoy clusters
 	if isDefault {
+		// Another service in this chain must not share a cluster with its own port of the same name.
+		chain.CustomizationHash += fmt.Sprintf("-%x", crc32.ChecksumIEEE([]byte(u.ID)))
 		return &proxy.Chain{DiscoveryChain: &chain, Problems: u.Chain.Problems}
 	}
 	chain.EnvoyExtensions = nil // a Lambda function has no ports
