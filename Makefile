@@ -252,6 +252,11 @@ envoy: $(ENVOY)/envoy/_bin/envoy ## The same requests through real Envoys and bu
 parity: $(ENVOY)/envoy/_bin/envoy ## Compare the built-in proxy with Envoy on generated cases (ARGS="-seed 0 -cases 10000")
 	$(GOTEST) -count=1 -v -timeout 2h ./cmd/consul/e2e/parity -args -envoy $(CURDIR)/$< $(ARGS)
 
+routing: $(ENVOY)/envoy/_bin/envoy ## Compare both proxies with a model of the routing rules (needs root; ARGS="-seed 0 -rounds 10")
+	for p in iptables ip; do PATH=$$PATH:/usr/sbin command -v $$p >/dev/null || apt-get install -y -q iptables iproute2 || exit 1; done
+	go mod download
+	PATH=$$PATH:/usr/sbin $(GOTEST) -exec 'unshare --net' -count=1 -v -timeout 2h ./cmd/consul/e2e/routing -args -envoy $(CURDIR)/$< $(ARGS)
+
 bench-proxies: $(ENVOY)/envoy/_bin/envoy build ## The built-in proxy's speed and memory beside Envoy's
 	$(BENCH) -run '^TestBenchProxies$$' -timeout 20m -args -envoy $(CURDIR)/$< $(ARGS)
 

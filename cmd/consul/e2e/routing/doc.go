@@ -1,0 +1,20 @@
+// Package routing compares both proxies with a model of the manual's routing rules. Run it with `make routing`.
+//
+//	             ┌─▶ Envoy ──────────┐
+//	test client ─┤                   ├─▶ [mesh or terminating gateway] ─▶ [sidecar] ─▶ instance in dc1 or dc2
+//	             └─▶ built-in proxy ─┘
+//
+// A case has one value for each factor, such as the entry point, the protocol and the kind of failover. The generated cases contain
+// every feasible pair of values. They share a few meshes, in which each has its own services, and all of them go through the same events
+// while their connections stay open. The first event is the move to default deny, so the later ones depend on the audit's intentions.
+//
+// The model shares no code with the product. It reads a case's config entries and instances, and predicts the instances that receive a
+// request. After each event, the test waits until the proxies have converged, and then checks a new sample: no request may fail or
+// reach any other instance, and each predicted destination must get some. Some events must not cause a single wrong result even while
+// they happen. The traffic figures must match what the clients counted.
+//
+// Both proxies run as callers and as each kind of gateway. Mesh and terminating gateways form one pool, so a caller uses both
+// implementations; -proxy runs only one. The destinations' sidecars are built-in proxies, because one process can run hundreds.
+//
+// A disagreement prints the case's entries and instances, and the flags that run it alone.
+package routing

@@ -1,0 +1,128 @@
+package routing
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
+)
+
+// An event changes the mesh and the cases' models.
+type event struct {
+	name     string
+	apply    func(*mesh)
+	seamless bool // each request during the event must go where the model says before or after it
+	figures  bool // the traffic figures are checked afterwards
+}
+
+// events happen in this order, to all cases.
+var events = []event{
+	{name: "the mesh starts", apply: func(*mesh) {}, figures: true},
+	{name: "audit and default deny", apply: (*mesh).denyByDefault, seamless: true},
+	{name: "one instance fails", apply: eachCase((*mesh).failOne), figures: true},
+	{name: "all instances fail", apply: eachCase((*mesh).failAll), figures: true},
+	{name: "instances recover, an entry changes", apply: eachCase((*mesh).recoverAll, edit(changed))},
+	{name: "the entry is deleted", apply: eachCase(edit(deleted))},
+	{name: "the entry returns, failover to dc2", apply: eachCase(edit(original), (*mesh).failOverToDC2)},
+	{name: "dc2 loses its servers", apply: (*mesh).loseServers, seamless: true},
+	{name: "the agent restarts", apply: func(m *mesh) { m.agent.Restart() }, seamless: true},
+	{name: "dc2 is lost", apply: (*mesh).loseDC2},
+	{name: "listeners are removed", apply: (*mesh).removeListeners},
+}
+
+func eachCase(steps ...func(*mesh, *testCase)) func(*mesh) {
+	return func(m *mesh) {
+		concurrently(m.cases, func(c *testCase) {
+			for _, step := range steps {
+				step(m, c)
+			}
+		})
+	}
+}
+
+func (m *mesh) failOne(c *testCase) { m.setStatus(api.HealthCritical, c.healthy(c.firstTarget())[0]) }
+
+// failAll leaves the first target without a healthy instance. An instance that OnlyPassing excludes keeps its warning.
+func (m *mesh) failAll(c *testCase) {
+	m.setStatus(api.HealthCritical, c.healthy(c.firstTarget())...)
+}
+
+func (m *mesh) recoverAll(c *testCase) {
+	m.setStatus(api.HealthPassing, filter(c.instances, func(i *instance) bool { return i.status == api.HealthCritical })...)
+}
+
+func (m *mesh) failOverToDC2(c *testCase) {
+	if c.is(failover, toDatacenter) && c.home == dc1 {
+		m.failAll(c)
+	}
+}
+
+// edit revises a case's entry. Like an operator, it first allows the services that the audit could not know about.
+func edit(r revision) func(*mesh, *testCase) {
+	return func(m *mesh, c *testCase) {
+		audited, revised := c.model, c.model
+		audited.chain, revised.chain = c.chainAt(original), c.chainAt(r)
+		for _, t := range c.reachable(revised) {
+			if !slices.ContainsFunc(c.reachable(audited), func(known target) bool { return known.service == t.service }) {
+				m.writeIntention(t.service, api.IntentionActionAllow)
+			}
+		}
+		m.revise(c, r)
+	}
+}
+
+// writeIntention allows or denies all callers.
+func (m *mesh) writeIntention(destination string, action api.IntentionAction) {
+	_, err := m.primary().Client().Connect().IntentionUpsert(&api.Intention{SourceName: "*", DestinationName: destination, Action: action}, nil)
+	m.check(err)
+}
+
+// denyByDefault follows "Move to default deny" in the manual, and waits until a caller without an intention is denied.
+func (m *mesh) denyByDefault() {
+	for _, dc := range []string{dc1, dc2} {
+		stdout, stderr, status := m.primary().Consul("intention", "audit", "-datacenter", dc, "-write", "-auto-approve")
+		if status == 1 {
+			m.t.Errorf("the audit of %s failed:\n%s%s", dc, stdout, stderr)
+		}
+	}
+	m.awaitReplication()
+	m.writeIntention("*", api.IntentionActionDeny)
+
+	port := agenttest.FreePort(m.t)
+	meshtest.Proxies{Agent: m.primary().Agent}.Register(m.t, "intruder", api.AgentServiceConnectProxyConfig{
+		Upstreams: []api.Upstream{{DestinationName: m.markers[0].name, LocalBindPort: port}},
+	})
+	intruder := newClient(nil, meshtest.At(port), "http")
+	agenttest.Retry(m.t, "deny a caller without an intention", func() error {
+		if address, err := intruder.post(ordinaryRequest, ""); !errors.Is(err, errDenied) {
+			return errors.Join(fmt.Errorf("it reached %q", address), err)
+		}
+		return nil
+	})
+}
+
+func (m *mesh) loseServers() {
+	m.datacenters[dc2].Kill()
+	for _, c := range m.cases {
+		c.unreachable = dc2
+	}
+}
+
+func (m *mesh) loseDC2() {
+	m.killProxies(m.datacenters[dc2])
+	for _, c := range m.cases {
+		c.lost = dc2
+	}
+}
+
+// removeListeners removes every other case from its sidecar or gateway.
+func (m *mesh) removeListeners() {
+	for _, c := range m.cases {
+		c.closed = c.number%2 == 0 && c.caller() != transparent
+	}
+	m.configureCallers()
+}

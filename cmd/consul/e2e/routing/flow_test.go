@@ -1,0 +1,204 @@
+package routing
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+const (
+	// sampleSize is the least number of requests of each kind in a sample.
+	sampleSize = 12
+	// maxSample is the number of requests after which a destination without traffic is a disagreement. The smallest predicted share
+	// is about 10%, so chance causes that less than once in 10^13 samples.
+	maxSample = 300
+)
+
+// A flow is the traffic of one case through one data plane. One goroutine uses it at a time.
+type flow struct {
+	*testCase
+	plane  plane
+	client *client
+	tally  tally
+	wrong  bool // it disagreed with the model after the previous event
+
+	held *heldConn
+}
+
+// heldConn is a TCP connection that stays open during the next event.
+type heldConn struct {
+	net.Conn
+	to    *instance
+	first target // the chain's first target when it was opened
+}
+
+// A disagreement is a result that the model rules out.
+type disagreement struct{ kind, detail string }
+
+func disagree(kind, format string, args ...any) *disagreement {
+	return &disagreement{kind, fmt.Sprintf(format, args...)}
+}
+
+// sample sends at least n requests of each kind, and returns the first disagreement, or nil.
+func (f *flow) sample(n int) *disagreement {
+	if f.closed {
+		return f.checkClosed()
+	}
+	for _, r := range f.requests() {
+		pools := f.predict(r)
+		if d := f.checkSpread(r, pools, n); d != nil {
+			return d
+		}
+		if d := f.checkAffinity(r, pools, n); d != nil {
+			return d
+		}
+	}
+	return nil
+}
+
+// checkSpread sends requests with different hash keys, until each predicted destination has got one.
+func (f *flow) checkSpread(r request, pools []pool, n int) *disagreement {
+	var waiting []pool
+	for _, p := range pools {
+		if f.spreads(p) {
+			waiting = slices.AppendSeq(waiting, slices.Chunk(p, 1))
+		} else {
+			waiting = append(waiting, p)
+		}
+	}
+	for sent := 0; sent < n || len(waiting) > 0; sent++ {
+		if sent == maxSample {
+			return disagree("no traffic", "none of %d requests for %s ended in %v; want %v", sent, r.path, waiting, pools)
+		}
+		res := f.send(r, f.newHashKey())
+		if d := res.check(pools); d != nil {
+			return d
+		}
+		waiting = slices.DeleteFunc(waiting, func(p pool) bool { return p.has(res.reached) })
+	}
+	return nil
+}
+
+// checkAffinity sends requests with one hash key. They may reach only one instance of a pool.
+func (f *flow) checkAffinity(r request, pools []pool, n int) *disagreement {
+	sticky := filter(pools, func(p pool) bool { return len(p) > 1 && f.sticks(p) })
+	if len(sticky) == 0 {
+		return nil
+	}
+	key, reached := f.newHashKey(), map[*instance]bool{}
+	for range n {
+		res := f.send(r, key)
+		if d := res.check(pools); d != nil {
+			return d
+		}
+		reached[res.reached] = true
+	}
+	for _, p := range sticky {
+		// Two splits can fail over to the same instances, and each may hash them differently.
+		splits := len(filter(pools, func(other pool) bool { return other.has(p[0]) }))
+		if got := pool(filter(p, func(i *instance) bool { return reached[i] })); len(got) > splits {
+			return disagree("no affinity", "requests for %s with one hash key reached %v", r.path, got)
+		}
+	}
+	return nil
+}
+
+// checkHeld checks that the open TCP connection has survived an event. It may be closed if the chain has a new first target.
+func (f *flow) checkHeld() *disagreement {
+	if f.held == nil || f.closed || f.held.first != f.firstTarget() || f.held.to.datacenter == f.lost {
+		return nil
+	}
+	if _, err := ping(f.held); err != nil {
+		return disagree("connection closed", "the open connection to %s: %v", f.held.to.id, err)
+	}
+	return nil
+}
+
+func (f *flow) checkClosed() *disagreement {
+	conn, err := f.client.dial()
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return nil
+	} else if err == nil {
+		conn.Close()
+	}
+	return disagree("listener open", "%s does not refuse connections", f.client.address)
+}
+
+// A result is the outcome of one request.
+type result struct {
+	request
+	reached *instance
+	err     error // if reached is failure
+}
+
+func (r result) check(pools []pool) *disagreement {
+	switch {
+	case errors.Is(r.err, errDenied):
+		return disagree("denied", "a request for %s; want %v", r.path, pools)
+	case slices.Concat(pools...).has(r.reached):
+		return nil
+	case r.err != nil:
+		return disagree("failed", "a request for %s: %v; want %v", r.path, r.err, pools)
+	}
+	return disagree("wrong instance", "a request for %s reached %s; want %v", r.path, r.reached.id, pools)
+}
+
+func (f *flow) send(r request, hashKey string) result {
+	var address string
+	res := result{request: r, reached: failure}
+	if f.is(protocol, "tcp") {
+		address, res.err = f.connect()
+	} else {
+		address, res.err = f.client.post(r, hashKey)
+	}
+	if res.err == nil {
+		res.reached = f.instanceAt(address)
+	}
+	f.tally.record(res)
+	return res
+}
+
+// connect is the request of a TCP client.
+func (f *flow) connect() (string, error) {
+	conn, err := f.client.dial()
+	if err != nil {
+		return "", err
+	}
+	address, err := ping(conn)
+	if err == nil && f.held == nil {
+		f.held = &heldConn{conn, f.instanceAt(address), f.firstTarget()}
+	} else {
+		conn.Close()
+	}
+	return address, err
+}
+
+// release closes the held connection. The next one that succeeds replaces it.
+func (f *flow) release() {
+	if f.held != nil {
+		f.held.Close()
+		f.held = nil
+	}
+}
+
+func (f *flow) newHashKey() string { return fmt.Sprint("user-", f.tally.sent) }
+
+func (f *flow) instanceAt(address string) *instance {
+	for _, i := range f.instances {
+		if address == fmt.Sprint(i.address, ":", f.port()) {
+			return i
+		}
+	}
+	return &instance{id: address} // the wrong port, or a different case's instance
+}
+
+func (p pool) String() string {
+	var ids []string
+	for _, i := range p {
+		ids = append(ids, i.id)
+	}
+	return strings.Join(ids, "|")
+}
