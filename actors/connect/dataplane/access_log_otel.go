@@ -178,7 +178,8 @@ func (l *otelLog) export(ctx context.Context, batch []*logsv1.LogRecord) error {
 		return err
 	}
 	labels := []proxy.Attribute{{Key: "log_name", Value: l.Name}, {Key: "cluster_name", Value: plan.Name()}, {Key: "node_name", Value: plan.Service.ID}} // as in Envoy
-	var response emptypb.Empty                                                                                                                           // keeps all fields as unknown ones
+
+	var response emptypb.Empty // keeps all fields as unknown ones
 	err = l.sidecar.callGRPC(ctx, l.AuthzGRPC, to, exportMethod, &logsv1.LogsData{ResourceLogs: []*logsv1.ResourceLogs{{
 		Resource: &resourcev1.Resource{Attributes: proxy.OTelAttributes(append(labels, l.Resource...))}, ScopeLogs: []*logsv1.ScopeLogs{{LogRecords: batch}},
 	}}}, &response)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-jose/go-jose/v4/json"
+	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/hashicorp/consul/api"
 
@@ -104,61 +104,48 @@ func (p *Provider) Find(r *Request) (all []FoundJWT) {
 // JWT is a parsed JWT. Its claims must not be trusted unless SignedBy is true.
 type JWT struct {
 	Claims map[string]any
-
-	algorithm, keyID   string
-	content, signature []byte
+	token  *jwt.JSONWebToken
 }
 
-// SignedBy reports whether one of the keys has signed the JWT.
+// algorithms lists the algorithms that Envoy supports. A key's type limits them, so a public key is never an HMAC secret.
+var algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+	jose.HS256, jose.HS384, jose.HS512,
+}
+
+// SignedBy reports whether one of the keys has signed the JWT. Their key IDs and algorithms must agree, where both have one.
 func (t *JWT) SignedBy(keys []Key) bool {
-	return slices.ContainsFunc(keys, func(k Key) bool { return k.signed(t) })
+	header := t.token.Headers[0]
+	agree := func(a, b string) bool { return a == "" || b == "" || a == b }
+	return slices.ContainsFunc(keys, func(k Key) bool {
+		return agree(k.KeyID, header.KeyID) && agree(k.Algorithm, header.Algorithm) && t.token.Claims(k.Key) == nil
+	})
 }
 
-var (
-	errProvider     = errors.New("the JWT has the wrong issuer or audience")
-	errMalformedJWT = errors.New("the JWT does not have three parts, or has critical extensions")
-)
+var errProvider = errors.New("the JWT has the wrong issuer or audience")
 
 // Parse checks everything about a JWT that needs no key, so that a JWT for another provider never causes a JWKS fetch.
-func (p *Provider) Parse(token string, now time.Time) (*JWT, error) {
-	parts := strings.SplitN(token, ".", 4)
-	if len(parts) != 3 {
-		return nil, errMalformedJWT
-	}
-	var header struct {
-		Algorithm string   `json:"alg"`
-		KeyID     string   `json:"kid"`
-		Critical  []string `json:"crit"`
+func (p *Provider) Parse(text string, now time.Time) (*JWT, error) {
+	token, err := jwt.ParseSigned(text, algorithms)
+	if err != nil {
+		return nil, err
 	}
 	var claims struct {
 		jwt.Claims
 		Expires *float64 `json:"exp"` // some issuers write "never" as the largest integer, which is not a valid time
 	}
-	signature, err := decodeBase64URL(parts[2])
-	t := &JWT{content: []byte(parts[0] + "." + parts[1]), signature: signature}
-	switch err = cmp.Or(err, decodePart(parts[0], &header), decodePart(parts[1], &claims), decodePart(parts[1], &t.Claims)); {
-	case err != nil:
+	t := &JWT{token: token}
+	if err := token.UnsafeClaimsWithoutVerification(&claims, &t.Claims); err != nil {
 		return nil, err
-	case header.Critical != nil:
-		return nil, errMalformedJWT
-	case claims.Issuer != p.Issuer && !p.anyIssuer, !p.acceptsAudience(claims.Audience):
+	}
+	if claims.Issuer != p.Issuer && !p.anyIssuer || !p.acceptsAudience(claims.Audience) {
 		return nil, errProvider
 	}
-	t.algorithm, t.keyID = header.Algorithm, header.KeyID
 	if claims.Expires != nil {
 		claims.Expiry = new(jwt.NumericDate(min(max(*claims.Expires, 0), 1<<40)))
 	}
 	claims.IssuedAt = nil // Envoy ignores it
 	return t, claims.ValidateWithLeeway(jwt.Expected{Time: now}, time.Duration(p.ClockSkewSeconds)*time.Second)
-}
-
-// decodePart decodes a header or payload. Unlike encoding/json, the decoder is case-sensitive and rejects repeated names.
-func decodePart[T any](part string, into *T) error {
-	text, err := decodeBase64URL(part)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, into)
 }
 
 // acceptsAudience compares audiences as Envoy does, without an HTTP scheme and a trailing slash.
