@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -105,22 +104,6 @@ func (res *watchResults) omit(snap *proxy.Snapshot, id string, settings *wire.Up
 	if res.awaits(missing) {
 		snap.Pending = append(snap.Pending, &proxy.Upstream{ID: id, Settings: settings})
 	}
-}
-
-// omitUnknownPort lists an upstream as pending, and returns true, while no known sidecar says whether its named port is the default.
-// Its clusters depend on that.
-func (res *watchResults) omitUnknownPort(snap *proxy.Snapshot, u *proxy.Upstream) bool {
-	own := instancesOf{service: u.Settings.DestinationName, datacenter: cmp.Or(u.Settings.Datacenter, snap.Datacenter)}
-	if need[proxy.Instances](res, own) != nil || !res.awaits(own) {
-		return false
-	}
-	for _, t := range u.Targets {
-		if portsOf(t.Instances)[u.Settings.DestinationPort] != nil {
-			return false
-		}
-	}
-	res.omit(snap, u.ID, u.Settings, own)
-	return true
 }
 
 // throughGateways routes a target through a datacenter's mesh gateways.

@@ -54,6 +54,7 @@ func TestMissingData(t *testing.T) {
 	} {
 		res.results[dep] = watchResult{err: err}
 	}
+	snap.Roots = &wire.IndexedCARoots{}
 	queries := res.registeredUpstreams(snap)
 	if got := idsOf(snap.Pending); got != "db?dc=dc2&port=sql slow" {
 		t.Errorf("pending upstreams: %q", got)

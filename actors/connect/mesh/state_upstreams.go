@@ -89,9 +89,6 @@ func (res *watchResults) upstream(snap *proxy.Snapshot, id string, settings *wir
 	}
 	u.Chain = res.orderFailover(snap, u)
 	if settings.DestinationPort != "" {
-		if res.omitUnknownPort(snap, u) {
-			return nil
-		}
 		return res.toNamedPort(snap, u)
 	}
 	return u
