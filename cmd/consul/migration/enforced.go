@@ -66,6 +66,7 @@ func reportEnforced(c *cluster, byKind map[string][]json.RawMessage) map[string]
 	}
 	reportInvalidRoutes(c, byKind, affected)
 	reportGatewayChains(c, byKind, affected)
+	reportFailover(c, byKind, affected)
 	return affected
 }
 

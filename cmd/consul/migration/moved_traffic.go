@@ -11,9 +11,10 @@ import (
 
 // routingEntry has the relevant fields of http-routes, routers and resolvers.
 type routingEntry struct {
-	Name   string
-	Rules  []struct{ Services []struct{ Name string } }
-	Routes []struct{}
+	Name     string
+	Rules    []struct{ Services []struct{ Name string } }
+	Routes   []struct{}
+	Failover map[string]struct{}
 }
 
 func routingEntries(texts []json.RawMessage) map[string]routingEntry {
@@ -53,6 +54,17 @@ func reportGatewayChains(c *cluster, byKind map[string][]json.RawMessage, affect
 			c.add(Differs, "http-route "+name+": the service-resolver of "+some(sorted(weighted)),
 				"its hash policies and RequestTimeout also apply in a rule with several services", "to keep one timeout for all of them, add a TimeoutFilter to the rule")
 		}
+	}
+}
+
+// reportFailover reports the resolvers whose failover begins at a different time.
+func reportFailover(c *cluster, byKind map[string][]json.RawMessage, affected map[string]bool) {
+	resolvers := routingEntries(byKind[api.ServiceResolver])
+	if names := slices.DeleteFunc(sorted(resolvers), func(name string) bool { return len(resolvers[name].Failover) == 0 }); len(names) > 0 {
+		affected[api.ServiceResolver] = true
+		c.add(Differs, "failover of "+some(names),
+			"Envoy stays on a target until no instance is healthy, and a datacenter whose servers are unreachable comes last",
+			"check that a target's remaining instances can handle all of its traffic")
 	}
 }
 

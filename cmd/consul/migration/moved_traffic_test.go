@@ -26,6 +26,16 @@ func TestChainsBehindAPIGatewaysAreReported(t *testing.T) {
 	}
 }
 
+func TestFailoverIsReported(t *testing.T) {
+	c := &cluster{}
+	reportEnforced(c, map[string][]json.RawMessage{api.ServiceResolver: {
+		[]byte(`{"Kind":"service-resolver","Name":"cart"}`), []byte(`{"Kind":"service-resolver","Name":"db","Failover":{"*":{"Datacenters":["dc2"]}}}`),
+	}})
+	if len(c.findings) != 1 || c.findings[0].Subject != "failover of db" {
+		t.Errorf("the findings are %v", c.findings)
+	}
+}
+
 func TestChainsOfNamedPortsAreReported(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ports := map[string]string{"/v1/health/service/db": `{"Name":"sql"}`}[r.URL.Path]
