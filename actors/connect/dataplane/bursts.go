@@ -2,7 +2,9 @@ package dataplane
 
 import (
 	"context"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,10 +16,23 @@ const (
 	maxBurstTimeouts = 6  // limits a handshake, in multiples of the connect timeout
 )
 
-// bursts tracks a proxy's outgoing TLS handshakes.
+// bursts paces a proxy's TLS handshakes, and times the outgoing ones.
 type bursts struct {
 	mu        sync.Mutex
 	byAddress map[string]*burst
+
+	dialing  atomic.Int64 // connection attempts to all addresses
+	yielding [4]sync.Mutex
+	next     atomic.Uint32 // selects one of yielding
+}
+
+// yield lets the runnable goroutines go first, and releases only a few callers each time. A burst's handshakes then start as fast as
+// the CPU allows. Otherwise they would fill the run queue, and connections that are already established would time out behind them.
+func (all *bursts) yield() {
+	lane := &all.yielding[all.next.Add(1)%uint32(len(all.yielding))]
+	lane.Lock()
+	defer lane.Unlock()
+	runtime.Gosched()
 }
 
 type burst struct {

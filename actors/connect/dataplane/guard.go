@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,8 +75,8 @@ func (p *sidecar) beginHandshake(c net.Conn) (done func(), ok bool) {
 		}
 		select {
 		case queue.slots <- struct{}{}:
-			if position > maxHandshakes {
-				runtime.Gosched() // Go runs a woken goroutine first, so the queue would starve the connections that have left it
+			if position > minBurst {
+				p.bursts.yield()
 			}
 			return func() {
 				<-queue.slots

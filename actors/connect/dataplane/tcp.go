@@ -292,6 +292,10 @@ func choiceOf(route traffic.Route, target *traffic.Target) traffic.Choice {
 
 // dial connects to an instance and verifies its identity, offering protocols through ALPN.
 func (p *sidecar) dial(ctx context.Context, target *traffic.Target, address string, protocols ...string) (net.Conn, error) {
+	defer p.bursts.dialing.Add(-1)
+	if p.bursts.dialing.Add(1) > minBurst {
+		p.bursts.yield()
+	}
 	conn, err := p.dialTarget(ctx, target, address, protocols)
 	if err != nil {
 		p.stats.to(target).failed.Inc()
