@@ -11,7 +11,10 @@ import (
 // protocols are those of the three services. Each service is named after its protocol.
 var protocols = []string{"http", "http2", "grpc"}
 
-// The subsets of each service. It has the instances a and b, with weights 1 and 4, and one whose port refuses connections.
+// weights holds each service's weights for the instances a and b. They are large, so that the order of requests matters.
+var weights = map[string][2]int{"http": {25, 100}, "http2": {31, 127}, "grpc": {100, 100}}
+
+// The subsets of each service. It has the instances a and b, and one whose port refuses connections.
 const (
 	subsetA        = "a"
 	subsetB        = "b"

@@ -11,4 +11,5 @@
 // Timing is compared by handshakes: one side sends its next piece only when the other has received the previous one, so a proxy that
 // holds data back stalls. Load balancing is compared by counts, within five standard deviations where it is random. A busy machine can
 // trigger a timeout, so a case that differs is repeated up to three times with longer timeouts, unless -strict is set.
+// Round robin is also compared by the order of the instances. Other connections stay idle during the cases, and are used after -idle.
 package parity

@@ -87,6 +87,8 @@ func generate(seed uint64, number int) *testCase {
 	case number%roundSize == 2 && c.Settings.Protocol == "http" && g.oneIn(2):
 		c.Spread, c.Ejects, c.Service.Status = 30, true, pick(g, "404", "502", "502")
 		c.Routes = routeAll(&api.ServiceRouteDestination{ServiceSubset: subsetB})
+	case number%roundSize == 3 && c.roundRobin():
+		c.Spread, c.Routes = 20, routeAll(&api.ServiceRouteDestination{ServiceSubset: subsetBoth})
 	default:
 		g.request(c)
 		g.response(c)
@@ -219,7 +221,7 @@ func (g generator) response(c *testCase) {
 		s.Status = pick(g, statuses...)
 	}
 	if g.oneIn(10) {
-		s.Interim = pick(g, []string{"100"}, []string{"102"}, []string{"103"}, []string{"103", "103"})
+		s.Interim = pick(g, []string{"100"}, []string{"102"}, []string{"103"}, []string{"103", "103"}, slices.Repeat([]string{"102"}, 10), slices.Repeat([]string{"102", "103"}, 150))
 	}
 	if !g.oneIn(5) && s.Status != "204" {
 		g.body(&s.content)

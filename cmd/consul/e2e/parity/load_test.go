@@ -78,12 +78,21 @@ func (x *exchange) spread() record {
 	if x.Ejects {
 		return record{lastResponse: last} // Envoy ejects an instance some time after the failure
 	}
+	run, longest := 0, 0
 	x.do(func() {
-		for _, a := range x.attempts {
+		for i, a := range x.attempts {
 			instances[a.instance]++
+			if run++; i > 0 && a.instance != x.attempts[i-1].instance {
+				run = 1
+			}
+			longest = max(longest, run)
 		}
 	})
 	r := record{responses: fmt.Sprint(outcomes), "instances used": strconv.Itoa(len(instances)), requestsToA: strconv.Itoa(instances[subsetA])}
+	if x.roundRobin() && x.Routes[0].Destination.ServiceSubset == subsetBoth {
+		w := weights[x.protocol]
+		r["instances take turns"] = strconv.FormatBool(longest <= w[1]/w[0]+1)
+	}
 	if b := x.Settings.Balancer; b != nil && b.HashPolicies != nil && x.Request.Headers != nil && len(instances) == 1 {
 		delete(r, requestsToA) // where a hash leads depends on the instances' ports
 	}

@@ -102,7 +102,8 @@ func (s *service) start(proxies meshtest.Proxies, plane string) {
 			},
 		},
 	}}})
-	for instance, weight := range map[string]int{subsetA: 1, subsetB: 4, subsetDead: 1} {
+	w := weights[s.protocol]
+	for instance, weight := range map[string]int{subsetA: w[0], subsetB: w[1], subsetDead: w[0]} {
 		id := s.protocol + "-" + instance
 		local := meshtest.Serve(s.t, func(ln net.Listener) { s.accept(ln, instance) })
 		check(s.t, s.agent.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{

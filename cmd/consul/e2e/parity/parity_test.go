@@ -52,6 +52,10 @@ func TestGeneratedCases(t *testing.T) {
 	for protocol, all := range cases {
 		p := &pair{t: t, seed: seed, envoy: envoys[protocol], builtIn: builtIns[protocol], tally: total}
 		running.Go(func() {
+			if *idleFlag > 0 && *caseFlag < 0 {
+				p.run(1, all[0]) // the first routes replace Envoy's listener
+				running.Go(p.checkIdle)
+			}
 			for round := range slices.Chunk(all, roundSize) {
 				p.check(round)
 			}
