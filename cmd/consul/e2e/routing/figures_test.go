@@ -56,29 +56,41 @@ func (f *flow) checkFigures(local, remote []telemetry.Pair) *disagreement {
 		return p.Caller.Name == f.plane.service(f.caller()) && slices.Contains(services, p.Callee.Name)
 	}
 	for _, p := range filter(local, own) {
+		callee := target{service: p.Callee.Name, datacenter: cmp.Or(p.Callee.Datacenter, dc1)}
+		if f.tally.reached[callee] > 0 && callee.datacenter == dc1 && !f.external && p.Source == telemetry.SourceCaller {
+			return disagree("figures", "the sidecars of %s do not report their traffic", callee.service)
+		}
 		n := int(p.Requests + p.Connections)
-		reported[target{service: p.Callee.Name, datacenter: cmp.Or(p.Callee.Datacenter, dc1)}] += n
+		reported[callee] += n
 		total, failed = total+n, failed+int(p.Errors+p.FailedConnections)
 	}
 	for _, p := range filter(remote, own) { // only the callee's datacenter sees a connection fail on its last hop
 		failed += int(p.FailedConnections)
 	}
 	t := f.tally
-	if total < t.sent-t.failed+t.unavailable || total > t.sent {
+	doubled, misplaced := f.imprecision()
+	if total < t.sent-t.failed+t.unavailable || total > t.sent+doubled {
 		return disagree("figures", "%d requests reported as %v; %d failed, and the others reached %v", total, reported, t.failed, t.reached)
 	}
-	if failed < t.unavailable || failed > t.failed {
+	if failed < t.unavailable || failed > t.failed+doubled {
 		return disagree("figures", "%d errors reported; want %d to %d", failed, t.unavailable, t.failed)
 	}
-	// During a failover, all requests in one of Envoy's stats flushes count for the target that received most.
-	tolerance := 0
-	if f.plane.name == meshtest.Envoy && f.has(failover) {
-		tolerance = t.unsettled
-	}
 	for callee, n := range t.reached {
-		if reported[callee] < n-tolerance {
+		if reported[callee] < n-misplaced {
 			return disagree("figures", "requests reported as %v, but they reached %v", reported, t.reached)
 		}
 	}
 	return nil
+}
+
+// imprecision returns the bounds of two documented limitations of Envoy's stats. A request that fails during a flush can count twice.
+// During a failover, all requests in one flush count for the target that received most.
+func (f *flow) imprecision() (doubled, misplaced int) {
+	if f.plane.name != meshtest.Envoy || !f.http {
+		return 0, 0
+	}
+	if f.has(failover) {
+		misplaced = f.tally.unsettled
+	}
+	return max(f.tally.failed-1, 0), misplaced
 }

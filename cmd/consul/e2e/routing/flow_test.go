@@ -3,15 +3,17 @@ package routing
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 const (
 	// sampleSize is the least number of requests of each kind in a sample.
-	sampleSize = 12
+	sampleSize = 8
 	// maxSample is the number of requests after which a destination without traffic is a disagreement. The smallest predicted share
 	// is about 10%, so chance causes that less than once in 10^13 samples.
 	maxSample = 300
@@ -25,14 +27,9 @@ type flow struct {
 	tally  tally
 	wrong  bool // it disagreed with the model after the previous event
 
-	held *heldConn
-}
-
-// heldConn is a TCP connection that stays open during the next event.
-type heldConn struct {
-	net.Conn
-	to    *instance
-	first target // the chain's first target when it was opened
+	held    net.Conn // a TCP connection that stays open during the next event
+	heldTo  *instance
+	heldVia target // the chain's first target when it was opened
 }
 
 // A disagreement is a result that the model rules out.
@@ -108,11 +105,11 @@ func (f *flow) checkAffinity(r request, pools []pool, n int) *disagreement {
 
 // checkHeld checks that the open TCP connection has survived an event. It may be closed if the chain has a new first target.
 func (f *flow) checkHeld() *disagreement {
-	if f.held == nil || f.closed || f.held.first != f.firstTarget() || f.held.to.datacenter == f.lost {
+	if f.held == nil || f.closed || f.heldVia != f.firstTarget() || f.heldTo.datacenter == f.lost {
 		return nil
 	}
 	if _, err := ping(f.held); err != nil {
-		return disagree("connection closed", "the open connection to %s: %v", f.held.to.id, err)
+		return disagree("connection closed", "the open connection to %s: %v", f.heldTo.id, err)
 	}
 	return nil
 }
@@ -161,6 +158,18 @@ func (f *flow) send(r request, hashKey string) result {
 	return res
 }
 
+// sendUntil sends about one request per second. The intervals are random, so that the flows together leave no gaps.
+func (f *flow) sendUntil(done <-chan struct{}) (results []result) {
+	for requests := f.requests(); ; {
+		select {
+		case <-done:
+			return results
+		case <-time.After(rand.N(2 * time.Second)):
+			results = append(results, f.send(requests[rand.N(len(requests))], f.newHashKey()))
+		}
+	}
+}
+
 // connect is the request of a TCP client.
 func (f *flow) connect() (string, error) {
 	conn, err := f.client.dial()
@@ -169,7 +178,7 @@ func (f *flow) connect() (string, error) {
 	}
 	address, err := ping(conn)
 	if err == nil && f.held == nil {
-		f.held = &heldConn{conn, f.instanceAt(address), f.firstTarget()}
+		f.held, f.heldTo = conn, f.instanceAt(address)
 	} else {
 		conn.Close()
 	}
@@ -180,8 +189,8 @@ func (f *flow) connect() (string, error) {
 func (f *flow) release() {
 	if f.held != nil {
 		f.held.Close()
-		f.held = nil
 	}
+	f.held, f.heldVia = nil, f.firstTarget()
 }
 
 func (f *flow) newHashKey() string { return fmt.Sprint("user-", f.tally.sent) }

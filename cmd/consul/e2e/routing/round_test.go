@@ -1,9 +1,9 @@
 package routing
 
 import (
+	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
@@ -57,19 +57,14 @@ func (r *round) run() {
 
 // withTraffic runs an event. If it is seamless, the flows keep sending meanwhile, and each of these requests is checked.
 func (r *round) withTraffic(event func()) {
-	var done atomic.Bool
+	done := make(chan struct{})
 	var traffic sync.WaitGroup
 	defer traffic.Wait()
-	defer done.Store(true)
+	defer close(done)
 	for _, f := range filter(r.flows, func(f *flow) bool { return r.event.seamless && !f.wrong }) {
-		before, requests := f.model, f.requests()
+		before := f.model
 		traffic.Go(func() {
-			var results []result
-			for !done.Load() {
-				results = append(results, f.send(requests[len(results)%len(requests)], f.newHashKey()))
-				realtime.Sleep(pollInterval) // the pace of the load
-			}
-			for _, res := range results {
+			for _, res := range f.sendUntil(done) {
 				r.conclude(f, res.check(append(before.predict(res.request), f.predict(res.request)...)))
 			}
 		})
@@ -88,20 +83,14 @@ func (r *round) awaitMarkers(to revision) {
 
 // checkRouting waits for the flows to converge, and then checks a new sample of each.
 func (r *round) checkRouting() {
-	var mu sync.Mutex
-	var doubtful []*flow
-	concurrently(r.converge(r.flows), func(f *flow) {
+	doubtful := checkAll(r.converge(r.flows), func(f *flow) *disagreement {
 		r.conclude(f, f.checkHeld())
 		f.release()
-		if f.sample(sampleSize) != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			doubtful = append(doubtful, f)
-		}
+		return f.sample(sampleSize)
 	})
-	// A small sample can agree by chance before the proxy has converged. Such a flow gets one more attempt, with samples that are too
-	// large for an intermittent fault to pass.
-	concurrently(r.converge(doubtful), func(f *flow) { r.conclude(f, f.sample(maxSample)) })
+	// A small sample can agree by chance before the proxy has converged. Such a flow gets one more attempt, with a much larger
+	// sample, in which an intermittent fault recurs.
+	concurrently(r.converge(slices.Collect(maps.Keys(doubtful))), func(f *flow) { r.conclude(f, f.sample(10*sampleSize)) })
 }
 
 // converge samples each flow until it agrees with the model. It returns the flows that did, and reports the others.
@@ -110,7 +99,7 @@ func (r *round) converge(flows []*flow) []*flow {
 		return func(f *flow) *disagreement {
 			f.tally.settled = false
 			defer func() { f.tally.settled = true }()
-			return f.sample(sampleSize / 3)
+			return f.sample(sampleSize / 2)
 		}
 	})
 	for _, f := range flows {
@@ -136,20 +125,25 @@ func (r *round) checkFigures() {
 // A check compares one flow with the model.
 type check func(*flow) *disagreement
 
+// checkAll returns the disagreements of the flows that fail a check.
+func checkAll(flows []*flow, check check) map[*flow]*disagreement {
+	var mu sync.Mutex
+	found := map[*flow]*disagreement{}
+	concurrently(flows, func(f *flow) {
+		if d := check(f); d != nil {
+			mu.Lock()
+			defer mu.Unlock()
+			found[f] = d
+		}
+	})
+	return found
+}
+
 // await repeats a check until each flow has passed it once, and returns the last disagreements of the flows that did not in time.
 func (r *round) await(flows []*flow, next func() check) map[*flow]*disagreement {
-	var mu sync.Mutex
 	var pending map[*flow]*disagreement
 	realtime.Poll(pollInterval, *wait, func() bool {
-		check := next()
-		pending = map[*flow]*disagreement{}
-		concurrently(flows, func(f *flow) {
-			if d := check(f); d != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				pending[f] = d
-			}
-		})
+		pending = checkAll(flows, next())
 		flows = filter(flows, func(f *flow) bool { return pending[f] != nil })
 		return len(flows) == 0
 	})

@@ -24,9 +24,10 @@ var (
 // meshes divides the cases by entry point. Transparent proxies and mesh gateways watch every service, so a single mesh would need
 // several times the CPU time.
 var meshes = map[string][]string{
-	"upstreams":     {declared, defaultPort, otherPort},
+	"upstreams":     {declared, terminating},
+	"named ports":   {defaultPort, otherPort},
 	"transparent":   {transparent, transparentPort},
-	"gateways":      {ingress, apiGateway, terminating},
+	"gateways":      {ingress, apiGateway},
 	"mesh gateways": {localGateway, remoteGateway},
 }
 
@@ -37,6 +38,9 @@ func TestRoutingAgrees(t *testing.T) {
 	if *agenttest.Envoy == "" {
 		t.Skip("needs Envoy and root: make routing")
 	}
+	// Dozens of processes share the machine. They need less CPU time with fewer garbage collections and one thread each.
+	t.Setenv("GOGC", "400")
+	t.Setenv("GOMAXPROCS", "1")
 	planes := selectPlanes(t)
 	setUpNetwork(t, planes)
 	startApplication(t)
