@@ -124,7 +124,9 @@ func (c *testCase) newRedirect(changed bool) *api.ServiceResolverConfigEntry {
 
 // newResolver sets a service's balancing policy and locality preference.
 func (c *testCase) newResolver(service string) *api.ServiceResolverConfigEntry {
-	r := &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: service, LoadBalancer: &api.LoadBalancer{Policy: c.combination[policy]}}
+	r := &api.ServiceResolverConfigEntry{
+		Kind: api.ServiceResolver, Name: service, ConnectTimeout: requestTimeout, LoadBalancer: &api.LoadBalancer{Policy: c.combination[policy]},
+	}
 	if c.is(policy, "peak_ewma") {
 		r.LoadBalancer.Policy, r.Meta = "least_request", map[string]string{costKey: "peak_ewma"}
 	}

@@ -38,6 +38,7 @@ const (
 	agentConfig = `
 		primary_datacenter = "dc1"
 		log_level          = "error"
+		gossip_lan { suspicion_mult = 100 } # a busy machine must not look like a failed node
 		connect { enabled = true, ca_config { csr_max_per_second = 0 } }`
 )
 

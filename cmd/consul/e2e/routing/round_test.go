@@ -90,7 +90,10 @@ func (r *round) checkRouting() {
 	})
 	// A small sample can agree by chance before the proxy has converged. Such a flow gets one more attempt, with a much larger
 	// sample, in which an intermittent fault recurs.
-	concurrently(r.converge(slices.Collect(maps.Keys(doubtful))), func(f *flow) { r.conclude(f, f.sample(10*sampleSize)) })
+	concurrently(r.converge(slices.Collect(maps.Keys(doubtful))), func(f *flow) {
+		f.release()
+		r.conclude(f, f.sample(10*sampleSize))
+	})
 }
 
 // converge samples each flow until it agrees with the model. It returns the flows that did, and reports the others.
@@ -154,6 +157,7 @@ func (r *round) await(flows []*flow, next func() check) map[*flow]*disagreement 
 func (r *round) conclude(f *flow, d *disagreement) {
 	if f.wrong = d != nil; f.wrong {
 		r.report.add(r, f, d)
+		f.release() // the held connection may have taken the wrong route
 	}
 }
 
