@@ -103,18 +103,18 @@ func (dep entryOf) watch(ctx context.Context, s *source, deliver func(any, error
 	read(ctx, s, agent, endpoint.ConfigEntryGet, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: dep.kind, Name: dep.name}, nil, deliver)
 }
 
-// ownDefaultsOf watches a gateway's service-defaults with the gateway's token, because the agent's may be unable to read it.
-type ownDefaultsOf struct{ name string }
+// ownEntryOf watches a config entry with the proxy's token, because a client agent's may be unable to read it.
+type ownEntryOf entryOf
 
-func (dep ownDefaultsOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
-	read(ctx, s, s.caller, endpoint.ConfigEntryGet, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.ServiceDefaults, Name: dep.name}, nil, deliver)
+func (dep ownEntryOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	read(ctx, s, s.caller, endpoint.ConfigEntryGet, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: dep.kind, Name: dep.name}, nil, deliver)
 }
 
 // jwtProviders watches all jwt-provider entries.
 type jwtProviders struct{}
 
 func (jwtProviders) watch(ctx context.Context, s *source, deliver func(any, error)) {
-	read(ctx, s, agent, endpoint.ConfigEntryList, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.JWTProvider}, func(reply *wire.IndexedConfigEntries) any {
+	read(ctx, s, s.caller, endpoint.ConfigEntryList, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.JWTProvider}, func(reply *wire.IndexedConfigEntries) any {
 		t := &proxy.JWTProviders{Providers: map[string]*api.JWTProviderConfigEntry{}}
 		for _, e := range reply.Entries {
 			if p, ok := wire.PlainEntry(e).(*api.JWTProviderConfigEntry); ok {

@@ -1,7 +1,9 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -34,15 +37,33 @@ func (dep boundRoutesOf) watch(ctx context.Context, s *source, deliver func(any,
 type httpRoutes struct{}
 
 func (httpRoutes) watch(ctx context.Context, s *source, deliver func(any, error)) {
-	read(ctx, s, agent, endpoint.ConfigEntryList, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.HTTPRoute}, func(reply *wire.IndexedConfigEntries) any {
-		var all []*api.HTTPRouteConfigEntry
-		for _, e := range reply.Entries {
-			if route, ok := wire.PlainEntry(e).(*api.HTTPRouteConfigEntry); ok {
-				all = append(all, route)
-			}
+	read(ctx, s, agent, endpoint.ConfigEntryList, &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.HTTPRoute}, httpRoutesIn, deliver)
+}
+
+// ownRoutes is httpRoutes with the gateway's token. It fails if ACLs hide the routes.
+type ownRoutes struct{}
+
+var errRoutesHidden = fmt.Errorf("%w: the gateway's token needs mesh:read to read http-route entries", wire.ErrPermissionDenied)
+
+func (ownRoutes) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	args := &wire.ConfigEntryQuery{Datacenter: s.Datacenter, Kind: api.HTTPRoute}
+	watch.Read(ctx, s.Watches, s.caller, endpoint.ConfigEntryList, args, func(u watch.Update[wire.IndexedConfigEntries]) {
+		if u.Err != nil || u.Reply.ResultsFilteredByACLs {
+			deliver(nil, cmp.Or(u.Err, errRoutesHidden))
+		} else {
+			deliver(httpRoutesIn(u.Reply), nil)
 		}
-		return &all
-	}, deliver)
+	})
+}
+
+func httpRoutesIn(reply *wire.IndexedConfigEntries) any {
+	var all []*api.HTTPRouteConfigEntry
+	for _, e := range reply.Entries {
+		if route, ok := wire.PlainEntry(e).(*api.HTTPRouteConfigEntry); ok {
+			all = append(all, route)
+		}
+	}
+	return &all
 }
 
 // services watches the list of all services.

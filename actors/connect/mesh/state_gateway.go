@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,9 +11,13 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// entry returns a config entry, or nil if it does not exist. known is false until its watch has a result.
+// entry returns a config entry, or nil if it does not exist. known is false until its watch has a result. If the agent's token may not
+// read it, the proxy's is tried.
 func entry[E any](res *watchResults, kind, name string) (e *E, known bool) {
 	reply := need[wire.ConfigEntryResponse](res, entryOf{kind, name})
+	if wire.IsDenied(res.results[entryOf{kind, name}].err) {
+		reply = cmp.Or(need[wire.ConfigEntryResponse](res, ownEntryOf{kind, name}), reply)
+	}
 	if reply == nil {
 		return nil, false
 	}

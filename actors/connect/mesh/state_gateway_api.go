@@ -25,6 +25,9 @@ func (res *watchResults) buildAPIGateway(snap *proxy.Snapshot) bool {
 	}
 	snap.Tokens = need[proxy.JWTProviders](res, jwtProviders{})
 	routes := need[[]*api.HTTPRouteConfigEntry](res, httpRoutes{})
+	if routes != nil && len(*routes) == 0 { // a client agent sees none without mesh:read
+		routes = need[[]*api.HTTPRouteConfigEntry](res, ownRoutes{})
+	}
 	if snap.Tokens == nil || routes == nil {
 		return false
 	}

@@ -13,7 +13,7 @@ func (res *watchResults) addGatewayExtensions(snap *proxy.Snapshot) bool {
 	if s.Kind == wire.ServiceKindConnectProxy || s.Kind == wire.ServiceKindTypical || len(s.Proxy.EnvoyExtensions) == 0 {
 		return true
 	}
-	reply := need[wire.ConfigEntryResponse](res, ownDefaultsOf{s.Service})
+	reply := need[wire.ConfigEntryResponse](res, ownEntryOf{api.ServiceDefaults, s.Service})
 	if reply == nil {
 		return false
 	}

@@ -19,7 +19,7 @@ func TestGatewayRefusesOnlyItsOwnSidecarExtension(t *testing.T) {
 			if res.needed = map[dependency]struct{}{}; res.addGatewayExtensions(snap) {
 				t.Errorf("%s starts before its service-defaults is known", kind)
 			}
-			res.results[ownDefaultsOf{"gw"}] = watchResult{value: reply}
+			res.results[ownEntryOf{api.ServiceDefaults, "gw"}] = watchResult{value: reply}
 			if !res.addGatewayExtensions(snap) || (snap.BuiltIn().Inbound.Connections != nil) != own {
 				t.Errorf("%s, in its own entry: %t: the problems are %v", kind, own, snap.BuiltIn().Problems)
 			}

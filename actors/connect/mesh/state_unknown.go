@@ -63,6 +63,9 @@ func (res *watchResults) unknown(snap *proxy.Snapshot) (texts []string, partial 
 		if known.value != nil || known.err == nil {
 			continue
 		}
+		if e, ok := dep.(entryOf); ok && res.results[ownEntryOf(e)] != (watchResult{}) {
+			continue // the proxy's token reads it instead
+		}
 		if _, ok := dep.(localProxyOf); ok {
 			texts = append(texts, "the registration: this agent has no such service")
 		} else {
