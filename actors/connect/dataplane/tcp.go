@@ -225,7 +225,7 @@ func (p *sidecar) outbound(find upstreamFinder, c net.Conn) {
 		p.proxyTCP(c, metrics, now.outboundPair(u.Callee), u.ID, rejecting(errNoRoute))
 		return
 	}
-	id, primary := u.ID, route.Target
+	id, primary := u.ID, u.NameOf(route.Target)
 	p.keepWhile(c, func(now *activePlan) bool {
 		next := find(now)
 		return next != nil && next.ID == id && next.LeadsTo(primary) && now.Enforced.Upstreams[id] == nil

@@ -3,7 +3,6 @@ package mesh
 import (
 	"cmp"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"time"
@@ -113,10 +112,8 @@ func keepSidecarsWithPort(t *proxy.Target, service, name string) (problem string
 // resolver remains, without the settings that select other instances.
 func portChain(snap *proxy.Snapshot, u *proxy.Upstream, isDefault bool) *proxy.Chain {
 	chain := *u.Chain.DiscoveryChain
-	chain.CustomizationHash = "port~" + u.Settings.DestinationPort // gives the port its own Envoy clusters
+	chain.CustomizationHash = "port~" + u.Settings.DestinationPort // gives the port its own Envoy clusters; a new name closes connections
 	if isDefault {
-		// Another service in this chain must not share a cluster with its own port of the same name.
-		chain.CustomizationHash += fmt.Sprintf("-%x", crc32.ChecksumIEEE([]byte(u.ID)))
 		return &proxy.Chain{DiscoveryChain: &chain, Problems: u.Chain.Problems}
 	}
 	chain.EnvoyExtensions = nil // a Lambda function has no ports

@@ -105,7 +105,7 @@ func TestPortsKeepTheirChainWhateverIsRegistered(t *testing.T) {
 
 func TestDefaultPortChangesDuringRollout(t *testing.T) {
 	chain, u := portUpstream(t, "http", "-", "http metrics")
-	if u.Chain.StartNode != chain.StartNode || len(u.Targets) != 2 || u.Chain.CustomizationHash == "port~http" {
+	if u.Chain.StartNode != chain.StartNode || len(u.Targets) != 2 || u.Chain.CustomizationHash != "port~http" {
 		t.Fatalf("the chain is %+v", u.Chain.DiscoveryChain)
 	}
 	for id, to := range chain.Targets {

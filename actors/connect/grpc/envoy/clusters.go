@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"fmt"
+	"hash/crc32"
 	"strings"
 	"time"
 
@@ -84,12 +86,15 @@ func (c *draft) takeCluster(name string, rank int) bool {
 // clusterOf returns a function that maps a target ID to its cluster name, or to "" if the target's peer is not yet known.
 func clusterOf(u *proxy.Upstream) func(target string) string {
 	return func(id string) string {
-		to := u.Chain.Targets[id]
+		to, hash := u.Chain.Targets[id], u.Chain.CustomizationHash
+		if to != nil && u.Port != nil && !u.SelectsPort(id) { // another service must not share a cluster with its own port of that name
+			hash += fmt.Sprintf("-%x", crc32.ChecksumIEEE([]byte(u.ID)))
+		}
 		switch t := u.Targets[id]; {
 		case to != nil && to.Peer == "":
-			return clusterName(u.Chain.CustomizationHash, to.Name)
+			return clusterName(hash, to.Name)
 		case to != nil && t != nil && t.Peer != nil:
-			return clusterName(u.Chain.CustomizationHash, importedName(to.Service, t.Peer))
+			return clusterName(hash, importedName(to.Service, t.Peer))
 		}
 		return ""
 	}

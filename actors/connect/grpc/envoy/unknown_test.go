@@ -62,3 +62,11 @@ func TestFailedMeshGatewayIsAvoided(t *testing.T) {
 		t.Errorf("want one healthy gateway: %s", got)
 	}
 }
+
+func TestOnlyItsOwnServiceUsesAPortsClusterName(t *testing.T) {
+	u := withStandby(&proxy.Target{}).Upstreams[0]
+	u.Port, u.Chain.CustomizationHash = &proxy.NamedPort{Name: "sql"}, "port~sql"
+	if own, other := startCluster(u), clusterOf(u)("standby"); own != "port~sql~"+dbCluster || other == "port~sql~standby" {
+		t.Errorf("the clusters are %s and %s", own, other)
+	}
+}
