@@ -6,7 +6,7 @@
 // It never breaks a working configuration:
 //
 //   - Updates are make-before-break. Listeners and routes wait until Envoy has ACKed clusters and endpoints, and a cluster is
-//     removed only when nothing else is left to send (next.go).
+//     removed only when nothing else is left to send. An aggregate cluster replaces a cluster after its members (next.go).
 //   - A NACKed resource is not resent until it changes. Envoy keeps the previous version, so its clusters are also kept.
 //   - Unless a NACK lists the resources that it rejects, Envoy may have discarded the whole response. Its resources are resent in
 //     ever smaller responses, until each has been ACKed or NACKed alone.

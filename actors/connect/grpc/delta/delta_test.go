@@ -85,7 +85,28 @@ func responses(s *Stream) string {
 
 func TestStream(t *testing.T) {
 	const cluster, endpoint, listener, route, secret = envoy.Cluster, envoy.Endpoint, envoy.Listener, envoy.Route, envoy.Secret
+	const members = "failover-target~0~a@1 failover-target~1~a@1"
 	for name, steps := range map[string][]step{
+		"an aggregate replaces a cluster after its members": {
+			{kind: cluster, initial: "a@1"},
+			{offer: map[envoy.Kind]string{cluster: "a@2 " + members}, want: "cluster:1 " + members},
+			{kind: cluster, nonce: "00000001", want: "cluster:2 a@2"},
+		},
+		"an aggregate does not wait for a rejected member": {
+			{kind: cluster, initial: "a@1"},
+			{offer: map[envoy.Kind]string{cluster: "a@2 " + members}, want: "cluster:1 " + members},
+			{kind: cluster, nonce: "00000001", refuse: "Error adding/updating cluster(s) failover-target~1~a: bad", want: "cluster:2 a@2"},
+		},
+		"members are renumbered": {
+			{kind: cluster}, {kind: listener},
+			{about: "a new aggregate does not wait", offer: map[envoy.Kind]string{cluster: "a@1 " + members}, want: "cluster:1 a@1 " + members},
+			{kind: cluster, nonce: "00000001"},
+			{about: "one fewer", offer: map[envoy.Kind]string{cluster: "a@2 failover-target~0~a@2"}, want: "cluster:2 failover-target~0~a@2"},
+			{kind: cluster, nonce: "00000002", want: "cluster:3 a@2"},
+			{kind: cluster, nonce: "00000003", want: "cluster:4 -failover-target~1~a"},
+			{kind: cluster, nonce: "00000004"},
+			{about: "one more", offer: map[envoy.Kind]string{cluster: "a@1 " + members}, want: "cluster:5 a@1 " + members},
+		},
 		"in order": {
 			{about: "nothing is known yet", kind: cluster},
 			{about: "the description comes", offer: map[envoy.Kind]string{cluster: "a@1 b@1", endpoint: "a@1 b@1", listener: "x@1", route: "r@1"}, want: "cluster:1 a@1 b@1"},

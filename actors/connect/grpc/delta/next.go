@@ -41,6 +41,9 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 			r.Resources = append(r.Resources, &discovery.Resource{Name: name, Version: resource.Version, Resource: resource.Body})
 		}
 	}
+	if kind == envoy.Cluster {
+		r.Resources = k.membersFirst(r.Resources)
+	}
 	slices.SortFunc(r.Resources, func(a, b *discovery.Resource) int { return strings.Compare(a.GetName(), b.GetName()) })
 	if alone := func(one *discovery.Resource) bool { return s.offered.Of[kind][one.GetName()].Alone }; len(r.Resources) > 1 {
 		first := r.Resources[0]
@@ -65,6 +68,25 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 		return nil
 	}
 	return s.send(kind, r)
+}
+
+// membersFirst postpones an aggregate cluster that would replace a working cluster before its members are ready. Envoy activates an
+// aggregate immediately, but ACKs the members only once they are warm. Their ACK or NACK releases the aggregate.
+//
+// An aggregate that gains members while others change is not postponed, because its active target may be moving to a new member.
+func (k *subscription) membersFirst(clusters []*discovery.Resource) []*discovery.Resource {
+	added, changed := map[string]bool{}, map[string]bool{} // by aggregate
+	for _, c := range clusters {
+		if aggregate, ok := envoy.AggregateOf(c.GetName()); ok && k.has[c.GetName()] == "" {
+			added[aggregate] = true
+		} else if ok {
+			changed[aggregate] = true
+		}
+	}
+	return slices.DeleteFunc(clusters, func(c *discovery.Resource) bool {
+		_, replaces := k.has[c.GetName()]
+		return replaces && added[c.GetName()] != changed[c.GetName()]
+	})
 }
 
 // removals returns a response that removes resources of one kind, once the proxy has everything else.

@@ -3,6 +3,7 @@ package envoy
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"google.golang.org/protobuf/proto"
@@ -29,6 +30,14 @@ const failoverPrefix = "failover-target~"
 // failoverName returns the name of an aggregate cluster's member. Member 0 is the primary target.
 func failoverName(member int, aggregate string) string {
 	return failoverPrefix + strconv.Itoa(member) + "~" + aggregate
+}
+
+// AggregateOf returns the aggregate cluster that a cluster is a member of, if any.
+func AggregateOf(cluster string) (aggregate string, ok bool) {
+	if rest, isMember := strings.CutPrefix(cluster, failoverPrefix); isMember {
+		_, aggregate, ok = strings.Cut(rest, "~")
+	}
+	return aggregate, ok
 }
 
 // passthroughName returns the cluster name for instances that are dialed directly.
