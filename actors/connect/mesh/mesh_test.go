@@ -103,7 +103,7 @@ func TestServersAway(t *testing.T) {
 		w.want("without servers", time.Hour, "nothing")
 		f.watch("", "").want("after a reconnect", time.Second, "port 21000 db=1")
 		f.publish("web", sidecar())
-		w.want("with another registration", time.Minute, "port 21000 db=1, partial, unknown: settings: Cannot reach the servers: a (invalid AddrPort): context canceled")
+		w.want("with another registration", time.Minute, "port 21000, partial, unknown: settings: Cannot reach the servers: a (invalid AddrPort): context canceled")
 		f.register("n2", inMesh("db-2"))
 		f.publish("web", sidecar("db"))
 		f.connect()

@@ -20,7 +20,8 @@ type watchResults struct {
 	// cache and previous hold values derived from the results, for the current and the previous build.
 	cache, previous map[any]any
 
-	lastLeaf *wire.IssuedCert // see gatewayLeaf
+	lastLeaf     *wire.IssuedCert // see gatewayLeaf
+	lastSettings resolvedSettings // see centralSettings
 }
 
 func newWatchResults() *watchResults { return &watchResults{results: map[dependency]watchResult{}} }
@@ -109,7 +110,7 @@ func (res *watchResults) register(snap *proxy.Snapshot, key proxyKey) (limits *a
 	if own == nil {
 		return nil, false
 	}
-	config := need[wire.ServiceConfigResponse](res, settingsOf{own})
+	config := res.centralSettings(own)
 	if config == nil {
 		return nil, false
 	}

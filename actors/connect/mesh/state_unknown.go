@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -20,7 +21,7 @@ import (
 //   - A failed watch keeps its last value. If a target's datacenter is lost, the target becomes the last resort for failover.
 //     Losing the local servers says nothing about any target, and changes nothing.
 //   - A target without a value has nil instances, and the proxy keeps the ones that it has.
-//   - An upstream whose chain, peer or named port is unknown is listed as pending, and the proxy keeps the one that it has.
+//   - An upstream whose settings, chain, peer or named port are unknown is listed as pending, and the proxy keeps the one that it has.
 
 // errNoResponse marks a dependency whose watch has timed out.
 var errNoResponse = errors.New("no response yet")
@@ -128,6 +129,34 @@ func (res *watchResults) gatewayLeaf(dep leafOf) *wire.IssuedCert {
 		res.lastLeaf = leaf
 	}
 	return res.lastLeaf
+}
+
+// resolvedSettings holds the settings that config entries add to a registration.
+type resolvedSettings struct {
+	of      *wire.NodeService
+	config  *wire.ServiceConfigResponse
+	missing []wire.PeeredServiceName // upstreams that have been registered since
+}
+
+// centralSettings returns a registration's settings from config entries. Until the servers respond, it returns the previous
+// registration's, if they still apply. Otherwise unavailable servers would keep a removed upstream open.
+func (res *watchResults) centralSettings(own *localProxy) *wire.ServiceConfigResponse {
+	dep, last := settingsOf{own}, &res.lastSettings
+	if config := need[wire.ServiceConfigResponse](res, dep); last.config == nil || !res.awaits(dep) {
+		*last = resolvedSettings{of: own.service, config: config}
+		return config
+	}
+	before, now := mesh.SettingsRequest(last.of), mesh.SettingsRequest(own.service)
+	if before.Name != now.Name || before.Mode != now.Mode || before.MeshGateway != now.MeshGateway {
+		return nil
+	}
+	last.missing = slices.DeleteFunc(now.UpstreamServiceNames, func(name wire.PeeredServiceName) bool { return slices.Contains(before.UpstreamServiceNames, name) })
+	return last.config
+}
+
+// lacks reports whether an upstream's settings are unknown.
+func (s *resolvedSettings) lacks(u *wire.Upstream) bool {
+	return slices.Contains(s.missing, wire.PeeredServiceName{ServiceName: wire.ServiceName{Name: u.DestinationName}, Peer: u.DestinationPeer})
 }
 
 // queryIsGone reports whether an error means that a prepared query does not exist.

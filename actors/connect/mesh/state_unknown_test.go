@@ -77,6 +77,30 @@ func TestListenerIsDeletedWithoutCA(t *testing.T) {
 	}
 }
 
+func TestUpstreamIsRemovedWithoutServers(t *testing.T) {
+	before, after := &localProxy{service: sidecar("kept", "removed")}, &localProxy{service: sidecar("kept", "added")}
+	res := resultsOf(map[dependency]any{
+		settingsOf{before}:                  &wire.ServiceConfigResponse{ProxyConfig: map[string]any{"protocol": "http"}},
+		chainOf{service: "kept", in: "dc1"}: chainWith(), chainOf{service: "added", in: "dc1"}: chainWith(),
+	})
+	res.results[settingsOf{after}] = watchResult{err: wire.ErrNoServers}
+	snap := sidecarWith()
+	for _, own := range []*localProxy{before, after} {
+		res.results[localProxyOf{}] = watchResult{value: own}
+		if _, ok := res.register(snap, proxyKey{}); !ok || snap.Service.Proxy.Config["protocol"] != "http" {
+			t.Fatalf("no settings for the upstreams %v", own.service.Proxy.Upstreams)
+		}
+	}
+	if got := idsOf(res.registeredUpstreams(snap)); got != "kept" || idsOf(snap.Pending) != "added" {
+		t.Errorf("the upstreams are %q, and %q are pending", got, idsOf(snap.Pending))
+	}
+	other := sidecar("kept")
+	other.Proxy.DestinationServiceName = "other"
+	if res.centralSettings(&localProxy{service: other}) != nil {
+		t.Error("a proxy got a different service's settings")
+	}
+}
+
 func TestGatewaysOfUnreachableDatacenter(t *testing.T) {
 	reported := &proxy.Instances{Nodes: wire.CheckServiceNodes{{}}}
 	res := resultsOf(map[dependency]any{

@@ -14,7 +14,7 @@ import (
 
 func compareID(a, b *proxy.Upstream) int { return strings.Compare(a.ID, b.ID) }
 
-// registeredUpstreams returns the upstreams in a proxy's registration, omitting any whose chain or peer is not yet known.
+// registeredUpstreams returns the upstreams in a proxy's registration, omitting any whose settings, chain or peer are not yet known.
 func (res *watchResults) registeredUpstreams(snap *proxy.Snapshot) []*proxy.Upstream {
 	var all []*proxy.Upstream
 	for i := range snap.Service.Proxy.Upstreams {
@@ -24,6 +24,10 @@ func (res *watchResults) registeredUpstreams(snap *proxy.Snapshot) []*proxy.Upst
 		}
 		if !identity.IncludesDefault(settings.DestinationNamespace, settings.DestinationPartition) {
 			continue // registered with an earlier release or with Consul
+		}
+		if res.lastSettings.lacks(settings) {
+			snap.Pending = append(snap.Pending, &proxy.Upstream{ID: upstreamID(settings), Settings: settings})
+			continue
 		}
 		if settings.DestinationPeer != "" {
 			if u := res.peerUpstream(snap, settings); u != nil {
