@@ -90,7 +90,7 @@ func TestDefaultToken(t *testing.T) {
 	})
 }
 
-// TestServersAway checks that a proxy keeps its snapshot while no server is reachable, even if its registration changes. A proxy
+// TestServersAway checks that a proxy keeps its snapshot while no server is reachable, except for a removed upstream. A proxy
 // that reconnects meanwhile gets the same snapshot.
 func TestServersAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
