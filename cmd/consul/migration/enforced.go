@@ -145,7 +145,8 @@ func reportGateway(c *cluster, entry string, e *enforcedEntry) {
 
 const (
 	jwtEffect = "requests without a valid JWT get 403, and all get 503 if the jwt-provider is missing"
-	jwtAdvice = "check that the jwt-provider exists, and that clients send its JWTs"
+	jwtAdvice = "check that the jwt-provider exists, and that clients send its JWTs. " +
+		"A rule without the JWT gets 503 if its service splits, redirects or fails over to a service behind the JWT"
 )
 
 func reportRoute(c *cluster, entry string, e *enforcedEntry) {

@@ -2,6 +2,7 @@ package match
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -19,10 +20,11 @@ var errComplexRegex = errors.New("its regular expression is too complex to combi
 
 // TargetRegex converts a regex for a path into one for the :path header, which includes the query. The result matches a request
 // that starts with prefix, and whose path would match if rewrite replaced that prefix. It is "" if there can be no such request.
-func TargetRegex(pathRegex, prefix, rewrite string) (string, error) {
+// steps measures the work that it took.
+func TargetRegex(pathRegex, prefix, rewrite string) (text string, steps int, err error) {
 	re, err := syntax.Parse(pathRegex, syntax.Perl)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	d, previous := &deriver{}, rune(-1)
 	for _, r := range rewrite {
@@ -30,19 +32,19 @@ func TargetRegex(pathRegex, prefix, rewrite string) (string, error) {
 		re = d.derive(re)
 	}
 	if re != nil {
-		re = d.withinPath(re)
+		d.write(re)
 	}
 	switch {
 	case d.steps > maxRegexSteps, d.boundary && (d.end || endsInWord(prefix) != endsInWord(rewrite)):
-		return "", errComplexRegex
+		return "", d.steps, errComplexRegex
 	case re == nil:
-		return "", nil
+		return "", d.steps, nil
 	}
-	text := regexp.QuoteMeta(prefix) + `(?:` + re.String() + `)` + optionalQuery
+	text = regexp.QuoteMeta(prefix) + d.text.String() + optionalQuery
 	if _, err := syntax.Parse(text, syntax.Perl); err != nil || len(text) > maxRegexBytes || strings.Contains(text, `\x{`) {
-		return "", errComplexRegex
+		return "", d.steps, errComplexRegex
 	}
-	return text, nil
+	return text, d.steps, nil
 }
 
 const optionalQuery = `(?:\?.*)?`
@@ -55,8 +57,9 @@ type deriver struct {
 	next     rune
 	context  syntax.EmptyOp // the assertions that hold before next
 	steps    int
-	boundary bool // the result tests a word boundary
-	end      bool // the result tests for the end of the path
+	text     strings.Builder // the result
+	boundary bool            // the result tests a word boundary
+	end      bool            // the result tests for the end of the path
 }
 
 func (d *deriver) exhausted() bool {
@@ -85,6 +88,7 @@ func (d *deriver) derive(re *syntax.Regexp) *syntax.Regexp {
 		return concat(d.derive(re.Sub[0]), rest)
 	case syntax.OpConcat:
 		for i, sub := range re.Sub {
+			d.steps += len(re.Sub) / 16 // concat copies them
 			if options = append(options, concat(d.derive(sub), re.Sub[i+1:]...)); !d.matchesEmpty(sub) {
 				break
 			}
@@ -145,58 +149,98 @@ func (d *deriver) matchesEmpty(re *syntax.Regexp) bool {
 	return d.context&assertions[re.Op] != 0 || slices.ContainsFunc(re.Sub, d.matchesEmpty)
 }
 
-// withinPath returns a regex that does not continue into the query, and in which $ is the end of the path.
-func (d *deriver) withinPath(re *syntax.Regexp) *syntax.Regexp {
+// write prints a regex so that it does not continue into the query, and $ is the end of the path. It calls Regexp.String only for
+// literals and assertions, because that takes milliseconds for each wide character class.
+func (d *deriver) write(re *syntax.Regexp) {
 	if d.steps += len(re.Rune); d.exhausted() {
-		return re
+		return
 	}
 	switch re.Op {
-	case syntax.OpLiteral:
-		if slices.Contains(re.Rune, '?') {
-			return pathCharacters(nil)
-		}
 	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
-		return pathCharacters([]rune{0, unicode.MaxRune})
+		d.text.WriteString(`[^?]`)
 	case syntax.OpCharClass, syntax.OpNoMatch:
-		return pathCharacters(re.Rune)
+		d.text.WriteString(pathCharacters(re.Rune))
 	case syntax.OpEndLine, syntax.OpEndText:
 		d.end = true
-		end, _ := syntax.Parse(optionalQuery+`\z`, syntax.Perl)
-		return end
-	case syntax.OpCapture: // its name could appear twice
-		return d.withinPath(re.Sub[0])
+		d.text.WriteString(optionalQuery + `\z`)
+	case syntax.OpCapture, syntax.OpConcat: // a capture's name could appear twice
+		for _, sub := range re.Sub {
+			d.write(sub)
+		}
+	case syntax.OpAlternate, syntax.OpStar, syntax.OpPlus, syntax.OpQuest, syntax.OpRepeat:
+		separator := "(?:"
+		for _, sub := range re.Sub {
+			d.text.WriteString(separator)
+			d.write(sub)
+			separator = "|"
+		}
+		d.text.WriteString(")" + quantifier(re))
 	default:
 		d.boundary = d.boundary || re.Op == syntax.OpWordBoundary || re.Op == syntax.OpNoWordBoundary
+		if slices.Contains(re.Rune, '?') {
+			d.text.WriteString(pathCharacters(nil))
+		} else {
+			d.text.WriteString(re.String())
+		}
 	}
-	changed := *re
-	changed.Sub = nil
-	for _, sub := range re.Sub {
-		changed.Sub = append(changed.Sub, d.withinPath(sub))
+}
+
+var quantifiers = map[syntax.Op]string{syntax.OpStar: "*", syntax.OpPlus: "+", syntax.OpQuest: "?"}
+
+func quantifier(re *syntax.Regexp) string {
+	switch {
+	case re.Op != syntax.OpRepeat:
+		return quantifiers[re.Op]
+	case re.Max < 0:
+		return fmt.Sprintf("{%d,}", re.Min)
 	}
-	return &changed
+	return fmt.Sprintf("{%d,%d}", re.Min, re.Max)
 }
 
 // pathCharacters returns a character class without the question mark. Envoy may compile regexes as Latin-1, where \x{100} is an
-// error, so the class keeps either all non-ASCII characters or none. It includes NUL, which no path contains, so that neither an empty
-// class nor an open-ended one is printed with such an escape.
-func pathCharacters(ranges []rune) *syntax.Regexp {
-	class := []rune{0, 0}
-	add := func(from, to rune) {
-		switch last := &class[len(class)-1]; {
-		case from > to:
-		case from <= *last+1:
-			*last = to
-		default:
-			class = append(class, from, to)
-		}
-	}
+// error, so the class keeps either all non-ASCII characters or none. It lists NUL, which no path contains, so that it is never empty.
+func pathCharacters(ranges []rune) string {
+	var has [unicode.MaxASCII + 1]bool
+	class, negated := []byte(`[\x00`), false
 	for r := range slices.Chunk(ranges, 2) {
-		from, to := r[0], r[1]
-		if from > unicode.MaxASCII+1 || to < unicode.MaxRune {
-			to = min(to, unicode.MaxASCII)
+		for c := r[0]; c <= min(r[1], unicode.MaxASCII); c++ {
+			has[c] = c != '?'
 		}
-		add(from, min(to, '?'-1))
-		add(max(from, '?'+1), to)
+		if r[0] <= unicode.MaxASCII+1 && r[1] == unicode.MaxRune {
+			class, negated = []byte(`[^\x00`), true
+		}
 	}
-	return &syntax.Regexp{Op: syntax.OpCharClass, Rune: class}
+	for c := 1; c < len(has); c++ {
+		from := c
+		for c < len(has) && has[c] != negated {
+			c++
+		}
+		if c > from {
+			class = fmt.Appendf(class, `\x%02x-\x%02x`, from, c-1)
+		}
+	}
+	return string(class) + "]"
+}
+
+// wideRange matches a Unicode class, or the end of a range beyond ASCII. The parser may have to fold each of their characters.
+var wideRange = regexp.MustCompile(`\\[pP]|-(?:\\x\{|[^\x00-\x7f])`)
+
+// RegexSteps estimates the work of compiling a regex, in the steps of TargetRegex.
+func RegexSteps(regex string) int {
+	steps := len(regex) + maxRegexSteps*len(wideRange.FindAllStringIndex(regex, -1))
+	if re, err := syntax.Parse(regex, syntax.Perl); err == nil {
+		steps += expandedSize(re)
+	}
+	return steps
+}
+
+func expandedSize(re *syntax.Regexp) int {
+	size := 1
+	if re.Op == syntax.OpLiteral {
+		size = len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		size += expandedSize(sub) * max(1, re.Min, re.Max)
+	}
+	return size
 }

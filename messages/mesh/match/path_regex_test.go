@@ -18,9 +18,9 @@ func TestTargetRegexAgreesWithRewriting(t *testing.T) {
 	}
 	matched := 0
 	for range 400 {
-		regex := some(1, `^ (?i)`) + "/" + some(3, `a b / .* . [ab?]+ \pL [^\x00-/] (a|b/)* (?P<n>a?b) (a?){2} b{1,2} a{0} (/|$) \? \b \B ^ $ |/a`)
+		regex := some(1, `^ (?i)`) + "/" + some(3, `a b / .* . [ab?]+ \pL [^\x00-/] (a|b/)* (?P<n>a?b) (a?){2} b{1,2} a{2,} [^a] a{0} (/|$) \? \b \B ^ $ |/a`)
 		prefix, rewrite := "/"+some(2, "a b / ."), "/"+some(2, "a b A /")
-		text, err := TargetRegex(regex, prefix, rewrite)
+		text, _, err := TargetRegex(regex, prefix, rewrite)
 		if err != nil {
 			if !strings.Contains(strings.ToLower(regex), `\b`) {
 				t.Errorf("%s: %v", regex, err)
@@ -45,7 +45,7 @@ func TestTargetRegexAgreesWithRewriting(t *testing.T) {
 }
 
 func TestTargetRegexIsBounded(t *testing.T) {
-	if text, err := TargetRegex(`/(a*a?|a+b?)*(.*a){50}`, "/", "/"+strings.Repeat("a", 500)); err == nil {
+	if text, _, err := TargetRegex(`/(a*a?|a+b?)*(.*a){50}`, "/", "/"+strings.Repeat("a", 500)); err == nil {
 		t.Errorf("no error, and %d bytes", len(text))
 	}
 }

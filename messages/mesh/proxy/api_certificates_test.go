@@ -27,7 +27,7 @@ func TestCertificateSelection(t *testing.T) {
 		}
 		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
-	b := &apiBuilder{Snapshot: (&Snapshot{API: &API{}}).At(time.Now())}
+	b := newAPIBuilder((&Snapshot{API: &API{}}).At(time.Now()))
 	usual := valid(-1, 5, "a.test")
 	for name, tt := range map[string]struct{ first, second, want string }{
 		"distinct":                  {usual, valid(-1, 9, "b.test"), "1[a.test] 2[b.test] 1[]"},

@@ -2,10 +2,8 @@ package proxy
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/hashicorp/consul/api"
 
@@ -15,9 +13,6 @@ import (
 
 // A proxy applies one route to a request, so an API gateway's rule becomes one route for each route of its services' routers. These
 // routes together match exactly the rule's requests, and all have its policy.
-
-// maxRouterKB limits the routes that one service's router adds to a gateway. Each route counts as at least 1 KB.
-const maxRouterKB = 4096
 
 // apiHost returns a virtual host whose router holds the rules and leads into their services' chains.
 func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
@@ -38,14 +33,13 @@ func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
 			continue
 		}
 		add(guard, rewriteGuards(r.routeTo(r.Services[0]))...) // all services have the same rewrite
-		services := slices.DeleteFunc(slices.Clone(r.Services), func(s api.HTTPService) bool { return b.UpstreamTo(s.Name) == nil })
 		var routes []*wire.DiscoveryRoute
-		for i, share := range sharesOf(services) {
-			for _, route := range b.usableRoutes(r, services[i]) {
+		for i, share := range sharesOf(r.usable) {
+			for _, route := range b.usableRoutes(r, r.usable[i]) {
 				if route.rewrites() {
 					add(guard, rewriteGuards(route.Definition)...)
 				}
-				if routes = append(routes, route.DiscoveryRoute); len(services) > 1 {
+				if routes = append(routes, route.DiscoveryRoute); len(r.usable) > 1 {
 					h.Shares[route.DiscoveryRoute] = share
 				}
 			}
@@ -109,29 +103,18 @@ func (r apiRoute) rewrites() bool {
 	return r.inner != nil && r.inner.Destination != nil && r.inner.Destination.PrefixRewrite != ""
 }
 
-// usableRoutes is routesTo without the routes that would bypass a JWT requirement.
-func (b *apiBuilder) usableRoutes(r apiRule, s api.HTTPService) []apiRoute {
-	all := b.routesTo(r, s)
-	usual := all[len(all)-1].services()
-	return slices.DeleteFunc(all, func(route apiRoute) bool {
-		protected := b.bypassedRule(route, usual)
-		if protected != "" {
-			b.skip(route, fmt.Errorf("it could bypass the JWT requirement of %s; require the same JWT, or route these requests in the http-route", protected))
-		}
-		return protected != ""
-	})
-}
-
 func (b *apiBuilder) skip(r apiRoute, why error) {
 	const maxReports = 20 // for one router
-	if b.skipped[r.to]++; b.skipped[r.to] <= maxReports {
+	budget := b.budgetOf(r.to)
+	if budget.skipped++; budget.skipped <= maxReports {
 		b.report(fmt.Errorf("route %d of service-router/%s does not apply to %s: %w", r.index, r.to.ID, r.rule.name, why))
-	} else if b.skipped[r.to] == maxReports+1 {
+	} else if budget.skipped == maxReports+1 {
 		b.report(fmt.Errorf("more routes of service-router/%s do not apply: correct the reported ones to see them", r.to.ID))
 	}
 }
 
-// routesTo returns a rule's routes to a service whose chain is known. The last one matches all of the rule's requests.
+// routesTo returns a rule's routes to a service whose chain is known. The last one matches all of the rule's requests. It is the
+// only one if the router exceeds its budget.
 func (b *apiBuilder) routesTo(r apiRule, s api.HTTPService) (all []apiRoute) {
 	u, outer := b.UpstreamTo(s.Name), r.routeTo(s)
 	rest := apiRoute{DiscoveryRoute: &wire.DiscoveryRoute{Definition: outer, NextNode: u.Chain.StartNode}, rule: r, to: u, outer: outer}
@@ -141,22 +124,23 @@ func (b *apiBuilder) routesTo(r apiRule, s api.HTTPService) (all []apiRoute) {
 	}
 	last := len(start.Routes) - 1 // the compiler's catch-all route
 	rest.NextNode = start.Routes[last].NextNode
-	for i, inner := range start.Routes[:last] {
+	budget := b.budgetOf(u)
+	for i := 0; i < last && !budget.exceeded(); i++ {
+		inner := start.Routes[i]
+		budget.steps += u.Chain.routeSteps(inner.Definition)
 		route := apiRoute{rule: r, to: u, outer: outer, inner: cmp.Or(inner.Definition, &api.ServiceRoute{}), index: i}
-		joined, err := u.Chain.joinRoutes(outer, route.inner, r.Filters.RetryFilter != nil)
+		joined, err := u.Chain.joinRoutes(outer, route.inner, r.Filters.RetryFilter != nil, budget)
 		if err != nil {
 			b.skip(route, err)
 		}
-		if joined == nil {
-			continue
+		if joined != nil {
+			budget.kb += 1 + routeBytes(joined)>>10
+			route.DiscoveryRoute = &wire.DiscoveryRoute{Definition: joined, NextNode: inner.NextNode}
+			all = append(all, route)
 		}
-		text, _ := json.Marshal(joined) // plain data
-		if b.routerKB[u] += 1 + len(text)>>10; b.routerKB[u] > maxRouterKB {
-			b.report(fmt.Errorf("service-router/%s does not apply to %s: it would add more than %d routes or kilobytes to the gateway; use fewer routes, matches or host names", u.ID, r.name, maxRouterKB))
-			return []apiRoute{rest}
-		}
-		route.DiscoveryRoute = &wire.DiscoveryRoute{Definition: joined, NextNode: inner.NextNode}
-		all = append(all, route)
+	}
+	if budget.exceeded() {
+		all = nil
 	}
 	return append(all, rest)
 }

@@ -20,7 +20,8 @@ type apiRule struct {
 	api.HTTPMatch
 	*api.HTTPRouteRule
 	policy apigateway.Policy
-	name   string // for errors
+	name   string            // for errors
+	usable []api.HTTPService // the services that get its requests
 }
 
 var errUnbound = errors.New("the route is not bound to the listener: see the Status of the route")
@@ -47,7 +48,7 @@ func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, boun
 			matches = []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchPrefix, Value: "/"}}}
 		}
 		for _, m := range matches {
-			all = append(all, apiRule{m, rule, policy, name})
+			all = append(all, apiRule{HTTPMatch: m, HTTPRouteRule: rule, policy: policy, name: name})
 		}
 	}
 	return all
@@ -71,6 +72,9 @@ func (b *apiBuilder) rulesByHost(listeners []*APIListener) (rules map[string][]a
 	for _, l := range listeners {
 		for i, route := range slices.Concat(l.HTTPRoutes, l.Unbound) {
 			own := b.rules(l, route, i < len(l.HTTPRoutes))
+			for j := range own {
+				b.selectServices(&own[j])
+			}
 			for _, host := range hostnames(route.Hostnames, cmp.Or(l.Hostname, "*")) {
 				all, restricted = append(all, hostRules{host, own}), restricted || slices.ContainsFunc(own, apiRule.restricted)
 			}

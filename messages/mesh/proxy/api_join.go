@@ -18,11 +18,11 @@ import (
 
 // joinRoutes returns the route for the requests that match a gateway's route and then, as that route forwards them, a route of the
 // chain's router. It returns nil if there are none, or with an error if one route cannot describe them. Where both routes have a
-// setting, the gateway's wins.
-func (c *Chain) joinRoutes(outer, inner *api.ServiceRoute, outerRetries bool) (*api.ServiceRoute, error) {
+// setting, the gateway's wins. It charges its work on regexes to the router's budget.
+func (c *Chain) joinRoutes(outer, inner *api.ServiceRoute, outerRetries bool, budget *routerBudget) (*api.ServiceRoute, error) {
 	in := cmp.Or(cmp.Or(inner.Match, &api.ServiceRouteMatch{}).HTTP, &api.ServiceRouteHTTPMatch{})
 	next := cmp.Or(inner.Destination, &api.ServiceRouteDestination{})
-	j := &joinedRoute{chain: c, match: *outer.Match.HTTP, to: *outer.Destination}
+	j := &joinedRoute{chain: c, budget: budget, match: *outer.Match.HTTP, to: *outer.Destination}
 	j.match.Header, j.match.QueryParam = slices.Clip(j.match.Header), slices.Concat(j.match.QueryParam, in.QueryParam)
 	if !j.addMethods(in.Methods) || !j.addPath(in, next.PrefixRewrite) {
 		return nil, nil
@@ -46,10 +46,11 @@ func (c *Chain) joinRoutes(outer, inner *api.ServiceRoute, outerRetries bool) (*
 
 // joinedRoute is a gateway's route while a router's conditions are added to it. Each add method returns false if no request can match.
 type joinedRoute struct {
-	chain *Chain
-	match api.ServiceRouteHTTPMatch
-	to    api.ServiceRouteDestination
-	err   error // a condition cannot be added
+	chain  *Chain
+	budget *routerBudget
+	match  api.ServiceRouteHTTPMatch
+	to     api.ServiceRouteDestination
+	err    error // a condition cannot be added
 }
 
 func (j *joinedRoute) addMethods(methods []string) bool {
@@ -73,7 +74,7 @@ func (j *joinedRoute) addPath(in *api.ServiceRouteHTTPMatch, rewrite string) boo
 			j.to.PrefixRewrite = rewrite + rest
 		}
 	case m.PathPrefix == "" && forwarded != "": // the rule forwards a single path
-		return literal == "" && j.chain.matchesPath(in.PathRegex, forwarded)
+		return literal == "" && j.affords(in.PathRegex) && j.chain.matchesPath(in.PathRegex, forwarded)
 	case literal == "":
 		return j.addRegex(in.PathRegex)
 	default:
@@ -121,14 +122,19 @@ func (j *joinedRoute) addRegex(regex string) bool {
 	type key struct{ regex, prefix, rewrite string }
 	type result struct {
 		regex string
+		steps int
 		err   error
+	}
+	if !j.affords(regex) {
+		return false
 	}
 	m := &j.match
 	k := key{regex, m.PathPrefix, cmp.Or(j.to.PrefixRewrite, m.PathPrefix)}
 	target := Derive(&j.chain.Derived, k, func() (r result) {
-		r.regex, r.err = match.TargetRegex(k.regex, k.prefix, k.rewrite)
+		r.regex, r.steps, r.err = match.TargetRegex(k.regex, k.prefix, k.rewrite)
 		return r
 	})
+	j.budget.steps += target.steps
 	if m.PathRegex == "" && j.to.PrefixRewrite == "" {
 		j.keepPrefix()
 		m.PathPrefix, m.PathRegex = "", regex
@@ -136,6 +142,15 @@ func (j *joinedRoute) addRegex(regex string) bool {
 		m.Header, j.err = append(m.Header, api.ServiceRouteHTTPMatchHeader{Name: ":path", Regex: target.regex}), target.err
 	}
 	return target.regex != "" || target.err != nil
+}
+
+// affords charges for compiling a regex, and reports whether the budget allows that.
+func (j *joinedRoute) affords(regex string) bool {
+	type key struct{ regex string }
+	if !j.budget.exceeded() {
+		j.budget.steps += Derive(&j.chain.Derived, key{regex}, func() int { return match.RegexSteps(regex) })
+	}
+	return !j.budget.exceeded()
 }
 
 func (c *Chain) matchesPath(regex, path string) bool {
@@ -156,7 +171,8 @@ func cutPrefix(text, prefix string, ignoreCase bool) (rest string, ok bool) {
 func (j *joinedRoute) addHeader(h api.ServiceRouteHTTPMatchHeader, rule *api.ServiceRouteDestination) bool {
 	change := changeOf(rule.RequestHeaders, h.Name)
 	matches := func() bool {
-		return match.ForRoute(&api.ServiceRouteMatch{HTTP: &api.ServiceRouteHTTPMatch{Header: []api.ServiceRouteHTTPMatchHeader{h}}}).Matches(&match.Request{Header: change})
+		return j.affords(h.Regex) &&
+			match.ForRoute(&api.ServiceRouteMatch{HTTP: &api.ServiceRouteHTTPMatch{Header: []api.ServiceRouteHTTPMatchHeader{h}}}).Matches(&match.Request{Header: change})
 	}
 	added := len(change.values) > 0
 	switch {

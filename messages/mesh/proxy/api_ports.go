@@ -71,6 +71,7 @@ func (snap *Snapshot) APIPorts() (ports []*APIPort, problems []error) {
 		byPort[l.Port] = append(byPort[l.Port], l)
 	}
 	b := newAPIBuilder(snap)
+	b.protected = newProtection(snap)
 	for _, l := range snap.API.Listeners {
 		if listeners := byPort[l.Port]; listeners[0] == l {
 			if p := b.port(listeners); p != nil {
@@ -86,18 +87,18 @@ type apiBuilder struct {
 	*Snapshot
 	problems []error
 
-	routerKB  map[*Upstream]int     // the size of the routes that each router has added
-	skipped   map[*Upstream]int     // how often one of its routes could not be applied
-	protected map[string][]apiRoute // see protectedRoutes; nil until it is needed
+	reported  map[string]bool // the texts of the problems
+	budgets   map[*Upstream]*routerBudget
+	protected *protection
 }
 
 func newAPIBuilder(snap *Snapshot) *apiBuilder {
-	return &apiBuilder{Snapshot: snap, routerKB: map[*Upstream]int{}, skipped: map[*Upstream]int{}}
+	return &apiBuilder{Snapshot: snap, reported: map[string]bool{}, budgets: map[*Upstream]*routerBudget{}}
 }
 
 func (b *apiBuilder) report(err error) {
-	if !slices.ContainsFunc(b.problems, func(have error) bool { return have.Error() == err.Error() }) {
-		b.problems = append(b.problems, err)
+	if text := err.Error(); !b.reported[text] {
+		b.problems, b.reported[text] = append(b.problems, err), true
 	}
 }
 
@@ -147,6 +148,10 @@ func (b *apiBuilder) tcpTarget(listeners []*APIListener) *Upstream {
 		return nil
 	}
 	if err := wire.CheckTenancy(only); err != nil { // stored by an earlier release
+		b.report(Refusal("tcp-route/"+only.Name, err))
+		return nil
+	}
+	if err := b.chainBypass(apiRule{HTTPRouteRule: &api.HTTPRouteRule{}}, only.Services[0].Name); err != nil {
 		b.report(Refusal("tcp-route/"+only.Name, err))
 		return nil
 	}

@@ -28,7 +28,7 @@ type edge struct {
 }
 
 // newEdge returns a gateway for the rules of an http-route and the routes of shop's router, both as JSON.
-func newEdge(t *testing.T, rules, routes string) *edge {
+func newEdge(t *testing.T, rules, routes string, more ...wire.ConfigEntry) *edge {
 	t.Helper()
 	route, router := &api.HTTPRouteConfigEntry{Name: "r"}, &api.ServiceRouterConfigEntry{Name: "shop"}
 	if err := cmp.Or(json.Unmarshal([]byte("["+rules+"]"), &route.Rules), json.Unmarshal([]byte("["+routes+"]"), &router.Routes)); err != nil {
@@ -36,6 +36,9 @@ func newEdge(t *testing.T, rules, routes string) *edge {
 	}
 	entries := map[string]wire.ConfigEntry{
 		"service-router/shop": router, "proxy-defaults/global": &api.ProxyConfigEntry{Config: map[string]any{"protocol": "http"}},
+	}
+	for _, e := range more {
+		entries[e.GetKind()+"/"+e.GetName()] = e
 	}
 	snap := snapshot()
 	for _, name := range []string{"checkout", "shop"} {
@@ -159,20 +162,19 @@ func TestAPIGatewayAgreesWithSidecar(t *testing.T) {
 }
 
 func TestRoutersDoNotWeakenAPIGateways(t *testing.T) {
-	rule := func(prefix, filters, service string) string {
-		return fmt.Sprintf(`{"Matches":[{"Path":{"Match":"prefix","Value":%q}}],"Filters":{%s},"Services":[{"Name":%q}]}`, prefix, filters, service)
-	}
+	rule := prefixRule
 	pay := func(to string) string { return `{"Match":{"HTTP":{"PathPrefix":"/pay/"}},"Destination":{` + to + `}}` }
 	const jwt, toRoot, toCheckout = `"JWT":{"Providers":[{"Name":"idp"}]}`, `"URLRewrite":{"Path":"/"}`, `"Service":"checkout"`
 	open := rule("/", "", "shop")
 	for name, c := range map[string]struct{ rules, routes, path, want, problem string }{
-		"protected service": {open + "," + rule("/c/", jwt+","+toRoot, "checkout"), pay(toCheckout), "/pay/", "shop /pay/ map[]", "JWT requirement of rule 1"},
-		"protected path":    {open + "," + rule("/admin", jwt, "shop"), pay(`"PrefixRewrite":"/"`), "/pay/admin", "shop /pay/admin map[]", "JWT requirement of rule 1"},
-		"unprotected path":  {open + "," + rule("/admin", jwt, "checkout"), pay(toCheckout), "/pay/", "checkout /pay/ map[]", "[]"},
-		"same JWT":          {rule("/", jwt, "shop") + "," + rule("/c/", jwt+","+toRoot, "checkout"), pay(toCheckout), "/pay/", "checkout /pay/ map[]", "[]"},
-		"rule's guard":      {rule("/s/", toRoot, "shop"), pay(toCheckout), "/s/pay/../../x", "denied", "[]"},
-		"router's guard":    {open, pay(`"PrefixRewrite":"/public/"`), "/pay/%2e%2e/x", "denied", "[]"},
-		"private variable":  {open, pay(toCheckout + `,"RequestHeaders":{"Set":{"x":"%ENVIRONMENT(KEY)%"}}`), "/pay/", "checkout /pay/ map[]", "[]"},
+		"protected service":     {open + "," + rule("/c/", jwt+","+toRoot, "checkout"), pay(toCheckout), "/pay/", "shop /pay/ map[]", "JWT requirement of rule 1"},
+		"protected path":        {open + "," + rule("/admin", jwt, "shop"), pay(`"PrefixRewrite":"/"`), "/pay/admin", "shop /pay/admin map[]", "JWT requirement of rule 1"},
+		"neighbor's other path": {open + "," + rule("/admin", jwt, "checkout"), pay(toCheckout), "/pay/", "shop /pay/ map[]", "JWT requirement of rule 1"},
+		"own other path":        {open + "," + rule("/admin", jwt, "shop"), pay(`"PrefixRewrite":"/.pub/"`), "/pay/", "shop /.pub/ map[]", "[]"},
+		"same JWT":              {rule("/", jwt, "shop") + "," + rule("/c/", jwt+","+toRoot, "checkout"), pay(toCheckout), "/pay/", "checkout /pay/ map[]", "[]"},
+		"rule's guard":          {rule("/s/", toRoot, "shop"), pay(toCheckout), "/s/pay/../../x", "denied", "[]"},
+		"router's guard":        {open, pay(`"PrefixRewrite":"/public/"`), "/pay/%2e%2e/x", "denied", "[]"},
+		"private variable":      {open, pay(toCheckout + `,"RequestHeaders":{"Set":{"x":"%ENVIRONMENT(KEY)%"}}`), "/pay/", "checkout /pay/ map[]", "[]"},
 		"gateway's headers": {
 			rule("/", `"Headers":[{"Set":{"X":"rule"},"Remove":["Y"]}]`, "shop"), pay(toCheckout + `,"RequestHeaders":{"Add":{"x":"1"},"Set":{"y":"1"}}`),
 			"/pay/", "checkout /pay/ map[X:[rule]]", "[]",
@@ -205,5 +207,90 @@ func TestAPIGatewayServicesKeepWeightsAndLimits(t *testing.T) {
 		if e.host.targets[id] != own {
 			t.Error("checkout has the limits of shop, whose router also leads to it")
 		}
+	}
+}
+
+func prefixRule(prefix, filters, service string) string {
+	return fmt.Sprintf(`{"Matches":[{"Path":{"Match":"prefix","Value":%q}}],"Filters":{%s},"Services":[{"Name":%q}]}`, prefix, filters, service)
+}
+
+func jwtRule(prefix, service string) string {
+	return prefixRule(prefix, `"JWT":{"Providers":[{"Name":"idp"}]}`, service)
+}
+
+func TestRewritesDoNotRespellProtectedPaths(t *testing.T) {
+	for _, service := range []string{"shop", "checkout"} {
+		for _, rewrite := range []string{"/a/%70riv", "/a/./priv", "/a/x/../priv", "/a;x/priv", "/a//priv", `/a\priv`, "/a/%", "/a/x/."} {
+			e := newEdge(t, prefixRule("/", "", "shop")+","+jwtRule("/a/priv", service),
+				fmt.Sprintf(`{"Match":{"HTTP":{"PathPrefix":"/x"}},"Destination":{"Service":%q,"PrefixRewrite":%q}}`, service, rewrite))
+			if h := (hop{Path: "/x"}).through(e.host, 0); h.Path != "/x" || !strings.Contains(e.problems, "JWT requirement of rule 1") {
+				t.Errorf("%s of %s: got %+v and the problems %s", rewrite, service, h, e.problems)
+			}
+		}
+	}
+}
+
+func TestChainsDoNotBypassJWTs(t *testing.T) {
+	for kind, link := range map[string]func(from, to string) wire.ConfigEntry{
+		"split": func(from, to string) wire.ConfigEntry {
+			return &api.ServiceSplitterConfigEntry{Kind: api.ServiceSplitter, Name: from, Splits: []api.ServiceSplit{{Weight: 50}, {Weight: 50, Service: to}}}
+		},
+		"redirect": func(from, to string) wire.ConfigEntry {
+			return &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: from, Redirect: &api.ServiceResolverRedirect{Service: to}}
+		},
+		"failover": func(from, to string) wire.ConfigEntry {
+			return &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: from, Failover: map[string]api.ServiceResolverFailover{"*": {Service: to}}}
+		},
+	} {
+		open, protected := prefixRule("/", "", "shop")+",", jwtRule("/admin", "checkout")
+		toCheckout, canary := []wire.ConfigEntry{link("shop", "checkout")}, link("shop", "canary")
+		for name, c := range map[string]struct {
+			rules             string
+			entries           []wire.ConfigEntry
+			refused, reported bool
+		}{
+			"protected neighbor":  {open + protected, toCheckout, true, true},
+			"same JWT":            {jwtRule("/", "shop") + "," + protected, toCheckout, false, false},
+			"rule names both":     {`{"Services":[{"Name":"shop"},{"Name":"checkout"}]},` + protected, toCheckout, false, false},
+			"own canary":          {open + jwtRule("/admin", "shop"), []wire.ConfigEntry{canary}, false, false},
+			"named by a neighbor": {open + protected, []wire.ConfigEntry{canary, link("checkout", "shop")}, false, false},
+			"one service of two":  {`{"Services":[{"Name":"shop"},{"Name":"checkout"}]},` + jwtRule("/admin", "canary"), []wire.ConfigEntry{canary}, false, true},
+		} {
+			e, h := newEdge(t, c.rules, "", c.entries...), hop{Path: "/"}
+			_, err := e.policies.Allow(e.host, h.request(), nil)
+			if (err != nil) != c.refused || strings.Contains(e.problems, "JWT requirement of rule 1") != c.reported {
+				t.Errorf("%s, %s: got the error %v and the problems %s", kind, name, err, e.problems)
+			}
+			if c.reported && !c.refused && h.through(e.host, 0).Service != "checkout" {
+				t.Errorf("%s, %s: shop keeps its share", kind, name)
+			}
+		}
+	}
+}
+
+func TestWorkOnRoutersIsBounded(t *testing.T) {
+	for name, c := range map[string]struct {
+		rules, routes int
+		match         string
+		bounded       bool
+	}{
+		"many regexes":   {1, 3000, `"PathRegex":"/a+/%d/.*"`, false},
+		"never matching": {400, 2000, `"PathPrefix":"/b%d"`, true},
+		"too complex":    {5, 200, `"PathRegex":"/(a*a?|a+b?)*(.*a){50}%d"`, true},
+		"header regexes": {50, 100, `"Header":[{"Name":"x","Regex":"b{900}%d"}]`, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var rules, routes []string
+			for i := range c.rules {
+				rules = append(rules, prefixRule(fmt.Sprintf("/%d/", i), `"Headers":[{"Set":{"x":"1"}}],"URLRewrite":{"Path":"/aaaaaaaaaaaaaaaaaaaa/"}`, "shop"))
+			}
+			for i := range c.routes {
+				routes = append(routes, fmt.Sprintf(`{"Match":{"HTTP":{`+c.match+`}}}`, i))
+			}
+			e := newEdge(t, strings.Join(rules, ","), strings.Join(routes, ","))
+			if strings.Contains(e.problems, "too much work") != c.bounded || (hop{Path: "/0/", Header: http.Header{}}).through(e.host, 0).Service != "shop" {
+				t.Errorf("the problems are %.300s", e.problems)
+			}
+		})
 	}
 }
