@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -135,6 +136,8 @@ func (r result) check(pools []pool) *disagreement {
 	switch {
 	case errors.Is(r.err, errDenied):
 		return disagree("denied", "a request for %s; want %v", r.path, pools)
+	case os.IsTimeout(r.err):
+		return disagree("timeout", "a request for %s; want %v", r.path, pools)
 	case slices.Concat(pools...).has(r.reached):
 		return nil
 	case r.err != nil:

@@ -24,6 +24,8 @@ func setUpNetwork(t *testing.T, planes []plane) {
 		commands = append(commands,
 			fmt.Sprintf("iptables -t nat -A OUTPUT -p tcp -s %s -d 240.0.0.0/4 -j REDIRECT --to-ports %d", p.clientIP(), p.outboundPort()))
 	}
+	// If a proxy does not know a virtual IP, it passes the connection through. A closed port makes that fail instead of hang.
+	commands = append(commands, "iptables -t nat -A OUTPUT -p tcp -d 240.0.0.0/4 -j REDIRECT --to-ports 1")
 	for _, command := range commands {
 		args := strings.Fields(command)
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
