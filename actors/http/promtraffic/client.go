@@ -213,8 +213,9 @@ func (q query) form(now time.Time) (string, url.Values) {
 			"query": {q.promQL(q.period, time.Millisecond)}, "start": unix(now.Add(-q.span)), "end": unix(now), "step": {seriesStep.String()},
 		}
 	}
-	// A subquery's steps are aligned to the clock. To include the latest scrape, evaluate at the next step and look back from there.
-	next := now.Truncate(stepOf(q.period)).Add(stepOf(q.period))
+	// A subquery's steps are aligned to Unix time. To include the latest scrape, evaluate at the next step and look back from there.
+	step := int64(stepOf(q.period).Seconds())
+	next := time.Unix((now.Unix()/step+1)*step, 0)
 	return "api/v1/query", url.Values{"query": {q.promQL(q.period, max(next.Sub(now), time.Millisecond))}, "time": unix(next)}
 }
 

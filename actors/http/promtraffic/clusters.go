@@ -9,6 +9,7 @@ import (
 type cluster struct {
 	labels         labels // of any row
 	totals, series map[int][]*row
+	service        *cluster // holds the percentiles of a cluster without a subset; may be nil
 }
 
 // clustersOf groups rows by cluster.
@@ -17,13 +18,18 @@ func clustersOf(totals, series []row) map[labels]*cluster {
 	for i := range totals {
 		key, position := totals[i].Labels.cluster()
 		if all[key] == nil {
-			all[key] = &cluster{totals[i].Labels, map[int][]*row{}, map[int][]*row{}}
+			all[key] = &cluster{labels: totals[i].Labels, totals: map[int][]*row{}, series: map[int][]*row{}}
 		}
 		all[key].totals[position] = append(all[key].totals[position], &totals[i])
 	}
 	for i := range series {
 		if key, position := series[i].Labels.cluster(); all[key] != nil {
 			all[key].series[position] = append(all[key].series[position], &series[i])
+		}
+	}
+	for _, c := range all {
+		if c.labels.Subset == "" {
+			c.service = all[c.labels.service()]
 		}
 	}
 	return all
@@ -99,7 +105,11 @@ func (t part) figures(p period) (f telemetry.Figures, used bool) {
 	if share == 0 {
 		return f, false
 	}
-	f.P50, f.P95, f.P99 = all[p50], all[p95], all[p99]
+	latency := all
+	if t.service != nil {
+		latency, _ = t.service.values(0, p)
+	}
+	f.P50, f.P95, f.P99 = latency[p50], latency[p95], latency[p99]
 	for stat := range all {
 		all[stat] *= share
 	}

@@ -69,27 +69,34 @@ func (s selection) sources() string {
 	return matchers + ",consul_source_service=~" + literal(s.callers)
 }
 
-// clusters returns an expression for some stats of the selected clusters. In the template, $ stands for a selector. Operators remove a
-// metric's name, so it is copied to the label "stat".
-func (s selection) clusters(stats, template string) string {
+// clusters applies a template, in which $ stands for a selector, to the selected clusters' series that have some labels.
+func (s selection) clusters(matchers, template string) string {
 	parts := []string{""}
 	if s.service != "" {
 		parts = []string{",consul_source_service=" + literal(s.service), ",consul_destination_full_target=~" + literal(`(.*[.~])?(`+s.primaries+`)\.default\..*`)}
 	}
 	for i, more := range parts {
-		selector := fmt.Sprintf(`{__name__=~"envoy_cluster_(%s)",envoy_response_code_class=~"5|",consul_destination_routing_type=~"internal.*|external",%s%s}`,
-			stats, s.sources(), more)
-		parts[i] = fmt.Sprintf(`label_replace(%s,"stat","$1","__name__","envoy_cluster_(.+)")`, strings.Replace(template, "$", selector, 1))
+		selector := fmt.Sprintf(`{%s,consul_destination_routing_type=~"internal.*|external",%s%s}`, matchers, s.sources(), more)
+		parts[i] = strings.Replace(template, "$", selector, 1)
 	}
 	return "(" + strings.Join(parts, " or ") + ")"
 }
 
-// stepOf returns the interval at which counters are compared. It divides the period.
+// metric returns the matcher for one cluster stat.
+func metric(stat string) string { return "__name__=" + literal("envoy_cluster_"+stat) }
+
+// matching is clusters for the stats that match a pattern. Operators remove a metric's name, so it is copied to the label "stat".
+func (s selection) matching(stats, template string) string {
+	return s.clusters(`__name__=~"envoy_cluster_(`+stats+`)",envoy_response_code_class=~"5|"`, "label_replace("+template+`,"stat","$1","__name__","envoy_cluster_(.+)")`)
+}
+
+// stepOf returns the interval at which counters are compared. It is whole seconds, and divides a period of whole minutes.
 func stepOf(period time.Duration) time.Duration {
-	if period <= 5*time.Minute {
+	if period <= minPeriod {
 		return 15 * time.Second
 	}
-	return time.Minute
+	const maxSteps = 15
+	return max(time.Minute, period/maxSteps)
 }
 
 // increase returns an expression for the increase of some counters in one step, which ends an offset before the evaluation time.
@@ -104,57 +111,60 @@ func (s selection) increase(stats string, step, offset time.Duration) string {
 	live, uptime, atStart := "envoy_server_live{"+s.sources()+"}", "envoy_server_uptime{"+s.sources()+"}", " offset "+duration(offset+step)
 	restarted := "(" + latest(uptime, step, offset) + "<" + latest(uptime, lookback, offset+step) + ")"
 	watched := fmt.Sprintf("(%s or %s<=%.0f)", latest(live, lookback, offset+step), latest(uptime, step, offset), (step + time.Minute).Seconds())
-	beforeGap := s.clusters(stats, latest("$", lookback, offset+step)+" unless"+sameEnvoy+live+atStart)
-	start := "((" + s.clusters(stats, "$"+atStart+">0") + " or " + beforeGap + ") unless" + sameEnvoy + restarted + ")"
-	end := s.clusters(stats, latest("$", step, offset)+">0")
+	beforeGap := s.matching(stats, latest("$", lookback, offset+step)+" unless"+sameEnvoy+live+atStart)
+	start := "((" + s.matching(stats, "$"+atStart+">0") + " or " + beforeGap + ") unless" + sameEnvoy + restarted + ")"
+	end := s.matching(stats, latest("$", step, offset)+">0")
 	return "(" + end + "-" + start + ">=0) or (" + end + " and" + sameEnvoy + watched + ")"
 }
 
-// statPatterns returns a pattern for the metric names of each figure, without the prefix envoy_cluster_.
-func statPatterns() map[figure]string {
-	patterns := map[figure]string{clusterstats.GRPCErrors: "grpc_(.+_)?(" + grpcErrorCodes() + ")"}
-	for _, name := range slices.Sorted(maps.Keys(clusterstats.ByName)) {
-		stat := clusterstats.ByName[name]
-		patterns[stat] = strings.TrimPrefix(patterns[stat]+"|"+strings.Replace(name, "5xx", "xx", 1), "|") // the class is a label
-	}
-	return patterns
+// exactStats holds patterns for the counters that are compared step by step, which is expensive. Envoy creates the first three on
+// demand. Errors are also derived from differences between these counters, so PromQL's extrapolation would invent some.
+var exactStats = map[figure]string{
+	clusterstats.Responses:    "upstream_rq_completed",
+	clusterstats.ServerErrors: "upstream_rq_xx", // the class is a label
+	clusterstats.GRPCErrors:   "grpc_(.+_)?(" + grpcErrorCodes() + ")",
+	clusterstats.Attempts:     "upstream_rq_total|upstream_rq_pending_failure_eject",
+	clusterstats.Retries:      "upstream_rq_retry",
+	clusterstats.RemoteResets: "upstream_rq_rx_reset",
 }
 
 // stats returns an expression for all cluster stats.
 func (s selection) stats(period, offset time.Duration) string {
-	patterns, step := statPatterns(), stepOf(period)
-	figures := slices.Sorted(maps.Keys(patterns))
-	var counters, gauges []string
-	for _, f := range figures {
-		if f.IsGauge() {
-			gauges = append(gauges, patterns[f])
-		} else {
-			counters = append(counters, patterns[f])
-		}
-	}
+	patterns, step := strings.Join(slices.Sorted(maps.Values(exactStats)), "|"), stepOf(period)
 	// Before Prometheus 3, a range includes its start, which would add a step.
-	expr := fmt.Sprintf("sum_over_time(sum by(stat,%s)(%s)[%s:%s]) or %s", clusterLabels, s.increase(strings.Join(counters, "|"), step, offset),
-		duration(period-time.Millisecond), duration(step), s.clusters(strings.Join(gauges, "|"), "$ offset "+duration(offset)))
-	for _, f := range figures {
-		expr = fmt.Sprintf(`label_replace(%s,"figure",%q,"stat",%q)`, expr, f, patterns[f])
+	exact := fmt.Sprintf("sum_over_time(sum by(stat,%s)(%s)[%s:%s])", clusterLabels, s.increase(patterns, step, offset), duration(period-time.Millisecond), duration(step))
+	for _, f := range slices.Sorted(maps.Keys(exactStats)) {
+		exact = fmt.Sprintf(`label_replace(%s,"figure",%q,"stat",%q)`, exact, f, exactStats[f])
 	}
-	return fmt.Sprintf("sum by(figure,%s)(%s)/%.0f>0", clusterLabels, expr, period.Seconds())
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(clusterstats.ByName)) {
+		f, template := clusterstats.ByName[name], "increase($["+duration(period)+"] offset "+duration(offset)+")>0"
+		if f == clusterstats.ServerErrors || slices.Contains(strings.Split(exactStats[f], "|"), name) {
+			continue
+		}
+		if f.IsGauge() {
+			template = "$ offset " + duration(offset) + ">0"
+		}
+		sum := labeled(f, "sum by("+clusterLabels+")"+s.clusters(metric(name), template))
+		all = append(all, fmt.Sprintf(`label_replace(%s,"stat",%q,"","")`, sum, name)) // a figure can have several stats
+	}
+	return fmt.Sprintf("sum by(figure,%s)(%s or %s)/%.0f>0", clusterLabels, strings.Join(all, " or "), exact, period.Seconds())
 }
 
 // promQL returns a query for all figures in a period, which ends a positive offset before the evaluation time. It omits the clusters
 // of mesh gateways and terminating gateways, which carry traffic that the caller's proxy measures.
 func (s selection) promQL(period, offset time.Duration) string {
 	atEnd := " offset " + duration(offset)
-	all := []string{
-		s.stats(period, offset),
-		labeled(isHTTP, "sum by("+clusterLabels+")"+s.clusters("upstream_rq_completed|upstream_cx_http[12]_total", "last_over_time($["+duration(period)+"]"+atEnd+")>0")),
-	}
-	buckets := s.clusters("upstream_rq_time_bucket", "rate($["+duration(period)+"]"+atEnd+")")
-	for _, q := range []figure{p50, p95, p99} {
-		for _, by := range []string{pairLabels, clusterLabels} {
-			all = append(all, labeled(q, fmt.Sprintf("histogram_quantile(%s,sum by(le,%s)%s)>0", q, by, buckets)))
+	var all []string
+	// Buckets are the most numerous series. Only subsets get their own percentiles, so that other clusters are read once for each.
+	for _, level := range [][2]string{{pairLabels, ""}, {clusterLabels, `,consul_destination_service_subset!=""`}} {
+		buckets := s.clusters(metric("upstream_rq_time_bucket")+level[1], "rate($["+duration(period)+"]"+atEnd+")")
+		for _, q := range []figure{p50, p95, p99} {
+			all = append(all, labeled(q, fmt.Sprintf("histogram_quantile(%s,sum by(le,%s)%s)>0", q, level[0], buckets)))
 		}
 	}
+	carriedHTTP := s.matching("upstream_rq_completed|upstream_cx_http[12]_total", "last_over_time($["+duration(period)+"]"+atEnd+")>0")
+	all = append(all, labeled(isHTTP, "sum by("+clusterLabels+")"+carriedHTTP), s.stats(period, offset))
 	forwarders := "envoy_tcp_downstream_cx_total{" + s.sources() + `,envoy_tcp_prefix=~"(mesh|terminating)_gateway.*"}` + atEnd
 	return fmt.Sprintf("((%s) unless on(consul_source_service) %s) or %s", strings.Join(all, " or "), forwarders,
 		labeled(scraped, "count by(consul_source_service)(envoy_server_live{"+s.sources()+"}"+atEnd+")"))

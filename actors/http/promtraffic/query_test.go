@@ -62,3 +62,25 @@ func TestQueryCountsEveryError(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+func TestQueryCostIsBounded(t *testing.T) {
+	for period := time.Minute; period <= 75*time.Minute; period += time.Minute {
+		_, form := query{period: period}.form(time.Unix(1e9, 0))
+		at, err := time.ParseDuration(form.Get("time") + "s")
+		if step := stepOf(period); err != nil || period/step > 15 || period%step != 0 || at%step != 0 {
+			t.Errorf("%s has steps of %s, ending at %s", period, step, form.Get("time"))
+		}
+		if n := strings.Count(form.Get("query"), metric("upstream_cx_total")); n != 1 {
+			t.Errorf("the query has %d plain selectors for connections, want 1", n)
+		}
+	}
+}
+
+func TestClusterWithoutSubsetHasItsServicesPercentiles(t *testing.T) {
+	responses := labels{Figure: "responses", Caller: "web", Callee: "db", Target: "db.default.dc1.internal.td"}
+	all := clustersOf([]row{{Labels: responses, Value: point{value: 1}}, {Labels: labels{Figure: p50, Caller: "web", Callee: "db"}, Value: point{value: 7}}}, nil)
+	key, position := responses.cluster()
+	if f, _ := (part{all[key], position}).figures(period{seconds: 60}); f.P50 != 7 {
+		t.Errorf("got %+v", f)
+	}
+}

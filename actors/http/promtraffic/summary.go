@@ -31,8 +31,8 @@ type Request struct {
 	Resolvers  func() ([]wire.ConfigEntry, error)                   // the service resolvers that the reader may see
 }
 
-// Complete adds the pairs whose caller has proxies that do not report, unless the summary already has their traffic. It records a
-// failure in the summary.
+// Complete adds the traffic of callers with proxies that do not report. A pair that already has traffic gains only the failures that
+// its reports lack. If a query fails, the summary says so.
 func (c *Client) Complete(ctx context.Context, summary *telemetry.Summary, req Request) {
 	var callers []string
 	for _, cover := range summary.Coverage {
@@ -69,7 +69,7 @@ func (c *Client) Complete(ctx context.Context, summary *telemetry.Summary, req R
 	if failure := cmp.Or(err, seriesErr); failure != nil {
 		summary.PrometheusError = failure.Error()
 	}
-	m := merger{summary: summary, Request: req, clusters: clustersOf(totals, series), pairs: map[ends]pair{}, idle: map[ends]int{}}
+	m := merger{summary: summary, Request: req, clusters: clustersOf(totals, series), pairs: map[ends]pair{}, reported: map[ends]int{}}
 	m.collect(totals, names)
 	m.merge()
 }
@@ -90,12 +90,12 @@ type merger struct {
 	summary  *telemetry.Summary
 	clusters map[labels]*cluster
 	pairs    map[ends]pair
-	idle     map[ends]int // the positions of the reported pairs without traffic in the window, which a result replaces
+	reported map[ends]int // positions in the summary, by folded names
 }
 
-// collect finds the missing pairs that had traffic or an open connection, and updates the coverage.
+// collect finds the pairs that had traffic or an open connection, and updates the coverage.
 func (m *merger) collect(totals []row, names *directory) {
-	silent, reported := map[string]*telemetry.Coverage{}, map[ends]bool{}
+	silent := map[string]*telemetry.Coverage{}
 	for i := range m.summary.Coverage {
 		if c := &m.summary.Coverage[i]; c.Reporting < c.Proxies {
 			silent[c.Service] = c
@@ -103,10 +103,7 @@ func (m *merger) collect(totals []row, names *directory) {
 	}
 	for i := range m.summary.Pairs {
 		p := &m.summary.Pairs[i]
-		e := ends{p.Caller, p.Callee}.folded()
-		if reported[e] = p.Counts != (telemetry.Counts{}); !reported[e] {
-			m.idle[e] = i
-		}
+		m.reported[ends{p.Caller, p.Callee}.folded()] = i
 	}
 	for i := range totals {
 		if l := totals[i].Labels; l.Figure == scraped && silent[l.Caller] != nil {
@@ -120,7 +117,7 @@ func (m *merger) collect(totals []row, names *directory) {
 			}
 			to := names.member(names.primaryOf(c.labels), position)
 			e := ends{telemetry.Service{Name: c.labels.Caller}, to.Service}
-			if to.Name == "" || reported[e.folded()] || m.Service != "" && e.caller.Name != m.Service && !identity.Equal(to.Name, m.Service) {
+			if to.Name == "" || m.Service != "" && e.caller.Name != m.Service && !identity.Equal(to.Name, m.Service) {
 				continue
 			}
 			if m.pairs[e] == nil {
@@ -147,11 +144,14 @@ func (m *merger) merge() {
 		}
 		// Prometheus' rates do not tell when in the window the traffic occurred, or whether it was denied.
 		p.FirstSeen, p.LastSeen, p.LastAllowed = s.Now.Add(-time.Duration(s.Seconds*float64(time.Second))), s.Now, s.Now
-		if at, ok := m.idle[e.folded()]; ok {
+		switch at, ok := m.reported[e.folded()]; {
+		case !ok:
+			s.Pairs = append(s.Pairs, p)
+		case s.Pairs[at].Counts == telemetry.Counts{}:
 			p.FirstSeen = s.Pairs[at].FirstSeen
 			s.Pairs[at] = p
-		} else {
-			s.Pairs = append(s.Pairs, p)
+		default:
+			p = addFailures(&s.Pairs[at], &p)
 		}
 		if e.caller.Name == m.Service {
 			addTo(s.Outbound, &p)
