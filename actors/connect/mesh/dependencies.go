@@ -189,6 +189,28 @@ func (dep gatewaysOf) watch(ctx context.Context, s *source, deliver func(any, er
 	read(ctx, s, s.caller, endpoint.ServiceDump, args, func(reply *wire.IndexedNodesWithGateways) any { return &proxy.Instances{Nodes: reply.Nodes} }, deliver)
 }
 
+// gatewayHealthOf watches another datacenter's mesh gateways. The result is true if they are known to be down.
+type gatewayHealthOf struct{ datacenter string }
+
+func (dep gatewayHealthOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	args := &wire.ServiceDumpRequest{Datacenter: dep.datacenter, ServiceKind: wire.ServiceKindMeshGateway, UseServiceKind: true}
+	watch.Read(ctx, s.Watches, s.caller, endpoint.ServiceDump, args, func(u watch.Update[wire.IndexedNodesWithGateways]) {
+		if u.Err != nil {
+			deliver(nil, u.Err)
+			return
+		}
+		down := gatewaysDown(u.Reply)
+		deliver(&down, nil)
+	})
+}
+
+// leaderOf watches another datacenter's leader. The result is true if it has had none for longer than an election takes.
+type leaderOf struct{ datacenter string }
+
+func (dep leaderOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	s.Watches.Leaderless(ctx, dep.datacenter, func(leaderless bool) { deliver(&leaderless, nil) })
+}
+
 // queryOf polls a prepared query.
 type queryOf struct{ name, datacenter string }
 
@@ -211,7 +233,10 @@ func (dep queryOf) watch(ctx context.Context, s *source, deliver func(any, error
 			}
 			failures = 0
 			slices.SortFunc(reply.Nodes, compareInstances) // each run is shuffled, and a proxy ignores the order
-			if last == nil || !reflect.DeepEqual(last.Nodes, reply.Nodes) {
+			if missing := unansweredIn(&reply); missing != nil {
+				last = nil
+				deliver(nil, missing)
+			} else if last == nil || !reflect.DeepEqual(last.Nodes, reply.Nodes) {
 				last = &proxy.Instances{Nodes: reply.Nodes}
 				deliver(last, nil)
 			}

@@ -36,6 +36,10 @@ type fixture struct {
 	reach atomic.Pointer[connection]
 	wan   atomic.Pointer[connection] // to dc2, which has the same instances as dc1; nil: there is no dc2
 
+	leaderLost  atomic.Pointer[time.Time] // when dc2 lost its leader; nil: it has one
+	leaderPolls atomic.Int32
+	queryReply  atomic.Pointer[wire.PreparedQueryExecuteResponse]
+
 	local   messages.Published[messages.LocalView]
 	tokens  messages.Published[messages.AgentTokens]
 	change  chan struct{} // closed with the next view
@@ -134,6 +138,17 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 // serve executes a client agent's request at the server.
 func (f *fixture) serve(ctx context.Context, server *dispatch.Invoker, m endpoint.Method, args wire.Request, reply any) error {
 	access, wan := server.As(acl.Token(args.(interface{ TokenSecret() string }).TokenSecret())), f.wan.Load()
+	lost := f.leaderLost.Load()
+	switch reply := reply.(type) {
+	case *string: // Status.Leader
+		if f.leaderPolls.Add(1); lost == nil {
+			*reply = "a"
+		}
+		return nil
+	case *wire.PreparedQueryExecuteResponse:
+		*reply = *f.queryReply.Load()
+		return nil
+	}
 	remote, ok := args.(*wire.ServiceSpecificRequest)
 	if !ok || wan == nil || remote.Datacenter != "dc2" {
 		return access.Invoke(ctx, m, args, reply)
@@ -144,6 +159,9 @@ func (f *fixture) serve(ctx context.Context, server *dispatch.Invoker, m endpoin
 	local := *remote
 	local.Datacenter = "dc1"
 	if err := access.Invoke(ctx, m, &local, reply); wan.ctx.Err() == nil {
+		if meta := reply.(wire.Reply).Meta(); lost != nil {
+			meta.KnownLeader, meta.LastContact = false, time.Since(*lost)
+		}
 		return err
 	}
 	return wire.ErrDCNotAvailable

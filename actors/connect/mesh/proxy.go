@@ -190,6 +190,9 @@ func (a *proxyActor) undecided(next *proxy.Snapshot) bool {
 
 // record stores a watch result. An error does not replace the previous value, unless it reports a deletion.
 func (a *proxyActor) record(ctx actor.Context, dep dependency, next watchResult) {
+	if instancesAreGone(a.results.results[dep], next.err) {
+		next = watchResult{value: noInstances}
+	}
 	if next.err != nil && !queryIsGone(next.err) {
 		next.value, next.lost = a.results.results[dep].value, a.results.results[dep].lost
 		a.log.Debug("a proxy's watch failed; keeping its last result",

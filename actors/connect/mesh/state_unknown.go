@@ -18,7 +18,7 @@ import (
 
 // Stale or missing data affects only the part of a snapshot that depends on it:
 //
-//   - A failed watch keeps its last value. If a target's datacenter is lost, the target becomes the last resort for failover.
+//   - A failed watch keeps its last value. If a target's datacenter is lost or leaderless, the target becomes the last resort for failover.
 //     Losing the local servers says nothing about any target, and changes nothing.
 //   - A target without a value has nil instances, and the proxy keeps the ones that it has.
 //   - An upstream whose settings, chain, peer or named port are unknown is listed as pending, and the proxy keeps the one that it has.
@@ -92,7 +92,7 @@ func (res *watchResults) awaits(dep dependency) bool {
 // select clusters by SNI, so a cluster that they keep stays reachable.
 func hidesClusters(snap *proxy.Snapshot, dep dependency, err error) bool {
 	switch dep.(type) {
-	case gatewaysOf, gatewaysTo, queryOf:
+	case gatewaysOf, gatewayHealthOf, leaderOf, gatewaysTo, queryOf:
 		return false
 	case instancesOf, importedInstancesOf, imports, entryOf:
 		if i, ok := dep.(instancesOf); ok && i.datacenter != snap.Datacenter {
@@ -116,7 +116,22 @@ func (res *watchResults) throughGateways(t *proxy.Target, datacenter string) {
 		t.Instances, t.Gateways = nil, noInstances
 		return
 	}
-	t.LastResort = t.LastResort || !slices.ContainsFunc(t.Gateways.Nodes, func(n wire.CheckServiceNode) bool {
+	t.LastResort = t.LastResort || !anyHealthy(t.Gateways.Nodes)
+}
+
+// isDown returns the result of leaderOf or gatewayHealthOf, or false while it is unknown.
+func (res *watchResults) isDown(dep dependency) bool {
+	down := need[bool](res, dep)
+	return down != nil && *down
+}
+
+// gatewaysDown reports whether a datacenter has no healthy mesh gateway. A gateway that ACLs hide may be healthy.
+func gatewaysDown(reply *wire.IndexedNodesWithGateways) bool {
+	return !reply.ResultsFilteredByACLs && !anyHealthy(reply.Nodes)
+}
+
+func anyHealthy(nodes wire.CheckServiceNodes) bool {
+	return slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool {
 		healthy, _ := proxy.HealthOf(&n, false)
 		return healthy
 	})
@@ -157,6 +172,37 @@ func (res *watchResults) centralSettings(own *localProxy) *wire.ServiceConfigRes
 // lacks reports whether an upstream's settings are unknown.
 func (s *resolvedSettings) lacks(u *wire.Upstream) bool {
 	return slices.Contains(s.missing, wire.PeeredServiceName{ServiceName: wire.ServiceName{Name: u.DestinationName}, Peer: u.DestinationPeer})
+}
+
+// unansweredError means that a prepared query found no instances, but could not query these datacenters.
+type unansweredError struct{ datacenters []string }
+
+func (e *unansweredError) Error() string {
+	return "no response from " + strings.Join(e.datacenters, ", ")
+}
+
+// unansweredIn returns an unansweredError if a result may be empty only because datacenters did not respond. Peers do not count,
+// because their instances are stored locally.
+func unansweredIn(reply *wire.PreparedQueryExecuteResponse) error {
+	var names []string
+	for _, target := range reply.Unanswered {
+		if target.Peer == "" {
+			names = append(names, target.Datacenter)
+		}
+	}
+	if len(reply.Nodes) > 0 || names == nil {
+		return nil
+	}
+	return &unansweredError{names}
+}
+
+// instancesAreGone reports whether a prepared query's last instances came from a target that has now responded without any.
+func instancesAreGone(last watchResult, err error) bool {
+	var missing *unansweredError
+	found, ok := last.value.(*proxy.Instances)
+	return ok && errors.As(err, &missing) && slices.ContainsFunc(found.Nodes, func(n wire.CheckServiceNode) bool {
+		return n.Node.PeerName != "" || !slices.Contains(missing.datacenters, n.Node.Datacenter)
+	})
 }
 
 // queryIsGone reports whether an error means that a prepared query does not exist.

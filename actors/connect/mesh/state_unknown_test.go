@@ -39,6 +39,76 @@ func TestLostDatacenter(t *testing.T) {
 	})
 }
 
+func TestLeaderlessDatacenter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const current, lost = "port 21000 db?dc=dc2=1 x?dc=dc2=0", "port 21000 db?dc=dc2=1 (last resort) x?dc=dc2=0 (last resort)"
+		f := newFixture(t, true)
+		f.connectWAN()
+		f.register("n1", inMesh("db-1"))
+		f.publish("web", sidecar("db@dc2", "x@dc2"))
+		since := time.Now().Add(-time.Hour)
+		f.leaderLost.Store(&since)
+		w := f.watch("", "")
+		w.want("starting during an outage", time.Second, lost)
+		f.leaderLost.Store(nil)
+		w.want("with a leader", 5*time.Second, current)
+		f.leaderLost.Store(&since)
+		w.want("during an election", 25*time.Second, "nothing")
+		if polls := f.leaderPolls.Load(); polls > 7 {
+			t.Errorf("%d polls, want one every 5 s", polls)
+		}
+		f.disconnect()
+		w.want("without local servers", time.Hour, "nothing")
+		f.connect()
+		w.want("during another election", 25*time.Second, current)
+		w.want("without a quorum", 15*time.Second, lost)
+		f.disconnect()
+		w.want("without local servers either", time.Hour, "nothing")
+	})
+}
+
+func TestQueryWithUnansweredDatacenter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, service := newFixture(t, true), sidecar("q")
+		service.Proxy.Upstreams[0].DestinationType = "prepared_query"
+		f.queryReply.Store(&wire.PreparedQueryExecuteResponse{Nodes: wire.CheckServiceNodes{{Node: &wire.Node{Datacenter: "dc2"}, Service: inMesh("db-1")}}})
+		f.publish("web", service)
+		w := f.watch("", "")
+		w.want("at first", time.Second, "port 21000 prepared_query:q=1")
+		f.queryReply.Store(&wire.PreparedQueryExecuteResponse{Unanswered: []wire.UnansweredTarget{{Datacenter: "dc2"}}})
+		w.want("without dc2", time.Minute, "nothing")
+		f.queryReply.Store(&wire.PreparedQueryExecuteResponse{Unanswered: []wire.UnansweredTarget{{Datacenter: "dc3"}}})
+		w.want("with an empty dc2", time.Minute, "port 21000 prepared_query:q=0")
+	})
+}
+
+func TestRemoteGatewaysInLocalMode(t *testing.T) {
+	healthy := wire.CheckServiceNode{Service: &wire.NodeService{}}
+	critical := wire.CheckServiceNode{Service: &wire.NodeService{}, Checks: []*wire.HealthCheck{{Status: api.HealthCritical}}}
+	for name, c := range map[string]struct {
+		nodes                 wire.CheckServiceNodes
+		hidden, unknown, want bool
+	}{
+		"one healthy":   {nodes: wire.CheckServiceNodes{critical, healthy}},
+		"critical":      {nodes: wire.CheckServiceNodes{critical}, want: true},
+		"deregistered":  {want: true},
+		"partly hidden": {nodes: wire.CheckServiceNodes{critical}, hidden: true},
+		"hidden":        {hidden: true},
+		"unknown":       {unknown: true},
+	} {
+		res := resultsOf(map[dependency]any{gatewaysOf{"dc1"}: &proxy.Instances{Nodes: wire.CheckServiceNodes{healthy}}})
+		if !c.unknown {
+			down := gatewaysDown(&wire.IndexedNodesWithGateways{Nodes: c.nodes, QueryMeta: wire.QueryMeta{ResultsFilteredByACLs: c.hidden}})
+			res.results[gatewayHealthOf{"dc2"}] = watchResult{value: &down}
+		}
+		target := &wire.DiscoveryTarget{Service: "db", Datacenter: "dc2"}
+		target.MeshGateway.Mode = api.MeshGatewayModeLocal
+		if got := res.target(sidecarWith(), target).LastResort; got != c.want {
+			t.Errorf("%s: LastResort is %v", name, got)
+		}
+	}
+}
+
 func TestMissingData(t *testing.T) {
 	snap := sidecarWith(
 		wire.Upstream{DestinationName: "slow", LocalBindPort: 1}, wire.Upstream{DestinationName: "denied", LocalBindPort: 2},

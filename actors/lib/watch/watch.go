@@ -33,7 +33,7 @@ import (
 
 // Update is what a watch delivers.
 type Update[R any] struct {
-	Reply *R // shared, so it must not be modified. Its QueryMeta is not filled in. nil if Err is set
+	Reply *R // shared, so it must not be modified. Its QueryMeta is filled in only by another server. nil if Err is set
 	Index uint64
 	// Err is why no reply is currently available; the previous one is still the latest known. Each distinct error is delivered once.
 	Err error
@@ -51,13 +51,14 @@ func (u *Update[R]) Encoding(name string, encode func() (encoding any, size int)
 type Manager struct {
 	invoker *dispatch.Invoker
 
-	mu    sync.Mutex
-	feeds map[feedKey]*feed
+	mu      sync.Mutex
+	feeds   map[feedKey]*feed
+	leaders map[string]*leaderPoll // by datacenter
 }
 
 // New returns a Manager.
 func New(invoker *dispatch.Invoker) *Manager {
-	return &Manager{invoker: invoker, feeds: map[feedKey]*feed{}}
+	return &Manager{invoker: invoker, feeds: map[feedKey]*feed{}, leaders: map[string]*leaderPoll{}}
 }
 
 // Read calls deliver with the reply to a read, and again on every change until ctx is canceled. The calls are sequential and run
