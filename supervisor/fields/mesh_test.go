@@ -148,7 +148,10 @@ func (w *meshWorld) startMesh() ask.Address {
 	cfg.Datacenter, cfg.Routes = "dc1", &messages.Published[messages.Routes]{}
 	cfg.Routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc2": {{Name: "b", Datacenter: "dc2"}}}})
 	cfg.Call = func(ctx context.Context, _, method string, args wire.Request, reply any) error {
-		m, _ := endpoint.Lookup(method)
+		m, ok := endpoint.Lookup(method)
+		if !ok { // such as Status.Leader
+			return fmt.Errorf("the test's dc2 does not serve %s", method)
+		}
 		return remote.Invoke(ctx, m, args, reply)
 	}
 	invoker := dispatch.New(cfg)
