@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // RejectedError says that a collector has accepted a request, but not all of its spans or log records. OTLP forbids a retry.
@@ -21,10 +23,9 @@ func (e *RejectedError) Error() string {
 // Rejection returns a *RejectedError if an encoded OTLP export response has rejected items. Traces and logs have the same fields.
 func Rejection(response []byte) error {
 	const partialSuccess, rejectedItems, errorMessage = 1, 1, 2
-	partial, _ := protowire.ConsumeBytes(field(response, partialSuccess, protowire.BytesType))
-	count, _ := protowire.ConsumeVarint(field(partial, rejectedItems, protowire.VarintType))
-	reason, _ := protowire.ConsumeString(field(partial, errorMessage, protowire.BytesType))
-	return rejected(int64(count), reason)
+	partial := field(response, partialSuccess, protowire.BytesType).Bytes
+	count, reason := field(partial, rejectedItems, protowire.VarintType), field(partial, errorMessage, protowire.BytesType)
+	return rejected(int64(count.Varint), string(reason.Bytes))
 }
 
 // jsonRejection is Rejection for a trace collector that responds in JSON.
@@ -47,16 +48,12 @@ func rejected(count int64, reason string) error {
 	return &RejectedError{count, reason}
 }
 
-// field returns the encoded value of a message's field, or nil.
-func field(message []byte, number protowire.Number, kind protowire.Type) []byte {
-	for {
-		n, k, size := protowire.ConsumeField(message)
-		if size < 0 {
-			return nil
+// field returns a message's field, or the zero value.
+func field(message []byte, number protowire.Number, kind protowire.Type) wire.ProtoValue {
+	for v, err := range wire.ProtoValues(message) {
+		if err == nil && v.Number == number && v.Kind == kind {
+			return v
 		}
-		if _, _, tag := protowire.ConsumeTag(message); n == number && k == kind {
-			return message[tag:size]
-		}
-		message = message[size:]
 	}
+	return wire.ProtoValue{}
 }
