@@ -28,7 +28,7 @@ func keyPairsOf(t *traffic.ServerTLS, directory string) (all []*keyPair, err err
 	return all, nil
 }
 
-// fromFiles returns the function that picks the certificate for a handshake: the first of those that fit best. Files are read again when
+// fromFiles returns the function that picks the certificate for a handshake: the first best match. Files are read again when
 // they change. While a pair is unusable, for example because only one of its two files has been replaced yet, its previous contents stay
 // in use.
 func fromFiles(pairs []*keyPair) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {

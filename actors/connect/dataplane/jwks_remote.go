@@ -87,7 +87,7 @@ func (c *jwksCache) refresh(ctx context.Context, from jwksSource) {
 		s.keys, s.fetched = keys, s.finished
 	}
 	c.sources[from] = s
-	maps.DeleteFunc(c.sources, func(from jwksSource, s remoteJWKS) bool { // for example, those of deleted providers
+	maps.DeleteFunc(c.sources, func(from jwksSource, s remoteJWKS) bool { // for example, after a provider is deleted
 		return s.started.IsZero() && time.Since(s.finished) > max(from.maxAge, jwksCacheDuration)
 	})
 	if c.finished != nil {

@@ -79,7 +79,7 @@ func findJWTs(providers []*traffic.Provider, request *traffic.Request) (all []*p
 
 func (t *presentedJWTs) pending() bool { return errors.Is(t.err, errKeysPending) }
 
-// claimsOf returns the claims of the valid JWTs. withPending adds those that may still turn out to be valid.
+// claimsOf returns the claims of the valid JWTs. withPending adds the JWTs that are waiting for keys.
 func claimsOf(all []*presentedJWTs, withPending bool) traffic.JWTClaims {
 	claims := traffic.JWTClaims{}
 	for _, t := range all {

@@ -181,7 +181,7 @@ func portsOf(all *proxy.Instances) map[string]*portInstances {
 	})
 }
 
-// implicitPorts returns an implicit upstream for each of a service's named ports, except the default port and those that have
+// implicitPorts returns an implicit upstream for each of a service's named ports, except the default port and ports with
 // a listener.
 func (res *watchResults) implicitPorts(snap *proxy.Snapshot, base *wire.Upstream, instances *proxy.Instances) (all []*proxy.Upstream) {
 	for name, found := range portsOf(instances) {

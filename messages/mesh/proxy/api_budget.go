@@ -16,7 +16,7 @@ const (
 // routerBudget counts what a router has cost so far. Cached work also counts, so that a snapshot always yields the same routes.
 type routerBudget struct {
 	kb      int // the size of the routes that it has added
-	steps   int // the work on all of its routes, including those that are skipped or cannot match
+	steps   int // the work on all of its routes, even if they are skipped or cannot match
 	skipped int // how often one of its routes could not be applied
 }
 

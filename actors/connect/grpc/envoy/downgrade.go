@@ -53,7 +53,7 @@ func (c *draft) downgrade() {
 	}
 }
 
-// downgradeAny rewrites a message and those that it contains.
+// downgradeAny rewrites a message and its nested messages.
 func downgradeAny(body *anypb.Any, version envoyversion.Version) error {
 	return protorange.Options{Resolver: envoytype.Resolver}.Range(body.ProtoReflect(), func(path protopath.Values) error {
 		if m, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok {

@@ -62,7 +62,7 @@ func (gen generator) allPairs() (all []pair) {
 	return ranked(gen.Rand, all, func(p pair) int { return len(factors[p.f].values) * len(factors[p.g].values) })
 }
 
-// complete fills in the missing values, and prefers those that cover new pairs. It returns false if every choice conflicts.
+// complete fills in the missing values, and prefers values that cover new pairs. It returns false if every choice conflicts.
 func (gen generator) complete(c *combination) bool {
 	f := slices.Index(c[:], "")
 	if f < 0 || c.conflicts() {
