@@ -92,7 +92,8 @@ type Server struct {
 	Version    string // such as "1.19.2"
 	NonVoter   bool
 	TLS        bool
-	Consul     bool // it runs HashiCorp's Consul, which lacks the methods that only this program has
+	Consul     bool   // it runs HashiCorp's Consul, which lacks the methods that only this program has
+	Cluster    string // see ClusterTag
 }
 
 // OwnTag is the tag that tells the servers of this program from those of Consul, which ignores it.
@@ -101,6 +102,10 @@ const OwnTag = "actors"
 // VersionTag holds this project's version, on servers and client agents. The tag "build" has the compatible Consul version
 // instead, followed by the revision. Agents of Consul and of releases before 0.4.0 lack the tag.
 const VersionTag = "actor_consul"
+
+// ClusterTag holds a server's cluster ID in the LAN pool. Consul, releases before 0.6.0 and servers that have not been added to a
+// peer set lack the tag.
+const ClusterTag = "cluster"
 
 // Server reads the tags of a member. It returns false if the member is not a server
 // or its tags are invalid: they come from the network.
@@ -130,6 +135,7 @@ func (m Member) Server() (Server, bool) {
 		NonVoter:   has("nonvoter") || has("read_replica"),
 		TLS:        has("use_tls"),
 		Consul:     has("ft_fs") && !has(OwnTag), // earlier releases of this program have neither tag
+		Cluster:    m.Tags[ClusterTag],
 	}, true
 }
 
@@ -151,6 +157,7 @@ type PoolView struct {
 	Pool      Pool
 	Local     string   // the name of this agent in the pool
 	Members   []Member // sorted by name
+	Cluster   string   // the ID of this agent's cluster; "" if it is unknown, and in the WAN pool
 	Encrypted bool
 	Stats     map[string]string // Serf's own figures
 
@@ -179,6 +186,47 @@ func (v *PoolView) Member(name string) (Member, bool) {
 		return Member{}, false
 	}
 	return v.Members[i], true
+}
+
+// Foreign reports whether a server is known to belong to a different cluster than this agent.
+func (v *PoolView) Foreign(s Server) bool {
+	return v.Cluster != "" && s.Cluster != "" && s.Cluster != v.Cluster
+}
+
+// pingTimeout is one gossip interval, in which the news of a real failure also reaches the other servers.
+const pingTimeout = 200 * time.Millisecond
+
+// Reach returns which of the named members respond to a ping, whatever their status. It omits this agent, and blocks for up to 200 ms.
+// v may be nil.
+func (v *PoolView) Reach(names []string) *wire.AliveMembers {
+	reached := v.AliveAmong(nil)
+	if v == nil || v.Ping == nil {
+		return reached
+	}
+	responses := make(chan string, len(names))
+	pending := 0
+	for _, name := range names {
+		m, known := v.Member(name)
+		if !known || name == v.Local {
+			continue
+		}
+		pending++
+		go func() {
+			if v.Ping(m) {
+				responses <- name
+			}
+		}()
+	}
+	expired := time.After(pingTimeout)
+	for range pending {
+		select {
+		case name := <-responses:
+			reached.Names = append(reached.Names, name)
+		case <-expired:
+			return reached
+		}
+	}
+	return reached
 }
 
 // AliveAmong returns which of the named members are alive. v may be nil.
@@ -256,6 +304,7 @@ type JoinPool struct {
 	Asked[int]
 	Addresses []string // host, host:port, or name/host:port
 	Replay    bool     // also receive user events from before the join
+	Automatic bool     // no operator asked for the join, so it must not merge two clusters
 }
 
 // ForceLeave asks a pool to change the status of a failed member to left.
@@ -339,7 +388,7 @@ type SyncGossipKeys struct {
 
 // SetTags changes tags of this agent in the pool.
 //
-// From:  peering
+// From:  peering, raft
 // To:    gossip
 // Reply: none
 type SetTags struct {

@@ -29,7 +29,7 @@ const (
 
 // RaftStatus is what this server knows about its peer set. A new one is published
 // whenever a value changes. Its functions read the newest state of the raft library.
-// Any goroutine may call them, and only AwaitApplied blocks.
+// Any goroutine may call them, and only AwaitApplied and PollVoters block.
 type RaftStatus struct {
 	State      RaftState
 	LeaderID   string // node ID; empty when no leader is known
@@ -81,6 +81,17 @@ type RaftStatus struct {
 	// Lagging reports whether the state has been behind the leader's for seconds, although the leader is reachable.
 	Lagging func() bool
 
+	// Cluster returns the ID of this server's cluster, or "" if it has none yet.
+	Cluster func() string
+
+	// Silence returns how long the server with a node ID has not responded to this leader's Raft messages. It returns 0 while the
+	// server responds within the heartbeat timeout.
+	Silence func(id string) time.Duration
+
+	// PollVoters probes the other voters, and returns the quorum that would remain if this server stopped. It omits voters that are
+	// leaving. It works while the raft actor is hung.
+	PollVoters func(context.Context) Quorum
+
 	Replaced chan struct{} // the raft actor closes it when it has published a newer status
 }
 
@@ -90,6 +101,8 @@ type RaftProgress struct {
 	DiskLatency time.Duration // of its last write, or of a pending one
 	Restoring   bool          // it is restoring a snapshot for an operator
 	Opposes     uint64        // the term whose leader it is ready to replace, or 0
+	Hung        bool          // its raft actor has stopped handling messages
+	Leaving     bool          // it is about to leave the peer set
 }
 
 // CurrentProgress calls Progress. A nil status belongs to a server that has not opened its log yet.
@@ -221,6 +234,16 @@ type PutPeer struct {
 type RemovePeer struct {
 	Asked[Unit]
 	ID string
+}
+
+// PrepareLeave asks whether this server can leave the peer set without harm to the remaining servers. After a reply without an error,
+// other servers that want to leave no longer count on this one.
+//
+// From:  leave
+// To:    raft
+// Reply: Unit
+type PrepareLeave struct {
+	Asked[Unit]
 }
 
 // TransferLeadership asks the leader to transfer leadership to another server.

@@ -68,10 +68,23 @@ type RaftStats struct {
 	DiskLatency time.Duration `codec:",omitempty"`
 	Restoring   bool          `codec:",omitempty"`
 	Opposes     uint64        `codec:",omitempty"`
+	Hung        bool          `codec:",omitempty"`
+	Leaving     bool          `codec:",omitempty"`
 	Padding     string        `codec:",omitempty"`
+
+	// Self identifies the server that responds. Consul and releases up to 0.5.0 omit it.
+	Self *ServerSelf `codec:",omitempty"`
 
 	// Peers is the server's own copy of the peer set, if requested. Consul and releases up to 0.4.0 omit it.
 	Peers *RaftConfigurationResponse `codec:",omitempty"`
+}
+
+// ServerSelf is a server's own description. Gossip has the same facts, but they may be outdated or forged there.
+type ServerSelf struct {
+	ID, Name    string
+	Address     string // host:port of its port 8300
+	Cluster     string // "" if it has no cluster ID yet
+	ReadReplica bool
 }
 
 // RemovePeerRequest is the argument of Peer.Remove, a method of ours: the leader
@@ -93,6 +106,6 @@ type AliveMembersRequest struct {
 
 // AliveMembers is the reply of Peer.AliveMembers: a server's view of some members of the LAN pool.
 type AliveMembers struct {
-	Names    []string // the requested members that are alive
+	Names    []string // the requested members that respond to a ping; before 0.6.0, that gossip lists as alive
 	Isolated bool     // the server sees no other member alive
 }
