@@ -198,13 +198,11 @@ const pingTimeout = 200 * time.Millisecond
 
 // Reach returns which of the named members respond to a ping, whatever their status. It omits this agent, and blocks for up to 200 ms.
 // v may be nil.
-func (v *PoolView) Reach(names []string) *wire.AliveMembers {
-	reached := v.AliveAmong(nil)
+func (v *PoolView) Reach(names []string) (reached []string) {
 	if v == nil || v.Ping == nil {
-		return reached
+		return nil
 	}
-	responses := make(chan string, len(names))
-	pending := 0
+	responses, pending := make(chan string, len(names)), 0
 	for _, name := range names {
 		m, known := v.Member(name)
 		if !known || name == v.Local {
@@ -221,7 +219,7 @@ func (v *PoolView) Reach(names []string) *wire.AliveMembers {
 	for range pending {
 		select {
 		case name := <-responses:
-			reached.Names = append(reached.Names, name)
+			reached = append(reached, name)
 		case <-expired:
 			return reached
 		}

@@ -116,6 +116,22 @@ func (s *RaftStatus) CurrentProgress() RaftProgress {
 	return s.Progress()
 }
 
+// SilenceOf calls Silence. It returns 0 for a nil status.
+func (s *RaftStatus) SilenceOf(id string) time.Duration {
+	if s == nil || s.Silence == nil {
+		return 0
+	}
+	return s.Silence(id)
+}
+
+// ClusterID calls Cluster. It returns "" for a nil status.
+func (s *RaftStatus) ClusterID() string {
+	if s == nil || s.Cluster == nil {
+		return ""
+	}
+	return s.Cluster()
+}
+
 // IsLagging calls Lagging. It returns false for a nil status.
 func (s *RaftStatus) IsLagging() bool { return s != nil && s.Lagging != nil && s.Lagging() }
 

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog"
@@ -15,10 +13,7 @@ import (
 	"github.com/actor-consul/consul/messages/ask"
 )
 
-const (
-	handOverTimeout  = 10 * time.Second
-	voterPingTimeout = 2 * time.Second
-)
+const handOverTimeout = 10 * time.Second
 
 // raftRole is the serverRole of a real server. Only handOver depends on an actor, since any of them may be the hung one.
 type raftRole struct {
@@ -26,7 +21,6 @@ type raftRole struct {
 	fsm    *catalog.FSM
 	status *messages.Published[messages.RaftStatus]
 	raft   ask.Address
-	ping   func(ctx context.Context, address string) error
 }
 
 // serverRole returns nil on a client agent.
@@ -34,7 +28,7 @@ func (b *builder) serverRole() serverRole {
 	if !b.cfg.Server {
 		return nil
 	}
-	return &raftRole{id: b.cfg.Node.ID, fsm: b.fsm, status: &b.raft, raft: b.address(raft.Name), ping: b.pool.Ping}
+	return &raftRole{id: b.cfg.Node.ID, fsm: b.fsm, status: &b.raft, raft: b.address(raft.Name)}
 }
 
 func (s *raftRole) restoring() bool { return s.fsm.Restoring() }
@@ -62,27 +56,14 @@ func (s *raftRole) handOver() error {
 // mayExit allows an exit only if a quorum of other voters responds.
 func (s *raftRole) mayExit(turn int) error {
 	voters, leader := s.voters()
-	others := slices.DeleteFunc(slices.Clone(voters), func(v messages.RaftServer) bool { return v.ID == s.id })
-	if len(others) == 0 {
+	if !slices.ContainsFunc(voters, func(v messages.RaftServer) bool { return v.ID != s.id }) {
 		return errors.New("there is no other voter")
 	}
 	if turn < exitTurn(voters, s.id, leader) {
 		return errors.New("servers exit one at a time, and this server's turn has not come yet")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), voterPingTimeout)
-	defer cancel()
-	var responding atomic.Int64
-	var pings sync.WaitGroup
-	for _, v := range others {
-		pings.Go(func() {
-			if s.ping(ctx, v.Address) == nil {
-				responding.Add(1)
-			}
-		})
-	}
-	pings.Wait()
-	if n, quorum := int(responding.Load()), len(voters)/2+1; n < quorum {
-		return fmt.Errorf("the quorum is %d voters, and %d would remain", quorum, n)
+	if q := s.status.Load().PollVoters(context.Background()); !q.Holds() {
+		return fmt.Errorf("the quorum is %d voters, and %d would remain", q.Size(), len(q.Working))
 	}
 	return nil
 }

@@ -392,7 +392,7 @@ func (inst *instance) raftConfig(leader ask.Address) raft.Config {
 		RaftConfig:  messages.RaftConfig{BootstrapExpect: sequenceServers, SnapshotThreshold: 100, SnapshotInterval: 5 * time.Second, TrailingLogs: 50},
 		SegmentSize: 64 << 10,
 		Status:      inst.raft, Pool: inst.lan, Leader: leader,
-		Dial: inst.dial,
+		Dial: inst.dial, Probe: inst.sim.stats,
 		AskPeers: func(_ context.Context, address string) (all []string, err error) {
 			other, err := inst.sim.at(address)
 			if err != nil {
@@ -414,6 +414,23 @@ func (inst *instance) raftConfig(leader ask.Address) raft.Config {
 	}
 }
 
+// stats responds as Status.RaftStats does.
+func (sim *simulation) stats(_ context.Context, address string) (*wire.RaftStats, error) {
+	inst, err := sim.at(address)
+	if err != nil {
+		return nil, err
+	}
+	status := inst.raft.Load()
+	own := status.Stats()
+	stats := &wire.RaftStats{
+		LastContact: own["last_contact"], Leaving: status.CurrentProgress().Leaving,
+		Self: &wire.ServerSelf{ID: inst.id, Name: inst.member(messages.MemberAlive).Name, Address: address, Cluster: status.ClusterID()},
+	}
+	stats.LastTerm, _ = strconv.ParseUint(own["last_log_term"], 10, 64)
+	stats.LastIndex, _ = strconv.ParseUint(own["last_log_index"], 10, 64)
+	return stats, nil
+}
+
 func (inst *instance) autopilotConfig() autopilot.Config {
 	return autopilot.Config{
 		Logger: zap.NewNop(), NodeID: inst.id, Datacenter: "dc1", Expect: sequenceServers,
@@ -427,17 +444,7 @@ func (inst *instance) autopilotConfig() autopilot.Config {
 			}
 			return other.raft.Load().Peers(), nil
 		},
-		Stats: func(_ context.Context, s messages.Server) (term, index uint64, contact time.Duration, err error) {
-			other, err := inst.sim.at(s.Addr.String())
-			if err != nil {
-				return 0, 0, 0, err
-			}
-			status := other.raft.Load()
-			stats := status.Stats()
-			term, _ = strconv.ParseUint(stats["last_log_term"], 10, 64)
-			index, _ = strconv.ParseUint(stats["last_log_index"], 10, 64)
-			return term, index, time.Since(status.LastContact()), nil
-		},
+		Stats: inst.sim.stats,
 	}
 }
 

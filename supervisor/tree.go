@@ -1,7 +1,9 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -471,17 +473,16 @@ func (b *builder) leave() actor.Producer {
 	return leave.New(cfg)
 }
 
+// objectionTimeout leaves time for a poll of the voters.
+const objectionTimeout = 5 * time.Second
+
 // objection returns the reason why this server should not leave, or nil. It may block.
 func (b *builder) objection(ctx context.Context) error {
-	s := b.raft.Load()
-	if s == nil || s.Peers == nil {
+	if b.raft.Load() == nil {
 		return nil
 	}
-	return raft.LeaveCheck{
-		Self:   b.cfg.Node.ID,
-		Peers:  s.Peers(),
-		Leader: s.LeaderAddr,
-		Pool:   b.lan.Load(),
-		Ping:   b.pool.Ping,
-	}.Run(ctx)
+	ctx, cancel := context.WithTimeoutCause(ctx, objectionTimeout, errors.New("the raft actor does not respond; see `consul actors`, or leave with -force"))
+	defer cancel()
+	_, err := ask.Do(ctx, b.address(raft.Name), &messages.PrepareLeave{})
+	return cmp.Or(context.Cause(ctx), err)
 }

@@ -46,37 +46,28 @@ const raftStopBudget = 10 * time.Second
 func (b *builder) raftNode() actor.Producer {
 	cfg := b.cfg
 	return raft.New(raft.Config{
-		Logger:      cfg.Logger,
-		Library:     logs.Hclog(cfg.Logger.Named("raft")),
-		FSM:         b.fsm,
-		NodeID:      cfg.Node.ID,
-		Advertise:   cfg.ServerRPC.Advertise,
-		DataDir:     cfg.DataDir,
-		RaftConfig:  cfg.Raft,
-		SegmentSize: cfg.Log.SegmentSize,
-		Datacenter:  cfg.Node.Datacenter,
-		Status:      &b.raft,
-		Pool:        &b.lan,
-		Leader:      b.address(leader.Name),
-		Local:       b.address(local.Name),
-		Watchers:    []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name), b.address(federation.Name), b.address(peering.Name), b.address(telemetry.Name), b.address(issuer.Name)},
-		Dial:        b.dialer.Raft,
-		AskPeers:    b.pool.AskPeers,
-		AskLog:      b.askLog,
-		Probe:       b.pool.Probe,
-		Ping:        b.pool.Ping,
-		RemoveSelf:  b.removeSelf,
-		Conditions:  b.reporter(raft.Name),
+		Logger:       cfg.Logger,
+		Library:      logs.Hclog(cfg.Logger.Named("raft")),
+		FSM:          b.fsm,
+		NodeID:       cfg.Node.ID,
+		Advertise:    cfg.ServerRPC.Advertise,
+		DataDir:      cfg.DataDir,
+		RaftConfig:   cfg.Raft,
+		SegmentSize:  cfg.Log.SegmentSize,
+		Datacenter:   cfg.Node.Datacenter,
+		Status:       &b.raft,
+		Pool:         &b.lan,
+		Leader:       b.address(leader.Name),
+		Local:        b.address(local.Name),
+		Gossip:       b.address(lanName),
+		Watchers:     []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name), b.address(federation.Name), b.address(peering.Name), b.address(telemetry.Name), b.address(issuer.Name)},
+		Dial:         b.dialer.Raft,
+		AskPeers:     b.pool.AskPeers,
+		Probe:        b.pool.Probe,
+		AliveMembers: b.aliveMembers,
+		RemoveSelf:   b.removeSelf,
+		Conditions:   b.reporter(raft.Name),
 	})
-}
-
-// askLog asks the server at an address for the last term and index of its log.
-func (b *builder) askLog(ctx context.Context, address string) (lastTerm, lastIndex uint64, err error) {
-	stats, err := b.pool.RaftStats(ctx, address)
-	if err != nil {
-		return 0, 0, err
-	}
-	return stats.LastTerm, stats.LastIndex, nil
 }
 
 // checkServer returns why requests should avoid a server, or nil.
@@ -133,7 +124,7 @@ func (b *builder) autopilotActor() actor.Producer {
 			_, config := b.fsm.View().AutopilotConfig(nil)
 			return config
 		},
-		Stats:    b.raftStats,
+		Stats:    b.pool.RaftStats,
 		PeersOf:  b.peersOf,
 		NodeMeta: b.nodeMeta,
 		Roster:   b.roster(),
@@ -154,26 +145,6 @@ func (b *builder) peersOf(ctx context.Context, s messages.Server) ([]messages.Ra
 		peers = append(peers, messages.RaftServer{ID: r.ID, Address: r.Address, Voter: r.Voter})
 	}
 	return peers, nil
-}
-
-// raftStats asks another server for the end of its log, and when it last heard from the
-// leader.
-func (b *builder) raftStats(ctx context.Context, s messages.Server) (lastTerm, lastIndex uint64, lastContact time.Duration, err error) {
-	stats, err := b.pool.RaftStats(ctx, s.Addr.String())
-	if err != nil {
-		return 0, 0, 0, err
-	}
-	if stats.Unwritable != "" {
-		return 0, 0, 0, fmt.Errorf("%w: %s", messages.ErrLogUnwritable, stats.Unwritable)
-	}
-	contact := time.Duration(-1) // never
-	if d, err := time.ParseDuration(stats.LastContact); err == nil {
-		contact = d
-	}
-	if stats.Problem != "" {
-		err = fmt.Errorf("%w: %s", messages.ErrImpaired, stats.Problem)
-	}
-	return stats.LastTerm, stats.LastIndex, contact, err
 }
 
 func (b *builder) nodeMeta(id string) map[string]string {
@@ -242,6 +213,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
 	tags := b.tags()
+	if id := raft.StoredClusterID(cfg.DataDir); id != "" && cfg.Server && pool == messages.LAN {
+		tags[messages.ClusterTag] = id // before the first join; the raft actor keeps it up to date
+	}
 	if pool == messages.LAN && b.restarted {
 		tags[healthtag.Name] = healthtag.Starting // the local actor removes it
 	}

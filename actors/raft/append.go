@@ -22,10 +22,13 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 func (e *electorate) appendInParts(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	begin := time.Now()
 	rest := *args
+	rest.Leader = e.node.addressee(id)
 	for stored := 0; ; {
 		part := nextPart(&rest)
 		var answer raft.AppendEntriesResponse
-		err := e.NetworkTransport.AppendEntries(id, target, part, &answer)
+		err := e.call(id, target, args.Term, &answer, func(route raft.ServerAddress) error {
+			return e.NetworkTransport.AppendEntries(id, route, part, &answer)
+		})
 		refused := err != nil || !answer.Success
 		if refused && stored > 0 && answer.Term <= args.Term {
 			args.Entries = args.Entries[:stored]

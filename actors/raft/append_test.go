@@ -114,7 +114,8 @@ func TestAppendEntries(t *testing.T) {
 			transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: s, Timeout: transportTimeout, Logger: hclog.NewNullLogger()})
 			req := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, PrevLogTerm: 3, Entries: tt.entries, LeaderCommitIndex: 12}
 			var resp raft.AppendEntriesResponse
-			err := (&electorate{NetworkTransport: transport}).appendInParts("b", address, req, &resp)
+			all := &contacts{suggest: func(string) string { return "" }, byID: map[string]contact{}}
+			err := (&electorate{NetworkTransport: transport, node: &node{}, contacts: all}).appendInParts("b", address, req, &resp)
 			_ = transport.Close()
 			_ = s.Close()
 			if got := got(); got != tt.want {

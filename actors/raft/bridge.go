@@ -42,6 +42,7 @@ type node struct {
 	fsm        *fsm
 	stream     *stream
 	transport  *electorate
+	addresses  poolAddresses
 	restores   restoreGuard
 	replay     replay
 	replayDone atomic.Bool // the replay after the start has ended
@@ -54,6 +55,9 @@ type node struct {
 	probeFailed atomic.Bool                // the last probe of the disk
 	fence       atomic.Pointer[fence]      // nil: no server is fenced off
 	announced   atomic.Pointer[role]       // see announce
+	cluster     atomic.Pointer[string]     // the cluster ID; nil until it is known
+	leaving     atomic.Bool                // see announceLeave
+	heartbeats  sync.RWMutex               // held for reading while the library handles a heartbeat, which its shutdown does not wait for
 
 	requests chan any                // *messages.ApplyEntry, *messages.Barrier, *messages.AwaitEntries
 	pending  chan *pending           // passed to raft, in this order
@@ -81,6 +85,7 @@ func newNode(cfg Config, notify func(any)) *node {
 		leaderChanges: make(chan bool, 8),
 		done:          make(chan struct{}),
 	}
+	n.addresses.n = n
 	n.assessment.Store(&assessment{})
 	if cfg.DataDir != "" {
 		n.dir = filepath.Join(cfg.DataDir, Name)
@@ -243,6 +248,8 @@ func (n *node) shutdownRaft() bool {
 	close(n.done)
 	return stopped != nil && within(shutdownBudget, func() {
 		_ = stopped.Error()
+		n.heartbeats.Lock() // the library ignores later heartbeats
+		defer n.heartbeats.Unlock()
 		n.running.Wait()
 	})
 }

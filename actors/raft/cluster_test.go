@@ -3,7 +3,6 @@ package raft
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -18,11 +17,16 @@ import (
 // bootstrap_expect.
 func newCluster(t testing.TB, change func(*Config)) []*testServer {
 	t.Helper()
+	return newClusterOf(t, []string{"a", "b", "c"}, change)
+}
+
+func newClusterOf(t testing.TB, ids []string, change func(*Config)) []*testServer {
+	t.Helper()
 	pool := &messages.Published[messages.PoolView]{}
 	var all []*testServer
-	for _, id := range []string{"a", "b", "c"} {
+	for _, id := range ids {
 		all = append(all, newServer(t, id, func(c *Config) {
-			c.BootstrapExpect = 3
+			c.BootstrapExpect = len(ids)
 			c.Pool = pool
 			c.AskPeers = func(context.Context, string) ([]string, error) { return nil, nil }
 			if change != nil {
@@ -247,95 +251,4 @@ func TestLeavingAlone(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestLeavePeers(t *testing.T) {
-	refusal := errors.New("no route")
-	all := newCluster(t, func(c *Config) {
-		c.RemoveSelf = func(context.Context) error { return refusal }
-	})
-	leader, followers := leaderOf(t, all...)
-	pool := leader.cfg.Pool
-	leave := func(s *testServer, force bool) *messages.StepDone {
-		t.Helper()
-		coordinator := actortest.NewProbe(t, s.sys, fmt.Sprint("leave", force))
-		s.sys.Root.RequestWithCustomSender(s.addr.PID(), &messages.LeavePeers{Force: force}, coordinator.PID())
-		return actortest.Next[*messages.StepDone](t, coordinator)
-	}
-	whole := pool.Load()
-	pool.Publish(poolOf(leader))
-	if done := leave(leader, false); done.Note != "the peer set is unchanged because the remaining live servers would not form a quorum" {
-		t.Errorf("if no quorum remains: %+v", done)
-	}
-	pool.Publish(whole)
-	if done := leave(followers[0], false); done.Err == nil || done.Err.Error() != "leave the peer set: no route" {
-		t.Errorf("a follower that cannot reach the leader: %+v", done)
-	}
-	refusal = messages.ErrRemovedLater
-	if done := leave(followers[1], false); done.Err != nil || done.Note != refusal.Error() {
-		t.Errorf("a follower that the leader removes later: %+v", done)
-	}
-	if done := leave(leader, true); done.Err != nil {
-		t.Errorf("the leader: %+v", done)
-	}
-	next, _ := leaderOf(t, followers...)
-	if conf, err := do(next, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 2 {
-		t.Errorf("the peer set is %+v, %v, want two", conf, err)
-	}
-}
-
-func TestClusterRestartsFromDisk(t *testing.T) {
-	dirs := map[string]string{"a": t.TempDir(), "b": t.TempDir(), "c": t.TempDir()}
-	all := newCluster(t, func(c *Config) { c.DataDir = dirs[c.NodeID] })
-	leader, _ := leaderOf(t, all...)
-	leader.leads()
-	var want []string
-	for i := range 50 {
-		word := fmt.Sprint("w", i)
-		leader.mustPut(word)
-		want = append(want, word)
-	}
-	for _, s := range all {
-		s.stop()
-	}
-	for _, s := range all {
-		s.start()
-	}
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	if got := leader.words.get(); !slices.Equal(got, want) {
-		t.Errorf("the leader has %d words, want %d", len(got), len(want))
-	}
-	for _, f := range followers {
-		await(t, "the followers have all words", func() bool { return slices.Equal(f.words.get(), want) })
-	}
-}
-
-// TestOverwrittenFollower makes a server delete entries that were never committed, and
-// then restarts it. See segment_filer.go.
-func TestOverwrittenFollower(t *testing.T) {
-	dirs := map[string]string{"a": t.TempDir(), "b": t.TempDir(), "c": t.TempDir()}
-	all := newCluster(t, func(c *Config) { c.DataDir = dirs[c.NodeID] })
-	old, others := leaderOf(t, all...)
-	old.leads()
-	old.mustPut("x")
-	for _, s := range others {
-		s.stop()
-	}
-	if err := old.put("never"); !errors.Is(err, messages.ErrLeadershipLost) {
-		t.Fatalf("apply without a quorum = %v, want %v", err, messages.ErrLeadershipLost)
-	}
-	old.stop()
-	for _, s := range others {
-		s.start()
-	}
-	next, _ := leaderOf(t, others...)
-	next.leads()
-	next.mustPut("y", "z")
-	old.start()
-	want := []string{"x", "y", "z"}
-	await(t, "the old leader has the committed words", func() bool { return slices.Equal(old.words.get(), want) })
-	old.stop()
-	old.start()
-	await(t, "it still has them after a restart", func() bool { return slices.Equal(old.words.get(), want) })
 }

@@ -37,6 +37,7 @@ type Config struct {
 	Pool   *messages.Published[messages.PoolView]   // the LAN pool; nil: the addresses in the peer set are used
 	Leader ask.Address                              // gets LeadershipChanged and NewLeader
 	Local  ask.Address                              // gets NewLeader
+	Gossip ask.Address                              // gets SetTags with the cluster ID; optional
 	// Watchers get LeadershipChanged and NewLeader, after Leader. Optional.
 	Watchers []ask.Address
 
@@ -50,17 +51,14 @@ type Config struct {
 	// if the server has none. Required if BootstrapExpect is above 1. It may block.
 	AskPeers func(ctx context.Context, address string) ([]string, error)
 
-	// AskLog asks another server where its log ends, for a recovery. It may block. If
-	// it is nil, all other servers count as unreachable.
-	AskLog func(ctx context.Context, address string) (lastTerm, lastIndex uint64, err error)
-
 	// Probe requests another server's stats over the connection that carries forwarded requests. It returns nil and an error
-	// if the server does not respond. It may block. If it is nil, a leader is judged only by its heartbeats.
+	// if the server does not respond. It may block. If it is nil, a leader is judged only by its heartbeats, and all other
+	// servers count as unreachable in a poll.
 	Probe func(ctx context.Context, address string) (*wire.RaftStats, error)
 
-	// Ping checks whether another server answers, before this one leaves. It may block.
-	// If it is nil, the status in the pool is enough.
-	Ping func(ctx context.Context, address string) error
+	// AliveMembers asks another server which of the named members it reaches. It may block. If it is nil, a leader is never
+	// replaced for its gossip.
+	AliveMembers func(ctx context.Context, address string, names []string) (*wire.AliveMembers, error)
 
 	// RemoveSelf asks the leader to remove this server from the peer set. It may block.
 	// If it is nil, a leaving server stays in the peer set.

@@ -17,6 +17,8 @@
 //
 // # Guarantees
 //
+// A server votes and acknowledges only for its own node ID and cluster (addressee.go).
+//
 // A write is answered after a quorum has it on disk and this server has applied it.
 //
 // A read index is answered after a quorum has confirmed that this server leads. Only
@@ -33,6 +35,7 @@
 //	snapshots/  snapshots of the state; raft's format
 //	reserve     room that the server gives up when the disk is full; may be deleted
 //	probe       synced to measure the disk's latency; may be deleted
+//	cluster-id  the cluster's ID; a server without the file learns it from its leader
 //	peers.json  written by an operator to force a peer set; read and renamed at start
 //	peers.info  explains peers.json to the operator
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
@@ -28,6 +29,7 @@ type electorate struct {
 	node     *node
 	requests chan raft.RPC
 	early    *earlySender
+	contacts *contacts
 }
 
 var _ raft.WithPreVote = (*electorate)(nil)
@@ -41,13 +43,15 @@ func (e *electorate) Consumer() <-chan raft.RPC { return e.requests }
 // candidate that cannot win from disturbing the leader. Counted as refused, it would keep two
 // servers of three without a leader.
 func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if e.node.assessment.Load().abstains {
+	if own := e.node.assessment.Load(); own.abstains || own.hung(time.Now()) {
 		resp.Term, resp.Granted = args.Term, false
 		return nil
 	}
 	var err error
 	for range transportPool + 1 { // all idle connections may be old ones, which the peer may have closed for another reason
-		err = e.NetworkTransport.RequestPreVote(id, target, args, resp)
+		err = e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
+			return e.NetworkTransport.RequestPreVote(id, route, args, resp)
+		})
 		if isNeverAnswered(err) && e.node.stream.ctx.Err() == nil {
 			e.node.log.Debug("a server does not support pre-vote; counting its vote as granted", zap.String("id", string(id)))
 			resp.Term, resp.Granted = args.Term, true

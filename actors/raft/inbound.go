@@ -1,7 +1,9 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
+	"io"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,14 +18,54 @@ type fence struct {
 	reason string
 }
 
-// rejects responds to a request if it comes from the fenced server. f may be nil.
-func (f *fence) rejects(rpc raft.RPC) bool {
+// check returns an error if a request comes from the fenced server. f may be nil.
+func (f *fence) check(rpc raft.RPC) error {
 	req, ok := rpc.Command.(raft.WithRPCHeader)
-	if f == nil || !ok || rpc.Reader != nil || string(req.GetRPCHeader().ID) != f.leader { // a snapshot has to be read to its end
-		return false
+	if f == nil || !ok || rpc.Reader != nil || string(req.GetRPCHeader().ID) != f.leader {
+		return nil
 	}
-	rpc.Respond(nil, errors.New("the followers are electing another leader: "+f.reason))
-	return true
+	return errors.New("the followers are electing another leader: " + f.reason)
+}
+
+// firstEntries is more entries than a leader appends before any follower has stored one.
+const firstEntries = 32
+
+var errEmptyLog = errors.New("its log is empty, so it may have lost writes that it has acknowledged")
+
+// accept returns an error if the library must not see a request. It learns the cluster ID from the others.
+func (n *node) accept(rpc raft.RPC) error {
+	var to addressee
+	formed := false // the request is for a vote, and not in a cluster's first election
+	switch req := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		to = decodeAddressee(req.Leader)
+	case *raft.InstallSnapshotRequest:
+		to = decodeAddressee(req.Leader)
+	case *raft.RequestVoteRequest:
+		to = decodeAddressee(req.Candidate)
+		formed = to.cluster != "" || req.LastLogIndex > firstEntries
+	case *raft.RequestPreVoteRequest:
+		formed = req.LastLogIndex > firstEntries
+		if n.unwritable.Load() != nil { // the candidate would wait in vain for the real vote
+			return messages.ErrLogUnwritable
+		}
+	}
+	if err := cmp.Or(to.check(addressee{n.clusterID(), n.cfg.NodeID}), n.fence.Load().check(rpc)); err != nil {
+		return err
+	}
+	if formed && n.raft.LastIndex() == 0 { // a configured node ID outlives the disk
+		return errEmptyLog
+	}
+	n.learnCluster(to.cluster)
+	return nil
+}
+
+// reject responds with an error. The transport expects a snapshot to be read to its end first.
+func reject(rpc raft.RPC, err error) {
+	if rpc.Reader != nil {
+		_, _ = io.Copy(io.Discard, rpc.Reader) // if this fails, the response fails as well
+	}
+	rpc.Respond(nil, err)
 }
 
 // SetHeartbeatHandler implements raft.Transport. The library handles heartbeats beside its main loop, so that a slow disk does not
@@ -33,12 +75,16 @@ func (e *electorate) SetHeartbeatHandler(handle func(raft.RPC)) {
 	n := e.node
 	e.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		err := n.accept(rpc)
 		switch {
-		case n.fence.Load().rejects(rpc):
+		case err != nil:
+			reject(rpc, err)
 		case ok && n.journal.running.Load() && req.Term > n.raft.CurrentTerm():
 			n.announce(&role{messages.Follower, req.Term, string(req.ID), string(e.DecodePeer(req.Addr))})
 			e.deliver(rpc)
 		default:
+			n.heartbeats.RLock()
+			defer n.heartbeats.RUnlock()
 			handle(rpc)
 		}
 	})
@@ -59,15 +105,12 @@ func (e *electorate) pass() {
 	for {
 		select {
 		case rpc := <-e.NetworkTransport.Consumer():
-			_, preVote := rpc.Command.(*raft.RequestPreVoteRequest)
-			switch {
-			case e.node.fence.Load().rejects(rpc):
-			case preVote && e.node.unwritable.Load() != nil: // the candidate would wait in vain for the real vote
-				rpc.Respond(nil, messages.ErrLogUnwritable)
-			default:
-				e.admit(rpc.Command)
-				e.deliver(rpc)
+			if err := e.node.accept(rpc); err != nil {
+				go reject(rpc, err)
+				continue
 			}
+			e.admit(rpc.Command)
+			e.deliver(rpc)
 		case <-e.node.stream.ctx.Done():
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/gob"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -26,6 +27,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -131,13 +133,42 @@ func newServer(t testing.TB, id string, change func(*Config)) *testServer {
 		Leader:    s.leader.Address(s.sys),
 
 		SegmentSize: 1 << 20,
+		Probe:       probeServer,
 	}
+	listening.Store(s.cfg.Advertise, s)
+	t.Cleanup(func() { listening.CompareAndDelete(ln.Addr().String(), s) })
 	if change != nil {
 		change(&s.cfg)
 	}
 	go s.listen()
 	t.Cleanup(func() { _ = ln.Close() })
 	return s
+}
+
+// listening maps addresses to their *testServer.
+var listening sync.Map
+
+func serverAt(address string) (*testServer, error) {
+	if s, ok := listening.Load(address); ok && s.(*testServer).up.Load() && s.(*testServer).status.Load() != nil {
+		return s.(*testServer), nil
+	}
+	return nil, errors.New("connection refused")
+}
+
+// probeServer responds as Status.RaftStats does.
+func probeServer(_ context.Context, address string) (*wire.RaftStats, error) {
+	s, err := serverAt(address)
+	if err != nil {
+		return nil, err
+	}
+	status := s.status.Load()
+	own, p := status.Stats(), status.CurrentProgress()
+	stats := &wire.RaftStats{
+		LastContact: own["last_contact"], DiskLatency: p.DiskLatency, Opposes: p.Opposes, Hung: p.Hung, Leaving: p.Leaving,
+		Self: &wire.ServerSelf{ID: s.cfg.NodeID, Cluster: status.ClusterID()},
+	}
+	_, err = fmt.Sscan(own["last_log_term"]+" "+own["last_log_index"], &stats.LastTerm, &stats.LastIndex)
+	return stats, err
 }
 
 // listen accepts connections, as the serverrpc actor does.

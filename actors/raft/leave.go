@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,11 +21,10 @@ const defaultBudget = 10 * time.Second
 
 // handover is a transfer of leadership. It is complete when another server leads.
 type handover struct {
-	id, address string // the new leader; empty: the server with the newest log
+	id, address string // the new leader; empty: the first healthy voter to respond
 	retry       bool   // offer leadership again after a failed try
 	done        func(leader string, err error)
 
-	tries      int
 	trying     bool        // a try is in progress
 	lastErr    error       // error of the last failed try
 	timeout    *time.Timer // ends the handover
@@ -62,7 +60,7 @@ func (a *raftActor) handOver(ctx actor.Context, msg *messages.HandOver) {
 	switch {
 	case !a.role.leads():
 		reply("this server does not lead", nil)
-	case otherVoters(a.node.peers(), a.cfg.NodeID) == 0:
+	case len(a.node.otherVoters()) == 0:
 		reply("there is no other voter to transfer leadership to", nil)
 	default:
 		a.startHandover(&handover{retry: true, done: func(leader string, err error) {
@@ -84,15 +82,9 @@ func (a *raftActor) startHandover(h *handover, budget time.Duration) {
 	a.tryHandover(h)
 }
 
-// tryHandover starts a try. The library would choose the same server each time, even one that hangs, so retries take turns.
 func (a *raftActor) tryHandover(h *handover) {
-	to := messages.RaftServer{ID: h.id, Address: h.address}
-	others := slices.DeleteFunc(a.node.peers(), func(p messages.RaftServer) bool { return !p.Voter || p.ID == a.cfg.NodeID })
-	if h.tries > 0 && len(others) > 0 {
-		to = others[h.tries%len(others)]
-	}
-	h.tries, h.trying = h.tries+1, true
-	a.node.transfer(h, to)
+	h.trying = true
+	a.node.transfer(h, messages.RaftServer{ID: h.id, Address: h.address})
 }
 
 // transferring reports whether new entries must wait for the next leader.
@@ -161,63 +153,19 @@ func (n *node) transfer(h *handover, to messages.RaftServer) {
 		case <-drained:
 		case <-time.After(drainBudget):
 		}
-		var f raft.Future
 		if to.ID == "" {
-			f = n.raft.LeadershipTransfer()
-		} else {
-			f = n.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address))
+			to = n.successor(n.stream.ctx)
 		}
-		n.notify(&transferDone{h, readError(f.Error())})
+		n.notify(&transferDone{h, n.transferTo(to)})
 	})
 }
 
-// leavePeers removes this server from the peer set. The peer set stays as it is if this
-// server is the only voter, or if the remaining voters would have no quorum. With Force
-// the quorum is not checked.
-func (a *raftActor) leavePeers(ctx actor.Context, msg *messages.LeavePeers) {
-	reply := replyTo(ctx, msg.Step)
-	peers, self := a.node.peers(), a.cfg.NodeID
-	switch {
-	case !hasPeer(peers, self):
-		reply("this server is not in the peer set", nil)
-	case otherVoters(peers, self) == 0:
-		reply("this is the only voter, so the peer set is kept for when it comes back", nil)
-	case a.role.leads():
-		a.node.leave(msg, a.leaveCheck(), reply, func(context.Context) error {
-			return writeError(a.node.raft.RemoveServer(raft.ServerID(self), 0, changeBudget).Error())
-		})
-	case a.cfg.RemoveSelf == nil:
-		reply("this server stays in the peer set, because the leader is unreachable", nil)
-	default:
-		a.node.leave(msg, a.leaveCheck(), reply, a.cfg.RemoveSelf)
+// transferTo blocks until this server no longer leads. Without an ID, the library chooses the server with the longest log.
+func (n *node) transferTo(to messages.RaftServer) error {
+	if to.ID == "" {
+		return readError(n.raft.LeadershipTransfer().Error())
 	}
-}
-
-func (a *raftActor) leaveCheck() LeaveCheck {
-	return LeaveCheck{Self: a.cfg.NodeID, Peers: a.node.peers(), Pool: a.cfg.poolView(), Ping: a.cfg.Ping}
-}
-
-func (n *node) leave(msg *messages.LeavePeers, d LeaveCheck, reply func(string, error), remove func(context.Context) error) {
-	budget := msg.Budget
-	if budget <= 0 {
-		budget = defaultBudget
-	}
-	n.running.Go(func() {
-		ctx, cancel := context.WithTimeout(n.stream.ctx, budget)
-		defer cancel()
-		if !msg.Force && !d.keepsQuorum(ctx) {
-			reply("the peer set is unchanged because the remaining live servers would not form a quorum", nil)
-			return
-		}
-		switch err := remove(ctx); {
-		case errors.Is(err, messages.ErrRemovedLater):
-			reply(err.Error(), nil)
-		case err != nil:
-			reply("", fmt.Errorf("leave the peer set: %w", err))
-		default:
-			reply("the leader has removed this server from the peer set", nil)
-		}
-	})
+	return readError(n.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)).Error())
 }
 
 // replyTo returns a function that reports the result of a step in the leave plan. Any

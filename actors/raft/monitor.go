@@ -30,9 +30,11 @@ const (
 // monitoring is the actor's state for one node's monitor.
 type monitoring struct {
 	monitor
-	servers poolAddresses
 	probing map[string]bool   // by server ID
 	opposes map[string]uint64 // by server ID: wire.RaftStats.Opposes, while this server has a complaint
+
+	comparing  bool   // a reachCompared will arrive
+	outreached uint64 // the term whose leader reached fewer members than this server in the last comparison
 
 	fenceEnd, nextFence time.Duration // on the monitor's clock
 }
@@ -49,6 +51,10 @@ type (
 		term  uint64
 		stats *wire.RaftStats // nil: the server did not respond
 	}
+	reachCompared struct {
+		of         *monitoring
+		outreached uint64
+	}
 )
 
 func (a *raftActor) handleMonitor(msg any) {
@@ -57,6 +63,8 @@ func (a *raftActor) handleMonitor(msg any) {
 		a.takeSample(msg)
 	case *probeDone:
 		a.probeDone(msg)
+	case *reachCompared:
+		msg.of.comparing, msg.of.outreached = false, msg.outreached
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -64,7 +72,7 @@ func (a *raftActor) handleMonitor(msg any) {
 
 func (a *raftActor) startMonitor() {
 	a.monitor = &monitoring{
-		monitor: newMonitor(timingFor(a.cfg.RaftMultiplier)), servers: poolAddresses{n: a.node},
+		monitor: newMonitor(timingFor(a.cfg.RaftMultiplier)),
 		probing: map[string]bool{}, opposes: map[string]uint64{},
 	}
 	a.scheduleSample(monitorInterval)
@@ -82,12 +90,17 @@ func (a *raftActor) takeSample(msg *sampleDue) {
 		return
 	}
 	latency, _ := n.journal.latency.current()
+	leaderFailed := a.role.follows() && failedInPool(n.addresses.servers(), a.role.leaderID)
 	m.observe(sample{
 		elapsed: msg.elapsed, role: a.role,
 		stored: n.raft.LastIndex(), applied: n.applied(), receiving: n.stream.activity.take(),
 		diskLatency: latency, diskPeak: n.journal.latency.takePeak(), diskFails: a.writeErr != nil || n.probeFailed.Load(),
-		leaderFailed: a.role.follows() && failedInPool(m.servers.servers(), a.role.leaderID),
+		leaderFailed: leaderFailed && m.outreached == a.role.term,
 	})
+	if leaderFailed {
+		a.compareReach()
+	}
+	a.chooseCluster()
 	if m.suspicious() || latency >= slowDisk || a.archives.restoring {
 		n.probeDisk()
 	}
@@ -121,10 +134,8 @@ func (a *raftActor) complaint() string {
 }
 
 func (a *raftActor) probeVoters() {
-	for _, p := range a.node.peers() {
-		if p.Voter && p.ID != a.cfg.NodeID {
-			a.probe(p.ID, p.Address)
-		}
+	for _, p := range a.node.otherVoters() {
+		a.probe(p.ID, p.Address)
 	}
 }
 
@@ -161,13 +172,38 @@ func (a *raftActor) probeDone(msg *probeDone) {
 	}
 }
 
-// maybeFence fences the leader off if a quorum opposes it. A server that has failed in the LAN pool would be no better as a leader.
+// reachSample is how many members a follower and its leader ping to compare their gossip.
+const reachSample = 32
+
+// compareReach finds out which side is cut off when the leader has failed in this server's LAN pool. Both ping the same members. The
+// margin of two keeps leadership from moving between similar sides.
+func (a *raftActor) compareReach() {
+	m, n, leader, pool := a.monitor, a.node, a.role, a.cfg.poolView()
+	if m.comparing || n.cfg.AliveMembers == nil {
+		return
+	}
+	m.comparing = true
+	n.running.Go(func() {
+		var names []string
+		for _, i := range rand.Perm(len(pool.Members))[:min(len(pool.Members), reachSample)] {
+			names = append(names, pool.Members[i].Name)
+		}
+		ctx, cancel := context.WithTimeout(n.stream.ctx, pollTimeout)
+		defer cancel()
+		result := &reachCompared{of: m}
+		theirs, err := n.cfg.AliveMembers(ctx, leader.leaderAddr, names)
+		if err == nil && theirs.Pinged && len(pool.Reach(names)) > 2*len(theirs.Reached) {
+			result.outreached = leader.term
+		}
+		n.notify(result)
+	})
+}
+
+// maybeFence fences the leader off if a quorum opposes it.
 func (a *raftActor) maybeFence() {
 	m, reason := a.monitor, a.complaint()
-	opposes := func(id string) bool {
-		return id == a.cfg.NodeID || m.opposes[id] == a.role.term && !failedInPool(m.servers.servers(), id)
-	}
-	if reason == "" || !canReplace(a.node.peers(), opposes) {
+	opposes := func(p messages.RaftServer) bool { return p.ID == a.cfg.NodeID || m.opposes[p.ID] == a.role.term }
+	if reason == "" || !messages.QuorumOf(a.node.peers(), opposes).Holds() {
 		return
 	}
 	a.log.Warn("electing another leader: "+reason, zap.String("leader", a.role.leaderAddr))
@@ -190,7 +226,7 @@ func (a *raftActor) maintainFence() {
 // publishProgress publishes the monitor's assessment, and logs when it changes. logNoLeader explains a missing leader.
 func (a *raftActor) publishProgress() {
 	before, p := a.node.assessment.Load(), a.monitor.assess()
-	p.Restoring = a.archives.restoring
+	p.Restoring, p.expires = a.archives.restoring, time.Now().Add(monitorInterval+a.monitor.timeout)
 	if f := a.node.fence.Load(); f != nil {
 		p.Opposes = f.term
 	} else if a.complaint() != "" {
@@ -215,7 +251,12 @@ func (a *raftActor) reportConditions() {
 
 // progress returns the monitor's latest assessment updated with the current role and disk latency. Any goroutine may call it.
 func (n *node) progress(r role) messages.RaftProgress {
-	p := n.assessment.Load().RaftProgress
+	own := n.assessment.Load()
+	p := own.RaftProgress
+	p.Leaving, p.Hung = n.leaving.Load(), own.hung(time.Now())
+	if p.Hung {
+		p.Problem = "its raft actor is hung"
+	}
 	if p.Problem == noLeaderProblem && r.leaderID != "" {
 		p.Problem = ""
 	}

@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
@@ -14,15 +19,8 @@ import (
 
 // newMonitoredCluster returns three servers that probe each other, and whose disks can hang.
 func newMonitoredCluster(t *testing.T) (leader *testServer, followers []*testServer) {
-	var statuses sync.Map
 	leader, followers = leaderOf(t, newCluster(t, func(c *Config) {
 		c.DataDir, c.files = t.TempDir(), newFaulty()
-		statuses.Store(c.Advertise, c.Status)
-		c.Probe = func(_ context.Context, address string) (*wire.RaftStats, error) {
-			status, _ := statuses.Load(address)
-			p := status.(*messages.Published[messages.RaftStatus]).Load().CurrentProgress()
-			return &wire.RaftStats{DiskLatency: p.DiskLatency, Opposes: p.Opposes}, nil
-		}
 	})...)
 	leader.leads().mustPut("before")
 	return leader, followers
@@ -82,4 +80,61 @@ func TestHandOverAvoidsStoppedFollower(t *testing.T) {
 	followers[0].stop()
 	leader.addr.Tell(&messages.HandOver{})
 	followers[1].awaitLeader()
+}
+
+// TestLeaderWithHungActorIsReplaced blocks the leader's actor in a log call. Its library keeps sending heartbeats.
+func TestLeaderWithHungActorIsReplaced(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	var hung atomic.Value
+	resume := make(chan struct{})
+	defer close(resume)
+	leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+		c.Logger = c.Logger.WithOptions(zap.Hooks(func(zapcore.Entry) error {
+			if hung.CompareAndSwap(c.NodeID, "") {
+				<-resume
+			}
+			return nil
+		}))
+	})...)
+	await(t, "the leader has logged its cluster ID", func() bool { return leader.logs.FilterMessageSnippet("belongs to the cluster").Len() > 0 })
+	hung.Store(leader.cfg.NodeID)
+	leader.addr.Tell(&clusterLearned{})
+	await(t, "a follower leads", func() bool { return followers[0].status.Load().Leads() || followers[1].status.Load().Leads() })
+	if problem := leader.status.Load().CurrentProgress().Problem; !strings.Contains(problem, "hung") {
+		t.Errorf("the hung server reports %q", problem)
+	}
+}
+
+// TestGossipSplit makes both followers see the leader as failed. Only the side that reaches fewer members must give way.
+func TestGossipSplit(t *testing.T) {
+	tier.Long(t)
+	for name, tt := range map[string]struct {
+		leaderReaches wire.AliveMembers
+		replaced      bool
+	}{
+		"leader_is_cut_off":     {wire.AliveMembers{Pinged: true}, true},
+		"followers_are_cut_off": {wire.AliveMembers{Pinged: true, Reached: []string{"x", "y", "z"}}, false},
+		"earlier_release":       {wire.AliveMembers{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var comparisons atomic.Int32
+			all := newCluster(t, func(c *Config) {
+				c.AliveMembers = func(context.Context, string, []string) (*wire.AliveMembers, error) {
+					comparisons.Add(1)
+					return &tt.leaderReaches, nil
+				}
+			})
+			leader, _ := leaderOf(t, all...)
+			pool := poolOf(all...)
+			pool.Members[slices.Index(all, leader)].Status = messages.MemberFailed
+			pool.Ping = func(m messages.Member) bool { return m.Status == messages.MemberAlive }
+			leader.cfg.Pool.Publish(pool)
+			await(t, "the followers have decided", func() bool { return !leader.status.Load().Leads() || !tt.replaced && comparisons.Load() > 20 })
+			if replaced := !leader.status.Load().Leads(); replaced != tt.replaced {
+				t.Errorf("replaced = %t", replaced)
+			}
+		})
+	}
 }

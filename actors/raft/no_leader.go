@@ -1,8 +1,10 @@
 package raft
 
 import (
+	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 )
 
@@ -45,5 +47,17 @@ func (a *raftActor) logNoLeader() {
 // noLeaderReason returns why the servers have no leader. Any goroutine may call it.
 func (n *node) noLeaderReason(expect int) string {
 	c := bootstrapConfig{servers: expect, self: n.cfg.NodeID, datacenter: n.cfg.Datacenter}
-	return c.noLeaderReason(n.peers(), n.cfg.poolView())
+	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.whyNoVote)
+}
+
+// whyNoVote returns why this candidate's requests to a voter fail, or "". It omits network errors, whose text changes each time.
+func (n *node) whyNoVote(id string) string {
+	_, err := n.transport.contacts.silence(id, n.raft.CurrentTerm())
+	switch {
+	case err == nil || n.raft.State() != raft.Candidate:
+		return ""
+	case strings.Contains(err.Error(), "tcp "):
+		err = errSilent
+	}
+	return "does not vote: " + err.Error()
 }

@@ -48,12 +48,12 @@ func TestNoLeaderReason(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			e := bootstrapConfig{servers: tt.expect, self: "a", datacenter: "dc1"}
-			if got := e.noLeaderReason(tt.peers, &messages.PoolView{Members: tt.members}); got != tt.want {
+			if got := e.noLeaderReason(tt.peers, &messages.PoolView{Members: tt.members}, func(string) string { return "" }); got != tt.want {
 				t.Errorf("noLeaderReason = %q\nwant             %q", got, tt.want)
 			}
 		})
 	}
-	if got := (bootstrapConfig{}).noLeaderReason(nil, nil); got != "" {
+	if got := (bootstrapConfig{}).noLeaderReason(nil, nil, nil); got != "" {
 		t.Errorf("without a pool: %q", got)
 	}
 }

@@ -69,6 +69,9 @@ func open(cfg Config, notify func(any)) (n *node, err error) {
 	if err := n.bootstrapAlone(lib); err != nil {
 		return n, err
 	}
+	if err := n.loadClusterID(); err != nil {
+		return n, err
+	}
 	if err := n.startReplay(); err != nil {
 		return n, err
 	}
@@ -271,10 +274,10 @@ func (n *node) openTransport() {
 		MaxRPCsInFlight: 1,
 		Logger:          n.cfg.Library.Named("transport"),
 	}
-	if n.cfg.Pool != nil {
-		conf.ServerAddressProvider = &poolAddresses{n: n}
-	}
 	n.transport = &electorate{NetworkTransport: raft.NewNetworkTransportWithConfig(conf), node: n, requests: make(chan raft.RPC)}
+	n.transport.contacts = &contacts{
+		timeout: max(time.Second, timingFor(n.cfg.RaftMultiplier).heartbeat), suggest: n.addresses.suggest, byID: map[string]contact{},
+	}
 	n.transport.early = newEarlySender(n.transport.appendInParts, n.running.Go)
 	n.journal.storing = n.sendEarly
 	n.running.Go(n.transport.pass)

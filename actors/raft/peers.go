@@ -2,7 +2,6 @@ package raft
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,12 +18,14 @@ const changeBudget = 10 * time.Second
 func (n *node) putPeer(msg *messages.PutPeer) {
 	n.running.Go(func() {
 		id, addr := raft.ServerID(msg.Server.ID), raft.ServerAddress(msg.Server.Address)
-		votes := slices.ContainsFunc(n.peers(), func(p messages.RaftServer) bool { return p.Voter && p.ID == msg.Server.ID })
+		if !hasPeer(n.peers(), msg.Server.ID) {
+			n.transport.contacts.forget(msg.Server.ID)
+		}
 		var f raft.IndexFuture
 		switch {
 		case msg.Server.Voter:
 			f = n.raft.AddVoter(id, addr, 0, changeBudget)
-		case votes:
+		case votes(n.peers(), msg.Server.ID):
 			f = n.raft.DemoteVoter(id, 0, changeBudget)
 		default:
 			f = n.raft.AddNonvoter(id, addr, 0, changeBudget)

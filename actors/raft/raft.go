@@ -54,6 +54,8 @@ type raftActor struct {
 	archives  archives
 	monitor   *monitoring
 
+	choosingCluster bool // a clusterChosen will arrive
+
 	recoveryReq *messages.RecoverPeers // a recovery that an operator has requested
 	recovery    *recovery              // not nil while the node is reopened with a new peer set
 
@@ -141,6 +143,8 @@ func (a *raftActor) handle(ctx actor.Context, msg any) {
 		a.recoverPeers(msg)
 	case *messages.HandOver:
 		a.handOver(ctx, msg)
+	case *messages.PrepareLeave:
+		a.prepareLeave(msg)
 	case *messages.LeavePeers:
 		a.leavePeers(ctx, msg)
 	default:
@@ -155,6 +159,10 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.roleChanged(msg.now)
 	case *voterAnswered:
 		a.voterAnswered(msg)
+	case *clusterChosen:
+		a.clusterChosen(msg)
+	case *clusterLearned:
+		a.clusterLearned()
 	case *transferDone:
 		a.transferDone(msg)
 	case *retryHandover:
@@ -236,6 +244,7 @@ func (a *raftActor) openDone(ctx actor.Context) {
 		a.bootstrapExpect = 0
 	}
 	a.publish()
+	a.advertiseCluster()
 	a.scheduleNoLeaderCheck()
 	a.armSeen()
 	a.armCheckpoint()
@@ -302,8 +311,8 @@ func (a *raftActor) handleBeforeOpen(msg any) {
 		msg.Refuse(messages.ErrUnavailable) // closes a connection; the peer then connects again
 	case *messages.MembersChanged:
 	case *nodeStopped:
-		a.early = nil // they came from the previous node
-	case *roleChanged, *voterAnswered, *logWriteStatus, *writableChecked, *fsmFailed:
+		a.early, a.choosingCluster = nil, false // they came from the previous node
+	case *roleChanged, *voterAnswered, *logWriteStatus, *writableChecked, *fsmFailed, *clusterChosen, *clusterLearned:
 		a.early = append(a.early, msg)
 	default:
 		a.log.Debug("not started yet", zap.String("type", fmt.Sprintf("%T", msg)))
@@ -352,6 +361,7 @@ func (a *raftActor) roleChanged(now role) {
 		}
 	}
 	a.completeHandovers()
+	a.chooseCluster()
 	a.scheduleNoLeaderCheck()
 }
 

@@ -1,12 +1,9 @@
 package raft
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/raft"
@@ -20,15 +17,10 @@ import (
 // been committed, and restarts raft with it. The other servers of the new peer set
 // follow the new leader and need no change of their own.
 
-const (
-	// askLogTimeout bounds how long the other servers may take to answer where their
-	// logs end.
-	askLogTimeout = 2 * time.Second
-	// recoveryTermStep is added to the term. The servers that seem to be lost may still
-	// have a majority somewhere and elect leaders, and two leaders must not share a
-	// term.
-	recoveryTermStep = 1000
-)
+// recoveryTermStep is added to the term. The servers that seem to be lost may still
+// have a majority somewhere and elect leaders, and two leaders must not share a
+// term.
+const recoveryTermStep = 1000
 
 // Messages about a recovery.
 type (
@@ -67,42 +59,26 @@ func (a *raftActor) recoverPeers(msg *messages.RecoverPeers) {
 
 func (n *node) collectLogEnds(msg *messages.RecoverPeers) {
 	n.running.Go(func() {
-		ctx, cancel := context.WithTimeout(n.stream.ctx, askLogTimeout)
-		defer cancel()
 		own := n.raft.Stats()
 		term, _ := strconv.ParseUint(own["last_log_term"], 10, 64)
 		index, _ := strconv.ParseUint(own["last_log_index"], 10, 64)
-		var mu sync.Mutex
-		logEnds := map[string]logEnd{n.cfg.NodeID: {term: term, index: index}}
-		var all sync.WaitGroup
-		for _, p := range recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()) {
-			if p.ID == n.cfg.NodeID {
-				continue
-			}
-			all.Go(func() {
-				end := n.askLogEnd(ctx, p)
-				mu.Lock()
-				defer mu.Unlock()
-				logEnds[p.ID] = end
-			})
+		logEnds := map[string]logEnd{}
+		for id, r := range n.poll(n.stream.ctx, recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView())) {
+			logEnds[id] = r.logEnd()
 		}
-		all.Wait()
+		logEnds[n.cfg.NodeID] = logEnd{term: term, index: index}
 		n.notify(&logEndsCollected{msg, logEnds})
 	})
 }
 
-func (n *node) askLogEnd(ctx context.Context, p messages.RaftServer) (end logEnd) {
-	if n.cfg.AskLog == nil {
-		return logEnd{err: errors.New("the server is unreachable")}
+func (r report) logEnd() logEnd {
+	switch {
+	case r.err != nil:
+		return logEnd{err: r.err}
+	case r.stats.LastIndex == 0:
+		return logEnd{err: errEmptyLog}
 	}
-	address := p.Address
-	if n.cfg.Pool != nil {
-		if at, ok := addressOf(n.cfg.Pool.Load(), p.ID); ok {
-			address = at
-		}
-	}
-	end.term, end.index, end.err = n.cfg.AskLog(ctx, address)
-	return end
+	return logEnd{term: r.stats.LastTerm, index: r.stats.LastIndex}
 }
 
 // logEndsCollected makes the plan. It answers with the plan, or starts the recovery if

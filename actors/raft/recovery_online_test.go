@@ -3,12 +3,13 @@ package raft
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestPlanRecovery(t *testing.T) {
@@ -73,16 +74,22 @@ func TestPlanRecovery(t *testing.T) {
 // TestRecoveryCutShort checks that a request for a plan is answered even if the server
 // stops while it asks the other servers.
 func TestRecoveryCutShort(t *testing.T) {
-	asked := make(chan struct{}, 2)
+	asked := make(chan struct{}, 3)
+	var leads atomic.Pointer[testServer]
 	all := newCluster(t, func(c *Config) {
 		c.DataDir = t.TempDir()
-		c.AskLog = func(ctx context.Context, _ string) (term, index uint64, err error) {
+		c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+			if s := leads.Load(); s == nil || s.cfg.NodeID != c.NodeID {
+				return probeServer(ctx, address)
+			}
 			asked <- struct{}{}
 			<-ctx.Done()
-			return 0, 0, ctx.Err()
+			return nil, ctx.Err()
 		}
 	})
 	leader, _ := leaderOf(t, all...)
+	await(t, "the leader no longer polls for a cluster ID", func() bool { return leader.status.Load().ClusterID() != "" })
+	leads.Store(leader)
 	answer := make(chan error, 1)
 	go func() {
 		_, err := do(leader, &messages.RecoverPeers{})
@@ -98,19 +105,7 @@ func TestRecoveryCutShort(t *testing.T) {
 // TestRecovery makes one of three servers continue alone, without a restart. Later it
 // adds another of them again.
 func TestRecovery(t *testing.T) {
-	var all []*testServer
-	all = newCluster(t, func(c *Config) {
-		c.DataDir = t.TempDir()
-		c.AskLog = func(_ context.Context, address string) (term, index uint64, err error) {
-			for _, s := range all {
-				if s.cfg.Advertise == address && s.up.Load() {
-					_, err := fmt.Sscan(s.status.Load().Stats()["last_log_term"]+" "+s.status.Load().Stats()["last_log_index"], &term, &index)
-					return term, index, err
-				}
-			}
-			return 0, 0, errors.New("connection refused")
-		}
-	})
+	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
 	pool := all[0].cfg.Pool
 	leader, followers := leaderOf(t, all...)
 	leader.leads()

@@ -46,7 +46,7 @@ type sample struct {
 	diskLatency, diskPeak time.Duration // see diskLatency
 	diskFails             bool
 
-	leaderFailed bool // in the LAN pool
+	leaderFailed bool // in the LAN pool, where it also reaches fewer members than this server
 }
 
 // monitor judges this server and its leader by their progress. Heartbeats are not enough: they are small, travel in one direction,
@@ -74,6 +74,7 @@ type leaderWatch struct {
 	missing  time.Duration // there has been no leader
 	silent   time.Duration // no probe has succeeded
 	slow     time.Duration // the leader's disk has been slow
+	hung     time.Duration // the leader's raft actor has been hung
 	starved  time.Duration // the leader has had entries of which nothing arrives
 	isolated time.Duration // the leader has been failed in the LAN pool
 	behind   time.Duration // the state has lacked target, or may have
@@ -106,6 +107,7 @@ func (m *monitor) observe(s sample) {
 	count(&l.missing, !s.role.follows())
 	count(&l.silent, s.role.follows())
 	count(&l.slow, l.stats.DiskLatency >= slowDisk)
+	count(&l.hung, l.stats.Hung)
 	count(&l.isolated, s.leaderFailed)
 	count(&l.starved, l.stats.LastIndex > s.stored && !advanced && !s.receiving)
 	count(&l.behind, s.applied < l.target || l.unreachable && !advanced)
@@ -126,7 +128,7 @@ func (m *monitor) lostQuorum() {
 // suspicious reports whether the leader shows a fault, however briefly.
 func (m *monitor) suspicious() bool {
 	l := &m.leader
-	return l.unreachable || l.slow > 0 || l.starved > 0 || l.isolated > 0
+	return l.unreachable || l.slow > 0 || l.hung > 0 || l.starved > 0 || l.isolated > 0
 }
 
 // complaint returns why the leader should be replaced, or "". A server complains only if its own disk would do much better: when
@@ -141,6 +143,8 @@ func (m *monitor) complaint() string {
 		return ""
 	case l.slow >= timeout && l.stats.DiskLatency >= own:
 		return "the leader's disk hangs or is much slower than its followers' disks; repair or replace that disk"
+	case l.hung >= max(timeout, own):
+		return "the leader's raft actor is hung; see `consul actors` on that server"
 	case l.unreachable && l.silent >= max(timeout, own):
 		return "the leader sends heartbeats but does not respond to requests; check the firewall and the MTU on the path to its server RPC port"
 	case l.starved >= max(timeout, own):
@@ -168,7 +172,10 @@ type assessment struct {
 	lagging  bool            // see messages.RaftStatus
 	abstains bool            // it does not stand for election
 	cause    statusrpc.Cause // of Problem; empty for a missing leader, which the status actor reports
+	expires  time.Time       // the actor has hung if it has not published another one by then; zero before the first sample
 }
+
+func (p *assessment) hung(now time.Time) bool { return !p.expires.IsZero() && now.After(p.expires) }
 
 func (m *monitor) assess() (p assessment) {
 	l := &m.leader
@@ -205,20 +212,6 @@ func (m *monitor) conditions(writeErr error) (all []statusrpc.Condition) {
 }
 
 const noLeaderProblem = "it knows no leader"
-
-// canReplace reports whether the voters that oppose the leader can elect another one among themselves.
-func canReplace(peers []messages.RaftServer, opposes func(id string) bool) bool {
-	voters, opposed := 0, 0
-	for _, p := range peers {
-		if !p.Voter {
-			continue
-		}
-		if voters++; opposes(p.ID) {
-			opposed++
-		}
-	}
-	return opposed > voters/2
-}
 
 // failedInPool reports whether gossip has marked a server as failed. A renamed server is also listed under its old name.
 func failedInPool(pool *messages.PoolView, id string) bool {

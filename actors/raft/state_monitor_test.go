@@ -112,21 +112,6 @@ func TestEquallySlowDisks(t *testing.T) {
 	}
 }
 
-func TestCanReplace(t *testing.T) {
-	for _, tc := range []struct {
-		voters, opposed string
-		want            bool
-	}{{"ab", "b", false}, {"abc", "b", false}, {"abc", "bx", false}, {"abc", "bc", true}, {"abcd", "bc", false}, {"abcde", "bcd", true}} {
-		peers := []messages.RaftServer{{ID: "x"}}
-		for _, id := range tc.voters {
-			peers = append(peers, messages.RaftServer{ID: string(id), Voter: true})
-		}
-		if got := canReplace(peers, func(id string) bool { return strings.Contains(tc.opposed, id) }); got != tc.want {
-			t.Errorf("%q of the voters %q: %v", tc.opposed, tc.voters, got)
-		}
-	}
-}
-
 func TestUnstableLeaderAbstains(t *testing.T) {
 	m := newMonitor(defaultTiming)
 	for i, step := range []struct {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -10,32 +11,28 @@ import (
 // noLeaderReason returns why no leader can be elected, and what to do about it. It
 // returns "" if enough voters are alive, because an election takes a moment. The LAN
 // pool shows which servers are alive; it needs five seconds to notice that a server has
-// failed.
-func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messages.PoolView) string {
+// failed. whyNoVote describes a live voter that does not take part in the election.
+func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messages.PoolView, whyNoVote func(id string) string) string {
 	if pool == nil {
 		return ""
 	}
 	if len(peers) == 0 {
 		return c.waiting(pool)
 	}
-	up, voters := 0, 0
 	var missing []string
-	for _, p := range peers {
-		if !p.Voter {
-			continue
+	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
+		name, why := voterStatus(p, pool)
+		why = cmp.Or(why, whyNoVote(p.ID))
+		if why != "" {
+			missing = append(missing, fmt.Sprintf("%s (%s) %s", name, p.Address, why))
 		}
-		voters++
-		if m, why := voterStatus(p, pool); why != "" {
-			missing = append(missing, fmt.Sprintf("%s (%s) %s", m, p.Address, why))
-		} else {
-			up++
-		}
-	}
-	if up > voters/2 {
+		return why == ""
+	})
+	if q.Holds() {
 		return ""
 	}
 	return fmt.Sprintf("%s up and %d are needed: %s; restart them, or if they are permanently lost see `consul operator raft recover -h`",
-		countOf(up, voters, "voting server"), voters/2+1, strings.Join(missing, ", "))
+		countOf(len(q.Working), q.Voters(), "voting server"), q.Size(), strings.Join(missing, ", "))
 }
 
 // waiting returns what a server without a peer set is waiting for.

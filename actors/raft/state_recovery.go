@@ -68,7 +68,7 @@ func planRecovery(self string, peers []messages.RaftServer, leader string, pool 
 		}
 		if p.Voter {
 			plan.Voters++
-			if s.Problem == "" || s.Status == messages.MemberAlive {
+			if mayVote(s) {
 				plan.Present++
 			}
 		}
@@ -80,6 +80,11 @@ func planRecovery(self string, peers []messages.RaftServer, leader string, pool 
 	})
 	plan.Objection = recoveryObjection(plan, self, leader, logEnds)
 	return plan
+}
+
+// mayVote reports whether a server could take part in an election. One that is silent may, as long as gossip lists it as alive.
+func mayVote(s messages.RecoveryServer) bool {
+	return s.Problem == "" || s.Status == messages.MemberAlive && s.Problem != errEmptyLog.Error()
 }
 
 // recoveryObjection returns why the plan must not be executed, for the operator; "" if
@@ -111,7 +116,7 @@ func recoveryObjection(plan messages.RecoveryPlan, self, leader string, logEnds 
 func gossipLagHint(plan messages.RecoveryPlan) string {
 	var silent []string
 	for _, s := range plan.Servers {
-		if s.Voter && s.Problem != "" && s.Status == messages.MemberAlive {
+		if s.Voter && s.Problem != "" && mayVote(s) {
 			silent = append(silent, cmp.Or(s.Node, s.ID))
 		}
 	}
@@ -134,7 +139,7 @@ func describeServer(plan messages.RecoveryPlan, id string) string {
 // aliveVoters returns the names of the voters that are alive.
 func aliveVoters(plan messages.RecoveryPlan) (all []string) {
 	for _, s := range plan.Servers {
-		if s.Voter && (s.Problem == "" || s.Status == messages.MemberAlive) {
+		if s.Voter && mayVote(s) {
 			all = append(all, cmp.Or(s.Node, s.ID))
 		}
 	}

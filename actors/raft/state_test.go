@@ -257,42 +257,26 @@ func TestBootstrapPlan(t *testing.T) {
 	}
 }
 
-func TestQuorumAfterLeaving(t *testing.T) {
+func TestSoleVoter(t *testing.T) {
 	voters := func(ids ...string) (peers []messages.RaftServer) {
 		for _, id := range ids {
 			peers = append(peers, messages.RaftServer{ID: id, Voter: id[0] != '-'})
 		}
 		return peers
 	}
-	pool := func(ids ...string) *messages.PoolView {
-		v := &messages.PoolView{}
-		for _, id := range ids {
-			v.Members = append(v.Members, server(id))
-		}
-		return v
-	}
 	for _, tt := range []struct {
 		name  string
 		peers []messages.RaftServer
-		pool  *messages.PoolView
-		keeps bool
 		sole  bool
 	}{
-		{"all_alive", voters("a", "b", "c"), pool("a", "b", "c"), true, false},
-		{"one_of_two_left_is_dead", voters("a", "b", "c"), pool("a", "b"), false, false},
-		{"the_other_of_two", voters("a", "b"), pool("a", "b"), true, false},
-		{"the_other_of_two_is_dead", voters("a", "b"), pool("a"), false, false},
-		{"unknown_pool", voters("a", "b"), nil, true, false},
-		{"nonvoters_do_not_count", voters("a", "-b"), pool("a", "-b"), false, true},
-		{"alone", voters("a"), pool("a"), false, true},
-		{"not_a_peer", voters("b"), pool("a", "b"), true, false},
-		{"only_a_nonvoter", voters("-a"), pool("a"), false, false},
-		{"empty", nil, pool("a"), false, false},
+		{"one_of_two", voters("a", "b"), false},
+		{"nonvoters_do_not_count", voters("a", "-b"), true},
+		{"alone", voters("a"), true},
+		{"not_a_peer", voters("b"), false},
+		{"only_a_nonvoter", voters("-a"), false},
+		{"empty", nil, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := (LeaveCheck{Self: "a", Peers: tt.peers, Pool: tt.pool}).keepsQuorum(t.Context()); got != tt.keeps {
-				t.Errorf("keepsQuorum = %v, want %v", got, tt.keeps)
-			}
 			var servers []raft.Server
 			for _, p := range tt.peers {
 				s := raft.Server{ID: raft.ServerID(p.ID)}

@@ -2,7 +2,6 @@ package raft
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -51,7 +50,13 @@ func (n *node) status(r role, ready bool, expect int) *messages.RaftStatus {
 		Progress: func() messages.RaftProgress { return n.progress(r) },
 		Lagging:  func() bool { return n.assessment.Load().lagging },
 		Peers:    n.peers,
-		Stats:    n.raft.Stats,
+		Cluster:  n.clusterID,
+		Silence: func(id string) time.Duration {
+			silence, _ := n.transport.contacts.silence(id, r.term)
+			return silence
+		},
+		PollVoters: n.pollVoters,
+		Stats:      n.raft.Stats,
 		Unwritable: func() error {
 			if err := n.unwritable.Load(); err != nil {
 				return *err
@@ -73,7 +78,7 @@ type serversOfPool struct{ all, servers *messages.PoolView }
 
 // servers returns the servers of the pool. Raft asks for an address with each message, and the pool may have thousands of members.
 func (p *poolAddresses) servers() *messages.PoolView {
-	view := p.n.cfg.Pool.Load()
+	view := p.n.cfg.poolView()
 	if view == nil {
 		return nil
 	}
@@ -90,13 +95,8 @@ func (p *poolAddresses) servers() *messages.PoolView {
 	return servers
 }
 
-// ServerAddr implements raft.ServerAddressProvider.
-func (p *poolAddresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if addr := dialAddress(p.servers(), p.n.peers, string(id)); addr != "" {
-		return raft.ServerAddress(addr), nil
-	}
-	return "", fmt.Errorf("server %s is neither in the LAN pool nor in the peer set", id)
-}
+// suggest returns a server's address according to gossip, or else the peer set's.
+func (p *poolAddresses) suggest(id string) string { return dialAddress(p.servers(), p.n.peers, id) }
 
 // readIndex returns the index that the state must have reached for a read that begins
 // now.

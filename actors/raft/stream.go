@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -71,12 +72,17 @@ func (s *stream) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial implements raft.StreamLayer.
-func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+// Dial implements raft.StreamLayer. See routeSeparator for its argument.
+func (s *stream) Dial(route raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	conn, err := s.dial(ctx, string(address))
+	id, address, _ := strings.Cut(string(route), routeSeparator)
+	conn, err := s.dial(ctx, address)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkCertificate(conn, id); err != nil {
+		_ = conn.Close()
 		return nil, err
 	}
 	conn, err = s.track(conn)

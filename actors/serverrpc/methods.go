@@ -155,7 +155,10 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		DiskLatency: progress.DiskLatency,
 		Restoring:   progress.Restoring,
 		Opposes:     progress.Opposes,
+		Hung:        progress.Hung,
+		Leaving:     progress.Leaving,
 		Padding:     args.ResponsePadding(),
+		Self:        l.self(s),
 	}
 	if args.WithPeers && s.Peers != nil {
 		reply.Peers = &wire.RaftConfigurationResponse{}
@@ -169,6 +172,20 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 	return err
 }
 
+// self describes this server as it advertises itself, or returns nil before it has opened the LAN pool.
+func (l *localMethods) self(s *messages.RaftStatus) *wire.ServerSelf {
+	if l.cfg.LAN == nil || l.cfg.LAN.Load() == nil {
+		return nil
+	}
+	pool := l.cfg.LAN.Load()
+	member, _ := pool.Member(pool.Local)
+	own, ok := member.Server()
+	if !ok {
+		return nil
+	}
+	return &wire.ServerSelf{ID: own.ID, Name: own.Name, Address: own.Addr.String(), Cluster: s.ClusterID(), ReadReplica: own.NonVoter}
+}
+
 // removePeer removes a server from the peer set. Only the leader can do that.
 func (l *localMethods) removePeer(ctx context.Context, args *wire.RemovePeerRequest, _ *struct{}) error {
 	if args.ID == "" {
@@ -178,11 +195,13 @@ func (l *localMethods) removePeer(ctx context.Context, args *wire.RemovePeerRequ
 	return err
 }
 
-// aliveMembers gives the leader a second opinion before it marks nodes as failed.
+// aliveMembers gives another server a second opinion on members that it cannot reach.
 func (l *localMethods) aliveMembers(_ context.Context, args *wire.AliveMembersRequest, reply *wire.AliveMembers) error {
 	if l.cfg.LAN == nil {
 		return messages.ErrUnavailable
 	}
+	reached := l.cfg.LAN.Load().Reach(args.Names)
 	*reply = *l.cfg.LAN.Load().AliveAmong(args.Names)
+	reply.Reached, reply.Pinged = reached, true
 	return nil
 }

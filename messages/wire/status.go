@@ -106,6 +106,10 @@ type AliveMembersRequest struct {
 
 // AliveMembers is the reply of Peer.AliveMembers: a server's view of some members of the LAN pool.
 type AliveMembers struct {
-	Names    []string // the requested members that respond to a ping; before 0.6.0, that gossip lists as alive
+	Names    []string // the requested members that are alive
 	Isolated bool     // the server sees no other member alive
+
+	// Reached lists the requested members that have just responded to its ping. Releases up to 0.5.0 do not ping.
+	Reached []string `codec:",omitempty"`
+	Pinged  bool     `codec:",omitempty"`
 }

@@ -116,8 +116,11 @@ func (v *view) addMember(m messages.Member) {
 			return // every member looks failed from here
 		}
 		cause := condition.AgentFailed
-		if _, server := m.Server(); server {
+		if s, server := m.Server(); server {
 			cause = condition.ServerFailed
+			if v.replicates(s.ID) && v.now.Sub(v.failedSince[m.Name]) >= condition.Lookup(condition.GossipBlocked).After {
+				cause = condition.GossipBlocked
+			}
 		}
 		v.add(m.Name, statusrpc.Condition{Cause: cause, Detail: "no gossip from " + m.Addr.String(), Since: v.failedSince[m.Name]})
 		return
@@ -127,6 +130,11 @@ func (v *view) addMember(m messages.Member) {
 			v.add(m.Name, c)
 		}
 	}
+}
+
+// replicates reports whether the leader's autopilot finds a server healthy. That overrules gossip, but can be two seconds old.
+func (v *view) replicates(id string) bool {
+	return v.autopilot != nil && v.autopilot.Servers[id] != nil && v.autopilot.Servers[id].Health.Healthy
 }
 
 // gossipBlocked reports whether gossip considers a majority of the voters failed. While there is a leader, that cannot be true.
@@ -162,7 +170,11 @@ func (v *view) addPeers() {
 		if p.ID == v.raft.leaderID {
 			status.Leader = name
 		}
-		if !known || m.Status == messages.MemberLeft {
+		switch {
+		case known && m.Status != messages.MemberLeft:
+		case v.replicates(p.ID):
+			v.add(name, statusrpc.Condition{Cause: condition.GossipBlocked, Detail: "the leader's gossip pool lacks it, or lists it as left"})
+		default:
 			v.add(name, statusrpc.Condition{Cause: condition.StalePeer, Subject: p.ID})
 		}
 		if v.autopilot == nil || v.autopilot.Servers[p.ID] == nil {
@@ -183,23 +195,20 @@ func (v *view) addTolerance() {
 			disabled[c.Node] = true
 		}
 	}
-	voters, working := 0, 0
+	var peers []messages.RaftServer
 	for i := range status.Servers {
 		s := &status.Servers[i]
-		if s.Working = !disabled[s.Name]; s.Voter {
-			voters++
-			if s.Working {
-				working++
-			}
-		}
+		s.Working = !disabled[s.Name]
+		peers = append(peers, messages.RaftServer{ID: s.Name, Voter: s.Voter})
 	}
 	if !v.reports.complete(len(v.members), v.now) {
 		return
 	}
-	quorum := voters/2 + 1
-	status.FailureTolerance = new(max(0, working-quorum))
-	if voters > 1 && working <= quorum {
-		v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: fmt.Sprintf("%d of %d voters work, and the quorum is %d", working, voters, quorum)})
+	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool { return !disabled[p.ID] })
+	status.FailureTolerance = new(q.Tolerance())
+	if q.Voters() > 1 && q.Tolerance() == 0 {
+		detail := fmt.Sprintf("%d of %d voters work, and the quorum is %d", len(q.Working), q.Voters(), q.Size())
+		v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: detail})
 	}
 }
 

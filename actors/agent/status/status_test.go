@@ -264,7 +264,7 @@ func TestLeaderWithoutGossip(t *testing.T) {
 		v.members[i].Status = messages.MemberFailed
 	}
 	v.own = []statusrpc.Condition{{Cause: condition.GossipBlocked}}
-	if got := summary(v.compile()); !gossipBlocked(v.members, peers) || got != "s1:gossip-blocked :no-failure-tolerance" {
+	if got := summary(v.compile()); !gossipBlocked(v.members, peers) || got != "s1:gossip-blocked" {
 		t.Errorf("got %q", got)
 	}
 	if gossipBlocked(append(newMembers(names), v.members...), peers) {

@@ -158,6 +158,7 @@ type Template struct {
 	Domain     string // default: DefaultDomain
 	Node       string // for a server: adds a name for this server alone
 	Identity   string // the subject's serial number, by which a node's certificates are revoked; optional
+	NodeID     string // for a server: the only ID for which Raft peers accept the certificate; optional
 
 	// DNSNames and IPAddresses are added to those of the role. They are ignored for a
 	// CLI.
@@ -227,11 +228,26 @@ func (a *Authority) Sign(r Template, key *ecdsa.PublicKey, now time.Time) ([]byt
 		DNSNames:              dns,
 		IPAddresses:           ips,
 	}
+	if r.NodeID != "" {
+		template.Subject.OrganizationalUnit = []string{nodeIDPrefix + r.NodeID}
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.Cert, key, a.key)
 	if err != nil {
 		return nil, fmt.Errorf("create the certificate: %w", err)
 	}
 	return der, a.check(der, template, now)
+}
+
+const nodeIDPrefix = "consul-node-id:"
+
+// NodeID returns the Template.NodeID of a certificate, or "".
+func NodeID(cert *x509.Certificate) string {
+	for _, unit := range cert.Subject.OrganizationalUnit {
+		if id, ok := strings.CutPrefix(unit, nodeIDPrefix); ok {
+			return id
+		}
+	}
+	return ""
 }
 
 // check verifies a new certificate as other agents do.

@@ -46,7 +46,7 @@ var (
 	})
 	GossipBlocked = define(Definition{
 		Cause: "gossip-blocked", Severity: statusrpc.Critical, Summary: "A server reaches the other servers by Raft, but not by gossip",
-		After: 3 * time.Second, DisablesServer: true, Explains: []statusrpc.Cause{ServerFailed, ServerUnhealthy, UDPBlocked},
+		After: 3 * time.Second, Explains: []statusrpc.Cause{ServerFailed, UDPBlocked},
 		Remedy: Lookup(UDPBlocked).Remedy,
 	})
 	AdvertiseAddress = define(Definition{

@@ -186,24 +186,20 @@ func checkQuorum(state *wire.AutopilotState, p messages.RaftServer) error {
 	if !p.Voter || target == nil || !target.Health.Healthy {
 		return nil
 	}
-	healthy, rest := 0, 0
-	var failed []string
+	var peers []messages.RaftServer
 	for _, id := range slices.Sorted(maps.Keys(state.Servers)) {
-		s := state.Servers[id]
-		switch {
-		case id == p.ID || s.State == wire.RaftNonVoter:
-		case s.Health.Healthy:
-			healthy, rest = healthy+1, rest+1
-		default:
-			rest++
-			failed = append(failed, fmt.Sprintf("%q (%s)", cmp.Or(s.Server.Name, id), s.Server.Address))
-		}
+		peers = append(peers, messages.RaftServer{ID: id, Address: state.Servers[id].Server.Address, Voter: state.Servers[id].State != wire.RaftNonVoter})
 	}
-	if rest == 0 || healthy > rest/2 {
+	rest := messages.QuorumOf(peers, func(p messages.RaftServer) bool { return state.Servers[p.ID].Health.Healthy }).Without(p.ID)
+	if rest.Voters() == 0 || rest.Holds() {
 		return nil
 	}
+	var failed []string
+	for _, down := range rest.Down {
+		failed = append(failed, fmt.Sprintf("%q (%s)", cmp.Or(state.Servers[down.ID].Server.Name, down.ID), down.Address))
+	}
 	return fmt.Errorf("without server %q (%s) only %d of %d voters would be healthy, too few to elect a leader; first remove the failed ones: %s",
-		target.Server.Name, p.Address, healthy, rest, strings.Join(failed, ", "))
+		target.Server.Name, p.Address, len(rest.Working), rest.Voters(), strings.Join(failed, ", "))
 }
 
 func transferLeader(ctx context.Context, a Access, args *wire.TransferLeaderRequest, _ *struct{}) error {

@@ -36,7 +36,8 @@ type Agent struct {
 
 // Due reports whether the agent needs a new certificate.
 func (a *Agent) Due(c *Credentials, now time.Time) bool {
-	return !now.Before(c.RenewAt) || c.RenewAt.Sub(now) > a.CertTTL || c.Leaf(now) == nil
+	leaf := c.Leaf(now)
+	return !now.Before(c.RenewAt) || c.RenewAt.Sub(now) > a.CertTTL || leaf == nil || c.Server && agentca.NodeID(leaf) != a.NodeID
 }
 
 // SelfSign gives a server a new key and certificate.
@@ -46,7 +47,7 @@ func (a *Agent) SelfSign(c *Credentials, now time.Time) (*Credentials, error) {
 		return nil, err
 	}
 	cert, err := Sign(c.Bundle, csr, agentca.Template{
-		Role: agentca.Server, Datacenter: c.Datacenter, Domain: c.Domain, Identity: Identity(c.Node, c.Secret), IPAddresses: a.IPs,
+		Role: agentca.Server, Datacenter: c.Datacenter, Domain: c.Domain, Identity: Identity(c.Node, c.Secret), NodeID: a.NodeID, IPAddresses: a.IPs,
 	}, a.CertTTL, now)
 	if err != nil {
 		return nil, fmt.Errorf("sign this server's certificate: %w", err)

@@ -14,8 +14,10 @@
 //   - A server that joins is added without a vote. It gets its vote when it has been
 //     healthy for server_stabilization_time. If it had a vote before, or if the datacenter
 //     is still forming, it gets its vote as soon as it is healthy.
-//   - A server that has left is removed at once. A voter that has failed is removed only
-//     when a replacement has joined, so that no server loses its vote by a restart. With
+//   - Gossip only suggests. A server that responds to Raft is alive, and its own report on
+//     port 8300 gives its name, address and role (state_evidence.go).
+//   - A server that has left is removed at once. A voter that has failed is removed only from
+//     an even number of voters, so that no server of three or five loses its vote by a restart. With
 //     cleanup_dead_servers = false failed servers are not removed.
 //   - A server that comes back without its data, and so with another ID, replaces its old self
 //     at once.
@@ -26,8 +28,8 @@
 //   - A server is identified by its node ID, and its address may change. If two servers
 //     claim the same ID or the same address, the peer set stays as it is, and the log
 //     names both. A new address is accepted only after a server has responded there.
-//   - A server is not added if it has a separate peer set, without any server of this one,
-//     because its log is a different one.
+//   - A server is not added if it has a different cluster ID, or a peer set without any
+//     server of this one, because its log is a different one.
 //
 // The library hashicorp/raft-autopilot is not used, but its states and terms are. It
 // removes a failed voter while a majority remains, without waiting for a replacement, and
@@ -247,9 +249,13 @@ func (a *autopilotActor) peersRead(ctx actor.Context, msg *peersRead) {
 	now, status := time.Now(), a.cfg.Status.Load()
 	s := &situation{
 		self: a.cfg.NodeID, meta: a.cfg.NodeMeta, expect: a.cfg.Expect, conf: a.settings(), peers: msg.peers,
-		pool: a.servers(pool, msg.peers), history: a.history, now: now,
+		pool: a.servers(pool, msg.peers), history: a.history, silence: status.SilenceOf, now: now,
 	}
 	a.pool, a.peers = s.pool, s.peers
+	if a.leadership != nil {
+		s.reports = a.leadership.lastPoll.stats
+		s.verify()
+	}
 	removed := a.history.observe(s.peers, s.pool, now)
 	switch {
 	case a.leadership == nil:
@@ -294,16 +300,14 @@ func (a *autopilotActor) settings() wire.AutopilotConfig {
 // A leader that has not caught up makes no changes and reports no problems yet, because it
 // may not know the current settings and the enrolled servers.
 func (a *autopilotActor) evaluate(ctx actor.Context, s *situation, ready bool) {
-	a.leadership.lastPoll.forgetMoved(s.pool)
-	s.reports = a.leadership.lastPoll.stats
 	s.health = assessHealth(a.leadership.health, s.peers, s.pool, a.leadership.lastPoll, s.conf, s.now)
 	for _, line := range s.healthChanges(a.leadership.health) {
 		a.log.Info(line)
 	}
 	a.leadership.health = s.health
-	s.newcomerPeers, s.silent = a.leadership.lastPoll.newcomerPeers, a.leadership.lastPoll.silent
+	s.newcomerPeers = a.leadership.lastPoll.newcomerPeers
 	a.publish(s.report())
-	if s.hasUnaskedNewcomer() || s.hasUnpolledMove() {
+	if s.hasUnaskedNewcomer() || a.leadership.lastPoll.hasNews(a.pool, s.self) {
 		a.poll(ctx)
 	}
 
@@ -393,16 +397,10 @@ func (a *autopilotActor) poll(ctx actor.Context) {
 	}
 	a.leadership.polling = true
 	a.leadership.awaitResult, a.leadership.awaitPoll = a.leadership.awaitPoll, nil
-	var servers []messages.Server
-	for _, current := range a.pool.byID {
-		if current.alive() && current.ID != a.cfg.NodeID {
-			servers = append(servers, current.Server)
-		}
-	}
-	self, actorCtx, cfg, current := mailbox.Self(ctx), a.ctx, a.cfg, a.leadership
-	peers, lost := a.peers, a.history.lostNames(a.peers, a.pool)
+	servers := serversToPoll(a.pool, a.peers, a.cfg.NodeID, a.cfg.Status.Load().SilenceOf)
+	self, actorCtx, cfg, current, peers := mailbox.Self(ctx), a.ctx, a.cfg, a.leadership, a.peers
 	go func() {
-		send(actorCtx, self, &polled{current, pollServers(current.term.Context(), cfg, servers, lost, peers)})
+		send(actorCtx, self, &polled{current, pollServers(current.term.Context(), cfg, servers, peers)})
 	}()
 }
 

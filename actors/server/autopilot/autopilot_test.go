@@ -110,22 +110,43 @@ func (s *harness) change(c change, settle func(error)) {
 	}()
 }
 
-func (s *harness) stats(ctx context.Context, server messages.Server) (uint64, uint64, time.Duration, error) {
+// nameAt returns the name of the member at an address.
+func (s *harness) nameAt(address string) string {
+	for _, m := range s.lan.Load().Members {
+		if server, ok := m.Server(); ok && server.Addr.String() == address {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+func (s *harness) stats(ctx context.Context, address string) (*wire.RaftStats, error) {
+	name := s.nameAt(address)
 	s.mu.Lock()
-	report, ok := s.reports[server.Name]
+	report, ok := s.reports[name]
 	s.asked++
 	s.mu.Unlock()
 	switch {
+	case name == "":
+		return nil, errors.New("connection refused")
 	case !ok:
-		return 2, 10, 50 * time.Millisecond, nil
+		return &wire.RaftStats{LastTerm: 2, LastIndex: 10, LastContact: "50ms"}, nil
 	case report.err != nil && errors.Is(report.err, context.DeadlineExceeded): // the server does not answer in time
 		s.waiting.Add(1)
 		defer s.waiting.Add(-1)
 		<-ctx.Done()
-		return 0, 0, 0, ctx.Err()
+		return nil, ctx.Err()
 	default:
-		return report.term, report.index, report.contact, report.err
+		return &wire.RaftStats{LastTerm: report.term, LastIndex: report.index, LastContact: report.contact.String()}, report.err
 	}
+}
+
+// silence lets Raft agree with gossip.
+func (s *harness) silence(id string) time.Duration {
+	if slices.ContainsFunc(s.lan.Load().Members, func(m messages.Member) bool { return m.Tags["id"] == id && m.Status == alive }) {
+		return 0
+	}
+	return time.Second
 }
 
 // set changes what raft and the other servers do.
@@ -151,7 +172,7 @@ func (s *harness) membersChanged(c messages.MembershipChange, m ...messages.Memb
 
 func (s *harness) lead() {
 	const term = 2
-	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term, Ready: true, Stats: func() map[string]string {
+	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term, Ready: true, Silence: s.silence, Stats: func() map[string]string {
 		return map[string]string{"last_log_term": "2", "last_log_index": "10"}
 	}})
 	s.autopilot.Tell(&messages.LeadershipChanged{Leading: true, Term: term})
@@ -458,19 +479,19 @@ func TestPollOfAnEmptyLog(t *testing.T) {
 	silent, stuck := errors.New("No cluster leader"), errors.New("i/o timeout")
 	cfg := Config{
 		NodeID: "a", Status: &messages.Published[messages.RaftStatus]{},
-		Stats: func(_ context.Context, s messages.Server) (uint64, uint64, time.Duration, error) {
-			switch s.ID {
-			case "blank":
-				return 0, 0, -1, nil
-			case "stuck":
-				return 0, 0, 0, stuck
+		Stats: func(_ context.Context, address string) (*wire.RaftStats, error) {
+			switch address {
+			case homeAddr("b").String():
+				return &wire.RaftStats{LastContact: "never"}, nil
+			case homeAddr("s").String():
+				return nil, stuck
 			default:
-				return 2, 9, 0, nil
+				return &wire.RaftStats{LastTerm: 2, LastIndex: 9, LastContact: "0"}, nil
 			}
 		},
 		PeersOf: func(context.Context, messages.Server) ([]messages.RaftServer, error) { return nil, silent },
 	}
-	r := pollServers(t.Context(), cfg, []messages.Server{{ID: "blank"}, {ID: "written"}, {ID: "stuck"}}, nil, nil)
+	r := pollServers(t.Context(), cfg, []messages.Server{{ID: "blank", Addr: homeAddr("b")}, {ID: "written"}, {ID: "stuck", Addr: homeAddr("s")}}, nil)
 	for id, want := range map[string]error{"blank": nil, "written": silent, "stuck": silent} {
 		if got, asked := r.newcomerPeers[id]; !asked || !errors.Is(got.err, want) {
 			t.Errorf("%s: %v, want %v", id, got.err, want)
@@ -482,18 +503,18 @@ func TestPollOfAnEmptyLog(t *testing.T) {
 func TestPollWithoutLeader(t *testing.T) {
 	cfg := Config{
 		NodeID: "a", Status: &messages.Published[messages.RaftStatus]{},
-		Stats: func(_ context.Context, s messages.Server) (uint64, uint64, time.Duration, error) {
-			if s.ID == "led" {
-				return 2, 9, time.Second, nil
+		Stats: func(_ context.Context, address string) (*wire.RaftStats, error) {
+			if address == homeAddr("l").String() {
+				return &wire.RaftStats{LastTerm: 2, LastIndex: 9, LastContact: "1s"}, nil
 			}
-			return 2, 9, -1, nil
+			return &wire.RaftStats{LastTerm: 2, LastIndex: 9, LastContact: "never"}, nil
 		},
 		PeersOf: func(context.Context, messages.Server) ([]messages.RaftServer, error) {
 			return nil, context.DeadlineExceeded
 		},
 	}
-	servers := []messages.Server{{ID: "restarted", Consul: true}, {ID: "led", Consul: true}, {ID: "bootstraps", Consul: true, Bootstrap: true}, {ID: "ours"}}
-	answers := pollServers(t.Context(), cfg, servers, nil, nil).newcomerPeers
+	servers := []messages.Server{{ID: "restarted", Consul: true}, {ID: "led", Consul: true, Addr: homeAddr("l")}, {ID: "bootstraps", Consul: true, Bootstrap: true}, {ID: "ours"}}
+	answers := pollServers(t.Context(), cfg, servers, nil).newcomerPeers
 	for _, s := range servers {
 		if got := answers[s.ID].needsLeader; got != (s.ID == "restarted") {
 			t.Errorf("%s: needsLeader = %t", s.ID, got)

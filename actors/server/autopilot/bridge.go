@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -62,43 +63,62 @@ func applyChange(actorCtx, termCtx context.Context, raft ask.Address, c change) 
 	return err
 }
 
-// pollServers asks all servers about their logs at the same time. It also asks those
-// that are not in the peer set for a peer set of their own, and whether those of lostNames still
-// answer. It runs on a goroutine.
-func pollServers(ctx context.Context, cfg Config, servers, lost []messages.Server, peers []messages.RaftServer) pollResult {
-	r := pollResult{stats: make(map[string]stats, len(servers)+1), silent: make(map[string]bool, len(lost)), addrs: map[string]netip.AddrPort{}}
+// pollServers asks all servers about their logs at the same time. It also asks those that are not in the peer set for a peer set of
+// their own. It runs on a goroutine.
+func pollServers(ctx context.Context, cfg Config, servers []messages.Server, peers []messages.RaftServer) pollResult {
+	r := pollResult{stats: make(map[string]stats, len(servers)+1), claimed: map[string]netip.AddrPort{}}
 	r.term, r.index = ownLog(cfg.Status.Load())
 	r.stats[cfg.NodeID] = stats{term: r.term, index: r.index, err: ownFailure(cfg.Status.Load())}
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 
-	reports, answers := make([]stats, len(servers)), make([]peerSetAnswer, len(servers))
+	reports, atOld, answers := make([]stats, len(servers)), make([]stats, len(servers)), make([]peerSetAnswer, len(servers))
 	var all sync.WaitGroup
-	errs := make([]error, len(lost))
-	for i, s := range lost {
-		all.Go(func() { _, _, _, errs[i] = cfg.Stats(ctx, s) })
-	}
 	for i, s := range servers {
-		if cfg.PeersOf != nil && addressOf(peers, s.ID) == "" {
+		inPeerSet := addressOf(peers, s.ID)
+		if cfg.PeersOf != nil && inPeerSet == "" {
 			all.Go(func() {
 				peers, err := cfg.PeersOf(ctx, s)
 				answers[i] = peerSetAnswer{peers: peers, err: networkCause(err)}
 			})
 		}
-		all.Go(func() { reports[i].term, reports[i].index, reports[i].contact, reports[i].err = cfg.Stats(ctx, s) })
+		atOld[i].err = errNotPolled
+		if old, err := netip.ParseAddrPort(inPeerSet); err == nil && !sameAddress(inPeerSet, s.Addr) {
+			all.Go(func() { atOld[i] = askServer(ctx, cfg, s.ID, old) })
+		}
+		all.Go(func() { reports[i] = askServer(ctx, cfg, s.ID, s.Addr) })
 	}
 	all.Wait()
-	for i, s := range lost {
-		r.silent[s.ID] = !responded(errs[i])
-	}
 	if cfg.PeersOf != nil {
 		r.newcomerPeers = map[string]peerSetAnswer{}
 	}
 	for i, s := range servers {
-		r.stats[s.ID], r.addrs[s.ID] = reports[i], s.Addr
+		r.stats[s.ID], r.claimed[s.ID] = chooseReport(atOld[i], reports[i]), s.Addr
 		if cfg.PeersOf != nil && addressOf(peers, s.ID) == "" {
-			r.newcomerPeers[s.ID] = answers[i].explainedBy(s, reports[i])
+			r.newcomerPeers[s.ID] = answers[i].explainedBy(s, reports[i], cfg.Status.Load().ClusterID())
 		}
+	}
+	return r
+}
+
+// askServer requests the report of the server with an ID. It blocks.
+func askServer(ctx context.Context, cfg Config, id string, addr netip.AddrPort) stats {
+	reply, err := cfg.Stats(ctx, addr.String())
+	switch {
+	case err != nil:
+		return stats{addr: addr, err: err}
+	case reply.Self != nil && reply.Self.ID != id:
+		return stats{addr: addr, err: fmt.Errorf("the server at its address has the node ID %q", reply.Self.ID)}
+	}
+	r := stats{addr: addr, self: reply.Self, leaving: reply.Leaving, term: reply.LastTerm, index: reply.LastIndex, contact: -1}
+	if d, err := time.ParseDuration(reply.LastContact); err == nil {
+		r.contact = d
+	}
+	switch {
+	case reply.Unwritable != "":
+		r.err = fmt.Errorf("%w: %s", messages.ErrLogUnwritable, reply.Unwritable)
+	case reply.Problem != "":
+		r.err = fmt.Errorf("%w: %s", messages.ErrImpaired, reply.Problem)
 	}
 	return r
 }

@@ -32,11 +32,9 @@ type Config struct {
 	// none. Required.
 	Settings func() *wire.AutopilotConfig
 
-	// Stats asks another server about its log (Status.RaftStats on port 8300). It
-	// returns the term and the index of the last entry, and the time since the last
-	// contact with the leader; a negative time means never. It is called on goroutines
+	// Stats asks the server at an address about itself and its log (Status.RaftStats on port 8300). It is called on goroutines
 	// and may block until ctx ends. Required.
-	Stats func(ctx context.Context, s messages.Server) (lastTerm, lastIndex uint64, lastContact time.Duration, err error)
+	Stats func(ctx context.Context, address string) (*wire.RaftStats, error)
 
 	// PeersOf asks another server for its own peer set. A new server has none. It may
 	// block until ctx ends. Optional: without it, every server that joins the pool is
@@ -72,9 +70,8 @@ const (
 	// check shows whether the change was made.
 	changeTimeout = 30 * time.Second
 
-	// missingGrace is how long a server of the peer set may be missing from the pool
-	// before it counts as failed. After a start, the pool is not complete at once.
-	missingGrace = 30 * time.Second
+	// silenceGrace is how long a server of the peer set may be silent before it counts as failed, if gossip does not say so.
+	silenceGrace = 30 * time.Second
 	// readdDelay is how long a server stays out of the peer set after an operator has
 	// removed it, or after it has removed itself in order to leave.
 	readdDelay = time.Minute

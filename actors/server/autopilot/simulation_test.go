@@ -39,6 +39,7 @@ type simServer struct {
 	leavesNow bool                  // it has left the peer set under the current leader, but not the pool yet
 	unhealthy bool
 	history   *history
+	lastUp    time.Time
 	lastCheck time.Time         // the last time at which it has updated its history
 	health    map[string]health // as it sees the others when it leads
 }
@@ -140,7 +141,7 @@ func (sim *simulation) count(set []messages.RaftServer) (voters, up int) {
 // elect makes sure that the leader is a voter and up. Sometimes it elects another one.
 func (sim *simulation) elect() {
 	voters, up := sim.count(sim.peers)
-	if up < quorum(voters) {
+	if up <= voters/2 {
 		sim.leader = ""
 		return
 	}
@@ -172,6 +173,7 @@ func (sim *simulation) tick() (changed bool) {
 	sim.elect()
 	pool := readPool(sim.members(), "dc1", sim.peers)
 	for _, srv := range sim.sorted((*simServer).up) {
+		srv.lastUp = sim.now
 		if srv.id == sim.leader || sim.now.Sub(srv.lastCheck) >= checkInterval {
 			srv.history.observe(sim.peers, pool, sim.now)
 			srv.lastCheck = sim.now
@@ -189,7 +191,14 @@ func (sim *simulation) tick() (changed bool) {
 	}
 	s := &situation{
 		self: leader.id, meta: sim.metaOf, conf: sim.conf, peers: sim.peers, pool: pool, history: leader.history, now: sim.now, reports: reports,
+		silence: func(id string) time.Duration {
+			if sim.servers[id].up() {
+				return 0
+			}
+			return sim.now.Sub(sim.servers[id].lastUp)
+		},
 	}
+	s.verify()
 	s.health = assessHealth(leader.health, s.peers, s.pool, pollResult{stats: reports}, s.conf, s.now)
 	leader.health = s.health
 	due := s.changes()
@@ -219,11 +228,11 @@ func (sim *simulation) applyChange(c change) {
 		sim.fail("a voter loses its vote: %s", c.logLine)
 	case !c.remove && target.leavesNow:
 		sim.fail("a leaving server is added again: %s", c.logLine)
-	case nextUp < quorum(nextVoters):
+	case nextUp <= nextVoters/2:
 		sim.fail("the quorum is lost: %d of %d voters are up after: %s", nextUp, nextVoters, c.logLine)
 	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(minVoters, int(sim.conf.MinQuorum)) || voters%2 != 0):
 		sim.fail("one of %d voters is removed without a replacement: %s", voters, c.logLine)
-	case c.remove && nextUp-quorum(nextVoters) < up-quorum(voters):
+	case c.remove && nextUp-nextVoters/2 < up-voters/2:
 		sim.fail("a removal makes the peer set weaker: %s", c.logLine)
 	}
 	seen := map[string]bool{}
@@ -249,7 +258,7 @@ func (sim *simulation) crash(srv *simServer) {
 // quorum, and then the pool.
 func (sim *simulation) leave(srv *simServer) {
 	rest := slices.DeleteFunc(slices.Clone(sim.peers), func(p messages.RaftServer) bool { return p.ID == srv.id })
-	if voters, up := sim.count(rest); sim.leader != "" && voters > 0 && up >= quorum(voters) {
+	if voters, up := sim.count(rest); sim.leader != "" && voters > 0 && up > (voters)/2 {
 		was := len(rest) < len(sim.peers) // a leader may still add a server that it has not added yet
 		sim.peers = rest
 		sim.logf("%s leaves the peer set", srv.name)
@@ -289,7 +298,7 @@ func (sim *simulation) loseData(srv *simServer) {
 			}
 		}
 	}
-	if voters-lost < quorum(voters) {
+	if voters-lost <= voters/2 {
 		return
 	}
 	again := sim.addServer()
@@ -373,7 +382,7 @@ func TestRandomEvents(t *testing.T) {
 			sim.run(time.Duration(sim.rand.IntN(10000)) * time.Millisecond)
 		}
 		sim.restoreAll()
-		sim.run(readdDelay + missingGrace)
+		sim.run(readdDelay + silenceGrace)
 		sim.checkFinalState()
 		made += sim.changes
 	}
@@ -425,7 +434,7 @@ func TestRandomEventsInZones(t *testing.T) {
 			sim.run(time.Duration(sim.rand.IntN(10000)) * time.Millisecond)
 		}
 		sim.restoreAll()
-		sim.run(readdDelay + missingGrace)
+		sim.run(readdDelay + silenceGrace)
 		sim.checkFinalState()
 		zones, votes := map[string]bool{}, map[string]int{}
 		for _, srv := range sim.sorted((*simServer).up) {

@@ -22,7 +22,7 @@ type situation struct {
 	health        map[string]health
 	reports       map[string]stats         // from the last poll, by ID
 	newcomerPeers map[string]peerSetAnswer // the peer sets that newcomers have reported; nil: they are not asked
-	silent        map[string]bool          // the servers that do not answer, and whose name another one has; see lostNames
+	silence       silenceFunc
 	now           time.Time
 }
 
@@ -48,9 +48,9 @@ type peerCondition int
 
 const (
 	peerAlive   peerCondition = iota
-	peerUnclear               // it is leaving, or has been missing from the pool for a short time only
-	peerFailed                // it has failed, or has been missing from the pool for a long time
-	peerLeft                  // it has left
+	peerUnclear               // it has been silent for a short time only
+	peerFailed                // it is silent, and gossip or a long silence confirms its failure
+	peerLeft                  // it is silent, and gossip says that it has left
 )
 
 func (s *situation) conditionOf(id string) peerCondition {
@@ -58,10 +58,9 @@ func (s *situation) conditionOf(id string) peerCondition {
 	switch {
 	case id == s.self || m.alive():
 		return peerAlive
+	case !known && s.silence(id) >= silenceGrace:
+		return peerFailed
 	case !known:
-		if since, ok := s.history.missing[id]; ok && s.now.Sub(since) >= missingGrace {
-			return peerFailed
-		}
 		return peerUnclear
 	case m.Status == messages.MemberFailed:
 		return peerFailed
@@ -150,7 +149,7 @@ func (s *situation) clearAddress(holder messages.RaftServer, newcomer *poolServe
 }
 
 // removalsOfFailed removes servers that have failed, if cleanup_dead_servers allows it.
-// Servers without a vote are removed at once, a voter only if it has been replaced.
+// Servers without a vote are removed at once, a voter only if it is surplus.
 func (s *situation) removalsOfFailed() (all []change) {
 	if !s.conf.CleanupDeadServers {
 		return nil
@@ -165,42 +164,26 @@ func (s *situation) removalsOfFailed() (all []change) {
 			all = append(all, change{peer: p, remove: true, logLine: s.describe(p) + " has failed, removing it from the peer set"})
 		}
 	}
-	if len(voters) > 0 && s.hasReplacement() {
+	if len(voters) > 0 && s.isSurplus(voters[0]) {
 		p := voters[0]
-		all = append(all, change{peer: p, remove: true, logLine: s.describe(p) + " has failed and been replaced, removing it from the peer set"})
+		all = append(all, change{peer: p, remove: true, logLine: s.describe(p) + " has failed and is not needed for the failure tolerance, removing it from the peer set"})
 	}
 	return all
 }
 
-// hasReplacement reports whether the peer set can do with one voter less.
+// isSurplus reports whether the peer set can do without a failed voter.
 //
-// If the number of voters is even, a replacement has joined: with one voter less, the
-// peer set survives as many failures as before. If one of three voters restarts, there
-// are still three, however long the restart takes, and the server is still a voter when
-// it comes back (consul#8118). The healthy voters alone must be a quorum of those that
-// remain. At least minVoters and min_quorum voters must remain.
-func (s *situation) hasReplacement() bool {
-	voters, healthy := s.voters()
-	remain := voters - 1
-	return voters%2 == 0 && remain >= minVoters && uint(remain) >= s.conf.MinQuorum && healthy >= quorum(remain)
+// If the number of voters is even, as after a replacement has joined, the peer set survives as many failures with one voter less. If
+// one of three voters restarts, there are still three, however long the restart takes, and the server is still a voter when it comes
+// back (consul#8118). The healthy voters alone must be a quorum of those that remain. At least minVoters and min_quorum voters must remain.
+func (s *situation) isSurplus(p messages.RaftServer) bool {
+	return s.quorum().Voters()%2 == 0 && s.canDoWithout(p, false)
 }
 
-// voters returns the number of voters, and how many of them are healthy.
-func (s *situation) voters() (all, healthy int) {
-	for _, p := range s.peers {
-		if !p.Voter {
-			continue
-		}
-		all++
-		if s.health[p.ID].healthy {
-			healthy++
-		}
-	}
-	return all, healthy
+// quorum counts the healthy voters as working.
+func (s *situation) quorum() messages.Quorum {
+	return messages.QuorumOf(s.peers, func(p messages.RaftServer) bool { return s.health[p.ID].healthy })
 }
-
-// quorum returns how many of the voters have to agree.
-func quorum(voters int) int { return voters/2 + 1 }
 
 // additions adds newcomers. They get no vote yet, so that they receive the log before
 // they count for a quorum.
@@ -211,7 +194,7 @@ func (s *situation) additions() (all []change) {
 			continue
 		}
 		if holder, held := s.addressHolder(m); held {
-			if s.mayLoseAddress(holder) && !s.hasMoved(holder) {
+			if s.mayLoseAddress(holder) && s.conditionOf(holder.ID) != peerAlive {
 				all = append(all, s.clearAddress(holder, m))
 			}
 			continue
@@ -267,13 +250,12 @@ func (s *situation) promotionReason(id string) string {
 // fastPromotionReason returns why a server gets its vote as soon as it is healthy, or
 // "" if it has to be healthy for server_stabilization_time first.
 func (s *situation) fastPromotionReason(id string) string {
-	voters, _ := s.voters()
 	switch {
 	case s.history.wasVoter(id):
 		return "it was a voter before"
 	case s.history.successors[id]:
 		return "it replaces a voter"
-	case voters < max(minVoters, s.expect):
+	case s.quorum().Voters() < max(minVoters, s.expect):
 		return "the datacenter is forming"
 	case s.conf.RedundancyZoneTag != "" && slices.ContainsFunc(s.peers, s.isFailedVoter):
 		return "it replaces a failed voter"

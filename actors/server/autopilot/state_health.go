@@ -12,10 +12,14 @@ import (
 
 // stats is what a server reports about its log.
 type stats struct {
-	term    uint64 // of the last entry
-	index   uint64 // of the last entry
-	contact time.Duration
-	err     error // why there is no report
+	term    uint64        // of the last entry
+	index   uint64        // of the last entry
+	contact time.Duration // negative: never
+	err     error         // why there is no report
+
+	addr    netip.AddrPort   // where the server was polled
+	self    *wire.ServerSelf // nil if it does not describe itself
+	leaving bool
 }
 
 // A pollResult is the result of asking all servers once.
@@ -24,9 +28,8 @@ type pollResult struct {
 	// the servers are asked, so a server that has reached it is not behind.
 	term, index   uint64
 	stats         map[string]stats          // by ID
-	addrs         map[string]netip.AddrPort // by ID: where each server was polled
+	claimed       map[string]netip.AddrPort // by ID: the address that gossip had for each server
 	newcomerPeers map[string]peerSetAnswer  // of servers that are not in the peer set; nil: they were not asked
-	silent        map[string]bool           // those of lostNames that have not answered
 }
 
 // health is the leader's assessment of a server.
@@ -39,6 +42,8 @@ type health struct {
 
 // notAsked is why a server does not count as healthy before the leader has its first report.
 const notAsked = "it has not been polled yet"
+
+var errNotPolled = errors.New(notAsked)
 
 // assessHealth assesses each server of the peer set by the last poll. If a server has
 // failed, its last report is deleted, so that it does not count when the server comes
@@ -54,7 +59,7 @@ func assessHealth(before map[string]health, peers []messages.RaftServer, pool po
 		h := health{stats: report, since: now}
 		switch {
 		case !s.alive():
-			h.why = "it is not alive in the LAN pool"
+			h.why = "it does not respond to the leader's Raft messages"
 			h.stats = before[p.ID].stats
 		case !asked:
 			h.why = notAsked

@@ -14,7 +14,6 @@ type history struct {
 	voters    map[string]time.Time // the last time at which each server was a voter
 	livePeers map[string]bool      // the servers that were alive and in the peer set at the last check
 	removed   map[string]time.Time // the servers that were removed, but not by autopilot, and when
-	missing   map[string]time.Time // the servers of the peer set that are not in the pool, and since when
 
 	names      map[string]string // the names that the servers of the peer set had in the pool
 	successors map[string]bool   // the live servers that have taken the place of a voter
@@ -25,7 +24,6 @@ func newHistory() *history {
 		voters:    map[string]time.Time{},
 		livePeers: map[string]bool{},
 		removed:   map[string]time.Time{},
-		missing:   map[string]time.Time{},
 
 		names:      map[string]string{},
 		successors: map[string]bool{},
@@ -39,7 +37,7 @@ func newHistory() *history {
 // Autopilot never removes a live server. So an operator has removed it, or the server
 // itself has, because it leaves.
 func (h *history) observe(peers []messages.RaftServer, pool poolServers, now time.Time) (removed []string) {
-	livePeers, missing, names := map[string]bool{}, map[string]time.Time{}, map[string]string{}
+	livePeers, names := map[string]bool{}, map[string]string{}
 	for _, p := range peers {
 		if p.Voter {
 			h.voters[p.ID] = now
@@ -52,12 +50,6 @@ func (h *history) observe(peers []messages.RaftServer, pool poolServers, now tim
 		}
 		if s.alive() {
 			livePeers[p.ID] = true
-		}
-		if !known {
-			missing[p.ID] = now
-			if since, was := h.missing[p.ID]; was {
-				missing[p.ID] = since
-			}
 		}
 	}
 	for id := range h.livePeers {
@@ -77,7 +69,7 @@ func (h *history) observe(peers []messages.RaftServer, pool poolServers, now tim
 		}
 	}
 	maps.DeleteFunc(h.successors, func(id string, _ bool) bool { return !pool.byID[id].alive() })
-	h.livePeers, h.missing, h.names = livePeers, missing, names
+	h.livePeers, h.names = livePeers, names
 	return removed
 }
 

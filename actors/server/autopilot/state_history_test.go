@@ -22,7 +22,6 @@ func TestHistory(t *testing.T) {
 		observations []observation
 		voters       string // servers that are known as former voters in the end
 		removed      string // servers that were removed by hand
-		missing      string
 	}{
 		{name: "voters", observations: []observation{{0, "a b c-", live("abc")}, {s, "a c-", live("ac")}}, voters: "ab"},
 		{name: "voters_are_forgotten", observations: []observation{{0, "a b", live("ab")}, {formerVoterTTL, "a", live("a")}}, voters: "a"},
@@ -33,8 +32,6 @@ func TestHistory(t *testing.T) {
 		{name: "removed_long_ago", observations: []observation{{0, "a b", live("ab")}, {s, "a", live("ab")}, {s + readdDelay, "a", live("ab")}}, voters: "ab"},
 		{name: "removed_since_it_failed", observations: []observation{{0, "a b", live("ab")}, {s, "a b", with("a", server("b", failed))}, {2 * s, "a", with("a", server("b", failed))}, {3 * s, "a", live("ab")}}, voters: "ab"},
 		{name: "never_was_inside", observations: []observation{{0, "a", live("a")}, {s, "a", live("ab")}}, voters: "a"},
-		{name: "missing", observations: []observation{{0, "a b", live("a")}, {s, "a b", live("a")}}, voters: "ab", missing: "b"},
-		{name: "missing_no_more", observations: []observation{{0, "a b", live("a")}, {s, "a b", live("ab")}}, voters: "ab"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -45,14 +42,12 @@ func TestHistory(t *testing.T) {
 			}
 			for _, l := range "abc" {
 				id := string([]rune{l, l})
-				_, missing := h.missing[id]
 				for what, got := range map[string]struct {
 					is   bool
 					want string
 				}{
 					"a voter before": {h.wasVoter(id), tt.voters},
 					"removed":        {h.recentlyRemoved(id), tt.removed},
-					"missing":        {missing, tt.missing},
 				} {
 					if want := slices.Contains([]rune(got.want), l); got.is != want {
 						t.Errorf("%c is %s: %v, want %v", l, what, got.is, want)
@@ -87,16 +82,5 @@ func TestHistoryOfOwnChanges(t *testing.T) {
 				t.Errorf("it counts as removed by hand: %v (%q), want %v", got, removed, tt.removed)
 			}
 		})
-	}
-}
-
-func TestMissingSinceTheFirstCheck(t *testing.T) {
-	h := newHistory()
-	set := peers("a b")
-	for i := range 3 {
-		h.observe(set, readPool(live("a"), "dc1", set), begin.Add(time.Duration(i)*time.Second))
-	}
-	if got := h.missing["bb"]; !got.Equal(begin) {
-		t.Errorf("missing since %v, want %v", got, begin)
 	}
 }

@@ -1,6 +1,8 @@
 package autopilot
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,14 +18,19 @@ type peerSetAnswer struct {
 	err   error
 	// needsLeader is set for a Consul server that has restarted with its log. It answers only after it has heard from a leader.
 	needsLeader bool
+	foreign     bool // it has a different cluster ID
 }
 
-// explainedBy uses a server's raft stats to interpret its failure to report a peer set. A server with an empty log has none.
-func (a peerSetAnswer) explainedBy(s messages.Server, report stats) peerSetAnswer {
+// explainedBy adds a server's raft stats to its answer. They identify it, and a server with an empty log has no peer set.
+func (a peerSetAnswer) explainedBy(s messages.Server, report stats, cluster string) peerSetAnswer {
+	if a.err == nil && !report.confirms() {
+		return peerSetAnswer{err: cmp.Or(networkCause(report.err), errors.New("it advertises a different address"))}
+	}
+	a.foreign = report.self != nil && report.self.Cluster != "" && cluster != "" && report.self.Cluster != cluster
 	if a.err == nil {
 		return a
 	}
-	if report.emptyLog() {
+	if report.emptyLog() && report.confirms() {
 		return peerSetAnswer{}
 	}
 	// A server in bootstrap mode is about to lead its own peer set.
@@ -80,25 +87,28 @@ func (s *situation) mayJoin(id string) bool {
 	if answer.knowsNoTokens() || answer.needsLeader {
 		return s.history.wasVoter(id) && s.reached(id)
 	}
-	return asked && answer.err == nil && !s.isSeparate(id, answer.peers)
+	return asked && answer.err == nil && !s.isSeparate(id, answer)
 }
 
-// isSeparate reports whether a newcomer's peer set contains no other current or former server of ours. Its own ID proves
-// nothing, because it may have started a new log with it.
-func (s *situation) isSeparate(id string, theirs []messages.RaftServer) bool {
-	for _, p := range theirs {
+// isSeparate reports whether a newcomer has a different cluster ID, or a peer set without any other current or former server of ours.
+// Its own node ID proves nothing, because it may have started a new log with it.
+func (s *situation) isSeparate(id string, theirs peerSetAnswer) bool {
+	if theirs.foreign {
+		return true
+	}
+	for _, p := range theirs.peers {
 		if addressOf(s.peers, p.ID) != "" || p.ID != id && s.history.wasVoter(p.ID) {
 			return false
 		}
 	}
-	return len(theirs) > 0
+	return len(theirs.peers) > 0
 }
 
 // outnumbered reports whether a newcomer has a separate peer set that is larger than
 // ours. Then our side is the one to give up.
 func (s *situation) outnumbered() bool {
 	for id, answer := range s.newcomerPeers {
-		if m := s.pool.byID[id]; m != nil && s.isNewcomer(m) && s.isSeparate(id, answer.peers) && len(answer.peers) > len(s.peers) {
+		if m := s.pool.byID[id]; m != nil && s.isNewcomer(m) && s.isSeparate(id, answer) && len(answer.peers) > len(s.peers) {
 			return true
 		}
 	}
@@ -119,7 +129,7 @@ func (s *situation) newcomerProblems() (problems []string) {
 		case answer.err != nil:
 			problems = append(problems, fmt.Sprintf("%s has not reported its peer set, so it is not added yet: %s", m.describe(), answer.err))
 			continue
-		case !s.isSeparate(id, answer.peers):
+		case !s.isSeparate(id, answer):
 			continue
 		}
 		problems = append(problems, fmt.Sprintf("%s has its own peer set (%s) and is not added to this one (%s): one of the two was created with -bootstrap, or with a different -bootstrap-expect, "+

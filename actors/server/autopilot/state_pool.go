@@ -21,6 +21,8 @@ type poolServer struct {
 	// peer set does not show that this one is right. Nothing is changed for such a
 	// server until an operator has solved the conflict.
 	conflicting bool
+
+	inGossip messages.MemberStatus // Status, before verify has corrected it
 }
 
 func (m *poolServer) alive() bool { return m != nil && m.Status == messages.MemberAlive }
@@ -68,6 +70,7 @@ func readPool(members []messages.Member, datacenter string, peers []messages.Raf
 	}
 	for _, id := range slices.Sorted(maps.Keys(claims)) {
 		p.byID[id] = p.resolveID(id, claims[id], addressOf(peers, id))
+		p.byID[id].inGossip = p.byID[id].Status
 	}
 	p.findAddressConflicts(peers)
 	return p

@@ -1,6 +1,7 @@
 package autopilot
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,8 +24,7 @@ func (s *situation) report() *wire.AutopilotState {
 			state.Voters = append(state.Voters, p.ID)
 		}
 	}
-	voters, healthy := s.voters()
-	state.FailureTolerance = max(healthy-quorum(voters), 0)
+	state.FailureTolerance = s.quorum().Tolerance()
 	s.reportRoles(state)
 	return state
 }
@@ -41,7 +41,7 @@ func (s *situation) serverReport(p messages.RaftServer) *wire.AutopilotServerSta
 	}
 	if m, ok := s.pool.byID[p.ID]; ok {
 		server.Server.Name, server.Server.Version = m.Name, m.Version
-		server.Server.NodeStatus, server.Server.RaftVersion = string(m.Status), m.RaftVsn
+		server.Server.NodeStatus, server.Server.RaftVersion = string(cmp.Or(m.inGossip, messages.MemberNone)), m.RaftVsn
 	}
 	return server
 }

@@ -2,7 +2,6 @@ package autopilot
 
 import (
 	"fmt"
-	"net/netip"
 
 	"github.com/actor-consul/consul/messages"
 )
@@ -13,10 +12,9 @@ import (
 // removalsOfReplaced removes servers whose place another server has taken. A voter is removed only if the others are a
 // quorum without it. One change is made at a time, so several servers can lose their data one after the other.
 func (s *situation) removalsOfReplaced() (all []change) {
-	voters, healthy := s.voters()
 	for _, p := range s.peers {
 		by := s.successorOf(p)
-		if by == nil || p.Voter && (voters == 1 || healthy < quorum(voters-1)) {
+		if by == nil || p.Voter && !s.quorum().Without(p.ID).Holds() {
 			continue
 		}
 		all = append(all, change{peer: p, remove: true, successor: by.ID, logLine: fmt.Sprintf(
@@ -41,26 +39,8 @@ func (s *situation) successorOf(p messages.RaftServer) *poolServer {
 	return nil
 }
 
-// hasNameOf reports whether a live server has the name of one that no longer runs.
+// hasNameOf reports whether a live server has the name of one that is silent and no longer in the pool.
 func (s *situation) hasNameOf(m *poolServer, p messages.RaftServer) bool {
 	_, known := s.pool.byID[p.ID]
-	return !known && m.Name == s.history.names[p.ID] && (s.silent[p.ID] || p.Address == placeholderAddress(p.ID))
-}
-
-// lostNames returns the servers of the peer set that are missing from the pool and whose name another live server has, at
-// another address. The pool has one member for each name, so such a server may still run. It is therefore asked before it
-// is replaced.
-func (h *history) lostNames(peers []messages.RaftServer, pool poolServers) (all []messages.Server) {
-	for _, p := range peers {
-		addr, err := netip.ParseAddrPort(p.Address)
-		if _, known := pool.byID[p.ID]; known || err != nil {
-			continue
-		}
-		for _, m := range pool.sorted() {
-			if m.alive() && m.Name == h.names[p.ID] && !sameAddress(p.Address, m.Addr) {
-				all = append(all, messages.Server{ID: p.ID, Name: m.Name, Addr: addr})
-			}
-		}
-	}
-	return all
+	return !known && m.Name == s.history.names[p.ID]
 }

@@ -92,11 +92,10 @@ func formatChanges(changes []change) string {
 type setup struct {
 	peers        string
 	members      []messages.Member
-	unhealthy    string // letters of the servers that are not healthy
-	formerVoters string // letters of the former voters
-	removed      string // letters of the servers that were removed by hand
-	silent       string // letters of the servers that do not answer
-	missing      time.Duration
+	unhealthy    string        // letters of the servers that are not healthy
+	formerVoters string        // letters of the former voters
+	removed      string        // letters of the servers that were removed by hand
+	missing      time.Duration // for how long the peers that are not alive have been silent
 	after        time.Duration // time since begin
 	expect       int
 	conf         func(*wire.AutopilotConfig)
@@ -121,18 +120,12 @@ func (s setup) situation() *situation {
 		sit.history.names[p.ID] = p.ID[:1]
 		healthy := sit.pool.byID[p.ID].alive() && !strings.Contains(s.unhealthy, p.ID[:1])
 		sit.health[p.ID] = health{healthy: healthy, since: begin}
-		if _, known := sit.pool.byID[p.ID]; !known {
-			sit.history.missing[p.ID] = sit.now.Add(-s.missing)
-		}
 	}
 	sit.reports = map[string]stats{}
 	for id := range sit.pool.byID {
 		sit.reports[id] = stats{}
 	}
-	sit.silent = map[string]bool{}
-	for _, l := range s.silent {
-		sit.silent[string([]rune{l, l})] = true
-	}
+	sit.silence = func(string) time.Duration { return s.missing }
 	for _, l := range s.formerVoters {
 		sit.history.voters[string([]rune{l, l})] = begin
 	}
@@ -219,8 +212,8 @@ func TestChanges(t *testing.T) {
 		{name: "two_failed_of_four", setup: setup{peers: "a b c d", members: with("ab", server("c", failed), server("d", failed))}, want: "!c"},
 		{name: "failed_without_a_vote", setup: setup{peers: "a b c d-", members: with("abc", server("d", failed))}, want: "!d"},
 		{name: "failed_without_a_vote_nor_cleanup", setup: setup{peers: "a b c d-", members: with("abc", server("d", failed)), conf: noCleanup}},
-		{name: "just_missing", setup: setup{peers: "a b c d", members: live("abd"), missing: missingGrace - 1}},
-		{name: "missing_for_long", setup: setup{peers: "a b c d", members: live("abd"), missing: missingGrace}, want: "!c"},
+		{name: "just_missing", setup: setup{peers: "a b c d", members: live("abd"), missing: silenceGrace - 1}},
+		{name: "missing_for_long", setup: setup{peers: "a b c d", members: live("abd"), missing: silenceGrace}, want: "!c"},
 		{name: "the_leader_is_never_removed", setup: setup{peers: "a b c d", members: with("bcd", server("a", left))}},
 
 		// Servers that move.
@@ -239,10 +232,9 @@ func TestChanges(t *testing.T) {
 		{name: "new_id_at_an_old_address_without_a_vote", setup: setup{peers: "a b c d-", members: with("abc", server("e", alive, atAddressOf("d"))), unhealthy: "bc"}, want: "!d d@?-"},
 		{name: "new_id_at_an_old_address_without_a_quorum", setup: setup{peers: "a b c", members: with("ab", server("d", alive, atAddressOf("c"))), unhealthy: "b"}, want: "c@?"},
 		{name: "new_id_at_an_old_address_of_two", setup: setup{peers: "a b", members: with("a", server("d", alive, atAddressOf("b")))}, want: "!b b@?"},
-		{name: "new_id_under_an_old_name", setup: setup{peers: "a b c", members: with("ab", server("d", alive, named("c"))), silent: "c"}, want: "!c d-"},
-		{name: "new_id_under_the_name_of_one_that_answers", setup: setup{peers: "a b c", members: with("ab", server("d", alive, named("c")))}, want: "d-"},
-		{name: "new_id_under_another_name", setup: setup{peers: "a b c", members: live("abd"), silent: "c"}, want: "d-"},
-		{name: "the_new_id_has_joined_under_the_old_name", setup: setup{peers: "a b c d-", members: with("ab", server("d", alive, named("c"))), silent: "c"}, want: "!c"},
+		{name: "new_id_under_an_old_name", setup: setup{peers: "a b c", members: with("ab", server("d", alive, named("c")))}, want: "!c d-"},
+		{name: "new_id_under_another_name", setup: setup{peers: "a b c", members: live("abd")}, want: "d-"},
+		{name: "the_new_id_has_joined_under_the_old_name", setup: setup{peers: "a b c d-", members: with("ab", server("d", alive, named("c")))}, want: "!c"},
 		{name: "new_id_at_the_address_of_one_that_left", setup: setup{peers: "a b c", members: with("ab", server("d", alive, atAddressOf("c")), server("c", left))}, want: "!c c@?"},
 
 		// Servers with a conflict.

@@ -98,7 +98,7 @@ func (s *situation) oneForEachZone(from []candidate) map[string]bool {
 			choose(c)
 		}
 	}
-	want := max(minVoters, int(s.conf.MinQuorum), len(zones)) | 1
+	want := max(s.leastVoters(), len(zones)) | 1
 	for len(chosen) < min(want, len(from)) {
 		rest := slices.DeleteFunc(slices.Clone(from), func(c candidate) bool { return chosen[c.id] })
 		choose(slices.MinFunc(rest, func(a, b candidate) int {
@@ -150,13 +150,11 @@ func (s *situation) demotionReason(id string) string {
 // canDoWithout reports whether the others still have a quorum when a voter loses its vote. At least minVoters and
 // min_quorum voters must remain, unless the configuration of the server itself says that it does not vote.
 func (s *situation) canDoWithout(p messages.RaftServer, replica bool) bool {
-	voters, healthy := s.voters()
-	if s.health[p.ID].healthy {
-		healthy--
-	}
-	remain := voters - 1
-	return remain > 0 && healthy >= quorum(remain) && (replica || remain >= max(minVoters, int(s.conf.MinQuorum)))
+	rest := s.quorum().Without(p.ID)
+	return rest.Holds() && (replica || rest.Voters() >= s.leastVoters())
 }
+
+func (s *situation) leastVoters() int { return max(minVoters, int(s.conf.MinQuorum)) }
 
 // handOvers gives the leadership to one of the servers that should vote.
 func (s *situation) handOvers(wanted map[string]bool) []change {

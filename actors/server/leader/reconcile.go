@@ -39,9 +39,8 @@ func (a *leaderActor) reconcile() {
 	a.pending = a.pending || slices.ContainsFunc(changes, func(c *change) bool { return c.partial })
 	l := a.leadership
 	w := writer{log: a.log, register: a.cfg.Register, deregister: a.cfg.Deregister}
-	thorough := l.disputes >= quickDisputes
 	go func() {
-		confirmed, disputed := confirmFailures(l.Context(), a.cfg, changes, thorough)
+		confirmed, disputed := confirmFailures(l.Context(), a.cfg, changes)
 		a.self.Tell(&written{l, disputed, w.write(l.Context(), confirmed)})
 	}()
 }

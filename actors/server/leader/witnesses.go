@@ -12,13 +12,11 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Marking a node as failed removes its services from DNS and destroys its sessions, and gossip can be wrong in two ways. An agent that
-// was cut off declares healthy members dead when it returns, so the leader pings the member. A leader that is cut off sees every
-// member fail, so it also asks the other voters over RPC.
+// Marking a node as failed removes its services from DNS and destroys its sessions, and gossip can be wrong: servers that are cut off
+// see healthy members fail, even if they are the majority. So the leader asks the other voters over RPC. A node is spared if any of
+// them reaches it with a ping, or if half of them see it alive, which also holds where UDP is blocked.
 
 const (
-	// pingTimeout is one gossip interval, in which the news of a real failure also reaches the other voters.
-	pingTimeout = 200 * time.Millisecond
 	// witnessTimeout is how long the leader waits for those voters.
 	witnessTimeout = time.Second
 	// A disputed failure is checked again after disputeRetry, quickDisputes times: the news of a real one reaches the other
@@ -28,7 +26,7 @@ const (
 )
 
 // confirmFailures returns the changes without those that rest on an unconfirmed failure, and the nodes that it has spared. It blocks.
-func confirmFailures(ctx context.Context, cfg Config, changes []*change, thorough bool) (confirmed []*change, disputed []string) {
+func confirmFailures(ctx context.Context, cfg Config, changes []*change) (confirmed []*change, disputed []string) {
 	var nodes []string
 	for _, c := range changes {
 		if c.failed != "" {
@@ -38,11 +36,9 @@ func confirmFailures(ctx context.Context, cfg Config, changes []*change, thoroug
 	if len(nodes) == 0 || cfg.AliveMembers == nil {
 		return changes, nil
 	}
-	slices.Sort(nodes)
-	responded := pingMembers(cfg.LAN.Load(), nodes)
-	votes := pollVoters(ctx, cfg, nodes, thorough)
+	votes := pollVoters(ctx, cfg, nodes)
 	for _, c := range changes {
-		if c.failed == "" || !responded[c.failed] && votes.confirm(c.failed) {
+		if c.failed == "" || votes.confirm(c.failed) {
 			confirmed = append(confirmed, c)
 		} else {
 			disputed = append(disputed, c.failed)
@@ -51,34 +47,12 @@ func confirmFailures(ctx context.Context, cfg Config, changes []*change, thoroug
 	return confirmed, disputed
 }
 
-// pingMembers returns which of the named members respond within pingTimeout. names is sorted.
-func pingMembers(pool *messages.PoolView, names []string) map[string]bool {
-	responses := make(chan string, len(names))
-	for _, m := range pool.Members {
-		if _, named := slices.BinarySearch(names, m.Name); named && pool.Ping != nil {
-			go func() {
-				if pool.Ping(m) {
-					responses <- m.Name
-				}
-			}()
-		}
-	}
-	responded, expired := map[string]bool{}, time.After(pingTimeout)
-	for range names {
-		select {
-		case name := <-responses:
-			responded[name] = true
-		case <-expired:
-			return responded
-		}
-	}
-	return responded
-}
-
-// pollVoters collects the voters' views of some members. Unless it is thorough, it waits only for a majority.
-func pollVoters(ctx context.Context, cfg Config, names []string, thorough bool) *failureVotes {
+// pollVoters collects the voters' views of some members. It does not wait for a voter that Raft does not reach.
+func pollVoters(ctx context.Context, cfg Config, names []string) *failureVotes {
 	status := cfg.Status.Load()
-	others := slices.DeleteFunc(status.Peers(), func(p messages.RaftServer) bool { return !p.Voter || p.ID == status.LeaderID })
+	others := slices.DeleteFunc(status.Peers(), func(p messages.RaftServer) bool {
+		return !p.Voter || p.ID == status.LeaderID || status.SilenceOf(p.ID) > 0
+	})
 	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)
 	defer cancel()
 	views := make(chan *wire.AliveMembers, len(others))
@@ -88,14 +62,14 @@ func pollVoters(ctx context.Context, cfg Config, names []string, thorough bool) 
 			views <- view
 		}()
 	}
+	reached := cfg.LAN.Load().Reach(names)
 	own := cfg.LAN.Load().AliveAmong(names)
+	own.Reached = reached
 	own.Isolated = own.Isolated && len(others) > 0 // a single server may really be the last member
-	votes := &failureVotes{alive: map[string]int{}}
+	votes := &failureVotes{alive: map[string]int{}, reached: map[string]bool{}}
 	votes.add(own)
 	for range others {
-		if votes.add(<-views); !thorough && votes.witnesses > (len(others)+1)/2 {
-			break
-		}
+		votes.add(<-views)
 	}
 	return votes
 }
@@ -104,11 +78,18 @@ func pollVoters(ctx context.Context, cfg Config, names []string, thorough bool) 
 type failureVotes struct {
 	witnesses int
 	alive     map[string]int
+	reached   map[string]bool
 }
 
-// add counts a server's view, which may be nil. An isolated server knows nothing about others.
+// add counts a server's view, which may be nil. The member list of an isolated server says nothing about others.
 func (v *failureVotes) add(view *wire.AliveMembers) {
-	if view == nil || view.Isolated {
+	if view == nil {
+		return
+	}
+	for _, name := range view.Reached {
+		v.reached[name] = true
+	}
+	if view.Isolated {
 		return
 	}
 	v.witnesses++
@@ -117,8 +98,10 @@ func (v *failureVotes) add(view *wire.AliveMembers) {
 	}
 }
 
-// confirm reports whether most witnesses agree that a member is not alive.
-func (v *failureVotes) confirm(name string) bool { return 2*v.alive[name] < v.witnesses }
+// confirm reports whether most witnesses agree that a member is not alive, and none reaches it.
+func (v *failureVotes) confirm(name string) bool {
+	return !v.reached[name] && 2*v.alive[name] < v.witnesses
+}
 
 // recordDisputes counts consecutive reconciliations with disputed failures, and returns the delay before the next one.
 func (a *leaderActor) recordDisputes(nodes []string) time.Duration {

@@ -27,6 +27,7 @@ func TestConfirmFailures(t *testing.T) {
 		{name: "real_failure_under_an_isolated_leader", voters: views{failed, failed}, alone: true, confirm: true},
 		{name: "false_rumor", voters: views{failed, failed}, pongs: true},
 		{name: "only_the_leader_sees_it", voters: views{alive, alive}},
+		{name: "the_majority_is_cut_off", voters: views{failed, {Names: []string{"n"}, Reached: []string{"n"}}}},
 		{name: "tie", voters: views{alive, nil}},
 		{name: "two_servers_are_cut_off", voters: views{isolated, alive}, alone: true},
 		{name: "all_servers_are_cut_off", voters: views{isolated, isolated}, alone: true},
@@ -52,7 +53,7 @@ func TestConfirmFailures(t *testing.T) {
 				return byAddress[address], nil
 			}
 			join, failure := &change{}, reconciler{}.failed(members[0], catalogNode{node: &wire.Node{Node: "n"}})
-			confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{join, failure}, true)
+			confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{join, failure})
 			if confirmed[0] != join || (len(confirmed) == 2) != tc.confirm || len(confirmed)+len(disputed) != 2 {
 				t.Errorf("%s: %d changes confirmed, %v disputed", tc.name, len(confirmed), disputed)
 			}

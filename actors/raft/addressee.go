@@ -1,0 +1,115 @@
+package raft
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/actors/lib/agentca"
+)
+
+// The library sends a message to an address, and counts the response for whichever server the peer set has there. A server that has
+// lost its disk would then vote for its predecessor. So a request names its addressee, and a response must come from that server.
+//
+// The addressee travels in the field that held the sender's address before RPCHeader did. The library ignores that field, also in
+// Consul and in earlier releases. They do not check the addressee, but their responses name the sender.
+
+// addressee is the server that a request is for. It is empty in a request from Consul or an earlier release.
+type addressee struct{ cluster, id string }
+
+const addresseePrefix = "for "
+
+func (a addressee) encode() []byte { return []byte(addresseePrefix + a.cluster + "/" + a.id) }
+
+func decodeAddressee(field []byte) (a addressee) {
+	if text, named := strings.CutPrefix(string(field), addresseePrefix); named {
+		a.cluster, a.id, _ = strings.Cut(text, "/")
+	}
+	return a
+}
+
+// check returns an error if a request is not for the server self.
+func (a addressee) check(self addressee) error {
+	switch {
+	case a.id != "" && a.id != self.id:
+		return wrongServer(a.id, self.id)
+	case a.cluster != "" && self.cluster != "" && a.cluster != self.cluster:
+		return fmt.Errorf("the server at this address belongs to the cluster %s instead of %s", self.cluster, a.cluster)
+	}
+	return nil
+}
+
+func wrongServer(want, found string) error {
+	return fmt.Errorf("the server at this address has the node ID %s instead of %s", found, want)
+}
+
+func (n *node) addressee(id raft.ServerID) []byte {
+	return addressee{n.clusterID(), string(id)}.encode()
+}
+
+// routeSeparator joins a node ID and an address. The library pools connections by that string, so each one belongs to one node ID.
+const routeSeparator = " at "
+
+// call sends a request to the server with an ID. target is its address in the peer set.
+func (e *electorate) call(id raft.ServerID, target raft.ServerAddress, term uint64, resp raft.WithRPCHeader, send func(raft.ServerAddress) error) error {
+	address := e.contacts.begin(string(id), string(target), term)
+	err := send(raft.ServerAddress(string(id) + routeSeparator + address))
+	if from := string(resp.GetRPCHeader().ID); err == nil && from != "" && from != string(id) {
+		err = wrongServer(string(id), from)
+	}
+	e.contacts.finish(string(id), address, err)
+	return err
+}
+
+// checkCertificate returns an error if the peer's certificate names a different node ID. Only a secure cluster's certificates name one.
+func checkCertificate(conn net.Conn, id string) error {
+	secured, ok := conn.(*tls.Conn)
+	if !ok {
+		return nil
+	}
+	certs := secured.ConnectionState().PeerCertificates
+	if len(certs) == 0 {
+		return nil
+	}
+	if named := agentca.NodeID(certs[0]); named != "" && named != id {
+		return wrongServer(id, named)
+	}
+	return nil
+}
+
+// RequestVote implements raft.Transport. The library shares args between its requests.
+func (e *electorate) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	req := *args
+	req.Candidate = e.node.addressee(id)
+	return e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
+		return e.NetworkTransport.RequestVote(id, route, &req, resp)
+	})
+}
+
+// InstallSnapshot implements raft.Transport. The response does not name its sender, so a server must respond to heartbeats first.
+func (e *electorate) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if silence, err := e.contacts.silence(string(id), args.Term); silence > 0 {
+		return err
+	}
+	req := *args
+	req.Leader = e.node.addressee(id)
+	return e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
+		return e.NetworkTransport.InstallSnapshot(id, route, &req, resp, data)
+	})
+}
+
+// TimeoutNow implements raft.Transport. The library starts no other transfer until it returns, so it does not wait for a hung server.
+func (e *electorate) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
+	var resp raft.TimeoutNowResponse
+	var err error
+	send := func(route raft.ServerAddress) error { return e.NetworkTransport.TimeoutNow(id, route, args, &resp) }
+	term := e.node.raft.CurrentTerm()
+	if !within(timingFor(e.node.cfg.RaftMultiplier).election, func() { err = e.call(id, target, term, &resp, send) }) {
+		return errSilent
+	}
+	return err
+}

@@ -1,0 +1,141 @@
+package raft
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/durable"
+)
+
+// A leader creates the cluster ID, and the other servers learn it from its messages. It is stored beside the log instead of in the
+// state, so restores and recoveries keep it.
+
+const (
+	clusterFile    = "cluster-id"
+	clusterIDBytes = 6 // it takes space in the gossip tags
+)
+
+// Messages about the cluster ID.
+type (
+	clusterLearned struct{}
+	clusterChosen  struct {
+		term uint64
+		id   string // "" if a server has not confirmed it
+	}
+)
+
+// StoredClusterID returns the cluster ID in a data directory, or "". A server without a valid one learns it again from its leader.
+func StoredClusterID(dataDir string) string {
+	if dataDir == "" {
+		return ""
+	}
+	text, _ := os.ReadFile(filepath.Join(dataDir, Name, clusterFile))
+	id, err := hex.DecodeString(strings.TrimSpace(string(text)))
+	if err != nil || len(id) != clusterIDBytes {
+		return ""
+	}
+	return hex.EncodeToString(id)
+}
+
+// loadClusterID reads the stored ID, which belongs to the log. A server in bootstrap mode creates its ID before it receives any message,
+// because the cluster that it was wiped from may still be sending to its node ID.
+func (n *node) loadClusterID() error {
+	id := StoredClusterID(n.cfg.DataDir)
+	if id != "" && n.hadState {
+		n.cluster.Store(&id)
+		return nil
+	}
+	if id != "" {
+		if err := os.Remove(filepath.Join(n.dir, clusterFile)); err != nil {
+			return err
+		}
+	}
+	if n.cfg.Bootstrap && !n.hadState {
+		n.learnCluster(newClusterID())
+	}
+	return nil
+}
+
+func newClusterID() string {
+	id := make([]byte, clusterIDBytes)
+	rand.Read(id)
+	return hex.EncodeToString(id)
+}
+
+func (n *node) clusterID() string {
+	if id := n.cluster.Load(); id != nil {
+		return *id
+	}
+	return ""
+}
+
+// learnCluster sets the ID if this server has none. Any goroutine may call it.
+func (n *node) learnCluster(id string) {
+	if id != "" && n.clusterID() == "" && n.cluster.CompareAndSwap(nil, new(id)) {
+		n.notify(&clusterLearned{})
+	}
+}
+
+func (a *raftActor) clusterLearned() {
+	n := a.node
+	a.log.Info("this server belongs to the cluster " + n.clusterID())
+	a.advertiseCluster()
+	if n.dir == "" {
+		return
+	}
+	n.running.Go(func() {
+		if err := durable.WriteFile(filepath.Join(n.dir, clusterFile), []byte(n.clusterID()+"\n"), 0o600); err != nil {
+			n.log.Warn("cannot store the cluster ID; after a restart, this server learns it from the leader again", zap.Error(err))
+		}
+	})
+}
+
+func (a *raftActor) advertiseCluster() {
+	tags := &messages.SetTags{Delete: []string{messages.ClusterTag}}
+	if id := a.node.clusterID(); id != "" {
+		tags = &messages.SetTags{Set: map[string]string{messages.ClusterTag: id}}
+	}
+	a.cfg.Gossip.Tell(tags)
+}
+
+// chooseCluster makes a leader without a cluster ID poll its peers for one.
+func (a *raftActor) chooseCluster() {
+	n, term := a.node, a.role.term
+	if !a.role.leads() || a.choosingCluster || n.clusterID() != "" {
+		return
+	}
+	a.choosingCluster = true
+	n.running.Go(func() { n.notify(&clusterChosen{term, n.pollClusterID(n.stream.ctx)}) })
+}
+
+func (a *raftActor) clusterChosen(msg *clusterChosen) {
+	a.choosingCluster = false
+	if a.role.leads() && a.role.term == msg.term {
+		a.node.learnCluster(msg.id)
+	}
+}
+
+// pollClusterID returns a peer's cluster ID. It returns a new one only if every peer has a log and confirms that it has no ID, so that
+// a cluster never gets two. Consul and earlier releases cannot confirm that.
+func (n *node) pollClusterID(ctx context.Context) string {
+	confirmed := true
+	for _, r := range n.poll(ctx, n.otherPeers()) {
+		switch {
+		case r.err != nil || r.stats.Self == nil || r.stats.LastIndex == 0:
+			confirmed = false
+		case r.stats.Self.Cluster != "":
+			return r.stats.Self.Cluster
+		}
+	}
+	if !confirmed {
+		return ""
+	}
+	return newClusterID()
+}

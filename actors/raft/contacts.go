@@ -1,0 +1,82 @@
+package raft
+
+import (
+	"cmp"
+	"errors"
+	"sync"
+	"time"
+)
+
+var errSilent = errors.New("the server does not respond to Raft messages")
+
+// contacts records which servers respond to this server's Raft messages, and at which address. It is the evidence that overrules
+// gossip: a member can claim that a server has moved or left, but cannot respond in its place.
+type contacts struct {
+	timeout time.Duration          // a server that takes longer to respond is silent
+	suggest func(id string) string // returns a server's address according to gossip, or ""
+
+	mu   sync.Mutex // used by the library's goroutines
+	byID map[string]contact
+}
+
+type contact struct {
+	address string    // of the last response
+	heard   time.Time // of the last response
+
+	term    uint64    // of the last request
+	waiting time.Time // of that term's first request since the last response; zero if there is none
+	tries   int       // requests since the last response
+	err     error     // of the last of them that failed
+}
+
+// begin records a request, and returns the address for it. While a server responds, its address stays. Otherwise the requests alternate
+// between gossip's address, which is newer after a move, and the peer set's.
+func (all *contacts) begin(id, inPeerSet string, term uint64) (address string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c, now := all.byID[id], time.Now()
+	if c.waiting.IsZero() || c.term != term {
+		c.waiting, c.term = now, term
+	}
+	c.tries++
+	all.byID[id] = c
+	switch {
+	case now.Sub(c.heard) < all.timeout:
+		return c.address
+	case c.tries%2 == 1:
+		return cmp.Or(all.suggest(id), inPeerSet)
+	default:
+		return inPeerSet
+	}
+}
+
+// finish records the result of a request.
+func (all *contacts) finish(id, address string, err error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c := all.byID[id]
+	c.err = err
+	if err == nil {
+		c = contact{address: address, heard: time.Now(), term: c.term}
+	}
+	all.byID[id] = c
+}
+
+// silence returns how long a server has not responded in a term or a later one, or 0 within the timeout. It also returns why the
+// last request failed.
+func (all *contacts) silence(id string, term uint64) (time.Duration, error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c := all.byID[id]
+	if c.term < term || c.waiting.IsZero() || time.Since(c.waiting) < all.timeout {
+		return 0, c.err
+	}
+	return time.Since(c.waiting), cmp.Or(c.err, errSilent)
+}
+
+// forget drops a server's record, so that the silence of an earlier membership does not count.
+func (all *contacts) forget(id string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.byID, id)
+}

@@ -1,0 +1,130 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// Servers may leave at the same time. Each one announces its leave before it polls the others, and does not count on those that have
+// announced theirs. The last one to poll therefore sees the peer set that remains when all have left.
+
+// prepareLeave also rejects a leave without a leader, which could not remove this server.
+func (a *raftActor) prepareLeave(msg *messages.PrepareLeave) {
+	n := a.node
+	n.running.Go(func() {
+		err := n.announceLeave(n.stream.ctx)
+		if err == nil && n.role().leaderID == "" && votes(n.peers(), n.cfg.NodeID) && !n.soleVoter() {
+			n.leaving.Store(false)
+			err = errors.New("there is no leader to remove this server from the peer set, so it would count as a failed voter; wait for a leader, or leave with -force")
+		}
+		msg.Settle(messages.Unit{}, err)
+	})
+}
+
+// announceLeave marks this server as leaving, unless the remaining voters would have no quorum. It blocks.
+func (n *node) announceLeave(ctx context.Context) error {
+	if n.leaving.Swap(true) || !votes(n.peers(), n.cfg.NodeID) {
+		return nil
+	}
+	rest := n.pollVoters(ctx).Without(n.cfg.NodeID)
+	if rest.Voters() == 0 || rest.Holds() { // the last voter keeps its peer set until it returns
+		return nil
+	}
+	n.leaving.Store(false)
+	var down []string
+	for _, p := range rest.Down {
+		down = append(down, describePeer(p, n.cfg.poolView()))
+	}
+	return fmt.Errorf("leaving would cost the datacenter its quorum: %d of the %d other voters must be alive and healthy, and these are not: %s; "+
+		"bring them back first, or remove those that will not come back with \"consul force-leave NAME\"; or leave with -force",
+		rest.Size(), rest.Voters(), strings.Join(down, ", "))
+}
+
+// describePeer includes the node name if the pool knows it, because "consul force-leave" needs it.
+func describePeer(p messages.RaftServer, pool *messages.PoolView) string {
+	if pool != nil {
+		for _, m := range pool.Members {
+			if m.Tags["id"] == p.ID {
+				return fmt.Sprintf("%q (%s)", m.Name, p.Address)
+			}
+		}
+	}
+	return p.Address
+}
+
+const onlyVoterNote = "this is the only voter, so the peer set is kept for when it comes back"
+
+// leavePeers removes this server from the peer set, unless it is the only voter. Without Force, the remaining voters must have a quorum.
+func (a *raftActor) leavePeers(ctx actor.Context, msg *messages.LeavePeers) {
+	n, reply := a.node, replyTo(ctx, msg.Step)
+	switch {
+	case !hasPeer(n.peers(), a.cfg.NodeID):
+		reply("this server is not in the peer set", nil)
+	case len(n.otherVoters()) == 0:
+		reply(onlyVoterNote, nil)
+	case !a.role.leads() && a.cfg.RemoveSelf == nil:
+		reply("this server stays in the peer set, because the leader is unreachable", nil)
+	default:
+		n.running.Go(func() { reply(n.leave(msg)) })
+	}
+}
+
+// leave keeps trying, because the leader may be leaving as well. It blocks.
+func (n *node) leave(msg *messages.LeavePeers) (note string, err error) {
+	ctx, cancel := context.WithTimeout(n.stream.ctx, cmp.Or(msg.Budget, defaultBudget))
+	defer cancel()
+	if msg.Force {
+		n.leaving.Store(true)
+	}
+	if n.announceLeave(ctx) != nil {
+		return "the peer set is unchanged because the remaining live servers would not form a quorum", nil
+	}
+	for !n.soleVoter() {
+		err := n.removeSelf(ctx)
+		switch {
+		case errors.Is(err, messages.ErrRemovedLater):
+			return err.Error(), nil
+		case err == nil || !hasPeer(n.peers(), n.cfg.NodeID):
+			return "the leader has removed this server from the peer set", nil
+		}
+		select {
+		case <-time.After(transferRetryInterval):
+		case <-ctx.Done():
+			return "", fmt.Errorf("leave the peer set: %w", err)
+		}
+	}
+	return onlyVoterNote, nil
+}
+
+// removeSelf makes one attempt. A leader removes itself only if it cannot transfer leadership: until the election that follows, no
+// other server could leave.
+func (n *node) removeSelf(ctx context.Context) error {
+	if n.raft.State() == raft.Leader {
+		to := n.successor(ctx)
+		if to.ID == "" || n.transferTo(to) != nil {
+			return writeError(n.raft.RemoveServer(raft.ServerID(n.cfg.NodeID), 0, changeBudget).Error())
+		}
+	}
+	if n.cfg.RemoveSelf == nil {
+		return messages.ErrNoLeader
+	}
+	return n.cfg.RemoveSelf(ctx)
+}
+
+func votes(peers []messages.RaftServer, id string) bool {
+	for _, p := range peers {
+		if p.ID == id {
+			return p.Voter
+		}
+	}
+	return false
+}

@@ -1,0 +1,111 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// pollTimeout is how long the other servers may take to respond to a poll.
+const pollTimeout = 2 * time.Second
+
+// report is what a server says about itself on port 8300.
+type report struct {
+	stats *wire.RaftStats // nil if err is set
+	err   error
+}
+
+// healthy reports whether a quorum can rely on the server.
+func (r report) healthy() bool {
+	return r.stats != nil && r.stats.Problem == "" && r.stats.Unwritable == "" && r.stats.LastIndex > 0
+}
+
+func (r report) leaving() bool { return r.stats != nil && r.stats.Leaving }
+
+func (n *node) otherPeers() []messages.RaftServer {
+	return slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return p.ID == n.cfg.NodeID })
+}
+
+func (n *node) otherVoters() []messages.RaftServer {
+	return slices.DeleteFunc(n.otherPeers(), func(p messages.RaftServer) bool { return !p.Voter })
+}
+
+// poll asks servers concurrently, and returns their reports by ID. It blocks.
+func (n *node) poll(ctx context.Context, servers []messages.RaftServer) map[string]report {
+	reports := make([]report, len(servers))
+	var all sync.WaitGroup
+	for i, p := range servers {
+		all.Go(func() { reports[i] = n.ask(ctx, p) })
+	}
+	all.Wait()
+	byID := make(map[string]report, len(servers))
+	for i, p := range servers {
+		byID[p.ID] = reports[i]
+	}
+	return byID
+}
+
+// ask requests a server's report at the peer set's address, and then at gossip's if that differs. It blocks.
+func (n *node) ask(ctx context.Context, p messages.RaftServer) report {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	r := n.askAt(ctx, p.ID, p.Address)
+	if moved := n.addresses.suggest(p.ID); r.err != nil && moved != "" && moved != p.Address {
+		return n.askAt(ctx, p.ID, moved)
+	}
+	return r
+}
+
+func (n *node) askAt(ctx context.Context, id, address string) report {
+	if n.cfg.Probe == nil {
+		return report{err: errors.New("the server is unreachable")}
+	}
+	stats, err := n.cfg.Probe(ctx, address)
+	switch {
+	case err != nil:
+		return report{err: err}
+	case stats.LastContact == "":
+		return report{err: errors.New("the server is starting or stopping")}
+	case stats.Self != nil && stats.Self.ID != id:
+		return report{err: wrongServer(id, stats.Self.ID)}
+	case stats.Self != nil:
+		if err := (addressee{cluster: n.clusterID()}).check(addressee{cluster: stats.Self.Cluster}); err != nil {
+			return report{err: err}
+		}
+	}
+	return report{stats: stats}
+}
+
+// pollVoters implements messages.RaftStatus.PollVoters.
+func (n *node) pollVoters(ctx context.Context) messages.Quorum {
+	reports := n.poll(ctx, n.otherVoters())
+	staying := slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return reports[p.ID].leaving() })
+	return messages.QuorumOf(staying, func(p messages.RaftServer) bool { return reports[p.ID].healthy() })
+}
+
+// successor returns the first voter to report that it is healthy and stays, or the zero value. It blocks.
+func (n *node) successor(ctx context.Context) messages.RaftServer {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	voters := n.otherVoters()
+	found := make(chan messages.RaftServer, len(voters))
+	for _, p := range voters {
+		go func() {
+			if r := n.ask(ctx, p); !r.healthy() || r.leaving() {
+				p = messages.RaftServer{}
+			}
+			found <- p
+		}()
+	}
+	for range voters {
+		if p := <-found; p.ID != "" {
+			return p
+		}
+	}
+	return messages.RaftServer{}
+}
