@@ -98,8 +98,11 @@ func TestEarlierRelease(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = r.Shutdown().Error() })
 		_, err = do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: ln.Addr().String(), Voter: true}})
+		if err == nil {
+			err = leader.put("x")
+		}
 		if (err == nil) != counts {
-			t.Errorf("a change that needs the acknowledgement of b, with %s at its address: %v", id, err)
+			t.Errorf("a write that needs the acknowledgement of b, with %s at its address: %v", id, err)
 		}
 		if address, _ := r.LeaderWithID(); counts && string(address) != leader.cfg.Advertise {
 			t.Errorf("the earlier release has the leader's address %q", address)

@@ -45,7 +45,7 @@ func poolOf(servers ...*testServer) *messages.PoolView {
 	v := &messages.PoolView{Pool: messages.LAN}
 	for _, s := range servers {
 		at := netip.MustParseAddrPort(s.cfg.Advertise)
-		m := server(s.cfg.NodeID, "port="+strconv.Itoa(int(at.Port())))
+		m := server(s.cfg.NodeID, "port="+strconv.Itoa(int(at.Port())), "expect="+strconv.Itoa(s.cfg.BootstrapExpect))
 		m.Addr = at.Addr()
 		v.Members = append(v.Members, m)
 	}

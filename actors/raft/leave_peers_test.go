@@ -86,7 +86,7 @@ func TestLeaveThatWouldCostTheQuorum(t *testing.T) {
 	await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
 	followers[1].stop()
 	_, err := do(followers[0], &messages.PrepareLeave{})
-	if want := `these are not: "` + followers[1].cfg.NodeID; err == nil || !strings.Contains(err.Error(), want) {
+	if want := `these are not: "node-` + followers[1].cfg.NodeID; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("PrepareLeave = %v, want %q in it", err, want)
 	}
 	if followers[0].status.Load().CurrentProgress().Leaving {

@@ -75,6 +75,7 @@ func (a *raftActor) startMonitor() {
 		monitor: newMonitor(timingFor(a.cfg.RaftMultiplier)),
 		probing: map[string]bool{}, opposes: map[string]uint64{},
 	}
+	a.publishProgress()
 	a.scheduleSample(monitorInterval)
 }
 

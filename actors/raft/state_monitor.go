@@ -172,7 +172,7 @@ type assessment struct {
 	lagging  bool            // see messages.RaftStatus
 	abstains bool            // it does not stand for election
 	cause    statusrpc.Cause // of Problem; empty for a missing leader, which the status actor reports
-	expires  time.Time       // the actor has hung if it has not published another one by then; zero before the first sample
+	expires  time.Time       // the actor has hung if it has not published another one by then; zero before the monitor starts
 }
 
 func (p *assessment) hung(now time.Time) bool { return !p.expires.IsZero() && now.After(p.expires) }
