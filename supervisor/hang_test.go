@@ -171,13 +171,12 @@ func TestMayExit(t *testing.T) {
 		for _, id := range tt.voters {
 			peers = append(peers, messages.RaftServer{ID: string(id), Address: string(id), Voter: true})
 		}
-		role := raftRole{id: "b", status: new(messages.Published[messages.RaftStatus]), ping: func(_ context.Context, address string) error {
-			if address == tt.down {
-				return errors.New("down")
-			}
-			return nil
-		}}
-		role.status.Publish(&messages.RaftStatus{LeaderID: tt.leader, Peers: func() []messages.RaftServer { return peers }})
+		role := raftRole{id: "b", status: new(messages.Published[messages.RaftStatus])}
+		responds := func(p messages.RaftServer) bool { return p.ID != role.id && p.ID != tt.down }
+		role.status.Publish(&messages.RaftStatus{
+			LeaderID: tt.leader, Peers: func() []messages.RaftServer { return peers },
+			PollVoters: func(context.Context) messages.Quorum { return messages.QuorumOf(peers, responds) },
+		})
 		if err := role.mayExit(tt.turn); (err == nil) != tt.want {
 			t.Errorf("%s: mayExit = %v", name, err)
 		}
