@@ -13,7 +13,7 @@ type Routes struct {
 	// name. A datacenter that has only these is known but cannot be reached.
 	Failed map[string][]Server
 
-	// Impaired contains the addresses of Servers that failed a check which another server of their datacenter passed.
+	// Impaired contains the addresses of Servers that failed a probe which another server of their datacenter passed.
 	Impaired map[netip.AddrPort]bool
 }
 
@@ -28,9 +28,20 @@ type ServerFailed struct {
 	Address    string // host:port
 }
 
-// ServerSlow reports that a call to a datacenter is taking long. The router then checks whether the server is the cause.
+// ServerSlow reports that a call to a datacenter is taking long. The router then probes the servers in use.
 //
 // From:  dispatch
 // To:    router
 // Reply: none
 type ServerSlow struct{ Datacenter string }
+
+// FindServer asks for a server that responds to a probe. Only probes that begin after the request count.
+//
+// From:  dispatch
+// To:    router
+// Reply: the server's index in Among, or -1
+type FindServer struct {
+	Asked[int]
+	Among       []Server // all in one datacenter
+	NeedsLeader bool     // the server must also know a leader
+}

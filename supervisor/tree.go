@@ -373,6 +373,7 @@ func (b *builder) router() actor.Producer {
 		Routes:       &b.routes,
 		Client:       !b.cfg.Server,
 		Check:        b.checkServer,
+		KnowsLeader:  b.knowsLeader,
 		Diagnose:     b.pool.Diagnose,
 		Certificates: b.keychain.Checks,
 		Conditions:   b.reporter(router.Name),

@@ -75,7 +75,15 @@ func (b *builder) checkServer(ctx context.Context, s messages.Server, padded boo
 	if s.Datacenter != b.cfg.Node.Datacenter {
 		silence = client.WANSilence
 	}
-	return b.pool.Check(ctx, b.locate(s.Datacenter, s.Addr.String()), silence, padded)
+	err := b.pool.Check(ctx, b.locate(s.Datacenter, s.Addr.String()), silence, padded)
+	if errors.As(err, new(client.RemoteError)) { // the connection works
+		return fmt.Errorf("%w: %w", messages.ErrImpaired, err)
+	}
+	return err
+}
+
+func (b *builder) knowsLeader(ctx context.Context, s messages.Server) bool {
+	return b.pool.KnowsLeader(ctx, s.Datacenter, b.locate(s.Datacenter, s.Addr.String()))
 }
 
 // removeSelf asks the leader to remove this server from the peer set.

@@ -4,14 +4,16 @@
 //	gossip ──MembersChanged──▶ router ──Routes (published)──▶ invoke
 //	invoke ──ServerFailed────▶        ──JoinPool────────────▶ gossip
 //	       ──ServerSlow──────▶
+//	       ──FindServer──────▶
 //
 // A server that could not be reached moves to the end of the order. The first server of
 // each datacenter moves to the end at regular intervals, so that the agents spread over
 // all servers again after one of them was down.
 //
-// Gossip shows only that a server is alive. When a call is slow, before a rotation, and
-// every ten seconds, the router therefore checks that the first server works (check.go).
-// It also reports why running servers cannot be used, as conditions (survey.go).
+// Gossip shows only that a server is alive, so the router probes the servers (probe.go):
+// periodically, when a call is slow, before a rotation, and when a request needs a current
+// result. Every result counts for the order (state_probe.go). The periodic survey also
+// reports why running servers cannot be used, as conditions (state_survey.go).
 //
 // Nothing survives a restart of the actor: it creates a new order from the pools.
 package router
@@ -54,17 +56,20 @@ type Config struct {
 
 	// Client is set on a client agent, which sends its requests to the first server of its own datacenter.
 	Client bool
-	// Check returns why requests should avoid a server, or nil. padded also tests full-size packets. It may block. Required with Client.
+	// Check returns why requests should avoid a server, or nil. The error wraps ErrImpaired if the server has responded. padded also
+	// tests full-size packets. It may block. Required, like the next four.
 	Check func(ctx context.Context, s messages.Server, padded bool) error
-	// InUse reports whether a call is waiting for a server. Required with Check.
+	// KnowsLeader reports whether a server knows a leader. It may block.
+	KnowsLeader func(context.Context, messages.Server) bool
+	// InUse reports whether a call is waiting for a server.
 	InUse func(messages.Server) bool
-
-	// Diagnose returns why the server at address cannot be used, or the zero value. fresh tests a new connection. It may block. Optional.
-	Diagnose func(ctx context.Context, address string, padded, fresh bool) statusrpc.Condition
-	// Certificates returns another pointer whenever the agent has loaded its certificates. Required with Diagnose.
+	// Diagnose returns the condition that explains Check's result, or the zero value. fresh tests a new connection instead. It may block.
+	Diagnose func(ctx context.Context, address string, checked error, fresh bool) statusrpc.Condition
+	// Certificates returns another pointer whenever the agent has loaded its certificates.
 	Certificates func() *tls.Config
-	Conditions   condition.Reporter // optional
-	Secure       bool               // selects the remedies for a secure cluster
+
+	Conditions condition.Reporter // optional
+	Secure     bool               // selects the remedies for a secure cluster
 
 	// WANPool receives requests to join the servers of this datacenter that the WAN pool
 	// lacks. Optional.
@@ -78,7 +83,8 @@ type Config struct {
 // New returns the producer of a router actor.
 func New(cfg Config) actor.Producer {
 	return func() actor.Actor {
-		return &routerActor{cfg: cfg, log: cfg.Logger.Named("agent.router"), state: newState(cfg.Datacenter), checks: map[string]check{}}
+		p := newProber(newState(cfg.Datacenter), cfg.Client, cfg.InUse, usedInterval-rand.N(usedInterval/4))
+		return &routerActor{cfg: cfg, log: cfg.Logger.Named("agent.router"), state: p.state, prober: p}
 	}
 }
 
@@ -91,14 +97,12 @@ type routerActor struct {
 
 	floodTimer *time.Timer
 
-	self       ask.Address
-	ctx        context.Context // canceled when the actor stops
-	cancel     context.CancelFunc
-	checks     map[string]check // by datacenter
-	checkTimer *time.Timer
-
-	survey       survey
-	surveyTimer  *time.Timer
+	self         ask.Address
+	ctx          context.Context // canceled when the actor stops
+	cancel       context.CancelFunc
+	prober       *prober
+	probeTimer   *time.Timer
+	members      int // in the LAN pool
 	certificates *tls.Config
 	reported     []statusrpc.Condition
 }
@@ -117,9 +121,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.self = mailbox.Self(ctx)
 		a.ctx, a.cancel = context.WithCancel(context.Background())
-		a.scheduleChecks()
-		a.survey.client = a.cfg.Client
-		a.scheduleSurvey(retryInterval)
+		a.probeTimer = time.AfterFunc(retryInterval, func() { a.self.Tell(&probeDue{}) })
 		a.updateRoutes()
 		a.cfg.Routes.Publish(a.state.routes())
 		a.arm(ctx)
@@ -128,22 +130,20 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *messages.MembersChanged:
 		a.updateRoutes()
 	case *messages.ServerFailed:
-		a.suspect(msg.Datacenter, msg.Address)
-		a.recheckLater(msg.Datacenter)
+		a.prober.callFailed(msg.Datacenter, msg.Address)
 		if a.state.demote(msg.Datacenter, msg.Address) {
 			a.log.Debug("moved a failed server to the end of the server list", zap.String("address", msg.Address))
 			a.cfg.Routes.Publish(a.state.routes())
 		}
 	case *messages.ServerSlow:
-		a.check(msg.Datacenter, a.state.order[msg.Datacenter])
-	case *checkDue:
-		a.checkAll()
-	case *checkDone:
-		a.checkDone(msg)
-	case *surveyDue:
-		a.startSurvey(msg)
-	case *surveyDone:
-		a.surveyDone(msg)
+		a.probe(a.prober.extra(msg.Datacenter, a.prober.matters, time.Now()))
+	case *messages.FindServer:
+		a.probe(a.prober.forRequest(msg))
+	case *probeDue:
+		a.probeTimer.Reset(retryInterval)
+		a.probeDatacenters()
+	case *probed:
+		a.probed(msg)
 	case *flood:
 		a.flood(ctx)
 	case *rotateDue:
@@ -151,7 +151,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.arm(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
-		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer, a.checkTimer, a.surveyTimer} {
+		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer, a.probeTimer} {
 			if t != nil {
 				t.Stop()
 			}
@@ -167,7 +167,11 @@ func (a *routerActor) updateRoutes() {
 	if a.cfg.WAN != nil {
 		wan = a.cfg.WAN.Load()
 	}
-	if a.state.update(a.cfg.LAN.Load(), wan, rand.N[int]) {
+	lan := a.cfg.LAN.Load()
+	if lan != nil {
+		a.prober.self, a.members = lan.Local, len(lan.Members)
+	}
+	if a.state.update(lan, wan, rand.N[int]) {
 		a.cfg.Routes.Publish(a.state.routes())
 	}
 }
@@ -195,10 +199,10 @@ func (a *routerActor) flood(ctx actor.Context) {
 	a.floodTimer = time.AfterFunc(floodInterval, func() { self.Tell(&flood{}) })
 }
 
-// rotate moves on to the next server. A client agent checks that server first.
+// rotate moves on to the next server. A client agent probes that server first.
 func (a *routerActor) rotate() {
-	if order := a.state.order[a.cfg.Datacenter]; a.cfg.Client && len(order) > 1 {
-		a.check(a.cfg.Datacenter, rotated(order, 1))
+	if a.cfg.Client {
+		a.probe(a.prober.rotation())
 		return
 	}
 	a.state.rotate()

@@ -7,8 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 )
@@ -220,7 +218,7 @@ func TestRouter(t *testing.T) {
 		var lan messages.Published[messages.PoolView]
 		var routes messages.Published[messages.Routes]
 		lan.Publish(pool("a.dc1", "b.dc1"))
-		r := actortest.Spawn(t, actortest.System(t), New(Config{Logger: zap.NewNop(), Datacenter: "dc1", LAN: &lan, Routes: &routes}), Name)
+		r := actortest.Spawn(t, actortest.System(t), New(healthy(Config{LAN: &lan, Routes: &routes})), Name)
 		synctest.Wait()
 		before := names(routes.Load().Servers["dc1"])
 		if len(before) != 2 {

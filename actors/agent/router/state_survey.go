@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 const (
 	// An agent surveys its servers every surveyInterval, and every retryInterval while it suspects one. In a large pool the intervals
-	// grow, so that all agents together stay within these rates per second.
+	// grow, so that all agents together stay within these rates per second, but only up to usedInterval if there is another server.
 	surveyInterval, surveyRate = 2 * time.Second, 100
 	retryInterval, retryRate   = time.Second, 500
 	// smallPool is the number of members up to which each agent surveys all servers. In a larger pool, some agent uses each server.
@@ -27,16 +26,7 @@ const (
 	loadTime = 30 * time.Second
 )
 
-// trial is one server's part of a survey.
-type trial struct {
-	server        messages.Server
-	padded, fresh bool // see Config.Diagnose
-
-	fault statusrpc.Condition // zero if the server works
-	down  bool                // the server does not respond to gossip either, which is not this agent's problem
-}
-
-// fault is a running server's current series of failed trials.
+// fault is a running server's current series of failed probes.
 type fault struct {
 	statusrpc.Condition
 	latest    statusrpc.Cause
@@ -44,48 +34,55 @@ type fault struct {
 	confirmed bool
 }
 
-// survey finds out why this agent cannot use servers of its own datacenter.
+// survey is the state of the periodic rounds that also find out why this agent cannot use servers of its own datacenter.
 type survey struct {
 	client   bool
 	began    time.Time
+	running  bool
 	suspects map[string]bool // addresses at which a call has failed since then
 	faults   map[netip.AddrPort]fault
 	reloaded bool // the certificates have changed since then
 	accepted bool // a server has accepted the current certificates
 }
 
-func (s *survey) due(members int, now time.Time) bool {
+func (p *prober) surveyDue(members int, now time.Time) bool {
+	s := &p.survey
 	wait := max(surveyInterval, time.Duration(members)*time.Second/surveyRate)
 	if len(s.faults) > 0 || len(s.suspects) > 0 || s.reloaded {
 		wait = max(retryInterval, time.Duration(members)*time.Second/retryRate)
 	}
-	return now.Sub(s.began) >= wait
+	if s.client && len(p.order[p.local]) > 1 {
+		wait = min(wait, p.interval)
+	}
+	return !s.running && now.Sub(s.began) >= wait
 }
 
-// begin returns a survey's trials. servers lists the other live servers in the order of use.
-func (s *survey) begin(servers []messages.Server, members int, now time.Time) (trials []trial) {
+// beginSurvey returns a survey's round.
+func (p *prober) beginSurvey(members int, now time.Time) round {
+	s := &p.survey
 	fresh := s.reloaded
 	for _, f := range s.faults {
 		fresh = fresh || f.Cause != condition.ServersUnreachable && !s.accepted
 	}
-	for i, server := range servers {
-		f, failing := s.faults[server.Addr]
-		if i == 0 || len(s.faults) > 0 || members <= smallPool || !s.client || s.suspects[server.Addr.String()] {
-			// A lost packet stalls the whole connection, so an agent does not risk its only one.
-			padded := s.client && len(servers) > 1 && i == 0 || failing
-			trials = append(trials, trial{server: server, padded: padded, fresh: fresh || failing && f.Cause != condition.ServersUnreachable})
-		}
+	r := p.newRound(p.local, func(r row) bool {
+		return p.matters(r) || len(s.faults) > 0 || members <= smallPool || !s.client || s.suspects[r.server.Addr.String()]
+	})
+	for i, row := range r.rows {
+		f, failing := s.faults[row.server.Addr]
+		r.rows[i].padded, r.rows[i].fresh = row.padded || failing, fresh || failing && f.Cause != condition.ServersUnreachable
 	}
 	s.began, s.suspects, s.accepted, s.reloaded = now, map[string]bool{}, s.accepted && !s.reloaded, false
-	return trials
+	r.survey, s.running = true, true
+	return r
 }
 
-// finish records the trials' results, and returns the agent's conditions.
-func (s *survey) finish(trials []trial, now time.Time) []statusrpc.Condition {
+// finishSurvey records a survey's results, and returns the agent's conditions.
+func (p *prober) finishSurvey(rows []row, now time.Time) []statusrpc.Condition {
+	s := &p.survey
 	previous, running := s.faults, 0
-	s.faults = map[netip.AddrPort]fault{}
-	var failed []trial
-	for _, t := range trials {
+	s.faults, s.running = map[netip.AddrPort]fault{}, false
+	var failed []row
+	for _, t := range rows {
 		if t.down {
 			continue
 		}
@@ -100,14 +97,18 @@ func (s *survey) finish(trials []trial, now time.Time) []statusrpc.Condition {
 			failed = append(failed, t)
 		}
 	}
-	slices.SortFunc(failed, func(a, b trial) int { return strings.Compare(a.server.Name, b.server.Name) })
+	slices.SortFunc(failed, func(a, b row) int { return strings.Compare(a.server.Name, b.server.Name) })
 	if len(failed) == running && (running > 1 || running == 1 && s.client) { // of two servers, either could be at fault
+		// Without a quorum, a restarted server may never load the roots that it needs to trust this agent.
+		if failed[0].fault.Cause == condition.CertificateRejected && s.client && s.accepted && len(p.failed[p.local]) >= len(p.order[p.local]) {
+			return nil
+		}
 		return []statusrpc.Condition{failed[0].fault}
 	}
 	return s.blameServers(failed)
 }
 
-// extend adds a failed trial to a series. One fault can produce several errors, so a new cause must occur twice in a row.
+// extend adds a failed probe to a series. One fault can produce several errors, so a new cause must occur twice in a row.
 func (s *survey) extend(f fault, latest statusrpc.Condition, now time.Time) fault {
 	if f.rounds++; f.rounds == 1 {
 		f.Since = s.began
@@ -124,7 +125,7 @@ func (s *survey) extend(f fault, latest statusrpc.Condition, now time.Time) faul
 	return f
 }
 
-func (s *survey) blameServers(failed []trial) (all []statusrpc.Condition) {
+func (s *survey) blameServers(failed []row) (all []statusrpc.Condition) {
 	for _, t := range failed {
 		c := statusrpc.Condition{Cause: condition.ServerUnreachable, Subject: t.server.Name, Detail: t.fault.Detail}
 		if !s.client {

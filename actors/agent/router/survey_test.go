@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
@@ -23,6 +21,7 @@ type surveyCase struct {
 	lasts                time.Duration
 	server, down, reload bool
 	noQuorum             bool
+	fail                 bool   // gossip then marks all servers as failed
 	want                 string // every report, each ending in a semicolon
 }
 
@@ -30,6 +29,7 @@ func TestSurvey(t *testing.T) {
 	blocked := condition.ServersUnreachable
 	for name, tt := range map[string]surveyCase{
 		"port_blocked":       {cause: blocked, lasts: 8 * time.Second, want: "servers-unreachable//;;"},
+		"servers_fail_later": {cause: blocked, lasts: 8 * time.Second, fail: true, want: "servers-unreachable//;;"},
 		"brief_fault":        {cause: blocked, lasts: 3 * time.Second},
 		"servers_down":       {cause: blocked, lasts: time.Minute, down: true},
 		"one_server":         {cause: blocked, lasts: time.Minute, at: "127.0.0.2", want: "server-unreachable//b;;"},
@@ -59,22 +59,28 @@ func (tt surveyCase) run(t *testing.T) {
 	lan.Publish(view)
 	sys := actortest.System(t)
 	supervisor := actortest.NewProbe(t, sys, "supervisor")
-	actortest.Spawn(t, sys, New(Config{
-		Logger: zap.NewNop(), Datacenter: "dc1", LAN: &lan, Routes: new(messages.Published[messages.Routes]), Client: !tt.server,
-		Certificates: certificates.Load, Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
-		Diagnose: func(_ context.Context, address string, _, fresh bool) (c statusrpc.Condition) {
-			if broken.Load() && strings.HasPrefix(address, tt.at) && (fresh || !tt.reload) {
-				c.Cause = tt.cause
-			}
-			return c
-		},
-	}), Name)
+	cfg := healthy(Config{
+		LAN: &lan, Routes: new(messages.Published[messages.Routes]), Client: !tt.server,
+		Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+	})
+	cfg.Certificates = certificates.Load
+	cfg.Diagnose = func(_ context.Context, address string, _ error, fresh bool) (c statusrpc.Condition) {
+		if broken.Load() && strings.HasPrefix(address, tt.at) && (fresh || !tt.reload) {
+			c.Cause = tt.cause
+		}
+		return c
+	}
+	router := actortest.Spawn(t, sys, New(cfg), Name)
 	time.Sleep(5500 * time.Millisecond)
 	if broken.Store(true); tt.reload {
 		certificates.Store(new(tls.Config))
 	}
 	time.Sleep(tt.lasts)
-	broken.Store(false)
+	broken.Store(tt.fail)
+	if tt.fail {
+		lan.Publish(pool())
+		router.Tell(&messages.MembersChanged{})
+	}
 	time.Sleep(2 * time.Second)
 	got := ""
 	for _, msg := range supervisor.Messages() {
@@ -90,13 +96,6 @@ func (tt surveyCase) run(t *testing.T) {
 	}
 }
 
-func TestSurveyOfLargePool(t *testing.T) {
-	s, now := survey{client: true}, time.Now()
-	if trials := s.begin(make([]messages.Server, 5), 10_000, now); len(trials) != 1 || s.due(10_000, now.Add(99*time.Second)) {
-		t.Errorf("%d trials, want one in 100 s", len(trials))
-	}
-}
-
 func TestBlockedDatacenter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lan, wan messages.Published[messages.PoolView]
@@ -105,16 +104,17 @@ func TestBlockedDatacenter(t *testing.T) {
 		wan.Publish(pool("a.dc1", "b.dc2"))
 		sys := actortest.System(t)
 		supervisor := actortest.NewProbe(t, sys, "supervisor")
-		router := actortest.Spawn(t, sys, New(Config{
-			Logger: zap.NewNop(), Datacenter: "dc1", LAN: &lan, WAN: &wan, Routes: new(messages.Published[messages.Routes]),
-			Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)}, InUse: func(messages.Server) bool { return false },
-			Check: func(context.Context, messages.Server, bool) error {
-				if repaired.Load() {
-					return nil
-				}
-				return context.DeadlineExceeded
-			},
-		}), Name)
+		cfg := healthy(Config{
+			LAN: &lan, WAN: &wan, Routes: new(messages.Published[messages.Routes]),
+			Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+		})
+		cfg.Check = func(context.Context, messages.Server, bool) error {
+			if repaired.Load() {
+				return nil
+			}
+			return context.DeadlineExceeded
+		}
+		router := actortest.Spawn(t, sys, New(cfg), Name)
 		expect := func(when string, want bool) {
 			time.Sleep(time.Minute)
 			all := supervisor.Messages()

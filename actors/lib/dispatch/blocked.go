@@ -67,38 +67,18 @@ func (u *unreached) anyResponded() bool {
 	})
 }
 
-// tryUnlessBlocked is tryServers for a client agent. If the agent is known to be blocked, it first pings all servers at once. The
-// request then neither waits for each connection to time out, nor fails after the fault is gone.
+// tryUnlessBlocked is tryServers for a client agent. If the agent is known to be blocked, the router first probes all servers.
+// The request then neither waits for each connection to time out, nor fails after the fault is gone.
 func (r *invocation) tryUnlessBlocked(ctx context.Context, servers []messages.Server) error {
-	if wire.IsUnverified(r.method.Name()) { // it requests the certificate, without which pings fail
+	if wire.IsUnverified(r.method.Name()) { // it requests the certificate, without which probes fail
 		return r.tryServers(ctx, servers)
 	}
 	if why := r.Blocked(); why != nil {
-		i := r.firstToRespond(ctx, servers)
-		if i < 0 {
+		servers = r.respondingFirst(ctx, servers, false)
+		if servers == nil {
 			metric.ClientFailed.Add(1)
 			return &cutOff{"the servers", why}
 		}
-		servers = slices.Concat(servers[i:], servers[:i])
 	}
 	return r.explainBlocked(r.tryServers(ctx, servers))
-}
-
-// firstToRespond returns a server's index, or -1.
-func (inv *Invoker) firstToRespond(ctx context.Context, servers []messages.Server) int {
-	results := make(chan int, len(servers))
-	for i, s := range servers {
-		go func() {
-			if _, err := inv.leaderOf(ctx, s, leaderTimeout); errors.As(err, new(*Unsent)) || errors.Is(err, errNoPong) || ctx.Err() != nil {
-				i = -1
-			}
-			results <- i
-		}()
-	}
-	for range servers {
-		if i := <-results; i >= 0 {
-			return i
-		}
-	}
-	return -1
 }

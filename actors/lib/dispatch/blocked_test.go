@@ -23,10 +23,12 @@ func TestRequestsNameTheirBlocker(t *testing.T) {
 		own          own
 		response     error
 		server, held bool
+		noRouter     bool
 		want         string
 	}{
-		"dropped":       {own: blocked, response: dropped, want: "no response); run `consul status`"},
-		"fault_is_gone": {own: blocked, want: "<nil>"},
+		"dropped":              {own: blocked, response: dropped, want: "no response); run `consul status`"},
+		"fault_is_gone":        {own: blocked, want: "<nil>"},
+		"router_is_restarting": {own: blocked, noRouter: true, want: "<nil>"},
 		"root_cause": {
 			own:      own{{Cause: condition.AgentTokenDenied, Detail: "ACL not found"}, {Cause: condition.NoCertificate}},
 			response: refused, want: "Cannot reach the servers: this agent reports agent-token-denied",
@@ -37,19 +39,20 @@ func TestRequestsNameTheirBlocker(t *testing.T) {
 		"unreachable_leader": {response: refused, server: true, held: true, want: "Cannot reach the leader: refused"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			responds := "10.0.0.1:8300"
+			if errors.Is(tt.response, dropped) || errors.Is(tt.response, refused) {
+				responds = ""
+			}
 			c := newCallingAgent(!tt.server, func(cfg *dispatch.Config) {
+				if !tt.noRouter {
+					withRouter(t, responds, false, 0)(cfg)
+				}
 				cfg.Conditions = new(messages.Published[own])
 				cfg.Conditions.Publish(&tt.own)
 			})
 			c.status.Publish(&messages.RaftStatus{LeaderAddr: "10.0.0.1:8300"})
 			c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
-			c.answer = func(ctx context.Context, _ string, _ any) error {
-				if errors.Is(tt.response, dropped) {
-					<-ctx.Done()
-					return context.Cause(ctx)
-				}
-				return tt.response
-			}
+			c.answer = func(context.Context, string, any) error { return tt.response }
 			began := time.Now()
 			got := fmt.Sprint(c.put(t.Context(), "dc1"))
 			if took := time.Since(began); !strings.Contains(got, tt.want) || strings.Contains(got, "ACL not found") || (took > time.Second) != tt.held {

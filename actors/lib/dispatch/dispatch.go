@@ -133,7 +133,7 @@ type Config struct {
 	WAN *messages.Published[messages.PoolView]
 	// LAN is the LAN pool, whose tags have the versions of this datacenter's servers. nil: all run this version.
 	LAN *messages.Published[messages.PoolView]
-	// Failed receives a message about each server that could not be reached or is slow. Optional.
+	// Failed is the router. It is told about each server that could not be reached or is slow, and probes servers on request. Optional.
 	Failed ask.Address
 	// Conditions are this agent's own. A request that fails because of one names it, and is not held. Optional.
 	Conditions *messages.Published[[]statusrpc.Condition]

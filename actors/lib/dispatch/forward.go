@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -201,7 +202,7 @@ func (u *unreached) Error() string {
 // if none does, there is none. A stale read needs no leader: a server that has refused one
 // has only just started.
 //
-// After a server that did not answer for a long time, the next ones are pinged first. If the
+// After a server that did not answer for a long time, the next ones are probed first. If the
 // link to a datacenter is down, each call would take as long.
 func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) error {
 	none := &unreached{}
@@ -211,17 +212,17 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 		if i > 0 {
 			servers = r.preferWorking(servers, i)
 		}
-		s := servers[i]
-		if leaderless != nil && !r.args.AllowStaleRead() && !r.knowsLeader(ctx, s) {
-			continue
-		}
-		if silent {
-			if _, err := r.leaderOf(ctx, s, pingTimeout); err != nil {
-				r.failed(s)
-				none.add(s, err)
-				continue
+		if needsLeader := leaderless != nil && !r.args.AllowStaleRead(); needsLeader || silent {
+			rest := r.respondingFirst(ctx, servers[i:], needsLeader)
+			if rest == nil {
+				for _, s := range servers[i:] {
+					none.add(s, errNoPong)
+				}
+				break
 			}
+			servers = slices.Concat(servers[:i], rest)
 		}
+		s := servers[i]
 		began := time.Now()
 		attempt, end := timeShare(ctx, len(servers)-i, r.args)
 		err := r.callServer(attempt, s)
@@ -240,7 +241,7 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 			return err
 		}
 		none.add(s, err)
-		silent = silent || time.Since(began) >= pingTimeout
+		silent = silent || time.Since(began) >= silentCall
 	}
 	if err := cmp.Or(busy, leaderless); err != nil {
 		return err
@@ -266,30 +267,29 @@ func (inv *Invoker) failed(s messages.Server) {
 }
 
 const (
-	// leaderTimeout is how long a server may take to name the leader. It knows the answer
-	// without any work.
-	leaderTimeout = time.Second
-	// pingTimeout is how long a server may take to answer a ping. A connection with TLS to
-	// the other side of the world takes five round trips.
-	pingTimeout = 3 * time.Second
+	// silentCall is how long a failed call must have taken before the remaining servers are probed.
+	silentCall = 3 * time.Second
+	// probeWait limits the wait for the router. It is longer than a probe of a silent server in another datacenter.
+	probeWait = 4 * time.Second
 )
 
 // errNoPong is the reason for skipping a server.
 var errNoPong = errors.New("the server does not respond to pings")
 
-// knowsLeader reports whether a server knows a leader.
-func (inv *Invoker) knowsLeader(ctx context.Context, s messages.Server) bool {
-	leader, err := inv.leaderOf(ctx, s, leaderTimeout)
-	return err == nil && leader != ""
-}
-
-// leaderOf asks a server for the address of the leader. It also serves as a ping: a server
-// answers it at once, even under load.
-func (inv *Invoker) leaderOf(ctx context.Context, s messages.Server, patience time.Duration) (leader string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, errNoPong)
+// respondingFirst rotates servers so that the first one has just responded to the router's probe. It returns nil if none responds.
+// If the router gives no result, the order stays as it is, because the request may still succeed.
+func (inv *Invoker) respondingFirst(ctx context.Context, servers []messages.Server, needsLeader bool) []messages.Server {
+	wait, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	err = inv.call(ctx, s.Datacenter, s.Addr.String(), StatusLeader.Name(), &wire.DCSpecificRequest{Datacenter: s.Datacenter}, &leader)
-	return leader, err
+	i, err := ask.Do(wait, inv.cfg.Failed, &messages.FindServer{Among: servers, NeedsLeader: needsLeader})
+	switch {
+	case i < 0, ctx.Err() != nil:
+		return nil
+	case err != nil:
+		return servers
+	default:
+		return slices.Concat(servers[i:], servers[:i])
+	}
 }
 
 // timeShare returns a context with the part of the remaining time that one of so many

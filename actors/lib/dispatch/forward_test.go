@@ -10,9 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/coordinate"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/querycache"
@@ -47,6 +49,23 @@ func newCallingAgent(client bool, change ...func(*dispatch.Config)) *callingAgen
 	}
 	c.inv = dispatch.New(cfg)
 	return c
+}
+
+// withRouter adds a router that responds to FindServer after a delay. It finds the server at address, if any.
+func withRouter(t *testing.T, address string, needsLeader bool, delay time.Duration) func(*dispatch.Config) {
+	sys := actortest.System(t)
+	router := actortest.NewProbeFunc(t, sys, "router", func(ctx actor.Context) bool {
+		if q, ok := ctx.Message().(*messages.FindServer); ok {
+			if q.NeedsLeader != needsLeader {
+				t.Errorf("NeedsLeader is %t", q.NeedsLeader)
+			}
+			time.AfterFunc(delay, func() {
+				q.Answer(slices.IndexFunc(q.Among, func(s messages.Server) bool { return s.Addr.String() == address }))
+			})
+		}
+		return true
+	})
+	return func(cfg *dispatch.Config) { cfg.Failed = router.Address(sys) }
 }
 
 func serverAt(dc, addr string) messages.Server {
@@ -214,7 +233,7 @@ func TestTimeShare(t *testing.T) {
 }
 
 // TestSilentDatacenter has a datacenter whose link is down, so that each call takes long to fail. A
-// request waits that long only once, and then pings the other servers first.
+// request waits that long only once, and then lets the router probe the other servers.
 func TestSilentDatacenter(t *testing.T) {
 	const patience = 15 * time.Second // how long a connection waits for a server
 	tests := []struct {
@@ -223,13 +242,13 @@ func TestSilentDatacenter(t *testing.T) {
 		err   string
 		took  time.Duration
 	}{
-		{name: "all", err: "(10.2.0.1:8300): silent; s-10.2.0.2:8300 (10.2.0.2:8300): the server does not respond to pings; s-10.2.0.3:8300", took: patience + 6*time.Second},
+		{name: "all", err: "(10.2.0.1:8300): silent; s-10.2.0.2:8300 (10.2.0.2:8300): the server does not respond to pings; s-10.2.0.3:8300", took: patience + 3*time.Second},
 		{name: "all_but_the_last", alive: "10.2.0.3:8300", took: patience + 3*time.Second},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCallingAgent(false)
+				c := newCallingAgent(false, withRouter(t, tt.alive, false, 3*time.Second))
 				var all []messages.Server
 				for _, n := range []string{"1", "2", "3"} {
 					all = append(all, serverAt("dc2", "10.2.0."+n+":8300"))
@@ -354,40 +373,28 @@ func TestServerWithoutALeader(t *testing.T) {
 		name   string
 		knows  string // the server that knows a leader
 		err    error
-		called []string // methods at servers
+		called []string
 	}{
-		{name: "the_last_knows_one", knows: "3", called: []string{"KVS.Apply 1", "Status.Leader 2", "Status.Leader 3", "KVS.Apply 3"}},
-		{name: "no_server_knows_one", err: messages.ErrNoLeader, called: []string{"KVS.Apply 1", "Status.Leader 2", "Status.Leader 3"}},
+		{name: "the_last_knows_one", knows: "10.0.0.3:8300", called: []string{"10.0.0.1:8300", "10.0.0.3:8300"}},
+		{name: "no_server_knows_one", err: messages.ErrNoLeader, called: []string{"10.0.0.1:8300"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCallingAgent(true)
+				c := newCallingAgent(true, withRouter(t, tt.knows, true, 0))
 				var all []messages.Server
 				for _, n := range []string{"1", "2", "3"} {
 					all = append(all, serverAt("dc1", "10.0.0."+n+":8300"))
 				}
 				c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": all}})
-				var called []string
-				c.answer = func(_ context.Context, address string, reply any) error {
-					n := strings.TrimSuffix(strings.TrimPrefix(address, "10.0.0."), ":8300")
-					leader, asked := reply.(*string)
-					switch {
-					case !asked:
-						called = append(called, "KVS.Apply "+n)
-						if n != tt.knows {
-							return messages.ErrNoLeader
-						}
-					case n == tt.knows:
-						*leader = "10.0.0.9:8300"
-						fallthrough
-					default:
-						called = append(called, "Status.Leader "+n)
+				c.answer = func(_ context.Context, address string, _ any) error {
+					if address != tt.knows {
+						return messages.ErrNoLeader
 					}
 					return nil
 				}
-				if err := c.put(t.Context(), "dc1"); !errors.Is(err, tt.err) || !slices.Equal(called, tt.called) {
-					t.Errorf("%v after %v, want %v after %v", err, called, tt.err, tt.called)
+				if err := c.put(t.Context(), "dc1"); !errors.Is(err, tt.err) || !slices.Equal(c.called, tt.called) {
+					t.Errorf("%v after %v, want %v after %v", err, c.called, tt.err, tt.called)
 				}
 			})
 		})

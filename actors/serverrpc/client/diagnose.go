@@ -26,19 +26,16 @@ var (
 	errLacksTLS    = errors.New("the server closed the connection; perhaps TLS is not configured there")
 )
 
-// Diagnose returns why this agent cannot use the server at address, or the zero value. padded tests full-size packets. fresh tests a
-// new connection instead, because an open one outlives a change of certificates.
-func (p *Pool) Diagnose(ctx context.Context, address string, padded, fresh bool) statusrpc.Condition {
-	var err error
+// Diagnose returns why this agent cannot connect to the server at address, or the zero value. err is the result of Check. fresh tests
+// a new connection instead, because an open one outlives a change of certificates.
+func (p *Pool) Diagnose(ctx context.Context, address string, err error, fresh bool) statusrpc.Condition {
 	if fresh {
 		err = p.handshake(ctx, address)
-	} else {
-		err = p.Check(ctx, address, LANSilence, padded)
 	}
 	if errors.As(err, new(notDialed)) && p.cfg.DialUnverified != nil {
 		err = p.handshakeUnverified(ctx, address)
 	}
-	if err == nil || errors.As(err, new(notDialed)) || errors.As(err, new(RemoteError)) || errors.Is(err, messages.ErrImpaired) {
+	if err == nil || errors.As(err, new(notDialed)) || errors.Is(err, messages.ErrImpaired) {
 		return statusrpc.Condition{}
 	}
 	cause, detail := classify(err)

@@ -68,7 +68,7 @@ func TestDiagnose(t *testing.T) {
 		for _, fresh := range []bool{false, true} {
 			var got statusrpc.Condition
 			if !realtime.Poll(100*time.Millisecond, 20*time.Second, func() bool { // on a busy machine, an attempt may time out
-				got = p.Diagnose(t.Context(), address, false, fresh)
+				got = p.Diagnose(t.Context(), address, p.Check(t.Context(), address, LANSilence, false), fresh)
 				return got.Cause == tt.want
 			}) {
 				t.Errorf("%s, fresh %t: %+v, want %q", name, fresh, got, tt.want)

@@ -44,6 +44,15 @@ func (p *Pool) Check(ctx context.Context, address string, silence time.Duration,
 	return err
 }
 
+// KnowsLeader reports whether the server at address knows a leader. Consul's servers do not report a missing one to Check.
+func (p *Pool) KnowsLeader(ctx context.Context, datacenter, address string) bool {
+	var leader string
+	err := p.callUnlessSilent(ctx, address, WANSilence, func(ctx context.Context) error {
+		return p.Call(ctx, address, "Status.Leader", &wire.DCSpecificRequest{Datacenter: datacenter}, &leader)
+	})
+	return err == nil && leader != ""
+}
+
 // callUnlessSilent cancels a call when nothing at all has arrived from its server for some time. A plain timeout would mistake a
 // busy connection for a broken one, because the response may be queued behind large ones.
 func (p *Pool) callUnlessSilent(ctx context.Context, address string, silence time.Duration, call func(context.Context) error) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -35,7 +36,7 @@ func (d *datacenter) paced(interval time.Duration, rate int) time.Duration {
 // survey tests the server that the agent uses.
 func (a *lightAgent) survey() error {
 	servers := a.routers[a.number%len(a.routers)].routes.Load().Servers["dc1"]
-	a.pool.Diagnose(a.ctx, servers[0].Addr.String(), len(servers) > 1, false)
+	_ = a.pool.Check(a.ctx, servers[0].Addr.String(), client.LANSilence, len(servers) > 1)
 	return nil
 }
 
