@@ -12,8 +12,8 @@ import (
 
 const (
 	// tagName is the gossip tag of an agent that cannot report. Its value lists CAUSE@SINCE, with a Unix time in base 36.
-	tagName = "problems"
-	// maxTag is the tag's share of the 512 bytes that Serf allows for all tags.
+	tagName = condition.Tag
+	// maxTag limits the tag. The gossip actor shortens it further if the other tags leave less space.
 	maxTag = 120
 )
 

@@ -16,7 +16,18 @@ const (
 	MaxPerAgent = 32
 	// maxText limits each field of a condition, in bytes.
 	maxText = 300
+
+	// Tag is the gossip tag of an agent that cannot report. Its value lists conditions, the worst first, separated by spaces.
+	Tag = "problems"
 )
+
+// ShortenTag returns the conditions of a Tag that fit into limit bytes.
+func ShortenTag(tag string, limit int) string {
+	if len(tag) <= limit {
+		return tag
+	}
+	return tag[:max(0, strings.LastIndexByte(tag[:limit+1], ' '))]
+}
 
 // Compare orders conditions by severity, the worst first, and then by the fields that identify them.
 func Compare(a, b statusrpc.Condition) int {

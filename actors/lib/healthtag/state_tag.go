@@ -80,6 +80,29 @@ func Encode(health map[string]string, exhaustive bool, limit int) string {
 	if len(passing)+len(warning) <= space && (exhaustive || len(warning)+len(critical) > space) {
 		return passing + "," + warning + ",*"
 	}
+	return unhealthy(warning, critical, limit)
+}
+
+// Shorten returns a report of at most limit bytes in which no instance is less healthy than in tag. It omits what does not fit.
+func Shorten(tag string, limit int) string {
+	parts := strings.Split(tag, ",")
+	switch {
+	case len(tag) <= limit:
+		return tag
+	case len(parts) != len(statuses):
+		return ""
+	case parts[2] != "*":
+		return unhealthy(parts[1], parts[2], limit)
+	case Status(tag, "") == wire.HealthCritical:
+		return unhealthy(parts[1], key(""), limit)
+	default: // without the complete list of healthy instances, "*" would include some of them
+		return unhealthy(parts[1], "", limit)
+	}
+}
+
+// unhealthy returns a report with as many of the keys as fit, preferring the critical ones.
+func unhealthy(warning, critical string, limit int) string {
+	space := (limit - len("*,,")) / keySize * keySize
 	critical = critical[:min(len(critical), space)]
 	warning = warning[:min(len(warning), space-len(critical))]
 	if warning+critical == "" {

@@ -69,3 +69,26 @@ func TestCheckIDsAreValid(t *testing.T) {
 		}
 	}
 }
+
+func TestShortenBlamesNoHealthyInstance(t *testing.T) {
+	for _, node := range statuses {
+		for _, exhaustive := range []bool{false, true} {
+			health := map[string]string{"": node}
+			for i, id := range "abcdefghi" {
+				health[string(id)] = statuses[i%3]
+			}
+			tag := Encode(health, exhaustive, MaxServer)
+			for limit := range len(tag) + 1 {
+				short := Shorten(tag, limit)
+				if len(short) > limit || limit == len(tag) && short != tag || limit >= 7 && node == wire.HealthCritical && Status(short, "") != node {
+					t.Errorf("%q in %d bytes: %q", tag, limit, short)
+				}
+				for id, status := range health {
+					if Worse(Status(short, id), status) {
+						t.Errorf("%q reports %q as %s", short, id, Status(short, id))
+					}
+				}
+			}
+		}
+	}
+}
