@@ -78,7 +78,7 @@ func (b *builder) clientGossip() *wire.AgentGossip {
 // serversToJoin returns the gossip addresses of the servers of a pool that are alive.
 func serversToJoin(view *messages.PoolView) (addresses []string) {
 	for _, m := range view.Members {
-		if _, server := m.Server(); server && m.Status == messages.MemberAlive {
+		if s, ok := m.Server(); ok && m.Status == messages.MemberAlive && !view.Foreign(s) {
 			addresses = append(addresses, netip.AddrPortFrom(m.Addr, m.Port).String())
 		}
 	}

@@ -50,7 +50,8 @@ func (b *builder) tokenChecks() *tokens.Checks {
 func (b *builder) serversHaveACLs() bool {
 	pool := b.lan.Load()
 	return pool != nil && slices.ContainsFunc(pool.Members, func(m messages.Member) bool {
-		return m.Tags["role"] == "consul" && m.Tags["acls"] == "1" && m.Status != messages.MemberLeft
+		s, ok := m.Server()
+		return ok && !pool.Foreign(s) && m.Tags["acls"] == "1" && m.Status != messages.MemberLeft
 	})
 }
 

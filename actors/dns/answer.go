@@ -322,7 +322,7 @@ func (z *zone) candidates(q *query) []candidate {
 		q.deps.uncacheable = true
 		if pool := z.lan.Load(); pool != nil {
 			for _, m := range pool.Members {
-				if s, ok := m.Server(); ok && m.Status == messages.MemberAlive {
+				if s, ok := m.Server(); ok && m.Status == messages.MemberAlive && !pool.Foreign(s) {
 					found = append(found, candidate{m.Name, s.Addr.Addr().Unmap()})
 				}
 			}

@@ -184,7 +184,7 @@ func (a *routerActor) flood(ctx actor.Context) {
 	lan := a.cfg.LAN.Load()
 	if a.cfg.WAN != nil {
 		if addresses := missingFromWAN(lan, a.cfg.WAN.Load()); len(addresses) > 0 {
-			a.cfg.WANPool.Tell(&messages.JoinPool{Addresses: addresses})
+			a.cfg.WANPool.Tell(&messages.JoinPool{Addresses: addresses, Automatic: true})
 		}
 		for _, s := range a.state.datacenterConflicts(lan, a.cfg.WAN.Load()) {
 			a.log.Error(fmt.Sprintf("server %q (%s) is in the WAN pool as a server of datacenter %q, but not in the LAN pool. "+
@@ -193,7 +193,7 @@ func (a *routerActor) flood(ctx actor.Context) {
 		}
 	}
 	if addresses := lastKnownServers(lan); len(addresses) > 0 {
-		a.cfg.LANPool.Tell(&messages.JoinPool{Addresses: addresses})
+		a.cfg.LANPool.Tell(&messages.JoinPool{Addresses: addresses, Automatic: true})
 	}
 	self := mailbox.Self(ctx)
 	a.floodTimer = time.AfterFunc(floodInterval, func() { self.Tell(&flood{}) })

@@ -71,7 +71,7 @@ func gatherFailed(into map[string][]messages.Server, pool *messages.PoolView, ma
 		return
 	}
 	for _, m := range pool.Members { // sorted by name
-		if s, ok := m.Server(); ok && s.Status == messages.MemberFailed && match(s.Datacenter) {
+		if s, ok := m.Server(); ok && s.Status == messages.MemberFailed && match(s.Datacenter) && !pool.Foreign(s) {
 			into[s.Datacenter] = append(into[s.Datacenter], s)
 		}
 	}
@@ -84,7 +84,7 @@ func (s *state) gather(into map[string]map[string]messages.Server, pool *message
 	}
 	for _, m := range pool.Members {
 		server, ok := m.Server()
-		if !ok || server.Status != messages.MemberAlive || !match(server.Datacenter) {
+		if !ok || server.Status != messages.MemberAlive || !match(server.Datacenter) || pool.Foreign(server) {
 			continue
 		}
 		if into[server.Datacenter] == nil {
@@ -134,7 +134,7 @@ func missingFromWAN(lan, wan *messages.PoolView) (addresses []string) {
 	for _, m := range lan.Members {
 		s, ok := m.Server()
 		port := m.Tags["wan_join_port"]
-		if !ok || port == "" || s.Status != messages.MemberAlive {
+		if !ok || port == "" || s.Status != messages.MemberAlive || lan.Foreign(s) {
 			continue
 		}
 		name := s.Name + "." + s.Datacenter

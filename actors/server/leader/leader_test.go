@@ -414,3 +414,17 @@ func TestReapsTombstones(t *testing.T) {
 		after(time.Hour, "a deposed leader reaps nothing")
 	})
 }
+
+func TestForeignServerIsNotRegistered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFixture(t)
+		self, stray := server("s1", messages.MemberAlive), server("stray", messages.MemberAlive)
+		stray.Tags[messages.ClusterTag] = "B"
+		s.lan.Publish(&messages.PoolView{Cluster: "A", Members: []messages.Member{self, stray}})
+		s.lead()
+		s.want(t, "in a merged pool", "s1 passing")
+		if c := rec.foreign(stray, stored(stray, wire.HealthPassing)); len(c) != 1 || c[0].deregister.ServiceID != wire.ConsulServiceID {
+			t.Errorf("the changes for a registered server are %v", c)
+		}
+	})
+}

@@ -70,6 +70,10 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 			continue
 		}
 		known := stored(m.Name)
+		if s, ok := m.Server(); ok && m.Status == messages.MemberAlive && pool.Foreign(s) {
+			all = append(all, a.reconciler.foreign(m, known)...)
+			continue
+		}
 		if other, ok := nameOwner(m, known, alive); ok {
 			a.logNameConflict(m, other)
 			continue

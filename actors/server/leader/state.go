@@ -140,6 +140,17 @@ func (s reconciler) left(m messages.Member, stored catalogNode) *change {
 	}
 }
 
+// foreign removes the service "consul" of another cluster's server, which may have been registered before it had a cluster ID.
+func (s reconciler) foreign(m messages.Member, stored catalogNode) []*change {
+	if stored.consul == nil {
+		return nil
+	}
+	return []*change{{
+		deregister: &wire.DeregisterRequest{Datacenter: s.datacenter, Node: m.Name, ServiceID: wire.ConsulServiceID},
+		logLine:    "member '" + m.Name + "' belongs to another cluster, deregistering its service 'consul'",
+	}}
+}
+
 func (s reconciler) registration(m messages.Member, service *wire.NodeService) *wire.RegisterRequest {
 	return &wire.RegisterRequest{
 		Datacenter: s.datacenter,
