@@ -248,6 +248,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		Gateways:         gateways,
 		Conditions:       b.reporter(lanName),
 		InQuorum:         b.inQuorum,
+		RaftPeers:        b.peersWithLeader,
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages"
 )
 
 func (b *builder) status() actor.Producer {
@@ -23,14 +24,19 @@ func (b *builder) reporter(name string) condition.Reporter {
 
 // inQuorum reports whether this server knows a leader and at least two other voters.
 func (b *builder) inQuorum() bool {
-	s, others := b.raft.Load(), 0
-	if s == nil || s.LeaderAddr == "" {
-		return false
-	}
-	for _, p := range s.Peers() {
+	others := 0
+	for _, p := range b.peersWithLeader() {
 		if p.Voter && p.ID != b.cfg.Node.ID {
 			others++
 		}
 	}
 	return others > 1 // of two servers, either could be at fault
+}
+
+// peersWithLeader returns the peer set, or nil if this agent knows no Raft leader.
+func (b *builder) peersWithLeader() []messages.RaftServer {
+	if s := b.raft.Load(); s != nil && s.LeaderAddr != "" {
+		return s.Peers()
+	}
+	return nil
 }

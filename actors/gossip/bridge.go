@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -22,6 +23,9 @@ const (
 	// peerSample is how many members to contact when each of them passes the information
 	// on to the rest of the pool.
 	peerSample = 3
+
+	// previousTimeout is how long the first join of a restarted client agent waits for its previous peers.
+	previousTimeout = 2 * time.Second
 
 	// stopTimeout is how long a stopping actor waits until Serf has written its snapshot.
 	stopTimeout = time.Second
@@ -86,6 +90,7 @@ type (
 		err         error
 		lookupErr   error // only with searchJoin: why addrs is incomplete
 		switchedKey bool  // the join succeeded only with another key of the keyring
+		merging     bool  // the agent has mergeTag for this attempt
 	}
 
 	// tagsSent reports that Serf has sent the tags to the pool.
@@ -349,6 +354,9 @@ func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
 	go func() {
 		defer lib.joins.Done()
 		lib.joinDelegate.joining.Add(1)
+		if j.reason == startJoin || j.reason == retryJoin {
+			lib.rejoin.Do(lib.rejoinPrevious)
+		}
 		refusals := lib.joinDelegate.refusals.Load()
 		n, err := lib.serf.Join(j.addrs, !replay)
 		if n == 0 && lib.isKeyOutdated(err) {
@@ -363,6 +371,28 @@ func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
 		j.refused = lib.joinDelegate.refusals.Load() > refusals
 		b.send(&j)
 	}()
+}
+
+// rejoinPrevious gives a restarted client agent's previous cluster a head start over -join and -retry-join, which may lead to
+// another cluster by now. Serf also rejoins, but it tries one peer at a time and reports no result.
+func (l *library) rejoinPrevious() {
+	done, timeout := make(chan struct{}, len(l.previous)), time.After(previousTimeout)
+	for _, addr := range l.previous {
+		go func() {
+			_, _ = l.serf.Memberlist().Join([]string{addr}) // joinSnapshotPeers retries
+			done <- struct{}{}
+		}()
+	}
+	for range l.previous {
+		select {
+		case <-done:
+			if slices.ContainsFunc(membersOf(l.serf.Members()), isServer) {
+				return
+			}
+		case <-timeout:
+			return
+		}
+	}
 }
 
 // prune makes Serf forget members that have left.

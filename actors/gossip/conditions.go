@@ -19,7 +19,7 @@ import (
 type diagnosis struct {
 	reachability
 	testing    bool       // a pathTested will arrive
-	rejections rejections // of other agents; only on a server
+	rejections rejections // of other agents; on a client agent, only of other clusters
 	rejected   rejection  // of this agent's latest join
 	reported   []statusrpc.Condition
 }
@@ -120,7 +120,7 @@ func (a *gossipActor) rejectionExpiry() time.Time {
 
 func (a *gossipActor) collectRejections() {
 	for range len(a.lib.rejections) {
-		if r := <-a.lib.rejections; isServer(a.lib.self) {
+		if r := <-a.lib.rejections; isServer(a.lib.self) || r.cause == condition.ForeignCluster {
 			a.diagnosis.rejections.add(r, a.rejectionExpiry())
 		}
 	}
@@ -151,7 +151,7 @@ func (a *gossipActor) recordJoin(j *joinAttempt) {
 // isOutside reports whether this agent needs other servers and has joined none. Otherwise a rejected join is the other side's problem.
 func (a *gossipActor) isOutside() bool {
 	members := a.cfg.View.Load().Members
-	return lacksServers(a.cfg.Pool, a.lib.self, members) && !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer)
+	return lacksServers(a.cfg.Pool, a.lib.self, members, a.cfg.RaftPeers()) && !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer)
 }
 
 func (a *gossipActor) reportConditions() {
@@ -168,6 +168,10 @@ func (a *gossipActor) reportConditions() {
 	for i, c := range all {
 		if c.Cause == condition.GossipKeyMismatch && a.cfg.ManagedKeys != nil {
 			all[i].Cause = condition.GossipKeyOutdated
+		}
+		if c.Cause == condition.ForeignCluster && !slices.Contains(d.reported, c) {
+			remedy := condition.Advice(c, c.Peer, a.cfg.Datacenter, a.cfg.ManagedKeys != nil)
+			a.log.Warn(fmt.Sprintf("%s rejected gossip with %s: %s", a.cfg.logPrefix(), c.Peer, c.Detail), zap.String("remedy", remedy))
 		}
 	}
 	if !slices.Equal(all, d.reported) {

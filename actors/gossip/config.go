@@ -70,6 +70,9 @@ type Config struct {
 	Conditions condition.Reporter // optional; only the LAN pool reports any
 	InQuorum   func() bool        // reports whether Raft works between this server and others; optional
 
+	// RaftPeers returns the peer set while this server knows a leader, and otherwise nothing. The default returns nothing.
+	RaftPeers func() []messages.RaftServer
+
 	View *messages.Published[messages.PoolView] // required; the actor publishes the members in it
 
 	// Deregister deregisters a node that the catalog has as failed, and reports whether
@@ -104,6 +107,9 @@ func (c Config) withDefaults() Config {
 	if c.RetryInterval == 0 {
 		c.RetryInterval = 30 * time.Second
 	}
+	if c.RaftPeers == nil {
+		c.RaftPeers = func() []messages.RaftServer { return nil }
+	}
 	if c.network == nil {
 		c.network = openSockets
 	}
@@ -121,11 +127,15 @@ func (c Config) check() error {
 	if !c.Bind.Addr().IsValid() || c.Bind.Addr().Zone() != "" {
 		return c.errorf("cannot listen on address %q; choose another with -bind, without a zone", c.Bind.Addr())
 	}
-	if err := checkTags(c.Tags); err != nil {
-		return c.errorf("%w", err)
+	longest, _ := changeTags(c.Tags, lateTags)
+	if err := checkTags(fitTags(longest)); err != nil {
+		return c.errorf("%w; choose a shorter datacenter name", err)
 	}
 	return nil
 }
+
+// deregisters reports whether this agent deregisters the members whose leave it has missed.
+func (c Config) deregisters() bool { return c.Tags["role"] == "consul" && c.Deregister != nil }
 
 // errorf returns an error that names the pool.
 func (c Config) errorf(format string, args ...any) error {

@@ -79,6 +79,7 @@ const (
 	leavingTimer                       // check the members that are leaving
 	searchTimer                        // look for missing servers
 	absenceTimer                       // check whether the pool has dropped this agent
+	mergeTimer                         // remove mergeTag
 )
 
 // sharedState is what an instance of the actor takes over from the one before it, after a
@@ -94,6 +95,7 @@ type sharedState struct {
 	port      uint16
 	leaving   bool // the agent is leaving the pool or has left it; no instance joins it again
 	announced announcedMembers
+	cluster   string // see messages.PoolView
 
 	established bool // the agent has been in a pool, or was reloaded; -retry-max no longer stops it
 }
@@ -154,6 +156,9 @@ type gossipActor struct {
 
 	sendingTags bool // Serf is sending this agent's tags to the pool
 	tagsChanged bool // the tags have changed meanwhile: send them again
+
+	merging int                  // operator's joins that need mergeTag
+	merges  []*messages.JoinPool // the ones that wait until Serf has the tag
 
 	leavingMembers  leavingMembers
 	leavingTimerSet bool
@@ -282,7 +287,7 @@ func (a *gossipActor) start(ctx actor.Context) {
 
 func (a *gossipActor) open(ctx actor.Context) {
 	a.bridge = newBridge(ctx)
-	p := openOptions{cfg: a.cfg, tags: a.shared.tags, keys: a.shared.keys, port: a.shared.port}
+	p := openOptions{cfg: a.cfg, tags: a.advertisedTags(), keys: a.shared.keys, port: a.shared.port}
 	go a.bridge.run(p, a.shared.released)
 	a.shared.released = a.bridge.released
 }
@@ -309,7 +314,7 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	for _, warning := range lib.warnings {
 		a.log.Warn(a.cfg.logPrefix() + " " + warning)
 	}
-	if !maps.Equal(lib.self.Tags, a.shared.tags) { // SetTags arrived while the pool was opening
+	if !maps.Equal(lib.self.Tags, a.advertisedTags()) { // SetTags arrived while the pool was opening
 		a.sendTags()
 	}
 	restarted := a.shared.wasReady
@@ -363,6 +368,11 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		a.searchDue()
 	case absenceTimer:
 		a.checkAbsence()
+	case mergeTimer:
+		a.merging--
+		if !a.shared.leaving {
+			a.sendTags()
+		}
 	case rejoinTimer:
 		a.rejoinAfterRestart()
 	case snapshotJoinTimer:
@@ -387,6 +397,10 @@ func (a *gossipActor) release() {
 	for _, t := range a.timers {
 		t.Stop()
 	}
+	for _, req := range a.merges {
+		req.Refuse(messages.ErrCrashed)
+	}
+	a.merges = nil
 	for key := range a.requestedJoins {
 		a.settleSharedJoins(key, 0, messages.ErrCrashed)
 	}

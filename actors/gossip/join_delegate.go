@@ -1,12 +1,34 @@
 package gossip
 
 import (
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 )
+
+// adoptionTime is how long the actor may take to publish the servers that the delegate has admitted.
+const adoptionTime = 5 * time.Second
+
+// adoption holds the servers of recently admitted clusters.
+type adoption struct {
+	servers []messages.Member
+	expires time.Time
+}
+
+// extend returns the known servers, and the recently admitted ones that memberlist or the actor has not added yet. a may be nil.
+func (a *adoption) extend(known []messages.Member) []messages.Member {
+	if a == nil || time.Now().After(a.expires) {
+		return known
+	}
+	return slices.Concat(known, slices.DeleteFunc(slices.Clone(a.servers), func(s messages.Member) bool {
+		return slices.ContainsFunc(known, func(k messages.Member) bool { return k.Name == s.Name })
+	}))
+}
 
 // joinDelegate answers memberlist's question whether a node may join the pool.
 // Memberlist calls it on its own goroutines and under its lock, so it only reads what
@@ -21,6 +43,10 @@ type joinDelegate struct {
 	joining atomic.Int32 // attempts of this agent to join that are running
 
 	refusals atomic.Int64 // pools that this agent cannot be in, and members that cannot be in its pool
+
+	adopted    atomic.Pointer[adoption]
+	mergeUntil atomic.Int64    // Unix time; see mergeTag
+	reject     func(rejection) // reports a server of another cluster
 }
 
 var (
@@ -28,8 +54,8 @@ var (
 	_ memberlist.AliveDelegate = (*joinDelegate)(nil)
 )
 
-func newJoinDelegate(cfg Config, self messages.Member) *joinDelegate {
-	d := &joinDelegate{joinRules: joinRules{pool: cfg.Pool, datacenter: cfg.Datacenter}}
+func newJoinDelegate(cfg Config, self messages.Member, reject func(rejection)) *joinDelegate {
+	d := &joinDelegate{joinRules: joinRules{pool: cfg.Pool, datacenter: cfg.Datacenter}, reject: reject}
 	d.holders.Store(newHolders(self, nil))
 	return d
 }
@@ -37,24 +63,54 @@ func newJoinDelegate(cfg Config, self messages.Member) *joinDelegate {
 // NotifyMerge implements memberlist.MergeDelegate. Memberlist calls it when this agent
 // joins other members, or they join it.
 func (d *joinDelegate) NotifyMerge(peers []*memberlist.Node) error {
-	for _, n := range peers {
-		if err := d.NotifyAlive(n); err != nil {
-			d.refusals.Add(1)
-			return err
-		}
+	err := d.admit(peers...)
+	if err != nil && !isForeign(err) {
+		d.refusals.Add(1)
 	}
-	return nil
+	return err
 }
 
 // NotifyAlive implements memberlist.AliveDelegate. Memberlist calls it for each message
 // that says a node is alive.
-func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
-	m, err := nodeMember(n)
-	if err != nil {
-		return err
+func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error { return d.admit(n) }
+
+// admit checks the live nodes; memberlist will not make the others members. It records a new cluster before it returns, so that
+// of two concurrent joins only one can bring in its servers.
+func (d *joinDelegate) admit(nodes ...*memberlist.Node) (conflict error) {
+	var theirs []messages.Member
+	now := time.Now()
+	for _, n := range nodes {
+		m, err := nodeMember(n)
+		if err != nil {
+			return err
+		}
+		if m.Status != messages.MemberAlive {
+			continue
+		}
+		if conflict == nil {
+			conflict = d.check(m, d.holders.Load(), d.joining.Load() > 0)
+		}
+		if m.Tags[mergeTag] != "" {
+			d.mergeUntil.Store(now.Add(mergeWindow).Unix())
+		}
+		if isServer(m) && m.Tags["dc"] == d.datacenter {
+			theirs = append(theirs, m)
+		}
 	}
-	if m.Status != messages.MemberAlive {
-		return nil // memberlist will not make it a member, so there is nothing to check
+	for len(theirs) > 0 {
+		last := d.adopted.Load()
+		ours := last.extend(d.holders.Load().servers)
+		if foreign, err := checkCluster(ours, theirs); err != nil && now.Unix() >= d.mergeUntil.Load() {
+			d.reject(rejection{from: foreign.Addr, cause: condition.ForeignCluster, detail: err.Error()})
+			return err // rather than a conflict, because two clusters may use the same node names
+		}
+		if conflict != nil || len(clustersOf(slices.Concat(ours, theirs))) == len(clustersOf(ours)) {
+			break
+		}
+		swapped := d.adopted.CompareAndSwap(last, &adoption{last.extend(theirs), now.Add(adoptionTime)})
+		if swapped {
+			break
+		}
 	}
-	return d.check(m, d.holders.Load(), d.joining.Load() > 0)
+	return conflict
 }

@@ -50,7 +50,9 @@ func (a *gossipActor) join(msg *messages.JoinPool) {
 }
 
 // joinKey is the same for requests that can share one attempt.
-func joinKey(msg *messages.JoinPool) string { return fmt.Sprintf("%q %t", msg.Addresses, msg.Replay) }
+func joinKey(msg *messages.JoinPool) string {
+	return fmt.Sprintf("%q %t %t", msg.Addresses, msg.Replay, msg.Automatic)
+}
 
 func (a *gossipActor) settleSharedJoins(key string, reached int, err error) {
 	for _, req := range a.requestedJoins[key] {
@@ -151,6 +153,17 @@ func (a *gossipActor) joinSnapshotPeers() {
 // joinFinished handles the result of an attempt to join.
 func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	a.refresh(ctx, nil)
+	switch foreign := isForeign(msg.err); {
+	case msg.merging:
+		a.startTimer(mergeTimer, mergeTagTime)
+	case foreign && msg.req != nil && !msg.req.Automatic && !a.shared.leaving: // tagsSent repeats the attempt
+		a.log.Warn(a.cfg.logPrefix()+" merging the gossip pools of two clusters, as an operator requested; their data stays separate", zap.Error(msg.err))
+		a.merging, a.merges = a.merging+1, append(a.merges, msg.req)
+		a.sendTags()
+		return
+	case foreign:
+		a.shared.established = true
+	}
 	msg.err = a.cfg.explainJoinError(msg.err, a.shared.keys != nil)
 	a.recordJoin(msg)
 	if msg.switchedKey {
@@ -209,7 +222,7 @@ func retryReason(msg *joinAttempt) error {
 		return fmt.Errorf("no agent other than this one responded at %v; start the other agents, and open their gossip port for TCP and UDP", msg.addrs)
 	case len(msg.addrs) == 0: // there is no agent yet that could be joined
 		return msg.err
-	case msg.reached == 0 && !msg.refused && !errors.As(msg.err, new(*keyMismatch)):
+	case msg.reached == 0 && !msg.refused && !isForeign(msg.err) && !errors.As(msg.err, new(*keyMismatch)):
 		return fmt.Errorf("%w; start an agent there, and open its port for TCP and UDP", msg.err)
 	default:
 		return msg.err

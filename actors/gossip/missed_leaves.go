@@ -46,11 +46,14 @@ func (d *leaveDelegate) MergeRemoteState(buf []byte, join bool) {
 
 // leavesReported deregisters the nodes of members that left while no server was up.
 // Otherwise a server that starts again would keep their nodes in the catalog as
-// critical.
+// critical. The agent also stops retrying these members as peers of its previous process.
 func (a *gossipActor) leavesReported(names []string) {
+	for _, name := range names {
+		delete(a.snapshotPeers, name)
+	}
 	view := a.cfg.View.Load()
 	nodes := a.missedLeaves.review(names, func(name string) bool { _, known := view.Member(name); return known }, time.Now())
-	if len(nodes) == 0 || a.shared.leaving {
+	if len(nodes) == 0 || a.shared.leaving || !a.cfg.deregisters() {
 		return
 	}
 	cfg, log := a.cfg, a.log

@@ -45,7 +45,9 @@ type library struct {
 	port         uint16
 	warnings     []string // for the operator
 
-	snapshotPeers snapshotPeers    // peers of the previous process
+	snapshotPeers snapshotPeers // peers of the previous process
+	previous      []string      // a client agent's sample of them; see rejoinPrevious
+	rejoin        sync.Once
 	flusher       *snapshotFlusher // nil without a snapshot
 
 	tryingKeys atomic.Bool    // joinWithOtherKeys is running
@@ -82,7 +84,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		tr.discard()
 		return nil, err
 	}
-	lib.joinDelegate = newJoinDelegate(p.cfg, lib.self)
+	lib.joinDelegate = newJoinDelegate(p.cfg, lib.self, lib.reject)
 	if err := lib.joinDelegate.check(lib.self, lib.joinDelegate.holders.Load(), false); err != nil {
 		tr.discard()
 		return nil, p.cfg.errorf("%w", err)
@@ -101,7 +103,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		}
 		watchConflicts(lib.config, lib.addressClaims)
 		lib.presence.watch(lib.config)
-		if p.tags["role"] == "consul" && p.cfg.Deregister != nil {
+		if len(lib.snapshotPeers) > 0 || p.cfg.deregisters() {
 			watchLeaves(lib.config, lib.reportedLeaves)
 		}
 	}
@@ -113,6 +115,9 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		return nil, p.cfg.errorf("start serf: %w", err)
 	}
 	lib.flusher = newSnapshotFlusher(conf, lib.serf)
+	if !isServer(lib.self) {
+		lib.previous = lib.snapshotPeers.sample()
+	}
 	return lib, nil
 }
 

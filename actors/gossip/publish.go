@@ -25,7 +25,11 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 		a.bridge.prune(a.lib.serf, prune)
 	}
 	sortByName(members)
-	a.lib.joinDelegate.holders.Store(newHolders(a.lib.self, members))
+	self := a.lib.self
+	self.Tags = a.shared.tags
+	known := newHolders(self, members)
+	a.lib.joinDelegate.holders.Store(known)
+	a.shared.cluster = ownCluster(self, a.shared.cluster, a.lib.joinDelegate.adopted.Load().extend(known.servers))
 	a.cfg.View.Publish(a.view(members))
 
 	var changes []*messages.MembersChanged
@@ -57,6 +61,7 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 	return &messages.PoolView{
 		Pool:       a.cfg.Pool,
 		Local:      a.cfg.NodeName,
+		Cluster:    a.shared.cluster,
 		Members:    members,
 		Rejoining:  a.rejoining,
 		Encrypted:  keys != nil,

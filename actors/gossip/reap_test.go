@@ -22,7 +22,7 @@ func (n *memNetwork) startSerf(t *testing.T, cfg Config, extra map[string]string
 	maps.Copy(tags, extra)
 	quiet := log.New(io.Discard, "", 0)
 	conf := serfConfig(cfg, tags, quiet, nil)
-	conf.MemberlistConfig = memberlistConfig(cfg, nil, newJoinDelegate(cfg, messages.Member{Name: cfg.NodeName}), quiet)
+	conf.MemberlistConfig = memberlistConfig(cfg, nil, newJoinDelegate(cfg, messages.Member{Name: cfg.NodeName}, nil), quiet)
 	conf.MemberlistConfig.GossipInterval, conf.MemberlistConfig.ProbeInterval = 30*time.Second, 2*time.Minute
 	conf.MemberlistConfig.PushPullInterval, conf.BroadcastTimeout = time.Hour, 5*time.Minute
 	conf.MemberlistConfig.Transport = n.transport(cfg.NodeName)

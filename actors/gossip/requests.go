@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/serf"
@@ -101,7 +102,7 @@ func (a *gossipActor) setTags(msg *messages.SetTags) {
 	if !changed {
 		return
 	}
-	if err := checkTags(tags); err != nil {
+	if err := checkTags(fitTags(tags)); err != nil {
 		a.log.Error(a.cfg.logPrefix()+" tags were not changed", zap.Error(err))
 		return
 	}
@@ -111,6 +112,15 @@ func (a *gossipActor) setTags(msg *messages.SetTags) {
 	}
 }
 
+// advertisedTags returns the tags as the pool should see them.
+func (a *gossipActor) advertisedTags() map[string]string {
+	tags := maps.Clone(a.shared.tags)
+	if a.merging > 0 {
+		tags[mergeTag] = "1"
+	}
+	return fitTags(tags)
+}
+
 // sendTags sends the tags to the pool, one update at a time.
 func (a *gossipActor) sendTags() {
 	if a.sendingTags {
@@ -118,7 +128,7 @@ func (a *gossipActor) sendTags() {
 		return
 	}
 	a.sendingTags = true
-	a.bridge.setTags(a.lib.serf, a.shared.tags)
+	a.bridge.setTags(a.lib.serf, a.advertisedTags())
 }
 
 // tagsSent continues with the next update if the tags have changed meanwhile.
@@ -131,5 +141,10 @@ func (a *gossipActor) tagsSent(ctx actor.Context, err error) {
 	if a.tagsChanged {
 		a.tagsChanged = false
 		a.sendTags()
+		return
 	}
+	for _, req := range a.merges {
+		a.bridge.join(a.lib, joinAttempt{reason: requestedJoin, req: req, addrs: req.Addresses, merging: true}, req.Replay)
+	}
+	a.merges = nil
 }

@@ -53,6 +53,9 @@ func TestRebuiltServersAreFound(t *testing.T) {
 				old := server(at[1], "old")
 				cfg := configOn(at[0], "a", tt.role)
 				cfg.Pool, cfg.RetryMax = tt.pool, 1
+				cfg.RaftPeers = func() []messages.RaftServer {
+					return []messages.RaftServer{{ID: map[*memTransport]string{at[1]: "id-old", at[2]: "id-new"}[current.Load()]}}
+				}
 				cfg.RetryJoin.Sources = []messages.AgentSource{{Find: func(context.Context) ([]string, error) {
 					lookups.Add(1)
 					return []string{current.Load().addr().String()}, nil
@@ -127,31 +130,60 @@ func TestLacksServers(t *testing.T) {
 	for _, tt := range []struct {
 		pool         messages.Pool
 		tag, servers string // this agent's extra tag; the other servers
+		peers        int    // how many of the servers, starting with this agent, are in the peer set; 0: no leader
 		want         bool
 	}{
-		{messages.LAN, "role=node", "dc1:failed dc1:left", true},
-		{messages.LAN, "role=node", "dc1:failed dc1:alive", false},
-		{messages.LAN, "", "", true},
-		{messages.LAN, "bootstrap=1", "dc1:left", false},
-		{messages.LAN, "bootstrap=1", "dc1:failed", true},
-		{messages.LAN, "expect=3", "dc1:alive", true},
-		{messages.LAN, "expect=3", "dc1:alive dc1:alive dc1:failed", false},
-		{messages.WAN, "", "dc1:alive", true},
-		{messages.WAN, "", "dc2:alive dc3:failed", true},
-		{messages.WAN, "", "dc2:alive dc2:failed dc3:left", false},
+		{messages.LAN, "role=node", "dc1:failed dc1:left", 0, true},
+		{messages.LAN, "role=node", "dc1:failed dc1:alive", 0, false},
+		{messages.LAN, "", "", 0, true},
+		{messages.LAN, "expect=3", "dc1:alive dc1:alive", 0, true},
+		{messages.LAN, "bootstrap=1", "dc1:failed", 1, false},
+		{messages.LAN, "expect=3", "dc1:alive dc1:failed", 3, true},
+		{messages.LAN, "expect=3", "dc1:alive", 3, true},
+		{messages.LAN, "expect=5", "dc1:alive dc1:alive", 3, false},
+		{messages.WAN, "", "dc1:alive", 2, true},
+		{messages.WAN, "", "dc2:alive dc3:failed", 1, true},
+		{messages.WAN, "", "dc2:alive dc2:failed dc3:left", 0, false},
 	} {
 		var members []messages.Member
-		for server := range strings.FieldsSeq("dc1:alive " + tt.servers) {
+		for i, server := range strings.Fields("dc1:alive " + tt.servers) {
 			dc, status, _ := strings.Cut(server, ":")
-			tags := map[string]string{"role": "consul", "dc": dc, "port": "8300"}
+			tags := map[string]string{"role": "consul", "dc": dc, "port": "8300", "id": fmt.Sprint(i)}
 			members = append(members, messages.Member{Addr: netip.IPv6Loopback(), Status: messages.MemberStatus(status), Tags: tags})
+		}
+		var peers []messages.RaftServer
+		for i := range tt.peers {
+			peers = append(peers, messages.RaftServer{ID: fmt.Sprint(i)})
 		}
 		key, value, _ := strings.Cut(tt.tag, "=")
 		members[0].Tags[key] = value
-		if got := lacksServers(tt.pool, members[0], members); got != tt.want {
+		if got := lacksServers(tt.pool, members[0], members, peers); got != tt.want {
 			t.Errorf("%+v: got %t", tt, got)
 		}
 	}
+}
+
+// The server is down while another one leaves, so both retry_join and its snapshot still list that one.
+func TestServerThatLeftIsNotDialled(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+		cfg := configOn(at[0], "a", "consul", at[1], at[2])
+		cfg.DataDir, cfg.Tags["port"], cfg.Tags["expect"] = t.TempDir(), "8300", "3"
+		cfg.RaftPeers = func() []messages.RaftServer { return []messages.RaftServer{{ID: "id-a"}, {ID: "id-b"}} }
+		start(t, configOn(at[1], "b", "consul"))
+		gone, a := start(t, configOn(at[2], "gone", "consul")), start(t, cfg)
+		time.Sleep(time.Minute)
+		a.kill(t)
+		gone.leave(t)
+		gone.kill(t)
+		time.Sleep(2 * time.Minute)
+		at[0].down.Store(false)
+		start(t, cfg)
+		time.Sleep(2 * time.Minute)
+		at[2].down.Store(false)
+		if time.Sleep(5 * time.Minute); len(at[2].streams) > 0 {
+			t.Errorf("%d connections to the server that left", len(at[2].streams))
+		}
+	})
 }
 
 func TestResolve(t *testing.T) {

@@ -44,6 +44,8 @@ type holders struct {
 	self  messages.Member
 	names map[string]messages.Member
 	ids   map[string]messages.Member
+
+	servers []messages.Member // self first, if it is a server
 }
 
 // newHolders returns the holders among members. It always includes self.
@@ -60,6 +62,9 @@ func newHolders(self messages.Member, members []messages.Member) *holders {
 
 func (h *holders) add(m messages.Member) {
 	h.names[m.Name] = m
+	if isServer(m) {
+		h.servers = append(h.servers, m)
+	}
 	if id := m.Tags["id"]; id != "" {
 		if _, taken := h.ids[id]; !taken {
 			h.ids[id] = m

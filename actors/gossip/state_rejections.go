@@ -34,6 +34,8 @@ func rejectionIn(line string) (r rejection, ok bool) {
 	switch {
 	case !ok:
 		return r, false
+	case strings.Contains(about.refuse, foreignText):
+		return rejection{from: about.addr, cause: condition.ForeignCluster, detail: strings.TrimSpace(about.refuse)}, true
 	case about.refuse != "":
 		reason, _, _ := strings.Cut(about.refuse, "; ")
 		return rejection{from: about.addr, cause: condition.JoinRejected, detail: strings.TrimSpace(reason)}, true

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,48 +19,25 @@ type serverSearch struct {
 	lastError string // logged once
 }
 
-// serverCount counts the servers of one datacenter. Servers that left are not missing.
-type serverCount struct{ alive, failed int }
-
-func countServers(members []messages.Member) map[string]serverCount {
-	counts := map[string]serverCount{}
-	for _, m := range members {
-		if !isServer(m) {
-			continue
-		}
-		count := counts[m.Tags["dc"]]
-		switch m.Status {
-		case messages.MemberAlive:
-			count.alive++
-		case messages.MemberFailed:
-			count.failed++
-		default:
-			continue
-		}
-		counts[m.Tags["dc"]] = count
-	}
-	return counts
-}
-
 func isServer(m messages.Member) bool { return m.Tags["role"] == "consul" }
 
-// lacksServers reports whether the agent self needs more servers than the pool has.
-func lacksServers(pool messages.Pool, self messages.Member, members []messages.Member) bool {
-	counts := countServers(members)
-	if pool == messages.WAN {
-		for _, count := range counts {
-			if count.alive == 0 {
-				return true
-			}
+// lacksServers reports whether the agent self needs more servers than the pool has. peers is the result of Config.RaftPeers.
+func lacksServers(pool messages.Pool, self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
+	served, alive := map[string]bool{}, map[string]bool{} // by datacenter, and by node ID
+	for _, m := range members {
+		if up := m.Status == messages.MemberAlive; isServer(m) && (up || m.Status == messages.MemberFailed) {
+			dc, id := m.Tags["dc"], m.Tags["id"]
+			served[dc], alive[id] = served[dc] || up, alive[id] || up
 		}
-		return len(counts) < 2
 	}
-	local := counts[self.Tags["dc"]]
-	if !isServer(self) {
-		return local.alive == 0
+	switch {
+	case pool == messages.WAN:
+		return len(served) < 2 || slices.Contains(slices.Collect(maps.Values(served)), false)
+	case isServer(self):
+		return len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return !alive[p.ID] })
+	default:
+		return !served[self.Tags["dc"]]
 	}
-	server, _ := self.Server()
-	return local.alive <= local.failed || local.alive < server.Expect || local.alive == 1 && !server.Bootstrap
 }
 
 // worthJoining filters resolved addresses. A live member has nothing new to report, and a member that left must not be pulled

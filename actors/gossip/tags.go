@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/messages"
 	msgpack "github.com/actor-consul/consul/messages/wire"
 )
@@ -137,16 +139,35 @@ func decodeTags(meta []byte) (map[string]string, error) {
 	return tags, nil
 }
 
+func tagsSize(tags map[string]string) int { return len(encode(tagsMagic, tags)) }
+
 // checkTags returns an error if the encoded tags are too long for memberlist.
 func checkTags(tags map[string]string) error {
-	var raw []byte
-	if err := codec.NewEncoderBytes(&raw, tagsHandle).Encode(tags); err != nil {
-		return fmt.Errorf("encode tags: %w", err)
-	}
-	if size := len(raw) + 1; size > memberlist.MetaMaxSize {
+	if size := tagsSize(tags); size > memberlist.MetaMaxSize {
 		return fmt.Errorf("the tags total %d bytes, the limit is %d", size, memberlist.MetaMaxSize)
 	}
 	return nil
+}
+
+// lateTags reserves space for the required tags that a running agent may add.
+var lateTags = &messages.SetTags{Set: map[string]string{
+	messages.ClusterTag: "123456789abc", mergeTag: "1", "grpc_port": "65535", "grpc_tls_port": "65535",
+}}
+
+// fitTags shortens the optional tags to the space that the others leave. The health tag goes last, because it affects traffic.
+func fitTags(tags map[string]string) map[string]string {
+	tags = maps.Clone(tags)
+	shorten := func(name string, to func(tag string, limit int) string) {
+		if excess := tagsSize(tags) - memberlist.MetaMaxSize; excess > 0 {
+			tags[name] = to(tags[name], max(0, len(tags[name])-excess))
+			if tags[name] == "" {
+				delete(tags, name)
+			}
+		}
+	}
+	shorten(condition.Tag, condition.ShortenTag)
+	shorten(healthtag.Name, healthtag.Shorten)
+	return tags
 }
 
 // changeTags applies msg to tags. It returns the result and whether it differs.

@@ -40,6 +40,15 @@ var (
 			restartAfter("On {node}, set a unique node_name and the servers' datacenter. If its data directory is a copy, delete node-id there."),
 		},
 	})
+	ForeignCluster = define(Definition{
+		Cause: "foreign-cluster", Severity: statusrpc.Warning, Summary: "An agent that belongs to another cluster was kept out of the gossip pool",
+		Remedy: []statusrpc.Step{
+			{Text: "If both clusters are in use, make retry_join on each agent lead only to its own cluster, and reload it. A change of -join or " +
+				"start_join needs a restart. If an agent's address now belongs to the other cluster, remove that failed member with `consul force-leave`."},
+			{Text: "If one cluster is retired or was started by mistake, stop its servers. To reuse such a server, move its data directory aside " +
+				"and start it without bootstrap."},
+		},
+	})
 	UDPBlocked = define(Definition{
 		Cause: "udp-blocked", Severity: statusrpc.Warning, Summary: "An agent's gossip works over TCP, but not over UDP",
 		Remedy: []statusrpc.Step{{Text: "Allow UDP and TCP on the gossip port (8301 by default) between {node} and all other agents, in both directions."}},
