@@ -41,7 +41,7 @@ var (
 		},
 	})
 	ForeignCluster = define(Definition{
-		Cause: "foreign-cluster", Severity: statusrpc.Warning, Summary: "An agent that belongs to another cluster was kept out of the gossip pool",
+		Cause: "foreign-cluster", Severity: statusrpc.Warning, Summary: "An agent belongs to another cluster",
 		Remedy: []statusrpc.Step{
 			{Text: "If both clusters are in use, make retry_join on each agent lead only to its own cluster, and reload it. A change of -join or " +
 				"start_join needs a restart. If an agent's address now belongs to the other cluster, remove that failed member with `consul force-leave`."},

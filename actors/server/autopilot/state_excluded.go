@@ -36,7 +36,11 @@ func (s *situation) excluded(
 			since = s.now
 		}
 		if outside[m.Name] = since; s.now.Sub(since) >= excludedAfter {
-			all = append(all, statusrpc.Condition{Cause: condition.ServerExcluded, Peer: m.Name, Detail: s.whyExcluded(m, problems), Since: since})
+			c := statusrpc.Condition{Cause: condition.ServerExcluded, Peer: m.Name, Detail: s.whyExcluded(m, problems), Since: since}
+			if s.newcomerPeers[m.ID].foreign {
+				c.Cause, c.Detail = condition.ForeignCluster, m.describe()+" is in the gossip pool, but has a different cluster ID"
+			}
+			all = append(all, c)
 		}
 	}
 	return all, outside
