@@ -161,7 +161,7 @@ func (s *site) checkPorts() {
 	defer pool.Close()
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()
-	if err := pool.Ping(ctx, s.at("serverrpc")); err != nil {
+	if err := pool.Check(ctx, s.at("serverrpc"), time.Minute, false); err != nil {
 		s.t.Errorf("port 8300: %v", err)
 	}
 	client, err := rpcclient.Dial(s.at("rpc"), patience)

@@ -150,7 +150,7 @@ func TestInvalidRequests(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := startServer(t, nil)
-			if err := s.pool.Ping(t.Context(), s.addr()); err != nil {
+			if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 				t.Fatal(err)
 			}
 			for range 3 {
@@ -164,7 +164,7 @@ func TestInvalidRequests(t *testing.T) {
 				write(t, nc, tt.text)
 				wantClosed(t, nc)
 			}
-			if err := s.pool.Ping(t.Context(), s.addr()); err != nil {
+			if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 				t.Errorf("another connection: %v", err)
 			}
 			lines := s.drainLog()

@@ -46,7 +46,7 @@ func TestStartingServerSendsAgentsAway(t *testing.T) {
 		t.Errorf("the check of a running server: %v", err)
 	}
 	s.status.Publish(nil)
-	if err := s.pool.Ping(t.Context(), s.addr()); !errors.Is(err, messages.ErrImpaired) {
+	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); !errors.Is(err, messages.ErrImpaired) {
 		t.Errorf("the check of a starting server: %v", err)
 	}
 	err := s.put(t.Context(), s.addr(), "v")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	msgpackrpc "github.com/hashicorp/net-rpc-msgpackrpc/v2"
 
@@ -98,7 +99,7 @@ func TestConsulsClient(t *testing.T) {
 func TestLocalMethods(t *testing.T) {
 	s := startServer(t, nil)
 	ctx, addr := t.Context(), s.addr()
-	if err := s.pool.Ping(ctx, addr); err != nil {
+	if err := s.pool.Check(ctx, addr, time.Minute, false); err != nil {
 		t.Errorf("ping: %v", err)
 	}
 	var leader string
@@ -315,7 +316,7 @@ func TestDrain(t *testing.T) {
 // reconnects. The connection that was handed to raft stays open.
 func TestRestart(t *testing.T) {
 	s := startServer(t, func(cfg *Config) { cfg.Addr = actortest.FreeAddr(t).String() })
-	if err := s.pool.Ping(t.Context(), s.addr()); err != nil {
+	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 		t.Fatal(err)
 	}
 	raft := s.dial(t, byte(frame.Raft))
@@ -326,7 +327,7 @@ func TestRestart(t *testing.T) {
 	actortest.AwaitReady(t, s.parent)
 	var err error
 	for range 5 { // the pool may first use its old connection, which fails
-		if err = s.pool.Ping(t.Context(), s.addr()); err == nil {
+		if err = s.pool.Check(t.Context(), s.addr(), time.Minute, false); err == nil {
 			break
 		}
 		var unsent *dispatch.Unsent
@@ -369,7 +370,7 @@ func TestPortBecomesFree(t *testing.T) {
 	s := spawnServer(t, func(cfg *Config) { cfg.Addr = ln.Addr().String() })
 	_ = ln.Close()
 	actortest.AwaitReady(t, s.parent)
-	if err := s.pool.Ping(t.Context(), s.addr()); err != nil {
+	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 		t.Error(err)
 	}
 }

@@ -174,7 +174,7 @@ func (s *testServer) wantPing(t *testing.T, conf *tls.Config) {
 		TLS: func(string) (*tls.Config, error) { return conf, nil },
 	}).Dial})
 	defer pool.Close()
-	if err := pool.Ping(t.Context(), s.addr()); err != nil {
+	if err := pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 		t.Errorf("a permitted client is not served: %v", err)
 	}
 }
@@ -223,7 +223,7 @@ func TestTLSRoles(t *testing.T) {
 func TestTLSOptional(t *testing.T) {
 	ca := catest.New(t, "ours")
 	s := startTLSServer(t, ca, func(section *messages.TLSSection, _ *Config) { section.VerifyIncoming = false })
-	if err := s.pool.Ping(t.Context(), s.addr()); err != nil {
+	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 		t.Errorf("without TLS: %v", err)
 	}
 	s.wantPing(t, ca.Config(catest.Files{}))

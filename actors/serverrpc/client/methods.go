@@ -55,8 +55,3 @@ func (p *Pool) AliveMembers(ctx context.Context, address string, names []string)
 	}
 	return &view, nil
 }
-
-// Ping returns nil if the server at address responds and is not impaired, so that a quorum can rely on it.
-func (p *Pool) Ping(ctx context.Context, address string) error {
-	return p.Check(ctx, address, p.cfg.StallTimeout, false)
-}
