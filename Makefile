@@ -201,9 +201,17 @@ bin/releases/%/consul:
 upgrade: $(FROM_BINARY) ## Upgrade two datacenters with a mesh from the previous release under load, and roll back
 	$(GOTEST) -count=1 -v -timeout 20m ./cmd/consul/e2e/upgrade -args -previous $(abspath $<)
 
-sequences: ## 300 orders of stops, kills, leaves and starts in virtual time, 30 with processes
+# ARGS="-seed 0 -histories 300" runs new seeds, and -stories= omits the saved stories. The logs of failures are kept in _artifacts.
+histories: $(FROM_BINARY) ## Saved and generated histories of a cluster, compared with a model (needs root)
+	$(GOTEST) -run '^TestHistories$$' -count=1 -v -artifacts -timeout 110m ./cmd/consul/e2e/histories \
+		-args -previous $(abspath $<) -stories 'testdata/*.story' -seed 1 -histories 6 -clusters 14 $(ARGS)
+
+# The nightly suite.
+new-histories:
+	$(MAKE) histories ARGS="-seed 0 -histories 300 $(ARGS)"
+
+sequences: ## 300 orders of stops, kills, leaves and starts in virtual time
 	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 30m ./supervisor -args -sequences 300
-	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 60m ./cmd/consul/e2e -args -sequences 30
 
 lifeguard: ## Members that stand still again and again; nobody who is well may be taken for failed
 	$(GOTEST) -run '^TestLifeguard$$' -count=1 -v -timeout 30m ./actors/gossip -args -lifeguard

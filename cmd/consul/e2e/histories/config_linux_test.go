@@ -1,0 +1,94 @@
+package histories
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"syscall"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// config is an agent's configuration file.
+type config struct {
+	Server          bool              `json:"server"`
+	BootstrapExpect int               `json:"bootstrap_expect,omitempty"`
+	Bootstrap       bool              `json:"bootstrap,omitempty"`
+	ReadReplica     bool              `json:"read_replica,omitempty"`
+	NodeID          string            `json:"node_id,omitempty"`
+	NodeMeta        map[string]string `json:"node_meta,omitempty"`
+	Secure          bool              `json:"secure,omitempty"`
+	JoinTokenFile   string            `json:"join_token_file,omitempty"`
+	RetryJoin       []string          `json:"retry_join"`
+	Autopilot       autopilot         `json:"autopilot,omitzero"`
+}
+
+type autopilot struct {
+	ZoneTag string `json:"redundancy_zone_tag"`
+}
+
+// timing detects failures and promotes servers quickly, but keeps a busy test machine from causing elections.
+const timing = `
+retry_interval = "1s"
+gossip_lan { probe_interval = "500ms", probe_timeout = "250ms" }
+autopilot { server_stabilization_time = "1s", last_contact_threshold = "2s" }
+performance { raft_multiplier = 1 }
+raft_logstore { wal { segment_size_mb = 1 } }`
+
+func fixedID(name story.Name) string {
+	return fmt.Sprintf("11111111-1111-1111-1111-%012x", string(name))
+}
+
+// configure writes a node's configuration file.
+func (r *run) configure(m *machine) {
+	shape := r.story.Shape
+	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m.name)}
+	c.ReadReplica = c.Server && !m.name.MayVote() && m.name != story.Neighbour
+	switch {
+	case m.founder:
+		c.Secure, c.Bootstrap = true, true
+	case shape.Secure:
+		c.JoinTokenFile = m.tokenFile()
+	case c.Server && !c.ReadReplica:
+		c.BootstrapExpect = m.bootstrapExpect
+	}
+	if shape.FixedIDs {
+		c.NodeID = fixedID(m.name)
+	}
+	if shape.Zones && c.Server {
+		c.NodeMeta, c.Autopilot.ZoneTag = map[string]string{"zone": m.name.Zone()}, "zone"
+	}
+	text, err := json.Marshal(c)
+	agenttest.Check(r.t, err)
+	agenttest.Check(r.t, os.WriteFile(m.configFile()+".new", text, 0o600))
+	agenttest.Check(r.t, os.Rename(m.configFile()+".new", m.configFile())) // the agent may be reading it
+}
+
+// retryJoin returns the present addresses of all servers, as a DNS name or a cloud tag would. A repointed server gets the second
+// cluster's address instead, and both if it starts, because it may have no other way to find its own.
+func (r *run) retryJoin(name story.Name) (addresses []string) {
+	if name == story.Neighbour {
+		return nil
+	}
+	node := r.model.Node(name)
+	if node != nil && node.Repointed {
+		addresses = append(addresses, r.ip(story.Neighbour))
+		if node.Up {
+			return addresses
+		}
+	}
+	for _, server := range r.model.Names(func(n *model.Node) bool { return !n.Name.IsClient() }) {
+		addresses = append(addresses, r.ip(server))
+	}
+	return addresses
+}
+
+// reload updates a running node's configuration.
+func (r *run) reload(m *machine) {
+	r.configure(m)
+	if m.process.ready.Load() { // SIGHUP would kill a process that has no handler yet
+		m.process.Signal(syscall.SIGHUP)
+	}
+}

@@ -1,0 +1,22 @@
+// Package histories runs generated histories of a cluster with real agents, and compares them with a model. `make histories` runs it.
+//
+// Package story defines the events and their text format. Package model generates a story from a seed, and says what must hold. Each
+// agent runs in its own network namespace, whose packets the test forwards or drops, so there are no firewall rules. A client writes
+// new keys through all agents in turn. Each client agent has a service, and a lock whose session depends only on serfHealth.
+//
+// After each step:
+//
+//   - no agent has exited by itself, and no agent uses or has joined the second cluster
+//   - a write succeeds if a connected majority works; without a block, it succeeds through each voter and client agent
+//   - no acknowledged write is missing, unless a restore has rolled it back
+//   - a voter has lost its vote only if the history gave a reason
+//   - an undisturbed client agent has its service and its lock
+//   - the status reports a problem while an agent is down, paused or cut off
+//
+// At the end, the test heals all faults, completes the upgrade, and starts every agent that was not removed. It runs `raft recover` only
+// if lost disks may have cost the quorum, and never joins agents by hand. All agents must then agree on the leader, the members and
+// the keys, and the status must be clean.
+//
+// A failing history is shrunk by running simpler ones. Timing is not reproducible, so a race may survive fewer simplifications than
+// it needs. Save the printed story in testdata, where it runs with every change.
+package histories

@@ -1,0 +1,79 @@
+package histories
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// relockTime is how long a check waits for a disturbed client agent to recover. If it takes longer, a later check tries again.
+const relockTime = 5 * time.Second
+
+// heldLock is a client agent's lock. Its key is named after its session.
+type heldLock struct{ session string }
+
+func (l heldLock) path() string { return "kv/locks/" + l.session }
+
+// errLost marks an error that shows a loss, and not only a failed request.
+var errLost = errors.New("lost")
+
+// checkClients checks the undisturbed client agents, and gives the others a new lock once nothing disturbs them.
+func (r *run) checkClients(via *process) *violation {
+	for _, n := range r.model.Nodes {
+		m := r.machines[n.Name]
+		switch {
+		case !n.Name.IsClient():
+		case !n.Disturbed:
+			err := errors.Join(holdsLock(via, m), offersService(via, n.Name))
+			if errors.Is(err, errLost) {
+				return violated(keepsLocks, err)
+			}
+		case n.Works() && r.model.Faultless():
+			err := eventually(relockTime, func() error { return lock(m) })
+			if err == nil {
+				n.Locked()
+			}
+		}
+	}
+	return nil
+}
+
+func holdsLock(via *process, m *machine) error {
+	pairs, err := get[[]api.KVPair](via, m.lock.path()+"?consistent")
+	if isNotFound(err) || err == nil && pairs[0].Session != m.lock.session {
+		return fmt.Errorf("%s has %w its lock", m.name, errLost)
+	}
+	return err
+}
+
+func offersService(via *process, name story.Name) error {
+	entries, err := get[[]api.ServiceEntry](via, "health/service/web?passing&consistent")
+	if err == nil && !slices.ContainsFunc(entries, func(e api.ServiceEntry) bool { return e.Node.Node == string(name) }) {
+		return fmt.Errorf("%s has %w its healthy service", name, errLost)
+	}
+	return err
+}
+
+// lock acquires a new lock through a client agent, once its service is healthy.
+func lock(m *machine) error {
+	err := offersService(m.process, m.name)
+	if err != nil {
+		return err
+	}
+	session, err := call[api.SessionEntry](m.process, http.MethodPut, "session/create", "{}")
+	if err != nil {
+		return err
+	}
+	m.lock = heldLock{session.ID}
+	acquired, err := call[bool](m.process, http.MethodPut, m.lock.path()+"?acquire="+session.ID, "")
+	if err == nil && !acquired {
+		return fmt.Errorf("%s did not acquire a free lock", m.name)
+	}
+	return err
+}

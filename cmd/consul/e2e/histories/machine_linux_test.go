@@ -1,0 +1,113 @@
+package histories
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// machine is where a node runs. It outlives the node's processes.
+type machine struct {
+	name story.Name
+	dir  string // holds the data directory, the configuration and the join token
+
+	host int              // the index in the network
+	disk *network.Machine // nil unless the story delays this node's disk
+
+	bootstrapExpect int
+	founder         bool // it creates the secure cluster
+	enrolling       bool // it is empty, and needs a join token before it starts
+
+	hasService bool
+
+	process  *process // the latest one
+	endFault func()   // nil without a fault
+	lock     heldLock
+}
+
+func (m *machine) dataDir() string    { return filepath.Join(m.dir, "data") }
+func (m *machine) configFile() string { return filepath.Join(m.dir, "config.json") }
+func (m *machine) tokenFile() string  { return filepath.Join(m.dir, "join.token") }
+
+// nodeID returns "" if the node has not generated its ID yet.
+func (r *run) nodeID(m *machine) string {
+	if r.story.Shape.FixedIDs {
+		return fixedID(m.name)
+	}
+	id, _ := os.ReadFile(filepath.Join(m.dataDir(), "node-id"))
+	return strings.TrimSpace(string(id))
+}
+
+func (r *run) ip(name story.Name) string { return r.network.Hosts[r.machines[name].host].IP }
+
+func (r *run) newMachine(name story.Name) *machine {
+	m := &machine{name: name, dir: r.t.TempDir(), enrolling: r.story.Shape.Secure}
+	r.machines[name] = m
+	r.assignHost(m)
+	return m
+}
+
+// assignHost gives a machine an address that the history has not used.
+func (r *run) assignHost(m *machine) {
+	m.host = r.hosts
+	r.hosts++
+	if slices.ContainsFunc(r.story.Events(), func(e story.Event) bool {
+		return (e.Verb == story.HangDisk || e.Verb == story.SlowDisk) && e.Nodes[0] == m.name
+	}) {
+		var err error
+		m.disk, err = r.network.Hosts[m.host].Intercept(r.t, unix.SYS_FSYNC, unix.SYS_FDATASYNC)
+		agenttest.Check(r.t, err)
+	}
+}
+
+// launch starts a node's process, and does not wait.
+func (r *run) launch(m *machine) *process {
+	r.configure(m)
+	o := agenttest.Options{
+		Name: string(m.name), Addr: r.ip(m.name), Client: "127.0.0.1", DataDir: m.dataDir(), Host: r.network.Hosts[m.host],
+		Ports: agenttest.Ports{RPC: -1}, Args: []string{"-hcl", timing, "-config-file", m.configFile()},
+		Launch: func(cmd *exec.Cmd) {
+			output := io.MultiWriter(cmd.Stdout, &lineWriter{journal: r.journal, source: m.name})
+			cmd.Stdout, cmd.Stderr = output, output
+		},
+	}
+	if m.disk != nil {
+		o.Host = m.disk
+	}
+	if r.story.Shape.Secure {
+		o.Ports.SerfWAN = -1
+	}
+	node := r.model.Node(m.name)
+	if node != nil && node.Previous {
+		o.Binary = *previous
+	}
+	m.process = newProcess(r.t, agenttest.Launch(r.t, o), r.token)
+	if m.name != story.Neighbour {
+		r.writer.use(m.process)
+	}
+	return m.process
+}
+
+// kill ends a node's process, and with it the node's fault.
+func (m *machine) kill() {
+	if m.process != nil {
+		m.process.Kill()
+	}
+	m.heal()
+}
+
+func (m *machine) heal() {
+	if m.endFault != nil {
+		m.endFault()
+	}
+	m.endFault = nil
+}

@@ -1,0 +1,100 @@
+package model
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// Allows reports whether an event from Step.Split is possible now, and whether the product promises to survive it.
+func (c *Cluster) Allows(e story.Event) bool {
+	switch {
+	case c.HasPreviousServer() && c.breaksPreviousRelease(e), c.Merged && !allowedAfterMerge(e):
+		return false
+	case e.Verb.IsBlock():
+		return true
+	case !e.Verb.HasNodes():
+		return c.allowsOnCluster(e.Verb)
+	}
+	if slices.ContainsFunc(c.step, func(o story.Event) bool { return !o.Verb.IsBlock() && slices.Equal(o.Nodes, e.Nodes) }) {
+		return false // an agent takes part in one event per step
+	}
+	n := c.Node(e.Nodes[0])
+	if n == nil {
+		return e.Verb == story.Add && e.Nodes[0].MayVote()
+	}
+	return c.allowsOn(n, e)
+}
+
+func (c *Cluster) allowsOnCluster(verb story.Verb) bool {
+	switch verb {
+	case story.Heal:
+		return !c.Faultless()
+	case story.RotateCA, story.RotateGossipKey:
+		return c.Shape.Secure && c.MustLead()
+	}
+	return c.MustLead()
+}
+
+func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
+	server := !n.Name.IsClient()
+	switch e.Verb {
+	case story.Start:
+		return !n.Up
+	case story.Kill:
+		return n.Up
+	case story.Stop, story.Leave, story.Interrupt:
+		return n.Works()
+	case story.Wipe:
+		return server && c.survivesWipe(n)
+	case story.Move:
+		return true
+	case story.Upgrade:
+		return n.Previous
+	case story.ForceLeave:
+		return !n.Up && !n.Removed
+	case story.RemovePeer:
+		return !n.Up && !n.Removed && server
+	case story.Transfer:
+		return n.Works() && n.Vote == Voter
+	case story.Join:
+		other := c.Node(e.Others[0])
+		return n.Works() && other != nil && other != n && other.Works()
+	case story.Repoint:
+		return c.Shape.Neighbour && n.Works() && n.Vote == Voter && !n.Repointed
+	case story.Merge:
+		// An agent that has no cluster yet, or none any more, may choose either one.
+		return c.Shape.Neighbour && c.Faultless() && !c.has(func(n *Node) bool { return !n.Up || n.Empty || n.Previous })
+	}
+	return e.Verb.IsFault() && n.Works()
+}
+
+// survivesWipe reports whether every majority of the voters still includes an intact disk after a server has lost its own.
+func (c *Cluster) survivesWipe(n *Node) bool {
+	intact := c.Count(func(o *Node) bool { return o != n && o.Vote == Voter })
+	return n.Vote == NoVoter || intact >= c.lost+1
+}
+
+// breaksPreviousRelease reports whether an event can cause a known outage while a server runs the previous release.
+func (c *Cluster) breaksPreviousRelease(e story.Event) bool {
+	hasLeft := func(n *Node) bool { return !n.Name.IsClient() && (n.Left || n.Removed) }
+	switch e.Verb {
+	case story.Wipe: // an empty server votes in its predecessor's place
+		return true
+	case story.Repoint: // retry_join merges two clusters
+		return true
+	case story.BlockGossip: // followers without gossip depose the leader
+		return true
+	case story.Leave, story.Interrupt: // two leaves cost the quorum
+		return !e.Nodes[0].IsClient() && c.has(hasLeft)
+	case story.Start: // an old leave removes a server that has returned
+		n := c.Node(e.Nodes[0])
+		return n != nil && hasLeft(n)
+	}
+	return false
+}
+
+// allowedAfterMerge omits the events after which an agent could rightly choose the second cluster.
+func allowedAfterMerge(e story.Event) bool {
+	return e.Verb == story.Transfer || e.Verb == story.Save || e.Verb == story.Restore || e.Verb == story.Join
+}

@@ -1,0 +1,187 @@
+package model
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// Apply records an event that Allows has accepted. A leave counts as successful until EndStep.
+func (c *Cluster) Apply(e story.Event) {
+	c.step, c.leaves = append(c.step, e), false
+	switch {
+	case e.Verb.IsBlock():
+		c.Blocks = append(c.Blocks, e)
+	case e.Verb == story.Heal:
+		c.Blocks = nil
+		for _, n := range c.Nodes {
+			n.Fault = ""
+		}
+	case e.Verb == story.Restore:
+		for _, n := range c.Nodes {
+			n.Registered, n.Disturbed = false, n.Name.IsClient()
+		}
+	case e.Verb == story.Add:
+		c.Nodes = append(c.Nodes, &Node{Name: e.Nodes[0], Up: true, Empty: true, Vote: MaybeVoter})
+	case e.Verb.HasNodes():
+		c.applyTo(c.Node(e.Nodes[0]), e.Verb)
+	}
+	c.doubtVoters()
+	c.markDisturbed()
+}
+
+func (c *Cluster) applyTo(n *Node, verb story.Verb) {
+	switch verb {
+	case story.Start:
+		n.Up, n.Left, n.Removed = true, false, false
+		if n.Name.MayVote() {
+			n.Vote = max(n.Vote, MaybeVoter)
+		}
+	case story.Kill:
+		n.exit()
+	case story.Stop:
+		n.exit()
+		n.Left = n.Name.IsClient()
+	case story.Leave, story.Interrupt:
+		n.exit()
+		n.Left, n.Repointed, n.Vote = true, false, min(n.Vote, MaybeVoter)
+	case story.Wipe:
+		n.exit()
+		if n.Vote != NoVoter {
+			c.lost++
+		}
+		n.Empty, n.Repointed, n.Vote = true, false, NoVoter
+	case story.Move:
+		n.exit()
+		n.Moved = true
+	case story.Upgrade:
+		n.exit()
+		n.Previous = false
+	case story.ForceLeave, story.RemovePeer:
+		n.Removed, n.Repointed, n.Vote = true, false, min(n.Vote, MaybeVoter)
+	case story.Repoint:
+		n.Repointed = true
+	case story.Merge:
+		c.Merged = true
+	}
+	if verb.IsFault() {
+		n.Fault = verb
+	}
+	n.Registered = n.Registered && !n.Left && !n.Removed
+}
+
+func (n *Node) exit() { n.Up, n.Fault = false, "" }
+
+// EndStep records that all events of a step have finished. rejected lists the servers that refused to leave.
+func (c *Cluster) EndStep(rejected []story.Name) {
+	step, calm := c.step, c.calm
+	c.step, c.calm = nil, false
+	for _, name := range rejected {
+		n := c.Node(name)
+		n.Up, n.Left = true, false
+	}
+	if !calm || slices.ContainsFunc(step, func(e story.Event) bool { return !e.Verb.IsLeave() }) {
+		return
+	}
+	if !c.has(func(n *Node) bool { return n.Up && n.Vote == Voter }) {
+		return // the last voter keeps its peer set, and it is unknown which server that was
+	}
+	c.removeLeavers(step)
+	c.leaves = !slices.ContainsFunc(step, func(e story.Event) bool { return e.Verb == story.Interrupt })
+}
+
+// removeLeavers takes the vote from the servers that have left, if the remaining voters have a quorum.
+func (c *Cluster) removeLeavers(leaves []story.Event) {
+	var gone []*Node
+	for _, e := range leaves {
+		n := c.Node(e.Nodes[0])
+		if !n.Up && n.Vote != NoVoter {
+			n.Vote, gone = NoVoter, append(gone, n)
+		}
+	}
+	if c.MustLead() {
+		return
+	}
+	for _, n := range gone {
+		n.Vote = MaybeVoter
+	}
+}
+
+// Peers is an observation of the committed peer set.
+type Peers struct {
+	Voters   []story.Name
+	Lost     int          // voters that are no present server, because their disk is gone
+	CaughtUp []story.Name // members that are listed at their present address, and have the log
+}
+
+// Observe records the real peer set.
+func (c *Cluster) Observe(p Peers) {
+	c.lost = p.Lost
+	for _, n := range c.Nodes {
+		if slices.Contains(p.CaughtUp, n.Name) {
+			n.Empty, n.Moved = false, false
+		}
+		votes, dismissed := slices.Contains(p.Voters, n.Name), !n.Up && (n.Left || n.Removed)
+		switch {
+		case votes && n.Empty: // with a fixed ID, the entry may still be its predecessor's
+			n.Vote = min(n.Vote, MaybeVoter)
+			c.lost++
+		case votes && !dismissed:
+			n.Vote = Voter
+		case votes:
+			n.Vote = MaybeVoter
+		case dismissed:
+			n.Vote = NoVoter
+		default:
+			n.Vote = min(n.Vote, MaybeVoter)
+		}
+	}
+	c.doubtVoters()
+	c.calm = c.Faultless() && c.MustLead()
+}
+
+// doubtVoters marks the voters that autopilot may remove or demote from now on.
+func (c *Cluster) doubtVoters() {
+	certain := c.Count(func(n *Node) bool { return n.Vote == Voter })
+	possible := c.Count(func(n *Node) bool { return n.Vote != NoVoter }) + c.lost
+	if possible <= 3 || possible == certain && possible%2 == 1 && !c.Shape.Zones {
+		return // a failed voter stays until it has a replacement
+	}
+	doubted := c.Names(func(n *Node) bool {
+		sharesZone := c.Shape.Zones && c.has(func(o *Node) bool { return o != n && o.Vote == Voter && o.Name.Zone() == n.Name.Zone() })
+		return n.Vote == Voter && (!n.Works() || len(c.Blocks) > 0 || sharesZone)
+	})
+	for _, name := range doubted {
+		c.Node(name).Vote = MaybeVoter
+	}
+}
+
+// markDisturbed marks the client agents that the leader may rightly consider failed.
+func (c *Cluster) markDisturbed() {
+	for _, n := range c.Nodes {
+		if n.Name.IsClient() && (!n.Works() || !c.hasWitness(n)) {
+			n.Disturbed = true
+		}
+	}
+}
+
+// hasWitness reports whether any leader can learn that a client agent is alive, directly or from a voter.
+func (c *Cluster) hasWitness(client *Node) bool {
+	everyServer := func(ok func(*Node) bool) bool {
+		return !c.has(func(s *Node) bool { return s.Name.MayVote() && s.Up && !ok(s) })
+	}
+	gossips := func(s *Node) bool { return c.linked(story.BlockGossip, s, client) }
+	if everyServer(func(s *Node) bool { return gossips(s) && (s.Fault == "" || s.Fault == story.Pause) }) {
+		return true
+	}
+	return c.has(func(w *Node) bool {
+		return w.Vote == Voter && w.Works() && gossips(w) && everyServer(func(s *Node) bool { return gossips(s) || c.linked(story.BlockRPC, s, w) })
+	})
+}
+
+// Recovering records that an operator replaces the peer set.
+func (c *Cluster) Recovering() {
+	for _, n := range c.Nodes {
+		n.Vote = min(n.Vote, MaybeVoter)
+	}
+}

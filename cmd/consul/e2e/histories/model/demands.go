@@ -1,0 +1,77 @@
+package model
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// MustLead reports whether every possible peer set has a connected majority that works, so that a write must succeed.
+func (c *Cluster) MustLead() bool {
+	var usable []*Node
+	for _, n := range c.Nodes {
+		if n.Vote != NoVoter && n.Works() && (!n.Moved || len(c.Blocks) == 0) { // a new address spreads through gossip
+			usable = append(usable, n)
+		}
+	}
+	for set := 1; set < 1<<len(usable); set++ {
+		var group []*Node
+		for i, n := range usable {
+			if set>>i&1 == 1 {
+				group = append(group, n)
+			}
+		}
+		if c.connected(group) && c.isMajority(group) {
+			return true
+		}
+	}
+	return c.leaves
+}
+
+// connected reports whether all servers of a group reach each other's RPC port.
+func (c *Cluster) connected(group []*Node) bool {
+	return !slices.ContainsFunc(group, func(a *Node) bool {
+		return slices.ContainsFunc(group, func(b *Node) bool { return !c.linked(story.BlockRPC, a, b) })
+	})
+}
+
+// isMajority assumes the worst peer set: of the uncertain servers, those outside the group vote, and those inside do not.
+func (c *Cluster) isMajority(group []*Node) bool {
+	inside := c.Count(func(n *Node) bool { return n.Vote == Voter && slices.Contains(group, n) })
+	outside := c.Count(func(n *Node) bool { return n.Vote != NoVoter && !slices.Contains(group, n) }) + c.lost
+	return inside > outside || outside == 0
+}
+
+// MustServe returns the agents that must each accept writes. During a block, MustLead demands that only of some agent.
+func (c *Cluster) MustServe() []story.Name {
+	if len(c.Blocks) > 0 || !c.MustLead() {
+		return nil
+	}
+	return c.Names(func(n *Node) bool { return n.Works() && (n.Name.IsClient() || n.Vote == Voter) })
+}
+
+// MustKeepVote reports whether it is wrong to remove or demote a server.
+func (c *Cluster) MustKeepVote(name story.Name) bool {
+	n := c.Node(name)
+	return n.Vote == Voter && !n.Moved && !c.Shape.Zones && !c.HasPreviousServer()
+}
+
+// Broken returns the nodes whose state must make the status report a problem.
+func (c *Cluster) Broken() []story.Name {
+	if c.HasPreviousServer() {
+		return nil
+	}
+	return c.Names(func(n *Node) bool {
+		member := n.Vote == Voter || n.Registered && !n.Previous
+		return member && (!n.Up || n.Fault == story.Pause || c.isolated(story.BlockRPC, n) || c.isolated(story.BlockGossip, n))
+	})
+}
+
+// isolated reports whether there are other servers, and a kind of block cuts a node off from every agent in both directions.
+func (c *Cluster) isolated(kind story.Verb, n *Node) bool {
+	return c.has(func(o *Node) bool { return o != n && o.Vote == Voter }) &&
+		!c.has(func(o *Node) bool { return o != n && (!c.blocked(kind, n, o) || !c.blocked(kind, o, n)) })
+}
+
+// Retired reports whether an operator has removed the node for good, so that the repairs do not start it.
+func (n *Node) Retired() bool { return n.Removed && n.Vote == NoVoter }

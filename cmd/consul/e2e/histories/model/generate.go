@@ -1,0 +1,156 @@
+package model
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// maxEvents limits the events of a history. An event may have several nodes.
+const maxEvents = 12
+
+// themes lists the events that a history can specialize in. A theme that appears twice is twice as likely.
+var themes = [][]story.Verb{
+	{story.Kill}, {story.Kill}, {story.Stop}, {story.Stop}, {story.Stop, story.Kill, story.Pause},
+	{story.Leave}, {story.Leave}, {story.Interrupt}, {story.Leave, story.Interrupt},
+	{story.Wipe}, {story.Wipe}, {story.Wipe}, {story.Move}, {story.Add},
+	{story.Kill, story.ForceLeave, story.RemovePeer},
+	{story.Pause},
+	{story.HangDisk, story.SlowDisk, story.FillDisk, story.ExhaustFiles, story.LosePackets, story.DropLargePackets},
+	{story.BlockRPC}, {story.BlockGossip}, {story.BlockGossip}, {story.Partition},
+	{story.Save, story.Restore}, {story.Transfer, story.Join},
+}
+
+// generator builds a story. It assumes that every event succeeds.
+type generator struct {
+	*rand.Rand
+	cluster *Cluster
+	verbs   []story.Verb
+	steps   []story.Step
+	events  int
+}
+
+// Generate returns the history for a seed. Each history uses only a few kinds of events (swarm testing), because a history of all
+// kinds rarely repeats any of them, or combines two in the order that matters.
+func Generate(seed uint64) story.Story {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
+	shape := g.shape()
+	g.cluster, g.verbs = New(shape), g.swarm(shape)
+	g.settle()
+	length := 5 + g.IntN(maxEvents-4)
+	for range 100 { // few events may be possible
+		if g.events < length {
+			g.step(length - g.events)
+		}
+	}
+	return story.Story{Shape: shape, Steps: g.steps}
+}
+
+func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
+
+func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
+
+// shape prefers three servers, the smallest cluster in which a majority differs from all.
+func (g *generator) shape() story.Shape {
+	s := story.Shape{Servers: pick(g, 1, 2, 3, 3, 3, 3, 3, 3, 5, 5), Clients: pick(g, 1, 2, 2), Secure: g.chance(25), FixedIDs: g.chance(30)}
+	s.Zones = s.Servers == 5 && g.chance(50)
+	s.Neighbour = !s.Secure && g.chance(20) // a secure cluster's gossip key keeps it apart
+	if g.chance(15) {
+		s.Replicas = 1
+	}
+	if g.chance(15) {
+		s.Previous = g.some(s.Names(), 1+g.IntN(len(s.Names())))
+	}
+	return s
+}
+
+func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
+	for range pick(g, 2, 2, 3, 3, 4) {
+		verbs = append(verbs, pick(g, themes...)...)
+	}
+	if shape.Secure && g.chance(60) {
+		verbs = append(verbs, story.RotateCA, story.RotateGossipKey)
+	}
+	if shape.Neighbour {
+		verbs = append(verbs, pick(g, story.Repoint, story.Repoint, story.Repoint, story.Merge))
+	}
+	if len(shape.Previous) > 0 {
+		verbs = append(verbs, story.Upgrade)
+	}
+	return verbs
+}
+
+// step adds a step of at most room events, and often a restart of the agents that it has stopped.
+func (g *generator) step(room int) {
+	running := g.cluster.Names(func(n *Node) bool { return n.Up })
+	var events []story.Event
+	for range min(pick(g, 1, 1, 1, 2), room) {
+		events = append(events, g.apply(g.event(g.verb()))...)
+	}
+	if len(events) == 0 {
+		return
+	}
+	stopped := slices.DeleteFunc(running, func(name story.Name) bool { return g.cluster.Node(name).Up })
+	restart := len(stopped) > 0 && len(events) < room && g.chance(30)
+	g.endStep(events, restart || g.chance(20))
+	if restart {
+		g.endStep(g.apply(story.On(story.Start, stopped...)), g.chance(20))
+	}
+}
+
+func (g *generator) endStep(events []story.Event, hurried bool) {
+	if len(events) == 0 {
+		return
+	}
+	step := story.Step{Events: events, Hurried: hurried}
+	g.cluster.EndStep(nil)
+	if !hurried {
+		step.Wait = pick(g, 0, 0, 0, 3*time.Second, 10*time.Second) // long enough for gossip to detect a failure
+		g.settle()
+	}
+	g.steps, g.events = append(g.steps, step), g.events+len(events)
+}
+
+// verb prefers repairs while the cluster has no quorum, because little can go wrong in that state.
+func (g *generator) verb() story.Verb {
+	repairs := 25
+	if !g.cluster.MustLead() {
+		repairs = 55
+	}
+	if g.chance(repairs) {
+		return pick(g, story.Start, story.Start, story.Heal)
+	}
+	return pick(g, g.verbs...)
+}
+
+// settle assumes that autopilot makes all running servers voters.
+func (g *generator) settle() {
+	c := g.cluster
+	if !c.MustLead() {
+		return
+	}
+	c.Observe(Peers{
+		Voters:   c.Names(func(n *Node) bool { return n.Name.MayVote() && (n.Up || n.Vote == Voter) }),
+		Lost:     c.Count(func(n *Node) bool { return n.Empty && !n.Up }),
+		CaughtUp: c.Names((*Node).Works),
+	})
+}
+
+// apply returns the part of an event that is allowed, after applying it.
+func (g *generator) apply(e story.Event) []story.Event {
+	var nodes []story.Name
+	allowed := false
+	for _, single := range (story.Step{Events: []story.Event{e}}).Split() {
+		if e.Verb.HasNodes() == (len(single.Nodes) > 0) && g.cluster.Allows(single) {
+			g.cluster.Apply(single)
+			nodes, allowed = append(nodes, single.Nodes...), true
+		}
+	}
+	if !allowed {
+		return nil
+	}
+	e.Nodes = nodes
+	return []story.Event{e}
+}

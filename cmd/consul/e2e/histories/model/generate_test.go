@@ -1,0 +1,34 @@
+package model
+
+import (
+	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// TestGenerate checks that one night's worth of seeds is repeatable, survives the text format, and uses every event.
+func TestGenerate(t *testing.T) {
+	used := map[story.Verb]bool{}
+	for seed := range uint64(300) {
+		s := Generate(seed)
+		parsed, err := story.Parse(s.String())
+		if err != nil || parsed.String() != Generate(seed).String() {
+			t.Fatalf("seed %d: %v; generated:\n%sparsed:\n%s", seed, err, s, parsed)
+		}
+		events := 0
+		for _, step := range s.Steps {
+			events += len(step.Events)
+			for _, e := range step.Events {
+				used[e.Verb] = true
+			}
+		}
+		if events > maxEvents {
+			t.Errorf("seed %d has %d events", seed, events)
+		}
+	}
+	for _, verb := range story.Verbs {
+		if !used[verb] {
+			t.Errorf("no history has the event %s", verb)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package histories
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// operatorPatience is how long the operator waits for a leader that the model cannot promise, before trying `raft recover`.
+const operatorPatience = 10 * time.Second
+
+// repair does what an operator would do after the story, and checks that the cluster is whole again.
+func (r *run) repair() *violation {
+	r.lastStep = "the repairs"
+	return firstViolation(
+		func() *violation { return r.happen(story.Event{Verb: story.Heal}) },
+		r.restoreRetryJoin,
+		func() *violation { return r.happenTo(story.Upgrade, func(n *model.Node) bool { return n.Previous }) },
+		r.startStopped,
+		r.restoreQuorum,
+		r.check,
+		r.checkAgreement,
+		r.check,
+	)
+}
+
+func (r *run) happenTo(verb story.Verb, match func(*model.Node) bool) *violation {
+	names := r.model.Names(match)
+	if len(names) == 0 {
+		return nil
+	}
+	return r.happen(story.Step{Events: []story.Event{story.On(verb, names...)}}.Split()...)
+}
+
+func (r *run) restoreRetryJoin() *violation {
+	for _, n := range r.model.Nodes {
+		n.Repointed = false
+		if n.Up && r.story.Shape.Neighbour {
+			r.reload(r.machines[n.Name])
+		}
+	}
+	return nil
+}
+
+func stopped(n *model.Node) bool { return !n.Up && !n.Retired() }
+
+func (r *run) startStopped() *violation { return r.happenTo(story.Start, stopped) }
+
+// restoreQuorum recovers the peer set if lost disks have cost the quorum, and then starts the servers that need a join token.
+// Only the server with the latest log accepts the request, and none does while a quorum exists.
+func (r *run) restoreQuorum() *violation {
+	if !r.model.MustLead() {
+		err := eventually(agenttest.Patience, func() error {
+			_, err := r.awaitWrite(operatorPatience)
+			if err == nil {
+				return nil
+			}
+			return errors.Join(err, r.recoverPeers())
+		})
+		if err != nil {
+			return cmp.Or(r.checkAlive(), violated(accepts, err))
+		}
+	}
+	var v *violation
+	err := eventually(agenttest.Patience, func() error {
+		v = cmp.Or(v, r.startStopped())
+		if r.model.Count(stopped) > 0 {
+			return fmt.Errorf("%v cannot get a join token", r.model.Names(stopped))
+		}
+		return nil
+	})
+	return cmp.Or(v, violated(converges, err))
+}
+
+func (r *run) recoverPeers() (failures error) {
+	r.model.Recovering()
+	for _, p := range r.working(func(n *model.Node) bool { return n.Name.MayVote() && !n.Empty }) {
+		err := p.operate(http.MethodPut, "operator/raft/recovery", "")
+		r.journal.note("raft recover on %s: %v", p.Name, err)
+		if err == nil {
+			return nil
+		}
+		failures = errors.Join(failures, err)
+	}
+	return failures
+}

@@ -1,0 +1,169 @@
+package histories
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// rule names a demand of the model.
+type rule string
+
+const (
+	forms       rule = "the cluster must form"
+	keepsAlive  rule = "an agent must exit when it is told to, and only then"
+	staysApart  rule = "the two clusters must stay apart"
+	accepts     rule = "a connected majority must accept writes"
+	serves      rule = "every working agent must accept writes"
+	keepsWrites rule = "an acknowledged write must survive"
+	keepsVoters rule = "a voter must keep its vote"
+	keepsLocks  rule = "an undisturbed client agent must keep its service and its lock"
+	reports     rule = "the status must report a broken agent"
+	converges   rule = "the agents must agree after the repairs"
+)
+
+// violation is a broken rule.
+type violation struct {
+	rule  rule
+	err   error
+	after string // the last step
+}
+
+func (v *violation) String() string {
+	return fmt.Sprintf("%s, but after %q: %v", v.rule, v.after, v.err)
+}
+
+// violated returns nil if err is nil.
+func violated(r rule, err error) *violation {
+	if err == nil {
+		return nil
+	}
+	return &violation{rule: r, err: err}
+}
+
+// run is a history in progress. Only the test's goroutine uses the model, and changes the machines.
+type run struct {
+	t       *testing.T
+	story   story.Story
+	model   *model.Cluster
+	journal *journal
+	writer  *writer
+
+	network  *network.Network
+	hosts    int // how many are in use
+	machines map[story.Name]*machine
+
+	token    string // the management token of a secure cluster
+	snapshot snapshot
+	lastStep string
+}
+
+// play runs a story, and returns the first violation or nil. It keeps the log of a history that fails.
+func play(t *testing.T, s story.Story) *violation {
+	r := &run{t: t, story: s, model: model.New(s.Shape), journal: &journal{began: time.Now()}, machines: map[story.Name]*machine{}, lastStep: "the start"}
+	var err error
+	r.network, err = network.New(t, hostsFor(s))
+	agenttest.Check(t, err)
+	r.writer = newWriter(t)
+	v := r.steps()
+	if v != nil {
+		v.after = r.lastStep
+	}
+	if v != nil || *keepLogs {
+		log := filepath.Join(t.ArtifactDir(), path.Base(t.Name())+".log")
+		r.journal.note("result: %v", v)
+		agenttest.Check(t, os.WriteFile(log, []byte(s.String()+r.journal.String()), 0o600))
+		t.Log("with -artifacts, the log is kept in", log)
+	}
+	return v
+}
+
+// hostsFor returns how many addresses a story can need, including the second cluster's.
+func hostsFor(s story.Story) int {
+	hosts := len(s.Shape.Names()) + 1
+	for _, e := range s.Events() {
+		if e.Verb == story.Add || e.Verb == story.Move {
+			hosts++
+		}
+	}
+	return hosts
+}
+
+func (r *run) steps() *violation {
+	v := violated(forms, r.form())
+	for _, step := range r.story.Steps {
+		if v != nil {
+			return v
+		}
+		v = r.step(step)
+	}
+	if v != nil {
+		return v
+	}
+	return r.repair()
+}
+
+// step lets the allowed events of a step happen, and checks the cluster.
+func (r *run) step(step story.Step) *violation {
+	r.lastStep = step.String()
+	v := r.happen(step.Split()...)
+	if v != nil {
+		return v
+	}
+	realtime.Sleep(step.Wait) // the story prescribes it
+	if step.Hurried {
+		return nil
+	}
+	return r.check()
+}
+
+// happen begins the allowed events in their order, and waits until all have finished.
+func (r *run) happen(events ...story.Event) *violation {
+	dropped := r.checkVotersKept() // before the events give a reason
+	var (
+		pending  sync.WaitGroup
+		outcomes = make([]outcome, len(events))
+	)
+	for i, e := range events {
+		if !r.model.Allows(e) {
+			r.journal.note("skipped: %v", e)
+			continue
+		}
+		r.journal.note("event: %v", e)
+		finish, err := r.begin(e)
+		if err != nil {
+			r.journal.note("impossible: %v: %v", e, err)
+			continue
+		}
+		r.model.Apply(e)
+		r.filterPackets()
+		if finish != nil {
+			pending.Go(func() { outcomes[i] = finish() })
+		}
+	}
+	pending.Wait()
+	var rejected []story.Name
+	var failure error
+	for i, o := range outcomes {
+		if o.rejection != nil {
+			r.journal.note("rejected: %v: %v", events[i], o.rejection)
+		}
+		if o.rejection != nil && events[i].Verb == story.Leave {
+			rejected = append(rejected, events[i].Nodes[0])
+		}
+		failure = cmp.Or(failure, o.failure)
+	}
+	r.model.EndStep(rejected)
+	return cmp.Or(dropped, violated(keepsAlive, failure))
+}
