@@ -34,17 +34,27 @@ func (r *run) awaitAgreement() error {
 		r.seesAllServices,
 		r.isClean,
 	}
+	var noted string
 	return eventually(agreementTimeout, func() error {
-		for _, holds := range conditions {
-			for _, p := range all {
-				err := holds(p)
-				if err != nil {
-					return err
-				}
+		err := firstFailure(conditions, all)
+		if fmt.Sprint(err) != noted {
+			noted = fmt.Sprint(err)
+			r.journal.note("agreement: %s", noted)
+		}
+		return err
+	})
+}
+
+func firstFailure(conditions []func(*process) error, all []*process) error {
+	for _, holds := range conditions {
+		for _, p := range all {
+			err := holds(p)
+			if err != nil {
+				return err
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // forgetRetired completes the removal of the retired nodes, as the manual describes it. One agent does that for all.

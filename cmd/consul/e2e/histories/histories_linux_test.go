@@ -40,13 +40,14 @@ func TestHistories(t *testing.T) {
 	if *stories == "" && *count == 0 {
 		t.Skip("needs root: make histories")
 	}
+	go watchOverload()
 	all, began := append(savedHistories(t), generatedHistories(t)...), time.Now()
 	runAll(t, all, func(h *history) {
 		if h.violation != nil {
 			t.Errorf("%s: %v\n%s", h.name, h.violation, h.story)
 		}
 	})
-	t.Logf("%d histories in %v", len(all), time.Since(began).Round(time.Second))
+	t.Logf("%d histories in %v, of which the machine was overloaded for %v", len(all), time.Since(began).Round(time.Second), overloaded())
 	deadline := time.Now().Add(*shrinkFor)
 	for _, h := range all {
 		if h.violation != nil && time.Now().Before(deadline) {

@@ -20,8 +20,8 @@ type journal struct {
 	dropped []string // the IDs of servers that a leader has removed or demoted
 }
 
-// dropPattern matches autopilot's log lines. Reading the peer set alone would miss a server that is added back immediately.
-var dropPattern = regexp.MustCompile(`autopilot: .*?\(ID "([-0-9a-f]+)".*(?:removing it from the peer set|to non-voter)`)
+// dropPattern matches the Raft library's log line. Reading the peer set alone would miss a server that is added back immediately.
+var dropPattern = regexp.MustCompile(`raft: updating configuration command=(?:RemoveServer|DemoteVoter) server-id=([-0-9a-f]+)`)
 
 func (j *journal) note(format string, args ...any) {
 	j.add("==", fmt.Sprintf(format, args...))

@@ -15,8 +15,14 @@ import (
 // relockTime is how long a check waits for a disturbed client agent to recover. If it takes longer, a later check tries again.
 const relockTime = 5 * time.Second
 
+// disturbingOverload is how much overload between two checks can make a client agent look failed.
+const disturbingOverload = 4 * time.Second
+
 // heldLock is a client agent's lock. Its key is named after its session.
-type heldLock struct{ session string }
+type heldLock struct {
+	session    string
+	overloaded time.Duration // when it was last seen
+}
 
 func (l heldLock) path() string { return "kv/locks/" + l.session }
 
@@ -31,8 +37,14 @@ func (r *run) checkClients(via *process) *violation {
 		case !n.Name.IsClient():
 		case !n.Disturbed:
 			err := errors.Join(holdsLock(via, m), offersService(via, n.Name))
-			if errors.Is(err, errLost) {
+			switch {
+			case err == nil:
+				m.lock.overloaded = overloaded()
+			case errors.Is(err, errLost) && overloaded()-m.lock.overloaded < disturbingOverload:
 				return violated(keepsLocks, err)
+			case errors.Is(err, errLost):
+				r.journal.note("excused by overload: %v", err)
+				n.Disturbed = true
 			}
 		case n.Works() && r.model.Faultless():
 			err := eventually(relockTime, func() error { return lock(m) })
@@ -70,7 +82,7 @@ func lock(m *machine) error {
 	if err != nil {
 		return err
 	}
-	m.lock = heldLock{session.ID}
+	m.lock = heldLock{session.ID, overloaded()}
 	acquired, err := call[bool](m.process, http.MethodPut, m.lock.path()+"?acquire="+session.ID, "")
 	if err == nil && !acquired {
 		return fmt.Errorf("%s did not acquire a free lock", m.name)

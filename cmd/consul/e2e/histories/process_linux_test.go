@@ -20,7 +20,6 @@ const (
 	requestTimeout  = 3 * time.Second  // for requests that are repeated
 	operatorTimeout = 20 * time.Second // for requests that are sent once
 	exitTimeout     = 2 * time.Minute  // an agent gives up a graceful stop after 90 s
-	pollInterval    = 250 * time.Millisecond
 )
 
 // process is one run of an agent. Its requests are safe for concurrent use.
@@ -115,10 +114,4 @@ func (p *process) awaitExit() error {
 func (p *process) lastLines() string {
 	lines := strings.Split(strings.TrimSpace(p.Output()), "\n")
 	return strings.Join(lines[max(len(lines)-3, 0):], "\n")
-}
-
-// eventually calls try until it succeeds, and returns its last error after the timeout.
-func eventually(timeout time.Duration, try func() error) (err error) {
-	realtime.Poll(pollInterval, timeout, func() bool { err = try(); return err == nil })
-	return err
 }
