@@ -204,7 +204,7 @@ upgrade: $(FROM_BINARY) ## Upgrade two datacenters with a mesh from the previous
 # ARGS="-seed 0 -histories 300" runs new seeds, and -stories= omits the saved stories. The logs of failures are kept in _artifacts.
 histories: $(FROM_BINARY) ## Saved and generated histories of a cluster, compared with a model (needs root)
 	$(GOTEST) -run '^TestHistories$$' -count=1 -v -artifacts -timeout 110m ./cmd/consul/e2e/histories \
-		-args -previous $(abspath $<) -stories 'testdata/*.story' -seed 1 -histories 6 -clusters 14 $(ARGS)
+		-args -previous $(abspath $<) -stories 'testdata/*.story' -seed 1 -histories 4 $(ARGS)
 
 # The nightly suite.
 new-histories:

@@ -15,7 +15,7 @@ import (
 )
 
 // electionTime is how long a check waits for a leader that the model does not demand. Such a leader must also have all writes.
-const electionTime = 4 * time.Second
+const electionTime = 3 * time.Second
 
 // check compares the cluster with the model, and updates the model's knowledge.
 func (r *run) check() *violation {

@@ -44,7 +44,7 @@ func fixedID(name story.Name) string {
 // configure writes a node's configuration file.
 func (r *run) configure(m *machine) {
 	shape := r.story.Shape
-	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m.name)}
+	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m)}
 	c.ReadReplica = c.Server && !m.name.MayVote() && m.name != story.Neighbour
 	switch {
 	case m.founder:
@@ -68,14 +68,13 @@ func (r *run) configure(m *machine) {
 
 // retryJoin returns the present addresses of all servers, as a DNS name or a cloud tag would. A repointed server gets the second
 // cluster's address instead, and both if it starts, because it may have no other way to find its own.
-func (r *run) retryJoin(name story.Name) (addresses []string) {
-	if name == story.Neighbour {
+func (r *run) retryJoin(m *machine) (addresses []string) {
+	if m.name == story.Neighbour {
 		return nil
 	}
-	node := r.model.Node(name)
-	if node != nil && node.Repointed {
+	if m.repointed {
 		addresses = append(addresses, r.ip(story.Neighbour))
-		if node.Up {
+		if !m.process.Ended() {
 			return addresses
 		}
 	}
@@ -83,6 +82,12 @@ func (r *run) retryJoin(name story.Name) (addresses []string) {
 		addresses = append(addresses, r.ip(server))
 	}
 	return addresses
+}
+
+// repoint makes a node's retry_join name the second cluster, or its own again.
+func (r *run) repoint(m *machine, away bool) {
+	m.repointed = away
+	r.reload(m)
 }
 
 // reload updates a running node's configuration.

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"syscall"
@@ -53,8 +54,7 @@ func (r *run) begin(e story.Event) (finisher, error) {
 	case story.Leave:
 		return m.process.leave, nil
 	case story.Repoint:
-		r.model.Node(m.name).Repointed = true // retryJoin reads it
-		r.reload(m)
+		r.repoint(m, true)
 	default:
 		if !e.Verb.IsFault() {
 			return r.operateOnNode(e, m)
@@ -87,6 +87,8 @@ func (r *run) safeBootstrapExpect() int {
 const startTimeout = 15 * time.Second
 
 func (r *run) start(m *machine) (finisher, error) {
+	node := r.model.Node(m.name)
+	m.repointed = node != nil && node.Repointed // a server without a cluster may join any
 	if m.enrolling {
 		err := r.enroll(m)
 		if err != nil {
@@ -104,12 +106,27 @@ func (r *run) enroll(m *machine) error {
 		return errNoContact
 	}
 	if m.process != nil {
-		err := via.operate(http.MethodDelete, "operator/credentials/node/"+string(m.name), "")
-		if err != nil && !isNotFound(err) {
+		err := removeNode(via, m.name)
+		if err != nil {
 			return err
 		}
 	}
 	return r.writeJoinToken(m, via)
+}
+
+// removeNode does what `consul credentials remove` does, but waits only until the name is free, and not for the rotation.
+func removeNode(via *process, name story.Name) error {
+	err := via.operate(http.MethodDelete, "operator/credentials/node/"+string(name), "")
+	if err != nil && !isNotFound(err) {
+		return err
+	}
+	return eventually(operatorTimeout, func() error {
+		node, err := get[*struct{}](via, "catalog/node/"+string(name))
+		if node != nil {
+			return fmt.Errorf("%s is still in the catalog", name)
+		}
+		return err
+	})
 }
 
 func (r *run) wipe(m *machine) {

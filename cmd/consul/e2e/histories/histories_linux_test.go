@@ -22,7 +22,7 @@ var (
 	count     = flag.Int("histories", 0, "how many histories to generate")
 	firstSeed = flag.Uint64("seed", 0, "the seed of the first history, from which the others count up; 0 picks one")
 	previous  = flag.String("previous", "", "the `PATH` of the previous release; without it, all agents run the binary under test")
-	clusters  = flag.Int("clusters", 12, "how many histories run concurrently")
+	clusters  = flag.Int("clusters", 8, "how many histories run concurrently, unless the machine is overloaded")
 	shrinkFor = flag.Duration("shrink", 10*time.Minute, "how long to shrink the failing histories, in total")
 	keepLogs  = flag.Bool("keep-logs", false, "with -artifacts, also keep the logs of the histories that pass")
 )
@@ -89,12 +89,16 @@ func generatedHistories(t *testing.T) (all []*history) {
 	return all
 }
 
+// minClusters is how many histories may run even on an overloaded machine.
+const minClusters = 3
+
 // runAll runs each history in a subtest, and then calls done. A violation does not fail the subtest, because shrinking expects some.
 func runAll(t *testing.T, all []*history, done func(*history)) {
 	var running sync.WaitGroup
 	slots := make(chan struct{}, *clusters)
 	for _, h := range all {
 		slots <- struct{}{}
+		awaitCapacity(func() bool { return len(slots) <= minClusters })
 		running.Go(func() {
 			defer func() { <-slots }()
 			t.Run(h.name, func(t *testing.T) { h.violation = play(t, withUsablePrevious(h.story)) })

@@ -25,6 +25,7 @@ type machine struct {
 
 	bootstrapExpect int
 	founder         bool // it creates the secure cluster
+	repointed       bool // its retry_join names the second cluster
 	enrolling       bool // it is empty, and needs a join token before it starts
 
 	hasService bool
@@ -74,7 +75,8 @@ func (r *run) launch(m *machine) *process {
 	r.configure(m)
 	o := agenttest.Options{
 		Name: string(m.name), Addr: r.ip(m.name), Client: "127.0.0.1", DataDir: m.dataDir(), Host: r.network.Hosts[m.host],
-		Ports: agenttest.Ports{RPC: -1}, Args: []string{"-hcl", timing, "-config-file", m.configFile()},
+		Ports: agenttest.Ports{RPC: -1, SerfWAN: -1}, Args: []string{"-hcl", timing, "-config-file", m.configFile()},
+		Env: []string{"GOGC=100"}, // otherwise, agents that wait for a CPU grow their heaps, which adds to the overload
 		Launch: func(cmd *exec.Cmd) {
 			output := io.MultiWriter(cmd.Stdout, &lineWriter{journal: r.journal, source: m.name})
 			cmd.Stdout, cmd.Stderr = output, output
@@ -82,9 +84,6 @@ func (r *run) launch(m *machine) *process {
 	}
 	if m.disk != nil {
 		o.Host = m.disk
-	}
-	if r.story.Shape.Secure {
-		o.Ports.SerfWAN = -1
 	}
 	node := r.model.Node(m.name)
 	if node != nil && node.Previous {

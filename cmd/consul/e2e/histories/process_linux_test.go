@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
 const (
@@ -28,7 +27,7 @@ type process struct {
 	ctx   context.Context
 	http  *http.Client
 	token atomic.Pointer[string]
-	ready atomic.Bool // it has responded over HTTP
+	ready atomic.Bool // it has started
 }
 
 func newProcess(t *testing.T, a *agenttest.Agent, token string) *process {
@@ -87,9 +86,9 @@ func (p *process) operate(method, path, body string) error {
 	return err
 }
 
-// awaitReady waits until the agent responds over HTTP. An agent with a join token does that only once it has reached a leader.
+// awaitReady waits until the agent has started. An agent with a join token first needs a leader.
 func (p *process) awaitReady(timeout time.Duration) error {
-	realtime.Poll(pollInterval/5, timeout, func() bool {
+	poll(pollInterval/5, timeout, func() bool {
 		p.ready.Store(strings.Contains(p.Output(), "Consul agent running!"))
 		return p.ready.Load() || p.Ended()
 	})
@@ -101,7 +100,7 @@ func (p *process) awaitReady(timeout time.Duration) error {
 
 // awaitExit waits for the successful exit that the agent was asked for.
 func (p *process) awaitExit() error {
-	if !realtime.Poll(pollInterval/10, exitTimeout, p.Ended) {
+	if !poll(pollInterval/5, exitTimeout, p.Ended) {
 		return fmt.Errorf("%s did not exit: %s", p.Name, p.lastLines())
 	}
 	status := p.Wait()

@@ -40,9 +40,10 @@ func (r *run) happenTo(verb story.Verb, match func(*model.Node) bool) *violation
 
 func (r *run) restoreRetryJoin() *violation {
 	for _, n := range r.model.Nodes {
+		m := r.machines[n.Name]
 		n.Repointed = false
-		if n.Up && r.story.Shape.Neighbour {
-			r.reload(r.machines[n.Name])
+		if m.repointed {
+			r.repoint(m, false)
 		}
 	}
 	return nil
@@ -71,7 +72,7 @@ func (r *run) restoreQuorum() *violation {
 	err := eventually(agenttest.Patience, func() error {
 		v = cmp.Or(v, r.startStopped())
 		if r.model.Count(stopped) > 0 {
-			return fmt.Errorf("%v cannot get a join token", r.model.Names(stopped))
+			return fmt.Errorf("%v cannot be enrolled", r.model.Names(stopped))
 		}
 		return nil
 	})

@@ -14,7 +14,7 @@ import (
 
 const (
 	keyPrefix     = "history/"
-	writeInterval = 200 * time.Millisecond
+	writeInterval = 300 * time.Millisecond
 )
 
 // writer writes new keys through all agents in turn, and records the acknowledgements. It is safe for concurrent use.

@@ -46,7 +46,7 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 	case story.Stop, story.Leave, story.Interrupt:
 		return n.Works()
 	case story.Wipe:
-		return server && c.survivesWipe(n)
+		return server && (n.Up || !n.Empty) && c.survivesWipe(n)
 	case story.Move:
 		return true
 	case story.Upgrade:

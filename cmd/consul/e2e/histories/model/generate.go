@@ -13,9 +13,8 @@ const maxEvents = 12
 
 // themes lists the events that a history can specialize in. A theme that appears twice is twice as likely.
 var themes = [][]story.Verb{
-	{story.Kill}, {story.Kill}, {story.Stop}, {story.Stop}, {story.Stop, story.Kill, story.Pause},
-	{story.Leave}, {story.Leave}, {story.Interrupt}, {story.Leave, story.Interrupt},
-	{story.Wipe}, {story.Wipe}, {story.Wipe}, {story.Move}, {story.Add},
+	{story.Kill, story.Stop}, {story.Leave, story.Interrupt}, {story.Wipe}, {story.Move}, {story.Add},
+	{story.Kill, story.Wipe}, {story.Stop, story.Wipe}, {story.Kill, story.Leave}, {story.Stop, story.Leave}, {story.Stop, story.Interrupt},
 	{story.Kill, story.ForceLeave, story.RemovePeer},
 	{story.Pause},
 	{story.HangDisk, story.SlowDisk, story.FillDisk, story.ExhaustFiles, story.LosePackets, story.DropLargePackets},
@@ -39,7 +38,7 @@ func Generate(seed uint64) story.Story {
 	shape := g.shape()
 	g.cluster, g.verbs = New(shape), g.swarm(shape)
 	g.settle()
-	length := 5 + g.IntN(maxEvents-4)
+	length := 6 + g.IntN(maxEvents-5)
 	for range 100 { // few events may be possible
 		if g.events < length {
 			g.step(length - g.events)
@@ -54,7 +53,7 @@ func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
 
 // shape prefers three servers, the smallest cluster in which a majority differs from all.
 func (g *generator) shape() story.Shape {
-	s := story.Shape{Servers: pick(g, 1, 2, 3, 3, 3, 3, 3, 3, 5, 5), Clients: pick(g, 1, 2, 2), Secure: g.chance(25), FixedIDs: g.chance(30)}
+	s := story.Shape{Servers: pick(g, 1, 2, 3, 3, 3, 3, 3, 5), Clients: pick(g, 1, 1, 2), Secure: g.chance(25), FixedIDs: g.chance(30)}
 	s.Zones = s.Servers == 5 && g.chance(50)
 	s.Neighbour = !s.Secure && g.chance(20) // a secure cluster's gossip key keeps it apart
 	if g.chance(15) {
@@ -67,7 +66,7 @@ func (g *generator) shape() story.Shape {
 }
 
 func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
-	for range pick(g, 2, 2, 3, 3, 4) {
+	for range pick(g, 1, 1, 2, 2, 3, 4) {
 		verbs = append(verbs, pick(g, themes...)...)
 	}
 	if shape.Secure && g.chance(60) {
@@ -82,7 +81,7 @@ func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
 	return verbs
 }
 
-// step adds a step of at most room events, and often a restart of the agents that it has stopped.
+// step adds a step of at most room events, and often a step that undoes it.
 func (g *generator) step(room int) {
 	running := g.cluster.Names(func(n *Node) bool { return n.Up })
 	var events []story.Event
@@ -95,8 +94,11 @@ func (g *generator) step(room int) {
 	stopped := slices.DeleteFunc(running, func(name story.Name) bool { return g.cluster.Node(name).Up })
 	restart := len(stopped) > 0 && len(events) < room && g.chance(30)
 	g.endStep(events, restart || g.chance(20))
-	if restart {
+	switch {
+	case restart:
 		g.endStep(g.apply(story.On(story.Start, stopped...)), g.chance(20))
+	case len(events) < room && !g.cluster.Faultless() && g.chance(50):
+		g.endStep(g.apply(story.Event{Verb: story.Heal}), g.chance(20))
 	}
 }
 
@@ -107,7 +109,10 @@ func (g *generator) endStep(events []story.Event, hurried bool) {
 	step := story.Step{Events: events, Hurried: hurried}
 	g.cluster.EndStep(nil)
 	if !hurried {
-		step.Wait = pick(g, 0, 0, 0, 3*time.Second, 10*time.Second) // long enough for gossip to detect a failure
+		step.Wait = pick(g, 0, 0, 0, 0, 0, 2*time.Second, 8*time.Second)
+		if slices.ContainsFunc(events, func(e story.Event) bool { return e.Verb.IsBlock() || e.Verb.IsFault() }) {
+			step.Wait = pick(g, 0, 3*time.Second, 12*time.Second, 12*time.Second) // only timeouts reveal these
+		}
 		g.settle()
 	}
 	g.steps, g.events = append(g.steps, step), g.events+len(events)

@@ -47,14 +47,14 @@ func (g *generator) targets(verb story.Verb) []story.Name {
 
 // block separates a group, mostly of servers, from all other nodes or from some.
 func (g *generator) block(verb story.Verb) story.Event {
-	withClients := g.chance(25)
+	withClients := g.chance(20) || g.cluster.Shape.Servers == 1
 	candidates := g.cluster.Names(func(n *Node) bool { return withClients || !n.Name.IsClient() })
-	group := g.some(candidates, pick(g, 1, 1, 2, 2, 3))
+	group := g.some(candidates, 1+g.IntN(max(len(candidates)-1, 1)))
 	rest := g.cluster.Names(func(n *Node) bool { return !slices.Contains(group, n.Name) })
 	if len(rest) == 0 {
 		return story.Event{Verb: verb}
 	}
-	if g.chance(25) {
+	if g.chance(20) {
 		rest = g.some(rest, 1+g.IntN(len(rest)))
 	}
 	if g.chance(50) {
