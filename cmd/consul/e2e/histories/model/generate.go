@@ -18,7 +18,7 @@ var themes = [][]story.Verb{
 	{story.Kill, story.ForceLeave, story.RemovePeer},
 	{story.Pause},
 	{story.HangDisk, story.SlowDisk, story.FillDisk, story.ExhaustFiles, story.LosePackets, story.DropLargePackets},
-	{story.BlockRPC}, {story.BlockGossip}, {story.BlockGossip}, {story.Partition},
+	{story.BlockRPC}, {story.BlockGossip}, {story.BlockGossip}, {story.BlockGossip}, {story.Partition},
 	{story.Save, story.Restore}, {story.Transfer, story.Join},
 }
 
@@ -41,7 +41,7 @@ func Generate(seed uint64) story.Story {
 	length := 6 + g.IntN(maxEvents-5)
 	for range 100 { // few events may be possible
 		if g.events < length {
-			g.step(length - g.events)
+			g.next(length - g.events)
 		}
 	}
 	return story.Story{Shape: shape, Steps: g.steps}
@@ -79,6 +79,45 @@ func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
 		verbs = append(verbs, story.Upgrade)
 	}
 	return verbs
+}
+
+// next adds steps with at most room events.
+func (g *generator) next(room int) {
+	before := g.events
+	up := g.cluster.Names(func(n *Node) bool { return n.Name.MayVote() && n.Up })
+	down := g.cluster.Names(func(n *Node) bool { return n.Name.MayVote() && !n.Up })
+	if room >= 3 && len(up) > 0 && len(down) > 0 && g.chance(30) {
+		g.takeTurns(up, down)
+	} else {
+		g.step(room)
+	}
+	returned := slices.ContainsFunc(down, func(name story.Name) bool { return g.cluster.Node(name).Up })
+	if returned && g.events-before < room && g.chance(40) {
+		g.sync()
+	}
+}
+
+// takeTurns stops all running servers, and starts the same ones or a different majority. No running server then remembers what has
+// happened, so the cluster depends on its disks and its client agents.
+func (g *generator) takeTurns(up, down []story.Name) {
+	var events []story.Event
+	if slices.Contains(g.verbs, story.Wipe) {
+		events = g.apply(story.On(story.Wipe, g.some(up, 1)...))
+	}
+	g.endStep(append(events, g.apply(story.On(pick(g, story.Kill, story.Stop), up...))...), true)
+	next := up
+	if g.cluster.has(func(n *Node) bool { return n.Vote == Voter && slices.Contains(down, n.Name) }) {
+		next = slices.Concat(down, g.some(up, (len(up)+len(down))/2+1-len(down)))
+	}
+	g.endStep(g.apply(story.On(story.Start, next...)), false)
+}
+
+// sync brings forward a client agent's periodic gossip sync, which most histories are too short to see.
+func (g *generator) sync() {
+	servers := g.cluster.Names(func(n *Node) bool { return n.Vote == Voter })
+	if len(servers) > 0 {
+		g.endStep(g.apply(story.Event{Verb: story.Join, Nodes: []story.Name{"c1"}, Others: g.some(servers, 1), OneWay: true}), false)
+	}
 }
 
 // step adds a step of at most room events, and often a step that undoes it.

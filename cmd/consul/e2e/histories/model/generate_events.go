@@ -66,7 +66,7 @@ func (g *generator) block(verb story.Verb) story.Event {
 // some returns up to count of the names, in their order.
 func (g *generator) some(names []story.Name, count int) []story.Name {
 	names = slices.Clone(names)
-	for len(names) > count {
+	for len(names) > max(count, 0) {
 		i := g.IntN(len(names))
 		names = slices.Delete(names, i, i+1)
 	}
