@@ -100,7 +100,8 @@ func (p *process) awaitReady(timeout time.Duration) error {
 
 // awaitExit waits for the successful exit that the agent was asked for.
 func (p *process) awaitExit() error {
-	if !poll(pollInterval/5, exitTimeout, p.Ended) {
+	exited := poll(pollInterval/5, exitTimeout, p.Ended)
+	if !exited {
 		return fmt.Errorf("%s did not exit: %s", p.Name, p.lastLines())
 	}
 	status := p.Wait()
