@@ -162,7 +162,7 @@ type PoolView struct {
 	Stats     map[string]string // Serf's own figures
 
 	// Rejoining is the time until which Members may lack agents that are well: this agent has started again, and asks its
-	// previous peers for them. It is zero if the agent has had no peers.
+	// previous peers for them, or waits for them if it had left. It is zero at the agent's first start.
 	Rejoining time.Time
 
 	// Coordinate returns the newest network coordinate of a member, or nil if none is

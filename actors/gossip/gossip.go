@@ -321,7 +321,8 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	if restarted {
 		a.beforeRestart = membersBeforeRestart(a.cfg.View.Load(), a.cfg.NodeName)
 	}
-	if a.snapshotPeers = lib.snapshotPeers; len(a.snapshotPeers) > 0 {
+	a.snapshotPeers = lib.snapshotPeers
+	if lib.ranBefore {
 		a.rejoining = time.Now().Add(rejoinTime)
 	}
 	a.refresh(ctx, nil)

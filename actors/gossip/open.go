@@ -46,6 +46,7 @@ type library struct {
 	warnings     []string // for the operator
 
 	snapshotPeers snapshotPeers // peers of the previous process
+	ranBefore     bool          // its former peers may return to it, even if it left them
 	previous      []string      // a client agent's sample of them; see rejoinPrevious
 	rejoin        sync.Once
 	flusher       *snapshotFlusher // nil without a snapshot
@@ -136,6 +137,7 @@ func openFiles(p openOptions, lib *library) (stored keyring, err error) {
 		lib.warn(warning)
 		if data, err := os.ReadFile(snapshot); err == nil { // an error is fine here: there may be no snapshot yet
 			lib.snapshotPeers = parseSnapshotPeers(data, p.cfg.NodeName, p.cfg.RejoinAfterLeave)
+			lib.ranBefore = true
 			for name, address := range lib.snapshotPeers {
 				lib.snapshotPeers[name] = p.cfg.joinAddress(name, address)
 			}
