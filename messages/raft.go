@@ -105,11 +105,14 @@ type RaftProgress struct {
 	Leaving     bool          // it is about to leave the peer set
 }
 
+// ProblemStarting is the RaftProgress.Problem of a server that has not opened its log yet.
+const ProblemStarting = "it is still starting"
+
 // CurrentProgress calls Progress. A nil status belongs to a server that has not opened its log yet.
 func (s *RaftStatus) CurrentProgress() RaftProgress {
 	switch {
 	case s == nil:
-		return RaftProgress{Problem: "it is still starting"}
+		return RaftProgress{Problem: ProblemStarting}
 	case s.Progress == nil:
 		return RaftProgress{}
 	}

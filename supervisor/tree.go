@@ -155,7 +155,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	if a := cfg.Settings.TLS.AutoEncrypt; a.Request || a.Introduce {
 		pool.DialUnverified = b.dialer.DialUnverified
 	}
-	pool.Gateways = b.gatewayDial()
+	pool.Gateways, pool.Cluster, pool.Datacenter = b.gatewayDial(), b.clusterID, cfg.Node.Datacenter
 	b.pool = client.NewPool(pool)
 	b.invoker = b.newInvoker()
 	b.follower = watch.New(b.invoker)

@@ -87,6 +87,14 @@ func (b *builder) knowsLeader(ctx context.Context, s messages.Server) bool {
 	return b.pool.KnowsLeader(ctx, s.Datacenter, b.locate(s.Datacenter, s.Addr.String()))
 }
 
+// clusterID returns the ID of this agent's cluster, or "".
+func (b *builder) clusterID() string {
+	if pool := b.lan.Load(); pool != nil {
+		return pool.Cluster
+	}
+	return ""
+}
+
 // removeSelf asks the leader to remove this server from the peer set.
 func (b *builder) removeSelf(ctx context.Context) error {
 	s := b.raft.Load()

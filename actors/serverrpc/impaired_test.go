@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
@@ -54,5 +57,39 @@ func TestStartingServerSendsAgentsAway(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want.Error()) {
 			t.Errorf("a write: %v, want %v", err, want)
 		}
+	}
+}
+
+// TestRequestsStayInTheirCluster connects while the server is starting, as an agent does when a wiped server returns at its address.
+func TestRequestsStayInTheirCluster(t *testing.T) {
+	for _, tt := range []struct {
+		name, own, theirs, datacenter string
+		rejected                      bool
+	}{
+		{"same_cluster", "a", "a", "dc1", false},
+		{"other_cluster", "a", "b", "dc1", true},
+		{"other_datacenter", "a", "b", "dc2", false},
+		{"earlier_release", "a", "", "dc1", false},
+		{"agent_without_a_cluster", "", "b", "dc1", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := startServer(t, nil)
+			s.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Datacenter: tt.datacenter, Cluster: func() string { return tt.own }})
+			defer s.pool.Close()
+			status := *s.status.Load()
+			s.status.Publish(nil)
+			if s.put(t.Context(), s.addr(), "v") == nil {
+				t.Error("a starting server has accepted a write")
+			}
+			status.Cluster = func() string { return tt.theirs }
+			s.status.Publish(&status)
+			if err := s.put(t.Context(), s.addr(), "v"); errors.As(err, new(*dispatch.Unsent)) != tt.rejected || (err != nil) != tt.rejected {
+				t.Errorf("a write: %v", err)
+			}
+			checked := s.pool.Check(t.Context(), s.addr(), time.Minute, false)
+			if c := s.pool.Diagnose(t.Context(), s.addr(), checked, false); (c.Cause == condition.ForeignCluster) != tt.rejected {
+				t.Errorf("the diagnosis: %+v", c)
+			}
+		})
 	}
 }

@@ -129,6 +129,9 @@ func (m forwardedMethod) NewReply() any { return m.newReply() }
 // ping shows that the server is alive, and reports whether agents should prefer another one.
 func (l *localMethods) ping(_ context.Context, args *wire.ProbeRequest, reply *wire.PingResponse) error {
 	*reply = wire.PingResponse{Problem: l.cfg.Status.Load().CurrentProgress().Problem, Padding: args.ResponsePadding()}
+	if id := l.cfg.Status.Load().ClusterID(); id != "" {
+		reply.Datacenter, reply.Cluster = l.cfg.Datacenter, id
+	}
 	return nil
 }
 

@@ -50,8 +50,9 @@ func (r *ProbeRequest) ResponsePadding() string {
 
 // PingResponse is the reply of Status.Ping. Consul's servers leave it empty.
 type PingResponse struct {
-	Problem string `codec:",omitempty"` // why agents should prefer another server
-	Padding string `codec:",omitempty"`
+	Problem             string `codec:",omitempty"` // why agents should prefer another server
+	Datacenter, Cluster string `codec:",omitempty"` // empty without a cluster ID
+	Padding             string `codec:",omitempty"`
 }
 
 // RaftStats is the reply of Status.RaftStats: the state of a server's raft log.

@@ -128,9 +128,12 @@ func (s *survey) extend(f fault, latest statusrpc.Condition, now time.Time) faul
 func (s *survey) blameServers(failed []row) (all []statusrpc.Condition) {
 	for _, t := range failed {
 		c := statusrpc.Condition{Cause: condition.ServerUnreachable, Subject: t.server.Name, Detail: t.fault.Detail}
-		if !s.client {
+		switch {
+		case t.fault.Cause == condition.ForeignCluster:
+			c = statusrpc.Condition{Cause: t.fault.Cause, Peer: t.server.Name, Detail: t.fault.Detail}
+		case !s.client:
 			c.Peer = t.server.Name
-		} else if t.fault.Cause == condition.ServerCertificateInvalid { // the servers report it
+		case t.fault.Cause == condition.ServerCertificateInvalid: // the servers report it
 			continue
 		}
 		all = append(all, c)

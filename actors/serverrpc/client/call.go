@@ -37,7 +37,7 @@ func (p *Pool) Call(ctx context.Context, address, method string, args wire.Reque
 	var s *stream
 	err := ctx.Err()
 	if err == nil {
-		s, err = p.stream(ctx, address)
+		s, err = p.checkedStream(ctx, address, method)
 	}
 	switch {
 	case err != nil && ctx.Err() != nil: // not Unsent: the requester gave up, so no other server is asked

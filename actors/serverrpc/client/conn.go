@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // maxIdleStreams is how many unused streams of a connection are kept open for later calls.
@@ -28,8 +29,9 @@ type serverConn struct {
 	mux    *frame.Mux
 	err    error
 
-	closedHere atomic.Bool // the pool has closed the connection, which was not broken
-	answered   atomic.Bool // the server has answered a call
+	closedHere atomic.Bool                       // the pool has closed the connection, which was not broken
+	answered   atomic.Bool                       // the server has answered a call
+	identity   atomic.Pointer[wire.PingResponse] // see checkServer; nil until it is known
 
 	// Guarded by Pool.mu.
 	users     int

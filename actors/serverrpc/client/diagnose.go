@@ -29,6 +29,9 @@ var (
 // Diagnose returns why this agent cannot connect to the server at address, or the zero value. err is the result of Check. fresh tests
 // a new connection instead, because an open one outlives a change of certificates.
 func (p *Pool) Diagnose(ctx context.Context, address string, err error, fresh bool) statusrpc.Condition {
+	if errors.Is(err, errForeign) {
+		return statusrpc.Condition{Cause: condition.ForeignCluster, Detail: err.Error()}
+	}
 	if fresh {
 		err = p.handshake(ctx, address)
 	}

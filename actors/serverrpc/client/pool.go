@@ -48,6 +48,10 @@ type Config struct {
 	// of the pool. Optional.
 	Lost func(address string)
 
+	// Cluster returns the ID of this agent's cluster, or "". Requests do not go to another cluster's servers in Datacenter. Optional.
+	Cluster    func() string
+	Datacenter string
+
 	// Memory is for large replies to requests that have no memory.Account. nil: they have no limit.
 	Memory *memory.Budget
 

@@ -38,6 +38,9 @@ func (p *Pool) Check(ctx context.Context, address string, silence time.Duration,
 	err := p.callUnlessSilent(ctx, address, silence, func(ctx context.Context) error {
 		return p.Call(ctx, address, "Status.Ping", wire.NewProbeRequest(padded), &pong)
 	})
+	if err == nil {
+		err = p.checkCluster(&pong)
+	}
 	if err == nil && pong.Problem != "" {
 		return fmt.Errorf("%w: %s", messages.ErrImpaired, pong.Problem)
 	}
