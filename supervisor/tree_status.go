@@ -6,15 +6,28 @@ import (
 	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func (b *builder) status() actor.Producer {
 	return status.New(status.Config{
 		Secure: b.cfg.Secure != nil,
 		Logger: b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
-		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot,
+		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
 		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Send: b.access(status.Name).ReportStatus,
 	})
+}
+
+func (b *builder) failedNodes() (nodes []*wire.Node) {
+	view := b.fsm.View()
+	_, checks := view.ChecksInState(nil, wire.HealthCritical, nil)
+	for _, check := range checks {
+		if check.CheckID == wire.SerfCheckID {
+			_, node := view.Node(nil, check.Node)
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // reporter returns the reporter for an actor's conditions.

@@ -25,9 +25,10 @@ type view struct {
 	lastBackup       time.Time
 	serversSilent    bool
 
-	raft      *raftView            // nil on a client agent
-	reports   *reports             // nil except on the leader
-	autopilot *wire.AutopilotState // nil except on the leader
+	raft        *raftView            // nil on a client agent
+	reports     *reports             // nil except on the leader
+	autopilot   *wire.AutopilotState // nil except on the leader
+	failedNodes []*wire.Node         // according to the catalog; nil except on the leader
 
 	result statusrpc.Snapshot
 }
@@ -47,6 +48,7 @@ func (v *view) compile() *statusrpc.Snapshot {
 	v.addMembers()
 	if v.raft != nil {
 		v.addPeers()
+		v.addForgotten()
 		v.addTolerance()
 	}
 	v.addCoverage()
@@ -185,6 +187,17 @@ func (v *view) addPeers() {
 		}
 	}
 	slices.SortFunc(status.Servers, func(a, b statusrpc.Server) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// addForgotten adds the failed nodes that are not members. Gossip forgets them when all servers restart.
+func (v *view) addForgotten() {
+	pool := messages.PoolView{Members: v.members}
+	for _, node := range v.failedNodes {
+		_, member := pool.Member(node.Node)
+		if !member && !slices.ContainsFunc(v.raft.peers, func(p messages.RaftServer) bool { return p.ID == node.ID }) {
+			v.add(node.Node, statusrpc.Condition{Cause: condition.AgentFailed, Detail: "it is in the catalog, but not in the gossip pool"})
+		}
+	}
 }
 
 // addTolerance is stricter than autopilot, which still counts a server whose certificate has expired or whose disk is full.

@@ -49,6 +49,9 @@ type Config struct {
 	Raft      *messages.Published[messages.RaftStatus]
 	Autopilot *messages.Published[wire.AutopilotState]
 
+	// FailedNodes returns the catalog's nodes whose serfHealth check is critical. Required on a server.
+	FailedNodes func() []*wire.Node
+
 	Conditions condition.Reporter
 	Gossip     ask.Address
 	Send       func(context.Context, *statusrpc.Report) (statusrpc.Receipt, error)
@@ -233,7 +236,7 @@ func (a *statusActor) view(now time.Time) *view {
 	}
 	if a.reports != nil {
 		a.reports.expire(len(v.members), now)
-		v.autopilot = a.cfg.Autopilot.Load()
+		v.autopilot, v.failedNodes = a.cfg.Autopilot.Load(), a.cfg.FailedNodes()
 	}
 	return v
 }

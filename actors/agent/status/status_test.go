@@ -73,7 +73,8 @@ func newDatacenter(t *testing.T) *datacenter {
 			return true
 		})
 		a.address, _ = actortest.Parent(t, sys, New(Config{
-			Logger: zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
+			FailedNodes: func() []*wire.Node { return nil },
+			Logger:      zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
 			Own: &a.own, LAN: &d.lan, Raft: &a.raft, Routes: new(messages.Published[messages.Routes]), Autopilot: new(messages.Published[wire.AutopilotState]),
 			Send: func(ctx context.Context, r *statusrpc.Report) (statusrpc.Receipt, error) {
 				if !server {
