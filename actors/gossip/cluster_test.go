@@ -317,3 +317,22 @@ func TestClientChoosesAmongAllServersOfAJoin(t *testing.T) {
 		t.Errorf("the client has adopted %q", got)
 	}
 }
+
+func TestRestartedClientKeepsTheSmallerClusterOfAMergedPool(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b1", "B"))
+		start(t, serverOn(at[2], "b2", "B", at[1]))
+		cfg := configOn(at[3], "c", "node", at[0])
+		cfg.DataDir = t.TempDir()
+		c := start(t, cfg)
+		time.Sleep(time.Minute)
+		a.join(t, b)
+		time.Sleep(5 * time.Minute)
+		c.kill(t)
+		time.Sleep(time.Minute)
+		at[3].down.Store(false)
+		c = start(t, cfg)
+		time.Sleep(time.Minute)
+		wantPool(t, c, "A", "a b1 b2 c")
+	})
+}

@@ -30,6 +30,7 @@
 package gossip
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"time"
@@ -321,7 +322,7 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	if restarted {
 		a.beforeRestart = membersBeforeRestart(a.cfg.View.Load(), a.cfg.NodeName)
 	}
-	a.snapshotPeers = lib.snapshotPeers
+	a.snapshotPeers, a.shared.cluster = lib.snapshotPeers, cmp.Or(a.shared.cluster, lib.storedCluster)
 	if lib.ranBefore {
 		a.rejoining = time.Now().Add(rejoinTime)
 	}

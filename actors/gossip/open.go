@@ -46,8 +46,9 @@ type library struct {
 	warnings     []string // for the operator
 
 	snapshotPeers snapshotPeers // peers of the previous process
-	ranBefore     bool          // its former peers may return to it, even if it left them
-	previous      []string      // a client agent's sample of them; see rejoinPrevious
+	storedCluster string
+	ranBefore     bool     // its former peers may return to it, even if it left them
+	previous      []string // a client agent's sample of them; see rejoinPrevious
 	rejoin        sync.Once
 	flusher       *snapshotFlusher // nil without a snapshot
 
@@ -137,7 +138,7 @@ func openFiles(p openOptions, lib *library) (stored keyring, err error) {
 		lib.warn(warning)
 		if data, err := os.ReadFile(snapshot); err == nil { // an error is fine here: there may be no snapshot yet
 			lib.snapshotPeers = parseSnapshotPeers(data, p.cfg.NodeName, p.cfg.RejoinAfterLeave)
-			lib.ranBefore = true
+			lib.ranBefore, lib.storedCluster = true, p.cfg.storedCluster()
 			for name, address := range lib.snapshotPeers {
 				lib.snapshotPeers[name] = p.cfg.joinAddress(name, address)
 			}

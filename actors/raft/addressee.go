@@ -43,9 +43,14 @@ func (a addressee) check(self addressee) error {
 	return nil
 }
 
+// wrongServerText identifies the error, which arrives as text if the receiver has noticed.
+const wrongServerText = "the server at this address has the node ID"
+
 func wrongServer(want, found string) error {
-	return fmt.Errorf("the server at this address has the node ID %s instead of %s", found, want)
+	return fmt.Errorf("%s %s instead of %s", wrongServerText, found, want)
 }
+
+func isWrongServer(err error) bool { return strings.Contains(err.Error(), wrongServerText) }
 
 func (n *node) addressee(id raft.ServerID) []byte {
 	return addressee{n.clusterID(), string(id)}.encode()

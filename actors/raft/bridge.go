@@ -51,13 +51,14 @@ type node struct {
 	writeErr   error                 // why the log could not be written while the node was opened
 	unwritable atomic.Pointer[error] // why the log cannot be written now; nil: it can
 
-	assessment  atomic.Pointer[assessment] // the monitor's latest
-	probeFailed atomic.Bool                // the last probe of the disk
-	fence       atomic.Pointer[fence]      // nil: no server is fenced off
-	announced   atomic.Pointer[role]       // see announce
-	cluster     atomic.Pointer[string]     // the cluster ID; nil until it is known
-	leaving     atomic.Bool                // see announceLeave
-	heartbeats  sync.RWMutex               // held for reading while the library handles a heartbeat, which its shutdown does not wait for
+	assessment  atomic.Pointer[assessment]     // the monitor's latest
+	probeFailed atomic.Bool                    // the last probe of the disk
+	fence       atomic.Pointer[fence]          // nil: no server is fenced off
+	announced   atomic.Pointer[role]           // see announce
+	cluster     atomic.Pointer[string]         // the cluster ID; nil until it is known
+	foreign     atomic.Pointer[foreignContact] // the latest; nil if there was none
+	leaving     atomic.Bool                    // see announceLeave
+	heartbeats  sync.RWMutex                   // held for reading while the library handles a heartbeat, which its shutdown does not wait for
 
 	requests chan any                // *messages.ApplyEntry, *messages.Barrier, *messages.AwaitEntries
 	pending  chan *pending           // passed to raft, in this order

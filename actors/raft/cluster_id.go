@@ -4,14 +4,18 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // A leader creates the cluster ID, and the other servers learn it from its messages. It is stored beside the log instead of in the
@@ -103,6 +107,24 @@ func (a *raftActor) advertiseCluster() {
 		tags = &messages.SetTags{Set: map[string]string{messages.ClusterTag: id}}
 	}
 	a.cfg.Gossip.Tell(tags)
+}
+
+// foreignContact is a Raft message from another cluster, which still has this server's address in its peer set.
+type foreignContact struct {
+	cluster string
+	at      time.Time
+}
+
+// foreignExpiry is longer than the library's backoff.
+const foreignExpiry = 15 * time.Second
+
+// conditions reports a recent contact. f may be nil.
+func (f *foreignContact) conditions() []statusrpc.Condition {
+	if f == nil || time.Since(f.at) > foreignExpiry {
+		return nil
+	}
+	detail := fmt.Sprintf("the cluster %q sends Raft messages to this server's address, so this server may have been one of its members", f.cluster)
+	return []statusrpc.Condition{{Cause: condition.ForeignCluster, Detail: detail}}
 }
 
 // chooseCluster makes a leader without a cluster ID poll its peers for one.

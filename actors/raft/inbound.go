@@ -50,6 +50,9 @@ func (n *node) accept(rpc raft.RPC) error {
 			return messages.ErrLogUnwritable
 		}
 	}
+	if own := n.clusterID(); to.cluster != "" && own != "" && to.cluster != own {
+		n.foreign.Store(&foreignContact{to.cluster, time.Now()})
+	}
 	if err := cmp.Or(to.check(addressee{n.clusterID(), n.cfg.NodeID}), n.fence.Load().check(rpc)); err != nil {
 		return err
 	}

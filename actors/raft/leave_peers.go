@@ -22,12 +22,25 @@ func (a *raftActor) prepareLeave(msg *messages.PrepareLeave) {
 	n := a.node
 	n.running.Go(func() {
 		err := n.announceLeave(n.stream.ctx)
-		if err == nil && n.role().leaderID == "" && votes(n.peers(), n.cfg.NodeID) && !n.soleVoter() {
+		if err == nil && votes(n.peers(), n.cfg.NodeID) && !n.soleVoter() && !n.awaitLeader() {
 			n.leaving.Store(false)
 			err = errors.New("there is no leader to remove this server from the peer set, so it would count as a failed voter; wait for a leader, or leave with -force")
 		}
 		msg.Settle(messages.Unit{}, err)
 	})
+}
+
+// awaitLeader reports whether a leader is known within pollTimeout. Another server that leaves may be transferring leadership.
+func (n *node) awaitLeader() bool {
+	expired := time.After(pollTimeout)
+	for status := n.cfg.Status.Load(); status.LeaderID == ""; status = n.cfg.Status.Load() {
+		select {
+		case <-status.Replaced:
+		case <-expired:
+			return false
+		}
+	}
+	return true
 }
 
 // announceLeave marks this server as leaving, unless the remaining voters would have no quorum. It blocks.

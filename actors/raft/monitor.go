@@ -244,7 +244,8 @@ func (a *raftActor) publishProgress() {
 }
 
 func (a *raftActor) reportConditions() {
-	if all := a.monitor.conditions(a.writeErr); !slices.Equal(all, a.conditions) {
+	all := append(a.monitor.conditions(a.writeErr), a.node.foreign.Load().conditions()...)
+	if !slices.Equal(all, a.conditions) {
 		a.conditions = all
 		a.cfg.Conditions.Set("monitor", all...)
 	}

@@ -50,14 +50,14 @@ func (n *node) noLeaderReason(expect int) string {
 	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.whyNoVote)
 }
 
-// whyNoVote returns why this candidate's requests to a voter fail, or "". It omits network errors, whose text changes each time.
-func (n *node) whyNoVote(id string) string {
+// whyNoVote returns why this candidate's requests to a voter fail, or nil. It replaces network errors, whose text changes each time.
+func (n *node) whyNoVote(id string) error {
 	_, err := n.transport.contacts.silence(id, n.raft.CurrentTerm())
 	switch {
 	case err == nil || n.raft.State() != raft.Candidate:
-		return ""
+		return nil
 	case strings.Contains(err.Error(), "tcp "):
-		err = errSilent
+		return errSilent
 	}
-	return "does not vote: " + err.Error()
+	return err
 }

@@ -48,7 +48,7 @@ func TestNoLeaderReason(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			e := bootstrapConfig{servers: tt.expect, self: "a", datacenter: "dc1"}
-			if got := e.noLeaderReason(tt.peers, &messages.PoolView{Members: tt.members}, func(string) string { return "" }); got != tt.want {
+			if got := e.noLeaderReason(tt.peers, &messages.PoolView{Members: tt.members}, func(string) error { return nil }); got != tt.want {
 				t.Errorf("noLeaderReason = %q\nwant             %q", got, tt.want)
 			}
 		})

@@ -72,11 +72,8 @@ func (n *node) collectLogEnds(msg *messages.RecoverPeers) {
 }
 
 func (r report) logEnd() logEnd {
-	switch {
-	case r.err != nil:
+	if r.err != nil {
 		return logEnd{err: r.err}
-	case r.stats.LastIndex == 0:
-		return logEnd{err: errEmptyLog}
 	}
 	return logEnd{term: r.stats.LastTerm, index: r.stats.LastIndex}
 }

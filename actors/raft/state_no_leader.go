@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -11,8 +10,8 @@ import (
 // noLeaderReason returns why no leader can be elected, and what to do about it. It
 // returns "" if enough voters are alive, because an election takes a moment. The LAN
 // pool shows which servers are alive; it needs five seconds to notice that a server has
-// failed. whyNoVote describes a live voter that does not take part in the election.
-func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messages.PoolView, whyNoVote func(id string) string) string {
+// failed. whyNoVote explains why a voter does not take part in the election.
+func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messages.PoolView, whyNoVote func(id string) error) string {
 	if pool == nil {
 		return ""
 	}
@@ -22,7 +21,9 @@ func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messa
 	var missing []string
 	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
 		name, why := voterStatus(p, pool)
-		why = cmp.Or(why, whyNoVote(p.ID))
+		if err := whyNoVote(p.ID); err != nil && (why == "" || isWrongServer(err)) {
+			why = "does not vote: " + err.Error()
+		}
 		if why != "" {
 			missing = append(missing, fmt.Sprintf("%s (%s) %s", name, p.Address, why))
 		}

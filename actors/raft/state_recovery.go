@@ -84,7 +84,10 @@ func planRecovery(self string, peers []messages.RaftServer, leader string, pool 
 
 // mayVote reports whether a server could take part in an election. One that is silent may, as long as gossip lists it as alive.
 func mayVote(s messages.RecoveryServer) bool {
-	return s.Problem == "" || s.Status == messages.MemberAlive && s.Problem != errEmptyLog.Error()
+	if s.Problem != "" {
+		return s.Status == messages.MemberAlive
+	}
+	return s.LastIndex > 0
 }
 
 // recoveryObjection returns why the plan must not be executed, for the operator; "" if
@@ -147,11 +150,11 @@ func aliveVoters(plan messages.RecoveryPlan) (all []string) {
 }
 
 // newPeers returns the peer set that results from a plan. The server that executes the
-// plan always gets a vote.
+// plan always gets a vote, and one with an empty log has none until it has caught up.
 func newPeers(plan messages.RecoveryPlan) (all []messages.RaftServer) {
 	for _, s := range plan.Servers {
 		if s.Keep {
-			all = append(all, messages.RaftServer{ID: s.ID, Address: s.Address, Voter: s.Voter || s.Self})
+			all = append(all, messages.RaftServer{ID: s.ID, Address: s.Address, Voter: s.Voter && mayVote(s) || s.Self})
 		}
 	}
 	return all

@@ -249,7 +249,7 @@ func (a *autopilotActor) peersRead(ctx actor.Context, msg *peersRead) {
 	now, status := time.Now(), a.cfg.Status.Load()
 	s := &situation{
 		self: a.cfg.NodeID, meta: a.cfg.NodeMeta, expect: a.cfg.Expect, conf: a.settings(), peers: msg.peers,
-		pool: a.servers(pool, msg.peers), history: a.history, silence: status.SilenceOf, now: now,
+		pool: a.servers(pool, msg.peers), members: pool.Members, history: a.history, silence: status.SilenceOf, now: now,
 	}
 	a.pool, a.peers = s.pool, s.peers
 	if a.leadership != nil {

@@ -18,6 +18,7 @@ type situation struct {
 	conf          wire.AutopilotConfig
 	peers         []messages.RaftServer // sorted by ID
 	pool          poolServers
+	members       []messages.Member // the whole LAN pool
 	history       *history
 	health        map[string]health
 	reports       map[string]stats         // from the last poll, by ID

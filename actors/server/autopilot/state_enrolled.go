@@ -19,7 +19,8 @@ func readEnrolled(roster enroll.Roster, pool *messages.PoolView, datacenter stri
 			members = append(members, m)
 		case m.Status == messages.MemberAlive && !roster.Revoked(m.Name, s.ID):
 			problems = append(problems, fmt.Sprintf("ignoring server %q (ID %q, %s): no server has enrolled with this name and node ID; "+
-				"if `consul credentials list` shows the name, remove it, then start the server with an empty data directory and a join token",
+				"stop it, remove its name if `consul credentials list` shows it, run `consul force-leave -prune` for it, "+
+				"and start it with an empty data directory and a join token",
 				m.Name, s.ID, s.Addr))
 		}
 	}

@@ -28,7 +28,15 @@ func (s *situation) excluded(
 	for _, member := range pool.Members {
 		server, ok := member.Server()
 		m := &poolServer{Server: server}
-		if !ok || !m.alive() || m.Datacenter != datacenter || sameAddress(addressOf(s.peers, m.ID), m.Addr) || s.history.recentlyRemoved(m.ID) {
+		if !ok || !m.alive() || m.Datacenter != datacenter {
+			continue
+		}
+		if pool.Foreign(server) {
+			detail := fmt.Sprintf("%s is in the gossip pool, but its cluster ID is %q instead of %q", m.describe(), m.Cluster, pool.Cluster)
+			all = append(all, statusrpc.Condition{Cause: condition.ForeignCluster, Peer: m.Name, Detail: detail})
+			continue
+		}
+		if sameAddress(addressOf(s.peers, m.ID), m.Addr) || s.history.recentlyRemoved(m.ID) {
 			continue
 		}
 		since, known := before[m.Name]
@@ -36,11 +44,7 @@ func (s *situation) excluded(
 			since = s.now
 		}
 		if outside[m.Name] = since; s.now.Sub(since) >= excludedAfter {
-			c := statusrpc.Condition{Cause: condition.ServerExcluded, Peer: m.Name, Detail: s.whyExcluded(m, problems), Since: since}
-			if s.newcomerPeers[m.ID].foreign {
-				c.Cause, c.Detail = condition.ForeignCluster, m.describe()+" is in the gossip pool, but has a different cluster ID"
-			}
-			all = append(all, c)
+			all = append(all, statusrpc.Condition{Cause: condition.ServerExcluded, Peer: m.Name, Detail: s.whyExcluded(m, problems), Since: since})
 		}
 	}
 	return all, outside

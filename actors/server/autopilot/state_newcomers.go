@@ -104,15 +104,22 @@ func (s *situation) isSeparate(id string, theirs peerSetAnswer) bool {
 	return len(theirs.peers) > 0
 }
 
-// outnumbered reports whether a newcomer has a separate peer set that is larger than
-// ours. Then our side is the one to give up.
+// outnumbered reports whether a newcomer has a separate peer set that is larger than ours. Then our side is the one to give up, unless
+// all client agents can tell the two apart by their cluster IDs.
 func (s *situation) outnumbered() bool {
 	for id, answer := range s.newcomerPeers {
-		if m := s.pool.byID[id]; m != nil && s.isNewcomer(m) && s.isSeparate(id, answer) && len(answer.peers) > len(s.peers) {
+		m := s.pool.byID[id]
+		larger := m != nil && s.isNewcomer(m) && s.isSeparate(id, answer) && len(answer.peers) > len(s.peers)
+		if larger && (!answer.foreign || slices.ContainsFunc(s.members, ignoresClusterID)) {
 			return true
 		}
 	}
 	return false
+}
+
+// ignoresClusterID reports whether a member is a running client agent of Consul or of a release before 0.6.0.
+func ignoresClusterID(m messages.Member) bool {
+	return m.Status == messages.MemberAlive && m.Tags["role"] == "node" && compareVersions(m.Tags[messages.VersionTag], "0.6.0-dev") < 0
 }
 
 // newcomerProblems returns why newcomers are not added. Each text names both sides.

@@ -61,10 +61,11 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 		other := c.Node(e.Others[0])
 		return n.Works() && other != nil && other != n && other.Works()
 	case story.Repoint:
-		return c.Shape.Neighbour && n.Works() && n.Vote == Voter && !n.Repointed
+		// An upgraded cluster has no ID until a leader has reached all its servers.
+		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && n.Works() && n.Vote == Voter && !n.Repointed
 	case story.Merge:
 		// An agent that has no cluster yet, or none any more, may choose either one.
-		return c.Shape.Neighbour && c.Faultless() && !c.has(func(n *Node) bool { return !n.Up || n.Empty || n.Previous })
+		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && c.Faultless() && !c.has(func(n *Node) bool { return !n.Up || n.Empty })
 	}
 	return e.Verb.IsFault() && n.Works()
 }
@@ -80,8 +81,6 @@ func (c *Cluster) breaksPreviousRelease(e story.Event) bool {
 	hasLeft := func(n *Node) bool { return !n.Name.IsClient() && (n.Left || n.Removed) }
 	switch e.Verb {
 	case story.Wipe: // an empty server votes in its predecessor's place
-		return true
-	case story.Repoint: // retry_join merges two clusters
 		return true
 	case story.BlockGossip: // followers without gossip depose the leader
 		return true

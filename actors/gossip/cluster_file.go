@@ -1,0 +1,33 @@
+package gossip
+
+import (
+	"os"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/messages/lib/durable"
+)
+
+// A client agent stores its cluster's ID, so that it chooses the same cluster after a restart if the pool contains two.
+
+// storedCluster returns "" if there is no file. An ID without a live server has no effect, so the content needs no check.
+func (c Config) storedCluster() string {
+	id, _ := os.ReadFile(c.file("cluster"))
+	return string(id)
+}
+
+func (a *gossipActor) setCluster(id string) {
+	if id == a.shared.cluster {
+		return
+	}
+	a.shared.cluster = id
+	if a.cfg.DataDir == "" || isServer(a.lib.self) {
+		return
+	}
+	path, log := a.cfg.file("cluster"), a.log
+	go func() { // the disk may hang
+		if err := durable.WriteFile(path, []byte(id), 0o644); err != nil {
+			log.Warn("cannot store the cluster ID", zap.Error(err))
+		}
+	}()
+}
