@@ -84,12 +84,12 @@ func TestCommandsOnTheWire(t *testing.T) {
 		{
 			name: "join", send: handshake + header("join", 2) + "\x82\xa8Existing\x91\xa1a\xa3WAN\xc2",
 			want: handshakeOK + ok2 + "\x81\xa3Num\x02",
-			lan:  []string{"JoinPool{Asked:{box:B} Addresses:[a] Replay:false}"},
+			lan:  []string{"JoinPool{Asked:{box:B} Addresses:[a] Replay:false Automatic:false}"},
 		},
 		{
 			name: "join_wan_fails_with_a_body", send: handshake + header("join", 2) + "\x82\xa8Existing\x91\xa1a\xa3WAN\xc3",
 			want: handshakeOK + "\x82\xa5Error\xacnobody there\xa3Seq\x02" + "\x81\xa3Num\x00",
-			wan:  []string{"JoinPool{Asked:{box:B} Addresses:[a] Replay:false}"},
+			wan:  []string{"JoinPool{Asked:{box:B} Addresses:[a] Replay:false Automatic:false}"},
 		},
 		{
 			name:  "join_wan_of_a_client",
