@@ -89,7 +89,7 @@ func checkCertificate(conn net.Conn, id string) error {
 // RequestVote implements raft.Transport. The library shares args between its requests.
 func (e *electorate) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	req := *args
-	req.Candidate = e.node.addressee(id)
+	req.Candidate = e.node.addressee(id) //nolint:staticcheck // see the top of the file
 	return e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
 		return e.NetworkTransport.RequestVote(id, route, &req, resp)
 	})

@@ -22,7 +22,7 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 func (e *electorate) appendInParts(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	begin := time.Now()
 	rest := *args
-	rest.Leader = e.node.addressee(id)
+	rest.Leader = e.node.addressee(id) //nolint:staticcheck // see addressee.go
 	for stored := 0; ; {
 		part := nextPart(&rest)
 		var answer raft.AppendEntriesResponse

@@ -38,11 +38,11 @@ func (n *node) accept(rpc raft.RPC) error {
 	formed := false // the request is for a vote, and not in a cluster's first election
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		to = decodeAddressee(req.Leader)
+		to = decodeAddressee(req.Leader) //nolint:staticcheck // see addressee.go
 	case *raft.InstallSnapshotRequest:
 		to = decodeAddressee(req.Leader)
 	case *raft.RequestVoteRequest:
-		to = decodeAddressee(req.Candidate)
+		to = decodeAddressee(req.Candidate) //nolint:staticcheck // see addressee.go
 		formed = to.cluster != "" || req.LastLogIndex > firstEntries
 	case *raft.RequestPreVoteRequest:
 		formed = req.LastLogIndex > firstEntries

@@ -63,6 +63,10 @@ func (a *raftActor) handleMonitor(msg any) {
 		a.takeSample(msg)
 	case *probeDone:
 		a.probeDone(msg)
+	case *clusterChosen:
+		a.clusterChosen(msg)
+	case *clusterLearned:
+		a.clusterLearned()
 	case *reachCompared:
 		msg.of.comparing, msg.of.outreached = false, msg.outreached
 	default:

@@ -159,10 +159,6 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.roleChanged(msg.now)
 	case *voterAnswered:
 		a.voterAnswered(msg)
-	case *clusterChosen:
-		a.clusterChosen(msg)
-	case *clusterLearned:
-		a.clusterLearned()
 	case *transferDone:
 		a.transferDone(msg)
 	case *retryHandover:

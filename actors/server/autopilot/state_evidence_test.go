@@ -67,7 +67,7 @@ func TestForgedGossipChangesNothing(t *testing.T) {
 		gossip := live("a") // a member refutes what others say about it
 		for _, name := range letters[1:] {
 			lies := []func(*messages.Member){
-				atAddressOf(pick()), withTag("id", strings.Repeat(pick(), 2)), withTag("read_replica", "1"), withTag("ft_fs", "1"),
+				named(pick()), atAddressOf(pick()), withTag("id", strings.Repeat(pick(), 2)), withTag("read_replica", "1"), withTag("ft_fs", "1"),
 			}
 			lies = slices.DeleteFunc(lies, func(func(*messages.Member)) bool { return r.IntN(3) > 0 })
 			if r.IntN(5) > 0 {
