@@ -37,10 +37,15 @@ func (a addressee) check(self addressee) error {
 	switch {
 	case a.id != "" && a.id != self.id:
 		return wrongServer(a.id, self.id)
-	case a.cluster != "" && self.cluster != "" && a.cluster != self.cluster:
+	case a.crossesClusters(self):
 		return fmt.Errorf("the server at this address belongs to the cluster %s instead of %s", self.cluster, a.cluster)
 	}
 	return nil
+}
+
+// crossesClusters reports whether both sides have a cluster ID, and the IDs differ.
+func (a addressee) crossesClusters(self addressee) bool {
+	return a.cluster != "" && self.cluster != "" && a.cluster != self.cluster
 }
 
 // wrongServerText identifies the error, which arrives as text if the receiver has noticed.

@@ -50,10 +50,11 @@ func (n *node) accept(rpc raft.RPC) error {
 			return messages.ErrLogUnwritable
 		}
 	}
-	if own := n.clusterID(); to.cluster != "" && own != "" && to.cluster != own {
+	self := addressee{n.clusterID(), n.cfg.NodeID}
+	if to.crossesClusters(self) {
 		n.foreign.Store(&foreignContact{to.cluster, time.Now()})
 	}
-	if err := cmp.Or(to.check(addressee{n.clusterID(), n.cfg.NodeID}), n.fence.Load().check(rpc)); err != nil {
+	if err := cmp.Or(to.check(self), n.fence.Load().check(rpc)); err != nil {
 		return err
 	}
 	if formed && n.raft.LastIndex() == 0 { // a configured node ID outlives the disk

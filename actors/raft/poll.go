@@ -27,9 +27,11 @@ func (r report) healthy() bool {
 
 func (r report) leaving() bool { return r.stats != nil && r.stats.Leaving }
 
-func (n *node) otherPeers() []messages.RaftServer {
-	return slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return p.ID == n.cfg.NodeID })
+func (n *node) withoutSelf(servers []messages.RaftServer) []messages.RaftServer {
+	return slices.DeleteFunc(servers, func(p messages.RaftServer) bool { return p.ID == n.cfg.NodeID })
 }
+
+func (n *node) otherPeers() []messages.RaftServer { return n.withoutSelf(n.peers()) }
 
 func (n *node) otherVoters() []messages.RaftServer {
 	return slices.DeleteFunc(n.otherPeers(), func(p messages.RaftServer) bool { return !p.Voter })
@@ -71,10 +73,9 @@ func (n *node) askAt(ctx context.Context, id, address string) report {
 		return report{err: err}
 	case stats.LastContact == "":
 		return report{err: errors.New("the server is starting or stopping")}
-	case stats.Self != nil && stats.Self.ID != id:
-		return report{err: wrongServer(id, stats.Self.ID)}
 	case stats.Self != nil:
-		if err := (addressee{cluster: n.clusterID()}).check(addressee{cluster: stats.Self.Cluster}); err != nil {
+		want, found := addressee{n.clusterID(), id}, addressee{stats.Self.Cluster, stats.Self.ID}
+		if err := want.check(found); err != nil {
 			return report{err: err}
 		}
 	}

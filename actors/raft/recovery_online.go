@@ -62,11 +62,10 @@ func (n *node) collectLogEnds(msg *messages.RecoverPeers) {
 		own := n.raft.Stats()
 		term, _ := strconv.ParseUint(own["last_log_term"], 10, 64)
 		index, _ := strconv.ParseUint(own["last_log_index"], 10, 64)
-		logEnds := map[string]logEnd{}
-		for id, r := range n.poll(n.stream.ctx, recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView())) {
+		logEnds := map[string]logEnd{n.cfg.NodeID: {term: term, index: index}}
+		for id, r := range n.poll(n.stream.ctx, n.withoutSelf(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))) {
 			logEnds[id] = r.logEnd()
 		}
-		logEnds[n.cfg.NodeID] = logEnd{term: term, index: index}
 		n.notify(&logEndsCollected{msg, logEnds})
 	})
 }
