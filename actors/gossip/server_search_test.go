@@ -163,7 +163,7 @@ func TestLacksServers(t *testing.T) {
 	}
 }
 
-// The server is down while another one leaves, so both retry_join and its snapshot still list that one.
+// The server is down while a peer leaves, so both retry_join and its snapshot still list that peer.
 func TestServerThatLeftIsNotDialled(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
 		cfg := configOn(at[0], "a", "consul", at[1], at[2])

@@ -63,8 +63,7 @@ func applyChange(actorCtx, termCtx context.Context, raft ask.Address, c change) 
 	return err
 }
 
-// pollServers asks all servers about their logs at the same time. It also asks those that are not in the peer set for a peer set of
-// their own. It runs on a goroutine.
+// pollServers requests all servers' Raft stats concurrently, and each newcomer's peer set. It runs on a goroutine.
 func pollServers(ctx context.Context, cfg Config, servers []messages.Server, peers []messages.RaftServer) pollResult {
 	r := pollResult{stats: make(map[string]stats, len(servers)+1), claimed: map[string]netip.AddrPort{}}
 	r.term, r.index = ownLog(cfg.Status.Load())
