@@ -229,8 +229,10 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
 	tags := b.tags()
-	if id := raft.StoredClusterID(cfg.DataDir); id != "" && cfg.Server && pool == messages.LAN {
-		tags[messages.ClusterTag] = id // before the first join; the raft actor keeps it up to date
+	if cfg.Server && pool == messages.LAN {
+		if id := raft.StoredClusterID(cfg.DataDir); id != "" {
+			tags[messages.ClusterTag] = id // before the first join; the raft actor keeps it up to date
+		}
 	}
 	if pool == messages.LAN && b.restarted {
 		tags[healthtag.Name] = healthtag.Starting // the local actor removes it

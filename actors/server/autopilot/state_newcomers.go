@@ -85,7 +85,7 @@ func (s *situation) mayJoin(id string) bool {
 	}
 	answer, asked := s.newcomerPeers[id]
 	if answer.knowsNoTokens() || answer.needsLeader {
-		return s.history.wasVoter(id) && s.reached(id)
+		return s.history.wasVoter(id) && s.reached(id) && !answer.foreign
 	}
 	return asked && answer.err == nil && !s.isSeparate(id, answer)
 }

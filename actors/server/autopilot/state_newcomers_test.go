@@ -27,6 +27,7 @@ func TestNewcomersWithAPeerSet(t *testing.T) {
 		{name: "gave_no_answer", own: map[string]peerSetAnswer{"dd": {err: errors.New("connection refused")}}, problem: "d"},
 		{name: "knows no tokens", own: map[string]peerSetAnswer{"dd": {err: errors.New("rpc error: " + wire.ErrNoACLsYet.Error())}}},
 		{name: "came_back_with_its_log", own: map[string]peerSetAnswer{"dd": {err: errors.New("rpc error: " + wire.ErrNoACLsYet.Error())}}, formerVoters: "d", want: "d-"},
+		{name: "came_back_with_another_clusters_log", own: map[string]peerSetAnswer{"dd": {err: wire.ErrNoACLsYet, foreign: true}}, formerVoters: "d"},
 		{name: "consul_came_back", own: map[string]peerSetAnswer{"dd": {err: context.DeadlineExceeded, needsLeader: true}}, formerVoters: "d", want: "d-"},
 		{name: "unknown_consul_has_a_log", own: map[string]peerSetAnswer{"dd": {err: context.DeadlineExceeded, needsLeader: true}}, problem: "d"},
 		{name: "starts", own: map[string]peerSetAnswer{"dd": {err: errors.New("rpc error: " + messages.ErrUnavailable.Error())}}},
