@@ -86,7 +86,7 @@ func (b *builder) newResolver() *aclresolver.Resolver {
 		NodeName:   b.cfg.Node.Name,
 		Options:    acl.Options{DefaultAllow: a.DefaultAllow(), KeyList: a.KeyListPolicy},
 		Tokens:     &b.tokens,
-		View:       b.fsm.View,
+		View:       b.fsm.ACLView,
 		Server:     b.cfg.Server,
 	}
 	if a.Trial && a.DefaultAllow() {
@@ -148,10 +148,10 @@ func (b *builder) rights() func(acl.Caller) acl.Rights {
 func (b *builder) allowing() func(acl.Caller) acl.Rights {
 	checked := aclresolver.New(aclresolver.Config{
 		Enabled: true, Tolerant: true, Server: true, Datacenter: b.cfg.Node.Datacenter, NodeName: b.cfg.Node.Name,
-		Options: acl.Options{DefaultAllow: true}, Tokens: &b.tokens, View: b.fsm.View,
+		Options: acl.Options{DefaultAllow: true}, Tokens: &b.tokens, View: b.fsm.ACLView,
 	})
 	return func(c acl.Caller) acl.Rights {
-		if b.fsm.View().SystemMetadata(nil, wire.SystemMetadataServerToken) == "" {
+		if b.fsm.ACLView().SystemMetadata(nil, wire.SystemMetadataServerToken) == "" {
 			return acl.Unrestricted(c) // no leader has had access control: there are no tokens
 		}
 		return checked.Rights(c)

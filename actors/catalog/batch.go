@@ -9,6 +9,7 @@ import (
 // ApplyBatch implements raft.BatchingFSM. The results are the same as those of Apply.
 // Where possible, the writes of several entries become visible together.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
+	f.forgetUnapplied()
 	results := make([]any, 0, len(logs))
 	for len(results) < len(logs) {
 		rest := logs[len(results):]

@@ -31,6 +31,8 @@ type FSM struct {
 	listener  atomic.Pointer[ask.Address] // the catalog actor, while it runs
 	restoring atomic.Bool
 
+	loggedACLs atomic.Pointer[state.Store] // see ACLView
+
 	// The fields below belong to raft's goroutine.
 	skipped      map[wire.MessageType]bool // unknown types that were reported already
 	chunks       chunks                    // of incomplete entries
@@ -39,6 +41,8 @@ type FSM struct {
 	restoreIndex uint64                    // log index at which the next restored snapshot takes effect
 	prepare      func(*state.Store)        // is called for each new store; may be nil
 	changesFile  changesFile
+
+	unappliedACLs []*raft.Log // see SetUnapplied
 }
 
 var _ raft.BatchingFSM = (*FSM)(nil)
@@ -72,6 +76,7 @@ func (f *FSM) Err() error {
 
 // Apply implements raft.FSM. It never panics.
 func (f *FSM) Apply(log *raft.Log) (result any) {
+	f.forgetUnapplied()
 	if err := f.Err(); err != nil {
 		return err
 	}

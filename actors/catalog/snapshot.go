@@ -113,6 +113,7 @@ func (f *FSM) replaceState(by *state.Store, result *restored) {
 	by.TakeOverAt(f.restoreIndex)
 	f.changesFile.read(f.restoreIndex, by)
 	f.store.Swap(by).Abandon()
+	f.buildLoggedACLs()
 	f.notify(result)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -258,7 +259,24 @@ func (n *node) startReplay() error {
 	if fsm, ok := n.cfg.FSM.(interface{ SetReplayEnd(index uint64) }); ok {
 		fsm.SetReplayEnd(last)
 	}
+	if fsm, ok := n.cfg.FSM.(interface{ SetUnapplied(iter.Seq[*raft.Log]) }); ok {
+		fsm.SetUnapplied(n.entriesAfterSnapshot)
+	}
 	return nil
+}
+
+// entriesAfterSnapshot yields the log entries that follow the latest snapshot. It stops at an error, which Raft's start then reports.
+func (n *node) entriesAfterSnapshot(yield func(*raft.Log) bool) {
+	var index uint64
+	if all, err := n.snapshots.List(); err == nil && len(all) > 0 {
+		index = all[0].Index
+	}
+	for index++; index <= n.replay.lastIndex; index++ {
+		entry := new(raft.Log)
+		if n.journal.GetLog(index, entry) != nil || !yield(entry) {
+			return
+		}
+	}
 }
 
 func (n *node) openTransport() {
