@@ -33,6 +33,7 @@ const (
 	AuthzAllowedHeaders Minor = 25
 	EarlyHeaderMutation Minor = 25
 	TrafficReports      Minor = 26 // the header_mutation filter, and histogram_emit_mode
+	NoSessionCache      Minor = 28 // disable_stateful_session_resumption
 	RoutingByJWT        Minor = 29 // clear_route_cache, and or_match
 	SourcedMetadata     Minor = 33
 	WasmFailurePolicy   Minor = 33

@@ -30,6 +30,8 @@ var downgrades = map[protoreflect.FullName]struct {
 	"envoy.config.rbac.v3.Permission":                     {envoyversion.SourcedMetadata, useMetadata},
 	"envoy.extensions.wasm.v3.PluginConfig":               {envoyversion.WasmFailurePolicy, useFailOpen},
 	"envoy.config.core.v3.Http1ProtocolOptions":           {envoyversion.IgnoredUpgrades, rejectUpgrades},
+
+	"envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext": {envoyversion.NoSessionCache, keepSessionCache},
 }
 
 // downgrade replaces the listeners and routes with ones that the proxy's version understands.
@@ -130,3 +132,8 @@ func useDNSType(cluster *clusterv3.Cluster, logical bool) {
 // rejectUpgrades leaves an old Envoy to respond with 403. Removing the Upgrade header in a filter would be unsafe: by then the codec
 // has stopped parsing, and forwards the rest of the connection as the request's body.
 func rejectUpgrades(m protoreflect.Message) { m.Clear(fieldOf(m, "ignore_http_11_upgrade")) }
+
+// keepSessionCache leaves an old Envoy to resume TLS 1.2 sessions by their ID. Its RBAC principals also match a resumed session.
+func keepSessionCache(m protoreflect.Message) {
+	m.Clear(fieldOf(m, "disable_stateful_session_resumption"))
+}

@@ -93,12 +93,17 @@ func (c *draft) fromMesh(leaf, protocol string) *corev3.TransportSocket {
 	return c.incomingTLS(protocol, c.meshTLS(leaf, rootsSecret))
 }
 
+// incomingTLS returns the downstream TLS for mesh clients. It never resumes a session, because Envoy would skip validating the client's
+// certificate: it would accept one that has expired since, and the principal in withURI would match none.
 func (c *draft) incomingTLS(protocol string, common *tlsv3.CommonTlsContext) *corev3.TransportSocket {
 	common.AlpnProtocols = proxy.ALPN[protocol]
 	if c.Mesh != nil && c.Mesh.TLS != nil {
 		common.TlsParams = withCurves(tlsParameters(c.Mesh.TLS.Incoming), c.Curves.Incoming)
 	}
-	return tlsSocket(&tlsv3.DownstreamTlsContext{CommonTlsContext: common, RequireClientCertificate: wrapperspb.Bool(true)})
+	return tlsSocket(&tlsv3.DownstreamTlsContext{
+		CommonTlsContext: common, RequireClientCertificate: wrapperspb.Bool(true), DisableStatefulSessionResumption: true,
+		SessionTicketKeysType: &tlsv3.DownstreamTlsContext_DisableStatelessSessionResumption{DisableStatelessSessionResumption: true},
+	})
 }
 
 // toMesh returns the upstream TLS for instances with one of the identities.
