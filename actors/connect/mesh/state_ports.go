@@ -181,24 +181,28 @@ func portsOf(all *proxy.Instances) map[string]*portInstances {
 	})
 }
 
-// implicitPorts returns an implicit upstream for each of a service's named ports, except the default port and ports with
-// a listener.
+// implicitPorts returns an implicit upstream for each of a service's named ports, except the default port. That includes ports with
+// a listener: connections to their numbers would otherwise reach the default port.
 func (res *watchResults) implicitPorts(snap *proxy.Snapshot, base *wire.Upstream, instances *proxy.Instances) (all []*proxy.Upstream) {
 	for name, found := range portsOf(instances) {
-		type inputs struct {
-			base *wire.Upstream
-			port string
-		}
-		settings := cached(res, inputs{base, name}, func() *wire.Upstream {
-			return &wire.Upstream{DestinationName: base.DestinationName, DestinationPort: name, Config: base.Config, MeshGateway: base.MeshGateway}
-		})
-		id, registered := upstreamID(settings), snap.Service.Proxy.Upstreams
-		if i := slices.IndexFunc(registered, func(u wire.Upstream) bool { return upstreamID(&u) == id }); i >= 0 {
-			settings = &registered[i]
-		}
-		if found.defaults == len(found.instances.Nodes) || !wire.ValidMeshPortName(name) || hasListener(settings) {
+		if found.defaults == len(found.instances.Nodes) || !wire.ValidMeshPortName(name) {
 			continue
 		}
+		id := upstreamID(&wire.Upstream{DestinationName: base.DestinationName, DestinationPort: name})
+		from, registered := base, snap.Service.Proxy.Upstreams
+		if i := slices.IndexFunc(registered, func(u wire.Upstream) bool { return upstreamID(&u) == id }); i >= 0 {
+			from = &registered[i]
+		}
+		if from != base && hasListener(from) {
+			id += "&transparent" // the listener's upstream has the plain ID
+		}
+		type inputs struct {
+			from *wire.Upstream
+			port string
+		}
+		settings := cached(res, inputs{from, name}, func() *wire.Upstream {
+			return &wire.Upstream{DestinationName: base.DestinationName, DestinationPort: name, Config: from.Config, MeshGateway: from.MeshGateway}
+		})
 		if u := res.upstream(snap, id, settings); u != nil && u.Port != nil {
 			u.Implicit, u.Addressed = true, instances
 			all = append(all, u)

@@ -116,12 +116,15 @@ func TestDefaultPortChangesDuringRollout(t *testing.T) {
 }
 
 func TestImplicitPortKeepsItsSettings(t *testing.T) {
-	sidecars := withDefaults("http")
-	res := resultsOf(map[dependency]any{chainOf{service: "db", in: "dc1"}: chainWith(), instancesOf{service: "db", datacenter: "dc1"}: sidecars})
-	snap := sidecarWith(wire.Upstream{DestinationName: "db", DestinationPort: "metrics"})
-	snap.Roots = &wire.IndexedCARoots{}
-	if all := res.implicitPorts(snap, &wire.Upstream{DestinationName: "db"}, sidecars); len(all) != 1 || all[0].Settings != &snap.Service.Proxy.Upstreams[0] {
-		t.Errorf("the upstreams %s do not have the registered settings", idsOf(all))
+	for listener, id := range map[int]string{0: "db?port=metrics", 9000: "db?port=metrics&transparent"} {
+		sidecars := withDefaults("http")
+		res := resultsOf(map[dependency]any{chainOf{service: "db", in: "dc1"}: chainWith(), instancesOf{service: "db", datacenter: "dc1"}: sidecars})
+		snap := sidecarWith(wire.Upstream{DestinationName: "db", DestinationPort: "metrics", LocalBindPort: listener, Config: map[string]any{"own": true}})
+		snap.Roots = &wire.IndexedCARoots{}
+		all := res.implicitPorts(snap, &wire.Upstream{DestinationName: "db"}, sidecars)
+		if len(all) != 1 || all[0].ID != id || all[0].Settings.Config["own"] == nil || hasListener(all[0].Settings) {
+			t.Errorf("the upstreams are %s, want %s with the registered settings and no listener", idsOf(all), id)
+		}
 	}
 }
 
