@@ -171,7 +171,7 @@ func endpointOf(plan *activePlan, upstream string, to *extension.Target) (*authz
 	if !ok || target == nil {
 		return nil, errNoRoute
 	}
-	instance := target.Pool.Pick(choiceOf(route, target))
+	instance := target.Pool.Pick(choiceOf(route, target, 0))
 	if instance == nil {
 		return nil, errUnhealthy
 	}

@@ -129,14 +129,11 @@ func (a *activePlan) minTLSVersion(t *traffic.ServerTLS) uint16 {
 	return version
 }
 
-// keepWhileExported ties a cluster peer's TCP connection to the target of the exported service.
-func (p *sidecar) keepWhileExported(c net.Conn, gateway, server, target string) {
+// keepWhileHealthy ties an HTTP connection through a mesh gateway to its instance's health, because the caller's proxy would keep
+// sending new requests on it. While no other instance could take them, the connection stays open.
+func (p *sidecar) keepWhileHealthy(c net.Conn, gateway, server, instance string) {
 	p.keepWhile(c, func(now *activePlan) bool {
-		l := now.Listeners[gateway]
-		if l == nil {
-			return false
-		}
-		route := l.SNIRoutes.For(server)
-		return route != nil && route.ExportedTarget == target
+		route := now.sniRoute(gateway, server)
+		return !route.Local || !route.Target.Pool.Replaces(instance)
 	})
 }

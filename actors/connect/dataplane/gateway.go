@@ -135,5 +135,5 @@ func (p *sidecar) serveLinkedService(gateway string, e *traffic.LinkedService, c
 		return
 	}
 	metrics := p.stats.through(p.stats.tcp, e, p.active.Load().Datacenter)
-	p.proxyTCPFrom(c, from.id, service, metrics, e.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(e.Route(), e.Target) })
+	p.proxyTCPFrom(c, from.id, service, metrics, e.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(c, e.Route(), e.Target) })
 }

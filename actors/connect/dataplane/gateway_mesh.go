@@ -2,10 +2,12 @@ package dataplane
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -20,23 +22,38 @@ import (
 // routeBySNI forwards a mesh gateway's connection by its SNI. If the gateway must terminate TLS itself, it returns the connection
 // instead.
 func (p *sidecar) routeBySNI(listener string, gateway *traffic.GatewayListener, c net.Conn) net.Conn {
-	c, name, err := p.readServerName(c)
+	c, hello, err := p.readHello(c)
+	name := hello.server
 	switch route := gateway.SNIRoutes.For(name); {
 	case errors.Is(err, io.EOF): // the gateway's health check sends nothing
 	case err != nil:
 		p.log.Debug("closed a connection that does not begin with TLS", zap.Stringer("from", c.RemoteAddr()), zap.Error(err))
+	case route != nil && route.Export != nil:
+		p.outbound(func(now *activePlan) *traffic.Upstream { return now.sniRoute(listener, name).Export }, c)
 	case route != nil:
-		if route.ExportedTarget != "" { // other routes come and go with their instances
-			p.keepWhileExported(c, listener, name, route.ExportedTarget)
-		}
 		metrics := p.stats.tcp.with("mesh_gateway_local", "", "", "", "")
-		p.proxyTCP(c, metrics, meter.Key{}, route.Target.SNI, func() (net.Conn, func(), error) { return p.connectTo(route.Route, route.Target) })
+		p.proxyTCP(c, metrics, meter.Key{}, route.Target.SNI, func() (net.Conn, func(), error) {
+			// The source address is not hashed: it may be another gateway's, for a whole datacenter.
+			conn, instance, end, err := p.connectToInstance(route.Route, route.Target, 0)
+			if err == nil && hello.http {
+				p.keepWhileHealthy(c, listener, name, instance.Address)
+			}
+			return conn, end, err
+		})
 	case gateway.Match(name) != nil:
 		return c
 	default:
 		p.log.Debug("closed a connection: no route matches its SNI", zap.Stringer("from", c.RemoteAddr()), zap.String("name", name))
 	}
 	return nil
+}
+
+// sniRoute returns a listener's route for a server name, or an empty one if none matches.
+func (a *activePlan) sniRoute(gateway, server string) *traffic.SNIRoute {
+	if l := a.Listeners[gateway]; l != nil {
+		return cmp.Or(l.SNIRoutes.For(server), &traffic.SNIRoute{})
+	}
+	return &traffic.SNIRoute{}
 }
 
 // forwardExported forwards a cluster peer's request. The service's proxy reads the caller from X-Forwarded-Client-Cert and
@@ -56,32 +73,38 @@ var (
 	errNameRead       = errors.New("handshake stopped after reading the server name")
 )
 
-// readServerName returns the client's SNI, and a connection that replays the bytes already read.
-func (p *sidecar) readServerName(c net.Conn) (net.Conn, string, error) {
-	done, ok := p.beginHandshake(c)
-	if !ok {
-		return c, "", errManyHandshakes
-	}
-	defer done()
-	return peekServerName(c)
+// clientHello holds the parts of a ClientHello that routing depends on.
+type clientHello struct {
+	server string // the SNI
+	http   bool   // it offers HTTP through ALPN
 }
 
-// peekServerName is readServerName without the handshake limit.
-func peekServerName(c net.Conn) (_ net.Conn, name string, err error) {
+// readHello returns the client's ClientHello, and a connection that replays the bytes already read.
+func (p *sidecar) readHello(c net.Conn) (net.Conn, clientHello, error) {
+	done, ok := p.beginHandshake(c)
+	if !ok {
+		return c, clientHello{}, errManyHandshakes
+	}
+	defer done()
+	return peekHello(c)
+}
+
+// peekHello is readHello without the handshake limit.
+func peekHello(c net.Conn) (_ net.Conn, hello clientHello, err error) {
 	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	defer c.SetReadDeadline(time.Time{}) //nolint:errcheck // fails only on a broken connection
 	var read bytes.Buffer
 	err = tls.Server(readOnlyConn{c, io.TeeReader(io.LimitReader(c, maxHelloBytes), &read)}, &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			name = hello.ServerName
+		GetConfigForClient: func(info *tls.ClientHelloInfo) (*tls.Config, error) {
+			hello = clientHello{info.ServerName, slices.Contains(info.SupportedProtos, "h2") || slices.Contains(info.SupportedProtos, "http/1.1")}
 			return nil, errNameRead
 		},
 	}).Handshake()
 	if errors.Is(err, errNameRead) {
 		err = nil
 	}
-	return &replayConn{c, io.MultiReader(&read, c)}, name, err
+	return &replayConn{c, io.MultiReader(&read, c)}, hello, err
 }
 
 // maxHelloBytes limits the size of a ClientHello, as in Envoy.

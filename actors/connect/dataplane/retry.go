@@ -14,8 +14,7 @@ import (
 
 // send sends a request, retrying on other instances as the route's retry policy allows.
 func (p *sidecar) send(x *exchange, r *http.Request, route *traffic.Route, target *traffic.Target, hash uint64) (*reply, error) {
-	choice := choiceOf(*route, target)
-	choice.Hash = hash
+	choice := choiceOf(*route, target, hash)
 	instance := target.Pool.Pick(choice)
 	if instance == nil {
 		return nil, errUnhealthy

@@ -230,7 +230,7 @@ func (p *sidecar) outbound(find upstreamFinder, c net.Conn) {
 		next := find(now)
 		return next != nil && next.ID == id && next.LeadsTo(primary) && now.Enforced.Upstreams[id] == nil
 	})
-	connect := p.checked(c, outboundChecks, func() (net.Conn, func(), error) { return p.connectTo(route, target) })
+	connect := p.checked(c, outboundChecks, func() (net.Conn, func(), error) { return p.connectTo(c, route, target) })
 	if why := now.Enforced.Upstreams[u.ID]; why != nil {
 		connect = rejecting(why)
 	}
@@ -250,14 +250,21 @@ type notConnected struct{ error }
 // Unwrap returns the cause.
 func (e notConnected) Unwrap() error { return e.error }
 
-// connectTo connects to one of a target's instances, trying others on failure. end must be called when the connection has closed.
-func (p *sidecar) connectTo(route traffic.Route, target *traffic.Target) (conn net.Conn, end func(), err error) {
+// connectTo connects a client to one of a target's instances, trying others on failure. end must be called when the connection has closed.
+func (p *sidecar) connectTo(client net.Conn, route traffic.Route, target *traffic.Target) (conn net.Conn, end func(), err error) {
+	source, _, _ := net.SplitHostPort(client.RemoteAddr().String())
+	conn, _, end, err = p.connectToInstance(route, target, traffic.ConnectionHash(route.Balancer, source))
+	return conn, end, err
+}
+
+// connectToInstance is connectTo with a given hash, and also returns the instance.
+func (p *sidecar) connectToInstance(route traffic.Route, target *traffic.Target, hash uint64) (conn net.Conn, _ *traffic.Instance, end func(), err error) {
 	if target == nil {
-		return nil, nil, errNoRoute
+		return nil, nil, nil, errNoRoute
 	}
 	leave, ok := target.Breaker.Acquire(p.ctx.Done())
 	if !ok {
-		return nil, nil, errOverloaded
+		return nil, nil, nil, errOverloaded
 	}
 	defer func() {
 		if err != nil {
@@ -265,10 +272,10 @@ func (p *sidecar) connectTo(route traffic.Route, target *traffic.Target) (conn n
 		}
 	}()
 	err = errUnhealthy
-	for choice := choiceOf(route, target); len(choice.Exclude) < maxTries; {
+	for choice := choiceOf(route, target, hash); len(choice.Exclude) < maxTries; {
 		instance := target.Pool.Pick(choice)
 		if instance == nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
 		begun := time.Now()
 		conn, err = p.dial(p.ctx, target, instance.Address)
@@ -278,16 +285,16 @@ func (p *sidecar) connectTo(route traffic.Route, target *traffic.Target) (conn n
 		}
 		if err == nil {
 			gone := instance.Begin()
-			return conn, func() { gone(); leave() }, nil
+			return conn, instance, func() { gone(); leave() }, nil
 		}
 		choice.Exclude = append(choice.Exclude, instance)
 	}
-	return nil, nil, err
+	return nil, nil, nil, err
 }
 
 // choiceOf returns the load balancing inputs for a target.
-func choiceOf(route traffic.Route, target *traffic.Target) traffic.Choice {
-	return traffic.Choice{Balancer: route.Balancer, Random: rand.IntN, Now: time.Now(), Turn: target.Turn()}
+func choiceOf(route traffic.Route, target *traffic.Target, hash uint64) traffic.Choice {
+	return traffic.Choice{Balancer: route.Balancer, Hash: hash, Random: rand.IntN, Now: time.Now(), Turn: target.Turn()}
 }
 
 // dial connects to an instance and verifies its identity, offering protocols through ALPN.

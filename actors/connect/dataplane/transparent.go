@@ -30,8 +30,9 @@ func (p *sidecar) redirected(c net.Conn, web *httpServer) {
 	if to := redirects.Find(from.original); to.Names != nil || to.Hosts != nil {
 		opened := peek(c)
 		if c = opened; speaksTLS(opened, p.cfg.headerTimeout()) {
-			c, dialed.server, _ = peekServerName(opened)
-			dialed.tls = true
+			var hello clientHello
+			c, hello, _ = peekHello(opened)
+			dialed.server, dialed.tls = hello.server, true
 		}
 	}
 	to := dialed.redirect(p.active.Load())

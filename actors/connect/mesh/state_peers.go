@@ -104,7 +104,15 @@ func (res *watchResults) addPeering(snap *proxy.Snapshot) {
 func (res *watchResults) export(snap *proxy.Snapshot, service string, peers []*proxy.Peer) {
 	type exported struct{ service string }
 	u := res.upstream(snap, service, cached(res, exported{service}, func() *wire.Upstream { return &wire.Upstream{DestinationName: service} }))
-	if u == nil || !slices.ContainsFunc(slices.Collect(maps.Values(u.Targets)), func(t *proxy.Target) bool { return t.Instances != nil && len(t.Instances.Nodes) > 0 }) {
+	if u == nil {
+		return
+	}
+	for id, t := range u.Chain.Targets {
+		if t.Peer != "" { // imported services are not re-exported
+			u.Targets[id] = &proxy.Target{Instances: noInstances}
+		}
+	}
+	if !slices.ContainsFunc(slices.Collect(maps.Values(u.Targets)), func(t *proxy.Target) bool { return t.Instances != nil && len(t.Instances.Nodes) > 0 }) {
 		return
 	}
 	if proxy.IsHTTP(u.Chain.Protocol) {

@@ -34,6 +34,20 @@ func TestImplicitImports(t *testing.T) {
 	}
 }
 
+func TestImportsAreNotReexported(t *testing.T) {
+	some := &proxy.Instances{Nodes: wire.CheckServiceNodes{{Service: &wire.NodeService{}}}}
+	res := resultsOf(map[dependency]any{
+		chainOf{service: "db", in: "dc1"}: chainWith(&wire.DiscoveryTarget{ID: "ours", Service: "db"}, &wire.DiscoveryTarget{ID: "theirs", Service: "db", Peer: "p"}),
+		peersOf{}:                         &[]*proxy.Peer{{Name: "p"}}, importedInstancesOf{"db", "p"}: some, instancesOf{service: "db", datacenter: "dc1"}: some,
+	})
+	snap := sidecarWith()
+	snap.Mesher = &proxy.MeshGateway{}
+	res.export(snap, "db", nil)
+	if all := snap.Upstreams[0].Targets; all["ours"].Instances != some || all["theirs"].Peer != nil || len(all["theirs"].Instances.Nodes) > 0 {
+		t.Errorf("the targets are %+v and %+v", all["ours"], all["theirs"])
+	}
+}
+
 // TestLatestGateways makes a federating gateway choose between a datacenter's direct response and its federation state.
 func TestLatestGateways(t *testing.T) {
 	at := func(index uint64) *proxy.Instances {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // Cookie is set on a client so that its later requests reach the same instance.
@@ -30,14 +32,27 @@ func Hash(lb *api.LoadBalancer, r *Request, source string, fresh func() string) 
 		if !found {
 			continue
 		}
-		f := fnv.New64a()
-		_, _ = f.Write([]byte(value))
-		hash = cmp.Or(mix((hash<<1|hash>>63)^f.Sum64()), 1) // depends on the order of the policies
+		hash = addHash(hash, value)
 		if p.Terminal {
 			break
 		}
 	}
 	return hash, missing
+}
+
+// ConnectionHash is Hash for a TCP connection from a source address.
+func ConnectionHash(lb *api.LoadBalancer, source string) uint64 {
+	if source == "" || !proxy.HashesSource(lb) {
+		return 0
+	}
+	return addHash(0, source)
+}
+
+// addHash combines a hash with a value. The result is not 0, and depends on the order of the values.
+func addHash(hash uint64, value string) uint64 {
+	f := fnv.New64a()
+	_, _ = f.Write([]byte(value))
+	return cmp.Or(mix((hash<<1|hash>>63)^f.Sum64()), 1)
 }
 
 // hashed returns the value that a policy hashes. found is false if the request lacks it.

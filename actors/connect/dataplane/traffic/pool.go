@@ -77,6 +77,11 @@ func newTargetPool(t *proxy.Target, datacenter string, onlyPassing bool, checks 
 // Empty reports whether there is no healthy instance.
 func (p *Pool) Empty() bool { return len(p.all) == 0 }
 
+// Replaces reports whether the pool has healthy instances, and none of them has an address.
+func (p *Pool) Replaces(address string) bool {
+	return !p.Empty() && !slices.ContainsFunc(p.all, func(w weighted) bool { return w.Address == address })
+}
+
 // Addresses returns the healthy instances' addresses.
 func (p *Pool) Addresses() (all []string) {
 	for _, w := range p.all {

@@ -21,8 +21,9 @@ type SNIRoutes map[string]*SNIRoute
 type SNIRoute struct {
 	Route  Route
 	Target *Target
+	Local  bool // the target holds the instances of a service in this datacenter
 
-	ExportedTarget string // the target's ID, if the route leads to an exported service
+	Export *Upstream // replaces the other fields if the route leads to an exported service
 }
 
 // For returns the route for a server name, or nil. The longest wildcard wins.
@@ -48,7 +49,8 @@ func (p *Plan) addMeshGateway(settings proxy.Gateway) {
 	}
 	for _, s := range p.Mesher.Services {
 		for _, pool := range p.Pools(s.Name, &s.Backend) {
-			gl.SNIRoutes[identity.Fold(pool.SNI)] = p.newSNIRoute(proxy.SNIRoute{Pool: pool}, s.Resolver, settings)
+			route := p.newSNIRoute(proxy.SNIRoute{Pool: pool}, s.Resolver, settings)
+			gl.SNIRoutes[identity.Fold(pool.SNI)], route.Local = route, true
 		}
 	}
 	for _, to := range p.SNIRoutes() {
@@ -58,7 +60,7 @@ func (p *Plan) addMeshGateway(settings proxy.Gateway) {
 		}
 	}
 	for _, e := range p.Mesher.Exports {
-		p.addExport(gl, e, settings)
+		p.addExport(gl, e)
 	}
 	p.Listeners[meshListenerName] = gl
 }
@@ -75,7 +77,7 @@ func (e *Export) Admits(id *url.URL) bool {
 }
 
 // addExport adds a filter chain for an exported HTTP service, or an SNI route for an exported TCP service.
-func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export, settings proxy.Gateway) {
+func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export) {
 	u, names := p.Upstream(e.Upstream), make([]string, len(e.Names))
 	for i, name := range e.Names {
 		names[i] = identity.Fold(name)
@@ -86,14 +88,10 @@ func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export, settings proxy.Ga
 		})
 		return
 	}
-	node := u.Chain.Nodes[u.Chain.StartNode]
-	to := u.Chain.Targets[node.Resolver.Target]
-	if to.Peer != "" {
-		return // imported services are not re-exported
+	route := &SNIRoute{Export: p.Upstreams[u.ID]}
+	for _, t := range route.Export.targets {
+		t.External = &ExternalOptions{Link: &wire.GatewayService{}} // the gateway adds no TLS
 	}
-	pool := proxy.Pool{SNI: "exported~" + to.SNI, Instances: u.Targets[to.ID].Instances, OnlyPassing: to.Subset.OnlyPassing}
-	route := p.newSNIRoute(proxy.SNIRoute{Pool: pool}, &api.ServiceResolverConfigEntry{ConnectTimeout: to.ConnectTimeout}, settings)
-	route.Route.Balancer, route.ExportedTarget = nodeBalancer(node), to.ID
 	for _, name := range names {
 		gl.SNIRoutes[name] = route
 	}

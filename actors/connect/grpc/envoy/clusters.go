@@ -19,21 +19,26 @@ import (
 // chainClusters adds a cluster and its endpoints for each resolver in a chain. A resolver with failover gets an aggregate
 // cluster, which uses its first member that has a healthy instance.
 func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
+	c.resolverClusters(u, s, clusterOf(u), true)
+}
+
+// resolverClusters is chainClusters with custom cluster names. Without withTLS, connections are forwarded unchanged.
+func (c *draft) resolverClusters(u *proxy.Upstream, s *upstreamSettings, nameOf func(target string) string, withTLS bool) {
 	for _, node := range u.Chain.Nodes {
 		if node.Resolver == nil {
 			continue
 		}
-		name := clusterOf(u)(node.Resolver.Target)
+		name := nameOf(node.Resolver.Target)
 		if name == "" || !c.takeCluster(name, clusterRank(u, node.Resolver.Target)) {
 			continue
 		}
 		if node.Resolver.Failover == nil {
-			c.targetCluster(u, s, name, node, node.Resolver.Target)
+			c.targetCluster(u, s, name, node, node.Resolver.Target, withTLS)
 			continue
 		}
 		var clusters, lastResorts []string
 		for i, id := range append([]string{node.Resolver.Target}, node.Resolver.Failover.Targets...) {
-			if clusterOf(u)(id) == "" {
+			if nameOf(id) == "" {
 				continue
 			}
 			cluster := failoverName(i, name)
@@ -42,7 +47,7 @@ func (c *draft) chainClusters(u *proxy.Upstream, s *upstreamSettings) {
 			} else {
 				clusters = append(clusters, cluster)
 			}
-			c.targetCluster(u, s, cluster, node, id)
+			c.targetCluster(u, s, cluster, node, id, withTLS)
 		}
 		clusters = append(clusters, lastResorts...)
 		c.addShared(&u.Chain.Derived, Cluster, name, strings.Join(clusters, " "), func() proto.Message {
@@ -101,17 +106,12 @@ func clusterOf(u *proxy.Upstream) func(target string) string {
 }
 
 // targetCluster adds a target's cluster and endpoints.
-func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string) {
-	if u.Chain.Targets[id].Peer != "" {
-		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain))
-	} else {
-		c.ownCluster(u, s, name, node, id, true)
-	}
-}
-
-// ownCluster is targetCluster for a target in this mesh. Without withTLS, connections are forwarded unchanged.
-func (c *draft) ownCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string, withTLS bool) {
+func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string, withTLS bool) {
 	to := u.Chain.Targets[id]
+	if to.Peer != "" {
+		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain))
+		return
+	}
 	type inputs struct {
 		settings string
 		variant
@@ -124,7 +124,9 @@ func (c *draft) ownCluster(u *proxy.Upstream, s *upstreamSettings, name string, 
 		}
 		if withTLS {
 			common := c.meshTLS(leafSecret, rootsSecret, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
-			common.AlpnProtocols = u.PortALPN(id)
+			if port := u.PortALPN(id); port != nil { // it replaces Envoy's default, by which mesh gateways recognize HTTP
+				common.AlpnProtocols = append(port, httpALPN(s.protocolOf(u.Chain))...)
+			}
 			cluster.TransportSocket = c.outgoingTLS(to.SNI, common)
 		}
 		setLBPolicy(cluster, node.LoadBalancer)
@@ -134,6 +136,12 @@ func (c *draft) ownCluster(u *proxy.Upstream, s *upstreamSettings, name string, 
 		return cluster
 	}, name)
 	c.endpoints(name, u.Targets[id], to.Subset.OnlyPassing)
+}
+
+// httpALPN returns the one ALPN value that a cluster with a protocol speaks, or nil for TCP.
+func httpALPN(protocol string) []string {
+	all := proxy.ALPN[protocol]
+	return all[:min(len(all), 1)]
 }
 
 // instanceCluster returns a cluster that gets its endpoints through EDS.

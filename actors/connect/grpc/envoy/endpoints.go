@@ -23,6 +23,8 @@ func (c *draft) endpoints(cluster string, t *proxy.Target, onlyPassing bool) {
 		onlyPassing bool
 		health      corev3.HealthStatus
 		near        wire.Locality
+		gateways    *proxy.Instances
+		failures    string
 	}
 	switch {
 	case t == nil || t.Instances == nil: // without a response, Envoy would keep waiting
@@ -42,9 +44,19 @@ func (c *draft) endpoints(cluster string, t *proxy.Target, onlyPassing bool) {
 			health = corev3.HealthStatus_UNKNOWN // the gateways' own health counts, unless that would leave none
 		}
 		c.warn(cluster, unreachable(t.Gateways, c.Datacenter))
-		c.addShared(&t.Gateways.Derived, Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health}, func() proto.Message {
-			return withoutSpillover(assignment(cluster, instances(t.Gateways, c.Datacenter, false, health)))
-		})
+		failures := t.Failures(onlyPassing)
+		produce := func() proto.Message {
+			gateways := instances(t.Gateways, c.Datacenter, false, health)
+			if failures != "" { // Envoy drains the connection pools of hosts whose locality changes
+				gateways.Locality = &corev3.Locality{SubZone: failures}
+			}
+			return withoutSpillover(assignment(cluster, gateways))
+		}
+		if failures == "" {
+			c.addShared(&t.Gateways.Derived, Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health}, produce)
+		} else { // in the gateways' cache, the past values would accumulate
+			c.addCached(Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health, gateways: t.Gateways, failures: failures}, produce)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/actor-consul/consul/messages/mesh/envoyversion"
@@ -58,7 +59,18 @@ func (c *draft) listenerFilter(name string) *listenerv3.ListenerFilter {
 
 // toCluster returns a TCP proxy filter.
 func (c *draft) toCluster(cluster, statPrefix string) *listenerv3.Filter {
-	return networkFilter(tcpProxy, &tcpv3.TcpProxy{StatPrefix: statPrefix, AccessLog: c.logs.filters, ClusterSpecifier: &tcpv3.TcpProxy_Cluster{Cluster: cluster}})
+	return c.toChain(nil, cluster, statPrefix)
+}
+
+// toChain returns a TCP proxy filter to the cluster of a chain's first resolver. chain may be nil.
+func (c *draft) toChain(chain *proxy.Chain, cluster, statPrefix string) *listenerv3.Filter {
+	var lb *api.LoadBalancer
+	if chain != nil && chain.Nodes[chain.StartNode] != nil {
+		lb = chain.Nodes[chain.StartNode].LoadBalancer
+	}
+	return networkFilter(tcpProxy, &tcpv3.TcpProxy{
+		StatPrefix: statPrefix, AccessLog: c.logs.filters, ClusterSpecifier: &tcpv3.TcpProxy_Cluster{Cluster: cluster}, HashPolicy: connectionHash(lb),
+	})
 }
 
 // manager returns a partly built HTTP connection manager. The caller adds an inline route or an RDS name, and any filters that

@@ -56,7 +56,7 @@ func (g *gateway) apiConnections(p *proxy.APIPort) {
 		if certificate == "" {
 			prefix = "upstream." + labelOf(p.To)
 		}
-		return g.toCluster(startCluster(p.To), prefix)
+		return g.toChain(p.To.Chain, startCluster(p.To), prefix)
 	})
 	g.connections(p.Port, p.To, p.TLS.Enabled, chains)
 }

@@ -23,7 +23,7 @@ func (g *gateway) exports() (chains []*listenerv3.FilterChain, routes []string) 
 		chain := &listenerv3.FilterChain{FilterChainMatch: forNames(e.Names...)}
 		chains = append(chains, chain)
 		if !proxy.IsHTTP(u.Chain.Protocol) {
-			chain.Filters = []*listenerv3.Filter{g.toCluster(cluster(u.Chain.Nodes[u.Chain.StartNode].Resolver.Target), prefix)}
+			chain.Filters = []*listenerv3.Filter{g.toChain(u.Chain, cluster(u.Chain.Nodes[u.Chain.StartNode].Resolver.Target), prefix)}
 			continue
 		}
 		g.add(Route, u.ID, &routev3.RouteConfiguration{Name: u.ID, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{
@@ -40,18 +40,13 @@ func (g *gateway) exports() (chains []*listenerv3.FilterChain, routes []string) 
 }
 
 // exportedClusters adds a cluster for each resolver of an exported chain, and returns the function that names a target's cluster.
-// As in Consul, the gateway ignores failover.
 func (g *gateway) exportedClusters(u *proxy.Upstream) func(target string) string {
 	nameOf := func(id string) string {
-		if to := u.Chain.Targets[id]; to != nil && to.Peer == "" {
-			return "exported~" + clusterOf(u)(id)
+		if name := clusterOf(u)(id); name != "" {
+			return "exported~" + name
 		}
-		return "" // imported services are not re-exported
+		return ""
 	}
-	for _, node := range u.Chain.Nodes {
-		if node.Resolver != nil && nameOf(node.Resolver.Target) != "" {
-			g.ownCluster(u, noSettings, nameOf(node.Resolver.Target), node, node.Resolver.Target, proxy.IsHTTP(u.Chain.Protocol))
-		}
-	}
+	g.resolverClusters(u, noSettings, nameOf, proxy.IsHTTP(u.Chain.Protocol))
 	return nameOf
 }

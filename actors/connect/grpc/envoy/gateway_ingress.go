@@ -39,7 +39,7 @@ func (g *gateway) ingressConnections(l *api.IngressListener, to *proxy.Upstream)
 		g.warn("the listener on port "+strconv.Itoa(l.Port), err)
 		return
 	}
-	g.connections(l.Port, to, false, []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{g.toCluster(startCluster(to), "upstream."+labelOf(to))}, TransportSocket: socket}})
+	g.connections(l.Port, to, false, []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{g.toChain(to.Chain, startCluster(to), "upstream."+labelOf(to))}, TransportSocket: socket}})
 }
 
 // connections adds a TCP listener for a service at each of the gateway's bind addresses.

@@ -49,6 +49,8 @@ func (g *gateway) mesh() {
 func (g *gateway) addSNIRoute(p proxy.SNIRoute) {
 	produce := func() *clusterv3.Cluster {
 		cluster := g.poolCluster(p.SNI, nil)
+		// If no gateway or server is usable, all are tried: the update that reports a recovery may have to pass through one.
+		cluster.CommonLbConfig.HealthyPanicThreshold.Value = 1
 		if p.Remote {
 			g.keepAlive(cluster)
 		}

@@ -6,7 +6,6 @@ import (
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
-	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -23,8 +22,7 @@ func (g *gateway) poolCluster(name string, resolver *api.ServiceResolverConfigEn
 		timeout = resolver.ConnectTimeout
 	}
 	cluster := g.instanceCluster(name, timeout, proxy.ToUpstream{})
-	// By default, Envoy would ignore health once half of the instances fail. As under Consul, it still tries them if all have failed.
-	cluster.CommonLbConfig = &clusterv3.Cluster_CommonLbConfig{HealthyPanicThreshold: &typev3.Percent{Value: 1}}
+	cluster.CommonLbConfig = noPanicMode()
 	return cluster
 }
 

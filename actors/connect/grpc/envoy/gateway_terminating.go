@@ -44,7 +44,8 @@ func (g *gateway) terminating() {
 				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(cluster)})
 				continue
 			}
-			chains = append(chains, cached(g.draft, linkedChainInputs{g.variant, g.Service, g.Mesh, filters, protocol, cluster, own.MaxRequestHeadersKB}, func() *listenerv3.FilterChain {
+			inputs := linkedChainInputs{g.variant, g.Service, g.Mesh, filters, linkedBalancer(in), protocol, cluster, own.MaxRequestHeadersKB}
+			chains = append(chains, cached(g.draft, inputs, func() *listenerv3.FilterChain {
 				return g.bindTrustDomains(g.linkedChain(in, filters, &own, cluster), in.Peers)
 			}))
 			if proxy.IsHTTP(protocol) {
@@ -117,8 +118,17 @@ type linkedChainInputs struct {
 	own               *wire.NodeService
 	mesh              *api.MeshConfigEntry
 	filters           *intentionFilters
+	balancer          *api.LoadBalancer
 	protocol, cluster string
 	headersKB         int
+}
+
+// linkedBalancer returns a linked service's load balancing settings, or nil.
+func linkedBalancer(in *proxy.Inbound) *api.LoadBalancer {
+	if r := in.Behind.Resolver; r != nil {
+		return r.LoadBalancer
+	}
+	return nil
 }
 
 // secretOf returns the name of the SDS secret with a service's leaf certificate.
@@ -143,9 +153,7 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 		for _, p := range g.Pools(in.Service, &b.Backend) {
 			g.addPool(p, inputs{b.Link, b.Resolver, protocol}, func() *clusterv3.Cluster {
 				cluster := g.poolCluster(p.SNI, b.Resolver)
-				if b.Resolver != nil {
-					setLBPolicy(cluster, b.Resolver.LoadBalancer)
-				}
+				setLBPolicy(cluster, linkedBalancer(in))
 				complete(cluster)
 				return cluster
 			})
@@ -195,7 +203,7 @@ func (g *gateway) linkedChain(in *proxy.Inbound, filters *intentionFilters, own 
 	chain := &listenerv3.FilterChain{FilterChainMatch: forNames(cluster), TransportSocket: g.fromPeers(secretOf(in.Service), in.Service, "", in.Peers)}
 	prefix := "upstream." + identity.Local(in.Service).StatName(g.Datacenter)
 	if !proxy.IsHTTP(own.Protocol) {
-		chain.Filters = []*listenerv3.Filter{filters.connection, g.inboundToCluster(cluster, prefix, in.Service)}
+		chain.Filters = []*listenerv3.Filter{filters.connection, g.inboundToCluster(cluster, prefix, in.Service, connectionHash(linkedBalancer(in))...)}
 		return chain
 	}
 	m := g.routed(own.Protocol, prefix, cluster)

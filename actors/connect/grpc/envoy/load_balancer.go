@@ -5,10 +5,12 @@ import (
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/mesh/routecheck"
 )
 
@@ -48,6 +50,14 @@ func hashPolicies(lb *api.LoadBalancer) (all []*routev3.RouteAction_HashPolicy) 
 		all = append(all, policy)
 	}
 	return all
+}
+
+// connectionHash is hashPolicies for TCP connections.
+func connectionHash(lb *api.LoadBalancer) []*typev3.HashPolicy {
+	if !proxy.HashesSource(lb) {
+		return nil
+	}
+	return []*typev3.HashPolicy{{PolicySpecifier: &typev3.HashPolicy_SourceIp_{SourceIp: &typev3.HashPolicy_SourceIp{}}}}
 }
 
 // hashCookie returns the policy for an affinity cookie. With a TTL, Envoy generates the cookie if it is missing; a TTL of 0 means

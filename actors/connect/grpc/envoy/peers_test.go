@@ -61,3 +61,16 @@ func TestMeshGatewayWithPeers(t *testing.T) {
 		`"statPrefix":"mesh_gateway_local_peered.web.default.default.dc1","cluster":"exported~web.td"`, `"statPrefix":"mesh_gateway_remote_peering_servers.server.far"`,
 	}})
 }
+
+func TestExportedServiceFailsOver(t *testing.T) {
+	const name = "exported~db.default.dc1.internal.td"
+	snap, u := gatewayOf(wire.ServiceKindMeshGateway, nil), upstreamTo("db", 0)
+	u.Chain.Targets["standby"] = &wire.DiscoveryTarget{ID: "standby", Service: "standby", Name: "standby.td"}
+	u.Chain.Nodes[u.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: []string{"standby"}}
+	snap.Upstreams, snap.Mesher.Exports = []*proxy.Upstream{u}, []*proxy.Export{{Upstream: "db", Names: []string{"db.external.td"}}}
+	built, err := new(Builder).Build(snap)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, built, Cluster, map[string][]string{name: {"envoy.clusters.aggregate"}, failoverName(0, name): nil, failoverName(1, name): nil})
+}

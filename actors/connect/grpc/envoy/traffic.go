@@ -11,6 +11,7 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
 	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -41,9 +42,10 @@ func (c *draft) reportDenials(m *httpv3.HttpConnectionManager, linked string) {
 }
 
 // inboundToCluster is toCluster for connections from the mesh, which it reports to the agent when they close.
-func (c *draft) inboundToCluster(cluster, statPrefix, linked string) *listenerv3.Filter {
+func (c *draft) inboundToCluster(cluster, statPrefix, linked string, hash ...*typev3.HashPolicy) *listenerv3.Filter {
 	return networkFilter(tcpProxy, &tcpv3.TcpProxy{
 		StatPrefix: statPrefix, AccessLog: c.withReports("TcpGrpcAccessLogConfig", nil, linked), ClusterSpecifier: &tcpv3.TcpProxy_Cluster{Cluster: cluster},
+		HashPolicy: hash,
 	})
 }
 

@@ -200,7 +200,7 @@ func upstreamAddress(u *proxy.Upstream) (name string, address func() *corev3.Add
 func (c *draft) upstreamFilter(u *upstream) *listenerv3.Filter {
 	protocol := u.protocol()
 	if peer := u.Settings.DestinationPeer; peer != "" {
-		return c.filterFor("upstream_peered.", protocol, identity.Service{Peer: peer, Name: u.Settings.DestinationName}.StatName(""), u.ID, u.cluster)
+		return c.filterFor(nil, "upstream_peered.", protocol, identity.Service{Peer: peer, Name: u.Settings.DestinationName}.StatName(""), u.ID, u.cluster)
 	}
 	if u.Chain == nil {
 		return c.outboundFilter(protocol, u.ID, u.ID, u.cluster)
@@ -209,20 +209,20 @@ func (c *draft) upstreamFilter(u *upstream) *listenerv3.Filter {
 	if hasRoutes(u.Chain) {
 		return c.outboundFilter(protocol, label, u.ID, "")
 	}
-	return c.outboundFilter(protocol, label, u.ID, u.cluster)
+	return c.filterFor(u.Chain, "upstream.", protocol, label, u.ID, u.cluster)
 }
 
 // outboundFilter returns a network filter for outbound connections. label is its name in metrics. Without a cluster, it uses the
 // named route configuration.
 func (c *draft) outboundFilter(protocol, label, route, cluster string) *listenerv3.Filter {
-	return c.filterFor("upstream.", protocol, label, route, cluster)
+	return c.filterFor(nil, "upstream.", protocol, label, route, cluster)
 }
 
-// filterFor is outboundFilter with a custom stat prefix.
-func (c *draft) filterFor(kind, protocol, label, route, cluster string) *listenerv3.Filter {
+// filterFor is outboundFilter with a custom stat prefix, and the chain that balances TCP connections, or nil.
+func (c *draft) filterFor(chain *proxy.Chain, kind, protocol, label, route, cluster string) *listenerv3.Filter {
 	prefix := kind + strings.ReplaceAll(label, ":", "_") // as Envoy does for cluster names in metrics
 	if !proxy.IsHTTP(protocol) {
-		return c.toCluster(cluster, prefix)
+		return c.toChain(chain, cluster, prefix)
 	}
 	m := c.manager(protocol, prefix)
 	if cluster != "" {

@@ -89,7 +89,7 @@ func TestUpstreamWithFailoverThroughGateways(t *testing.T) {
 	u.Chain.Targets["db.peer"] = &wire.DiscoveryTarget{ID: "db.peer", Service: "db", Peer: "p"}
 	u.Chain.Nodes[u.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: []string{"db.peer", there}}
 	u.Targets[there] = &proxy.Target{
-		Instances: instancesOf(instanceOf("db", "dc2", "10.2.0.9", 1, "critical"), instanceOf("db", "dc2", "10.2.0.8", 1, "passing")),
+		Instances: instancesOf(instanceOf("db", "dc2", "10.2.0.9", 1, "warning"), instanceOf("db", "dc2", "10.2.0.8", 1, "passing")),
 		Gateways:  instancesOf(instanceOf("gateway", "dc1", "10.0.0.5", 8443, "critical")),
 	}
 	endpoints := outgoing(t, sidecarOf(u), Endpoint)
@@ -229,5 +229,30 @@ func TestSettingsWithoutEffect(t *testing.T) {
 	built, err := new(Builder).Build(sidecarOf(u))
 	if err == nil || built.Partial || built.Of[Listener]["db:127.0.0.1:9191"] == nil {
 		t.Errorf("partial: %v, error: %v; want an error, and all resources", built.Partial, err)
+	}
+}
+
+func TestConnectionsAreHashedOnlyBySource(t *testing.T) {
+	for _, policy := range []api.HashPolicy{{SourceIP: true}, {Field: "header", FieldValue: "a"}} {
+		u := upstreamTo("db", 9191)
+		u.Chain.Nodes[u.Chain.StartNode].LoadBalancer = &api.LoadBalancer{Policy: maglev, HashPolicies: []api.HashPolicy{policy}}
+		if got := outgoing(t, sidecarOf(u), Listener)["db:127.0.0.1:9191"]; strings.Contains(got, `"hashPolicy":[{"sourceIp":{}}]`) != policy.SourceIP {
+			t.Errorf("with %+v, the listener is %s", policy, got)
+		}
+	}
+}
+
+// TestFailuresBehindGatewaysDrainPools checks that the gateways' endpoints change with the set of unhealthy instances, and only then.
+func TestFailuresBehindGatewaysDrainPools(t *testing.T) {
+	gateways := instancesOf(instanceOf("gateway", "dc1", "10.0.0.5", 8443, "passing"))
+	endpoints := func(a, b string) string {
+		u := upstreamTo("db", 9191)
+		instances := instancesOf(instanceOf("a", "dc2", "10.2.0.1", 1, a), instanceOf("b", "dc2", "10.2.0.2", 1, b))
+		u.Targets["db.default.default.dc1"] = &proxy.Target{Instances: instances, Gateways: gateways}
+		return outgoing(t, sidecarOf(u), Endpoint)["db.default.dc1.internal.td"]
+	}
+	healthy, first, second := endpoints("passing", "passing"), endpoints("critical", "passing"), endpoints("passing", "critical")
+	if healthy == first || first == second || endpoints("warning", "passing") != healthy || endpoints("critical", "warning") != first {
+		t.Errorf("the endpoints are\n%s\n%s\n%s", healthy, first, second)
 	}
 }
