@@ -99,11 +99,13 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib.config.AdvertiseAddr = lib.self.Addr.String()
 	lib.config.AdvertisePort = int(lib.self.Port)
 	conf := serfConfig(p.cfg, maps.Clone(p.tags), logger, events)
+	prunes := new(pruneDelegate)
 	tr.beforeStart = func() {
 		if lib.managedKeys {
 			hideKeys(conf)
 		}
 		watchConflicts(lib.config, lib.addressClaims)
+		prunes.watch(lib.config)
 		lib.presence.watch(lib.config)
 		if len(lib.snapshotPeers) > 0 || p.cfg.deregisters() {
 			watchLeaves(lib.config, lib.reportedLeaves)
@@ -116,6 +118,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		tr.discard()
 		return nil, p.cfg.errorf("start serf: %w", err)
 	}
+	prunes.lib.Store(lib)
 	lib.flusher = newSnapshotFlusher(conf, lib.serf)
 	if !isServer(lib.self) {
 		lib.previous = lib.snapshotPeers.sample()

@@ -1,0 +1,46 @@
+package gossip
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// TestLatePrune delivers a prune for a member that the receiver sees as alive.
+func TestLatePrune(t *testing.T) {
+	for name, tt := range map[string]struct {
+		down bool
+		want messages.MemberStatus
+	}{
+		"member_has_returned":     {false, messages.MemberAlive},
+		"failure_is_not_detected": {true, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last ping has timed out
+				transports := memTransports(2)
+				a, b := startAt(t, "a", transports[0]), startAt(t, "b", transports[1])
+				b.join(t, a)
+				time.Sleep(time.Second)
+				transports[1].down.Store(tt.down)
+
+				const userMessage = 8 // memberlist's type for a message to its delegate
+				packet := bytes.NewBuffer([]byte{userMessage, serfLeave})
+				intent := map[string]any{"LTime": 100, "Node": "b", "Prune": true}
+				if err := codec.NewEncoder(packet, &codec.MsgpackHandle{}).Encode(intent); err != nil {
+					t.Fatal(err)
+				}
+				transports[0].receive(packet.Bytes(), transports[1].addr())
+				time.Sleep(20 * time.Second)
+				if got := a.status("b"); got != tt.want {
+					t.Errorf("b is %q, want %q", got, tt.want)
+				}
+			})
+		})
+	}
+}
