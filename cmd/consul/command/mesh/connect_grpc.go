@@ -34,7 +34,8 @@ func (g *grpcFlags) add(f *flag.FlagSet) {
 	f.StringVar(&g.caPath, "grpc-ca-path", "", "trust the CA certificates in the directory `DIR` for gRPC (default $"+api.GRPCCAPathEnvName+")")
 }
 
-// find returns the agent's gRPC address. Without a CA for gRPC, the proxy trusts the HTTP client's CA.
+// find returns the agent's gRPC address. Without a CA for gRPC, the proxy trusts the HTTP client's CA. With TLS, it stores the
+// location of the CAs in g.
 func (g *grpcFlags) find(agent *api.Client, http *api.Config, warn func(string)) (at envoy.Agent, err error) {
 	caFile, caPath := cmp.Or(g.caFile, os.Getenv(api.GRPCCAFileEnvName)), cmp.Or(g.caPath, os.Getenv(api.GRPCCAPathEnvName))
 	own := caFile != "" || caPath != ""
@@ -71,6 +72,7 @@ func (g *grpcFlags) find(agent *api.Client, http *api.Config, warn func(string))
 	if !at.TLS {
 		return at, nil
 	}
+	g.caFile, g.caPath = caFile, caPath
 	if at.CAs, err = readCAs(caFile, caPath); err == nil && at.CAs == "" {
 		err = fmt.Errorf("the agent's gRPC port, %s, uses TLS: pass its CA certificate with -grpc-ca-file or %s. "+
 			"To connect without TLS, set ports.grpc = %d in the agent's configuration", addr, api.GRPCCAFileEnvName, defaultGRPCPort)

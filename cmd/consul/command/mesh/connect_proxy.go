@@ -3,8 +3,6 @@ package mesh
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -14,20 +12,16 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/cmd/consul/agent"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/cmd/consul/envoy"
 	"github.com/actor-consul/consul/cmd/consul/handover"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
@@ -317,24 +311,5 @@ func (c *connectProxyCommand) dial(agent *api.Client, client *api.Config) (*grpc
 	if err != nil {
 		return nil, err
 	}
-	return grpc.NewClient(grpcTarget(at), grpc.WithTransportCredentials(grpcCredentials(at)))
-}
-
-func grpcTarget(at envoy.Agent) string {
-	if at.Socket != "" {
-		return "unix:" + at.Socket
-	}
-	return "passthrough:///" + net.JoinHostPort(at.IP, strconv.Itoa(at.Port))
-}
-
-func grpcCredentials(at envoy.Agent) credentials.TransportCredentials {
-	if !at.TLS {
-		return insecure.NewCredentials()
-	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: at.CAs == ""} //nolint:gosec // the user was warned
-	if at.CAs != "" {
-		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM([]byte(at.CAs))
-	}
-	return credentials.NewTLS(config)
+	return dialAgent(at, &c.grpc)
 }

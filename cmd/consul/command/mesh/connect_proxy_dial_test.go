@@ -1,0 +1,69 @@
+package mesh
+
+import (
+	"crypto/tls"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/hashicorp/consul/api"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/health"
+	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+)
+
+// TestProxyRereadsCAs changes the CA file after the proxy has read it, and then connects to an agent.
+func TestProxyRereadsCAs(t *testing.T) {
+	agent, other := catest.New(t, "agent"), catest.New(t, "other")
+	files := agent.Server()
+	cert, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+	must(t, err)
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	server := grpc.NewServer(grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
+	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
+	go server.Serve(ln) //nolint:errcheck // it is stopped below
+	defer server.Stop()
+
+	for _, tt := range []struct {
+		name          string
+		before, after []byte
+		directory     bool
+		connects      bool
+	}{
+		{name: "new_ca", before: other.PEM, after: agent.PEM, connects: true},
+		{name: "new_ca_in_a_directory", before: other.PEM, after: agent.PEM, directory: true, connects: true},
+		{name: "removed_ca", before: agent.PEM, after: other.PEM},
+		{name: "empty_file", before: agent.PEM, connects: true},
+		{name: "empty_file_and_wrong_ca", before: other.PEM},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			file := writeFile(t, "ca.pem", string(tt.before))
+			flags := &grpcFlags{addr: "https://" + ln.Addr().String(), caFile: file}
+			if tt.directory {
+				flags.caFile, flags.caPath = "", filepath.Dir(file)
+			}
+			at, err := flags.find(nil, new(api.Config), nil)
+			must(t, err)
+			conn, err := dialAgent(at, flags)
+			must(t, err)
+			defer conn.Close()
+			must(t, os.WriteFile(file, tt.after, 0o600))
+			_, err = grpc_health_v1.NewHealthClient(conn).Check(t.Context(), new(grpc_health_v1.HealthCheckRequest))
+			if (err == nil) != tt.connects {
+				t.Errorf("the call returns %v; want success: %t", err, tt.connects)
+			}
+		})
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
