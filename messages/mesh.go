@@ -28,7 +28,8 @@ type WatchProxy struct {
 	Node string // its node in the catalog; "" if it is, or will be, registered with this agent
 	// Service defines an unregistered proxy. ID and Node are then empty.
 	Service *wire.NodeService
-	// Token is the ACL token used to build the snapshot. A proxy that is registered with this agent uses its registration's token instead.
+	// Token is the ACL token used to build the snapshot. A proxy that is registered with this agent uses its registration's token instead,
+	// unless that token has been deleted.
 	Token secret.Text
 
 	// Stream is the xDS stream's status, for operators. Optional.

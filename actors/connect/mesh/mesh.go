@@ -79,10 +79,11 @@ func New(cfg Config) actor.Producer {
 	}
 }
 
-// proxyKey identifies a proxy, and the token that its snapshot is read with.
+// proxyKey identifies a proxy, and the token that it has connected with.
 type proxyKey struct {
 	service      string            // its service ID
-	node, token  string            // "" if it is registered with this agent
+	node         string            // "" if it is registered with this agent
+	token        string            // see messages.WatchProxy
 	unregistered *wire.NodeService // the definition of an unregistered proxy, which has no ID
 }
 
@@ -187,7 +188,7 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *messages.WatchProxy) {
 	}
 	key := proxyKey{service: msg.ID, node: msg.Node, token: msg.Token.Reveal(), unregistered: msg.Service}
 	if local := a.cfg.Local.Load(); msg.Service == nil && (msg.Node == "" || msg.Node == a.cfg.Node.Node && local != nil && local.Services[msg.ID] != nil) {
-		key.node, key.token = "", ""
+		key.node = ""
 	}
 	c := a.children[key]
 	if takesSlot(msg) && key.node != "" && (c == nil || !c.counted) && a.balance.full() {

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -69,6 +70,38 @@ func TestToken(t *testing.T) {
 		w.want("with a token that is gone", time.Minute, "error: ACL not found")
 		f.publish("web", sidecar())
 		w.want("with a good token again", time.Second, "port 21000")
+	})
+}
+
+// TestTokenRotation deletes the token that both registered and ran a proxy. The proxy reconnects with a new one.
+func TestTokenRotation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, true)
+		f.token("other")
+		f.update(func(tx *state.Tx) error {
+			next := &wire.ACLToken{AccessorID: "accessor-of-next", SecretID: "next"}
+			next.ServiceIdentities = []*wire.ACLServiceIdentity{{ServiceName: "web"}}
+			return tx.ACLTokenSet(&wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{next}})
+		})
+		f.publish("web", sidecar("db"))
+		old, early := f.watch("", "web"), f.watch("", "next")
+		old.want("at first", time.Second, "port 21000 db=0")
+		unused := f.watch("", "other")
+		unused.want("while the registration's token exists", time.Second, "port 21000 db=0")
+		unused.end()
+		f.deleteToken("web")
+		old.want("with the deleted token", time.Minute, "error: ACL not found")
+		f.register("n1", inMesh("db-1"))
+		early.want("a stream that already had the new token", time.Second, "port 21000 db=1")
+		f.watch("", "next").want("a new stream", time.Second, "port 21000 db=1")
+
+		stranger := f.watch("", "other")
+		time.Sleep(time.Minute)
+		for len(stranger.updates) > 0 {
+			if u := <-stranger.updates; u.Snapshot != nil {
+				t.Errorf("another service's token gets a snapshot: %s", textOfUpdate(u))
+			}
+		}
 	})
 }
 

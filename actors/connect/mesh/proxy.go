@@ -108,12 +108,10 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 			}
 		}
 	case *registered:
-		a.register(ctx, msg)
+		a.useToken(msg.caller)
+		a.record(ctx, localProxyOf{a.key.service}, watchResult{value: msg.proxy})
 	case *resultReceived:
-		if a.watches[msg.to.dependency] == msg.to {
-			a.trackDatacenter(ctx, msg.to, msg.result.err)
-			a.record(ctx, msg.to.dependency, msg.result)
-		}
+		a.receiveResult(ctx, msg)
 	case *graceExpired:
 		a.markLost(ctx, msg)
 	case *update:
@@ -136,17 +134,29 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 	}
 }
 
-// register applies the local registration. If the token has changed, all watches are restarted.
-func (a *proxyActor) register(ctx actor.Context, msg *registered) {
-	if a.source.caller != msg.caller {
+// useToken stops all watches if the token has changed. The next update starts them again.
+func (a *proxyActor) useToken(caller acl.Caller) {
+	if a.source.caller != caller {
 		for dep, w := range a.watches {
 			w.cancel()
 			delete(a.watches, dep)
 		}
 		a.results.forgetErrors()
-		a.source = &source{Config: a.cfg, caller: msg.caller}
+		a.source = &source{Config: a.cfg, caller: caller}
 	}
-	a.record(ctx, localProxyOf{a.key.service}, watchResult{value: msg.proxy})
+}
+
+// receiveResult applies a watch result. If the registration's token has been deleted, the proxy's own token takes its place.
+func (a *proxyActor) receiveResult(ctx actor.Context, msg *resultReceived) {
+	switch own := acl.Token(a.key.token); {
+	case a.watches[msg.to.dependency] != msg.to: // the watch has been stopped
+	case tokenIsGone(msg.result.err) && a.key.token != "" && a.source.caller != own:
+		a.useToken(own)
+		a.change(ctx)
+	default:
+		a.trackDatacenter(ctx, msg.to, msg.result.err)
+		a.record(ctx, msg.to.dependency, msg.result)
+	}
 }
 
 // trackDatacenter starts or ends a watch's grace period. Without one, a server that restarts or has yet to rejoin the WAN pool would
