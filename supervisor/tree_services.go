@@ -201,6 +201,7 @@ func (b *builder) mesh() actor.Producer {
 		Logger: b.cfg.Logger, Server: b.cfg.Server, Node: b.node(), Datacenter: b.cfg.Node.Datacenter, DefaultDeny: b.cfg.HTTP.DenyIntentions,
 		CentralConfig: b.cfg.Services.CentralConfig, Domains: b.cfg.DNS.Domain + " " + b.cfg.DNS.AltDomain,
 		Local: &b.local, Tokens: &b.tokens, Watches: b.follower, Invoker: b.invoker, Certs: b.address(certs.Name), NoBalancing: b.cfg.GRPC.NoXDSBalancing,
+		Conditions: b.reporter(mesh.Name), DataDir: b.absoluteDataDir(),
 		Report: func(ctx context.Context, args *wire.ProxyErrorsRequest) error {
 			return dispatch.Do(ctx, b.access(mesh.Name), dispatch.ReportProxyErrors, args, &struct{}{})
 		},

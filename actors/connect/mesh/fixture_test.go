@@ -77,7 +77,7 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 	f.connect()
 
 	status := &messages.Published[messages.RaftStatus]{}
-	status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, LeaderID: "a", LocalReadIndex: func() (messages.ReadIndex, bool) { return messages.ReadIndex{}, true }})
+	status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, LeaderID: "a", LeaderAddr: "a:8300", LocalReadIndex: func() (messages.ReadIndex, bool) { return messages.ReadIndex{}, true }})
 	rights := aclresolver.New(aclresolver.Config{Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]), View: f.store.View, Server: true}).Rights
 	server := dispatch.New(dispatch.Config{Datacenter: "dc1", View: f.store.View, Status: status, Rights: rights, AgentSecret: func() string { return "agent" }, Follow: func(dep *querycache.Query) { go dep.Follow(t.Context()) }})
 	routes := &messages.Published[messages.Routes]{}

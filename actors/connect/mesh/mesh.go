@@ -13,12 +13,16 @@
 //
 // NACKs and other proxy errors are reported to the leader, where this actor stores them (proxy_errors.go).
 //
-// Nothing survives a restart: subscribers get an error and subscribe again. A child that fails is stopped, with the same effect.
+// The actor tracks the age of each proxy's configuration, and reports a proxy that keeps serving with an old one (stale.go).
+//
+// Only the list of configured proxies survives a restart: subscribers get an error and subscribe again. A child that fails is
+// stopped, with the same effect.
 package mesh
 
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +31,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/watch"
@@ -59,6 +64,9 @@ type Config struct {
 	Invoker *dispatch.Invoker                         // required
 	Certs   ask.Address                               // issues leaf certificates
 
+	Conditions condition.Reporter // optional
+	DataDir    string             // "": the list of configured proxies is not saved
+
 	// Report sends this agent's proxy errors to the leader. It runs on its own goroutine and may block. Optional.
 	Report func(context.Context, *wire.ProxyErrorsRequest) error
 
@@ -66,12 +74,16 @@ type Config struct {
 	Guard func(actor.Producer) actor.Producer
 
 	intentions *intentionCache
+	dial       func(ctx context.Context, network, address string) (net.Conn, error) // tests replace it
 }
 
 // New returns the producer of the actor.
 func New(cfg Config) actor.Producer {
 	if cfg.Guard == nil {
 		cfg.Guard = func(p actor.Producer) actor.Producer { return p }
+	}
+	if cfg.dial == nil {
+		cfg.dial = new(net.Dialer).DialContext
 	}
 	cfg.intentions = new(intentionCache)
 	return func() actor.Actor {
@@ -122,6 +134,7 @@ type meshActor struct {
 	builtIn  int // streams of built-in proxies
 	balance  streamBalance
 	drain    *time.Timer // fires when the next proxy should move to another server; nil if none has to
+	ages     ageTracker
 	reporter reporter
 	reports  reports // from all agents, while this server is the leader
 }
@@ -138,10 +151,13 @@ func (a *meshActor) Receive(ctx actor.Context) {
 		a.until, a.stop = context.WithCancel(context.Background())
 		a.watchLocal(ctx)
 		a.countAll(ctx)
+		a.loadKnown()
+		a.scheduleConfirm(ctx)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.WatchProxy:
 		a.subscribe(ctx, msg)
 		a.scheduleReport(ctx, reportInterval)
+		a.scheduleConfirm(ctx)
 	case *messages.ListProxies:
 		msg.Answer(a.list())
 	case *messages.RecordProxyErrors:
@@ -153,6 +169,14 @@ func (a *meshActor) Receive(ctx actor.Context) {
 		a.report(ctx, msg)
 	case *reportSent:
 		a.reportSent(ctx, msg)
+	case *confirmDue:
+		a.checkAges(ctx, msg)
+	case *proxySeen:
+		a.recordSeen(msg)
+	case *proxyProbed:
+		a.recordProbe(msg)
+	case *leaderMissed:
+		a.ages.outage = time.Now()
 	case *unsubscribe:
 		a.unsubscribe(ctx, msg)
 	case *localChanged:
@@ -170,7 +194,7 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	case *actor.Stopping, *actor.Restarting:
 		a.stopping = true // the framework now stops the children and sends Terminated for each
 		a.stop()
-		for _, timer := range []*time.Timer{a.drain, a.reporter.timer} {
+		for _, timer := range []*time.Timer{a.drain, a.reporter.timer, a.ages.timer} {
 			if timer != nil {
 				timer.Stop()
 			}

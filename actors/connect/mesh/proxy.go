@@ -71,6 +71,7 @@ type proxyActor struct {
 	watches     map[dependency]*activeWatch
 	results     *watchResults
 	latest      messages.ProxyUpdate // the last update delivered
+	unbuilt     bool                 // it repeats an earlier snapshot, because data for a new one is missing
 	due         bool                 // an update message is in the mailbox
 	wait        *time.Timer          // runs for watchTimeout; nil unless a snapshot is held back
 	subscribers map[*messages.WatchProxy]bool
@@ -100,6 +101,8 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 		}
 	case *detach:
 		delete(a.subscribers, msg.WatchProxy)
+	case *confirm:
+		a.confirm(ctx)
 	case *rebalance:
 		for f := range a.subscribers {
 			if f.Stream != nil {
@@ -260,7 +263,8 @@ func (a *proxyActor) update(ctx actor.Context) {
 			return
 		}
 		next.Unknown, next.Partial = a.results.unknown(next.Snapshot)
-		if next.Snapshot == nil { // the proxy keeps its last snapshot
+		a.unbuilt = next.Snapshot == nil
+		if a.unbuilt { // the proxy keeps its last snapshot
 			next.Snapshot, next.Partial = a.latest.Snapshot, true
 		}
 	}

@@ -26,7 +26,7 @@ var Operations = []endpoint.Method{
 // find out that there is no leader.
 var Reports = []endpoint.Method{
 	StatusLeader, StatusPeers, ListDatacenters, DatacenterMaps, EventFire, KeyringOperation, AutoEncryptSign, operatorTop,
-	operatorStatus, reportStatus,
+	operatorStatus, reportStatus, catalogProxies,
 }
 
 // Operation is one of Operations or Reports. Do executes it.
