@@ -148,12 +148,7 @@ var (
 func (a *meshActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.until, a.stop = context.WithCancel(context.Background())
-		a.watchLocal(ctx)
-		a.countAll(ctx)
-		a.loadKnown()
-		a.scheduleConfirm(ctx)
-		ctx.Request(ctx.Parent(), &messages.Ready{})
+		a.start(ctx)
 	case *messages.WatchProxy:
 		a.subscribe(ctx, msg)
 		a.scheduleReport(ctx, reportInterval)
@@ -192,15 +187,28 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	case *actor.Terminated:
 		a.ended(msg.Who)
 	case *actor.Stopping, *actor.Restarting:
-		a.stopping = true // the framework now stops the children and sends Terminated for each
-		a.stop()
-		for _, timer := range []*time.Timer{a.drain, a.reporter.timer, a.ages.timer} {
-			if timer != nil {
-				timer.Stop()
-			}
-		}
+		a.release()
 	default:
 		mailbox.Unhandled(a.log, msg)
+	}
+}
+
+func (a *meshActor) start(ctx actor.Context) {
+	a.until, a.stop = context.WithCancel(context.Background())
+	a.watchLocal(ctx)
+	a.countAll(ctx)
+	a.loadKnown()
+	a.scheduleConfirm(ctx)
+	ctx.Request(ctx.Parent(), &messages.Ready{})
+}
+
+func (a *meshActor) release() {
+	a.stopping = true // the framework now stops the children and sends Terminated for each
+	a.stop()
+	for _, timer := range []*time.Timer{a.drain, a.reporter.timer, a.ages.timer} {
+		if timer != nil {
+			timer.Stop()
+		}
 	}
 }
 

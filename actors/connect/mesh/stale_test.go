@@ -20,7 +20,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -56,11 +55,11 @@ func newStaleFixture(t *testing.T, client bool) *staleFixture {
 }
 
 // start connects the proxy, and lets it run for a while. Like a real stream, this one closes after an error.
-func (s *staleFixture) start(node, token string) (stream *messages.Published[messages.ProxyStream], disconnect func()) {
+func (s *staleFixture) start(node string) (stream *messages.Published[messages.ProxyStream], disconnect func()) {
 	until, cancel := context.WithCancel(s.Context())
 	stream = new(messages.Published[messages.ProxyStream])
 	stream.Publish(&messages.ProxyStream{})
-	s.mesh.Tell(&messages.WatchProxy{Until: until, ID: "web-proxy", Node: node, Token: secret.Text(token), Stream: stream, Deliver: func(u messages.ProxyUpdate) {
+	s.mesh.Tell(&messages.WatchProxy{Until: until, ID: "web-proxy", Node: node, Token: "web", Stream: stream, Deliver: func(u messages.ProxyUpdate) {
 		if u.Err != nil {
 			cancel()
 		} else if u.Snapshot != nil && stream.Load().Described.IsZero() {
@@ -112,21 +111,21 @@ func TestStaleProxyIsReported(t *testing.T) {
 	const disconnected = "proxy-config-stale web web-proxy: " + notConnected
 	for name, run := range map[string]func(*staleFixture){
 		"cannot_reconnect": func(s *staleFixture) {
-			_, disconnect := s.start("", "web")
+			_, disconnect := s.start("")
 			disconnect()
 			s.want("disconnected", inTime, disconnected)
-			s.start("", "web")
+			s.start("")
 			s.want("reconnected", 0, "")
 		},
 		"cannot_reconnect_after_a_restart": func(s *staleFixture) {
-			s.start("", "web")
+			s.start("")
 			s.restart()
 			s.want("disconnected", inTime, disconnected)
 			s.failDials(syscall.ECONNREFUSED)
 			s.want("stopped", 15*time.Second, "")
 		},
 		"token_deleted": func(s *staleFixture) {
-			s.start("", "web")
+			s.start("")
 			s.deleteToken("web")
 			s.want("without a token", inTime, disconnected)
 			s.publish("web")
@@ -136,7 +135,7 @@ func TestStaleProxyIsReported(t *testing.T) {
 			const rules = `service "web" { policy = "write", intentions = "%s" }`
 			s.setPolicy("limited", fmt.Sprintf(rules, "read"))
 			s.publish("limited", sidecar())
-			s.start("", "web")
+			s.start("")
 			s.failDials(os.ErrDeadlineExceeded) // a connected proxy need not be reachable
 			s.setPolicy("limited", fmt.Sprintf(rules, "deny"))
 			s.want("without the permission", inTime, "intentions to web: Permission denied")
@@ -144,27 +143,27 @@ func TestStaleProxyIsReported(t *testing.T) {
 			s.want("with it", 20*time.Second, "")
 		},
 		"cannot_be_built": func(s *staleFixture) {
-			s.start("", "web")
+			s.start("")
 			renamed := sidecar()
 			renamed.Proxy.DestinationServiceName = "other"
 			s.publish("web", renamed)
 			s.want("for a service that the token may not write", inTime, "cannot build its configuration")
 		},
 		"rejected": func(s *staleFixture) {
-			stream, _ := s.start("", "web")
+			stream, _ := s.start("")
 			stream.Publish(&messages.ProxyStream{Described: time.Now(), Refusing: true})
 			s.want("after a NACK", inTime, "Envoy rejects")
 		},
 		"in_the_catalog": func(s *staleFixture) {
 			s.register("n1", sidecar())
-			_, disconnect := s.start("n1", "web")
+			_, disconnect := s.start("n1")
 			disconnect()
 			s.want("disconnected", inTime, "web n1/web-proxy")
 			s.update(func(tx *state.Tx) error { tx.DeleteNode("n1"); return nil })
 			s.want("deregistered", 15*time.Second, "")
 		},
 		"port_unreachable_for_a_while": func(s *staleFixture) {
-			_, disconnect := s.start("", "web")
+			_, disconnect := s.start("")
 			s.failDials(os.ErrDeadlineExceeded)
 			disconnect()
 			s.want("unreachable", time.Hour, "")
@@ -184,12 +183,12 @@ func TestStaleProxyIsReported(t *testing.T) {
 func TestWorkingProxyIsNeverReported(t *testing.T) {
 	for name, run := range map[string]func(*staleFixture){
 		"run_by_other_software": func(*staleFixture) {},
-		"quiet":                 func(s *staleFixture) { s.start("", "web"); time.Sleep(2 * time.Hour) },
+		"quiet":                 func(s *staleFixture) { s.start(""); time.Sleep(2 * time.Hour) },
 		"never_authorized": func(s *staleFixture) {
 			s.watch("", "") // it gets no configuration
 		},
 		"stopped_and_replaced_by_other_software": func(s *staleFixture) {
-			_, disconnect := s.start("", "web")
+			_, disconnect := s.start("")
 			disconnect()
 			s.failDials(syscall.ECONNREFUSED)
 			time.Sleep(15 * time.Second)
@@ -197,16 +196,16 @@ func TestWorkingProxyIsNeverReported(t *testing.T) {
 			s.restart()
 		},
 		"proxy_restart": func(s *staleFixture) {
-			_, disconnect := s.start("", "web")
+			_, disconnect := s.start("")
 			disconnect()
 			time.Sleep(30 * time.Second)
-			s.start("", "web")
+			s.start("")
 		},
 		"agent_restart": func(s *staleFixture) {
-			s.start("", "web")
+			s.start("")
 			s.restart()
 			time.Sleep(30 * time.Second)
-			s.start("", "web")
+			s.start("")
 		},
 		"damaged_file": func(s *staleFixture) {
 			if err := os.WriteFile(filepath.Join(s.dataDir, proxiesFile), []byte(`{"web-proxy": `), 0o600); err != nil {
@@ -215,18 +214,18 @@ func TestWorkingProxyIsNeverReported(t *testing.T) {
 			s.restart()
 		},
 		"old_process_rejects": func(s *staleFixture) {
-			stream, _ := s.start("", "web")
+			stream, _ := s.start("")
 			stream.Publish(&messages.ProxyStream{Described: time.Now(), Refusing: true})
-			s.start("", "web")
+			s.start("")
 		},
 		"other_datacenter_lost": func(s *staleFixture) {
 			s.connectWAN()
 			s.publish("web", sidecar("far@dc2"))
-			s.start("", "web")
+			s.start("")
 			s.wan.Load().lose()
 		},
 		"servers_down": func(s *staleFixture) {
-			s.start("", "web")
+			s.start("")
 			for outage := 5 * time.Second; outage < 3*time.Minute; outage += 7 * time.Second {
 				s.disconnect()
 				time.Sleep(outage)
@@ -253,7 +252,7 @@ func TestWorkingProxyIsNeverReported(t *testing.T) {
 func TestElectionHidesNoStaleProxy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStaleFixture(t, true)
-		_, disconnect := s.start("", "web")
+		_, disconnect := s.start("")
 		disconnect()
 		s.want("disconnected", inTime, notConnected)
 		s.leaderLost.Store(new(time.Now()))
