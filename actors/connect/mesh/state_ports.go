@@ -38,15 +38,15 @@ func (res *watchResults) toNamedPort(snap *proxy.Snapshot, u *proxy.Upstream) *p
 		isDefault bool
 	}
 	named := *u
-	named.Port, named.Targets = &proxy.NamedPort{Name: name}, map[string]*proxy.Target{}
+	named.Port = &proxy.NamedPort{Name: name}
 	named.Chain = cached(res, inputs{u.Chain, u.Settings, snap.Roots, isDefault}, func() *proxy.Chain { return portChain(snap, u, isDefault) })
 	if found := portsOf(own)[name]; found != nil {
 		named.Port.Numbers = found.numbers
 	}
+	named.Targets = res.targets(snap, named.Chain)
 	needsName := !isDefault
 	for _, id := range slices.Sorted(maps.Keys(named.Chain.Targets)) {
-		target := res.target(snap, named.Chain.Targets[id])
-		if named.Targets[id] = target; named.SelectsPort(id) {
+		if target := named.Targets[id]; named.SelectsPort(id) {
 			needsName = needsName || hasOtherDefault(target.Instances, name)
 			named.Port.Problem = cmp.Or(named.Port.Problem, keepSidecarsWithPort(target, service, name))
 		}

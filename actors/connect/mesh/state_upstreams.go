@@ -87,10 +87,7 @@ func (res *watchResults) upstream(snap *proxy.Snapshot, id string, settings *wir
 		res.omit(snap, id, settings, dep)
 		return nil
 	}
-	u := &proxy.Upstream{ID: id, Settings: settings, Chain: chain, Targets: map[string]*proxy.Target{}}
-	for name, t := range chain.Targets {
-		u.Targets[name] = res.target(snap, t)
-	}
+	u := &proxy.Upstream{ID: id, Settings: settings, Chain: chain, Targets: res.targets(snap, chain)}
 	u.Chain = res.orderFailover(snap, u)
 	if settings.DestinationPort != "" {
 		return res.toNamedPort(snap, u)
@@ -101,6 +98,24 @@ func (res *watchResults) upstream(snap *proxy.Snapshot, id string, settings *wir
 // noInstances is the placeholder for gateways that are not yet known. With nil, the proxy would bypass them and connect to the
 // instances directly.
 var noInstances = &proxy.Instances{}
+
+// targets returns a chain's targets by ID. Their watches lose and regain a datacenter at different moments, which must not change the
+// order of the targets in it, so all of these are last resorts while one watch has lost it.
+func (res *watchResults) targets(snap *proxy.Snapshot, chain *proxy.Chain) map[string]*proxy.Target {
+	lost := map[string]bool{}
+	for _, t := range chain.Targets {
+		known := res.results[instancesOf{service: t.Service, datacenter: t.Datacenter, filter: t.Subset.Filter}]
+		if known.lost && known.value != nil && t.Datacenter != snap.Datacenter {
+			lost[t.Datacenter] = true
+		}
+	}
+	all := map[string]*proxy.Target{}
+	for id, t := range chain.Targets {
+		all[id] = res.target(snap, t)
+		all[id].LastResort = all[id].LastResort || t.Peer == "" && lost[t.Datacenter]
+	}
+	return all
+}
 
 // target returns a chain target's instances, and the mesh gateways in front of them.
 func (res *watchResults) target(snap *proxy.Snapshot, t *wire.DiscoveryTarget) *proxy.Target {

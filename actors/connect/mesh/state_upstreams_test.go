@@ -116,3 +116,23 @@ func TestImplicitUpstreams(t *testing.T) {
 		}
 	}
 }
+
+func TestTargetsLoseTheirDatacenterTogether(t *testing.T) {
+	chain := chainWith(
+		&wire.DiscoveryTarget{ID: "db", Service: "db", Datacenter: "dc2"}, &wire.DiscoveryTarget{ID: "standby", Service: "standby", Datacenter: "dc2"},
+		&wire.DiscoveryTarget{ID: "far", Service: "db", Datacenter: "dc3"},
+	)
+	for name, tt := range map[string]struct {
+		db   watchResult
+		want bool
+	}{
+		"the datacenter is lost":    {watchResult{value: noInstances, lost: true}, true},
+		"one watch never responded": {watchResult{err: errNoResponse, lost: true}, false},
+	} {
+		res := resultsOf(nil)
+		res.results[instancesOf{service: "db", datacenter: "dc2"}] = tt.db
+		if all := res.targets(sidecarWith(), chain); !all["db"].LastResort || all["standby"].LastResort != tt.want || all["far"].LastResort {
+			t.Errorf("%s: the targets are %+v, %+v and %+v", name, all["db"], all["standby"], all["far"])
+		}
+	}
+}
