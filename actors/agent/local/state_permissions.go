@@ -24,6 +24,9 @@ func (s *state) authorize(client messages.LocalAuthorizer, records []record) err
 			needed = s.servicePermissions
 		}
 		if err := client.Require(append(needed(r), s.parkedPermissions(r)...)...); err != nil {
+			return s.explainDenial(r, err)
+		}
+		if err := s.authorizeID(client, r); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,8 @@ package local
 import (
 	"errors"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,6 +84,15 @@ func TestChangesNeedPermissionForExistingObjects(t *testing.T) {
 		"own_service":          {sidecar("web", wire.ServiceDefinition{}), nil},
 		"own_check":            {check(ttlWithID("web-a")), nil},
 		"own_maintenance":      {check(ttlWithID("_service_maintenance:web")), nil},
+		"own_generated_ID":     {check(ttlWithID("service:web:2")), nil},
+		"extended_own_ID":      {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:i1-ttl")}), nil},
+		"ID_from_own_name":     {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:web_http")}), nil},
+		"instance_with_port":   {service(wire.ServiceDefinition{Name: "web", ID: "db:80", Check: ttlWithID("")}), nil},
+		"free_sidecar_ID":      {service(wire.ServiceDefinition{Name: "web", ID: "i1-sidecar-proxy", Check: ttlWithID("")}), nil},
+		"generated_ID":         {check(ttlWithID("service:db")), []string{"db"}},
+		"numbered_ID":          {check(ttlWithID("SERVICE:DB:2")), []string{"db"}},
+		"generated_for_later":  {check(ttlWithID("service:webshop")), []string{"webshop"}},
+		"later_sidecar_check":  {check(ttlWithID("service:queue-sidecar-proxy:1")), []string{"queue"}},
 		"service_ID":           {service(wire.ServiceDefinition{Name: "web", ID: "db"}), []string{"db"}},
 		"proxy_ID":             {service(wire.ServiceDefinition{Name: "web", ID: "db-sidecar-proxy"}), []string{"db", "db-sidecar-proxy"}},
 		"server_ID":            {service(wire.ServiceDefinition{Name: "web", ID: "CONSUL"}), []string{"consul"}},
@@ -118,6 +129,29 @@ func TestChangesNeedPermissionForExistingObjects(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestGeneratedIDsAreReserved(t *testing.T) {
+	s := newStateWith(t,
+		defined(t, wire.ServiceDefinition{Name: "db", ID: "web-db"}),
+		defined(t, wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:queue")}))
+	for _, tt := range []struct {
+		def    wire.ServiceDefinition
+		denied string // the ID that the error names
+	}{
+		{wire.ServiceDefinition{Name: "web", ID: "Web-DB-sidecar-proxy"}, "Web-DB-sidecar-proxy"},
+		{wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:web-db")}, "service:web-db"},
+		{wire.ServiceDefinition{Name: "web", ID: "web-db"}, "web-db"},
+		{wire.ServiceDefinition{Name: "queue", Check: ttlWithID("")}, "service:queue"},
+		{wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:queue")}, ""}, // it has the ID already
+	} {
+		r := defined(t, tt.def)
+		r.Authorizer = owning(tt.def.Name)
+		_, err := s.registerService(r)
+		if errors.Is(err, wire.ErrPermissionDenied) != (tt.denied != "") || err != nil && !strings.Contains(err.Error(), strconv.Quote(tt.denied)) {
+			t.Errorf("%+v: %v, want a denial of %q", tt.def, err, tt.denied)
+		}
 	}
 }
 
