@@ -147,6 +147,7 @@ func (a *localActor) replaceDefinitions(ctx actor.Context, msg *messages.Replace
 
 // startNextChange starts the next change in the queue, unless one is being saved.
 func (a *localActor) startNextChange(ctx actor.Context) {
+	a.state.claims.dropUnneeded()
 	if !a.claimsQueued && len(a.state.claims.unsaved) > 0 {
 		a.queue, a.claimsQueued = append(a.queue, a.saveClaims()), true
 	}

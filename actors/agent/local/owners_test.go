@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -60,15 +62,114 @@ func TestPortKeepsItsOwner(t *testing.T) {
 
 		s = newStage(t, onDisk)
 		must(t, s, proxyWithUpstream("web3", "web", 9191))
-		wantClaimants(t, s.view.Load(), "after the owner has returned", "web3", "batch")
+		wantClaimants(t, s.view.Load(), "after the previous owner has returned", "batch", "web3")
+		synctest.Wait()
+		s.stop()
+
+		s = newStage(t, onDisk)
+		wantClaimants(t, s.view.Load(), "after another restart", "batch", "web3")
 		must(t, s, &messages.DeregisterService{ID: "web3"})
-		must(t, s, &messages.DeregisterService{ID: "batch"})
-		must(t, s, proxyWithUpstream("batch", "batch", 9191))
 		synctest.Wait()
 		if left := files(t, filepath.Join(dir, "claims")); len(left) > 0 {
 			t.Errorf("an uncontested port has the files %q", left)
 		}
 	})
+}
+
+func TestVacantClaimIsIgnored(t *testing.T) {
+	const use = `"Role":"listens","Host":"127.0.0.1","Port":9191`
+	saved, err := decodeClaims([]byte(`[{` + use + `,"Service":"web","Vacant":true},{` + use + `,"ID":"batch","Service":"batch"}]`))
+	s := newStateWith(t)
+	problems := s.restore([]record{saved, {recordKey: recordKey{kindService, "batch"}, service: proxyWithUpstream("batch", "batch", 9191).Service}})
+	if err := errors.Join(append(problems, err, s.do(proxyWithUpstream("web", "web", 9191)))...); err != nil {
+		t.Fatal(err)
+	}
+	wantClaimants(t, s.view(), "after an upgrade", "batch", "web")
+}
+
+func TestReloadWithNewIDKeepsPort(t *testing.T) {
+	s := newStateWith(t)
+	reload := func(id string) {
+		r := proxyWithUpstream(id, "web", 9191)
+		r.FromConfig = true
+		records, err := s.replaceDefinitions(&messages.ReplaceDefinitions{Services: []*messages.RegisterService{r}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.apply(records)
+	}
+	reload("web1")
+	if err := s.do(proxyWithUpstream("batch", "batch", 9191)); err != nil {
+		t.Fatal(err)
+	}
+	reload("web2")
+	wantClaimants(t, s.view(), "after a reload", "web2", "batch")
+}
+
+// The work for one claim must not grow with the number of services on its port.
+func TestClaimDoesNotCopyItsQueue(t *testing.T) {
+	allocations := func(services int) float64 {
+		c := newClaims()
+		claim := func(id string, fromConfig bool) {
+			c.replace(id, []proxy.Claim{{Use: proxy.Use{Role: proxy.Advertises, Port: 80}, ID: id, Service: id, FromConfig: fromConfig}})
+		}
+		for i := range services {
+			claim(strconv.Itoa(i), false)
+		}
+		return testing.AllocsPerRun(10, func() { claim("0", true); claim("0", false) })
+	}
+	if few, many := allocations(2), allocations(2000); many > few {
+		t.Errorf("%v allocations with 2 services, and %v with 2,000", few, many)
+	}
+}
+
+func TestSharedTokenOutlastsRotation(t *testing.T) {
+	// A step registers an instance with a token, or deregisters it. The ID's first letter is the service.
+	for steps, want := range map[string]bool{
+		"a=1 b=1":                     true,
+		"a= b=":                       true,
+		"a=1 b=1 a=2":                 true,
+		"a=1 b=1 b=2 restart":         true,
+		"a=1 b=1 a=2 a=3 b=4 b=5":     true,
+		"a=1 b=1 a=2 b=2 b=3":         true,
+		"a=1 b=1 a2=2 a":              true,
+		"a=1 b=1 c=1 a=2 c=2 restart": true,
+		"a=1 b=2":                     false,
+		"a=1 b=2 a=3 b=4":             false,
+		"a=1 a=2 b=1":                 false,
+		"a=1 b=1 a=2 b b=3":           false,
+		"a=1 b=1 a a=2":               false,
+	} {
+		s := newStateWith(t)
+		for step := range strings.FieldsSeq(steps) {
+			var err error
+			switch id, token, register := strings.Cut(step, "="); {
+			case register:
+				r := proxyWithUpstream(id, id[:1], 9191)
+				r.Token = token
+				err = s.do(r)
+			case id == "restart":
+				saved := s.claims.takeUnsaved()
+				for id, svc := range s.services {
+					saved = append(saved, record{recordKey: recordKey{kindService, id}, service: svc.def, token: svc.token})
+				}
+				s = newStateWith(t)
+				err = errors.Join(s.restore(saved)...)
+			default:
+				err = s.do(&messages.DeregisterService{ID: id})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		of := map[string]proxy.Claim{}
+		for _, c := range s.view().Claims["9191"] {
+			of[c.Service] = c
+		}
+		if of["a"].SharesToken(of["b"]) != want || of["b"].SharesToken(of["a"]) != want {
+			t.Errorf("%s: a shared token should be %t: %+v", steps, want, of)
+		}
+	}
 }
 
 func TestClaimFromConfigEntrySurvivesRestart(t *testing.T) {
@@ -89,8 +190,11 @@ func TestClaimFromConfigEntrySurvivesRestart(t *testing.T) {
 func TestClaimedPortIsNotAssigned(t *testing.T) {
 	s := newStateWith(t, proxyWithUpstream("batch", "batch", 9191))
 	s.rules.ports, s.rules.exposed = portRange{9191, 9192}, portRange{9191, 9192}
-	if port, err := s.sidecarPort("web"); port != 9192 {
+	if port, err := s.sidecarPort(proxyWithUpstream("web", "web", 1).Service); port != 9192 {
 		t.Errorf("a sidecar gets the port %d, %v", port, err)
+	}
+	if port, err := s.sidecarPort(proxyWithUpstream("web", "web", 9192).Service); err == nil {
+		t.Errorf("a sidecar gets the port %d of its own upstream", port)
 	}
 	if port := s.exposedPort("web", "check"); port != 9192 {
 		t.Errorf("a check gets the port %d", port)

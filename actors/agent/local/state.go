@@ -365,7 +365,7 @@ func (s *state) restore(records []record) (problems []error) {
 		known.tagsDue = false // the catalog already has the service, and other agents may have overridden its tags
 		s.setService(&known)
 	}
-	for id := range s.claims.keysOf {
+	for id := range s.claims.places {
 		if s.services[id] == nil {
 			s.updateClaims(id)
 		}
@@ -487,8 +487,8 @@ func (s *state) view() *messages.LocalView {
 		return checks, checks != nil
 	})
 	v.Claims = s.claims.view.next(func(key string) ([]proxy.Claim, bool) {
-		order, ok := s.claims.byKey[key]
-		return active(order), ok
+		order := s.claims.order(key)
+		return order, len(order) > 0
 	})
 	v.RefusedServices, v.RefusedChecks = s.refusals.byID()
 	return v

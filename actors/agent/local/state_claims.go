@@ -1,6 +1,8 @@
 package local
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"maps"
 	"slices"
 
@@ -12,129 +14,150 @@ import (
 // claims records the order in which services claimed each port and socket; see proxy.Machine. An order is persisted only if the
 // registrations cannot restore it: the port is contested, or a config entry adds a claim.
 type claims struct {
-	byKey  map[string][]proxy.Claim   // by proxy.Use.Key, oldest first; the slices are immutable
-	keysOf map[string]map[string]bool // by service ID
-	view   viewMap[[]proxy.Claim]
+	queues  map[string][]place      // by proxy.Use.Key, oldest first
+	holders map[place][]proxy.Claim // one claim for each instance, oldest first
+	places  map[string][]place      // by service ID; the slices are immutable
+	view    viewMap[[]proxy.Claim]
 
-	unsaved map[string]bool // the keys whose files are out of date
+	saved   map[string]bool // the keys that may have a file
+	unsaved map[string]bool // the keys that have changed since their file was written
+}
+
+// place is a service's position in the queue for an address. It lasts as long as any of the service's instances has that use.
+type place struct {
+	proxy.Use
+	service string
 }
 
 func newClaims() claims {
-	return claims{byKey: map[string][]proxy.Claim{}, keysOf: map[string]map[string]bool{}, unsaved: map[string]bool{}}
+	return claims{
+		queues: map[string][]place{}, holders: map[place][]proxy.Claim{}, places: map[string][]place{},
+		saved: map[string]bool{}, unsaved: map[string]bool{},
+	}
 }
 
 // clone returns a copy that can be changed, and that has no view.
 func (c *claims) clone() claims {
-	return claims{byKey: maps.Clone(c.byKey), keysOf: maps.Clone(c.keysOf), unsaved: map[string]bool{}}
+	next := newClaims()
+	maps.Copy(next.places, c.places)
+	for key, queue := range c.queues {
+		next.queues[key] = slices.Clone(queue)
+	}
+	for at, holders := range c.holders {
+		next.holders[at] = slices.Clone(holders)
+	}
+	return next
+}
+
+// order returns the claims with a key, oldest first.
+func (c *claims) order(key string) []proxy.Claim {
+	order := make([]proxy.Claim, 0, len(c.queues[key]))
+	for _, at := range c.queues[key] {
+		order = append(order, c.holders[at]...)
+	}
+	return order
 }
 
 // restore applies a persisted order. It must precede the registrations.
 func (c *claims) restore(key string, order []proxy.Claim) {
-	c.byKey[key] = order
-	c.view.change(key)
-	for _, one := range active(order) {
-		if c.keysOf[one.ID] == nil {
-			c.keysOf[one.ID] = map[string]bool{}
+	for _, one := range order {
+		if at := (place{one.Use, one.Service}); !one.Vacant {
+			c.hold(at, one)
+			c.places[one.ID] = append(c.places[one.ID], at)
 		}
-		c.keysOf[one.ID][key] = true
 	}
+	c.saved[key] = true
+	delete(c.unsaved, key)
 }
 
 // replace sets the claims of an instance.
 func (c *claims) replace(id string, all []proxy.Claim) {
-	wanted, keys := map[string][]proxy.Claim{}, map[string]bool{}
-	for key := range c.keysOf[id] {
-		wanted[key] = nil
-	}
+	var places []place
+	kept := map[place]bool{}
 	for _, one := range all {
-		key := one.Key()
-		wanted[key], keys[key] = append(wanted[key], one), true
+		if at := (place{one.Use, one.Service}); !kept[at] { // the first claim for a use counts
+			places, kept[at] = append(places, at), true
+			c.hold(at, c.withEarlierToken(at, one))
+		}
 	}
-	if c.keysOf[id] = keys; len(keys) == 0 {
-		delete(c.keysOf, id)
+	for _, at := range c.places[id] {
+		if !kept[at] {
+			c.release(at, id)
+		}
 	}
-	for key, own := range wanted {
-		before := c.byKey[key]
-		next := reordered(before, id, own)
-		if slices.Equal(before, next) {
-			continue
-		}
-		if needsFile(before) || needsFile(next) {
-			c.unsaved[key] = true
-		}
-		c.view.change(key)
-		if c.byKey[key] = next; len(next) == 0 {
-			delete(c.byKey, key)
-		}
+	c.places[id] = places
+	if places == nil {
+		delete(c.places, id)
 	}
 }
 
-// reordered returns an order in which an instance has the claims own. A new claim comes last, unless the service already uses the
-// address in that way: the instance that replaces an older one inherits its place.
-func reordered(order []proxy.Claim, id string, own []proxy.Claim) (next []proxy.Claim) {
-	pending := map[proxy.Use]proxy.Claim{}
-	for _, one := range slices.Backward(own) { // the first claim for a use counts
-		pending[one.Use] = one
-	}
-	place := func(like proxy.Claim) {
-		if one, ok := pending[like.Use]; ok && one.Service == like.Service {
-			next = append(next, one)
-			delete(pending, like.Use)
-		}
-	}
-	for i, one := range order {
-		if one.ID == id {
-			one = placeOf(one)
-		}
-		next = append(next, one)
-		if one.Vacant || i+1 == len(order) || placeOf(order[i+1]) != placeOf(one) {
-			place(one)
-		}
-	}
-	for _, one := range own {
-		place(one)
-	}
-	return pruned(next)
+// indexOf returns the index of an instance's claim among the holders of a place, or -1.
+func (c *claims) indexOf(at place, id string) int {
+	return slices.IndexFunc(c.holders[at], func(one proxy.Claim) bool { return one.ID == id })
 }
 
-// placeOf returns the vacant place that a claim leaves behind.
-func placeOf(c proxy.Claim) proxy.Claim {
-	return proxy.Claim{Use: c.Use, Service: c.Service, Vacant: true}
+// hold adds or updates a claim. A new place comes last in its queue.
+func (c *claims) hold(at place, one proxy.Claim) {
+	key, holders := at.Key(), c.holders[at]
+	if len(holders) == 0 {
+		c.queues[key] = append(c.queues[key], at)
+	}
+	switch i := c.indexOf(at, one.ID); {
+	case i < 0:
+		c.holders[at] = append(holders, one)
+	case holders[i] == one:
+		return
+	default:
+		holders[i] = one
+	}
+	c.changed(key)
 }
 
-// maxVacant limits the vacant places in one order.
-const maxVacant = 16
-
-// pruned keeps a vacant place only while another claim waits behind it. Otherwise, a service that deregisters and
-// registers again would lose its address to that claim.
-func pruned(order []proxy.Claim) (kept []proxy.Claim) {
-	address := func(c proxy.Claim) string {
-		if c.Port != 0 {
-			return "" // any host may overlap
-		}
-		return c.Host
+// release removes an instance's claim, and the place together with its last claim.
+func (c *claims) release(at place, id string) {
+	key := at.Key()
+	c.holders[at] = slices.DeleteFunc(c.holders[at], func(one proxy.Claim) bool { return one.ID == id })
+	if len(c.holders[at]) == 0 {
+		delete(c.holders, at)
+		c.queues[key] = slices.DeleteFunc(c.queues[key], func(other place) bool { return other == at })
 	}
-	filled, last, vacant := map[proxy.Claim]bool{}, map[string]int{}, 0
-	for i, one := range order {
-		if !one.Vacant {
-			filled[placeOf(one)], last[address(one)] = true, i
-		}
+	if len(c.queues[key]) == 0 {
+		delete(c.queues, key)
 	}
-	for i, one := range order {
-		if one.Vacant {
-			if vacant == maxVacant || filled[one] || last[address(one)] <= i {
-				continue
-			}
-			vacant++
-		}
-		kept = append(kept, one)
-	}
-	return kept
+	c.changed(key)
 }
 
-// active returns an order without its vacant places.
-func active(order []proxy.Claim) []proxy.Claim {
-	return slices.DeleteFunc(slices.Clone(order), func(c proxy.Claim) bool { return c.Vacant })
+func (c *claims) changed(key string) {
+	c.unsaved[key] = true
+	c.view.change(key)
+}
+
+// withEarlierToken completes a claim from its predecessor: the instance's previous claim, or else the claim of the service's latest
+// instance. Services change their tokens one at a time, so a token that a different service also used at the address still counts.
+func (c *claims) withEarlierToken(at place, one proxy.Claim) proxy.Claim {
+	holders := c.holders[at]
+	if len(holders) == 0 {
+		return one
+	}
+	before := holders[len(holders)-1]
+	if i := c.indexOf(at, one.ID); i >= 0 {
+		before = holders[i]
+	}
+	one.EarlierToken = before.EarlierToken
+	before.EarlierToken = ""
+	sharesToken := func(other place) bool {
+		return other.service != at.service && other.SameSocket(at.Use) && slices.ContainsFunc(c.holders[other], before.SharesToken)
+	}
+	if one.Token != before.Token && slices.ContainsFunc(c.queues[at.Key()], sharesToken) {
+		one.EarlierToken = before.Token
+	}
+	return one
+}
+
+// fingerprint returns the value of proxy.Claim.Token for a token's secret.
+func fingerprint(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return hex.EncodeToString(sum[:16])
 }
 
 func needsFile(order []proxy.Claim) bool {
@@ -145,6 +168,11 @@ func needsFile(order []proxy.Claim) bool {
 // maxClaimFiles is how many files one change writes, so that a proxy with many ports does not delay other registrations.
 const maxClaimFiles = 16
 
+// dropUnneeded removes the keys that neither have nor need a file from the unsaved ones.
+func (c *claims) dropUnneeded() {
+	maps.DeleteFunc(c.unsaved, func(key string, _ bool) bool { return !c.saved[key] && !needsFile(c.order(key)) })
+}
+
 // takeUnsaved returns the records that bring some of the files up to date.
 func (c *claims) takeUnsaved() (all []record) {
 	for key := range c.unsaved {
@@ -153,8 +181,9 @@ func (c *claims) takeUnsaved() (all []record) {
 		}
 		delete(c.unsaved, key)
 		r := record{recordKey: recordKey{kindClaim, key}}
-		if needsFile(c.byKey[key]) {
-			r.claims = c.byKey[key]
+		delete(c.saved, key)
+		if order := c.order(key); needsFile(order) {
+			r.claims, c.saved[key] = order, true
 		}
 		all = append(all, r)
 	}
@@ -163,8 +192,8 @@ func (c *claims) takeUnsaved() (all []record) {
 
 // freeFor reports whether the agent may assign a port to a proxy.
 func (c *claims) freeFor(id string, port int) bool {
-	order := active(c.byKey[proxy.Use{Port: port}.Key()])
-	return len(order) == 0 || order[0].ID == id
+	queue := c.queues[proxy.Use{Port: port}.Key()]
+	return len(queue) == 0 || c.holders[queue[0]][0].ID == id
 }
 
 // updateClaims records the addresses that an instance uses now.
@@ -189,14 +218,15 @@ func (s *state) updateClaims(id string) {
 		mesh.Complete(&def.Proxy, config)
 		uses = proxy.Uses(s.node, &def, exposed)
 	}
+	token := fingerprint(svc.token)
 	for _, use := range uses {
-		all = append(all, proxy.Claim{Use: use, ID: id, Service: name, FromEntry: !registered[use], FromConfig: registered[use] && svc.fromConfig})
+		all = append(all, proxy.Claim{Use: use, ID: id, Service: name, Token: token, FromEntry: !registered[use], FromConfig: registered[use] && svc.fromConfig})
 	}
 	if config == nil && def.Kind == wire.ServiceKindConnectProxy { // until config entries are known, their claims keep their place
-		for key := range s.claims.keysOf[id] {
-			all = append(all, slices.DeleteFunc(slices.Clone(s.claims.byKey[key]), func(c proxy.Claim) bool {
-				return c.ID != id || c.Service != name || !c.FromEntry
-			})...)
+		for _, at := range s.claims.places[id] {
+			if one := s.claims.holders[at][s.claims.indexOf(at, id)]; one.Service == name && one.FromEntry {
+				all = append(all, one)
+			}
 		}
 	}
 	s.claims.replace(id, all)

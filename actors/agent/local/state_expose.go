@@ -31,8 +31,11 @@ func newExposures() exposures {
 // exposeAfter updates the checks that the registrations of these records concern.
 func (s *state) exposeAfter(records []record) {
 	services := map[string]bool{}
+	var deleted []string
 	for _, r := range records {
 		switch {
+		case r.kind == kindService && r.deleted():
+			services[r.id], deleted = true, append(deleted, r.id)
 		case r.kind == kindService:
 			services[r.id] = true
 			s.followExposure(r.id)
@@ -46,6 +49,9 @@ func (s *state) exposeAfter(records []record) {
 				}
 			}
 		}
+	}
+	for _, id := range deleted { // last, so that an instance whose ID changes in a reload keeps its ports
+		s.followExposure(id)
 	}
 	for _, id := range slices.Sorted(maps.Keys(services)) {
 		s.expose(id)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,7 +25,7 @@ func (s *state) registerSidecar(r *messages.RegisterService) ([]record, error) {
 	full, def := *r, *r.Service
 	full.Service = &def
 	if def.Port < 1 {
-		port, err := s.sidecarPort(def.ID)
+		port, err := s.sidecarPort(&def)
 		if err != nil {
 			return nil, err
 		}
@@ -50,8 +51,8 @@ func setPort(s *wire.NodeService, port int) {
 
 // sidecarPort returns the port for a sidecar proxy: its current port if it is
 // registered, otherwise the first free one.
-func (s *state) sidecarPort(id string) (int, error) {
-	ports := s.rules.ports
+func (s *state) sidecarPort(def *wire.NodeService) (int, error) {
+	id, ports := def.ID, s.rules.ports
 	if ports.first < 1 || ports.last < ports.first {
 		return 0, errNoSidecarPorts
 	}
@@ -63,6 +64,9 @@ func (s *state) sidecarPort(id string) (int, error) {
 			}
 			taken[port] = true
 		}
+	}
+	for _, use := range proxy.Uses(s.node, def, nil) { // the proxy's own claims are not recorded yet
+		taken[use.Port] = true
 	}
 	for port := ports.first; port <= ports.last; port++ {
 		if !taken[port] && s.claims.freeFor(id, port) {
@@ -110,7 +114,7 @@ func (s *state) restoreService(r record) ([]record, error) {
 	case r.defaultChecks:
 		return s.registerSidecar(msg)
 	case r.needsPort():
-		port, err := s.sidecarPort(r.id)
+		port, err := s.sidecarPort(r.service)
 		if err != nil {
 			return nil, err
 		}

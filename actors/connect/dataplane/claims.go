@@ -6,15 +6,13 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"syscall"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// A proxy does not use an address that a different service in its network namespace claimed first; see proxy.Machine.
+// A proxy does not use an address that a different service in its process claimed first; see proxy.Machine. Between processes, the
+// address belongs to the one that has bound it. In both cases the other proxy keeps trying.
 
 // mayListen returns an error if a listener's address belongs to the agent or to a different service.
 func (p *sidecar) mayListen(o listenerSpec) error {
@@ -26,24 +24,11 @@ func (p *sidecar) mayListen(o listenerSpec) error {
 		return errors.New("the address needs a port number")
 	}
 	for _, c := range now.olderClaims(use, use.Host) {
-		if p.sharesNetwork(c) || p.neighbors[c.Service] {
+		if p.sharesNetwork(c) {
 			return claimedBy(c)
 		}
 	}
 	return nil
-}
-
-// bind binds a listener's address. If it is in use, the services that claimed it first evidently share this proxy's network
-// namespace, and must get it back when they restart.
-func (p *sidecar) bind(o listenerSpec) (net.Listener, error) {
-	ln, err := p.cfg.Listen(messages.Listener{Network: o.network, Address: o.address}, listener.SocketFile{Mode: o.mode})
-	if listener.Taken(err) {
-		use := proxy.UseOf(proxy.Listens, o.network, o.address)
-		for _, c := range p.active.Load().olderClaims(use, use.Host) {
-			p.neighbors[c.Service] = true
-		}
-	}
-	return ln, err
 }
 
 // dialControl returns the net.Dialer.Control that keeps a connection away from other services' addresses. It runs after a host name
@@ -99,7 +84,7 @@ func (a *activePlan) olderClaims(use proxy.Use, resolved string) (older []proxy.
 	}
 	order, own := a.Host.Claims[use.Key()], proxy.Claim{Use: use, FromEntry: true} // a use that is not yet recorded has no privilege
 	if at := slices.IndexFunc(order, func(c proxy.Claim) bool { return c.ID == a.Service.ID && c.Use == use }); at >= 0 {
-		if own = order[at]; use.Port == 0 || addressesOf(use) != nil { // a target's host name may lead anywhere, so it reserves nothing
+		if own = order[at]; use.Port == 0 || use.Addresses() != nil { // a target's host name may lead anywhere, so it reserves nothing
 			order = order[:at]
 		}
 	}
@@ -132,28 +117,7 @@ func overlap(a, b proxy.Use) bool {
 	if a.Port == 0 {
 		return realPath(a.Host) == realPath(b.Host)
 	}
-	for _, x := range addressesOf(a) {
-		for _, y := range addressesOf(b) {
-			if x == y || x.IsUnspecified() && isLocal(y) || y.IsUnspecified() && isLocal(x) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// addressesOf returns the IP addresses of a use without a DNS query. A listener's host name counts as every local address.
-func addressesOf(u proxy.Use) []netip.Addr {
-	host, _, _ := strings.Cut(u.Host, "%") // package net also leaves a zone on a mapped IPv4 address
-	switch ip, err := netip.ParseAddr(host); {
-	case err == nil:
-		return []netip.Addr{ip.Unmap()}
-	case u.Host == "localhost":
-		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
-	case u.Role == proxy.Listens || u.Host == "":
-		return []netip.Addr{netip.IPv4Unspecified()}
-	}
-	return nil
+	return a.Overlaps(b, isLocal)
 }
 
 // isLocal reports whether an address may be one of this machine's.

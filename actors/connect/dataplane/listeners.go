@@ -3,6 +3,7 @@ package dataplane
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -80,11 +82,14 @@ func (p *sidecar) syncListeners(ctx actor.Context) {
 	needed := map[string]bool{}
 	var failures []string
 	for _, o := range listenerSpecs(p.active.Load()) {
-		if err := p.mayListen(o); err != nil {
+		key, err := o.network+" "+o.address, p.mayListen(o)
+		if needed[key] {
+			err = errors.New("another listener of this proxy has the same address; choose a different one")
+		}
+		if err != nil {
 			failures = append(failures, fmt.Sprintf("%s cannot be bound: %s", o.address, err))
 			continue
 		}
-		key := o.network + " " + o.address
 		needed[key] = true
 		if d := p.listeners[key]; d != nil && d.role() == o.role() && d.mode == o.mode || p.directionOf(o).open.Err() != nil {
 			continue
@@ -94,7 +99,7 @@ func (p *sidecar) syncListeners(ctx actor.Context) {
 		if yielded, ok := p.cfg.Lifecycle.yielded.LoadAndDelete(key); ok {
 			yielded.(*boundListener).close()
 		}
-		ln, err := p.bind(o)
+		ln, err := p.cfg.Listen(messages.Listener{Network: o.network, Address: o.address}, listener.SocketFile{Mode: o.mode})
 		if err != nil {
 			failures = append(failures, fmt.Sprintf("%s cannot be bound: %s", o.address, err))
 			continue

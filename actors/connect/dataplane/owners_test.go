@@ -1,6 +1,8 @@
 package dataplane_test
 
 import (
+	"fmt"
+	"net"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -43,4 +45,38 @@ func TestSharedProcessKeepsPortForItsOwner(t *testing.T) {
 	if got := sayOnce(toBatch); got != "closed" {
 		t.Errorf("batch forwards to web's upstream: %s", got)
 	}
+}
+
+// The process that holds a port may be the proxy's own predecessor, while the older claim is for a different network namespace.
+func TestWaitingListenerKeepsTrying(t *testing.T) {
+	for name, shared := range map[string]bool{"one service": false, "all services": true} {
+		t.Run(name, func(t *testing.T) {
+			free := ports(t, 2)
+			public, upstream := free[0], free[1]
+			predecessor, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", public))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer predecessor.Close()
+			m := newMesh(t)
+			m.shared = shared
+			m.add("batch", "tcp", 0, 1, to(m.domain, "absent", "tcp", public))
+			m.add("web", "tcp", public, mirror(t), to(m.domain, "web", "tcp", upstream, public))
+			m.claimInOrder("batch", "web")
+			delete(m.proxies, "batch")
+			m.run()
+			until(t, "accepted", portState(upstream)) // the public listener is tried first
+			predecessor.Close()
+			until(t, "hello", func() string { return sayOnce(upstream) })
+		})
+	}
+}
+
+func TestUpstreamDoesNotReplacePublicListener(t *testing.T) {
+	free := ports(t, 2)
+	public, toWeb := free[0], free[1]
+	m := newMesh(t)
+	m.add("web", "tcp", public, mirror(t), to(m.domain, "absent", "tcp", public), to(m.domain, "web", "tcp", toWeb, public))
+	m.run()
+	until(t, "hello", func() string { return sayOnce(toWeb) })
 }

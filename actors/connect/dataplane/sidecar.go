@@ -48,7 +48,6 @@ type sidecar struct {
 	request   proxy.WatchRequest
 	cancel    context.CancelFunc
 	listeners map[string]*boundListener // by network and address
-	neighbors map[string]bool           // services outside this process that share its network namespace; see bind
 	retry     listener.Retry
 	leftovers leftovers
 	leaving   bool // it has been deregistered
@@ -57,7 +56,7 @@ type sidecar struct {
 func newSidecar(cfg *Config, admin *admin, memory *memoryGuard, name string, request proxy.WatchRequest) *sidecar {
 	return &sidecar{
 		cfg: cfg, admin: admin, name: name, log: cfg.Logger.Named("proxy").With(zap.String("proxy", name)), request: request,
-		listeners: map[string]*boundListener{}, neighbors: map[string]bool{}, retry: listener.Retry{Every: bindRetry},
+		listeners: map[string]*boundListener{}, retry: listener.Retry{Every: bindRetry},
 		in: cfg.Lifecycle.newDirection(), out: cfg.Lifecycle.newDirection(), memory: memory, jwks: jwksCache{fetch: dispatch.FetchJWKS},
 	}
 }

@@ -51,8 +51,10 @@ func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[
 		if !slices.ContainsFunc(view.Claims[key], foreign) {
 			continue
 		}
+		own := slices.DeleteFunc(slices.Clone(view.Claims[key]), func(c proxy.Claim) bool { return c.ID != s.ID })
 		for _, c := range view.Claims[key] {
-			c.SameToken = view.Tokens[c.ID] == view.Tokens[s.ID]
+			c.SameToken = slices.ContainsFunc(own, c.SharesToken)
+			c.Token, c.EarlierToken = "", ""
 			if foreign(c) && !readable(c.Service) {
 				c.ID, c.Service = hiddenOwner, hiddenOwner
 			}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -11,8 +12,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// An address on a machine belongs to the service that claimed it first. The agent records the order, but rejects no claim: it cannot
-// know which sidecars have their own network namespace. The built-in proxy knows which ones share its own, and enforces the order.
+// An address on a machine belongs to the service that has claimed it for the longest time, and passes to the next one for good when
+// that service releases it. The agent records the order, but rejects no claim: it cannot know which sidecars have their own network
+// namespace. A built-in proxy enforces the order among the sidecars in its process.
 
 // Machine describes the host of a built-in proxy that is registered with an agent.
 type Machine struct {
@@ -64,6 +66,11 @@ func (u Use) Key() string {
 	return strconv.Itoa(u.Port)
 }
 
+// SameSocket reports whether two uses have the same port number, or the same path.
+func (u Use) SameSocket(other Use) bool {
+	return u.Port == other.Port && (u.Port != 0 || filepath.Clean(u.Host) == filepath.Clean(other.Host))
+}
+
 // Claim is a use by an instance that is registered with an agent, or by the agent itself.
 type Claim struct {
 	Use
@@ -72,8 +79,18 @@ type Claim struct {
 
 	FromEntry  bool `json:",omitempty"` // a config entry adds the use
 	FromConfig bool `json:",omitempty"` // the use is in the agent's configuration files
-	Vacant     bool `json:",omitempty"` // only at the agent: the instance has left, and its service keeps this place
-	SameToken  bool `json:",omitempty"` // in Machine: one token registered the instance and the receiving proxy
+	Vacant     bool `json:",omitempty"` // only in the files of 0.5.0: the instance has left, so the claim is ignored
+	SameToken  bool `json:",omitempty"` // in Machine: the claim shares a token with one of the receiving proxy's; see SharesToken
+
+	// Token is a hash of the token that registered the instance. EarlierToken is the hash of a replaced token that a different service
+	// also used at this address. Neither leaves the agent.
+	Token, EarlierToken string `json:",omitempty"`
+}
+
+// SharesToken reports whether one token registered both claims. For claims to one socket, that outlasts a change of their tokens.
+func (c Claim) SharesToken(other Claim) bool {
+	has := func(token string) bool { return token != "" && (token == other.Token || token == other.EarlierToken) }
+	return c.Token != "" && c.Token == other.Token || c.SameSocket(other.Use) && (has(c.Token) || has(c.EarlierToken))
 }
 
 // Uses returns the addresses that an instance uses on a node. exposed lists the checks that it exposes.
@@ -133,10 +150,14 @@ func (all *uses) inbound(s *wire.NodeService, exposed []*wire.CheckType) {
 	}
 }
 
+func (all *uses) upstream(u *wire.Upstream) {
+	all.port(Listens, cmp.Or(u.LocalBindAddress, "127.0.0.1"), u.LocalBindPort)
+	all.socket(Listens, u.LocalBindSocketPath)
+}
+
 func (all *uses) outbound(snap *Snapshot) {
 	for _, u := range snap.Service.Proxy.Upstreams {
-		all.port(Listens, cmp.Or(u.LocalBindAddress, "127.0.0.1"), u.LocalBindPort)
-		all.socket(Listens, u.LocalBindSocketPath)
+		all.upstream(&u)
 	}
 	if snap.Service.Proxy.Mode == string(api.ProxyModeTransparent) {
 		for _, host := range snap.OutboundHosts() {
