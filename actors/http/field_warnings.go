@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/messages"
+	meshproxy "github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -79,11 +80,15 @@ func (r *request) warnOfUnknown(object string, fields []*unknownField) {
 	}
 }
 
-// warnOfOlderServers records a warning if an older server keeps a service or its sidecar out of the catalog.
-func (r *request) warnOfOlderServers(msg *messages.RegisterService) {
+// warnOfService records a warning if an older server keeps a service or its sidecar out of the catalog, or an upstream's address
+// is in conflict.
+func (r *request) warnOfService(msg *messages.RegisterService) {
 	for ; msg != nil; msg = msg.Sidecar {
+		texts := meshproxy.UpstreamWarnings(msg.Service)
 		if err := r.access().AdmitForwarded(&wire.RegisterRequest{Service: msg.Service}); err != nil {
-			text := fmt.Sprintf("the service %+.160q is registered with this agent, but the catalog is not updated: %s", msg.Service.ID, err)
+			texts = append(texts, fmt.Sprintf("the service %+.160q is registered with this agent, but the catalog is not updated: %s", msg.Service.ID, err))
+		}
+		for _, text := range texts {
 			r.warnings = append(r.warnings, fieldWarning{shortened(ignored.Service + " " + msg.Service.Service), text})
 		}
 	}

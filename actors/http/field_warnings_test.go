@@ -17,6 +17,8 @@ func TestWarningsAboutIgnoredFields(t *testing.T) {
 		{"/v1/config", `{"Kind":"service-defaults","Name":"*","Protocol":"udp"}`, ""}, // it is rejected
 		{"/v1/catalog/register", `{` + node + `,"Service":{"Service":"s","AI":{"Role":"agent"}}}`, "Service.AI has no effect"},
 		{"/v1/catalog/register", `{` + node + `,"Service":{"Service":"s","Prot":80}}`, "ignored a part of a registration"},
+		{"/v1/agent/service/register", `{"Name":"web","Port":80,"Connect":{"SidecarService":{"Proxy":{"Upstreams":[{"DestinationName":"db","LocalBindPort":80}]}}}}`,
+			`the upstream "db" has LocalBindPort 80`},
 		{"/v1/txn", `[{"Service":{"Verb":"set","Node":"n","Service":{"ID":"s","Service":"s","Kind":"proxy"}}}]`, "Service.Kind has the unknown value"},
 	} {
 		for range 2 {

@@ -166,7 +166,7 @@ func agentRegister(r *request) (*answer, error) {
 	if err := r.mayOverrideEnvoy(msg); err != nil {
 		return nil, err
 	}
-	r.warnOfOlderServers(msg)
+	r.warnOfService(msg)
 	msg.ReplaceChecks, msg.Authorizer = r.flag("replace-existing-checks"), r.localAuthorizer()
 	if side := msg.Sidecar; side != nil {
 		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
