@@ -336,3 +336,37 @@ func TestRestartedClientKeepsTheSmallerClusterOfAMergedPool(t *testing.T) {
 		wantPool(t, c, "A", "a b1 b2 c")
 	})
 }
+
+// An outage of its own servers must not move a client agent to a cluster that an operator has joined to its pool.
+func TestClientInMergedPoolWaitsForItsServers(t *testing.T) {
+	for name, retired := range map[string]bool{"restart": false, "retirement": true} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+				a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+				c := start(t, configOn(at[2], "c", "node", at[0]))
+				time.Sleep(time.Minute)
+				a.join(t, b) // this raises its incarnation, so it must refute its failure after the restart
+				time.Sleep(2 * time.Minute)
+				a.kill(t)
+				time.Sleep(2 * time.Minute)
+				wantPool(t, c, "A", "b c")
+				if retired {
+					if _, err := do(t, b, &messages.ForceLeave{Node: "a", Prune: true}); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(time.Minute)
+					wantPool(t, c, "B", "b c")
+					return
+				}
+				at[0].down.Store(false)
+				a = start(t, serverOn(at[0], "a", "A"))
+				time.Sleep(2 * time.Minute)
+				wantPool(t, c, "A", "a b c")
+				wantPool(t, a, "A", "a b c")
+				if self, _ := a.view.Load().Member("c"); self.Tags[mergeTag] != "" {
+					t.Error("the merge tag has stayed")
+				}
+			})
+		})
+	}
+}

@@ -98,6 +98,8 @@ type sharedState struct {
 	announced announcedMembers
 	cluster   string // see messages.PoolView
 
+	neighbours neighbours
+
 	established bool // the agent has been in a pool, or was reloaded; -retry-max no longer stops it
 }
 
@@ -158,8 +160,9 @@ type gossipActor struct {
 	sendingTags bool // Serf is sending this agent's tags to the pool
 	tagsChanged bool // the tags have changed meanwhile: send them again
 
-	merging int                  // operator's joins that need mergeTag
-	merges  []*messages.JoinPool // the ones that wait until Serf has the tag
+	merging  int                  // operator's joins that need mergeTag
+	stranded bool                 // only the neighbours' servers are alive, which also needs mergeTag
+	merges   []*messages.JoinPool // the ones that wait until Serf has the tag
 
 	leavingMembers  leavingMembers
 	leavingTimerSet bool

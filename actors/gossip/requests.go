@@ -115,7 +115,7 @@ func (a *gossipActor) setTags(msg *messages.SetTags) {
 // advertisedTags returns the tags as the pool should see them.
 func (a *gossipActor) advertisedTags() map[string]string {
 	tags := maps.Clone(a.shared.tags)
-	if a.merging > 0 {
+	if a.merging > 0 || a.stranded {
 		tags[mergeTag] = "1"
 	}
 	return fitTags(tags)

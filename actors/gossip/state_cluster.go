@@ -12,6 +12,7 @@ import (
 const (
 	// mergeTag marks an agent that an operator has told to join another cluster. It stays for mergeTagTime after the join, so that it
 	// reaches both pools. A member that sees it admits every cluster for mergeWindow, which includes a push/pull sync.
+	// A client agent also has it while only its neighbours' servers run, because its own would otherwise reject the merged pool.
 	mergeTag     = "merge"
 	mergeTagTime = 10 * time.Second
 	mergeWindow  = time.Minute
@@ -68,4 +69,28 @@ func ownCluster(self messages.Member, current string, live []messages.Member) st
 		return current
 	}
 	return slices.MaxFunc(append([]string{""}, ids...), func(a, b string) int { return counts[a] - counts[b] })
+}
+
+// neighbours holds the other clusters that have run beside a client agent's own in its pool. They are not its successors, so the
+// agent does not move to them while its servers restart.
+type neighbours []string
+
+// update returns the neighbours of the cluster own. It forgets them once the pool no longer lists any server of that cluster.
+func (n neighbours) update(own string, live, members []messages.Member) neighbours {
+	running, listed := clustersOf(live), clustersOf(members)
+	if !slices.Contains(listed, own) {
+		return nil
+	}
+	return slices.DeleteFunc(listed, func(id string) bool {
+		beside := slices.Contains(running, own) && slices.Contains(running, id)
+		return id == own || !beside && !slices.Contains(n, id)
+	})
+}
+
+// exclude returns the members that belong to no neighbour.
+func (n neighbours) exclude(members []messages.Member) []messages.Member {
+	if len(n) == 0 {
+		return members
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m messages.Member) bool { return slices.Contains(n, clusterOf(m)) })
 }

@@ -3,6 +3,7 @@ package router
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -210,6 +211,14 @@ func TestLastKnownServers(t *testing.T) {
 				t.Errorf("lost = %v, want %v", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestLastKnownServersInAMergedPool(t *testing.T) {
+	lan := pool("a.dc1", "b.dc1")
+	lan.Cluster, lan.Members[0].Status, lan.Members[1].Tags[messages.ClusterTag] = "ours", messages.MemberLeft, "theirs"
+	if got := lastKnownServers(lan); len(got) != 1 || !strings.HasPrefix(got[0], "a.dc1/") {
+		t.Errorf("got %v, want only the server that has left", got)
 	}
 }
 

@@ -185,7 +185,7 @@ func lastKnownServers(lan *messages.PoolView) (addresses []string) {
 	for _, m := range lan.Members {
 		s, ok := m.Server()
 		switch {
-		case !ok:
+		case !ok, s.Status == messages.MemberAlive && lan.Foreign(s):
 		case s.Status == messages.MemberAlive:
 			return nil
 		default:

@@ -46,8 +46,9 @@ var (
 		Remedy: []statusrpc.Step{
 			{Text: "If both clusters are in use, make retry_join on each agent lead only to its own cluster, and reload it. A change of -join or " +
 				"start_join needs a restart. If an agent's address now belongs to the other cluster, remove that failed member with `consul force-leave`."},
-			{Text: "If one cluster is retired or was started by mistake, stop its servers, and remove them with `consul force-leave` if they are " +
-				"members. To reuse such a server, move its data directory aside and start it without bootstrap."},
+			{Text: "If `consul members` lists both clusters, separate their pools as the troubleshooting guide describes."},
+			{Text: "If one cluster is retired or was started by mistake, stop its servers, and remove them with `consul force-leave -prune` if " +
+				"they are members. To reuse such a server, move its data directory aside and start it without bootstrap."},
 		},
 	})
 	UDPBlocked = define(Definition{

@@ -129,7 +129,10 @@ func (a Access) serversStatus(ctx context.Context) (best *statusResult, silent b
 		case r.err == nil && r.status.Leader == r.status.Source:
 			return r, false
 		case r.err == nil:
-			if best = r; r.status.Leader == "" {
+			if best == nil || best.err != nil || len(r.status.Servers) > 0 { // a server with an empty log knows no peer set
+				best = r
+			}
+			if r.status.Leader == "" {
 				deadline.Reset(statusGrace)
 			}
 		case best == nil && wire.IsDenied(r.err):

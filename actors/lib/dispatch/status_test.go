@@ -55,6 +55,9 @@ func statusClient(t *testing.T, names []string, changes ...func(*dispatch.Config
 		case "consul":
 			t.Errorf("%s was sent to Consul", method)
 		case "leaderless":
+			*reply.(*statusrpc.Status) = statusrpc.Status{Source: name, Servers: []statusrpc.Server{{Name: name}}}
+		case "empty":
+			time.Sleep(time.Millisecond)
 			*reply.(*statusrpc.Status) = statusrpc.Status{Source: name}
 		default:
 			*reply.(*statusrpc.Status) = statusrpc.Status{Source: name, Leader: "leader"}
@@ -72,6 +75,8 @@ func TestStatusThroughClient(t *testing.T) {
 		"hung denies follower older consul leader": "leader 0 0s <nil>",
 		"hung follower":        "follower 0 2s <nil>",
 		"hung hung leaderless": "leaderless 0 300ms <nil>",
+		"empty leaderless":     "leaderless 0 1ms <nil>",
+		"denies empty":         "empty 0 1ms <nil>",
 		"older denies":         " 0 0s Permission denied",
 		"older consul":         " 0 0s ACL not found",
 		"hung":                 "client 1 2s <nil>",

@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
@@ -14,6 +15,17 @@ import (
 func (c Config) storedCluster() string {
 	id, _ := os.ReadFile(c.file("cluster"))
 	return string(id)
+}
+
+// chooseCluster updates this agent's cluster from the pool's live servers.
+func (a *gossipActor) chooseCluster(self messages.Member, live, members []messages.Member) {
+	a.shared.neighbours = a.shared.neighbours.update(a.shared.cluster, live, members)
+	usable := a.shared.neighbours.exclude(live)
+	a.setCluster(ownCluster(self, a.shared.cluster, usable))
+	if stranded := len(usable) == 0 && len(live) > 0; stranded != a.stranded && !a.shared.leaving {
+		a.stranded = stranded
+		a.sendTags()
+	}
 }
 
 func (a *gossipActor) setCluster(id string) {
