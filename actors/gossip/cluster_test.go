@@ -370,3 +370,23 @@ func TestClientInMergedPoolWaitsForItsServers(t *testing.T) {
 		})
 	}
 }
+
+// TestNeighbours lists the pool's servers after each change, as "LIVE / FAILED". The agent's cluster is A.
+func TestNeighbours(t *testing.T) {
+	for _, tt := range []struct{ name, pools, want string }{
+		{"merged", "a:A /, a:A x:B /, x:B / a:A", "B"},
+		{"both_were_down", "a:A x:B /, / a:A x:B, x:B / a:A", "B"},
+		{"retired", "a:A x:B /, x:B /", ""},
+		{"rebuilt_elsewhere", "a:A /, / a:A, x:B / a:A", ""},
+		{"rebuilt_before_gossip_notices", "a:A b:A /, a: b:A /, a:B b:A x:B /, a:B x:B / b:A", ""},
+	} {
+		var n neighbours
+		for pool := range strings.SplitSeq(tt.pools, ",") {
+			live, failed, _ := strings.Cut(pool, "/")
+			n = n.update("A", parseServers(live), parseServers(live+" "+failed))
+		}
+		if got := strings.Join(n.ids, " "); got != tt.want {
+			t.Errorf("%s: the neighbours are %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}

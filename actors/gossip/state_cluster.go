@@ -73,24 +73,36 @@ func ownCluster(self messages.Member, current string, live []messages.Member) st
 
 // neighbours holds the other clusters that have run beside a client agent's own in its pool. They are not its successors, so the
 // agent does not move to them while its servers restart.
-type neighbours []string
+type neighbours struct {
+	ids        []string
+	ownServers []string // the names that the agent's cluster has used. A cluster that reuses one has been rebuilt in place
+}
 
 // update returns the neighbours of the cluster own. It forgets them once the pool no longer lists any server of that cluster.
-func (n neighbours) update(own string, live, members []messages.Member) neighbours {
+func (n neighbours) update(own string, live, members []messages.Member) (next neighbours) {
 	running, listed := clustersOf(live), clustersOf(members)
 	if !slices.Contains(listed, own) {
-		return nil
+		return next
 	}
-	return slices.DeleteFunc(listed, func(id string) bool {
-		beside := slices.Contains(running, own) && slices.Contains(running, id)
-		return id == own || !beside && !slices.Contains(n, id)
-	})
+	var reusing []messages.Member
+	for _, m := range members {
+		if isServer(m) && (clusterOf(m) == own || slices.Contains(n.ownServers, m.Name)) {
+			next.ownServers, reusing = append(next.ownServers, m.Name), append(reusing, m)
+		}
+	}
+	for _, id := range listed {
+		beside := slices.Contains(running, own) && slices.Contains(running, id) && !slices.Contains(clustersOf(reusing), id)
+		if id != own && (beside || slices.Contains(n.ids, id)) {
+			next.ids = append(next.ids, id)
+		}
+	}
+	return next
 }
 
 // exclude returns the members that belong to no neighbour.
 func (n neighbours) exclude(members []messages.Member) []messages.Member {
-	if len(n) == 0 {
+	if len(n.ids) == 0 {
 		return members
 	}
-	return slices.DeleteFunc(slices.Clone(members), func(m messages.Member) bool { return slices.Contains(n, clusterOf(m)) })
+	return slices.DeleteFunc(slices.Clone(members), func(m messages.Member) bool { return slices.Contains(n.ids, clusterOf(m)) })
 }
