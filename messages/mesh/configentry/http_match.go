@@ -46,7 +46,8 @@ func (m httpMatch) checkValue(field string, index int, name, regex, names string
 	case count(tests...) != 1:
 		return fmt.Errorf("%s%s%s[%d] should only contain one of %s", m.at, m.sep, field, index, names)
 	default:
-		return checkExpression(fmt.Sprintf("%s%s%s[%d].Regex", m.at, m.sep, field, index), regex)
+		at := fmt.Sprintf("%s%s%s[%d]", m.at, m.sep, field, index)
+		return first(checkExpression(at+".Regex", regex), routecheck.Line(at+".Name", name))
 	}
 }
 

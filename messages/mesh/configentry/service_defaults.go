@@ -163,7 +163,7 @@ func checkDestination(d *api.DestinationConfig) (found []string) {
 		switch _, isName := dns.IsDomainName(address); {
 		case slices.Contains(d.Addresses[:i], address):
 			found = append(found, fmt.Sprintf("Duplicate address '%s' is not allowed", address))
-		case !isIP(address) && (!isName || strings.Contains(address, "*")):
+		case !isIP(address) && (!isName || strings.Contains(address, "*")), routecheck.Line("Address", address) != nil:
 			found = append(found, fmt.Sprintf("Destination address '%s' is invalid Could not validate address %s as an IP or Hostname", address, address))
 		}
 	}

@@ -85,6 +85,9 @@ func Check(all []api.EnvoyExtension) (found []string) {
 			}
 		}
 		read, err := Read(e.Name, e.Arguments)
+		if logs, ok := read.(*OTelAccessLog); ok && err == nil {
+			err = logs.checkVariables()
+		}
 		if err = cmp.Or(err, wire.CheckTenancy(read)); err != nil && !errors.Is(err, ErrWithoutEffect) {
 			found = append(found, fmt.Sprintf("invalid EnvoyExtensions[%d][%s]: %v", i, e.Name, err))
 		}

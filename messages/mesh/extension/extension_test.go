@@ -27,6 +27,7 @@ func TestCheck(t *testing.T) {
 		{"builtin/lua", `{"ProxyType": "api-gateway", "Listener": "outbound", "Script": "x"}`, ""},
 		{"builtin/otel-access-logging", `{"Config": {}}`, "Target must be set"},
 		{"builtin/otel-access-logging", `{"Config": {"GrpcService": {"Target": {"URI": "localhost:4317"}}, "Body": "100%"}}`, "Body: "},
+		{"builtin/otel-access-logging", `{"Config": {"GrpcService": {"Target": {"URI": "localhost:4317"}}, "Attributes": {"a": "%PATH(NOQUERY)%"}}}`, "variable PATH"},
 		{"builtin/otel-access-logging", `{"Config": {"GrpcService": {"Target": {"URI": "localhost:4317"}}, "BufferFlushInterval": "0s"}}`, "must be positive"},
 		{"builtin/wasm", strings.Replace(remote, "%", "2s", 1), ""},
 		{"builtin/wasm", strings.Replace(remote, "%", "soon", 1), `failed to parse HttpURI.Timeout "soon" as a duration`},

@@ -1,6 +1,7 @@
 package extension
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -56,4 +57,13 @@ func (e *OTelAccessLog) check() []string {
 		}
 	}
 	return found
+}
+
+// checkVariables checks the arguments of the variables. It applies only to writes; see headervalue.Check.
+func (e *OTelAccessLog) checkVariables() error {
+	err := headervalue.Check(fmt.Sprint(e.Config.Body))
+	for _, key := range slices.Sorted(maps.Keys(e.Config.Attributes)) {
+		err = cmp.Or(err, headervalue.Check(fmt.Sprint(e.Config.Attributes[key])))
+	}
+	return err
 }

@@ -23,7 +23,7 @@ type Value struct {
 
 var variablePattern = regexp.MustCompile(`^%([A-Z0-9_]+)(?:\((.*?)\))?(?::([0-9]+))?%`)
 
-// Parse parses a header value. It returns an error for a value that Envoy would reject.
+// Parse parses a header value. It returns an error for an unknown or malformed variable; see also Check.
 func Parse(value string) (Value, error) {
 	var v Value
 	var text strings.Builder

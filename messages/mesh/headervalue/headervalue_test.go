@@ -54,3 +54,17 @@ func TestEnvoyOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckArguments(t *testing.T) {
+	for valid, values := range map[bool]string{
+		true: `%GRPC_STATUS% %GRPC_STATUS(NUMBER)% %PATH(NQ:ORIG)% %PATH(:PATH):9% %START_TIME(%Y-%m-%dT%H:%M:%E3S%Ez)% %START_TIME(on%s)%
+			%COMMON_DURATION(DS_RX_BEG:US_TX_BEG:us)% %FILTER_STATE(a.b)% %FILTER_STATE(a:FIELD:b)% %REQ(:authority?X-Host)% %DYNAMIC_METADATA(a:b)%`,
+		false: `100% %GRPC_STATUS(CAMEL)% %PATH(NOQUERY)% %START_TIME(%F%n%T)% %EMIT_TIME(%-5En)% %COMMON_DURATION(a)% %FILTER_STATE(a:b)% %REQ(a,b)%`,
+	} {
+		for value := range strings.FieldsSeq(values) {
+			if err := Check(value); (err == nil) != valid {
+				t.Errorf("%s: got %v", value, err)
+			}
+		}
+	}
+}

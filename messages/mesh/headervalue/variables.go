@@ -80,6 +80,42 @@ func (v Variable) check() error {
 	return nil
 }
 
+// arguments holds the grammar of each variable whose argument Envoy parses. Variable.check handles a missing argument.
+var arguments = []struct {
+	variables, valid func(string) bool
+	expected         string
+}{
+	{whole(`GRPC_STATUS`), whole(`CAMEL_STRING|SNAKE_STRING|NUMBER`), "CAMEL_STRING, SNAKE_STRING or NUMBER"},
+	{whole(`PATH`), whole(`(WQ|NQ)?(:(ORIG|PATH|ORIG_OR_PATH)?)?`), "WQ or NQ, optionally followed by :ORIG, :PATH or :ORIG_OR_PATH"},
+	{whole(`COMMON_DURATION`), whole(`[^:]*:[^:]*(:[mun]s)?`), "START:END, optionally followed by :ms, :us or :ns"},
+	{whole(`.*FILTER_STATE`), whole(`[^:]+(:(PLAIN|TYPED|FIELD:[^:]+)?)?`), "a key, optionally followed by :PLAIN, :TYPED or :FIELD:NAME"},
+	{whole(`PER_REQUEST_STATE`), whole(`[^:]+`), "a key without a colon"},
+	{whole(`.*_TIME(_LOCAL)?|.*_V_(START|END)`), func(format string) bool { return !lineBreak.MatchString(format) }, "a time format without %n"},
+	{whole(`REQ|RESP|.*(HEADER|TRAILER)`), whole(headerName + `(\?` + headerName + `)?`), "a header name"},
+}
+
+const headerName = "(:?[-\\w!#$%&'*+.^`|~]+)?"
+
+var lineBreak = regexp.MustCompile(`%[-_0^#]*[1-9]*[EO]?n`)
+
+func whole(expression string) func(string) bool {
+	return regexp.MustCompile(`^(?:` + expression + `)$`).MatchString
+}
+
+// Check returns an error for a value that a client may not write. Unlike Parse, it also checks the variables' arguments. A stored
+// value with an invalid argument keeps its meaning, because the built-in proxy and some versions of Envoy can use it.
+func Check(value string) error {
+	parsed, err := Parse(value)
+	for _, v := range parsed.variables {
+		for _, a := range arguments {
+			if v.Argument != "" && a.variables(v.Name) && !a.valid(v.Argument) {
+				return fmt.Errorf("the argument of the variable %s must be %s", v.Name, a.expected)
+			}
+		}
+	}
+	return err
+}
+
 // privateVariable matches the variables that read a proxy's environment, or what its filters have stored, such as JWT claims. It also
 // matches inside arguments and after %%, because some Envoy versions unescape the JSON form of a metadata variable before they parse a value.
 var privateVariable = regexp.MustCompile(`%(ENVIRONMENT|(?:DYNAMIC|CLUSTER|UPSTREAM)_METADATA|(?:UPSTREAM_)?FILTER_STATE|PER_REQUEST_STATE)\(`)

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/mesh/routecheck"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -81,6 +82,9 @@ func (snap *Snapshot) Interception() *Interception {
 
 // conflict returns why a claim cannot be granted, or "". earlier holds the granted claims to the same address.
 func (c *claim) conflict(address string, earlier []claim) string {
+	if err := routecheck.Line("it", address); err != nil { // stored by an earlier release; Envoy would NACK all destinations on the port
+		return err.Error()
+	}
 	for _, have := range earlier {
 		if have.service.Key() != c.service.Key() && (have.port == 0 || have.port == c.port) {
 			return fmt.Sprintf("it belongs to the service %q", have.service)

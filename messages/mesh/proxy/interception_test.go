@@ -63,3 +63,11 @@ func TestRoutesDoNotChangeDirectIdentities(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredDestinationWithLineBreak(t *testing.T) {
+	snap := &Snapshot{Node: &wire.Node{}, Service: &wire.NodeService{}, Upstreams: []*Upstream{claimant("a", "destination", "a\nb", 1), claimant("b", "destination", "b", 2)}}
+	snap.Service.Proxy.Mode = string(api.ProxyModeTransparent)
+	if in := snap.Interception(); len(in.Addresses) != 1 || len(in.Addresses[snap.Upstreams[1]]) != 1 || len(in.Problems) != 1 {
+		t.Errorf("the addresses are %v, and the problems are %v", in.Addresses, in.Problems)
+	}
+}

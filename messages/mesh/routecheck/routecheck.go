@@ -224,8 +224,8 @@ func (o Origin) checkValue(name, value string, request bool) error {
 	case len(headervalue.ForEnvoy(value)) > maxHeaderBytes:
 		return fmt.Errorf("the value is longer than %d bytes", maxHeaderBytes)
 	}
-	if _, err := headervalue.Parse(value); err != nil && o == Written {
-		return err
+	if o == Written {
+		return cmp.Or(headervalue.Check(value), Line("the value", value))
 	}
 	return Line("the value", value)
 }
