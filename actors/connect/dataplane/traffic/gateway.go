@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -198,8 +199,8 @@ func (p *Plan) addTerminating(settings proxy.Gateway) {
 		p.problem("the settings of "+in.Service, err)
 		guard := newInbound(p.Snapshot, in)
 		for _, e := range p.linkedServices(in, settings, service.Protocol) {
-			if sni := e.Target.SNI; taken[sni] {
-				p.problem(sni, errTwoServices)
+			if sni := identity.Fold(e.Target.SNI); taken[sni] {
+				p.Problems = append(p.Problems, proxy.Refusal("the server name "+e.Target.SNI, errTwoServices))
 			} else {
 				taken[sni], e.In, e.Protocol = true, guard, service.Protocol
 				gl.chains = append(gl.chains, &FilterChain{

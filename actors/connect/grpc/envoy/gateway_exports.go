@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"slices"
+
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -17,10 +19,14 @@ func (g *gateway) exports() (chains []*listenerv3.FilterChain, routes []string) 
 		g.secrets(map[string]*wire.IssuedCert{leafSecret: g.Mesher.Leaf})
 	}
 	for _, e := range g.Mesher.Exports {
+		names := slices.DeleteFunc(slices.Clone(e.Names), func(name string) bool { return !g.claimName(name) })
+		if len(names) == 0 {
+			continue
+		}
 		u := g.Upstream(e.Upstream)
 		cluster := g.exportedClusters(u)
 		prefix := "mesh_gateway_local_peered." + identity.Local(u.Chain.ServiceName).StatName(u.Chain.Datacenter)
-		chain := &listenerv3.FilterChain{FilterChainMatch: forNames(e.Names...)}
+		chain := &listenerv3.FilterChain{FilterChainMatch: forNames(names...)}
 		chains = append(chains, chain)
 		if !proxy.IsHTTP(u.Chain.Protocol) {
 			chain.Filters = []*listenerv3.Filter{g.toChain(u.Chain, cluster(u.Chain.Nodes[u.Chain.StartNode].Resolver.Target), prefix)}

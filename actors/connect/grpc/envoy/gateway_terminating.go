@@ -60,14 +60,6 @@ func (g *gateway) terminating() {
 	slices.SortFunc(chains, func(a, b *listenerv3.FilterChain) int {
 		return strings.Compare(a.GetFilterChainMatch().GetServerNames()[0], b.GetFilterChainMatch().GetServerNames()[0])
 	})
-	chains = slices.CompactFunc(chains, func(a, b *listenerv3.FilterChain) bool { // Envoy would NACK the whole listener
-		name := a.GetFilterChainMatch().GetServerNames()[0]
-		twice := name == b.GetFilterChainMatch().GetServerNames()[0]
-		if twice {
-			g.warn(name, errTwoServices)
-		}
-		return twice
-	})
 	g.terminatingListeners(chains, routes)
 }
 
@@ -88,8 +80,6 @@ func (g *gateway) terminatingListeners(chains []*listenerv3.FilterChain, routes 
 		g.protective = append(g.protective, resourceID{Listener, nameOf(at)})
 	}
 }
-
-var errTwoServices = errors.New("two services, subsets or addresses have this server name, so one of them cannot be reached: rename it")
 
 // linkedRouteInputs is the cache key of a linked service's route.
 type linkedRouteInputs struct {
@@ -134,7 +124,8 @@ func linkedBalancer(in *proxy.Inbound) *api.LoadBalancer {
 // secretOf returns the name of the SDS secret with a service's leaf certificate.
 func secretOf(service string) string { return leafSecret + ":" + service }
 
-// linkedClusters adds a linked service's clusters and returns their names.
+// linkedClusters adds a linked service's clusters and returns their names. A cluster without a filter chain is omitted, because the
+// default chain would forward connections to it unchecked.
 func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []string) {
 	b := in.Behind
 	complete := func(c *clusterv3.Cluster) {
@@ -151,6 +142,9 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 			protocol string
 		}
 		for _, p := range g.Pools(in.Service, &b.Backend) {
+			if !g.claimName(p.SNI) {
+				continue
+			}
 			g.addPool(p, inputs{b.Link, b.Resolver, protocol}, func() *clusterv3.Cluster {
 				cluster := g.poolCluster(p.SNI, b.Resolver)
 				setLBPolicy(cluster, linkedBalancer(in))
@@ -163,6 +157,9 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 	}
 	for _, address := range b.Settings.Destination.Addresses {
 		name := g.DestinationSNI(address, in.Service)
+		if !g.claimName(name) {
+			continue
+		}
 		cluster := g.poolCluster(name, nil)
 		host := &endpointv3.LbEndpoint{HostIdentifier: &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: tcpAddress(address, b.Settings.Destination.Port)}}}
 		if proxy.IsIP(address) {

@@ -214,7 +214,7 @@ func TestServerNames(t *testing.T) {
 	db.Behind.Subsets = map[string]*proxy.Instances{"v1": instancesOf()}
 	snap.Inbound = []*proxy.Inbound{db, outsider("v1.db", &wire.GatewayService{}, "tcp")}
 	built, err := new(Builder).Build(snap)
-	if err == nil || !strings.HasPrefix(err.Error(), "v1.db.default.dc1.internal.td: two services") {
+	if err == nil || !strings.HasPrefix(err.Error(), "the server name v1.db.default.dc1.internal.td refuses traffic: two services") {
 		t.Errorf("error %v", err)
 	}
 	if text := textOf(t, built.Of[Listener]["default:10.0.0.5:8443"]); strings.Count(text, `"serverNames":["v1.db.default.dc1.internal.td"]`) != 1 {
