@@ -36,15 +36,15 @@ func (res *watchResults) buildAPIGateway(snap *proxy.Snapshot) bool {
 		at := slices.IndexFunc(bound.Listeners, func(b apigateway.BoundListener) bool { return b.Name == e.Listeners[i].Name })
 		l := &proxy.APIListener{APIGatewayListener: &e.Listeners[i]}
 		complete = res.addCertificates(l) && complete
-		if at < 0 || len(bound.Listeners[at].Routes) == 0 {
-			if l.MissingCertificate() != nil { // the leader binds no routes to it, and the proxy must say why
-				g.Listeners = append(g.Listeners, l)
-			}
-			continue
+		var refs []apigateway.Reference
+		if at >= 0 {
+			refs = bound.Listeners[at].Routes
 		}
-		g.Listeners = append(g.Listeners, l)
-		complete = res.addTCPRoutes(l, bound.Listeners[at].Routes) && complete
-		addHTTPRoutes(l, name, bound.Listeners[at].Routes, *routes)
+		complete = res.addTCPRoutes(l, refs) && complete
+		addHTTPRoutes(l, name, refs, *routes)
+		if len(refs)+len(l.Unbound) > 0 || l.MissingCertificate() != nil { // the proxy must also say why it does not serve a listener
+			g.Listeners = append(g.Listeners, l)
+		}
 		services.add(l, e.Defaults)
 	}
 	g.Leaf = res.gatewayLeaf(leafOf{service: name, names: apiNames(g)})

@@ -138,9 +138,9 @@ func TestAPIGateway(t *testing.T) {
 		{Name: "http", Routes: []apigateway.Reference{{Kind: api.HTTPRoute, Name: "r"}, {Kind: api.HTTPRoute, Name: "deleted"}}, Certificates: []apigateway.Reference{{Kind: api.InlineCertificate, Name: "c"}}},
 		{Name: "tcp", Routes: []apigateway.Reference{{Kind: api.TCPRoute, Name: "r"}}},
 	}}
-	e := &api.APIGatewayConfigEntry{Listeners: []api.APIGatewayListener{{Name: "idle"}, {Name: "tcp", Protocol: "tcp"}, {Name: "http", Hostname: "*.example.com", TLS: api.APIGatewayTLSConfiguration{Certificates: []api.ResourceReference{
+	e := &api.APIGatewayConfigEntry{Listeners: []api.APIGatewayListener{{Name: "idle", Protocol: "tcp"}, {Name: "tcp", Protocol: "tcp"}, {Name: "http", Hostname: "*.example.com", TLS: api.APIGatewayTLSConfiguration{Certificates: []api.ResourceReference{
 		{Name: "c"}, {Kind: api.FileSystemCertificate, Name: "c"},
-	}}}}}
+	}}}, {Name: "only unbound routes"}}}
 	attached := []api.ResourceReference{{Name: "gw"}}
 	rejected := api.ConfigEntryStatus{Conditions: []api.Condition{{Type: "Accepted", Status: api.ConditionStatusFalse}}}
 	web, toWeb := chainResult("web")
@@ -156,7 +156,7 @@ func TestAPIGateway(t *testing.T) {
 		entryOf{api.TCPRoute, "r"}:              &wire.ConfigEntryResponse{Entry: &api.TCPRouteConfigEntry{Services: []api.TCPService{{Name: "db"}}}},
 		entryOf{api.InlineCertificate, "c"}:     &wire.ConfigEntryResponse{Entry: &api.InlineCertificateConfigEntry{}},
 	}).gateway()
-	if snap == nil || len(snap.API.Listeners) != 2 || len(snap.API.Listeners[0].TCPRoutes) != 1 || len(snap.API.Listeners[1].HTTPRoutes) != 1 || len(snap.API.Listeners[1].Certificates) != 1 {
+	if snap == nil || len(snap.API.Listeners) != 3 || len(snap.API.Listeners[0].TCPRoutes) != 1 || len(snap.API.Listeners[1].HTTPRoutes) != 1 || len(snap.API.Listeners[1].Certificates) != 1 {
 		t.Fatalf("the gateway is %+v", snap)
 	}
 	if l := snap.API.Listeners[1]; len(l.Files) != 1 || len(l.Unbound) != 2 || l.Unbound[0].Name != "rejected" || l.Unbound[1].Name != "new with JWT" {

@@ -102,13 +102,13 @@ func Bind(e Entries) *Result {
 		gateways[entry.Name], r.Bound = g, append(r.Bound, g.bound)
 	}
 	for _, to := range routesOf(e) {
-		accepted := accept(to, e.Protocol)
+		accepted, unusable := accept(to, e.Protocol)
 		to.accepted = accepted.Status == api.ConditionStatusTrue
 		conditions := []api.Condition{accepted}
 		for _, parent := range to.parents {
 			conditions = append(conditions, bindToParent(to, parent, gateways[parent.Name]))
 		}
-		r.Conditions[to.Reference] = conditions
+		r.Conditions[to.Reference] = append(conditions, unusable...)
 	}
 	for _, g := range gateways {
 		at := Reference{Kind: api.APIGateway, Name: g.Name}
@@ -195,21 +195,28 @@ func ServicesOf(route wire.ConfigEntry) (services []string) {
 
 var errProtocol = errors.New("route protocol does not match targeted service protocol")
 
-// accept returns a route's Accepted condition, which requires a valid chain with a matching protocol for every service.
-func accept(to *route, protocolOf func(string) (string, error)) api.Condition {
+// accept returns a route's Accepted condition, which requires a valid chain with a matching protocol for at least one service. A
+// service's owner can change both, so the other services stay in use. unusable holds an Enforced condition for each service without them.
+func accept(to *route, protocolOf func(string) (string, error)) (accepted api.Condition, unusable []api.Condition) {
 	if len(to.services) == 0 {
-		return condition("Accepted", api.ConditionStatusFalse, "NoUpstreamServicesTargeted", "route must target at least one upstream service", api.ResourceReference{})
+		return condition("Accepted", api.ConditionStatusFalse, "NoUpstreamServicesTargeted", "route must target at least one upstream service", api.ResourceReference{}), nil
 	}
-	for _, service := range to.services {
+	var first error
+	services := slices.Compact(slices.Sorted(slices.Values(to.services)))
+	for _, service := range services {
 		protocol, err := protocolOf(service)
 		if err == nil && !to.carries(protocol) {
 			err = errProtocol
 		}
 		if err != nil {
-			return condition("Accepted", api.ConditionStatusFalse, "InvalidDiscoveryChain", err.Error(), api.ResourceReference{})
+			first = cmp.Or(first, err)
+			unusable = append(unusable, notEnforced(fmt.Sprintf("the service %q", service), err, api.ResourceReference{}))
 		}
 	}
-	return condition("Accepted", api.ConditionStatusTrue, "Accepted", "route is valid", api.ResourceReference{})
+	if len(unusable) == len(services) {
+		return condition("Accepted", api.ConditionStatusFalse, "InvalidDiscoveryChain", first.Error(), api.ResourceReference{}), nil
+	}
+	return condition("Accepted", api.ConditionStatusTrue, "Accepted", "route is valid", api.ResourceReference{}), unusable
 }
 
 // bindToParent binds a route to the parent's named listener, or to all matching listeners if it names none. It returns the Bound

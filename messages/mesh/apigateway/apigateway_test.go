@@ -55,8 +55,12 @@ func TestBind(t *testing.T) {
 		{"other_host", []*api.HTTPRouteConfigEntry{http("r", "web", "shop", "a.example.org", "badexample.com")}, nil, true, []string{"listener web is does not have any hostnames that match the route"}},
 		{"other_protocol", []*api.HTTPRouteConfigEntry{http("r", "db", "shop")}, nil, true, []string{"failed to bind route r to gateway api: listener db is not a http listener"}},
 		{"other_listener", []*api.HTTPRouteConfigEntry{http("r", "x", "shop")}, nil, true, []string{"failed to bind route r to gateway api with listener 'x'"}},
-		{"tcp_service", []*api.HTTPRouteConfigEntry{http("r", "", "native")}, nil, true, []string{"Accepted False InvalidDiscoveryChain route protocol does not match targeted service protocol"}},
-		{"bad_chain", []*api.HTTPRouteConfigEntry{http("r", "", "y")}, nil, true, []string{"Accepted False InvalidDiscoveryChain no y"}},
+		{"one_tcp_service", []*api.HTTPRouteConfigEntry{http("r", "", "native")}, nil, true, []string{
+			`successfully bound route; Enforced False TrafficRefused the service "native" refuses traffic: route protocol does not match`, "listener web: http-route/r",
+		}},
+		{"one_bad_chain", []*api.HTTPRouteConfigEntry{http("r", "", "y")}, nil, true, []string{`the service "y" refuses traffic: no y`, "listener web: http-route/r"}},
+		{"only_tcp_services", []*api.HTTPRouteConfigEntry{{Name: "r", Rules: []api.HTTPRouteRule{{Services: []api.HTTPService{{Name: "native"}, {Name: "native"}}}}}}, nil, true,
+			[]string{"Accepted False InvalidDiscoveryChain route protocol does not match targeted service protocol"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := describe(Bind(Entries{

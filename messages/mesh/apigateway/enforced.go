@@ -13,8 +13,7 @@ import (
 func (r *Result) addEnforced(e Entries, gateways map[string]*gateway) {
 	refuse := func(entry Reference, where api.ResourceReference, what string, err error) {
 		if err != nil {
-			message := fmt.Sprintf("%s refuses traffic: %v", what, err)
-			r.Conditions[entry] = append(r.Conditions[entry], condition("Enforced", api.ConditionStatusFalse, "TrafficRefused", message, where))
+			r.Conditions[entry] = append(r.Conditions[entry], notEnforced(what, err, where))
 		}
 	}
 	for _, entry := range e.Gateways {
@@ -36,6 +35,10 @@ func (r *Result) addEnforced(e Entries, gateways map[string]*gateway) {
 			}
 		}
 	}
+}
+
+func notEnforced(what string, cause error, where api.ResourceReference) api.Condition {
+	return condition("Enforced", api.ConditionStatusFalse, "TrafficRefused", fmt.Sprintf("%s refuses traffic: %v", what, cause), where)
 }
 
 // listenerError returns why a listener refuses connections, or the requests that its JWT policies cover.

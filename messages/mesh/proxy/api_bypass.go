@@ -79,15 +79,19 @@ func (b *apiBuilder) selectServices(r *apiRule) {
 	if r.policy.Err != nil {
 		return
 	}
-	var bypasses []error
+	var unusable []error
 	for _, s := range r.Services {
-		if err := b.chainBypass(*r, s.Name); err != nil {
-			bypasses = append(bypasses, err)
-		} else if b.UpstreamTo(s.Name) != nil {
+		switch u, bypass := b.UpstreamTo(s.Name), b.chainBypass(*r, s.Name); {
+		case u == nil:
+		case !IsHTTP(u.Chain.Protocol):
+			unusable = append(unusable, Refusal(fmt.Sprintf("the service %q", s.Name), fmt.Errorf("its protocol is %s: set it to http, http2 or grpc", u.Chain.Protocol)))
+		case bypass != nil:
+			unusable = append(unusable, bypass)
+		default:
 			r.usable = append(r.usable, s)
 		}
 	}
-	for _, err := range bypasses {
+	for _, err := range unusable {
 		if len(r.usable) > 0 {
 			b.report(fmt.Errorf("%s uses only its other services: %w", r.name, err))
 		} else {

@@ -24,7 +24,13 @@ type apiRule struct {
 	usable []api.HTTPService // the services that get its requests
 }
 
-var errUnbound = errors.New("the route is not bound to the listener: see the Status of the route")
+func servicesIn(rule *api.HTTPRouteRule) string {
+	var names []string
+	for _, s := range rule.Services {
+		names = append(names, s.Name)
+	}
+	return cmp.Or(strings.Join(names, ", "), "no service")
+}
 
 // rules returns the rules of a route at a listener. No rule is ever dropped, because its requests would reach a broader one. A rule
 // that cannot be served refuses its requests instead.
@@ -35,7 +41,7 @@ func (b *apiBuilder) rules(l *APIListener, route *api.HTTPRouteConfigEntry, boun
 		policy := apigateway.PolicyOf(b.API.Entry, l.APIGatewayListener, rule, b.provider)
 		policy.Err = cmp.Or(foreign, policy.Err)
 		if !bound {
-			policy.Err = errUnbound
+			policy.Err = fmt.Errorf("the route to %s is not bound to the listener: see the Status of the route", servicesIn(rule))
 		} else if !slices.ContainsFunc(rule.Services, func(s api.HTTPService) bool { return b.UpstreamTo(s.Name) != nil }) {
 			policy.Err = cmp.Or(policy.Err, errors.New("the discovery chains of the route's services are unknown: check that the gateway's token has service:read on them"))
 		}

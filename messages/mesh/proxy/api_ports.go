@@ -102,7 +102,7 @@ func (b *apiBuilder) report(err error) {
 	}
 }
 
-// port merges the listeners of one port. It returns nil for a TCP port without a destination.
+// port merges the listeners of one port. It returns nil for a TCP port without a destination, and for a port whose routes are all unbound.
 func (b *apiBuilder) port(listeners []*APIListener) *APIPort {
 	first := listeners[0]
 	p := &APIPort{Port: first.Port, Protocol: first.Protocol, TLS: apigateway.TLSOf(b.API.Entry, first.APIGatewayListener)}
@@ -124,6 +124,9 @@ func (b *apiBuilder) port(listeners []*APIListener) *APIPort {
 		}
 	} else if p.Refused == nil {
 		p.Hosts = b.hosts(listeners)
+		if !slices.ContainsFunc(listeners, func(l *APIListener) bool { return len(l.HTTPRoutes) > 0 || len(l.Unbound) == 0 }) {
+			return nil
+		}
 	}
 	if p.TLS.Enabled {
 		p.Certificates = b.certificates(listeners, p.TLS.SDS)

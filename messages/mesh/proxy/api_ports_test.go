@@ -17,7 +17,7 @@ func gatewayWith(t *testing.T, gateway, rules string) *Snapshot {
 		"idp":     {JSONWebKeySet: &api.JSONWebKeySet{Remote: &api.RemoteJWKS{}}},
 		"keyless": {JSONWebKeySet: &api.JSONWebKeySet{Local: &api.LocalJWKS{JWKS: "e30="}}},
 	}}}
-	snap.Upstreams = []*Upstream{{ID: "a", Chain: &Chain{DiscoveryChain: &wire.DiscoveryChain{StartNode: "a", Nodes: map[string]*wire.DiscoveryNode{"a": {}}}}}}
+	snap.Upstreams = []*Upstream{{ID: "a", Chain: &Chain{DiscoveryChain: &wire.DiscoveryChain{Protocol: "http", StartNode: "a", Nodes: map[string]*wire.DiscoveryNode{"a": {}}}}}}
 	route := &api.HTTPRouteConfigEntry{Name: "r"}
 	if json.Unmarshal([]byte(gateway), snap.API.Entry) != nil || json.Unmarshal([]byte(rules), &route.Rules) != nil {
 		t.Fatalf("invalid JSON: %s %s", gateway, rules)

@@ -108,3 +108,24 @@ func TestAPIGatewayRoutes(t *testing.T) {
 			`{"match":{"prefix":"/"},"route":{"cluster":"b.default.dc1.internal.td"}}]}]`,
 	}})
 }
+
+func TestAPIGatewayRouteToTCPService(t *testing.T) {
+	exact := func(path string) []api.HTTPMatch {
+		return []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchExact, Value: path}}}
+	}
+	route := &api.HTTPRouteConfigEntry{Name: "r", Rules: []api.HTTPRouteRule{
+		{Matches: exact("/a"), Services: []api.HTTPService{{Name: "a"}}}, {Services: []api.HTTPService{{Name: "a"}, {Name: "b"}}},
+	}}
+	snap := apiOf(api.APIGatewayListener{Name: "l", Port: 80, Protocol: "http"}, route)
+	snap.Upstreams[0].Chain.Protocol = "tcp"
+	built, err := new(Builder).Build(snap)
+	expect(t, built, Route, map[string][]string{"80": {`{"path":"/a"},"directResponse":{"status":503`, `{"prefix":"/"},"route":{"cluster":"b.default.dc1.internal.td"}`}})
+	if err == nil || strings.Count(err.Error(), `the service "a" refuses traffic: its protocol is tcp`) != 2 {
+		t.Errorf("the problems are %v", err)
+	}
+	l := snap.API.Listeners[0]
+	l.HTTPRoutes, l.Unbound = nil, l.HTTPRoutes
+	if built, err = new(Builder).Build(snap); len(built.Of[Listener]) != 0 || err == nil || !strings.Contains(err.Error(), "the route to a, b is not bound") {
+		t.Errorf("without a bound route, the listeners are %v, and the problems are %v", built.Of[Listener], err)
+	}
+}
