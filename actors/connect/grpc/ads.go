@@ -154,12 +154,7 @@ func (p *envoyStream) request(r *discovery.DeltaDiscoveryRequest) error {
 	}
 	if nack != nil {
 		nack.Text += versionHint(p.builder.EnvoyVersion)
-		metric.XDSRefused.Add(1)
-		p.log.Error("Envoy rejected xDS resources (NACK) and keeps their previous versions; they are not resent until they change",
-			zap.Strings("resources", nack.Names), zap.String("reason", nack.Text))
-		p.updateStatus(func(s *messages.ProxyStream) {
-			s.LastRefusal = &messages.ProxyNACK{Time: time.Now(), Resources: nack.Names, Reason: nack.Text}
-		})
+		p.recordNACK(nack)
 		if err := p.failClosed(nack); err != nil {
 			return err
 		}
@@ -168,6 +163,19 @@ func (p *envoyStream) request(r *discovery.DeltaDiscoveryRequest) error {
 		p.updateStatus(func(s *messages.ProxyStream) { s.Refusing = nacked })
 	}
 	return nil
+}
+
+// recordNACK tells operators about a NACK, unless the builder has caused it on purpose.
+func (p *envoyStream) recordNACK(nack *delta.NACK) {
+	if envoy.IsDryRun(nack.Text) {
+		return
+	}
+	metric.XDSRefused.Add(1)
+	p.log.Error("Envoy rejected xDS resources (NACK) and keeps their previous versions; they are not resent until they change",
+		zap.Strings("resources", nack.Names), zap.String("reason", nack.Text))
+	p.updateStatus(func(s *messages.ProxyStream) {
+		s.LastRefusal = &messages.ProxyNACK{Time: time.Now(), Resources: nack.Names, Reason: nack.Text}
+	})
 }
 
 // begin handles the first request and starts watching the proxy that it names.

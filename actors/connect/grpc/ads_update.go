@@ -72,8 +72,8 @@ func (p *envoyStream) update(u messages.ProxyUpdate) error {
 	return nil
 }
 
-// failClosed replaces rejected resources that protect traffic with their fallbacks. Envoy would otherwise keep serving the
-// previous versions, which may lack the protection.
+// failClosed replaces rejected resources with their fallbacks. Envoy would otherwise keep serving the previous versions, which may
+// lack a protection or other services' changes.
 func (p *envoyStream) failClosed(r *delta.NACK) error {
 	replace := false
 	for _, name := range r.Names {

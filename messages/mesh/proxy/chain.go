@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/hashicorp/consul/api"
 
@@ -66,11 +67,29 @@ func withRouter(chain wire.DiscoveryChain, routes []*wire.DiscoveryRoute) *wire.
 	return &chain
 }
 
+// WithoutRoutes returns a copy of the snapshot in which all requests to some upstreams get status 503.
+func (snap *Snapshot) WithoutRoutes(upstreams map[string]bool) *Snapshot {
+	next := *snap
+	next.Upstreams = slices.Clone(snap.Upstreams)
+	for i, u := range snap.Upstreams {
+		if upstreams[u.ID] && u.Chain != nil {
+			closed := *u
+			closed.Chain = &Chain{DiscoveryChain: withoutRoutes(u.Chain.DiscoveryChain), closed: true}
+			next.Upstreams[i] = &closed
+		}
+	}
+	return &next
+}
+
+func withoutRoutes(chain *wire.DiscoveryChain) *wire.DiscoveryChain {
+	return withRouter(*chain, []*wire.DiscoveryRoute{{Definition: &api.ServiceRoute{}}})
+}
+
 // ingressHost returns the virtual host of a service at an ingress gateway. If its header changes are invalid, it responds with 503.
 func ingressHost(s Served, domains []string) VirtualHost {
 	h := VirtualHost{Name: s.To.ID, Domains: domains, Chain: s.To.Chain.DiscoveryChain}
-	if routecheck.Stored.Headers(s.RequestHeaders, s.ResponseHeaders) != nil { // RouteProblems reports it
-		h.Chain = withRouter(*h.Chain, []*wire.DiscoveryRoute{{Definition: &api.ServiceRoute{}}})
+	if s.To.Chain.closed || routecheck.Stored.Headers(s.RequestHeaders, s.ResponseHeaders) != nil { // RouteProblems reports it
+		h.Chain = withoutRoutes(h.Chain)
 	} else {
 		h.RequestHeaders, h.ResponseHeaders = s.RequestHeaders, s.ResponseHeaders
 	}

@@ -14,6 +14,9 @@ import (
 // RefusalMark is part of every error that Refusal returns. Reports carry errors as strings, and their readers look for it.
 const RefusalMark = " refuses traffic: "
 
+// RejectedByEnvoy precedes Envoy's own message in an error. That message can quote the configuration.
+const RejectedByEnvoy = "the configuration was rejected by Envoy"
+
 // RefusedText is the body of the 503 response from a listener or route that cannot enforce its configuration. It omits the cause,
 // which is for operators only.
 const RefusedText = "configuration cannot be enforced"

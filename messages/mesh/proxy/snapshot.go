@@ -118,6 +118,7 @@ type Peer struct {
 type Chain struct {
 	*wire.DiscoveryChain
 	Problems []string // why NewChain has disabled routes or omitted headers
+	closed   bool     // see WithoutRoutes
 	Derived
 }
 

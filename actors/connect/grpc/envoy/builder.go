@@ -29,8 +29,9 @@ type Builder struct {
 	cache    map[any]any // the values that the last build used, by their inputs
 	outbound *largeSection
 
-	protective map[resourceID]*protected // of the last configuration
-	clusters   map[string]*Resource      // of the last configuration
+	offered    Resources    // the last configuration
+	protective []resourceID // of the last configuration
+	rejections map[resourceID]*rejection
 }
 
 // draft is the configuration being built.
@@ -154,6 +155,11 @@ type encoded struct {
 }
 
 func encode(m proto.Message, needs []string) encoded {
+	if l, ok := m.(*listenerv3.Listener); ok {
+		if err := checkAddress(l.GetAddress()); err != nil {
+			return encoded{err: proxy.Refusal("the listener", err)}
+		}
+	}
 	r, err := Encode(m, needs...)
 	return encoded{r, err}
 }

@@ -148,7 +148,7 @@ func httpALPN(protocol string) []string {
 func (c *draft) instanceCluster(name string, connectTimeout time.Duration, s proxy.ToUpstream) *clusterv3.Cluster {
 	return &clusterv3.Cluster{
 		Name: name, ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_EDS}, EdsClusterConfig: &clusterv3.Cluster_EdsClusterConfig{EdsConfig: c.adsSource()},
-		ConnectTimeout: durationpb.New(connectTimeout), CircuitBreakers: circuitBreakers(s.Limits), OutlierDetection: outlierDetection(s.PassiveHealthCheck),
+		ConnectTimeout: duration(connectTimeout), CircuitBreakers: circuitBreakers(s.Limits), OutlierDetection: outlierDetection(s.PassiveHealthCheck),
 	}
 }
 
@@ -171,7 +171,7 @@ func circuitBreakers(l proxy.Limits) *clusterv3.CircuitBreakers {
 func outlierDetection(p proxy.PassiveHealthCheck) *clusterv3.OutlierDetection {
 	o := &clusterv3.OutlierDetection{EnforcingConsecutive_5Xx: percentage(p.EnforcingConsecutive5xx), MaxEjectionPercent: percentage(p.MaxEjectionPercent)}
 	if p.Interval > 0 {
-		o.Interval = durationpb.New(p.Interval)
+		o.Interval = duration(p.Interval)
 	}
 	if p.MaxFailures != 0 {
 		o.Consecutive_5Xx = number(p.MaxFailures)
@@ -181,7 +181,7 @@ func outlierDetection(p proxy.PassiveHealthCheck) *clusterv3.OutlierDetection {
 	}
 	o.EnforcingConsecutiveGatewayFailure = percentage(p.EnforcingConsecutiveGatewayFailure)
 	if p.BaseEjectionTime != nil && *p.BaseEjectionTime > 0 {
-		o.BaseEjectionTime = durationpb.New(*p.BaseEjectionTime)
+		o.BaseEjectionTime = duration(*p.BaseEjectionTime)
 	}
 	return o
 }
@@ -189,7 +189,7 @@ func outlierDetection(p proxy.PassiveHealthCheck) *clusterv3.OutlierDetection {
 // aggregate returns a cluster that uses the first of several clusters that has a healthy instance.
 func aggregate(name string, clusters []string, connectTimeout time.Duration) *clusterv3.Cluster {
 	return &clusterv3.Cluster{
-		Name: name, AltStatName: name, ConnectTimeout: durationpb.New(connectTimeout), LbPolicy: clusterv3.Cluster_CLUSTER_PROVIDED,
+		Name: name, AltStatName: name, ConnectTimeout: duration(connectTimeout), LbPolicy: clusterv3.Cluster_CLUSTER_PROVIDED,
 		ClusterDiscoveryType: &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{
 			Name: "envoy.clusters.aggregate", TypedConfig: typed(&aggregatev3.ClusterConfig{Clusters: clusters}),
 		}},

@@ -2,6 +2,9 @@ package envoy
 
 import (
 	"cmp"
+	"fmt"
+	"math"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -69,6 +72,23 @@ func tcpAddress(address string, port int) *corev3.Address {
 // unixAddress returns the address of a unix socket in Envoy's form.
 func unixAddress(path string, mode uint32) *corev3.Address {
 	return &corev3.Address{Address: &corev3.Address_Pipe{Pipe: &corev3.Pipe{Path: path, Mode: mode}}}
+}
+
+// maxSocketPath is the length of the longest Unix socket path on Linux.
+const maxSocketPath = 107
+
+// checkAddress returns an error for an address that Envoy would NACK in a listener or a static cluster. Registrations may contain one,
+// because the built-in proxy also accepts host names.
+func checkAddress(a *corev3.Address) error {
+	if path := a.GetPipe().GetPath(); len(path) > maxSocketPath || strings.ContainsRune(path, 0) {
+		return fmt.Errorf("%.100q is not a valid socket path of at most %d bytes", path, maxSocketPath)
+	}
+	if s := a.GetSocketAddress(); s != nil && s.GetResolverName() == "" {
+		if _, err := netip.ParseAddr(s.GetAddress()); err != nil || s.GetPortValue() > math.MaxUint16 {
+			return fmt.Errorf("Envoy needs an IP address and a valid port, not %.100q and %d", s.GetAddress(), s.GetPortValue())
+		}
+	}
+	return nil
 }
 
 // typed packs a message into an Any.

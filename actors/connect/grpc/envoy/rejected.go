@@ -1,13 +1,15 @@
 package envoy
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
@@ -15,17 +17,18 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Envoy keeps serving the previous version of a resource that it rejects, with outdated intentions. A protective resource is therefore
-// replaced by a fallback, and by the next one each time Envoy rejects that too.
+// Envoy keeps serving the previous version of a resource that it rejects, with outdated intentions. A protective listener or a route
+// configuration is therefore replaced by a fallback, and by the next one each time Envoy rejects that too.
 
-// fallback is a replacement for a rejected listener. They are tried in this order, skipping those that change nothing.
+// fallback is a replacement for a rejected resource. They are tried in this order, skipping those that change nothing.
 type fallback int
 
 const (
 	asConfigured    fallback = iota
 	keepingAuthz             // without optional extensions, except for ext-authz, whose denials still count
 	withoutOptional          // without any optional extension
-	withoutJWT               // a terminating gateway closes only the connections to services that require a JWT
+	searching                // dry runs, which find the services that cause the rejection; see search
+	withoutCulprits          // only those services refuse traffic
 	refusingAll
 	withdrawn // the listener is removed, for example because Envoy rejects its address
 )
@@ -44,69 +47,93 @@ type resourceID struct {
 	name string
 }
 
-// protected is the state of a protective resource.
-type protected struct {
-	configured, offered string   // versions; they differ while a fallback is in use
-	inUse, next         fallback // next is the first one that Envoy has not rejected
-	reason              string   // of the last rejection
+// rejection is the state of a resource that Envoy has rejected.
+type rejection struct {
+	configured  string   // the version that the fallbacks replace
+	inUse, next fallback // next is the first one that Envoy has not rejected
+	reason      string   // of the last rejection, apart from dry runs
+	search      *search  // nil until it starts
 }
 
-// Rejected records that Envoy has rejected a version of a resource. It returns true if that resource protects traffic. Make then
-// returns the next fallback in its place, until the resource or a cluster changes.
+// Rejected records that Envoy has rejected a version of a resource. If it returns true, Build returns the next fallback in its place,
+// until the resource or a cluster changes.
 func (b *Builder) Rejected(kind Kind, name, version, reason string) bool {
-	p := b.protective[resourceID{kind, name}]
-	if p == nil || version == "" || p.offered != version || kind == Route && p.inUse != asConfigured {
+	id := resourceID{kind, name}
+	if r := b.offered.Of[kind][name]; r == nil || r.Version != version || kind != Route && !slices.Contains(b.protective, id) {
 		return false
 	}
-	p.next, p.reason = p.inUse+1, strings.TrimSpace(reason)
+	p := cmp.Or(b.rejections[id], &rejection{configured: version})
+	switch {
+	case kind == Route && p.inUse == refusingAll:
+		return false
+	case p.inUse == searching:
+		p.search.record(strings.TrimSpace(reason))
+	default:
+		p.next, p.reason = p.inUse+1, strings.TrimSpace(reason)
+	}
+	b.rejections[id] = p
 	return true
 }
 
-// replaceRejected replaces the protective resources that Envoy has rejected.
+// replaceRejected replaces the resources that Envoy has rejected.
 func (c *draft) replaceRejected(b *Builder) {
-	last, clusters := b.protective, b.clusters
-	b.protective, b.clusters = map[resourceID]*protected{}, c.resources.Of[Cluster]
-	drafts := map[fallback]*draft{}
-	rebuild := func(f fallback) *draft {
-		if drafts[f] == nil {
-			drafts[f] = b.buildDraft(c.Snapshot, f)
-		}
-		return drafts[f]
+	last := b.rejections
+	// Envoy also rejects a resource that refers to a cluster which it lacks, so other clusters are a reason to try again.
+	if len(last) > 0 && !maps.EqualFunc(b.offered.Of[Cluster], c.resources.Of[Cluster], sameVersion) {
+		last = nil
 	}
-	for _, id := range c.protective {
-		r := c.resources.Of[id.kind][id.name]
-		if b.protective[id] != nil || r == nil {
+	b.rejections, b.protective = map[resourceID]*rejection{}, c.protective
+	for _, id := range slices.SortedFunc(maps.Keys(last), func(a, b resourceID) int { return strings.Compare(a.name, b.name) }) {
+		p, r := last[id], c.resources.Of[id.kind][id.name]
+		if r == nil || r.Version != p.configured {
 			continue
 		}
-		p := last[id]
-		// Envoy also rejects a resource that refers to a cluster which it lacks, so other clusters are a reason to try again.
-		if p == nil || p.next == asConfigured || p.configured != r.Version || !maps.EqualFunc(clusters, b.clusters, sameVersion) {
-			b.protective[id] = &protected{configured: r.Version, offered: r.Version}
-			continue
-		}
-		cause := fmt.Errorf("the configuration was rejected by Envoy: %s", p.reason)
+		b.rejections[id] = p
 		if id.kind == Route {
-			why := proxy.Refusal("the route configuration "+id.name, cause)
-			c.problems, p.inUse = append(c.problems, why), refusingAll
-			c.add(Route, id.name, refusingRoutes(id.name, why))
+			p.inUse = c.replaceRoutes(b, id.name, p)
 		} else {
-			p.inUse = c.replaceListener(id.name, p.next, cause, rebuild)
-		}
-		b.protective[id], p.offered = p, ""
-		if r = c.resources.Of[id.kind][id.name]; r != nil {
-			p.offered = r.Version
+			p.inUse = c.replaceListener(b, id.name, p)
 		}
 	}
+	b.offered = *c.resources
 }
+
+func rejectedBecause(reason string) error { return fmt.Errorf("%s: %s", proxy.RejectedByEnvoy, reason) }
 
 func sameVersion(a, b *Resource) bool { return a.Version == b.Version }
 
-// replaceListener replaces a listener with the first applicable fallback, starting at from, and returns which one that is.
-func (c *draft) replaceListener(name string, from fallback, cause error, rebuild func(fallback) *draft) fallback {
-	r := c.resources.Of[Listener][name]
+// replaceRoutes replaces a route configuration with the first applicable fallback, and returns which one that is. If no service causes
+// the rejection and the routes protect nothing, Envoy keeps their previous version.
+func (c *draft) replaceRoutes(b *Builder, name string, p *rejection) fallback {
+	var services []string
+	for _, u := range c.Upstreams {
+		if u.Chain != nil && proxy.IsHTTP(u.Chain.Protocol) && (u.ID == name || c.Ingress != nil || c.API != nil) {
+			services = append(services, u.ID)
+		}
+	}
+	if f, refused := c.searchStep(p, services, "the route configuration "+name); f != refusingAll {
+		routes := new(routev3.RouteConfiguration)
+		if r := b.buildDraft(c.WithoutRoutes(refused), asConfigured).resources.Of[Route][name]; r != nil && r.Body.UnmarshalTo(routes) == nil {
+			if f == searching {
+				p.search.markRoutes(routes)
+			}
+			c.add(Route, name, routes)
+			return f
+		}
+	}
+	if slices.Contains(c.protective, resourceID{Route, name}) {
+		why := proxy.Refusal("the route configuration "+name, rejectedBecause(p.reason))
+		c.problems = append(c.problems, why)
+		c.add(Route, name, refusingRoutes(name, why))
+	}
+	return refusingAll
+}
+
+// replaceListener replaces a listener with the first applicable fallback, and returns which one that is.
+func (c *draft) replaceListener(b *Builder, name string, p *rejection) fallback {
+	r, from, cause := c.resources.Of[Listener][name], p.next, rejectedBecause(p.reason)
 	for f := keepingAuthz; f <= withoutOptional; f++ {
-		reduced := rebuild(f)
-		previous, next := r, reduced.resources.Of[Listener][name]
+		previous, next := r, b.buildDraft(c.Snapshot, f).resources.Of[Listener][name]
 		if next == nil {
 			continue
 		}
@@ -126,31 +153,38 @@ func (c *draft) replaceListener(name string, from fallback, cause error, rebuild
 		c.problems = append(c.problems, proxy.Refusal("the listener "+name, cause))
 		return withdrawn
 	}
-	if from <= withoutJWT && c.Service.Kind == wire.ServiceKindTerminatingGateway && c.closeJWTChains(l, r.Needs, cause) {
-		return withoutJWT
+	f := refusingAll
+	if c.Service.Kind == wire.ServiceKindTerminatingGateway {
+		f = c.closeChains(l, r.Needs, p)
 	}
-	c.addClosed(name, l.GetAddress(), l.GetTrafficDirection(), cause)
-	return refusingAll
+	if f == refusingAll {
+		c.addClosed(name, l.GetAddress(), l.GetTrafficDirection(), cause)
+	}
+	return f
 }
 
-// closeJWTChains adds a terminating gateway's listener with the filter chains that verify JWTs emptied, so that one unusable provider
-// does not cut off every service. It returns false if there is no such chain.
-func (c *draft) closeJWTChains(l *listenerv3.Listener, routes []string, cause error) bool {
-	var closed []string
+// closeChains adds a terminating gateway's listener with some of its filter chains emptied, unless it returns refusingAll. A chain's
+// route configuration is named after its server name.
+func (c *draft) closeChains(l *listenerv3.Listener, routes []string, p *rejection) fallback {
+	var names []string
 	for _, chain := range l.GetFilterChains() {
-		for _, f := range chain.GetFilters() {
-			m := new(httpv3.HttpConnectionManager)
-			if f.GetTypedConfig().UnmarshalTo(m) == nil && slices.ContainsFunc(m.GetHttpFilters(), func(f *httpv3.HttpFilter) bool { return f.GetName() == jwtFilter }) {
-				chain.Filters, closed = nil, append(closed, m.GetRds().GetRouteConfigName())
-			}
+		names = append(names, chain.GetFilterChainMatch().GetServerNames()...)
+	}
+	known := len(c.problems)
+	f, refused := c.searchStep(p, names, "the listener "+l.GetName())
+	if f == refusingAll {
+		return f
+	}
+	for _, chain := range l.GetFilterChains() {
+		if own := chain.GetFilterChainMatch().GetServerNames(); len(own) > 0 && refused[own[0]] {
+			chain.Filters, chain.TransportSocket = nil, nil
 		}
 	}
-	if len(closed) == 0 {
-		return false
+	if f == searching {
+		p.search.markListener(l)
+	} else {
+		proto.Merge(l, &listenerv3.Listener{Metadata: refusalMetadata(errors.Join(c.problems[known:]...))})
 	}
-	why := proxy.Refusal("for services that require a JWT, the listener "+l.GetName(), cause)
-	proto.Merge(l, &listenerv3.Listener{Metadata: refusalMetadata(why)})
-	c.problems = append(c.problems, why)
-	c.add(Listener, l.GetName(), l, slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return slices.Contains(closed, route) })...)
-	return true
+	c.add(Listener, l.GetName(), l, slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return refused[route] })...)
+	return f
 }

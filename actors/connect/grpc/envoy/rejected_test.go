@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -81,21 +83,126 @@ func TestRejectedListenerIsRetriedWithOtherClusters(t *testing.T) {
 	}
 }
 
+// settle plays an Envoy that rejects a resource if it contains "typo", and otherwise if it is a dry run. It returns the first version
+// that Envoy accepts, or "", and the problems.
+func settle(t *testing.T, b *Builder, snap *proxy.Snapshot, kind Kind, name string) (accepted, problems string) {
+	t.Helper()
+	for sent := ""; ; {
+		built, err := b.Build(snap)
+		r, problems := built.Of[kind][name], fmt.Sprint(err)
+		if r == nil || r.Version == sent {
+			t.Fatalf("there is no new version to send: %s", problems)
+		}
+		sent = r.Version
+		text, reason := plain(t, r), ""
+		if mark := regexp.MustCompile(`"(` + dryRunPrefix + `[-\w]+)"`).FindStringSubmatch(text); strings.Contains(text, "typo") {
+			reason = "invalid value in " + strings.ReplaceAll(text, "typo", "") // like some of Envoy's errors, it quotes the resource
+		} else if mark != nil {
+			reason = "Duplicate entry of domain " + mark[1]
+		}
+		if reason == "" {
+			return text, problems
+		}
+		if !b.Rejected(kind, name, r.Version, reason) {
+			return "", problems
+		}
+	}
+}
+
+func withHeader(u *proxy.Upstream, value string) {
+	to := &api.ServiceRouteDestination{RequestHeaders: &api.HTTPHeaderModifiers{Set: map[string]string{"x": value}}}
+	route := &wire.DiscoveryRoute{Definition: &api.ServiceRoute{Destination: to}, NextNode: u.Chain.StartNode}
+	u.Chain.Nodes["router:"+u.ID] = &wire.DiscoveryNode{Type: "router", Routes: []*wire.DiscoveryRoute{route, {Definition: &api.ServiceRoute{}, NextNode: route.NextNode}}}
+	u.Chain.StartNode, u.Chain.Protocol, u.Chain.Default = "router:"+u.ID, "http", false
+}
+
+func TestRejectedRoutesOfGateway(t *testing.T) {
+	services := []string{"a", "b", "c", "d", "e"}
+	for set := range 1 << len(services) {
+		route := &api.HTTPRouteConfigEntry{Name: "r"}
+		snap := apiOf(api.APIGatewayListener{Name: "l", Port: 80, Protocol: "http"}, route)
+		snap.Upstreams = nil
+		for i, name := range services {
+			match := []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchPrefix, Value: "/" + name}}}
+			route.Rules = append(route.Rules, api.HTTPRouteRule{Matches: match, Services: []api.HTTPService{{Name: name}}})
+			snap.Upstreams = append(snap.Upstreams, upstreamTo(name, 0))
+			withHeader(snap.Upstreams[i], []string{"/fine", "/typo"}[set>>i&1])
+		}
+		accepted, problems := settle(t, new(Builder), snap, Route, "80")
+		for i, name := range services {
+			refuses := strings.Contains(accepted, `{"prefix":"/`+name+`"},"directResponse":{"status":503`)
+			forwards := strings.Contains(accepted, `"cluster":"`+name+".")
+			if guilty := set>>i&1 == 1; refuses != guilty || forwards == guilty || strings.Contains(problems, `the service "`+name+`"`) != guilty {
+				t.Fatalf("set %05b, service %s: Envoy has %s, and the problems are %.300s", set, name, accepted, problems)
+			}
+		}
+	}
+}
+
+func TestRejectedRoutesWithoutCulprit(t *testing.T) {
+	rule := api.HTTPRouteRule{Matches: []api.HTTPMatch{{Path: api.HTTPPathMatch{Match: api.HTTPPathMatchPrefix, Value: "/typo"}}}, Services: []api.HTTPService{{Name: "a"}}}
+	route, listener := &api.HTTPRouteConfigEntry{Name: "r", Rules: []api.HTTPRouteRule{rule}}, api.APIGatewayListener{Name: "l", Port: 80, Protocol: "http"}
+	if accepted, problems := settle(t, new(Builder), apiOf(listener, route), Route, "80"); accepted != "" || problems != "<nil>" {
+		t.Errorf("an open port must keep its previous routes, but has %s: %s", accepted, problems)
+	}
+	route.Rules = append(route.Rules, api.HTTPRouteRule{Filters: api.HTTPFilters{JWT: &api.JWTFilter{}}, Services: rule.Services})
+	if accepted, _ := settle(t, new(Builder), apiOf(listener, route), Route, "80"); !strings.Contains(accepted, `{"prefix":"/"},"directResponse":{"status":503`) {
+		t.Errorf("a restricted port must refuse all requests, but has %s", accepted)
+	}
+}
+
+func TestRejectedRoutesOfUpstream(t *testing.T) {
+	b, snap := new(Builder), httpSidecar(upstreamTo("db", 9191))
+	withHeader(snap.Upstreams[0], "/typo")
+	if accepted, problems := settle(t, b, snap, Route, "db"); !strings.Contains(accepted, `"status":503`) || !strings.Contains(problems, `the service "db"`) {
+		t.Errorf("Envoy has %s, and the problems are %s", accepted, problems)
+	}
+	snap = httpSidecar(upstreamTo("db", 9191))
+	withHeader(snap.Upstreams[0], "/corrected")
+	if accepted, problems := settle(t, b, snap, Route, "db"); !strings.Contains(accepted, "/corrected") || problems != "<nil>" {
+		t.Errorf("after the correction, Envoy has %s, and the problems are %s", accepted, problems)
+	}
+}
+
 func TestRejectedTerminatingListener(t *testing.T) {
 	snap := gatewayOf(wire.ServiceKindTerminatingGateway, nil)
-	snap.Inbound = []*proxy.Inbound{outsider("open", &wire.GatewayService{}, "http"), outsider("guarded", &wire.GatewayService{}, "http")}
-	snap.Tokens = &proxy.JWTProviders{Providers: map[string]*api.JWTProviderConfigEntry{"idp": {Name: "idp", JSONWebKeySet: &api.JSONWebKeySet{Local: &api.LocalJWKS{Filename: "/missing"}}}}}
-	snap.Inbound[1].Intentions.List = []*wire.Intention{{
-		SourceName: "web", DestinationName: "guarded", Action: "allow", JWT: &api.IntentionJWTRequirement{Providers: []*api.IntentionJWTProvider{{Name: "idp"}}},
-	}}
-	built, _ := new(Builder).Build(snap)
-	if len(built.Of[Listener]) != 1 {
-		t.Fatalf("listeners: %v", built.Of[Listener])
+	snap.Tokens.Providers = map[string]*api.JWTProviderConfigEntry{}
+	for name, file := range map[string]string{"broken": "/typo", "guarded": "/keys"} {
+		snap.Tokens.Providers[name] = &api.JWTProviderConfigEntry{Name: name, JSONWebKeySet: &api.JSONWebKeySet{Local: &api.LocalJWKS{Filename: file}}}
+		in := outsider(name, &wire.GatewayService{}, "http")
+		in.Intentions.List = []*wire.Intention{{
+			SourceName: "web", DestinationName: name, Action: "allow", JWT: &api.IntentionJWTRequirement{Providers: []*api.IntentionJWTProvider{{Name: name}}},
+		}}
+		snap.Inbound = append(snap.Inbound, in)
 	}
-	for name := range built.Of[Listener] {
-		const want = "upstream.open upstream.guarded, upstream.open refusal, refusal"
-		if got := fallbacksOf(t, new(Builder), snap, name, "upstream.open", "upstream.guarded", "refusal"); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+	b, name := new(Builder), "default:10.0.0.5:8443"
+	accepted, problems := settle(t, b, snap, Listener, name)
+	if !strings.Contains(accepted, `["broken.default.dc1.internal.td"]}}`) || !strings.Contains(accepted, "upstream.guarded") || !strings.HasPrefix(problems, `the service "broken.`) {
+		t.Errorf("Envoy has %s, and the problems are %.300s", accepted, problems)
+	}
+	if needs := b.offered.Of[Listener][name].Needs; len(needs) != 1 {
+		t.Errorf("the listener needs the routes %q", needs)
+	}
+}
+
+func TestServerNamesAreDistinct(t *testing.T) {
+	snap := gatewayOf(wire.ServiceKindTerminatingGateway, nil)
+	for _, name := range []string{"DB", "a*b", "db"} {
+		snap.Inbound = append(snap.Inbound, outsider(name, &wire.GatewayService{}, "tcp"))
+	}
+	built, err := new(Builder).Build(snap)
+	expect(t, built, Cluster, map[string][]string{"DB.default.dc1.internal.td": nil})
+	if text := plain(t, built.Of[Listener]["default:10.0.0.5:8443"]); strings.Count(text, "serverNames") != 1 || strings.Count(fmt.Sprint(err), proxy.RefusalMark) != 2 {
+		t.Errorf("the listener is %s, and the problems are %v", text, err)
+	}
+}
+
+func TestAddressesThatEnvoyRejects(t *testing.T) {
+	snap := sidecarOf(upstreamTo("cache", 65536), upstreamTo("db", 9191))
+	snap.Service.Proxy.LocalServiceAddress = "localhost"
+	built, err := new(Builder).Build(snap)
+	expect(t, built, Listener, map[string][]string{public: nil, toDB: nil})
+	if app := plain(t, built.Of[Cluster][localApp]); strings.Contains(app, "localhost") || strings.Count(fmt.Sprint(err), proxy.RefusalMark) != 2 {
+		t.Errorf("the local cluster is %s, and the problems are %v", app, err)
 	}
 }

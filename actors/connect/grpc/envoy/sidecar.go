@@ -89,6 +89,9 @@ func (c *draft) appCluster(own proxy.Sidecar, name, protocol string, port int) *
 			LbEndpoints: []*endpointv3.LbEndpoint{{HostIdentifier: &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: address}}}},
 		}}},
 	}
+	if err := checkAddress(address); err != nil {
+		c.problems, cluster.LoadAssignment.Endpoints = append(c.problems, proxy.Refusal("the cluster "+name, err)), nil
+	}
 	if proxy.UsesHTTP2(protocol) {
 		speakHTTP2(cluster)
 	}

@@ -111,9 +111,14 @@ func (c *draft) toMesh(sni string, identities ...string) *corev3.TransportSocket
 	return c.outgoingTLS(sni, c.meshTLS(leafSecret, rootsSecret, identities...))
 }
 
+const maxSNIBytes = 255
+
 func (c *draft) outgoingTLS(sni string, common *tlsv3.CommonTlsContext) *corev3.TransportSocket {
 	if c.Mesh != nil && c.Mesh.TLS != nil {
 		common.TlsParams = withCurves(tlsParameters(c.Mesh.TLS.Outgoing), c.Curves.Outgoing)
+	}
+	if len(sni) > maxSNIBytes || strings.ContainsRune(sni, 0) { // Envoy would NACK it, and only gateways need it
+		sni = ""
 	}
 	return tlsSocket(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: sni})
 }

@@ -12,7 +12,6 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -124,7 +123,7 @@ func (c *draft) passThrough(r *redirected) {
 		c.addCached(Cluster, name, inputs{to.ConnectTimeout, c.variant}, func() proto.Message {
 			cluster := toOriginalDestination(name)
 			if to.ConnectTimeout > 0 {
-				cluster.ConnectTimeout = durationpb.New(to.ConnectTimeout)
+				cluster.ConnectTimeout = duration(to.ConnectTimeout)
 			}
 			cluster.TransportSocket = c.toMesh(to.SNI, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
 			return cluster

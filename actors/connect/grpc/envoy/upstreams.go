@@ -189,7 +189,7 @@ func upstreamAddress(u *proxy.Upstream) (name string, address func() *corev3.Add
 			if err != nil {
 				mode = 0 // Envoy's default
 			}
-			return unixAddress(s.LocalBindSocketPath, uint32(mode))
+			return unixAddress(s.LocalBindSocketPath, uint32(mode)&0o777) // Envoy NACKs the other bits
 		}
 	}
 	host := cmp.Or(s.LocalBindAddress, "127.0.0.1")

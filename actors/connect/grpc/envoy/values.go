@@ -29,11 +29,12 @@ func percentage(v *uint32) *wrapperspb.UInt32Value {
 	return number(min(*v, 100))
 }
 
+// maxDuration limits all timeouts, because Envoy NACKs the largest values of time.Duration.
+const maxDuration = 100 * 365 * 24 * time.Hour
+
+// milliseconds returns a timeout. Envoy NACKs a negative one.
 func milliseconds(n int) *durationpb.Duration {
-	return durationpb.New(time.Duration(n) * time.Millisecond)
+	return duration(min(time.Duration(max(n, 0)), maxDuration/time.Millisecond) * time.Millisecond)
 }
 
-// duration returns a timeout of at most a century. Envoy NACKs the largest values of time.Duration.
-func duration(d time.Duration) *durationpb.Duration {
-	return durationpb.New(min(d, 100*365*24*time.Hour))
-}
+func duration(d time.Duration) *durationpb.Duration { return durationpb.New(min(d, maxDuration)) }
