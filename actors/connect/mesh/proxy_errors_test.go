@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -65,4 +66,20 @@ func TestReportsAreLimited(t *testing.T) {
 	if all := r.list(now.Add(reportTTL)); len(all) != 1 || all[0].Agent != "5" {
 		t.Errorf("later, there are %d troubles", len(all))
 	}
+}
+
+func TestRefusalsAreConditions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStaleFixture(t, false)
+		stream, _ := s.start("")
+		report := func(problem string) {
+			stream.Publish(&messages.ProxyStream{Service: "web", Described: time.Now(), Problem: problem})
+		}
+		report("AccessLogs: the type is unknown")
+		s.want("with a setting that has no effect", time.Minute, "")
+		report("AccessLogs: the type is unknown\nthe service db refuses traffic: " + proxy.RejectedByEnvoy + ": secret\na rule refuses traffic: why")
+		s.want("with refusals", time.Minute, "proxy-rejects-traffic web web-proxy: the service db refuses traffic: "+proxy.RejectedByEnvoy+"; a rule refuses")
+		report("")
+		s.want("after the correction", time.Minute, "")
+	})
 }

@@ -84,7 +84,7 @@ func (a *meshActor) checkAges(ctx actor.Context, msg *confirmDue) {
 		self, until, cfg := mailbox.Self(ctx), a.until, &a.cfg
 		go probeProxies(until, cfg, unconfirmed, self.Tell)
 	}
-	if found := t.known.conditions(now, t.outage); !slices.Equal(found, t.reported) {
+	if found := append(t.known.conditions(now, t.outage), refusalConditions(a.list())...); !slices.Equal(found, t.reported) {
 		t.reported = found
 		a.cfg.Conditions.Set("proxies", found...)
 	}

@@ -11,3 +11,12 @@ var ProxyStale = define(Definition{
 		{Text: "If other software has taken over its port, deregister the proxy, and register it again after a few seconds."},
 	},
 })
+
+// ProxyRefusesTraffic is a warning, because the rest of the proxy works. The detail names the affected services, rules or listeners.
+var ProxyRefusesTraffic = define(Definition{
+	Cause: "proxy-rejects-traffic", Severity: statusrpc.Warning, Summary: "A proxy rejects some traffic, because it cannot apply its configuration",
+	Remedy: []statusrpc.Step{
+		{Text: "On {node}, read the proxy's errors:", Command: "consul connect proxies"},
+		{Text: "Correct the registration or the config entries that they name."},
+	},
+})
