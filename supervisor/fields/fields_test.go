@@ -6,7 +6,8 @@
 // A world is a running system that contains the example documents of one file in testdata. The test rewrites an example with a field
 // absent and with different values, and compares what the observers see. No observer returns a stored value as it was written.
 //
-// TestTeamsDoNotInterfere uses the same fields to check that one service's writes do not affect other services.
+// TestTeamsDoNotInterfere uses the same fields to check that one service's writes do not affect other services, and
+// TestEnvoyAcceptsValues to check that Envoy accepts the result of every accepted write.
 package fields
 
 import (

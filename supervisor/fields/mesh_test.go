@@ -55,6 +55,8 @@ func newMeshes(t *testing.T, examples []*example, read map[string]bool) meshes {
 	}
 	for section, written := range sections {
 		all[section] = newMeshWorld(t, written, read)
+		all[section].observe()
+		all[section].checkProblems()
 	}
 	return all
 }
@@ -71,7 +73,8 @@ type meshWorld struct {
 
 	local        messages.Published[messages.LocalView]
 	localChanged chan struct{}
-	proxies      []*watchedProxy
+	mesh         ask.Address
+	proxies      map[string]*watchedProxy // by ID
 	digester     digester
 	versions     *versionAudit
 
@@ -96,7 +99,7 @@ var exposedChecks = map[string][]*wire.CheckType{"checked": {{CheckID: "c", HTTP
 
 func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *meshWorld {
 	w := &meshWorld{t: t, store: state.NewStore(), localChanged: make(chan struct{}), digester: digester{maphash.MakeSeed(), read, map[reflect.Type][]int{}}}
-	w.versions = newVersionAudit(t)
+	w.versions, w.proxies = newVersionAudit(t), map[string]*watchedProxy{}
 	w.local.Publish(&messages.LocalView{Changed: w.localChanged, Services: map[string]*wire.NodeService{"checked": {ID: "checked", Service: "web"}}})
 	err := w.update(func(tx *state.Tx) error {
 		_, err := tx.CAApply(&wire.CARequest{
@@ -115,17 +118,20 @@ func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *mesh
 			t.Fatalf("the example at line %d: %v", e.line, err)
 		}
 	}
-	address := w.startMesh()
+	w.mesh = w.startMesh()
+	w.watchProxies()
+	return w
+}
+
+// watchProxies subscribes to the proxies that have no subscriber yet.
+func (w *meshWorld) watchProxies() {
 	for id, s := range w.local.Load().Services {
-		if s.Kind != "" {
+		if s.Kind != "" && w.proxies[id] == nil {
 			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0"}}
-			w.proxies = append(w.proxies, p)
-			address.Tell(&messages.WatchProxy{Until: t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(u.Snapshot) }})
+			w.proxies[id] = p
+			w.mesh.Tell(&messages.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(u.Snapshot) }})
 		}
 	}
-	w.observe()
-	w.checkProblems()
-	return w
 }
 
 // checkProblems fails if a proxy cannot apply the examples, because a part that it omits would hide effects.
@@ -183,6 +189,10 @@ func (w *meshWorld) apply(r *wire.ConfigEntryRequest) error {
 	})
 }
 
+func (w *meshWorld) env() *endpoint.Env {
+	return &endpoint.Env{View: w.store.View(), Rights: acl.Unrestricted(acl.Agent("test"))}
+}
+
 func (w *meshWorld) write(subject string, body object) error {
 	switch subject {
 	case ignored.Service:
@@ -192,6 +202,9 @@ func (w *meshWorld) write(subject string, body object) error {
 		if err := json.Unmarshal([]byte(encode(body)), &r); err != nil {
 			return err
 		}
+		if _, err := endpoint.Register.Prepare(w.env(), &r, &struct{}{}); err != nil {
+			return err
+		}
 		return w.update(func(tx *state.Tx) error { return tx.EnsureRegistration(&r) })
 	}
 	entry, err := configentry.DecodeJSON([]byte(encode(set(body, []any{"Kind"}, subject))))
@@ -199,7 +212,7 @@ func (w *meshWorld) write(subject string, body object) error {
 		return err
 	}
 	r := &wire.ConfigEntryRequest{Datacenter: "dc1", Entry: entry}
-	if _, err := endpoint.ConfigEntryApply.Prepare(&endpoint.Env{View: w.store.View(), Rights: acl.Unrestricted(acl.Agent("test"))}, r, new(bool)); err != nil {
+	if _, err := endpoint.ConfigEntryApply.Prepare(w.env(), r, new(bool)); err != nil {
 		return err
 	}
 	if err := w.apply(r); err != nil {
@@ -240,6 +253,14 @@ func (w *meshWorld) register(body object) error {
 }
 
 func (w *meshWorld) try(e *example, variant object) (observation, error) {
+	if err := w.replace(e, variant); err != nil {
+		return nil, err
+	}
+	return w.observe(), nil
+}
+
+// replace restores the example that was last replaced, and writes a variant of this one.
+func (w *meshWorld) replace(e *example, variant object) error {
 	renamed := w.changed != nil && w.entry != nil && w.changed.body["Name"] != nil && w.changed.body["Name"] != any(w.entry.GetName())
 	if renamed {
 		if err := w.apply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryDelete, Entry: w.entry}); err != nil {
@@ -254,13 +275,10 @@ func (w *meshWorld) try(e *example, variant object) (observation, error) {
 	w.changed, w.entry = e, nil
 	if name, _ := variant["Name"].(string); e.subject != ignored.Service && variant["Name"] != e.body["Name"] {
 		if err := w.prepareRename(e, name); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if err := w.write(e.subject, variant); err != nil {
-		return nil, err
-	}
-	return w.observe(), nil
+	return w.write(e.subject, variant)
 }
 
 // prepareRename deletes an example, so that it can be written under another name.
@@ -275,7 +293,8 @@ func (w *meshWorld) prepareRename(e *example, name string) error {
 	return w.apply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryDelete, Entry: old})
 }
 
-func (w *meshWorld) observe() observation {
+// settle waits until the proxies have the snapshots for all writes.
+func (w *meshWorld) settle() {
 	updates, err := w.store.View().APIGatewayUpdates(nil, time.Now()) // the leader's part
 	for _, r := range updates {
 		err = errors.Join(err, w.apply(r))
@@ -285,6 +304,10 @@ func (w *meshWorld) observe() observation {
 	}
 	time.Sleep(time.Second) // updates are batched
 	synctest.Wait()
+}
+
+func (w *meshWorld) observe() observation {
+	w.settle()
 	var envoys, builtIns uint64
 	for _, p := range w.proxies {
 		if snap := p.latest.Load(); snap != p.observed {

@@ -83,12 +83,7 @@ func startTeams(t *testing.T, hardened bool) *teams {
 }
 
 func (w *teams) setUpTeamA() {
-	for _, e := range readExamples(w.t, "teams.txt") {
-		if e.section == len(w.sections) {
-			w.sections = append(w.sections, nil)
-		}
-		w.sections[e.section] = append(w.sections[e.section], e)
-	}
+	w.sections = sectionsOf(readExamples(w.t, "teams.txt"))
 	for _, e := range w.sections[0] {
 		w.must(w.write(tokenA, e.subject, e.body))
 	}
