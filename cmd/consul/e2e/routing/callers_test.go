@@ -19,7 +19,8 @@ type plane struct {
 }
 
 func (p plane) service(caller string) string { return p.name + "-" + caller }
-func (p plane) clientIP() net.IP             { return net.IPv4(127, 2, 0, byte(1+p.index)) }
+func (p plane) clients() string              { return fmt.Sprintf("127.2.%d.0/24", p.index) }
+func (p plane) clientIP(key int) net.IP      { return net.IPv4(127, 2, byte(p.index), byte(1+key%250)) }
 func (p plane) outboundPort() int            { return 15001 + p.index }
 func (p plane) publicPort(c *testCase) int   { return 12000 + 1000*p.index + c.number }
 func (p plane) listenerPort(c *testCase) int { return 10000 + 1000*p.index + c.number }
@@ -43,7 +44,7 @@ func (m *mesh) configureCallers() {
 		for _, p := range m.planes {
 			name := p.service(kind)
 			r := &api.AgentServiceRegistration{
-				Kind: api.ServiceKindConnectProxy, ID: name, Name: name + "-proxy", Locality: localities[sameZone],
+				Kind: api.ServiceKindConnectProxy, ID: name, Name: name + "-sidecar-proxy", Locality: localities[sameZone],
 				Address: m.agent.Addr, Port: p.publicPort(marker), Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: name},
 			}
 			switch kind {
@@ -51,6 +52,8 @@ func (m *mesh) configureCallers() {
 				r.Proxy.Upstreams = p.upstreams(served)
 			case transparent:
 				r.Proxy.Mode, r.Proxy.TransparentProxy = api.ProxyModeTransparent, &api.TransparentProxyConfig{OutboundListenerPort: p.outboundPort()}
+				// Half of the named ports also have a listener, which must not change where their numbers lead.
+				r.Proxy.Upstreams = p.upstreams(filter(served, func(c *testCase) bool { return c.otherPort && c.number%2 == 0 }))
 			case ingress:
 				r.Kind, r.Name, r.Proxy = api.ServiceKindIngressGateway, name, nil
 				m.primary().WriteConfig(m.t, p.ingressEntry(served))
@@ -58,7 +61,7 @@ func (m *mesh) configureCallers() {
 				r.Kind, r.Name, r.Proxy = api.ServiceKindAPIGateway, name, nil
 				m.primary().WriteConfig(m.t, p.apiGatewayEntries(served)...)
 			}
-			m.check(m.agent.Client().Agent().ServiceRegister(r))
+			m.register(m.agent, r, m.callerToken(name, kind))
 		}
 	}
 }
@@ -66,11 +69,12 @@ func (m *mesh) configureCallers() {
 func (m *mesh) startCallers() {
 	for _, marker := range m.markers {
 		for _, p := range m.planes {
-			args := []string{"-proxy-id", p.service(marker.caller())}
+			name := p.service(marker.caller())
+			args := []string{"-proxy-id", name, "-token", m.callerToken(name, marker.caller())}
 			if kind, ok := strings.CutSuffix(marker.caller(), "-gateway"); ok {
 				args = append(args, "-gateway", kind)
 			}
-			meshtest.Proxies{Agent: m.agent}.Start(m.t, p.name, args...)
+			m.startProxy(m.agent, p.name, args...)
 		}
 	}
 }
@@ -78,17 +82,19 @@ func (m *mesh) startCallers() {
 func (p plane) upstreams(cases []*testCase) (all []api.Upstream) {
 	for _, c := range cases {
 		u := api.Upstream{DestinationName: c.name, LocalBindPort: p.listenerPort(c)}
-		if c.upstream.datacenter != dc1 {
+		if c.peered {
+			u.DestinationPeer = c.upstream.datacenter
+		} else if c.upstream.datacenter != dc1 {
 			u.Datacenter = c.upstream.datacenter
 		}
 		switch c.combination[entryPoint] {
 		case defaultPort:
 			u.DestinationPort = "main"
-		case otherPort:
+		case otherPort, transparentPort:
 			u.DestinationPort = "other"
-		case localGateway:
+		case localGateway, localPeer:
 			u.MeshGateway.Mode = api.MeshGatewayModeLocal
-		case remoteGateway:
+		case remoteGateway, remotePeer:
 			u.MeshGateway.Mode = api.MeshGatewayModeRemote
 		}
 		all = append(all, u)

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 )
 
 // The callers are in dc1.
@@ -19,6 +21,8 @@ type testCase struct {
 	main   string // the service that gets most of the traffic; it differs from name after a redirect or a virtual splitter
 	home   string // main's datacenter
 	closed bool   // the entry point has been removed
+
+	intentions []api.ConfigEntry // the entries that a deny has replaced
 }
 
 func newCase(number int, with combination) *testCase {
@@ -28,7 +32,9 @@ func newCase(number int, with combination) *testCase {
 		upstream:    target{service: name, datacenter: dc1},
 		http:        !c.is(protocol, "tcp"),
 		otherPort:   c.enters(otherPort, transparentPort),
-		meshGateway: c.enters(localGateway, remoteGateway),
+		meshGateway: c.enters(localGateway, remoteGateway, localPeer, remotePeer),
+		peered:      c.enters(localPeer, remotePeer),
+		transparent: c.enters(transparent, transparentPort),
 		external:    c.enters(terminating),
 	}
 	if c.has(redirect) || c.is(splitter, "virtual") {
@@ -48,6 +54,7 @@ func newCase(number int, with combination) *testCase {
 			c.populate(t.service, t.datacenter)
 		}
 	}
+	c.healthy(c.firstTarget())[0].envoy = c.is(calleeProxy, meshtest.Envoy) && *onlyPlane != meshtest.BuiltIn
 	return c
 }
 

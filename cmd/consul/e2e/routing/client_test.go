@@ -20,22 +20,32 @@ var (
 	errDenied      = errors.New("denied")
 )
 
-// client sends requests to one address. Its HTTP connection stays open, and it never retries. With TCP, a request is a connection.
+// client sends requests to one address, and never retries. With TCP, a request is a connection, and its hash key selects the source
+// address. One HTTP connection stays open, and every fourth request uses a new one instead.
 type client struct {
 	address, protocol string
-	dialer            *net.Dialer
-	http              *http.Client
+	plane             plane
+	kept, fresh       *http.Client
+	sent              int
 }
 
-func newClient(from net.IP, address, protocol string) *client {
-	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: from}, Timeout: requestTimeout}
-	transport := &http.Transport{DialContext: dialer.DialContext, Protocols: new(http.Protocols)}
-	transport.Protocols.SetHTTP1(protocol == "http")
-	transport.Protocols.SetUnencryptedHTTP2(protocol != "http")
-	return &client{address, protocol, dialer, &http.Client{Transport: transport, Timeout: requestTimeout}}
+func newClient(p plane, address, protocol string) *client {
+	c := &client{address: address, protocol: protocol, plane: p}
+	newHTTP := func(once bool) *http.Client {
+		transport := &http.Transport{DialContext: c.dialer(0).DialContext, Protocols: new(http.Protocols), DisableKeepAlives: once}
+		transport.Protocols.SetHTTP1(protocol == "http")
+		transport.Protocols.SetUnencryptedHTTP2(protocol != "http")
+		return &http.Client{Transport: transport, Timeout: requestTimeout}
+	}
+	c.kept, c.fresh = newHTTP(false), newHTTP(true)
+	return c
 }
 
-func (c *client) dial() (net.Conn, error) { return c.dialer.Dial("tcp", c.address) }
+func (c *client) dialer(hashKey int) *net.Dialer {
+	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: c.plane.clientIP(hashKey)}, Timeout: requestTimeout}
+}
+
+func (c *client) dial(hashKey int) (net.Conn, error) { return c.dialer(hashKey).Dial("tcp", c.address) }
 
 // ping sends a line, and returns the address of the application that responded.
 func ping(conn net.Conn) (string, error) {
@@ -48,19 +58,23 @@ func ping(conn net.Conn) (string, error) {
 }
 
 // post sends an HTTP request or a gRPC call, and returns the address of the application that responded.
-func (c *client) post(r request, hashKey string) (string, error) {
+func (c *client) post(r request, hashKey int) (string, error) {
 	const emptyMessage = "\x00\x00\x00\x00\x00"
 	req, err := http.NewRequest(http.MethodPost, "http://"+c.address+r.path, strings.NewReader(emptyMessage))
 	if err != nil {
 		return "", err
 	}
 	req.Header.Set(groupHeader, r.group)
-	req.Header.Set(hashHeader, hashKey)
+	req.Header.Set(hashHeader, fmt.Sprint("user-", hashKey))
 	if c.protocol == "grpc" {
 		req.Header.Set("Content-Type", grpcType)
 		req.Header.Set("Te", "trailers")
 	}
-	resp, err := c.http.Do(req)
+	through := c.kept
+	if c.sent++; c.sent%4 == 0 {
+		through = c.fresh
+	}
+	resp, err := through.Do(req)
 	if err != nil {
 		return "", err
 	}

@@ -130,8 +130,11 @@ func (c *testCase) newResolver(service string) *api.ServiceResolverConfigEntry {
 	if c.is(policy, "peak_ewma") {
 		r.LoadBalancer.Policy, r.Meta = "least_request", map[string]string{costKey: "peak_ewma"}
 	}
-	if c.is(policy, "ring_hash", "maglev") && c.http {
-		r.LoadBalancer.HashPolicies = []api.HashPolicy{{Field: "header", FieldValue: hashHeader}}
+	if c.is(policy, "ring_hash", "maglev") {
+		r.LoadBalancer.HashPolicies = []api.HashPolicy{{SourceIP: true}}
+		if c.http {
+			r.LoadBalancer.HashPolicies = []api.HashPolicy{{Field: "header", FieldValue: hashHeader}}
+		}
 	}
 	if c.has(locality) {
 		r.PrioritizeByLocality = &api.ServiceResolverPrioritizeByLocality{Mode: "failover"}

@@ -1,14 +1,9 @@
 package routing
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
-
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 )
 
 // An event changes the mesh and the cases' models.
@@ -17,6 +12,8 @@ type event struct {
 	apply    func(*mesh)
 	seamless bool // each request during the event must go where the model says before or after it
 	figures  bool // the traffic figures are checked afterwards
+
+	intentions bool // it changes which callers are allowed
 }
 
 // events happen in this order, to all cases.
@@ -28,6 +25,8 @@ var events = []event{
 	{name: "instances recover, an entry changes", apply: eachCase((*mesh).recoverAll, edit(changed))},
 	{name: "the entry is deleted", apply: eachCase(edit(deleted))},
 	{name: "the entry returns, failover to dc2", apply: eachCase(edit(original), (*mesh).failOverToDC2)},
+	{name: "intentions deny the callers", apply: eachCase((*mesh).deny), intentions: true},
+	{name: "the intentions return", apply: eachCase((*mesh).restoreIntentions), intentions: true},
 	{name: "dc2 loses its servers", apply: (*mesh).loseServers, seamless: true},
 	{name: "the agent restarts", apply: func(m *mesh) { m.agent.Restart() }, seamless: true},
 	{name: "dc2 is lost", apply: (*mesh).loseDC2},
@@ -64,45 +63,18 @@ func (m *mesh) failOverToDC2(c *testCase) {
 // edit revises a case's entry. Like an operator, it first allows the services that the audit could not know about.
 func edit(r revision) func(*mesh, *testCase) {
 	return func(m *mesh, c *testCase) {
+		if c.peered && !c.http && (r != changed || c.is(edited, "redirect")) {
+			return // the servers reject an entry that adds a service to an exported TCP service's chain
+		}
 		audited, revised := c.model, c.model
 		audited.chain, revised.chain = c.chainAt(original), c.chainAt(r)
 		for _, t := range c.reachable(revised) {
 			if !slices.ContainsFunc(c.reachable(audited), func(known target) bool { return known.service == t.service }) {
-				m.writeIntention(t.service, api.IntentionActionAllow)
+				m.writeIntentions(c, t.service, c.source("*", api.IntentionActionAllow))
 			}
 		}
 		m.revise(c, r)
 	}
-}
-
-// writeIntention allows or denies all callers.
-func (m *mesh) writeIntention(destination string, action api.IntentionAction) {
-	_, err := m.primary().Client().Connect().IntentionUpsert(&api.Intention{SourceName: "*", DestinationName: destination, Action: action}, nil)
-	m.check(err)
-}
-
-// denyByDefault follows "Move to default deny" in the manual, and waits until a caller without an intention is denied.
-func (m *mesh) denyByDefault() {
-	for _, dc := range []string{dc1, dc2} {
-		stdout, stderr, status := m.primary().Consul("intention", "audit", "-datacenter", dc, "-write", "-auto-approve")
-		if status == 1 {
-			m.t.Errorf("the audit of %s failed:\n%s%s", dc, stdout, stderr)
-		}
-	}
-	m.awaitReplication()
-	m.writeIntention("*", api.IntentionActionDeny)
-
-	port := agenttest.FreePort(m.t)
-	meshtest.Proxies{Agent: m.primary().Agent}.Register(m.t, "intruder", api.AgentServiceConnectProxyConfig{
-		Upstreams: []api.Upstream{{DestinationName: m.markers[0].name, LocalBindPort: port}},
-	})
-	intruder := newClient(nil, meshtest.At(port), "http")
-	agenttest.Retry(m.t, "deny a caller without an intention", func() error {
-		if address, err := intruder.post(ordinaryRequest, ""); !errors.Is(err, errDenied) {
-			return errors.Join(fmt.Errorf("it reached %q", address), err)
-		}
-		return nil
-	})
 }
 
 func (m *mesh) loseServers() {

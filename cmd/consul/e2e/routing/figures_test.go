@@ -23,10 +23,10 @@ type tally struct {
 	settled      bool
 }
 
-func (t *tally) record(r result) {
+func (t *tally) record(r result, callee target) {
 	t.sent++
 	if r.err == nil {
-		t.reached[target{service: r.reached.service, datacenter: r.reached.datacenter}]++
+		t.reached[callee]++
 	} else {
 		t.failed++
 	}
@@ -37,10 +37,18 @@ func (t *tally) record(r result) {
 	}
 }
 
+// calleeOf returns the service under which the figures list a request. A caller knows a peer's services only by their exported names.
+func (c *testCase) calleeOf(i *instance) target {
+	if c.peered {
+		return c.upstream
+	}
+	return target{service: i.service, datacenter: i.datacenter}
+}
+
 // figures returns the traffic that a datacenter has recorded.
 func (m *mesh) figures(dc string) []telemetry.Pair {
 	var summary telemetry.Summary
-	resp, err := http.Get("http://" + m.datacenters[dc].HTTPAddr + "/v1/connect/traffic?window=1h")
+	resp, err := http.Get("http://" + m.datacenters[dc].HTTPAddr + "/v1/connect/traffic?window=1h&token=" + managementToken)
 	agenttest.Check(m.t, err)
 	defer resp.Body.Close()
 	agenttest.Check(m.t, json.NewDecoder(resp.Body).Decode(&summary))
@@ -56,8 +64,9 @@ func (f *flow) checkFigures(local, remote []telemetry.Pair) *disagreement {
 		return p.Caller.Name == f.plane.service(f.caller()) && slices.Contains(services, p.Callee.Name)
 	}
 	for _, p := range filter(local, own) {
-		callee := target{service: p.Callee.Name, datacenter: cmp.Or(p.Callee.Datacenter, dc1)}
-		if f.tally.reached[callee] > 0 && callee.datacenter == dc1 && !f.external && p.Source == telemetry.SourceCaller {
+		callee := target{service: p.Callee.Name, datacenter: cmp.Or(p.Callee.Peer, p.Callee.Datacenter, dc1)}
+		reports := !f.external && !(f.http && f.is(calleeProxy, meshtest.Envoy)) // Envoy does not report the requests that it allows
+		if f.tally.reached[callee] > 0 && callee.datacenter == dc1 && reports && p.Source == telemetry.SourceCaller {
 			return disagree("figures", "the sidecars of %s do not report their traffic", callee.service)
 		}
 		n := int(p.Requests + p.Connections)

@@ -106,7 +106,7 @@ func (f *flow) checkAffinity(r request, pools []pool, n int) *disagreement {
 
 // checkHeld checks that the open TCP connection has survived an event. It may be closed if the chain has a new first target.
 func (f *flow) checkHeld() *disagreement {
-	if f.held == nil || f.closed || f.heldVia != f.firstTarget() || f.heldTo.datacenter == f.lost {
+	if f.held == nil || f.closed || f.denied || f.heldVia != f.firstTarget() || f.heldTo.datacenter == f.lost {
 		return nil
 	}
 	if _, err := ping(f.held); err != nil {
@@ -116,7 +116,7 @@ func (f *flow) checkHeld() *disagreement {
 }
 
 func (f *flow) checkClosed() *disagreement {
-	conn, err := f.client.dial()
+	conn, err := f.client.dial(0)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return nil
 	} else if err == nil {
@@ -129,35 +129,37 @@ func (f *flow) checkClosed() *disagreement {
 type result struct {
 	request
 	reached *instance
-	err     error // if reached is failure
+	err     error // if reached is failure or denial
 }
 
 func (r result) check(pools []pool) *disagreement {
 	switch {
-	case errors.Is(r.err, errDenied):
-		return disagree("denied", "a request for %s; want %v", r.path, pools)
 	case os.IsTimeout(r.err):
 		return disagree("timeout", "a request for %s; want %v", r.path, pools)
 	case slices.Concat(pools...).has(r.reached):
 		return nil
+	case r.reached == denial:
+		return disagree("denied", "a request for %s; want %v", r.path, pools)
 	case r.err != nil:
 		return disagree("failed", "a request for %s: %v; want %v", r.path, r.err, pools)
 	}
 	return disagree("wrong instance", "a request for %s reached %s; want %v", r.path, r.reached.id, pools)
 }
 
-func (f *flow) send(r request, hashKey string) result {
+func (f *flow) send(r request, hashKey int) result {
 	var address string
 	res := result{request: r, reached: failure}
 	if f.is(protocol, "tcp") {
-		address, res.err = f.connect()
+		address, res.err = f.connect(hashKey)
 	} else {
 		address, res.err = f.client.post(r, hashKey)
 	}
 	if res.err == nil {
 		res.reached = f.instanceAt(address)
+	} else if errors.Is(res.err, errDenied) {
+		res.reached = denial
 	}
-	f.tally.record(res)
+	f.tally.record(res, f.calleeOf(res.reached))
 	return res
 }
 
@@ -174,8 +176,8 @@ func (f *flow) sendUntil(done <-chan struct{}) (results []result) {
 }
 
 // connect is the request of a TCP client.
-func (f *flow) connect() (string, error) {
-	conn, err := f.client.dial()
+func (f *flow) connect(hashKey int) (string, error) {
+	conn, err := f.client.dial(hashKey)
 	if err != nil {
 		return "", err
 	}
@@ -196,7 +198,7 @@ func (f *flow) release() {
 	f.held, f.heldVia = nil, f.firstTarget()
 }
 
-func (f *flow) newHashKey() string { return fmt.Sprint("user-", f.tally.sent) }
+func (f *flow) newHashKey() int { return f.tally.sent }
 
 func (f *flow) instanceAt(address string) *instance {
 	for _, i := range f.instances {

@@ -12,7 +12,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 )
 
-// mesh is two federated datacenters with the services of several cases.
+// mesh is two datacenters, federated or peered, with the services of several cases.
 type mesh struct {
 	t           *testing.T
 	planes      []plane
@@ -20,12 +20,16 @@ type mesh struct {
 	markers     []*testCase // one for each kind of caller
 	datacenters map[string]*datacenter
 	agent       *agenttest.Agent // the callers' client agent, in dc1
+	peered      bool
+	tokens      map[tokenKey]string
 }
 
-// A datacenter has one server, which is also the agent of its instances and of its mesh and terminating gateways.
+// A datacenter has one server, which is also the agent of its built-in sidecars and of its mesh and terminating gateways.
 type datacenter struct {
 	*agenttest.Agent
-	proxies []int // process IDs
+	authority *agenttest.Agent // the server that accepts its config entries and tokens
+	envoys    *agenttest.Agent // the client agent of the instances with Envoy sidecars, or nil
+	proxies   []int            // process IDs
 }
 
 // localities are indexed by their distance from the callers.
@@ -36,14 +40,13 @@ var localities = []*api.Locality{
 const (
 	sidecarPort = 21000
 	agentConfig = `
-		primary_datacenter = "dc1"
-		log_level          = "error"
+		log_level = "error"
 		gossip_lan { suspicion_mult = 100 } # a busy machine must not look like a failed node
 		connect { enabled = true, ca_config { csr_max_per_second = 0 } }`
 )
 
 func startMesh(t *testing.T, planes []plane, cases []*testCase) *mesh {
-	m := &mesh{t: t, planes: planes, cases: cases}
+	m := &mesh{t: t, planes: planes, cases: cases, peered: cases[0].peered, tokens: map[tokenKey]string{}}
 	for _, c := range cases {
 		if !slices.ContainsFunc(m.markers, func(marker *testCase) bool { return marker.caller() == c.caller() }) {
 			m.markers = append(m.markers, newMarker(c))
@@ -51,13 +54,9 @@ func startMesh(t *testing.T, planes []plane, cases []*testCase) *mesh {
 	}
 	m.startAgents()
 	m.writeEntries()
-	concurrently(m.allCases(), func(c *testCase) {
-		for _, i := range c.instances {
-			m.check(m.datacenters[i.datacenter].Client().Agent().ServiceRegister(c.registration(i)))
-		}
-	})
-	for _, dc := range m.datacenters {
-		m.startDestinations(dc)
+	for name := range m.datacenters {
+		m.startSidecars(name)
+		m.startGateways(m.datacenters[name])
 	}
 	m.configureCallers()
 	m.startCallers()
@@ -76,27 +75,72 @@ func (m *mesh) check(err error) {
 }
 
 func (m *mesh) startAgents() {
-	start := func(name, dc string, args ...string) *agenttest.Agent {
-		return agenttest.Start(m.t, agenttest.Options{Name: name, GRPC: true, Args: append(args, "-datacenter", dc, "-hcl", agentConfig)})
+	start := func(name, dc string, server bool, args ...string) *agenttest.Agent {
+		primary := dc1
+		if m.peered {
+			primary = dc
+		}
+		config := fmt.Sprintf("primary_datacenter = %q\nacl { enable_token_replication = true }%s", primary, agentConfig)
+		args = slices.Concat(args, agenttest.ACLs(managementToken, "agent", "replication", "dns"), []string{"-datacenter", dc, "-hcl", config})
+		return agenttest.Start(m.t, agenttest.Options{Name: name, GRPC: true, Peering: server && m.peered, Token: managementToken, Args: args})
 	}
-	s1 := start("s1", dc1, agenttest.Bootstrap()...)
+	s1 := start("s1", dc1, true, agenttest.Bootstrap()...)
 	s1.AwaitRegistered(1)
-	s2 := start("s2", dc2, agenttest.Bootstrap("-retry-join-wan", s1.WANAddr, "-retry-interval-wan", "1s")...)
-	m.agent = start("callers", dc1, agenttest.RetryJoin([]string{s1.LANAddr})...)
-	m.datacenters = map[string]*datacenter{dc1: {Agent: s1}, dc2: {Agent: s2}}
-	s2.AwaitRegistered(1)
+	second, args := &datacenter{authority: s1}, agenttest.Bootstrap()
+	if !m.peered {
+		args = append(args, "-retry-join-wan", s1.WANAddr, "-retry-interval-wan", "1s")
+	}
+	second.Agent = start("s2", dc2, true, args...)
+	m.agent = start("callers", dc1, false, agenttest.RetryJoin([]string{s1.LANAddr})...)
+	m.datacenters = map[string]*datacenter{dc1: {Agent: s1, authority: s1}, dc2: second}
+	second.AwaitRegistered(1)
+	if m.peered {
+		second.authority = second.Agent
+		agenttest.Peer(s1, dc1, second.Agent, dc2)
+	}
+	for _, c := range m.cases {
+		for _, i := range c.instances {
+			if dc := m.datacenters[i.datacenter]; i.envoy && dc.envoys == nil {
+				dc.envoys = start("envoys", i.datacenter, false, agenttest.RetryJoin([]string{dc.LANAddr})...)
+			}
+		}
+	}
 	m.agent.AwaitLeader()
+}
+
+// authorityOf returns the server that accepts a case's config entries.
+func (m *mesh) authorityOf(c *testCase) *agenttest.Agent { return m.datacenters[c.home].authority }
+
+// agentOf returns the agent that an instance is registered with.
+func (m *mesh) agentOf(i *instance) *agenttest.Agent {
+	if i.envoy {
+		return m.datacenters[i.datacenter].envoys
+	}
+	return m.datacenters[i.datacenter].Agent
+}
+
+// write writes one of a case's entries. Any goroutine can call it.
+func (m *mesh) write(c *testCase, entry api.ConfigEntry) {
+	_, _, err := m.authorityOf(c).Manager().ConfigEntries().Set(entry, nil)
+	m.check(err)
 }
 
 // writeEntries writes the cases' entries, and waits until dc2 has replicated them.
 func (m *mesh) writeEntries() {
-	// Envoy would spend most of the test's CPU time on matching the names of its stats against the expressions for tags.
-	m.primary().WriteConfig(m.t, &api.ProxyConfigEntry{
-		Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"envoy_stats_config_json": `{"use_all_default_tags": false}`},
-	})
+	for _, dc := range m.datacenters {
+		// Envoy would spend most of the test's CPU time on matching the names of its stats against the expressions for tags.
+		dc.authority.WriteConfig(m.t, &api.ProxyConfigEntry{
+			Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"envoy_stats_config_json": `{"use_all_default_tags": false}`},
+		})
+	}
+	m.allowCallers()
+	exported := &api.ExportedServicesConfigEntry{Name: "default"}
 	egress := &api.TerminatingGatewayConfigEntry{Kind: api.TerminatingGateway, Name: string(api.ServiceKindTerminatingGateway)}
 	for _, c := range m.allCases() {
-		m.primary().WriteConfig(m.t, append(c.defaults(), c.entries()...)...)
+		m.authorityOf(c).WriteConfig(m.t, append(c.defaults(), c.entries()...)...)
+		if c.peered {
+			exported.Services = append(exported.Services, api.ExportedService{Name: c.name, Consumers: []api.ServiceConsumer{{Peer: dc1}}})
+		}
 		if c.external {
 			for _, service := range c.services() {
 				egress.Services = append(egress.Services, api.LinkedService{Name: service})
@@ -104,13 +148,19 @@ func (m *mesh) writeEntries() {
 		}
 	}
 	m.primary().WriteConfig(m.t, egress)
+	if m.peered {
+		m.datacenters[dc2].WriteConfig(m.t, exported)
+	}
 	m.awaitReplication(api.ProxyDefaults, api.ServiceDefaults, api.ServiceResolver, api.TerminatingGateway)
 }
 
 // awaitReplication waits until dc2 has as many entries of some kinds, and as many intentions, as dc1.
 func (m *mesh) awaitReplication(kinds ...string) {
+	if m.peered {
+		return
+	}
 	count := func(dc string) int {
-		client := m.datacenters[dc].Client()
+		client := m.datacenters[dc].Manager()
 		intentions, _, err := client.Connect().Intentions(nil)
 		agenttest.Check(m.t, err)
 		n := len(intentions)
@@ -145,30 +195,63 @@ func (c *testCase) registration(i *instance) *api.AgentServiceRegistration {
 	return r
 }
 
-// startDestinations starts a datacenter's sidecars, and each data plane's gateways if a case needs them.
-func (m *mesh) startDestinations(dc *datacenter) {
-	proxies := meshtest.Proxies{Agent: dc.Agent}
-	dc.proxies = append(dc.proxies, proxies.Start(m.t, meshtest.BuiltIn, "-all", "-log-level", "error"))
-	needed := map[string]bool{}
+// startProxy runs a proxy, and returns its process ID.
+func (m *mesh) startProxy(agent *agenttest.Agent, plane string, args ...string) int {
+	if plane == meshtest.Envoy { // while dozens of processes start, the query for its version can time out
+		args = append(args, "-ignore-envoy-compatibility")
+	}
+	return meshtest.Proxies{Agent: agent}.Start(m.t, plane, args...)
+}
+
+// startSidecars registers a datacenter's instances, each with its service's token. One process runs all the built-in sidecars.
+func (m *mesh) startSidecars(name string) {
+	dc, services := m.datacenters[name], []string{intruder}
+	for _, c := range m.allCases() {
+		for _, i := range filter(c.instances, func(i *instance) bool { return i.datacenter == name }) {
+			token := m.identityToken(dc, i.service)
+			m.register(m.agentOf(i), c.registration(i), token)
+			if i.envoy {
+				dc.proxies = append(dc.proxies, m.startProxy(dc.envoys, meshtest.Envoy, "-sidecar-for", i.id, "-token", token))
+			} else if !slices.Contains(services, i.service) {
+				services = append(services, i.service)
+			}
+		}
+	}
+	token := m.token(dc, "sidecars-"+name, "", services...)
+	dc.proxies = append(dc.proxies, m.startProxy(dc.Agent, meshtest.BuiltIn, "-all", "-log-level", "error", "-token", token))
+}
+
+// startGateways starts each data plane's mesh and terminating gateways, if a case needs them.
+func (m *mesh) startGateways(dc *datacenter) {
+	needed := map[string][]string{} // the linked services, by kind
 	for _, c := range m.cases {
 		if c.meshGateway {
-			needed["mesh"] = true
+			needed["mesh"] = nil
 		} else if c.external {
-			needed["terminating"] = true
+			needed["terminating"] = append(needed["terminating"], c.services()...)
 		}
 	}
 	for _, p := range m.planes {
-		for kind := range needed {
+		for kind, linked := range needed {
 			name, port := kind+"-gateway", agenttest.FreePort(m.t)
-			id := fmt.Sprint(p.name, "-", name)
-			m.check(dc.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{
+			id, token := fmt.Sprint(p.name, "-", name), m.gatewayToken(dc, name, name, linked...)
+			m.register(dc.Agent, &api.AgentServiceRegistration{
 				Kind: api.ServiceKind(name), ID: id, Name: name, Address: dc.Addr, Port: port,
 				Tags:            []string{"v1", "v2"}, // a terminating gateway must match the subsets' filters
 				TaggedAddresses: map[string]api.ServiceAddress{"wan": {Address: dc.Addr, Port: port}},
-			}))
-			dc.proxies = append(dc.proxies, proxies.Start(m.t, p.name, "-gateway", kind, "-proxy-id", id))
+				Locality:        m.gatewayLocality(),
+			}, token)
+			dc.proxies = append(dc.proxies, m.startProxy(dc.Agent, p.name, "-gateway", kind, "-proxy-id", id, "-token", token))
 		}
 	}
+}
+
+// gatewayLocality puts a peer's gateways, which order the failover targets, where the model expects the caller.
+func (m *mesh) gatewayLocality() *api.Locality {
+	if m.peered {
+		return localities[sameZone]
+	}
+	return nil
 }
 
 func (m *mesh) killProxies(dc *datacenter) {
@@ -183,7 +266,7 @@ func (m *mesh) killProxies(dc *datacenter) {
 func (m *mesh) setStatus(status string, instances ...*instance) {
 	for _, i := range instances {
 		i.status = status
-		m.check(m.datacenters[i.datacenter].Client().Agent().UpdateTTL(i.id, "", status))
+		m.check(m.agentOf(i).Manager().Agent().UpdateTTL(i.id, "", status))
 	}
 }
 
@@ -191,10 +274,9 @@ func (m *mesh) setStatus(status string, instances ...*instance) {
 func (m *mesh) revise(c *testCase, r revision) {
 	previous := c.editedEntry(c.chain)
 	if c.chain = c.chainAt(r); r == deleted {
-		_, err := m.primary().Client().ConfigEntries().Delete(previous.GetKind(), previous.GetName(), nil)
+		_, err := m.authorityOf(c).Manager().ConfigEntries().Delete(previous.GetKind(), previous.GetName(), nil)
 		m.check(err)
 	} else {
-		_, _, err := m.primary().Client().ConfigEntries().Set(c.editedEntry(c.chain), nil)
-		m.check(err)
+		m.write(c, c.editedEntry(c.chain))
 	}
 }

@@ -24,6 +24,7 @@ type instance struct {
 	service, datacenter, version string
 	distance                     int
 	status                       string // of its health check
+	envoy                        bool   // its sidecar is Envoy
 }
 
 // A target is a set of instances that a discovery chain can lead to.
@@ -35,8 +36,8 @@ type request struct{ path, group string }
 // A pool is a group of instances that gets a share of the requests.
 type pool []*instance
 
-// failure stands in for the instance of a request that fails.
-var failure = &instance{id: "failure"}
+// These stand in for the instance of a request that fails, or that gets a response which says that it is denied.
+var failure, denial = &instance{id: "failure"}, &instance{id: "denial"}
 
 // chain holds the config entries that route one service. Resolvers are keyed by their service.
 type chain struct {
@@ -54,6 +55,9 @@ type model struct {
 	http        bool // the protocol is http, http2 or grpc
 	otherPort   bool // the caller selects a port other than the default
 	meshGateway bool // other datacenters are reached through mesh gateways
+	peered      bool // the upstream's datacenter is a cluster peer, whose mesh gateways apply the chain
+	transparent bool // the caller's upstreams are the services that its intentions allow
+	denied      bool // intentions deny the caller
 	external    bool // the instances are behind terminating gateways
 
 	unreachable string // a datacenter whose servers are down
@@ -62,6 +66,12 @@ type model struct {
 
 // predict returns the pools that share the requests.
 func (m model) predict(r request) (pools []pool) {
+	switch {
+	case m.denied && m.transparent:
+		return []pool{{failure, denial}}
+	case m.denied && !m.http:
+		return []pool{{failure}}
+	}
 	for _, first := range m.targets(r) {
 		pools = append(pools, m.choose(m.candidates(first))...)
 	}
@@ -72,15 +82,12 @@ func (m model) predict(r request) (pools []pool) {
 func (m model) choose(candidates []target) []pool {
 	for _, t := range candidates {
 		switch {
-		case len(m.healthy(t)) > 0 && m.http && m.throughMeshGateway(t.datacenter):
-			// The gateway picks an instance for each connection, and the caller keeps reusing that connection if the instance fails.
-			failed := filter(m.registered(t), func(i *instance) bool { return i.status == api.HealthCritical })
-			return []pool{append(m.healthy(t), failed...)}
+		case m.denied && (len(m.healthy(t)) > 0 || m.external):
+			return []pool{{denial}}
 		case len(m.healthy(t)) > 0:
 			return m.byLocality(t)
-		case m.external && t.datacenter != m.lost:
-			// The caller sees only the terminating gateways' health. Envoy then tries all instances, and the built-in gateway none.
-			return []pool{append(m.registered(t), failure)}
+		case m.external && t.datacenter != m.lost: // the caller sees only the terminating gateways' health
+			return []pool{{failure}}
 		}
 	}
 	return []pool{{failure}}
@@ -188,18 +195,24 @@ func (m model) healthy(t target) pool {
 	})
 }
 
-// spreads reports whether each instance of a pool must get requests. A mesh gateway balances only connections, and balancing by
-// latency does not spread a light load.
+// spreads reports whether each instance of a pool must get requests.
 func (m model) spreads(p pool) bool {
-	return !p.has(failure) && !m.throughMeshGateway(p[0].datacenter) && m.resolver(target{service: p[0].service}).Meta[costKey] == ""
-}
-
-// sticks reports whether requests with the same hash key must reach the same instance of a pool. Gateways choose independently of
-// each other.
-func (m model) sticks(p pool) bool {
-	if m.external || m.throughMeshGateway(p[0].datacenter) {
+	switch {
+	case p.has(failure) || p.has(denial):
+		return false
+	case m.http && !m.peered && m.throughMeshGateway(p[0].datacenter): // the gateway balances only connections
+		return false
+	case !m.http && m.hashes(p) && (m.external || m.peered): // the gateway hashes the address of the caller's proxy
 		return false
 	}
+	return m.resolver(target{service: p[0].service}).Meta[costKey] == "" // balancing by latency does not spread a light load
+}
+
+// sticks reports whether requests with the same hash key must reach the same instance of a pool. Mesh gateways choose independently
+// of each other.
+func (m model) sticks(p pool) bool { return m.hashes(p) && !m.throughMeshGateway(p[0].datacenter) }
+
+func (m model) hashes(p pool) bool {
 	balancer := m.resolver(target{service: p[0].service}).LoadBalancer
 	return balancer != nil && balancer.HashPolicies != nil
 }

@@ -19,10 +19,10 @@ func setUpNetwork(t *testing.T, planes []plane) {
 			t.Fatalf("%s is up. The test changes routes and firewall rules, so it needs a new network namespace: use make routing", i.Name)
 		}
 	}
-	commands := []string{"ip link set lo up", "ip route add 240.0.0.0/4 dev lo"}
+	commands := []string{"ip link set lo up", "ip route add 240.0.0.0/4 dev lo src 127.0.0.1"}
 	for _, p := range planes {
 		commands = append(commands,
-			fmt.Sprintf("iptables -t nat -A OUTPUT -p tcp -s %s -d 240.0.0.0/4 -j REDIRECT --to-ports %d", p.clientIP(), p.outboundPort()))
+			fmt.Sprintf("iptables -t nat -A OUTPUT -p tcp -s %s -d 240.0.0.0/4 -j REDIRECT --to-ports %d", p.clients(), p.outboundPort()))
 	}
 	// If a proxy does not know a virtual IP, it passes the connection through. A closed port makes that fail instead of hang.
 	commands = append(commands, "iptables -t nat -A OUTPUT -p tcp -d 240.0.0.0/4 -j REDIRECT --to-ports 1")

@@ -72,7 +72,11 @@ func (gen generator) complete(c *combination) bool {
 		c[f] = value
 		return len(slices.DeleteFunc(c.pairs(), func(p pair) bool { return gen.covered[p] }))
 	}
-	for _, c[f] = range ranked(gen.Rand, factors[f].values, newPairs) {
+	values := ranked(gen.Rand, factors[f].values, newPairs)
+	if cheapest := factors[calleeProxy].values[0]; factor(f) == calleeProxy && newPairs(cheapest) == newPairs(values[0]) {
+		values = factors[calleeProxy].values // each Envoy is a process
+	}
+	for _, c[f] = range values {
 		if gen.complete(c) {
 			return true
 		}

@@ -65,7 +65,7 @@ func (c *testCase) describe() string {
 		_ = json.NewEncoder(&b).Encode(entry) // it has been encoded for the API
 	}
 	for _, i := range c.instances {
-		fmt.Fprintf(&b, "%-20s %-12s %s %v %s\n", i.id, i.address, i.version, *localities[i.distance], i.status)
+		fmt.Fprintf(&b, "%-20s %-12s %s %v %s envoy=%t\n", i.id, i.address, i.version, *localities[i.distance], i.status, i.envoy)
 	}
 	return b.String()
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
@@ -28,7 +29,7 @@ func (m *mesh) newFlows(cases []*testCase) (flows []*flow) {
 	for _, c := range cases {
 		for _, p := range m.planes {
 			f := &flow{testCase: c, plane: p, tally: tally{reached: map[target]int{}}}
-			f.client = newClient(p.clientIP(), m.entryAddress(c, p), c.combination[protocol])
+			f.client = newClient(p, m.entryAddress(c, p), c.combination[protocol])
 			m.t.Cleanup(f.release)
 			flows = append(flows, f)
 		}
@@ -102,6 +103,9 @@ func (r *round) converge(flows []*flow) []*flow {
 		return func(f *flow) *disagreement {
 			f.tally.settled = false
 			defer func() { f.tally.settled = true }()
+			if r.event.intentions && f.http && (f.external || f.is(calleeProxy, meshtest.Envoy)) {
+				return f.sample(10 * sampleSize) // Envoy decides one more request on each open connection by the old intentions
+			}
 			return f.sample(sampleSize / 2)
 		}
 	})

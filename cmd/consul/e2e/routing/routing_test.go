@@ -17,7 +17,7 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "the random seed of the first round; 0: a new one")
 	rounds    = flag.Uint64("rounds", 1, "the number of rounds, each with the next seed and a new mesh")
 	onlyCases = flag.String("case", "", "run only the cases that match `REGEXP`, such as c07 or protocol=tcp")
-	onlyPlane = flag.String("proxy", "", "run only this proxy as caller and gateway: built-in or envoy")
+	onlyPlane = flag.String("proxy", "", "run only this proxy as caller and gateway, and Envoy sidecars only with envoy: built-in or envoy")
 	wait      = flag.Duration("wait", agenttest.Patience, "how long the proxies have to converge after an event")
 )
 
@@ -29,6 +29,7 @@ var meshes = map[string][]string{
 	"transparent":   {transparent, transparentPort},
 	"gateways":      {ingress, apiGateway},
 	"mesh gateways": {localGateway, remoteGateway},
+	"peers":         {localPeer, remotePeer},
 }
 
 func TestMain(m *testing.M) { agenttest.Main(m) }
