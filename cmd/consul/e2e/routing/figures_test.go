@@ -65,7 +65,7 @@ func (f *flow) checkFigures(local, remote []telemetry.Pair) *disagreement {
 	}
 	for _, p := range filter(local, own) {
 		callee := target{service: p.Callee.Name, datacenter: cmp.Or(p.Callee.Peer, p.Callee.Datacenter, dc1)}
-		reports := !f.external && !(f.http && f.is(calleeProxy, meshtest.Envoy)) // Envoy does not report the requests that it allows
+		reports := !f.external && (!f.http || !f.is(calleeProxy, meshtest.Envoy)) // Envoy does not report the requests that it allows
 		if f.tally.reached[callee] > 0 && callee.datacenter == dc1 && reports && p.Source == telemetry.SourceCaller {
 			return disagree("figures", "the sidecars of %s do not report their traffic", callee.service)
 		}
