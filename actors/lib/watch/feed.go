@@ -30,6 +30,7 @@ func backoffAfter(failures int) time.Duration {
 type feedKey struct {
 	read   string // see endpoint.CacheKey
 	class  acl.Class
+	agent  bool       // the agent may do everything here, but the servers see only its token
 	caller acl.Caller // set only if the results cannot be shared with other callers
 }
 
@@ -39,7 +40,8 @@ func feedKeyOf(w *watcher) feedKey {
 	if !shared || !known {
 		return feedKey{read: read, caller: w.caller}
 	}
-	return feedKey{read: read, class: class}
+	_, isToken := w.caller.Secret()
+	return feedKey{read: read, class: class, agent: !isToken}
 }
 
 // feed is a Loop for one read, shared by all of its watchers.

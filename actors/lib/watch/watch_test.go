@@ -245,3 +245,20 @@ func TestServer(t *testing.T) {
 		}
 	})
 }
+
+// The agent's own token may read less than a management token, although both callers are unrestricted at the agent.
+func TestAgentSharesNoQueryWithTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, nil)
+		s.put("k", "0")
+		var calls []int64
+		for _, second := range []acl.Caller{acl.Agent("dns"), acl.Token("management")} {
+			c := newClient(s)
+			startWatch(t.Context(), c.Manager, 2, acl.Agent("mesh"), second).want(t, "at first", map[string]int{"0 at 2": 2})
+			calls = append(calls, c.calls.Load())
+		}
+		if calls[1] != 2*calls[0] {
+			t.Errorf("two parts of the agent sent %d requests, and the agent and a token %d; want twice as many", calls[0], calls[1])
+		}
+	})
+}
