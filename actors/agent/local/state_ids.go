@@ -19,8 +19,12 @@ var (
 	generatedSidecarID = regexp.MustCompile(`(?s)^(.+)-sidecar-proxy$`)
 )
 
-// idSeparators holds the characters that commonly join the parts of an ID.
-const idSeparators = ":-_./ "
+var (
+	// plainName matches the usual service names, unlike an address or a path.
+	plainName = regexp.MustCompile(`^[\w-]+$`)
+	// idWords replaces the characters that commonly join the words of an ID with a colon.
+	idWords = strings.NewReplacer("-", ":", "_", ":", ".", ":", "/", ":", " ", ":")
+)
 
 // authorizeID returns an error if a record takes an ID that is generated for a service that the client may not write. An ID that is
 // already registered stays usable.
@@ -42,19 +46,18 @@ func (s *state) authorizeID(client messages.LocalAuthorizer, r record) error {
 }
 
 // checkIDOwner returns the name of the service that a check's ID is reserved for, or "". An ID for an instance that is not registered
-// is reserved for the service with that name, unless it extends the check's own instance ID or service name, as in service:web-ttl.
+// is reserved for the service with that name, unless it mentions the check's own instance ID or service name, as in service:ttl-web.
 func (s *state) checkIDOwner(c *wire.HealthCheck) string {
-	extends := func(own, separators string) bool {
-		rest, ok := strings.CutPrefix(identity.Fold(c.CheckID), "service:"+identity.Fold(own))
-		return ok && (rest == "" || strings.Contains(separators, rest[:1]))
-	}
 	instance := instanceIn(generatedCheckID, c.CheckID)
+	mentions := func(own string) bool {
+		return strings.Contains(idWords.Replace(":"+instance+":"), idWords.Replace(":"+identity.Fold(own)+":"))
+	}
 	switch name := s.serviceNameOf(instance); {
-	case extends(c.ServiceID, ":"): // generated for the check's own instance
+	case strings.HasPrefix(identity.Fold(c.CheckID)+":", identity.Fold("service:"+c.ServiceID+":")): // generated for its own instance
 		return ""
 	case name != "":
 		return name
-	case extends(c.ServiceID, idSeparators), extends(c.ServiceName, idSeparators):
+	case mentions(c.ServiceID), mentions(c.ServiceName), !plainName.MatchString(instance):
 		return ""
 	default:
 		return instance
@@ -71,7 +74,7 @@ func (s *state) explainDenial(r record, err error) error {
 }
 
 func idTaken(r record, err error) error {
-	return fmt.Errorf("%w: the %s ID %q belongs to a different owner; choose another", err, r.kind, r.id)
+	return fmt.Errorf("%w: the %s ID %q is taken by or reserved for a different service; choose another", err, r.kind, r.id)
 }
 
 // instanceIn returns the folded instance ID in a generated ID, or "" if the ID does not match the pattern.

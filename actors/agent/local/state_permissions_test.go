@@ -87,6 +87,8 @@ func TestChangesNeedPermissionForExistingObjects(t *testing.T) {
 		"own_generated_ID":     {check(ttlWithID("service:web:2")), nil},
 		"extended_own_ID":      {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:i1-ttl")}), nil},
 		"ID_from_own_name":     {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:web_http")}), nil},
+		"ends_with_own_ID":     {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:health-i1")}), nil},
+		"ID_from_address":      {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:10.0.0.1:80")}), nil},
 		"instance_with_port":   {service(wire.ServiceDefinition{Name: "web", ID: "db:80", Check: ttlWithID("")}), nil},
 		"free_sidecar_ID":      {service(wire.ServiceDefinition{Name: "web", ID: "i1-sidecar-proxy", Check: ttlWithID("")}), nil},
 		"generated_ID":         {check(ttlWithID("service:db")), []string{"db"}},
