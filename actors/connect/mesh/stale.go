@@ -71,11 +71,14 @@ func (a *meshActor) checkAges(ctx actor.Context, msg *confirmDue) {
 	for _, c := range a.children {
 		ctx.Send(c.pid, &confirm{})
 	}
-	unconfirmed := map[proxyName]knownProxy{}
+	unconfirmed, bound := map[proxyName]knownProxy{}, t.known.boundAddresses(now)
 	for name, p := range t.known {
-		if !a.mayBeRegistered(name) {
+		switch {
+		case !a.mayBeRegistered(name):
 			a.forget(name)
-		} else if now.Sub(p.confirmed) > 2*confirmInterval && len(unconfirmed) < maxProbes {
+		case !p.connected(now) && slices.ContainsFunc(p.Addresses, func(address string) bool { return bound[address] }):
+			p.serving = false
+		case now.Sub(p.confirmed) > 2*confirmInterval && len(unconfirmed) < maxProbes:
 			unconfirmed[name] = *p
 		}
 	}

@@ -195,6 +195,16 @@ func TestWorkingProxyIsNeverReported(t *testing.T) {
 			s.dialError.Store(nil)
 			s.restart()
 		},
+		"replaced_by_the_next_deployment": func(s *staleFixture) {
+			_, disconnect := s.start("")
+			green := sidecar("db")
+			green.ID = "green-proxy"
+			s.publish("web", sidecar("db"), green)
+			disconnect()
+			stream := new(messages.Published[messages.ProxyStream])
+			stream.Publish(&messages.ProxyStream{Described: time.Now()})
+			s.mesh.Tell(&messages.WatchProxy{Until: s.Context(), ID: green.ID, Token: "web", Stream: stream, Deliver: func(messages.ProxyUpdate) {}})
+		},
 		"proxy_restart": func(s *staleFixture) {
 			_, disconnect := s.start("")
 			disconnect()

@@ -42,6 +42,18 @@ func (p *knownProxy) connected(now time.Time) bool { return now.Sub(p.seen) <= 2
 // knownProxies holds the proxies that this agent has configured, until they stop, move to a server or are deregistered.
 type knownProxies map[proxyName]*knownProxy
 
+// boundAddresses returns the addresses of the proxies whose configuration is current. A disconnected proxy with one of these addresses
+// has probably been replaced there, as in a blue-green deployment.
+func (all knownProxies) boundAddresses(now time.Time) map[string]bool {
+	bound := map[string]bool{}
+	for _, p := range all {
+		for _, address := range p.Addresses {
+			bound[address] = bound[address] || p.connected(now) && p.reason == ""
+		}
+	}
+	return bound
+}
+
 // conditions returns the stale proxies. outage is when this agent last found no leader. That is reported once for the agent, so a
 // proxy does not become stale until it has had time to catch up.
 func (all knownProxies) conditions(now, outage time.Time) (found []statusrpc.Condition) {
