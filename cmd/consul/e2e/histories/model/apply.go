@@ -158,8 +158,10 @@ func (c *Cluster) doubtVoters() {
 
 // markDisturbed marks the client agents that the leader may rightly consider failed.
 func (c *Cluster) markDisturbed() {
+	// After an outage of all servers, the previous release does not wait for the client agents that its gossip snapshot lacks.
+	forgetful := c.HasPreviousServer() && !c.has(func(s *Node) bool { return s.Name.MayVote() && s.Up })
 	for _, n := range c.Nodes {
-		if n.Name.IsClient() && (!n.Works() || !c.hasWitness(n)) {
+		if n.Name.IsClient() && (!n.Works() || !c.hasWitness(n) || forgetful) {
 			n.Disturbed = true
 		}
 	}
