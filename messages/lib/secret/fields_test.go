@@ -25,6 +25,8 @@ var notSecret = map[string]string{
 	"PeerResource.TypeURL":           "the name of a protobuf type",
 	"OTelLog.Body":                   "a log format",
 	"Gateway.ForwardedHeaders":       "the name of a mode",
+	"Claim.Token":                    "a hash, which stays at the agent",
+	"Claim.EarlierToken":             "a hash, which stays at the agent",
 	"ACLOIDCAuthURLResponse.AuthURL": "it is made for the anonymous caller, and its state is encrypted",
 }
 
