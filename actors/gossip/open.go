@@ -38,6 +38,7 @@ type library struct {
 	config       *memberlist.Config // read only
 	joinDelegate *joinDelegate
 	presence     presenceDelegate
+	prunes       pruneDelegate
 	transport    *transport
 	self         messages.Member
 	keys         *memberlist.Keyring
@@ -99,17 +100,11 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib.config.AdvertiseAddr = lib.self.Addr.String()
 	lib.config.AdvertisePort = int(lib.self.Port)
 	conf := serfConfig(p.cfg, maps.Clone(p.tags), logger, events)
-	prunes := new(pruneDelegate)
 	tr.beforeStart = func() {
 		if lib.managedKeys {
 			hideKeys(conf)
 		}
-		watchConflicts(lib.config, lib.addressClaims)
-		prunes.watch(lib.config)
-		lib.presence.watch(lib.config)
-		if len(lib.snapshotPeers) > 0 || p.cfg.deregisters() {
-			watchLeaves(lib.config, lib.reportedLeaves)
-		}
+		lib.wrapDelegates(p.cfg)
 	}
 
 	conf.MemberlistConfig = lib.config
@@ -118,12 +113,22 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		tr.discard()
 		return nil, p.cfg.errorf("start serf: %w", err)
 	}
-	prunes.lib.Store(lib)
+	lib.prunes.lib.Store(lib)
 	lib.flusher = newSnapshotFlusher(conf, lib.serf)
 	if !isServer(lib.self) {
 		lib.previous = lib.snapshotPeers.sample()
 	}
 	return lib, nil
+}
+
+// wrapDelegates puts this package's delegates in front of Serf's. See watchConflicts for when to call it.
+func (l *library) wrapDelegates(cfg Config) {
+	watchConflicts(l.config, l.addressClaims)
+	l.prunes.watch(l.config)
+	l.presence.watch(l.config)
+	if len(l.snapshotPeers) > 0 || cfg.deregisters() {
+		watchLeaves(l.config, l.reportedLeaves)
+	}
 }
 
 // openFiles prepares the data directory, the snapshot and the keyring. It returns the
