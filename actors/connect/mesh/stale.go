@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -18,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -201,7 +201,7 @@ func dialProxy(ctx context.Context, cfg *Config, name proxyName, addresses []str
 			_ = conn.Close() // nothing has been written
 			return &proxyProbed{name: name, serving: true}
 		}
-		result.gone = result.gone && errors.Is(err, syscall.ECONNREFUSED)
+		result.gone = result.gone && errors.Is(err, platform.ErrConnRefused)
 	}
 	return result
 }
