@@ -23,7 +23,7 @@ type IngressService struct {
 // API is an API gateway's part of a snapshot. Its upstreams are the routes' services.
 type API struct {
 	Entry     *api.APIGatewayConfigEntry // nil if the entry does not exist
-	Listeners []*APIListener             // those that have a route, bound or not, or lack a certificate, in the order of the entry
+	Listeners []*APIListener             // the listeners that have a route, bound or not, or lack a certificate, in the order of the entry
 	Leaf      *wire.IssuedCert
 
 	now int64 // Unix time; see Snapshot.At

@@ -20,7 +20,7 @@ import (
 // Envoy keeps serving the previous version of a resource that it rejects, with outdated intentions. A protective listener or a route
 // configuration is therefore replaced by a fallback, and by the next one each time Envoy rejects that too.
 
-// fallback is a replacement for a rejected resource. They are tried in this order, skipping those that change nothing.
+// fallback is a replacement for a rejected resource. They are tried in this order, skipping any that has no effect.
 type fallback int
 
 const (
