@@ -54,8 +54,6 @@ func (r *resolver) secureDefaults(all settings) {
 	}
 	if r.Value("server") == any(true) {
 		layer["ports.https"], layer["ui_config.enabled"] = 8501, !r.isSet("ui_config.dir")
-	} else {
-		layer["limits.rpc_rate"], layer["limits.rpc_max_burst"] = 1000.0, 2000
 	}
 	if e := r.enrollment; e != nil {
 		layer["node_name"], layer["datacenter"], layer["domain"] = e.Node, e.Datacenter, e.Domain

@@ -17,7 +17,7 @@ func TestSecureDefaults(t *testing.T) {
 			"guards":      r.Connect.GuardEnvoyOverrides && r.Connect.GuardSharedRouting,
 			"ports":       len(r.RPCListeners) == 0 && !r.WAN.Bind.IsValid() && (len(r.HTTPSListeners) > 0) == r.Server,
 			"UI":          r.UI.Enabled == r.Server && !r.TLS.HTTPS.VerifyIncoming,
-			"rate limit":  (r.Value("limits.rpc_rate") == any(1000.0)) != r.Server,
+			"rate limits": r.Limits.Requests == load(t, client()...).Limits.Requests,
 			"audit log":   r.AuditFile.RotateBytes*int64(r.AuditFile.RotateFiles+1) == 128<<20,
 			"certificate": r.AgentCA.CertTTL == enroll.MaxCertTTL,
 		} {
