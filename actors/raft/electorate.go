@@ -52,7 +52,13 @@ func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 		err = e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
 			return e.NetworkTransport.RequestPreVote(id, route, args, resp)
 		})
-		if isNeverAnswered(err) && e.node.stream.ctx.Err() == nil {
+		if isNeverAnswered(err) {
+			// A port mapping in front of a stopped server also closes connections. A vote request for term 0 has no effect, and
+			// shows whether a server is there.
+			err = e.RequestVote(id, target, &raft.RequestVoteRequest{RPCHeader: args.RPCHeader}, &raft.RequestVoteResponse{})
+			if err != nil {
+				return err
+			}
 			e.node.log.Debug("a server does not support pre-vote; counting its vote as granted", zap.String("id", string(id)))
 			resp.Term, resp.Granted = args.Term, true
 			return nil

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
@@ -101,4 +102,26 @@ func TestPreVoteDisabled(t *testing.T) {
 	leader.stop()
 	before := term()
 	await(t, "the term advances twice", func() bool { return term() >= before+2 })
+}
+
+// TestClosedConnectionIsNotAPreVote: something accepts connections for two stopped servers and closes them, as a port mapping does.
+// If that counted as their pre-votes, the third server would advance its term, and outrun candidates that can win.
+func TestClosedConnectionIsNotAPreVote(t *testing.T) {
+	var dials atomic.Int64
+	leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			dials.Add(1)
+			return dialTCP(ctx, address)
+		}
+	})...)
+	alone := followers[0]
+	followers[1].stop()
+	leader.stop()
+	await(t, "it has lost its leader", func() bool { return alone.status.Load().LeaderID == "" })
+	term, before := alone.status.Load().Stats()["term"], dials.Load()
+	const perElection = 4 // two requests to each of two servers
+	await(t, "it stands for election twice", func() bool { return dials.Load() > before+2*perElection })
+	if got := alone.status.Load().Stats()["term"]; got != term {
+		t.Errorf("its term has advanced from %s to %s", term, got)
+	}
 }
