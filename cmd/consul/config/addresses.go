@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -12,21 +13,28 @@ import (
 
 const unixScheme = "unix://"
 
-// expand evaluates the go-sockaddr template in text, if there is one, and splits the result at white space.
+// expand is expandTemplate for a key whose errors prevent startup.
 func (r *resolver) expand(key, text string) []string {
-	if strings.Contains(text, "{{") {
-		result, err := r.host.Expand(text)
-		if err != nil {
-			r.bad(key, "has an invalid template: %v", err)
-			return nil
-		}
-		if strings.TrimSpace(result) == "" {
-			r.bad(key, "has a template that matches no address on this host: %s", text)
-			return nil
-		}
-		text = result
+	all, err := r.expandTemplate(text)
+	if err != nil {
+		r.bad(key, "%v", err)
 	}
-	return strings.Fields(text)
+	return all
+}
+
+// expandTemplate evaluates the go-sockaddr template in text, if there is one, and splits the result at white space.
+func (r *resolver) expandTemplate(text string) ([]string, error) {
+	if !strings.Contains(text, "{{") {
+		return strings.Fields(text), nil
+	}
+	result, err := r.host.Expand(text)
+	if err != nil {
+		return nil, fmt.Errorf("has an invalid template: %w", err)
+	}
+	if strings.TrimSpace(result) == "" {
+		return nil, fmt.Errorf("has a template that matches no address on this host: %s", text)
+	}
+	return strings.Fields(result), nil
 }
 
 // parseIP parses an IP address, which may be in brackets.

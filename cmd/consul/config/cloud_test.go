@@ -1,7 +1,9 @@
 package config
 
 import (
+	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -78,6 +80,41 @@ func TestJoinByProvider(t *testing.T) {
 	}
 	if got := loadError(t, client("-join", "provider=k8s")...); !strings.Contains(got, "start_join[0] uses cloud auto-join, which only retry_join supports") {
 		t.Errorf("-join: %s", got)
+	}
+}
+
+// TestUnusableJoinEntryIsSkipped puts each kind of unusable entry beside a working address, in each key that takes queries.
+func TestUnusableJoinEntryIsSkipped(t *testing.T) {
+	for key, c := range map[string]struct {
+		hcl  string
+		used func(*Runtime) []string
+	}{
+		"retry_join":     {`retry_join = %s`, func(r *Runtime) []string { return r.RetryJoin }},
+		"retry_join_wan": {`server = true, retry_join_wan = %s`, func(r *Runtime) []string { return r.RetryJoinWAN }},
+		"primary_gateways": {
+			`server = true, primary_datacenter = "other", primary_gateways = %s`, func(r *Runtime) []string { return r.PrimaryGateways },
+		},
+		"auto_config.server_addresses": {
+			`tls { defaults { verify_outgoing = true } }, auto_config { enabled = true, intro_token = "t", server_addresses = %s }`,
+			func(r *Runtime) []string { return r.AutoConfig.ServerAddresses },
+		},
+	} {
+		for _, entry := range []string{
+			"provider=gce project_name=hush", "provider=gce tag_value=a zone_pattern=*", "provider=azure tag_name=a secret_access_key=hush",
+			"provider=azure client_id= secret_access_key=hush", "provider=aws region=hush", "provider=k8s host_network=hush",
+			"provider=linode api_token=hush", "tag_key=hush", " ", "{{ GetNothing }}",
+		} {
+			t.Run(key+"/"+entry, func(t *testing.T) {
+				args := client("-hcl", fmt.Sprintf(c.hcl, fmt.Sprintf(`[%q, "10.0.0.1"]`, entry)))
+				warnings := strings.Join(warningsOf(t, args...), "\n")
+				if !strings.Contains(warnings, key+"[0] ") || !strings.Contains(warnings, "the entry is skipped") || strings.Contains(warnings, "hush") {
+					t.Errorf("warnings: %q", warnings)
+				}
+				if got := c.used(load(t, args...)); !slices.Equal(got, []string{"10.0.0.1"}) {
+					t.Errorf("the agent joins %q", got)
+				}
+			})
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -34,45 +35,50 @@ func (r *resolver) warnWithoutWAN(key string, addresses []string) {
 	}
 }
 
-// join expands the addresses of one key. Queries to providers stay as they are: the agent asks each time it tries to join.
-// Messages do not show them, because they may have credentials.
+// join expands the addresses of one key. An entry that cannot be used is skipped with a warning, and is an error only if no other
+// entry remains. Messages do not show queries, because they may have credentials.
 func (r *resolver) join(key string, field *[]string) {
-	var all, unsupported []string
-	bad := func(i int, format string, args ...any) {
-		r.problems.add(r.origin(key), fmt.Sprintf("%s[%d] ", key, i)+format, args...)
-	}
+	var all, unusable []string
 	for i, entry := range *field {
-		query, err := ParseCloudQuery(entry)
-		switch {
-		case err != nil:
-			bad(i, "looks like a cloud auto-join string, but %v", err)
-		case query != nil && strings.HasPrefix(key, "start_join"):
-			bad(i, "uses cloud auto-join, which only retry_join supports")
-		case query != nil && !query.Supported():
-			unsupported = append(unsupported, fmt.Sprintf("%s[%d] uses the unsupported provider %s (supported: %s)", key, i, query.Provider, CloudProviders()))
-		case query != nil:
-			unknown, err := query.check()
-			if len(unknown) > 0 {
-				r.warn(key, "%s[%d]: provider=%s has no argument %s", key, i, query.Provider, strings.Join(unknown, ", "))
-			}
-			if err != nil {
-				bad(i, "with provider=%s %v", query.Provider, err)
-			}
-			all = append(all, entry)
-		case strings.TrimSpace(entry) == "":
-			r.bad(key, "has an empty address")
-		default:
-			all = append(all, r.expand(key, entry)...)
+		found, err := r.joinEntry(key, i, entry)
+		if err != nil {
+			unusable = append(unusable, fmt.Sprintf("%s[%d] %v", key, i, err))
 		}
+		all = append(all, found...)
 	}
-	for _, text := range unsupported {
+	for _, text := range unusable {
 		if len(all) == 0 {
-			r.problems.add(r.origin(key), "%s, and there is no other address to join. Add the servers' addresses, or a DNS name that resolves to them", text)
+			r.problems.add(r.origin(key), "%s, and there is no other address to join. Correct the entry, or add the servers' addresses", text)
 		} else {
 			r.warn(key, "%s; the entry is skipped", text)
 		}
 	}
 	*field = all
+}
+
+// joinEntry returns the addresses in one entry. A query stays as it is: the agent asks the provider each time it tries to join.
+func (r *resolver) joinEntry(key string, i int, entry string) ([]string, error) {
+	query, err := ParseCloudQuery(entry)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("looks like a cloud auto-join string, but %w", err)
+	case strings.TrimSpace(entry) == "":
+		return nil, errors.New("has an empty address")
+	case query == nil:
+		return r.expandTemplate(entry)
+	case strings.HasPrefix(key, "start_join"):
+		return nil, errors.New("uses cloud auto-join, which only retry_join supports")
+	case !query.Supported():
+		return nil, fmt.Errorf("uses the unsupported provider %s (supported: %s)", query.Provider, CloudProviders())
+	}
+	unknown, err := query.check()
+	if len(unknown) > 0 {
+		r.warn(key, "%s[%d]: provider=%s has no argument %s", key, i, query.Provider, strings.Join(unknown, ", "))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("with provider=%s %w", query.Provider, err)
+	}
+	return []string{entry}, nil
 }
 
 // zonePattern matches a DNS name that ends in a dot.

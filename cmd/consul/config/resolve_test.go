@@ -75,7 +75,7 @@ func TestRefused(t *testing.T) {
 		"protocol":         {server("-protocol", "9"), `-protocol: protocol cannot be 9. Must be 2 or 3`},
 		"raft_protocol":    {server("-raft-protocol", "2"), `-raft-protocol: raft_protocol cannot be 2. Must be 3`},
 		"log_level":        {client("-log-level", "loud"), `-log-level: log_level cannot be "loud". Must be trace, debug, info, warn or err`},
-		"empty_join":       {client("-retry-join", " "), `-retry-join: retry_join has an empty address`},
+		"empty_join":       {client("-retry-join", " "), `-retry-join: retry_join[0] has an empty address, and there is no other address to join. Correct the entry, or add the servers' addresses`},
 		"domain":           {client("-domain", "a b"), `-domain: domain cannot be "a b". Must be a DNS name`},
 		"no_domain":        {client("-domain", ""), `-domain: domain cannot be empty`},
 		"gateways_client":  {client("-hcl", `connect { enable_mesh_gateway_wan_federation = true }`), `-hcl:1: connect.enable_mesh_gateway_wan_federation requires server = true`},
