@@ -113,6 +113,7 @@ func (c *connectProxyCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
+	rereadHTTPCAs(client)
 	c.proxy.read()
 	if err := c.check(); err != nil {
 		return c.Failed("%s", err)

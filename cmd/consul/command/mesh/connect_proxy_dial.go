@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/hashicorp/consul/api"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
@@ -52,4 +53,20 @@ func trusting(cas string) credentials.TransportCredentials {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(cas))
 	return credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots})
+}
+
+// rereadHTTPCAs does for the HTTP client what reloadingTLS does for gRPC. The client must not have sent a request yet.
+func rereadHTTPCAs(client *api.Config) {
+	cas, transport := api.TLSConfig{CAFile: client.TLSConfig.CAFile, CAPath: client.TLSConfig.CAPath}, client.Transport
+	if !isFile(cas.CAFile) && (cas.CAFile != "" || cas.CAPath == "") {
+		return
+	}
+	transport.DialTLSContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: transport.TLSHandshakeTimeout}, Config: transport.TLSClientConfig.Clone()}
+		current, err := api.SetupTLSConfig(&cas)
+		if err == nil {
+			dialer.Config.RootCAs = current.RootCAs
+		}
+		return dialer.DialContext(ctx, network, addr)
+	}
 }

@@ -2,7 +2,10 @@ package mesh
 
 import (
 	"crypto/tls"
+	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,7 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/agentca/catest"
 )
 
-// TestProxyRereadsCAs changes the CA file after the proxy has read it, and then connects to an agent.
+// TestProxyRereadsCAs changes the CA file after the proxy has read it, and then connects to an agent with gRPC and with HTTPS.
 func TestProxyRereadsCAs(t *testing.T) {
 	agent, other := catest.New(t, "agent"), catest.New(t, "other")
 	files := agent.Server()
@@ -28,6 +31,10 @@ func TestProxyRereadsCAs(t *testing.T) {
 	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 	go server.Serve(ln) //nolint:errcheck // it is stopped below
 	defer server.Stop()
+	https := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
+	https.TLS, https.EnableHTTP2 = &tls.Config{Certificates: []tls.Certificate{cert}}, true
+	https.StartTLS()
+	defer https.Close()
 
 	for _, tt := range []struct {
 		name          string
@@ -52,7 +59,15 @@ func TestProxyRereadsCAs(t *testing.T) {
 			conn, err := dialAgent(at, flags)
 			must(t, err)
 			defer conn.Close()
+			cfg := &api.Config{Address: https.URL, TLSConfig: api.TLSConfig{CAFile: flags.caFile, CAPath: flags.caPath}}
+			client, err := api.NewClient(cfg)
+			must(t, err)
+			defer cfg.Transport.CloseIdleConnections()
+			rereadHTTPCAs(cfg)
 			must(t, os.WriteFile(file, tt.after, 0o600))
+			if _, err := client.Agent().Services(); (err == nil) != tt.connects {
+				t.Errorf("the HTTPS request returns %v; want success: %t", err, tt.connects)
+			}
 			_, err = grpc_health_v1.NewHealthClient(conn).Check(t.Context(), new(grpc_health_v1.HealthCheckRequest))
 			if (err == nil) != tt.connects {
 				t.Errorf("the call returns %v; want success: %t", err, tt.connects)
