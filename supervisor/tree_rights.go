@@ -275,6 +275,16 @@ func (b *builder) registerLocal(ctx context.Context, r *wire.RegisterRequest) er
 	return dispatch.Write(ctx, b.invoker.As(caller), endpoint.Register, r, new(struct{}))
 }
 
+// deregisterLocal removes an entry of this node from the catalog with the agent token, or else with the token that registered it.
+func (b *builder) deregisterLocal(ctx context.Context, r *wire.DeregisterRequest) error {
+	own := r.Token
+	err := b.deregister(local.Name)(ctx, r)
+	if own != "" && wire.IsDenied(err) {
+		return dispatch.Write(ctx, b.invoker.As(acl.Token(own)), endpoint.Deregister, r, new(struct{}))
+	}
+	return err
+}
+
 // warnOfSharedRouting logs a warning on a server whose ACLs separate services, but let them attract each other's traffic.
 func warnOfSharedRouting(cfg *Config) {
 	if cfg.Server && cfg.Connect.Enabled && cfg.ACL.Enabled && !cfg.ACL.DefaultAllow() && !cfg.Connect.GuardSharedRouting {

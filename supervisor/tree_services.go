@@ -51,7 +51,7 @@ func (b *builder) localState() actor.Producer {
 		},
 		Register:        b.registerLocal,
 		DefinitionToken: func() string { return b.tokens.Load().Secret(messages.TokenForDefinitions) },
-		Deregister:      b.deregister(local.Name),
+		Deregister:      b.deregisterLocal,
 		Report: func(ctx context.Context, r *wire.RegisterRequest) error {
 			return dispatch.Write(ctx, b.access(local.Name), endpoint.ReportCheck, r, new(struct{}))
 		},

@@ -87,15 +87,13 @@ func (i *modelInstance) sync() {
 	case i.skipped && agent:
 		i.inCatalog = nil
 	case i.skipped:
-	case owner && agent:
+	case owner:
 		entry := i.atAgent
+		entry.maintenance = entry.maintenance || !agent && i.inCatalog != nil && i.inCatalog.maintenance // the model deregisters only with the agent token
 		i.inCatalog, i.byOwner, i.written = &entry, i.status, i.status
 	case i.inCatalog == nil:
 	case agent:
 		i.written, i.inCatalog.maintenance = max(i.byOwner, i.status), i.atAgent.maintenance
-	case owner:
-		i.byOwner, i.written = i.status, i.status
-		i.inCatalog.maintenance = i.inCatalog.maintenance || i.atAgent.maintenance
 	}
 }
 

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -73,7 +74,11 @@ func (c *catalogWriter) execute(ctx context.Context, plan syncPlan) (done []outc
 	if plan.node != nil {
 		err := c.write(ctx, plan.node)
 		done = append(done, outcome{plan.node, err})
-		if err != nil && (!plan.isThisNode || !wire.IsDenied(err) && !overQuota(err)) {
+		switch {
+		case err == nil:
+		case wire.IsDenied(err) || overQuota(err):
+			plan.others = plan.withoutNode()
+		default:
 			return done
 		}
 	}
@@ -135,12 +140,23 @@ func (c *catalogWriter) write(ctx context.Context, w *write) error {
 		return c.report(ctx, w.register)
 	}
 	if r := w.register; r != nil {
-		if r.Token == "" && w.fromConfig() && c.definitionToken != nil {
-			r.Token = c.definitionToken()
-		}
+		r.Token = c.tokenOf(r.Token, w.fromConfig)
 		return c.registerAsOwner(ctx, r)
 	}
-	return c.deregister(ctx, w.deregister)
+	w.deregister.Token = c.tokenOf(w.deregister.Token, w.fromConfig)
+	err := c.deregister(ctx, w.deregister)
+	if err != nil && strings.HasSuffix(err.Error(), fmt.Sprintf("Unknown %s ID '%s'", w.removes.kind, w.removes.id)) {
+		return nil // the response to a token without node:write if the catalog does not have the ID
+	}
+	return err
+}
+
+// tokenOf returns the token of a registration. It is empty for the agent's default token.
+func (c *catalogWriter) tokenOf(own string, fromConfig bool) string {
+	if own == "" && fromConfig && c.definitionToken != nil {
+		return c.definitionToken()
+	}
+	return own
 }
 
 // registerAsOwner writes a registration. The agent owns the IDs on its node, so it removes any entry that a different service has

@@ -98,7 +98,7 @@ func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 		a.prepareLeaf(r)
 	}
 	if len(a.tokenFaults) > 0 {
-		a.tokenFaults = a.tokens.faults(a.state.tokenUses(a.tokenOf), time.Now())
+		a.tokenFaults = a.tokens.faults(a.state.tokenUses(a.shared.writer.tokenOf), time.Now())
 	}
 	a.publish()
 	a.logOddNames(records)

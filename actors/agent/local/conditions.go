@@ -42,7 +42,7 @@ func (a *localActor) scheduleTokenCheck(ctx actor.Context) {
 }
 
 func (a *localActor) checkTokens(ctx actor.Context) {
-	a.tokens = a.tokens.only(a.state.tokenUses(a.tokenOf))
+	a.tokens = a.tokens.only(a.state.tokenUses(a.shared.writer.tokenOf))
 	found := tokenStates{}
 	for _, secret := range a.tokens.oldest() {
 		found[secret] = a.tokens[secret]
@@ -68,7 +68,7 @@ func (a *localActor) checkTokens(ctx actor.Context) {
 
 func (a *localActor) tokensChecked(ctx actor.Context, msg *tokensChecked) {
 	maps.Copy(a.tokens, msg.found)
-	a.tokenFaults = a.tokens.faults(a.state.tokenUses(a.tokenOf), time.Now())
+	a.tokenFaults = a.tokens.faults(a.state.tokenUses(a.shared.writer.tokenOf), time.Now())
 	a.reportConditions()
 	a.scheduleTokenCheck(ctx)
 }

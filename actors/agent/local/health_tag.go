@@ -50,7 +50,7 @@ func (a *localActor) checkUpdateDenied(ctx actor.Context, msg *messages.CheckUpd
 	if c == nil || c.run == nil || c.run.TTL <= 0 {
 		return
 	}
-	if own := a.tokenOf(c.token, c.fromConfig); sender != c.heartbeats.Sender && (own == "" || sender != secret.Digest(own)) {
+	if own := a.shared.writer.tokenOf(c.token, c.fromConfig); sender != c.heartbeats.Sender && (own == "" || sender != secret.Digest(own)) {
 		return
 	}
 	h := heartbeats{c.heartbeats.Sender, msg.Status, time.Now().Add(c.run.TTL)}
@@ -59,12 +59,4 @@ func (a *localActor) checkUpdateDenied(ctx actor.Context, msg *messages.CheckUpd
 		recordKey: recordKey{kindResult, msg.ID}, result: &reportedResult{c.def.Status, c.def.Output, c.expires, h},
 	}
 	a.startNextChange(ctx)
-}
-
-// tokenOf returns the token of a registration. It is empty for the agent's default token.
-func (a *localActor) tokenOf(own string, fromConfig bool) string {
-	if own == "" && fromConfig && a.cfg.DefinitionToken != nil {
-		return a.cfg.DefinitionToken()
-	}
-	return own
 }

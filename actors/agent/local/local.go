@@ -104,7 +104,8 @@ type Config struct {
 	// Read returns the services and checks that the catalog has of this node; nil
 	// services if the node is not there. The actor does not change them. Register and
 	// Deregister write to the catalog and may change their arguments. All three are
-	// called on goroutines, may block, and return when the context ends.
+	// called on goroutines, may block, and return when the context ends. Deregister
+	// uses the agent token, and the request's token if that is denied.
 	Read       func(context.Context) (*wire.NodeServices, wire.HealthChecks, error) // required
 	Register   func(context.Context, *wire.RegisterRequest) error                   // required
 	Deregister func(context.Context, *wire.DeregisterRequest) error                 // required
@@ -184,10 +185,12 @@ type localActor struct {
 
 	syncing     bool
 	syncAgain   bool               // something has changed since the current sync began
-	inSync      bool               // the catalog has everything but what is due
+	inSync      bool               // the catalog has everything but what is due, and perhaps the node's own description
 	due         map[recordKey]bool // what has changed since the current sync began
 	failures    int                // of syncs, in a row
 	refused     int                // syncs in a row in which the ACLs have refused a write
+	needsNode   bool               // the last sync has held back writes if it could not update the node
+	rewrites    bool               // the last sync could not update the node, and wrote services that ACLs may hide from the next one
 	serverFound bool               // the catalog could be read at least once
 	timer       *time.Timer
 	timerAt     time.Time // when the timer fires; zero: it is not set
@@ -227,10 +230,10 @@ type (
 		has remoteState
 		err error
 	}
-	synced          struct{ done []outcome }
-	changesWritten  struct{ done []outcome }
-	statusesWritten struct{ done []outcome }
-	timerFired      struct{}
+	synced         struct{ done []outcome }
+	changesWritten struct{ done []outcome }
+	unreadWritten  struct{ done []outcome }
+	timerFired     struct{}
 )
 
 // Receive implements actor.Actor.
@@ -271,8 +274,8 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.centralChanged(ctx, msg)
 	case *publishLater:
 		a.publish()
-	case *statusesWritten:
-		a.statusesWritten(ctx, msg)
+	case *unreadWritten:
+		a.unreadWritten(ctx, msg)
 	case *tokensDue:
 		a.checkTokens(ctx)
 	case *tokensChecked:

@@ -25,9 +25,9 @@ type state struct {
 	server bool // then the leader writes the service "consul" and the check "serfHealth" of this node
 	rules  rules
 
-	// deregisteredTokens has the tokens of services and checks that are deregistered
-	// here but may still be in the catalog.
-	deregisteredTokens map[recordKey]string
+	// deregistered holds the services and checks that are deregistered here, until a write confirms their removal from the catalog.
+	// A read cannot confirm it, because ACLs may hide them.
+	deregistered map[recordKey]removal
 
 	// unresolved has the IDs of the proxies about which no server has said yet what config entries add.
 	unresolved map[string]bool
@@ -61,6 +61,15 @@ type service struct {
 	// tagsDue is true until ownTags are in the catalog after they were changed here. Until
 	// then they are written to the catalog even if others may override them.
 	tagsDue bool
+	// unwritten is true from a registration or a restart until the service has been written to the catalog.
+	unwritten bool
+}
+
+// removal is what the agent keeps of a deregistered service or check.
+type removal struct {
+	token      string
+	fromConfig bool
+	serviceID  string // of a check
 }
 
 // check is a check that is registered here. It is immutable.
@@ -100,7 +109,7 @@ func (s *state) anyHeld(at time.Time) bool {
 func newState(node *wire.Node, server bool, r rules) *state {
 	return &state{
 		registry: newRegistry(), node: node, server: server, rules: r,
-		deregisteredTokens: map[recordKey]string{}, unresolved: map[string]bool{}, exposed: newExposures(),
+		deregistered: map[recordKey]removal{}, unresolved: map[string]bool{}, exposed: newExposures(),
 		updates: map[string]*configUpdate{}, claims: newClaims(), parked: map[recordKey]record{},
 	}
 }
@@ -268,13 +277,13 @@ func (s *state) applyService(r record) {
 	before := s.services[r.id]
 	if r.deleted() {
 		if before != nil {
-			s.deregisteredTokens[r.recordKey] = before.token
+			s.deregistered[r.recordKey] = removal{token: before.token, fromConfig: before.fromConfig}
 		}
 		s.removeService(r.id)
 		return
 	}
-	delete(s.deregisteredTokens, r.recordKey)
-	next := &service{def: r.service, token: r.token, fromConfig: r.fromConfig, ownTags: r.service.Tags, tagsDue: true}
+	delete(s.deregistered, r.recordKey)
+	next := &service{def: r.service, token: r.token, fromConfig: r.fromConfig, ownTags: r.service.Tags, tagsDue: true, unwritten: true}
 	if before != nil && !r.setsTags && slices.Equal(before.ownTags, next.ownTags) {
 		next.tagsDue = before.tagsDue
 		if next.def.EnableTagOverride && before.def.EnableTagOverride {
@@ -296,12 +305,12 @@ func (s *state) applyCheck(r record) {
 	before := s.checks[r.id]
 	if r.deleted() {
 		if before != nil {
-			s.deregisteredTokens[r.recordKey] = before.token
+			s.deregistered[r.recordKey] = removal{before.token, before.fromConfig, before.def.ServiceID}
 		}
 		s.removeCheck(r.id)
 		return
 	}
-	delete(s.deregisteredTokens, r.recordKey)
+	delete(s.deregistered, r.recordKey)
 	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig}
 	if before != nil && before.def.ServiceID == r.check.ServiceID {
 		next.expires, next.heldUntil, next.heartbeats = before.expires, before.heldUntil, before.heartbeats
@@ -363,6 +372,7 @@ func (s *state) restore(records []record) (problems []error) {
 	for _, svc := range s.services {
 		known := *svc
 		known.tagsDue = false // the catalog already has the service, and other agents may have overridden its tags
+		known.unwritten = !svc.def.EnableTagOverride
 		s.setService(&known)
 	}
 	for id := range s.claims.places {

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // changes returns what records will change, before they are applied. known is false if only a comparison with the catalog can
@@ -42,15 +40,11 @@ func (s *state) changes(records []record) (changed []recordKey, known bool) {
 }
 
 // planChanges returns the writes for some services and checks at the time at, in the order of planSync. The catalog has all others.
-func (s *state) planChanges(due map[recordKey]bool, at time.Time) syncPlan {
-	p := syncPlan{isThisNode: true}
-	keys := slices.SortedFunc(maps.Keys(due), func(a, b recordKey) int { return compareRecords(record{recordKey: a}, record{recordKey: b}) })
+func (s *state) planChanges(due map[recordKey]bool, at time.Time) (p syncPlan) {
+	keys := sortedKeys(due)
 	for _, k := range keys {
-		switch {
-		case k.kind == kindService && s.services[k.id] == nil:
-			p.others = append(p.others, s.deregistration(k, wire.DeregisterRequest{ServiceID: k.id}))
-		case k.kind == kindCheck && s.checks[k.id] == nil:
-			p.others = append(p.others, s.deregistration(k, wire.DeregisterRequest{CheckID: k.id}))
+		if k.kind == kindService && s.services[k.id] == nil || k.kind == kindCheck && s.checks[k.id] == nil {
+			p.others = append(p.others, s.deregistration(k))
 		}
 	}
 	for _, k := range keys {
@@ -62,4 +56,8 @@ func (s *state) planChanges(due map[recordKey]bool, at time.Time) syncPlan {
 		}
 	}
 	return p
+}
+
+func sortedKeys(set map[recordKey]bool) []recordKey {
+	return slices.SortedFunc(maps.Keys(set), func(a, b recordKey) int { return compareRecords(record{recordKey: a}, record{recordKey: b}) })
 }

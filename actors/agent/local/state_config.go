@@ -67,7 +67,7 @@ func (s *state) removedDefinitions(r *messages.ReplaceDefinitions) (all []record
 // clone returns a copy of the state for trying out changes.
 func (s *state) clone() *state {
 	d := *s
-	d.registry, d.deregisteredTokens = s.registry.clone(), maps.Clone(s.deregisteredTokens)
+	d.registry, d.deregistered = s.registry.clone(), maps.Clone(s.deregistered)
 	d.updates, d.parked, d.claims = maps.Clone(s.updates), maps.Clone(s.parked), s.claims.clone()
 	return &d
 }

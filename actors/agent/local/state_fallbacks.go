@@ -1,8 +1,6 @@
 package local
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -66,12 +64,18 @@ func (s *state) planReports(writes []*write, delivered map[string]string, at tim
 	return all
 }
 
-// planStatuses returns the writes for changed statuses when the agent token cannot read the catalog. The checks' tokens may still work.
-func (s *state) planStatuses(d *delivery, at time.Time) (p syncPlan) {
-	for _, id := range slices.Sorted(maps.Keys(s.checks)) {
-		if c := s.checks[id]; !c.held(at) && (c.def.Status != d.statuses[id] || d.reported[id]) && c.def.Status == s.observedStatus(c, at) {
-			p.others = append(p.others, s.checkWrite(c))
+// planUnread returns the writes for the known changes when the agent token is rejected. The registrations' tokens may still work.
+func (s *state) planUnread(d *delivery, at time.Time) syncPlan {
+	due := s.unconfirmedRemovals()
+	for id, svc := range s.services {
+		if svc.unwritten && !s.isStarting(id, at) {
+			due[recordKey{kindService, id}] = true
 		}
 	}
-	return p
+	for id, c := range s.checks {
+		if (c.def.Status != d.statuses[id] || d.reported[id]) && c.def.Status == s.observedStatus(c, at) {
+			due[recordKey{kindCheck, id}] = true
+		}
+	}
+	return s.planChanges(due, at)
 }

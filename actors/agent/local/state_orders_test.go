@@ -30,8 +30,12 @@ func TestOrders(t *testing.T) {
 		if own := s.checks[order.CheckID]; (own != nil) != (tt.output != "") || own != nil && (own.def.Output != tt.output || own.def.Type != wire.MaintenanceType) {
 			t.Errorf("%s: the agent has %+v", tt.name, own)
 		}
-		if got := strings.Join(describe(s.planSync(has, noon)), ", "); !strings.HasPrefix(got, tt.want) {
+		plan := s.planSync(has, noon)
+		if got := strings.Join(describe(plan), ", "); !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s: the agent writes %q, want %q", tt.name, got, tt.want)
+		}
+		for _, w := range plan.others {
+			s.markSynced(w)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/quota"
+	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -17,6 +18,8 @@ type refusal struct {
 	service, check string // the ID of what is not in the catalog; both empty for the node and for deregistrations
 	reason         string
 }
+
+func (r refusals) hasNode() bool { return r[nodeSubject].reason != "" }
 
 // after returns the refusals after a sync, and which of them are new. complete is false if the sync
 // ended before it had made all writes.
@@ -85,7 +88,10 @@ func (r refusals) byID() (services, checks map[string]string) {
 const refusalShare = 12
 
 // refusedDelay returns the time until refused writes are repeated, after so many syncs in a row with
-// refusals.
-func refusedDelay(times, members int) time.Duration {
+// refusals. If each sync rewrites all services, the delay grows to the full interval.
+func refusedDelay(times, members int, rewrites bool) time.Duration {
+	if rewrites {
+		return backoff.Delay(times, minRetryDelay, syncIntervalFor(members))
+	}
 	return min(retryDelay(times), syncIntervalFor(members)/refusalShare)
 }

@@ -34,18 +34,16 @@ type write struct {
 	subject    string // for log lines, such as "service 'web'"
 	register   *wire.RegisterRequest
 	deregister *wire.DeregisterRequest
-	byAgent    bool // register is a report; see planReports
+	removes    recordKey // what deregister is about
+	byAgent    bool      // register is a report; see planReports
+	fromConfig bool      // the write is about a definition in a configuration file
+	premature  bool      // the service is starting, and ACLs may hide the catalog's copy
 
 	service *service // the registration when the write was planned
 	checks  []*check
 
 	followUps []*write // made after this write has succeeded
 	fallbacks []*write // made if the servers reject the new definition; see planFallbacks
-}
-
-// fromConfig reports whether the write is about a definition of a configuration file.
-func (w *write) fromConfig() bool {
-	return w.service != nil && w.service.fromConfig || w.service == nil && len(w.checks) > 0 && w.checks[0].fromConfig
 }
 
 // blocked returns the metric that counts the write if the token lacks the right.
@@ -88,6 +86,9 @@ func agentTokenAdvice(node *wire.Node) string {
 	return "set acl.tokens.agent to a token from `consul acl token create -node-identity=" + node.Node + ":" + node.Datacenter + "`"
 }
 
+// nodeSubject is the subject of the write that updates the node itself.
+const nodeSubject = "node info"
+
 // A syncPlan has the writes that bring the catalog in sync. Each is about one thing, so
 // a write that is refused does not delay the others.
 type syncPlan struct {
@@ -95,11 +96,17 @@ type syncPlan struct {
 	// others depend on it: if it fails, the name may belong to another node, which
 	// would get these services.
 	node *write
-	// isThisNode is true if the catalog's node with this name is this agent's. Then the
-	// others are written even if the ACLs refuse the update of the node itself.
-	isThisNode bool
-	others     []*write
-	reports    []*write // made for the checks whose writes are rejected
+	// nameTaken is true if the catalog shows a different node with this name. Otherwise, the
+	// others are written even if the ACLs deny the update of the node itself.
+	nameTaken bool
+	others    []*write
+	reports   []*write // made for the checks whose writes are rejected
+}
+
+// withoutNode returns the writes to make if the update of the node is denied. The leader registers the node, and these writes use
+// the registrations' tokens.
+func (p *syncPlan) withoutNode() []*write {
+	return slices.DeleteFunc(slices.Clone(p.others), func(w *write) bool { return p.nameTaken || w.premature })
 }
 
 func (p *syncPlan) empty() bool { return p.node == nil && len(p.others) == 0 }
@@ -142,20 +149,20 @@ func (s *state) isDisplaced(theirs *wire.NodeService) bool {
 }
 
 // applyRemote takes over changes from the catalog: overridden tags, and which outputs
-// and deregistrations it already has. It reports whether the view has changed.
+// it already has. It reports whether the view has changed.
 func (s *state) applyRemote(has remoteState) (changed bool) {
-	inCatalog := map[recordKey]bool{}
 	for id, theirs := range has.services {
-		inCatalog[recordKey{kindService, id}] = true
 		changed = s.isSameService(id, theirs.Service) && s.adoptTags(id, theirs.Tags) || changed
 	}
 	for _, theirs := range has.checks {
-		inCatalog[recordKey{kindCheck, theirs.CheckID}] = true
 		if c := s.checks[theirs.CheckID]; c != nil && c.def.Output == theirs.Output && c.def.Status == theirs.Status {
 			s.clearOutputDue(c)
 		}
 	}
-	maps.DeleteFunc(s.deregisteredTokens, func(t recordKey, _ string) bool { return !inCatalog[t] })
+	maps.DeleteFunc(s.deregistered, func(_ recordKey, r removal) bool {
+		_, due := s.deregistered[recordKey{kindService, r.serviceID}]
+		return s.removedWithService(r) && !due
+	})
 	return changed
 }
 
@@ -185,11 +192,11 @@ func (s *state) adoptTags(id string, tags []string) bool {
 // Deregistrations come first: a new service may have an ID that differs from a
 // deregistered one only in case.
 func (s *state) planSync(has remoteState, at time.Time) syncPlan {
-	p := syncPlan{isThisNode: has.node != nil && (has.node.ID == "" || has.node.ID == s.node.ID)}
+	p := syncPlan{nameTaken: has.node != nil && has.node.ID != "" && has.node.ID != s.node.ID}
 	if !nodeInSync(s.node, has.node) {
 		r := s.registration("")
 		r.SkipNodeUpdate = false
-		p.node = &write{subject: "node info", register: r}
+		p.node = &write{subject: nodeSubject, register: r}
 	}
 	p.others = s.planDeregistrations(has)
 	theirChecks := make(map[string]*wire.HealthCheck, len(has.checks))
@@ -211,7 +218,9 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 		for _, c := range checks {
 			withService[c.def.CheckID] = true
 		}
-		p.others = append(p.others, s.serviceWrite(svc, checks))
+		w := s.serviceWrite(svc, checks)
+		w.premature = has.node == nil && s.isStarting(id, at)
+		p.others = append(p.others, w)
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.checks)) {
 		c := s.checks[id]
@@ -227,31 +236,55 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 	return p
 }
 
-// planDeregistrations returns the writes that remove what is in the catalog but not
-// registered here.
+// isStarting reports whether a service still lacks results or config entries that the catalog may have from before a restart.
+func (s *state) isStarting(id string, at time.Time) bool {
+	return s.unresolved[id] || slices.ContainsFunc(s.checksOf(id), func(c *check) bool { return c.held(at) })
+}
+
+// planDeregistrations returns the writes that remove what is or may be in the catalog, but is not registered here.
 func (s *state) planDeregistrations(has remoteState) (all []*write) {
-	removed := map[string]bool{} // deregistered services: the catalog removes their checks
-	for _, id := range slices.Sorted(maps.Keys(has.services)) {
-		if s.services[id] != nil && !s.isDisplaced(has.services[id]) || s.server && id == wire.ConsulServiceID {
-			continue
+	due := s.unconfirmedRemovals()
+	for id, theirs := range has.services {
+		if (s.services[id] == nil || s.isDisplaced(theirs)) && (!s.server || id != wire.ConsulServiceID) {
+			due[recordKey{kindService, id}] = true
 		}
-		removed[id] = true
-		all = append(all, s.deregistration(recordKey{kindService, id}, wire.DeregisterRequest{ServiceID: id}))
 	}
 	for _, c := range has.checks {
 		// A check that has moved to a different service is removed first: its new token may lack access to the old service.
 		ours := s.checks[c.CheckID]
-		if ours != nil && ours.def.ServiceID == c.ServiceID || c.CheckID == wire.SerfCheckID || removed[c.ServiceID] {
-			continue
+		if (ours == nil || ours.def.ServiceID != c.ServiceID) && c.CheckID != wire.SerfCheckID && !due[recordKey{kindService, c.ServiceID}] {
+			due[recordKey{kindCheck, c.CheckID}] = true
 		}
-		all = append(all, s.deregistration(recordKey{kindCheck, c.CheckID}, wire.DeregisterRequest{CheckID: c.CheckID}))
+	}
+	for _, key := range sortedKeys(due) {
+		all = append(all, s.deregistration(key))
 	}
 	return all
 }
 
-func (s *state) deregistration(key recordKey, r wire.DeregisterRequest) *write {
-	r.Datacenter, r.Node, r.Token = s.node.Datacenter, s.node.Node, s.deregisteredTokens[key]
-	return &write{subject: key.String(), deregister: &r}
+// unconfirmedRemovals returns the deregistered services and checks that still need a write.
+func (s *state) unconfirmedRemovals() map[recordKey]bool {
+	due := map[recordKey]bool{}
+	for key, r := range s.deregistered {
+		if !s.removedWithService(r) {
+			due[key] = true
+		}
+	}
+	return due
+}
+
+// removedWithService reports whether r is a check that the catalog removes together with its service.
+func (s *state) removedWithService(r removal) bool {
+	return r.serviceID != "" && s.services[r.serviceID] == nil
+}
+
+func (s *state) deregistration(key recordKey) *write {
+	r := &wire.DeregisterRequest{Datacenter: s.node.Datacenter, Node: s.node.Node, ServiceID: key.id}
+	if key.kind == kindCheck {
+		r.ServiceID, r.CheckID = "", key.id
+	}
+	r.Token = s.deregistered[key].token
+	return &write{subject: key.String(), deregister: r, removes: key, fromConfig: s.deregistered[key].fromConfig}
 }
 
 // serviceWrite returns the write that registers a service together with checks of it.
@@ -259,7 +292,7 @@ func (s *state) deregistration(key recordKey, r wire.DeregisterRequest) *write {
 func (s *state) serviceWrite(svc *service, checks []*check) *write {
 	r, def := s.registration(svc.token), *s.forCatalog(svc)
 	r.Service = &def // a copy: the endpoints fill in missing fields
-	w := &write{subject: recordKey{kindService, def.ID}.String(), register: r, service: svc}
+	w := &write{subject: recordKey{kindService, def.ID}.String(), register: r, service: svc, fromConfig: svc.fromConfig}
 	for _, c := range checks {
 		if c.token != svc.token {
 			w.followUps = append(w.followUps, s.checkWrite(c))
@@ -275,7 +308,7 @@ func (s *state) serviceWrite(svc *service, checks []*check) *write {
 func (s *state) checkWrite(c *check) *write {
 	r, def := s.registration(c.token), *c.def
 	r.Checks = wire.HealthChecks{&def}
-	return &write{subject: recordKey{kindCheck, def.CheckID}.String(), register: r, checks: []*check{c}}
+	return &write{subject: recordKey{kindCheck, def.CheckID}.String(), register: r, checks: []*check{c}, fromConfig: c.fromConfig}
 }
 
 // registration returns a register request for this node that does not update the node
@@ -299,8 +332,11 @@ func (s *state) registration(token string) *wire.RegisterRequest {
 func (s *state) markSynced(w *write) {
 	if w.service != nil && s.services[w.service.def.ID] == w.service {
 		next := *w.service
-		next.tagsDue = false
+		next.tagsDue, next.unwritten = false, false
 		s.setService(&next)
+	}
+	if w.deregister != nil {
+		delete(s.deregistered, w.removes)
 	}
 	for _, c := range w.checks {
 		if s.checks[c.def.CheckID] == c {

@@ -138,12 +138,12 @@ func TestPlanRecognisesTheNode(t *testing.T) {
 		want bool
 	}{
 		"missing":    {nil, false},
-		"itself":     {testNode(), true},
-		"without_id": {withoutID, true},
-		"another":    {another, false},
+		"itself":     {testNode(), false},
+		"without_id": {withoutID, false},
+		"another":    {another, true},
 	} {
-		if got := s.planSync(remoteState{node: tt.has}, noon).isThisNode; got != tt.want {
-			t.Errorf("%s: isThisNode is %t, want %t", name, got, tt.want)
+		if got := s.planSync(remoteState{node: tt.has}, noon).nameTaken; got != tt.want {
+			t.Errorf("%s: nameTaken is %t, want %t", name, got, tt.want)
 		}
 	}
 }
@@ -161,9 +161,10 @@ func TestDeregisteredTokens(t *testing.T) {
 	if len(p.others) != 1 || p.others[0].deregister.Token != "token" || p.others[0].deregister.ServiceID != "w" {
 		t.Errorf("writes %q", describe(p))
 	}
+	s.markSynced(p.others[0])
 	s.applyRemote(remoteState{node: s.node})
-	if len(s.deregisteredTokens) != 0 {
-		t.Errorf("old tokens are left: %v", s.deregisteredTokens)
+	if len(s.deregistered) != 0 {
+		t.Errorf("old tokens are left: %v", s.deregistered)
 	}
 }
 

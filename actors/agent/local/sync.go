@@ -142,6 +142,7 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	plan := a.state.planSync(msg.has, time.Now())
 	plan.reports = a.planReports(plan.others)
 	a.due = nil // it is in the plan
+	a.needsNode = plan.nameTaken || len(plan.withoutNode()) < len(plan.others)
 	if plan.empty() {
 		a.noteRefusals(nil, true)
 		a.finishSync(ctx, true)
@@ -161,22 +162,26 @@ func (a *localActor) planReports(writes []*write) []*write {
 	return a.state.planReports(writes, a.shared.delivery.statuses, time.Now())
 }
 
-// fetchFailed ends a sync that could not read the catalog. If the agent token is the cause, it first writes the changed statuses.
+// fetchFailed ends a sync that could not read the catalog. If the agent token is the cause, it first writes the known changes.
 func (a *localActor) fetchFailed(ctx actor.Context, err error) {
 	a.logSyncFailure(err)
-	if !wire.IsDenied(err) || !a.serverFound && !a.cfg.Restarted {
+	if !wire.IsDenied(err) || !a.serverFound && !a.cfg.Restarted && a.failures < tokensCreated && len(a.currentWaiters) == 0 {
 		a.finishSync(ctx, false)
 		return
 	}
-	plan := a.state.planStatuses(a.shared.delivery, time.Now())
+	plan := a.state.planUnread(a.shared.delivery, time.Now())
 	send, base, writer := a.selfSender(ctx), a.ctx, a.shared.writer
-	go func() { send(&statusesWritten{writer.execute(base, plan)}) }()
+	go func() { send(&unreadWritten{writer.execute(base, plan)}) }()
 }
 
-func (a *localActor) statusesWritten(ctx actor.Context, msg *statusesWritten) {
+func (a *localActor) unreadWritten(ctx actor.Context, msg *unreadWritten) {
 	for _, o := range msg.done {
 		a.shared.delivery.written(o)
+		if o.err == nil {
+			a.state.markSynced(o.write)
+		}
 	}
+	a.noteRefusals(msg.done, false)
 	a.finishSync(ctx, false)
 }
 
@@ -227,6 +232,7 @@ func (a *localActor) logSyncFailure(err error) {
 func (a *localActor) synced(ctx actor.Context, msg *synced) {
 	succeeded := a.logOutcomes(msg.done)
 	a.noteRefusals(msg.done, succeeded)
+	a.rewrites = a.state.refusals.hasNode() && slices.ContainsFunc(msg.done, func(o outcome) bool { return o.err == nil })
 	a.finishSync(ctx, succeeded)
 }
 
@@ -288,7 +294,7 @@ func (a *localActor) finishSync(ctx actor.Context, succeeded bool) {
 		wait = syncIntervalFor(a.members())
 		if len(a.state.refusals) > 0 {
 			a.refused++
-			wait = refusedDelay(a.refused, a.members())
+			wait = refusedDelay(a.refused, a.members(), a.rewrites)
 		} else {
 			a.refused = 0
 		}
@@ -315,7 +321,8 @@ func (a *localActor) finishSync(ctx actor.Context, succeeded bool) {
 // endSync notes whether the catalog has everything, and answers those that wait for the sync that has ended. If more has to be
 // written, the others wait for that.
 func (a *localActor) endSync(succeeded bool) {
-	a.syncing, a.inSync = false, succeeded && len(a.state.refusals) == 0
+	onlyNode := len(a.state.refusals) == 1 && a.state.refusals.hasNode() && !a.needsNode
+	a.syncing, a.inSync = false, succeeded && (len(a.state.refusals) == 0 || onlyNode)
 	if a.inSync && a.shared.delivery.tag != "" {
 		a.updateTag()
 	}
