@@ -45,6 +45,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/memory"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -145,6 +146,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		b.fsm.KeepChanges(filepath.Join(cfg.DataDir, "raft", "changes"))
 	}
 	b.memory = memory.New(cfg.RequestMemory, cfg.Memory)
+	b.memory.Refusals = limits.New(cfg.Logger.Named("consul").Named("rpc")).ReportTo(b.reporter(Name))
 	if cfg.Secure != nil {
 		b.credentials.Publish(cfg.Secure.Credentials)
 	}
@@ -206,7 +208,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		AutoEncrypt:    b.keychain.AutoEncrypt,
 		AutoConfig:     b.introductions(),
 		Limits:         cfg.Settings.Requests,
-		Exceeded:       logExceeded(cfg.Logger.Named("consul").Named("rpc")),
+		Refusals:       b.memory.Refusals,
 	})
 }
 

@@ -186,6 +186,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Gossip:            b.address(wanName),
 		MaxConnsPerClient: b.cfg.ServerRPC.MaxConnsPerClient,
 		MaxRequest:        b.maxRequest(),
+		Conditions:        b.reporter(serverrpc.Name),
 		MaxRequests:       b.waiting(2*serverrpc.DefaultMaxRequests) / 2, // one client agent leaves room for others
 		MaxAllRequests:    b.waiting(serverrpc.DefaultMaxAllRequests),
 		HandshakeTimeout:  b.cfg.ServerRPC.HandshakeTimeout,

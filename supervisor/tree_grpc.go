@@ -44,6 +44,7 @@ func (b *builder) grpc() actor.Producer {
 
 		Memory:            b.memory,
 		MaxConnsPerClient: cfg.GRPC.MaxConnsPerClient,
+		Conditions:        b.reporter(grpc.Name),
 		MaxCalls:          b.waiting(grpc.DefaultMaxCalls),
 		DefaultAllow:      b.defaultPolicy() == "allow",
 	}

@@ -63,7 +63,7 @@ func newAPI(closing context.Context, cfg Config, log *zap.Logger, settings *mess
 		cfg:           cfg,
 		log:           log,
 		settings:      settings,
-		limits:        limits.New(log),
+		limits:        limits.New(log).ReportTo(cfg.Conditions),
 		nameWarnings:  newNameWarnings(),
 		badTokens:     newUnknownTokens(log),
 		defaultPolicy: []string{cmp.Or(cfg.Facts.ACLDefault, "allow")},
@@ -107,7 +107,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		return
 	}
 	r.beginShare(v)
-	release, err := a.takeSlot(r.share, v)
+	release, err := a.takeSlot(r, v)
 	if err != nil {
 		a.respondError(out, r, err)
 		return
@@ -154,7 +154,8 @@ func (a *api) finish(w *writer, r *request) {
 func (a *api) findRoute(w *writer, r *request) *route {
 	if transport.Refused(r.Request, r.owner) {
 		w.Header().Set("Connection", "close")
-		a.respondError(w, r, tooManyConns)
+		r.share = a.cfg.Invoker.Scheduler().BeginBackground(fair.NewCaller(r.owner, r.address, false), r.address, "connection")
+		a.respondError(w, r, r.reject("limits.http_max_conns_per_client", errTooManyConns))
 		return nil
 	}
 	if !a.cfg.UnprintablePaths && strings.ContainsFunc(r.URL.Path, func(c rune) bool { return !unicode.IsGraphic(c) }) {
@@ -268,9 +269,10 @@ func (a *api) admit(r *request, rt *route) (*verb, error) {
 
 // takeSlot returns an error if too many requests are in flight, or if the agent leaves. Otherwise release must be called after the
 // answer.
-func (a *api) takeSlot(share *fair.Request, v *verb) (release func(), err error) {
+func (a *api) takeSlot(r *request, v *verb) (release func(), err error) {
+	share := r.share
 	if !a.requests.Take(share.Caller()) {
-		return nil, tooMany("requests", a.cfg.Limits.MaxRequests)
+		return nil, r.tooMany("requests", a.cfg.Limits.MaxRequests)
 	}
 	if v.longLived {
 		return func() { a.requests.Release(share.Caller()) }, nil
@@ -301,8 +303,8 @@ func (a *api) handle(r *request, v *verb) (*answer, error) {
 		}
 	}
 	if v.writes() && !v.longLived {
-		if !a.writes.Take(r.share.Caller()) {
-			return nil, tooMany("writes", a.cfg.Limits.MaxWrites)
+		if !r.takeWriteSlot() {
+			return nil, r.tooMany("writes", a.cfg.Limits.MaxWrites)
 		}
 		defer a.writes.Release(r.share.Caller())
 	}

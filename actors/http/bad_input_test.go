@@ -1,9 +1,12 @@
 package http
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -250,8 +253,11 @@ func TestOverload(t *testing.T) {
 	go func() { joined <- call(a, "PUT", "/v1/agent/join/x", "").Code }()
 	<-received
 
-	got := call(a, "PUT", "/v1/kv/a", "x")
-	if got.Code != http.StatusTooManyRequests || got.Header().Get("Retry-After") == "" || !strings.Contains(got.Body.String(), "too many writes in flight") {
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	got := httptest.NewRecorder()
+	a.ServeHTTP(got, httptest.NewRequestWithContext(expired, "PUT", "/v1/kv/a", strings.NewReader("x")))
+	if got.Code != http.StatusTooManyRequests || got.Header().Get("Retry-After") == "" || !strings.Contains(got.Body.String(), "(limit: http_writes, caller: address 192.0.2.1)") {
 		t.Errorf("write without a free slot: %d %v %q", got.Code, got.Header(), got.Body)
 	}
 	if got := call(a, "GET", "/v1/status/leader", ""); got.Code != http.StatusOK {
@@ -266,7 +272,15 @@ func TestOverload(t *testing.T) {
 		t.Errorf("request without a free slot: %d %q", got.Code, got.Body)
 	}
 	a.requests.Release(client)
+	waited := make(chan int, 1)
+	go func() { waited <- call(a, "PUT", "/v1/kv/a", "x").Code }()
+	for a.requests.Used() < 2 && len(waited) == 0 {
+		runtime.Gosched()
+	}
 	close(release)
+	if code := <-waited; code != http.StatusOK {
+		t.Errorf("the write that waited for the slot: %d", code)
+	}
 	if code := <-joined; code != http.StatusOK {
 		t.Errorf("the write that had the slot: %d", code)
 	}

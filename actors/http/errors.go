@@ -33,12 +33,8 @@ func newError(status int, text string) *httpError { return &httpError{status: st
 
 func missing(what string) *httpError { return newError(http.StatusBadRequest, "Missing "+what) }
 
-// tooManyConns is the answer to a request on a connection beyond the limit of its client.
-var tooManyConns = &httpError{
-	status: http.StatusTooManyRequests,
-	text:   "Your IP is issuing too many concurrent connections, please rate limit your calls\n",
-	retry:  true,
-}
+// errTooManyConns rejects a request on a connection beyond the limit of its client.
+var errTooManyConns = errors.New("Your IP is issuing too many concurrent connections, please rate limit your calls") //nolint:staticcheck // Consul's text
 
 // tooManyUnknownTokens is the answer to a client that has sent too many tokens that do not exist.
 var tooManyUnknownTokens = &httpError{
@@ -48,13 +44,8 @@ var tooManyUnknownTokens = &httpError{
 }
 
 // tooMany returns the error for a request that gets no slot. what is "requests" or "writes".
-func tooMany(what string, limit int) *httpError {
-	return &httpError{
-		status: http.StatusTooManyRequests,
-		text:   fmt.Sprintf("too many %s in flight at this agent (the limit is %d); nothing was done, try again", what, limit),
-		retry:  true,
-		limit:  "http_" + what,
-	}
+func (r *request) tooMany(what string, limit int) *httpError {
+	return r.reject("http_"+what, fmt.Errorf("too many %s in flight at this agent (the limit is %d); nothing was done, try again", what, limit))
 }
 
 // tooLarge returns the error for a body that is too large. key is the configuration key of the

@@ -404,7 +404,8 @@ func TestTooManyConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer third.Close()
-	if got := request(third); got != "429 true Your IP is issuing too many concurrent connections, please rate limit your calls\n" {
+	if got := request(third); got != "429 true Your IP is issuing too many concurrent connections, please rate limit your calls "+
+		"(limit: limits.http_max_conns_per_client, caller: address 127.0.0.1)" {
 		t.Errorf("beyond the limit: %q", got)
 	}
 	if got := request(open[0]); got != `200 false "127.0.0.1:8300"` {

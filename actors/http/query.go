@@ -90,7 +90,7 @@ func (q query[A, R]) run(r *request, args *A, opts *wire.QueryOptions) (*answer,
 // mayBypass reports whether repetitions of the request may get a stored response. They then get no line in the log or in the audit log,
 // and are never delayed. So HTTPS, which is where clients do not trust each other, allows that only for a lone caller.
 func (r *request) mayBypass() bool {
-	return r.api.auditor == nil && !r.api.logsRequests() && (r.TLS == nil || !r.api.cfg.Invoker.Scheduler().Shared())
+	return r.api.auditor == nil && !r.api.logsRequests() && (r.TLS == nil || !r.share.Contended())
 }
 
 // unchangedIf returns the function same of an answer to this request. It reports whether the answer would be the same if the

@@ -140,6 +140,7 @@ func TestStoredResponsesAndFairShares(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a.cfg.Invoker = dispatch.New(dispatch.Config{})
 		r := &request{Request: httptest.NewRequest(http.MethodGet, "https://agent/v1/kv/k", nil), api: a, route: a.routes["/v1/kv/"]}
+		r.share = a.cfg.Invoker.Scheduler().Begin(fair.Caller{Accessor: "first"}, netip.Addr{}, "route")
 		same := r.unchangedIf(func(context.Context) bool { return true })
 		for i, caller := range []string{"first", "second"} {
 			a.cfg.Invoker.Scheduler().Begin(fair.Caller{Accessor: caller}, netip.Addr{}, "route").End()
@@ -152,7 +153,7 @@ func TestStoredResponsesAndFairShares(t *testing.T) {
 
 // TestForwardedReadTakesATurn checks that a read that another agent has evaluated still passes the scheduler.
 func TestForwardedReadTakesATurn(t *testing.T) {
-	share := fair.NewScheduler(2, fair.NewMeter()).Begin(fair.Caller{}, netip.Addr{}, "route")
+	share := fair.NewScheduler(2, fair.NewMeter(), nil).Begin(fair.Caller{}, netip.Addr{}, "route")
 	r := &request{Request: httptest.NewRequest(http.MethodGet, "/v1/kv/k", nil), share: share}
 	if e := r.encodeOwn(jsonAnswer(wire.DirEntries{{Key: "k"}})); e.err != nil || !share.HadTurn() {
 		t.Errorf("had a turn: %t, error: %v", share.HadTurn(), e.err)

@@ -87,7 +87,9 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	if e.contentType != "" {
 		h["Content-Type"] = []string{e.contentType}
 	}
-	if ans.same != nil {
+	if limit := r.share.DelayedBy(); limit != nil {
+		h.Set("X-Consul-Delayed", "limit: "+*limit+", caller: "+r.share.Caller().String())
+	} else if ans.same != nil {
 		transport.Keep(w, ans.same)
 	}
 	if ans.encoding != nil {

@@ -140,7 +140,6 @@ func TestAsHTTPError(t *testing.T) {
 		{messages.ErrUnavailable, 503, true},
 		{messages.ErrLeaving, 503, true},
 		{missing("key name"), 400, false},
-		{tooMany("writes", 5), 429, true},
 	}
 	for _, tt := range tests {
 		if p := asHTTPError(tt.err); p.status != tt.status || p.retry != tt.retry || p.text != tt.err.Error() {

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -45,6 +46,24 @@ func (r *request) beginShare(v *verb) {
 	r.share = inv.Scheduler().Begin(fair.NewCaller(r.owner, r.address, r.route.urgent), r.address, v.name)
 	r.out.share = r.share
 	r.memory.Assign(r.share)
+}
+
+// writeSlotTimeout is how long a write waits for a slot. Clients do not retry a rejected write, so a burst must only be slowed down.
+const writeSlotTimeout = 10 * time.Second
+
+// takeWriteSlot returns false if no slot becomes free in time.
+func (r *request) takeWriteSlot() bool {
+	if r.api.writes.Take(r.share.Caller()) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), writeSlotTimeout)
+	defer cancel()
+	return r.api.writes.Await(ctx, r.share.Caller())
+}
+
+// reject reports that a limit on load has rejected the request, and returns the response.
+func (r *request) reject(limit string, err error) *httpError {
+	return &httpError{status: http.StatusTooManyRequests, text: r.api.limits.Reject(limit, r.share.Caller(), err).Error(), retry: true}
 }
 
 // isRejection reports whether a rate or concurrency limit has caused the error.

@@ -54,7 +54,7 @@ type server struct {
 func newServer(cfg Config, log *zap.Logger) *server {
 	s := &server{
 		cfg: cfg, log: log, methods: methods(cfg),
-		limits: limits.New(log), tokens: newUnknownTokens(log), warnings: throttle.Share(newWarnings()),
+		limits: limits.New(log).ReportTo(cfg.Conditions), tokens: newUnknownTokens(log), warnings: throttle.Share(newWarnings()),
 		requests: fair.NewPool(cfg.MaxAllRequests), snapshots: make(listener.Slots, maxSnapshots), connCounts: newConnCounts(cfg.MaxConnsPerClient),
 		grpcConns: make(chan net.Conn), unverified: make(listener.Slots, maxUnverifiedConns),
 	}
@@ -122,9 +122,7 @@ func (s *server) admit(nc net.Conn) {
 	ok := s.connCounts.add(client)
 	s.mu.Unlock()
 	if !ok {
-		limits.Count("rpc_max_conns_per_client")
-		s.warn(nc, "closed a connection: the client has too many; see limits.rpc_max_conns_per_client",
-			zap.Int("limit", s.cfg.MaxConnsPerClient))
+		_ = s.limits.Reject("limits.rpc_max_conns_per_client", fair.Caller{Address: client}, errBusy) // the protocol cannot send it
 		_ = nc.Close()
 		return
 	}

@@ -172,11 +172,16 @@ func (s *callStream) identify(call *call, size int) {
 	inv, name := s.srv.cfg.Invoker, call.method.name
 	accessor := inv.Accessor(call.args.TokenSecret())
 	call.caller = fair.NewCaller(accessor, s.client.address, dispatch.IsUrgent(name, call.args, accessor))
-	if !call.method.local {
+	switch {
+	case call.method.local:
+		return
+	case dispatch.IsBackground(name):
+		call.share = inv.Scheduler().BeginBackground(call.caller, s.client.address, name)
+	default:
 		call.share = inv.Scheduler().Begin(call.caller, s.client.address, name)
-		call.share.Received(size)
-		call.memory.Assign(call.share)
 	}
+	call.share.Received(size)
+	call.memory.Assign(call.share)
 }
 
 // refuseTooLarge refuses a request whose arguments are too large, and reads the rest of them. The
@@ -195,13 +200,11 @@ func (s *callStream) refuseTooLarge(req *frame.RequestHeader, why error) error {
 // admit takes the slots for a request, or refuses it if there are too many or the agent is leaving.
 func (s *callStream) admit(call *call) error {
 	if !s.srv.requests.Take(call.caller) {
-		s.srv.limits.Refused("rpc_requests", "rejecting requests: this server's request memory is exhausted", fromField(s.nc), zap.Int("most", s.srv.cfg.MaxAllRequests))
-		return s.refuse(&call.RequestHeader, errBusy)
+		return s.refuse(&call.RequestHeader, s.srv.limits.Reject("rpc_requests", call.caller, errBusy))
 	}
 	if !s.client.slots.Take(call.caller) {
 		s.srv.requests.Release(call.caller)
-		s.srv.limits.Refused("rpc_requests", "rejecting requests on a connection that has too many in flight", fromField(s.nc), zap.Int("most", s.srv.cfg.MaxRequests))
-		return s.refuse(&call.RequestHeader, errBusy)
+		return s.refuse(&call.RequestHeader, s.srv.limits.Reject("rpc_requests", call.caller, errBusy))
 	}
 	if !s.srv.inFlight.Enter() {
 		s.release(call)

@@ -37,8 +37,7 @@ func (s *server) receiveCall(nc net.Conn, r *http.Request, resp *callResponse) (
 	take := func() error {
 		for ; taken <= size/slotBytes; taken++ {
 			if !s.requests.Take(caller) {
-				s.limits.Refused("rpc_requests", "rejecting requests: this server's request memory is exhausted", fromField(nc), zap.Int("most", s.cfg.MaxAllRequests))
-				return errBusy
+				return s.limits.Reject("rpc_requests", caller, errBusy)
 			}
 		}
 		return nil

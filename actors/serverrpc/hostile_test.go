@@ -120,7 +120,7 @@ func TestConnsPerClient(t *testing.T) {
 	raft := actortest.Next[*messages.RaftConnAccepted](t, s.raft).Conn
 	wantClosed(t, s.dial(t))
 	wantClosed(t, s.dial(t))
-	if n := countLines(s.drainLog(), "limits.rpc_max_conns_per_client"); n != 1 {
+	if n := countLines(s.drainLog(), "rejecting requests that exceed a limit"); n != 1 {
 		t.Errorf("logged %d times, want once", n)
 	}
 	write(t, first, encodeRequest(t, 1, "Status.Ping", struct{}{}))

@@ -37,6 +37,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -83,6 +84,9 @@ type Config struct {
 
 	// Gossip is the WAN pool, for what other datacenters send it through mesh gateways. Optional.
 	Gossip ask.Address
+
+	// Conditions reports rejected callers. Optional.
+	Conditions condition.Reporter
 
 	// NoSubscriptions refuses the subscriptions of Consul's client agents, as if there were none.
 	NoSubscriptions bool

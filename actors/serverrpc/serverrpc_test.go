@@ -234,7 +234,7 @@ func TestTooManyRequests(t *testing.T) {
 	}
 	write(t, nc, encodeRequest(t, 1<<40, "KVS.Get", &wire.KeyRequest{Datacenter: "dc1", Key: "k"}))
 	in := newReader(nc)
-	if got := readAnswer(t, in, nil); got.Seq != 1<<40 || got.Error != errBusy.Error() {
+	if got := readAnswer(t, in, nil); got.Seq != 1<<40 || got.Error != errBusy.Error()+" (limit: rpc_requests, caller: address 127.0.0.1)" {
 		t.Errorf("answer %+v, want %v", got, errBusy)
 	}
 	write(t, nc, encodeRequest(t, 1<<41, "Status.Ping", struct{}{}))

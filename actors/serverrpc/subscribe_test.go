@@ -384,7 +384,7 @@ func TestHTTP2Limits(t *testing.T) {
 		}
 	}
 	wantClosed(t, s.dial(t, byte(frame.GRPC)))
-	s.awaitLog(t, "closed a connection: the client has too many")
+	s.awaitLog(t, "rejecting requests that exceed a limit")
 }
 
 // TestInvalidHTTP2 checks that a gRPC connection is closed if no valid HTTP/2 follows.

@@ -3,6 +3,7 @@ package grpc
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -58,10 +59,15 @@ func newAdmission(cfg Config, log *zap.Logger) *admission {
 		budget = cfg.Memory.Limit()
 	}
 	return &admission{
-		maxConns: cfg.MaxConnsPerClient, maxPending: int(max(budget/pendingSize, minPending)), budget: cfg.Memory, rejections: limits.New(log),
+		maxConns: cfg.MaxConnsPerClient, maxPending: int(max(budget/pendingSize, minPending)), budget: cfg.Memory, rejections: limits.New(log).ReportTo(cfg.Conditions),
 		tokens: limits.NewUnknownTokens(log, "a gRPC client sends an ACL token that does not exist: give it one that does, see `consul acl token list`"),
 		calls:  fair.NewPool(cmp.Or(cfg.MaxCalls, DefaultMaxCalls)), accessor: cfg.Invoker.Accessor,
 	}
+}
+
+// reject reports a call that a limit has rejected, and returns its status.
+func (a *admission) reject(limit string, caller fair.Caller, format string, most int) error {
+	return status.Error(codes.ResourceExhausted, a.rejections.Reject(limit, caller, fmt.Errorf(format, most)).Error())
 }
 
 // admitCall runs when the headers of a call arrive, before the library allocates buffers or a goroutine for it. It must not block.
@@ -77,8 +83,7 @@ func (a *admission) admitCall(ctx context.Context, info *tap.Info) (context.Cont
 		caller = fair.NewCaller(a.accessor(secrets[0]), conn.client, false)
 	}
 	if !a.calls.Take(caller) {
-		a.rejections.Refused("grpc_calls", "rejecting gRPC calls: this agent has no memory for more", zap.Stringer("client", conn.client), zap.Int("most", a.calls.Limit()))
-		return ctx, status.Errorf(codes.ResourceExhausted, "this agent has its maximum of %d open calls: try again, or use another server", a.calls.Limit())
+		return ctx, a.reject("grpc_calls", caller, "this agent has its maximum of %d open calls: try again, or use another server", a.calls.Limit())
 	}
 	c := &call{conn: conn, caller: caller, authorized: make(chan struct{}), bulky: sizeOf(info.Header) > usualHeaders}
 	switch {
@@ -88,9 +93,7 @@ func (a *admission) admitCall(ctx context.Context, info *tap.Info) (context.Cont
 		c.settle = sync.OnceFunc(func() { a.pending.Release(conn.client) })
 	default:
 		a.calls.Release(caller)
-		a.rejections.Refused("grpc_pending_calls", "rejecting gRPC calls: too many are unfinished or not yet authorized",
-			zap.Stringer("client", conn.client), zap.Int("most_per_client", a.maxPending/2), zap.Int("most", a.maxPending))
-		return ctx, status.Errorf(codes.ResourceExhausted, "too many calls are unfinished or not yet authorized, the limit is %d per address: try again", a.maxPending/2)
+		return ctx, a.reject("grpc_pending_calls", caller, "too many calls are unfinished or not yet authorized, the limit is %d per address: try again", a.maxPending/2)
 	}
 	c.finish = sync.OnceFunc(func() {
 		c.settle()

@@ -7,11 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/status"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/listener"
 )
 
@@ -103,10 +101,8 @@ func (c *conn) checkLimit() error {
 }
 
 func (c *conn) tooMany() error {
-	most := c.limits.maxConns
-	c.limits.rejections.Refused("grpc_max_conns_per_client", "rejecting gRPC connections of a client that has too many without an ACL token; see limits.grpc_max_conns_per_client",
-		zap.Stringer("client", c.client), zap.Int("most", most))
-	return status.Errorf(codes.ResourceExhausted, "your address has more than %d connections without an ACL token (limits.grpc_max_conns_per_client): close some, or send a token", most)
+	return c.limits.reject("limits.grpc_max_conns_per_client", fair.Caller{Address: c.client},
+		"your address has more than %d connections without an ACL token: close some, or send a token", c.limits.maxConns)
 }
 
 // Read implements net.Conn. While an unauthenticated client does not read, its requests are not read either: the library would keep

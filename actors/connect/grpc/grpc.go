@@ -34,6 +34,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -60,10 +61,11 @@ type Config struct {
 
 	messages.GRPCConfig
 
-	Memory            *memory.Budget // for large messages; nil: they have no limit
-	MaxConnsPerClient int            // unauthenticated connections from one address; 0: no limit
-	MaxCalls          int            // open calls of all clients; 0: DefaultMaxCalls
-	DefaultAllow      bool           // ACLs are off or allow by default, so each call counts as authenticated
+	Memory            *memory.Budget     // for large messages; nil: they have no limit
+	MaxConnsPerClient int                // unauthenticated connections from one address; 0: no limit
+	MaxCalls          int                // open calls of all clients; 0: DefaultMaxCalls
+	Conditions        condition.Reporter // for rejected callers; optional
+	DefaultAllow      bool               // ACLs are off or allow by default, so each call counts as authenticated
 
 	Server     bool   // this agent is a server
 	NodeName   string // required

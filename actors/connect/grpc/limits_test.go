@@ -262,7 +262,7 @@ func TestConnectionLimit(t *testing.T) {
 	if _, err := io.Copy(io.Discard, excess.conn); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the connection beyond the limit stays open")
 	}
-	if logs.FilterField(zap.String("limit", "grpc_max_conns_per_client")).Len() == 0 {
+	if logs.FilterField(zap.String("limit", "limits.grpc_max_conns_per_client")).Len() == 0 {
 		t.Errorf("the log has %v", logs.All())
 	}
 }

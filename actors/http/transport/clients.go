@@ -63,14 +63,14 @@ type countedConn struct {
 type countedKey struct{}
 
 // Refused reports whether a request came over a connection beyond the limit of its client.
-// The Handler answers it with 429 and closes the connection. accessor identifies the request's token, and is empty without a valid
+// The Handler reports it, answers with 429 and closes the connection. accessor identifies the request's token, and is empty without a valid
 // one. The applications on a host share an address, so a token with few connections is served beyond the limit.
 func Refused(r *http.Request, accessor string) bool {
 	conn, ok := r.Context().Value(countedKey{}).(*countedConn)
 	if !ok || conn.claimed.Load() || accessor != "" && conn.claim(accessor) || !conn.excess {
 		return false
 	}
-	conn.clients.logRefusal(conn.owner.address, conn.clients.limit())
+	countRefused()
 	return true
 }
 

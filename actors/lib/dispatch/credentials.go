@@ -78,7 +78,7 @@ const (
 func credentialsSync(ctx context.Context, a Access, args *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
 	caller := a.share.Caller()
 	if !a.syncs.Take(caller) {
-		return wire.ErrRetryLater
+		return a.cfg.Refusals.Reject("credential_syncs", caller, wire.ErrRetryLater)
 	}
 	defer a.syncs.Release(caller)
 	// A request stays in the issuer's queue when its caller disconnects, so it also keeps its slot.

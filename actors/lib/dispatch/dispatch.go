@@ -56,6 +56,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -165,8 +166,8 @@ type Config struct {
 	DenyIntentions bool
 
 	Limits messages.RequestLimits // until Limit is called
-	// Exceeded is called for each request that exceeds a limit of a server. Optional.
-	Exceeded func(limit, method string, refused bool)
+	// Refusals reports the callers that a limit rejects or delays. Optional.
+	Refusals *limits.Refusals
 }
 
 // The defaults of Config. The times of blocking queries are Consul's:
@@ -217,7 +218,7 @@ func New(cfg Config) *Invoker {
 		cfg.Rights = acl.Unrestricted
 	}
 	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), syncs: fair.NewPool(maxSyncs), confirmations: newConfirmations()}
-	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter)
+	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
 	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
@@ -428,14 +429,14 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 	case endpoint.ReadMethod:
 		return r.read(ctx, m, optionsOf(r.args))
 	case endpoint.WriteMethod:
-		return r.share.Write(ctx, func() error { return r.write(ctx, m) })
+		return r.explainOverload(r.share.Write(ctx, func() error { return r.write(ctx, m) }))
 	case operation:
 		replaying := r.cfg.Status.Load().IsReplaying()
 		err := m.runAny(ctx, r.Access, r.args, r.reply)
 		if replaying && !r.args.AllowStaleRead() && errors.Is(err, wire.ErrACLNotFound) {
 			return messages.ErrNotLeader // the token may be in the part of the log that is not applied yet
 		}
-		return err
+		return r.explainOverload(err)
 	default:
 		return fmt.Errorf("%s is neither a read, a write nor an operation", m.Name())
 	}

@@ -2,8 +2,11 @@ package dispatch
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
@@ -43,18 +46,18 @@ func (r *invocation) limited() error {
 	}
 	now := r.rates.Load()
 	if r.cfg.Client {
-		if now.client != nil && !now.client.Allow(r.rateCaller()) {
-			metric.ClientExceeded.Add(1)
-			return wire.ErrRPCRateExceeded
+		if now.client == nil || r.staysLocal() || now.client.Allow(r.rateCaller()) {
+			return nil
 		}
-		return nil
+		metric.ClientExceeded.Add(1)
+		return r.cfg.Refusals.Explain("limits.rpc_rate", r.rateCaller(), wire.ErrRPCRateExceeded)
 	}
 	if now.Mode == "" || now.Mode == "disabled" || exempt(r.method) {
 		return nil
 	}
-	limit, bucket, write := "global/read", now.reads, countsAsWrite(method, r.args)
+	limit, setting, bucket, write := "global/read", "limits.request_limits.read_rate", now.reads, countsAsWrite(method, r.args)
 	if write {
-		limit, bucket = "global/write", now.writes
+		limit, setting, bucket = "global/write", "limits.request_limits.write_rate", now.writes
 	}
 	if bucket == nil {
 		return nil
@@ -64,17 +67,27 @@ func (r *invocation) limited() error {
 		return nil
 	}
 	metric.RPCLimitExceeded.With(limit, r.method.Name(), now.Mode).Add(1)
-	enforced := now.Mode == "enforcing"
-	if r.cfg.Exceeded != nil {
-		r.cfg.Exceeded(limit, r.method.Name(), enforced)
-	}
 	switch {
-	case !enforced:
+	case now.Mode != "enforcing":
+		r.cfg.Refusals.Log(setting, "requests exceed a limit that is not enforced", zap.Stringer("caller", r.rateCaller()), zap.String("method", method))
 		return nil
 	case write && r.cfg.Status.Load().Leads():
-		return wire.ErrRetryLater
+		return r.cfg.Refusals.Explain(setting, r.rateCaller(), wire.ErrRetryLater)
 	}
-	return wire.ErrRetryElsewhere
+	return r.cfg.Refusals.Explain(setting, r.rateCaller(), wire.ErrRetryElsewhere)
+}
+
+// staysLocal reports whether a client agent serves the request from its replica, without calling a server.
+func (r *invocation) staysLocal() bool {
+	return r.replicaMayAnswer() && (r.replicaIsCurrent() || len(r.servers(r.cfg.Datacenter)) == 0)
+}
+
+// explainOverload names the caller if a full queue, such as Raft's, has rejected the request.
+func (r *invocation) explainOverload(err error) error {
+	if r.share == nil || !errors.Is(err, messages.ErrOverloaded) || IsBackground(r.method.Name()) {
+		return err
+	}
+	return r.cfg.Refusals.Explain("queue of "+r.method.Name(), r.share.Caller(), err)
 }
 
 // limitBatch counts a batch's reads after the first, and drops the reads that exceed the limit. The agent forwards them separately.

@@ -194,3 +194,17 @@ func TestRateLimitSparesOthers(t *testing.T) {
 		}
 	})
 }
+
+// TestBackgroundMethods checks that the methods which agents poll throttle no caller, and that those of applications do.
+func TestBackgroundMethods(t *testing.T) {
+	for want, methods := range map[bool][]endpoint.Method{
+		true:  {&endpoint.ReplicaChanges, &endpoint.NodeServiceList, &endpoint.NodeChecks, dispatch.StatusLeader},
+		false: {&endpoint.KVGet, &endpoint.KVApply, &endpoint.HealthServiceNodes, dispatch.SessionRenew},
+	} {
+		for _, m := range methods {
+			if got := dispatch.IsBackground(m.Name()); got != want {
+				t.Errorf("%s: %t, want %t", m.Name(), got, want)
+			}
+		}
+	}
+}

@@ -97,6 +97,29 @@ func TestCurrentReplica(t *testing.T) {
 	}
 }
 
+// TestClientRateSparesTheReplica checks that limits.rpc_rate counts only the reads that are forwarded.
+func TestClientRateSparesTheReplica(t *testing.T) {
+	asked := errors.New("the server was asked")
+	for name, inv := range map[string]*dispatch.Invoker{
+		"current replica": agentWithReplica(t, 0, false, asked),
+		"no servers":      agentWithReplica(t, time.Minute, false, nil),
+	} {
+		inv.Limit(messages.RequestLimits{ClientRate: 1e-9, ClientBurst: 1})
+		for range 3 {
+			args := &wire.DCSpecificRequest{QueryOptions: wire.QueryOptions{UseCache: true}}
+			if err := dispatch.Read(t.Context(), inv.As(anonymous), endpoint.ListNodes, args, new(wire.IndexedNodes)); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		for _, want := range []bool{false, true} {
+			err := dispatch.Do(t.Context(), inv.As(anonymous), dispatch.StatusLeader, &wire.DCSpecificRequest{}, new(string))
+			if errors.Is(err, wire.ErrRPCRateExceeded) != want {
+				t.Errorf("%s: a forwarded request got %v, want a rejection: %t", name, err, want)
+			}
+		}
+	}
+}
+
 // TestReplicaHasNoKeys checks that a client agent does not answer reads of what its replica does
 // not have: keys, and config entries.
 func TestReplicaHasNoKeys(t *testing.T) {

@@ -46,6 +46,16 @@ func IsUrgent(method string, args wire.Request, accessor string) bool {
 	return method == "Session.Renew"
 }
 
+// IsBackground reports whether agents call a method for their own housekeeping.
+func IsBackground(method string) bool {
+	switch method {
+	case "ACL.OwnRights", "ACL.PolicyResolve", "ACL.RoleResolve", "ACL.TokenRead", "Catalog.NodeServiceList", "Coordinate.Update",
+		"Health.NodeChecks", "Mesh.ReportTroubles", reportStatusMethod, reportTrafficMethod, wire.CredentialsSyncMethod:
+		return true
+	}
+	return strings.HasPrefix(method, "Replica.") || strings.HasPrefix(method, "Status.")
+}
+
 // rateCaller returns the owner of the request's share of a rate limit. DNS queries and anti-entropy have a token, but no address.
 func (r *invocation) rateCaller() fair.Caller {
 	c := r.share.Caller()

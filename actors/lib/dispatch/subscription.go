@@ -45,7 +45,7 @@ func (a Access) Subscribe(m endpoint.ReadMethod, args wire.Read, wake func()) *S
 		return nil
 	}
 	l := r.startRead(m, args.Options())
-	if !l.shared || r.limited() != nil { // leave it to a server to respond, or to report the limit
+	if !l.shared || !a.cfg.Client && r.limited() != nil { // leave it to a server to respond, or to report the limit
 		return nil
 	}
 	return &Subscription{read: l, wake: wake}

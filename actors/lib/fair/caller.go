@@ -21,6 +21,14 @@ type Caller struct {
 	Urgent bool
 }
 
+// String names the caller in errors and logs.
+func (c Caller) String() string {
+	if c.Accessor != "" {
+		return "token " + c.Accessor
+	}
+	return "address " + addressName(c.Address)
+}
+
 // NewCaller returns the caller of a request. accessor is empty if the request has no valid token.
 func NewCaller(accessor string, address netip.Addr, urgent bool) Caller {
 	if accessor != "" {

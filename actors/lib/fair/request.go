@@ -17,7 +17,7 @@ const (
 )
 
 const (
-	// turnsPerCore limits the concurrent turns of a light caller at a shared agent. More would not finish sooner.
+	// turnsPerCore limits the concurrent turns of a caller that is not throttled. More would not finish sooner.
 	turnsPerCore = 4
 	// A turn waits out the owed time once that is minPause, the resolution of timers, and for at most maxPause.
 	minPause = time.Millisecond
@@ -27,23 +27,30 @@ const (
 	writeWindow          = 8 << 20
 	throttledWriteWindow = 256 << 10
 	minWrite             = 4 << 10
+
+	// noticeable is the shortest delay that is reported.
+	noticeable = 500 * time.Millisecond
+	// shareLimit is the name under which the Scheduler's own delays are reported.
+	shareLimit = "fair_share"
 )
 
 // Request accounts for one request. A nil Request stands for the agent's own work, which is neither counted nor delayed.
 type Request struct {
-	scheduler *Scheduler
-	account   *account
-	caller    Caller
-	address   netip.Addr
-	route     string
+	scheduler  *Scheduler
+	account    *account
+	caller     Caller
+	address    netip.Addr
+	route      string
+	foreground bool // see BeginBackground
 
 	size      atomic.Int64 // of the request's body
 	measured  atomic.Int64 // the duration of its turns since the last record
 	estimated atomic.Int64 // the duration of other work since then
 	bytes     atomic.Int64 // since then
 	rejected  atomic.Bool
-	batched   int64 // set by CountAs
-	lastBytes int64 // set by End
+	delayedBy atomic.Pointer[string] // see Waited
+	batched   int64                  // set by CountAs
+	lastBytes int64                  // set by End
 
 	running atomic.Bool // Run has been called and has not returned
 	mu      sync.Mutex  // protects turn
@@ -86,6 +93,25 @@ func (r *Request) Reject() {
 		r.rejected.Store(true)
 	}
 }
+
+// Waited records that a limit has made the request wait, and reports a noticeable delay.
+func (r *Request) Waited(limit string, d time.Duration) {
+	if r != nil && d >= noticeable {
+		r.delayedBy.Store(new(limit))
+		r.scheduler.refusals.Delayed(limit, r.caller)
+	}
+}
+
+// DelayedBy returns the limit that has delayed the request noticeably, or nil.
+func (r *Request) DelayedBy() *string {
+	if r == nil {
+		return nil
+	}
+	return r.delayedBy.Load()
+}
+
+// Contended reports whether another caller is active.
+func (r *Request) Contended() bool { return r.scheduler.contended(r.account, r.scheduler.now()) }
 
 // Flush records the work so far. A stream calls it after each batch.
 func (r *Request) Flush() {
@@ -134,20 +160,28 @@ func (r *Request) Run(ctx context.Context, work func()) error {
 		return nil
 	}
 	defer r.running.Store(false)
-	t := turn{active: true, began: r.scheduler.now()}
-	if limit, limited := r.scheduler.turnLimit(r.account, t.began); limited {
-		var err error
-		if t.permit, err = r.account.cpu.acquire(ctx, 1, limit); err != nil {
-			return err
-		}
-		if t.waited {
-			t.began = r.scheduler.now()
-		}
+	now := r.scheduler.now()
+	p, err := r.account.cpu.acquire(ctx, 1, r.scheduler.turnLimit(r.account, now))
+	if err != nil {
+		return err
 	}
-	r.swapTurn(t)
+	if p.waited {
+		now = r.admitted(now)
+	}
+	r.swapTurn(turn{permit: p, began: now})
 	defer r.Yield()
 	work()
 	return nil
+}
+
+// admitted returns the time at which a wait in one of the caller's queues has ended. The wait is a delay only if the caller is
+// throttled. Otherwise the resource is busy with the caller's own requests.
+func (r *Request) admitted(since time.Duration) (now time.Duration) {
+	now = r.scheduler.now()
+	if r.scheduler.throttles(r.account, now) {
+		r.Waited(shareLimit, now-since)
+	}
+	return now
 }
 
 // HadTurn reports whether the request has finished a turn. Each request needs one, because that is where a heavy caller is delayed.
@@ -155,9 +189,8 @@ func (r *Request) HadTurn() bool { return r == nil || r.measured.Load() > 0 }
 
 // turn is the permission to use a core.
 type turn struct {
-	permit // zero if the caller was alone
-	active bool
-	began  time.Duration
+	permit
+	began time.Duration
 }
 
 func (r *Request) swapTurn(next turn) (previous turn) {
@@ -173,15 +206,12 @@ func (r *Request) Yield() {
 		return
 	}
 	t := r.swapTurn(turn{})
-	if !t.active {
+	if t.weight == 0 {
 		return
 	}
 	a, now := r.account, r.scheduler.now()
 	r.measured.Add(int64(now - t.began))
 	a.charge(now, now-t.began)
-	if t.weight == 0 {
-		return
-	}
 	if a.owed.Load() < int64(minPause) {
 		a.cpu.release(t.permit)
 		return
@@ -194,8 +224,8 @@ func (r *Request) Write(ctx context.Context, write func() error) error {
 	if r == nil {
 		return write()
 	}
-	size, window := r.size.Load(), int64(writeWindow)
-	if r.scheduler.throttles(r.account, r.scheduler.now()) {
+	size, window, began := r.size.Load(), int64(writeWindow), r.scheduler.now()
+	if r.scheduler.throttles(r.account, began) {
 		window = throttledWriteWindow
 	}
 	p, err := r.account.writes.acquire(ctx, max(size, minWrite), window)
@@ -203,11 +233,18 @@ func (r *Request) Write(ctx context.Context, write func() error) error {
 		return err
 	}
 	defer r.account.writes.release(p)
+	if p.waited {
+		began = r.admitted(began)
+	}
 	r.estimated.Add(int64(writeCost + time.Duration(size)*writtenByteCost))
 	if window == throttledWriteWindow {
 		if err := r.Run(ctx, func() {}); err != nil { // waits out the time owed for earlier writes
 			return err
 		}
 	}
-	return write()
+	err = write()
+	if now := r.scheduler.now(); r.foreground { // the caller's next write should not find the same backlog
+		r.account.activate(now + min(now-began, stallTimeout))
+	}
+	return err
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/limits"
 )
 
 const (
@@ -13,60 +15,71 @@ const (
 	heavyFraction = 10
 	heavyBurst    = 50 * time.Millisecond
 	heavyMemory   = 5 * time.Second
-	// sharedFor is how long the agent counts as shared after requests from two different callers. It is short because throttling costs
-	// a heavy caller throughput, and agents send occasional background requests.
-	sharedFor = 1500 * time.Millisecond
+	// activeFor is how long a request holds the heavy callers to their shares. It bridges the gaps between a busy client's requests,
+	// while an occasional request costs them almost nothing.
+	activeFor = 25 * time.Millisecond
 	// sweepInterval is how often the heavy callers are counted and the idle ones forgotten.
 	sweepInterval = time.Second
 )
 
 // Scheduler keeps heavy callers from delaying the others. It rejects nothing, and a request only ever waits for other requests of
-// the same caller. While the agent is shared, the heavy callers together leave one core free, and each keeps only a few writes in
-// the Raft log's queue.
+// the same caller. While another caller is active, the heavy callers together leave one core free, and each keeps only a few writes
+// in the Raft log's queue.
 type Scheduler struct {
-	cores int64
-	meter *Meter
-	start time.Time // the package's times are durations since then, which are cheaper to read than the wall clock
+	cores    int64
+	meter    *Meter
+	refusals *limits.Refusals
+	start    time.Time // the package's times are durations since then, which are cheaper to read than the wall clock
 
-	sharedUntil atomic.Int64 // a time
-	heavy       atomic.Int64 // callers, at the last sweep
+	last, previous atomic.Pointer[account] // the two callers that were active most recently
+	heavy          atomic.Int64            // callers, at the last sweep
 
 	mu       sync.Mutex
 	accounts map[Caller]*account
-	last     Caller // of the latest request
 	swept    time.Duration
 }
 
 // account is the state of one caller.
 type account struct {
-	requests    int // open; protected by the Scheduler's mutex
+	requests    atomic.Int64 // open; changed under the Scheduler's mutex
+	activeUntil atomic.Int64 // a time
 	cpu, writes queue
 	paidAt      atomic.Int64 // the time at which its past work is covered by 1/heavyFraction of a core
 	owed        atomic.Int64 // the duration of its work outside of turns, which the next turn waits out
 }
 
-// NewScheduler returns a Scheduler for a number of cores, which records all requests in meter.
-func NewScheduler(cores int, meter *Meter) *Scheduler {
-	return &Scheduler{cores: int64(cores), meter: meter, start: time.Now(), accounts: map[Caller]*account{}}
+// NewScheduler returns a Scheduler for a number of cores, which records all requests in meter. refusals may be nil.
+func NewScheduler(cores int, meter *Meter, refusals *limits.Refusals) *Scheduler {
+	return &Scheduler{cores: int64(cores), meter: meter, refusals: refusals, start: time.Now(), accounts: map[Caller]*account{}}
 }
 
 func (s *Scheduler) now() time.Duration { return time.Since(s.start) }
 
 // Begin opens a request, and does not wait. The route is a name from the code, never text from the client.
 func (s *Scheduler) Begin(c Caller, address netip.Addr, route string) *Request {
+	r := s.BeginBackground(c, address, route)
+	r.foreground = true
+	r.account.activate(s.now() + activeFor)
+	if s.last.Load() != r.account {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if last := s.last.Swap(r.account); last != r.account {
+			s.previous.Store(last)
+		}
+	}
+	return r
+}
+
+// BeginBackground is Begin for the housekeeping of agents. No client waits for such a request, so it throttles no other caller.
+func (s *Scheduler) BeginBackground(c Caller, address netip.Addr, route string) *Request {
 	r := &Request{scheduler: s, caller: c, address: address, route: route}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if party := NewCaller(c.Accessor, c.Address, false); party != s.last {
-		if s.last = party; len(s.accounts) > 0 {
-			s.sharedUntil.Store(int64(s.now() + sharedFor))
-		}
-	}
 	if r.account = s.accounts[c]; r.account == nil {
 		r.account = new(account)
 		s.accounts[c] = r.account
 	}
-	r.account.requests++
+	r.account.requests.Add(1)
 	return r
 }
 
@@ -76,7 +89,7 @@ func (s *Scheduler) end(a *account, now time.Duration) {
 	if now-s.swept >= sweepInterval {
 		s.sweep(now)
 	}
-	a.requests--
+	a.requests.Add(-1)
 }
 
 func (s *Scheduler) sweep(now time.Duration) {
@@ -84,7 +97,7 @@ func (s *Scheduler) sweep(now time.Duration) {
 	for c, a := range s.accounts {
 		if a.isHeavy(now) {
 			heavy++
-		} else if a.requests == 0 && a.paidAt.Load() <= int64(now) {
+		} else if a.requests.Load() == 0 && max(a.paidAt.Load(), a.activeUntil.Load()) <= int64(now) {
 			delete(s.accounts, c)
 		}
 	}
@@ -92,20 +105,32 @@ func (s *Scheduler) sweep(now time.Duration) {
 	s.heavy.Store(heavy)
 }
 
-// Shared reports whether several callers have recently sent requests.
-func (s *Scheduler) Shared() bool { return int64(s.now()) < s.sharedUntil.Load() }
-
-// throttles reports whether a caller is held to its share.
-func (s *Scheduler) throttles(a *account, now time.Duration) bool {
-	return int64(now) < s.sharedUntil.Load() && a.isHeavy(now)
+// contended reports whether a caller other than a is active.
+func (s *Scheduler) contended(a *account, now time.Duration) bool {
+	other := s.last.Load()
+	if other == a {
+		other = s.previous.Load()
+	}
+	return other != nil && int64(now) < other.activeUntil.Load()
 }
 
-// turnLimit returns how many concurrent turns a caller may have. A caller that is alone has no limit, which saves the queuing.
-func (s *Scheduler) turnLimit(a *account, now time.Duration) (limit int64, limited bool) {
+// throttles reports whether a caller is held to its share. A single request cannot use more than one core.
+func (s *Scheduler) throttles(a *account, now time.Duration) bool {
+	return s.contended(a, now) && a.isHeavy(now) && a.requests.Load() > 1
+}
+
+// turnLimit returns how many concurrent turns a caller may have.
+func (s *Scheduler) turnLimit(a *account, now time.Duration) int64 {
 	if s.throttles(a, now) {
-		return (s.cores - 1) / max(s.heavy.Load(), 1), true
+		return (s.cores - 1) / max(s.heavy.Load(), 1)
 	}
-	return turnsPerCore * s.cores, int64(now) < s.sharedUntil.Load()
+	return turnsPerCore * s.cores
+}
+
+func (a *account) activate(until time.Duration) {
+	if int64(until) > a.activeUntil.Load() {
+		a.activeUntil.Store(int64(until))
+	}
 }
 
 func (a *account) isHeavy(now time.Duration) bool {

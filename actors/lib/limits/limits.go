@@ -2,6 +2,7 @@
 // limit.
 //
 //	http, serverrpc, raft, coordinate ──Refused──▶ a counter, and a line in the log
+//	http, serverrpc, grpc, dispatch ──Reject──▶ also a condition, and an error that names the caller
 //
 // The package is no actor. Each component that refuses something has a Refusals of its
 // own, which any goroutine may use.
@@ -12,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
@@ -20,10 +22,11 @@ import (
 // great numbers.
 const every = 10 * time.Second
 
-// Refusals counts refusals, and logs some of them.
+// Refusals counts refusals, and logs some of them. A nil Refusals only counts.
 type Refusals struct {
-	log   *zap.Logger
-	lines *throttle.Shared[string] // by limit
+	log        *zap.Logger
+	lines      *throttle.Shared[string] // by limit
+	conditions condition.Reporter       // see ReportTo
 }
 
 // New returns Refusals that log to log.
@@ -46,12 +49,21 @@ func (r *Refusals) Refused(limit, text string, fields ...zap.Field) {
 
 // Log is Refused for a refusal that has already been counted.
 func (r *Refusals) Log(limit, text string, fields ...zap.Field) {
-	suppressed, ok := r.lines.Allow(limit)
+	r.write(limit, limit, text, fields...)
+}
+
+// write logs a line, unless it has recently logged one with the same key. It reports whether it did.
+func (r *Refusals) write(key, limit, text string, fields ...zap.Field) bool {
+	if r == nil {
+		return false
+	}
+	suppressed, ok := r.lines.Allow(key)
 	if !ok {
-		return
+		return false
 	}
 	if suppressed > 0 {
 		fields = append(fields, zap.Int("others_before", suppressed))
 	}
 	r.log.Warn(text, append(fields, zap.String("limit", limit))...)
+	return true
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 const (
@@ -26,10 +26,15 @@ const (
 	// patience is how long Take waits. maxWaiting is how many Accounts may wait at the same time.
 	patience   = 2 * time.Second
 	maxWaiting = 256
+
+	setting = "limits.request_memory"
 )
 
 // Budget is the memory that large requests and answers may use together.
 type Budget struct {
+	// Refusals reports rejected requests. It is optional, and must be set before the Budget is used.
+	Refusals *limits.Refusals
+
 	limit int64 // bytes
 	most  int64 // bytes of one Account
 
@@ -150,10 +155,11 @@ func (b *Budget) allows(a *Account, n int64) bool {
 // wait waits until an Account may use n bytes more. It unlocks b meanwhile.
 func (b *Budget) wait(ctx context.Context, a *Account, n int64) error {
 	if !b.waiting.Take(a.client) {
-		return b.refusal()
+		return b.refusal(a)
 	}
 	defer b.waiting.Release(a.client)
 	a.share.Yield()
+	began := time.Now()
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	for !b.allows(a, n) {
@@ -163,7 +169,7 @@ func (b *Budget) wait(ctx context.Context, a *Account, n int64) error {
 		select {
 		case <-freed:
 		case <-timer.C:
-			err = b.refusal()
+			err = b.refusal(a)
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
@@ -172,13 +178,13 @@ func (b *Budget) wait(ctx context.Context, a *Account, n int64) error {
 			return err
 		}
 	}
+	a.share.Waited(setting, time.Since(began))
 	return nil
 }
 
 // refusal returns the error of a request that gets no memory.
-func (b *Budget) refusal() error {
-	metric.LimitsRefused.With("request_memory").Add(1)
-	return fmt.Errorf("%w: large requests and responses are using all %d bytes of limits.request_memory", messages.ErrOverloaded, b.limit)
+func (b *Budget) refusal(a *Account) error {
+	return b.Refusals.Reject(setting, a.client, fmt.Errorf("%w: large requests and responses are using all %d bytes", messages.ErrOverloaded, b.limit))
 }
 
 func (b *Budget) add(a *Account, n int64) {

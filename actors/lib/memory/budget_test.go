@@ -143,7 +143,7 @@ func TestWithoutBudget(t *testing.T) {
 // TestTokensAtOneAddress lets tokens take memory in turn, as they would through one client agent.
 func TestTokensAtOneAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, scheduler := New(100*mib, 1000*mib), fair.NewScheduler(1, fair.NewMeter())
+		b, scheduler := New(100*mib, 1000*mib), fair.NewScheduler(1, fair.NewMeter(), nil)
 		for _, token := range []string{"first", "second", "third"} {
 			taken := 0
 			for ; ; taken++ {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,8 +24,9 @@ import (
 )
 
 var (
-	neighbourBinaries = flag.String("neighbour-binaries", "", "other builds for TestNeighbourFlood and TestNeighbourCost, separated by commas")
+	neighbourBinaries = flag.String("neighbour-binaries", "", "other builds for the TestNeighbour benchmarks, separated by commas")
 	neighbourFloods   = flag.String("neighbour-floods", "writes reads streams"+strings.Repeat(",none,writes reads streams", 2), "the floods of TestNeighbourFlood")
+	neighbourRounds   = flag.Int("neighbour-rounds", 10, "the number of turns for each figure of TestNeighbourIdle")
 	neighbourFor      = flag.Duration("neighbour-for", 25*time.Second, "the duration of each flood; a session expires after 20s")
 )
 
@@ -209,4 +211,59 @@ func TestNeighbourCost(t *testing.T) {
 			fmt.Printf("%-8s %-18s %8s/s %6.1f µs\n", request.name, servers[i].name, number(got.rate), got.cost)
 		}
 	}
+}
+
+// TestNeighbourIdle compares a heavy token's rate beside one that sends two requests a second with its rate alone.
+func TestNeighbourIdle(t *testing.T) {
+	servers := startSharedServers(t)
+	largeRead := neighbourLoads["reads"][0].request
+	for _, load := range []struct {
+		name        string
+		connections int
+		send        func(*tlsClient) error
+	}{
+		{"small reads", benchReaders, func(c *tlsClient) error { return c.do("GET", fmt.Sprint("kv/noisy/tree/", rand.IntN(1000)), "") }},
+		{"large reads", benchReaders, largeRead},
+		{"large reads", 1, largeRead},
+		{"writes", benchReaders, func(c *tlsClient) error { return c.putRandom("noisy/small/", 100) }},
+	} {
+		for _, s := range servers {
+			alone := func() speed {
+				return drive(t, s.agent.Pid(), load.connections, func(int) (op, func()) {
+					c := s.dial(noisyToken)
+					return func() error { return load.send(c) }, func() { c.Close() }
+				})
+			}
+			var ms []float64
+			got := mean(*neighbourRounds, alone, func() speed {
+				defer s.pollSlowly(&ms)()
+				return alone()
+			})
+			fmt.Printf("%-11s on %2d connections, %-18s alone %8s/s, beside the idle token %8s/s (%3.0f%%), whose slowest read took %.1f ms\n",
+				load.name, load.connections, s.name, number(got[0].rate), number(got[1].rate), 100*got[1].rate/got[0].rate, slices.Max(ms))
+		}
+	}
+}
+
+// pollSlowly reads a key twice a second with the quiet token, and appends the latencies to ms.
+func (s *sharedServer) pollSlowly(ms *[]float64) (stop func()) {
+	c, done := s.dial(quietToken), make(chan struct{})
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		defer c.Close()
+		const interval = 500 * time.Millisecond
+		for next := time.NewTimer(rand.N(interval)); ; next.Reset(interval) {
+			select {
+			case <-next.C:
+			case <-done:
+				return
+			}
+			began := time.Now()
+			if err := quietRequests[0].send(c); err != nil {
+				s.t.Errorf("the idle token at %s: %v", s.name, err)
+			}
+			*ms = append(*ms, time.Since(began).Seconds()*1000)
+		}
+	})
+	return func() { close(done); polling.Wait() }
 }
