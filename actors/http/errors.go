@@ -34,7 +34,7 @@ func newError(status int, text string) *httpError { return &httpError{status: st
 func missing(what string) *httpError { return newError(http.StatusBadRequest, "Missing "+what) }
 
 // errTooManyConns rejects a request on a connection beyond the limit of its client.
-var errTooManyConns = errors.New("Your IP is issuing too many concurrent connections, please rate limit your calls") //nolint:staticcheck // Consul's text
+var errTooManyConns = errors.New("Your IP is issuing too many concurrent connections, please rate limit your calls")
 
 // tooManyUnknownTokens is the answer to a client that has sent too many tokens that do not exist.
 var tooManyUnknownTokens = &httpError{

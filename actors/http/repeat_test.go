@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -157,5 +158,18 @@ func TestForwardedReadTakesATurn(t *testing.T) {
 	r := &request{Request: httptest.NewRequest(http.MethodGet, "/v1/kv/k", nil), share: share}
 	if e := r.encodeOwn(jsonAnswer(wire.DirEntries{{Key: "k"}})); e.err != nil || !share.HadTurn() {
 		t.Errorf("had a turn: %t, error: %v", share.HadTurn(), e.err)
+	}
+}
+
+func TestDelayedResponseNamesTheLimit(t *testing.T) {
+	a := newTestAgent(t).api(t)
+	for waited, want := range map[time.Duration]string{time.Millisecond: "", time.Second: "limit: fair_share, caller: token batch"} {
+		share := a.cfg.Invoker.Scheduler().Begin(fair.Caller{Accessor: "batch"}, netip.Addr{}, "route")
+		share.Waited("fair_share", waited)
+		got := httptest.NewRecorder()
+		a.respond(&writer{ResponseWriter: got}, &request{Request: httptest.NewRequest(http.MethodPut, "/v1/kv/k", nil), api: a, share: share}, trueAnswer)
+		if header := got.Header().Get("X-Consul-Delayed"); header != want {
+			t.Errorf("after %v: %q, want %q", waited, header, want)
+		}
 	}
 }
