@@ -23,7 +23,17 @@ type ReportCheck struct {
 	Authorizer LocalAuthorizer
 }
 
-// ChecksChanged reports that checks were registered or deregistered at this agent.
+// RegistrationsChanged lists what was registered or deregistered at this agent. The new LocalView is published first.
+//
+// From:  local
+// To:    health
+// Reply: none
+type RegistrationsChanged struct {
+	Checks   []string // IDs
+	Services []string // IDs, including those of the checks' old and new services; "" is the node
+}
+
+// ChecksChanged reports that any of this agent's checks may have changed.
 // The new LocalView is published first.
 //
 // From:  local

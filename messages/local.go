@@ -204,6 +204,7 @@ type LocalView struct {
 	Checks   map[string]*wire.HealthCheck // by ID
 	Runs     map[string]*wire.CheckType   // by check ID; only checks that this agent runs
 	Expires  map[string]time.Time         // by check ID; when the result expires, for TTL checks
+	ChecksOf map[string][]string          // by service ID, or "" for the node: the IDs of its checks, sorted
 	// Exposed has the checks that the agent makes through the proxy of their service, by service ID.
 	Exposed map[string][]*wire.CheckType
 	Tokens  map[string]string `secret:"text"` // by service ID: the secret that the service was registered with, if any

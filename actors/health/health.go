@@ -1,9 +1,9 @@
 // Package health runs the checks that are registered at this agent and reports their
 // results.
 //
-//	local ──ChecksChanged, CheckStatusChanged──▶ health ──one runner per check
-//	http  ──ReportCheck────────────────────────▶          ──SetCheckStatus──▶ local
-//	                                                      ──DeregisterService─▶
+//	local ──RegistrationsChanged, CheckStatusChanged──▶ health ──one runner per check
+//	http  ──ReportCheck───────────────────────────────▶          ──SetCheckStatus──▶ local
+//	                                                             ──DeregisterService─▶
 //
 // The actor starts a child actor, a runner, for every check and stops it when the check
 // is deregistered (supervise.go). There are three kinds of runners. The first probes a
@@ -31,6 +31,8 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -108,7 +110,7 @@ func New(cfg Config) actor.Producer {
 	return func() actor.Actor {
 		return &healthActor{
 			cfg: cfg, log: cfg.Logger.Named("agent"),
-			criticalSince: since, runners: map[string]*handle{}, localAliases: map[string]*handle{}, byPID: map[string]*handle{},
+			criticalSince: since, runners: map[string]*handle{}, localAliases: map[string][]*handle{}, byPID: map[string]*handle{},
 		}
 	}
 }
@@ -119,10 +121,10 @@ type healthActor struct {
 	log *zap.Logger
 
 	self            *actor.PID
-	runners         map[string]*handle // by ID of the check
-	localAliases    map[string]*handle // those of runners whose checks are aliases of this agent's services or node
-	byPID           map[string]*handle // by ID of the PID; includes runners that are stopping
-	criticalSince   criticalTimes      // shared with the next instance of this actor
+	runners         map[string]*handle   // by ID of the check
+	localAliases    map[string][]*handle // aliases of this agent's services or node, by the target's ID
+	byPID           map[string]*handle   // by ID of the PID; includes runners that are stopping
+	criticalSince   criticalTimes        // shared with the next instance of this actor
 	deregisterTimer *time.Timer
 	stopping        bool // start no runner any more: nothing would stop it
 }
@@ -159,14 +161,20 @@ func (a *healthActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.started(ctx)
+	case *messages.RegistrationsChanged:
+		a.syncRunners(ctx, msg.Checks, false)
+		a.reevaluateAliases(ctx, msg.Services...)
 	case *messages.ChecksChanged:
-		a.syncRunners(ctx, false)
+		a.syncAll(ctx, false)
 		if msg.LocalRestarted {
 			a.resendDeadlines(ctx)
 		}
 	case *messages.CheckStatusChanged:
-		a.criticalSince.updateOne(a.view(), msg.ID, time.Now())
-		a.reevaluateAliases(ctx)
+		view := a.view()
+		a.criticalSince.update(view, msg.ID, time.Now())
+		if c := view.Checks[msg.ID]; c != nil {
+			a.reevaluateAliases(ctx, c.ServiceID)
+		}
 	case *messages.ReportCheck:
 		a.reportCheck(ctx, msg)
 	case *deregisterDue:
@@ -185,7 +193,7 @@ func (a *healthActor) Receive(ctx actor.Context) {
 // started starts the runners. Deadlines of TTL checks continue where they were.
 func (a *healthActor) started(ctx actor.Context) {
 	a.self = ctx.Self()
-	a.syncRunners(ctx, true)
+	a.syncAll(ctx, true)
 	a.scheduleDeregister(ctx)
 	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
@@ -231,11 +239,23 @@ func (a *healthActor) resendDeadlines(ctx actor.Context) {
 	}
 }
 
-// reevaluateAliases has the alias checks of this agent's services and node evaluate
-// their result again.
-func (a *healthActor) reevaluateAliases(ctx actor.Context) {
-	for _, h := range a.localAliases {
-		ctx.Send(h.pid, &reevaluate{})
+// reevaluateAliases has the local aliases evaluated that follow the services, directly or through other aliases. Every alias follows
+// the node, whose ID is "".
+func (a *healthActor) reevaluateAliases(ctx actor.Context, services ...string) {
+	view, seen := a.view(), map[string]bool{}
+	for due := slices.Clone(services); len(due) > 0; due = due[1:] {
+		if seen[due[0]] {
+			continue
+		}
+		if seen[due[0]] = true; due[0] == "" {
+			due = slices.AppendSeq(due, maps.Keys(a.localAliases))
+		}
+		for _, h := range a.localAliases[due[0]] {
+			ctx.Send(h.pid, &reevaluate{})
+			if own := view.Checks[h.id]; own != nil {
+				due = append(due, own.ServiceID)
+			}
+		}
 	}
 }
 
@@ -256,7 +276,7 @@ func (a *healthActor) reportCheck(ctx actor.Context, msg *messages.ReportCheck) 
 		return
 	}
 	if h := a.runners[msg.ID]; h == nil || h.run != run {
-		a.syncRunners(ctx, false) // ChecksChanged for this check has not arrived yet
+		a.syncRunners(ctx, []string{msg.ID}, false) // RegistrationsChanged for this check has not arrived yet
 	}
 	h := a.runners[msg.ID]
 	if h == nil || h.failed {

@@ -152,7 +152,16 @@ func (s *stage) change(do func(*messages.LocalView)) {
 		Services: copied(old.Services), Checks: copied(old.Checks), Runs: copied(old.Runs), Expires: copied(old.Expires),
 	}
 	do(v)
+	indexChecks(v)
 	s.view.Publish(v)
+}
+
+// indexChecks fills in ChecksOf.
+func indexChecks(v *messages.LocalView) {
+	v.ChecksOf = map[string][]string{}
+	for _, id := range slices.Sorted(maps.Keys(v.Checks)) {
+		v.ChecksOf[v.Checks[id].ServiceID] = append(v.ChecksOf[v.Checks[id].ServiceID], id)
+	}
 }
 
 func copied[V any](m map[string]V) map[string]V {
@@ -210,10 +219,18 @@ func (s *stage) advanceTo(after time.Duration) {
 
 // register does what local does when checks are registered or deregistered.
 func (s *stage) register(all ...registration) {
+	changed := new(messages.RegistrationsChanged)
 	for _, r := range all {
+		if before := s.view.Load().Checks[r.id]; before != nil {
+			changed.Services = append(changed.Services, before.ServiceID)
+		}
+		if r.run != nil {
+			changed.Services = append(changed.Services, r.service)
+		}
+		changed.Checks = append(changed.Checks, r.id)
 		s.change(r.apply)
 	}
-	s.health.Tell(&messages.ChecksChanged{})
+	s.health.Tell(changed)
 	synctest.Wait()
 }
 

@@ -128,16 +128,8 @@ const (
 // criticalTimes has the time since when each check is critical, by ID of the check.
 type criticalTimes map[string]time.Time
 
-// update notes which checks are critical at the time at.
-func (c criticalTimes) update(view *messages.LocalView, at time.Time) {
-	for id := range view.Checks {
-		c.updateOne(view, id, at)
-	}
-	maps.DeleteFunc(c, func(id string, _ time.Time) bool { return view.Checks[id] == nil })
-}
-
-// updateOne does the same for a single check.
-func (c criticalTimes) updateOne(view *messages.LocalView, id string, at time.Time) {
+// update notes whether a check is critical at the time at.
+func (c criticalTimes) update(view *messages.LocalView, id string, at time.Time) {
 	check := view.Checks[id]
 	if check == nil || check.Status != wire.HealthCritical {
 		delete(c, id)

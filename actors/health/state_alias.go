@@ -2,8 +2,6 @@ package health
 
 import (
 	"fmt"
-	"iter"
-	"maps"
 	"slices"
 
 	"github.com/actor-consul/consul/messages"
@@ -15,17 +13,6 @@ import (
 // this node. A check may name this node or leave the name out.
 func isLocalAlias(run *wire.CheckType, node string) bool {
 	return run.Type() == "alias" && (run.AliasNode == "" || identity.Equal(run.AliasNode, node))
-}
-
-// sortedChecks yields checks ordered by ID.
-func sortedChecks(checks map[string]*wire.HealthCheck) iter.Seq[*wire.HealthCheck] {
-	return func(yield func(*wire.HealthCheck) bool) {
-		for _, id := range slices.Sorted(maps.Keys(checks)) {
-			if !yield(checks[id]) {
-				return
-			}
-		}
-	}
 }
 
 // aliasResult returns the result of an alias check: the worst result among the checks
@@ -76,11 +63,10 @@ func isRegistered(view *messages.LocalView, service string) bool {
 // follows is not registered here, or belongs to another node.
 func targetChecks(view *messages.LocalView, node, service string, seen map[string]bool) (all []*wire.HealthCheck) {
 	seen[service] = true
-	for c := range sortedChecks(view.Checks) {
-		if c.ServiceID != "" && c.ServiceID != service {
-			continue
-		}
-		run := view.Runs[c.CheckID]
+	ids := slices.Concat(view.ChecksOf[""], view.ChecksOf[service])
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		c, run := view.Checks[id], view.Runs[id]
 		switch {
 		case run == nil || !isLocalAlias(run, node) || !isRegistered(view, run.AliasService):
 			all = append(all, c)

@@ -91,7 +91,12 @@ func TestOverdueServices(t *testing.T) {
 		return v
 	}
 	since := criticalTimes{}
-	since.update(view(wire.HealthCritical), noon)
+	update := func(v *messages.LocalView, at time.Time) {
+		for id := range view(wire.HealthCritical).Checks {
+			since.update(v, id, at)
+		}
+	}
+	update(view(wire.HealthCritical), noon)
 	for _, tt := range []struct {
 		after time.Duration
 		want  []string
@@ -101,7 +106,7 @@ func TestOverdueServices(t *testing.T) {
 		{10*time.Minute + 1, []string{"a", "c"}},
 		{2 * time.Hour, []string{"a", "c"}},
 	} {
-		since.update(view(wire.HealthCritical), noon.Add(tt.after)) // which does not change the times
+		update(view(wire.HealthCritical), noon.Add(tt.after)) // which does not change the times
 		var got []string
 		for _, r := range overdueServices(view(wire.HealthCritical), since, noon.Add(tt.after)) {
 			got = append(got, r.service)
@@ -110,12 +115,12 @@ func TestOverdueServices(t *testing.T) {
 			t.Errorf("after %v %q are overdue, want %q", tt.after, got, tt.want)
 		}
 	}
-	since.update(view(wire.HealthPassing), noon.Add(time.Hour))
+	update(view(wire.HealthPassing), noon.Add(time.Hour))
 	if len(since) != 0 {
 		t.Errorf("a passing check is critical since %v", since)
 	}
-	since.update(view(wire.HealthCritical), noon)
-	since.update(&messages.LocalView{}, noon)
+	update(view(wire.HealthCritical), noon)
+	update(&messages.LocalView{}, noon)
 	if len(since) != 0 {
 		t.Error("a deregistered check is still critical")
 	}
@@ -259,6 +264,7 @@ func TestLocalAliasResult(t *testing.T) {
 					view.Runs[c.id] = &wire.CheckType{AliasNode: c.node, AliasService: c.alias}
 				}
 			}
+			indexChecks(view)
 			if got := localAliasResult(view.Runs["own"], view, "n1", func(c *wire.HealthCheck) *wire.HealthCheck { return c }); got != tt.want {
 				t.Errorf("result %+v, want %+v", got, tt.want)
 			}

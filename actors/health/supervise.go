@@ -2,8 +2,10 @@ package health
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,18 +15,29 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// syncRunners starts and stops runners so that there is one for every registered check.
+// syncAll calls syncRunners for all checks, and has all local aliases evaluated.
+func (a *healthActor) syncAll(ctx actor.Context, resuming bool) {
+	ids := slices.Collect(maps.Keys(a.view().Checks))
+	a.syncRunners(ctx, slices.AppendSeq(slices.AppendSeq(ids, maps.Keys(a.runners)), maps.Keys(a.criticalSince)), resuming)
+	a.reevaluateAliases(ctx, "")
+}
+
+// syncRunners starts and stops runners so that each of the checks has one if it is registered.
 // A check that was registered again without a change keeps its runner, and with it its
 // counters and its schedule. resuming is true after a restart of the agent or of this
 // actor: the checks are not new then.
-func (a *healthActor) syncRunners(ctx actor.Context, resuming bool) {
-	view := a.view()
-	a.criticalSince.update(view, time.Now())
-	have := make(map[string]*wire.CheckType, len(a.runners))
-	for id, h := range a.runners {
-		have[id] = h.run
+func (a *healthActor) syncRunners(ctx actor.Context, ids []string, resuming bool) {
+	view, have, want := a.view(), map[string]*wire.CheckType{}, map[string]*wire.CheckType{}
+	for _, id := range ids {
+		a.criticalSince.update(view, id, time.Now())
+		if h := a.runners[id]; h != nil {
+			have[id] = h.run
+		}
+		if run := view.Runs[id]; run != nil {
+			want[id] = run
+		}
 	}
-	changes := compareRunners(have, view.Runs)
+	changes := compareRunners(have, want)
 	for _, id := range changes.stop {
 		a.stop(ctx, id)
 	}
@@ -39,7 +52,6 @@ func (a *healthActor) syncRunners(ctx actor.Context, resuming bool) {
 			ctx.Send(a.runners[id].pid, &registered{})
 		}
 	}
-	a.reevaluateAliases(ctx) // the service that an alias check follows may have been added or removed
 }
 
 // spawn starts the runner of a check, one of several that start at the same time.
@@ -50,7 +62,7 @@ func (a *healthActor) spawn(ctx actor.Context, id string, run *wire.CheckType, t
 	h.backoff.started(time.Now())
 	a.runners[id], a.byPID[h.pid.Id] = h, h
 	if isLocalAlias(run, a.cfg.NodeName) {
-		a.localAliases[id] = h
+		a.localAliases[run.AliasService] = append(a.localAliases[run.AliasService], h)
 	}
 }
 
@@ -59,7 +71,10 @@ func (a *healthActor) spawn(ctx actor.Context, id string, run *wire.CheckType, t
 func (a *healthActor) stop(ctx actor.Context, id string) {
 	h := a.runners[id]
 	delete(a.runners, id)
-	delete(a.localAliases, id)
+	target := h.run.AliasService
+	if a.localAliases[target] = slices.DeleteFunc(a.localAliases[target], func(other *handle) bool { return other == h }); len(a.localAliases[target]) == 0 {
+		delete(a.localAliases, target)
+	}
 	if h.failed {
 		ctx.Stop(h.pid)
 		return

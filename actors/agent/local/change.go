@@ -85,7 +85,7 @@ func (a *localActor) change(ctx actor.Context, answer func(messages.Unit, error)
 func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 	changed, known := a.state.changes(records)
 	a.shared.delivery.changed(a.state, records)
-	checksChanged := a.state.apply(records)
+	applied := a.state.apply(records)
 	for _, r := range records {
 		if r.kind != kindService {
 			continue
@@ -102,9 +102,7 @@ func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 	}
 	a.publish()
 	a.logOddNames(records)
-	if checksChanged {
-		a.cfg.Health.Tell(&messages.ChecksChanged{})
-	}
+	a.cfg.Health.Tell(&applied)
 	if known {
 		a.syncChanges(ctx, changed...)
 	} else {
@@ -149,7 +147,7 @@ func (a *localActor) replaceDefinitions(ctx actor.Context, msg *messages.Replace
 func (a *localActor) startNextChange(ctx actor.Context) {
 	a.state.claims.dropUnneeded()
 	if !a.claimsQueued && len(a.state.claims.unsaved) > 0 {
-		a.queue, a.claimsQueued = append(a.queue, a.saveClaims()), true
+		a.queue, a.claimsQueued = append(a.queue, a.saveClaims(ctx)), true
 	}
 	for a.saving == nil && len(a.queue) > 0 {
 		c := a.queue[0]
@@ -166,13 +164,33 @@ func (a *localActor) startNextChange(ctx actor.Context) {
 	}
 }
 
+// A file lists all claims to its port, so a bulk job on one port must not rewrite it for each registration. After a save of more than
+// manyClaims, the next one waits for claimPause per claim. If the agent stops meanwhile, the newest claims are restored by file age.
+const (
+	manyClaims = 64
+	claimPause = time.Millisecond
+)
+
+// claimsDue is the selfMessage that ends that pause.
+type claimsDue struct{}
+
 // saveClaims returns the change that persists the claims, which are already in the state.
-func (a *localActor) saveClaims() *change {
+func (a *localActor) saveClaims(ctx actor.Context) *change {
+	send, n := a.selfSender(ctx), 0
 	return &change{
-		records: func() ([]record, error) { return a.state.claims.takeUnsaved(), nil },
-		apply:   func(actor.Context, []record) {},
+		records: func() ([]record, error) {
+			all := a.state.claims.takeUnsaved()
+			for _, r := range all {
+				n = max(n, len(r.claims))
+			}
+			return all, nil
+		},
+		apply: func(actor.Context, []record) {},
 		answer: func(_ messages.Unit, err error) {
-			a.claimsQueued = false
+			a.claimsQueued = n > manyClaims
+			if a.claimsQueued {
+				time.AfterFunc(time.Duration(n)*claimPause, func() { send(&claimsDue{}) })
+			}
 			if err != nil && !errors.Is(err, messages.ErrUnavailable) {
 				a.log.Warn("cannot save which service owns a contested port; a restart may give it to a different service", zap.Error(err))
 			}

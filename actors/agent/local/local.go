@@ -4,7 +4,7 @@
 //	http, health ──RegisterService, SetCheckStatus──▶ local ──register, deregister──▶ the catalog
 //	raft, replica ─NewLeader, StateRestored───────▶        ◀──services and checks of this node──
 //	gossip       ──PoolRejoined───────────────────▶
-//	leave        ──Withdraw───────────────────────▶        ──ChecksChanged──▶ health
+//	leave        ──Withdraw───────────────────────▶        ──RegistrationsChanged──▶ health
 //	event        ──ReadOrders─────────────────────▶        ──PrepareLeaf────▶ certs
 //
 // The agent is authoritative for its own node, the catalog for the cluster. The actor
@@ -82,7 +82,7 @@ type Config struct {
 	DataDir string // for persisted registrations; empty: they are in memory only
 
 	View   *messages.Published[messages.LocalView] // required: the actor publishes its registrations here
-	Health ask.Address                             // receives ChecksChanged; default: no receiver
+	Health ask.Address                             // receives RegistrationsChanged and ChecksChanged; default: no receiver
 	Certs  ask.Address                             // receives PrepareLeaf; default: no receiver
 
 	// Members returns the number of agents in the cluster. In large clusters, an agent
@@ -172,7 +172,7 @@ type localActor struct {
 	saving *change            // the change that is being written to disk; nil: none
 
 	savingSince  time.Time
-	claimsQueued bool // queue or saving holds a change from saveClaims
+	claimsQueued bool // queue or saving holds a change from saveClaims, or the pause after it lasts
 	results      ttlResults
 
 	nextWaiters    []*messages.AwaitSync // wait for the next comparison and its writes
@@ -272,6 +272,9 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.changesWritten(ctx, msg)
 	case *centralChanged:
 		a.centralChanged(ctx, msg)
+	case *claimsDue:
+		a.claimsQueued = false
+		a.startNextChange(ctx)
 	case *publishLater:
 		a.publish()
 	case *unreadWritten:

@@ -50,7 +50,7 @@ func TestRegisterAndDeregister(t *testing.T) {
 		if c := s.check("a"); c.ServiceName != "web" || c.Status != wire.HealthCritical {
 			t.Errorf("the catalog has %+v", c)
 		}
-		if got := s.health.Got(); !slices.Equal(got, []string{"ChecksChanged{LocalRestarted:true}", "ChecksChanged{LocalRestarted:false}"}) {
+		if got := s.health.Got(); !slices.Equal(got, []string{"ChecksChanged{LocalRestarted:true}", "RegistrationsChanged{Checks:[a b] Services:[w w w]}"}) {
 			t.Errorf("health has received %q", got)
 		}
 

@@ -39,7 +39,7 @@ func (p *persister) updateCopies(records []record) {
 			continue
 		}
 		path := p.copyPath(r.kind, p.path(r.recordKey))
-		if durable.MkdirAll(filepath.Dir(path), 0o700) != nil || r.deleted() || r.fromConfig || writeCopy(path, r) != nil {
+		if r.deleted() || durable.MkdirAll(filepath.Dir(path), 0o700) != nil || r.fromConfig || writeCopy(path, r) != nil {
 			_ = removeFile(path)
 		}
 	}

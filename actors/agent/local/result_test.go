@@ -137,7 +137,7 @@ func TestHealthIsNotified(t *testing.T) {
 		must(t, s, result("a", "passing", "2")) // only the output has changed
 		must(t, s, resultUntil("a", "critical", "3", time.Minute))
 		synctest.Wait()
-		want := []string{"ChecksChanged{LocalRestarted:true}", "ChecksChanged{LocalRestarted:false}", "CheckStatusChanged{ID:a}", "CheckStatusChanged{ID:a}"}
+		want := []string{"ChecksChanged{LocalRestarted:true}", "RegistrationsChanged{Checks:[a] Services:[w w]}", "CheckStatusChanged{ID:a}", "CheckStatusChanged{ID:a}"}
 		if got := s.health.Got(); !slices.Equal(got, want) {
 			t.Errorf("health has received %q, want %q", got, want)
 		}

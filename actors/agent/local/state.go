@@ -252,17 +252,23 @@ func (s *state) checkRecord(c messages.CheckDefinition, svc *wire.NodeService, f
 	return record{recordKey: recordKey{kindCheck, def.CheckID}, check: def, run: c.Run}, nil
 }
 
-// apply applies records to the state. It reports whether checks were registered or
-// deregistered.
-func (s *state) apply(records []record) (checksChanged bool) {
+// apply applies records to the state, and returns the services and checks that they concern.
+func (s *state) apply(records []record) (changed messages.RegistrationsChanged) {
 	for _, r := range records {
 		delete(s.parked, r.recordKey)
 		switch r.kind {
 		case kindService:
 			s.applyService(r)
+			changed.Services = append(changed.Services, r.id)
 		case kindCheck:
+			if before := s.checks[r.id]; before != nil {
+				changed.Services = append(changed.Services, before.def.ServiceID)
+			}
+			if r.check != nil {
+				changed.Services = append(changed.Services, r.check.ServiceID)
+			}
 			s.applyCheck(r)
-			checksChanged = true
+			changed.Checks = append(changed.Checks, r.id)
 		case kindUpdate:
 			s.applyUpdate(r)
 		case kindClaim:
@@ -270,7 +276,7 @@ func (s *state) apply(records []record) (checksChanged bool) {
 		}
 	}
 	s.exposeAfter(records)
-	return checksChanged
+	return changed
 }
 
 func (s *state) applyService(r record) {

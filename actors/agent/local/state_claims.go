@@ -14,10 +14,12 @@ import (
 // claims records the order in which services claimed each port and socket; see proxy.Machine. An order is persisted only if the
 // registrations cannot restore it: the port is contested, or a config entry adds a claim.
 type claims struct {
-	queues  map[string][]place      // by proxy.Use.Key, oldest first
-	holders map[place][]proxy.Claim // one claim for each instance, oldest first
-	places  map[string][]place      // by service ID; the slices are immutable
+	queues  map[string][]*holders // by proxy.Use.Key, oldest first
+	holders map[place]*holders
+	places  map[string][]place // by service ID; the slices are immutable
 	view    viewMap[[]proxy.Claim]
+	// orders caches the results of order. Views share these slices, which only gain claims at the end and lose them at the front.
+	orders map[string][]proxy.Claim
 
 	saved   map[string]bool // the keys that may have a file
 	unsaved map[string]bool // the keys that have changed since their file was written
@@ -29,10 +31,23 @@ type place struct {
 	service string
 }
 
+// holders are the claims in one place: one for each instance, oldest first. There is at least one.
+type holders struct{ claims []proxy.Claim }
+
+// indexOf returns the index of an instance's claim, or -1.
+func (h *holders) indexOf(id string) int {
+	for i := range h.claims {
+		if h.claims[i].ID == id {
+			return i
+		}
+	}
+	return -1
+}
+
 func newClaims() claims {
 	return claims{
-		queues: map[string][]place{}, holders: map[place][]proxy.Claim{}, places: map[string][]place{},
-		saved: map[string]bool{}, unsaved: map[string]bool{},
+		queues: map[string][]*holders{}, holders: map[place]*holders{}, places: map[string][]place{},
+		saved: map[string]bool{}, unsaved: map[string]bool{}, orders: map[string][]proxy.Claim{},
 	}
 }
 
@@ -41,21 +56,24 @@ func (c *claims) clone() claims {
 	next := newClaims()
 	maps.Copy(next.places, c.places)
 	for key, queue := range c.queues {
-		next.queues[key] = slices.Clone(queue)
-	}
-	for at, holders := range c.holders {
-		next.holders[at] = slices.Clone(holders)
+		for _, h := range queue {
+			own := &holders{slices.Clone(h.claims)}
+			next.queues[key], next.holders[place{h.claims[0].Use, h.claims[0].Service}] = append(next.queues[key], own), own
+		}
 	}
 	return next
 }
 
 // order returns the claims with a key, oldest first.
 func (c *claims) order(key string) []proxy.Claim {
-	order := make([]proxy.Claim, 0, len(c.queues[key]))
-	for _, at := range c.queues[key] {
-		order = append(order, c.holders[at]...)
+	if queue := c.queues[key]; c.orders[key] == nil && len(queue) > 0 {
+		order := make([]proxy.Claim, 0, len(queue))
+		for _, h := range queue {
+			order = append(order, h.claims...)
+		}
+		c.orders[key] = order
 	}
-	return order
+	return slices.Clip(c.orders[key])
 }
 
 // restore applies a persisted order. It must precede the registrations.
@@ -91,43 +109,55 @@ func (c *claims) replace(id string, all []proxy.Claim) {
 	}
 }
 
-// indexOf returns the index of an instance's claim among the holders of a place, or -1.
-func (c *claims) indexOf(at place, id string) int {
-	return slices.IndexFunc(c.holders[at], func(one proxy.Claim) bool { return one.ID == id })
-}
-
 // hold adds or updates a claim. A new place comes last in its queue.
 func (c *claims) hold(at place, one proxy.Claim) {
-	key, holders := at.Key(), c.holders[at]
-	if len(holders) == 0 {
-		c.queues[key] = append(c.queues[key], at)
+	key, h := at.Key(), c.holders[at]
+	if h == nil {
+		h = new(holders)
+		c.holders[at], c.queues[key] = h, append(c.queues[key], h)
 	}
-	switch i := c.indexOf(at, one.ID); {
+	var order []proxy.Claim
+	switch i := h.indexOf(one.ID); {
 	case i < 0:
-		c.holders[at] = append(holders, one)
-	case holders[i] == one:
+		h.claims = append(h.claims, one)
+		if queue := c.queues[key]; c.orders[key] != nil && queue[len(queue)-1] == h {
+			order = append(c.orders[key], one)
+		}
+	case h.claims[i] == one:
 		return
 	default:
-		holders[i] = one
+		h.claims[i] = one
 	}
-	c.changed(key)
+	c.changed(key, order)
 }
 
 // release removes an instance's claim, and the place together with its last claim.
 func (c *claims) release(at place, id string) {
-	key := at.Key()
-	c.holders[at] = slices.DeleteFunc(c.holders[at], func(one proxy.Claim) bool { return one.ID == id })
-	if len(c.holders[at]) == 0 {
+	key, h := at.Key(), c.holders[at]
+	if h == nil { // a file has listed the claim twice
+		return
+	}
+	var order []proxy.Claim
+	if c.queues[key][0] == h && h.claims[0].ID == id && c.orders[key] != nil {
+		order = c.orders[key][1:]
+	}
+	h.claims = slices.DeleteFunc(h.claims, func(one proxy.Claim) bool { return one.ID == id })
+	if len(h.claims) == 0 {
 		delete(c.holders, at)
-		c.queues[key] = slices.DeleteFunc(c.queues[key], func(other place) bool { return other == at })
+		c.queues[key] = slices.DeleteFunc(c.queues[key], func(other *holders) bool { return other == h })
 	}
 	if len(c.queues[key]) == 0 {
 		delete(c.queues, key)
 	}
-	c.changed(key)
+	c.changed(key, order)
 }
 
-func (c *claims) changed(key string) {
+// changed records a change of a key. order is its new order, or empty if that has to be rebuilt.
+func (c *claims) changed(key string, order []proxy.Claim) {
+	c.orders[key] = order
+	if len(order) == 0 {
+		delete(c.orders, key)
+	}
 	c.unsaved[key] = true
 	c.view.change(key)
 }
@@ -135,18 +165,18 @@ func (c *claims) changed(key string) {
 // withEarlierToken completes a claim from its predecessor: the instance's previous claim, or else the claim of the service's latest
 // instance. Services change their tokens one at a time, so a token that a different service also used at the address still counts.
 func (c *claims) withEarlierToken(at place, one proxy.Claim) proxy.Claim {
-	holders := c.holders[at]
-	if len(holders) == 0 {
+	h := c.holders[at]
+	if h == nil {
 		return one
 	}
-	before := holders[len(holders)-1]
-	if i := c.indexOf(at, one.ID); i >= 0 {
-		before = holders[i]
+	before := h.claims[len(h.claims)-1]
+	if i := h.indexOf(one.ID); i >= 0 {
+		before = h.claims[i]
 	}
 	one.EarlierToken = before.EarlierToken
 	before.EarlierToken = ""
-	sharesToken := func(other place) bool {
-		return other.service != at.service && other.SameSocket(at.Use) && slices.ContainsFunc(c.holders[other], before.SharesToken)
+	sharesToken := func(other *holders) bool {
+		return other.claims[0].Service != at.service && other.claims[0].SameSocket(at.Use) && slices.ContainsFunc(other.claims, before.SharesToken)
 	}
 	if one.Token != before.Token && slices.ContainsFunc(c.queues[at.Key()], sharesToken) {
 		one.EarlierToken = before.Token
@@ -160,9 +190,17 @@ func fingerprint(token string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-func needsFile(order []proxy.Claim) bool {
-	contested := slices.ContainsFunc(order, func(c proxy.Claim) bool { return c.Service != order[0].Service })
-	return slices.ContainsFunc(order, func(c proxy.Claim) bool { return c.FromEntry || contested && c.Role != proxy.Advertises })
+func (c *claims) needsFile(key string) bool {
+	queue := c.queues[key]
+	contested := slices.ContainsFunc(queue, func(h *holders) bool { return h.claims[0].Service != queue[0].claims[0].Service })
+	for _, h := range queue {
+		for i := range h.claims {
+			if h.claims[i].FromEntry || contested && h.claims[i].Role != proxy.Advertises {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // maxClaimFiles is how many files one change writes, so that a proxy with many ports does not delay other registrations.
@@ -170,7 +208,7 @@ const maxClaimFiles = 16
 
 // dropUnneeded removes the keys that neither have nor need a file from the unsaved ones.
 func (c *claims) dropUnneeded() {
-	maps.DeleteFunc(c.unsaved, func(key string, _ bool) bool { return !c.saved[key] && !needsFile(c.order(key)) })
+	maps.DeleteFunc(c.unsaved, func(key string, _ bool) bool { return !c.saved[key] && !c.needsFile(key) })
 }
 
 // takeUnsaved returns the records that bring some of the files up to date.
@@ -182,8 +220,8 @@ func (c *claims) takeUnsaved() (all []record) {
 		delete(c.unsaved, key)
 		r := record{recordKey: recordKey{kindClaim, key}}
 		delete(c.saved, key)
-		if order := c.order(key); needsFile(order) {
-			r.claims, c.saved[key] = order, true
+		if c.needsFile(key) {
+			r.claims, c.saved[key] = c.order(key), true
 		}
 		all = append(all, r)
 	}
@@ -193,7 +231,7 @@ func (c *claims) takeUnsaved() (all []record) {
 // freeFor reports whether the agent may assign a port to a proxy.
 func (c *claims) freeFor(id string, port int) bool {
 	queue := c.queues[proxy.Use{Port: port}.Key()]
-	return len(queue) == 0 || c.holders[queue[0]][0].ID == id
+	return len(queue) == 0 || queue[0].claims[0].ID == id
 }
 
 // updateClaims records the addresses that an instance uses now.
@@ -224,7 +262,8 @@ func (s *state) updateClaims(id string) {
 	}
 	if config == nil && def.Kind == wire.ServiceKindConnectProxy { // until config entries are known, their claims keep their place
 		for _, at := range s.claims.places[id] {
-			if one := s.claims.holders[at][s.claims.indexOf(at, id)]; one.Service == name && one.FromEntry {
+			h := s.claims.holders[at]
+			if one := h.claims[h.indexOf(id)]; one.Service == name && one.FromEntry {
 				all = append(all, one)
 			}
 		}

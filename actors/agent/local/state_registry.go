@@ -23,6 +23,7 @@ type registry struct {
 	view struct {
 		services viewMap[*wire.NodeService]
 		checks   viewMap[*wire.HealthCheck]
+		checksOf viewMap[[]string]
 		runs     viewMap[*wire.CheckType]
 		expires  viewMap[time.Time]
 		tokens   viewMap[string]
@@ -95,6 +96,7 @@ func (r *registry) setCheck(c *check) {
 			r.ofService[c.def.ServiceID] = checks
 		}
 		checks[id], r.foldedChecks[identity.Fold(id)] = true, id
+		r.view.checksOf.change(c.def.ServiceID)
 	}
 	if before.def != c.def {
 		r.view.checks.change(id)
@@ -119,6 +121,7 @@ func (r *registry) removeCheck(id string) {
 	r.view.checks.change(id)
 	r.view.runs.change(id)
 	r.view.expires.change(id)
+	r.view.checksOf.change(c.def.ServiceID)
 	if c.isAlias() {
 		r.view.readers.change(id)
 	}
@@ -160,6 +163,9 @@ func (r *registry) published() *messages.LocalView {
 				return nil, false
 			}
 			return c.def, true
+		}),
+		ChecksOf: r.view.checksOf.next(func(id string) ([]string, bool) {
+			return slices.Sorted(maps.Keys(r.ofService[id])), r.ofService[id] != nil
 		}),
 		Runs: r.view.runs.next(func(id string) (*wire.CheckType, bool) {
 			c := r.checks[id]

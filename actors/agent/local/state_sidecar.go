@@ -56,15 +56,10 @@ func (s *state) sidecarPort(def *wire.NodeService) (int, error) {
 	if ports.first < 1 || ports.last < ports.first {
 		return 0, errNoSidecarPorts
 	}
-	taken := map[int]bool{}
-	for other, svc := range s.services {
-		if port := svc.def.Port; port >= ports.first && port <= ports.last {
-			if other == id {
-				return port, nil
-			}
-			taken[port] = true
-		}
+	if svc := s.services[id]; svc != nil && svc.def.Port >= ports.first && svc.def.Port <= ports.last {
+		return svc.def.Port, nil
 	}
+	taken := map[int]bool{}
 	for _, use := range proxy.Uses(s.node, def, nil) { // the proxy's own claims are not recorded yet
 		taken[use.Port] = true
 	}

@@ -19,3 +19,11 @@ func CPUTime(pid int) time.Duration {
 		new(string), new(int), new(int), new(int), new(int), new(int), new(int), new(int), new(int), new(int), new(int), &user, &system) //nolint:errcheck // on an error, the result is 0
 	return time.Duration(user+system) * 10 * time.Millisecond
 }
+
+// CPUTime returns the CPU time of the agent's latest process, which may have exited.
+func (a *Agent) CPUTime() time.Duration {
+	if a.Ended() {
+		return a.cmd.ProcessState.UserTime() + a.cmd.ProcessState.SystemTime()
+	}
+	return CPUTime(a.Pid())
+}

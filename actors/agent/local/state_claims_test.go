@@ -1,0 +1,65 @@
+package local
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// TestCachedClaimOrder compares the cached order with a rebuilt one after random changes. Earlier orders must stay as they were.
+func TestCachedClaimOrder(t *testing.T) {
+	random, c := rand.New(rand.NewPCG(1, 0)), newClaims()
+	var published, copies [][]proxy.Claim
+	for range 2000 {
+		id := fmt.Sprint(random.IntN(8))
+		var all []proxy.Claim
+		for _, role := range []proxy.Role{proxy.Advertises, proxy.Forwards}[:random.IntN(3)] {
+			all = append(all, proxy.Claim{Use: proxy.Use{Role: role, Port: 80}, ID: id, Service: fmt.Sprint(random.IntN(3)), FromConfig: random.IntN(2) == 0})
+		}
+		c.replace(id, all)
+		got, rebuilt := c.order("80"), c.clone()
+		if want := rebuilt.order("80"); !slices.Equal(got, want) {
+			t.Fatalf("the order is %v, want %v", got, want)
+		}
+		published, copies = append(published, got), append(copies, slices.Clone(got))
+	}
+	if !slices.EqualFunc(published, copies, slices.Equal) {
+		t.Error("a published order has changed")
+	}
+}
+
+// TestManyClaimsAreSavedAfterAPause checks that a short order is saved immediately, and a long one after the pause.
+func TestManyClaimsAreSavedAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, registered := newStage(t), 0
+		savedAfter := func(n int) int {
+			for ; registered < n; registered++ {
+				name := fmt.Sprint("s", registered)
+				must(t, s, &messages.RegisterService{Service: &wire.NodeService{
+					Kind: wire.ServiceKindConnectProxy, ID: name, Service: name, Port: 21000 + registered,
+					Proxy: wire.ConnectProxyConfig{DestinationServiceName: "of-" + name, LocalServicePort: 80},
+				}})
+				synctest.Wait()
+			}
+			synctest.Wait()
+			return len(s.shared.persister.records[recordKey{kindClaim, "80"}].claims)
+		}
+		if got := savedAfter(manyClaims); got != manyClaims {
+			t.Errorf("%d of %d claims are saved", got, manyClaims)
+		}
+		if got := savedAfter(2 * manyClaims); got != manyClaims+1 {
+			t.Errorf("%d claims are saved during the pause", got)
+		}
+		time.Sleep(2 * manyClaims * claimPause)
+		if got := savedAfter(0); got != 2*manyClaims {
+			t.Errorf("%d claims are saved after the pause", got)
+		}
+	})
+}
