@@ -214,7 +214,7 @@ type LocalView struct {
 	// Central is what config entries add to the registrations of proxies and gateways, by service ID.
 	Central map[string]*wire.ServiceConfigResponse
 
-	// Claims holds the services' claims to ports and sockets, oldest first, by proxy.Use.Key.
+	// Claims holds the services' claims to ports and sockets, oldest first, by proxy.Use.Key. It is empty until a proxy is registered.
 	Claims map[string][]proxy.Claim
 
 	// RefusedServices and RefusedChecks say why the ACLs keep services and checks out of the catalog, by

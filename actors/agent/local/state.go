@@ -38,6 +38,7 @@ type state struct {
 	refusals refusals // of the last sync
 	exposed  exposures
 	claims   claims
+	hadProxy bool // a proxy or gateway has been registered; only they read the view's claims, which each change copies
 }
 
 // rules say what may be registered here.
@@ -289,6 +290,7 @@ func (s *state) applyService(r record) {
 		return
 	}
 	delete(s.deregistered, r.recordKey)
+	s.hadProxy = s.hadProxy || r.service.Kind != wire.ServiceKindTypical
 	next := &service{def: r.service, token: r.token, fromConfig: r.fromConfig, ownTags: r.service.Tags, tagsDue: true, unwritten: true}
 	if before != nil && !r.setsTags && slices.Equal(before.ownTags, next.ownTags) {
 		next.tagsDue = before.tagsDue
@@ -502,10 +504,12 @@ func (s *state) view() *messages.LocalView {
 		checks := s.exposed.checks[id]
 		return checks, checks != nil
 	})
-	v.Claims = s.claims.view.next(func(key string) ([]proxy.Claim, bool) {
-		order := s.claims.order(key)
-		return order, len(order) > 0
-	})
+	if s.hadProxy {
+		v.Claims = s.claims.view.next(func(key string) ([]proxy.Claim, bool) {
+			order := s.claims.order(key)
+			return order, len(order) > 0
+		})
+	}
 	v.RefusedServices, v.RefusedChecks = s.refusals.byID()
 	return v
 }
