@@ -1,13 +1,17 @@
 package messages
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // The errors with which an actor refuses a request. The requester finds them in a
 // Result or in the Err field of an answer.
 var (
 	// ErrUnavailable is returned when the actor that should answer is not running: it
 	// has not started yet, is restarting, or has stopped.
-	ErrUnavailable = errors.New("an actor of this agent is not running; try again in a moment")
+	ErrUnavailable = wire.NewError("an actor of this agent is not running; try again in a moment")
 
 	// ErrCrashed is returned when the actor failed while it handled the request.
 	// Whether the request took effect is unknown.
@@ -15,11 +19,11 @@ var (
 
 	// ErrNoLeader is returned when a request needs the leader and none is known.
 	// Clients match the text.
-	ErrNoLeader = errors.New("No cluster leader")
+	ErrNoLeader = wire.ErrNoLeader
 
 	// ErrNotLeader is returned when a follower receives a request that only the
 	// leader can carry out. The sender forwards the request to the leader.
-	ErrNotLeader = errors.New("node is not the leader")
+	ErrNotLeader = wire.NewError("node is not the leader")
 
 	// ErrLeadershipLost is returned when the server loses leadership while it commits
 	// a write. Whether the write took effect is unknown.
@@ -27,15 +31,15 @@ var (
 
 	// ErrOverloaded is returned when an actor has too many requests in flight. The
 	// request had no effect.
-	ErrOverloaded = errors.New("too many requests in flight; try again")
+	ErrOverloaded = wire.NewError("too many requests in flight; try again")
 
 	// ErrManagedKeys is the reply to ChangeKeyring on an agent that gets its gossip keys from the servers.
-	ErrManagedKeys = errors.New("the servers manage the gossip keys; " +
+	ErrManagedKeys = wire.NewError("the servers manage the gossip keys; " +
 		"check them with `consul credentials list`, and replace them with `consul credentials rotate-gossip-key`")
 
 	// ErrLeaving is returned when the agent is leaving or stopping and accepts no new
 	// requests.
-	ErrLeaving = errors.New("the agent is leaving")
+	ErrLeaving = wire.NewError("the agent is leaving")
 
 	// ErrRemovedLater is returned when a leader that runs Consul does not let this server
 	// remove itself from the peer set. It removes every server that leaves the pool.

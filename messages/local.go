@@ -2,6 +2,7 @@ package messages
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -21,7 +22,7 @@ var (
 	// check, and the configuration does not allow it.
 	ErrLocalScriptsDisabled = errors.New("Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true, and restart it")
 	// ErrCheckFileDenied is returned when a client registers a check with TLS files that it may not use.
-	ErrCheckFileDenied = errors.New("Permission denied: a check registered through the HTTP API cannot use these TLS files")
+	ErrCheckFileDenied = fmt.Errorf("%w: a check registered through the HTTP API cannot use these TLS files", wire.ErrPermissionDenied)
 	// ErrInvalidUpdate is returned when UpdateService would produce an invalid service.
 	ErrInvalidUpdate = errors.New("Invalid service update")
 	// ErrUnknownService is returned when no service has the given ID.

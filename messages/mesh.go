@@ -51,6 +51,8 @@ type ProxyUpdate struct {
 	Snapshot *proxy.Snapshot
 	// Unknown lists what the snapshot lacks and why, for operators. A later update may fill it in.
 	Unknown []string
+	// Denied is the error for a permission that the token lacks, if that is among the reasons in Unknown.
+	Denied string
 	// Partial is true if the snapshot may be incomplete. The proxy then keeps any other clusters that it has.
 	Partial bool
 	// Err is the reason why the subscription has ended. The requester must subscribe again.
@@ -83,6 +85,7 @@ type ProxyStream struct {
 	Described    time.Time  // when the configuration last changed; zero if there is none yet
 	Unknown      []string   // what the configuration lacks, and why
 	Problem      string     // the settings that cannot be applied, if any
+	Disabled     []string   `json:"-"` // the parts of Problem that make the proxy reject traffic
 	LastRefusal  *ProxyNACK // the last NACK; nil if there was none
 	Refusing     bool       // the proxy has not yet accepted a replacement for what it NACKed
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -107,7 +106,7 @@ func (b *builder) removeSelf(ctx context.Context) error {
 	args := &wire.RaftRemovePeerRequest{Datacenter: b.cfg.Node.Datacenter, ID: b.cfg.Node.ID}
 	args.SetTokenSecret(b.resolver.AgentSecret())
 	err := b.pool.Call(ctx, s.LeaderAddr, dispatch.RaftRemovePeerByID.Name(), args, &struct{}{})
-	if err != nil && strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) {
+	if errors.Is(err, wire.ErrPermissionDenied) {
 		return messages.ErrRemovedLater
 	}
 	return err

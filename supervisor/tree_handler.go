@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -16,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/handler"
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func (b *builder) handler() actor.Producer {
@@ -51,7 +51,7 @@ func (p patient) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if strings.TrimSpace(string(text)) == messages.ErrLeaving.Error() {
+	if errors.Is(wire.RemoteError(text), messages.ErrLeaving) {
 		select {
 		case <-r.Context().Done():
 			return nil, r.Context().Err()

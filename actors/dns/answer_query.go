@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -72,7 +73,7 @@ func queryTTL(q *query, found *wire.PreparedQueryExecuteResponse) uint32 {
 // isNotFound reports whether an error says that a query or a datacenter does not exist.
 // Errors of other servers arrive as texts, so the texts are compared.
 func isNotFound(err error) bool {
-	return strings.Contains(err.Error(), endpoint.ErrQueryNotFound.Error()) || strings.Contains(err.Error(), wire.ErrNoDCPath.Error())
+	return errors.Is(err, endpoint.ErrQueryNotFound) || errors.Is(err, wire.ErrNoDCPath)
 }
 
 func forOneClient(r *response) *response {

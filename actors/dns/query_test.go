@@ -41,7 +41,7 @@ func TestPreparedQuery(t *testing.T) {
 			found := &wire.PreparedQueryExecuteResponse{Service: "Web", Datacenter: "dc1"}
 			switch args.QueryIDOrName {
 			case "missing", "away", "_tcp", "way":
-				return nil, errors.New("rpc error: Query not found")
+				return nil, wire.RemoteError("rpc error making call: Query not found")
 			case "broken":
 				return nil, errors.New("out of order")
 			case "far.away":

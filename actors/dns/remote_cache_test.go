@@ -116,7 +116,7 @@ func TestRemoteCacheNotFound(t *testing.T) {
 		servers, handler := newFakeServers(t, nil)
 		var codes []int
 		for _, respond := range []func(context.Context) error{
-			func(context.Context) error { return nil }, func(context.Context) error { return errors.New("rpc error: Query not found") }, unreachable,
+			func(context.Context) error { return nil }, func(context.Context) error { return wire.RemoteError("rpc error making call: Query not found") }, unreachable,
 		} {
 			servers.respond = respond
 			w := &replyWriter{}

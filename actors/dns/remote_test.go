@@ -2,7 +2,6 @@ package dns
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -208,7 +207,7 @@ func TestRemoteSilent(t *testing.T) {
 				t.Errorf("%s after %v, want SERVFAIL after 3s", got, time.Since(began))
 			}
 		}
-		far.err = errors.New("Remote DC has no server currently reachable: far (10.2.0.1:8300): connection refused")
+		far.err = wire.RemoteError("Remote DC has no server currently reachable: far (10.2.0.1:8300): connection refused")
 		close(far.release)
 		summarize(t, h, "far.node.dc2.consul.", dns.TypeA)
 		far.err = nil

@@ -1,9 +1,9 @@
 package http
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -108,7 +108,7 @@ func (c aclChange[A, R]) handle(r *request) (*answer, error) {
 	}
 	err := r.access().Invoke(r.Context(), c.method, any(args).(wire.Request), reply)
 	switch {
-	case err != nil && c.object != "" && strings.Contains(err.Error(), "does not exist: "+wire.ErrACLNotFound.Error()):
+	case c.object != "" && errors.Is(err, endpoint.ErrNoSuchObject):
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("Cannot find %s to delete", c.object))
 	case err != nil:
 		return nil, err

@@ -1,8 +1,8 @@
 package http
 
 import (
+	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -32,7 +32,7 @@ func aclBootstrap(r *request) (*answer, error) {
 	token := new(wire.ACLToken)
 	err := dispatch.Do(r.Context(), r.access(), dispatch.ACLBootstrap, args, token)
 	switch {
-	case err != nil && strings.Contains(err.Error(), state.ErrBootstrapNotAllowed.Error()):
+	case errors.Is(err, state.ErrBootstrapNotAllowed):
 		return nil, newError(http.StatusForbidden, wire.ErrPermissionDenied.Error()+": "+err.Error())
 	case err != nil:
 		return nil, err

@@ -1,8 +1,8 @@
 package http
 
 import (
+	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -46,9 +46,9 @@ func withOIDCErrors(next handler) handler {
 			return response, nil
 		}
 		switch text := err.Error(); {
-		case strings.Contains(text, wire.ErrOIDCRejected.Error()):
+		case errors.Is(err, wire.ErrOIDCRejected):
 			err = newError(http.StatusBadRequest, text)
-		case strings.Contains(text, wire.ErrOIDCUnavailable.Error()):
+		case errors.Is(err, wire.ErrOIDCUnavailable):
 			err = newError(http.StatusBadGateway, text)
 		case wire.IsUnknownMethod(err):
 			err = newError(http.StatusNotImplemented, "A server does not support OIDC logins; upgrade all servers of the datacenter: "+text)

@@ -233,7 +233,7 @@ func (s *testAgent) clientInvoker() *dispatch.Invoker {
 			switch r := reply.(type) {
 			case *string:
 				if args.RequestDatacenter() != "dc1" {
-					return errors.New("rpc error making call: No path to datacenter")
+					return wire.RemoteError("rpc error making call: No path to datacenter")
 				}
 				*r = "127.0.0.1:8300"
 			case *[]string:

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
@@ -70,10 +69,8 @@ var connectRotate = requireConnect(func(r *request) (*answer, error) {
 		},
 		show: func(*request, *struct{}) (*answer, error) { return &answer{}, nil },
 	}.handle(r)
-	if err != nil {
-		if at := strings.Index(err.Error(), rotation.ErrRejected.Error()); at >= 0 {
-			return nil, newError(http.StatusConflict, err.Error()[at:])
-		}
+	if text := wire.TextFrom(err, rotation.ErrRejected); text != "" {
+		return nil, newError(http.StatusConflict, text)
 	}
 	return ans, err
 })

@@ -2,7 +2,6 @@ package http
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -37,7 +36,7 @@ func TestCredentialsRoutes(t *testing.T) {
 		{create, `{"Uses":1}`, nil, 400, "unknown field", ""},
 		{create, "", credentialrpc.Rejectf("the reason"), 400, "the reason", "JoinToken.Create"},
 		{create, "", credentialrpc.ErrNotSecure, 409, "-secure", "JoinToken.Create"},
-		{create, "", errors.New("rpc: can't find service JoinToken.Create"), 501, "upgrade all servers", "JoinToken.Create"},
+		{create, "", wire.RemoteError("rpc: can't find service JoinToken.Create"), 501, "upgrade all servers", "JoinToken.Create"},
 		{"DELETE /v1/join-token/n4kq7xw2bdfe", "", nil, 200, "", "ID:n4kq7xw2bdfe"},
 		{"DELETE /v1/join-token/consul-join-1.x", "", nil, 400, "not the token itself", ""},
 		{rotate, `{"CA":true,"Skip":["a"]}`, nil, 200, "", "{CA:true GossipKey:false} Skip:[a]"},
@@ -52,7 +51,7 @@ func TestCredentialsRoutes(t *testing.T) {
 			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: &routes,
 			Call: func(_ context.Context, _, method string, args wire.Request, _ any) error {
 				if sent = fmt.Sprintf("%s %+v", method, args); tt.fails != nil {
-					return errors.New(tt.fails.Error())
+					return wire.RemoteError(tt.fails.Error())
 				}
 				return nil
 			},

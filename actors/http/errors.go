@@ -87,19 +87,19 @@ func asHTTPError(err error) *httpError {
 	switch {
 	case errors.Is(err, messages.ErrInvalidUpdate):
 		e.status = http.StatusBadRequest
-	case strings.Contains(e.text, "Permission denied"), strings.Contains(e.text, "ACL not found"):
+	case wire.IsDenied(err):
 		e.status = http.StatusForbidden
-	case quota.Rejection(e.text) != "":
+	case quota.Rejection(err) != "":
 		e.status = http.StatusRequestEntityTooLarge
-	case strings.Contains(e.text, wire.ErrACLDisabled.Error()):
+	case errors.Is(err, wire.ErrACLDisabled):
 		e.status = http.StatusUnauthorized
-	case strings.Contains(e.text, wire.ErrRPCRateExceeded.Error()), strings.Contains(e.text, wire.ErrRetryElsewhere.Error()):
+	case errors.Is(err, wire.ErrRPCRateExceeded), errors.Is(err, wire.ErrRetryElsewhere):
 		e.status, e.retry = http.StatusTooManyRequests, true
-	case strings.Contains(e.text, wire.ErrRetryLater.Error()):
+	case errors.Is(err, wire.ErrRetryLater):
 		e.status, e.retry = http.StatusServiceUnavailable, true
-	case strings.Contains(e.text, endpoint.OlderServerMark), credentialrpc.IsRejected(err):
+	case errors.Is(err, endpoint.ErrOlderServer), credentialrpc.IsRejected(err):
 		e.status = http.StatusBadRequest
-	case strings.Contains(e.text, credentialrpc.ErrNotSecure.Error()):
+	case errors.Is(err, credentialrpc.ErrNotSecure):
 		e.status = http.StatusConflict
 	case errors.Is(err, messages.ErrUnknownService), errors.Is(err, messages.ErrUnknownCheck):
 		e.status = http.StatusNotFound
@@ -114,7 +114,7 @@ func asHTTPError(err error) *httpError {
 // respondError answers with an error, and logs it.
 func (a *api) respondError(w *writer, r *request, err error) {
 	e := asHTTPError(err)
-	if e.isRejection() {
+	if e.status == http.StatusTooManyRequests || errors.Is(err, wire.ErrRetryLater) { // a rate or concurrency limit
 		r.share.Reject()
 	}
 	if e.limit != "" {

@@ -2,14 +2,15 @@ package http
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // registerLocalService registers a service at this agent, and reports whether the catalog has accepted it.
@@ -35,7 +36,7 @@ func (r *request) registerLocalService(msg *messages.RegisterService) (*answer, 
 		}
 		reason := after.RefusedServices[id]
 		for _, c := range one.Checks {
-			reason = cmp.Or(reason, quota.Rejection(after.RefusedChecks[c.Check.CheckID]))
+			reason = cmp.Or(reason, quota.Rejection(wire.RemoteError(after.RefusedChecks[c.Check.CheckID])))
 		}
 		if err := r.reportRejection("service", id, reason, undo); err != nil {
 			return nil, err
@@ -70,14 +71,14 @@ func (r *request) registerLocalCheck(msg *messages.RegisterCheck) (*answer, erro
 // resolve themselves, for example when a token has been replicated.
 func (r *request) reportRejection(kind, id, reason string, undo ask.Request[messages.Unit]) error {
 	var status int
-	switch {
+	switch err := wire.RemoteError(reason); {
 	case reason == "":
 		return nil
-	case quota.Rejection(reason) != "":
+	case quota.Rejection(err) != "":
 		status = http.StatusRequestEntityTooLarge
-	case strings.Contains(reason, endpoint.ClaimDeniedMark):
+	case errors.Is(err, endpoint.ErrClaimDenied):
 		status = http.StatusForbidden
-	case strings.HasSuffix(reason, endpoint.IDTakenMark):
+	case errors.Is(err, endpoint.ErrIDTaken):
 		status, undo = http.StatusConflict, nil // the agent's registration is the rightful owner
 		reason += "; give the agent's token node:write so that it can remove that entry, or choose a different ID"
 	default:

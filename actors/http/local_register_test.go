@@ -11,7 +11,7 @@ import (
 )
 
 func TestRegistrationThatServersReject(t *testing.T) {
-	const claim = "Permission denied: the kind" + endpoint.ClaimDeniedMark
+	const claim = "Permission denied: the token lacks permission 'mesh:write': the kind affects other services and needs this permission, because "
 	for name, tt := range map[string]struct {
 		id, reason   string
 		status       int
@@ -21,7 +21,7 @@ func TestRegistrationThatServersReject(t *testing.T) {
 		"a sidecar's claim": {"web-sidecar-proxy", claim, http.StatusForbidden, false, false},
 		"an update":         {"web", claim, http.StatusForbidden, true, true},
 		"a quota":           {"web", quota.ErrExceeded.Error(), http.StatusRequestEntityTooLarge, false, false},
-		"a taken ID":        {"web", endpoint.IDTaken("service", "web"), http.StatusConflict, false, true},
+		"a taken ID":        {"web", endpoint.IDTaken("service", "web").Error(), http.StatusConflict, false, true},
 		"an unknown token":  {"web", wire.ErrACLNotFound.Error(), http.StatusOK, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,11 +1,12 @@
 package http
 
 import (
+	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -25,7 +26,7 @@ func catalogMaintenance(r *request) (*answer, error) {
 		}
 	}
 	err = dispatch.Do(r.Context(), r.access(), dispatch.Maintenance, args, new(struct{}))
-	if err != nil && (strings.Contains(err.Error(), "Unknown node") || strings.Contains(err.Error(), "Unknown service ID")) { // an error of another server is only text
+	if errors.Is(err, dispatch.ErrUnknownNode) || errors.Is(err, endpoint.ErrUnknownService) {
 		err = newError(http.StatusNotFound, err.Error())
 	}
 	return emptyAnswer, err

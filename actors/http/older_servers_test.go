@@ -2,7 +2,6 @@ package http
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -52,7 +51,7 @@ func TestIntentionsWithIDsAtOtherServers(t *testing.T) {
 			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: &routes,
 			Call: func(_ context.Context, _, method string, _ wire.Request, reply any) error {
 				if last = method; method == tt.lacks {
-					return errors.New("rpc: can't find method " + method)
+					return wire.RemoteError("rpc: can't find method " + method)
 				}
 				if written, ok := reply.(*bool); ok {
 					*written = true

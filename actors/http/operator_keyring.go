@@ -1,6 +1,7 @@
 package http
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -73,7 +74,9 @@ func askPools(r *request, args *wire.KeyringRequest) ([]*wire.KeyringResponse, e
 	if err := dispatch.Do(r.Context(), r.access(), dispatch.KeyringOperation, args, &reply); err != nil {
 		return nil, err
 	}
-	isUnmanaged := func(pool *wire.KeyringResponse) bool { return pool.Error != messages.ErrManagedKeys.Error() }
+	isUnmanaged := func(pool *wire.KeyringResponse) bool {
+		return !errors.Is(wire.RemoteError(pool.Error), messages.ErrManagedKeys)
+	}
 	if len(reply.Responses) > 0 && !slices.ContainsFunc(reply.Responses, isUnmanaged) {
 		return nil, newError(http.StatusBadRequest, messages.ErrManagedKeys.Error())
 	}

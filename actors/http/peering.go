@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -125,7 +124,7 @@ func peeringEstablish(r *request) (*answer, error) {
 	switch err := dispatch.Do(r.Context(), r.access(), dispatch.PeeringEstablish, args, new(struct{})); {
 	case err == nil:
 		return jsonAnswer(struct{}{}), nil
-	case strings.Contains(err.Error(), endpoint.ErrTokenUsed.Error()):
+	case errors.Is(err, endpoint.ErrTokenUsed):
 		return nil, newError(http.StatusForbidden, err.Error())
 	default:
 		return nil, err

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -73,7 +74,7 @@ func queryRead(r *request) (*answer, error) {
 		r.pathSuffix, handle = name, queryExplain
 	}
 	ans, err := handle(r)
-	if err != nil && strings.Contains(err.Error(), endpoint.ErrQueryNotFound.Error()) { // an error from another server is only a text
+	if errors.Is(err, endpoint.ErrQueryNotFound) {
 		return &answer{status: http.StatusNotFound, text: endpoint.ErrQueryNotFound.Error(), meta: &wire.QueryMeta{}}, nil
 	}
 	return ans, err

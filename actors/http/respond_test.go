@@ -135,7 +135,7 @@ func TestAsHTTPError(t *testing.T) {
 		{errors.New("anything"), 500, false},
 		{messages.ErrNoLeader, 500, false},
 		{fmt.Errorf("rpc: %w", wire.ErrPermissionDenied), 403, false},
-		{errors.New("rpc error making call: ACL not found"), 403, false},
+		{wire.RemoteError("rpc error making call: ACL not found"), 403, false},
 		{fmt.Errorf("raft: %w", messages.ErrOverloaded), 429, true},
 		{messages.ErrUnavailable, 503, true},
 		{messages.ErrLeaving, 503, true},

@@ -1,8 +1,8 @@
 package http
 
 import (
+	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -87,7 +87,7 @@ func (r *request) mayThere(right acl.Right) error {
 	var decided []wire.ACLAuthorizationResponse
 	err := r.access().Invoke(r.Context(), &endpoint.ACLAuthorize, args, &decided)
 	switch {
-	case err != nil && strings.Contains(err.Error(), wire.ErrACLDisabled.Error()):
+	case errors.Is(err, wire.ErrACLDisabled):
 		return nil
 	case err != nil:
 		return err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // urgentPaths lists the path prefixes of session renewals, health updates, and what an operator needs during an overload.
@@ -64,9 +63,4 @@ func (r *request) takeWriteSlot() bool {
 // reject reports that a limit on load has rejected the request, and returns the response.
 func (r *request) reject(limit string, err error) *httpError {
 	return &httpError{status: http.StatusTooManyRequests, text: r.api.limits.Reject(limit, r.share.Caller(), err).Error(), retry: true}
-}
-
-// isRejection reports whether a rate or concurrency limit has caused the error.
-func (e *httpError) isRejection() bool {
-	return e.status == http.StatusTooManyRequests || strings.Contains(e.text, wire.ErrRetryLater.Error())
 }

@@ -2,9 +2,9 @@ package serverrpc
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
-	"strings"
 	"sync"
 	"time"
 
@@ -148,7 +148,7 @@ func newUnknownTokens(log *zap.Logger) *limits.UnknownTokens {
 // noteToken counts a request that has failed because its token does not exist. It refuses no further ones: an
 // agent has many clients, and slows down those with such tokens itself.
 func (s *server) noteToken(nc net.Conn, args wire.Request, err error) {
-	if err != nil && args.TokenSecret() != "" && strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) && callerOf(s.cfg, args).TokenUnknown() {
+	if err != nil && args.TokenSecret() != "" && errors.Is(err, wire.ErrACLNotFound) && callerOf(s.cfg, args).TokenUnknown() {
 		s.tokens.Refused(clientAddr(nc))
 	}
 }

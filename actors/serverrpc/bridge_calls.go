@@ -150,7 +150,7 @@ func (s *callStream) receive(next *call) error {
 	metric.RPCRequest.Add(1)
 	m, ok := s.srv.methods[req.ServiceMethod]
 	if !ok || s.client.unverified && !wire.IsUnverified(m.name) {
-		return s.refuse(req, fmt.Errorf("rpc: can't find method %s", req.ServiceMethod))
+		return s.refuse(req, fmt.Errorf("%w method %s", wire.ErrUnknownMethod, req.ServiceMethod))
 	}
 	if why := s.client.notServer; m.serversOnly && why != nil {
 		s.srv.refuseInsecure(s.nc, "rejected a request that only servers may send", zap.String("method", m.name), zap.Error(why))

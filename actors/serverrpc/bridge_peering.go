@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -52,7 +51,7 @@ func (s *server) servePeeringCall(r *http.Request, message []byte, resp *callRes
 		return errors.Join(resp.send(answer), resp.flush())
 	case ctx.Err() != nil:
 		return messages.ErrLeaving
-	case strings.Contains(err.Error(), endpoint.ErrPeeringSecret.Error()), strings.Contains(err.Error(), endpoint.ErrTokenUsed.Error()):
+	case errors.Is(err, endpoint.ErrPeeringSecret), errors.Is(err, endpoint.ErrTokenUsed):
 		return &status{codePermissionDenied, err.Error()}
 	case dispatch.LacksPeering(err): // another server can forward it
 		return &status{codeUnavailable, err.Error()}

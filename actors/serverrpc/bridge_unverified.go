@@ -2,9 +2,9 @@ package serverrpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -44,12 +44,16 @@ func (s *server) serveUnverified(ctx context.Context, nc net.Conn, client *clien
 // errTryNextServer begins the error of a server that is still starting. Agents match both parts.
 var errTryNextServer = fmt.Errorf("%w: %w", wire.ErrNoLeader, messages.ErrNotLeader)
 
-// withoutDiagnosis removes the explanation of an outage, which lists servers and their problems. A forwarded error is only text.
+// withoutDiagnosis removes the explanation of an outage, which lists servers and their problems.
 func withoutDiagnosis(err error) error {
-	for _, outage := range []error{wire.ErrDCNotAvailable, errTryNextServer, wire.ErrNoLeader} {
-		if err != nil && strings.Contains(err.Error(), outage.Error()) {
-			return outage
-		}
+	switch {
+	case errors.Is(err, wire.ErrDCNotAvailable):
+		return wire.ErrDCNotAvailable
+	case !errors.Is(err, wire.ErrNoLeader):
+		return err
+	case errors.Is(err, messages.ErrNotLeader):
+		return errTryNextServer
+	default:
+		return wire.ErrNoLeader
 	}
-	return err
 }

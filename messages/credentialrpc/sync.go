@@ -5,7 +5,6 @@ package credentialrpc
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -13,20 +12,18 @@ import (
 )
 
 // ErrRejected marks a request that will fail again unless an operator acts.
-var ErrRejected = errors.New("Request rejected")
+var ErrRejected = wire.NewError("Request rejected")
 
 // ErrNotSecure is the response of a leader that does not manage credentials.
-var ErrNotSecure = errors.New("the leader was not started with -secure or a join token; see the hardening guide")
+var ErrNotSecure = wire.NewError("the leader was not started with -secure or a join token; see the hardening guide")
 
 // Rejectf returns an ErrRejected with a reason.
 func Rejectf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRejected, fmt.Sprintf(format, args...))
 }
 
-// IsRejected recognizes ErrRejected, also after RPC has reduced it to its text.
-func IsRejected(err error) bool {
-	return err != nil && strings.Contains(err.Error(), ErrRejected.Error()+": ")
-}
+// IsRejected reports whether err is an ErrRejected.
+func IsRejected(err error) bool { return errors.Is(err, ErrRejected) }
 
 // SyncRequest enrolls an agent, or fetches its current credentials. Repeating it is harmless.
 type SyncRequest struct {

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -10,8 +9,8 @@ import (
 
 // The errors of an OIDC login begin with these texts, which determine the HTTP status.
 var (
-	ErrOIDCRejected    = errors.New("OIDC login rejected")
-	ErrOIDCUnavailable = errors.New("OIDC provider unavailable")
+	ErrOIDCRejected    = NewError("OIDC login rejected")
+	ErrOIDCUnavailable = NewError("OIDC provider unavailable")
 )
 
 const (

@@ -21,7 +21,7 @@ type ConfigEntry = api.ConfigEntry
 func NewConfigEntry(kind, name string) (ConfigEntry, error) {
 	switch {
 	case UnknownToConsul(kind):
-		return nil, fmt.Errorf("invalid config entry kind: %s", kind)
+		return nil, fmt.Errorf("%w: %s", ErrUnknownKind, kind)
 	case kind == BoundAPIGateway:
 		return NewOpaqueConfigEntry(map[string]any{"Kind": kind, "Name": name})
 	}

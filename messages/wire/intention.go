@@ -68,7 +68,7 @@ var (
 	// ErrIntentionNotFound is returned when no intention has the given ID.
 	ErrIntentionNotFound = errors.New("Intention not found")
 	// ErrIntentionPeer is returned for the source of a cluster peer where only our own services can be given.
-	ErrIntentionPeer = errors.New("SourcePeer field is not supported on this endpoint. Use config entries instead")
+	ErrIntentionPeer = NewError("SourcePeer field is not supported on this endpoint. Use config entries instead")
 )
 
 // Intentions returns the intentions in config entries, sorted by precedence, the

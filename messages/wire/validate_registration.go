@@ -19,7 +19,7 @@ var (
 	// ErrPeerName rejects a write to the catalog of a peer, which only the peering stream may change.
 	ErrPeerName = errors.New("cannot register requests with PeerName in them")
 	// ErrServiceMeta is wrapped by the error for invalid metadata.
-	ErrServiceMeta = errors.New("Invalid Service Meta")
+	ErrServiceMeta = NewError("Invalid Service Meta")
 
 	errServiceName    = errors.New("Must provide service name (Service.Service) when service ID is provided")
 	errServiceAddress = errors.New("Invalid service address")

@@ -61,7 +61,7 @@ func TestAutoFailureConditions(t *testing.T) {
 	}{
 		{autoFailure{}, valid, ""},
 		{autoFailure{err: broken, since: now}, nil, ""},
-		{autoFailure{err: wire.ErrNoLeader}, nil, ""},
+		{autoFailure{err: wire.RemoteError("No cluster leader")}, nil, ""},
 		{autoFailure{err: broken}, expired, "no-certificate"},
 		{autoFailure{err: broken}, valid, "certificate-renewal-failing"},
 		{autoFailure{err: wire.ErrPermissionDenied, usedJWT: true}, nil, "no-certificate"},

@@ -2,8 +2,8 @@ package certs
 
 import (
 	"bytes"
+	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
@@ -88,7 +88,7 @@ func (f autoFailure) conditions(current *autoCert, now time.Time) []statusrpc.Co
 		return []statusrpc.Condition{symptom}
 	case !f.hadToken:
 		token.Cause, token.Detail = condition.AgentTokenMissing, token.Detail+"is not set"
-	case strings.Contains(f.err.Error(), wire.ErrACLNotFound.Error()):
+	case errors.Is(f.err, wire.ErrACLNotFound):
 		token.Detail += "does not exist or has expired"
 	default:
 		token.Detail += "lacks node:write on this node"
@@ -99,7 +99,8 @@ func (f autoFailure) conditions(current *autoCert, now time.Time) []statusrpc.Co
 
 // leaderless reports whether a server has responded that it has no leader, which is not this agent's problem.
 func (f autoFailure) leaderless() bool {
-	return strings.HasSuffix(f.err.Error(), wire.ErrNoLeader.Error())
+	response, ok := errors.AsType[wire.RemoteError](f.err)
+	return ok && errors.Is(response, wire.ErrNoLeader)
 }
 
 // conditions reports the service certificates whose renewal has recently failed.

@@ -3,8 +3,6 @@ package local
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -99,7 +97,7 @@ func (c *catalogWriter) reportUnwritten(ctx context.Context, reports []*write, d
 			continue
 		}
 		err := c.write(ctx, w)
-		if done = append(done, outcome{w, err}); err != nil && !overQuota(err) && !strings.HasSuffix(err.Error(), endpoint.IDTakenMark) {
+		if done = append(done, outcome{w, err}); err != nil && !overQuota(err) && !errors.Is(err, endpoint.ErrIDTaken) {
 			break // the others would fail too
 		}
 	}
@@ -145,7 +143,7 @@ func (c *catalogWriter) write(ctx context.Context, w *write) error {
 	}
 	w.deregister.Token = c.tokenOf(w.deregister.Token, w.fromConfig)
 	err := c.deregister(ctx, w.deregister)
-	if err != nil && strings.HasSuffix(err.Error(), fmt.Sprintf("Unknown %s ID '%s'", w.removes.kind, w.removes.id)) {
+	if errors.Is(err, endpoint.ErrUnknownService) || errors.Is(err, endpoint.ErrUnknownCheck) {
 		return nil // the response to a token without node:write if the catalog does not have the ID
 	}
 	return err
@@ -165,7 +163,7 @@ func (c *catalogWriter) registerAsOwner(ctx context.Context, r *wire.RegisterReq
 	err := c.register(ctx, r)
 	evict := func(k kind, id string, entry wire.DeregisterRequest) {
 		entry.Datacenter, entry.Node = r.Datacenter, r.Node
-		if err != nil && strings.HasSuffix(err.Error(), endpoint.IDTaken(string(k), id)) && c.deregister(ctx, &entry) == nil {
+		if endpoint.IsIDTaken(err, string(k), id) && c.deregister(ctx, &entry) == nil {
 			err = c.register(ctx, r)
 		}
 	}

@@ -3,7 +3,6 @@ package local
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -264,7 +263,7 @@ func TestDeniedChangeKeepsHealthCurrent(t *testing.T) {
 			register := c.Register
 			c.Register = func(ctx context.Context, r *wire.RegisterRequest) error {
 				if r.Service != nil && r.Service.Port == 1 {
-					return fmt.Errorf("%w: token lacks permission 'mesh:write'", wire.ErrPermissionDenied)
+					return wire.RemoteError("Permission denied: token lacks permission 'mesh:write'")
 				}
 				return register(ctx, r)
 			}

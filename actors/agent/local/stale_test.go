@@ -149,7 +149,7 @@ func TestConditions(t *testing.T) {
 		must(t, s, &messages.ReplaceDefinitions{})
 		o.want(t)
 		for cause, err := range map[statusrpc.Cause]error{
-			condition.ServiceTokenRejected: wire.ErrPermissionDenied, condition.RegistrationRejected: errors.New("failed inserting node: reserved"),
+			condition.ServiceTokenRejected: wire.ErrPermissionDenied, condition.RegistrationRejected: wire.RemoteError("failed inserting node: reserved"),
 		} {
 			s.setWriteError(func(string) error { return err })
 			must(t, s, web(string(cause)))

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	store "github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -43,16 +43,15 @@ func (s *state) rejection(o outcome) (c statusrpc.Condition, ok bool) {
 	case len(w.checks) > 0:
 		c.Service = s.identityOf(w.checks[0].def.ServiceID)
 	}
-	switch text := o.err.Error(); {
+	switch {
 	case overQuota(o.err) || needsMeshWrite(o.err):
 		return c, true
 	case wire.IsDenied(o.err):
 		c.Cause = tokenCause(c.Service)
 		return c, w.service != nil || len(w.checks) > 0
-	default: // an error from a server is only text
-		i := max(strings.Index(text, "failed inserting"), strings.Index(text, "Invalid Service Meta"))
-		c.Detail = text[max(i, 0):]
-		return c, i >= 0
+	default:
+		c.Detail = wire.TextFrom(o.err, wire.ErrServiceMeta, store.ErrInsert)
+		return c, c.Detail != ""
 	}
 }
 

@@ -1,7 +1,7 @@
 package local
 
 import (
-	"strings"
+	"errors"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -10,12 +10,10 @@ import (
 )
 
 // overQuota reports whether the servers have rejected a write because of a quota or a size limit.
-func overQuota(err error) bool { return quota.Rejection(err.Error()) != "" }
+func overQuota(err error) bool { return quota.Rejection(err) != "" }
 
 // needsMeshWrite reports whether the servers have denied a write only because of a setting that affects other services.
-func needsMeshWrite(err error) bool {
-	return wire.IsDenied(err) && strings.Contains(err.Error(), "'mesh:write'")
-}
+func needsMeshWrite(err error) bool { return errors.Is(err, endpoint.ErrLacksMeshWrite) }
 
 // planFallbacks adds the writes that keep an instance's health current if the servers reject its new definition for those reasons.
 func (s *state) planFallbacks(w *write, inCatalog map[string]*wire.HealthCheck, at time.Time) {

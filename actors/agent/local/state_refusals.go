@@ -1,8 +1,9 @@
 package local
 
 import (
+	"cmp"
+	"errors"
 	"maps"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/quota"
@@ -56,14 +57,10 @@ var tokenGone = "the token that it was registered with does not exist: " + wire.
 // refusalReason returns the error of the server in the words of the operator. Such an error names the
 // accessor of the token, and never its secret.
 func refusalReason(err error) string {
-	if overQuota(err) {
-		return quota.Rejection(err.Error())
-	}
-	if strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) {
+	if errors.Is(err, wire.ErrACLNotFound) {
 		return tokenGone
 	}
-	_, reason, _ := strings.Cut(err.Error(), wire.ErrPermissionDenied.Error())
-	return wire.ErrPermissionDenied.Error() + reason
+	return cmp.Or(quota.Rejection(err), wire.TextFrom(err, wire.ErrPermissionDenied))
 }
 
 // byID returns the reasons by the IDs of services and of checks, for the view.

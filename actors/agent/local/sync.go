@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -212,7 +211,7 @@ const tokensCreated = 2
 // started knows no server until it has joined one, and the first leader of a cluster
 // creates the tokens a moment after its election; neither is an error.
 func (a *localActor) logSyncFailure(err error) {
-	unknownToken := strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) // an error from another server is only text
+	unknownToken := errors.Is(err, wire.ErrACLNotFound)
 	switch {
 	case unknownToken && !a.serverFound && a.failures < tokensCreated:
 		a.log.Debug("the servers do not know this agent's token yet", zap.Error(err))

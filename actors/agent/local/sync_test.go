@@ -68,9 +68,9 @@ func TestRefusedByACLs(t *testing.T) {
 			switch what {
 			case "deleted+c":
 				tries.Add(1)
-				return errors.New("rpc error: ACL not found") // an error from another server is only text
+				return wire.RemoteError("rpc error making call: ACL not found") // an error from another server is only text
 			case "narrow":
-				return errors.New("rpc error: Permission denied: token with AccessorID 'a' lacks permission 'service:write' on \"narrow\"")
+				return wire.RemoteError("rpc error making call: Permission denied: token with AccessorID 'a' lacks permission 'service:write' on \"narrow\"")
 			}
 			return nil
 		})

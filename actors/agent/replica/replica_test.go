@@ -243,7 +243,7 @@ func TestNarrowedToken(t *testing.T) {
 		s := newServer(t)
 		s.register("a")
 		s.want(t, "with permission", "a:1")
-		s.setDown(errors.New("Permission denied (rpc: can't find a replica that this token may read)"))
+		s.setDown(wire.RemoteError("Permission denied (rpc: can't find a replica that this token may read)"))
 		time.Sleep(retryMin)
 		s.want(t, "without permission")
 		s.register("b")
@@ -333,7 +333,7 @@ func TestRestoredSnapshot(t *testing.T) {
 func TestServersWithoutReplicas(t *testing.T) {
 	for name, refusal := range map[string]error{
 		"known":   fmt.Errorf("not asked: %w", wire.ErrNoReplicas),
-		"refused": errors.New("rpc: can't find method Replica.Changes"),
+		"refused": wire.RemoteError("rpc: can't find method Replica.Changes"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

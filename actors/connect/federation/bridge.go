@@ -2,8 +2,8 @@ package federation
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-memdb"
@@ -40,7 +40,7 @@ func (b *bridge) sendOutcome(ctx context.Context, task string, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	if err != nil && strings.Contains(err.Error(), wire.ErrPermissionDenied.Error()) {
+	if errors.Is(err, wire.ErrPermissionDenied) {
 		err = fmt.Errorf("%w; the token in acl.tokens.replication needs operator = \"write\"", err)
 	}
 	_, gateways := b.View().MeshGateways(nil)

@@ -121,7 +121,7 @@ func (p *envoyStream) build(snap *proxy.Snapshot) error {
 	}
 	p.resources = resources
 	p.updateStatus(func(s *messages.ProxyStream) {
-		s.Service, s.Described, s.Problem = servedBy(snap.Service), time.Now(), problem
+		s.Service, s.Described, s.Problem, s.Disabled = servedBy(snap.Service), time.Now(), problem, proxy.Refusals(err)
 	})
 	return nil
 }

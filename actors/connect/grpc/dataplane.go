@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 
 	"github.com/hashicorp/consul/proto-public/pbdataplane"
 	"google.golang.org/grpc/codes"
@@ -90,7 +89,7 @@ var kinds = map[wire.ServiceKind]pbdataplane.ServiceKind{
 	wire.ServiceKindAPIGateway:         pbdataplane.ServiceKind_SERVICE_KIND_API_GATEWAY,
 }
 
-// proxyError returns the status for an error from endpoint.Proxy. An error from another server is only a string.
+// proxyError returns the status for an error from endpoint.Proxy.
 func proxyError(err error) error {
 	for _, c := range []struct {
 		err  error
@@ -100,7 +99,7 @@ func proxyError(err error) error {
 		{endpoint.ErrNodeNotFound, codes.NotFound},
 		{endpoint.ErrServiceNotFound, codes.NotFound},
 	} {
-		if errors.Is(err, c.err) || strings.HasSuffix(err.Error(), c.err.Error()) {
+		if errors.Is(err, c.err) {
 			return status.Error(c.code, c.err.Error())
 		}
 	}

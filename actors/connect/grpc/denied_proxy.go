@@ -1,22 +1,17 @@
 package grpc
 
 import (
-	"strings"
-
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // deniedProxy returns an error if an update has no config snapshot because the token may not read the proxy's registration or
 // settings. Otherwise the stream would stay open and silent.
 func deniedProxy(u messages.ProxyUpdate) error {
-	for _, reason := range u.Unknown {
-		if at := strings.Index(reason, wire.ErrPermissionDenied.Error()); at >= 0 && u.Snapshot == nil {
-			return status.Error(codes.PermissionDenied, reason[at:])
-		}
+	if u.Denied != "" && u.Snapshot == nil {
+		return status.Error(codes.PermissionDenied, u.Denied)
 	}
 	return nil
 }

@@ -29,8 +29,7 @@ func (s *services) Login(ctx context.Context, req *pbacl.LoginRequest) (*pbacl.L
 
 // loginError returns the status for a failed login. An unrecognized error is attributed to the credential.
 func loginError(err error) error {
-	notFound := wire.ErrACLNotFound.Error() + ": "
-	if _, text, ok := strings.Cut(err.Error(), notFound); ok {
+	if _, text, ok := strings.Cut(wire.TextFrom(err, wire.ErrACLNotFound), ": "); ok {
 		return status.Error(codes.InvalidArgument, text)
 	}
 	return status.Error(codeOf(err, codes.Unauthenticated), err.Error())

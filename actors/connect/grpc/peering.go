@@ -3,7 +3,6 @@ package grpc
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -75,7 +74,7 @@ func (s *services) exchangeSecret(call grpc.ServerStream) error {
 	switch {
 	case err == nil:
 		return stream.Send(wire.PeerTextsFormat.Marshal(&wire.PeerTexts{Texts: []string{secret}}))
-	case strings.Contains(err.Error(), endpoint.ErrPeeringSecret.Error()):
+	case errors.Is(err, endpoint.ErrPeeringSecret):
 		return status.Error(codes.PermissionDenied, endpoint.ErrPeeringSecret.Error())
 	default:
 		return err

@@ -2,6 +2,7 @@ package grpc
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -142,7 +143,7 @@ func (s *services) authenticate(c *call, p policy, access dispatch.Access) error
 
 // slowDown returns err, after a pause if the client has sent too many unknown tokens: a client agent queries a server for each.
 func (s *services) slowDown(c *call, err error) error {
-	if strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) && s.limits.tokens.Refused(c.conn.client) {
+	if errors.Is(err, wire.ErrACLNotFound) && s.limits.tokens.Refused(c.conn.client) {
 		limits.Count("grpc_unknown_tokens")
 		wallclock.Pause(c.ctx, unknownTokenDelay)
 	}

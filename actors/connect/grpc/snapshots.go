@@ -141,7 +141,7 @@ func builtInStream(snap *proxy.Snapshot, connected time.Time) *messages.ProxyStr
 		problems = append(problems, invalid, unusable)
 	}
 	if err := errors.Join(append(snap.BuiltIn().Problems, problems...)...); err != nil {
-		s.Problem = err.Error()
+		s.Problem, s.Disabled = err.Error(), proxy.Refusals(err)
 	}
 	return s
 }

@@ -37,7 +37,7 @@ func TestStatus(t *testing.T) {
 	}{
 		{wire.ErrPermissionDenied, codes.PermissionDenied, "Permission denied", codes.PermissionDenied},
 		{fmt.Errorf("%w: x", wire.ErrPermissionDenied), codes.PermissionDenied, "Permission denied: x", codes.PermissionDenied},
-		{errors.New("rpc error: Permission denied"), codes.PermissionDenied, "rpc error: Permission denied", codes.PermissionDenied}, // from another server
+		{wire.RemoteError("rpc error making call: Permission denied"), codes.PermissionDenied, "rpc error making call: Permission denied", codes.PermissionDenied}, // from another server
 		{fmt.Errorf(`%w: auth method "x" not found`, wire.ErrACLNotFound), codes.Unauthenticated, `ACL not found: auth method "x" not found`, codes.InvalidArgument},
 		{wire.ErrACLDisabled, codes.FailedPrecondition, "ACL support disabled", codes.FailedPrecondition},
 		{messages.ErrNoLeader, codes.Unavailable, "No cluster leader", codes.Unavailable},
@@ -51,7 +51,7 @@ func TestStatus(t *testing.T) {
 			t.Errorf("%v: a login ends with %v, want %v", tt.err, got, tt.login)
 		}
 	}
-	if err := proxyError(errors.New("rpc error making call: node not found")); status.Code(err) != codes.NotFound || status.Convert(err).Message() != endpoint.ErrNodeNotFound.Error() {
+	if err := proxyError(wire.RemoteError("rpc error making call: node not found")); status.Code(err) != codes.NotFound || status.Convert(err).Message() != endpoint.ErrNodeNotFound.Error() {
 		t.Error(err)
 	}
 	if noTenancy("default", "") != nil || status.Code(noTenancy("", "x")) != codes.InvalidArgument {

@@ -3,7 +3,6 @@ package grpc
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -14,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// causes maps agent errors to status codes. An error from another server is only a string. The first match wins.
+// causes maps agent errors to status codes. The first match wins.
 var causes = []struct {
 	err  error
 	code codes.Code
@@ -39,9 +38,8 @@ var causes = []struct {
 
 // codeOf returns the status code for an agent error, or other if the error is not recognized.
 func codeOf(err error, other codes.Code) codes.Code {
-	text := err.Error()
 	for _, c := range causes {
-		if errors.Is(err, c.err) || strings.Contains(text, c.err.Error()) {
+		if errors.Is(err, c.err) {
 			return c.code
 		}
 	}

@@ -262,7 +262,7 @@ func (a *proxyActor) update(ctx actor.Context) {
 			a.startWaiting(ctx)
 			return
 		}
-		next.Unknown, next.Partial = a.results.unknown(next.Snapshot)
+		next.Unknown, next.Partial, next.Denied = a.results.unknown(next.Snapshot)
 		a.unbuilt = next.Snapshot == nil
 		if a.unbuilt { // the proxy keeps its last snapshot
 			next.Snapshot, next.Partial = a.latest.Snapshot, true

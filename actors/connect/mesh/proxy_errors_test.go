@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -72,14 +73,15 @@ func TestRefusalsAreConditions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStaleFixture(t, false)
 		stream, _ := s.start("")
-		report := func(problem string) {
-			stream.Publish(&messages.ProxyStream{Service: "web", Described: time.Now(), Problem: problem})
+		report := func(problems ...error) {
+			stream.Publish(&messages.ProxyStream{Service: "web", Described: time.Now(), Disabled: proxy.Refusals(errors.Join(problems...))})
 		}
-		report("AccessLogs: the type is unknown")
+		ignored := fmt.Errorf("AccessLogs: the type %q is unknown", proxy.RefusalMark)
+		report(ignored)
 		s.want("with a setting that has no effect", time.Minute, "")
-		report("AccessLogs: the type is unknown\nthe service db refuses traffic: " + proxy.RejectedByEnvoy + ": secret\na rule refuses traffic: why")
-		s.want("with refusals", time.Minute, "proxy-rejects-traffic web web-proxy: the service db refuses traffic: "+proxy.RejectedByEnvoy+"; a rule refuses")
-		report("")
+		report(ignored, proxy.Refusal("the service db", proxy.RejectedByEnvoy("secret\nsecret")), proxy.Refusal("a rule", errors.New("why")))
+		s.want("with refusals", time.Minute, "proxy-rejects-traffic web web-proxy: the service db refuses traffic: the configuration was rejected by Envoy; a rule refuses")
+		report()
 		s.want("after the correction", time.Minute, "")
 	})
 }

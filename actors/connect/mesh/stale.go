@@ -187,7 +187,7 @@ func probeProxies(until context.Context, cfg *Config, proxies map[proxyName]know
 func isDeregistered(ctx context.Context, cfg *Config, name proxyName) bool {
 	args := &wire.ProxyRequest{Datacenter: cfg.Datacenter, Node: name.Node, ServiceID: name.ID, QueryOptions: wire.QueryOptions{AllowStale: true}}
 	err := dispatch.Read(ctx, cfg.Invoker.As(agent), endpoint.Proxy, args, new(wire.ProxyResponse))
-	return err != nil && (strings.Contains(err.Error(), endpoint.ErrNodeNotFound.Error()) || strings.Contains(err.Error(), endpoint.ErrServiceNotFound.Error()))
+	return errors.Is(err, endpoint.ErrNodeNotFound) || errors.Is(err, endpoint.ErrServiceNotFound)
 }
 
 // dialProxy connects to a proxy as a TCP check does. Only refused connections prove that it has stopped.

@@ -114,7 +114,7 @@ func portChain(snap *proxy.Snapshot, u *proxy.Upstream, isDefault bool) *proxy.C
 	chain := *u.Chain.DiscoveryChain
 	chain.CustomizationHash = "port~" + u.Settings.DestinationPort // gives the port its own Envoy clusters; a new name closes connections
 	if isDefault {
-		return &proxy.Chain{DiscoveryChain: &chain, Problems: u.Chain.Problems}
+		return &proxy.Chain{DiscoveryChain: &chain, Problems: u.Chain.Problems, Refusals: u.Chain.Refusals}
 	}
 	chain.EnvoyExtensions = nil // a Lambda function has no ports
 	node, to := ownResolver(u)

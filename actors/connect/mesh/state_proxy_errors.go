@@ -8,7 +8,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -41,17 +40,8 @@ func proxyErrorsOf(proxies []messages.ConnectedProxy) (all []wire.ProxyError) {
 // refusalConditions returns a condition for each proxy that refuses some traffic. It omits Envoy's messages, which may quote a secret.
 func refusalConditions(proxies []messages.ConnectedProxy) (all []statusrpc.Condition) {
 	for _, p := range proxies {
-		var refusals []string
-		for line := range strings.SplitSeq(p.Problem, "\n") {
-			if before, _, quotes := strings.Cut(line, proxy.RejectedByEnvoy); quotes {
-				line = before + proxy.RejectedByEnvoy
-			}
-			if strings.Contains(line, proxy.RefusalMark) {
-				refusals = append(refusals, line)
-			}
-		}
-		if refusals != nil {
-			all = append(all, statusrpc.Condition{Cause: condition.ProxyRefusesTraffic, Service: p.Service, Subject: p.ID, Detail: strings.Join(refusals, "; ")})
+		if p.Disabled != nil {
+			all = append(all, statusrpc.Condition{Cause: condition.ProxyRefusesTraffic, Service: p.Service, Subject: p.ID, Detail: strings.Join(p.Disabled, "; ")})
 		}
 	}
 	return slices.Compact(all)

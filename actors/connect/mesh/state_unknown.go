@@ -57,8 +57,8 @@ func (res *watchResults) forgetErrors() {
 }
 
 // unknown lists the missing dependencies and their errors, for operators. partial is true if snap, which may be nil, lacks
-// clusters that the proxy should keep.
-func (res *watchResults) unknown(snap *proxy.Snapshot) (texts []string, partial bool) {
+// clusters that the proxy should keep. denied is one of the errors that is a denial, or "".
+func (res *watchResults) unknown(snap *proxy.Snapshot) (texts []string, partial bool, denied string) {
 	for dep := range res.needed {
 		known := res.results[dep]
 		if known.value != nil || known.err == nil {
@@ -71,11 +71,12 @@ func (res *watchResults) unknown(snap *proxy.Snapshot) (texts []string, partial 
 			texts = append(texts, "the registration: this agent has no such service")
 		} else {
 			texts = append(texts, dependencyName(dep)+": "+known.err.Error())
+			denied = max(denied, wire.TextFrom(known.err, wire.ErrPermissionDenied))
 		}
 		partial = partial || snap != nil && res.awaits(dep) && hidesClusters(snap, dep, known.err)
 	}
 	slices.Sort(texts)
-	return texts, partial || snap != nil && snap.Mesher == nil && len(snap.Pending) > 0
+	return texts, partial || snap != nil && snap.Mesher == nil && len(snap.Pending) > 0, denied
 }
 
 // awaits reports whether a dependency has no value but can be expected to get one. It cannot if permission is denied, if a prepared
@@ -85,7 +86,7 @@ func (res *watchResults) awaits(dep dependency) bool {
 	if known.value != nil || known.err == nil {
 		return known.value == nil
 	}
-	return !strings.Contains(known.err.Error(), wire.ErrPermissionDenied.Error()) && !queryIsGone(known.err) && !dispatch.LacksPeering(known.err)
+	return !errors.Is(known.err, wire.ErrPermissionDenied) && !queryIsGone(known.err) && !dispatch.LacksPeering(known.err)
 }
 
 // hidesClusters reports whether a proxy should keep its other clusters while a dependency is missing. Mesh and terminating gateways
@@ -206,9 +207,7 @@ func instancesAreGone(last watchResult, err error) bool {
 }
 
 // queryIsGone reports whether an error means that a prepared query does not exist.
-func queryIsGone(err error) bool {
-	return err != nil && strings.Contains(err.Error(), endpoint.ErrQueryNotFound.Error())
-}
+func queryIsGone(err error) bool { return errors.Is(err, endpoint.ErrQueryNotFound) }
 
 // dependencyName describes a dependency: instancesOf{"web", "dc1"} becomes "instances of web dc1".
 func dependencyName(dep dependency) string {
@@ -241,8 +240,8 @@ func (res *watchResults) fatalError(next *proxy.Snapshot) error {
 	return nil
 }
 
-// tokenIsGone reports whether an error means that the proxy's token does not exist. An error from another server is only a
-// string. A server that has just started knows no tokens yet, which does not count.
+// tokenIsGone reports whether an error means that the proxy's token does not exist.
+// A server that has just started knows no tokens yet, which does not count.
 func tokenIsGone(err error) bool {
-	return err != nil && strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) && !strings.Contains(err.Error(), wire.ErrNoACLsYet.Error())
+	return errors.Is(err, wire.ErrACLNotFound) && !errors.Is(err, wire.ErrNoACLsYet)
 }

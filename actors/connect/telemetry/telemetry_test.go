@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // server is an actor that reports to itself.
@@ -31,7 +32,7 @@ func startServer(t *testing.T) *server {
 	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: 1})
 	send := func(ctx context.Context, report *trafficrpc.Report, receipt *trafficrpc.Receipt) (err error) {
 		if s.sent.Add(1); s.unsupported.Load() {
-			return errors.New("rpc: can't find service Mesh.ReportTraffic")
+			return wire.RemoteError("rpc: can't find service Mesh.ReportTraffic")
 		}
 		receipt.Interval, err = ask.Do(ctx, *self.Load(), &trafficrpc.StoreReport{Report: report, Verified: verifyAll(report, nil)})
 		if s.loseReceipts.Load() {

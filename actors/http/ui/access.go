@@ -27,7 +27,7 @@ func (r *pageRequest) AccessPages() (all []menuEntry) {
 // to get the first token. The other users can always see their own one.
 func (r *pageRequest) readACL(into any, path, name string, params ...string) error {
 	err := r.read(into, path, name, params...)
-	if err == nil || !lacks.MatchString(err.Error()) {
+	if lacking(err) == nil {
 		return err
 	}
 	p := explain(err)

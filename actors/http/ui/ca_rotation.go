@@ -31,15 +31,15 @@ func rotationPage(r *pageRequest) (any, error) {
 		}
 	}
 	if err := rotation.Check(&config, roots.Roots, time.Now()); err != nil {
-		view.Obstacle = rotationReason(err.Error())
+		view.Obstacle = rotationReason(err)
 		r.refresh(meshRefresh)
 	}
 	return view, nil
 }
 
 // rotationReason returns the explanation in an error about a rotation, as a sentence.
-func rotationReason(text string) string {
-	_, reason, _ := strings.Cut(text, rotation.ErrRejected.Error()+": ")
+func rotationReason(err error) string {
+	_, reason, _ := strings.Cut(wire.TextFrom(err, rotation.ErrRejected), ": ")
 	if reason == "" {
 		return ""
 	}
@@ -61,8 +61,8 @@ func rotateRoot(r *pageRequest) (string, error) {
 	}
 	switch err := r.write(http.MethodPut, nil, nil, "/v1/connect/ca/rotate", ""); {
 	case err == nil:
-	case rotationReason(err.Error()) != "":
-		return "", &Problem{Status: http.StatusConflict, Title: failed, Text: rotationReason(err.Error())}
+	case rotationReason(err) != "":
+		return "", &Problem{Status: http.StatusConflict, Title: failed, Text: rotationReason(err)}
 	case wire.IsUnknownMethod(err):
 		return "", &Problem{
 			Status: http.StatusNotImplemented, Title: failed, Text: "The leader runs HashiCorp Consul or an earlier release.",

@@ -1,10 +1,11 @@
 package ui
 
 import (
+	"errors"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // entryKind is a kind of config entry, with the methods that the templates need.
@@ -64,7 +65,7 @@ func configEntries(r *pageRequest) (any, error) {
 	for _, kind := range entryKinds {
 		var all []entryRow
 		switch err := r.read(&all, "/v1/config/", kind.Name); {
-		case err != nil && strings.Contains(err.Error(), "invalid config entry kind"):
+		case errors.Is(err, wire.ErrUnknownKind):
 			continue // servers of another version do not have it
 		case err != nil:
 			return nil, err

@@ -38,6 +38,5 @@ func (r *pageRequest) findDatacenters() (all []menuEntry) {
 
 // isUnreachable reports that the API could not pass a request on to another datacenter.
 func isUnreachable(err error) bool {
-	var e *apiError
-	return errors.As(err, &e) && (strings.Contains(e.text, wire.ErrNoDCPath.Error()) || strings.Contains(e.text, wire.ErrDCNotAvailable.Error()))
+	return errors.Is(err, wire.ErrNoDCPath) || errors.Is(err, wire.ErrDCNotAvailable)
 }

@@ -81,7 +81,7 @@ func TestAuditWritesOnlyAfterConfirmation(t *testing.T) {
 		"partial":   {url.Values{"connection": {"web => db", "web => vault"}, "confirmed": {"1"}}, http.StatusForbidden, 1, "Created: web => db (allow)\nFailed: web => vault: Not allowed"},
 	} {
 		api := auditedCluster()
-		api.answers["/v1/config/service-intentions/vault"] = `403 lacks permission 'intention:read' on "vault"`
+		api.answers["/v1/config/service-intentions/vault"] = `403 Permission denied: the token lacks permission 'intention:read' on "vault"`
 		got := post(New(Config{API: api, Datacenter: "dc1", PrimaryDatacenter: "dc2"}), auditPath, tt.form)
 		writes := auditWrites(api)
 		if got.Code != tt.status || len(writes) != tt.writes || !strings.Contains(html.UnescapeString(got.Body.String()), tt.want) {

@@ -45,7 +45,7 @@ func keyHistory(r *pageRequest) (any, error) {
 	_, name := kvTarget(r.http)
 	view := historyView{Name: name, Values: true}
 	err := r.read(&view.Versions, historyPath, "", "key", name, "values", "")
-	if err != nil && lacks.MatchString(err.Error()) {
+	if lacking(err) != nil {
 		view.Values, err = false, r.read(&view.Versions, historyPath, "", "key", name)
 	}
 	switch {

@@ -55,9 +55,9 @@ func (r *pageRequest) transact(ops []keyOp) (wire.TxnResults, error) {
 	}
 	changed := &outdated{}
 	for _, e := range reply.Errors {
-		if !strings.Contains(e.What, "index is stale") {
+		if !errors.Is(wire.RemoteError(e.What), errStaleIndex) {
 			status := http.StatusBadRequest
-			if strings.Contains(e.What, "Permission denied") {
+			if errors.Is(wire.RemoteError(e.What), wire.ErrPermissionDenied) {
 				status = http.StatusForbidden
 			}
 			return nil, &apiError{method: refused.method, path: refused.path, status: status, text: e.What}
@@ -128,7 +128,7 @@ func (r *pageRequest) entries(names []string, use func(*wire.DirEntry) bool) err
 			ops[i] = keyOp{Verb: wire.KVGetOrEmpty, Key: name}
 		}
 		results, err := r.transact(ops)
-		if err != nil && strings.Contains(err.Error(), restricted) {
+		if errors.Is(err, errRestricted) {
 			results, err = r.readEach(names[:step])
 		}
 		if err != nil {

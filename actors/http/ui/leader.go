@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -52,7 +51,7 @@ func (r *pageRequest) askLeader(method string, u *url.URL, body []byte) (*respon
 	switch {
 	case err == nil:
 		return got, nil
-	case strings.Contains(err.Error(), messages.ErrNoLeader.Error()):
+	case errors.Is(err, messages.ErrNoLeader):
 		r.loseLeader()
 		err = noLeader()
 	case errors.Is(context.Cause(ctx), errLeaderLost):

@@ -1,10 +1,10 @@
 package ui
 
 import (
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -72,7 +72,7 @@ func (f *frame) settle() (again bool) {
 	for questions := range slices.Chunk(f.open, wire.MaxACLAuthorizations) {
 		var answers []wire.ACLAuthorizationResponse
 		err := f.write(http.MethodPost, &answers, questions, "/v1/internal/acl/authorize", "")
-		if err != nil && strings.Contains(err.Error(), restricted) {
+		if errors.Is(err, errRestricted) {
 			for _, q := range questions {
 				answers = append(answers, wire.ACLAuthorizationResponse{ACLAuthorizationRequest: q, Allow: q.Access != "write"})
 			}

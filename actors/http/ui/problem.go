@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -37,6 +36,9 @@ func (e *apiError) Error() string {
 	return fmt.Sprintf("%s %s: %d %s", e.method, e.path, e.status, e.text)
 }
 
+// Unwrap lets errors.Is classify the response.
+func (e *apiError) Unwrap() error { return wire.RemoteError(e.text) }
+
 // notFound reports that the API has nothing at a path.
 func notFound(err error) bool {
 	var e *apiError
@@ -46,49 +48,60 @@ func notFound(err error) bool {
 // lacks is the end of an error about a missing right: "lacks permission 'service:read' on "web"".
 var lacks = regexp.MustCompile(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
 
+// lacking returns the submatches of lacks in a denial, and nil for any other error.
+func lacking(err error) []string {
+	return lacks.FindStringSubmatch(wire.TextFrom(err, wire.ErrPermissionDenied))
+}
+
 // accessOff explains that there are no tokens.
 var accessOff = Problem{
 	Status: http.StatusNotFound, Title: "ACLs are disabled", Text: "Any client that can reach an agent has full access. There are no tokens to log in with.",
 	Remedy: "Enable ACLs in every agent's configuration, then create the first token:", Code: "acl { enabled = true default_policy = \"deny\" }\n\nconsul acl bootstrap",
 }
 
-// restricted is the error for a client that http_config.allow_write_http_from does not let write.
-const restricted = "Access is restricted"
+// Errors of the API that come from packages which the web interface may not import.
+var (
+	errRestricted = wire.NewError("Access is restricted") // by http_config.allow_write_http_from
+	errNoTraffic  = wire.NewError("the leader does not collect traffic figures")
+	errCutOff     = wire.NewError("Cannot reach the ")
+	errDiagnosed  = wire.NewErrorAfter(`(?s).*`, "`consul status`")
+	errStaleIndex = wire.NewErrorAfter(`failed to [\w -]+ "", `, "index is stale")
+)
 
-// known are the errors of the API with a remedy. The first that is in the text counts.
+// known are the errors of the API with a remedy. The first match counts.
 var known = []struct {
-	text    string
+	err     error
 	problem Problem
 }{
-	{wire.ErrACLDisabled.Error(), accessOff},
-	{"ACL bootstrap no longer allowed", Problem{
+	{wire.ErrACLDisabled, accessOff},
+	{wire.NewErrorAfter(`Permission denied: (rpc error making call: )*`, "ACL bootstrap no longer allowed"), Problem{
 		Title: "The ACL system is already bootstrapped", Text: "The first token can be created only once per cluster.",
 		Remedy: "Log in with it, or with another token. If it is lost, this command explains how to reset it:", Code: "consul acl bootstrap", Login: true,
 	}},
-	{"ACL not found", Problem{Title: "The token does not exist", Text: "It was deleted, or it has expired.", Remedy: "Log in with another token.", Login: true}},
-	{"No cluster leader", Problem{
+	{wire.ErrACLNotFound, Problem{Title: "The token does not exist", Text: "It was deleted, or it has expired.", Remedy: "Log in with another token.", Login: true}},
+	{wire.ErrNoLeader, Problem{
 		Title: "The datacenter has no leader", Text: "The servers have lost quorum, or an election is in progress.",
 		Remedy: "This page retries automatically. If this persists, check which servers are missing:", Code: "consul members -status=failed",
 	}},
-	{wire.ErrNoDCPath.Error(), Problem{
+	{wire.ErrNoDCPath, Problem{
 		Title: "The datacenter cannot be reached", Text: "No server is known in that datacenter, or none responds.",
 		Remedy: "See which servers this datacenter knows:", Code: "consul members -wan",
 	}},
-	{wire.ErrDCNotAvailable.Error(), Problem{
+	{wire.ErrDCNotAvailable, Problem{
 		Title: "The datacenter cannot be reached", Text: "None of its servers responds. This agent and the local datacenter are not affected.",
 		Remedy: "Start its servers, or repair the network. This shows which have failed:", Code: "consul members -wan",
 	}},
-	{"blocked by agent configuration", Problem{
+	{wire.NewError("Endpoint is blocked by agent configuration"), Problem{
 		Title: "This endpoint is blocked", Text: "The agent's configuration blocks an API endpoint that this page needs.",
 		Remedy: "Remove the path from this key:", Code: "http_config.block_endpoints",
 	}},
-	{"Connect must be enabled", Problem{
+	{wire.NewError("Connect must be enabled"), Problem{
 		Title: "The service mesh is disabled", Text: "It has no certificates, and no proxy gets a configuration.", Remedy: "Enable it in the agent configuration:", Code: "connect { enabled = true }",
 	}},
-	{"peering must be enabled", Problem{
+	{wire.NewError("peering must be enabled"), Problem{
 		Title: "Peering is disabled", Text: "This cluster exchanges no services with others.", Remedy: "Enable it in the server configuration:", Code: "peering { enabled = true }",
 	}},
-	{restricted, Problem{
+	{errRestricted, Problem{
 		Title: "Writes are not allowed from your address", Text: "The agent accepts writes only from certain networks, and your address is not in any of them.",
 		Remedy: "Add the network to this key:", Code: "http_config.allow_write_http_from",
 	}},
@@ -104,16 +117,16 @@ func explain(err error) *Problem {
 	if !errors.As(err, &e) {
 		return &Problem{Status: http.StatusInternalServerError, Title: "The request failed", Text: err.Error()}
 	}
-	if strings.Contains(e.text, "Cannot reach the ") || strings.Contains(e.text, "`consul status`") {
+	if errors.Is(e, errCutOff) || errors.Is(e, errDiagnosed) {
 		return &Problem{
 			Status: e.status, Title: "This agent cannot reach the servers", Text: e.text, Remedy: "Show the cause and the remedy on its machine:", Code: "consul status",
 		}
 	}
-	if m := lacks.FindStringSubmatch(e.text); m != nil {
+	if m := lacking(e); m != nil {
 		return missingRight(m[1], m[2], m[3])
 	}
 	for _, k := range known {
-		if strings.Contains(e.text, k.text) && e.status != http.StatusNotFound { // "ACL not found" is then about another object
+		if errors.Is(e, k.err) && e.status != http.StatusNotFound { // "ACL not found" is then about another object
 			p := k.problem
 			p.Status = e.status
 			return &p
@@ -156,7 +169,7 @@ func missingRight(resource, access, name string) *Problem {
 // deniedChange turns the denial of a read that precedes a change into advice for the change itself. Writing intentions or ACL objects
 // needs write on the same resource. Other errors are returned unchanged.
 func deniedChange(err error) error {
-	if m := lacks.FindStringSubmatch(err.Error()); m != nil && (m[1] == "intention" || m[1] == "acl") {
+	if m := lacking(err); m != nil && (m[1] == "intention" || m[1] == "acl") {
 		return missingRight(m[1], "write", m[3])
 	}
 	return err

@@ -141,7 +141,7 @@ func (r *pageRequest) deleteSSOToken() error {
 	r.secret = secret
 	err := r.write(http.MethodPost, nil, nil, "/v1/acl/logout", "")
 	r.secret = ""
-	if err == nil || strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) {
+	if err == nil || errors.Is(err, wire.ErrACLNotFound) {
 		return nil
 	}
 	p := explain(err)

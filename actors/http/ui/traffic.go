@@ -3,7 +3,6 @@ package ui
 import (
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
@@ -79,7 +78,7 @@ func whyUnmeasured(err error) (reason string, permanent bool) {
 	if notFound(err) || wire.IsUnknownMethod(err) || errors.As(err, &e) && e.status == http.StatusNotImplemented {
 		return "The leader runs HashiCorp Consul or an earlier release, which does not collect traffic figures.", true
 	}
-	if strings.Contains(err.Error(), "connect.enabled") {
+	if errors.Is(err, errNoTraffic) {
 		return "The service mesh is disabled on the leader: set connect.enabled on the servers.", true
 	}
 	p := explain(err)

@@ -1,8 +1,8 @@
 package aclresolver
 
 import (
+	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
@@ -27,7 +27,7 @@ func (r *Resolver) Inspect(secret string, reply *wire.ACLTokenResponse, err erro
 	opts.DefaultAllow = opts.DefaultAllow || !r.cfg.Enabled
 	switch {
 	case notYet(secret, err) && (opts.DefaultAllow || secret == wire.ACLTokenAnonymousSecret),
-		err != nil && !strings.Contains(err.Error(), wire.ErrACLNotFound.Error()):
+		err != nil && !errors.Is(err, wire.ErrACLNotFound):
 		return Inspection{}, err
 	case err != nil, reply.Token == nil, reply.Token.Local && reply.SourceDatacenter != r.cfg.Datacenter:
 		return Inspection{}, nil

@@ -2,7 +2,6 @@ package aclresolver
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"testing"
@@ -72,7 +71,7 @@ func TestClientAgentForgetsSupersededTokens(t *testing.T) {
 		}
 		useInOutage := func(from, to int) {
 			t.Helper()
-			outage = errors.New("No cluster leader")
+			outage = wire.RemoteError("No cluster leader")
 			use(from, to, 0)
 			outage = nil
 		}

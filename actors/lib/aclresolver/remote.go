@@ -3,8 +3,8 @@ package aclresolver
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -158,9 +158,9 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 		t.added = r.remoteTokens.added.Load()
 	case r.cfg.Options.DefaultAllow && notYet(secret, err):
 		t.rights, t.missing, t.at = r.remoteGrant(wire.ACLTokenAnonymousSecret, &wire.ACLTokenResponse{Token: anonymousToken}), nil, time.Now()
-	case err == nil || strings.Contains(err.Error(), wire.ErrACLNotFound.Error()):
+	case err == nil || errors.Is(err, wire.ErrACLNotFound):
 		t.rights, t.missing, t.at = nil, wire.ErrACLNotFound, time.Now()
-	case strings.Contains(err.Error(), wire.ErrACLDisabled.Error()) && (r.cfg.Remote.Protected == nil || !r.cfg.Remote.Protected()):
+	case errors.Is(err, wire.ErrACLDisabled) && (r.cfg.Remote.Protected == nil || !r.cfg.Remote.Protected()):
 		until := time.Now().Add(disabledFor)
 		r.disabledUntil.Store(&until)
 		t.rights, t.missing, t.at = acl.Everything, nil, time.Now()
@@ -170,12 +170,9 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 }
 
 // notYet reports whether the servers do not know a token because their cluster has none yet. It is like
-// countsAsAnonymous for the error that a server has sent as text.
+// countsAsAnonymous for a server's response.
 func notYet(secret string, err error) bool {
-	if err == nil || !strings.Contains(err.Error(), wire.ErrACLNotFound.Error()) {
-		return false
-	}
-	return secret == wire.ACLTokenAnonymousSecret || strings.Contains(err.Error(), wire.ErrNotBootstrapped.Error())
+	return errors.Is(err, wire.ErrACLNotFound) && (secret == wire.ACLTokenAnonymousSecret || errors.Is(err, wire.ErrNotBootstrapped))
 }
 
 // identitiesOf returns the identities of an expanded token and of its roles.

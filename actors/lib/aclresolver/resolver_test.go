@@ -206,7 +206,7 @@ func TestDownPolicy(t *testing.T) {
 					Options: acl.Options{DefaultAllow: tt.defaultAllow},
 					Remote: &Remote{DownPolicy: tt.policy, TTL: 30 * time.Second, Read: func(_ context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
 						if !up {
-							return nil, errors.New("No cluster leader")
+							return nil, wire.RemoteError("No cluster leader")
 						}
 						return &wire.ACLTokenResponse{Token: &wire.ACLToken{AccessorID: "a", SecretID: args.TokenID}, ACLExpandedToken: wire.ACLExpandedToken{
 							ExpandedPolicies: []*wire.ACLPolicy{{ID: "p", Rules: `key_prefix "" { policy = "read" }`}},
@@ -239,11 +239,11 @@ func TestRemoteAnswers(t *testing.T) {
 		Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]),
 		Remote: &Remote{DownPolicy: "extend-cache", Read: func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) { return nil, err }},
 	})
-	err = errors.New("rpc error making call: token does not exist: ACL not found")
+	err = wire.RemoteError("rpc error making call: token does not exist: ACL not found")
 	if u, ok := r.Rights(acl.Token("s")).(*acl.Unresolved); !ok || !strings.Contains(u.Err.Error(), "ACL not found") {
 		t.Error("an unknown token is not refused")
 	}
-	err = errors.New("rpc error making call: ACL support disabled")
+	err = wire.RemoteError("rpc error making call: ACL support disabled")
 	if !r.Rights(acl.Token("t")).Allows(acl.KeyWrite("k")) {
 		t.Error("the servers have no access control, and the client agent refuses")
 	}
@@ -287,7 +287,7 @@ func TestUnknownTokensCostLittle(t *testing.T) {
 				asked++
 				switch {
 				case !up:
-					return nil, errors.New("No cluster leader")
+					return nil, wire.RemoteError("No cluster leader")
 				case args.TokenID != "good":
 					return nil, wire.ErrACLNotFound
 				}
@@ -348,7 +348,7 @@ func TestBeforeTheBootstrap(t *testing.T) {
 			reply := new(wire.ACLTokenResponse)
 			env := &endpoint.Env{View: s.store.View(), Rights: acl.Everything, Datacenter: "dc1", ACL: endpoint.ACLSettings{Enabled: true}}
 			if err := endpoint.ACLTokenRead.EvalAny(env, args, reply); err != nil {
-				return nil, errors.New("rpc error making call: " + err.Error())
+				return nil, wire.RemoteError("rpc error making call: " + err.Error())
 			}
 			return reply, nil
 		}},

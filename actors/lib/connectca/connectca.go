@@ -59,7 +59,7 @@ const backdate = time.Minute
 const rootSerial = 7
 
 // ErrNotReady is returned until the leader has created the root.
-var ErrNotReady = errors.New("CA has not finished initializing")
+var ErrNotReady = wire.NewError("CA has not finished initializing")
 
 // newRoot creates a root certificate for a key.
 func newRoot(clusterID string, key crypto.Signer, now time.Time, ttl time.Duration) (certPEM string, err error) {

@@ -36,7 +36,7 @@ func (inv *Invoker) Blocked() error {
 		return nil
 	}
 	text := condition.Lookup(c.Cause).Summary
-	// Callers match these texts, and would take them for the response to their own request.
+	// Clients search for these texts, and would take them for the response to their own request.
 	matched := []error{wire.ErrPermissionDenied, wire.ErrACLNotFound, wire.ErrACLDisabled, wire.ErrNotBootstrapped, wire.ErrNoLeader}
 	if c.Detail != "" && !slices.ContainsFunc(matched, func(e error) bool { return strings.Contains(c.Detail, e.Error()) }) {
 		text += ": " + c.Detail

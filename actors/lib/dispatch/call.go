@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -88,9 +87,8 @@ func (r *invocation) callServer(ctx context.Context, s messages.Server) error {
 	return err
 }
 
-// call calls a method of a server, and turns the text of its error back into the error. The
-// error of a call that did not arrive, or that the server refused to execute, wraps
-// ErrNotLeader: it can be retried.
+// call calls a method of a server. The error of a call that did not arrive, or that the server refused to execute,
+// wraps ErrNotLeader: it can be retried.
 func (inv *Invoker) call(ctx context.Context, dc, address, method string, args wire.Request, reply any) error {
 	attempt := inv.beginCall(ctx, args, "")
 	defer attempt.end()
@@ -108,7 +106,7 @@ func (inv *Invoker) send(attempt *timedCall, dc, address, method string, args wi
 		inv.cfg.Failed.Tell(&messages.ServerFailed{Datacenter: dc, Address: address})
 		return retriable{err}
 	}
-	return mapRemoteError(err)
+	return retriableIfLeaving(err)
 }
 
 // locate returns the address that Call and Snapshot get for a server.
@@ -125,37 +123,12 @@ type retriable struct{ error }
 // Unwrap returns the cause, and ErrNotLeader, which makes hold and tryServers retry.
 func (r retriable) Unwrap() []error { return []error{r.error, messages.ErrNotLeader} }
 
-// remoteError is the error of another server, with the text of that server. It wraps the error of
-// this package that has the same meaning.
-type remoteError struct {
-	error error
-	is    error
-}
-
-// Error implements error.
-func (w remoteError) Error() string { return w.error.Error() }
-
-// Unwrap returns both.
-func (w remoteError) Unwrap() []error { return []error{w.error, w.is} }
-
-// mapRemoteError recognizes the error of another server by its text, and wraps the error of this package
-// that has the same meaning.
-func mapRemoteError(err error) error {
-	text := err.Error()
-	switch {
-	case strings.Contains(text, messages.ErrNotLeader.Error()), strings.Contains(text, messages.ErrLeaving.Error()):
-		return retriable{err} // the server did nothing; another one can
-	case strings.Contains(text, ErrUnavailable.Error()):
-		return remoteError{err, ErrUnavailable}
-	case strings.Contains(text, ErrNoPath.Error()):
-		return remoteError{err, ErrNoPath}
-	case strings.Contains(text, messages.ErrNoLeader.Error()):
-		return remoteError{err, messages.ErrNoLeader}
-	case strings.Contains(text, wire.ErrRetryElsewhere.Error()):
-		return remoteError{err, wire.ErrRetryElsewhere}
-	default:
-		return err
+// retriableIfLeaving marks the response of a server that is leaving. It did nothing, and another one can.
+func retriableIfLeaving(err error) error {
+	if errors.Is(err, messages.ErrLeaving) {
+		return retriable{err}
 	}
+	return err
 }
 
 // ErrNotSent is wrapped by the error of a call that was canceled while it waited for a connection.

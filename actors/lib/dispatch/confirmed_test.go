@@ -187,7 +187,7 @@ func TestConfirmedReadsBackOff(t *testing.T) {
 
 func TestConfirmedReadsAtOlderServers(t *testing.T) {
 	withConfirming(t, func(_ *testing.T, c *confirming) {
-		c.deliver = func(context.Context, *wire.ServiceDigests) error { return errors.New("rpc: can't find method") }
+		c.deliver = func(context.Context, *wire.ServiceDigests) error { return wire.RemoteError("rpc: can't find method") }
 		for range 50 {
 			c.expectPort(1)
 			time.Sleep(time.Second)

@@ -31,10 +31,9 @@ var (
 	ErrUnavailable = wire.ErrDCNotAvailable
 )
 
-// DatacenterUnreachable reports whether an error, which may be another server's text, says that this datacenter's servers cannot
-// reach those of a different one.
+// DatacenterUnreachable reports whether an error says that this datacenter's servers cannot reach those of a different one.
 func DatacenterUnreachable(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), ErrNoPath.Error()) || strings.Contains(err.Error(), ErrUnavailable.Error()))
+	return errors.Is(err, ErrNoPath) || errors.Is(err, ErrUnavailable)
 }
 
 // otherLeader returns the address of the leader, if the leader has to answer and is

@@ -182,11 +182,11 @@ func TestUnreachableDatacenter(t *testing.T) {
 		{name: "a_server_reports_it_unreachable", client: true, asked: 1, is: dispatch.ErrUnavailable, text: []string{"far (x): gone"},
 			routes: messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}},
 			answer: func(context.Context, string, any) error {
-				return errors.New("Remote DC has no server currently reachable: far (x): gone")
+				return wire.RemoteError("Remote DC has no server currently reachable: far (x): gone")
 			}},
 		{name: "a_server_reports_it_unknown", client: true, asked: 1, is: dispatch.ErrNoPath,
 			routes: messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}},
-			answer: func(context.Context, string, any) error { return errors.New("No path to datacenter") }},
+			answer: func(context.Context, string, any) error { return wire.RemoteError("No path to datacenter") }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

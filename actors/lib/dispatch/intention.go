@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
@@ -38,7 +37,7 @@ func (a Access) ApplyIntentionByName(ctx context.Context, args *wire.IntentionRe
 	withConsul := slices.ContainsFunc(a.servers(a.cfg.Datacenter), func(s messages.Server) bool { return s.Consul })
 	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (a.otherDatacenter(args.Datacenter) != "" || a.cfg.Client && !withConsul) {
 		// Consul and releases before 0.5.0 reject a source in a cluster peer.
-		if _, err := a.ApplyIntention(ctx, args); err == nil || !strings.Contains(err.Error(), wire.ErrIntentionPeer.Error()) {
+		if _, err := a.ApplyIntention(ctx, args); !errors.Is(err, wire.ErrIntentionPeer) {
 			return err
 		}
 	}

@@ -17,6 +17,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// ErrUnknownNode is returned by Maintenance for a node that is not in the catalog.
+var ErrUnknownNode = wire.NewError("Unknown node")
+
 // Maintenance enables or disables maintenance mode for any node or instance. Consul has no such method. The leader executes it:
 //
 //  1. It writes the maintenance check to the catalog, marked as an order (a pending request). Clients see it immediately.
@@ -88,9 +91,9 @@ func (a Access) checkMaintenance(args *wire.MaintenanceRequest) error {
 	case err != nil:
 		return err
 	case node == nil:
-		return fmt.Errorf("Unknown node %q", args.Node)
+		return fmt.Errorf("%w %q", ErrUnknownNode, args.Node)
 	case args.ServiceID != "" && service == nil:
-		return fmt.Errorf("%w %q on node %q", messages.ErrUnknownService, args.ServiceID, args.Node)
+		return fmt.Errorf("%w %q on node %q", endpoint.ErrUnknownService, args.ServiceID, args.Node)
 	case args.ServiceID == wire.ConsulServiceID:
 		return errors.New("the consul service cannot be put into maintenance; use node maintenance instead")
 	case args.Duration < 0 || len(args.Reason) > maxReason:

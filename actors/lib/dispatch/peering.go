@@ -44,11 +44,11 @@ func describePeerings(ctx context.Context, a Access, args *wire.DCSpecificReques
 }
 
 // ErrPeeringAtConsul is returned for a peering request that a Consul server would have to execute.
-var ErrPeeringAtConsul = errors.New("the leader is a HashiCorp Consul server, which accepts peering requests only from HashiCorp Consul agents: send the request to one of those agents")
+var ErrPeeringAtConsul = wire.NewError("the leader is a HashiCorp Consul server, which accepts peering requests only from HashiCorp Consul agents: send the request to one of those agents")
 
 // LacksPeering reports whether a peering request failed because the server runs Consul or an earlier release.
 func LacksPeering(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), ErrPeeringAtConsul.Error()) || wire.IsUnknownMethod(err))
+	return errors.Is(err, ErrPeeringAtConsul) || wire.IsUnknownMethod(err)
 }
 
 func aboutPeerings(m endpoint.Method) bool { return strings.HasPrefix(m.Name(), "Peering.") }

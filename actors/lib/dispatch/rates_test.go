@@ -105,7 +105,7 @@ func TestBusyServer(t *testing.T) {
 		c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300"), serverAt("dc1", "10.0.0.2:8300")}}})
 		c.answer = func(context.Context, string, any) error {
 			if len(c.called) <= busy {
-				return errors.New(wire.ErrRetryElsewhere.Error()) // as it comes from another agent
+				return wire.RemoteError(wire.ErrRetryElsewhere.Error()) // as it comes from another agent
 			}
 			return nil
 		}

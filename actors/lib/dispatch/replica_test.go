@@ -33,7 +33,7 @@ func TestReplicaAnswers(t *testing.T) {
 		{name: "not_too_old", opts: wire.QueryOptions{AllowStale: true, MaxStaleDuration: age}},
 		{name: "empty_replica", opts: wire.QueryOptions{AllowStale: true}, empty: true, want: dispatch.ErrNoServers},
 		{name: "cached", opts: wire.QueryOptions{UseCache: true}},
-		{name: "cached_without_a_leader", opts: wire.QueryOptions{UseCache: true}, answer: errors.New("No cluster leader: 2 of 3 are gone")},
+		{name: "cached_without_a_leader", opts: wire.QueryOptions{UseCache: true}, answer: wire.RemoteError("No cluster leader: 2 of 3 are gone")},
 		{name: "cached_and_unreachable", opts: wire.QueryOptions{UseCache: true}, answer: &dispatch.Unsent{Err: errors.New("connection refused")}},
 		{name: "cached_too_long_ago", opts: wire.QueryOptions{UseCache: true, MaxAge: time.Second}, want: dispatch.ErrNoServers},
 		{name: "cached_with_stale_if_error", opts: wire.QueryOptions{UseCache: true, MaxAge: time.Second, StaleIfError: age}},

@@ -166,7 +166,7 @@ func (inv *Invoker) snapshotOf(ctx context.Context, dc, address string, args *wi
 	case err != nil && args.Op == wire.SnapshotRestore:
 		return nil, err
 	case err != nil:
-		return nil, mapRemoteError(err)
+		return nil, retriableIfLeaving(err)
 	case args.Op == wire.SnapshotRestore:
 		return nil, archive.Close()
 	}

@@ -2,7 +2,6 @@ package dispatch_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -49,7 +48,7 @@ func statusClient(t *testing.T, names []string, changes ...func(*dispatch.Config
 			<-ctx.Done()
 			return ctx.Err()
 		case "older":
-			return errors.New("rpc: can't find method " + method)
+			return wire.RemoteError("rpc: can't find method " + method)
 		case "denies":
 			return wire.ErrPermissionDenied
 		case "consul":

@@ -2,7 +2,6 @@ package dispatch_test
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -33,7 +32,7 @@ func TestTopMergesServers(t *testing.T) {
 				<-ctx.Done()
 				return ctx.Err()
 			case "127.0.0.1:2":
-				return errors.New("rpc: can't find method Operator.Top")
+				return wire.RemoteError("rpc: can't find method Operator.Top")
 			}
 			top := reply.(*toprpc.Top)
 			top.Tokens = []toprpc.RequestLoad{{Name: address, Cost: 3}, {Name: "both", Requests: 1, Cost: 2}}

@@ -83,9 +83,12 @@ func (env *Env) unusedID(taken func(id string) bool) (string, error) {
 	}
 }
 
+// ErrNoSuchObject distinguishes an ErrACLNotFound about the requested object from one about the caller's token.
+var ErrNoSuchObject = wire.NewErrorAfter(`(Requested )?(token|policy|role|binding rule|auth method) `, "does not exist")
+
 // notFound returns the error for an object of access control that does not exist.
 func notFound(what string) error {
-	return fmt.Errorf("%s does not exist: %w", what, wire.ErrACLNotFound)
+	return fmt.Errorf("%s %w: %w", what, ErrNoSuchObject, wire.ErrACLNotFound)
 }
 
 // reservedID reports whether only built-in objects may have an ID.

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoTokenCopies begins with Consul's text.
-var ErrNoTokenCopies = errors.New("Token replication is required for auth methods to function: set acl.enable_token_replication and acl.tokens.replication on the servers, or use the primary datacenter")
+var ErrNoTokenCopies = wire.NewError("Token replication is required for auth methods to function: set acl.enable_token_replication and acl.tokens.replication on the servers, or use the primary datacenter")
 
 // mayLogins is mayACL for what is about logins.
 func (env *Env) mayLogins(right acl.Right) error {

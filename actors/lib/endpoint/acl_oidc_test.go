@@ -66,7 +66,7 @@ func TestHiddenCredentialsCannotBeWrittenBack(t *testing.T) {
 func TestNewOIDCMethodWaitsForOlderServers(t *testing.T) {
 	s, m := state.NewStore(), oidcMethod("OIDCClientSecret", "s3cret")
 	_, err := prepareMethod(clusterEnv(s, "old"), m)
-	errorIs(t, err, `an auth method of type "oidc"`+OlderServerMark+`; upgrade or remove the server "old"`)
+	errorIs(t, err, `an auth method of type "oidc" cannot be used until every server of this datacenter supports it; upgrade or remove the server "old"`)
 	entry, err := prepareMethod(clusterEnv(s, ""), m)
 	if err != nil {
 		t.Fatal(err)

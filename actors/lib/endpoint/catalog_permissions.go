@@ -1,8 +1,10 @@
 package endpoint
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages/wire"
@@ -11,12 +13,23 @@ import (
 // A write to the catalog needs the permission for the object that it writes and for the object that it replaces or deletes. The
 // catalog ignores case in names and IDs while ACL rules do not, so the existing object is always looked up and its stored name is used.
 
-// IDTakenMark ends every text that IDTaken returns.
-const IDTakenMark = " has a different owner in the catalog"
+// ErrIDTaken is wrapped by the errors of IDTaken.
+var ErrIDTaken = wire.NewErrorAfter(`(Permission denied.*: )?the \w+ ID "" `, "has a different owner in the catalog")
+
+// The errors for an ID that the node does not have.
+var (
+	ErrUnknownService = wire.NewError("Unknown service ID")
+	ErrUnknownCheck   = wire.NewError("Unknown check ID")
+)
 
 // IDTaken explains a denied write of a "service" or "check" that is allowed except for the object that it would replace. Agents
-// match the text, and remove that object from their node.
-func IDTaken(kind, id string) string { return fmt.Sprintf("the %s ID %q%s", kind, id, IDTakenMark) }
+// then remove that object from their node.
+func IDTaken(kind, id string) error { return fmt.Errorf("the %s ID %q %w", kind, id, ErrIDTaken) }
+
+// IsIDTaken reports whether err, which may come from a server, wraps IDTaken for this object.
+func IsIDTaken(err error, kind, id string) bool {
+	return errors.Is(err, ErrIDTaken) && strings.HasSuffix(err.Error(), IDTaken(kind, id).Error())
+}
 
 // mayRegister returns an error unless the caller may write everything that args change, and the service of every service
 // check exists.
@@ -44,7 +57,7 @@ func mayRegister(env *Env, args *wire.RegisterRequest) error {
 			err = nodeDenied
 		case args.Service != nil && args.Service.ID == check.ServiceID:
 		case service == nil:
-			err = fmt.Errorf("Unknown service ID '%s' for check ID '%s'", check.ServiceID, check.CheckID)
+			err = fmt.Errorf("%w '%s' for check ID '%s'", ErrUnknownService, check.ServiceID, check.CheckID)
 		default:
 			err = mayWriteService(env, service)
 		}
@@ -102,7 +115,7 @@ func mayPutService(env *Env, node string, s *wire.NodeService) error {
 	}
 	if existing := env.View.StoredService(node, s.ID); existing != nil {
 		if err := mayWriteService(env, existing); err != nil {
-			return fmt.Errorf("%w: %s", err, IDTaken("service", s.ID))
+			return fmt.Errorf("%w: %w", err, IDTaken("service", s.ID))
 		}
 	}
 	if err := mayClaimInService(env, node, s); err != nil {
@@ -120,7 +133,7 @@ func mayTakeCheckID(env *Env, node string, c *wire.HealthCheck) error {
 	}
 	if existing := env.View.StoredCheck(node, c.CheckID); existing != nil {
 		if err := mayWriteStoredCheck(env, existing); err != nil {
-			return fmt.Errorf("%w: %s", err, IDTaken("check", c.CheckID))
+			return fmt.Errorf("%w: %w", err, IDTaken("check", c.CheckID))
 		}
 	}
 	return nil
@@ -144,13 +157,13 @@ func mayDeregister(env *Env, args *wire.DeregisterRequest) error {
 	case args.ServiceID != "":
 		s := env.View.StoredService(args.Node, args.ServiceID)
 		if s == nil {
-			return fmt.Errorf("Unknown service ID '%s'", args.ServiceID)
+			return fmt.Errorf("%w '%s'", ErrUnknownService, args.ServiceID)
 		}
 		return env.may(acl.ServiceWrite(s.Service))
 	case args.CheckID != "":
 		c := env.View.StoredCheck(args.Node, args.CheckID)
 		if c == nil {
-			return fmt.Errorf("Unknown check ID '%s'", args.CheckID)
+			return fmt.Errorf("%w '%s'", ErrUnknownCheck, args.CheckID)
 		}
 		if c.ServiceID != "" {
 			return mayWriteStoredCheck(env, c)

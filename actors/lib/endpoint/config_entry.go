@@ -38,7 +38,7 @@ var ConfigEntryList = Read[wire.ConfigEntryQuery, wire.IndexedConfigEntries]{"Co
 
 func configEntryList(env *Env, args *wire.ConfigEntryQuery, reply *wire.IndexedConfigEntries) error {
 	if _, err := wire.NewConfigEntry(args.Kind, ""); err != nil {
-		return fmt.Errorf("invalid config entry kind: %s", args.Kind)
+		return fmt.Errorf("%w: %s", wire.ErrUnknownKind, args.Kind)
 	}
 	if args.Filter != "" && args.Kind != api.ServiceDefaults { // as in Consul
 		return fmt.Errorf("filtering not supported for config entry kind=%v", args.Kind)
@@ -156,7 +156,7 @@ func mayWriteEntry(env *Env, e wire.ConfigEntry) error {
 	}
 	switch name := e.GetName(); {
 	case kind.Support == configentry.Unsupported:
-		return fmt.Errorf("invalid config entry kind: %s", kind.Name)
+		return fmt.Errorf("%w: %s", wire.ErrUnknownKind, kind.Name)
 	case kind.Support == configentry.LeaderOnly:
 		return configentry.ErrLeaderOnly
 	case name == "":

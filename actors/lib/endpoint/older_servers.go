@@ -14,8 +14,8 @@ import (
 // upgrade. The leader therefore keeps such fields out of the log until every server of the datacenter stores them. An older leader
 // does not, so an agent that forwards a write checks it first.
 
-// OlderServerMark is part of every error about such a field. RPC carries errors as strings.
-const OlderServerMark = " cannot be used until every server of this datacenter supports it"
+// ErrOlderServer is wrapped by every error about such a field.
+var ErrOlderServer = wire.NewErrorAfter(`(\w+|an? [\w "']+) `, "cannot be used until every server of this datacenter supports it")
 
 // ConsulRelease is a major and minor version of Consul.
 type ConsulRelease struct{ Major, Minor int }
@@ -45,7 +45,7 @@ func (env *Env) requireSupport(field string, since ConsulRelease) error {
 		return nil
 	}
 	if server := env.OlderServer(since); server != "" {
-		return fmt.Errorf("%s%s; %s", field, OlderServerMark, env.upgradeAdvice(server))
+		return fmt.Errorf("%s %w; %s", field, ErrOlderServer, env.upgradeAdvice(server))
 	}
 	return nil
 }

@@ -31,8 +31,8 @@ var (
 // Errors that other packages match. They begin with Consul's messages.
 var (
 	ErrPeeringDisabled = errors.New("peering must be enabled to use this endpoint: set peering.enabled on the servers")
-	ErrPeeringSecret   = errors.New("invalid peering establishment secret")
-	ErrTokenUsed       = errors.New("a new peering token must be generated")
+	ErrPeeringSecret   = wire.NewError("invalid peering establishment secret")
+	ErrTokenUsed       = wire.NewError("a new peering token must be generated")
 )
 
 var peerName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)

@@ -13,7 +13,7 @@ import (
 
 // ErrQueryNotFound is returned for a prepared query that does not exist. Clients match the
 // text.
-var ErrQueryNotFound = errors.New("Query not found")
+var ErrQueryNotFound = wire.ErrQueryNotFound
 
 // PreparedQueryGet returns a prepared query by its ID.
 var PreparedQueryGet = Read[wire.PreparedQuerySpecificRequest, wire.IndexedPreparedQueries]{"PreparedQuery.Get", AnyDC, preparedQueryGet}

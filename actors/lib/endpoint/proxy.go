@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"cmp"
-	"errors"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages/wire"
@@ -10,9 +9,9 @@ import (
 
 // The errors of Proxy, with Consul's messages.
 var (
-	ErrNoNodeNamed     = errors.New("Node ID or name required to lookup the service")
-	ErrNodeNotFound    = errors.New("node not found")
-	ErrServiceNotFound = errors.New("Service not found")
+	ErrNoNodeNamed     = wire.NewError("Node ID or name required to lookup the service")
+	ErrNodeNotFound    = wire.NewError("node not found")
+	ErrServiceNotFound = wire.NewError("Service not found")
 )
 
 // Proxy returns a proxy's registration, merged with the settings from config entries. Consul has no such method, because its

@@ -48,5 +48,13 @@ func (r *refusal) Error() string {
 	return text
 }
 
+// ErrLacksMeshWrite matches the denial of a token that lacks mesh:write.
+var ErrLacksMeshWrite = wire.NewErrorAfter(`Permission denied: [^"]*`, "lacks permission 'mesh:write'")
+
+// Is implements the interface of errors.Is.
+func (r *refusal) Is(target error) bool {
+	return target == ErrLacksMeshWrite && r.right == acl.MeshWrite
+}
+
 // Unwrap implements the interface of errors.Is.
 func (r *refusal) Unwrap() error { return wire.ErrPermissionDenied }

@@ -27,7 +27,7 @@ func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, e
 			return false, err
 		}
 		if err := wire.CheckMetaPairs(args.Service.Meta, env.ServiceMaxMeta); err != nil {
-			return false, fmt.Errorf("Invalid Service Meta: %w", err)
+			return false, fmt.Errorf("%w: %w", wire.ErrServiceMeta, err)
 		}
 		args.ManyMeta = wire.CheckMetaPairs(args.Service.Meta, 0) != nil
 	}

@@ -48,7 +48,7 @@ func prepareReportCheck(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool
 	}
 	_, stored := env.View.NodeCheck(nil, args.Node, report.CheckID)
 	if stored != nil && stored.ServiceID != report.ServiceID {
-		return false, errors.New(IDTaken("check", report.CheckID))
+		return false, IDTaken("check", report.CheckID)
 	}
 	next := reportedCheck(stored, report)
 	if next == nil {

@@ -44,7 +44,7 @@ func TestReportCheck(t *testing.T) {
 	errorIs(t, err, "Permission denied")
 	equal(t, "notes", got.Notes, "owner")
 	_, err = report("n", "c", "", wire.HealthCritical)
-	errorIs(t, err, IDTaken("check", "c"))
+	errorIs(t, err, IDTaken("check", "c").Error())
 	if got, err := report("n", "d", "missing", wire.HealthCritical); got != nil || err != nil {
 		t.Errorf("a missing service: got %+v, %v", got, err)
 	}

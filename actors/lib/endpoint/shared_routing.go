@@ -18,8 +18,8 @@ import (
 // default, because Nomad registers gateways with a plain service identity. A claim to another service's cluster IP always needs it.
 // A claim that is already stored can be written again.
 
-// ClaimDeniedMark is part of the error for every denied claim.
-const ClaimDeniedMark = " affects other services and needs this permission, because "
+// ErrClaimDenied is wrapped by the error for every denied claim.
+var ErrClaimDenied = wire.NewErrorAfter(`Permission denied: [^"]*'mesh:write'.* `, "affects other services and needs this permission")
 
 // mayClaim authorizes a new claim. contested reports whether it takes another service's cluster IP, and may be nil.
 func mayClaim(env *Env, what string, contested func() bool) error {
@@ -31,7 +31,7 @@ func mayClaim(env *Env, what string, contested func() bool) error {
 		why = "it is another service's virtual address"
 	}
 	if err := env.may(acl.MeshWrite); err != nil {
-		return fmt.Errorf("%w: %s%s%s", err, what, ClaimDeniedMark, why)
+		return fmt.Errorf("%w: %s %w, because %s", err, what, ErrClaimDenied, why)
 	}
 	return nil
 }

@@ -144,7 +144,7 @@ func summarize(failed []attempt) error {
 		switch {
 		case !f.verified:
 			byReason[explain(f.err)] = append(byReason[explain(f.err)], f.address)
-		case isTimeout(f.err) || strings.Contains(f.err.Error(), wire.ErrNoLeader.Error()):
+		case isTimeout(f.err) || errors.Is(f.err, wire.ErrNoLeader):
 			leaderless = true
 		default:
 			return fmt.Errorf("server %s: %s", f.address, explain(f.err))

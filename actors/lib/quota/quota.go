@@ -5,7 +5,6 @@
 package quota
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -19,19 +18,12 @@ import (
 
 // Other agents receive these errors as text, and match it.
 var (
-	ErrExceeded = errors.New("Storage quota exceeded")
-	ErrTooLarge = errors.New("Registration too large")
+	ErrExceeded = wire.NewError("Storage quota exceeded")
+	ErrTooLarge = wire.NewError("Registration too large")
 )
 
-// Rejection returns the part of an error message that describes an exceeded quota or size limit, or "".
-func Rejection(message string) string {
-	for _, err := range []error{ErrExceeded, ErrTooLarge} {
-		if at := strings.Index(message, err.Error()); at >= 0 {
-			return message[at:]
-		}
-	}
-	return ""
-}
+// Rejection returns the part of an error's text that describes an exceeded quota or size limit, or "".
+func Rejection(err error) string { return wire.TextFrom(err, ErrExceeded, ErrTooLarge) }
 
 // rowOverhead is added for each object in the whole state, so that many small keys also reach the cap.
 const rowOverhead = 200

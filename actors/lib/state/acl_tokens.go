@@ -14,7 +14,7 @@ import (
 // The errors of writes to tokens. Clients match their texts, which are Consul's.
 var (
 	ErrTokenHasNoPrivileges  = errors.New("Token has no privileges")
-	ErrBootstrapNotAllowed   = errors.New("ACL bootstrap no longer allowed")
+	ErrBootstrapNotAllowed   = wire.NewError("ACL bootstrap no longer allowed")
 	ErrBootstrapInvalidIndex = errors.New("Invalid ACL bootstrap reset index")
 )
 

@@ -18,7 +18,7 @@ func (tx *Tx) ensureCheckOn(node string, check *wire.HealthCheck) error {
 		return fmt.Errorf("check node %q does not match node %q", check.Node, node)
 	}
 	if err := tx.EnsureCheck(check); err != nil {
-		return fmt.Errorf("failed inserting check on node %q: %w", check.Node, err)
+		return fmt.Errorf("%w check on node %q: %w", ErrInsert, check.Node, err)
 	}
 	return nil
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// ErrInsert is wrapped by the error for a registration that conflicts with the catalog.
+var ErrInsert = wire.NewError("failed inserting")
+
 // EnsureRegistration adds or changes a node, and the service and checks in req on that
 // node. Rows that are already equal keep their indexes and wake no watchers.
 func (tx *Tx) EnsureRegistration(req *wire.RegisterRequest) error {
@@ -32,12 +35,12 @@ func (tx *Tx) EnsureRegistration(req *wire.RegisterRequest) error {
 	existing := tx.node(req.Node)
 	if existing == nil || !req.SkipNodeUpdate && !tx.sameNode(existing, node) {
 		if err := tx.EnsureNode(node); err != nil {
-			return fmt.Errorf("failed inserting node: %w", err)
+			return fmt.Errorf("%w node: %w", ErrInsert, err)
 		}
 	}
 	if req.Service != nil && !tx.hasService(req.Node, req.Service, tx.comparePorts) {
 		if err := tx.EnsureService(req.Node, req.Service); err != nil {
-			return fmt.Errorf("failed inserting service: %w", err)
+			return fmt.Errorf("%w service: %w", ErrInsert, err)
 		}
 	}
 	if req.Check != nil {

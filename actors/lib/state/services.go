@@ -27,11 +27,11 @@ func (tx *Tx) EnsureService(node string, svc *wire.NodeService) error {
 		return err
 	}
 	if err := wire.ValidateServiceMeta(svc.Kind, svc.Meta); err != nil && !tx.restoring {
-		return fmt.Errorf("Invalid Service Meta for node %s and serviceID %s: %w", node, svc.ID, err)
+		return fmt.Errorf("%w for node %s and serviceID %s: %w", wire.ErrServiceMeta, node, svc.ID, err)
 	}
 	if !tx.restoring && !tx.manyMeta {
 		if err := wire.CheckMetaPairs(svc.Meta, 0); err != nil {
-			return fmt.Errorf("Invalid Service Meta for node %s and serviceID %s: %w", node, svc.ID, err)
+			return fmt.Errorf("%w for node %s and serviceID %s: %w", wire.ErrServiceMeta, node, svc.ID, err)
 		}
 	}
 	owner := tx.node(node)

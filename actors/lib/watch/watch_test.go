@@ -2,7 +2,6 @@ package watch_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -163,7 +162,7 @@ func TestRevoked(t *testing.T) {
 		var revoked atomic.Bool
 		s := newServer(t, func(c acl.Caller) acl.Rights {
 			if secret, _ := c.Secret(); secret == "b" && revoked.Load() {
-				return &acl.Unresolved{Err: errors.New("ACL not found")}
+				return &acl.Unresolved{Err: wire.RemoteError("ACL not found")}
 			}
 			return acl.Everything
 		})

@@ -476,7 +476,7 @@ func TestEmptyPool(t *testing.T) {
 // TestPollOfAnEmptyLog checks the answers of a server of Consul with an empty log. It
 // does not answer which peer set it has. It has none and may be added.
 func TestPollOfAnEmptyLog(t *testing.T) {
-	silent, stuck := errors.New("No cluster leader"), errors.New("i/o timeout")
+	silent, stuck := wire.RemoteError("No cluster leader"), errors.New("i/o timeout")
 	cfg := Config{
 		NodeID: "a", Status: &messages.Published[messages.RaftStatus]{},
 		Stats: func(_ context.Context, address string) (*wire.RaftStats, error) {

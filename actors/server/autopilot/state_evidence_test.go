@@ -33,7 +33,7 @@ func (w truth) stats(_ context.Context, address string) (*wire.RaftStats, error)
 		}
 	}
 	// A TLS error quotes the names in the certificate, so it can look like a server's response.
-	return nil, errors.New("x509: certificate is valid for " + wire.ErrNoACLsYet.Error())
+	return nil, wire.RemoteError("x509: certificate is valid for " + wire.ErrNoACLsYet.Error())
 }
 
 // evaluate polls the servers as the leader a does.

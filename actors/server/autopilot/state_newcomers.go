@@ -41,16 +41,11 @@ func (a peerSetAnswer) explainedBy(s messages.Server, report stats, cluster stri
 // starting reports whether a newcomer gave no answer because its raft does not run yet,
 // or because it does not know our token yet. A server joins the pool a moment before that.
 func (a peerSetAnswer) starting() bool {
-	return a.knowsNoTokens() || a.says(messages.ErrUnavailable)
+	return a.knowsNoTokens() || errors.Is(a.err, messages.ErrUnavailable)
 }
 
 // knowsNoTokens reports whether a newcomer has refused our token because it has no tables yet.
-func (a peerSetAnswer) knowsNoTokens() bool { return a.says(wire.ErrNoACLsYet) }
-
-// says reports whether a newcomer has answered with an error. It has sent it as text.
-func (a peerSetAnswer) says(err error) bool {
-	return a.err != nil && strings.Contains(a.err.Error(), err.Error())
-}
+func (a peerSetAnswer) knowsNoTokens() bool { return errors.Is(a.err, wire.ErrNoACLsYet) }
 
 // isNewcomer reports whether a server is not in the peer set and could be added.
 func (s *situation) isNewcomer(m *poolServer) bool {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -89,7 +88,7 @@ func (r *replicator) unknownToPrimary(ctx context.Context, kinds []string, local
 		args := &wire.ConfigEntryQuery{Kind: kind, Datacenter: r.Primary, QueryOptions: wire.QueryOptions{AllowStale: true}}
 		switch err := r.Read(ctx, &endpoint.ConfigEntryList, args, new(wire.IndexedConfigEntries)); {
 		case err == nil:
-		case strings.Contains(err.Error(), "invalid config entry kind"):
+		case errors.Is(err, wire.ErrUnknownKind):
 			unknown = append(unknown, kind)
 		default:
 			return nil, err

@@ -151,7 +151,7 @@ func (f *fixture) may(r acl.Rights) { f.rights.Store(&r) }
 // read answers like a server of the primary datacenter.
 func (f *fixture) read(ctx context.Context, m endpoint.ReadMethod, args wire.Request, reply any) error {
 	if query, ok := args.(*wire.ConfigEntryQuery); ok && f.unknownKind.Load() != nil && query.Kind == *f.unknownKind.Load() {
-		return errors.New("rpc error making call: invalid config entry kind: " + query.Kind)
+		return wire.RemoteError("rpc error making call: invalid config entry kind: " + query.Kind)
 	}
 	opts := args.(wire.Read).Options()
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(opts.MaxQueryTime, 5*time.Minute))

@@ -18,11 +18,8 @@ import (
 // have been executed.
 var ErrOutcomeUnknown = errors.New("the server has not answered; whether the request took effect is unknown")
 
-// A RemoteError is the text of the error that a server answered with.
-type RemoteError string
-
-// Error implements error.
-func (e RemoteError) Error() string { return string(e) }
+// A RemoteError is the error that a server answered with.
+type RemoteError = wire.RemoteError
 
 // Call calls a method of the server at address (host:port). It does not change args. reply is a
 // pointer to a zero value; its content is undefined after an error. The package comment

@@ -81,7 +81,7 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 		var entries []json.RawMessage
 		_, err := c.agent.Raw().Query("/v1/config/"+kind, &entries, (&api.QueryOptions{}).WithContext(ctx))
 		var refused api.StatusError
-		if errors.As(err, &refused) && strings.Contains(refused.Body, "invalid config entry kind") {
+		if errors.As(err, &refused) && errors.Is(wire.RemoteError(refused.Body), wire.ErrUnknownKind) {
 			continue // of a later version
 		}
 		if err != nil {

@@ -76,7 +76,7 @@ func Lookup(kind string) (*Kind, error) {
 }
 
 // errInvalidKind returns Consul's error, which clients match.
-func errInvalidKind(kind string) error { return fmt.Errorf("invalid config entry kind: %s", kind) }
+func errInvalidKind(kind string) error { return fmt.Errorf("%w: %s", wire.ErrUnknownKind, kind) }
 
 // Kinds returns the names of the kinds that match, in the order of the table.
 func Kinds(match func(*Kind) bool) (names []string) {

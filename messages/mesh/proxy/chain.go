@@ -34,6 +34,7 @@ func NewChain(compiled *wire.DiscoveryChain) *Chain {
 			continue
 		}
 		if err := cmp.Or(routecheck.Stored.Destination(definition.Destination), checkSplits(compiled.Nodes[r.NextNode])); err != nil {
+			c.Refusals = append(c.Refusals, len(c.Problems))
 			c.Problems = append(c.Problems, Refusal(what, err).Error())
 			r = &wire.DiscoveryRoute{Definition: &api.ServiceRoute{Match: definition.Match}}
 		}
@@ -100,8 +101,12 @@ func ingressHost(s Served, domains []string) VirtualHost {
 func (snap *Snapshot) RouteProblems() (problems []error) {
 	for _, u := range snap.Upstreams {
 		if u.Chain != nil {
-			for _, text := range u.Chain.Problems {
-				problems = append(problems, errors.New(text))
+			for i, text := range u.Chain.Problems {
+				problem := errors.New(text)
+				if slices.Contains(u.Chain.Refusals, i) {
+					problem = refusal{problem}
+				}
+				problems = append(problems, problem)
 			}
 		}
 	}

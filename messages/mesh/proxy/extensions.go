@@ -11,19 +11,6 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// RefusalMark is part of every error that Refusal returns. Reports carry errors as strings, and their readers look for it.
-const RefusalMark = " refuses traffic: "
-
-// RejectedByEnvoy precedes Envoy's own message in an error. That message can quote the configuration.
-const RejectedByEnvoy = "the configuration was rejected by Envoy"
-
-// RefusedText is the body of the 503 response from a listener or route that cannot enforce its configuration. It omits the cause,
-// which is for operators only.
-const RefusedText = "configuration cannot be enforced"
-
-// Refusal returns the error that tells operators why a listener or route refuses traffic.
-func Refusal(what string, cause error) error { return fmt.Errorf("%s%s%w", what, RefusalMark, cause) }
-
 // Extension is an Envoy extension with its parsed arguments.
 type Extension struct {
 	*wire.EnvoyExtension

@@ -118,6 +118,7 @@ type Peer struct {
 type Chain struct {
 	*wire.DiscoveryChain
 	Problems []string // why NewChain has disabled routes or omitted headers
+	Refusals []int    // the indexes of the Problems that are a Refusal
 	closed   bool     // see WithoutRoutes
 	Derived
 }

@@ -98,8 +98,6 @@ func (c *draft) replaceRejected(b *Builder) {
 	b.offered = *c.resources
 }
 
-func rejectedBecause(reason string) error { return fmt.Errorf("%s: %s", proxy.RejectedByEnvoy, reason) }
-
 func sameVersion(a, b *Resource) bool { return a.Version == b.Version }
 
 // replaceRoutes replaces a route configuration with the first applicable fallback, and returns which one that is. If no service causes
@@ -122,7 +120,7 @@ func (c *draft) replaceRoutes(b *Builder, name string, p *rejection) fallback {
 		}
 	}
 	if slices.Contains(c.protective, resourceID{Route, name}) {
-		why := proxy.Refusal("the route configuration "+name, rejectedBecause(p.reason))
+		why := proxy.Refusal("the route configuration "+name, proxy.RejectedByEnvoy(p.reason))
 		c.problems = append(c.problems, why)
 		c.add(Route, name, refusingRoutes(name, why))
 	}
@@ -131,7 +129,7 @@ func (c *draft) replaceRoutes(b *Builder, name string, p *rejection) fallback {
 
 // replaceListener replaces a listener with the first applicable fallback, and returns which one that is.
 func (c *draft) replaceListener(b *Builder, name string, p *rejection) fallback {
-	r, from, cause := c.resources.Of[Listener][name], p.next, rejectedBecause(p.reason)
+	r, from, cause := c.resources.Of[Listener][name], p.next, proxy.RejectedByEnvoy(p.reason)
 	for f := keepingAuthz; f <= withoutOptional; f++ {
 		previous, next := r, b.buildDraft(c.Snapshot, f).resources.Of[Listener][name]
 		if next == nil {

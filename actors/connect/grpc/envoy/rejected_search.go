@@ -68,7 +68,7 @@ func (c *draft) searchStep(p *rejection, services []string, resource string) (f 
 		reason, guilty := s.culprits[service]
 		refused[service] = guilty || i >= s.middle()
 		if guilty && done {
-			c.problems = append(c.problems, proxy.Refusal(fmt.Sprintf("the service %q in %s", service, resource), rejectedBecause(reason)))
+			c.problems = append(c.problems, proxy.Refusal(fmt.Sprintf("the service %q in %s", service, resource), proxy.RejectedByEnvoy(reason)))
 		}
 	}
 	if done {

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,7 +25,7 @@ const Interval = 2 * time.Minute
 const backdate = time.Minute
 
 // ErrRejected begins every explanation of why the root cannot be rotated. RPC carries errors as strings.
-var ErrRejected = errors.New("cannot rotate the root")
+var ErrRejected = wire.NewError("cannot rotate the root")
 
 // generatedName matches the common name of a root that this agent or Consul has generated.
 var generatedName = regexp.MustCompile(`^(pri-[0-9a-z]+\.consul\.ca\.|Consul CA \d+$)`)

@@ -88,7 +88,7 @@ func (t *loginTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	response.Body = io.NopCloser(bytes.NewReader(text))
-	if strings.Contains(string(text), wire.ErrACLNotFound.Error()) {
+	if errors.Is(wire.RemoteError(text), wire.ErrACLNotFound) {
 		t.forget(token)
 	}
 	return response, nil
