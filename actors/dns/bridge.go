@@ -67,7 +67,7 @@ type server struct {
 func newServer(cfg Config, log *zap.Logger, set *messages.Published[settings], self ask.Address) *server {
 	s := &server{
 		cfg: cfg, log: log, zone: newZone(cfg), settings: set,
-		recursors: newRecursors(log, cfg.Limits.Recursions), remote: newRemoteClient(cfg, log), remoteCache: newRemoteCache(log), responses: newResponseCache(maxResponseCache), self: self,
+		recursors: newRecursors(log, cfg.Limits.Recursions), remote: newRemoteClient(cfg, log), remoteCache: newRemoteCache(), responses: newResponseCache(maxResponseCache), self: self,
 		executeSlots:  fair.NewPool(cfg.Limits.PreparedQueries),
 		lateSlots:     make(chan struct{}, cfg.Limits.TCPLateAnswers),
 		localNetworks: localNetworks{interfaceAddrs: net.InterfaceAddrs},

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/lastgood"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,7 +29,7 @@ func (s *server) executeFunc(lower *dns.Msg, client netip.Addr, set *settings) f
 	}
 	source := querySource(lower, client)
 	return func(name, dc string) (*wire.PreparedQueryExecuteResponse, error) {
-		found, err := s.remoteCache.get(lookup{kind: kindQuery, name: name, datacenter: dc}, set, func() (remoteResult, error) {
+		found, err := s.fetchOrRecall(lookup{kind: kindQuery, name: name, datacenter: dc}, set, func() (remoteResult, error) {
 			found, err := s.executeUncached(client, &wire.PreparedQueryExecuteRequest{
 				Datacenter: dc, QueryIDOrName: name,
 				Source:       wire.QuerySource{Ip: source},
@@ -53,7 +54,7 @@ func (s *server) queryNamesFunc(client netip.Addr) func(dc string) ([]string, er
 			return nil, err
 		}
 		defer release()
-		ctx, cancel := context.WithTimeout(s.ctx, freshAnswerTimeout)
+		ctx, cancel := context.WithTimeout(s.ctx, lastgood.FreshTimeout)
 		defer cancel()
 		return s.cfg.QueryNames(ctx, dc)
 	}

@@ -106,7 +106,7 @@ func newRemoteClient(cfg Config, log *zap.Logger) *remoteClient {
 // cached answer.
 func (s *server) askRemoteFunc(client netip.Addr, set *settings) func(lookup) (*remoteAnswer, error) {
 	return func(l lookup) (*remoteAnswer, error) {
-		result, err := s.remoteCache.get(l, set, func() (remoteResult, error) {
+		result, err := s.fetchOrRecall(l, set, func() (remoteResult, error) {
 			answer, err := s.remote.lookUp(s.ctx, client, l, set)
 			return remoteResult{catalog: answer}, err
 		})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/actors/lib/lastgood"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -87,7 +88,7 @@ func TestRemoteCache(t *testing.T) {
 				ask("10.0.0.2", 0)
 				time.Sleep(time.Minute)
 				servers.respond = hang
-				ask("10.0.0.2", freshAnswerTimeout)
+				ask("10.0.0.2", lastgood.FreshTimeout)
 				before := servers.requests
 				for range 100 { // the next queries do not wait
 					ask("10.0.0.2", 0)

@@ -1,21 +1,6 @@
 package dns
 
-import (
-	"time"
-
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/wire"
-)
-
-// The limits of a remoteCache: the number of answers, and their memory in bytes.
-const (
-	maxRemoteEntries = 4096
-	maxRemoteCache   = 16 << 20
-)
-
-// failureRecheck is the time after a failed request in which queries get the cached
-// answer at once. It is the "failure recheck timer" of RFC 8767.
-const failureRecheck = 5 * time.Second
+import "github.com/actor-consul/consul/messages/wire"
 
 // remoteResult is what another server answered: to a lookup, or to a prepared query. It
 // is immutable.
@@ -24,91 +9,14 @@ type remoteResult struct {
 	query   *wire.PreparedQueryExecuteResponse
 }
 
-// remoteEntries are the entries of a remoteCache, with the rules for their use. An entry
-// is the last good answer to a lookup.
-type remoteEntries struct {
-	entries map[lookup]*remoteEntry
-	size    int // bytes
-
-	maxEntries, maxSize int
-}
-
-// remoteEntry is one answer.
-type remoteEntry struct {
-	result     remoteResult
-	size       int
-	fetchedAt  time.Time // when the answer arrived
-	failedAt   time.Time // when a request for a newer answer last failed
-	refreshing bool      // one query fetches a newer answer, and the others use this one
-}
-
-// cachePlan is how to answer a lookup.
-type cachePlan int
-
-const (
-	planFetch            cachePlan = iota // wait for a new answer
-	planFetchOrCached                     // wait for a new answer, but use the cached one after freshAnswerTimeout
-	planCached                            // use the cached answer
-	planCachedAndRefresh                  // use the cached answer, and fetch a new one in the background
-)
-
-func newRemoteEntries() *remoteEntries {
-	return &remoteEntries{entries: map[lookup]*remoteEntry{}, maxEntries: maxRemoteEntries, maxSize: maxRemoteCache}
-}
-
-// plan decides how to answer a lookup. It also returns the cached answer if the plan uses
-// it.
-func (e *remoteEntries) plan(key lookup, set *settings, now time.Time) (cachePlan, remoteResult) {
-	entry := e.entries[key]
-	switch {
-	case entry == nil:
-		return planFetch, remoteResult{}
-	case set.UseCache && (set.CacheMaxAge <= 0 || wallclock.Between(entry.fetchedAt, now) <= set.CacheMaxAge):
-		return planCached, entry.result
-	case !set.AllowStale, set.MaxStale > 0 && wallclock.Between(entry.fetchedAt, now) > set.MaxStale:
-		return planFetch, remoteResult{}
-	case entry.failedAt.IsZero() || now.Sub(entry.failedAt) > failureRecheck:
-		return planFetchOrCached, entry.result
-	case entry.refreshing:
-		return planCached, entry.result
-	default:
-		entry.refreshing = true
-		return planCachedAndRefresh, entry.result
-	}
-}
-
-// put stores an answer. Empty answers are not stored: queries for invented names would
+// cachedSize returns an answer's memory in the cache. Empty answers are not stored: queries for invented names would
 // otherwise evict all others. The exceptions are names that exist only because longer
 // names end in them.
-func (e *remoteEntries) put(key lookup, result remoteResult, now time.Time) {
-	entry := &remoteEntry{result: result, size: result.memorySize() + len(key.name) + len(key.tag) + len(key.moreTags) + len(key.datacenter), fetchedAt: now}
-	e.remove(key)
-	if entry.size > e.maxSize/4 || result.empty() && key.kind != kindEmpty && key.name != "_tcp" && key.name != "_udp" {
-		return
+func cachedSize(key lookup, result remoteResult) int {
+	if result.empty() && key.kind != kindEmpty && key.name != "_tcp" && key.name != "_udp" {
+		return 0
 	}
-	for other := range e.entries { // evicts random entries
-		if len(e.entries) < e.maxEntries && e.size+entry.size <= e.maxSize {
-			break
-		}
-		e.remove(other)
-	}
-	e.entries[key] = entry
-	e.size += entry.size
-}
-
-// markFailed records that a request for a newer answer has failed.
-func (e *remoteEntries) markFailed(key lookup, now time.Time) {
-	if entry := e.entries[key]; entry != nil {
-		entry.failedAt, entry.refreshing = now, false
-	}
-}
-
-// remove removes an answer.
-func (e *remoteEntries) remove(key lookup) {
-	if entry := e.entries[key]; entry != nil {
-		e.size -= entry.size
-		delete(e.entries, key)
-	}
+	return result.memorySize() + len(key.name) + len(key.tag) + len(key.moreTags) + len(key.datacenter)
 }
 
 // empty reports whether the server has found nothing.

@@ -96,16 +96,17 @@ var (
 // distance.
 func catalogDatacenters(r *request) (*answer, error) {
 	var args wire.DatacentersRequest
-	if err := r.consistencyParams(&args.QueryOptions); err != nil {
+	if err := cmp.Or(r.consistencyParams(&args.QueryOptions), r.cacheControl(&args.QueryOptions)); err != nil {
 		return nil, err
 	}
 	var names []string
-	if err := dispatch.Do(r.Context(), r.access(), dispatch.ListDatacenters, &args, &names); err != nil {
+	meta, err := dispatch.DoCached(r.Context(), r.access(), dispatch.ListDatacenters, &args, &names)
+	if err != nil {
 		return nil, err
 	}
 	ans := jsonAnswer(orEmpty(names))
 	if args.UseCache {
-		ans.header = cacheMissHeaders()
+		ans.header = cacheHeaders(meta.Copied, meta.LastContact)
 	}
 	return ans, nil
 }

@@ -148,11 +148,7 @@ var agentConnectLeaf = requireConnect(func(r *request) (*answer, error) {
 
 func leafAnswer(leaf messages.Leaf) *answer {
 	ans := jsonAnswer(leaf.Cert.RevealKey())
-	ans.header = cacheMissHeaders()
-	if !leaf.New {
-		age := max(0, time.Since(leaf.Cert.ValidAfter))
-		ans.header = http.Header{"X-Cache": {"HIT"}, "Age": {strconv.Itoa(int(age / time.Second))}}
-	}
+	ans.header = cacheHeaders(!leaf.New, time.Since(leaf.Cert.ValidAfter))
 	ans.header.Set("X-Consul-Index", strconv.FormatUint(max(leaf.Cert.ModifyIndex, 1), 10))
 	return ans
 }
@@ -199,6 +195,6 @@ func agentConnectAuthorize(r *request) (*answer, error) {
 	}
 	decision := mesh.Decide(matching, identity.Local(client.Name), ask.Target, r.api.cfg.DenyIntentions)
 	ans := jsonAnswer(authorizeResponse{decision.Allowed, decision.Reason()})
-	ans.header = cacheMissHeaders()
+	ans.header = cacheHeaders(false, 0)
 	return ans, nil
 }

@@ -110,8 +110,7 @@ var healthSteps = []exchange{
 	{name: "stale", request: "GET /v1/health/service/nope?stale", want: `[]`, headers: "x-consul-knownleader=true x-consul-effective-consistency=stale"},
 	{name: "consistent", request: "GET /v1/health/service/nope?consistent", want: `[]`, headers: "x-consul-knownleader=true x-consul-effective-consistency=consistent"},
 	{name: "both", request: "GET /v1/health/service/db?stale&consistent", status: 400, want: "Cannot specify ?stale with ?consistent, conflicting semantics."},
-	// Consul answers KnownLeader=false here although there is a leader, and so does this agent.
-	{name: "cached", request: "GET /v1/health/service/nope?cached", want: `[]`, headers: "x-consul-knownleader=false x-consul-effective-consistency=leader x-cache=MISS"},
+	{name: "cached", request: "GET /v1/health/service/nope?cached", want: `[]`, headers: "x-consul-knownleader=true x-consul-effective-consistency=leader x-cache=MISS"},
 	{name: "unknown_datacenter", request: "GET /v1/health/service/db?dc=nope", status: 500, want: "No path to datacenter"},
 	{name: "tenant", request: "PUT /v1/catalog/register", body: `{"Node":"n","Address":"127.0.0.1","Service":{"Service":"s","Namespace":"x"}}`, status: 400, want: `Request decode failed: json: unknown field "Namespace" - Namespaces are a Consul Enterprise feature`},
 	{name: "the_only_tenant", request: "PUT /v1/catalog/register", body: `{"Node":"other","Address":"127.0.0.9","Namespace":"default","Partition":"","Unknown":1}`, want: `true`},

@@ -1,8 +1,6 @@
 package http
 
 import (
-	"strings"
-
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -46,7 +44,7 @@ var (
 
 	healthService = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
 		plainErrors: true, read: endpoint.HealthServiceNodes, args: serviceArgs, agentCache: true, cacheable: true,
-		show: showInstances, encodingName: instancesEncoding, meta: instancesMeta,
+		show: showInstances, encodingName: instancesEncoding,
 	}.handle
 )
 
@@ -93,12 +91,5 @@ func instancesEncoding(r *request) string {
 		return "instances that are not critical"
 	default:
 		return "instances"
-	}
-}
-
-// instancesMeta sends KnownLeader=false for ?cached, as Consul does.
-func instancesMeta(r *request, meta *wire.QueryMeta) {
-	if r.flag("cached") && !r.has("near") && !strings.HasPrefix(r.URL.Path, "/v1/health/ingress/") {
-		meta.KnownLeader = false // Consul fills its cache from a stream, which does not report a leader
 	}
 }

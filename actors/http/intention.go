@@ -35,7 +35,7 @@ var (
 	}.handle
 
 	intentionMatch = query[wire.IntentionQueryRequest, wire.IndexedIntentionMatches]{
-		read: endpoint.IntentionMatch,
+		read: endpoint.IntentionMatch, agentCache: true,
 		args: func(r *request, args *wire.IntentionQueryRequest) error {
 			by, names := r.param("by"), r.query["name"]
 			switch {

@@ -37,7 +37,7 @@ var (
 
 	healthConnect = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
 		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true,
-		show: showInstances, encodingName: instancesEncoding, meta: instancesMeta,
+		show: showInstances, encodingName: instancesEncoding,
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			args.Connect = true
 			return serviceArgs(r, args)
@@ -46,7 +46,7 @@ var (
 
 	healthIngress = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
 		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true,
-		show: showInstances, encodingName: instancesEncoding, meta: instancesMeta,
+		show: showInstances, encodingName: instancesEncoding,
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			args.Ingress = true
 			return serviceArgs(r, args)

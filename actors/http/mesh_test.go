@@ -7,8 +7,6 @@ import (
 	"time"
 
 	consul "github.com/hashicorp/consul/api"
-
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestMeshRoutes checks the routes of the service mesh without proxies and gateways.
@@ -25,7 +23,7 @@ func TestMeshRoutes(t *testing.T) {
 		{name: "gateway", target: "/v1/catalog/gateway-services/x", status: 200, want: `[]`, leader: "true"},
 		{name: "gateway_of_nothing", target: "/v1/catalog/gateway-services/", status: 400, want: "Missing gateway name"},
 		{name: "health", target: "/v1/health/connect/web", status: 200, want: `[]`, leader: "true"},
-		{name: "health_cached", target: "/v1/health/connect/web?cached", status: 200, want: `[]`, leader: "false"},
+		{name: "health_cached", target: "/v1/health/connect/web?cached", status: 200, want: `[]`, leader: "true"},
 		{name: "health_of_nothing", target: "/v1/health/connect/", status: 400, want: "Missing service name"},
 		{name: "health_with_invalid_option", target: "/v1/health/connect/web?passing=x", status: 400, want: "Invalid value for ?passing"},
 		{name: "ingress", target: "/v1/health/ingress/web", status: 200, want: `[]`, leader: "true"},
@@ -81,8 +79,7 @@ func TestGateways(t *testing.T) {
 
 // TestHit checks the Age of an answer from the replica of a client agent.
 func TestHit(t *testing.T) {
-	copied := wire.QueryMeta{Copied: true, LastContact: 90 * time.Second}
-	if h := cacheHitHeaders(copied); h.Get("X-Cache") != "HIT" || h.Get("Age") != "90" {
+	if h := cacheHeaders(true, 90*time.Second); h.Get("X-Cache") != "HIT" || h.Get("Age") != "90" {
 		t.Errorf("%v", h)
 	}
 }

@@ -59,7 +59,7 @@ func intentionOperations() []openapi.Operation {
 		{Request: "GET /v1/connect/intentions", ID: "listIntentions", Summary: "List all intentions",
 			Permission: "filtered by intention:read", Query: readQuery + "filter", Response: openapi.JSON[[]shownIntention]()},
 		{Request: "GET /v1/connect/intentions/match", ID: "matchIntentions", Summary: "List the intentions that match each service, in order of precedence",
-			Permission: "intention:read", Query: readQuery + "by match.name", Response: openapi.JSON[map[string][]shownIntention]()},
+			Permission: "intention:read", Query: readQuery + "cached by match.name", Response: openapi.JSON[map[string][]shownIntention]()},
 		{Request: "GET /v1/connect/intentions/check", ID: "checkIntention", Summary: "Check whether one service may connect to another",
 			Permission: "service:read", Query: consistencyQuery + "source destination source-type default-policy",
 			Response: openapi.JSON[wire.IntentionDecision]()},

@@ -133,7 +133,7 @@ func showExecuted(r *request, reply *wire.PreparedQueryExecuteResponse) (*answer
 	reply.Nodes = orEmpty(reply.Nodes) // their tags may be null, as in Consul
 	ans := &answer{json: reply, meta: &reply.QueryMeta, consistency: reply.ConsistencyLevel, datacenter: reply.Datacenter}
 	if r.flag("cached") {
-		ans.header = cacheMissHeaders()
+		ans.header = cacheHeaders(reply.Copied, reply.LastContact)
 	}
 	return ans, nil
 }

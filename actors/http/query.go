@@ -27,8 +27,6 @@ type query[A, R any] struct {
 	// QueryMeta of a cached reply is not filled in. Without encodingName, show runs for every
 	// request.
 	encodingName func(*request) string
-	// meta changes the QueryMeta before it is sent as headers. Optional.
-	meta func(*request, *wire.QueryMeta)
 	// cacheable says that the answer is kept for later requests that do not block. The answer to a client
 	// that repeats its request is kept in any case.
 	cacheable bool
@@ -126,9 +124,7 @@ func (q query[A, R]) answer(r *request, opts *wire.QueryOptions, result dispatch
 		return nil, err
 	}
 	if _, ok := any(result.Reply).(wire.Reply); ok && !ans.withoutMeta {
-		if ans.meta = new(result.Meta); q.meta != nil {
-			q.meta(r, ans.meta)
-		}
+		ans.meta = new(result.Meta)
 		if !q.noConsistencyHeader {
 			ans.consistency = ans.meta.ConsistencyLevel
 		}
@@ -138,10 +134,7 @@ func (q query[A, R]) answer(r *request, opts *wire.QueryOptions, result dispatch
 		ans.datacenter = dc
 	}
 	if q.agentCache && opts.UseCache {
-		ans.header = cacheMissHeaders()
-		if result.Meta.Copied || result.Cached != nil && result.Cached.ServedBefore() {
-			ans.header = cacheHitHeaders(result.Meta)
-		}
+		ans.header = cacheHeaders(result.Meta.Copied || result.Cached != nil && result.Cached.ServedBefore(), result.Meta.LastContact)
 	}
 	return ans, nil
 }
@@ -191,17 +184,10 @@ func (q query[A, R]) execute(r *request, args *A, opts *wire.QueryOptions) (disp
 // encodedAs is the encodingName of a query whose answer does not depend on the request.
 func encodedAs(name string) func(*request) string { return func(*request) string { return name } }
 
-// cacheMissHeaders returns the header of an answer that did not come from the cache, although the read is
-// cached.
-func cacheMissHeaders() http.Header { return http.Header{"X-Cache": {"MISS"}} }
-
-// cacheHitHeaders returns the headers of an answer that came from the cache. Its age is 0, because a cached
-// answer is dropped as soon as the newest state would give another one. An answer from the
-// replica of a client agent is as old as the replica.
-func cacheHitHeaders(meta wire.QueryMeta) http.Header {
-	age := 0
-	if meta.Copied {
-		age = int(meta.LastContact / time.Second)
+// cacheHeaders returns the headers of a read that Consul's agent caches. A hit is as old as this agent's last contact with its source.
+func cacheHeaders(hit bool, age time.Duration) http.Header {
+	if !hit {
+		return http.Header{"X-Cache": {"MISS"}}
 	}
-	return http.Header{"X-Cache": {"HIT"}, "Age": {strconv.Itoa(age)}}
+	return http.Header{"X-Cache": {"HIT"}, "Age": {strconv.Itoa(int(max(age, 0) / time.Second))}}
 }

@@ -56,6 +56,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/lastgood"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/quota"
@@ -200,6 +201,7 @@ type Invoker struct {
 	proxies         endpoint.ProxyCache
 
 	confirmations *confirmations
+	lastReplies   *lastgood.Cache[replyKey, []byte]
 
 	aloneSince atomic.Pointer[time.Time] // since when requests find no server to ask; nil: they find one
 }
@@ -217,7 +219,7 @@ func New(cfg Config) *Invoker {
 	if cfg.Rights == nil {
 		cfg.Rights = acl.Unrestricted
 	}
-	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), syncs: fair.NewPool(maxSyncs), confirmations: newConfirmations()}
+	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), syncs: fair.NewPool(maxSyncs), confirmations: newConfirmations(), lastReplies: newLastReplies()}
 	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
 	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)
@@ -363,6 +365,9 @@ type invocation struct {
 	outcome Outcome
 	// cacheable has the answer cached even if the request does not block.
 	cacheable bool
+	// hasFallback is set by forwardCached, and keeps the request from being held. meta is for replies that have none.
+	hasFallback bool
+	meta        wire.QueryMeta
 }
 
 // dispatch executes the request here, or forwards it to the server that can.
@@ -381,20 +386,29 @@ func (r *invocation) dispatch(ctx context.Context) error {
 		if err := cmp.Or(r.AdmitForwarded(r.args), r.rejectOwnRemoval()); err != nil {
 			return err
 		}
-	}
-	if dc != "" {
-		return r.forwardToDatacenter(ctx, dc)
-	}
-	if r.cfg.Client {
-		if done, err := r.readConfirmed(ctx); done {
-			return err
+		if r.survivesOutage() && !r.replicaMayAnswer() {
+			return r.forwardCached(ctx, dc)
 		}
-		return r.forwardToServer(ctx)
+		return r.forward(ctx, dc)
+	}
+	if r.survivesOutage() {
+		r.allowStaleWithoutLeader()
 	}
 	if op, ok := r.method.(operation); ok && op.answeredAnywhere() {
 		return op.runAny(ctx, r.Access, r.args, r.reply)
 	}
 	return r.serve(ctx)
+}
+
+// forward sends the request to the datacenter dc, or from a client agent to a server if dc is "".
+func (r *invocation) forward(ctx context.Context, dc string) error {
+	if dc != "" {
+		return r.forwardToDatacenter(ctx, dc)
+	}
+	if done, err := r.readConfirmed(ctx); done {
+		return err
+	}
+	return r.forwardToServer(ctx)
 }
 
 // serve executes the request on this server, or forwards it to the leader.

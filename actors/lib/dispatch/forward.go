@@ -84,8 +84,8 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 		}
 		return r.tryUnlessBlocked(ctx, servers)
 	}
-	if answeredAnywhere(r.method) {
-		return try() // not held: a client uses it to find out whether there is a server
+	if answeredAnywhere(r.method) || r.hasFallback {
+		return try() // not held: a client uses it to find out whether there is a server, or gets a cached reply
 	}
 	if read, ok := r.method.(endpoint.ReadMethod); ok && r.replicaMayAnswer() {
 		if !r.replicaIsCurrent() {

@@ -36,7 +36,7 @@ func (r *invocation) replicaIsCurrent() bool {
 	if opts.AllowStale {
 		limit = opts.MaxStaleDuration
 	}
-	if opts.MinQueryIndex > 0 || r.replicaAge() > 0 || limit > 0 && limit < unnoticed {
+	if opts.MinQueryIndex > 0 || opts.MustRevalidate && !opts.AllowStale || r.replicaAge() > 0 || limit > 0 && limit < unnoticed {
 		return false
 	}
 	if s, ok := r.args.(interface{ QuerySource() *wire.QuerySource }); ok && s.QuerySource().Node != "" {
@@ -65,7 +65,7 @@ func (r *invocation) replicaMayAnswer() bool {
 	if opts.AllowStale {
 		return opts.MaxStaleDuration == 0 || r.replicaAge() <= opts.MaxStaleDuration
 	}
-	return opts.UseCache && !opts.MustRevalidate && (opts.MaxAge == 0 || r.replicaAge() <= opts.MaxAge+opts.StaleIfError)
+	return opts.UseCache && r.replicaAge() < outageMaxAge(opts)
 }
 
 func (inv *Invoker) replicaAge() time.Duration {

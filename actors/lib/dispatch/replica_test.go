@@ -37,6 +37,7 @@ func TestReplicaAnswers(t *testing.T) {
 		{name: "cached_and_unreachable", opts: wire.QueryOptions{UseCache: true}, answer: &dispatch.Unsent{Err: errors.New("connection refused")}},
 		{name: "cached_too_long_ago", opts: wire.QueryOptions{UseCache: true, MaxAge: time.Second}, want: dispatch.ErrNoServers},
 		{name: "cached_with_stale_if_error", opts: wire.QueryOptions{UseCache: true, MaxAge: time.Second, StaleIfError: age}},
+		{name: "revalidated_with_stale_if_error", opts: wire.QueryOptions{UseCache: true, MustRevalidate: true, StaleIfError: time.Minute}},
 		{name: "cached_to_be_revalidated", opts: wire.QueryOptions{UseCache: true, MustRevalidate: true}, want: dispatch.ErrNoServers},
 	}
 	for _, tt := range tests {
@@ -81,6 +82,7 @@ func TestCurrentReplica(t *testing.T) {
 		{name: "stale_of_another_datacenter", opts: wire.QueryOptions{AllowStale: true}, dc: "dc2"},
 		{name: "cached", opts: wire.QueryOptions{UseCache: true}, local: true},
 		{name: "cached_of_another_datacenter", opts: wire.QueryOptions{UseCache: true}, dc: "dc2"},
+		{name: "revalidated", opts: wire.QueryOptions{UseCache: true, MustRevalidate: true, StaleIfError: time.Minute}},
 		{name: "cached_a_second_ago", opts: wire.QueryOptions{UseCache: true, MaxAge: time.Second}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
