@@ -54,7 +54,7 @@ func TestCachedReply(t *testing.T) {
 				c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
 				execute := func(token, query string, opts wire.QueryOptions, response error) (reply wire.PreparedQueryExecuteResponse, err error) {
 					c.answer = func(_ context.Context, _ string, reply any) error {
-						if response == hangs {
+						if errors.Is(response, hangs) {
 							time.Sleep(time.Minute)
 						}
 						*reply.(*wire.PreparedQueryExecuteResponse) = wire.PreparedQueryExecuteResponse{Service: "web"}
