@@ -155,10 +155,10 @@ scale: build ## A server with 10,000 nodes, 100,000 instances and a million keys
 agents: build ## Servers with 1,000 and 10,000 simulated client agents, and the herds after failures
 	$(BENCH) -run '^TestAgents$$' -timeout 1h -args $(ARGS)
 
-# ARGS="-side-binaries PATH,…" adds other builds of this project, and "-side-scale 10" multiplies the data. RUN=Hardened/KV_GET selects
+# ARGS="-side-binaries PATH,…" adds other builds of this project, and "-side-scale 10" multiplies the data. RUN=Secure/KV_GET selects
 # rows. A=HOST:PORT B=HOST:PORT,… compares running agents instead, in the best case only. ETCD=PATH adds the target writes.
-sidebyside: build ## CPU time per request, hardened and in the best case, beside the Consul in CONSUL=PATH
-	for p in wrk dnsperf; do command -v $$p >/dev/null || apt-get install -y -q $$p || exit 1; done
+sidebyside: build ## CPU time per request in a secure cluster, a hardened one and the best case, beside the Consul in CONSUL=PATH
+	for p in wrk dnsperf h2load; do command -v $$p >/dev/null || apt-get install -y -q wrk dnsperf nghttp2-client || exit 1; done
 ifdef A
 	$(BENCH) -run '^TestSideBySide$$' -timeout 1h -args -side-by-side $(A),$(B) $(ARGS)
 else

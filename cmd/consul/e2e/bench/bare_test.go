@@ -115,7 +115,7 @@ func runBare(text string) (err error) {
 			if err != nil {
 				return err
 			}
-			l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}})
+			l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2", "http/1.1"}})
 		}
 		quiet := log.New(io.Discard, "", 0)                          // wrk closes its first connection before the TLS handshake
 		go (&http.Server{Handler: answer, ErrorLog: quiet}).Serve(l) //nolint:errcheck // it ends with the process

@@ -21,7 +21,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-var sideScale = flag.Int("side-scale", 1, "multiplies the keys, services and nodes of TestSideBySideHardened")
+var sideScale = flag.Int("side-scale", 1, "multiplies the keys, services and nodes of TestSideBySideSecure and TestSideBySideHardened")
 
 const (
 	hardenedKeys      = 1000
@@ -41,22 +41,26 @@ type workload struct {
 }
 
 var (
-	kvPut     = workload{"KV PUT", "PUT", "/v1/kv/app/#", hardenedKeys, "true", 1}
-	workloads = []workload{
-		{"KV GET", "GET", "/v1/kv/app/#", hardenedKeys, `"Key":"app/#","Flags":0,"Value":"MDAw`, 1},
-		{"health", "GET", "/v1/health/service/s#?passing", hardenedServices, `"ServiceName":"s#"`, hardenedInstances},
-		{"stale health", "GET", "/v1/health/service/s#?passing&stale", hardenedServices, `"ServiceName":"s#"`, hardenedInstances},
-		kvPut,
-	}
+	kvGet       = workload{"KV GET", "GET", "/v1/kv/app/#", hardenedKeys, `"Key":"app/#","Flags":0,"Value":"MDAw`, 1}
+	health      = workload{"health", "GET", "/v1/health/service/s#?passing", hardenedServices, `"ServiceName":"s#"`, hardenedInstances}
+	staleHealth = workload{"stale health", "GET", "/v1/health/service/s#?passing&stale", hardenedServices, `"ServiceName":"s#"`, hardenedInstances}
+	kvPut       = workload{"KV PUT", "PUT", "/v1/kv/app/#", hardenedKeys, "true", 1}
+)
+
+type protocol string
+
+const (
+	plainHTTP protocol = "HTTP"
+	https     protocol = "HTTPS" // HTTP/1.1
+	http2     protocol = "HTTP2"
 )
 
 // place is a listener that receives the load.
 type place struct {
-	name, scheme string
-	agent        int // the index in hardened.agents
+	name     string
+	protocol protocol
+	agent    int // the index in hardened.agents
 }
-
-var places = []place{{"server", "https", 0}, {"client", "https", 1}, {"client", "http", 1}}
 
 // randomScript is a script for wrk. Each write has a new value, because a server skips a write that changes nothing.
 const randomScript = `math.randomseed(%d)
@@ -77,19 +81,25 @@ type hardened struct {
 	https  []string           // their addresses
 }
 
-// TestSideBySideHardened compares builds as they run in production. Each row is a subtest, such as KV_GET/client_https.
+// TestSideBySideHardened compares builds with the same settings: the operator's own certificates, and no audit log.
 func TestSideBySideHardened(t *testing.T) {
+	compareClusters(t, startHardened, []workload{kvGet, health, staleHealth, kvPut},
+		[]place{{"server", https, 0}, {"client", https, 1}, {"client", plainHTTP, 1}})
+}
+
+// compareClusters starts a cluster of each build, and prints a table. Each row is a subtest, such as KV_GET/client_HTTPS.
+func compareClusters(t *testing.T, start func(t *testing.T, binary, certs string) *hardened, workloads []workload, places []place) {
 	certs := createCertificates(t)
 	names, binaries := builds(*sideBinaries)
 	var all []*hardened
 	for _, binary := range binaries {
-		all = append(all, startHardened(t, binary, certs))
+		all = append(all, start(t, binary, certs))
 	}
 	table := newSideTable(names)
 	defer table.print()
 	for _, w := range workloads {
 		for _, p := range places {
-			t.Run(fmt.Sprintf("%s/%s %s", w.name, p.name, p.scheme), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s/%s %s", w.name, p.name, p.protocol), func(t *testing.T) {
 				var sides []*side
 				for _, h := range all {
 					s := h.at(p)
@@ -97,7 +107,7 @@ func TestSideBySideHardened(t *testing.T) {
 					sides = append(sides, s)
 				}
 				sides = append(sides, w.startFloor(t, sides[0], certs))
-				table.add(fmt.Sprintf("%s, %s, %s", w.name, p.name, strings.ToUpper(p.scheme)), w.compare(t, sides))
+				table.add(fmt.Sprintf("%s, %s, %s", w.name, p.name, p.protocol), w.compare(t, sides))
 				for _, s := range sides[:len(all)] {
 					w.verify(t, s, benchReaders)
 				}
@@ -134,7 +144,7 @@ func startHardened(t *testing.T, binary, certs string) *hardened {
 // fill creates the service's token, the instances and the keys.
 func (h *hardened) fill(t *testing.T) {
 	manager, services := h.agents[0].Manager(), hardenedServices**sideScale
-	// The token also fetches the profiles, because a second active token would make the agent throttle the load.
+	// The token also fetches the profiles.
 	_, _, err := manager.ACL().PolicyCreate(&api.ACLPolicy{Name: "app", Rules: `operator = "read", key_prefix "app/" { policy = "write" }`}, nil)
 	check(t, err)
 	_, _, err = manager.ACL().TokenCreate(&api.ACLToken{
@@ -150,13 +160,13 @@ func (h *hardened) fill(t *testing.T) {
 		}, nil)
 		return err
 	})
-	kvPut.verify(t, h.at(places[0]), hardenedKeys**sideScale)
+	kvPut.verify(t, h.at(place{protocol: plainHTTP}), hardenedKeys**sideScale)
 }
 
 // at returns the side for a place. Through the client agent, the server's CPU time also counts.
 func (h *hardened) at(p place) *side {
-	s := &side{url: "http://" + h.agents[p.agent].HTTPAddr}
-	if p.scheme == "https" {
+	s := &side{url: "http://" + h.agents[p.agent].HTTPAddr, http2: p.protocol == http2}
+	if p.protocol != plainHTTP {
 		s.url = "https://" + h.https[p.agent]
 	}
 	for _, a := range h.agents[:p.agent+1] {
@@ -172,27 +182,33 @@ func (h *hardened) profile(t *testing.T, w workload, p place) {
 	defer saving.Wait()
 	for _, a := range h.agents[:p.agent+1] {
 		saving.Go(func() {
-			(&benchmark{t: t, agent: a}).saveProfile(fmt.Sprint("profile?seconds=", profileSeconds),
-				profileName(fmt.Sprintf("%s %s %s.%s", w.name, p.name, p.scheme, a.Name)))
+			(&benchmark{t: t, agent: a}).saveProfile(fmt.Sprint("profile?seconds=", profileSeconds, "&token=", secretOf(serviceToken)),
+				profileName(fmt.Sprintf("%s %s %s.%s", w.name, p.name, p.protocol, a.Name)))
 		})
 	}
-	w.load(t, h.at(p), profileSeconds, "")
+	w.load(t, h.at(p), profileSeconds, false)
 }
 
 // compare returns each side's median CPU time and rate, and the p99 of one further turn.
 func (w workload) compare(t *testing.T, sides []*side) []turn {
-	results := medianTurns(*sideRounds, sides, func(s *side) turn { return w.load(t, s, *sideSeconds, "") })
+	results := medianTurns(*sideRounds, sides, func(s *side) turn { return w.load(t, s, *sideSeconds, false) })
 	for i, s := range sides {
-		results[i].p99 = w.load(t, s, *sideSeconds, afterHandshakes).p99
+		results[i].p99 = w.load(t, s, *sideSeconds, true).p99
 	}
 	return results
 }
 
-// load requests random keys or services for one turn. extra is appended to wrk's script.
-func (w workload) load(t *testing.T, s *side, seconds int, extra string) turn {
+// load requests random keys or services for one turn. A timed turn is for the p99.
+func (w workload) load(t *testing.T, s *side, seconds int, timed bool) turn {
+	if s.http2 {
+		return w.loadHTTP2(t, s, seconds, timed)
+	}
 	before, after, _ := strings.Cut(w.path, "#")
-	script := tempFile(t, fmt.Sprintf(randomScript, rand.Int32(), w.method, before, after, w.names**sideScale)+extra)
-	return s.wrk(t, 1, benchReaders, seconds, "-s", script, "-H", "X-Consul-Token: "+secretOf(serviceToken), s.url)
+	script := fmt.Sprintf(randomScript, rand.Int32(), w.method, before, after, w.names**sideScale)
+	if timed {
+		script += afterHandshakes
+	}
+	return s.wrk(t, 1, benchReaders, seconds, "-s", tempFile(t, script), "-H", "X-Consul-Token: "+secretOf(serviceToken), s.url)
 }
 
 // verify requests the first n keys or services, and checks the responses. It returns the response for number 0.
@@ -239,5 +255,7 @@ func (w workload) startFloor(t *testing.T, agent *side, certs string) *side {
 	if w.method == http.MethodPut {
 		response.Log = filepath.Join(t.TempDir(), "log")
 	}
-	return bareSide(t, response)
+	floor := bareSide(t, response)
+	floor.http2 = agent.http2
+	return floor
 }

@@ -67,6 +67,7 @@ end
 // side is one of the agents, or a bare server.
 type side struct {
 	url, dns string
+	http2    bool
 	pids     []int // the processes whose CPU time counts; none if the agent runs on another machine
 }
 
