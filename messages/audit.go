@@ -19,3 +19,14 @@ type RecordRequest struct {
 	Host      string // as the client calls this agent
 	Status    int    // 0: the client did not wait for the answer
 }
+
+// RecordRequests requests the lines of several HTTP requests in one write.
+//
+// From:  http
+// To:    audit
+// Reply: the number of lines that were written, also with an error
+type RecordRequests struct {
+	Asked[int]
+
+	Requests []RecordRequest // they get no replies
+}

@@ -74,7 +74,7 @@ func newAPI(closing context.Context, cfg Config, log *zap.Logger, settings *mess
 		startDraining: startDraining,
 	}
 	a.openAPI = sync.OnceValue(a.encodeOpenAPI)
-	a.auditor = newAuditor(&a.cfg)
+	a.auditor = newAuditor(draining, &a.cfg)
 	a.prometheus = promtraffic.New(closing, metricsClient)
 	a.healthStreams, a.compressedStreams = healthstream.NewHub(cfg.Invoker, cfg.Facts.Datacenter), make(listener.Slots, maxCompressedStreams)
 	a.routes = newRouteTable(append(routes(cfg), a.uiRoutes()...))

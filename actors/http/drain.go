@@ -30,6 +30,7 @@ func finishDrain(server *transport.Server, a *api, begun int, idle <-chan struct
 	case <-ctx.Done():
 		left = min(a.inFlight.Count(), begun) // Count includes requests that came later over open connections
 	}
+	a.auditor.flush(ctx)
 	var err error
 	if left > 0 {
 		err = fmt.Errorf("%d of %d requests were still in flight", left, begun)

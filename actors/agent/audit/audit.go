@@ -1,6 +1,7 @@
 // Package audit writes the audit log, which says who asked the HTTP API for what, and with which result (audit).
 //
-//	http ──RecordRequest──▶ audit ──line of JSON──▶ file
+//	http ──RecordRequests──▶ audit ──lines of JSON──▶ file
+//	issuer ──RecordRequest──▶
 //
 // The file belongs to the process, which rotates it, so a restart of the actor loses nothing that was written. A line that
 // cannot be written is refused: the HTTP listener then reports the request in the agent's log. The agent goes on serving
@@ -8,6 +9,7 @@
 package audit
 
 import (
+	"bytes"
 	"io"
 	"time"
 
@@ -24,7 +26,7 @@ const Name = "audit"
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required
-	Out    io.Writer   // required: receives each line in one call of Write
+	Out    io.Writer   // required: each call of Write receives whole lines
 }
 
 // New returns the producer of an audit actor.
@@ -35,7 +37,13 @@ func New(cfg Config) actor.Producer {
 type auditActor struct {
 	cfg Config
 	log *zap.Logger
+
+	buffer []byte // reused for each write
+	torn   bool   // the last write stopped within a line
 }
+
+// maxBuffer is the largest buffer that the actor keeps.
+const maxBuffer = 256 << 10
 
 var _ actor.Actor = (*auditActor)(nil)
 
@@ -45,16 +53,27 @@ func (a *auditActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.RecordRequest:
-		msg.Settle(messages.Unit{}, a.write(msg))
+		_, err := a.write([]messages.RecordRequest{*msg})
+		msg.Settle(messages.Unit{}, err)
+	case *messages.RecordRequests:
+		msg.Settle(a.write(msg.Requests))
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
 }
 
-func (a *auditActor) write(msg *messages.RecordRequest) error {
-	line, err := line(msg, time.Now())
-	if err == nil {
-		_, err = a.cfg.Out.Write(line)
+// write returns the number of complete lines that it has written.
+func (a *auditActor) write(requests []messages.RecordRequest) (int, error) {
+	if a.torn {
+		if _, err := a.cfg.Out.Write(newline); err != nil {
+			return 0, err
+		}
 	}
-	return err
+	lines := appendLines(a.buffer[:0], requests, time.Now())
+	if cap(lines) <= maxBuffer {
+		a.buffer = lines
+	}
+	n, err := a.cfg.Out.Write(lines)
+	a.torn = n > 0 && lines[n-1] != '\n'
+	return bytes.Count(lines[:n], newline), err
 }

@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -66,22 +67,40 @@ func logPath(path string) string {
 	return path
 }
 
-// Write appends a line, and rotates the file before if necessary. If a rotation
+// Write appends lines, and rotates the file before one if necessary. If a rotation
 // fails, no line is lost: Write continues with the current file, and tries again when
 // the next limit is reached.
-func (f *File) Write(line []byte) (int, error) {
+func (f *File) Write(lines []byte) (written int, failed error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.f == nil {
 		return 0, os.ErrClosed
 	}
-	var failed error
-	if f.due(len(line)) {
-		failed = f.rotate()
+	for written < len(lines) {
+		part := f.fitting(lines[written:])
+		if f.due(len(part)) {
+			failed = errors.Join(failed, f.rotate())
+		}
+		n, err := f.f.Write(part)
+		f.size += int64(n)
+		if written += n; err != nil {
+			return written, errors.Join(failed, err)
+		}
 	}
-	n, err := f.f.Write(line)
-	f.size += int64(n)
-	return n, errors.Join(failed, err)
+	return written, failed
+}
+
+// fitting returns the first lines that fit into the current file, or else the first line.
+func (f *File) fitting(lines []byte) []byte {
+	free := max(f.opts.MaxBytes-f.size, 0)
+	if f.opts.MaxBytes <= 0 || int64(len(lines)) <= free {
+		return lines
+	}
+	end := max(bytes.LastIndexByte(lines[:free], '\n'), bytes.IndexByte(lines, '\n'))
+	if end < 0 {
+		return lines
+	}
+	return lines[:end+1]
 }
 
 // Reopen continues in the file at the configured path if another program, such as

@@ -279,3 +279,18 @@ func TestReopen(t *testing.T) {
 		t.Errorf("the current file is lost: %v", err)
 	}
 }
+
+// TestRotationWithinAWrite checks that several lines in one write are rotated as single lines are.
+func TestRotationWithinAWrite(t *testing.T) {
+	dir := t.TempDir()
+	f, err := OpenFile(FileOptions{Path: dir + "/", MaxBytes: 5})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	const lines = "a\nb\nc\ntoo long\nd\ne"
+	n, err := f.Write([]byte(lines))
+	if got, want := contents(t, dir), []string{"a\nb\n", "c\n", "too long\n", "d\ne"}; n != len(lines) || err != nil || !slices.Equal(got, want) {
+		t.Errorf("Write = %d, %v, and the files are %q, want %q", n, err, got, want)
+	}
+}
