@@ -95,14 +95,14 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	if ans.encoding != nil {
 		defer e.memory.Use(&r.memory, int64(len(e.body)))()
 	}
-	w.flushLater = ans.meta != nil && a.mayFlushLater(r)
+	w.flushLater = (ans.meta != nil || ans == trueAnswer) && a.mayFlushLater(r)
 	a.writeBody(w, cmp.Or(e.status, http.StatusOK), compress(h, r.Request, e))
 }
 
-// mayFlushLater reports whether net/http may send a read's response after the handler has returned. In HTTP/2, an earlier flush costs
-// another frame and system call to close the stream. The response must not wait for the audit log, or be lost at the end of a drain.
+// mayFlushLater reports whether net/http may send a response after the handler has returned. In HTTP/2, an earlier flush costs
+// another frame and system call to close the stream. The response must not be lost at the end of a drain.
 func (a *api) mayFlushLater(r *request) bool {
-	return r.ProtoMajor == 2 && r.Method == http.MethodGet && a.auditor == nil && a.draining.Err() == nil
+	return r.ProtoMajor == 2 && a.draining.Err() == nil
 }
 
 // respondText answers with plain text.

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/actor-consul/consul/actors/agent/audit"
 	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/agentca/catest"
@@ -61,6 +62,7 @@ func startHTTPS(t *testing.T, section messages.TLSSection) *httpsAgent {
 	})
 	socks := &sockets{}
 	s.cfg.Logger, s.cfg.TLS, s.cfg.Listen = zap.New(core, hook), keys.HTTPS(), socks.listen
+	s.cfg.Audit, _ = actortest.Parent(t, s.sys, audit.New(audit.Config{Logger: zap.NewNop(), Out: io.Discard}), audit.Name)
 	s.cfg.Addrs, s.cfg.TLSAddrs = []string{httpAddr}, []string{httpsAddr}
 	_, parent = actortest.Parent(t, s.sys, New(s.cfg), Name)
 	actortest.AwaitReady(t, parent)
@@ -173,7 +175,7 @@ func TestHTTPSVersions(t *testing.T) {
 	}
 }
 
-// TestHTTP2ReadEndsWithItsBody checks that no separate frame closes the stream.
+// TestHTTP2ReadEndsWithItsBody checks that no separate frame closes the stream, also with an audit log.
 func TestHTTP2ReadEndsWithItsBody(t *testing.T) {
 	ca := catest.New(t, "ours")
 	s := startHTTPS(t, sectionOf(ca, ca.Server()))

@@ -3,6 +3,7 @@ package transport
 import (
 	"crypto/tls"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"time"
 )
@@ -16,12 +17,22 @@ type tlsSocket struct {
 	// while it reads, to respond to a key update. So the deadline is renewed here, for each record.
 	timed      atomic.Bool
 	writeUntil writeDeadline // tls.Conn serializes its writes
+
+	http2 bool // set after the handshake
 }
+
+// http2Buffer is how many bytes of frames net/http collects for one write, unless it has no more to send.
+const http2Buffer = 4 << 10
 
 // Write implements net.Conn.
 func (s *tlsSocket) Write(record []byte) (int, error) {
 	if s.timed.Load() {
 		s.writeUntil.renew(s.Conn, s.conn.server.writeTimeout)
+	}
+	if s.http2 && len(record) < http2Buffer && !s.conn.server.stopping.Load() {
+		// The connection's other handlers can now queue their frames, which then share the next write. Otherwise each response
+		// takes up to two system calls.
+		runtime.Gosched()
 	}
 	return s.Conn.Write(record)
 }
@@ -47,6 +58,7 @@ func (c *Conn) serveTLS() {
 	_ = c.SetDeadline(time.Time{})
 	state := secure.ConnectionState()
 	if protocol := state.NegotiatedProtocol; err != nil || protocol != "" && protocol != "http/1.1" {
+		c.socket.http2 = protocol == "h2"
 		c.passToNetHTTP(secure)
 		return
 	}
