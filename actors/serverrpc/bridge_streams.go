@@ -3,7 +3,6 @@ package serverrpc
 import (
 	"context"
 	"net"
-	"runtime"
 
 	"go.uber.org/zap"
 
@@ -44,7 +43,7 @@ type muxStream struct {
 // serveNext reads a request and executes it. Meanwhile another goroutine takes what follows: the next request, or the end of the
 // stream, which cancels the requests in flight.
 func (s *muxStream) serveNext() {
-	growStack()
+	listener.GrowStack[listener.Stack8KiB]()
 	next, open := s.read()
 	if !open {
 		s.cancel()
@@ -79,13 +78,4 @@ func (s *muxStream) read() (next *call, open bool) {
 		}
 	}
 	return s.readRequest()
-}
-
-// growStack has the stack of a new goroutine grow to 8 KiB while it is nearly empty. Otherwise the runtime copies it twice, deep
-// within the request, which takes a sixth of the time of a small one.
-//
-//go:noinline
-func growStack() {
-	var room [5 << 10]byte
-	runtime.KeepAlive(&room)
 }
