@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -182,15 +181,13 @@ func (e *LinkedService) Route() Route {
 // terminatingListenerName is the name of a terminating gateway's listener.
 const terminatingListenerName = "exits"
 
-var errTwoServices = errors.New("two services, subsets or addresses have this server name, so one of them cannot be reached: rename it")
-
 // addTerminating adds a terminating gateway's listener, with a filter chain for each linked service, subset and destination address.
 func (p *Plan) addTerminating(settings proxy.Gateway) {
 	gl := &GatewayListener{chains: []*FilterChain{{}}} // accepts plaintext health checks
 	for _, b := range p.Bindings(settings) {
 		gl.Addresses = append(gl.Addresses, proxy.HostPort(b.Address, b.Port))
 	}
-	taken := map[string]bool{}
+	taken := proxy.TakenNames{}
 	for _, in := range p.Inbound {
 		if p.RefusesLinked(in) != nil {
 			continue // the default chain closes its connections
@@ -199,15 +196,15 @@ func (p *Plan) addTerminating(settings proxy.Gateway) {
 		p.problem("the settings of "+in.Service, err)
 		guard := newInbound(p.Snapshot, in)
 		for _, e := range p.linkedServices(in, settings, service.Protocol) {
-			if sni := identity.Fold(e.Target.SNI); taken[sni] {
-				p.Problems = append(p.Problems, proxy.Refusal("the server name "+e.Target.SNI, errTwoServices))
-			} else {
-				taken[sni], e.In, e.Protocol = true, guard, service.Protocol
-				gl.chains = append(gl.chains, &FilterChain{
-					names: []string{sni}, TLS: &ServerTLS{Leaf: in.Leaf, FromMesh: true, Protocols: proxy.ALPN[service.Protocol]}, Linked: e,
-					MaxRequestHeadersKB: service.MaxRequestHeadersKB,
-				})
+			if err := taken.Take(e.Target.SNI); err != nil {
+				p.Problems = append(p.Problems, err)
+				continue
 			}
+			e.In, e.Protocol = guard, service.Protocol
+			gl.chains = append(gl.chains, &FilterChain{
+				names: []string{identity.Fold(e.Target.SNI)}, TLS: &ServerTLS{Leaf: in.Leaf, FromMesh: true, Protocols: proxy.ALPN[service.Protocol]}, Linked: e,
+				MaxRequestHeadersKB: service.MaxRequestHeadersKB,
+			})
 		}
 	}
 	p.Listeners[terminatingListenerName] = gl

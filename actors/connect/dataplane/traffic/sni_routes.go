@@ -59,8 +59,9 @@ func (p *Plan) addMeshGateway(settings proxy.Gateway) {
 			gl.SNIRoutes[identity.Fold(name)] = route
 		}
 	}
+	taken := proxy.TakenNames{}
 	for _, e := range p.Mesher.Exports {
-		p.addExport(gl, e)
+		p.addExport(gl, e, taken)
 	}
 	p.Listeners[meshListenerName] = gl
 }
@@ -77,11 +78,19 @@ func (e *Export) Admits(id *url.URL) bool {
 }
 
 // addExport adds a filter chain for an exported HTTP service, or an SNI route for an exported TCP service.
-func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export) {
-	u, names := p.Upstream(e.Upstream), make([]string, len(e.Names))
-	for i, name := range e.Names {
-		names[i] = identity.Fold(name)
+func (p *Plan) addExport(gl *GatewayListener, e *proxy.Export, taken proxy.TakenNames) {
+	var names []string
+	for _, name := range e.Names {
+		if err := taken.Take(name); err != nil {
+			p.Problems = append(p.Problems, err)
+		} else {
+			names = append(names, identity.Fold(name))
+		}
 	}
+	if len(names) == 0 { // its filter chain would match every name
+		return
+	}
+	u := p.Upstream(e.Upstream)
 	if proxy.IsHTTP(u.Chain.Protocol) {
 		gl.chains = append(gl.chains, &FilterChain{
 			names: names, TLS: &ServerTLS{Leaf: p.Mesher.Leaf, FromMesh: true, Protocols: proxy.ALPN[u.Chain.Protocol]}, Export: &Export{p.Upstreams[u.ID], e.Peers},

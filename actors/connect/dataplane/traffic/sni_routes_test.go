@@ -1,7 +1,9 @@
 package traffic
 
 import (
+	"fmt"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -38,5 +40,29 @@ func TestExportAdmits(t *testing.T) {
 	e := &Export{peers: []*proxy.Peer{{Name: "p", TrustDomain: "far"}}}
 	if !e.Admits(&url.URL{Host: "far"}) || e.Admits(&url.URL{Host: "another"}) || e.Admits(nil) {
 		t.Error("only the peers to which a service is exported may call it")
+	}
+}
+
+// As in Envoy, the first export keeps a contested server name.
+func TestExportedServerNamesIgnoreCase(t *testing.T) {
+	for _, protocol := range []string{"tcp", "http"} {
+		snap := snapshot()
+		snap.Service.Kind, snap.Inbound, snap.Mesher = wire.ServiceKindMeshGateway, nil, &proxy.MeshGateway{}
+		for _, name := range []string{"DB", "db"} {
+			chain := &proxy.Chain{DiscoveryChain: &wire.DiscoveryChain{Protocol: protocol}}
+			snap.Upstreams = append(snap.Upstreams, &proxy.Upstream{ID: name, Settings: &wire.Upstream{}, Chain: chain})
+			snap.Mesher.Exports = append(snap.Mesher.Exports, &proxy.Export{Upstream: name, Names: []string{name + ".external"}})
+		}
+		p := New(snap, nil)
+		gl := p.Listeners[meshListenerName]
+		if protocol == "tcp" && gl.SNIRoutes.For("db.external").Export != p.Upstreams["DB"] {
+			t.Error("the second TCP export has taken the name")
+		}
+		if gl.Match("other.external") != nil {
+			t.Errorf("%s: the export without a name matches every name", protocol)
+		}
+		if problems := fmt.Sprint(p.Problems); !strings.Contains(problems, "the server name db.external") {
+			t.Errorf("%s: the problems are %s", protocol, problems)
+		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -19,7 +18,7 @@ type gateway struct {
 	*draft
 	proxy.Gateway                   // its settings
 	forwarding    *proxy.Forwarding // nil: clients' forwarded headers are kept
-	serverNames   map[string]bool   // see claimName
+	serverNames   proxy.TakenNames  // see claimName
 }
 
 // gateway builds a gateway's configuration.
@@ -30,7 +29,7 @@ func (c *draft) gateway() {
 	c.trace(settings.ListenerTracing)
 	forwarding, err := settings.Forwarding()
 	c.warn("Proxy.Config", err)
-	g := &gateway{c, settings, forwarding, map[string]bool{}}
+	g := &gateway{c, settings, forwarding, proxy.TakenNames{}}
 	c.resources.Final[Cluster] = true
 	switch c.Service.Kind {
 	case wire.ServiceKindIngressGateway:
@@ -66,23 +65,20 @@ func forNames(names ...string) *listenerv3.FilterChainMatch {
 	return &listenerv3.FilterChainMatch{ServerNames: names}
 }
 
-var (
-	errTwoServices  = errors.New("two services, subsets or addresses have this server name, so one of them cannot be reached: rename it")
-	errWildcardName = errors.New("Envoy cannot match a server name that contains *: rename the service")
-)
+var errWildcardName = errors.New("Envoy cannot match a server name that contains *: rename the service")
 
 // claimName reports whether a service may have a filter chain for a server name. Envoy would NACK the whole listener for a partial
 // wildcard, or for two names that differ only in case.
 func (g *gateway) claimName(name string) bool {
-	key, cause := identity.Fold(name), errTwoServices
 	if strings.Contains(name, "*") {
-		cause = errWildcardName
-	} else if !g.serverNames[key] {
-		g.serverNames[key] = true
-		return true
+		g.problems = append(g.problems, proxy.Refusal("the server name "+name, errWildcardName))
+		return false
 	}
-	g.problems = append(g.problems, proxy.Refusal("the server name "+name, cause))
-	return false
+	err := g.serverNames.Take(name)
+	if err != nil {
+		g.problems = append(g.problems, err)
+	}
+	return err == nil
 }
 
 // toNamedCluster returns filters that forward a connection to the cluster named by its SNI, or close it if there is no such cluster.
