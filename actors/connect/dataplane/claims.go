@@ -3,6 +3,7 @@ package dataplane
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -75,6 +76,15 @@ func claimedBy(c proxy.Claim) error {
 		return errors.New("the address belongs to the agent; choose a different one")
 	}
 	return fmt.Errorf("the address belongs to the service %q, which registered it first; choose a different one, or register related services with one token", c.Service)
+}
+
+// hasHiddenClaims reports whether ACLs hide the owner of a claim to one of the proxy's addresses.
+func (a *activePlan) hasHiddenClaims() bool {
+	if a.Host == nil {
+		return false
+	}
+	all := slices.Concat(slices.Collect(maps.Values(a.Host.Claims))...)
+	return slices.ContainsFunc(all, func(c proxy.Claim) bool { return c.ID == proxy.HiddenOwner })
 }
 
 // olderClaims returns the other services' claims that precede and exclude a use. resolved replaces its host name, if that is known.

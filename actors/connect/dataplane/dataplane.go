@@ -183,7 +183,7 @@ func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchReques
 			delete(a.children, name)
 			delete(a.starting, name)
 		} else if changed {
-			ctx.Send(pid, &retryBind{}) // a new proxy may have an older claim to one of its addresses
+			ctx.Send(pid, &neighborsChanged{})
 		}
 	}
 	for name, request := range all {

@@ -3,6 +3,7 @@ package dataplane_test
 import (
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -45,6 +46,34 @@ func TestSharedProcessKeepsPortForItsOwner(t *testing.T) {
 	if got := sayOnce(toBatch); got != "closed" {
 		t.Errorf("batch forwards to web's upstream: %s", got)
 	}
+}
+
+// A token that lacks a service's permissions hides that service from the process, and from the claims of the streams that it opens.
+// When the token is corrected, the neighbor must give the port back: the owner's requests would leave under the neighbor's identity.
+func TestHiddenOwnerGetsItsPortBack(t *testing.T) {
+	free := ports(t, 2)
+	dbPort, toDB := free[0], free[1]
+	m := newMesh(t)
+	m.shared = true
+	m.add("db", "tcp", dbPort, mirror(t))
+	m.add("web", "tcp", 0, 1, to(m.domain, "db", "tcp", toDB, dbPort))
+	m.add("batch", "tcp", 0, 2, to(m.domain, "absent", "tcp", toDB))
+	m.claimInOrder("db", "web", "batch")
+	web, batch := m.proxies["web"], m.proxies["batch"]
+	delete(m.proxies, "web")
+	key, restricted := proxy.Use{Port: toDB}.Key(), *batch
+	claims := slices.Clone(batch.Host.Claims[key])
+	claims[0].ID, claims[0].Service = proxy.HiddenOwner, proxy.HiddenOwner
+	restricted.Host = &proxy.Machine{Claims: map[string][]proxy.Claim{key: claims}}
+	m.proxies["batch"] = &restricted
+	m.run()
+	until(t, "accepted", portState(toDB))
+
+	m.mu.Lock()
+	m.proxies["web"], m.proxies["batch"] = web, batch // only new streams get these
+	m.mu.Unlock()
+	m.runOnly("db", "web", "batch")
+	until(t, "hello", func() string { return sayOnce(toDB) })
 }
 
 // The process that holds a port may be the proxy's own predecessor, while the older claim is for a different network namespace.

@@ -47,6 +47,7 @@ type sidecar struct {
 	admin     *admin
 	request   proxy.WatchRequest
 	cancel    context.CancelFunc
+	stopWatch context.CancelFunc
 	listeners map[string]*boundListener // by network and address
 	retry     listener.Retry
 	leftovers leftovers
@@ -66,9 +67,15 @@ const bindRetry = 2 * time.Second
 
 // Messages that the actor sends to itself.
 type (
-	snapshotReceived struct{ snapshot *proxy.Snapshot }
-	retryBind        struct{}
+	snapshotReceived struct {
+		snapshot *proxy.Snapshot
+		watch    context.Context // canceled if the watch has been replaced
+	}
+	retryBind struct{}
 )
+
+// neighborsChanged tells a proxy that its process runs a different set of proxies. A new one may have an older claim to an address.
+type neighborsChanged struct{}
 
 // deregistered tells a proxy to stop taking inbound connections. Its parent stops it after the drain time.
 type deregistered struct{}
@@ -80,10 +87,17 @@ func (p *sidecar) Receive(ctx actor.Context) {
 		p.ctx, p.cancel = context.WithCancel(context.Background())
 		p.admin.proxies.Store(p.name, p)
 		p.cfg.Lifecycle.sidecars.Store(p, nil)
-		self := mailbox.Self(ctx)
-		p.cfg.WatchSnapshots(p.ctx, p.request, func(snap *proxy.Snapshot) { self.Tell(&snapshotReceived{snap}) })
+		p.watch(ctx, nil)
 	case *snapshotReceived:
-		p.apply(ctx, msg.snapshot)
+		if msg.watch.Err() == nil {
+			p.apply(ctx, msg.snapshot)
+		}
+	case *neighborsChanged:
+		if now := p.active.Load(); now != nil && now.hasHiddenClaims() { // the token may now be able to read their owners
+			p.stopWatch()
+			p.watch(ctx, now.Snapshot)
+		}
+		p.syncListeners(ctx)
 	case *retryBind:
 		p.syncListeners(ctx)
 	case *sweepDue:
@@ -101,6 +115,14 @@ func (p *sidecar) Receive(ctx actor.Context) {
 	default:
 		mailbox.Unhandled(p.log, msg)
 	}
+}
+
+// watch starts watching the proxy's snapshots with the current token. last is the previous watch's last snapshot, or nil.
+func (p *sidecar) watch(ctx actor.Context, last *proxy.Snapshot) {
+	self := mailbox.Self(ctx)
+	until, stop := context.WithCancel(p.ctx)
+	p.stopWatch = stop
+	p.cfg.WatchSnapshots(until, p.request, func(snap *proxy.Snapshot) { self.Tell(&snapshotReceived{snap.WithLastKnown(last), until}) })
 }
 
 // apply makes a snapshot take effect.

@@ -17,9 +17,6 @@ type Host struct {
 	ExclusiveTargets bool
 }
 
-// hiddenOwner replaces the name and ID of a service that the proxy's token cannot read.
-const hiddenOwner = "(hidden by ACLs)"
-
 // keysOf returns the keys of the ports and sockets that a proxy uses.
 func keysOf(snap *proxy.Snapshot) map[string]bool {
 	var exposed []*wire.CheckType
@@ -56,7 +53,7 @@ func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[
 			c.SameToken = slices.ContainsFunc(own, c.SharesToken)
 			c.Token, c.EarlierToken = "", ""
 			if foreign(c) && !readable(c.Service) {
-				c.ID, c.Service = hiddenOwner, hiddenOwner
+				c.ID, c.Service = proxy.HiddenOwner, proxy.HiddenOwner
 			}
 			host.Claims[key] = append(host.Claims[key], c)
 		}

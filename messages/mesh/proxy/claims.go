@@ -87,6 +87,9 @@ type Claim struct {
 	Token, EarlierToken string `json:",omitempty"`
 }
 
+// HiddenOwner replaces a claim's ID and service name in Machine if the proxy's token cannot read that service.
+const HiddenOwner = "(hidden by ACLs)"
+
 // SharesToken reports whether one token registered both claims. For claims to one socket, that outlasts a change of their tokens.
 func (c Claim) SharesToken(other Claim) bool {
 	has := func(token string) bool { return token != "" && (token == other.Token || token == other.EarlierToken) }
