@@ -75,6 +75,7 @@ type envoyStream struct {
 	builder   envoy.Builder
 	latest    *proxy.Snapshot  // nil until the first snapshot
 	resources *envoy.Resources // built from latest
+	problem   error            // of that build
 	status    *messages.Published[messages.ProxyStream]
 
 	partial bool // latest may be incomplete
@@ -135,6 +136,7 @@ func (p *envoyStream) serve(ended <-chan error) error {
 		if err != nil {
 			return err
 		}
+		p.reportProblem()
 	}
 }
 

@@ -188,3 +188,52 @@ func TestNACKIsReported(t *testing.T) {
 		t.Errorf("the stream is shown as %+v", published)
 	}
 }
+
+// A change makes the agent send a rejected listener again. Envoy keeps refusing traffic until it has accepted that listener.
+func TestProblemLastsUntilEnvoyResponds(t *testing.T) {
+	e := newEnvoys(t)
+	subscribe := first(40)
+	subscribe.TypeUrl = envoy.Listener.TypeURL()
+	stream := e.connect("", subscribe)
+	watch := actortest.Next[*messages.WatchProxy](t, e.mesh)
+	send := func(r *discovery.DeltaDiscoveryRequest) {
+		if err := stream.Send(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	receive := func() *discovery.DeltaDiscoveryResponse {
+		r, err := stream.Recv()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	respond := func(to *discovery.DeltaDiscoveryResponse, nack *statuspb.Status) {
+		send(&discovery.DeltaDiscoveryRequest{TypeUrl: to.GetTypeUrl(), ResponseNonce: to.GetNonce(), ErrorDetail: nack})
+	}
+	var secrets []string
+	wantRefusal := func(when string, want bool) {
+		t.Helper()
+		send(&discovery.DeltaDiscoveryRequest{TypeUrl: envoy.Secret.TypeURL(), ResourceNamesSubscribe: secrets})
+		r := receive() // so the agent has processed all earlier requests
+		if s := watch.Stream.Load(); (s.Problem != "") != want || (s.Disabled != nil) != want {
+			t.Errorf("%s, the problem is %q, and the refusals are %q", when, s.Problem, s.Disabled)
+		}
+		secrets = []string{r.GetResources()[0].GetName()}
+		respond(r, nil)
+	}
+
+	watch.Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+	respond(receive(), &statuspb.Status{Message: "bad listener"})
+	fallback := receive()
+	wantRefusal("after the NACK", true)
+	respond(fallback, nil)
+
+	changed := snapshot()
+	changed.Service.Proxy.LocalServicePort = 8081
+	watch.Deliver(messages.ProxyUpdate{Snapshot: changed})
+	retry := receive()
+	wantRefusal("during the retry", true)
+	respond(retry, nil)
+	wantRefusal("after the ACK", false)
+}

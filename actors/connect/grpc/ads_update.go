@@ -108,20 +108,27 @@ func (p *envoyStream) build(snap *proxy.Snapshot) error {
 	}
 	callOf(p.stream.Context()).authorize()
 	resources, err := p.builder.Build(snap.At(time.Now()))
-	problem := ""
-	if err != nil {
-		problem = err.Error()
-	}
-	if problem != "" && problem != p.status.Load().Problem {
-		p.log.Warn("part of a proxy's configuration cannot be applied", zap.Error(err))
-	}
 	if p.resources == nil {
 		p.warnIfOld()
 		metric.XDSStreamStart.Since(p.status.Load().Connected)
 	}
-	p.resources = resources
-	p.updateStatus(func(s *messages.ProxyStream) {
-		s.Service, s.Described, s.Problem, s.Disabled = servedBy(snap.Service), time.Now(), problem, proxy.Refusals(err)
-	})
+	p.resources, p.problem = resources, err
+	p.updateStatus(func(s *messages.ProxyStream) { s.Service, s.Described = servedBy(snap.Service), time.Now() })
 	return nil
+}
+
+// reportProblem publishes the last build's problem. A published problem stays until Envoy has responded to all updates: a build that
+// retries a rejected resource has no problem yet, but Envoy still runs the fallback.
+func (p *envoyStream) reportProblem() {
+	published, problem := p.status.Load().Problem, ""
+	if p.problem != nil {
+		problem = p.problem.Error()
+	}
+	if problem == published || published != "" && !p.state.Idle() {
+		return
+	}
+	if p.problem != nil {
+		p.log.Warn("part of a proxy's configuration cannot be applied", zap.Error(p.problem))
+	}
+	p.updateStatus(func(s *messages.ProxyStream) { s.Problem, s.Disabled = problem, proxy.Refusals(p.problem) })
 }

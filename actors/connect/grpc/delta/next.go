@@ -28,6 +28,11 @@ func (s *Stream) busy(kinds ...envoy.Kind) bool {
 	return slices.ContainsFunc(kinds, func(k envoy.Kind) bool { return s.kinds[k].pending != nil })
 }
 
+// Idle reports whether the proxy has ACKed or NACKed every response.
+func (s *Stream) Idle() bool {
+	return !s.busy(envoy.Secret, envoy.Cluster, envoy.Endpoint, envoy.Listener, envoy.Route)
+}
+
 // changes returns the response with a kind's new and changed resources. Listeners are removed in the same response, because a new
 // one may reuse the address.
 func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
@@ -106,7 +111,7 @@ func (s *Stream) removals() *discovery.DeltaDiscoveryResponse {
 // NACKed, or if the stream is new and the proxy has not yet subscribed to that kind.
 func (s *Stream) settled() bool {
 	listeners, routes := &s.kinds[envoy.Listener], &s.kinds[envoy.Route]
-	if s.busy(envoy.Secret, envoy.Cluster, envoy.Endpoint, envoy.Listener, envoy.Route) || !listeners.begun || len(listeners.rejected)+len(routes.rejected) > 0 {
+	if !s.Idle() || !listeners.begun || len(listeners.rejected)+len(routes.rejected) > 0 {
 		return false
 	}
 	for _, l := range s.offered.Of[envoy.Listener] {
