@@ -86,7 +86,7 @@ func (m model) choose(candidates []target) []pool {
 			return []pool{{denial}}
 		case len(m.healthy(t)) > 0:
 			return m.byLocality(t)
-		case m.external && t.datacenter != m.lost: // the caller sees only the terminating gateways' health
+		case m.external && t.datacenter != m.lost: // as in Consul, the caller sees only the terminating gateways' health
 			return []pool{{failure}}
 		}
 	}
