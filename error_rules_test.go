@@ -56,7 +56,8 @@ func TestErrorsAreNotMatchedAsText(t *testing.T) {
 					reader = place
 				}
 			}
-			if used[reader] = true; reader == "" {
+			used[reader] = true
+			if reader == "" {
 				t.Errorf("%s matches an error's text with %s: use errors.Is, and define the error with wire.NewError if other agents receive it", path, match)
 			}
 		}

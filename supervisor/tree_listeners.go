@@ -53,6 +53,7 @@ func (b *builder) dns() actor.Producer {
 	began := time.Now()
 	return dns.New(dns.Config{
 		Logger:     b.cfg.Logger,
+		Conditions: b.reporter(dns.Name),
 		Addrs:      b.cfg.DNS.Addrs,
 		Domain:     b.cfg.DNS.Domain,
 		AltDomain:  b.cfg.DNS.AltDomain,

@@ -71,7 +71,6 @@ func queryTTL(q *query, found *wire.PreparedQueryExecuteResponse) uint32 {
 }
 
 // isNotFound reports whether an error says that a query or a datacenter does not exist.
-// Errors of other servers arrive as texts, so the texts are compared.
 func isNotFound(err error) bool {
 	return errors.Is(err, endpoint.ErrQueryNotFound) || errors.Is(err, wire.ErrNoDCPath)
 }

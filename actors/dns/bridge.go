@@ -18,6 +18,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages"
@@ -53,6 +54,7 @@ type server struct {
 	refusalLogged atomic.Bool // the log has reported a client to which recursion is refused
 	warnings      *throttle.Shared[string]
 
+	refusals     *limits.Refusals
 	executeSlots *fair.Pool    // one for each prepared query that is being executed
 	lateSlots    chan struct{} // one for each late answer over TCP
 
@@ -65,9 +67,11 @@ type server struct {
 }
 
 func newServer(cfg Config, log *zap.Logger, set *messages.Published[settings], self ask.Address) *server {
+	refusals := limits.New(log).ReportTo(cfg.Conditions)
 	s := &server{
-		cfg: cfg, log: log, zone: newZone(cfg), settings: set,
-		recursors: newRecursors(log, cfg.Limits.Recursions), remote: newRemoteClient(cfg, log), remoteCache: newRemoteCache(), responses: newResponseCache(maxResponseCache), self: self,
+		cfg: cfg, log: log, refusals: refusals, zone: newZone(cfg), settings: set,
+		recursors: newRecursors(log, cfg.Limits.Recursions, refusals), remote: newRemoteClient(cfg, log, refusals),
+		remoteCache: newRemoteCache(), responses: newResponseCache(maxResponseCache), self: self,
 		executeSlots:  fair.NewPool(cfg.Limits.PreparedQueries),
 		lateSlots:     make(chan struct{}, cfg.Limits.TCPLateAnswers),
 		localNetworks: localNetworks{interfaceAddrs: net.InterfaceAddrs},

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -15,7 +16,8 @@ import (
 
 // Config is what the listener needs from the rest of the agent.
 type Config struct {
-	Logger *zap.Logger // required
+	Logger     *zap.Logger        // required
+	Conditions condition.Reporter // for rejected clients; optional
 
 	// Addrs are the addresses to listen at, over UDP and TCP: ip:port. Empty: the
 	// listener does not listen.

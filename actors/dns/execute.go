@@ -65,7 +65,7 @@ func (s *server) queryNamesFunc(client netip.Addr) func(dc string) ([]string, er
 func (s *server) acquireExecuteSlot(client netip.Addr) (release func(), err error) {
 	caller := fair.Caller{Address: client}
 	if !s.executeSlots.Take(caller) {
-		return nil, errTooManyQueries
+		return nil, s.refusals.Reject("dns_prepared_queries", caller, errTooManyQueries)
 	}
 	return func() { s.executeSlots.Release(caller) }, nil
 }

@@ -16,24 +16,24 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/limits"
 )
 
 // recursors forwards queries to the configured recursors. Its methods are called on many
 // goroutines, and block.
 type recursors struct {
-	log   *zap.Logger
-	slots *fair.Pool // one for each query that waits
+	log      *zap.Logger
+	slots    *fair.Pool // one for each query that waits
+	refusals *limits.Refusals
 
 	mu     sync.Mutex
 	health recursorHealth
 
-	// What the log has reported, so that it is not repeated for each query.
-	fullLogged    atomic.Bool // the limit of waiting queries is reached
-	failureLogged atomic.Bool // no recursor has an answer
+	failureLogged atomic.Bool // the log has reported that no recursor has an answer
 }
 
-func newRecursors(log *zap.Logger, limit int) *recursors {
-	return &recursors{log: log, slots: fair.NewPool(limit), health: recursorHealth{}}
+func newRecursors(log *zap.Logger, limit int, refusals *limits.Refusals) *recursors {
+	return &recursors{log: log, refusals: refusals, slots: fair.NewPool(limit), health: recursorHealth{}}
 }
 
 // forward sends a query to one recursor after the other until one has an answer. NXDOMAIN
@@ -41,14 +41,10 @@ func newRecursors(log *zap.Logger, limit int) *recursors {
 // if none has an answer, or if the limit of waiting queries is reached.
 func (r *recursors) forward(ctx context.Context, client netip.Addr, req *dns.Msg, set *settings, tcp bool) *dns.Msg {
 	if !r.slots.Take(fair.Caller{Address: client}) {
-		if !r.fullLogged.Swap(true) {
-			r.log.Warn("too many queries are waiting for recursors; new ones get SERVFAIL",
-				zap.Int("limit", r.slots.Limit()), zap.Strings("recursors", set.Recursors))
-		}
+		r.refusals.Drop("dns_recursions", fair.Caller{Address: client})
 		return nil
 	}
 	defer r.slots.Release(fair.Caller{Address: client})
-	r.fullLogged.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, recursionTimeout(set.RecursorTimeout, len(set.Recursors)))
 	defer cancel()
 	ask := recursorQuery(req)

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -77,15 +77,14 @@ var errTooManyLookups = errors.New("too many queries are waiting for other datac
 // time share one request (single flight). Its methods are called on many goroutines, and
 // block.
 type remoteClient struct {
-	cfg   Config
-	log   *zap.Logger
-	slots *fair.Pool // one for each query that waits
+	cfg      Config
+	log      *zap.Logger
+	slots    *fair.Pool // one for each query that waits
+	refusals *limits.Refusals
 
 	mu     sync.Mutex
 	calls  map[lookup]*remoteCall
 	silent map[string]bool // the datacenters that the log has reported as not answering
-
-	fullLogged atomic.Bool // the log has reported that the limit is reached
 }
 
 // remoteCall is a request that one or more queries wait for.
@@ -95,9 +94,9 @@ type remoteCall struct {
 	err    error
 }
 
-func newRemoteClient(cfg Config, log *zap.Logger) *remoteClient {
+func newRemoteClient(cfg Config, log *zap.Logger, refusals *limits.Refusals) *remoteClient {
 	return &remoteClient{
-		cfg: cfg, log: log, slots: fair.NewPool(cfg.Limits.RemoteLookups),
+		cfg: cfg, log: log, refusals: refusals, slots: fair.NewPool(cfg.Limits.RemoteLookups),
 		calls: map[lookup]*remoteCall{}, silent: map[string]bool{},
 	}
 }
@@ -118,13 +117,9 @@ func (s *server) askRemoteFunc(client netip.Addr, set *settings) func(lookup) (*
 // until ctx ends, or until RemoteTimeout.
 func (c *remoteClient) lookUp(ctx context.Context, client netip.Addr, l lookup, set *settings) (*remoteAnswer, error) {
 	if !c.slots.Take(fair.Caller{Address: client}) {
-		if !c.fullLogged.Swap(true) {
-			c.log.Warn("too many queries are waiting for other datacenters; new ones get SERVFAIL", zap.Int("limit", c.slots.Limit()))
-		}
-		return nil, errTooManyLookups
+		return nil, c.refusals.Reject("dns_remote_lookups", fair.Caller{Address: client}, errTooManyLookups)
 	}
 	defer c.slots.Release(fair.Caller{Address: client})
-	c.fullLogged.Store(false)
 	call := c.startOrJoin(ctx, l, set)
 	select {
 	case <-call.done:

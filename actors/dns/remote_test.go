@@ -183,7 +183,7 @@ func TestRemoteSingleFlight(t *testing.T) {
 		if far.requests.Load() != 1 || answered.Load() != limit || failed.Load() != 3 {
 			t.Errorf("asked %d times, %d were answered, %d refused", far.requests.Load(), answered.Load(), failed.Load())
 		}
-		if n := logs.FilterMessageSnippet("too many queries are waiting for other datacenters").Len(); n != 1 {
+		if n := logs.FilterField(zap.String("limit", "dns_remote_lookups")).Len(); n != 1 {
 			t.Errorf("the limit was logged %d times", n)
 		}
 	})
@@ -227,7 +227,7 @@ func TestRemoteSilent(t *testing.T) {
 // TestRemoteSilenceIsBounded checks that queries with invented datacenters fill neither
 // the memory nor the log.
 func TestRemoteSilenceIsBounded(t *testing.T) {
-	client := newRemoteClient(Config{}, zap.NewNop())
+	client := newRemoteClient(Config{}, zap.NewNop(), nil)
 	logged := 0
 	for i := range 10 * maxSilentDatacenters {
 		for range 2 {

@@ -239,7 +239,7 @@ func (a *healthActor) resendDeadlines(ctx actor.Context) {
 	}
 }
 
-// reevaluateAliases has the local aliases evaluated that follow the services, directly or through other aliases. Every alias follows
+// reevaluateAliases notifies the local aliases that depend on the services, directly or through other aliases. Every alias depends on
 // the node, whose ID is "".
 func (a *healthActor) reevaluateAliases(ctx actor.Context, services ...string) {
 	view, seen := a.view(), map[string]bool{}
@@ -247,7 +247,8 @@ func (a *healthActor) reevaluateAliases(ctx actor.Context, services ...string) {
 		if seen[due[0]] {
 			continue
 		}
-		if seen[due[0]] = true; due[0] == "" {
+		seen[due[0]] = true
+		if due[0] == "" {
 			due = slices.AppendSeq(due, maps.Keys(a.localAliases))
 		}
 		for _, h := range a.localAliases[due[0]] {

@@ -13,9 +13,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -136,7 +136,7 @@ func (d *docker) start(ctx context.Context, container, id string, kept *outputTa
 	status, err := d.call(ctx, &dockerStream{out: kept}, http.MethodPost, "/exec/"+url.PathEscape(id)+"/start", map[string]bool{"Detach": false, "Tty": false})
 	switch {
 	// Docker may reset the connection after the end of the output.
-	case err != nil && (status != http.StatusOK || !errors.Is(err, syscall.ECONNRESET)):
+	case err != nil && (status != http.StatusOK || !errors.Is(err, platform.ErrConnReset)):
 		return fmt.Errorf("start exec failed for container %s: %w", container, err)
 	case status != http.StatusOK:
 		return fmt.Errorf("start exec failed for container %s with status %d: %s", container, status, kept)

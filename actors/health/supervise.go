@@ -15,7 +15,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// syncAll calls syncRunners for all checks, and has all local aliases evaluated.
+// syncAll calls syncRunners for all checks, and notifies all local aliases.
 func (a *healthActor) syncAll(ctx actor.Context, resuming bool) {
 	ids := slices.Collect(maps.Keys(a.view().Checks))
 	a.syncRunners(ctx, slices.AppendSeq(slices.AppendSeq(ids, maps.Keys(a.runners)), maps.Keys(a.criticalSince)), resuming)
@@ -72,7 +72,8 @@ func (a *healthActor) stop(ctx actor.Context, id string) {
 	h := a.runners[id]
 	delete(a.runners, id)
 	target := h.run.AliasService
-	if a.localAliases[target] = slices.DeleteFunc(a.localAliases[target], func(other *handle) bool { return other == h }); len(a.localAliases[target]) == 0 {
+	a.localAliases[target] = slices.DeleteFunc(a.localAliases[target], func(other *handle) bool { return other == h })
+	if len(a.localAliases[target]) == 0 {
 		delete(a.localAliases, target)
 	}
 	if h.failed {

@@ -36,12 +36,8 @@ func missing(what string) *httpError { return newError(http.StatusBadRequest, "M
 // errTooManyConns rejects a request on a connection beyond the limit of its client.
 var errTooManyConns = errors.New("Your IP is issuing too many concurrent connections, please rate limit your calls")
 
-// tooManyUnknownTokens is the answer to a client that has sent too many tokens that do not exist.
-var tooManyUnknownTokens = &httpError{
-	status: http.StatusTooManyRequests,
-	text:   "ACL not found: too many requests from this address used unknown tokens; use a valid token",
-	retry:  true,
-}
+// errTooManyUnknownTokens rejects a client that has sent too many tokens that do not exist.
+var errTooManyUnknownTokens = fmt.Errorf("%w: too many requests from this address used unknown tokens; use a valid token", wire.ErrACLNotFound)
 
 // tooMany returns the error for a request that gets no slot. what is "requests" or "writes".
 func (r *request) tooMany(what string, limit int) *httpError {

@@ -83,7 +83,7 @@ type streamEnd struct{ Reason, Error string }
 // eventSourceShouldRetry reports whether an EventSource's request for a health stream has failed for a temporary reason. Such a client
 // never reconnects after a status other than 200.
 func eventSourceShouldRetry(r *request, e *httpError) bool {
-	temporary := e.status >= http.StatusInternalServerError || e.status == http.StatusTooManyRequests && e.text != tooManyUnknownTokens.text
+	temporary := e.status >= http.StatusInternalServerError || e.status == http.StatusTooManyRequests && !wire.IsDenied(wire.RemoteError(e.text))
 	return temporary && r.URL.Path == "/v1/health/stream" && r.Header.Get("Accept") == typeEventStream && !r.URL.Query().Has("once")
 }
 

@@ -57,7 +57,10 @@ func (r *request) takeWriteSlot() bool {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), writeSlotTimeout)
 	defer cancel()
-	return r.api.writes.Await(ctx, r.share.Caller())
+	began := time.Now()
+	taken := r.api.writes.Await(ctx, r.share.Caller())
+	r.share.Waited("http_writes", time.Since(began))
+	return taken
 }
 
 // reject reports that a limit on load has rejected the request, and returns the response.

@@ -44,10 +44,10 @@ func (u *unknownTokens) slowDown(r *request, err error) error {
 	if !u.clients.Refused(from.Addr()) {
 		return err
 	}
-	limits.Count("http_unknown_tokens")
+	err = r.reject("http_unknown_tokens", errTooManyUnknownTokens)
 	if !u.pauses.Take() {
 		r.out.Header().Set("Connection", "close")
-		return tooManyUnknownTokens
+		return err
 	}
 	defer u.pauses.Release()
 	pause := time.NewTimer(tokenPause)
@@ -57,5 +57,5 @@ func (u *unknownTokens) slowDown(r *request, err error) error {
 	case <-r.Context().Done():
 	case <-r.api.draining.Done():
 	}
-	return tooManyUnknownTokens
+	return err
 }

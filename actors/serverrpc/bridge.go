@@ -122,7 +122,7 @@ func (s *server) admit(nc net.Conn) {
 	ok := s.connCounts.add(client)
 	s.mu.Unlock()
 	if !ok {
-		_ = s.limits.Reject("limits.rpc_max_conns_per_client", fair.Caller{Address: client}, errBusy) // the protocol cannot send it
+		s.limits.Drop("limits.rpc_max_conns_per_client", fair.Caller{Address: client})
 		_ = nc.Close()
 		return
 	}

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/actor-consul/consul/actors/lib/fair"
 )
 
@@ -44,8 +42,8 @@ func (s *server) receiveCall(nc net.Conn, r *http.Request, resp *callResponse) (
 	}
 	client := clientAddr(nc)
 	if !s.incoming.Take(client, maxIncomingCalls, 0) {
-		s.limits.Refused("rpc_incoming_calls", "rejecting gRPC calls from a client with too many calls that have not sent a request", fromField(nc), zap.Int("most", maxIncomingCalls))
-		return nil, release, &status{codeResourceExhausted, fmt.Sprintf("too many calls from your address have not sent their request, the limit is %d", maxIncomingCalls)}
+		why := fmt.Errorf("too many calls from your address have not sent their request, the limit is %d", maxIncomingCalls)
+		return nil, release, &status{codeResourceExhausted, s.limits.Reject("rpc_incoming_calls", fair.Caller{Address: client}, why).Error()}
 	}
 	defer s.incoming.Release(client)
 	if err := take(); err != nil {

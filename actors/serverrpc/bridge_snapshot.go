@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -46,7 +47,7 @@ func (s *server) serveSnapshot(ctx context.Context, nc net.Conn) {
 		return
 	}
 	conn := frame.TimeoutConn{Conn: nc, Timeout: s.cfg.StallTimeout}
-	release, err := s.admitSnapshot()
+	release, err := s.admitSnapshot(fair.NewCaller(s.cfg.Invoker.Accessor(args.Token), clientAddr(nc), false))
 	if err == nil {
 		defer release()
 	}
@@ -67,11 +68,10 @@ func (s *server) serveSnapshot(ctx context.Context, nc net.Conn) {
 
 // admitSnapshot counts a snapshot that begins, or returns an error if there are too many or the
 // agent is leaving. release is called at its end.
-func (s *server) admitSnapshot() (release func(), err error) {
+func (s *server) admitSnapshot(caller fair.Caller) (release func(), err error) {
 	switch {
 	case !s.snapshots.Take():
-		s.limits.Refused("rpc_snapshots", "rejecting snapshot requests: too many are in flight", zap.Int("most", maxSnapshots))
-		return nil, messages.ErrOverloaded
+		return nil, s.limits.Reject("rpc_snapshots", caller, messages.ErrOverloaded)
 	case !s.inFlight.Enter():
 		s.snapshots.Release()
 		return nil, messages.ErrLeaving

@@ -208,7 +208,7 @@ func TestTooManySnapshots(t *testing.T) {
 	for range maxSnapshots {
 		receive(t, s.restoreBegan) // all are in progress
 	}
-	if _, _, err := s.saveSnapshot(t, s.addr(), wire.SnapshotRequest{}); err == nil || err.Error() != messages.ErrOverloaded.Error() {
+	if _, _, err := s.saveSnapshot(t, s.addr(), wire.SnapshotRequest{}); err == nil || err.Error() != messages.ErrOverloaded.Error()+" (limit: rpc_snapshots, caller: address 127.0.0.1)" {
 		t.Errorf("one more: %v", err)
 	}
 }

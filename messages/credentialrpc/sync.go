@@ -3,7 +3,6 @@
 package credentialrpc
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -23,7 +22,7 @@ func Rejectf(format string, args ...any) error {
 }
 
 // IsRejected reports whether err is an ErrRejected.
-func IsRejected(err error) bool { return errors.Is(err, ErrRejected) }
+func IsRejected(err error) bool { return wire.Matches(err, ErrRejected) }
 
 // SyncRequest enrolls an agent, or fetches its current credentials. Repeating it is harmless.
 type SyncRequest struct {

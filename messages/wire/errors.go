@@ -50,9 +50,9 @@ func ListErrors(texts []string) error {
 }
 
 // IsUnknownMethod reports whether a server lacks the RPC method, as Consul and earlier releases may. err may be nil.
-func IsUnknownMethod(err error) bool { return errors.Is(err, ErrUnknownMethod) }
+func IsUnknownMethod(err error) bool { return Matches(err, ErrUnknownMethod) }
 
 // IsDenied reports whether a request failed because its token lacks a permission or does not exist. err may be nil.
 func IsDenied(err error) bool {
-	return errors.Is(err, ErrPermissionDenied) || errors.Is(err, ErrACLNotFound)
+	return Matches(err, ErrPermissionDenied) || Matches(err, ErrACLNotFound)
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+
+	"github.com/hashicorp/consul/api"
 )
 
 // A RemoteError is the error that another agent has responded with. Consul's protocols send only its text, and this file is the only
@@ -37,6 +39,12 @@ func (e RemoteError) Is(target error) bool {
 		text = text[len(prefix):]
 	}
 	return true
+}
+
+// Matches is errors.Is for an error that may come from Consul's Go client, whose type for responses has no Is method.
+func Matches(err, target error) bool {
+	response, _ := errors.AsType[api.StatusError](err)
+	return errors.Is(err, target) || RemoteError(response.Body).Is(target)
 }
 
 // knownError is a sentinel error that other agents recognize by its text.

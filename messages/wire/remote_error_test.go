@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/hashicorp/consul/api"
 )
 
 func TestRemoteError(t *testing.T) {
@@ -51,5 +53,15 @@ func TestTextFrom(t *testing.T) {
 	}
 	if got := TextFrom(err, ErrNoLeader) + TextFrom(nil, ErrNoLeader); got != "" {
 		t.Errorf("without a match: %q", got)
+	}
+}
+
+func TestErrorsOfTheAPIClient(t *testing.T) {
+	response := func(body string) error { return fmt.Errorf("read: %w", api.StatusError{Code: 500, Body: body}) }
+	if !IsDenied(response("rpc error making call: ACL not found")) || !IsUnknownMethod(response("rpc: can't find method A.B")) {
+		t.Error("a response is not recognized")
+	}
+	if IsDenied(response(`invalid key "Permission denied"`)) || IsDenied(nil) {
+		t.Error("a different error counts as a denial")
 	}
 }

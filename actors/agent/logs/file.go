@@ -83,7 +83,8 @@ func (f *File) Write(lines []byte) (written int, failed error) {
 		}
 		n, err := f.f.Write(part)
 		f.size += int64(n)
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, errors.Join(failed, err)
 		}
 	}

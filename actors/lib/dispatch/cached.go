@@ -15,7 +15,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// cachedByAgents has the reads that Consul's agents cache for ?cached, and thus serve during an outage.
+// cachedByAgents lists the reads that Consul's agents cache for ?cached, and thus serve during an outage.
 var cachedByAgents = map[string]bool{
 	"Catalog.ListDatacenters": true, "Catalog.ListServices": true, "Catalog.ServiceNodes": true, "Health.ServiceNodes": true,
 	"PreparedQuery.Execute": true, "DiscoveryChain.Get": true, "Intention.Match": true, "ConnectCA.Roots": true,

@@ -23,6 +23,11 @@ func (r *Refusals) Reject(limit string, caller fmt.Stringer, err error) error {
 	return r.Explain(limit, caller, err)
 }
 
+// Drop is Reject for a protocol that cannot send an error's text.
+func (r *Refusals) Drop(limit string, caller fmt.Stringer) {
+	_ = r.Reject(limit, caller, errors.ErrUnsupported)
+}
+
 // errLimit marks an error that already names its limit.
 var errLimit = errors.New("limit")
 

@@ -17,12 +17,6 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// AgentError returns the agent's response in an error of the API client, for errors.Is. It is empty for any other error.
-func AgentError(err error) wire.RemoteError {
-	response, _ := errors.AsType[api.StatusError](err)
-	return wire.RemoteError(response.Body)
-}
-
 // missingRight matches the text of an agent about a right that the token of a request lacks.
 var missingRight = regexp.MustCompile(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
 

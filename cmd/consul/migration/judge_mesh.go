@@ -3,7 +3,6 @@ package migration
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -80,8 +79,7 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 	for _, kind := range kinds {
 		var entries []json.RawMessage
 		_, err := c.agent.Raw().Query("/v1/config/"+kind, &entries, (&api.QueryOptions{}).WithContext(ctx))
-		var refused api.StatusError
-		if errors.As(err, &refused) && errors.Is(wire.RemoteError(refused.Body), wire.ErrUnknownKind) {
+		if wire.Matches(err, wire.ErrUnknownKind) {
 			continue // of a later version
 		}
 		if err != nil {

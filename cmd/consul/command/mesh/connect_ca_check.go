@@ -33,7 +33,7 @@ func (c caCheck) state() (text string, ok bool) {
 		return "ok", true
 	case response.Code == http.StatusForbidden:
 		return "certificates ok; checking the provider requires operator:read", true
-	case response.Code == http.StatusNotFound || wire.IsUnknownMethod(cli.AgentError(c.err)):
+	case response.Code == http.StatusNotFound || wire.IsUnknownMethod(c.err):
 		return "certificates ok; this agent or its leader cannot check the provider", true
 	}
 	return "cannot check the provider: " + cli.Printable(c.err.Error()), false

@@ -3,7 +3,6 @@ package mesh
 import (
 	"cmp"
 	"crypto/x509"
-	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -18,7 +17,6 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/envoy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -48,7 +46,7 @@ func (g *grpcFlags) find(agent *api.Client, http *api.Config, warn func(string))
 	if addr == "" {
 		host := agentHost(http.Address)
 		addr, err = discoverGRPC(agent, host, caFile != "" || caPath != "")
-		if errors.Is(cli.AgentError(err), wire.ErrPermissionDenied) {
+		if wire.Matches(err, wire.ErrPermissionDenied) {
 			addr = guessGRPC(host, own)
 			warn(fmt.Sprintf("The token lacks agent:read, so the agent's gRPC port cannot be looked up. Defaulting to %s. "+
 				"If that is wrong, pass -grpc-addr, and -grpc-ca-file for a port with TLS.", addr))

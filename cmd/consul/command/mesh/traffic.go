@@ -65,7 +65,7 @@ func (c *trafficClient) read(ctx context.Context, path string, into any) error {
 func (c *trafficClient) traffic(ctx context.Context) (s trafficrpc.Traffic, err error) {
 	err = c.read(ctx, trafficPath, &s)
 	var status api.StatusError
-	if errors.As(err, &status) && (status.Code == http.StatusNotFound || status.Code == http.StatusNotImplemented || wire.IsUnknownMethod(cli.AgentError(err))) {
+	if errors.As(err, &status) && (status.Code == http.StatusNotFound || status.Code == http.StatusNotImplemented || wire.IsUnknownMethod(err)) {
 		return s, fmt.Errorf("%w (HTTP status %d)", errNoTraffic, status.Code)
 	}
 	return s, err

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,7 +83,7 @@ func isolationWarning(agent *api.Client, summary *archive.Summary) string {
 		return fmt.Sprintf("The snapshot is from other servers, so these servers do not contact %s. %s", systems, remedy)
 	}
 	hasMesh := slices.ContainsFunc(summary.Types, func(u archive.Usage) bool { return wire.MessageType(u.Type) == wire.ConnectCARequestType })
-	if hasMesh && errors.Is(cli.AgentError(err), wire.ErrACLNotFound) {
+	if hasMesh && wire.Matches(err, wire.ErrACLNotFound) {
 		return "If the snapshot is from other servers, these servers do not contact its cluster peers, its Vault or its mesh gateways. " + remedy
 	}
 	return ""

@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -101,7 +100,7 @@ func (c *snapshotRestoreCommand) warnAbout(agent *api.Client, summary *archive.S
 		c.UI.Warn("Only Consul servers use these records; actor-consul keeps them for later snapshots: " + kept)
 	}
 	if hasTokens(summary) {
-		if _, _, err := agent.ACL().Replication(nil); errors.Is(cli.AgentError(err), wire.ErrACLDisabled) {
+		if _, _, err := agent.ACL().Replication(nil); wire.Matches(err, wire.ErrACLDisabled) {
 			c.UI.Warn("The snapshot has ACL tokens, but ACLs are disabled here: anyone can read and write the restored data. " +
 				"Set acl.enabled = true and the acl.default_policy of the original cluster")
 		}
