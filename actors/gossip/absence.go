@@ -8,11 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/actor-consul/consul/messages"
-	msgpack "github.com/actor-consul/consul/messages/wire"
 )
-
-// serfLeave is the type byte of Serf's leave intent.
-const serfLeave = 0
 
 // presenceDelegate wraps Serf's delegates, and records whether the pool treats this agent as a member. Memberlist calls it on its
 // own goroutines, and the actor resets the flags.
@@ -47,8 +43,7 @@ func (d *presenceDelegate) NotifyPingComplete(other *memberlist.Node, rtt time.D
 // NotifyMsg implements memberlist.Delegate.
 func (d *presenceDelegate) NotifyMsg(buf []byte) {
 	d.Delegate.NotifyMsg(buf)
-	var intent struct{ Node string }
-	if len(buf) > 0 && buf[0] == serfLeave && msgpack.Decode(buf[1:], maxStreamBytes, &intent) == nil && intent.Node == d.self {
+	if intent, ok := decodeLeaveIntent(buf); ok && intent.Node == d.self {
 		d.forceLeft.Store(true)
 	}
 }

@@ -86,21 +86,15 @@ func TestCheckCluster(t *testing.T) {
 }
 
 func TestOwnCluster(t *testing.T) {
-	client := messages.Member{Tags: map[string]string{"role": "node"}}
-	for _, tt := range []struct {
-		self                messages.Member
-		current, live, want string
-	}{
-		{client, "", "a: b:", ""},
-		{client, "", "a:A b:B c:B d:", "B"},
-		{client, "", "a: b: c:A stray:B", ""},
-		{client, "A", "a:A b:B c:B", "A"},
-		{client, "A", "b:B", "B"},
-		{client, "A", "", "A"},
-		{parseServers("a:A")[0], "B", "a:A b:B c:B", "A"},
-		{parseServers("a:")[0], "", "a: b:B", ""},
+	for _, tt := range []struct{ current, live, want string }{
+		{"", "a: b:", ""},
+		{"", "a:A b:B c:B d:", "B"},
+		{"", "a: b: c:A stray:B", ""},
+		{"A", "a:A b:B c:B", "A"},
+		{"A", "b:B", "B"},
+		{"A", "", "A"},
 	} {
-		if got := ownCluster(tt.self, tt.current, parseServers(tt.live)); got != tt.want {
+		if got := ownCluster(tt.current, parseServers(tt.live)); got != tt.want {
 			t.Errorf("%+v: got %q", tt, got)
 		}
 	}
@@ -312,8 +306,8 @@ func TestOperatorMergesTwoClusters(t *testing.T) {
 
 // Memberlist adds a pool's members one by one, so the actor may see the smaller cluster first.
 func TestClientChoosesAmongAllServersOfAJoin(t *testing.T) {
-	joined, client := &adoption{parseServers("a:A b:B c:B"), time.Now().Add(time.Hour)}, messages.Member{}
-	if got := ownCluster(client, "", joined.extend(parseServers("a:A"))); got != "B" {
+	joined := &adoption{parseServers("a:A b:B c:B"), time.Now().Add(time.Hour)}
+	if got := ownCluster("", joined.extend(parseServers("a:A"))); got != "B" {
 		t.Errorf("the client has adopted %q", got)
 	}
 }

@@ -17,11 +17,15 @@ func (c Config) storedCluster() string {
 	return string(id)
 }
 
-// chooseCluster updates this agent's cluster from the pool's live servers.
+// chooseCluster updates this agent's cluster. A server has it in its own tag, and a client agent chooses among the live servers.
 func (a *gossipActor) chooseCluster(self messages.Member, live, members []messages.Member) {
+	if isServer(self) {
+		a.shared.cluster = clusterOf(self)
+		return
+	}
 	a.shared.neighbours = a.shared.neighbours.update(a.shared.cluster, live, members)
 	usable := a.shared.neighbours.exclude(live)
-	a.setCluster(ownCluster(self, a.shared.cluster, usable))
+	a.setCluster(ownCluster(a.shared.cluster, usable))
 	if stranded := len(usable) == 0 && len(live) > 0; stranded != a.stranded && !a.shared.leaving {
 		a.stranded = stranded
 		a.sendTags()
@@ -33,7 +37,7 @@ func (a *gossipActor) setCluster(id string) {
 		return
 	}
 	a.shared.cluster = id
-	if a.cfg.DataDir == "" || isServer(a.lib.self) {
+	if a.cfg.DataDir == "" {
 		return
 	}
 	path, log := a.cfg.file("cluster"), a.log

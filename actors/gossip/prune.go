@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // pruneDelegate wraps Serf's delegate, and drops a prune of a member that is running. A prune can still be circulating when the member
@@ -40,11 +39,8 @@ func (d *pruneDelegate) NotifyMsg(buf []byte) {
 
 // liveTarget returns the member that a message prunes, if it is another member that has neither failed nor left. l may be nil.
 func (l *library) liveTarget(buf []byte) (messages.Member, bool) {
-	var intent struct {
-		Node  string
-		Prune bool
-	}
-	if l == nil || len(buf) == 0 || buf[0] != serfLeave || wire.Decode(buf[1:], maxStreamBytes, &intent) != nil || !intent.Prune {
+	intent, ok := decodeLeaveIntent(buf)
+	if l == nil || !ok || !intent.Prune {
 		return messages.Member{}, false
 	}
 	for _, m := range membersOf(l.serf.Members()) {

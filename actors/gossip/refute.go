@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // refuteTime is how long a member usually takes to refute that it is leaving.
@@ -56,24 +56,25 @@ func (b *bridge) requestRefutation(s *serf.Serf, m messages.Member, forceLeave *
 			return
 		}
 		to := &memberlist.Node{Name: m.Name, Addr: m.Addr.AsSlice(), Port: m.Port}
-		_ = list.SendReliable(to, leaveIntent(m.Name, clock)) // after a failure it is asked again
-		b.startTimer(refuteTime, leavingTimer)                // Serf has no event for a refutation, so look again then
+		_ = list.SendReliable(to, encode(serfLeave, leaveIntent{LTime: clock, Node: m.Name})) // after a failure it is asked again
+		b.startTimer(refuteTime, leavingTimer)                                                // Serf has no event for a refutation, so look again then
 	}()
 }
 
-// leaveIntent encodes Serf's message that a member is leaving, with its Lamport time.
-func leaveIntent(name string, clock uint64) []byte {
-	raw := []byte{serfLeave}
-	msg := struct {
-		LTime uint64
-		Node  string
-		Prune bool
-	}{LTime: clock, Node: name}
-	var body []byte
-	if err := codec.NewEncoderBytes(&body, &codec.MsgpackHandle{}).Encode(&msg); err != nil {
-		panic(fmt.Errorf("cannot encode a plain struct: %w", err))
-	}
-	return append(raw, body...)
+// serfLeave is the type byte of a leaveIntent.
+const serfLeave = 0
+
+// leaveIntent is Serf's message that a member is leaving.
+type leaveIntent struct {
+	LTime uint64 // Lamport time
+	Node  string
+	Prune bool
+}
+
+// decodeLeaveIntent returns false for any other message.
+func decodeLeaveIntent(buf []byte) (intent leaveIntent, ok bool) {
+	ok = len(buf) > 0 && buf[0] == serfLeave && wire.Decode(buf[1:], maxStreamBytes, &intent) == nil
+	return intent, ok
 }
 
 // refutationRequested handles a member that seems to be leaving and cannot be reached.

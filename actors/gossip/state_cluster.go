@@ -54,12 +54,9 @@ func checkCluster(ours, theirs []messages.Member) (foreign messages.Member, err 
 		foreign.Name, address(foreign), foreignText, printable(clusterOf(foreign)), printable(ids[0]))
 }
 
-// ownCluster returns the cluster of the agent self. A client agent keeps its current cluster while that has a live server, and
-// otherwise adopts the one with the most. It adopts none while as many servers have no ID, because they may form the larger cluster.
-func ownCluster(self messages.Member, current string, live []messages.Member) string {
-	if isServer(self) {
-		return clusterOf(self)
-	}
+// ownCluster returns a client agent's cluster. The agent keeps its current cluster while that has a live server, and otherwise
+// adopts the one with the most. It adopts none while as many servers have no ID, because they may form the larger cluster.
+func ownCluster(current string, live []messages.Member) string {
 	counts := map[string]int{}
 	for _, s := range live {
 		counts[clusterOf(s)]++
