@@ -2,7 +2,6 @@ package raft
 
 import (
 	"crypto/tls"
-	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/identity"
 )
 
 // The library sends a message to an address, and counts the response for whichever server the peer set has there. A server that has
@@ -18,48 +18,22 @@ import (
 // The addressee travels in the field that held the sender's address before RPCHeader did. The library ignores that field, also in
 // Consul and in earlier releases. They do not check the addressee, but their responses name the sender.
 
-// addressee is the server that a request is for. It is empty in a request from Consul or an earlier release.
-type addressee struct{ cluster, id string }
-
 const addresseePrefix = "for "
 
-func (a addressee) encode() []byte { return []byte(addresseePrefix + a.cluster + "/" + a.id) }
-
-func decodeAddressee(field []byte) (a addressee) {
-	if text, named := strings.CutPrefix(string(field), addresseePrefix); named {
-		a.cluster, a.id, _ = strings.Cut(text, "/")
-	}
-	return a
-}
-
-// check returns an error if a request is not for the server self.
-func (a addressee) check(self addressee) error {
-	switch {
-	case a.id != "" && a.id != self.id:
-		return wrongServer(a.id, self.id)
-	case a.crossesClusters(self):
-		return fmt.Errorf("the server at this address belongs to the cluster %s instead of %s", self.cluster, a.cluster)
-	}
-	return nil
-}
-
-// crossesClusters reports whether both sides have a cluster ID, and the IDs differ.
-func (a addressee) crossesClusters(self addressee) bool {
-	return a.cluster != "" && self.cluster != "" && a.cluster != self.cluster
-}
-
-// wrongServerText identifies the error, which arrives as text if the receiver has noticed.
-const wrongServerText = "the server at this address has the node ID"
-
-func wrongServer(want, found string) error {
-	return fmt.Errorf("%s %s instead of %s", wrongServerText, found, want)
-}
-
-func isWrongServer(err error) bool { return strings.Contains(err.Error(), wrongServerText) }
-
+// addressee encodes the addressee of a request to the server with an ID.
 func (n *node) addressee(id raft.ServerID) []byte {
-	return addressee{n.clusterID(), string(id)}.encode()
+	return []byte(addresseePrefix + n.clusterID() + "/" + string(id))
 }
+
+// decodeAddressee returns the zero value for a request from Consul or an earlier release.
+func decodeAddressee(field []byte) (to identity.Server) {
+	if text, named := strings.CutPrefix(string(field), addresseePrefix); named {
+		to.Cluster, to.ID, _ = strings.Cut(text, "/")
+	}
+	return to
+}
+
+func isWrongServer(err error) bool { return strings.Contains(err.Error(), identity.WrongNodeText) }
 
 // routeSeparator joins a node ID and an address. The library pools connections by that string, so each one belongs to one node ID.
 const routeSeparator = " at "
@@ -68,8 +42,8 @@ const routeSeparator = " at "
 func (e *electorate) call(id raft.ServerID, target raft.ServerAddress, term uint64, resp raft.WithRPCHeader, send func(raft.ServerAddress) error) error {
 	address := e.contacts.begin(string(id), string(target), term)
 	err := send(raft.ServerAddress(string(id) + routeSeparator + address))
-	if from := string(resp.GetRPCHeader().ID); err == nil && from != "" && from != string(id) {
-		err = wrongServer(string(id), from)
+	if from := string(resp.GetRPCHeader().ID); err == nil && from != "" {
+		err = identity.Server{ID: string(id)}.Check(identity.Server{ID: from})
 	}
 	e.contacts.finish(string(id), address, err)
 	return err
@@ -85,8 +59,8 @@ func checkCertificate(conn net.Conn, id string) error {
 	if len(certs) == 0 {
 		return nil
 	}
-	if named := agentca.NodeID(certs[0]); named != "" && named != id {
-		return wrongServer(id, named)
+	if named := agentca.NodeID(certs[0]); named != "" {
+		return identity.Server{ID: id}.Check(identity.Server{ID: named})
 	}
 	return nil
 }

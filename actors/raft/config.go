@@ -52,8 +52,7 @@ type Config struct {
 	AskPeers func(ctx context.Context, address string) ([]string, error)
 
 	// Probe requests another server's stats over the connection that carries forwarded requests. It returns nil and an error
-	// if the server does not respond. It may block. If it is nil, a leader is judged only by its heartbeats, and all other
-	// servers count as unreachable in a poll.
+	// if the server does not respond. Required. It may block.
 	Probe func(ctx context.Context, address string) (*wire.RaftStats, error)
 
 	// AliveMembers asks another server which of the named members it reaches. It may block. If it is nil, a leader is never

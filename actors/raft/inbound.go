@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/identity"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -34,7 +35,7 @@ var errEmptyLog = errors.New("its log is empty, so it may have lost writes that 
 
 // accept returns an error if the library must not see a request. It learns the cluster ID from the others.
 func (n *node) accept(rpc raft.RPC) error {
-	var to addressee
+	var to identity.Server
 	formed := false // the request is for a vote, and not in a cluster's first election
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
@@ -43,24 +44,24 @@ func (n *node) accept(rpc raft.RPC) error {
 		to = decodeAddressee(req.Leader)
 	case *raft.RequestVoteRequest:
 		to = decodeAddressee(req.Candidate) //nolint:staticcheck // see addressee.go
-		formed = to.cluster != "" || req.LastLogIndex > firstEntries
+		formed = to.Cluster != "" || req.LastLogIndex > firstEntries
 	case *raft.RequestPreVoteRequest:
 		formed = req.LastLogIndex > firstEntries
 		if n.unwritable.Load() != nil { // the candidate would wait in vain for the real vote
 			return messages.ErrLogUnwritable
 		}
 	}
-	self := addressee{n.clusterID(), n.cfg.NodeID}
-	if to.crossesClusters(self) {
-		n.foreign.Store(&foreignContact{to.cluster, time.Now()})
+	self := identity.Server{Cluster: n.clusterID(), ID: n.cfg.NodeID}
+	if to.CrossesClusters(self) {
+		n.foreign.Store(&foreignContact{to.Cluster, time.Now()})
 	}
-	if err := cmp.Or(to.check(self), n.fence.Load().check(rpc)); err != nil {
+	if err := cmp.Or(to.Check(self), n.fence.Load().check(rpc)); err != nil {
 		return err
 	}
 	if formed && n.raft.LastIndex() == 0 { // a configured node ID outlives the disk
 		return errEmptyLog
 	}
-	n.learnCluster(to.cluster)
+	n.learnCluster(to.Cluster)
 	return nil
 }
 

@@ -147,7 +147,7 @@ func (a *raftActor) probeVoters() {
 // probe requests a server's stats, unless a request is in flight.
 func (a *raftActor) probe(id, address string) {
 	m, n, term := a.monitor, a.node, a.role.term
-	if m.probing[id] || n.cfg.Probe == nil {
+	if m.probing[id] {
 		return
 	}
 	m.probing[id] = true

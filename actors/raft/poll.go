@@ -2,11 +2,11 @@ package raft
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/identity"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -56,30 +56,12 @@ func (n *node) poll(ctx context.Context, servers []messages.RaftServer) map[stri
 func (n *node) ask(ctx context.Context, p messages.RaftServer) report {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	r := n.askAt(ctx, p.ID, p.Address)
-	if moved := n.addresses.suggest(p.ID); r.err != nil && moved != "" && moved != p.Address {
-		return n.askAt(ctx, p.ID, moved)
+	server := identity.Server{Cluster: n.clusterID(), ID: p.ID}
+	stats, err := server.Stats(ctx, p.Address, n.cfg.Probe)
+	if moved := n.addresses.suggest(p.ID); err != nil && moved != "" && moved != p.Address {
+		stats, err = server.Stats(ctx, moved, n.cfg.Probe)
 	}
-	return r
-}
-
-func (n *node) askAt(ctx context.Context, id, address string) report {
-	if n.cfg.Probe == nil {
-		return report{err: errors.New("the server is unreachable")}
-	}
-	stats, err := n.cfg.Probe(ctx, address)
-	switch {
-	case err != nil:
-		return report{err: err}
-	case stats.LastContact == "":
-		return report{err: errors.New("the server is starting or stopping")}
-	case stats.Self != nil:
-		want, found := addressee{n.clusterID(), id}, addressee{stats.Self.Cluster, stats.Self.ID}
-		if err := want.check(found); err != nil {
-			return report{err: err}
-		}
-	}
-	return report{stats: stats}
+	return report{stats, err}
 }
 
 // pollVoters implements messages.RaftStatus.PollVoters.

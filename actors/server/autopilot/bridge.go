@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/identity"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -100,14 +101,11 @@ func pollServers(ctx context.Context, cfg Config, servers []messages.Server, pee
 	return r
 }
 
-// askServer requests the report of the server with an ID. It blocks.
+// askServer requests the report of the server with an ID. It accepts another cluster's server, which the rules report. It blocks.
 func askServer(ctx context.Context, cfg Config, id string, addr netip.AddrPort) stats {
-	reply, err := cfg.Stats(ctx, addr.String())
-	switch {
-	case err != nil:
+	reply, err := identity.Server{ID: id}.Stats(ctx, addr.String(), cfg.Stats)
+	if err != nil {
 		return stats{addr: addr, err: err}
-	case reply.Self != nil && reply.Self.ID != id:
-		return stats{addr: addr, err: fmt.Errorf("the server at its address has the node ID %q", reply.Self.ID)}
 	}
 	r := stats{addr: addr, self: reply.Self, leaving: reply.Leaving, term: reply.LastTerm, index: reply.LastIndex, contact: -1}
 	if d, err := time.ParseDuration(reply.LastContact); err == nil {
