@@ -2,7 +2,7 @@ package messages
 
 import "slices"
 
-// Quorum divides the voters of a peer set into those that work and those that do not. Every decision about a remaining quorum uses it.
+// Quorum divides the voters of a peer set into working and failed servers. Every decision about a remaining quorum uses it.
 type Quorum struct{ Working, Down []RaftServer }
 
 // QuorumOf divides the voters among peers.

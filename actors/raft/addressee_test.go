@@ -189,7 +189,7 @@ func TestCheckCertificate(t *testing.T) {
 func TestContacts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := &contacts{timeout: time.Second, suggest: func(string) string { return "claimed" }, byID: map[string]contact{}}
-		// send makes requests for two seconds, of which only those to one address succeed. It returns the last address.
+		// send makes requests for two seconds, which succeed at only one address. It returns the last address.
 		send := func(works string) (address string) {
 			for range 20 {
 				time.Sleep(100 * time.Millisecond)

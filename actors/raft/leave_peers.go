@@ -14,7 +14,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
-// Servers may leave at the same time. Each one announces its leave before it polls the others, and does not count on those that have
+// Servers may leave at the same time. Each one announces its leave before it polls the others, and does not count on servers that have
 // announced theirs. The last one to poll therefore sees the peer set that remains when all have left.
 
 // prepareLeave also rejects a leave without a leader, which could not remove this server.

@@ -75,7 +75,7 @@ func (v *validator) rejection(resources ...*envoy.Resource) string {
 	return fmt.Sprintf("%v: %s", err, out)
 }
 
-// eachRejected bisects the resources, because Envoy stops at the first error. It omits those that skip selects by then.
+// eachRejected bisects the resources, because Envoy stops at the first error. It omits a resource once skip returns true for it.
 func (v *validator) eachRejected(resources []*envoy.Resource, skip func(*envoy.Resource) bool, report func(r *envoy.Resource, reason string)) {
 	const batchSize = 400
 	resources = slices.DeleteFunc(slices.Clone(resources), skip)

@@ -156,7 +156,7 @@ func (r *valuesRun) varyFields(w *meshWorld, e *example, fields []field) {
 	}
 }
 
-// varyVariables tries every header variable in an http-route, which may also use those that a router may not.
+// varyVariables tries every header variable in an http-route, which allows more variables than a service-router.
 func (r *valuesRun) varyVariables(w *meshWorld, route *example) {
 	source, err := os.ReadFile("../../messages/mesh/headervalue/variables.go")
 	r.must(err)

@@ -190,7 +190,7 @@ func (p *prober) finish(r round, now time.Time) round {
 	return round{}
 }
 
-// forget removes the selected servers from the impaired ones, and also those that are gone. It replaces the map, which is published.
+// forget removes the selected servers and the servers that are gone from the impaired set. It replaces the map, which is published.
 func (p *prober) forget(selected func(netip.AddrPort) bool) {
 	p.impaired = maps.Clone(p.impaired)
 	alive := slices.Concat(slices.Collect(maps.Values(p.order))...)

@@ -17,7 +17,7 @@ import (
 
 // truth describes the servers as they really are, whatever gossip says.
 type truth struct {
-	servers []messages.Member // those that run; a tag "older" makes one omit its description
+	servers []messages.Member // the running servers; a tag "older" makes one omit its description
 	silent  string            // letters of the servers that do not respond to Raft
 	silence time.Duration     // default: two seconds
 }

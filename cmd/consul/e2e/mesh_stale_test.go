@@ -21,7 +21,7 @@ import (
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
-// TestStaleProxies cuts every kind of proxy off from its agent. The status must list exactly those that still serve.
+// TestStaleProxies cuts every kind of proxy off from its agent. The status must list exactly the proxies that still serve.
 func TestStaleProxies(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
