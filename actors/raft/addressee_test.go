@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"io"
 	"net"
 	"slices"
@@ -18,14 +17,16 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // newDurableCluster returns three servers that have stored their cluster ID.
 func newDurableCluster(t *testing.T) (leader *testServer, followers []*testServer) {
-	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
+	all := newCluster(t, func(c *Config) {
+		overPipes(c)
+		c.DataDir = t.TempDir()
+	})
 	await(t, "all servers have stored the same cluster ID", func() bool {
 		id := StoredClusterID(all[0].cfg.DataDir)
 		return id != "" && StoredClusterID(all[1].cfg.DataDir) == id && StoredClusterID(all[2].cfg.DataDir) == id
@@ -35,120 +36,112 @@ func newDurableCluster(t *testing.T) (leader *testServer, followers []*testServe
 
 // TestEmptyServerDoesNotVote loses one of the two disks that hold a write. The outdated server must not become the leader.
 func TestEmptyServerDoesNotVote(t *testing.T) {
-	tier.Long(t)
 	for name, tt := range map[string]struct{ idSuffix, reason string }{
 		"new_node_id":  {"2", "has the node ID"},
 		"same_node_id": {"", errEmptyLog.Error()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			leader, followers := newDurableCluster(t)
-			outdated, empty := followers[0], followers[1]
-			outdated.stop()
-			leader.leads().mustPut("acknowledged")
-			leader.stop()
-			empty.stop()
-			empty.cfg.DataDir, empty.cfg.BootstrapExpect = t.TempDir(), 0
-			empty.cfg.NodeID += tt.idSuffix
-			empty.start()
-			outdated.start()
-			await(t, "the candidate explains the missing vote", func() bool {
-				return strings.Contains(outdated.status.Load().WhyNoLeader(), tt.reason) || outdated.status.Load().Leads()
+			inVirtualTime(t, func(t *testing.T) {
+				leader, followers := newDurableCluster(t)
+				outdated, empty := followers[0], followers[1]
+				outdated.stop()
+				leader.leads().mustPut("acknowledged")
+				leader.stop()
+				empty.stop()
+				empty.cfg.DataDir, empty.cfg.BootstrapExpect = t.TempDir(), 0
+				empty.cfg.NodeID += tt.idSuffix
+				empty.start()
+				outdated.start()
+				await(t, "the candidate explains the missing vote", func() bool {
+					return strings.Contains(outdated.status.Load().WhyNoLeader(), tt.reason) || outdated.status.Load().Leads()
+				})
+				if outdated.status.Load().Leads() {
+					t.Fatal("the outdated server leads")
+				}
+				leader.start().leads()
+				await(t, "the write has survived", func() bool { return slices.Equal(outdated.words.get(), []string{"acknowledged"}) })
 			})
-			if outdated.status.Load().Leads() {
-				t.Fatal("the outdated server leads")
-			}
-			leader.start().leads()
-			await(t, "the write has survived", func() bool { return slices.Equal(outdated.words.get(), []string{"acknowledged"}) })
 		})
 	}
 }
 
 // TestOtherClusterWithTheSameNodeID starts a wiped server in bootstrap mode. Its log has entries with the same indexes and terms.
 func TestOtherClusterWithTheSameNodeID(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	leader, followers := newDurableCluster(t)
-	stray := followers[0]
-	stray.stop()
-	stray.cfg.DataDir, stray.cfg.BootstrapExpect = t.TempDir(), 1
-	stray.start().leads().mustPut("theirs")
-	leader.leads().mustPut("ours")
-	await(t, "the leader finds it silent", func() bool { return leader.status.Load().SilenceOf(stray.cfg.NodeID) > 3*time.Second })
-	if !stray.status.Load().Leads() || !slices.Equal(stray.words.get(), []string{"theirs"}) || leader.status.Load().SilenceOf(followers[1].cfg.NodeID) > 0 {
-		t.Errorf("the stray server is %s with %q", stray.status.Load().State, stray.words.get())
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		stray := followers[0]
+		stray.stop()
+		stray.cfg.DataDir, stray.cfg.BootstrapExpect = t.TempDir(), 1
+		stray.start().leads().mustPut("theirs")
+		leader.leads().mustPut("ours")
+		await(t, "the leader finds it silent", func() bool { return leader.status.Load().SilenceOf(stray.cfg.NodeID) > 3*time.Second })
+		if !stray.status.Load().Leads() || !slices.Equal(stray.words.get(), []string{"theirs"}) || leader.status.Load().SilenceOf(followers[1].cfg.NodeID) > 0 {
+			t.Errorf("the stray server is %s with %q", stray.status.Load().State, stray.words.get())
+		}
+	})
 }
 
 // TestEarlierRelease adds a server that runs the plain library, as Consul and earlier releases do.
 func TestEarlierRelease(t *testing.T) {
-	t.Parallel()
-	for id, counts := range map[string]bool{"b": true, "its_successor": false} {
-		leader, old := newServer(t, "a", bootstrap).start().leads(), newServer(t, id, nil)
-		_ = old.ln.Close()
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		for id, counts := range map[string]bool{"b": true, "its_successor": false} {
+			const address = pipeHost + "1"
+			inbound := newStream(address, nil) // a follower does not dial
+			leader := newServer(t, "a", func(c *Config) {
+				overPipes(c)
+				c.Bootstrap = true
+				c.Dial = func(context.Context, string) (net.Conn, error) {
+					ours, theirs := net.Pipe()
+					inbound.deliver(theirs)
+					return ours, nil
+				}
+			}).start().leads()
+			conf, store := newServer(t, id, overPipes).cfg.withDefaults().raftConfig(), raft.NewInmemStore()
+			transport := raft.NewNetworkTransportWithLogger(inbound, 1, time.Second, hclog.NewNullLogger())
+			r, err := raft.NewRaft(conf, &words{}, store, store, raft.NewInmemSnapshotStore(), transport)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = r.Shutdown().Error() })
+			_, err = do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: address, Voter: true}})
+			if err == nil {
+				err = leader.put("x")
+			}
+			if (err == nil) != counts {
+				t.Errorf("a write that needs the acknowledgement of b, with %s at its address: %v", id, err)
+			}
+			if got, _ := r.LeaderWithID(); counts && string(got) != leader.cfg.Advertise {
+				t.Errorf("the earlier release has the leader's address %q", got)
+			}
+			leader.stop()
 		}
-		conf, store := old.cfg.withDefaults().raftConfig(), raft.NewInmemStore()
-		transport := raft.NewNetworkTransportWithLogger(plainStream{ln}, 1, time.Second, hclog.NewNullLogger())
-		r, err := raft.NewRaft(conf, &words{}, store, store, raft.NewInmemSnapshotStore(), transport)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = r.Shutdown().Error() })
-		_, err = do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: ln.Addr().String(), Voter: true}})
-		if err == nil {
-			err = leader.put("x")
-		}
-		if (err == nil) != counts {
-			t.Errorf("a write that needs the acknowledgement of b, with %s at its address: %v", id, err)
-		}
-		if address, _ := r.LeaderWithID(); counts && string(address) != leader.cfg.Advertise {
-			t.Errorf("the earlier release has the leader's address %q", address)
-		}
-		leader.stop()
-	}
-}
-
-// plainStream only accepts connections.
-type plainStream struct{ net.Listener }
-
-func (s plainStream) Accept() (net.Conn, error) {
-	conn, err := s.Listener.Accept()
-	if err == nil {
-		_, _ = conn.Read(make([]byte, 1)) // if this fails, the library's read fails as well
-	}
-	return conn, err
-}
-
-func (plainStream) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
-	return nil, errors.ErrUnsupported
+	})
 }
 
 // TestClusterIDWaitsForEveryPeer runs servers that seem to be of an earlier release. One of them could have an ID from before a rollback.
 func TestClusterIDWaitsForEveryPeer(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	var upgraded atomic.Bool
-	var polls atomic.Int32
-	all := newCluster(t, func(c *Config) {
-		c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
-			stats, err := probeServer(ctx, address)
-			if err == nil && !upgraded.Load() {
-				polls.Add(1)
-				stats.Self = nil
+	inVirtualTime(t, func(t *testing.T) {
+		var upgraded atomic.Bool
+		var polls atomic.Int32
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+				stats, err := probeServer(ctx, address)
+				if err == nil && !upgraded.Load() {
+					polls.Add(1)
+					stats.Self = nil
+				}
+				return stats, err
 			}
-			return stats, err
+		})
+		leader, followers := leaderOf(t, all...)
+		await(t, "the leader has polled several times", func() bool { return polls.Load() > 12 })
+		if id := leader.status.Load().ClusterID(); id != "" {
+			t.Fatalf("the leader has created the ID %s", id)
 		}
+		upgraded.Store(true)
+		await(t, "a follower has learned the ID", func() bool { return followers[0].status.Load().ClusterID() != "" })
 	})
-	leader, followers := leaderOf(t, all...)
-	await(t, "the leader has polled several times", func() bool { return polls.Load() > 12 })
-	if id := leader.status.Load().ClusterID(); id != "" {
-		t.Fatalf("the leader has created the ID %s", id)
-	}
-	upgraded.Store(true)
-	await(t, "a follower has learned the ID", func() bool { return followers[0].status.Load().ClusterID() != "" })
 }
 
 func TestCheckCertificate(t *testing.T) {

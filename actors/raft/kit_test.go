@@ -135,11 +135,15 @@ func newServer(t testing.TB, id string, change func(*Config)) *testServer {
 		SegmentSize: 1 << 20,
 		Probe:       probeServer,
 	}
-	listening.Store(s.cfg.Advertise, s)
-	t.Cleanup(func() { listening.CompareAndDelete(ln.Addr().String(), s) })
 	if change != nil {
 		change(&s.cfg)
 	}
+	address := ln.Addr().String()
+	if strings.HasPrefix(s.cfg.Advertise, pipeHost) {
+		address, _ = s.cfg.Advertise, ln.Close()
+	}
+	listening.Store(address, s)
+	t.Cleanup(func() { listening.CompareAndDelete(address, s) })
 	go s.listen()
 	t.Cleanup(func() { _ = ln.Close() })
 	return s

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
 
-// removeThroughLeader sets RemoveSelf as the agent does.
+// removeThroughLeader sets RemoveSelf as the agent does, and uses overPipes.
 func removeThroughLeader(c *Config) {
+	overPipes(c)
 	c.RemoveSelf = func(ctx context.Context) error {
 		leader, err := serverAt(c.Status.Load().LeaderAddr)
 		if err == nil {
@@ -36,7 +36,6 @@ func (s *testServer) runStep(step messages.Step) *messages.StepDone {
 
 // TestLeavingTogether makes the leader and some followers leave at the same time. The servers that still run must accept writes.
 func TestLeavingTogether(t *testing.T) {
-	tier.Long(t)
 	for name, tt := range map[string]struct {
 		servers                string
 		down, leaving, mustEnd int
@@ -47,74 +46,80 @@ func TestLeavingTogether(t *testing.T) {
 		"three_of_five_with_one_down": {"a b c d e", 1, 3, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			leader, followers := leaderOf(t, newClusterOf(t, strings.Fields(tt.servers), removeThroughLeader)...)
-			all := append([]*testServer{leader.leads()}, followers...)
-			await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
-			for _, s := range all[len(all)-tt.down:] {
-				s.stop()
-			}
-			var leaves sync.WaitGroup
-			for _, s := range all[:tt.leaving] {
-				leaves.Go(func() {
-					if _, err := do(s, &messages.PrepareLeave{}); err == nil {
-						s.runStep(&messages.HandOver{Budget: 20 * time.Second})
-						s.runStep(&messages.LeavePeers{Budget: 20 * time.Second})
-						s.stop()
-					}
-				})
-			}
-			leaves.Wait()
-			var running []*testServer
-			for _, s := range all {
-				if s.up.Load() {
-					running = append(running, s)
+			inVirtualTime(t, func(t *testing.T) {
+				leader, followers := leaderOf(t, newClusterOf(t, strings.Fields(tt.servers), removeThroughLeader)...)
+				all := append([]*testServer{leader.leads()}, followers...)
+				await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
+				for _, s := range all[len(all)-tt.down:] {
+					s.stop()
 				}
-			}
-			if ended := len(all) - len(running) - tt.down; ended < tt.mustEnd {
-				t.Errorf("%d servers have left, want %d", ended, tt.mustEnd)
-			}
-			next, _ := leaderOf(t, running...)
-			next.leads().mustPut("after")
+				var leaves sync.WaitGroup
+				for _, s := range all[:tt.leaving] {
+					leaves.Go(func() {
+						if _, err := do(s, &messages.PrepareLeave{}); err == nil {
+							s.runStep(&messages.HandOver{Budget: 20 * time.Second})
+							s.runStep(&messages.LeavePeers{Budget: 20 * time.Second})
+							s.stop()
+						}
+					})
+				}
+				leaves.Wait()
+				var running []*testServer
+				for _, s := range all {
+					if s.up.Load() {
+						running = append(running, s)
+					}
+				}
+				if ended := len(all) - len(running) - tt.down; ended < tt.mustEnd {
+					t.Errorf("%d servers have left, want %d", ended, tt.mustEnd)
+				}
+				next, _ := leaderOf(t, running...)
+				next.leads().mustPut("after")
+			})
 		})
 	}
 }
 
 func TestLeaveThatWouldCostTheQuorum(t *testing.T) {
-	t.Parallel()
-	leader, followers := leaderOf(t, newCluster(t, removeThroughLeader)...)
-	await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
-	followers[1].stop()
-	_, err := do(followers[0], &messages.PrepareLeave{})
-	if want := `these are not: "node-` + followers[1].cfg.NodeID; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("PrepareLeave = %v, want %q in it", err, want)
-	}
-	if followers[0].status.Load().CurrentProgress().Leaving {
-		t.Error("the server still announces its leave")
-	}
-	if done := followers[0].runStep(&messages.LeavePeers{}); !strings.Contains(done.Note, "the peer set is unchanged") {
-		t.Errorf("on a signal: %+v", done)
-	}
-	if done := followers[0].runStep(&messages.LeavePeers{Force: true, Budget: time.Second}); strings.Contains(done.Note, "unchanged") {
-		t.Errorf("with -force: %+v", done)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := leaderOf(t, newCluster(t, removeThroughLeader)...)
+		await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
+		followers[1].stop()
+		_, err := do(followers[0], &messages.PrepareLeave{})
+		if want := `these are not: "node-` + followers[1].cfg.NodeID; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("PrepareLeave = %v, want %q in it", err, want)
+		}
+		if followers[0].status.Load().CurrentProgress().Leaving {
+			t.Error("the server still announces its leave")
+		}
+		if done := followers[0].runStep(&messages.LeavePeers{}); !strings.Contains(done.Note, "the peer set is unchanged") {
+			t.Errorf("on a signal: %+v", done)
+		}
+		if done := followers[0].runStep(&messages.LeavePeers{Force: true, Budget: time.Second}); strings.Contains(done.Note, "unchanged") {
+			t.Errorf("with -force: %+v", done)
+		}
+	})
 }
 
 func TestLeaveWithoutRemoval(t *testing.T) {
-	t.Parallel()
-	refusals := map[string]error{"a": errors.New("no route"), "b": messages.ErrRemovedLater}
-	all := newCluster(t, func(c *Config) { c.RemoveSelf = func(context.Context) error { return refusals[c.NodeID] } })
-	leader, _ := leaderOf(t, all...)
-	await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
-	if leader != all[2] {
-		if _, err := do(leader, &messages.TransferLeadership{ID: "c", Address: all[2].cfg.Advertise}); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		refusals := map[string]error{"a": errors.New("no route"), "b": messages.ErrRemovedLater}
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.RemoveSelf = func(context.Context) error { return refusals[c.NodeID] }
+		})
+		leader, _ := leaderOf(t, all...)
+		await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
+		if leader != all[2] {
+			if _, err := do(leader, &messages.TransferLeadership{ID: "c", Address: all[2].cfg.Advertise}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if done := all[0].runStep(&messages.LeavePeers{Budget: 300 * time.Millisecond}); !errors.Is(done.Err, refusals["a"]) {
-		t.Errorf("a follower that cannot reach the leader: %+v", done)
-	}
-	if done := all[1].runStep(&messages.LeavePeers{}); done.Err != nil || done.Note != messages.ErrRemovedLater.Error() {
-		t.Errorf("a follower that the leader removes later: %+v", done)
-	}
+		if done := all[0].runStep(&messages.LeavePeers{Budget: 300 * time.Millisecond}); !errors.Is(done.Err, refusals["a"]) {
+			t.Errorf("a follower that cannot reach the leader: %+v", done)
+		}
+		if done := all[1].runStep(&messages.LeavePeers{}); done.Err != nil || done.Note != messages.ErrRemovedLater.Error() {
+			t.Errorf("a follower that the leader removes later: %+v", done)
+		}
+	})
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -84,31 +86,31 @@ func TestHandOverAvoidsStoppedFollower(t *testing.T) {
 
 // TestLeaderWithHungActorIsReplaced blocks the leader's actor in a log call. Its library keeps sending heartbeats.
 func TestLeaderWithHungActorIsReplaced(t *testing.T) {
-	tier.Long(t)
-	t.Parallel()
-	var hung atomic.Value
-	resume := make(chan struct{})
-	defer close(resume)
-	leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
-		c.Logger = c.Logger.WithOptions(zap.Hooks(func(zapcore.Entry) error {
-			if hung.CompareAndSwap(c.NodeID, "") {
-				<-resume
-			}
-			return nil
-		}))
-	})...)
-	await(t, "the leader has logged its cluster ID", func() bool { return leader.logs.FilterMessageSnippet("belongs to the cluster").Len() > 0 })
-	hung.Store(leader.cfg.NodeID)
-	leader.addr.Tell(&clusterLearned{})
-	await(t, "a follower leads", func() bool { return followers[0].status.Load().Leads() || followers[1].status.Load().Leads() })
-	if problem := leader.status.Load().CurrentProgress().Problem; !strings.Contains(problem, "hung") {
-		t.Errorf("the hung server reports %q", problem)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		var hung atomic.Value
+		resume := make(chan struct{})
+		defer close(resume)
+		leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.Logger = c.Logger.WithOptions(zap.Hooks(func(zapcore.Entry) error {
+				if hung.CompareAndSwap(c.NodeID, "") {
+					<-resume
+				}
+				return nil
+			}))
+		})...)
+		await(t, "the leader has logged its cluster ID", func() bool { return leader.logs.FilterMessageSnippet("belongs to the cluster").Len() > 0 })
+		hung.Store(leader.cfg.NodeID)
+		leader.addr.Tell(&clusterLearned{})
+		await(t, "a follower leads", func() bool { return followers[0].status.Load().Leads() || followers[1].status.Load().Leads() })
+		if problem := leader.status.Load().CurrentProgress().Problem; !strings.Contains(problem, "hung") {
+			t.Errorf("the hung server reports %q", problem)
+		}
+	})
 }
 
 // TestGossipSplit makes both followers see the leader as failed. Only the side that reaches fewer members must give way.
 func TestGossipSplit(t *testing.T) {
-	tier.Long(t)
 	for name, tt := range map[string]struct {
 		leaderReaches wire.AliveMembers
 		replaced      bool
@@ -118,23 +120,30 @@ func TestGossipSplit(t *testing.T) {
 		"earlier_release":       {wire.AliveMembers{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var comparisons atomic.Int32
-			all := newCluster(t, func(c *Config) {
-				c.AliveMembers = func(context.Context, string, []string) (*wire.AliveMembers, error) {
-					comparisons.Add(1)
-					return &tt.leaderReaches, nil
+			inVirtualTime(t, func(t *testing.T) {
+				var comparisons atomic.Int32
+				all := newCluster(t, func(c *Config) {
+					overPipes(c)
+					c.AliveMembers = func(context.Context, string, []string) (*wire.AliveMembers, error) {
+						comparisons.Add(1)
+						return &tt.leaderReaches, nil
+					}
+				})
+				leader, _ := leaderOf(t, all...)
+				pool := poolOf(all...)
+				pool.Members[slices.Index(all, leader)].Status = messages.MemberFailed
+				pool.Ping = func(m messages.Member) bool { return m.Status == messages.MemberAlive }
+				leader.cfg.Pool.Publish(pool)
+				replaced := false
+				for range 100 {
+					time.Sleep(100 * time.Millisecond)
+					synctest.Wait()
+					replaced = replaced || !leader.status.Load().Leads()
+				}
+				if replaced != tt.replaced || comparisons.Load() == 0 {
+					t.Errorf("replaced = %t after %d comparisons", replaced, comparisons.Load())
 				}
 			})
-			leader, _ := leaderOf(t, all...)
-			pool := poolOf(all...)
-			pool.Members[slices.Index(all, leader)].Status = messages.MemberFailed
-			pool.Ping = func(m messages.Member) bool { return m.Status == messages.MemberAlive }
-			leader.cfg.Pool.Publish(pool)
-			await(t, "the followers have decided", func() bool { return !leader.status.Load().Leads() || !tt.replaced && comparisons.Load() > 20 })
-			if replaced := !leader.status.Load().Leads(); replaced != tt.replaced {
-				t.Errorf("replaced = %t", replaced)
-			}
 		})
 	}
 }
