@@ -22,7 +22,7 @@ const defaultBudget = 10 * time.Second
 // handover is a transfer of leadership. It is complete when another server leads.
 type handover struct {
 	id, address string // the new leader; empty: the first healthy voter to respond
-	retry       bool   // offer leadership again after a failed try
+	retry       bool   // offer leadership again until another server leads
 	done        func(leader string, err error)
 
 	trying     bool        // a try is in progress
@@ -97,18 +97,19 @@ func (a *raftActor) transferring() bool {
 func (a *raftActor) transferDone(msg *transferDone) {
 	msg.h.trying = false
 	switch {
-	case msg.err == nil || !slices.Contains(a.handovers, msg.h):
+	case !slices.Contains(a.handovers, msg.h):
 	case msg.h.retry:
 		msg.h.lastErr = msg.err
 		msg.h.retryTimer = a.sendAfter(transferRetryInterval, &retryHandover{msg.h})
-	default:
+	case msg.err != nil:
 		a.endHandover(msg.h, "", msg.err)
 	}
 	a.completeHandovers()
 }
 
+// retryHandover also tries while there is no leader, because this server may win the election.
 func (a *raftActor) retryHandover(h *handover) {
-	if slices.Contains(a.handovers, h) && a.role.leads() {
+	if slices.Contains(a.handovers, h) {
 		a.tryHandover(h)
 	}
 }

@@ -123,3 +123,22 @@ func TestLeaveWithoutRemoval(t *testing.T) {
 		}
 	})
 }
+
+// TestHandOverAfterReelection makes a leader lose its quorum during a handover. It has the longest log, so it is elected again.
+func TestHandOverAfterReelection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		followers[0].stop()
+		leader.leads().mustPut("x")
+		followers[1].stop()
+		var restart sync.WaitGroup
+		defer restart.Wait()
+		restart.Go(func() {
+			await(t, "the leader has stepped down, and stands for election", func() bool { return leader.status.Load().State == messages.Candidate })
+			followers[0].start()
+		})
+		if done := leader.runStep(&messages.HandOver{Budget: 8 * time.Second}); done.Err != nil {
+			t.Errorf("hand over: %v", done.Err)
+		}
+	})
+}
