@@ -304,6 +304,23 @@ func TestOperatorMergesTwoClusters(t *testing.T) {
 	})
 }
 
+// A member that never sees the merge tag would reject the other cluster's servers for good. The timing of its syncs is random.
+func TestMergeReachesMemberThatMissesGossip(t *testing.T) {
+	for range 5 {
+		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+			a, b1 := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b1", "B"))
+			b2 := start(t, serverOn(at[2], "b2", "B", at[1]))
+			time.Sleep(30 * time.Second)
+			at[2].deaf.Store(true)
+			a.join(t, b1)
+			time.Sleep(3 * time.Second)
+			at[2].deaf.Store(false)
+			time.Sleep(90 * time.Second)
+			wantPool(t, b2, "B", "a b1 b2")
+		})
+	}
+}
+
 // Memberlist adds a pool's members one by one, so the actor may see the smaller cluster first.
 func TestClientChoosesAmongAllServersOfAJoin(t *testing.T) {
 	joined := &adoption{parseServers("a:A b:B c:B"), time.Now().Add(time.Hour)}

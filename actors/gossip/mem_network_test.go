@@ -42,6 +42,7 @@ type memTransport struct {
 	net     *memNetwork
 	port    int
 	down    atomic.Bool
+	deaf    atomic.Bool // it receives streams, but no packets
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 }
@@ -78,7 +79,7 @@ func (t *memTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	b = bytes.Clone(b)
 	to := t.peer(addr)
 	switch {
-	case to == nil || rand.Float64() < t.net.loss:
+	case to == nil || to.deaf.Load() || rand.Float64() < t.net.loss:
 	case t.net.maxDelay > 0:
 		time.AfterFunc(rand.N(t.net.maxDelay), func() { to.receive(b, t.addr()) })
 	default:

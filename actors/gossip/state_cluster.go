@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// mergeTag marks an agent that an operator has told to join another cluster. It stays for mergeTagTime after the join, so that it
-	// reaches both pools. A member that sees it admits every cluster for mergeWindow, which includes a push/pull sync.
+	// mergeTag marks an agent that an operator has told to join another cluster. It stays for mergeTagTime after the join, and a
+	// member that sees it admits every cluster for mergeWindow. Each of them includes a push/pull sync, because gossip can miss a member.
 	// A client agent also has it while only its neighbours' servers run, because its own would otherwise reject the merged pool.
 	mergeTag     = "merge"
-	mergeTagTime = 10 * time.Second
+	mergeTagTime = 40 * time.Second
 	mergeWindow  = time.Minute
 
 	// foreignText identifies a rejected cluster in memberlist's errors and log lines, which do not wrap their cause.
