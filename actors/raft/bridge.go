@@ -71,8 +71,8 @@ type node struct {
 	observations  chan raft.Observation
 	leaderChanges chan bool
 	done          chan struct{}
-	running       sync.WaitGroup // all goroutines except submit and complete
-	applying      sync.WaitGroup // submit and complete
+	running       sync.WaitGroup // all goroutines except the following
+	applying      sync.WaitGroup // submit, complete and peer changes; a stopped library may never report their results
 }
 
 func newNode(cfg Config, notify func(any)) *node {

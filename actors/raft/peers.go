@@ -16,7 +16,7 @@ const changeBudget = 10 * time.Second
 // putPeer adds or changes a server of the peer set. It answers when the change is
 // committed.
 func (n *node) putPeer(msg *messages.PutPeer) {
-	n.running.Go(func() {
+	n.applying.Go(func() {
 		id, addr := raft.ServerID(msg.Server.ID), raft.ServerAddress(msg.Server.Address)
 		if !hasPeer(n.peers(), msg.Server.ID) {
 			n.transport.contacts.forget(msg.Server.ID)
@@ -37,7 +37,7 @@ func (n *node) putPeer(msg *messages.PutPeer) {
 // removePeer removes a server from the peer set. It answers when the change is
 // committed.
 func (n *node) removePeer(msg *messages.RemovePeer) {
-	n.running.Go(func() {
+	n.applying.Go(func() {
 		err := n.raft.RemoveServer(raft.ServerID(msg.ID), 0, changeBudget).Error()
 		msg.Settle(messages.Unit{}, writeError(err))
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -99,4 +100,43 @@ func TestLeaveWaitsForTransfer(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestStopWaitsForPeerChange stops a leader immediately after it has received a change. A library that stops between the commit and
+// the state machine never reports the result, and the log would stay open.
+func TestStopWaitsForPeerChange(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var slow atomic.Bool
+		leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+			overPipes(c)
+			dial := c.Dial
+			c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				conn, err := dial(ctx, address)
+				return slowWrites{conn, &slow}, err
+			}
+		})...)
+		leader.leads()
+		slow.Store(true)
+		change := &messages.RemovePeer{ID: followers[0].cfg.NodeID}
+		result := change.Expect()
+		leader.addr.Tell(change)
+		synctest.Wait()
+		leader.stop()
+		if err := (<-result).Err; err != nil {
+			t.Errorf("the change: %v", err)
+		}
+	})
+}
+
+// slowWrites is a connection that delays each write while slow is set.
+type slowWrites struct {
+	net.Conn
+	slow *atomic.Bool
+}
+
+func (c slowWrites) Write(b []byte) (int, error) {
+	if c.slow.Load() {
+		time.Sleep(50 * time.Millisecond)
+	}
+	return c.Conn.Write(b)
 }
