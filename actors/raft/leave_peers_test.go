@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
@@ -59,11 +60,13 @@ func TestLeavingTogether(t *testing.T) {
 						if _, err := do(s, &messages.PrepareLeave{}); err == nil {
 							s.runStep(&messages.HandOver{Budget: 20 * time.Second})
 							s.runStep(&messages.LeavePeers{Budget: 20 * time.Second})
+							time.Sleep(100 * time.Millisecond) // the agent leaves the gossip pools, and still responds to requests in flight
 							s.stop()
 						}
 					})
 				}
 				leaves.Wait()
+				synctest.Wait()
 				var running []*testServer
 				for _, s := range all {
 					if s.up.Load() {
