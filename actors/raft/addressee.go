@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/serverid"
 )
 
 // The library sends a message to an address, and counts the response for whichever server the peer set has there. A server that has
@@ -26,14 +26,14 @@ func (n *node) addressee(id raft.ServerID) []byte {
 }
 
 // decodeAddressee returns the zero value for a request from Consul or an earlier release.
-func decodeAddressee(field []byte) (to identity.Server) {
+func decodeAddressee(field []byte) (to serverid.Server) {
 	if text, named := strings.CutPrefix(string(field), addresseePrefix); named {
 		to.Cluster, to.ID, _ = strings.Cut(text, "/")
 	}
 	return to
 }
 
-func isWrongServer(err error) bool { return strings.Contains(err.Error(), identity.WrongNodeText) }
+func isWrongServer(err error) bool { return strings.Contains(err.Error(), serverid.WrongNodeText) }
 
 // routeSeparator joins a node ID and an address. The library pools connections by that string, so each one belongs to one node ID.
 const routeSeparator = " at "
@@ -43,7 +43,7 @@ func (e *electorate) call(id raft.ServerID, target raft.ServerAddress, term uint
 	address := e.contacts.begin(string(id), string(target), term)
 	err := send(raft.ServerAddress(string(id) + routeSeparator + address))
 	if from := string(resp.GetRPCHeader().ID); err == nil && from != "" {
-		err = identity.Server{ID: string(id)}.Check(identity.Server{ID: from})
+		err = serverid.Server{ID: string(id)}.Check(serverid.Server{ID: from})
 	}
 	e.contacts.finish(string(id), address, err)
 	return err
@@ -60,7 +60,7 @@ func checkCertificate(conn net.Conn, id string) error {
 		return nil
 	}
 	if named := agentca.NodeID(certs[0]); named != "" {
-		return identity.Server{ID: id}.Check(identity.Server{ID: named})
+		return serverid.Server{ID: id}.Check(serverid.Server{ID: named})
 	}
 	return nil
 }

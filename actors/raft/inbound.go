@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/actor-consul/consul/actors/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -35,7 +35,7 @@ var errEmptyLog = errors.New("its log is empty, so it may have lost writes that 
 
 // accept returns an error if the library must not see a request. It learns the cluster ID from the others.
 func (n *node) accept(rpc raft.RPC) error {
-	var to identity.Server
+	var to serverid.Server
 	formed := false // the request is for a vote, and not in a cluster's first election
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
@@ -51,7 +51,7 @@ func (n *node) accept(rpc raft.RPC) error {
 			return messages.ErrLogUnwritable
 		}
 	}
-	self := identity.Server{Cluster: n.clusterID(), ID: n.cfg.NodeID}
+	self := serverid.Server{Cluster: n.clusterID(), ID: n.cfg.NodeID}
 	if to.CrossesClusters(self) {
 		n.foreign.Store(&foreignContact{to.Cluster, time.Now()})
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -56,7 +56,7 @@ func (n *node) poll(ctx context.Context, servers []messages.RaftServer) map[stri
 func (n *node) ask(ctx context.Context, p messages.RaftServer) report {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	server := identity.Server{Cluster: n.clusterID(), ID: p.ID}
+	server := serverid.Server{Cluster: n.clusterID(), ID: p.ID}
 	stats, err := server.Stats(ctx, p.Address, n.cfg.Probe)
 	if moved := n.addresses.suggest(p.ID); err != nil && moved != "" && moved != p.Address {
 		stats, err = server.Stats(ctx, moved, n.cfg.Probe)

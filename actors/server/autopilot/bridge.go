@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -103,7 +103,7 @@ func pollServers(ctx context.Context, cfg Config, servers []messages.Server, pee
 
 // askServer requests the report of the server with an ID. It accepts another cluster's server, which the rules report. It blocks.
 func askServer(ctx context.Context, cfg Config, id string, addr netip.AddrPort) stats {
-	reply, err := identity.Server{ID: id}.Stats(ctx, addr.String(), cfg.Stats)
+	reply, err := serverid.Server{ID: id}.Stats(ctx, addr.String(), cfg.Stats)
 	if err != nil {
 		return stats{addr: addr, err: err}
 	}

@@ -1,5 +1,5 @@
-// Package identity checks that the server at an address is the expected one. A wiped or replaced server can reuse an address.
-package identity
+// Package serverid checks that the server at an address is the expected one. A wiped or replaced server can reuse an address.
+package serverid
 
 import (
 	"context"
