@@ -188,7 +188,7 @@ func TestSessions(t *testing.T) {
 		{"the_old_way", `{"Checks":["serfHealth"]}`, `"NodeChecks":["serfHealth"],"ServiceChecks":null,"CreateIndex"`},
 		{"both_ways", `{"NodeChecks":["disk"],"Checks":["serfHealth"]}`, `"NodeChecks":["disk"],"ServiceChecks":null,"CreateIndex"`},
 		// The session ends with the machine, too.
-		{"another_check_the_old_way", `{"Checks":["disk"]}`, `"NodeChecks":["serfHealth"],"ServiceChecks":null,"Checks":["disk"]`},
+		{"another_check_the_old_way", `{"Checks":["disk"]}`, `"NodeChecks":["disk","serfHealth"],"ServiceChecks":null,"Checks":["disk"]`},
 		{"only_another_check", `{"NodeChecks":[],"Checks":["disk"]}`, `"NodeChecks":[],"ServiceChecks":null,"Checks":["disk"]`},
 		{"delay_and_behaviour", `{"LockDelay":"2s","Behavior":"delete","TTL":"15s","Name":"s"}`, `"LockDelay":2000000000,"Behavior":"delete","TTL":"15s"`},
 		{"default_delay", `{"Name":"x"}`, `"LockDelay":15000000000,"Behavior":"release","TTL":""`},
@@ -199,6 +199,12 @@ func TestSessions(t *testing.T) {
 				t.Errorf("%s, want %s", got.Body, tt.want)
 			}
 		})
+	}
+
+	onDisk := create(`{"Checks":["disk"]}`)
+	call(a, "PUT", "/v1/catalog/register", `{"Node":"n1","SkipNodeUpdate":true,"Check":{"CheckID":"disk","Name":"disk","Status":"critical"}}`)
+	if got := call(a, "GET", "/v1/session/info/"+onDisk, "").Body.String(); got != "[]" {
+		t.Errorf("the session has outlived its check: %s", got)
 	}
 
 	id := create(`{"TTL":"15s","LockDelay":"0s","Behavior":"delete"}`)

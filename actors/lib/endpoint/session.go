@@ -3,6 +3,7 @@ package endpoint
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
@@ -112,9 +113,18 @@ func prepareSession(env *Env, args *wire.SessionRequest, _ *string) (bool, error
 	if err := checkSession(env, sess); err != nil {
 		return false, err
 	}
+	foldOldChecks(sess)
 	id, err := unusedSessionID(env)
 	sess.ID = id
 	return err == nil, err
+}
+
+// foldOldChecks adds Checks to NodeChecks, which would hide them from wire.Session.CheckIDs. That rule cannot change, because
+// existing Raft logs must give the same state when they are replayed.
+func foldOldChecks(sess *wire.Session) {
+	if len(sess.NodeChecks) > 0 && len(sess.Checks) > 0 {
+		sess.NodeChecks = slices.Compact(slices.Sorted(slices.Values(slices.Concat(sess.NodeChecks, sess.Checks))))
+	}
 }
 
 func checkSession(env *Env, sess *wire.Session) error {
