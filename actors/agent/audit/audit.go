@@ -39,7 +39,6 @@ type auditActor struct {
 	log *zap.Logger
 
 	buffer []byte // reused for each write
-	torn   bool   // the last write stopped within a line
 }
 
 // maxBuffer is the largest buffer that the actor keeps.
@@ -64,16 +63,10 @@ func (a *auditActor) Receive(ctx actor.Context) {
 
 // write returns the number of complete lines that it has written.
 func (a *auditActor) write(requests []messages.RecordRequest) (int, error) {
-	if a.torn {
-		if _, err := a.cfg.Out.Write(newline); err != nil {
-			return 0, err
-		}
-	}
 	lines := appendLines(a.buffer[:0], requests, time.Now())
 	if cap(lines) <= maxBuffer {
 		a.buffer = lines
 	}
 	n, err := a.cfg.Out.Write(lines)
-	a.torn = n > 0 && lines[n-1] != '\n'
 	return bytes.Count(lines[:n], newline), err
 }

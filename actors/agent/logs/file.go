@@ -82,6 +82,9 @@ func (f *File) Write(lines []byte) (written int, failed error) {
 			failed = errors.Join(failed, f.rotate())
 		}
 		n, err := f.f.Write(part)
+		if err != nil {
+			n = f.dropPartialLine(part[:n])
+		}
 		f.size += int64(n)
 		written += n
 		if err != nil {
@@ -89,6 +92,23 @@ func (f *File) Write(lines []byte) (written int, failed error) {
 		}
 	}
 	return written, failed
+}
+
+// dropPartialLine removes a line that a full disk has cut off, which would spoil the next one. written is the end of the file, and
+// the result is how much of it remains.
+func (f *File) dropPartialLine(written []byte) int {
+	whole := bytes.LastIndexByte(written, '\n') + 1
+	if whole == len(written) {
+		return whole
+	}
+	info, err := f.f.Stat()
+	if err == nil {
+		err = f.f.Truncate(info.Size() - int64(len(written)-whole))
+	}
+	if err != nil {
+		return len(written)
+	}
+	return whole
 }
 
 // fitting returns the first lines that fit into the current file, or else the first line.

@@ -294,3 +294,20 @@ func TestRotationWithinAWrite(t *testing.T) {
 		t.Errorf("Write = %d, %v, and the files are %q, want %q", n, err, got, want)
 	}
 }
+
+func TestPartialLineIsDropped(t *testing.T) {
+	for written, want := range map[string]string{"": "", "b": "", "b\n": "b\n", "b\nc": "b\n"} {
+		dir := t.TempDir()
+		f, err := OpenFile(FileOptions{Path: dir + "/"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		fmt.Fprint(f, "a\n"+written)
+		n := f.dropPartialLine([]byte(written))
+		fmt.Fprint(f, "z\n")
+		if got := contents(t, dir)[0]; n != len(want) || got != "a\n"+want+"z\n" {
+			t.Errorf("after %q: kept %d bytes, and the file is %q", written, n, got)
+		}
+	}
+}

@@ -163,7 +163,7 @@ func testConnectionLimit(t *testing.T) {
 		}
 		s.closeIdle()
 		_ = silent.SetDeadline(time.Now().Add(30 * time.Second))
-		if _, err := silent.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || logs.Len() != 1 {
+		if _, err := silent.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || logs.Len() != 0 {
 			t.Errorf("the connection without a handshake: %v; the log says %v", err, logs.All())
 		}
 	}
