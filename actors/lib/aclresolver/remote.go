@@ -1,10 +1,12 @@
 package aclresolver
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,7 +37,9 @@ const (
 	fresh = time.Second
 	// patience is how long a request waits for a server if there is an older answer.
 	patience = 200 * time.Millisecond
-	// readTimeout is how long it waits if there is none.
+	// idlePatience replaces patience if that answer is older than the TTL. It counts from the start of the question.
+	idlePatience = time.Second
+	// readTimeout is how long a request waits if there is no answer to fall back on.
 	readTimeout = 5 * time.Second
 	// disabledFor is how long a client agent believes servers which say that access control is off.
 	disabledFor = 30 * time.Second
@@ -47,6 +51,8 @@ type remoteToken struct {
 	rights  acl.Rights    // nil: nothing, or that the token does not exist
 	missing error         // why the token cannot be resolved
 	at      time.Time     // of the last answer
+	asked   time.Time     // when a request last started a question
+	expires *time.Time    // the token's ExpirationTime in the last answer; nil: never
 	added   int64         // remoteTokens.added when a server last confirmed the token
 	reading chan struct{} // closed when the question that is under way ends; nil: there is none
 }
@@ -67,12 +73,15 @@ func (r *Resolver) remote(secret string) acl.Rights {
 		return r.remoteRights(t)
 	}
 	if t.reading == nil {
-		t.reading = make(chan struct{})
+		t.reading, t.asked = make(chan struct{}), time.Now()
 		go r.readRemote(secret, t, t.reading)
 	}
 	done, wait := t.reading, readTimeout
-	if t.rights != nil && (age < r.cfg.Remote.TTL || r.cfg.Remote.DownPolicy == "async-cache") {
+	switch {
+	case t.rights != nil && (age < r.cfg.Remote.TTL || r.cfg.Remote.DownPolicy == "async-cache"):
 		wait = patience
+	case t.rights != nil && r.cfg.Remote.DownPolicy == "extend-cache", t.missing != nil && t.added > 0:
+		wait = max(patience, idlePatience-time.Since(t.asked))
 	}
 	t.mu.Unlock()
 	timer := time.NewTimer(wait)
@@ -104,6 +113,8 @@ func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
 	switch {
 	case t.missing != nil:
 		return &acl.Unresolved{Err: t.missing}
+	case t.expires != nil && t.expires.Before(time.Now()):
+		return &acl.Unresolved{Err: wire.ErrACLNotFound}
 	case t.rights != nil && age < max(fresh, r.cfg.Remote.TTL):
 		return t.rights
 	}
@@ -144,6 +155,7 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 	defer t.mu.Unlock()
 	defer close(done)
 	t.reading = nil
+	var expires *time.Time
 	switch {
 	case err == nil && reply.Token != nil && reply.Token.Local && reply.SourceDatacenter != r.cfg.Datacenter:
 		t.rights, t.at = nil, time.Now()
@@ -154,6 +166,9 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 			r.succeed(grant, was)
 		}
 		t.rights, t.missing, t.at = grant, nil, time.Now()
+		if reply.Token.Expires() {
+			expires = reply.Token.ExpirationTime
+		}
 		r.remoteTokens.put(secret, t)
 		t.added = r.remoteTokens.added.Load()
 	case r.cfg.Options.DefaultAllow && notYet(secret, err):
@@ -164,9 +179,10 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 		until := time.Now().Add(disabledFor)
 		r.disabledUntil.Store(&until)
 		t.rights, t.missing, t.at = acl.Everything, nil, time.Now()
-	default: // no server answers: the last answer stays
-		t.missing = nil
+	default: // no server answers: the last answer stays, also that the token does not exist
+		return
 	}
+	t.expires = expires
 }
 
 // notYet reports whether the servers do not know a token because their cluster has none yet. It is like
@@ -185,8 +201,10 @@ func identitiesOf(reply *wire.ACLTokenResponse) []*wire.ACLIdentities {
 }
 
 func (r *Resolver) remoteGrant(secret string, reply *wire.ACLTokenResponse) *acl.Grant {
+	rules := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply))
+	slices.SortFunc(rules, func(a, b named) int { return cmp.Compare(a.name, b.name) }) // a server's order must not change the acl.Class
 	return &acl.Grant{
-		Rights:    r.rightsOf(r.compile(reply.ExpandedPolicies, identitiesOf(reply)), reply.Token.AccessorID),
+		Rights:    r.rightsOf(r.compileAll(rules, r.cfg.Options), reply.Token.AccessorID),
 		Accessor:  reply.Token.AccessorID,
 		Anonymous: secret == wire.ACLTokenAnonymousSecret,
 	}

@@ -1,0 +1,118 @@
+package aclresolver
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// outage is a client agent whose server knows one token. The server responds after delay, with err if that is set.
+type outage struct {
+	*Resolver
+	server messages.Published[serverBehavior]
+}
+
+type serverBehavior struct {
+	delay time.Duration
+	err   error
+}
+
+var (
+	serverHangs   = &serverBehavior{delay: readTimeout, err: context.DeadlineExceeded}
+	serverRefuses = &serverBehavior{err: errors.New("connection refused")}
+)
+
+func newOutage(downPolicy string, expires *time.Time) *outage {
+	o := new(outage)
+	o.server.Publish(new(serverBehavior))
+	policies := []*wire.ACLPolicy{{Name: "a", Rules: `key "k" { policy = "read" }`}, {Name: "b", Rules: `key "l" { policy = "read" }`}}
+	read := func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
+		server := o.server.Load()
+		time.Sleep(server.delay)
+		slices.Reverse(policies) // their order is unspecified
+		return &wire.ACLTokenResponse{
+			Token: &wire.ACLToken{AccessorID: "a", ExpirationTime: expires}, ACLExpandedToken: wire.ACLExpandedToken{ExpandedPolicies: policies},
+		}, server.err
+	}
+	o.Resolver = New(Config{
+		Enabled: true, Tokens: new(messages.Published[messages.AgentTokens]), Remote: &Remote{DownPolicy: downPolicy, TTL: 30 * time.Second, Read: read},
+	})
+	return o
+}
+
+func (o *outage) accepts() bool { return o.Rights(acl.Token("s")).Allows(acl.KeyRead("k")) }
+
+func (o *outage) rejects() bool {
+	u, ok := o.Rights(acl.Token("s")).(*acl.Unresolved)
+	return ok && errors.Is(u.Err, wire.ErrACLNotFound)
+}
+
+func TestTokenExpiresDuringOutage(t *testing.T) {
+	for _, policy := range []string{"allow", "deny", "extend-cache", "async-cache"} {
+		synctest.Test(t, func(t *testing.T) {
+			expiring, lasting := newOutage(policy, new(time.Now().Add(10*time.Second))), newOutage(policy, new(time.Time))
+			for _, o := range []*outage{expiring, lasting} {
+				o.accepts()
+				o.server.Publish(serverRefuses)
+			}
+			for _, expired := range []bool{false, true, true, true, true} {
+				time.Sleep(9 * time.Second)
+				if expiring.rejects() != expired || lasting.rejects() {
+					t.Errorf("%s: expired %t, rejected %t; without an expiration time %t", policy, expired, expiring.rejects(), lasting.rejects())
+				}
+			}
+		})
+	}
+}
+
+func TestDeletedTokenStaysRejectedDuringOutage(t *testing.T) {
+	for _, policy := range []string{"allow", "deny", "extend-cache", "async-cache"} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOutage(policy, nil)
+			o.accepts()
+			for _, server := range []*serverBehavior{{err: wire.ErrACLNotFound}, serverRefuses, serverHangs, {}} {
+				o.server.Publish(server)
+				time.Sleep(time.Minute)
+				if got := o.rejects(); got != (server.err != nil) {
+					t.Errorf("%s: rejected is %t after %v", policy, got, server.err)
+				}
+			}
+		})
+	}
+}
+
+func TestIdleTokenWaitsBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage("extend-cache", nil)
+		o.accepts()
+		o.server.Publish(serverHangs)
+		time.Sleep(time.Minute)
+		began := time.Now()
+		if !o.accepts() || !o.accepts() || time.Since(began) > idlePatience+patience {
+			t.Errorf("the token is rejected, or waited for the hung server: %v", time.Since(began))
+		}
+		time.Sleep(time.Minute)
+		o.server.Publish(&serverBehavior{delay: 3 * patience, err: wire.ErrACLNotFound})
+		if !o.rejects() {
+			t.Error("a deleted token is accepted although a distant server responds")
+		}
+	})
+}
+
+func TestUnchangedTokenKeepsItsClass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage("extend-cache", nil)
+		before, _ := acl.ClassOf(o.Rights(acl.Token("s")))
+		time.Sleep(time.Minute)
+		if after, _ := acl.ClassOf(o.Rights(acl.Token("s"))); after != before {
+			t.Error("the order of the policies changes the class")
+		}
+	})
+}
