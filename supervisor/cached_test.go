@@ -19,6 +19,7 @@ func TestCachedReadsWithoutServers(t *testing.T) {
 		"catalog/datacenters?": "dc1", "catalog/services?": "shop", "catalog/service/shop?": "10.0.0.7", "catalog/connect/shop?": "10.0.0.7",
 		"health/service/shop?": "10.0.0.7", "health/connect/shop?": "10.0.0.7", "health/ingress/shop?": "[]", "query/find/execute?": "10.0.0.7",
 		"discovery-chain/shop?": "StartNode", "connect/intentions/match?by=destination&name=shop&": "web", "agent/connect/ca/roots?": "BEGIN",
+		"connect/ca/roots?": "BEGIN",
 	}
 	c.client.await("a current replica", func() bool {
 		got := c.manage(t, c.client, "GET /v1/catalog/services?cached", "")

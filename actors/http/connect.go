@@ -29,7 +29,7 @@ var errNoConnect = errors.New("Connect must be enabled in order to use this endp
 
 var (
 	connectRoots = requireConnect(query[wire.DCSpecificRequest, wire.IndexedCARoots]{
-		plainErrors: true, read: endpoint.ConnectCARoots, args: datacenterArgs, show: showRoots, noConsistencyHeader: true,
+		plainErrors: true, read: endpoint.ConnectCARoots, args: datacenterArgs, show: showRoots, noConsistencyHeader: true, agentCache: true,
 	}.handle)
 
 	// agentConnectRoots gives the same answer as connectRoots. Consul's agent always has it from its

@@ -69,6 +69,9 @@ func TestRoots(t *testing.T) {
 	if got := call(a, "GET", "/v1/agent/connect/ca/roots", "").Header().Get("X-Cache"); got != "HIT" {
 		t.Errorf("X-Cache is %q after the same answer, want HIT", got)
 	}
+	if got := call(a, "GET", "/v1/connect/ca/roots?cached", "").Header(); got.Get("X-Cache") == "" {
+		t.Errorf("?cached gets no X-Cache: %v", got)
+	}
 	pem := call(a, "GET", "/v1/connect/ca/roots?pem=true", "")
 	if pem.Body.String() != root.RootCert || pem.Header().Get("Content-Type") != "application/pem-certificate-chain" {
 		t.Errorf("as PEM: %s %s", pem.Header(), pem.Body)

@@ -32,7 +32,7 @@ func connectOperations() []openapi.Operation {
 	roots := openapi.JSON[wire.IndexedCARoots]().Or(openapi.Raw("application/pem-certificate-chain"))
 	return []openapi.Operation{
 		{Request: "GET /v1/connect/ca/roots", ID: "listCARoots", Summary: "List the trusted root certificates",
-			Permission: "none", Query: readQuery + "pem", Response: roots},
+			Permission: "none", Query: readQuery + "cached pem", Response: roots},
 		{Request: "GET /v1/connect/ca/configuration", ID: "getCAConfiguration", Summary: "Get the CA configuration",
 			Permission: "operator:write", Query: consistencyQuery, Response: openapi.JSON[wire.CAConfiguration]()},
 		{Request: "PUT /v1/connect/ca/configuration", ID: "putCAConfiguration", Summary: "Change the CA configuration, which may rotate the root",
