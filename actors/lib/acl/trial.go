@@ -18,6 +18,14 @@ func NewTrial(rules *Authorizer, report func(Right)) Rights {
 	return &Trial{now: rules, strict: &strict, report: report}
 }
 
+// Enforced returns r without its trial, if it has one.
+func Enforced(r Rights) Rights {
+	if t, ok := r.(*Trial); ok {
+		return t.now
+	}
+	return r
+}
+
 // Allows implements Rights.
 func (t *Trial) Allows(r Right) bool {
 	if !t.now.Allows(r) {

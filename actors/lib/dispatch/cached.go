@@ -48,7 +48,10 @@ func (r *invocation) allowStaleWithoutLeader() {
 }
 
 // replyKey identifies a forwarded read. request includes the token. accessor changes if acl.down_policy stops trusting that token.
-type replyKey struct{ method, request, accessor string }
+type replyKey struct {
+	method, request, accessor string
+	rights                    acl.Rights // equal rules are the same object while this refers to it
+}
 
 // outages are the responses of a server that has not executed a read.
 var outages = []error{
@@ -64,14 +67,18 @@ func newLastReplies() *lastgood.Cache[replyKey, []byte] {
 	}
 }
 
-// forwardCached forwards a read, and falls back on the last reply to the same read with the same token.
+// forwardCached forwards a read, and falls back on the last reply to the same read with the same token and permissions.
 func (r *invocation) forwardCached(ctx context.Context, dc string) error {
 	opts, key := *optionsOf(r.args), replyKey{method: r.method.Name()}
 	switch rights := r.Rights().(type) {
 	case *acl.Unresolved:
-		return r.forward(ctx, dc) // a server explains the error
+		err := r.forward(ctx, dc) // a server explains the error, if one responds
+		if err != nil && !r.lastReplies.Final(err) {
+			return rights.Err
+		}
+		return err
 	case *acl.Grant:
-		key.accessor = rights.Accessor
+		key.accessor, key.rights = rights.Accessor, acl.Enforced(rights.Rights)
 	}
 	args := reflect.New(reflect.TypeOf(r.args).Elem()) // a copy, because the request may continue in the background
 	args.Elem().Set(reflect.ValueOf(r.args).Elem())

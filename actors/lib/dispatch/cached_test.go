@@ -22,6 +22,8 @@ func TestCachedReply(t *testing.T) {
 		down   = &dispatch.Unsent{Err: errors.New("connection refused")}
 		hangs  = errors.New("no response")
 		denied = wire.RemoteError("Permission denied")
+		wide   = acl.Compile(nil, acl.Options{DefaultAllow: true})
+		narrow = acl.Compile(nil, acl.Options{})
 	)
 	for _, tt := range []struct {
 		name, token, query string
@@ -45,11 +47,15 @@ func TestCachedReply(t *testing.T) {
 		{name: "denied", server: []error{denied}},
 		{name: "denied_before_the_outage", server: []error{denied, down}},
 		{name: "deleted_token", rights: &acl.Unresolved{Err: wire.ErrACLNotFound}, server: []error{down}},
-		{name: "down_policy_deny", rights: &acl.Grant{Rights: acl.Everything, Accessor: "primary-dc-down"}, server: []error{down}},
+		{name: "resolved_again", rights: &acl.Grant{Rights: wide, Accessor: "a"}, server: []error{down}, hit: true},
+		{name: "resolved_again_in_trial", rights: &acl.Grant{Rights: acl.NewTrial(wide, nil), Accessor: "a"}, server: []error{down}, hit: true},
+		{name: "narrowed", rights: &acl.Grant{Rights: narrow, Accessor: "a"}, server: []error{down}},
+		{name: "narrowed_in_trial", rights: &acl.Grant{Rights: acl.NewTrial(narrow, nil), Accessor: "a"}, server: []error{down}},
+		{name: "down_policy_deny", rights: &acl.Grant{Rights: wide, Accessor: "primary-dc-down"}, server: []error{down}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var rights acl.Rights = &acl.Grant{Rights: acl.Everything, Accessor: "a"}
+				var rights acl.Rights = &acl.Grant{Rights: wide, Accessor: "a"}
 				c := newCallingAgent(true, func(cfg *dispatch.Config) { cfg.Rights = func(acl.Caller) acl.Rights { return rights } })
 				c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
 				execute := func(token, query string, opts wire.QueryOptions, response error) (reply wire.PreparedQueryExecuteResponse, err error) {
@@ -79,6 +85,9 @@ func TestCachedReply(t *testing.T) {
 					reply, err := execute(tt.token, tt.query, tt.opts, response)
 					if hit := err == nil; hit != tt.hit {
 						t.Errorf("%+v, %v", reply, err)
+					}
+					if u, ok := rights.(*acl.Unresolved); ok && !errors.Is(err, u.Err) {
+						t.Errorf("err = %v, want %v", err, u.Err)
 					}
 					if tt.hit && (reply.Service != "web" || !reply.Copied || reply.LastContact != time.Minute || time.Since(began) > lastgood.FreshTimeout) {
 						t.Errorf("%+v after %v", reply, time.Since(began))
