@@ -58,7 +58,10 @@ func (s *server) newCallStream(ctx context.Context, nc net.Conn, client *clientI
 	}
 	c := &callStream{srv: s, nc: nc, client: client}
 	c.in = frame.NewReader(requestReader{c}, frame.RequestLimits(limit))
-	c.in.Grow = func(bytes int) error { return c.next.memory.Take(c.ctx, int64(bytes)) }
+	c.in.Grow = func(bytes int) error {
+		c.next.reserved += bytes
+		return c.next.memory.Take(c.ctx, int64(bytes))
+	}
 	c.ctx, c.endCalls = context.WithCancel(ctx)
 	c.waits, c.endWaits = context.WithCancel(client.waits)
 	return c
@@ -88,6 +91,7 @@ type call struct {
 	args     wire.Request
 	reply    any
 	memory   memory.Account
+	reserved int // bytes of memory requested for reading the arguments
 	caller   fair.Caller
 	share    *fair.Request // nil for a local method
 	admitted bool          // it has its slots, and is to be executed
@@ -141,11 +145,8 @@ func (s *callStream) receive(next *call) error {
 		return err
 	}
 	body, err := s.in.Body()
-	if errors.Is(err, frame.ErrTooLarge) && s.in.CanSkip() && !s.client.unverified {
-		return s.refuseTooLarge(req, err)
-	}
 	if err != nil {
-		return err
+		return s.refuseUnread(next, err)
 	}
 	metric.RPCRequest.Add(1)
 	m, ok := s.srv.methods[req.ServiceMethod]
@@ -163,6 +164,7 @@ func (s *callStream) receive(next *call) error {
 	if err := checkTenancy(body, next.args); err != nil {
 		return s.refuse(req, err)
 	}
+	next.memory.Give(int64(next.reserved - len(body))) // memory is reserved in steps that exceed most requests
 	s.identify(next, len(body))
 	return s.admit(next)
 }
@@ -184,14 +186,24 @@ func (s *callStream) identify(call *call, size int) {
 	call.memory.Assign(call.share)
 }
 
-// refuseTooLarge refuses a request whose arguments are too large, and reads the rest of them. The
-// client may still be sending them, and reads no answer before it has sent all.
-func (s *callStream) refuseTooLarge(req *frame.RequestHeader, why error) error {
-	s.srv.warn(s.nc, "rejected a request that is too large", zap.String("method", req.ServiceMethod), zap.Error(why))
-	if !errors.Is(why, frame.ErrTooDense) {
-		why = fmt.Errorf("%w; larger values need a larger limits.kv_max_value_size on all servers as well", why)
+// refuseUnread rejects a request whose arguments are too large or get no memory, and skips the rest of them. The
+// client may still be sending them, and reads no response before it has sent all. Any other read error is returned.
+func (s *callStream) refuseUnread(call *call, why error) error {
+	switch {
+	case s.client.unverified || !s.in.CanSkip():
+		return why
+	case errors.Is(why, messages.ErrOverloaded):
+		why = fmt.Errorf("%w: %w", dispatch.ErrNoMemory, why)
+	case errors.Is(why, frame.ErrTooLarge):
+		s.srv.warn(s.nc, "rejected a request that is too large", zap.String("method", call.ServiceMethod), zap.Error(why))
+		if !errors.Is(why, frame.ErrTooDense) {
+			why = fmt.Errorf("%w; larger values need a larger limits.kv_max_value_size on all servers as well", why)
+		}
+	default:
+		return why
 	}
-	if err := s.refuse(req, why); err != nil {
+	call.memory.Close() // a slow client must not hold it during the skip
+	if err := s.refuse(&call.RequestHeader, why); err != nil {
 		return err
 	}
 	return s.in.Skip()

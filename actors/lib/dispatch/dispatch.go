@@ -413,11 +413,18 @@ func (r *invocation) forward(ctx context.Context, dc string) error {
 
 // serve executes the request on this server, or forwards it to the leader.
 func (r *invocation) serve(ctx context.Context) error {
-	err := r.hold(ctx, r.blocks(), func() error { return r.explainBlocked(r.serveOnce(ctx)) })
+	var rejected error
+	err := r.hold(ctx, r.blocks(), func() error {
+		err := r.explainBlocked(r.serveOnce(ctx))
+		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
+			rejected, err = err, nil
+		}
+		return err
+	})
 	if err != nil && r.forAgent && errors.As(err, new(*cutOff)) {
 		return r.noLeader() // this text sends the agent to another server
 	}
-	return err
+	return cmp.Or(rejected, err)
 }
 
 func (r *invocation) serveOnce(ctx context.Context) error {

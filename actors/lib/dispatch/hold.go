@@ -11,7 +11,12 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
 )
+
+// ErrNoMemory rejects a request that a server has no memory to read, and so has not executed. Its text begins with that of
+// wire.ErrRetryElsewhere, which older agents recognize.
+var ErrNoMemory = wire.NewError(wire.ErrRetryElsewhere.Error() + ": no memory to read the request")
 
 // blockingPause is the shortest time between two tries of a blocking query on a client agent. Up to as much is added at random.
 const blockingPause = 500 * time.Millisecond
@@ -21,6 +26,9 @@ const blockingPause = 500 * time.Millisecond
 // are then blocking queries, whose clients are prepared to wait.
 func (inv *Invoker) holdPause(blocking bool, held time.Duration, err error) time.Duration {
 	const least = 20 * time.Millisecond
+	if errors.Is(err, ErrNoMemory) { // each try sends a large request again
+		return blockingPause + rand.N(blockingPause)
+	}
 	if !inv.cfg.Client || errors.Is(err, ErrNoServers) {
 		return least
 	}
@@ -32,8 +40,8 @@ func (inv *Invoker) holdPause(blocking bool, held time.Duration, err error) time
 }
 
 // hold retries a request for a limited time while there is no leader, no server can be
-// reached, or no server is known yet. If ctx ends first, the error also says what the request has
-// waited for.
+// reached, no server is known yet, or a server has no memory for it. If ctx ends first, the error also says what
+// the request has waited for.
 //
 // Without any server for that long, the next requests fail at once: another agent may answer their
 // clients, such as the next resolver of a DNS client, which waits for 5 s.
@@ -44,7 +52,7 @@ func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) er
 		return err
 	}
 	err := try()
-	if !transient(err) || errors.Is(err, ErrNoServers) && (inv.aloneFor() >= inv.cfg.Hold || inv.Blocked() != nil) {
+	if !holdable(err) || errors.Is(err, ErrNoServers) && (inv.aloneFor() >= inv.cfg.Hold || inv.Blocked() != nil) {
 		return err
 	}
 	began := time.Now()
@@ -52,7 +60,7 @@ func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) er
 		if !wallclock.Pause(ctx, min(inv.holdPause(blocking, held, err), inv.cfg.Hold-held)) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), inv.holdExpired(err))
 		}
-		if err = try(); !transient(err) {
+		if err = try(); !holdable(err) {
 			return err
 		}
 	}
@@ -115,12 +123,15 @@ func transient(err error) bool {
 	return none || errors.Is(err, messages.ErrNotLeader) || errors.Is(err, ErrNoServers)
 }
 
+// holdable reports whether hold retries a request that failed with this error.
+func holdable(err error) bool { return transient(err) || errors.Is(err, ErrNoMemory) }
+
 // holdExpired returns the error of a request that was held for too long. It says why there is
 // no leader, or why it was not reached.
 func (inv *Invoker) holdExpired(err error) error {
 	var none *unreached
 	switch {
-	case errors.Is(err, ErrNoServers):
+	case errors.Is(err, ErrNoServers), errors.Is(err, ErrNoMemory):
 		return err
 	case errors.As(err, &none) && inv.cfg.Client && !none.anyResponded():
 		return &cutOff{"the servers", none}

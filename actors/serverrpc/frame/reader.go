@@ -36,19 +36,35 @@ type Reader struct {
 	source io.Reader
 	r      *bufio.Reader // of source; nil after Release
 	limits Limits
-	value  []byte           // the bytes of the current value
-	shared *buffer          // from which value has its memory, or nil
-	last   wire.ValueReader // has read the current value
+	value  []byte            // the bytes of the current value
+	shared *buffer           // from which value has its memory, or nil
+	last   wire.ValueReader  // has read the current value
+	onGrow func(int) error   // the method grow, bound once
+	denied *wire.ValueReader // last as it was when Grow failed, or nil
 
 	// Grow is called before a long value takes so many bytes more. If it returns an error, the value is not
-	// read, and the stream cannot be used any more. Optional.
+	// read, and the stream cannot be used any more, except after Skip. Optional.
 	Grow func(bytes int) error
 }
 
 // NewReader returns a reader whose bodies are subject to limits. It buffers: it may read more
 // from r than was asked for.
 func NewReader(r io.Reader, limits Limits) *Reader {
-	return &Reader{source: r, limits: limits}
+	reader := &Reader{source: r, limits: limits}
+	reader.onGrow = reader.grow
+	return reader
+}
+
+// grow calls Grow. If that fails, it saves the position for Skip, because the ValueReader goes on to count the denied bytes as read.
+func (r *Reader) grow(bytes int) error {
+	if r.Grow == nil {
+		return nil
+	}
+	err := r.Grow(bytes)
+	if err != nil {
+		r.denied = new(r.last)
+	}
+	return err
 }
 
 // Await waits until the first byte of the next value has arrived, and returns it. It does not consume it.
@@ -95,7 +111,7 @@ func (r *Reader) Header(h any) error {
 
 // Body returns the encoded body that follows a header; Decode decodes it. The bytes are valid
 // until the next value is read. After an error the stream cannot be used any more, except after
-// ErrTooLarge, if Skip reads the rest of the body.
+// ErrTooLarge or an error of Grow, if Skip reads the rest of the body.
 func (r *Reader) Body() ([]byte, error) {
 	b, err := r.readValue(r.limits)
 	if errors.Is(err, io.EOF) {
@@ -129,8 +145,11 @@ func (r *Reader) readValue(limits Limits) ([]byte, error) {
 		r.shared = newBuffer()
 		r.value = r.shared.b
 	}
-	r.last = wire.ValueReader{Grow: r.Grow}
+	r.last = wire.ValueReader{Grow: r.onGrow}
 	b, err := r.last.Append(r.r, r.value[:0], limits.Bytes)
+	if r.denied != nil {
+		r.last, r.denied = *r.denied, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -143,11 +162,10 @@ func (r *Reader) readValue(limits Limits) ([]byte, error) {
 // maxSkipped is how much of a body that is too large Skip reads, in bytes.
 const maxSkipped = 256 << 20
 
-// CanSkip reports whether the rest of a body for which Body has returned ErrTooLarge is short enough
-// for Skip.
+// CanSkip reports whether the rest of a body that Body has rejected is short enough for Skip.
 func (r *Reader) CanSkip() bool { return r.last.Unread() <= maxSkipped }
 
-// Skip reads the rest of a body for which Body has returned ErrTooLarge, without keeping it. The
+// Skip reads the rest of a body for which Body has returned ErrTooLarge or an error of Grow, without keeping it. The
 // next header can be read then. Without that, a client that is still sending the body would wait
 // until the stream is closed, and miss the answer.
 func (r *Reader) Skip() error { return r.last.Discard(r.r, maxSkipped) }
