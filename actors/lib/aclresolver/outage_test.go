@@ -95,7 +95,8 @@ func TestIdleTokenWaitsBriefly(t *testing.T) {
 		o.server.Publish(serverHangs)
 		time.Sleep(time.Minute)
 		began := time.Now()
-		if !o.accepts() || !o.accepts() || time.Since(began) > idlePatience+patience {
+		first, second := o.accepts(), o.accepts()
+		if !first || !second || time.Since(began) > idlePatience+patience {
 			t.Errorf("the token is rejected, or waited for the hung server: %v", time.Since(began))
 		}
 		time.Sleep(time.Minute)
