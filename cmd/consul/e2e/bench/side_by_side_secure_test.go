@@ -56,8 +56,11 @@ func startSecure(t *testing.T, binary string) *hardened {
 	h.fill(t)
 	joinToken, err := exec.Command("consul", "join-token", "create", "-http-addr", server.HTTPAddr, "-token-file", tokenFile).Output()
 	check(t, err)
-	client := agenttest.Start(t, agenttest.Options{Name: "client", Binary: binary, Ports: ports, Args: []string{
-		"-join-token-file", tempFile(t, string(joinToken)), "-log-level", "warn"}})
+	args := []string{"-join-token-file", tempFile(t, string(joinToken)), "-log-level", "warn"}
+	if binary != *agenttest.Binary {
+		args = append(args, "-hcl", "limits { rpc_rate = -1 }") // 0.5.0 would reject most requests
+	}
+	client := agenttest.Start(t, agenttest.Options{Name: "client", Binary: binary, Ports: ports, Args: args})
 	client.AwaitLeader()
 	h.agents = append(h.agents, client)
 	return h
