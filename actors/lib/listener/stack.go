@@ -2,11 +2,11 @@ package listener
 
 import "runtime"
 
-// Each of these types makes GrowStack reach the stack size in its name.
-type (
-	Stack8KiB  [5 << 10]byte
-	Stack16KiB [9 << 10]byte
-)
+// Stack8KiB makes GrowStack reach 8 KiB.
+type Stack8KiB [5 << 10]byte
+
+// Stack16KiB makes GrowStack reach 16 KiB.
+type Stack16KiB [9 << 10]byte
 
 // GrowStack grows a new goroutine's stack while it is nearly empty. Otherwise the runtime copies it twice, deep within the request,
 // which takes a sixth of the time of a small one.
