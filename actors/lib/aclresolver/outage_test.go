@@ -96,7 +96,7 @@ func TestIdleTokenWaitsBriefly(t *testing.T) {
 		time.Sleep(time.Minute)
 		began := time.Now()
 		first, second := o.accepts(), o.accepts()
-		if !first || !second || time.Since(began) > idlePatience+patience {
+		if !first || !second || time.Since(began) > idleTokenWait+patience {
 			t.Errorf("the token is rejected, or waited for the hung server: %v", time.Since(began))
 		}
 		time.Sleep(time.Minute)

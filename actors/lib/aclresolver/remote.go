@@ -37,8 +37,8 @@ const (
 	fresh = time.Second
 	// patience is how long a request waits for a server if there is an older answer.
 	patience = 200 * time.Millisecond
-	// idlePatience replaces patience if that answer is older than the TTL. It counts from the start of the question.
-	idlePatience = time.Second
+	// idleTokenWait is the longer wait if the cached response is older than the TTL. It counts from the start of the lookup.
+	idleTokenWait = time.Second
 	// readTimeout is how long a request waits if there is no answer to fall back on.
 	readTimeout = 5 * time.Second
 	// disabledFor is how long a client agent believes servers which say that access control is off.
@@ -81,7 +81,7 @@ func (r *Resolver) remote(secret string) acl.Rights {
 	case t.rights != nil && (age < r.cfg.Remote.TTL || r.cfg.Remote.DownPolicy == "async-cache"):
 		wait = patience
 	case t.rights != nil && r.cfg.Remote.DownPolicy == "extend-cache", t.missing != nil && t.added > 0:
-		wait = max(patience, idlePatience-time.Since(t.asked))
+		wait = max(patience, idleTokenWait-time.Since(t.asked))
 	}
 	t.mu.Unlock()
 	timer := time.NewTimer(wait)

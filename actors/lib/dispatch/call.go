@@ -123,7 +123,7 @@ type retriable struct{ error }
 // Unwrap returns the cause, and ErrNotLeader, which makes hold and tryServers retry.
 func (r retriable) Unwrap() []error { return []error{r.error, messages.ErrNotLeader} }
 
-// retriableIfLeaving marks the response of a server that is leaving. It did nothing, and another one can.
+// retriableIfLeaving marks the response of a server that is leaving. It has not executed the request, so a different server may.
 func retriableIfLeaving(err error) error {
 	if errors.Is(err, messages.ErrLeaving) {
 		return retriable{err}

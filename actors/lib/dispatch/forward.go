@@ -31,7 +31,7 @@ var (
 	ErrUnavailable = wire.ErrDCNotAvailable
 )
 
-// DatacenterUnreachable reports whether an error says that this datacenter's servers cannot reach those of a different one.
+// DatacenterUnreachable reports whether an error says that the local servers cannot reach a remote datacenter.
 func DatacenterUnreachable(err error) bool {
 	return errors.Is(err, ErrNoPath) || errors.Is(err, ErrUnavailable)
 }

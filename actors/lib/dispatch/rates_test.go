@@ -195,7 +195,7 @@ func TestRateLimitSparesOthers(t *testing.T) {
 	})
 }
 
-// TestBackgroundMethods checks that the methods which agents poll throttle no caller, and that those of applications do.
+// TestBackgroundMethods checks that the methods which agents poll throttle no caller, and that applications' methods do.
 func TestBackgroundMethods(t *testing.T) {
 	for want, methods := range map[bool][]endpoint.Method{
 		true:  {&endpoint.ReplicaChanges, &endpoint.NodeServiceList, &endpoint.NodeChecks, dispatch.StatusLeader},
