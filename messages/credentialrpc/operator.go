@@ -85,7 +85,8 @@ type Rotation struct {
 
 // Status describes a cluster's credentials. It contains no secrets.
 type Status struct {
-	CAPin            string // the SHA-256 hash of the signing CA's public key
+	CAPin            string    // the SHA-256 hash of the signing CA's public key
+	CAStarts         time.Time `json:",omitzero"`
 	CAExpires        time.Time
 	GossipKeyCreated time.Time
 	Rotation         Rotation

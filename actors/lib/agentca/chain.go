@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Parse returns the first certificate in a PEM string.
@@ -63,4 +64,30 @@ func (a *Authority) CrossSign(next *x509.Certificate) (string, error) {
 		return "", fmt.Errorf("cross-sign the new CA: %w", err)
 	}
 	return Encode(der), nil
+}
+
+// JoinChain returns the PEM that follows a certificate from this CA. links holds the CA and its predecessors, each signed by the next.
+//
+// GnuTLS looks only for a trusted CA that is the subject or issuer of a chain's last certificate. So the chain ends with a certificate
+// from this CA, which has the name of the last link's issuer. It grants nothing: it is not a CA, and its key is discarded.
+func (a *Authority) JoinChain(links []string) (string, error) {
+	if len(links) < 2 {
+		return strings.Join(links, ""), nil
+	}
+	last, err := Parse(links[len(links)-1])
+	if err != nil {
+		return "", err
+	}
+	key, _, serial, err := newKey()
+	if err != nil {
+		return "", err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
+		SerialNumber: serial, RawSubject: last.RawIssuer, SubjectKeyId: last.AuthorityKeyId,
+		NotBefore: a.Cert.NotBefore, NotAfter: a.Cert.NotAfter, BasicConstraintsValid: true,
+	}, a.Cert, key.Public(), a.key)
+	if err != nil {
+		return "", fmt.Errorf("create the chain's last certificate: %w", err)
+	}
+	return strings.Join(links, "") + Encode(der), nil
 }

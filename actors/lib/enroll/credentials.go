@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
@@ -136,7 +135,7 @@ func (c *Credentials) Save(dataDir string) error {
 		err = durable.WriteFile(path, []byte(toJSON(c)), 0o600)
 	}
 	if err == nil && c.Joined() {
-		err = durable.WriteFile(filepath.Join(dataDir, CAFile), []byte(strings.Join(c.Roots, "")), 0o644)
+		err = c.saveCAFile(dataDir)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot save this agent's credentials: %w; %s", err, durable.Remedy(err))

@@ -8,7 +8,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
@@ -30,7 +29,7 @@ const (
 
 // newCA creates a CA that is valid from 1970, so that a wrong clock cannot create one that other machines do not accept yet.
 func newCA(expires time.Time) (*agentca.Pair, error) {
-	epoch := time.Unix(0, 0).UTC()
+	epoch := time.Unix(0, 0).UTC().Add(day) // agentca.New backdates it, and Firefox and rustls reject a date before 1970
 	return agentca.New(agentca.Options{Days: int(expires.Sub(epoch)/day) + 1}, epoch)
 }
 
@@ -92,7 +91,8 @@ func Sign(b credentialrpc.Bundle, csr string, t agentca.Template, ttl time.Durat
 	if err != nil {
 		return "", err
 	}
-	return agentca.Encode(der) + strings.Join(b.Chain, ""), nil
+	chain, err := ca.JoinChain(b.Chain)
+	return agentca.Encode(der) + chain, err
 }
 
 func publicKey(csr string) (*ecdsa.PublicKey, error) {

@@ -203,6 +203,7 @@ func (w *worker) status(c *enroll.Cluster) (s credentialrpc.Status, err error) {
 		return s, err
 	}
 	s = credentialrpc.Status{CAPin: agentca.Pin(ca), CAExpires: ca.NotAfter, GossipKeyCreated: c.GossipKeyCreated, Rotation: c.Rotation}
+	s.CAStarts = ca.NotBefore
 	s.Nodes, err = w.progress(c)
 	return s, err
 }

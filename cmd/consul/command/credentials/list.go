@@ -86,5 +86,10 @@ func formatStatus(s *credentialrpc.Status) string {
 		}
 		rows = append(rows, []string{cli.Printable(n.Node), kind, cli.Printable(n.Member), keys, enrolled, cli.Printable(cmp.Or(n.JoinTokenID, "-"))})
 	}
-	return cli.Align(summary) + "\n\n" + cli.Align(rows)
+	text := cli.Align(summary) + "\n\n" + cli.Align(rows)
+	if s.CAStarts.Year() == 1969 && !s.Rotation.Keys.CA { // as version 0.5.0 generated it
+		text += "\n\nFirefox rejects this CA, because it is valid from 1969. To replace it, upgrade all servers,\n" +
+			"run `consul credentials rotate-ca`, and give your clients the new secure/ca.pem."
+	}
+	return text
 }
