@@ -120,7 +120,11 @@ func (b *builder) roster() func() enroll.Roster {
 // managedTokens returns the ACL tokens from the leader, if there are any.
 func (b *builder) managedTokens() map[messages.TokenUse]string {
 	if c := b.credentials.Load(); c != nil && c.AgentToken != "" {
-		return map[messages.TokenUse]string{messages.TokenForAgent: c.AgentToken, messages.TokenForDNS: c.DNSToken}
+		tokens := map[messages.TokenUse]string{messages.TokenForAgent: c.AgentToken}
+		if c.DNSToken != "" {
+			tokens[messages.TokenForDNS] = c.DNSToken
+		}
+		return tokens
 	}
 	return nil
 }

@@ -39,6 +39,7 @@ type SyncRequest struct {
 	Applied string // the Version of the bundle that the agent uses and has saved; empty: not reported
 	CSR     string // PEM; empty: the agent needs no certificate. Only its public key is used
 	CertTTL time.Duration
+	Names   []string // the DNS names and IP addresses that a client agent wants in its certificate, or that a server reserves
 }
 
 // RequestDatacenter implements wire.Request. The request never leaves its datacenter.
@@ -63,9 +64,10 @@ type Bundle struct {
 
 	GossipKeys []string `secret:"text"` // the primary key first
 	AgentToken string   `secret:"text"`
-	DNSToken   string   `secret:"text"`
+	DNSToken   string   `secret:"text"` // empty: the agent keeps its configured one
 
 	Servers []ServerAddress
+	Names   []string `json:",omitempty"` // the requested names that a client agent's next certificate would have
 }
 
 // ServerAddress locates a server. Both addresses are host:port.

@@ -196,7 +196,7 @@ func (a *credentialsActor) polled(r result) {
 		delay = 0
 	}
 	a.timer.Reset(delay)
-	a.cfg.Conditions.Set(Name, conditions(c, a.failure, a.unsaved(), time.Now())...)
+	a.cfg.Conditions.Set(Name, conditions(c, a.cfg.Agent.Names.Configured, a.failure, a.unsaved(), time.Now())...)
 }
 
 func (a *credentialsActor) publish(next *enroll.Credentials) {
@@ -267,7 +267,7 @@ func (a *credentialsActor) taskEnded(msg *taskEnded) {
 	if a.settled() && (c.Removed || c.Version != a.confirmed && a.failure == nil) {
 		a.timer.Reset(firstRetry)
 	}
-	a.cfg.Conditions.Set(Name, conditions(c, a.failure, a.unsaved(), time.Now())...)
+	a.cfg.Conditions.Set(Name, conditions(c, a.cfg.Agent.Names.Configured, a.failure, a.unsaved(), time.Now())...)
 }
 
 // joinServers reconnects an agent that had lost its servers, once it uses their gossip key.

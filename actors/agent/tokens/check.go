@@ -114,7 +114,9 @@ func (a *tokensActor) checked(ctx actor.Context, msg *checked) {
 			}
 		}
 		maps.Copy(known, msg.found)
-		checks.Conditions.Set("tokens", checks.conditions(msg.tokens, known, time.Now())...)
+		needs := checks.Needs
+		needs.OwnDNS = len(a.state.managed) > 0 && a.state.managed[messages.TokenForDNS] == ""
+		checks.Conditions.Set("tokens", needs.conditions(msg.tokens, known, time.Now())...)
 	} else {
 		checks.Conditions.Set("tokens")
 	}

@@ -56,6 +56,7 @@ func TestConditions(t *testing.T) {
 		{client, secrets{"agent": "own", "default": "deleted"}, "deny", "default-token-invalid"},
 		{client, secrets{"default": "old"}, "deny", "token-expiring"},
 		{managed, nil, "deny", ""},
+		{Needs{Node: "n", ACLs: true, DNS: true, Managed: true, OwnDNS: true}, nil, "deny", "dns-token"},
 		{managed, secrets{"agent": "deleted", "dns": "deleted", "default": "deleted"}, "deny", "default-token-invalid"},
 		{managed, secrets{"agent": "other", "dns": "keys"}, "deny", "managed-token-denied managed-token-denied"},
 		{server, nil, "allow", ""},

@@ -18,6 +18,7 @@ type Needs struct {
 	DNS       bool // the DNS port is enabled
 	ACLs      bool // acl.enabled
 	Managed   bool // the leader provides the agent and DNS tokens
+	OwnDNS    bool // with Managed: the leader provides no DNS token
 }
 
 // inspections maps each secret to the latest result for it. The empty secret is the anonymous token.
@@ -56,7 +57,7 @@ func (n Needs) conditions(t *messages.AgentTokens, known inspections, now time.T
 	for use, secret := range n.secrets(t) {
 		i, ok := known[secret]
 		key := "acl.tokens." + string(use)
-		managed := n.Managed && (use == messages.TokenForAgent || use == messages.TokenForDNS)
+		managed := n.Managed && (use == messages.TokenForAgent || use == messages.TokenForDNS && !n.OwnDNS)
 		switch cause, reason := n.fault(use, i); {
 		case !ok:
 		case managed && (!t.Has(use) || !i.Exists()): // the credentials actor fetches one, or reports why it cannot

@@ -35,6 +35,16 @@ var (
 		After:  10 * time.Second,
 		Remedy: []statusrpc.Step{{Text: "On {node}, check that the data directory's disk responds, has space, and is writable by the agent."}},
 	})
+	CertificateNameMissing = define(Definition{
+		Cause: "certificate-name-missing", Severity: statusrpc.Warning, Summary: "An agent's certificate lacks a name in agent_ca.cert_names",
+		After: 30 * time.Second,
+		Remedy: []statusrpc.Step{
+			{Text: "Upgrade all servers, and finish adopting them. Until then, client agents get no additional names."},
+			{Text: "A client agent cannot have a server's name or address, a name in the cluster's domain, or a name with dots other than its " +
+				"node name and names under .internal. No agent can have a name that the CA's name constraints forbid. Remove such a name " +
+				"from agent_ca.cert_names on {node}, or use your own certificate in tls.https or tls.grpc."},
+		},
+	})
 	ManagedTokenDenied = define(Definition{
 		Cause: "managed-token-denied", Severity: statusrpc.Critical, Summary: "An agent or DNS token that the servers manage lacks permissions",
 		After: tokenDelay,

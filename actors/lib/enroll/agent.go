@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
+	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
@@ -24,8 +24,8 @@ type Call func(context.Context, *credentialrpc.SyncRequest, *credentialrpc.SyncR
 // Agent obtains an agent's credentials. Its methods return new credentials, and do not modify or save their argument.
 type Agent struct {
 	NodeID    string
-	Address   string   // the advertise address
-	IPs       []net.IP // for a server's certificate
+	Address   string // the advertise address
+	Names     Names
 	CertTTL   time.Duration
 	TokenFile string      // holds the join token; optional
 	ACLToken  secret.Text // acl.tokens.agent, for a node that is already in the catalog; optional
@@ -37,7 +37,8 @@ type Agent struct {
 // Due reports whether the agent needs a new certificate.
 func (a *Agent) Due(c *Credentials, now time.Time) bool {
 	leaf := c.Leaf(now)
-	return !now.Before(c.RenewAt) || c.RenewAt.Sub(now) > a.CertTTL || leaf == nil || c.Server && agentca.NodeID(leaf) != a.NodeID
+	return !now.Before(c.RenewAt) || c.RenewAt.Sub(now) > a.CertTTL || leaf == nil || c.Server && agentca.NodeID(leaf) != a.NodeID ||
+		a.Names.outdated(leaf, c.Names)
 }
 
 // SelfSign gives a server a new key and certificate.
@@ -46,8 +47,10 @@ func (a *Agent) SelfSign(c *Credentials, now time.Time) (*Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
+	dns, ips := SplitNames(permitted(slices.Concat(c.Roots, c.Chain), a.Names.all()))
 	cert, err := Sign(c.Bundle, csr, agentca.Template{
-		Role: agentca.Server, Datacenter: c.Datacenter, Domain: c.Domain, Identity: Identity(c.Node, c.Secret), NodeID: a.NodeID, IPAddresses: a.IPs,
+		Role: agentca.Server, Datacenter: c.Datacenter, Domain: c.Domain, Identity: Identity(c.Node, c.Secret), NodeID: a.NodeID,
+		DNSNames: dns, IPAddresses: ips,
 	}, a.CertTTL, now)
 	if err != nil {
 		return nil, fmt.Errorf("sign this server's certificate: %w", err)
@@ -72,6 +75,7 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 	now, key := time.Now(), ""
 	r := &credentialrpc.SyncRequest{
 		Node: c.Node, NodeID: a.NodeID, Address: a.Address, Server: c.Server, Secret: secret.Text(c.Secret), Now: now, CertTTL: a.CertTTL,
+		Names: a.Names.request(c.Server),
 	}
 	if applied && c.Leaf(now) != nil {
 		r.Applied = c.Version

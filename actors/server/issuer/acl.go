@@ -12,9 +12,12 @@ import (
 )
 
 // aclTokens returns the secrets of a node's tokens. It creates missing ones, so deleting a token rotates it.
-func (w *worker) aclTokens(node *enroll.Node) (agent, dns string, err error) {
+func (w *worker) aclTokens(node *enroll.Node, adopted bool) (agent, dns string, err error) {
 	if w.View().ACLPolicy(nil, enroll.DNSPolicy.ID) == nil {
 		policy := enroll.DNSPolicy
+		if adopted {
+			policy.Rules = enroll.AdoptedDNSRules
+		}
 		if w.View().ACLPolicyByName(nil, policy.Name) != nil {
 			policy.Name += "-" + policy.ID
 		}
@@ -27,7 +30,7 @@ func (w *worker) aclTokens(node *enroll.Node) (agent, dns string, err error) {
 	forAgent.AccessorID, forDNS.AccessorID = node.Accessors()
 	forAgent.NodeIdentities = []*wire.ACLNodeIdentity{{NodeName: node.Name, Datacenter: w.Own.Load().Datacenter}}
 	forDNS.Policies = []wire.ACLLink{{ID: enroll.DNSPolicy.ID}}
-	if agent, err = w.ensureToken(forAgent, "Agent", node); err == nil {
+	if agent, err = w.ensureToken(forAgent, "Agent", node); err == nil && enroll.ManagesDNS(w.View()) {
 		dns, err = w.ensureToken(forDNS, "DNS", node)
 	}
 	return agent, dns, err

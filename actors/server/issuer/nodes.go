@@ -47,11 +47,15 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 		}
 	}
 	b := cluster.Bundle(node.Server)
-	if b.AgentToken, b.DNSToken, err = w.aclTokens(node); err != nil {
+	if b.AgentToken, b.DNSToken, err = w.aclTokens(node, cluster.Adopted); err != nil {
+		return reply, err
+	}
+	if b.Names, err = w.grantNames(cluster, node, r.Names); err != nil {
 		return reply, err
 	}
 	if own := w.Own.Load(); r.CSR != "" {
 		names := agentca.Template{Role: agentca.Client, Datacenter: own.Datacenter, Domain: own.Domain, Identity: identity}
+		names.DNSNames, names.IPAddresses = enroll.SplitNames(b.Names)
 		if reply.Cert, err = enroll.Sign(cluster.Bundle(true), r.CSR, names, r.CertTTL, time.Now()); err != nil {
 			return reply, err
 		}

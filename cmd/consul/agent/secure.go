@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -70,7 +69,7 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 	}
 	in.args.Enrollment = &config.Enrollment{
 		Source: credentialsPath(in.rt), Node: c.Node, Datacenter: c.Datacenter, Domain: c.Domain, Server: c.Server,
-		Founding: !c.Joined(), HasTokens: c.AgentToken != "", OtherServers: hasOtherServers(c),
+		Founding: !c.Joined(), HasAgentToken: c.AgentToken != "", HasDNSToken: c.DNSToken != "", OtherServers: hasOtherServers(c),
 	}
 	if err := in.configure(); err != nil {
 		return err
@@ -94,24 +93,9 @@ func enrollAgent(rt *config.Runtime, nodeID string) enroll.Agent {
 	source, _ := netip.ParseAddr(rt.BindAddr)                          // validated with the configuration
 	tokenFile, _ := config.CredentialPath(rt.JoinTokenFile, os.Getenv) // only a join needs it, and reports the error
 	return enroll.Agent{
-		NodeID: nodeID, Address: rt.AdvertiseAddr, IPs: certificateIPs(rt), CertTTL: rt.AgentCA.CertTTL,
+		NodeID: nodeID, Address: rt.AdvertiseAddr, Names: certificateNames(rt), CertTTL: rt.AgentCA.CertTTL,
 		TokenFile: tokenFile, ACLToken: rt.ACL.AgentToken, Dial: supervisor.DialToEnroll(source),
 	}
-}
-
-// certificateIPs returns the addresses at which clients reach a server's TLS listeners.
-func certificateIPs(rt *config.Runtime) (ips []net.IP) {
-	hosts := []string{rt.AdvertiseAddr, rt.AdvertiseAddrWAN, rt.BindAddr, "::1"}
-	for _, l := range slices.Concat(rt.HTTPSListeners, rt.GRPCTLSListeners) {
-		host, _, _ := net.SplitHostPort(l.Address) // a unix socket has none
-		hosts = append(hosts, host)
-	}
-	for _, host := range hosts {
-		if ip := net.ParseIP(host); ip != nil && !ip.IsUnspecified() && !slices.ContainsFunc(ips, ip.Equal) {
-			ips = append(ips, ip)
-		}
-	}
-	return ips
 }
 
 // join enrolls the agent with its join token, and saves the result.

@@ -17,9 +17,10 @@ const auditFileBytes, auditRotatedFiles = 16 << 20, 7
 
 // AgentCA holds the settings for the CA that signs the certificates of a secure cluster's agents.
 type AgentCA struct {
-	CertFile string        `config:"cert_file"`
-	KeyFile  string        `config:"key_file"`
-	CertTTL  time.Duration `config:"cert_ttl"`
+	CertFile  string        `config:"cert_file"`
+	KeyFile   string        `config:"key_file"`
+	CertTTL   time.Duration `config:"cert_ttl"`
+	CertNames []string      `config:"cert_names"`
 }
 
 // Enrollment is the part of a secure agent's credentials, or of its join token, that affects its configuration.
@@ -28,9 +29,10 @@ type Enrollment struct {
 	Node, Datacenter, Domain string
 	Server                   bool
 
-	Founding     bool // this start creates the credentials, from agent_ca and encrypt
-	HasTokens    bool // the leader has issued the agent and DNS tokens
-	OtherServers bool // the cluster has a server other than this agent
+	Founding      bool // this start creates the credentials, from agent_ca and encrypt
+	HasAgentToken bool // from the leader
+	HasDNSToken   bool // likewise
+	OtherServers  bool // the cluster has a server other than this agent
 }
 
 // secureDefaults sets the keys that secure stands for, unless the user has set them. Unlike -dev, it runs after all sources are merged,
@@ -86,7 +88,7 @@ func (r *resolver) secure() {
 	case !r.Secure && r.JoinTokenFile != "":
 		r.bad("secure", "cannot be false with a join token; remove it, or remove join_token_file")
 	case !r.Secure:
-		for _, key := range []string{"agent_ca.cert_file", "agent_ca.key_file", "agent_ca.cert_ttl"} {
+		for _, key := range []string{"agent_ca.cert_file", "agent_ca.key_file", "agent_ca.cert_ttl", "agent_ca.cert_names"} {
 			if r.isSet(key) {
 				r.warn(key, "%s has no effect without secure = true", key)
 			}
@@ -162,6 +164,16 @@ func (r *resolver) agentCA() {
 	if ca.CertTTL < enroll.MinCertTTL || ca.CertTTL > enroll.MaxCertTTL {
 		r.bad("agent_ca.cert_ttl", "cannot be %s. Must be between %s and %s", ca.CertTTL, enroll.MinCertTTL, enroll.MaxCertTTL)
 	}
+	for _, name := range ca.CertNames {
+		if enroll.CertName(name) == "" {
+			r.bad("agent_ca.cert_names", "has %q. Must be DNS names without wildcards, or IP addresses", name)
+		}
+	}
+	for _, key := range []string{"auto_encrypt.dns_san", "auto_encrypt.ip_san", "auto_config.dns_sans", "auto_config.ip_sans"} {
+		if r.isSet(key) {
+			r.warn(key, "%s has no effect on a secure agent; use agent_ca.cert_names", key)
+		}
+	}
 	if ca.CertFile != "" && ca.KeyFile == "" {
 		r.bad("agent_ca.cert_file", "requires agent_ca.key_file; set both or neither")
 	} else if ca.CertFile == "" && ca.KeyFile != "" {
@@ -200,8 +212,11 @@ func (e *Enrollment) replacedKeys() (keys []string) {
 	if e != nil && !e.Founding {
 		keys = append(keys, "agent_ca.cert_file", "agent_ca.key_file", "encrypt")
 	}
-	if e != nil && e.HasTokens {
-		keys = append(keys, "acl.tokens.agent", "acl.tokens.dns")
+	if e != nil && e.HasAgentToken {
+		keys = append(keys, "acl.tokens.agent")
+	}
+	if e != nil && e.HasDNSToken {
+		keys = append(keys, "acl.tokens.dns")
 	}
 	return keys
 }

@@ -69,6 +69,7 @@ func TestSecureRejects(t *testing.T) {
 		{`connect { enable_mesh_gateway_wan_federation = true }`, "use cluster peering"},
 		{`agent_ca { cert_ttl = "4s" }`, "Must be between"},
 		{`agent_ca { cert_ttl = "721h" }`, "Must be between"},
+		{`agent_ca { cert_names = ["*.example.com"] }`, "without wildcards"},
 		{`agent_ca { key_file = "k" }`, "set both"},
 		{`node_name = "a b"`, "with -node"},
 	} {
@@ -96,10 +97,13 @@ func TestEnrolledConfiguration(t *testing.T) {
 		{"-encrypt=" + fileSecret, "encrypt has no effect"},
 		{`-hcl=acl { tokens { dns = "t" } }`, "acl.tokens.dns has no effect"},
 		{`-hcl=agent_ca { cert_file = "c", key_file = "k" }`, "key_file has no effect and can be removed"},
+		{`-hcl=agent_ca { cert_names = ["LB.example.com.", "::2"] }`, "[] <nil>"},
+		{`-hcl=auto_encrypt { ip_san = ["10.0.0.1"] }`, "use agent_ca.cert_names"},
 		{"-client=0.0.0.0", "plain HTTP listens beyond loopback"},
 	} {
 		a := args(t, server("-secure", tt[0])...)
-		a.Enrollment = &Enrollment{Source: "FILE", Node: "s1", Datacenter: "east", Domain: "corp.", Server: true, HasTokens: true, OtherServers: true}
+		a.Enrollment = &Enrollment{Source: "FILE", Node: "s1", Datacenter: "east", Domain: "corp.", Server: true, OtherServers: true}
+		a.Enrollment.HasAgentToken, a.Enrollment.HasDNSToken = true, true
 		r, warnings, err := Load(a)
 		if got := fmt.Sprint(warnings, err); !strings.Contains(got, tt[1]) {
 			t.Errorf("%s: %s, want %q", tt[0], got, tt[1])

@@ -83,6 +83,7 @@ var table = []Key{
 	{"agent_ca.cert_file", Text, "", Supported | Once, "existing CA for a server that creates or adopts a secure cluster; by default, one is generated"},
 	{"agent_ca.key_file", Text, "", Supported | Once, "private key for `agent_ca.cert_file`"},
 	{"agent_ca.cert_ttl", Duration, "720h", Supported, "lifetime of this secure agent's certificates, from 5s to 720h"},
+	{"agent_ca.cert_names", Texts, "", Supported, "additional DNS names and IP addresses for this secure agent's certificate, such as a load balancer's"},
 
 	// Gossip.
 	{"encrypt", Secret, "", Supported, "gossip encryption key: 16, 24 or 32 bytes, base64-encoded"},

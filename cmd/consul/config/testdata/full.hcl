@@ -81,6 +81,7 @@ agent_ca {
   cert_file = "x"
   key_file = "y"
   cert_ttl = "24h"
+  cert_names = ["x", "10.0.0.1"]
 }
 encrypt = "mrWXjGGTjXkkfTtZIPrTqg=="
 encrypt_file = ""

@@ -3,11 +3,13 @@ package secure
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
@@ -27,6 +29,10 @@ func TestAdoption(t *testing.T) {
 	for _, m := range c.clients {
 		m.setJoinToken(token)
 		c.reconfigure(m, fmt.Sprintf("join_token_file = %q", m.tokenFile), tlsBlock, autoEncrypt)
+	}
+	c.consul("acl", "policy", "update", "-name=agent-dns", "-rules="+enroll.DNSPolicy.Rules)
+	for _, m := range slices.Concat(c.servers, c.clients) {
+		m.Await("get its DNS token", func() bool { return m.credentials().DNSToken != "" })
 	}
 	for _, m := range c.servers {
 		m.shell("rm ./*.pem")
