@@ -304,6 +304,24 @@ resolvers: ## DNS through unbound, bind9, dnsmasq and haproxy (installs Debian's
 	go mod download
 	PATH=$$PATH:/usr/sbin $(ISOLATED) -run '^TestResolvers$$' ./cmd/consul/e2e -args -resolvers $(ARGS)
 
+# The programs that docs/guides/integrations.md is tested with. They are installed again when a version changes.
+PROGRAMS_CONDA := nomad=1.11.3 vault=2.0.1 traefik=3.7.1 postgresql=18.6 python=3.13 pip
+PROGRAMS_PIP   := patroni==4.1.5 py-consul==1.8.0 psycopg2-binary==2.9.13
+PROGRAMS_GO    := github.com/hashicorp/consul-template@v0.41.1
+PROGRAMS       := bin/integrations
+PROGRAMS_STAMP := $(PROGRAMS)/installed-$(firstword $(shell echo $(PROGRAMS_CONDA) $(PROGRAMS_PIP) $(PROGRAMS_GO) | cksum))
+
+$(PROGRAMS_STAMP):
+	@command -v micromamba >/dev/null || { echo 'install micromamba, which downloads the programs from conda-forge' >&2; exit 1; }
+	rm -rf $(PROGRAMS)
+	micromamba create -y -q -p $(CURDIR)/$(PROGRAMS) -c conda-forge $(PROGRAMS_CONDA)
+	$(PROGRAMS)/bin/python -m pip install -q $(PROGRAMS_PIP)
+	GOBIN=$(CURDIR)/$(PROGRAMS)/bin go install $(PROGRAMS_GO)
+	touch $@
+
+integrations: $(PROGRAMS_STAMP) ## The guide to Nomad, Vault, Traefik and others, with the real programs (needs root and micromamba)
+	CI=true $(GOTEST) -run '^TestIntegrations$$' -count=1 -v ./cmd/consul/e2e/manual -args -programs $(CURDIR)/$(PROGRAMS)/bin $(ARGS)
+
 # ARGS="-consul-binary PATH" is the same as CONSUL=PATH.
 CONSUL ?= $(patsubst -consul-binary=%,%,$(filter -consul-binary=%,$(subst -consul-binary ,-consul-binary=,$(strip $(ARGS)))))
 

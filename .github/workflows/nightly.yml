@@ -44,6 +44,12 @@ jobs:
           curl -fsSL -o /tmp/consul.zip https://releases.hashicorp.com/consul/1.16.4/consul_1.16.4_linux_amd64.zip
           python3 -m zipfile -e /tmp/consul.zip bin/hashicorp
           chmod +x bin/hashicorp/consul
+      - name: Install micromamba
+        if: matrix.suite == 'integrations'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: make nightly SUITES=${{ matrix.suite }} CONSUL=bin/hashicorp/consul
       - uses: actions/upload-artifact@v4
         if: failure()

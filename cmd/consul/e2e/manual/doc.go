@@ -14,5 +14,7 @@
 //   - <!-- after: PAGE --> runs the examples of another page first.
 //   - <!-- other terminal --> keeps the commands of the next block running, as if they ended in "&".
 //
+// The guide to other programs needs those programs, so TestIntegrations runs it instead, between two pages in testdata.
+//
 // A reader is slower than a test, so a command is repeated for a while until its result is right.
 package manual

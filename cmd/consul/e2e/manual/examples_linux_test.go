@@ -48,7 +48,7 @@ func TestExamples(t *testing.T) {
 			continue
 		}
 		skipped += p.skipped
-		if !slices.ContainsFunc(p.steps, isCommand) {
+		if name == integrationsPage || !slices.ContainsFunc(p.steps, isCommand) {
 			continue
 		}
 		pages++
@@ -57,7 +57,7 @@ func TestExamples(t *testing.T) {
 				tier.Long(t)
 			}
 			t.Parallel()
-			play(t, slices.Concat(p.before, p.steps))
+			play(t, slices.Concat(p.before, p.steps), sharedProcesses)
 			commands.Add(int64(len(slices.DeleteFunc(p.steps, func(s step) bool { return !isCommand(s) }))))
 		})
 	}
@@ -74,7 +74,7 @@ func pagePaths(t *testing.T) (all []string) {
 	return all
 }
 
-func play(t *testing.T, steps []step) {
+func play(t *testing.T, steps []step, level isolation) {
 	for _, s := range steps {
 		for _, program := range otherPrograms.FindAllString(s.command, -1) {
 			if _, err := exec.LookPath(program); err != nil {
@@ -83,7 +83,7 @@ func play(t *testing.T, steps []step) {
 		}
 	}
 	dir := newClone(t)
-	sh := startShell(t, dir)
+	sh := startShell(t, dir, level)
 	for _, s := range steps {
 		if isCommand(s) {
 			runStep(t, sh, s)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,11 +25,20 @@ const shellArg = "become-shell"
 type shell struct {
 	in     io.Writer
 	status *bufio.Reader
+	dir    string   // the working directory
 	logs   string   // the directory for scripts and their output
 	jobs   []string // the output files of background commands
 }
 
-func startShell(t *testing.T, dir string) *shell {
+// An isolation says whether a shell also has its own PID and mount namespaces.
+type isolation int
+
+const (
+	sharedProcesses isolation = iota
+	ownProcesses              // daemons that leave the process group, and their mounts, end with the shell
+)
+
+func startShell(t *testing.T, dir string, level isolation) *shell {
 	t.Helper()
 	self, err := os.Executable()
 	check(t, err)
@@ -36,6 +46,10 @@ func startShell(t *testing.T, dir string) *shell {
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "TMPDIR=" + t.TempDir(), "PYTHONUNBUFFERED=1", "GORACE=atexit_sleep_ms=0"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNET | unix.CLONE_NEWUTS, Setpgid: true}
+	if level == ownProcesses {
+		cmd.SysProcAttr.Cloneflags |= unix.CLONE_NEWPID
+		cmd.SysProcAttr.Unshareflags = unix.CLONE_NEWNS // unlike Cloneflags, this also makes all mounts private
+	}
 	if os.Getuid() != 0 {
 		cmd.SysProcAttr.Cloneflags |= unix.CLONE_NEWUSER
 		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
@@ -45,7 +59,7 @@ func startShell(t *testing.T, dir string) *shell {
 	check(t, err)
 	out, err := cmd.StdoutPipe()
 	check(t, err)
-	s := &shell{in: in, status: bufio.NewReader(out), logs: t.TempDir()}
+	s := &shell{in: in, status: bufio.NewReader(out), dir: dir, logs: t.TempDir()}
 	if err := cmd.Start(); err != nil {
 		agenttest.Require(t, fmt.Errorf("cannot create a network namespace: %w", err))
 	}
@@ -79,12 +93,14 @@ func (s *shell) run(t *testing.T, command string, background bool) (output strin
 	return name + ".out", s.send(fmt.Sprintf("source '%[1]s.sh' >'%[1]s.out' 2>&1 </dev/null", name))
 }
 
-// jobLogs returns the last lines of each background command's output.
+// jobLogs returns the last lines of each background command's output, and of the log files that commands redirect it to.
 func (s *shell) jobLogs(t *testing.T) string {
 	var all strings.Builder
-	for i, job := range s.jobs {
-		lines := strings.SplitAfter(readFile(t, job), "\n")
-		fmt.Fprintf(&all, "--- background command %d:\n%s", i+1, strings.Join(lines[max(0, len(lines)-10):], ""))
+	redirected, err := filepath.Glob(filepath.Join(s.dir, "*.log"))
+	check(t, err)
+	for _, file := range slices.Concat(s.jobs, redirected) {
+		lines := strings.SplitAfter(readFile(t, file), "\n")
+		fmt.Fprintf(&all, "--- %s:\n%s", filepath.Base(file), strings.Join(lines[max(0, len(lines)-10):], ""))
 	}
 	return all.String()
 }
