@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -102,6 +103,12 @@ func (l *library) pingBoth(c addressClaim) (known, claimed bool) {
 	known = l.ping(c.known.Name, c.known.Addr, c.known.Port)
 	all.Wait()
 	return known || byStream, claimed
+}
+
+// isOtherProcess reports whether a member with this agent's name responds, and its address does not lead back to this agent.
+func (l *library) isOtherProcess(m messages.Member) bool {
+	responded, looped := l.echo([]messages.Member{m})
+	return responded || !looped && l.pingStream(m, l.isAck)
 }
 
 // ping sends a ping by UDP. Only the member of that name answers it.
@@ -206,6 +213,7 @@ func (a *gossipActor) addressChecked(msg *addressChecked) {
 	a.addressChecks.end(msg.claim.known.Name, time.Now())
 	member, to := describe(msg.claim.known), address(msg.claim.claimed)
 	if msg.result == duplicate {
+		a.lib.reject(rejection{from: msg.claim.claimed.Addr, cause: condition.DuplicateNode, detail: member + " also responds at " + to})
 		if _, ok := a.duplicates.Allow(msg.claim.known.Name, time.Now()); ok {
 			a.log.Warn(fmt.Sprintf("%s %s also responds at %s; unless both addresses belong to one agent, two agents have the same node ID, probably from a copied data directory: "+
 				"stop the copy, and start it with its own name and an empty data directory", a.cfg.logPrefix(), member, to))

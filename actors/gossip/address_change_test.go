@@ -95,37 +95,50 @@ func TestDuplicateMember(t *testing.T) {
 	core, logged := observer.New(zap.WarnLevel)
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last probe has given up
-		transports := memTransports(3)
-		start := func(name string, i int) *agent {
-			return startAt(t, name, transports[i], zap.New(core).Named(fmt.Sprint(i)))
-		}
-		a, b := start("a", 0), start("b", 1)
+		const rounds = 10
+		transports := memTransports(3 + rounds)
+		cfg := config("a")
+		cfg.Logger, cfg.network = zap.New(core), func(*memberlist.NetTransportConfig) (network, error) { return transports[0], nil }
+		a, conditions := startReporting(t, cfg, "")
+		b := startAt(t, "b", transports[1])
 		b.join(t, a)
 		a.awaitChange(t, messages.Joined, "b")
-		second := start("b", 2)
-		for range 20 {
-			second.join(t, a)
-			time.Sleep(time.Second)
+		second := startAt(t, "b", transports[2])
+		for i := range rounds {
+			startAt(t, fmt.Sprint("new", i), transports[3+i]).join(t, a) // pings carry this news to the copy
+			if n, err := do(t, second, &messages.JoinPool{Addresses: []string{a.address()}}); n != 0 || !strings.Contains(fmt.Sprint(err), errCopy.Error()) {
+				t.Fatalf("the copy joined %d, %v", n, err)
+			}
+			time.Sleep(3 * time.Second)
+			if members := second.view.Load().Members; len(members) != 1 {
+				t.Fatalf("the copy knows %v", members)
+			}
 			if m, _ := a.view.Load().Member("b"); m.Status != messages.MemberAlive || address(m) != b.address() {
 				t.Fatalf("a has b as %s at %s, want alive at %s", m.Status, address(m), b.address())
 			}
 		}
-		for _, msg := range a.events.Messages() {
-			if change, ok := msg.(*messages.MembersChanged); ok && change.Change != messages.Joined {
-				t.Errorf("a announces %+v", change)
-			}
+		lines := logged.FilterMessageSnippet(fmt.Sprintf(`(LAN) agent "b" (ID id-b, %s) also responds at %s`, b.address(), second.address()))
+		if got := conditions(); got != "duplicate-node 127.0.0.1" || lines.Len() != 1 {
+			t.Errorf("a reports %q, and logs %v", got, logged.All())
 		}
-		for i, where := range []string{b.address(), b.address(), second.address()} {
-			var lines []string
-			for _, l := range logged.All() {
-				if strings.HasPrefix(l.LoggerName, fmt.Sprint(i)) {
-					lines = append(lines, l.Message)
-				}
-			}
-			if want := fmt.Sprintf(`(LAN) agent "b" (ID id-b, %s) also responds at `, where); len(lines) != 1 || !strings.HasPrefix(lines[0], want) {
-				t.Errorf("agent %d logs %q, want one that begins with %q", i, lines, want)
-			}
-		}
+		b.kill(t)
+		second.join(t, a) // it now looks like a move
+	})
+}
+
+// An agent with a new advertise address may still receive what is sent to the old one. It must not take itself for its original.
+func TestOldAddressLeadsToTheSameAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last probe has given up
+		transports := memTransports(3)
+		transports[2].alias = transports[1].addr().String()
+		transports[2].down.Store(true)
+		a, b := startAt(t, "a", transports[0]), startAt(t, "b", transports[1])
+		b.join(t, a)
+		a.awaitChange(t, messages.Joined, "b")
+		b.kill(t)
+		transports[2].down.Store(false)
+		startAt(t, "b", transports[2]).join(t, a)
 	})
 }
 

@@ -63,7 +63,7 @@ func (l *library) testPaths(members []messages.Member) (t pathTest) {
 		all.Go(func() { udp[i] = l.ping(m.Name, m.Addr, m.Port) })
 		all.Go(func() { tcp[i] = l.pingStream(m, l.isAck) })
 	}
-	t.echoed = l.echo(members)
+	t.echoed, _ = l.echo(members)
 	all.Wait()
 	for i, m := range members {
 		if udp[i] {

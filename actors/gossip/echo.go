@@ -23,8 +23,10 @@ const (
 )
 
 // echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
-// whereas the responses to memberlist's own pings go to the advertise address. Only one call may run at a time.
-func (l *library) echo(members []messages.Member) bool {
+// whereas the responses to memberlist's own pings go to the advertise address. looped means that the ping arrived at this agent instead.
+func (l *library) echo(members []messages.Member) (responded, looped bool) {
+	l.echoTurn <- struct{}{}
+	defer func() { <-l.echoTurn }()
 	seq := make([]byte, 4)
 	_, _ = rand.Read(seq)
 	seq[0] |= 0x80 // msgpack then encodes all four bytes
@@ -40,11 +42,11 @@ func (l *library) echo(members []messages.Member) bool {
 	for {
 		select {
 		case packet := <-packets:
-			if bytes.Contains(openPacket(l.keys, packet), seq) {
-				return true
+			if msg := openPacket(l.keys, packet); bytes.Contains(msg, seq) {
+				return msg[0] != pingMsg, msg[0] == pingMsg
 			}
 		case <-timeout:
-			return false
+			return false, false
 		}
 	}
 }

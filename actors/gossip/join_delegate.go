@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -47,6 +49,9 @@ type joinDelegate struct {
 	adopted    atomic.Pointer[adoption]
 	mergeUntil atomic.Int64    // Unix time; see mergeTag
 	reject     func(rejection) // reports a server of another cluster
+
+	isOtherProcess      func(messages.Member) bool // may block
+	suspected, original atomic.Bool                // see checkOriginal
 }
 
 var (
@@ -63,16 +68,45 @@ func newJoinDelegate(cfg Config, self messages.Member, reject func(rejection)) *
 // NotifyMerge implements memberlist.MergeDelegate. Memberlist calls it when this agent
 // joins other members, or they join it.
 func (d *joinDelegate) NotifyMerge(peers []*memberlist.Node) error {
-	err := d.admit(peers...)
+	err := d.checkOriginal(peers)
+	if err == nil {
+		err = d.admit(peers...)
+	}
 	if err != nil && !isForeign(err) {
 		d.refusals.Add(1)
 	}
 	return err
 }
 
+// checkOriginal keeps an agent with a copied data directory out of the pool while the original runs. A node that has moved also finds
+// itself at a different address, but nothing responds there. Memberlist does not hold its lock during a merge check.
+func (d *joinDelegate) checkOriginal(peers []*memberlist.Node) error {
+	self := d.holders.Load().self
+	i := slices.IndexFunc(peers, func(n *memberlist.Node) bool { return n.Name == self.Name })
+	if i >= 0 && !d.original.Load() {
+		m, err := nodeMember(peers[i])
+		if err == nil && m.Status == messages.MemberAlive && (addressClaim{known: m, claimed: self}).isMove() {
+			d.suspected.Store(true)
+			if d.isOtherProcess(m) {
+				return fmt.Errorf("%w: %s is running with the same name and node ID; "+
+					"start this agent with its own name and an empty data directory", errCopy, describe(m))
+			}
+		}
+	}
+	d.original.Store(true)
+	return nil
+}
+
+var errCopy = errors.New("this agent's data directory is a copy")
+
 // NotifyAlive implements memberlist.AliveDelegate. Memberlist calls it for each message
 // that says a node is alive.
-func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error { return d.admit(n) }
+func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
+	if d.suspected.Load() && !d.original.Load() && n.Name != d.holders.Load().self.Name { // pings and their responses also carry gossip
+		return errCopy
+	}
+	return d.admit(n)
+}
 
 // admit checks the live nodes; memberlist will not make the others members. It records a new cluster before it returns, so that
 // of two concurrent joins only one can bring in its servers.

@@ -231,18 +231,18 @@ func TestWANPool(t *testing.T) {
 }
 
 // TestDuplicateMemberOverSockets starts two agents with the same name and ID at two
-// addresses, as from a copied data directory. The pool keeps the first one, and Serf
-// logs the conflict on both sides.
+// addresses, as from a copied data directory. The pool keeps the first one, and the
+// second one does not join.
 func TestDuplicateMemberOverSockets(t *testing.T) {
 	a, b := start(t, config("a")), start(t, config("b"))
 	b.join(t, a)
 	a.awaitChange(t, messages.Joined, "b")
 	second := start(t, config("b"))
-	second.join(t, a)
-	second.awaitChange(t, messages.Joined, "a")
+	if n, err := do(t, second, &messages.JoinPool{Addresses: []string{a.address()}}); n != 0 || !strings.Contains(fmt.Sprint(err), b.address()+") is running") {
+		t.Errorf("the copy joined %d, %v", n, err)
+	}
 	if m, _ := a.view.Load().Member("b"); address(m) != b.address() {
 		t.Errorf("a has b at %s, want the first one, at %s", address(m), b.address())
 	}
 	a.log.await(t, fmt.Sprintf("[WARN] serf: Name conflict for 'b' both %s and %s are claiming", b.address(), second.address()))
-	second.log.await(t, fmt.Sprintf("[ERR] serf: Node name conflicts with another node at %s. Names must be unique! (Resolution enabled: false)", b.address()))
 }

@@ -41,6 +41,7 @@ func memTransports(n int) (all []*memTransport) {
 type memTransport struct {
 	net     *memNetwork
 	port    int
+	alias   string // a second address that leads to it
 	down    atomic.Bool
 	deaf    atomic.Bool // it receives streams, but no packets
 	packets chan *memberlist.Packet
@@ -52,7 +53,7 @@ var _ memberlist.NodeAwareTransport = (*memTransport)(nil)
 // peer returns the transport at an address, or nil if it cannot be reached.
 func (t *memTransport) peer(addr string) *memTransport {
 	for _, to := range t.net.transports {
-		if to.addr().String() == addr && !to.down.Load() && !t.down.Load() {
+		if (to.addr().String() == addr || to.alias == addr) && !to.down.Load() && !t.down.Load() {
 			return to
 		}
 	}

@@ -53,6 +53,7 @@ type library struct {
 	rejoin        sync.Once
 	flusher       *snapshotFlusher // nil without a snapshot
 
+	echoTurn   chan struct{}  // held while echo runs
 	tryingKeys atomic.Bool    // joinWithOtherKeys is running
 	joins      sync.WaitGroup // attempts to join that are under way
 
@@ -68,7 +69,7 @@ var errPortInUse = errors.New("address already in use")
 // its start fails, so everything that is likely to fail comes first.
 func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib := &library{keys: p.keys, addressClaims: make(chan addressClaim, maxWaitingClaims), reportedLeaves: make(chan []string, 1)}
-	lib.rejections = make(chan rejection, maxStreams)
+	lib.rejections, lib.echoTurn = make(chan rejection, maxStreams), make(chan struct{}, 1)
 	lib.managedKeys = p.cfg.ManagedKeys != nil
 	stored, err := openFiles(p, lib)
 	if err != nil {
@@ -88,6 +89,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		return nil, err
 	}
 	lib.joinDelegate = newJoinDelegate(p.cfg, lib.self, lib.reject)
+	lib.joinDelegate.isOtherProcess = lib.isOtherProcess
 	if err := lib.joinDelegate.check(lib.self, lib.joinDelegate.holders.Load(), false); err != nil {
 		tr.discard()
 		return nil, p.cfg.errorf("%w", err)

@@ -31,6 +31,8 @@ var (
 		Remedy: []statusrpc.Step{
 			{Text: "Agents fetch the current keys from the servers. Allow TCP from {node} to the server port (8300 by default), and check its log."},
 			{Text: "If the node was removed or has never joined, stop its agent, or start it with a new join token."},
+			{Text: "If a server was started with bootstrap and an empty data directory, there are now two clusters. Stop that server, " +
+				"empty its data directory again, and give it a join token for servers from the original cluster."},
 		},
 	})
 	JoinRejected = define(Definition{
@@ -38,6 +40,13 @@ var (
 		BlocksRequests: true, Explains: cutOff,
 		Remedy: []statusrpc.Step{
 			restartAfter("On {node}, set a unique node_name and the servers' datacenter. If its data directory is a copy, delete node-id there."),
+		},
+	})
+	DuplicateNode = define(Definition{
+		Cause: "duplicate-node", Severity: statusrpc.Warning, Summary: "A node responds at two addresses",
+		Remedy: []statusrpc.Step{
+			{Text: "If a machine was cloned with its data directory, stop the copy, and start it with its own name and an empty data directory."},
+			{Text: "If both addresses belong to one agent, run `consul leave` there, and start it again."},
 		},
 	})
 	ForeignCluster = define(Definition{

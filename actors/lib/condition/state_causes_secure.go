@@ -6,9 +6,12 @@ import (
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
+// removeCommand keeps the node's join token, because other machines may depend on it.
+const removeCommand = "consul credentials remove -keep-join-token "
+
 func finishRotation(command, skippable string) []statusrpc.Step {
 	return []statusrpc.Step{
-		{Text: "Repair or start {subject}. If it is gone for good, remove it:", Command: "consul credentials remove {subject}"},
+		{Text: "Repair or start {subject}. If it is gone for good, remove it:", Command: removeCommand + "{subject}"},
 		{
 			Text:    "If it is " + skippable + ", you can instead continue without it. It catches up when it returns:",
 			Command: "consul credentials " + command + " -skip={subject}",
@@ -53,6 +56,13 @@ var (
 			{Text: "If the token was edited, delete it, and the servers replace it. Its description names {node}:", Command: "consul acl token list"},
 		},
 	})
+	JoinTokenOutdated = define(Definition{
+		Cause: "join-token-outdated", Severity: statusrpc.Warning, Summary: "A join token will soon stop working, or has stopped",
+		Remedy: []statusrpc.Step{
+			{Text: "Create a token of the same type, and put it in the -join-token-file of the machines and images that have the old one."},
+			{Text: "Then revoke the old token:", Command: "consul join-token revoke {subject}"},
+		},
+	})
 	CARotationStalled = define(Definition{
 		Cause: "ca-rotation-stalled", Severity: statusrpc.Warning, Summary: "The rotation of the agent CA is waiting for a node",
 		Remedy: finishRotation("rotate-ca", "an enrolled client agent"),
@@ -66,7 +76,7 @@ var (
 var (
 	checkClocks = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
 	enrollAgain = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
-	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, remove it:", Command: "consul credentials remove {node}"}
+	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, remove it:", Command: removeCommand + "{node}"}
 	rotateCA    = statusrpc.Step{Text: "Start or resume the rotation of the CA:", Command: "consul credentials rotate-ca"}
 )
 
@@ -76,14 +86,16 @@ var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 		Lookup(NoLeader).Remedy[0], {Text: "If their addresses have changed, restart them with -retry-join and the new addresses."},
 		Lookup(NoLeader).Remedy[1],
 	},
-	ServerFailed:      {Lookup(ServerFailed).Remedy[0], removeNode},
+	ServerFailed: {
+		Lookup(ServerFailed).Remedy[0], {Text: "To rebuild it, start it with an empty data directory and a join token for servers."}, removeNode,
+	},
 	AgentFailed:       {Lookup(AgentFailed).Remedy[0], removeNode},
-	StalePeer:         {Lookup(StalePeer).Remedy[0], {Text: "Then revoke its credentials with `consul credentials remove` and its node name."}},
+	StalePeer:         {Lookup(StalePeer).Remedy[0], {Text: "Then revoke its credentials with `consul credentials remove -keep-join-token` and its node name."}},
 	ServerUnreachable: {Lookup(ServerUnreachable).Remedy[0], {Text: "After a TLS error, check the clock and the log of {subject} instead."}},
 	GossipKeyMismatch: Lookup(GossipKeyOutdated).Remedy,
 	JoinRejected: {
 		{Text: "If the data directory of {node} is a copy, empty it, and join with a join token and a unique -node."},
-		{Text: "If the machine replaces a node, remove that, and then join with an empty data directory:", Command: "consul credentials remove {node}"},
+		{Text: "If the machine replaces a node, remove that, and then join with an empty data directory:", Command: removeCommand + "{node}"},
 	},
 	CAMismatch: {
 		{Text: "Agents fetch the current CA from the leader. If {node} was off for many rotations, put a new join token in its -join-token-file."},
