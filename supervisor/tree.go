@@ -82,7 +82,7 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 		if !cfg.Raft.Bootstrap && cfg.Log.RejoinAgeMax > 0 { // a server that bootstraps has no cluster to harm
 			if err := raft.CheckLastSeen(cfg.DataDir, cfg.Log.RejoinAgeMax, time.Now()); err != nil {
 				if cfg.Secure != nil {
-					err = fmt.Errorf("%w, run `consul credentials remove %s`, and start with a new join token and without -bootstrap", err, cfg.Node.Name)
+					err = fmt.Errorf("%w, and start with a join token for servers", err)
 				}
 				return nil, err
 			}

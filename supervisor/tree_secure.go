@@ -106,7 +106,7 @@ func (b *builder) revoked() func(*x509.Certificate) bool {
 	if b.cfg.Secure == nil || !b.cfg.Server {
 		return nil
 	}
-	return func(cert *x509.Certificate) bool { return enroll.Removed.Has(b.fsm.View(), cert.Subject.SerialNumber) }
+	return func(cert *x509.Certificate) bool { return enroll.IsRevoked(b.fsm.View(), cert) }
 }
 
 // roster returns the source of the enrolled servers, or nil if the agent is not secure.

@@ -146,6 +146,21 @@ func TestRestoreKeepsTheRunningCredentials(t *testing.T) {
 	}
 }
 
+func TestRestoreRevivesNoEphemeralNode(t *testing.T) {
+	f := newSecureFSM(t, "a")
+	n := f.join("gone", false)
+	n.FailedTTL = time.Minute
+	f.write(enroll.Nodes.Put(n.Name, n))
+	snapshot := persist(t, f.FSM)
+	f.setTokens(n, "")
+	f.write(enroll.Nodes.Delete(n.Name))
+	f.restore(snapshot)
+	f.expect("", "gone", "a-management")
+	if removed, _ := enroll.Removed.Get(f.View(), n.Identity); !removed.MayReturn() {
+		t.Error("the node can never enroll again, and its record stays")
+	}
+}
+
 func TestRestoreKeepsTheClientsOfADifferentCluster(t *testing.T) {
 	old := newSecureFSM(t, "old")
 	s1, halfRemoved := old.join("s1", true), old.join("gone", false)

@@ -67,11 +67,20 @@ func joinTokenArgs(r *request, args *credentialrpc.CreateTokenRequest) (err erro
 		}
 	}
 	args.Datacenter, args.Server, args.Description, args.MaxUses = r.datacenter(), body.Server, body.Description, body.MaxUses
-	if body.TTL == "" {
-		return nil
+	if args.TTL, err = optionalTTL("TTL", body.TTL); err == nil {
+		args.FailedTTL, err = optionalTTL("FailedTTL", body.FailedTTL)
 	}
-	if args.TTL, err = time.ParseDuration(body.TTL); err != nil || args.TTL <= 0 {
-		return newError(http.StatusBadRequest, fmt.Sprintf("Invalid TTL %.64q: use a positive duration, such as 30m or 24h", body.TTL))
+	if err == nil && args.FailedTTL > 0 {
+		err = r.access().AdmitEphemeral()
 	}
-	return nil
+	return err
+}
+
+// optionalTTL returns 0 for an empty value.
+func optionalTTL(field, value string) (time.Duration, error) {
+	ttl, err := time.ParseDuration(value)
+	if value != "" && (err != nil || ttl <= 0) {
+		return 0, newError(http.StatusBadRequest, fmt.Sprintf("Invalid %s %.64q: use a positive duration, such as 30m or 24h", field, value))
+	}
+	return ttl, nil
 }

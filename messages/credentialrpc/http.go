@@ -6,8 +6,9 @@ import "strings"
 type CreateTokenBody struct {
 	Server      bool
 	Description string
-	TTL         string // a positive duration; empty: one hour
+	TTL         string // a positive duration; empty: one hour, or one year for ephemeral nodes
 	MaxUses     int    // 0: unlimited
+	FailedTTL   string `json:",omitempty"` // a positive duration makes the token's nodes ephemeral; see JoinToken
 }
 
 // RotateBody is the body of PUT /v1/operator/credentials/rotate.

@@ -20,8 +20,9 @@ type CreateTokenRequest struct {
 	Change
 	Server      bool
 	Description string
-	TTL         time.Duration // 0: one hour
+	TTL         time.Duration // 0: one hour, or one year for ephemeral nodes
 	MaxUses     int           // 0: unlimited
+	FailedTTL   time.Duration // see JoinToken
 }
 
 // RevokeTokenRequest deletes a join token. The nodes that it enrolled are not affected.
@@ -39,6 +40,8 @@ type JoinToken struct {
 	CreatedBy        string // an ACL token's accessor ID
 	Created, Expires time.Time
 	Uses, MaxUses    int
+	// FailedTTL is positive if the token enrolls ephemeral nodes. Their enrollment ends when they leave, or have been failed for this long.
+	FailedTTL time.Duration `json:",omitempty"`
 }
 
 // Keys selects what a rotation replaces.
@@ -97,6 +100,7 @@ type Status struct {
 type NodeStatus struct {
 	Node        string
 	Server      bool
+	Ephemeral   bool      `json:",omitempty"`
 	Enrolled    time.Time `json:",omitzero"`
 	JoinTokenID string    `json:",omitempty"`
 	Member      string    // "alive", "failed", or "left" if it is not in the catalog

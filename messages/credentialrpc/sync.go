@@ -16,6 +16,9 @@ var ErrRejected = wire.NewError("Request rejected")
 // ErrNotSecure is the response of a leader that does not manage credentials.
 var ErrNotSecure = wire.NewError("the leader was not started with -secure or a join token; see the hardening guide")
 
+// ErrNotFormed is the response of a server that has no peer set: it has neither created nor joined a cluster yet.
+var ErrNotFormed = wire.NewError("the server is still waiting for the other servers")
+
 // Rejectf returns an ErrRejected with a reason.
 func Rejectf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRejected, fmt.Sprintf(format, args...))
@@ -35,6 +38,7 @@ type SyncRequest struct {
 
 	JoinTokenID string // needed only to enroll
 	JoinSecret  secret.Text
+	Cert        string // an ephemeral node's last certificate, which proves that it has had the name
 
 	Applied string // the Version of the bundle that the agent uses and has saved; empty: not reported
 	CSR     string // PEM; empty: the agent needs no certificate. Only its public key is used
@@ -57,6 +61,8 @@ type Bundle struct {
 	Cluster  string // its ID
 	Version  string // changes with each step of a rotation; empty: no leader has confirmed this bundle yet
 	Rotating bool
+
+	Ephemeral bool `json:",omitempty"` // the node's enrollment ends when it leaves or fails
 
 	Roots []string // the trusted CA certificates; the first one signs
 	Chain []string // follows each certificate: the signing CA and its predecessors, each signed by the next

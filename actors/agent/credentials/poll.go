@@ -1,6 +1,7 @@
 package credentials
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -40,6 +41,11 @@ func (p poll) run(ctx context.Context) (r result) {
 	timeout := min(callTimeout, agent.CertTTL/5)
 	r.next, r.err = agent.Sync(ctx, c, p.applied, func(ctx context.Context, args *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
 		r.confirmed = args.Applied
+		if c.Founding != nil {
+			c.Founding.Present(c, args)
+		} else if c.Ephemeral && p.token != nil && cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster { // its enrollment may have ended
+			p.token.Present(c, args)
+		}
 		servers := p.cfg.Servers()
 		if c.Server || len(servers) > 0 && !expired(c, time.Now()) {
 			ordinary, cancel := context.WithTimeout(ctx, timeout)
@@ -49,7 +55,7 @@ func (p poll) run(ctx context.Context) (r result) {
 			if err == nil {
 				*reply = got
 			}
-			if err == nil || credentialrpc.IsRejected(err) || c.Version == "" {
+			if err == nil || credentialrpc.IsRejected(err) || c.Version == "" && c.Founding == nil {
 				return err
 			}
 		}

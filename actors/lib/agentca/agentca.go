@@ -159,6 +159,7 @@ type Template struct {
 	Node       string // for a server: adds a name for this server alone
 	Identity   string // the subject's serial number, by which a node's certificates are revoked; optional
 	NodeID     string // for a server: the only ID for which Raft peers accept the certificate; optional
+	Lease      string // for an ephemeral node: names the record that keeps the certificate valid; optional
 
 	// DNSNames and IPAddresses are added to those of the role. They are ignored for a
 	// CLI.
@@ -230,6 +231,8 @@ func (a *Authority) Sign(r Template, key *ecdsa.PublicKey, now time.Time) ([]byt
 	}
 	if r.NodeID != "" {
 		template.Subject.OrganizationalUnit = []string{nodeIDPrefix + r.NodeID}
+	} else if r.Lease != "" {
+		template.Subject.OrganizationalUnit = []string{leasePrefix + r.Lease}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.Cert, key, a.key)
 	if err != nil {
@@ -238,13 +241,18 @@ func (a *Authority) Sign(r Template, key *ecdsa.PublicKey, now time.Time) ([]byt
 	return der, a.check(der, template, now)
 }
 
-const nodeIDPrefix = "consul-node-id:"
+const nodeIDPrefix, leasePrefix = "consul-node-id:", "consul-lease:"
 
 // NodeID returns the Template.NodeID of a certificate, or "".
-func NodeID(cert *x509.Certificate) string {
+func NodeID(cert *x509.Certificate) string { return unitAfter(cert, nodeIDPrefix) }
+
+// Lease returns the Template.Lease of a certificate, or "".
+func Lease(cert *x509.Certificate) string { return unitAfter(cert, leasePrefix) }
+
+func unitAfter(cert *x509.Certificate, prefix string) string {
 	for _, unit := range cert.Subject.OrganizationalUnit {
-		if id, ok := strings.CutPrefix(unit, nodeIDPrefix); ok {
-			return id
+		if value, ok := strings.CutPrefix(unit, prefix); ok {
+			return value
 		}
 	}
 	return ""

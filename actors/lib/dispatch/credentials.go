@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
@@ -60,6 +61,20 @@ func (a Access) mayIssue(ctx context.Context) error {
 		return err
 	}
 	return credentialrpc.ErrNotSecure
+}
+
+// AdmitEphemeral returns an error if a server of this datacenter would treat ephemeral nodes as permanent ones.
+func (a Access) AdmitEphemeral() error {
+	if a.cfg.LAN == nil || a.cfg.LAN.Load() == nil || a.May(acl.ACLWrite) != nil { // the leader denies that request
+		return nil
+	}
+	for _, m := range a.cfg.LAN.Load().Members {
+		_, isServer := m.Server()
+		if isServer && m.Status != messages.MemberLeft && strings.HasPrefix(m.Tags[messages.VersionTag], "0.5.") {
+			return credentialrpc.Rejectf("the server %s runs release 0.5, which does not support ephemeral nodes; upgrade all servers first", m.Name)
+		}
+	}
+	return nil
 }
 
 func askIssuer[R any](ctx context.Context, a Access, request ask.Request[R], reply *R) (err error) {
@@ -129,7 +144,7 @@ func (r *invocation) rejectOwnRemoval() error {
 	case r.forAgent: // only the text, so that the calling agent retries elsewhere and this server does not
 		return errors.New(messages.ErrNotLeader.Error())
 	}
-	return credentialrpc.Rejectf("an agent cannot remove itself; run `consul credentials remove %s` on a different node", args.Node)
+	return credentialrpc.Rejectf("an agent cannot remove itself; run this command on a different node")
 }
 
 // removeServer takes a server out of the peer set. If it is the leader, its successor gets the request.

@@ -63,6 +63,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -332,6 +333,9 @@ func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire
 func (r *invocation) dispatchForAgent(ctx context.Context) error {
 	if r.cfg.Status.Load() == nil && r.method.Name() != RaftGetConfiguration.Name() {
 		return errStarting
+	}
+	if r.method.Name() == wire.CredentialsSyncMethod && len(r.cfg.Status.Load().Peers()) == 0 {
+		return credentialrpc.ErrNotFormed
 	}
 	if r.cfg.Autopilot != nil && !answeredAnywhere(r.method) && r.method.Name() != RaftGetConfiguration.Name() {
 		if s := r.cfg.Autopilot.Load(); s != nil && s.Outnumbered {

@@ -30,6 +30,10 @@ type Agent struct {
 	TokenFile string      // holds the join token; optional
 	ACLToken  secret.Text // acl.tokens.agent, for a node that is already in the catalog; optional
 
+	// Seeds returns the hosts that retry_join names, and ServerPort is the port to try on them. Optional.
+	Seeds      func(context.Context) ([]string, error)
+	ServerPort int
+
 	// Dial returns a Call that opens a connection without a client certificate.
 	Dial func(address string, conf *tls.Config) Call
 }
@@ -90,7 +94,8 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 		return nil, err
 	}
 	next, now = new(*c), time.Now() // the call may have taken long
-	if next.Removed = reply.Removed; next.Removed {
+	next.Removed, next.Founding = reply.Removed, nil
+	if next.Removed {
 		return next, nil
 	}
 	switch next.Bundle = reply.Bundle; {
@@ -108,7 +113,7 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 }
 
 // Join enrolls the agent with a join token. The token also leads an enrolled agent to servers that it cannot find or verify. It tries
-// each server once; see IsFinal.
+// each of the token's servers and of the seeds once; see IsFinal.
 func (a *Agent) Join(ctx context.Context, c *Credentials, t *Token, timeout time.Duration) (*Credentials, error) {
 	if c.Server && c.Joined() && t.Cluster != c.Cluster { // its Raft log would mix with the other cluster's
 		return nil, credentialrpc.Rejectf("the join token is for a different cluster; a server can join that only with an empty data directory")
@@ -118,9 +123,18 @@ func (a *Agent) Join(ctx context.Context, c *Credentials, t *Token, timeout time
 		c.Datacenter, c.Domain = t.Datacenter, t.Domain
 	}
 	c.SeenToken = t.ID
-	call := a.anyServer(t.Servers, pinned(t.Pin, agentca.ServerName(c.Datacenter, c.Domain)), timeout)
+	call := a.withSeeds(t.Servers, pinned(t.Pin, agentca.ServerName(c.Datacenter, c.Domain)), timeout)
 	return a.Sync(ctx, c, false, func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
-		r.JoinTokenID, r.JoinSecret, r.Token = t.ID, secret.Text(t.Secret), a.ACLToken.Reveal()
+		t.Present(c, r)
+		r.Token = a.ACLToken.Reveal()
 		return call(ctx, r, reply)
 	})
+}
+
+// Present adds the token to a request, so that the leader enrolls the agent if it does not know it.
+func (t *Token) Present(c *Credentials, r *credentialrpc.SyncRequest) {
+	r.JoinTokenID, r.JoinSecret = t.ID, secret.Text(t.Secret)
+	if c.Ephemeral {
+		r.Cert = c.Cert
+	}
 }

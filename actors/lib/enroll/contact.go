@@ -11,6 +11,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -26,17 +27,28 @@ var errWrongPin = errors.New("its CA does not match the join token, so no secret
 // ErrNoLeader means that a verified server was reached, but had no response from a leader.
 var ErrNoLeader = errors.New("the servers are reachable, but no leader responds; run `consul status` on a server")
 
-// unreachableError means that no server passed TLS verification.
-type unreachableError struct{ error }
+// unreachableError means that no server passed TLS verification and belongs to a cluster.
+type unreachableError struct {
+	error
+	vacant bool // no server that failed the verification was reached either
+}
 
 // IsUnreachable reports whether a call failed without reaching any of the cluster's servers.
 func IsUnreachable(err error) bool { return errors.As(err, new(unreachableError)) }
 
+// IsVacant reports whether a call found no sign of any secure cluster, so that creating one is safe.
+func IsVacant(err error) bool {
+	unreachable, _ := errors.AsType[unreachableError](err)
+	return unreachable.vacant
+}
+
 // IsFinal reports whether repeating a failed join is pointless until an operator acts.
 func IsFinal(err error) bool { return credentialrpc.IsRejected(err) || errors.Is(err, errWrongPin) }
 
-// Direct returns a Call that needs neither a valid certificate nor gossip. It tries the saved servers and the given addresses.
+// Direct returns a Call that needs neither a valid certificate nor gossip. It tries the saved servers and the given addresses. An agent
+// without any such address, or that has not enrolled, also tries the seeds.
 func (a *Agent) Direct(c *Credentials, addresses []string, timeout time.Duration) Call {
+	lost := len(addresses) == 0 || c.Version == ""
 	conf := &tls.Config{MinVersion: tls.VersionTLS13, ServerName: agentca.ServerName(c.Datacenter, c.Domain), RootCAs: x509.NewCertPool()}
 	conf.RootCAs.AppendCertsFromPEM([]byte(strings.Join(c.Roots, "")))
 	for _, s := range c.Servers {
@@ -44,7 +56,40 @@ func (a *Agent) Direct(c *Credentials, addresses []string, timeout time.Duration
 			addresses = append(addresses, s.RPC)
 		}
 	}
-	return a.anyServer(slices.Compact(slices.Sorted(slices.Values(addresses))), conf, timeout)
+	if lost {
+		return a.withSeeds(addresses, conf, timeout)
+	}
+	return a.anyServer(addresses, conf, timeout)
+}
+
+// withSeeds is anyServer for the known addresses and the seeds. It tries the seeds on the configured port, and on the known servers' ports.
+func (a *Agent) withSeeds(known []string, conf *tls.Config, timeout time.Duration) Call {
+	if a.Seeds == nil {
+		return a.anyServer(known, conf, timeout)
+	}
+	ownPort := strconv.Itoa(a.ServerPort)
+	ports := map[string]bool{ownPort: true}
+	for _, address := range known {
+		if _, port, err := net.SplitHostPort(address); err == nil {
+			ports[port] = true
+		}
+	}
+	return func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
+		hosts, lookupErr := a.Seeds(ctx)
+		addresses := slices.Clone(known)
+		for _, host := range hosts {
+			for port := range ports {
+				if isSelf := r.Server && host == a.Address && port == ownPort; !isSelf {
+					addresses = append(addresses, net.JoinHostPort(host, port))
+				}
+			}
+		}
+		err := a.anyServer(addresses, conf, timeout)(ctx, r, reply)
+		if lookupErr != nil && IsUnreachable(err) {
+			return fmt.Errorf("%w; retry_join: %w", err, lookupErr)
+		}
+		return err
+	}
 }
 
 // pinned returns a configuration that trusts only the CA with a pin. The server sends that CA's certificate in its chain.
@@ -86,6 +131,7 @@ type attempt struct {
 // anyServer returns a Call that tries servers in random order, each for the timeout. Attempts overlap, so that all have started
 // after half the timeout, however many servers hang.
 func (a *Agent) anyServer(addresses []string, conf *tls.Config, timeout time.Duration) Call {
+	addresses = slices.Compact(slices.Sorted(slices.Values(addresses)))
 	return func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -136,14 +182,15 @@ func (a *Agent) try(ctx context.Context, address string, conf *tls.Config, r *cr
 // summarize returns one error for the failures of all servers.
 func summarize(failed []attempt) error {
 	if len(failed) == 0 {
-		return unreachableError{errors.New("no other server is known")}
+		return unreachableError{errors.New("no other server is known; set retry_join to the servers' addresses"), true}
 	}
 	slices.SortFunc(failed, func(a, b attempt) int { return strings.Compare(a.address, b.address) })
-	byReason, leaderless := map[string][]string{}, false
+	byReason, leaderless, vacant := map[string][]string{}, false, true
 	for _, f := range failed {
 		switch {
-		case !f.verified:
+		case !f.verified, errors.Is(f.err, credentialrpc.ErrNotFormed):
 			byReason[explain(f.err)] = append(byReason[explain(f.err)], f.address)
+			vacant = vacant && !errors.Is(f.err, errWrongPin) && !isUntrusted(f.err)
 		case isTimeout(f.err) || errors.Is(f.err, wire.ErrNoLeader):
 			leaderless = true
 		default:
@@ -161,7 +208,11 @@ func summarize(failed []attempt) error {
 		lines = append(lines, "server "+strings.Join(at, ", ")+": "+reason)
 	}
 	slices.Sort(lines)
-	return unreachableError{errors.New(strings.Join(lines, "; "))}
+	return unreachableError{errors.New(strings.Join(lines, "; ")), vacant}
+}
+
+func isUntrusted(err error) bool {
+	return errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.HostnameError)) || errors.As(err, new(x509.CertificateInvalidError))
 }
 
 func isTimeout(err error) bool {
@@ -180,7 +231,7 @@ func explain(err error) string {
 		return errWrongPin.Error()
 	case isExpired(err):
 		return "its certificate is not valid by this machine's clock; " + clockRemedy
-	case errors.As(err, new(x509.UnknownAuthorityError)), errors.As(err, new(x509.HostnameError)), errors.As(err, new(x509.CertificateInvalidError)):
+	case isUntrusted(err):
 		return "this agent does not trust its CA; put a new join token in the agent's -join-token-file"
 	case isTimeout(err):
 		return "no response" + unreachable

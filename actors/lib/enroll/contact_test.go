@@ -1,9 +1,14 @@
 package enroll_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
+	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -83,6 +88,47 @@ func TestSecretsReachOnlyVerifiedServers(t *testing.T) {
 		}
 		if tc.want == accepted && join.Error() != direct.Error() {
 			t.Errorf("%s: the same fault gives different errors: %v; %v", name, join, direct)
+		}
+	}
+}
+
+// A server creates a cluster only if it finds no sign of one.
+func TestVacancy(t *testing.T) {
+	server, _, err := enroll.Init("dc1", "consul.", 0, time.Now())
+	token := must(enroll.ParseToken(must(server, err).Encode()))
+	founder := enroll.New("s1", true)
+	founder = must(signingAgent.SelfSign(must(founder, founder.FoundWith(token, time.Now())), time.Now()))
+	type response struct {
+		from *enroll.Credentials // nil: the connection fails
+		err  error
+	}
+	down, unformed := response{nil, syscall.ECONNREFUSED}, response{founder, wire.RemoteError(credentialrpc.ErrNotFormed.Error())}
+	for name, tc := range map[string]struct {
+		responses []response
+		vacant    bool
+	}{
+		"no seeds":                 {nil, true},
+		"all servers are starting": {[]response{down, unformed, {nil, context.DeadlineExceeded}}, true},
+		"no leader":                {[]response{unformed, {founder, wire.ErrNoLeader}}, false},
+		"a silent server":          {[]response{unformed, {founder, context.DeadlineExceeded}}, false},
+		"the name is in use":       {[]response{unformed, {founder, &enroll.HeldError{Holder: new(enroll.Node)}}}, false},
+		"many rotations later":     {[]response{unformed, down, {rotated(founder, 6, 0), nil}}, false},
+	} {
+		agent := enroll.Agent{CertTTL: time.Minute, Address: "self", ServerPort: 8300}
+		agent.Seeds = func(context.Context) ([]string, error) {
+			return append([]string{"0", "1", "2"}[:len(tc.responses)], "self"), errors.New("a name does not resolve yet")
+		}
+		agent.Dial = func(address string, conf *tls.Config) enroll.Call {
+			return func(context.Context, *credentialrpc.SyncRequest, *credentialrpc.SyncResponse) error {
+				r := tc.responses[must(strconv.Atoi(strings.TrimSuffix(address, ":8300")))]
+				if r.from == nil {
+					return r.err
+				}
+				return cmp.Or(conf.VerifyConnection(tls.ConnectionState{PeerCertificates: must(agentca.ParseAll([]byte(r.from.Cert)))}), r.err)
+			}
+		}
+		if _, err := agent.Join(t.Context(), enroll.New("s2", true), token, time.Minute); enroll.IsVacant(err) != tc.vacant {
+			t.Errorf("%s: %v, want vacant = %v", name, err, tc.vacant)
 		}
 	}
 }

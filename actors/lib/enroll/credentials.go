@@ -37,6 +37,8 @@ type Credentials struct {
 	Key     string `secret:"text"`
 	RenewAt time.Time
 
+	Founding *Token `json:",omitempty"` // the token whose Initial secrets this server uses, until it has enrolled
+
 	Adopted bool `json:",omitempty"` // see Cluster
 	Removed bool `json:",omitempty"`
 	// SeenToken is the ID of the join token that was in its file at the last contact with the leader. That token is not used again,
@@ -121,7 +123,7 @@ func Load(dataDir string) (*Credentials, error) {
 		err = c.check()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot use the credentials in %s: %w; restore the file, or remove this node with `consul credentials remove`, "+
+		return nil, fmt.Errorf("cannot use the credentials in %s: %w; restore the file, or remove this node with `consul credentials remove -keep-join-token`, "+
 			"and join again with an empty data directory", path, err)
 	}
 	return c, nil

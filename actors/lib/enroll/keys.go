@@ -8,6 +8,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
@@ -42,6 +43,13 @@ func newGossipKey() string {
 	key := make([]byte, 32)
 	rand.Read(key)
 	return base64.StdEncoding.EncodeToString(key)
+}
+
+// NewToken gives a token a new ID and secret, and returns the record that the servers store for it.
+func NewToken(t Token, about credentialrpc.JoinToken) (*Token, *StoredToken) {
+	t.ID, t.Secret = strings.ToLower(rand.Text()[:credentialrpc.TokenIDLength]), rand.Text()
+	about.ID = t.ID
+	return &t, &StoredToken{JoinToken: about, Hash: Hash(t.Secret), Pin: t.Pin}
 }
 
 // Generate creates the keys for the queued rotation.

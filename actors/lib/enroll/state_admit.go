@@ -48,9 +48,9 @@ func Admit(view *state.View, msg *credentialrpc.Sync, now time.Time) (*Node, *St
 		if token, err = useToken(view, r, node.Identity, now); err != nil {
 			return nil, nil, err
 		}
-		node.JoinTokenID = token.ID
+		node.JoinTokenID, node.FailedTTL = token.ID, token.FailedTTL
 	}
-	if err := checkNode(view, msg); err != nil {
+	if err := checkNode(view, msg, node); err != nil {
 		return nil, nil, err
 	}
 	return node, token, nil
@@ -97,8 +97,17 @@ func IsPlaceholder(view *state.View, name, id string) bool {
 		len(checks) == 1 && checks[0].CheckID == wire.SerfCheckID
 }
 
+// HeldError means that the name belongs to a node that loses it once it is gone, so the agent keeps trying.
+type HeldError struct{ Holder *Node }
+
+// Error implements error.
+func (e *HeldError) Error() string {
+	return fmt.Sprintf("the node name %s is in use, and becomes free when that node has left or failed; "+
+		"if that node should keep running, set a different name with -node", e.Holder.Name)
+}
+
 // checkNode rejects a name or ID that is invalid, or belongs to a different machine.
-func checkNode(view *state.View, msg *credentialrpc.Sync) error {
+func checkNode(view *state.View, msg *credentialrpc.Sync, node *Node) error {
 	r := &msg.Request
 	if err := CheckName(r.Node); err != nil {
 		return err
@@ -106,13 +115,24 @@ func checkNode(view *state.View, msg *credentialrpc.Sync) error {
 	if len(r.Secret) < minSecret || !validNodeID.MatchString(r.NodeID) {
 		return credentialrpc.Rejectf("the request has no valid node secret and node ID")
 	}
+	holder, err := Nodes.Get(view, r.Node)
 	_, byName := view.Node(nil, r.Node)
 	_, byID := view.NodeByID(nil, r.NodeID)
+	trusted := node.Server && node.JoinTokenID != "" // that token gives full access
+	foreignEntry := byName != nil && !msg.OwnsNode && (!trusted || byName != byID)
 	switch {
-	case Nodes.Has(view, r.Node):
+	case err != nil:
+		return err
+	case holder != nil && (holder.Ephemeral() || holder.Server && trusted):
+		return &HeldError{holder}
+	case holder != nil:
 		return credentialrpc.Rejectf("the node name %s is taken; set a different one with -node, "+
-			"or run `consul credentials remove %[1]s` if this machine replaces that node", r.Node)
-	case byName != nil && !msg.OwnsNode:
+			"or run `consul credentials remove -keep-join-token %[1]s` if this machine replaces that node. "+
+			"Machines that are replaced automatically need a token from `consul join-token create -ephemeral`", r.Node)
+	case foreignEntry && (node.Ephemeral() || trusted): // gossip may have brought back the predecessor's entry for a moment
+		return fmt.Errorf("the node name %s is still in the catalog; if this lasts, set a different one with -node, "+
+			"or run `consul force-leave -prune %[1]s` if that node is gone", r.Node)
+	case foreignEntry:
 		return credentialrpc.Rejectf("the node name %s is in the catalog; set a different one with -node. If it is this machine, "+
 			"keep its acl.tokens.agent for this start. If that node is gone, run `consul force-leave -prune %[1]s`", r.Node)
 	case byID != nil && !identity.Equal(byID.Node, r.Node):

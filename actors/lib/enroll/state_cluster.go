@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -57,6 +58,36 @@ func (c *Cluster) Bundle(server bool) credentialrpc.Bundle {
 		b.CAKey = c.CAKey
 	}
 	return b
+}
+
+// Issued reports whether one of the cluster's recent CAs has signed a certificate for an identity. The certificate may have expired.
+func (c *Cluster) Issued(cert, identity string) bool {
+	leaf, err := agentca.Parse(cert)
+	return err == nil && leaf.Subject.SerialNumber == identity && slices.ContainsFunc(c.Chain, func(pem string) bool {
+		ca, err := agentca.Parse(pem)
+		return err == nil && leaf.CheckSignatureFrom(ca) == nil
+	})
+}
+
+// Outdated returns why machines that depend on a join token will soon be unable to join, or "".
+func (c *Cluster) Outdated(t *StoredToken, nodes []*Node, now time.Time) string {
+	expiring := t.FailedTTL > 0 && t.Expires.Sub(now) < t.Expires.Sub(t.Created)/10
+	if expiring && slices.ContainsFunc(nodes, func(n *Node) bool { return n.JoinTokenID == t.ID }) {
+		return "ephemeral nodes need it to return, and it is valid only until " + t.Expires.UTC().Format(time.RFC3339)
+	}
+	if t.Pin == "" || !now.Before(t.Expires) || t.MaxUses > 0 && t.Uses >= t.MaxUses {
+		return ""
+	}
+	switch slices.IndexFunc(c.Chain, func(pem string) bool {
+		ca, err := agentca.Parse(pem)
+		return err == nil && agentca.Pin(ca) == t.Pin
+	}) {
+	case -1:
+		return "it has missed too many CA rotations, so no machine can join with it"
+	case maxChain - 1:
+		return "no machine can join with it after the next CA rotation"
+	}
+	return ""
 }
 
 // PinnedCA returns the latest CA that is in every server's chain.
@@ -131,10 +162,13 @@ func (c *Cluster) Progress(view *state.View, others bool, now time.Time) ([]cred
 	var all []credentialrpc.NodeStatus
 	for _, n := range nodes {
 		s := credentialrpc.NodeStatus{
-			Node: n.Name, Server: n.Server, Enrolled: n.Enrolled, JoinTokenID: n.JoinTokenID,
+			Node: n.Name, Server: n.Server, Ephemeral: n.Ephemeral(), Enrolled: n.Enrolled, JoinTokenID: n.JoinTokenID,
 			Member: memberStatus(view, n.Name), Current: n.Applied == c.Version,
 		}
 		s.Awaited = !s.Current && awaits(n.Name) && (s.Member != left || restored || n.Applied == "" && now.Sub(n.Enrolled).Abs() < joinGrace)
+		if s.Ephemeral && (s.Member == failed || n.Enrolled.After(c.Rotation.Since)) { // the latter has started with this step's keys
+			s.Awaited = false
+		}
 		all = append(all, s)
 	}
 	_, registered := view.Nodes(nil, nil)
@@ -146,7 +180,7 @@ func (c *Cluster) Progress(view *state.View, others bool, now time.Time) ([]cred
 	return all, nil
 }
 
-const left = "left"
+const alive, failed, left = "alive", "failed", "left"
 
 // memberStatus reads a node's status from the catalog, which is complete even while a new leader's gossip pool is not.
 func memberStatus(view *state.View, node string) string {
@@ -154,8 +188,8 @@ func memberStatus(view *state.View, node string) string {
 	case check == nil:
 		return left
 	case check.Status == wire.HealthCritical:
-		return "failed"
+		return failed
 	default:
-		return "alive"
+		return alive
 	}
 }

@@ -32,6 +32,7 @@ var (
 type StoredToken struct {
 	credentialrpc.JoinToken
 	Hash   string
+	Pin    string   `json:",omitempty"` // see Token; empty if release 0.5.0 wrote the record
 	UsedBy []string `json:",omitempty"` // identities, if the uses are limited: a repeated join does not count twice
 }
 
@@ -42,10 +43,19 @@ type Node struct {
 	Server       bool
 	JoinTokenID  string `json:",omitempty"`
 	Enrolled     time.Time
-	Applied      string    // the last Cluster.Version that it confirmed
-	Removed      time.Time `json:",omitzero"`
-	LastCA       string    `json:",omitempty"` // the Hash of the signing CA at its removal
+	Applied      string        // the last Cluster.Version that it confirmed
+	FailedTTL    time.Duration `json:",omitempty"` // from its join token
+
+	Removed time.Time `json:",omitzero"`
+	LastCA  string    `json:",omitempty"` // the Hash of the signing CA at its removal
+	Lapsed  bool      `json:",omitempty"` // it was gone, and no operator removed it, so no key is rotated
 }
+
+// Ephemeral reports whether the node's enrollment ends when it leaves or fails.
+func (n *Node) Ephemeral() bool { return n.FailedTTL > 0 }
+
+// MayReturn reports whether a removed node may enroll again with its node secret.
+func (n *Node) MayReturn() bool { return n.Ephemeral() && n.Lapsed }
 
 // Identity is the hash that verifies a node secret. It is public: the node's certificates have it as their subject's serial number.
 func Identity(node, secret string) string { return Hash(identity.Fold(node) + "\x00" + secret) }

@@ -112,7 +112,7 @@ func (r *restore) settleNodes(cluster *Cluster, foreign bool) error {
 		case holder != nil && holder.Identity == n.Identity, Removed.Has(r.running, n.Identity):
 		case !foreign || n.Server || Removed.Has(r.saved, n.Identity):
 			if n.Removed.IsZero() {
-				n.Removed, n.LastCA = r.now, Hash(cluster.Roots[0])
+				n.Removed, n.LastCA, n.Lapsed = r.now, Hash(cluster.Roots[0]), n.Ephemeral()
 			}
 			if byID != nil || holder != nil && holder.NodeID == n.NodeID {
 				n.NodeID = "" // a current member has that ID, and must not be purged with the removed node

@@ -14,11 +14,13 @@ const tokenPrefix = "consul-join-1."
 type Token struct {
 	ID         string   `json:"id"`
 	Secret     string   `json:"secret" secret:"text"`
-	Cluster    string   `json:"cluster"`
+	Cluster    string   `json:"cluster"` // empty if the token is older than its cluster
 	Pin        string   `json:"ca"`
 	Servers    []string `json:"rpc"`
 	Datacenter string   `json:"dc"`
 	Domain     string   `json:"domain"`
+
+	Initial *Initial `json:"initial,omitempty"` // lets servers create the cluster
 }
 
 // Encode returns the token as one word.
@@ -37,7 +39,7 @@ func ParseToken(text string) (*Token, error) {
 	}
 	t := new(Token)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
-	if err != nil || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" || len(t.Servers) == 0 {
+	if err != nil || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" {
 		return nil, errors.New("the join token is incomplete or damaged; it must be exactly the line that `consul join-token create` prints on standard output")
 	}
 	return t, nil

@@ -19,7 +19,7 @@ func TestParseToken(t *testing.T) {
 	for n := len(tokenPrefix); n < len(text); n++ {
 		invalid[text[:n]] = "incomplete"
 	}
-	for _, field := range []string{"ID", "Secret", "Pin", "Servers", "Datacenter"} {
+	for _, field := range []string{"ID", "Secret", "Pin", "Datacenter"} {
 		token := sampleToken
 		reflect.ValueOf(&token).Elem().FieldByName(field).SetZero()
 		invalid[token.Encode()] = "incomplete"

@@ -19,8 +19,7 @@ func readEnrolled(roster enroll.Roster, pool *messages.PoolView, datacenter stri
 			members = append(members, m)
 		case m.Status == messages.MemberAlive && !roster.Revoked(m.Name, s.ID):
 			problems = append(problems, fmt.Sprintf("ignoring server %q (ID %q, %s): no server has enrolled with this name and node ID; "+
-				"stop it, remove its name if `consul credentials list` shows it, run `consul force-leave -prune` for it, "+
-				"and start it with an empty data directory and a join token",
+				"if this lasts, stop it, run `consul force-leave -prune` for it, and start it with an empty data directory and a join token",
 				m.Name, s.ID, s.Addr))
 		}
 	}

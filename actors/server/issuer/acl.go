@@ -57,7 +57,7 @@ func (w *worker) deleteACLTokens(node *enroll.Node) error {
 	return w.propose(wire.ACLTokenDeleteRequestType, &wire.ACLTokenBatchDelete{TokenIDs: []string{agent, dns}})
 }
 
-// createManagementToken stores the token that the first server has written to its file. It counts as the ACL bootstrap.
+// createManagementToken stores the token that the operator already has in a file. It counts as the ACL bootstrap.
 func (w *worker) createManagementToken(cluster *enroll.Cluster) error {
 	if w.ManagementToken == "" || w.View().ACLTokenBySecret(nil, w.ManagementToken.Reveal()) != nil {
 		return nil

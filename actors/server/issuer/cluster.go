@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -27,8 +28,8 @@ const (
 	leaveGrace = 15 * time.Second
 	// startInterval is how often a new cluster's leader checks whether the built-in ACL policies exist.
 	startInterval = 20 * time.Millisecond
-	// intervalPerRemoval extends the time between runs of maintain, which reads every removal record.
-	intervalPerRemoval = 500 * time.Microsecond
+	// intervalPerRecord extends the time between runs of maintain, which reads the record of every enrolled and removed node.
+	intervalPerRecord = 500 * time.Microsecond
 
 	clusterIDLength = 16
 )
@@ -49,21 +50,29 @@ func (w *worker) cluster() (*enroll.Cluster, error) {
 	if err := w.createManagementToken(c); err != nil {
 		return nil, err
 	}
-	return c, w.write(enroll.Clusters.Put("", c))
+	var changes []*wire.SystemMetadataRequest
+	if own.Founding != nil {
+		for _, t := range own.Founding.Initial.JoinTokens {
+			changes = append(changes, enroll.Tokens.Put(t.ID, t))
+		}
+	}
+	return c, w.write(append(changes, enroll.Clusters.Put("", c))...)
 }
 
 // maintain does the work that no request waits for, and returns the time until its next run.
 func (w *worker) maintain() time.Duration {
 	interval := busyInterval
 	err := w.withCluster(func(c *enroll.Cluster) error {
-		removed, err := enroll.Removed.All(w.View())
+		nodes, errNodes := enroll.Nodes.All(w.View())
+		removed, errRemoved := enroll.Removed.All(w.View())
+		err := cmp.Or(errNodes, errRemoved)
 		if err == nil {
-			err = w.maintainCluster(c, removed)
+			err = w.maintainCluster(c, nodes, removed)
 		}
-		if err == nil && c.Rotation.Step == "" && !c.Rotation.Queued.CA {
+		if err == nil && c.Rotation.Step == "" && !c.Rotation.Queued.CA && !slices.ContainsFunc(nodes, (*enroll.Node).Ephemeral) {
 			interval = idleInterval
 		}
-		interval += time.Duration(len(removed)) * intervalPerRemoval
+		interval += time.Duration(len(nodes)+len(removed)) * intervalPerRecord
 		return err
 	})
 	switch {
@@ -78,9 +87,17 @@ func (w *worker) maintain() time.Duration {
 	return interval
 }
 
-func (w *worker) maintainCluster(c *enroll.Cluster, removed []*enroll.Node) (err error) {
+func (w *worker) maintainCluster(c *enroll.Cluster, nodes, removed []*enroll.Node) (err error) {
 	for _, node := range removed {
 		if err := w.purge(c, node); err != nil {
+			return err
+		}
+	}
+	for _, node := range nodes {
+		if !node.Ephemeral() {
+			continue
+		}
+		if _, err := w.lapseIfGone(c, node); err != nil {
 			return err
 		}
 	}
@@ -90,14 +107,14 @@ func (w *worker) maintainCluster(c *enroll.Cluster, removed []*enroll.Node) (err
 	if err == nil && c.Rotation.Step == "" {
 		err = w.begin(c)
 	}
-	return errors.Join(err, w.deleteExpiredTokens())
+	return errors.Join(err, w.maintainTokens(c, nodes))
 }
 
 // awaitsLeave reports whether a removed agent still needs the old gossip key to leave. Without it, the agent would be marked as failed.
 func (w *worker) awaitsLeave(r credentialrpc.Rotation, removed []*enroll.Node) bool {
 	return r.Step == credentialrpc.Distribute && time.Since(r.Since).Abs() < leaveGrace && slices.ContainsFunc(removed, func(n *enroll.Node) bool {
 		m, ok := w.LAN.Load().Member(n.Name)
-		return ok && m.Tags["id"] == n.NodeID && m.Status == messages.MemberAlive
+		return ok && !n.Lapsed && m.Tags["id"] == n.NodeID && m.Status == messages.MemberAlive
 	})
 }
 
@@ -111,7 +128,7 @@ func (w *worker) rotate(c *enroll.Cluster, msg *credentialrpc.Rotate) error {
 		}
 		if (msg.Keys.CA || c.Rotation.Keys.CA) && w.isPeer(name) {
 			return credentialrpc.Rejectf("a CA rotation cannot skip the server %s, because it could not vote afterwards; start it, "+
-				"or remove it with `consul credentials remove %[1]s`", name)
+				"or remove it with `consul credentials remove -keep-join-token %[1]s`", name)
 		}
 	}
 	r := &c.Rotation

@@ -56,6 +56,7 @@ type world struct {
 	other  *world // a second cluster on the same network
 
 	leaderless, down, panics atomic.Bool
+	tokenConditions          atomic.Pointer[statusrpc.SetConditions]
 
 	mu       sync.Mutex // protects the fields below, and the machines' unsynchronized fields
 	index    uint64
@@ -106,6 +107,7 @@ func newWorld(t *testing.T) *world {
 			return w.fsm.View()
 		},
 	}
+	w.cfg.Conditions.Supervisor = actortest.NewProbeFunc(t, w.sys, "supervisor", w.recordConditions).Address(w.sys)
 	w.cfg.LAN.Publish(&messages.PoolView{})
 	w.cfg.Status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, Term: 1, Peers: w.peers})
 	w.register(w.first, must(w.first.agent.SelfSign(c, time.Now())))
@@ -119,6 +121,13 @@ func newWorld(t *testing.T) *world {
 	w.turnOn(w.first)
 	w.wait(time.Second)
 	return w
+}
+
+func (w *world) recordConditions(ctx actor.Context) bool {
+	if msg, ok := ctx.Message().(*statusrpc.SetConditions); ok && msg.Topic == "join-tokens" {
+		w.tokenConditions.Store(msg)
+	}
+	return true
 }
 
 func inWorld(t *testing.T, test func(*world)) {
@@ -369,9 +378,13 @@ func (w *world) retry(try func() error) error {
 }
 
 func (w *world) token(server bool) *enroll.Token {
+	return w.createToken(credentialrpc.CreateTokenRequest{Server: server, MaxUses: 1})
+}
+
+func (w *world) createToken(r credentialrpc.CreateTokenRequest) *enroll.Token {
 	var created credentialrpc.JoinToken
 	w.ok(w.retry(func() (err error) {
-		created, err = ask.Do(w.Context(), w.issuer, &credentialrpc.CreateToken{Request: credentialrpc.CreateTokenRequest{Server: server, MaxUses: 1}})
+		created, err = ask.Do(w.Context(), w.issuer, &credentialrpc.CreateToken{Request: r})
 		return err
 	}))
 	return must(enroll.ParseToken(created.Token))

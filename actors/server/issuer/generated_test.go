@@ -97,7 +97,7 @@ func (h *history) compete() {
 			}
 			if err := h.tryJoin(m, tokens[i]); err == nil {
 				h.members = append(h.members, m)
-			} else if !enroll.IsFinal(err) {
+			} else if waits := len(h.members) > before && strings.Contains(err.Error(), "is in use"); !waits && !enroll.IsFinal(err) {
 				pending = err
 			}
 		}

@@ -32,7 +32,8 @@ const Name = "issuer"
 
 const (
 	maxQueue = 1024
-	// The worker checks for due work every idleInterval, or every busyInterval during a rotation and after an operator's change.
+	// The worker checks for due work every idleInterval, or every busyInterval during a rotation, after an operator's change, and while
+	// there are ephemeral nodes.
 	idleInterval = 10 * time.Second
 	busyInterval = 500 * time.Millisecond
 )
@@ -103,7 +104,7 @@ func (a *issuerActor) enqueue(request messages.Refuser) {
 
 func (a *issuerActor) begin(term *leading.Term) {
 	a.queue = make(chan messages.Refuser, maxQueue)
-	w := &worker{Config: a.cfg, log: a.log, term: term, queue: a.queue}
+	w := &worker{Config: a.cfg, log: a.log, term: term, queue: a.queue, absences: enroll.Absences{}}
 	term.Go(func(context.Context) {
 		a.turn <- struct{}{}
 		defer func() { <-a.turn }()
@@ -128,12 +129,15 @@ type worker struct {
 	failure string // the last error that maintain logged
 	settled bool   // no proposal with an unknown outcome is in flight
 
+	absences enroll.Absences
+
 	pool        *messages.PoolView
 	poolServers []credentialrpc.ServerAddress // the servers in pool
 }
 
 func (w *worker) run() {
 	defer w.Conditions.Set("rotation")
+	defer w.Conditions.Set("join-tokens")
 	due, hurried := time.NewTimer(0), true
 	defer due.Stop()
 	for {

@@ -2,15 +2,15 @@ package issuer
 
 import (
 	"cmp"
-	"crypto/rand"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 const (
@@ -31,27 +31,31 @@ func (w *worker) createToken(cluster *enroll.Cluster, msg *credentialrpc.CreateT
 		return created, credentialrpc.Rejectf("a join token's uses must be between 1 and %d, or 0 for no limit", maxUses)
 	case len(r.Description) > maxDescription:
 		return created, credentialrpc.Rejectf("a join token's description may have at most %d bytes", maxDescription)
+	case r.FailedTTL < 0 || r.FailedTTL > 0 && r.Server:
+		return created, credentialrpc.Rejectf("only client agents can be ephemeral, and their failed TTL must be positive")
+	}
+	ttl := cmp.Or(r.TTL, defaultTTL)
+	if r.FailedTTL > 0 { // an ephemeral node needs its token again after each restart
+		ttl = cmp.Or(r.TTL, maxTTL)
 	}
 	ca, err := agentca.Parse(cluster.PinnedCA())
 	if err != nil {
 		return created, err
 	}
 	own, now := w.Own.Load(), time.Now()
-	token := enroll.Token{
-		ID: strings.ToLower(rand.Text()[:credentialrpc.TokenIDLength]), Secret: rand.Text(),
-		Cluster: cluster.ID, Pin: agentca.Pin(ca), Datacenter: own.Datacenter, Domain: own.Domain,
-	}
+	content := enroll.Token{Cluster: cluster.ID, Pin: agentca.Pin(ca), Datacenter: own.Datacenter, Domain: own.Domain}
 	for _, peer := range w.Status.Load().Peers() {
-		token.Servers = append(token.Servers, peer.Address)
+		content.Servers = append(content.Servers, peer.Address)
 	}
-	created = credentialrpc.JoinToken{
-		ID: token.ID, Server: r.Server, Description: r.Description, CreatedBy: msg.Accessor,
-		Created: now, Expires: now.Add(cmp.Or(r.TTL, defaultTTL)), MaxUses: r.MaxUses,
-	}
-	if err := w.write(enroll.Tokens.Put(token.ID, &enroll.StoredToken{JoinToken: created, Hash: enroll.Hash(token.Secret)})); err != nil {
+	token, stored := enroll.NewToken(content, credentialrpc.JoinToken{
+		Server: r.Server, Description: r.Description, CreatedBy: msg.Accessor,
+		Created: now, Expires: now.Add(ttl), MaxUses: r.MaxUses, FailedTTL: r.FailedTTL,
+	})
+	if err := w.write(enroll.Tokens.Put(token.ID, stored)); err != nil {
 		return created, err
 	}
 	w.log.Info("created a join token", zap.String("join_token_id", token.ID), zap.Bool("server", r.Server), zap.String("accessor_id", msg.Accessor))
+	created = stored.JoinToken
 	created.Token = token.Encode()
 	return created, nil
 }
@@ -67,12 +71,17 @@ func (w *worker) revokeToken(id string) error {
 	return err
 }
 
-func (w *worker) deleteExpiredTokens() error {
+// maintainTokens deletes the tokens that expired long ago, and reports the tokens that need a replacement.
+func (w *worker) maintainTokens(cluster *enroll.Cluster, nodes []*enroll.Node) error {
 	tokens, err := enroll.Tokens.All(w.View())
+	var outdated []statusrpc.Condition
 	for _, t := range tokens {
-		if err == nil && time.Since(t.Expires) > keepExpired {
+		if reason := cluster.Outdated(t, nodes, time.Now()); reason != "" {
+			outdated = append(outdated, statusrpc.Condition{Cause: condition.JoinTokenOutdated, Subject: t.ID, Detail: reason})
+		} else if err == nil && time.Since(t.Expires) > keepExpired {
 			err = w.write(enroll.Tokens.Delete(t.ID))
 		}
 	}
+	w.Conditions.Set("join-tokens", outdated...)
 	return err
 }

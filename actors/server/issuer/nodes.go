@@ -2,12 +2,12 @@ package issuer
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -19,17 +19,17 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// keepRemoved is how long a removed node's record is kept at least. It also stays until the CA of the node's certificates is retired,
-// so that a wrong clock cannot end a revocation.
-const keepRemoved = 2 * enroll.MaxCertTTL
-
 // sync authenticates or enrolls an agent, records its progress, and returns its credentials.
 func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply credentialrpc.SyncResponse, err error) {
 	r := &msg.Request
 	identity := enroll.Identity(r.Node, r.Secret.Reveal())
+	if err := w.purgeIdentity(cluster, identity); err != nil { // which deletes the record if the node may return
+		return reply, err
+	}
 	if reply.Removed = enroll.Removed.Has(w.View(), identity); reply.Removed {
 		return reply, nil
 	}
+	delete(w.absences, identity)
 	node, err := enroll.Nodes.Get(w.View(), r.Node)
 	if err == nil && (node == nil || node.Identity != identity) {
 		node, err = w.enroll(cluster, *msg)
@@ -39,14 +39,15 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 	case err != nil:
 		return reply, err
 	case node.Server != r.Server:
-		return reply, credentialrpc.Rejectf("the node %s has joined with a different role; run `consul credentials remove %[1]s`, "+
-			"and join with an empty data directory", node.Name)
+		return reply, credentialrpc.Rejectf("the node %s has joined with a different role; "+
+			"run `consul credentials remove -keep-join-token %[1]s`, and join with an empty data directory", node.Name)
 	case r.Applied == cluster.Version && node.Applied != r.Applied:
 		if err := w.confirm(cluster, node); err != nil {
 			return reply, err
 		}
 	}
 	b := cluster.Bundle(node.Server)
+	b.Ephemeral = node.Ephemeral()
 	if b.AgentToken, b.DNSToken, err = w.aclTokens(node, cluster.Adopted); err != nil {
 		return reply, err
 	}
@@ -54,7 +55,7 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 		return reply, err
 	}
 	if own := w.Own.Load(); r.CSR != "" {
-		names := agentca.Template{Role: agentca.Client, Datacenter: own.Datacenter, Domain: own.Domain, Identity: identity}
+		names := agentca.Template{Role: agentca.Client, Datacenter: own.Datacenter, Domain: own.Domain, Identity: identity, Lease: node.Lease(w.View())}
 		names.DNSNames, names.IPAddresses = enroll.SplitNames(b.Names)
 		if reply.Cert, err = enroll.Sign(cluster.Bundle(true), r.CSR, names, r.CertTTL, time.Now()); err != nil {
 			return reply, err
@@ -77,10 +78,16 @@ func (w *worker) confirm(cluster *enroll.Cluster, node *enroll.Node) error {
 }
 
 func (w *worker) enroll(cluster *enroll.Cluster, msg credentialrpc.Sync) (*enroll.Node, error) {
-	if !cluster.Adopted && !w.OtherClients && enroll.IsPlaceholder(w.View(), msg.Request.Node, msg.Request.NodeID) {
-		msg.OwnsNode = true
+	r := &msg.Request
+	if enroll.IsPlaceholder(w.View(), r.Node, r.NodeID) {
+		msg.OwnsNode = msg.OwnsNode || !cluster.Adopted && !w.OtherClients || cluster.Issued(r.Cert, enroll.Identity(r.Node, r.Secret.Reveal()))
 	}
 	node, token, err := enroll.Admit(w.View(), &msg, time.Now())
+	if held, ok := errors.AsType[*enroll.HeldError](err); ok {
+		if err = w.replace(cluster, held, r); err == nil {
+			node, token, err = enroll.Admit(w.View(), &msg, time.Now())
+		}
+	}
 	if err == nil && token != nil {
 		err = w.write(enroll.Tokens.Put(token.ID, token))
 	}
@@ -91,6 +98,19 @@ func (w *worker) enroll(cluster *enroll.Cluster, msg credentialrpc.Sync) (*enrol
 		w.log.Info("enrolled a node", zap.String("node", node.Name), zap.Bool("server", node.Server), zap.String("join_token_id", node.JoinTokenID))
 	}
 	return node, err
+}
+
+// replace frees a name for an agent that may have it, or returns held.
+func (w *worker) replace(cluster *enroll.Cluster, held *enroll.HeldError, r *credentialrpc.SyncRequest) error {
+	_, registered := w.View().Node(nil, r.Node)
+	if held.Holder.Server && registered != nil && registered.ID == r.NodeID && registered.Address == r.Address {
+		held.Holder.Lapsed = true // the applicant runs with the cluster's initial keys, so it has already replaced the holder in gossip
+		return w.revoke(cluster, held.Holder, "a new server has its address")
+	}
+	if lapsed, err := w.lapseIfGone(cluster, held.Holder); lapsed {
+		return err
+	}
+	return held
 }
 
 // audit records a join, or its rejection. It skips unknown tokens, so that unauthenticated peers cannot flood the audit log.
@@ -127,73 +147,4 @@ func (w *worker) servers() (all []credentialrpc.ServerAddress) {
 	}
 	slices.SortFunc(all, func(a, b credentialrpc.ServerAddress) int { return cmp.Compare(a.Node, b.Node) })
 	return all
-}
-
-// remove revokes a node's credentials. Once the removal is recorded, maintain completes it even if this leader fails.
-func (w *worker) remove(cluster *enroll.Cluster, msg *credentialrpc.Remove) (reply credentialrpc.RemoveResponse, err error) {
-	node, err := enroll.Nodes.Get(w.View(), msg.Node)
-	if err != nil {
-		return reply, err
-	}
-	if node == nil {
-		return w.removedEarlier(msg.Node)
-	}
-	if reply.Server = node.Server; !msg.KeepJoinToken && enroll.Tokens.Has(w.View(), node.JoinTokenID) {
-		if err := w.revokeToken(node.JoinTokenID); err != nil {
-			return reply, err
-		}
-		reply.RevokedJoinTokenID = node.JoinTokenID
-	}
-	node.Removed, node.LastCA = time.Now(), enroll.Hash(cluster.Roots[0])
-	if err := w.write(enroll.Removed.Put(node.Identity, node)); err != nil {
-		return reply, err
-	}
-	w.log.Info("removed a node and revoked its credentials", zap.String("node", node.Name))
-	return reply, w.purge(cluster, node)
-}
-
-// removedEarlier lets an operator repeat a removal.
-func (w *worker) removedEarlier(name string) (reply credentialrpc.RemoveResponse, err error) {
-	removed, err := enroll.Removed.All(w.View())
-	if i := slices.IndexFunc(removed, func(n *enroll.Node) bool { return strings.EqualFold(n.Name, name) }); i >= 0 {
-		return credentialrpc.RemoveResponse{Server: removed[i].Server}, nil
-	}
-	return reply, cmp.Or(err, errUnknownNode(name))
-}
-
-func errUnknownNode(name string) error {
-	return cmp.Or(enroll.CheckName(name), credentialrpc.Rejectf("no node named %s has enrolled; `consul credentials list` shows the names. "+
-		"To remove a failed member that has not, run `consul force-leave -prune %[1]s`", name))
-}
-
-// purge deletes whatever remains of a removed node, which can reappear in gossip until the key is rotated.
-func (w *worker) purge(cluster *enroll.Cluster, removed *enroll.Node) error {
-	if err := w.deleteACLTokens(removed); err != nil {
-		return err
-	}
-	holder, err := enroll.Nodes.Get(w.View(), removed.Name)
-	switch {
-	case err != nil:
-		return err
-	case holder != nil && holder.Identity == removed.Identity:
-		cluster.Unskip(removed.Name)
-		cluster.Queue(credentialrpc.Keys{CA: removed.Server, GossipKey: true})
-		if err := w.write(enroll.Clusters.Put("", cluster), enroll.Nodes.Delete(removed.Name)); err != nil {
-			return err
-		}
-	case time.Since(removed.Removed) > keepRemoved && cluster.Rotation.Step == "" && removed.LastCA != enroll.Hash(cluster.Roots[0]):
-		return w.write(enroll.Removed.Delete(removed.Identity))
-	case holder != nil: // a new machine has the name
-		return nil
-	}
-	if m, ok := w.LAN.Load().Member(removed.Name); ok && m.Tags["id"] == removed.NodeID {
-		if m.Status == messages.MemberAlive {
-			return nil // it would refute a force-leave, and be registered again
-		}
-		w.Gossip.Tell(&messages.ForceLeave{Node: m.Name, Prune: true})
-	}
-	if _, n := w.View().Node(nil, removed.Name); n != nil && n.ID == removed.NodeID {
-		return w.propose(wire.DeregisterRequestType, &wire.DeregisterRequest{Node: n.Node})
-	}
-	return nil
 }

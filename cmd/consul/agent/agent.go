@@ -56,7 +56,7 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	if sup.HTTP.Metrics, err = newMetrics(rt, log.Named("agent")); err != nil {
 		return err
 	}
-	r := &reloader{nodeID: files.nodeID, args: in.args, started: rt, latest: rt, warnings: in.warnings, log: log, given: in.given}
+	r := &reloader{nodeID: files.nodeID, args: in.args, started: rt, latest: rt, warnings: in.warnings, log: log, given: in.given, seeds: in.seeds}
 	sup.Reload = r.reload
 	if rt.AutoReloadConfig {
 		sup.WatchFiles = flags.Files
@@ -89,7 +89,7 @@ func (in *loaded) announce(ui cli.UI, encrypted bool) {
 	ui.Output("==> Starting Consul agent RPC...")
 	ui.Output("==> Consul agent running!")
 	ui.Output(banner(in.rt, encrypted))
-	if in.secure != nil && in.secure.ManagementToken != "" {
+	if in.secure != nil && in.secure.ManagementToken != "" && in.secure.Credentials.Founding == nil {
 		ui.Output(nextSteps(in.rt))
 	}
 	ui.Output("==> Log data will now stream in as it occurs:\n")
@@ -112,6 +112,7 @@ type loaded struct {
 	warnings []config.Warning
 	given    *given             // from the servers (auto_config); nil: nothing
 	secure   *supervisor.Secure // nil: the agent is not secure
+	seeds    *seeds             // nil unless the agent is secure
 	files    *files
 }
 

@@ -58,6 +58,15 @@ func (f *files) open(rt *config.Runtime) (err error) {
 	return nil
 }
 
+// replaceNodeID gives the node a new random ID, unless one is configured.
+func (f *files) replaceNodeID(configured string) error {
+	id, err := datadir.TemporaryNodeID(configured)
+	if err == nil {
+		f.nodeID, err = f.dir.NodeID(id)
+	}
+	return err
+}
+
 // uiSecret returns the secret of the web interface. Agents with the same gossip key share it, so that users stay logged in
 // behind an address of several agents. Others keep one of their own in the data directory.
 func (f *files) uiSecret(rt *config.Runtime, log *zap.Logger) []byte {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -163,15 +164,11 @@ func (g *given) introToken() (string, error) {
 // servers returns the addresses to ask.
 func (g *given) servers(ctx context.Context) (all []string, err error) {
 	agents := discover.Agents(g.rt.AutoConfig.ServerAddresses)
-	found := agents.Addresses
-	for _, source := range agents.Sources {
-		more, failed := source.Find(ctx)
-		if failed != nil {
-			err = fmt.Errorf("auto_config.server_addresses: %s: %w", source.Name, failed)
-		}
-		found = append(found, more...)
+	found, err := findAll(ctx, agents.Sources)
+	if err != nil {
+		err = fmt.Errorf("auto_config.server_addresses: %w", err)
 	}
-	for _, address := range found {
+	for _, address := range slices.Concat(agents.Addresses, found) {
 		if _, _, failed := net.SplitHostPort(address); failed != nil {
 			address = net.JoinHostPort(strings.Trim(address, "[]"), strconv.Itoa(g.rt.Ports.Server))
 		}

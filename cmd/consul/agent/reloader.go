@@ -17,6 +17,7 @@ type reloader struct {
 	warnings []config.Warning // of the latest configuration
 	log      *agentLog
 	given    *given // from the servers (auto_config); may be nil
+	seeds    *seeds // may be nil
 }
 
 // reload returns the new settings for the actors, and a report about the changed keys. The
@@ -52,6 +53,9 @@ func (r *reloader) reload() (*messages.Reconfigure, messages.ReloadReport, error
 		if w.LeftOut {
 			report.LeftOut = append(report.LeftOut, w.String())
 		}
+	}
+	if r.seeds != nil {
+		r.seeds.use(rt)
 	}
 	r.latest, r.warnings = rt, warnings
 	return &settings, report, nil

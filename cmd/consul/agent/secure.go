@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/supervisor"
 )
 
@@ -52,16 +53,24 @@ func credentialsPath(rt *config.Runtime) string {
 // enroll completes a secure agent's credentials and configuration. c holds the stored credentials, if there are any. The agent may be
 // killed after any step, and the next start continues.
 func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
-	in.secure = &supervisor.Secure{Agent: enrollAgent(in.rt, in.files.nodeID)}
+	if isEphemeralCopy(in.rt, c) {
+		w.ui.Output("==> The data directory belongs to the ephemeral node " + c.Node + ", so this agent joins as a new node.")
+		if err := in.files.replaceNodeID(in.rt.NodeID); err != nil {
+			return err
+		}
+		c = nil
+	}
 	if c == nil {
 		c = enroll.New(in.rt.NodeName, in.rt.Server)
 	}
+	in.seeds = newSeeds(in.rt)
+	in.secure = &supervisor.Secure{Agent: enrollAgent(in.rt, in.files.nodeID, in.seeds)}
 	if !c.Joined() {
 		c.Node, c.Server = in.rt.NodeName, in.rt.Server
 		if in.rt.JoinTokenFile != "" {
 			c, err = in.join(c, w)
 		} else {
-			err = found(in.rt, c)
+			err = in.found(c, w)
 		}
 	}
 	if err != nil {
@@ -69,7 +78,8 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 	}
 	in.args.Enrollment = &config.Enrollment{
 		Source: credentialsPath(in.rt), Node: c.Node, Datacenter: c.Datacenter, Domain: c.Domain, Server: c.Server,
-		Founding: !c.Joined(), HasAgentToken: c.AgentToken != "", HasDNSToken: c.DNSToken != "", OtherServers: hasOtherServers(c),
+		Founding: !c.Joined() && c.Founding == nil, MayExpect: c.Founding != nil,
+		HasAgentToken: c.AgentToken != "", HasDNSToken: c.DNSToken != "", OtherServers: hasOtherServers(c),
 	}
 	if err := in.configure(); err != nil {
 		return err
@@ -85,28 +95,32 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 	return err
 }
 
+// isEphemeralCopy reports whether an ephemeral node's data directory is started under a different name, as on a cloned machine.
+func isEphemeralCopy(rt *config.Runtime, c *enroll.Credentials) bool {
+	return c != nil && c.Ephemeral && rt.JoinTokenFile != "" && !identity.Equal(c.Node, rt.NodeName)
+}
+
 func hasOtherServers(c *enroll.Credentials) bool {
 	return slices.ContainsFunc(c.Servers, func(s credentialrpc.ServerAddress) bool { return s.Node != c.Node })
 }
 
-func enrollAgent(rt *config.Runtime, nodeID string) enroll.Agent {
+func enrollAgent(rt *config.Runtime, nodeID string, seeds *seeds) enroll.Agent {
 	source, _ := netip.ParseAddr(rt.BindAddr)                          // validated with the configuration
 	tokenFile, _ := config.CredentialPath(rt.JoinTokenFile, os.Getenv) // only a join needs it, and reports the error
 	return enroll.Agent{
 		NodeID: nodeID, Address: rt.AdvertiseAddr, Names: certificateNames(rt), CertTTL: rt.AgentCA.CertTTL,
 		TokenFile: tokenFile, ACLToken: rt.ACL.AgentToken, Dial: supervisor.DialToEnroll(source),
+		Seeds: seeds.hosts, ServerPort: rt.Ports.Server,
 	}
 }
 
-// join enrolls the agent with its join token, and saves the result.
+// join enrolls the agent with its join token, and saves the result. If the token holds a new cluster's secrets and no cluster is found, a
+// server with bootstrap or bootstrap_expect takes those instead.
 func (in *loaded) join(c *enroll.Credentials, w waiter) (joined *enroll.Credentials, err error) {
 	rt := in.rt
-	switch {
-	case rt.Server && hasRaftState(rt.DataDir):
+	if rt.Server && hasRaftState(rt.DataDir) {
 		return nil, fmt.Errorf("a server with Raft state cannot use a join token; to join as a new server, empty the data directory %s. "+
 			"To keep its cluster, remove the join token, and %s", rt.DataDir, adoptRemedy)
-	case rt.Bootstrap || rt.BootstrapExpect > 0:
-		return nil, errors.New("a server with a join token joins an existing cluster; remove -bootstrap and -bootstrap-expect")
 	}
 	if err := c.Save(rt.DataDir); err != nil {
 		return nil, err
@@ -119,15 +133,20 @@ func (in *loaded) join(c *enroll.Credentials, w waiter) (joined *enroll.Credenti
 		} else if absent := errors.Is(err, enroll.ErrNoToken); !absent || token == nil { // a pipe can be read only once
 			return !absent, err
 		}
-		if joined, err = in.secure.Agent.Join(ctx, c, token, joinTimeout); enroll.IsFinal(err) {
+		joined, err = in.secure.Agent.Join(ctx, c, token, joinTimeout)
+		switch {
+		case enroll.IsFinal(err):
 			return true, fmt.Errorf("cannot join the cluster: %w", err)
+		case enroll.IsVacant(err) && token.Initial != nil && (rt.Bootstrap || rt.BootstrapExpect > 0):
+			w.ui.Output("==> No running cluster was found, so this server helps to create one.")
+			return true, c.FoundWith(token, time.Now())
 		}
 		return false, err
 	})
-	if err == nil {
-		err = joined.Save(rt.DataDir)
+	if err != nil || joined == nil {
+		return c, err
 	}
-	if err != nil {
+	if err := joined.Save(rt.DataDir); err != nil {
 		return nil, err
 	}
 	return loadCredentials(rt) // an operator may have removed the node since an interrupted join

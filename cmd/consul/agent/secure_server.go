@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/cmd/consul/config"
+	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/lib/textfile"
@@ -25,10 +27,14 @@ import (
 // managementTokenFile is in the first server's data directory.
 const managementTokenFile = "secure/management.token"
 
+// probeTimeout limits how long a first server waits for each address in retry_join.
+const probeTimeout = 3 * time.Second
+
 const adoptRemedy = "set secure = true, agent_ca.cert_file and agent_ca.key_file, and keep the gossip key; see docs/guides/hardening.md"
 
 // found gives a server without a join token the keys of a new cluster, or of the cluster that it already belongs to.
-func found(rt *config.Runtime, c *enroll.Credentials) (err error) {
+func (in *loaded) found(c *enroll.Credentials, w waiter) (err error) {
+	rt := in.rt
 	c.Datacenter, c.Domain, c.Adopted = rt.Datacenter, rt.Domain, hasRaftState(rt.DataDir)
 	var keys []string
 	if rt.EncryptKey != "" {
@@ -47,8 +53,8 @@ func found(rt *config.Runtime, c *enroll.Credentials) (err error) {
 				"To adopt a cluster that already has TLS, gossip encryption and ACLs, %s", rt.DataDir, adoptRemedy)
 		}
 	case !rt.Bootstrap:
-		return errors.New("a new secure server needs -bootstrap or a join token, and cannot use -bootstrap-expect; start the first server with " +
-			"-bootstrap, and pass the output of `consul join-token create -server` to the others with -join-token-file")
+		return errors.New("a new secure server needs -bootstrap or a join token; for -bootstrap-expect, run `consul credentials init DIR` once, " +
+			"and pass DIR/server.token to every server with -join-token-file")
 	}
 	ca, err := readAgentCA(rt.AgentCA)
 	if err == nil {
@@ -57,7 +63,23 @@ func found(rt *config.Runtime, c *enroll.Credentials) (err error) {
 	if err != nil {
 		return fmt.Errorf("cannot use agent_ca: %w; set cert_file and key_file to a CA's PEM files, as `consul tls ca create` writes them", err)
 	}
-	return nil
+	if c.Adopted {
+		return nil
+	}
+	return in.checkVacant(c, w)
+}
+
+// checkVacant returns an error if retry_join leads to a secure cluster, as it does when the first server has lost its disk.
+func (in *loaded) checkVacant(c *enroll.Credentials, w waiter) error {
+	return w.retry("", 0, func(ctx context.Context) (bool, error) {
+		probe := in.secure.Agent.Direct(c, nil, probeTimeout)
+		if enroll.IsVacant(probe(ctx, &credentialrpc.SyncRequest{Server: true}, new(credentialrpc.SyncResponse))) {
+			return true, nil
+		}
+		return true, errors.New("retry_join names a server of a running secure cluster, so this server does not create a second cluster. " +
+			"To join, run `consul join-token create -server` there, and pass the output with -join-token-file. " +
+			"To create a separate cluster, remove those servers from retry_join")
+	})
 }
 
 // hasRaftState reports whether a server has run in the data directory. An empty raft directory may be a mount point.
@@ -116,7 +138,9 @@ func (in *loaded) prepareServer(c *enroll.Credentials) (_ *enroll.Credentials, e
 		return nil, errors.New("this server has lost its Raft state and knows no other server. If there are others, start it with -retry-join " +
 			"and without -bootstrap. Otherwise start a new cluster in an empty data directory, and restore a backup")
 	}
-	if founding {
+	if c.Founding != nil {
+		in.secure.ManagementToken = secret.Text(c.Founding.Initial.ManagementToken)
+	} else if founding {
 		if in.secure.ManagementToken, err = managementToken(filepath.Join(rt.DataDir, managementTokenFile)); err != nil {
 			return nil, err
 		}

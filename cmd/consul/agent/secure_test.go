@@ -92,7 +92,7 @@ func TestSecureStartErrors(t *testing.T) {
 	}{
 		{"-secure", "needs a join token", nil},
 		{"-secure -server -bootstrap-expect=3", "needs -bootstrap or a join token", nil},
-		{firstServer + " -join-token-file=t", "remove -bootstrap", nil},
+		{firstServer + " -join-token-file=t", "interrupted", []string{"t", westToken}}, // only a new cluster's token lets it bootstrap
 		{firstServer + withCA, "cannot use agent_ca", nil},
 		{firstServer, "not a UUID", []string{managementTokenFile, "hush"}},
 		{firstServer + " -encrypt=" + keyA, "hardening.md", raft},
@@ -159,6 +159,51 @@ func TestFoundingCanBeRepeated(t *testing.T) {
 		}
 	}
 	mustPrepare(t, "-server -secure -retry-join=127.0.0.2")
+}
+
+func TestInitialSecrets(t *testing.T) {
+	server, _, err := enroll.Init("west", "example.", 0, time.Now())
+	must(t, err)
+	inDataDir(t, "t", server.Encode())
+	if _, err := prepare(t, "-server -join-token-file=t"); !strings.Contains(fmt.Sprint(err), "interrupted") {
+		t.Errorf("without bootstrap_expect, the server must wait for a cluster: %v", err)
+	}
+	const line = "-server -join-token-file=t -bootstrap-expect=3"
+	var c *enroll.Credentials
+	for range 2 {
+		in := mustPrepare(t, line)
+		c = in.secure.Credentials
+		if in.rt.BootstrapExpect != 3 || in.rt.Datacenter != "west" || c.CAKey != server.Initial.CAKey ||
+			in.secure.ManagementToken.Reveal() != server.Initial.ManagementToken {
+			t.Errorf("the server expects %d servers in %s, or has different secrets", in.rt.BootstrapExpect, in.rt.Datacenter)
+		}
+		must(t, os.RemoveAll("t"))
+	}
+	c.Version, c.Founding = "confirmed", nil
+	must(t, c.Save("."))
+	if in := mustPrepare(t, line); in.rt.BootstrapExpect != 0 || in.secure.ManagementToken != "" {
+		t.Error("an enrolled server could create a second cluster")
+	}
+}
+
+func TestEphemeralCopy(t *testing.T) {
+	for _, tt := range []struct {
+		ephemeral bool
+		flags     string
+		isNew     bool
+	}{{true, "-node=b", true}, {true, "-node=a", false}, {false, "", false}} {
+		inDataDir(t, "t", westToken)
+		first := mustPrepare(t, firstServer+" -node=a")
+		c := first.secure.Credentials
+		c.Server, c.Ephemeral = false, tt.ephemeral
+		must(t, c.Save("."))
+		in, _ := prepare(t, "-join-token-file=t "+tt.flags)
+		saved, err := enroll.Load(".")
+		must(t, err)
+		if (saved.Secret != c.Secret) != tt.isNew || (in.files.nodeID != first.files.nodeID) != tt.isNew {
+			t.Errorf("%+v: node %s with ID %s", tt, saved.Node, in.files.nodeID)
+		}
+	}
 }
 
 func TestAdoption(t *testing.T) {

@@ -30,6 +30,7 @@ type Enrollment struct {
 	Server                   bool
 
 	Founding      bool // this start creates the credentials, from agent_ca and encrypt
+	MayExpect     bool // the server has a new cluster's initial secrets, so bootstrap_expect applies
 	HasAgentToken bool // from the leader
 	HasDNSToken   bool // likewise
 	OtherServers  bool // the cluster has a server other than this agent
@@ -194,7 +195,7 @@ func (r *resolver) matchEnrollment() {
 			r.bad(c.key, "is %q, but %s is for %q; remove the setting", c.have, e.Source, c.want)
 		}
 	}
-	const changeRole = ". To change the role, run `consul credentials remove %s`, and join again with an empty data directory"
+	const changeRole = ". To change the role, run `consul credentials remove -keep-join-token %s`, and join again with an empty data directory"
 	if e.Server && !r.Server {
 		r.bad("server", "is false, but %s is for a server; add -server"+changeRole, e.Source, e.Node)
 	} else if r.Server && !e.Server {
@@ -227,7 +228,7 @@ func (r *resolver) secureElection() {
 	if r.BootstrapExpect == 1 {
 		r.Bootstrap, r.BootstrapExpect = true, 0
 	}
-	if e := r.enrollment; e != nil {
+	if e := r.enrollment; e != nil && !e.MayExpect {
 		r.Bootstrap, r.BootstrapExpect = r.Bootstrap && !e.OtherServers, 0
 	}
 }

@@ -3,6 +3,7 @@ package credentials
 
 import (
 	"errors"
+	"flag"
 	"net/http"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 // Commands lists the commands of this package.
 var Commands = cli.Table{
 	"credentials":                   newCredentialsCommand,
+	"credentials init":              newInitCommand,
 	"credentials list":              newListCommand,
 	"credentials remove":            newRemoveCommand,
 	"credentials rotate-ca":         newRotateCACommand,
@@ -50,11 +52,41 @@ func (c *command) requestFailed(doing string, err error) int {
 	return c.RequestFailed(doing, err)
 }
 
-func role(server bool) string {
-	if server {
+func role(server, ephemeral bool) string {
+	switch {
+	case server:
 		return "server"
+	case ephemeral:
+		return "ephemeral client"
+	default:
+		return "client"
 	}
-	return "client"
+}
+
+// ephemeralFlags select whether a join token's nodes are ephemeral.
+type ephemeralFlags struct {
+	set       *flag.FlagSet
+	enabled   bool
+	failedTTL time.Duration
+}
+
+func (f *ephemeralFlags) define(set *flag.FlagSet) {
+	f.set = set
+	set.BoolVar(&f.enabled, "ephemeral", false, "a client agent loses its name and credentials when it leaves or has failed, as in an autoscaling group")
+	set.DurationVar(&f.failedTTL, "failed-ttl", time.Minute, "with -ephemeral, a failed node keeps its name for this `duration`")
+}
+
+// value returns credentialrpc.JoinToken.FailedTTL.
+func (f *ephemeralFlags) value() (time.Duration, error) {
+	switch {
+	case !f.enabled && cli.IsGiven(f.set, "failed-ttl"):
+		return 0, errors.New("takes -failed-ttl only with -ephemeral")
+	case !f.enabled:
+		return 0, nil
+	case f.failedTTL <= 0:
+		return 0, errors.New("takes a positive -failed-ttl, such as 30s")
+	}
+	return f.failedTTL, nil
 }
 
 func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

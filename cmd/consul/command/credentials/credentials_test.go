@@ -39,6 +39,10 @@ func TestCommands(t *testing.T) {
 	// A command without output must fail. request is part of the last request; empty: there is none.
 	for _, tt := range []struct{ line, stdout, stderr, request string }{
 		{"join-token create -server -uses=2", "the-token\n", "consul agent -server -join-token-file", `"TTL":"1h0m0s","MaxUses":2`},
+		{"join-token create -ephemeral", "the-token\n", "It expires", `"TTL":"","MaxUses":0,"FailedTTL":"1m0s"`},
+		{"join-token create -ephemeral -ttl=2h -failed-ttl=5s", "the-token\n", "It expires", `"TTL":"2h0m0s","MaxUses":0,"FailedTTL":"5s"`},
+		{"join-token create -failed-ttl=5s", "", "only with -ephemeral", ""},
+		{"join-token create -ephemeral -failed-ttl=0", "", "positive -failed-ttl", ""},
 		{"join-token create -ttl=0", "", "positive -ttl", ""},
 		{"join-token list", `ID  Type    Status   Uses  Expires               Description
 a   client  valid    3     2999-01-01T00:00:00Z  x\ny
@@ -62,7 +66,7 @@ c2    -       failed  not enrolled  -                     -
 		{"credentials rotate-ca -detach -skip=a -skip=b", "The leader is rotating the CA; `consul credentials list` shows the progress.\n", "",
 			`{"CA":true,"GossipKey":false,"Skip":["a","b"]}`},
 		{"credentials remove s2", `Removed server s2, and revoked its certificate and ACL tokens.
-Revoked join token b, which it used to join.
+Revoked join token b, which it used to join. Machines that share it need a new one to join.
 The machine's disk still holds the cluster's secrets, including all ACL tokens: erase it, or replace them.
 Rotated the CA and gossip key.
 ` + rotated, "", "GET"},
@@ -134,7 +138,7 @@ func TestProgress(t *testing.T) {
 		stderr []string // each appears once
 	}{
 		"awaited nodes": {[]phase{running, done}, progress + rotated,
-			[]string{"c1 (failed)", "c2 (not enrolled)", "rotate-ca -skip=", "remove NODE"}},
+			[]string{"c1 (failed)", "c2 (not enrolled)", "rotate-ca -skip=", "remove -keep-join-token NODE"}},
 		"queued": {[]phase{queued, running, other},
 			"Rotating the gossip key, step 3 of 3 (retire): 1 of 3 nodes; next: a new CA\n" + progress + rotated, nil},
 		"election at the start": {[]phase{{code: 500}, done}, rotated, []string{"retrying"}},

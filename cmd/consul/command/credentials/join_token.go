@@ -19,7 +19,7 @@ func newJoinTokenCommand(ui cli.UI) cli.Command {
 		About: `
 A join token lets a new agent join a cluster that was started with -secure. It
 contains the servers' addresses, a pin of their CA, and a secret. The agent
-needs it only for its first start.`,
+needs it only for its first start, unless it is ephemeral.`,
 		Example: `
 $ consul join-token create > join.token`,
 	})
@@ -27,8 +27,9 @@ $ consul join-token create > join.token`,
 
 type tokenCreateCommand struct {
 	command
-	body credentialrpc.CreateTokenBody
-	ttl  time.Duration
+	body      credentialrpc.CreateTokenBody
+	ttl       time.Duration
+	ephemeral ephemeralFlags
 }
 
 func newTokenCreateCommand(ui cli.UI) cli.Command {
@@ -40,7 +41,10 @@ Prints a new join token on standard output, and its ID and expiry on standard
 error. The token cannot be shown again. It requires acl:write.
 
 Servers hold all of the cluster's secrets, so protect a token for servers like
-a management token.`,
+a management token.
+
+An ephemeral node needs its token again whenever it returns, so with -ephemeral
+the default -ttl is one year.`,
 		Example: `
 $ consul join-token create -server -uses=2 > join.token`,
 	})}
@@ -48,6 +52,7 @@ $ consul join-token create -server -uses=2 > join.token`,
 	c.Flags.DurationVar(&c.ttl, "ttl", time.Hour, "the token expires after this `duration`, such as 30m or 168h")
 	c.Flags.IntVar(&c.body.MaxUses, "uses", 0, "maximum `number` of agents that may join with it; 0 means no limit")
 	c.Flags.StringVar(&c.body.Description, "description", "", "`text` to show in the list of tokens")
+	c.ephemeral.define(c.Flags)
 	return c
 }
 
@@ -60,7 +65,16 @@ func (c *tokenCreateCommand) Run(args []string) int {
 	if c.ttl <= 0 {
 		return c.UsageError(errors.New("takes a positive -ttl, such as 24h: every join token expires"))
 	}
-	c.body.TTL = c.ttl.String()
+	failedTTL, err := c.ephemeral.value()
+	if err != nil {
+		return c.UsageError(err)
+	}
+	if failedTTL > 0 {
+		c.body.FailedTTL = failedTTL.String()
+	}
+	if failedTTL == 0 || cli.IsGiven(c.Flags, "ttl") {
+		c.body.TTL = c.ttl.String()
+	}
 	var token credentialrpc.JoinToken
 	if _, err := agent.Raw().Write(tokensPath, c.body, &token, nil); err != nil {
 		return c.requestFailed("creating the join token", err)
@@ -70,7 +84,8 @@ func (c *tokenCreateCommand) Run(args []string) int {
 		start += " -server"
 	}
 	c.UI.Output(cli.Printable(token.Token))
-	c.UI.Warn(fmt.Sprintf("Created join token %s for %ss. It expires at %s.", cli.Printable(token.ID), role(token.Server), timestamp(token.Expires)))
+	c.UI.Warn(fmt.Sprintf("Created join token %s for %ss. It expires at %s.",
+		cli.Printable(token.ID), role(token.Server, token.FailedTTL > 0), timestamp(token.Expires)))
 	c.UI.Warn("Copy it to a file on the new machine, and run there:\n  " + start + " -join-token-file FILE -data-dir DIR")
 	return 0
 }
@@ -127,7 +142,7 @@ func formatTokens(tokens []credentialrpc.JoinToken, now time.Time) string {
 		if t.MaxUses > 0 {
 			uses += "/" + strconv.Itoa(t.MaxUses)
 		}
-		rows = append(rows, []string{cli.Printable(t.ID), role(t.Server), status, uses, timestamp(t.Expires), cli.Printable(t.Description)})
+		rows = append(rows, []string{cli.Printable(t.ID), role(t.Server, t.FailedTTL > 0), status, uses, timestamp(t.Expires), cli.Printable(t.Description)})
 	}
 	return cli.Align(rows)
 }

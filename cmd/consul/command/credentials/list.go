@@ -11,7 +11,7 @@ import (
 func newCredentialsCommand(ui cli.UI) cli.Command {
 	return cli.NewGroup(ui, cli.Usage{
 		Name:    "credentials",
-		Summary: "Rotate and revoke a secure cluster's credentials",
+		Summary: "Create, rotate and revoke a secure cluster's credentials",
 		About: `
 In a cluster that was started with -secure, the servers provide each agent with
 its certificate, its ACL token and the gossip key. Agents renew their
@@ -74,7 +74,7 @@ func formatStatus(s *credentialrpc.Status) string {
 	}
 	rows := [][]string{{"Node", "Type", "Status", "Keys", "Enrolled", "Join Token"}}
 	for _, n := range s.Nodes {
-		kind, keys, enrolled := role(n.Server), "behind", timestamp(n.Enrolled)
+		kind, keys, enrolled := role(n.Server, n.Ephemeral), "behind", timestamp(n.Enrolled)
 		switch {
 		case n.Enrolled.IsZero():
 			kind, keys, enrolled = "-", "not enrolled", "-"

@@ -74,7 +74,7 @@ func formatAwaited(s *credentialrpc.Status, keys credentialrpc.Keys) string {
 	}
 	lines := slices.Concat(
 		nodesLine("Waiting for %s (no confirmation yet). If this lasts, check the agent's log.", alive),
-		nodesLine("Waiting for %s (failed). Start the agent, or if it is gone for good: consul credentials remove NODE", down),
+		nodesLine("Waiting for %s (failed). Start the agent, or if it is gone for good: consul credentials remove -keep-join-token NODE", down),
 		nodesLine("Waiting for %s (not enrolled). Restart the agent with -join-token-file; skipping it cuts it off.", unenrolled),
 	)
 	if skippable {

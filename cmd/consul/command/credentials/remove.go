@@ -56,9 +56,9 @@ func (c *removeCommand) Run(args []string) int {
 	if err := c.write(ctx, agent, credentialsPath+"/node/"+node, nil, &removed); err != nil {
 		return c.requestFailed("removing the node", err)
 	}
-	c.UI.Output(fmt.Sprintf("Removed %s %s, and revoked its certificate and ACL tokens.", role(removed.Server), node))
+	c.UI.Output(fmt.Sprintf("Removed %s %s, and revoked its certificate and ACL tokens.", role(removed.Server, false), node))
 	if removed.RevokedJoinTokenID != "" {
-		c.UI.Output("Revoked join token " + cli.Printable(removed.RevokedJoinTokenID) + ", which it used to join.")
+		c.UI.Output("Revoked join token " + cli.Printable(removed.RevokedJoinTokenID) + ", which it used to join. Machines that share it need a new one to join.")
 	}
 	if removed.Server {
 		c.UI.Output("The machine's disk still holds the cluster's secrets, including all ACL tokens: erase it, or replace them.")

@@ -60,7 +60,7 @@ func TestRejectedJoins(t *testing.T) {
 	m.awaitWorking()
 
 	m = c.join("WEB", valid)
-	m.expectExit("node name WEB is taken", "-node", "`consul credentials remove WEB`")
+	m.expectExit("node name WEB is taken", "-node", "`consul credentials remove -keep-join-token WEB`")
 	m.Name, m.args[1] = "web2", "web2"
 	m.Relaunch()
 	m.awaitWorking()

@@ -76,7 +76,7 @@ func TestMissedRotations(t *testing.T) {
 	c := startCluster(t, 3, 1)
 	old, server, client, token := c.currentKeys(), c.servers[0], c.clients[0], c.joinToken()
 	_, err := client.consul("credentials", "rotate-ca", "-skip", server.Name)
-	expectText(t, "the error for skipping a Raft peer", fmt.Sprint(err), "cannot skip the server s1", "`consul credentials remove s1`")
+	expectText(t, "the error for skipping a Raft peer", fmt.Sprint(err), "cannot skip the server s1", "`consul credentials remove -keep-join-token s1`")
 	server.Kill()
 	client.Kill()
 	c.leader()
