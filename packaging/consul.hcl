@@ -3,16 +3,9 @@
 
 data_dir = "/opt/consul"
 
-# The first server of a secure cluster. It writes /opt/consul/secure/management.token.
-#server = true
-#bootstrap = true
-#secure = true
-
-# Every other agent of a secure cluster needs the output of `consul join-token create`, once.
-# For a server, create the token with -server, and also set server = true.
+# A secure cluster: server.token or client.token from `consul credentials init`,
+# or the output of `consul join-token create`. Such an agent needs no encrypt.
 #join_token_file = "/etc/consul.d/join.token"
-
-# A secure cluster needs none of the settings below, except bind_addr if it applies.
 
 # The servers to join: addresses or names.
 #retry_join = ["10.1.10.38"]

@@ -79,7 +79,7 @@ var table = []Key{
 
 	// Secure cluster.
 	{"secure", Bool, "false", Supported, "enable TLS, gossip encryption, ACLs and an audit log, with credentials that the cluster issues and renews"},
-	{"join_token_file", Text, "", Supported, "file with a join token, needed only to join; implies `secure`; can start with `$CREDENTIALS_DIRECTORY/`"},
+	{"join_token_file", Text, "", Supported, "file with a join token, needed only to join and by ephemeral nodes; implies `secure`; can start with `$CREDENTIALS_DIRECTORY/`"},
 	{"agent_ca.cert_file", Text, "", Supported | Once, "existing CA for a server that creates or adopts a secure cluster; by default, one is generated"},
 	{"agent_ca.key_file", Text, "", Supported | Once, "private key for `agent_ca.cert_file`"},
 	{"agent_ca.cert_ttl", Duration, "720h", Supported, "lifetime of this secure agent's certificates, from 5s to 720h"},
