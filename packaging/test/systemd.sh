@@ -113,4 +113,9 @@ rm "$root/etc/consul-join-token"
 booted systemctl restart consul >"$work/log" 2>&1 || fail "it does not start without its join token"
 eventually admin kv put secure/key value
 step "joined a secure cluster with a credential, and restarted without it"
+
+mapfile -t sandbox < <(sed -nE 's/^(User|InaccessiblePaths|TemporaryFileSystem|BindReadOnlyPaths)=/--property=&/p' "$root/usr/lib/systemd/system/consul-proxy.service")
+[ "$(booted systemd-run --quiet --pipe "${sandbox[@]}" find /opt/consul -type f)" = /opt/consul/secure/ca.pem ] ||
+    fail "the proxy does not see ca.pem, or sees other files of the agent"
+step "the proxy sees only ca.pem"
 poweroff_container

@@ -13,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-// TestAdoption takes the hardening guide's four steps for a cluster that was secured by hand. No request may fail.
+// TestAdoption takes the hardening guide's steps for a cluster that was secured by hand. No request may fail.
 func TestAdoption(t *testing.T) {
 	nightly(t)
 	t.Parallel()
