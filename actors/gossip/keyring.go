@@ -45,7 +45,7 @@ func loadKeyring(cfg Config) (keyring, error) {
 		return keyring{keys: keys}, err
 	}
 	file := cfg.file("keyring")
-	data, err := textfile.Read(file)
+	data, err := textfile.ReadCredential(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return newKeyring(cfg, file, first)

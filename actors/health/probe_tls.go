@@ -5,16 +5,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// maxTLSFile limits the size of a check's CA, certificate or key file.
-const maxTLSFile = 1 << 20
 
 // tlsConfig returns the TLS configuration for one run of a check. It is rebuilt for each run, so rotated certificates take effect
 // without a reload. Unless a name is configured, the server's certificate must be for the host that the check connects to.
@@ -69,14 +65,13 @@ func readTLSFile(tlsDir, path string) ([]byte, error) {
 	}
 	if info, err := stat(name); err != nil {
 		return nil, err
-	} else if !info.Mode().IsRegular() || info.Size() > maxTLSFile {
-		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", path, maxTLSFile)
+	} else if !info.Mode().IsRegular() || info.Size() > textfile.MaxCredential {
+		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", path, textfile.MaxCredential)
 	}
 	f, err := open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxTLSFile))
-	return textfile.PEM(data), err
+	return textfile.CredentialFrom(f)
 }

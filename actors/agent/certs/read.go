@@ -2,7 +2,6 @@ package certs
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -10,13 +9,8 @@ import (
 	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
-const (
-	// maxFile is the largest accepted file, in bytes: 1 MiB holds a few hundred
-	// certificates.
-	maxFile = 1 << 20
-	// maxFiles is the largest accepted number of files in a directory.
-	maxFiles = 1000
-)
+// maxFiles is the largest accepted number of files in a directory.
+const maxFiles = 1000
 
 // A file is the path and the content of a file.
 type file struct {
@@ -53,19 +47,11 @@ func read(s messages.TLSSection) (*sectionFiles, error) {
 }
 
 func readFile(key, path string) (file, error) {
-	f, err := os.Open(path)
+	text, err := textfile.ReadCredential(path)
 	if err != nil {
 		return file{}, fmt.Errorf("%s cannot be read: %w", key, err)
 	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err != nil {
-		return file{}, fmt.Errorf("%s cannot be read: %w", key, err)
-	}
-	if len(text) > maxFile {
-		return file{}, fmt.Errorf("%s %s is larger than %d bytes: it cannot be a certificate", key, path, maxFile)
-	}
-	return file{path, textfile.PEM(text)}, nil
+	return file{path, text}, nil
 }
 
 // readDir reads the files in the directory ca_path, but not those in its

@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/agentca/catest"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 const serverName = "server.dc1.consul"
@@ -49,7 +50,7 @@ func TestRefuses(t *testing.T) {
 	}
 	text := string(pem)
 	run, cut := write(t, strings.TrimSpace(text)+text+text), write(t, text+text[:len(text)/2])
-	large := write(t, strings.Repeat("x", maxFile+1))
+	large := write(t, strings.Repeat("x", textfile.MaxCredential+1))
 	tests := map[string]struct {
 		section messages.TLSSection
 		want    []string // of the error

@@ -1,12 +1,15 @@
 package dataplane
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
 	"sync"
 	"time"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // fileCache caches a value parsed from files until they change.
@@ -53,8 +56,10 @@ type keyPair struct {
 
 func (p *keyPair) get() (*tls.Certificate, error) {
 	return p.read.get(func() (*tls.Certificate, error) {
-		pair, err := tls.LoadX509KeyPair(p.cert, p.key)
-		return &pair, err
+		cert, certErr := textfile.ReadCredential(p.cert)
+		key, keyErr := textfile.ReadCredential(p.key)
+		pair, err := tls.X509KeyPair(cert, key)
+		return &pair, cmp.Or(certErr, keyErr, err)
 	}, p.cert, p.key)
 }
 
@@ -66,7 +71,7 @@ type caBundle struct {
 
 func (a *caBundle) get() (*x509.CertPool, error) {
 	return a.read.get(func() (*x509.CertPool, error) {
-		text, err := os.ReadFile(a.file)
+		text, err := textfile.ReadCredential(a.file)
 		if err != nil {
 			return nil, err
 		}

@@ -3,11 +3,11 @@ package dataplane
 import (
 	"encoding/base64"
 	"fmt"
-	"os"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // jwksProblems checks the local JWKS of each required provider as it is now.
@@ -27,7 +27,7 @@ func checkJWKS(local *api.LocalJWKS) error {
 	text, err := base64.StdEncoding.DecodeString(local.JWKS)
 	if local.Filename != "" {
 		source = "the JWKS file " + local.Filename
-		text, err = os.ReadFile(local.Filename)
+		text, err = textfile.ReadCredential(local.Filename)
 	}
 	if err == nil {
 		_, err = traffic.KeysIn(text)

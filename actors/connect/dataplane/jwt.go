@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // presentedJWTs holds the JWTs that a request has at one provider's locations. All of them must be valid.
@@ -129,7 +130,7 @@ func (p *sidecar) checkSignatures(t *presentedJWTs) error {
 	case set.Remote != nil:
 		return p.checkWithRemoteKeys(t, set.Remote)
 	case set.Local.Filename != "":
-		text, err := os.ReadFile(set.Local.Filename)
+		text, err := textfile.ReadCredential(set.Local.Filename)
 		if err != nil {
 			return err
 		}
@@ -179,7 +180,7 @@ func jwksCA(c *api.JWKSCluster) (string, error) {
 	}
 	switch ca := c.TLSCertificates.TrustedCA; {
 	case ca.Filename != "":
-		text, err := os.ReadFile(ca.Filename)
+		text, err := textfile.ReadCredential(ca.Filename)
 		return string(text), err
 	case ca.EnvironmentVariable != "":
 		return os.Getenv(ca.EnvironmentVariable), nil

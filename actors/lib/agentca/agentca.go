@@ -107,48 +107,21 @@ type Authority struct {
 // Read reads an authority. It returns an error if the certificate is not that of an
 // authority or the key does not belong to it.
 func Read(p *Pair) (*Authority, error) {
-	block, _ := pem.Decode(p.Cert)
-	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, errors.New("the CA certificate is not a PEM certificate")
-	}
-	cert, err := x509.ParseCertificate(block.Bytes)
+	cert, err := Parse(string(p.Cert))
 	if err != nil {
 		return nil, fmt.Errorf("cannot parse the CA certificate: %w", err)
 	}
 	if !cert.IsCA {
 		return nil, fmt.Errorf("the certificate for %q is not a CA certificate", cert.Subject.CommonName)
 	}
-	key, err := readKey(p.Key)
+	key, err := ReadKey(p.Key)
 	if err != nil {
 		return nil, err
 	}
-	if public, ok := cert.PublicKey.(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(key.Public()) {
+	if !HasKey(cert, key) {
 		return nil, errors.New("the key does not match the CA certificate")
 	}
 	return &Authority{Cert: cert, key: key}, nil
-}
-
-// readKey reads a private key in any of the usual formats.
-func readKey(text []byte) (crypto.Signer, error) {
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return nil, errors.New("the CA key is not PEM-encoded")
-	}
-	if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
-		return key, nil
-	}
-	if key, err := x509.ParsePKCS1PrivateKey(block.Bytes); err == nil {
-		return key, nil
-	}
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("cannot parse the CA key: unexpected PEM block %q", block.Type)
-	}
-	signer, ok := key.(crypto.Signer)
-	if !ok {
-		return nil, fmt.Errorf("the CA key cannot sign: it is a %T", key)
-	}
-	return signer, nil
 }
 
 // Template describes the certificate to issue.

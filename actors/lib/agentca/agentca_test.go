@@ -104,11 +104,11 @@ func TestRead(t *testing.T) {
 		pair *Pair
 		want string
 	}{
-		"swapped":   {&Pair{pair.Key, pair.Cert}, "not a PEM certificate"},
+		"swapped":   {&Pair{pair.Key, pair.Cert}, "no PEM certificate"},
 		"other_key": {&Pair{pair.Cert, other.Key}, "the key does not match"},
 		"leaf":      {leaf, "is not a CA certificate"},
-		"no_key":    {&Pair{pair.Cert, []byte("key")}, "is not PEM-encoded"},
-		"bad_key":   {&Pair{pair.Cert, pair.Cert}, "cannot parse"},
+		"no_key":    {&Pair{pair.Cert, []byte("key")}, "no PEM private key"},
+		"bad_key":   {&Pair{pair.Cert, []byte("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n")}, "cannot be read"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -116,5 +116,14 @@ func TestRead(t *testing.T) {
 				t.Errorf("err = %v, want %s", err, tt.want)
 			}
 		})
+	}
+}
+
+func TestReadSkipsOtherBlocks(t *testing.T) {
+	const parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n" // from openssl ecparam -genkey
+	pair, _ := newAuthority(t, Options{})
+	both := slices.Concat([]byte(parameters), pair.Key, pair.Cert)
+	if _, err := Read(&Pair{Cert: both, Key: both}); err != nil {
+		t.Error(err)
 	}
 }

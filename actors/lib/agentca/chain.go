@@ -14,11 +14,12 @@ import (
 
 // Parse returns the first certificate in a PEM string.
 func Parse(text string) (*x509.Certificate, error) {
-	block, _ := pem.Decode([]byte(text))
-	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, errors.New("not a PEM certificate")
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			return x509.ParseCertificate(block.Bytes)
+		}
 	}
-	return x509.ParseCertificate(block.Bytes)
+	return nil, errors.New("no PEM certificate found")
 }
 
 // ParseAll returns the certificates in a PEM file, or an error if one is truncated or does not start on a new line. Package pem skips

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -230,7 +231,7 @@ func checkRoot(c *wire.CAConfiguration, secret *wire.CAConsulProviderState) erro
 
 // DescribeRoot returns the public part of a root.
 func DescribeRoot(c *wire.CAConfiguration, certPEM string) (*wire.CARoot, error) {
-	cert, err := readCertificate(certPEM)
+	cert, err := agentca.Parse(certPEM)
 	if err != nil {
 		return nil, fmt.Errorf("read the root certificate: %w", err)
 	}

@@ -34,6 +34,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -251,7 +252,7 @@ func readCA(ca *wire.CAConsulProviderState) (*x509.Certificate, crypto.Signer, e
 	if ca == nil {
 		return nil, nil, ErrNotReady
 	}
-	cert, err := readCertificate(cmp.Or(ca.IntermediateCert, ca.RootCert))
+	cert, err := agentca.Parse(cmp.Or(ca.IntermediateCert, ca.RootCert))
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot parse the CA certificate: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -251,7 +252,7 @@ func TestServersOfOtherDatacenters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cert, err := readCertificate(leaf.CertPEM); err != nil || len(cert.DNSNames) != 1 || cert.DNSNames[0] != "*.ingress.dc1.consul" {
+	if cert, err := agentca.Parse(leaf.CertPEM); err != nil || len(cert.DNSNames) != 1 || cert.DNSNames[0] != "*.ingress.dc1.consul" {
 		t.Errorf("a service gets %+v, %v", cert, err)
 	}
 }

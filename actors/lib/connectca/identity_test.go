@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -92,7 +93,7 @@ func signTemplate(template *x509.CertificateRequest, sign func(*Admitted) (*wire
 	if err != nil {
 		return nil, err
 	}
-	return readCertificate(issued.CertPEM)
+	return agentca.Parse(issued.CertPEM)
 }
 
 func TestGatewayKeepsValidNames(t *testing.T) {
@@ -110,7 +111,7 @@ func TestGatewayKeepsValidNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cert, err := readCertificate(issued.CertPEM); err != nil || !slices.Equal(cert.DNSNames, valid) {
+	if cert, err := agentca.Parse(issued.CertPEM); err != nil || !slices.Equal(cert.DNSNames, valid) {
 		t.Errorf("got %+v, %v; want the names %q", cert, err, valid)
 	}
 }

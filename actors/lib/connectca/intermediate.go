@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -102,11 +103,11 @@ func WithIntermediate(root *wire.CARoot, csrPEM, certPEM string, now time.Time) 
 	if err != nil {
 		return nil, err
 	}
-	parent, err := readCertificate(root.RootCert)
+	parent, err := agentca.Parse(root.RootCert)
 	if err != nil {
 		return nil, fmt.Errorf("the root certificate cannot be read: %w", err)
 	}
-	cert, err := readCertificate(certPEM)
+	cert, err := agentca.Parse(certPEM)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("the intermediate certificate cannot be read: %w", err)
@@ -170,7 +171,7 @@ func (s *State) RenewAt() (_ time.Time, ok bool) {
 
 // SignsWith reports whether a certificate is the one that signs leaf certificates.
 func (s *State) SignsWith(certPEM string) bool {
-	cert, err := readCertificate(certPEM)
+	cert, err := agentca.Parse(certPEM)
 	return err == nil && cert.Equal(s.Signer())
 }
 

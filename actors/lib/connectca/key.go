@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -79,43 +80,15 @@ func kindOf(public crypto.PublicKey) keyKind {
 	}
 }
 
-var (
-	errNoKey        = errors.New("no PEM private key found")
-	errEncryptedKey = errors.New("the private key is encrypted with a password: decrypt it with `openssl pkey -in FILE`")
-	errOtherKey     = errors.New("the private key must be an EC or RSA key")
-)
+var errOtherKey = errors.New("the private key must be an EC or RSA key")
 
-// readKey returns the first private key in PEM data, in SEC 1, PKCS #1 or PKCS #8 format. It skips any blocks before the key,
-// such as the EC parameters that openssl writes.
+// readKey is agentca.ReadKey for the key types that the mesh supports.
 func readKey(text string) (crypto.Signer, error) {
-	for rest := []byte(text); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return nil, errNoKey
-		}
-		if strings.HasPrefix(block.Type, "ENCRYPTED") || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
-			return nil, errEncryptedKey
-		}
-		var key any
-		var err error
-		switch block.Type {
-		case "EC PRIVATE KEY":
-			key, err = x509.ParseECPrivateKey(block.Bytes)
-		case "RSA PRIVATE KEY":
-			key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
-		case "PRIVATE KEY":
-			key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
-		default:
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("the private key cannot be read: %w", err)
-		}
-		if signer, ok := key.(crypto.Signer); ok && kindOf(signer.Public()) != (keyKind{}) {
-			return signer, nil
-		}
+	key, err := agentca.ReadKey([]byte(text))
+	if err == nil && kindOf(key.Public()) == (keyKind{}) {
 		return nil, errOtherKey
 	}
+	return key, err
 }
 
 // encodeKey encodes a key in the same format as Consul.
@@ -132,19 +105,6 @@ func encodeKey(key crypto.Signer) (string, error) {
 		return "", fmt.Errorf("encode a key: %w", err)
 	}
 	return encode("EC PRIVATE KEY", der), nil
-}
-
-// readCertificate returns the first certificate in PEM data. Any further ones are its chain.
-func readCertificate(text string) (*x509.Certificate, error) {
-	for rest := []byte(text); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return nil, errors.New("no PEM certificate found")
-		}
-		if block.Type == "CERTIFICATE" {
-			return x509.ParseCertificate(block.Bytes)
-		}
-	}
 }
 
 // certificatesIn returns only the certificates in PEM data.
@@ -178,10 +138,10 @@ func samePublic(a, b crypto.PublicKey) bool {
 
 // sameCertificate reports whether two PEM strings begin with the same certificate.
 func sameCertificate(a, b string) bool {
-	one, err := readCertificate(a)
+	one, err := agentca.Parse(a)
 	if err != nil {
 		return false
 	}
-	other, err := readCertificate(b)
+	other, err := agentca.Parse(b)
 	return err == nil && one.Equal(other)
 }

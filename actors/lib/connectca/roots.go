@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-uuid"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -86,11 +87,11 @@ func (s *State) Signer() *x509.Certificate {
 		return nil
 	}
 	for _, text := range append([]string{active.RootCert}, active.IntermediateCerts...) {
-		if cert, err := readCertificate(text); err == nil && hexadecimal(cert.SubjectKeyId) == active.SigningKeyID {
+		if cert, err := agentca.Parse(text); err == nil && hexadecimal(cert.SubjectKeyId) == active.SigningKeyID {
 			return cert
 		}
 	}
-	cert, _ := readCertificate(active.RootCert) // Consul before 1.6 wrote the ID in another form
+	cert, _ := agentca.Parse(active.RootCert) // Consul before 1.6 wrote the ID in another form
 	return cert
 }
 
@@ -182,7 +183,7 @@ func (s *State) crossSign(root *wire.CARoot, now time.Time) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	template, err := readCertificate(root.RootCert)
+	template, err := agentca.Parse(root.RootCert)
 	if err != nil {
 		return "", fmt.Errorf("the root certificate cannot be read: %w", err)
 	}
@@ -201,12 +202,12 @@ func (s *State) crossSign(root *wire.CARoot, now time.Time) (string, error) {
 
 // crossCertificates returns a root's unexpired cross-signed certificates.
 func crossCertificates(root *wire.CARoot, now time.Time) (found []*x509.Certificate) {
-	own, err := readCertificate(root.RootCert)
+	own, err := agentca.Parse(root.RootCert)
 	if err != nil {
 		return nil
 	}
 	for _, text := range root.IntermediateCerts {
-		if cert, err := readCertificate(text); err == nil && samePublic(cert.PublicKey, own.PublicKey) && now.Before(cert.NotAfter) {
+		if cert, err := agentca.Parse(text); err == nil && samePublic(cert.PublicKey, own.PublicKey) && now.Before(cert.NotAfter) {
 			found = append(found, cert)
 		}
 	}
@@ -215,6 +216,6 @@ func crossCertificates(root *wire.CARoot, now time.Time) (found []*x509.Certific
 
 // HasSigned reports whether the active root has cross-signed another root, so that proxies accept that root's leaf certificates.
 func (s *State) HasSigned(root *wire.CARoot, now time.Time) bool {
-	active, err := readCertificate(s.Active().RootCert)
+	active, err := agentca.Parse(s.Active().RootCert)
 	return err == nil && slices.ContainsFunc(crossCertificates(root, now), func(c *x509.Certificate) bool { return c.CheckSignatureFrom(active) == nil })
 }

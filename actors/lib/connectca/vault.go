@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/keyname"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -45,7 +46,7 @@ func (r *Admitted) SignWith(vault func(csrPEM string) (string, error)) (*wire.Is
 	if err != nil {
 		return nil, err
 	}
-	cert, err := readCertificate(chain)
+	cert, err := agentca.Parse(chain)
 	if err != nil {
 		return nil, fmt.Errorf("the certificate from Vault cannot be read: %w", err)
 	}

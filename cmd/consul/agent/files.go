@@ -87,7 +87,7 @@ func (f *files) uiSecret(rt *config.Runtime, log *zap.Logger) []byte {
 
 // readKeyring returns the gossip keys in a data directory. There is at least one, and the first is the primary key.
 func readKeyring(dataDir string) (keys []string, err error) {
-	text, err := textfile.Read(filepath.Join(dataDir, keyringFile))
+	text, err := textfile.ReadCredential(filepath.Join(dataDir, keyringFile))
 	if err == nil && (json.Unmarshal(text, &keys) != nil || len(keys) == 0) {
 		return nil, errors.New("it is not a JSON list of keys")
 	}

@@ -150,11 +150,10 @@ func (g *given) introToken() (string, error) {
 	if a.IntroToken != "" {
 		return a.IntroToken.Reveal(), nil
 	}
-	text, err := textfile.Read(a.IntroTokenFile)
+	token, err := textfile.ReadToken(a.IntroTokenFile)
 	if err != nil {
 		return "", fmt.Errorf("cannot read auto_config.intro_token_file: %w", err)
 	}
-	token := strings.TrimSpace(string(text))
 	if token == "" {
 		return "", fmt.Errorf("auto_config.intro_token_file %s is empty", a.IntroTokenFile)
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
@@ -118,8 +117,7 @@ func readAgentCA(files config.AgentCA) (ca *agentca.Pair, err error) {
 		if err != nil {
 			return nil, err
 		}
-		data, err := os.ReadFile(path)
-		return textfile.PEM(data), err
+		return textfile.ReadCredential(path)
 	}
 	ca = new(agentca.Pair)
 	if ca.Cert, err = read(files.CertFile); err == nil {
@@ -153,8 +151,7 @@ func (in *loaded) prepareServer(c *enroll.Credentials) (_ *enroll.Credentials, e
 
 // managementToken returns the token in a file, which it creates unless an earlier start has.
 func managementToken(path string) (secret.Text, error) {
-	text, err := textfile.Read(path)
-	token := strings.TrimSpace(string(text))
+	token, err := textfile.ReadToken(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		token, err = uuid.GenerateUUID()
 	} else if _, invalid := uuid.ParseUUID(token); err == nil && invalid != nil {

@@ -97,7 +97,7 @@ func (c *HTTPCommand) Connect(cfg *api.Config) (agent *api.Client, ok bool) {
 // NewClient is api.NewClient with a redirect policy that never sends the token from HTTPS on to plain HTTP. It rejects a foreign
 // namespace or partition in the environment, which gRPC calls and Envoy bootstrap files would otherwise drop.
 func NewClient(cfg *api.Config) (*api.Client, error) {
-	agent, err := api.NewClient(cfg)
+	agent, err := NewAPIClient(cfg)
 	if err != nil {
 		return nil, err
 	}

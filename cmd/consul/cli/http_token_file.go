@@ -3,10 +3,11 @@ package cli
 import (
 	"net/http"
 	"os"
-	"strings"
 	"sync/atomic"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // TokenFile is an ACL token whose file may be replaced while the command runs.
@@ -17,10 +18,8 @@ type tokenFile struct {
 
 // token reads the file. While the file is missing or empty, as during a rewrite, it returns the previous token.
 func (f *tokenFile) token() string {
-	if content, err := os.ReadFile(f.path); err == nil {
-		if token := strings.TrimSpace(string(content)); token != "" {
-			f.last.Store(&token)
-		}
+	if token, _ := textfile.ReadToken(f.path); token != "" {
+		f.last.Store(&token)
 	}
 	return *f.last.Load()
 }

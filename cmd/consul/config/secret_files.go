@@ -87,11 +87,9 @@ func readSecret(path string, getenv func(string) string) (string, error) {
 	} else if !info.Mode().IsRegular() || info.Size() > maxSecretFile { // a pipe could not be read again on reload
 		return "", fmt.Errorf("%s is not a regular file of at most %d bytes", path, maxSecretFile)
 	}
-	text, err := textfile.Read(path)
-	if err != nil {
+	switch value, err := textfile.ReadToken(path); {
+	case err != nil:
 		return "", err
-	}
-	switch value := strings.TrimSpace(string(text)); {
 	case value == "":
 		return "", fmt.Errorf("%s is empty", path)
 	case strings.ContainsFunc(value, unicode.IsControl):

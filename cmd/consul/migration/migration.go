@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/cli"
 )
 
 // Outcome says what a finding means for the move.
@@ -59,7 +61,7 @@ const requestTimeout = 30 * time.Second
 
 // Check asks an agent about its cluster. The error is that of the first request that did not reach the agent.
 func Check(ctx context.Context, to *api.Config) (*Report, error) {
-	agent, err := api.NewClient(to)
+	agent, err := cli.NewAPIClient(to)
 	if err != nil {
 		return nil, err
 	}

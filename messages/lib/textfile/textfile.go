@@ -84,15 +84,6 @@ func Read(path string) ([]byte, error) {
 	return text, nil
 }
 
-// PEM returns the text of a PEM file, decoded as by [Decode], or data itself if that fails: the
-// parts between the blocks of a PEM file may be in any encoding, and parsers skip them.
-func PEM(data []byte) []byte {
-	if text, err := Decode(data); err == nil {
-		return text
-	}
-	return data
-}
-
 // isUTF16 reports whether the first two characters are ASCII in UTF-16. The arguments are the
 // places of the letter and of the zero in the two bytes of a character. The formats that people
 // write begin with ASCII, and have no zero bytes in UTF-8.

@@ -80,18 +80,6 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestPEM(t *testing.T) {
-	const block = "-----BEGIN X-----\n-----END X-----\n"
-	for data, want := range map[string]string{
-		"\xef\xbb\xbf" + block: block,
-		"M\xfcller\n" + block:  "M\xfcller\n" + block,
-	} {
-		if got := PEM([]byte(data)); string(got) != want {
-			t.Errorf("PEM(%q) = %q, want %q", data, got, want)
-		}
-	}
-}
-
 // FuzzDecode checks that Decode returns valid UTF-8 or an error, and leaves text alone that is UTF-8 already.
 func FuzzDecode(f *testing.F) {
 	for _, seed := range []string{"", "a", "\xef\xbb\xbf{}", "\xff\xfe{\x00}\x00", "\xfe\xff\x00{", "\xfc", "{\x00}\x00"} {

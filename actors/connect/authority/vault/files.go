@@ -2,18 +2,16 @@ package vault
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // The CA configuration names files on the leader, and any token with operator:write can change it.
-
-// maxFile is the size limit for a secret or a PEM file, in bytes.
-const maxFile = 4 << 20
 
 // usualSecretDirs are the directories where Kubernetes and container runtimes mount secrets.
 var usualSecretDirs = []string{"/var/run/secrets", "/run/secrets"}
@@ -61,14 +59,5 @@ func readFile(path string) ([]byte, error) {
 	} else if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if len(content) > maxFile {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxFile)
-	}
-	return content, err
+	return textfile.ReadCredential(path)
 }

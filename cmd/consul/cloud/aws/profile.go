@@ -34,7 +34,7 @@ func loadProfile() (p profile, name string, err error) {
 			path = filepath.Join(home, ".aws", file.name)
 		}
 		paths = append(paths, path)
-		text, err := textfile.Read(path)
+		text, err := textfile.ReadToken(path)
 		foreignHome := errors.Is(err, fs.ErrPermission) && env(file.key)+selectedProfile() == "" // a service may inherit another user's HOME
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || foreignHome {
 			continue
@@ -42,7 +42,7 @@ func loadProfile() (p profile, name string, err error) {
 		if err != nil {
 			return nil, name, err
 		}
-		sections := parseProfiles(string(text))
+		sections := parseProfiles(text)
 		found := sections[file.section]
 		if found == nil && name == "default" {
 			found = sections[name] // the default profile has no prefix

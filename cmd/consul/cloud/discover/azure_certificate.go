@@ -6,16 +6,21 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"golang.org/x/crypto/pkcs12"
+
+	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // assertionLifetime is the validity of a client assertion, as in Microsoft's libraries.
@@ -45,8 +50,8 @@ func (a entraApp) signAssertion(file string) (string, error) {
 
 // readClientCertificate reads a certificate and its key from one PEM or PKCS #12 file.
 func readClientCertificate(file string) (tls.Certificate, error) {
-	const remedy = "use a PEM file with the certificate first and its unencrypted key"
-	text, err := os.ReadFile(file)
+	const remedy = "use a PEM file with the certificate and its unencrypted key"
+	text, err := textfile.ReadCredential(file)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -60,9 +65,18 @@ func readClientCertificate(file string) (tls.Certificate, error) {
 			text = append(text, pem.EncodeToMemory(block)...)
 		}
 	}
-	pair, err := tls.X509KeyPair(text, text)
-	if err != nil {
+	certs, err := agentca.ParseAll(text)
+	key, keyErr := agentca.ReadKey(text)
+	if err := cmp.Or(err, keyErr); err != nil {
 		return tls.Certificate{}, fmt.Errorf("%w; %s", err, remedy)
+	}
+	own := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return agentca.HasKey(c, key) })
+	if own < 0 {
+		return tls.Certificate{}, fmt.Errorf("no certificate matches the private key; %s", remedy)
+	}
+	pair := tls.Certificate{PrivateKey: key}
+	for _, c := range slices.Concat(certs[own:own+1], certs[:own], certs[own+1:]) {
+		pair.Certificate = append(pair.Certificate, c.Raw)
 	}
 	return pair, nil
 }

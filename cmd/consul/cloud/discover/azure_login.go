@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 const (
@@ -45,11 +47,11 @@ func azureLogin(ctx context.Context, args map[string]string) (*oauth2.Token, err
 		form := url.Values{"grant_type": {"password"}, "username": {os.Getenv("AZURE_USERNAME")}, "password": {os.Getenv("AZURE_PASSWORD")}}
 		return app.login(ctx, "AZURE_USERNAME and AZURE_PASSWORD", form)
 	case allows("WorkloadIdentityCredential") && os.Getenv("AZURE_FEDERATED_TOKEN_FILE") != "":
-		assertion, err := os.ReadFile(os.Getenv("AZURE_FEDERATED_TOKEN_FILE"))
+		assertion, err := textfile.ReadToken(os.Getenv("AZURE_FEDERATED_TOKEN_FILE"))
 		if err != nil {
 			return nil, fmt.Errorf("cannot read AZURE_FEDERATED_TOKEN_FILE: %w", err)
 		}
-		return app.login(ctx, "AZURE_FEDERATED_TOKEN_FILE", assertionForm(strings.TrimSpace(string(assertion))))
+		return app.login(ctx, "AZURE_FEDERATED_TOKEN_FILE", assertionForm(assertion))
 	case allows("ManagedIdentityCredential"):
 		return managedIdentityToken(ctx, app.client)
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"golang.org/x/crypto/pkcs12"
+
+	"github.com/actor-consul/consul/actors/lib/agentca/catest"
 )
 
 const (
@@ -155,7 +157,12 @@ func TestAzureCertificate(t *testing.T) {
 	t.Setenv("AZURE_CLIENT_CERTIFICATE_PATH", path)
 	expect(t, azureQuery, "", "its unencrypted key")
 	der, _ := x509.MarshalPKCS8PrivateKey(key)
-	writeFile(t, path, text+string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+	private, ca := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), string(catest.New(t, "issuer").PEM)
 	t.Setenv("AZURE_CLIENT_SEND_CERTIFICATE_CHAIN", "true")
-	expect(t, azureQuery, azureTagged, "")
+	for _, content := range []string{text + private, "\ufeff" + private + ca + "Bag Attributes\n" + text} {
+		writeFile(t, path, content)
+		expect(t, azureQuery, azureTagged, "")
+	}
+	writeFile(t, path, ca+private)
+	expect(t, azureQuery, "", "no certificate matches")
 }

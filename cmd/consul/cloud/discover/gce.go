@@ -19,6 +19,8 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 const (
@@ -147,10 +149,10 @@ func gcloudCredentialsFile() string {
 
 // gceFileToken accepts every type of credentials, because the file is part of the agent's configuration.
 func gceFileToken(ctx context.Context, file string) (*oauth2.Token, error) {
-	if strings.HasPrefix(strings.TrimSpace(file), "{") { // the error of os.ReadFile would show the key
+	if strings.HasPrefix(strings.TrimSpace(file), "{") { // the error for a missing file would show the key
 		return nil, errors.New("expected a path, but found JSON")
 	}
-	text, err := os.ReadFile(file)
+	text, err := textfile.ReadCredential(file)
 	if err != nil {
 		return nil, err
 	}

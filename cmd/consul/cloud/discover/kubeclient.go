@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 
 	"github.com/actor-consul/consul/messages/lib/redirect"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // apiClient returns a client for an API server. The user may be nil, or have no certificate.
@@ -63,7 +63,7 @@ func pemOf(data, path string) ([]byte, error) {
 	case data != "":
 		return base64.StdEncoding.DecodeString(data)
 	case path != "":
-		return os.ReadFile(path)
+		return textfile.ReadCredential(path)
 	}
 	return nil, nil
 }

@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/actor-consul/consul/cmd/consul/cloud/fetch"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // serviceAccount is the folder in which a pod finds its token and the authority of the API server.
@@ -84,7 +85,7 @@ func openCluster(ctx context.Context, path string) (*cluster, error) {
 			return ownCluster()
 		}
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadCredential(path)
 	if err != nil {
 		return nil, fmt.Errorf("the kubeconfig cannot be read: %w", err)
 	}
@@ -119,7 +120,7 @@ func ownCluster() (*cluster, error) {
 	if host == "" || port == "" {
 		return nil, errors.New("no kubeconfig file found, and this process is not running in a pod: set kubeconfig in the query")
 	}
-	token, err := os.ReadFile(filepath.Join(serviceAccount, "token"))
+	token, err := textfile.ReadToken(filepath.Join(serviceAccount, "token"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("this pod has no service account: set automountServiceAccountToken (%w)", err)
 	}
@@ -130,7 +131,7 @@ func ownCluster() (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &cluster{server: "https://" + net.JoinHostPort(host, port), client: client, token: strings.TrimSpace(string(token))}, nil
+	return &cluster{server: "https://" + net.JoinHostPort(host, port), client: client, token: token}, nil
 }
 
 // open returns the cluster of the current context. Relative paths begin at dir.
@@ -150,11 +151,9 @@ func (k *kubeconfig) open(ctx context.Context, dir string) (*cluster, error) {
 		}
 	}
 	if user.Token == "" && user.TokenFile != "" {
-		token, err := os.ReadFile(user.TokenFile)
-		if err != nil {
+		if user.Token, err = textfile.ReadToken(user.TokenFile); err != nil {
 			return nil, err
 		}
-		user.Token = strings.TrimSpace(string(token))
 	}
 	client, err := apiClient(server, user)
 	if err != nil {

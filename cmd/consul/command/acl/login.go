@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/authmethod"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -113,11 +114,10 @@ func (f *loginFlags) bearerToken() (string, error) {
 	if f.aws.auto {
 		return f.aws.bearerToken()
 	}
-	text, err := os.ReadFile(f.bearerFile)
+	bearer, err := textfile.ReadToken(f.bearerFile)
 	if err != nil {
 		return "", err
 	}
-	bearer := strings.TrimSpace(string(text))
 	if bearer == "" {
 		return "", fmt.Errorf("No bearer token found in %s", f.bearerFile)
 	}

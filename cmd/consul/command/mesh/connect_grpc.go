@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/envoy"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -25,7 +26,10 @@ import (
 const defaultGRPCPort, defaultGRPCTLSPort = 8502, 8503
 
 // grpcFlags say where Envoy reaches the agent.
-type grpcFlags struct{ addr, caFile, caPath string }
+type grpcFlags struct {
+	addr, caFile, caPath string
+	names                []string // the built-in proxy accepts a certificate for one of these, or for the IP address
+}
 
 func (g *grpcFlags) add(f *flag.FlagSet) {
 	f.StringVar(&g.addr, "grpc-addr", "", fmt.Sprintf(
@@ -35,7 +39,7 @@ func (g *grpcFlags) add(f *flag.FlagSet) {
 }
 
 // find returns the agent's gRPC address. Without a CA for gRPC, the proxy trusts the HTTP client's CA. With TLS, it stores the
-// location of the CAs in g.
+// location of the CAs and the expected names in g.
 func (g *grpcFlags) find(agent *api.Client, http *api.Config, warn func(string)) (at envoy.Agent, err error) {
 	caFile, caPath := cmp.Or(g.caFile, os.Getenv(api.GRPCCAFileEnvName)), cmp.Or(g.caPath, os.Getenv(api.GRPCCAPathEnvName))
 	own := caFile != "" || caPath != ""
@@ -72,7 +76,8 @@ func (g *grpcFlags) find(agent *api.Client, http *api.Config, warn func(string))
 	if !at.TLS {
 		return at, nil
 	}
-	g.caFile, g.caPath = caFile, caPath
+	host, _, _ := net.SplitHostPort(strings.TrimSuffix(rest, "/")) // a unix socket has none
+	g.caFile, g.caPath, g.names = caFile, caPath, []string{(&url.URL{Host: http.TLSConfig.Address}).Hostname(), host}
 	if at.CAs, err = readCAs(caFile, caPath); err == nil && at.CAs == "" {
 		err = fmt.Errorf("the agent's gRPC port, %s, uses TLS: pass its CA certificate with -grpc-ca-file or %s. "+
 			"To connect without TLS, set ports.grpc = %d in the agent's configuration", addr, api.GRPCCAFileEnvName, defaultGRPCPort)
@@ -193,7 +198,7 @@ func readCAs(file, dir string) (string, error) {
 	}
 	var all strings.Builder
 	for _, name := range files {
-		text, err := os.ReadFile(name)
+		text, err := textfile.ReadCredential(name)
 		if err != nil {
 			return "", err
 		}

@@ -1,10 +1,12 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/envoy"
 )
 
@@ -24,7 +27,7 @@ func dialAgent(at envoy.Agent, flags *grpcFlags) (*grpc.ClientConn, error) {
 		target = "unix:" + at.Socket
 	}
 	if at.TLS {
-		creds = &reloadingTLS{trusting(at.CAs), flags}
+		creds = &reloadingTLS{flags.trusting(at.CAs, at.IP), flags, at.IP}
 	}
 	retry := grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: 20 * time.Second}
 	retry.Backoff.MaxDelay = 5 * time.Second // the default would delay new intentions by two minutes after a long outage
@@ -35,6 +38,7 @@ func dialAgent(at envoy.Agent, flags *grpcFlags) (*grpc.ClientConn, error) {
 type reloadingTLS struct {
 	credentials.TransportCredentials
 	flags *grpcFlags
+	ip    string
 }
 
 // ClientHandshake implements credentials.TransportCredentials.
@@ -43,16 +47,29 @@ func (r *reloadingTLS) ClientHandshake(ctx context.Context, authority string, co
 	if r.flags.caFile == "" || isFile(r.flags.caFile) { // opening a named pipe would block
 		cas, err := readCAs(r.flags.caFile, r.flags.caPath)
 		if err == nil && cas != "" {
-			creds = trusting(cas)
+			creds = r.flags.trusting(cas, r.ip)
 		}
 	}
 	return creds.ClientHandshake(ctx, authority, conn)
 }
 
-func trusting(cas string) credentials.TransportCredentials {
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(cas))
-	return credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots})
+// trusting accepts the address as well as -tls-server-name, because HTTPS and gRPC may have different certificates.
+func (g *grpcFlags) trusting(cas, ip string) credentials.TransportCredentials {
+	verify := func(state tls.ConnectionState) error {
+		opts := x509.VerifyOptions{DNSName: cmp.Or(ip, "localhost"), Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+		opts.Roots.AppendCertsFromPEM([]byte(cas))
+		leaf := state.PeerCertificates[0]
+		for _, cert := range state.PeerCertificates[1:] {
+			opts.Intermediates.AddCert(cert)
+		}
+		if i := slices.IndexFunc(g.names, func(name string) bool { return name != "" && leaf.VerifyHostname(name) == nil }); i >= 0 {
+			opts.DNSName = g.names[i]
+		}
+		_, err := leaf.Verify(opts)
+		return err
+	}
+	//nolint:gosec // verify checks the chain and the name
+	return credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: verify})
 }
 
 // rereadHTTPCAs does for the HTTP client what reloadingTLS does for gRPC. The client must not have sent a request yet.
@@ -63,7 +80,7 @@ func rereadHTTPCAs(client *api.Config) {
 	}
 	transport.DialTLSContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: transport.TLSHandshakeTimeout}, Config: transport.TLSClientConfig.Clone()}
-		current, err := api.SetupTLSConfig(&cas)
+		current, err := cli.LoadTLS(cas)
 		if err == nil {
 			dialer.Config.RootCAs = current.RootCAs
 		}

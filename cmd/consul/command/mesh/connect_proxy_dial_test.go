@@ -76,6 +76,39 @@ func TestProxyRereadsCAs(t *testing.T) {
 	}
 }
 
+func TestProxyExpectsTheServerName(t *testing.T) {
+	ca := catest.New(t, "agent")
+	files := ca.Server()
+	cert, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+	must(t, err)
+	for _, tt := range []struct {
+		ip, name, ca string
+		connects     bool
+	}{
+		{"127.0.0.2", "", ca.File, false},
+		{"127.0.0.2", "other", ca.File, false},
+		{"127.0.0.2", "server.dc1.consul:8501", ca.File, true},
+		{"127.0.0.2", "server.dc1.consul", catest.New(t, "other").File, false},
+		{"127.0.0.1", "only-for-https", ca.File, true},
+	} {
+		ln, err := net.Listen("tcp", tt.ip+":0")
+		must(t, err)
+		server := grpc.NewServer(grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
+		grpc_health_v1.RegisterHealthServer(server, health.NewServer())
+		go server.Serve(ln) //nolint:errcheck // it is stopped below
+		flags := &grpcFlags{addr: "https://" + ln.Addr().String(), caFile: tt.ca}
+		at, err := flags.find(nil, &api.Config{TLSConfig: api.TLSConfig{Address: tt.name}}, nil)
+		must(t, err)
+		conn, err := dialAgent(at, flags)
+		must(t, err)
+		if _, err = grpc_health_v1.NewHealthClient(conn).Check(t.Context(), new(grpc_health_v1.HealthCheckRequest)); (err == nil) != tt.connects {
+			t.Errorf("%+v: got %v", tt, err)
+		}
+		conn.Close()
+		server.Stop()
+	}
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

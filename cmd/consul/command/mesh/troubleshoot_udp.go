@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 const (
@@ -32,7 +33,7 @@ func gossipPing(keyFile string) ([]byte, error) {
 	if keyFile == "" {
 		return []byte(plainPing), nil
 	}
-	text, err := os.ReadFile(keyFile)
+	text, err := textfile.ReadCredential(keyFile)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -152,15 +151,15 @@ func noDNSName(flag, value string) error {
 }
 
 func (c *tlsCertCreateCommand) authority() (*agentca.Authority, error) {
-	cert, err := os.ReadFile(c.ca)
+	cert, err := textfile.ReadCredential(c.ca)
 	if err != nil {
 		return nil, fmt.Errorf("Error reading CA: %w; create one with `consul tls ca create`, or set its path with -ca", err)
 	}
-	key, err := os.ReadFile(c.key)
+	key, err := textfile.ReadCredential(c.key)
 	if err != nil {
 		return nil, fmt.Errorf("Error reading CA key: %w; set its path with -key", err)
 	}
-	authority, err := agentca.Read(&agentca.Pair{Cert: textfile.PEM(cert), Key: textfile.PEM(key)})
+	authority, err := agentca.Read(&agentca.Pair{Cert: cert, Key: key})
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", c.ca, c.key, err)
 	}

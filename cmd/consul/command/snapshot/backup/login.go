@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -55,11 +55,11 @@ func newLogin(agent *api.Client, next http.RoundTripper, cfg *config.SnapshotAge
 // renewed in their files.
 func bearerToken(text, file string) (string, error) {
 	if file != "" {
-		data, err := os.ReadFile(file)
+		data, err := textfile.ReadToken(file)
 		if err != nil {
 			return "", err
 		}
-		text = string(data)
+		text = data
 	}
 	if text = strings.TrimSpace(text); text == "" {
 		return "", errors.New("there is no bearer token for the login: set -login-bearer-token-file")

@@ -1,0 +1,29 @@
+package textfile
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestReadCredential(t *testing.T) {
+	const failed = "error"
+	for _, tt := range []struct{ content, credential, token string }{
+		{"\xef\xbb\xbfab\r\n", "ab\n", "ab"},
+		{"\xff\xfea\x00b\x00\r\x00\n\x00", "ab\n", "ab"},
+		{"M\xfcller\r\nab", "M\xfcller\r\nab", failed},
+		{strings.Repeat("a", MaxCredential+1), failed, failed},
+	} {
+		path := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(path, []byte(tt.content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := ReadCredential(path); (err != nil) != (tt.credential == failed) || err == nil && string(got) != tt.credential {
+			t.Errorf("ReadCredential of %.20q: got %.20q, %v", tt.content, got, err)
+		}
+		if got, err := ReadToken(path); (err != nil) != (tt.token == failed) || err == nil && got != tt.token {
+			t.Errorf("ReadToken of %.20q: got %.20q, %v", tt.content, got, err)
+		}
+	}
+}
