@@ -15,7 +15,7 @@ import (
 // maxNames limits the names that a certificate has in addition to its role's.
 const maxNames = 100
 
-// ServicePrefix, followed by the cluster's domain, is the DNS name of the servers.
+// ServicePrefix precedes the cluster's domain in the servers' DNS name.
 const ServicePrefix = "consul.service."
 
 // ServerNames has one record, with an empty key. It maps each server's node name to the names that the server has reported.

@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"encoding/pem"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/hashicorp/consul/api"
 
@@ -33,18 +35,33 @@ func NewAPIClient(cfg *api.Config) (_ *api.Client, err error) {
 }
 
 // LoadTLS is api.SetupTLSConfig, except that package textfile reads the files.
-func LoadTLS(c api.TLSConfig) (_ *tls.Config, err error) {
-	for path, text := range map[*string]*[]byte{&c.CAFile: &c.CAPem, &c.CertFile: &c.CertPEM, &c.KeyFile: &c.KeyPEM} {
-		if *path == "" {
-			continue
-		}
-		if *text, err = textfile.ReadCredential(*path); err != nil {
-			return nil, err
-		}
-		if block, _ := pem.Decode(*text); block == nil { // an empty CA file must not select the system's CAs
-			return nil, fmt.Errorf("%s contains no PEM certificate or key", *path)
-		}
-		*path = ""
+func LoadTLS(c api.TLSConfig) (*tls.Config, error) {
+	var failed error
+	if c.CAFile == "" && c.CAPath != "" {
+		failed = filepath.WalkDir(c.CAPath, func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+			return appendPEM(&c.CAPem, path)
+		})
 	}
+	failed = cmp.Or(failed, appendPEM(&c.CAPem, c.CAFile), appendPEM(&c.CertPEM, c.CertFile), appendPEM(&c.KeyPEM, c.KeyFile))
+	if failed != nil {
+		return nil, failed
+	}
+	c.CAFile, c.CertFile, c.KeyFile = "", "", ""
 	return api.SetupTLSConfig(&c)
+}
+
+// appendPEM adds the text of a file, if path is set. An empty file is an error, because it would select the system's CAs.
+func appendPEM(to *[]byte, path string) error {
+	if path == "" {
+		return nil
+	}
+	text, err := textfile.ReadCredential(path)
+	if block, _ := pem.Decode(text); err == nil && block == nil {
+		return fmt.Errorf("%s contains no PEM certificate or key", path)
+	}
+	*to = append(append(*to, text...), '\n')
+	return err
 }

@@ -50,6 +50,9 @@ func TestFilesSavedByPowerShell(t *testing.T) {
 	t.Setenv(api.HTTPTokenFileEnvName, save("default-file\n"))
 	for want, flags := range map[string]HTTPFlags{"default-file": {}, "flag": {Token: "flag"}, "variable": {TokenFile: save("variable\n")}} {
 		flags.Addr, flags.CAFile, flags.ClientCert, flags.ClientKey = server.URL, resave(ca.File), resave(files.Cert), resave(files.Key)
+		if want == "flag" {
+			flags.CAFile, flags.CAPath = "", filepath.Dir(flags.CAFile)
+		}
 		agent, err := NewClient(flags.Config())
 		check(err)
 		if got, err := agent.Status().Leader(); got != want {
