@@ -88,6 +88,36 @@ func TestMovedAfterFailure(t *testing.T) {
 	})
 }
 
+// In a secure cluster, a different node takes a failed member's name immediately. An open cluster reserves it at first, as Consul does.
+func TestNameOfFailedMember(t *testing.T) {
+	for managed, want := range map[bool]messages.MemberStatus{true: messages.MemberAlive, false: messages.MemberFailed} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last probe has given up
+			transports := memTransports(3)
+			startNode := func(name string, i int) *agent {
+				cfg := config(name)
+				cfg.NodeID = fmt.Sprint("id-", i)
+				cfg.Tags["id"] = cfg.NodeID
+				cfg.network = func(*memberlist.NetTransportConfig) (network, error) { return transports[i], nil }
+				if managed {
+					manage(&cfg, "a")
+				}
+				return start(t, cfg)
+			}
+			a, b := startNode("a", 0), startNode("b", 1)
+			b.join(t, a)
+			a.awaitChange(t, messages.Joined, "b")
+			b.kill(t)
+			a.awaitChange(t, messages.Failed, "b")
+			time.Sleep(time.Second)
+			startNode("b", 2).join(t, a)
+			if time.Sleep(time.Second); a.status("b") != want {
+				t.Errorf("managed keys %t: b is %s, want %s", managed, a.status("b"), want)
+			}
+		})
+	}
+}
+
 // TestDuplicateMember starts two agents with the same name and ID, as after a copy of a
 // disk. The first one stays a member. Each of the three agents warns about the two
 // once.

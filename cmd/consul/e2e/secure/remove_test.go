@@ -5,11 +5,8 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/consul/api"
-
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
 func TestRemoveLiveClient(t *testing.T) {
@@ -45,7 +42,7 @@ func TestRemoveServers(t *testing.T) {
 
 // removeAndReplace removes a node, checks that its credentials are useless, and gives its name to a new machine.
 func (c *cluster) removeAndReplace(m *machine) {
-	saved, cert, server, dead := m.credentials(), m.certificate(), slices.Contains(c.servers, m), m.Ended()
+	saved, cert, server := m.credentials(), m.certificate(), slices.Contains(c.servers, m)
 	c.servers, c.clients = without(c.servers, m), without(c.clients, m)
 	if !c.servers[0].accepts(cert) {
 		c.Fatalf("the certificate of %s is rejected before its removal", m.Name)
@@ -78,9 +75,6 @@ func (c *cluster) removeAndReplace(m *machine) {
 		c.join(m.Name, string(token), role...).expectExit("was revoked")
 	}
 	*group = append(*group, c.join(m.Name, c.joinToken(role...), role...))
-	if dead {
-		realtime.Sleep(30 * time.Second) // gossip reserves a failed member's name for its old address
-	}
 	c.awaitWorking()
 	c.awaitClean()
 }

@@ -43,7 +43,6 @@ func TestRestoreKeepsCredentials(t *testing.T) {
 
 func TestRestoreOnNewMachines(t *testing.T) { restoreOnNewMachines(t, "s3") }
 
-// TestRestoreOnNewMachinesWithOldNames is slow, because gossip reserves a failed server's name for its old address at first.
 func TestRestoreOnNewMachinesWithOldNames(t *testing.T) {
 	nightly(t)
 	restoreOnNewMachines(t, "s1")
