@@ -62,7 +62,7 @@ type Bundle struct {
 	Version  string // changes with each step of a rotation; empty: no leader has confirmed this bundle yet
 	Rotating bool
 
-	Ephemeral bool `json:",omitempty"` // the node's enrollment ends when it leaves or fails
+	FailedTTL time.Duration `json:",omitempty"` // positive for an ephemeral node; see JoinToken
 
 	Roots []string // the trusted CA certificates; the first one signs
 	Chain []string // follows each certificate: the signing CA and its predecessors, each signed by the next

@@ -43,7 +43,7 @@ func (p poll) run(ctx context.Context) (r result) {
 		r.confirmed = args.Applied
 		if c.Founding != nil {
 			c.Founding.Present(c, args)
-		} else if c.Ephemeral && p.token != nil && cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster { // its enrollment may have ended
+		} else if c.Ephemeral() && p.token != nil && cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster { // its enrollment may have ended
 			p.token.Present(c, args)
 		}
 		servers := p.cfg.Servers()

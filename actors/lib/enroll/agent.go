@@ -134,7 +134,7 @@ func (a *Agent) Join(ctx context.Context, c *Credentials, t *Token, timeout time
 // Present adds the token to a request, so that the leader enrolls the agent if it does not know it.
 func (t *Token) Present(c *Credentials, r *credentialrpc.SyncRequest) {
 	r.JoinTokenID, r.JoinSecret = t.ID, secret.Text(t.Secret)
-	if c.Ephemeral {
+	if c.Ephemeral() {
 		r.Cert = c.Cert
 	}
 }

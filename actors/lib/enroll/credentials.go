@@ -54,6 +54,9 @@ func New(node string, server bool) *Credentials {
 // Joined reports whether the credentials are complete, although the certificate may have expired.
 func (c *Credentials) Joined() bool { return c.Cert != "" }
 
+// Ephemeral reports whether the agent's enrollment ends when it leaves or fails.
+func (c *Credentials) Ephemeral() bool { return c.FailedTTL > 0 }
+
 // Found gives a first server the keys of a new cluster; Agent.SelfSign then completes its credentials. It generates the CA and the gossip
 // key unless they are given. Further certificates in the CA's file are trusted until the first rotation.
 func (c *Credentials) Found(ca *agentca.Pair, gossipKeys []string, now time.Time) (err error) {

@@ -89,6 +89,9 @@ func TestEphemeralNodeLeavesNothingBehind(t *testing.T) {
 			if w.wait(time.Minute); w.cluster().Version != version {
 				w.Errorf("%s: the departure has started a rotation", status)
 			}
+			if sent := w.gossip.Got(); len(sent) > 0 {
+				w.Errorf("%s: gossip got %v, which could hit the successor", status, sent)
+			}
 			w.joinWith("web", token)
 			if w.accepts(m) {
 				w.Errorf("%s: the successor makes the old credentials valid again", status)
@@ -162,7 +165,7 @@ func TestEphemeralNodeReturns(t *testing.T) {
 			}
 			w.setMember(m, messages.MemberAlive)
 			impostor := w.newMachine("web", false)
-			impostor.agent.NodeID, impostor.saved.Ephemeral = m.agent.NodeID, true
+			impostor.agent.NodeID, impostor.saved.FailedTTL = m.agent.NodeID, failedTTL
 			if adopted && w.tryJoin(impostor, token) == nil {
 				w.Error("a different machine takes the catalog entry")
 			}

@@ -48,6 +48,7 @@ const (
 // world runs the real issuer, state store and credentials actors. Raft, the network and the disks are simulated.
 type world struct {
 	*testing.T
+	gossip *actortest.Probe
 	sys    *actor.ActorSystem
 	fsm    *catalog.FSM
 	cfg    Config
@@ -108,6 +109,8 @@ func newWorld(t *testing.T) *world {
 		},
 	}
 	w.cfg.Conditions.Supervisor = actortest.NewProbeFunc(t, w.sys, "supervisor", w.recordConditions).Address(w.sys)
+	w.gossip = actortest.NewProbe(t, w.sys, "gossip")
+	w.cfg.Gossip = w.gossip.Address(w.sys)
 	w.cfg.LAN.Publish(&messages.PoolView{})
 	w.cfg.Status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, Term: 1, Peers: w.peers})
 	w.register(w.first, must(w.first.agent.SelfSign(c, time.Now())))

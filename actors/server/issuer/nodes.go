@@ -47,7 +47,7 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 		}
 	}
 	b := cluster.Bundle(node.Server)
-	b.Ephemeral = node.Ephemeral()
+	b.FailedTTL = node.FailedTTL
 	if b.AgentToken, b.DNSToken, err = w.aclTokens(node, cluster.Adopted); err != nil {
 		return reply, err
 	}

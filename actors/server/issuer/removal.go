@@ -124,9 +124,10 @@ func (w *worker) freeName(cluster *enroll.Cluster, removed *enroll.Node) error {
 func (w *worker) deregister(removed *enroll.Node) error {
 	switch m, ok := w.LAN.Load().Member(removed.Name); {
 	case !ok || m.Tags["id"] != removed.NodeID:
+	case removed.MayReturn(): // each member reaps it; a prune could be lost, or arrive late and hit the name's next holder
 	case m.Status != messages.MemberAlive:
 		w.Gossip.Tell(&messages.ForceLeave{Node: m.Name, Prune: true})
-	case !removed.MayReturn(): // it would refute a force-leave, and be registered again
+	default: // it would refute a force-leave, and be registered again
 		return nil
 	}
 	if _, n := w.View().Node(nil, removed.Name); n != nil && n.ID == removed.NodeID {

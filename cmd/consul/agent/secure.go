@@ -79,7 +79,7 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 	in.args.Enrollment = &config.Enrollment{
 		Source: credentialsPath(in.rt), Node: c.Node, Datacenter: c.Datacenter, Domain: c.Domain, Server: c.Server,
 		Founding: !c.Joined() && c.Founding == nil, MayExpect: c.Founding != nil,
-		HasAgentToken: c.AgentToken != "", HasDNSToken: c.DNSToken != "", OtherServers: hasOtherServers(c),
+		HasAgentToken: c.AgentToken != "", HasDNSToken: c.DNSToken != "", OtherServers: hasOtherServers(c), FailedTTL: c.FailedTTL,
 	}
 	if err := in.configure(); err != nil {
 		return err
@@ -97,7 +97,7 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 
 // isEphemeralCopy reports whether an ephemeral node's data directory is started under a different name, as on a cloned machine.
 func isEphemeralCopy(rt *config.Runtime, c *enroll.Credentials) bool {
-	return c != nil && c.Ephemeral && rt.JoinTokenFile != "" && !identity.Equal(c.Node, rt.NodeName)
+	return c != nil && c.Ephemeral() && rt.JoinTokenFile != "" && !identity.Equal(c.Node, rt.NodeName)
 }
 
 func hasOtherServers(c *enroll.Credentials) bool {

@@ -188,20 +188,24 @@ func TestInitialSecrets(t *testing.T) {
 
 func TestEphemeralCopy(t *testing.T) {
 	for _, tt := range []struct {
-		ephemeral bool
+		failedTTL time.Duration
 		flags     string
 		isNew     bool
-	}{{true, "-node=b", true}, {true, "-node=a", false}, {false, "", false}} {
+		reapAfter time.Duration
+	}{{time.Minute, "-node=b", true, 0}, {time.Minute, "-node=a", false, 65 * time.Second}, {0, "", false, 0}} {
 		inDataDir(t, "t", westToken)
 		first := mustPrepare(t, firstServer+" -node=a")
 		c := first.secure.Credentials
-		c.Server, c.Ephemeral = false, tt.ephemeral
+		c.Server, c.FailedTTL = false, tt.failedTTL
 		must(t, c.Save("."))
 		in, _ := prepare(t, "-join-token-file=t "+tt.flags)
 		saved, err := enroll.Load(".")
 		must(t, err)
 		if (saved.Secret != c.Secret) != tt.isNew || (in.files.nodeID != first.files.nodeID) != tt.isNew {
 			t.Errorf("%+v: node %s with ID %s", tt, saved.Node, in.files.nodeID)
+		}
+		if got := in.rt.LAN.AdvertiseReconnectTimeout; got != tt.reapAfter {
+			t.Errorf("%+v: advertise_reconnect_timeout is %v", tt, got)
 		}
 	}
 }

@@ -15,6 +15,9 @@ const SecureSource = "-secure"
 // The default audit log takes at most 128 MiB: the current file and the rotated ones.
 const auditFileBytes, auditRotatedFiles = 16 << 20, 7
 
+// reapMargin lets the leader end a failed ephemeral node's enrollment before the gossip pool forgets that it has failed.
+const reapMargin = 5 * time.Second
+
 // AgentCA holds the settings for the CA that signs the certificates of a secure cluster's agents.
 type AgentCA struct {
 	CertFile  string        `config:"cert_file"`
@@ -34,6 +37,8 @@ type Enrollment struct {
 	HasAgentToken bool // from the leader
 	HasDNSToken   bool // likewise
 	OtherServers  bool // the cluster has a server other than this agent
+
+	FailedTTL time.Duration // positive for an ephemeral node
 }
 
 // secureDefaults sets the keys that secure stands for, unless the user has set them. Unlike -dev, it runs after all sources are merged,
@@ -60,6 +65,9 @@ func (r *resolver) secureDefaults(all settings) {
 	}
 	if e := r.enrollment; e != nil {
 		layer["node_name"], layer["datacenter"], layer["domain"] = e.Node, e.Datacenter, e.Domain
+		if e.FailedTTL > 0 {
+			layer["advertise_reconnect_timeout"] = e.FailedTTL + reapMargin
+		}
 	}
 	for path, value := range layer {
 		if !r.isSet(path) {
