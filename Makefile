@@ -230,8 +230,8 @@ gray: ## Half-broken machines, graceful restarts and overload; healthy agents mu
 status: ## Common mistakes in a hardened cluster; consul status must name each, and its remedy must work (needs root)
 	$(GORACETEST) -run '^TestStatusOfMistakes$$' -count=1 -v ./cmd/consul/e2e -args -chaos
 
-secure: ## Secure clusters: joins, outages, removals, adoption, and ten renewals under load (needs root)
-	$(GOTEST) -count=1 -v $(OVERLAP) -timeout 30m ./cmd/consul/e2e/secure $(ARGS) -long
+secure: ## Secure clusters: joins, outages, removals, adoption, rebuilt servers, ten renewals, and 2,000 short-lived nodes (needs root)
+	$(GOTEST) -count=1 -v $(OVERLAP) -timeout 60m ./cmd/consul/e2e/secure $(ARGS) -long
 
 # ARGS="-binary PATH" tests another build. Heap profiles are kept in _artifacts.
 soak: ## 20 minutes of churn with ever-new names; the agents' heap and goroutines must reach a plateau

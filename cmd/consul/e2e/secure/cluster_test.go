@@ -65,8 +65,14 @@ type machine struct {
 // newCluster returns a cluster without agents. Each agent will get args.
 func newCluster(t *testing.T, args ...string) *cluster {
 	t.Helper()
+	return newClusterOn(t, maxMachines, args...)
+}
+
+// newClusterOn is newCluster for a network with a given number of hosts.
+func newClusterOn(t *testing.T, hosts int, args ...string) *cluster {
+	t.Helper()
 	tier.Long(t)
-	n, err := network.New(t, maxMachines)
+	n, err := network.New(t, hosts)
 	agenttest.Require(t, err)
 	return &cluster{T: t, network: n, args: append([]string{"-hcl", timing}, args...)}
 }
@@ -162,9 +168,13 @@ func (c *cluster) awaitClean() {
 }
 
 func (c *cluster) newMachine() *machine {
-	dir := c.TempDir()
 	c.hosts++
-	return &machine{c: c, host: c.network.Hosts[c.hosts-1], dir: dir, tokenFile: filepath.Join(dir, "join.token")}
+	return c.machineOn(c.network.Hosts[c.hosts-1])
+}
+
+func (c *cluster) machineOn(host *network.Host) *machine {
+	dir := c.TempDir()
+	return &machine{c: c, host: host, dir: dir, tokenFile: filepath.Join(dir, "join.token")}
 }
 
 // launch starts the machine's agent with an empty data directory, and does not wait.
@@ -172,8 +182,13 @@ func (m *machine) launch(name string, args ...string) *machine {
 	m.c.Helper()
 	dataDir := filepath.Join(m.c.TempDir(), "data")
 	m.args = slices.Concat([]string{"-node", name, "-data-dir", dataDir}, m.c.args, args)
-	m.start(name, dataDir, func(cmd *exec.Cmd) { cmd.Args, cmd.Dir = append(cmd.Args[:2], m.args...), m.dir })
+	m.startWithArgs(name, dataDir)
 	return m
+}
+
+func (m *machine) startWithArgs(name, dataDir string) {
+	m.c.Helper()
+	m.start(name, dataDir, func(cmd *exec.Cmd) { cmd.Args, cmd.Dir = append(cmd.Args[:2], m.args...), m.dir })
 }
 
 func (m *machine) start(name, dataDir string, prepare func(*exec.Cmd)) {
