@@ -19,7 +19,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
 )
 
-var churnNodes = flag.Int("nodes", 0, "the `number` of short-lived nodes in TestShortLivedNodes; default: 12, or 2000 with -long")
+var churnNodes = flag.Int("nodes", 2000, "the `number` of short-lived nodes in TestShortLivedNodes")
 
 // lateIndexes is how many index records a cluster adds once: for its first coordinate, deregistered node and deregistered service.
 const lateIndexes = 3
@@ -33,10 +33,9 @@ type life struct {
 // TestShortLivedNodes starts each node as soon as the last one with its name has left or was killed. Addresses are reused too, by
 // any name. It is not parallel, because it needs the whole machine.
 func TestShortLivedNodes(t *testing.T) {
-	total, names := cmp.Or(*churnNodes, 12), 4
-	if *long {
-		total, names = cmp.Or(*churnNodes, 2000), 20
-	}
+	nightly(t)
+	const names = 20
+	total := *churnNodes
 	f := newFleet(newClusterOn(t, 3+2*names, "-hcl", fastGossip, "-hcl", "performance { raft_multiplier = 5 }"), 3)
 	f.addServers("s1", "s2", "s3")
 	f.awaitSettled()
