@@ -79,6 +79,7 @@ type Config struct {
 	TranslateWANAddrs bool // answer with WAN addresses for other datacenters
 
 	RejoinAfterLeave bool
+	AwaitRestore     bool // a new cluster waits for a snapshot restore; only for servers
 
 	// Rights returns what a caller may do. Optional: every known caller may do everything.
 	Rights func(acl.Caller) acl.Rights

@@ -198,6 +198,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		Locate:         b.locate,
 		Failed:         b.address(router.Name),
 		Conditions:     &b.conditions,
+		ExpectsRestore: b.expectsRestore,
 		Client:         !cfg.Server,
 		ReplicaAge:     b.replicaContact.Age,
 		Follow:         func(q *querycache.Query) { go q.Follow(b.life) },
@@ -404,6 +405,7 @@ func (b *builder) leader() actor.Producer {
 			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
 		},
 		AliveMembers:  b.aliveMembers,
+		AwaitsRestore: b.invoker.AwaitsRestore,
 		ExpiredTokens: b.expiredTokens(),
 		View:          b.fsm.View,
 		VirtualIPs:    b.cfg.Connect.Enabled,

@@ -233,6 +233,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		if id := raft.StoredClusterID(cfg.DataDir); id != "" {
 			tags[messages.ClusterTag] = id // before the first join; the raft actor keeps it up to date
 		}
+		if cfg.AwaitRestore {
+			tags[awaitRestoreTag] = "1"
+		}
 	}
 	if pool == messages.LAN && b.restarted {
 		tags[healthtag.Name] = healthtag.Starting // the local actor removes it
@@ -261,6 +264,18 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		InQuorum:         b.inQuorum,
 		RaftPeers:        b.peersWithLeader,
 	})
+}
+
+// awaitRestoreTag is the LAN tag of a server with await_restore.
+const awaitRestoreTag = "await_restore"
+
+// expectsRestore reports whether any server has await_restore, so that the outcome does not depend on which one is elected first.
+func (b *builder) expectsRestore() bool {
+	pool := b.lan.Load()
+	return b.cfg.Server && (b.cfg.AwaitRestore || pool != nil && slices.ContainsFunc(pool.Members, func(m messages.Member) bool {
+		_, server := m.Server()
+		return server && m.Tags[awaitRestoreTag] != ""
+	}))
 }
 
 // deregisterNode deregisters a node that the LAN pool has removed.

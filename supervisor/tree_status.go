@@ -15,6 +15,7 @@ func (b *builder) status() actor.Producer {
 		Logger: b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
 		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Send: b.access(status.Name).ReportStatus,
+		AwaitsRestore: func() bool { return b.fsm.View().AwaitsRestore() },
 	})
 }
 

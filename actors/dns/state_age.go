@@ -9,15 +9,18 @@ import (
 )
 
 // SettledView returns a Config.View that has an empty state while a server replays its
-// log after a start. With an incomplete state, DNS would answer NXDOMAIN for names that
-// exist.
+// log after a start, or waits for a restore. With an incomplete state, DNS would answer
+// NXDOMAIN for names that exist.
 func SettledView(view func() *state.View, status *messages.Published[messages.RaftStatus]) func() *state.View {
 	empty := state.NewStore().View()
 	return func() *state.View {
 		if status.Load().IsReplaying() {
 			return empty
 		}
-		return view()
+		if current := view(); !current.AwaitsRestore() {
+			return current
+		}
+		return empty
 	}
 }
 

@@ -38,6 +38,8 @@ type raftView struct {
 	peers       []messages.RaftServer
 	whyNoLeader string
 	lastContact time.Time
+
+	awaitsRestore bool
 }
 
 func (v *view) compile() *statusrpc.Snapshot {
@@ -50,6 +52,9 @@ func (v *view) compile() *statusrpc.Snapshot {
 		v.addPeers()
 		v.addForgotten()
 		v.addTolerance()
+		if v.raft.awaitsRestore {
+			v.add("", statusrpc.Condition{Cause: condition.AwaitingRestore})
+		}
 	}
 	v.addCoverage()
 	for dc, failed := range v.routes.Failed {

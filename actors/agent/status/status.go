@@ -51,6 +51,8 @@ type Config struct {
 
 	// FailedNodes returns the catalog's nodes whose serfHealth check is critical. Required on a server.
 	FailedNodes func() []*wire.Node
+	// AwaitsRestore reports whether the cluster waits for a snapshot restore. Optional.
+	AwaitsRestore func() bool
 
 	Conditions condition.Reporter
 	Gossip     ask.Address
@@ -233,6 +235,7 @@ func (a *statusActor) view(now time.Time) *view {
 	}
 	if raft != nil {
 		v.raft = &raftView{leaderID: raft.LeaderID, peers: raft.Peers(), whyNoLeader: raft.WhyNoLeader(), lastContact: raft.LastContact()}
+		v.raft.awaitsRestore = a.cfg.AwaitsRestore != nil && a.cfg.AwaitsRestore()
 	}
 	if a.reports != nil {
 		a.reports.expire(len(v.members), now)

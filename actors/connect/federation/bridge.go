@@ -60,7 +60,7 @@ func (b *leaderBridge) reportGateways(ctx context.Context) {
 	watch.State(ctx, b.View, 0, func(view *state.View, ws memdb.WatchSet) watch.Rerun {
 		_, states := view.FederationStates(ws)
 		_, gateways := view.MeshGateways(ws)
-		if !mustReport(states, gateways, b.Datacenter, b.Datacenter == b.Primary) {
+		if view.AwaitsRestore() || !mustReport(states, gateways, b.Datacenter, b.Datacenter == b.Primary) {
 			return watch.OnChange()
 		}
 		err := b.report(ctx, gateways)

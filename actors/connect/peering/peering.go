@@ -177,7 +177,9 @@ func (a *peeringActor) becomeFollower() {
 	a.cfg.Streams.Publish(nil)
 }
 
-func (a *peeringActor) ready() bool { return a.leadership != nil && a.leadership.links != nil }
+func (a *peeringActor) ready() bool {
+	return a.leadership != nil && a.leadership.links != nil && !a.cfg.View().AwaitsRestore()
+}
 
 // reconcile gives each peering in the state the job that it needs.
 func (a *peeringActor) reconcile() {

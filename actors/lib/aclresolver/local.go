@@ -46,7 +46,8 @@ func (r *Resolver) resolve(secret string, now time.Time) (*entry, error) {
 		token = anonymousToken
 	}
 	if token == nil || token.Expired(now) {
-		if r.cfg.Remote == nil && view.ACLTokenBySecret(nil, wire.ACLTokenAnonymousSecret) == nil { // each new leader writes this token first
+		// Each new leader writes the anonymous token first.
+		if r.cfg.Remote == nil && (view.AwaitsRestore() || view.ACLTokenBySecret(nil, wire.ACLTokenAnonymousSecret) == nil) {
 			return nil, fmt.Errorf("%w: %w", wire.ErrNoACLsYet, wire.ErrACLNotFound)
 		}
 		if view.ACLBootstrapIndex() == 0 && r.cfg.Remote == nil { // only the primary datacenter is bootstrapped

@@ -15,6 +15,13 @@ var (
 			{Text: "If they are permanently lost and no other server reports a leader, show the recovery plan on a remaining server:", Command: "consul operator raft recover"},
 		},
 	})
+	AwaitingRestore = define(Definition{
+		Cause: "awaiting-restore", Severity: statusrpc.Critical, Summary: "The servers reject requests until a snapshot is restored",
+		Remedy: []statusrpc.Step{
+			{Text: "Restore the snapshot on a server. With ACLs, use a management token of the new servers:", Command: "consul snapshot restore FILE"},
+			{Text: "To start with an empty state instead, stop all servers, empty their data directories, and start them without -await-restore."},
+		},
+	})
 	ServerFailed = define(Definition{
 		Cause: "server-failed", Severity: statusrpc.Critical, Summary: "A server is not responding", DisablesServer: true,
 		Explains: []statusrpc.Cause{ServerUnhealthy, ServerUnreachable},

@@ -27,7 +27,7 @@ var (
 )
 
 func statusLeader(_ context.Context, a Access, _ *wire.DCSpecificRequest, reply *string) error {
-	if s := a.cfg.Status.Load(); s != nil {
+	if s := a.cfg.Status.Load(); s != nil && !a.AwaitsRestore() {
 		*reply = s.LeaderAddr
 	}
 	return nil

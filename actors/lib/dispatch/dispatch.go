@@ -38,7 +38,8 @@
 // # Without a leader
 //
 // Writes and linearizable reads are held for a while: an election is mostly over before a
-// client would retry. Then they fail with messages.ErrNoLeader.
+// client would retry. Then they fail with messages.ErrNoLeader. A cluster that waits
+// for a snapshot restore treats requests in the same way; see await_restore.go.
 package dispatch
 
 import (
@@ -147,6 +148,9 @@ type Config struct {
 
 	// MaxAnswerBytes is the memory for cached answers on which no client waits; 0: the default of answers.
 	MaxAnswerBytes int64
+
+	// ExpectsRestore reports whether a cluster without any state must wait for a snapshot restore. nil: never.
+	ExpectsRestore func() bool
 
 	// Client is true for a client agent, which forwards every request. View is then a replica
 	// of the catalog, from which it answers when no server can be reached.
@@ -446,6 +450,12 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 	}
 	if servers := r.staleReadServers(); len(servers) > 0 {
 		return r.tryServers(ctx, servers)
+	}
+	if r.needsRestore() {
+		if r.args.AllowStaleRead() {
+			return r.noLeader() // not held, so that a client agent falls back on its replica or cache
+		}
+		return messages.ErrNotLeader
 	}
 	if duration, ok := timed[r.method.Name()]; ok {
 		defer duration.Since(time.Now())

@@ -145,6 +145,9 @@ func (inv *Invoker) holdExpired(err error) error {
 }
 
 func (inv *Invoker) noLeader() error {
+	if inv.cfg.View().AwaitsRestore() {
+		return fmt.Errorf("%w: %s", messages.ErrNoLeader, whyAwaiting)
+	}
 	if why := inv.cfg.Status.Load().WhyNoLeader(); why != "" {
 		return fmt.Errorf("%w: %s", messages.ErrNoLeader, why)
 	}

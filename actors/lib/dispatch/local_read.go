@@ -72,7 +72,7 @@ func ReadLater[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], 
 	r := &invocation{Access: a, method: &ep, args: any(args).(wire.Request)}
 	opts := optionsOf(r.args)
 	if opts.MinQueryIndex == 0 || r.cfg.Client || r.identify() != nil || r.redirectToPrimary() != nil ||
-		r.otherDatacenter(r.args.RequestDatacenter()) != "" || r.otherLeader() != "" {
+		r.otherDatacenter(r.args.RequestDatacenter()) != "" || r.otherLeader() != "" || r.needsRestore() {
 		return nil
 	}
 	l := r.startRead(&ep, opts)

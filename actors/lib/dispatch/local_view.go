@@ -10,7 +10,7 @@ import (
 func (inv *Invoker) LocalView() (*state.View, wire.QueryMeta) {
 	var meta wire.QueryMeta
 	view := inv.cfg.View()
-	if view.LastIndex() == 0 || !inv.cfg.Client && inv.cfg.Status.Load().IsReplaying() {
+	if view.LastIndex() == 0 || view.AwaitsRestore() || !inv.cfg.Client && inv.cfg.Status.Load().IsReplaying() {
 		return nil, meta
 	}
 	inv.fillIn(&meta, &wire.QueryOptions{AllowStale: true})

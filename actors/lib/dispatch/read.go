@@ -197,7 +197,8 @@ func (inv *Invoker) mayAnswer(ctx context.Context, opts *wire.QueryOptions) erro
 // nothing yet, or still replays its log after a start, would answer with lists that are
 // empty or too short, and clients would take those for a change.
 func (inv *Invoker) hasState() bool {
-	return inv.cfg.View().LastIndex() > 0 && !inv.cfg.Status.Load().IsReplaying()
+	view := inv.cfg.View()
+	return view.LastIndex() > 0 && !view.AwaitsRestore() && !inv.cfg.Status.Load().IsReplaying()
 }
 
 // fillIn notes in the QueryMeta of a reply how the reply was found.

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
@@ -83,6 +84,13 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 		return nil, messages.ErrNotLeader
 	case !s.Leads():
 		return a.snapshotOf(ctx, a.cfg.Datacenter, s.LeaderAddr, args, in)
+	}
+	awaiting := a.AwaitsRestore()
+	if awaiting && (args.Op != wire.SnapshotRestore || !s.Ready) { // an empty snapshot could displace the real backups
+		return nil, messages.ErrNotLeader
+	}
+	if awaiting && a.TokenUnknown() {
+		return nil, fmt.Errorf("%w: %w", wire.ErrACLNotFound, errRestoreToken)
 	}
 	if err := a.May(acl.ACLWrite); err != nil { // an archive holds every secret
 		return nil, err

@@ -67,7 +67,7 @@ func (a Access) bestStatus(ctx context.Context) (statusrpc.Status, error) {
 func (a Access) ownServerStatus(ctx context.Context) (statusrpc.Status, error) {
 	rights, s := a.Rights(), a.cfg.Status.Load()
 	if err := a.mayReadLocalStatus(rights); err != nil {
-		if s == nil || s.LeaderAddr != "" || !a.TokenUnknown() || a.hasState() && !s.IsReplaying() {
+		if s == nil || s.LeaderAddr != "" && !a.AwaitsRestore() || !a.TokenUnknown() || a.hasState() && !s.IsReplaying() {
 			return statusrpc.Status{}, err
 		}
 		rights = nil

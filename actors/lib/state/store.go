@@ -65,6 +65,7 @@ func (s *Store) publish(idx uint64) { s.publishChanges(idx, s.View().changes) }
 
 func (s *Store) publishChanges(idx uint64, changes *changes) {
 	next := &View{Queries: Queries{tx: s.db.Read()}, index: idx, abandon: s.abandon, replaced: s.replaced, changes: changes, next: make(chan struct{}), chains: &s.chains, history: s.history}
+	next.awaitsRestore = next.SystemMetadata(nil, MetadataAwaitRestore) != ""
 	if before := s.view.Swap(next); before != nil {
 		close(before.next)
 	}
@@ -87,6 +88,8 @@ type View struct {
 
 	replaced indexes
 	chains   *chains // shared by all views of the store
+
+	awaitsRestore bool // looked up once, because every request needs it
 }
 
 // Next returns a channel that is closed after a newer view was published. The channels in

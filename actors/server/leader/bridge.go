@@ -17,24 +17,27 @@ import (
 // establish waits until every entry that earlier leaders committed is applied on this
 // server, writes the system metadata, reports to raft that the leader is ready, and
 // initializes the datacenter. Client writes are held until that report. It runs on its own goroutine.
-func establish(term *leading.Term, cfg Config) error {
+func establish(term *leading.Term, cfg Config) (awaitsRestore bool, err error) {
 	ctx, begun := term.Context(), time.Now()
 	if _, err := ask.Do(ctx, cfg.Raft, &messages.Barrier{}); err != nil {
-		return err
+		return false, err
 	}
 	metric.LeaderBarrier.Since(begun)
+	if cfg.AwaitsRestore != nil && cfg.AwaitsRestore() {
+		return true, prepareRestore(ctx, term, cfg)
+	}
 	if cfg.View != nil {
 		if err := writeMetadata(ctx, term, cfg); err != nil {
-			return err
+			return false, err
 		}
 	}
 	cfg.Raft.Tell(&messages.LeaderReady{Term: term.Number()})
 	if cfg.Initialize == nil {
-		return nil
+		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	return cfg.Initialize(ctx, term)
+	return false, cfg.Initialize(ctx, term)
 }
 
 // writer writes changes to the catalog. It blocks, so it runs on its own goroutine.

@@ -36,6 +36,9 @@ type CA struct {
 
 // Initialize writes the defaults that the state in view lacks.
 func Initialize(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
+	if view.AwaitsRestore() { // the snapshot has the rest, and a new CA could replace the intermediate in Vault
+		return initializeACL(ctx, view, d.ACL)
+	}
 	steps := []func(context.Context, dispatch.Access, *state.View, Defaults) error{initializeAutopilot, initializeCA}
 	// At the same time: the catalog has no health checks of agents before this is done.
 	failed := make([]error, len(steps))

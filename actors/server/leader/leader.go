@@ -99,6 +99,9 @@ type Config struct {
 	// yet. It is called on a goroutine each time this server becomes leader. Optional.
 	Initialize func(context.Context, *leading.Term) error
 
+	// AwaitsRestore reports whether the cluster waits for a snapshot restore. It needs Initialize and View. nil: it never does.
+	AwaitsRestore func() bool
+
 	// ExpiredTokens returns the accessors of tokens that have expired, for the leader to delete, and
 	// the time at which the next one does. nil: there is no access control.
 	ExpiredTokens func(now time.Time) (accessors []string, next time.Time)
@@ -152,6 +155,7 @@ type leaderActor struct {
 	servers       map[string]messages.Server // alive servers by name and datacenter
 	nameConflicts map[string]string          // members whose name another member has in the catalog, to that member's name
 	pending       bool                       // reconcile again when the running writes are done
+	rejoinUntil   time.Time                  // see rejoinAfterRestore
 	timer         *time.Timer
 	reports       *time.Timer // nil before the first report
 }
@@ -160,6 +164,7 @@ type leaderActor struct {
 type leadership struct {
 	*leading.Term
 	established bool // the barrier has passed
+	awaiting    bool // the cluster waits for a restore
 	outdated    bool // a snapshot was restored before established was set
 	busy        bool // a goroutine is writing
 	failures    int  // consecutive failures to establish leadership
@@ -179,6 +184,7 @@ type leadership struct {
 type (
 	established struct {
 		leadership *leadership
+		awaiting   bool
 		err        error
 	}
 	written struct {
@@ -300,7 +306,10 @@ func (a *leaderActor) becomeLeader(term *leading.Term) {
 func (a *leaderActor) establish() {
 	l := a.leadership
 	l.established, l.outdated = false, false
-	go func() { a.self.Tell(&established{l, establish(l.Term, a.cfg)}) }()
+	go func() {
+		awaiting, err := establish(l.Term, a.cfg)
+		a.self.Tell(&established{l, awaiting, err})
+	}()
 }
 
 // retryEstablish schedules another attempt, if the term continues. It must wait, because an overloaded Raft node rejects a barrier
@@ -345,11 +354,19 @@ func (a *leaderActor) established(msg *established) {
 		a.retryEstablish()
 		return
 	}
+	if a.leadership.awaiting && !msg.awaiting {
+		a.rejoinUntil = time.Now().Add(rejoinAfterRestore)
+	}
+	a.leadership.awaiting = msg.awaiting
 	if a.leadership.outdated {
 		a.establish()
 		return
 	}
 	a.leadership.established, a.leadership.failures = true, 0
+	if a.leadership.awaiting {
+		a.log.Warn("rejecting requests until a snapshot is restored; run `consul snapshot restore`")
+		return
+	}
 	a.reconcile()
 	if a.cfg.View != nil {
 		go fillDefaultPorts(a.leadership.Term, a.cfg, a.log)

@@ -19,7 +19,7 @@ import (
 // goroutine. It compares all members each time, because that is cheap and no change can
 // be missed. If writes are still running, it reconciles again after them.
 func (a *leaderActor) reconcile() {
-	if a.leadership == nil || !a.leadership.established {
+	if a.leadership == nil || !a.leadership.established || a.leadership.awaiting {
 		return
 	}
 	if a.leadership.busy {
@@ -92,7 +92,11 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 	if rejoining {
 		return all
 	}
-	return append(all, a.reconciler.reconcileMissing(pool.Members, catalog.MonitoredNodes(), stored, a.leadership.missing, time.Now())...)
+	monitored := catalog.MonitoredNodes()
+	if time.Now().Before(a.rejoinUntil) { // only the snapshot's servers are not expected
+		monitored = slices.DeleteFunc(monitored, func(node string) bool { return stored(node).consul == nil })
+	}
+	return append(all, a.reconciler.reconcileMissing(pool.Members, monitored, stored, a.leadership.missing, time.Now())...)
 }
 
 // rejoinsFor returns how long the LAN pool may still lack members that are well, after a start of this server.

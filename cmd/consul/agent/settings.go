@@ -103,6 +103,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		HostMetrics:       rt.Telemetry.EnableHostMetrics,
 		CertTelemetry:     certTelemetry(rt.Telemetry.Certificate),
 		TranslateWANAddrs: rt.TranslateWANAddrs,
+		AwaitRestore:      rt.AwaitRestore,
 		RejoinAfterLeave:  rt.RejoinAfterLeave,
 	}
 }

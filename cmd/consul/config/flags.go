@@ -18,6 +18,7 @@ var agentFlags = []struct{ flag, key, help string }{
 	{"allow-write-http-from", "http_config.allow_write_http_from", "allow HTTP writes only from the network `CIDR` (default all networks)"},
 	{"alt-domain", "alt_domain", "additional DNS `DOMAIN` to serve"},
 	{"auto-reload-config", "auto_reload_config", "reload when a configuration or certificate file changes"},
+	{"await-restore", "await_restore", "make a new cluster reject requests until a snapshot is restored"},
 	{"bind", "bind_addr", "`ADDR` to bind for gossip and server RPC; can be a go-sockaddr template"},
 	{"bootstrap", "bootstrap", "let this server elect itself leader; use it only on a datacenter's first server"},
 	{"bootstrap-expect", "bootstrap_expect", "wait for `N` servers before electing the first leader"},

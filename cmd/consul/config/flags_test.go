@@ -18,7 +18,7 @@ func TestFlags(t *testing.T) {
 		serf-lan-allowed-cidrs serf-wan-allowed-cidrs serf-lan-bind serf-lan-port segment serf-wan-bind serf-wan-port server syslog ui ui-content-path
 		ui-dir hcl read-replica non-voting-server`
 	page := `dc rpc-addr rpc-port`
-	own := `service-dir secure join-token-file`
+	own := `service-dir secure join-token-file await-restore`
 	fs := flag.NewFlagSet("agent", flag.ContinueOnError)
 	Flags(fs)
 	want := map[string]bool{}

@@ -89,6 +89,7 @@ type Runtime struct {
 	PrimaryGateways         []string      `config:"primary_gateways" secret:"text"`
 	PrimaryGatewaysInterval time.Duration `config:"primary_gateways_interval"`
 
+	AwaitRestore       bool          `config:"await_restore"`
 	RejoinAfterLeave   bool          `config:"rejoin_after_leave"`
 	ServerRejoinAgeMax time.Duration `config:"server_rejoin_age_max"`
 

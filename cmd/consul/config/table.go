@@ -7,6 +7,7 @@ var table = []Key{
 	{"server", Bool, "false", Supported, "run as a server, which stores the datacenter's state and takes part in Raft"},
 	{"bootstrap", Bool, "false", Supported, "let this server elect itself leader; use only on the first server of a datacenter"},
 	{"bootstrap_expect", Int, "0", Supported, "number of servers to wait for before electing the first leader"},
+	{"await_restore", Bool, "false", Supported, "make a new cluster reject requests until a snapshot is restored; no effect on client agents, or once the cluster has data"},
 	{"read_replica", Bool, "false", Supported, "run as a non-voting server that replicates the log and serves reads"},
 	{"datacenter", Text, "dc1", Supported, "name of the agent's datacenter"},
 	{"primary_datacenter", Text, "", Supported, "the authoritative datacenter for ACLs and config entries; defaults to `datacenter`"},

@@ -2,6 +2,7 @@
 server = true
 bootstrap = false
 bootstrap_expect = 3
+await_restore = false
 read_replica = false
 datacenter = "dc1"
 primary_datacenter = "dc0"

@@ -124,3 +124,36 @@ func (c *cluster) awaitCatalog(names ...string) {
 		return slices.EqualFunc(nodes, names, func(n *api.Node, name string) bool { return n.Node == name })
 	})
 }
+
+// TestAwaitRestore forms a secure cluster that waits for the snapshot of a lost one.
+func TestAwaitRestore(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, 1)
+	client, backup := c.clients[0], c.backUp()
+	agentToken := client.credentials().AgentToken
+	c.servers[0].Kill()
+
+	first := c.newMachine().launch("n1", "-server", "-bootstrap", "-secure", "-await-restore")
+	c.servers = []*machine{first}
+	first.AwaitOutput("Consul agent running!")
+	c.useToken(first.read("secure/management.token"))
+	var serverToken string
+	agenttest.Retry(t, "create a join token", func() (err error) {
+		serverToken, err = first.consul("join-token", "create", "-server")
+		return err
+	})
+	c.servers = append(c.servers, c.join("n2", serverToken, "-server"))
+	agenttest.AwaitVoters(agents(c.servers)...)
+	client.setJoinToken(c.joinToken())
+	if _, err := c.servers[1].consul("kv", "get", "-stale", "backup"); !strings.Contains(fmt.Sprint(err), "No cluster leader") {
+		t.Errorf("a read before the restore: %v", err)
+	}
+
+	c.restore(backup)
+	c.consul("snapshot", "activate")
+	client.Await("trust only the new CA", func() bool { return slices.Equal(client.credentials().Roots, first.credentials().Roots) })
+	c.awaitWorking()
+	if client.credentials().AgentToken != agentToken {
+		t.Error("the client agent has a new token")
+	}
+}

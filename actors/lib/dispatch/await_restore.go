@@ -1,0 +1,39 @@
+package dispatch
+
+import (
+	"errors"
+
+	"github.com/actor-consul/consul/messages/credentialrpc"
+)
+
+// whyAwaiting follows the text of ErrNoLeader.
+const whyAwaiting = "the servers were started with -await-restore, and are waiting for `consul snapshot restore`"
+
+// errRestoreToken explains a denied restore. The operator may have sent a token that exists only in the snapshot.
+var errRestoreToken = errors.New("the snapshot's tokens do not work before the restore; use acl.tokens.initial_management, " +
+	"a token from `consul acl bootstrap`, or a secure cluster's management token")
+
+// beforeRestore lists the methods with which servers form a cluster, and an operator gets a token for the restore.
+var beforeRestore = map[string]bool{
+	ACLBootstrap.Name(): true, CredentialsStatus.Name(): true,
+	JoinTokenCreate.Name(): true, JoinTokenList.Name(): true, JoinTokenRevoke.Name(): true,
+	AutopilotState.Name(): true, ServerHealth.Name(): true, TransferLeader.Name(): true,
+	RaftGetConfiguration.Name(): true, RaftRemovePeerByAddress.Name(): true, RaftRemovePeerByID.Name(): true,
+}
+
+// AwaitsRestore reports whether this server's cluster waits for a snapshot restore, or will as soon as it has a leader.
+func (inv *Invoker) AwaitsRestore() bool {
+	view := inv.cfg.View()
+	return view.AwaitsRestore() || view.LastIndex() == 0 && inv.cfg.ExpectsRestore != nil && inv.cfg.ExpectsRestore()
+}
+
+// needsRestore reports whether the request must be treated as if there were no leader, because the state is not restored yet.
+func (r *invocation) needsRestore() bool {
+	if !r.AwaitsRestore() {
+		return false
+	}
+	if sync, ok := r.args.(*credentialrpc.SyncRequest); ok {
+		return !sync.Server // a client agent's enrollment is in the snapshot
+	}
+	return !beforeRestore[r.method.Name()]
+}
