@@ -20,6 +20,7 @@ import (
 type snapshotSaveCommand struct {
 	cli.HTTPCommand
 	append string
+	final  bool
 }
 
 func newSnapshotSaveCommand(ui cli.UI) cli.Command {
@@ -32,7 +33,12 @@ Saves a point-in-time snapshot of the servers' state to FILE, or to standard
 output for -. The checksums are verified before FILE is replaced, so FILE is
 never left incomplete.
 
-The snapshot contains secrets, so the file is readable only by its owner.`,
+The snapshot contains secrets, so the file is readable only by its owner.
+
+With -final, the snapshot is the last one before the servers are replaced. Run it
+against the leader, and stop the other servers when it asks you to. It writes FILE
+only if the snapshot has every acknowledged write and the cluster can accept no
+more. It also works with Consul's servers, and must reach their server ports.`,
 		Example: `
 $ consul snapshot save backup.snap
 Saved and verified snapshot to index 8419
@@ -41,6 +47,7 @@ $ consul snapshot save -stale - | ssh backup.example.com 'cat > consul.snap'`,
 	})}
 	c.ServerFlags()
 	c.Flags.StringVar(&c.append, "append-filename", "", "insert `FIELDS` before the file's extension: version, dc, or version,dc")
+	c.Flags.BoolVar(&c.final, "final", false, "wait until the other servers are stopped, and verify that no acknowledged write is missing")
 	return c
 }
 
@@ -57,6 +64,9 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 	if len(parts) > 0 && operands[0] == cli.StandardStream {
 		return c.UsageError(errors.New("-append-filename needs a file, not standard output"))
 	}
+	if c.final && c.HTTP.Datacenter != "" {
+		return c.UsageError(errors.New("-final cannot be combined with -datacenter; point -http-addr at the leader"))
+	}
 	agent, ok := c.Client()
 	if !ok {
 		return 1
@@ -70,6 +80,9 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 		return c.Failed("Error saving snapshot: %s", c.HTTP.Explain(err))
 	}
 	message := fmt.Sprintf("Saved and verified snapshot to index %d", index)
+	if c.final {
+		message += ". It has every acknowledged write. Now stop this server"
+	}
 	if path == cli.StandardStream {
 		c.UI.Error(message) // standard output has the archive
 	} else {
@@ -130,7 +143,11 @@ func (c *snapshotSaveCommand) save(agent *api.Client, path string) (index uint64
 		write = writeToOutput
 	}
 	err = write(path, func(f *os.File) (err error) {
-		index, err = Download(ctx, agent, c.HTTP.Stale, f)
+		if c.final { // after the file is created, so that a wrong path does not fail during the outage
+			index, err = downloadFinal(ctx, agent, f, c.UI.Warn)
+		} else {
+			index, err = Download(ctx, agent, c.HTTP.Stale, f)
+		}
 		return err
 	})
 	return index, err

@@ -1,0 +1,78 @@
+package snapshot
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/hashicorp/consul/api"
+)
+
+// TestFence gives the server one Raft state for each poll, and then checks a snapshot with index 100.
+func TestFence(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	closed, err := net.Dial("tcp", listener.Addr().String()) // reserves a port on which nothing listens
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closed.Close()
+	running, stopped := listener.Addr().String(), closed.LocalAddr().String()
+	leader, fenced := raftStats{"Leader", 2, 2, 90}, raftStats{"Candidate", 3, 2, 100}
+	tests := []struct {
+		name   string
+		others []string
+		polls  []raftStats
+		want   string // a part of the error
+	}{
+		{"fenced", []string{stopped, stopped}, []raftStats{leader, leader, fenced}, ""},
+		{"minority_of_five_runs", []string{stopped, stopped, stopped, running}, []raftStats{leader, fenced}, ""},
+		{"elected_again_before_the_fence", []string{stopped, stopped}, []raftStats{{"Leader", 1, 1, 80}, leader, fenced}, ""},
+		{"follower", []string{stopped, stopped}, []raftStats{fenced}, "needs the leader"},
+		{"only_voter", nil, []raftStats{leader}, "only voter"},
+		{"quorum_runs", []string{stopped, running}, []raftStats{leader, fenced}, running + " may be running"},
+		{"another_leader_has_written", []string{stopped, stopped}, []raftStats{leader, {"Follower", 3, 3, 100}}, "elected a leader again"},
+		{"leads_again", []string{stopped, stopped}, []raftStats{leader, fenced, {"Leader", 4, 2, 100}}, "elected a leader again"},
+		{"snapshot_is_behind", []string{stopped, stopped}, []raftStats{leader, {"Follower", 2, 2, 101}}, "has committed 101"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			peers := api.RaftConfiguration{Servers: []*api.RaftServer{{Address: "self", Voter: true}, {Address: running}}}
+			for _, address := range tt.others {
+				peers.Servers = append(peers.Servers, &api.RaftServer{Address: address, Voter: true})
+			}
+			var polls atomic.Int32
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch r.URL.Path {
+				case "/v1/status/leader":
+					fmt.Fprint(w, `"self"`)
+				case "/v1/agent/self":
+					s := tt.polls[min(int(polls.Add(1)), len(tt.polls))-1]
+					fmt.Fprintf(w, `{"Stats":{"raft":{"state":%q,"term":"%d","last_log_term":"%d","commit_index":"%d"}}}`, s.State, s.Term, s.LastLogTerm, s.CommitIndex)
+				default:
+					_ = json.NewEncoder(w).Encode(peers)
+				}
+			}))
+			defer server.Close()
+			agent, err := api.NewClient(&api.Config{Address: server.URL})
+			if err != nil {
+				t.Fatal(err)
+			}
+			f := &fence{agent: agent}
+			if err = f.await(t.Context(), func(string) {}); err == nil {
+				err = f.verify(t.Context(), 100)
+			}
+			if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
+				t.Errorf("got %v, want %q", err, tt.want)
+			}
+		})
+	}
+}
