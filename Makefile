@@ -332,6 +332,7 @@ mixed: $(ENVOY)/envoy/_bin/envoy ## Clusters, federation and peering with the Ha
 	go mod download
 	$(ISOLATED) -run '^TestInterop' -timeout 30m ./cmd/consul/e2e -args -envoy $(CURDIR)/$< -consul-binary $(abspath $(CONSUL)) $(ARGS)
 	$(ISOLATED) -run '^TestInterop' ./cmd/consul/config ./cmd/consul/e2e/upgrade -args -consul-binary $(abspath $(CONSUL))
+	$(ISOLATED) -run '^TestInterop' -timeout 30m ./cmd/consul/e2e/rehearsal -args -consul-binary $(abspath $(CONSUL))
 
 monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed (installs Debian's package)
 	command -v promtool >/dev/null || apt-get install -y -q --no-install-recommends prometheus

@@ -81,6 +81,14 @@ func newAPI(closing context.Context, cfg Config, log *zap.Logger, settings *mess
 	return a
 }
 
+// Handler returns the API without an actor or a listener, for callers in this process. Its requests end with ctx.
+func Handler(ctx context.Context, cfg Config) http.Handler {
+	cfg.Limits.setDefaults()
+	settings := new(messages.Published[messages.HTTPConfig])
+	settings.Publish(&cfg.Settings)
+	return newAPI(ctx, cfg, cfg.Logger, settings)
+}
+
 // ServeHTTP implements http.Handler. A blocking query may wait after ServeHTTP has returned.
 func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	if hr.ProtoMajor == 2 { // each request has a new goroutine

@@ -3,6 +3,8 @@
 //	cmd/consul ──Check──▶ topics ──GET──▶ an agent of the cluster
 //	           ◀─Report──        one judge for each answer
 //
+// Rehearse compares the cluster with its restored snapshot, and Dropped finds what a restore loses of a snapshot.
+//
 // What this program has comes from the tables that the agent itself uses, such as that of the configuration
 // keys. A feature that it learns is therefore no difference any more. The package only reads.
 package migration
@@ -151,8 +153,12 @@ func (r *reader) RoundTrip(request *http.Request) (*http.Response, error) {
 	parameters.Del("partition")
 	request.URL.RawQuery = parameters.Encode()
 	answer, err := r.next.RoundTrip(request)
-	if err == nil && answer.Header.Get("X-Consul-Results-Filtered-By-ACLs") == "true" {
+	if err == nil && isFiltered(answer) {
 		*r.filtered = true
 	}
 	return answer, err
+}
+
+func isFiltered(r *http.Response) bool {
+	return r.Header.Get("X-Consul-Results-Filtered-By-ACLs") == "true"
 }

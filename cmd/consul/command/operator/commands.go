@@ -16,6 +16,7 @@ var Commands = cli.Table{
 	"operator feature set":          newFeatureSetCommand,
 	"operator migrate":              newOperatorMigrateCommand,
 	"operator migrate check":        newMigrateCheckCommand,
+	"operator migrate rehearse":     newMigrateRehearseCommand,
 	"operator raft":                 newOperatorRaftCommand,
 	"operator raft list-peers":      newListPeersCommand,
 	"operator raft recover":         newRecoverCommand,

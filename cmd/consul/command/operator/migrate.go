@@ -2,7 +2,10 @@ package operator
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/migration"
@@ -14,11 +17,12 @@ func newOperatorMigrateCommand(ui cli.UI) cli.Command {
 		Summary: "Prepare a migration from Consul",
 		About:   "Checks whether a running Consul cluster can be migrated to actor-consul.",
 		Example: `
-$ consul operator migrate check 10.0.0.1:8500`,
+$ consul operator migrate check 10.0.0.1:8500
+$ consul operator migrate rehearse 10.0.0.1:8500`,
 	})
 }
 
-// The exit statuses of migrate check, beside 0 for a cluster that can move, and 1 for one that
+// The exit statuses of migrate check and rehearse, beside 0 for a cluster that can move, and 1 for one that
 // could not be asked.
 const (
 	exitBlocked    = 2
@@ -127,4 +131,82 @@ func migrationText(r *migration.Report) string {
 		summary = "No blockers were found in the parts that could be checked."
 	}
 	return strings.Join(append(lines, "", summary), "\n")
+}
+
+// migrateRehearseCommand reports what a migration by snapshot would lose.
+type migrateRehearseCommand struct {
+	cli.HTTPCommand
+	format cli.Choice
+}
+
+func newMigrateRehearseCommand(ui cli.UI) cli.Command {
+	c := &migrateRehearseCommand{
+		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+			Name:     "operator migrate rehearse",
+			Operands: "[ADDR]",
+			Summary:  "Check whether a Consul snapshot restores without loss",
+			About: `
+Saves a snapshot of the cluster at ADDR, restores it in this process's memory,
+and compares the two through the HTTP API. It also lists the record types and
+fields in the snapshot that actor-consul does not know. The cluster may keep
+taking writes. The command makes no changes, writes no file, and prints no
+secret or value. With ACLs, use a management token.
+
+The exit status is 0 if nothing would be lost, 2 if something would, 3 if the
+comparison is incomplete, and 1 if no snapshot could be saved.`,
+			Example: `
+$ consul operator migrate rehearse -token-file=management.token 10.0.0.1:8500`,
+		}),
+		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
+	}
+	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	return c
+}
+
+// Run implements cli.Command. A signal may kill it at any time, because there is nothing to clean up.
+func (c *migrateRehearseCommand) Run(args []string) int {
+	operands, ok := c.Parse(args, 0, 1)
+	if !ok {
+		return 1
+	}
+	if len(operands) == 1 {
+		c.HTTP.Addr = operands[0]
+	}
+	last := time.Now()
+	verdict, err := migration.Rehearse(context.Background(), c.HTTP.Config(), func(step string) {
+		if time.Since(last) >= 2*time.Second { // a small state needs no progress
+			c.UI.Warn(step + "...")
+			last = time.Now()
+		}
+	})
+	if err != nil {
+		return c.RequestFailed("rehearsing the migration", err)
+	}
+	text, status := verdictText(verdict)
+	if c.format.Word == "json" {
+		text = cli.ToJSON(verdict)
+	}
+	c.UI.Output(text)
+	return status
+}
+
+// verdictText formats a verdict, and returns its exit status.
+func verdictText(v *migration.Verdict) (text string, status int) {
+	lines := []string{fmt.Sprintf("Compared %d objects with the snapshot at index %d (%d changed since).", v.Total, v.Index, v.Changed)}
+	summary := "Nothing would be lost."
+	if len(v.Unchecked) > 0 {
+		lines = append(lines, "", "Not checked:")
+		summary, status = "The comparison is incomplete, so a loss cannot be ruled out.", exitNotAllRead
+	}
+	for _, reason := range v.Unchecked {
+		lines = append(lines, "  "+cli.Printable(reason))
+	}
+	if len(v.Losses) > 0 {
+		lines = append(lines, "", "Losses:")
+		summary, status = "A migration would lose the data above. Stop using it, or make sure that you do not need it.", exitBlocked
+	}
+	for _, loss := range v.Losses {
+		lines = append(lines, "  "+cli.Printable(loss.String()))
+	}
+	return strings.Join(append(lines, "", summary), "\n"), status
 }

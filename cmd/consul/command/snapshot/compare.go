@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -35,6 +36,7 @@ type stateSummary struct {
 	index   uint64
 	records map[recordID][sha256.Size]byte
 	managed []string // the accessors of the ACL tokens that belong to a secure cluster's credentials
+	losses  []migration.Loss
 }
 
 // bookkeeping has the types of records that change all the time and that users do not write.
@@ -43,22 +45,25 @@ var bookkeeping = []wire.MessageType{wire.IndexRequestType, wire.TombstoneReques
 // summarize reads an archive.
 func summarize(archived io.Reader) (*stateSummary, error) {
 	s := &stateSummary{records: map[recordID][sha256.Size]byte{}}
-	err := unpack(archived, func(meta *raft.SnapshotMeta, state io.Reader) error {
+	err := unpack(archived, func(meta *raft.SnapshotMeta, state io.Reader) (err error) {
 		s.index = meta.Index
-		return eachRecord(state, func(t wire.MessageType, data any) error {
-			if slices.Contains(bookkeeping, t) || t == wire.SystemMetadataRequestType && s.addCredentials(data) {
-				return nil
-			}
-			text, err := json.Marshal(data)
-			id := recordID{kind: t, name: recordName(t, data)}
-			for _, taken := s.records[id]; taken; _, taken = s.records[id] {
-				id.n++
-			}
-			s.records[id] = sha256.Sum256(text)
-			return err
-		})
+		s.losses, err = findLosses(state, func(state io.Reader) error { return eachRecord(state, s.add) })
+		return err
 	})
 	return s, err
+}
+
+func (s *stateSummary) add(t wire.MessageType, data any) error {
+	if slices.Contains(bookkeeping, t) || t == wire.SystemMetadataRequestType && s.addCredentials(data) {
+		return nil
+	}
+	text, err := json.Marshal(data)
+	id := recordID{kind: t, name: recordName(t, data)}
+	for _, taken := s.records[id]; taken; _, taken = s.records[id] {
+		id.n++
+	}
+	s.records[id] = sha256.Sum256(text)
+	return err
 }
 
 // addCredentials reports whether a system metadata record holds a secure cluster's credentials, which a restore does not roll back.

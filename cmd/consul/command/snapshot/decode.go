@@ -1,12 +1,8 @@
 package snapshot
 
 import (
-	"bufio"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"unicode/utf8"
@@ -14,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages/archive"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -61,11 +58,7 @@ func (c *snapshotDecodeCommand) decode(path string) error {
 	}
 	defer f.Close()
 	if strings.EqualFold(filepath.Base(path), archive.StateFile) {
-		text, err := os.ReadFile(filepath.Join(filepath.Dir(path), archive.MetaFile))
-		if err != nil {
-			return fmt.Errorf("snapshot metadata: %w", err)
-		}
-		meta, err := archive.ParseMeta(text)
+		meta, err := raftMeta(path)
 		if err != nil {
 			return err
 		}
@@ -114,9 +107,6 @@ func (c *snapshotDecodeCommand) print(meta *raft.SnapshotMeta, state io.Reader) 
 	return eachRecord(state, func(t wire.MessageType, data any) error { return line(t.String(), data) })
 }
 
-// maxRecord limits a record of a snapshot. It is the limit of the servers.
-const maxRecord = 64 << 20
-
 // recordValues makes the values for records whose fields are not all text and numbers: some
 // have times or bytes.
 var recordValues = map[wire.MessageType]func() any{
@@ -132,30 +122,13 @@ var recordValues = map[wire.MessageType]func() any{
 
 // eachRecord calls use for each record of a state.bin.
 func eachRecord(state io.Reader, use func(t wire.MessageType, data any) error) error {
-	r := bufio.NewReaderSize(state, 1<<16)
-	record, err := wire.ReadValue(r, nil, maxRecord) // the header: meta.json has the same index
-	if err != nil {
-		return fmt.Errorf("snapshot header: %w", err)
-	}
-	for n := 0; ; n++ {
-		t, err := r.ReadByte()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			record, err = wire.ReadValue(r, record[:0], maxRecord)
-		}
+	return migration.EachRecord(state, func(t wire.MessageType, record []byte) error {
+		data, err := recordData(t, record)
 		if err != nil {
-			return fmt.Errorf("record %d: %w", n, err)
+			return err
 		}
-		data, err := recordData(wire.MessageType(t), record)
-		if err == nil {
-			err = use(wire.MessageType(t), data)
-		}
-		if err != nil {
-			return fmt.Errorf("record %d (%s): %w", n, wire.MessageType(t), err)
-		}
-	}
+		return use(t, data)
+	})
 }
 
 // recordData decodes a record. A record of a newer Consul may not fit the type that this program
@@ -163,7 +136,7 @@ func eachRecord(state io.Reader, use func(t wire.MessageType, data any) error) e
 func recordData(t wire.MessageType, record []byte) (any, error) {
 	if value := recordValues[t]; value != nil {
 		v := value()
-		if err := wire.Decode(record, maxRecord, v); err == nil {
+		if err := wire.Decode(record, migration.MaxRecord, v); err == nil {
 			if entry, ok := v.(*wire.ConfigEntryRequest); ok {
 				return entry.Entry, nil
 			}
@@ -171,7 +144,7 @@ func recordData(t wire.MessageType, record []byte) (any, error) {
 		}
 	}
 	var v any
-	err := wire.Decode(record, maxRecord, &v)
+	err := wire.Decode(record, migration.MaxRecord, &v)
 	return withBytes(v), err
 }
 

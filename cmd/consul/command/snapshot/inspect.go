@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages/archive"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -37,7 +38,8 @@ func newSnapshotInspectCommand(ui cli.UI) cli.Command {
 Verifies a snapshot, and shows its Raft index and the count and size of each
 record type. FILE is an archive from "consul snapshot save", - for standard
 input, or a server's own state.bin with its meta.json in the same directory.
-No agent is required.`,
+No agent is required. It also lists the record types, config entry kinds and
+fields that a restore would drop or ignore, such as those of a newer Consul.`,
 			Example: `
 $ consul snapshot inspect backup.snap
  ID           2-13-1602222343947
@@ -72,15 +74,14 @@ func (c *snapshotInspectCommand) Run(args []string) int {
 	if err != nil {
 		return c.UsageError(err)
 	}
-	meta, summary, err := inspect(operands[0], keys)
+	report, err := inspect(operands[0], keys)
 	if err != nil {
 		return c.Failed("Error reading snapshot: %s", err)
 	}
-	report := newSnapshotReport(meta, summary)
 	if c.format.Word == "json" {
 		c.UI.Output(cli.ToJSON(report))
 	} else {
-		c.UI.Output(report.table())
+		c.UI.Output(report.table() + lossesText(report.Losses))
 	}
 	return 0
 }
@@ -103,38 +104,69 @@ func (c *snapshotInspectCommand) keyOptions() (*archive.KeyOptions, error) {
 }
 
 // inspect reads an archive, or the state.bin of a snapshot in raft's directory.
-func inspect(path string, keys *archive.KeyOptions) (meta *raft.SnapshotMeta, summary *archive.Summary, err error) {
+func inspect(path string, keys *archive.KeyOptions) (*snapshotReport, error) {
 	f, err := openInput(path)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer f.Close()
+	var meta *raft.SnapshotMeta
+	var summary *archive.Summary
+	var losses []migration.Loss
+	read := func(_ *raft.SnapshotMeta, state io.Reader) (err error) {
+		losses, err = findLosses(state, func(r io.Reader) (err error) { summary, err = archive.InspectState(r, keys); return err })
+		return err
+	}
 	if strings.EqualFold(filepath.Base(path), archive.StateFile) {
-		meta, summary, err = inspectRaft(path, f, keys)
+		if meta, err = raftMeta(path); err == nil {
+			err = read(meta, f)
+		}
+		if err == nil && summary.Size != meta.Size {
+			err = fmt.Errorf("the state is %d bytes long, but %s says %d", summary.Size, archive.MetaFile, meta.Size)
+		}
 	} else {
-		meta, summary, err = archive.Inspect(f, keys, archive.Limits{})
+		meta, err = archive.Check(f, archive.Limits{}, read)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return meta, summary, nil
+	return newSnapshotReport(meta, summary, losses), nil
 }
 
-// inspectRaft reads a state.bin, and the meta.json in the same directory.
-func inspectRaft(path string, state io.Reader, keys *archive.KeyOptions) (*raft.SnapshotMeta, *archive.Summary, error) {
+// findLosses calls read with a state.bin, and returns what a restore would lose. It reads state only once, because it may be a pipe.
+func findLosses(state io.Reader, read func(state io.Reader) error) (losses []migration.Loss, err error) {
+	copied, w := io.Pipe()
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		losses, err = migration.Dropped(copied)
+		_, _ = io.Copy(io.Discard, copied) // after an error, read must not block
+		done <- err
+	}()
+	err = read(io.TeeReader(state, w))
+	w.Close()
+	err = cmp.Or(err, <-done)
+	return losses, err
+}
+
+// lossesText returns the paragraph to append to a report, or "".
+func lossesText(losses []migration.Loss) (text string) {
+	if len(losses) > 0 {
+		text = "\n\nA restore would drop or ignore:"
+	}
+	for _, loss := range losses {
+		text += "\n  " + cli.Printable(loss.String())
+	}
+	return text
+}
+
+// raftMeta reads the meta.json in the directory of a state.bin.
+func raftMeta(path string) (*raft.SnapshotMeta, error) {
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(path), archive.MetaFile))
 	if err != nil {
-		return nil, nil, fmt.Errorf("snapshot metadata: %w", err)
+		return nil, fmt.Errorf("snapshot metadata: %w", err)
 	}
-	meta, err := archive.ParseMeta(text)
-	if err != nil {
-		return nil, nil, err
-	}
-	summary, err := archive.InspectState(state, keys)
-	if err == nil && summary.Size != meta.Size {
-		err = fmt.Errorf("the state is %d bytes long, but %s says %d", summary.Size, archive.MetaFile, meta.Size)
-	}
-	return meta, summary, err
+	return archive.ParseMeta(text)
 }
 
 // snapshotReport is the output of snapshot inspect. Its field names are those of Consul's
@@ -145,6 +177,7 @@ type snapshotReport struct {
 	StatsKV     []snapshotStat
 	TotalSize   int64
 	TotalSizeKV int64
+	Losses      []migration.Loss `json:",omitempty"` // not in Consul
 }
 
 // snapshotMeta identifies a snapshot.
@@ -164,13 +197,14 @@ type snapshotStat struct {
 	Count int
 }
 
-func newSnapshotReport(meta *raft.SnapshotMeta, s *archive.Summary) *snapshotReport {
+func newSnapshotReport(meta *raft.SnapshotMeta, s *archive.Summary, losses []migration.Loss) *snapshotReport {
 	return &snapshotReport{
 		Meta:        snapshotMeta{ID: meta.ID, Size: meta.Size, Index: meta.Index, Term: meta.Term, Version: meta.Version},
 		Stats:       stats(s.Types, func(u archive.Usage) string { return wire.MessageType(u.Type).String() }),
 		StatsKV:     stats(s.Keys, func(u archive.Usage) string { return u.Prefix }),
 		TotalSize:   s.Size,
 		TotalSizeKV: s.KeySize,
+		Losses:      losses,
 	}
 }
 

@@ -40,7 +40,7 @@ cluster peers or its Vault until you run "consul snapshot activate".
 
 With -dry-run, nothing is written: the command compares the snapshot with the
 current state, and lists each record that would be added (+), removed (-) or
-changed (~).`,
+changed (~). It also lists what the restore would drop or ignore.`,
 		Example: `
 $ consul snapshot restore -dry-run backup.snap
 ~ KVS app/port
@@ -80,7 +80,8 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 		for _, line := range lines {
 			c.UI.Output(cli.Printable(line))
 		}
-		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(lines), now.index, then.index))
+		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(lines), now.index, then.index) +
+			lossesText(then.losses))
 	} else {
 		if err := agent.Snapshot().Restore((&api.WriteOptions{}).WithContext(ctx), f); err != nil {
 			return c.Failed("Error restoring snapshot: %s", c.HTTP.Explain(err))
