@@ -173,12 +173,9 @@ func TestOldAddressLeadsToTheSameAgent(t *testing.T) {
 }
 
 // startAt starts an agent with a transport in memory.
-func startAt(t *testing.T, name string, transport *memTransport, log ...*zap.Logger) *agent {
+func startAt(t *testing.T, name string, transport *memTransport) *agent {
 	t.Helper()
 	cfg := config(name)
-	for _, l := range log {
-		cfg.Logger = l
-	}
 	cfg.network = func(*memberlist.NetTransportConfig) (network, error) { return transport, nil }
 	return start(t, cfg)
 }
