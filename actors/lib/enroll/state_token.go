@@ -39,7 +39,8 @@ func ParseToken(text string) (*Token, error) {
 	}
 	t := new(Token)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
-	if err != nil || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" {
+	if err != nil || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" ||
+		t.Initial != nil && t.Initial.Checksum != t.Initial.checksum() {
 		return nil, errors.New("the join token is incomplete or damaged; it must be exactly the line that `consul join-token create` prints on standard output")
 	}
 	return t, nil

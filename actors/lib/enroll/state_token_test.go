@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 )
 
 var sampleToken = Token{ID: "id", Secret: "s3cret", Cluster: "c", Pin: "pin", Servers: []string{"127.0.0.1:8300"}, Datacenter: "dc1"}
@@ -27,6 +28,31 @@ func TestParseToken(t *testing.T) {
 	for input, want := range invalid {
 		if _, err := ParseToken(input); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: got %v, want %q", input, err, want)
+		}
+	}
+}
+
+func TestParseTokenChecksTheInitialSecrets(t *testing.T) {
+	token, _, err := Init("dc1", "consul", 0, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := token.Encode()
+	for name, damage := range map[string]func(*Initial){
+		"CA certificate":   func(i *Initial) { i.CACert += "A" },
+		"CA key":           func(i *Initial) { i.CAKey += "A" },
+		"gossip key":       func(i *Initial) { i.GossipKey = newGossipKey() },
+		"management token": func(i *Initial) { i.ManagementToken += "A" },
+		"join token":       func(i *Initial) { i.JoinTokens[1].Hash += "A" },
+		"null join token":  func(i *Initial) { i.JoinTokens[0] = nil },
+	} {
+		parsed, err := ParseToken(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		damage(parsed.Initial)
+		if _, err := ParseToken(parsed.Encode()); err == nil {
+			t.Errorf("a token with a damaged %s is accepted", name)
 		}
 	}
 }
