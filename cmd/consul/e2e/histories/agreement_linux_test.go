@@ -66,7 +66,7 @@ func (r *run) forgetRetired(p *process) error {
 		// Both requests fail once the node is unknown. If they fail earlier, the other conditions show it.
 		_ = p.operate(http.MethodPut, "agent/force-leave/"+string(name), "")
 		if r.story.Shape.Secure {
-			_ = p.operate(http.MethodDelete, "operator/credentials/node/"+string(name), "")
+			_ = p.operate(http.MethodDelete, "operator/credentials/node/"+string(name)+"?keep-join-token=true", "")
 		}
 	}
 	return nil
@@ -120,7 +120,7 @@ func hasKeys(p *process, keys model.Keys) error {
 }
 
 func (r *run) seesAllServices(p *process) (err error) {
-	for _, name := range r.model.Names(func(n *model.Node) bool { return n.Up && r.machines[n.Name].hasService }) {
+	for _, name := range r.model.Names(func(n *model.Node) bool { return n.Up && n.Name.IsClient() }) {
 		err = errors.Join(err, offersService(p, name))
 	}
 	return err

@@ -19,7 +19,7 @@ const electionTime = 3 * time.Second
 
 // check compares the cluster with the model, and updates the model's knowledge.
 func (r *run) check() *violation {
-	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkLeader, r.checkServing, r.checkStatus)
+	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkLeader, r.checkServing, r.checkForgotten, r.checkStatus)
 	return cmp.Or(r.checkAlive(), r.checkApart(), v) // the first two explain most other violations
 }
 

@@ -23,6 +23,12 @@ type config struct {
 	JoinTokenFile   string            `json:"join_token_file,omitempty"`
 	RetryJoin       []string          `json:"retry_join"`
 	Autopilot       autopilot         `json:"autopilot,omitzero"`
+	Service         service           `json:"service,omitzero"`
+}
+
+type service struct {
+	Name  string `json:"name"`
+	Token string `json:"token"`
 }
 
 type autopilot struct {
@@ -46,13 +52,16 @@ func (r *run) configure(m *machine) {
 	shape := r.story.Shape
 	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m)}
 	c.ReadReplica = c.Server && !m.name.MayVote() && m.name != story.Neighbour
-	switch {
-	case m.founder:
+	if m.founder {
 		c.Secure, c.Bootstrap = true, true
-	case shape.Secure:
-		c.JoinTokenFile = m.tokenFile()
-	case c.Server && !c.ReadReplica:
+	} else if shape.Secure {
+		c.JoinTokenFile = r.tokenFile(c.Server)
+	}
+	if c.Server && !c.ReadReplica && (!shape.Secure || shape.Init) {
 		c.BootstrapExpect = m.bootstrapExpect
+	}
+	if shape.Ephemeral && !c.Server { // a replacement must also have the service
+		c.Service = service{"web", r.token}
 	}
 	if shape.FixedIDs {
 		c.NodeID = fixedID(m.name)
@@ -93,7 +102,11 @@ func (r *run) repoint(m *machine, away bool) {
 // reload updates a running node's configuration.
 func (r *run) reload(m *machine) {
 	r.configure(m)
-	if m.process.ready.Load() { // SIGHUP would kill a process that has no handler yet
+	switch {
+	case m.process.awaitReady(0) == nil: // SIGHUP would kill a process that has no handler yet
 		m.process.Signal(syscall.SIGHUP)
+	case r.story.Shape.Secure && !m.process.Ended(): // it cannot reload while it waits to enroll
+		m.kill()
+		r.launch(m)
 	}
 }

@@ -11,11 +11,14 @@
 //   - no acknowledged write is missing, unless a restore has rolled it back
 //   - a voter has lost its vote only if the history gave a reason
 //   - an undisturbed client agent has its service and its lock
+//   - a clone of a client agent says that it is a copy, and the catalog keeps the original's address
+//   - an ephemeral node that is down disappears from the catalog and from the enrolled nodes
 //   - the status reports a problem while an agent is down, paused or cut off
 //
 // At the end, the test heals all faults, completes the upgrade, and starts every agent that was not removed. It runs `raft recover` only
-// if lost disks may have cost the quorum, and never joins agents by hand. All agents must then agree on the leader, the members and
-// the keys, and the status must be clean.
+// if lost disks may have cost the quorum, and never joins agents by hand. A secure cluster keeps the two join tokens of its start, and
+// a machine that has lost its disk needs no operator. All agents must then agree on the leader, the members and the keys, and the
+// status must be clean.
 //
 // A failing history is shrunk by running simpler ones. Timing is not reproducible, so a race may survive fewer simplifications than
 // it needs. Save the printed story in testdata, where it runs with every change.

@@ -2,7 +2,6 @@ package histories
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"syscall"
@@ -38,9 +37,11 @@ func (r *run) begin(e story.Event) (finisher, error) {
 	m := r.machines[e.Nodes[0]]
 	switch e.Verb {
 	case story.Add:
-		return r.add(e.Nodes[0])
+		return r.add(e.Nodes[0]), nil
 	case story.Start:
-		return r.start(m)
+		return r.start(m), nil
+	case story.Clone:
+		return nil, r.clone(m)
 	case story.Kill, story.Upgrade:
 		m.kill()
 	case story.Wipe:
@@ -64,11 +65,8 @@ func (r *run) begin(e story.Event) (finisher, error) {
 	return nil, nil
 }
 
-func (r *run) add(name story.Name) (finisher, error) {
-	m := r.machines[name]
-	if m == nil { // an earlier attempt may have failed
-		m = r.newMachine(name)
-	}
+func (r *run) add(name story.Name) finisher {
+	m := r.newMachine(name)
 	m.bootstrapExpect = r.safeBootstrapExpect()
 	return r.start(m)
 }
@@ -86,53 +84,17 @@ func (r *run) safeBootstrapExpect() int {
 // startTimeout is how long a start waits for the agent. An agent with a join token needs a leader, so the history goes on without it.
 const startTimeout = 15 * time.Second
 
-func (r *run) start(m *machine) (finisher, error) {
+func (r *run) start(m *machine) finisher {
 	node := r.model.Node(m.name)
 	m.repointed = node != nil && node.Repointed // a server without a cluster may join any
-	if m.enrolling {
-		err := r.enroll(m)
-		if err != nil {
-			return nil, err
-		}
-	}
 	p := r.launch(m)
-	return func() outcome { return outcome{rejection: p.awaitReady(startTimeout)} }, nil
-}
-
-// enroll prepares an empty machine for a secure cluster. A name belongs to its old data directory until the node is removed.
-func (r *run) enroll(m *machine) error {
-	via := r.contact()
-	if via == nil {
-		return errNoContact
-	}
-	if m.process != nil {
-		err := removeNode(via, m.name)
-		if err != nil {
-			return err
-		}
-	}
-	return r.writeJoinToken(m, via)
-}
-
-// removeNode does what `consul credentials remove` does, but waits only until the name is free, and not for the rotation.
-func removeNode(via *process, name story.Name) error {
-	err := via.operate(http.MethodDelete, "operator/credentials/node/"+string(name), "")
-	if err != nil && !isNotFound(err) {
-		return err
-	}
-	return eventually(operatorTimeout, func() error {
-		node, err := get[*struct{}](via, "catalog/node/"+string(name))
-		if node != nil {
-			return fmt.Errorf("%s is still in the catalog", name)
-		}
-		return err
-	})
+	return func() outcome { return outcome{rejection: p.awaitReady(startTimeout)} }
 }
 
 func (r *run) wipe(m *machine) {
 	m.kill()
 	agenttest.Check(r.t, os.RemoveAll(m.dataDir()))
-	m.founder, m.enrolling, m.bootstrapExpect = false, r.story.Shape.Secure, r.safeBootstrapExpect()
+	m.founder, m.bootstrapExpect = false, r.safeBootstrapExpect()
 }
 
 // move also updates retry_join on the running agents, as the manual asks.

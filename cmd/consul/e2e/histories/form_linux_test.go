@@ -4,9 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
@@ -21,7 +18,7 @@ func (r *run) form() error {
 	if shape.Neighbour {
 		r.newMachine(story.Neighbour).bootstrapExpect = 1
 	}
-	for _, try := range []func() error{r.launchAll, r.awaitAgreement, r.makeFirstLeader, r.registerServices, r.saveFirstSnapshot} {
+	for _, try := range []func() error{r.launchAll, r.registerServices, r.awaitAgreement, r.makeFirstLeader, r.saveFirstSnapshot} {
 		err := try()
 		if err != nil {
 			return err
@@ -35,13 +32,12 @@ func (r *run) form() error {
 }
 
 func (r *run) launchAll() (err error) {
-	if r.story.Shape.Secure {
+	if r.story.Shape.Init {
+		err = r.initSecrets()
+	} else if r.story.Shape.Secure {
 		err = r.found(r.machines["s1"])
 	}
 	for _, m := range r.machines {
-		if err == nil && m.enrolling {
-			err = eventually(agenttest.Patience, func() error { return r.writeJoinToken(m, r.machines["s1"].process) })
-		}
 		if err == nil && m.process == nil {
 			r.launch(m)
 		}
@@ -52,28 +48,6 @@ func (r *run) launchAll() (err error) {
 		}
 	}
 	return err
-}
-
-// found starts a secure cluster's first server.
-func (r *run) found(m *machine) error {
-	m.founder, m.enrolling = true, false
-	err := r.launch(m).awaitReady(agenttest.Patience)
-	if err != nil {
-		return err
-	}
-	token, err := os.ReadFile(filepath.Join(m.dataDir(), "secure", "management.token"))
-	r.token = strings.TrimSpace(string(token))
-	m.process.token.Store(new(r.token))
-	return err
-}
-
-func (r *run) writeJoinToken(m *machine, via *process) error {
-	created, err := call[struct{ Token string }](via, http.MethodPut, "join-tokens", fmt.Sprintf(`{"Server": %t}`, !m.name.IsClient()))
-	if err != nil {
-		return err
-	}
-	m.enrolling = false
-	return os.WriteFile(m.tokenFile(), []byte(created.Token), 0o600)
 }
 
 // makeFirstLeader lets a story name the leader. With zones, s1 may be a standby, and then the leader stays.
@@ -90,12 +64,11 @@ func (r *run) makeFirstLeader() error {
 	})
 }
 
-// registerServices gives each client agent a service, which it keeps in its data directory.
+// registerServices gives each client agent a service, which it keeps in its data directory. An ephemeral one has it in its configuration.
 func (r *run) registerServices() error {
 	return eventually(agenttest.Patience, func() (err error) {
 		for _, m := range r.machines {
-			if m.name.IsClient() {
-				m.hasService = true
+			if m.name.IsClient() && !r.story.Shape.Ephemeral {
 				err = errors.Join(err, m.process.operate(http.MethodPut, "agent/service/register", `{"Name": "web", "Port": 80}`))
 			}
 		}

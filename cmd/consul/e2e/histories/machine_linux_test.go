@@ -18,7 +18,7 @@ import (
 // machine is where a node runs. It outlives the node's processes.
 type machine struct {
 	name story.Name
-	dir  string // holds the data directory, the configuration and the join token
+	dir  string // holds the data directory and the configuration
 
 	host int              // the index in the network
 	disk *network.Machine // nil unless the story delays this node's disk
@@ -26,9 +26,6 @@ type machine struct {
 	bootstrapExpect int
 	founder         bool // it creates the secure cluster
 	repointed       bool // its retry_join names the second cluster
-	enrolling       bool // it is empty, and needs a join token before it starts
-
-	hasService bool
 
 	process  *process // the latest one
 	endFault func()   // nil without a fault
@@ -37,7 +34,6 @@ type machine struct {
 
 func (m *machine) dataDir() string    { return filepath.Join(m.dir, "data") }
 func (m *machine) configFile() string { return filepath.Join(m.dir, "config.json") }
-func (m *machine) tokenFile() string  { return filepath.Join(m.dir, "join.token") }
 
 // nodeID returns "" if the node has not generated its ID yet.
 func (r *run) nodeID(m *machine) string {
@@ -51,7 +47,7 @@ func (r *run) nodeID(m *machine) string {
 func (r *run) ip(name story.Name) string { return r.network.Hosts[r.machines[name].host].IP }
 
 func (r *run) newMachine(name story.Name) *machine {
-	m := &machine{name: name, dir: r.t.TempDir(), enrolling: r.story.Shape.Secure}
+	m := &machine{name: name, dir: r.t.TempDir()}
 	r.machines[name] = m
 	r.assignHost(m)
 	return m
@@ -72,9 +68,18 @@ func (r *run) assignHost(m *machine) {
 
 // launch starts a node's process, and does not wait.
 func (r *run) launch(m *machine) *process {
+	r.spawn(m)
+	if m.name != story.Neighbour {
+		r.writer.use(m.process)
+	}
+	return m.process
+}
+
+// spawn is launch without the writes through the new process.
+func (r *run) spawn(m *machine) {
 	r.configure(m)
 	o := agenttest.Options{
-		Name: string(m.name), Addr: r.ip(m.name), Client: "127.0.0.1", DataDir: m.dataDir(), Host: r.network.Hosts[m.host],
+		Name: string(m.name), Addr: r.network.Hosts[m.host].IP, Client: "127.0.0.1", DataDir: m.dataDir(), Host: r.network.Hosts[m.host],
 		Ports: agenttest.Ports{RPC: -1, SerfWAN: -1}, Args: []string{"-hcl", timing, "-config-file", m.configFile()},
 		Env: []string{"GOGC=100"}, // otherwise, agents that wait for a CPU grow their heaps, which adds to the overload
 		Launch: func(cmd *exec.Cmd) {
@@ -90,10 +95,6 @@ func (r *run) launch(m *machine) *process {
 		o.Binary = *previous
 	}
 	m.process = newProcess(r.t, agenttest.Launch(r.t, o), r.token)
-	if m.name != story.Neighbour {
-		r.writer.use(m.process)
-	}
-	return m.process
 }
 
 // kill ends a node's process, and with it the node's fault.

@@ -27,7 +27,6 @@ type process struct {
 	ctx   context.Context
 	http  *http.Client
 	token atomic.Pointer[string]
-	ready atomic.Bool // it has started
 }
 
 func newProcess(t *testing.T, a *agenttest.Agent, token string) *process {
@@ -88,11 +87,9 @@ func (p *process) operate(method, path, body string) error {
 
 // awaitReady waits until the agent has started. An agent with a join token first needs a leader.
 func (p *process) awaitReady(timeout time.Duration) error {
-	poll(pollInterval/5, timeout, func() bool {
-		p.ready.Store(strings.Contains(p.Output(), "Consul agent running!"))
-		return p.ready.Load() || p.Ended()
-	})
-	if !p.ready.Load() {
+	ready := func() bool { return strings.Contains(p.Output(), "Consul agent running!") }
+	poll(pollInterval/5, timeout, func() bool { return ready() || p.Ended() })
+	if !ready() {
 		return fmt.Errorf("%s has not started: %s", p.Name, p.lastLines())
 	}
 	return nil

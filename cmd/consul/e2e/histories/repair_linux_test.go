@@ -3,7 +3,6 @@ package histories
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -22,7 +21,7 @@ func (r *run) repair() *violation {
 		func() *violation { return r.happen(story.Event{Verb: story.Heal}) },
 		r.restoreRetryJoin,
 		func() *violation { return r.happenTo(story.Upgrade, func(n *model.Node) bool { return n.Previous }) },
-		r.startStopped,
+		func() *violation { return r.happenTo(story.Start, stopped) },
 		r.restoreQuorum,
 		r.check,
 		r.checkAgreement,
@@ -51,32 +50,20 @@ func (r *run) restoreRetryJoin() *violation {
 
 func stopped(n *model.Node) bool { return !n.Up && !n.Retired() }
 
-func (r *run) startStopped() *violation { return r.happenTo(story.Start, stopped) }
-
-// restoreQuorum recovers the peer set if lost disks have cost the quorum, and then starts the servers that need a join token.
-// Only the server with the latest log accepts the request, and none does while a quorum exists.
+// restoreQuorum recovers the peer set if lost disks have cost the quorum. Only the server with the latest log accepts the request,
+// and none does while a quorum exists.
 func (r *run) restoreQuorum() *violation {
-	if !r.model.MustLead() {
-		err := eventually(agenttest.Patience, func() error {
-			_, err := r.awaitWrite(operatorPatience)
-			if err == nil {
-				return nil
-			}
-			return errors.Join(err, r.recoverPeers())
-		})
-		if err != nil {
-			return cmp.Or(r.checkAlive(), violated(accepts, err))
-		}
-	}
-	var v *violation
-	err := eventually(agenttest.Patience, func() error {
-		v = cmp.Or(v, r.startStopped())
-		if r.model.Count(stopped) > 0 {
-			return fmt.Errorf("%v cannot be enrolled", r.model.Names(stopped))
-		}
+	if r.model.MustLead() {
 		return nil
+	}
+	err := eventually(agenttest.Patience, func() error {
+		_, err := r.awaitWrite(operatorPatience)
+		if err == nil {
+			return nil
+		}
+		return errors.Join(err, r.recoverPeers())
 	})
-	return cmp.Or(v, violated(converges, err))
+	return cmp.Or(r.checkAlive(), violated(accepts, err))
 }
 
 func (r *run) recoverPeers() (failures error) {

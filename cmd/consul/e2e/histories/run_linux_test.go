@@ -29,6 +29,8 @@ const (
 	keepsWrites rule = "an acknowledged write must survive"
 	keepsVoters rule = "a voter must keep its vote"
 	keepsLocks  rule = "an undisturbed client agent must keep its service and its lock"
+	keepsPlace  rule = "a copy of a client agent must say so, and must not replace the original"
+	forgets     rule = "an ephemeral node that is gone must lose its name"
 	reports     rule = "the status must report a broken agent"
 	converges   rule = "the agents must agree after the repairs"
 )
@@ -63,8 +65,10 @@ type run struct {
 	network  *network.Network
 	hosts    int // how many are in use
 	machines map[story.Name]*machine
+	copy     *machine // the clone of the current step, or nil
 
-	token    string // the management token of a secure cluster
+	secrets  string // the directory with a secure cluster's join tokens
+	token    string // its management token
 	snapshot snapshot
 	lastStep string
 }
@@ -75,7 +79,7 @@ func play(t *testing.T, s story.Story) *violation {
 	var err error
 	r.network, err = network.New(t, hostsFor(s))
 	agenttest.Check(t, err)
-	r.writer = newWriter(t)
+	r.writer, r.secrets = newWriter(t), t.TempDir()
 	v := r.steps()
 	if v != nil {
 		v.after = r.lastStep
@@ -93,7 +97,7 @@ func play(t *testing.T, s story.Story) *violation {
 func hostsFor(s story.Story) int {
 	hosts := len(s.Shape.Names()) + 1
 	for _, e := range s.Events() {
-		if e.Verb == story.Add || e.Verb == story.Move {
+		if e.Verb == story.Add || e.Verb == story.Move || e.Verb == story.Clone {
 			hosts++
 		}
 	}
@@ -131,6 +135,7 @@ func (r *run) step(step story.Step) *violation {
 // happen begins the allowed events in their order, and waits until all have finished.
 func (r *run) happen(events ...story.Event) *violation {
 	dropped := r.checkVotersKept() // before the events give a reason
+	r.stopCopy()
 	var (
 		pending  sync.WaitGroup
 		outcomes = make([]outcome, len(events))

@@ -11,6 +11,8 @@ func (c *Cluster) Allows(e story.Event) bool {
 	switch {
 	case c.HasPreviousServer() && c.breaksPreviousRelease(e), c.Merged && !allowedAfterMerge(e):
 		return false
+	case len(c.step) > 0 && (e.Verb == story.Clone || c.step[0].Verb == story.Clone):
+		return false // a copy may take the place of an original that the cluster cannot reach
 	case e.Verb.IsBlock():
 		return true
 	case !e.Verb.HasNodes():
@@ -30,7 +32,9 @@ func (c *Cluster) allowsOnCluster(verb story.Verb) bool {
 	switch verb {
 	case story.Heal:
 		return !c.Faultless()
-	case story.RotateCA, story.RotateGossipKey:
+	case story.RotateCA:
+		return c.Shape.Secure && c.MustLead() && c.tokensSurviveRotation()
+	case story.RotateGossipKey:
 		return c.Shape.Secure && c.MustLead()
 	}
 	return c.MustLead()
@@ -46,15 +50,17 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 	case story.Stop, story.Leave, story.Interrupt:
 		return n.Works()
 	case story.Wipe:
-		return server && (n.Up || !n.Empty) && c.survivesWipe(n)
+		return (server || c.Shape.Ephemeral) && (n.Up || !n.Empty) && c.survivesWipe(n)
+	case story.Clone:
+		return !server && n.Works() && c.calm && !c.has(func(o *Node) bool { return o.Previous })
 	case story.Move:
 		return true
 	case story.Upgrade:
 		return n.Previous
 	case story.ForceLeave:
-		return !n.Up && !n.Removed
+		return !n.Up && !n.Removed && (!server || c.tokensSurviveRotation())
 	case story.RemovePeer:
-		return !n.Up && !n.Removed && server
+		return !n.Up && !n.Removed && server && c.tokensSurviveRotation()
 	case story.Transfer:
 		return n.Works() && n.Vote == Voter
 	case story.Join:
@@ -70,6 +76,14 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 	return e.Verb.IsFault() && n.Works()
 }
 
+// maxRotations is how often the CA can be rotated before the status asks for new join tokens.
+const maxRotations = 3
+
+// tokensSurviveRotation reports whether the join tokens stay current after one more CA rotation. Retiring a server also causes one.
+func (c *Cluster) tokensSurviveRotation() bool {
+	return !c.Shape.Secure || c.rotated+c.Count(func(n *Node) bool { return n.Removed && !n.Name.IsClient() }) < maxRotations
+}
+
 // survivesWipe reports whether every majority of the voters still includes an intact disk after a server has lost its own.
 func (c *Cluster) survivesWipe(n *Node) bool {
 	intact := c.Count(func(o *Node) bool { return o != n && o.Vote == Voter })
@@ -80,7 +94,7 @@ func (c *Cluster) survivesWipe(n *Node) bool {
 func (c *Cluster) breaksPreviousRelease(e story.Event) bool {
 	hasLeft := func(n *Node) bool { return !n.Name.IsClient() && (n.Left || n.Removed) }
 	switch e.Verb {
-	case story.Wipe: // an empty server votes in its predecessor's place
+	case story.Wipe: // an empty server votes in its predecessor's place, or does not get its name
 		return true
 	case story.BlockGossip: // followers without gossip depose the leader
 		return true

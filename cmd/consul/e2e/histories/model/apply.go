@@ -21,6 +21,8 @@ func (c *Cluster) Apply(e story.Event) {
 		for _, n := range c.Nodes {
 			n.Registered, n.Disturbed = false, n.Name.IsClient()
 		}
+	case e.Verb == story.RotateCA:
+		c.rotated++
 	case e.Verb == story.Add:
 		c.Nodes = append(c.Nodes, &Node{Name: e.Nodes[0], Up: true, Empty: true, Vote: MaybeVoter})
 	case e.Verb.HasNodes():
@@ -50,7 +52,7 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		if n.Vote != NoVoter {
 			c.lost++
 		}
-		n.Empty, n.Repointed, n.Vote = true, false, NoVoter
+		n.Empty, n.Repointed, n.Vote = !n.Name.IsClient(), false, NoVoter
 	case story.Move:
 		n.exit()
 		n.Moved = true

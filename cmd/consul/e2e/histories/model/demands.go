@@ -56,13 +56,21 @@ func (c *Cluster) MustKeepVote(name story.Name) bool {
 	return n.Vote == Voter && !n.Moved && !c.Shape.Zones && !c.HasPreviousServer()
 }
 
+// MustForget returns the ephemeral nodes that must disappear without an operator.
+func (c *Cluster) MustForget() []story.Name {
+	if !c.Shape.Ephemeral || !c.Faultless() || !c.MustLead() {
+		return nil
+	}
+	return c.Names(func(n *Node) bool { return n.Name.IsClient() && !n.Up })
+}
+
 // Broken returns the nodes whose state must make the status report a problem.
 func (c *Cluster) Broken() []story.Name {
 	if c.HasPreviousServer() {
 		return nil
 	}
 	return c.Names(func(n *Node) bool {
-		member := n.Vote == Voter || n.Registered && !n.Previous
+		member := n.Vote == Voter || n.Registered && !n.Previous && !c.Shape.Ephemeral
 		return member && (!n.Up || n.Fault == story.Pause || c.isolated(story.BlockRPC, n) || c.isolated(story.BlockGossip, n))
 	})
 }

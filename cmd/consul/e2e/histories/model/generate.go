@@ -61,6 +61,8 @@ func (g *generator) shape() story.Shape {
 	}
 	if g.chance(15) {
 		s.Previous = g.some(s.Names(), 1+g.IntN(len(s.Names())))
+	} else if s.Secure {
+		s.Init, s.Ephemeral = g.chance(60), g.chance(50)
 	}
 	return s
 }
@@ -71,6 +73,12 @@ func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
 	}
 	if shape.Secure && g.chance(60) {
 		verbs = append(verbs, story.RotateCA, story.RotateGossipKey)
+	}
+	if shape.Secure && g.chance(50) {
+		verbs = append(verbs, pick(g, story.Wipe, story.Clone))
+	}
+	if shape.Ephemeral {
+		verbs = append(verbs, story.Wipe, pick(g, story.Kill, story.Stop, story.Move, story.Pause))
 	}
 	if shape.Neighbour {
 		verbs = append(verbs, pick(g, story.Repoint, story.Repoint, story.Repoint, story.Merge))

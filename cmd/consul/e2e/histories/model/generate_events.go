@@ -30,11 +30,12 @@ func (g *generator) event(verb story.Verb) story.Event {
 	return e
 }
 
-// targets returns one, two or all of the nodes that a verb can apply to. It prefers servers.
+// targets returns one, two or all of the nodes that a verb can apply to. It prefers servers, unless the client agents are ephemeral.
 func (g *generator) targets(verb story.Verb) []story.Name {
-	withClients := verb == story.Start || g.chance(20)
+	withClients := verb == story.Start || verb == story.Clone || g.chance(20)
+	onlyClients := !withClients && g.cluster.Shape.Ephemeral && g.chance(60)
 	names := g.cluster.Names(func(n *Node) bool {
-		return (withClients || !n.Name.IsClient()) && g.cluster.Allows(story.On(verb, n.Name))
+		return (withClients || n.Name.IsClient() == onlyClients) && g.cluster.Allows(story.On(verb, n.Name))
 	})
 	switch verb {
 	case story.Transfer, story.Merge:

@@ -121,6 +121,15 @@ func TestAllows(t *testing.T) {
 		"servers 3; repoint s1":                   false,
 		"servers 3, neighbour; merge s1; wipe s2": false,
 
+		"servers 3, clients 1, secure; wipe c1":                                       false,
+		"servers 3, clients 1, secure, ephemeral; wipe c1":                            true,
+		"servers 3, clients 1, secure, ephemeral; wipe c1; start c1; wipe s1":         true,
+		"servers 3, clients 1; clone c1":                                              true,
+		"servers 3, secure; rotate-ca; rotate-ca; rotate-ca":                          true,
+		"servers 3, secure; rotate-ca; rotate-ca; kill s3; remove-peer s3; rotate-ca": false,
+		"servers 3, clients 1; clone s1":                                              false,
+		"servers 3, clients 1; pause s1; clone c1":                                    false,
+
 		"servers 3, previous s1; wipe s2":                 false,
 		"servers 3, previous s1; leave s2":                true,
 		"servers 3, previous s1; leave s2; leave s3":      false,
@@ -166,6 +175,21 @@ func TestBroken(t *testing.T) {
 	} {
 		if got := fmt.Sprint(after(t, "servers 3, clients 1; "+text).Broken()); got != want {
 			t.Errorf("%s: Broken = %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestMustForget(t *testing.T) {
+	for text, want := range map[string]string{
+		"secure; kill c1":                       "[]",
+		"secure, ephemeral; kill c1 s1":         "[c1]",
+		"secure, ephemeral; wipe c1; stop c2":   "[c1 c2]",
+		"secure, ephemeral; kill c1; start c1":  "[]",
+		"secure, ephemeral; kill c1 s1 s2":      "[]",
+		"secure, ephemeral; kill c1 & pause s1": "[]",
+	} {
+		if got := fmt.Sprint(after(t, "servers 3, clients 2, "+text).MustForget()); got != want {
+			t.Errorf("%s: MustForget = %s, want %s", text, got, want)
 		}
 	}
 }

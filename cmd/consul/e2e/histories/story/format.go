@@ -45,7 +45,10 @@ func (s *Shape) counts() []field[int] {
 }
 
 func (s *Shape) options() []field[bool] {
-	return []field[bool]{{"zones", &s.Zones}, {"secure", &s.Secure}, {"fixed-ids", &s.FixedIDs}, {"neighbour", &s.Neighbour}}
+	return []field[bool]{
+		{"zones", &s.Zones}, {"secure", &s.Secure}, {"init", &s.Init}, {"ephemeral", &s.Ephemeral},
+		{"fixed-ids", &s.FixedIDs}, {"neighbour", &s.Neighbour},
+	}
 }
 
 func (s Step) String() string {

@@ -59,6 +59,9 @@ func parseShape(line string) (s Shape, err error) {
 	if s.Servers < 1 {
 		return s, errors.New("a cluster needs a server")
 	}
+	if !s.valid() {
+		return s, errors.New("init and ephemeral need secure, and exclude previous")
+	}
 	return s, nil
 }
 

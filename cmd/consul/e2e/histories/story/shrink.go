@@ -66,7 +66,7 @@ func (s Story) withSimplerShape() (all []Story) {
 	try := func(change func(*Shape)) {
 		shape := s.Shape
 		change(&shape)
-		if shape.String() != s.Shape.String() {
+		if shape.valid() && shape.String() != s.Shape.String() {
 			all = append(all, Story{shape, s.Steps})
 		}
 	}

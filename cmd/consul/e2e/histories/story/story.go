@@ -38,10 +38,15 @@ type Shape struct {
 
 	Zones     bool   // autopilot uses redundancy zones
 	Secure    bool   // the cluster uses -secure and join tokens
+	Init      bool   // its secrets come from `credentials init`, so all servers have the same configuration; needs Secure
+	Ephemeral bool   // its client agents are ephemeral; needs Secure
 	FixedIDs  bool   // node IDs are configured, so they survive the loss of a disk
 	Neighbour bool   // a second cluster with the same datacenter name is within reach
 	Previous  []Name // the agents that run the previous release
 }
+
+// valid reports whether the options fit together. The previous release can use neither kind of token.
+func (s Shape) valid() bool { return !s.Init && !s.Ephemeral || s.Secure && len(s.Previous) == 0 }
 
 // Names returns the cluster's agents, servers first.
 func (s Shape) Names() []Name {
