@@ -32,7 +32,7 @@ const (
 	toggled = "guest"    // each check allows it, and then denies it
 )
 
-// deployment is two federated datacenters with ACLs and a service mesh.
+// deployment is a secure datacenter, or two federated ones, with ACLs and a service mesh.
 type deployment struct {
 	*testing.T
 	datacenters []*datacenter     // the primary one first
@@ -52,22 +52,31 @@ func deploy(t *testing.T, binary string) *deployment {
 	d := &deployment{T: t, upstreams: map[string]string{}}
 	dc1 := d.startDatacenter("dc1", binary)
 	dc2 := d.startDatacenter("dc2", binary, "-retry-join-wan", dc1.Servers[0].WANAddr)
-
-	d.startSidecar(dc2, binary, "db", meshtest.Serve(t, serveDatabase))
-	for _, caller := range []string{allowed, denied, toggled} {
-		port := agenttest.FreePort(t)
-		d.upstreams[caller] = meshtest.At(port)
-		d.startSidecar(dc1, binary, caller, 0, api.Upstream{DestinationName: "db", Datacenter: "dc2", LocalBindPort: port})
-	}
+	d.startMesh(dc1, dc2, binary)
 	return d
 }
 
-// startDatacenter starts three servers and a client agent, and registers the service shop, which the DNS load resolves.
+// startMesh starts db in one datacenter, and its callers in the same or a different one.
+func (d *deployment) startMesh(from, to *datacenter, binary string) {
+	d.startSidecar(to, binary, "db", meshtest.Serve(d.T, serveDatabase))
+	for _, caller := range []string{allowed, denied, toggled} {
+		port := agenttest.FreePort(d)
+		d.upstreams[caller] = meshtest.At(port)
+		d.startSidecar(from, binary, caller, 0, api.Upstream{DestinationName: "db", Datacenter: to.name, LocalBindPort: port})
+	}
+}
+
+// startDatacenter starts three servers and a client agent.
 func (d *deployment) startDatacenter(name, binary string, serverArgs ...string) *datacenter {
 	c := agenttest.StartCluster(d, agenttest.Spec{Servers: 3, Clients: 1, ServerArgs: serverArgs, Options: agenttest.Options{
 		Name: name + "-", Binary: binary, Token: token, GRPC: true,
 		Args: append(agenttest.ACLs(token, "default", "agent", "replication"), "-datacenter", name, "-hcl", settings),
 	}})
+	return d.addDatacenter(name, c)
+}
+
+// addDatacenter waits until a cluster works, and registers the service shop, which the DNS load resolves.
+func (d *deployment) addDatacenter(name string, c *agenttest.Cluster) *datacenter {
 	dc := &datacenter{Cluster: c, name: name, client: c.Clients[0], proxies: map[string]*exec.Cmd{}}
 	d.await("register shop in "+name, func() error {
 		_, err := dc.client.Client().Catalog().Register(&api.CatalogRegistration{Node: "external", Address: shopAddress, Service: &api.AgentService{Service: "shop"}}, nil)
@@ -106,14 +115,6 @@ func (dc *datacenter) ledByOtherThan(address string) error {
 }
 
 func (d *deployment) await(what string, f func() error) { d.Helper(); agenttest.Retry(d, what, f) }
-
-// run runs a command of the agent's own binary, which must succeed.
-func (d *deployment) run(a *agenttest.Agent, args ...string) {
-	d.Helper()
-	if stdout, stderr, status := a.Consul(args...); status != 0 {
-		d.Fatalf("consul %v exited with %d:\n%s%s", args, status, stdout, stderr)
-	}
-}
 
 // greeting is what db sends to each connection.
 const greeting = "db"

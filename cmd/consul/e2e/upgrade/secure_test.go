@@ -53,11 +53,11 @@ func testSecureLeader(t *testing.T, binary string) {
 	m.consul(m.secure, "snapshot", "restore", "backup.snap")
 	m.checkOldServer("after the restore", tokens)
 	m.old.Replace(binary) // it loads the snapshot that the check has made it take
-	m.lead(m.old)
+	lead(t, m.old, m.secure, m.old)
 	m.consul(kept, "kv", "put", "written", "by the old leader")
 	m.checkOldServer("as the leader", tokens)
 
-	m.lead(m.secure)
+	lead(t, m.secure, m.secure, m.old)
 	m.join("Last.One")
 	m.checkOldServer("after its term", tokens)
 }
@@ -95,7 +95,7 @@ func adoptOneServer(t *testing.T, binary string) *mixedServers {
 	m.write(m.secure.Name+".hcl", `secure = true
 		agent_ca { cert_file = "consul-agent-ca.pem", key_file = "consul-agent-ca-key.pem" }`)
 	m.secure.Replace(current)
-	m.lead(m.secure)
+	lead(t, m.secure, m.secure, m.old)
 	m.secure.Await("enroll", func() bool { return m.agentToken(m.secure) != "" })
 	return m
 }
@@ -121,18 +121,6 @@ func (m *mixedServers) consul(agent *agenttest.Agent, args ...string) string {
 	return string(stdout)
 }
 
-func (m *mixedServers) lead(server *agenttest.Agent) {
-	m.Helper()
-	agenttest.Retry(m, server.Name+" becomes the leader", func() error {
-		leader := agenttest.AwaitLeader(m.secure, m.old)
-		if leader == server {
-			return nil
-		}
-		_, err := leader.Manager().Operator().RaftLeaderTransfer("", nil)
-		return errors.Join(err, errors.New("the other server leads"))
-	})
-}
-
 func (m *mixedServers) join(name string) *agenttest.Agent {
 	m.Helper()
 	file := m.write(name+".token", m.consul(m.secure, "join-token", "create", "-uses=1"))
@@ -141,12 +129,7 @@ func (m *mixedServers) join(name string) *agenttest.Agent {
 	return a
 }
 
-func (m *mixedServers) agentToken(a *agenttest.Agent) string {
-	var saved struct{ AgentToken string }
-	text, err := os.ReadFile(filepath.Join(a.DataDir, "secure", "credentials.json"))
-	agenttest.Check(m, errors.Join(err, json.Unmarshal(text, &saved)))
-	return saved.AgentToken
-}
+func (m *mixedServers) agentToken(a *agenttest.Agent) string { return readCredentials(m, a).AgentToken }
 
 // records makes a server take a snapshot, and returns its credential records by key.
 func (m *mixedServers) records(server *agenttest.Agent) map[string]string {

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"flag"
-	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
@@ -16,12 +15,7 @@ var previous = flag.String("previous", "", "absolute path of the previous releas
 // current is the binary that agenttest.Main builds and puts on the PATH.
 const current = "consul"
 
-func TestMain(m *testing.M) {
-	if flag.Parse(); *previous == "" && *agenttest.ConsulBinary == "" {
-		os.Exit(m.Run())
-	}
-	agenttest.Main(m)
-}
+func TestMain(m *testing.M) { agenttest.Main(m) }
 
 // TestUpgradeAndRollback replaces one process at a time, under load, and checks the whole deployment after each replacement.
 func TestUpgradeAndRollback(t *testing.T) {
@@ -33,10 +27,10 @@ func TestUpgradeAndRollback(t *testing.T) {
 	d.check("previous release")
 
 	for _, dc := range d.datacenters {
-		d.run(dc.client, "snapshot", "save", filepath.Join(t.TempDir(), "before-upgrade.snap"))
+		run(d, dc.client, "snapshot", "save", filepath.Join(t.TempDir(), "before-upgrade.snap"))
 	}
 	for _, dc := range d.datacenters {
-		d.replaceServers(dc, current, "upgrade")
+		d.replaceServers(dc, dc.Servers, current, "upgrade")
 	}
 	for _, dc := range d.datacenters {
 		d.replaceClient(dc, current, "upgrade")
@@ -48,18 +42,18 @@ func TestUpgradeAndRollback(t *testing.T) {
 		d.replaceClient(dc, *previous, "rollback")
 	}
 	for _, dc := range slices.Backward(d.datacenters) {
-		d.replaceServers(dc, *previous, "rollback")
+		d.replaceServers(dc, dc.Servers, *previous, "rollback")
 	}
 	d.load.finish()
 }
 
 // replaceServers restarts the followers with another binary, and then the leader, which first hands over its leadership.
-func (d *deployment) replaceServers(dc *datacenter, binary, direction string) {
-	for todo := slices.Clone(dc.Servers); len(todo) > 0; {
+func (d *deployment) replaceServers(dc *datacenter, servers []*agenttest.Agent, binary, direction string) {
+	for todo := slices.Clone(servers); len(todo) > 0; {
 		leader := dc.client.AwaitLeader()
 		next := slices.IndexFunc(todo, func(s *agenttest.Agent) bool { return s.ServerAddr != leader })
 		if next < 0 {
-			d.run(todo[0], "operator", "raft", "transfer-leader")
+			run(d, todo[0], "operator", "raft", "transfer-leader")
 			d.await("the leadership moves", func() error { return dc.ledByOtherThan(leader) })
 			next = 0
 		}
