@@ -44,7 +44,8 @@ func TestCrash(t *testing.T) {
 func newSiteWith(t *testing.T, name string) (*site, []child) {
 	s, b := newSite(t), newTestBuilder(t)
 	if !slices.ContainsFunc(b.tree(), func(c child) bool { return c.name == name }) {
-		s.foundSecureCluster().cfg.ACL.DefaultPolicy = "allow"
+		token, _ := initialTokens(t)
+		s.foundSecureCluster(token).cfg.ACL.DefaultPolicy = "allow"
 		b.cfg.Secure, b.cfg.WAN = s.cfg.Secure, s.cfg.WAN
 	}
 	return s, b.tree()

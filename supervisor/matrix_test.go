@@ -28,7 +28,9 @@ type matrixRow struct{ expect, entry, rest, body string }
 
 func (r matrixRow) String() string { return strings.TrimSpace(r.entry + " " + r.rest + " " + r.body) }
 
-func (r matrixRow) needsSecureCluster() bool { return r.expect == "audits" || r.expect == "manages" }
+func (r matrixRow) needsSecureCluster() bool {
+	return r.expect == "audits" || r.expect == "manages" || r.expect == "rejects"
+}
 
 // protocol returns the first word of the entry point, or "HTTP", and the name of the entry point in that protocol.
 func (r matrixRow) protocol() (protocol, name string) {
@@ -49,7 +51,7 @@ func matrixRows(t *testing.T) (rows []matrixRow) {
 		}
 		f := append(strings.SplitN(line, "|", 4), "", "", "")
 		row := matrixRow{strings.TrimSpace(f[0]), strings.TrimSpace(f[1]), strings.TrimSpace(f[2]), strings.TrimSpace(f[3])}
-		if !slices.Contains([]string{"reads", "writes", "denies", "readable", "fatal", "open", "audits", "manages"}, row.expect) {
+		if !slices.Contains([]string{"reads", "writes", "denies", "readable", "fatal", "open", "audits", "manages", "rejects"}, row.expect) {
 			t.Fatalf("unknown expectation in %q", line)
 		}
 		rows = append(rows, row)

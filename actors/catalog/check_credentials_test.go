@@ -161,6 +161,38 @@ func TestRestoreRevivesNoEphemeralNode(t *testing.T) {
 	}
 }
 
+// A snapshot can have the record of a lapse that was in progress, of a rebuilt server's predecessor, and of a revoked initial token.
+func TestRestoreAfterMachinesWereReplaced(t *testing.T) {
+	f := newSecureFSM(t, "a")
+	forServers, forClients, err := enroll.Init("dc1", "consul", time.Minute, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, token := range forServers.Initial.JoinTokens {
+		f.write(enroll.Tokens.Put(token.ID, token))
+	}
+	predecessor, lapsing := f.join("s1", true), f.join("lapsing", false)
+	lapsing.FailedTTL, lapsing.Lapsed, lapsing.Removed = time.Minute, true, time.Now()
+	f.write(enroll.Removed.Put(lapsing.Identity, lapsing), enroll.Nodes.Delete("lapsing"))
+	snapshot := persist(t, f.FSM)
+
+	f.setTokens(lapsing, "")
+	f.setTokens(predecessor, "")
+	predecessor.Lapsed, predecessor.Removed = true, time.Now()
+	f.write(enroll.Removed.Delete(lapsing.Identity), enroll.Removed.Put(predecessor.Identity, predecessor), enroll.Tokens.Delete(forServers.ID))
+	f.name = "b"
+	f.join("s1", true)
+	f.restore(snapshot)
+	f.expect("s1", "lapsing s1", "a-management b-s1")
+	f.holds(true, enroll.Hash(forClients.Secret))
+	f.holds(false, enroll.Hash(forServers.Secret))
+	for node, want := range map[*enroll.Node]bool{lapsing: true, predecessor: false} {
+		if removed, _ := enroll.Removed.Get(f.View(), node.Identity); !removed.Lapsed || removed.MayReturn() != want {
+			t.Errorf("the removal of %s is %+v, want a lapse, and MayReturn = %t", node.Name, removed, want)
+		}
+	}
+}
+
 func TestRestoreKeepsTheClientsOfADifferentCluster(t *testing.T) {
 	old := newSecureFSM(t, "old")
 	s1, halfRemoved := old.join("s1", true), old.join("gone", false)

@@ -96,13 +96,17 @@ func encodingOverrides() openapi.Overrides {
 	newCheck := openapi.Override{Fields: maps.Clone(checkType.Fields), Omit: []string{"Token"}}
 	newCheck.Fields["ID"] = &openapi.Schema{Type: "string", Description: "The check ID. The default is the name."}
 	withoutToken := openapi.Override{Omit: []string{"Token"}} // the token comes from the request, not from its body
+	joinTokenRequest := openapi.Override{Name: "JoinTokenRequest", Fields: map[string]*openapi.Schema{
+		"TTL":       {Type: "string", Description: "A duration such as `24h`. The default is one hour, or one year with `FailedTTL`."},
+		"FailedTTL": {Type: "string", Description: "A duration such as `1m`. It makes the token's nodes ephemeral: they are removed when they leave, or have been failed for this long."},
+	}}
 	return openapi.Overrides{
 		reflect.TypeFor[credentialrpc.Status]():          {Name: "CredentialsStatus"},
 		reflect.TypeFor[credentialrpc.NodeStatus]():      {Name: "NodeCredentials"},
 		reflect.TypeFor[credentialrpc.Keys]():            {Name: "RotatedKeys"},
 		reflect.TypeFor[credentialrpc.Rotation]():        {Name: "CredentialsRotation"},
 		reflect.TypeFor[credentialrpc.RotateBody]():      {Name: "RotateCredentialsRequest"},
-		reflect.TypeFor[credentialrpc.CreateTokenBody](): {Name: "JoinTokenRequest"},
+		reflect.TypeFor[credentialrpc.CreateTokenBody](): joinTokenRequest,
 		reflect.TypeFor[credentialrpc.RemoveResponse]():  {Name: "RemovedNode"},
 
 		reflect.TypeFor[duration]():                     {Schema: text},

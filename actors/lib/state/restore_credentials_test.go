@@ -1,6 +1,8 @@
 package state_test
 
 import (
+	"time"
+
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/messages/wire"
@@ -18,11 +20,31 @@ func credentialGenerators() []*generator {
 		return t
 	}
 	newKeys := func(c *cluster) *enroll.Cluster { return &enroll.Cluster{ID: c.newID(), Roots: []string{"root"}} }
+	newEphemeral := func(c *cluster) *enroll.Node {
+		n := newNode(c)
+		n.FailedTTL = time.Minute
+		return n
+	}
+	newLapsed := func(c *cluster) *enroll.Node {
+		n := newEphemeral(c)
+		n.Lapsed = true
+		return n
+	}
+	newInitialToken := func(c *cluster) *enroll.StoredToken {
+		t := newToken(c)
+		t.FailedTTL, t.Pin = time.Minute, "pin"
+		return t
+	}
+	byName, byIdentity := func(n *enroll.Node) string { return n.Name }, func(n *enroll.Node) string { return n.Identity }
+	byID := func(t *enroll.StoredToken) string { return t.ID }
 	return []*generator{
-		stored(enroll.Nodes, newNode, func(n *enroll.Node) string { return n.Name }).of(dispatch.CredentialsSync.Name()),
-		stored(enroll.Removed, newNode, func(n *enroll.Node) string { return n.Identity }).of(dispatch.CredentialsRemove.Name()),
-		stored(enroll.Clusters, newKeys, func(*enroll.Cluster) string { return "" }).of(dispatch.CredentialsRotate.Name()),
-		stored(enroll.Tokens, newToken, func(t *enroll.StoredToken) string { return t.ID }).of(dispatch.JoinTokenCreate.Name()),
+		stored(enroll.Nodes, "ephemeral", newEphemeral, byName).of(dispatch.CredentialsSync.Name()),
+		stored(enroll.Removed, "lapsed", newLapsed, byIdentity).of(dispatch.CredentialsSync.Name()),
+		stored(enroll.Tokens, "initial token", newInitialToken, byID).of(dispatch.CredentialsSync.Name()),
+		stored(enroll.Nodes, "", newNode, byName).of(dispatch.CredentialsSync.Name()),
+		stored(enroll.Removed, "", newNode, byIdentity).of(dispatch.CredentialsRemove.Name()),
+		stored(enroll.Clusters, "", newKeys, func(*enroll.Cluster) string { return "" }).of(dispatch.CredentialsRotate.Name()),
+		stored(enroll.Tokens, "", newToken, byID).of(dispatch.JoinTokenCreate.Name()),
 		logged(wire.SystemMetadataRequestType, nil, "", func(c *cluster) *wire.SystemMetadataRequest {
 			t := newToken(c)
 			_, _ = c.apply(wire.SystemMetadataRequestType, enroll.Tokens.Put(t.ID, t))
@@ -43,9 +65,9 @@ func credentialGenerators() []*generator {
 }
 
 // stored returns a generator of one table's records.
-func stored[R any](table enroll.Table[R], record func(*cluster) *R, key func(*R) string) *generator {
+func stored[R any](table enroll.Table[R], variant string, record func(*cluster) *R, key func(*R) string) *generator {
 	return &generator{
-		entryType: wire.SystemMetadataRequestType, request: func(c *cluster) any { return record(c) },
+		variant: variant, entryType: wire.SystemMetadataRequestType, request: func(c *cluster) any { return record(c) },
 		send: func(c *cluster, r any) error {
 			_, err := c.apply(wire.SystemMetadataRequestType, table.Put(key(r.(*R)), r.(*R)))
 			return err
