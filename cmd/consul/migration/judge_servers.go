@@ -46,14 +46,18 @@ func judgeMembers(c *cluster, members []*api.AgentMember) {
 	if len(failed) > 0 {
 		c.add(Differs, "failed agents: "+some(failed), "they stay in the catalog, as critical", "bring them back, or remove them with `consul force-leave`")
 	}
-	judgeVersions(c, builds)
+	rolling := judgeVersions(c, builds)
 	for _, release := range sorted(own) {
 		c.add(Fine, fmt.Sprintf("%s %s on %s", version.Program, release, count(own[release], "agent")), "already migrated", "")
 	}
-	c.add(Fine, "members", fmt.Sprintf("%s and %s can be migrated one at a time", count(len(servers), "server"), count(clients, "client agent")), "")
+	if rolling {
+		c.add(Fine, "members", fmt.Sprintf("%s and %s can be migrated one at a time", count(len(servers), "server"), count(clients, "client agent")), "")
+	}
 }
 
-func judgeVersions(c *cluster, builds map[string]int) {
+// judgeVersions reports whether no version requires a cutover with a snapshot.
+func judgeVersions(c *cluster, builds map[string]int) (rolling bool) {
+	rolling = true
 	for _, build := range sorted(builds) {
 		number, edition, _ := strings.Cut(build, "+")
 		subject := fmt.Sprintf("Consul %s on %s", build, count(builds[build], "agent"))
@@ -64,12 +68,14 @@ func judgeVersions(c *cluster, builds map[string]int) {
 		case minor(number) < minor(oldest):
 			c.add(Blocks, subject, "agents older than "+oldest+" are untested with actor-consul", "upgrade Consul to "+oldest+" or later first, up to "+newest)
 		case minor(number) > minor(newest):
-			c.add(Blocks, subject, "agents newer than "+newest+" are untested with actor-consul, which skips data types that it does not know",
-				"restore a snapshot into a separate actor-consul server, and check what it reports")
+			rolling = false
+			c.add(Differs, subject, "servers newer than "+newest+" cannot share a cluster with actor-consul's, so do not replace them one at a time",
+				"run `consul operator migrate rehearse`, and then cut over with a snapshot, as the migration guide describes")
 		default:
 			c.add(Fine, subject, "interoperates with actor-consul", "")
 		}
 	}
+	return rolling
 }
 
 // minor returns the first two numbers of a version as one that can be compared, and 0 if there are none.

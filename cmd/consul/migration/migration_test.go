@@ -102,8 +102,8 @@ func TestCheck(t *testing.T) {
 
 		{name: "versions", outcome: Fine, subject: "Consul 1.16.1 on 4 agents"},
 		{name: "old", path: "/v1/agent/members", answer: member(`"build":"1.9.3:abc","raft_vsn":"3"`), outcome: Blocks, subject: "Consul 1.9.3 on 1 agent"},
-		{name: "new", path: "/v1/agent/members", answer: member(`"build":"1.21.0:abc","raft_vsn":"3"`), outcome: Blocks, subject: "Consul 1.21.0 on 1 agent"},
-		{name: "same_api", path: "/v1/agent/members", answer: member(`"build":"2.0.4:abc","raft_vsn":"3"`), outcome: Blocks, subject: "Consul 2.0.4 on 1 agent"},
+		{name: "new", path: "/v1/agent/members", answer: member(`"build":"1.21.0:abc","raft_vsn":"3"`), outcome: Differs, subject: "Consul 1.21.0 on 1 agent"},
+		{name: "same_api", path: "/v1/agent/members", answer: member(`"build":"2.0.4:abc","raft_vsn":"3"`), outcome: Differs, subject: "Consul 2.0.4 on 1 agent"},
 		{name: "migrated", path: "/v1/agent/members", answer: member(`"build":"2.0.4:abc","actor_consul":"0.2.0","raft_vsn":"3"`), outcome: Fine, subject: "actor-consul 0.2.0 on 1 agent"},
 		{name: "previous_release", path: "/v1/agent/members", answer: member(`"build":"1.19.2:9601dadb","raft_vsn":"3"`), outcome: Fine, subject: "Consul 1.19.2 on 1 agent"},
 		{name: "enterprise", path: "/v1/agent/members", answer: member(`"build":"1.16.1+ent:abc","raft_vsn":"3"`), outcome: Blocks, subject: "Consul 1.16.1+ent on 1 agent"},
@@ -248,5 +248,15 @@ func TestNoAgent(t *testing.T) {
 	server.Close() // nothing listens there any more
 	if report, err := Check(t.Context(), &api.Config{Address: server.URL, HttpClient: server.Client()}); err == nil {
 		t.Errorf("%+v without an agent", report)
+	}
+}
+
+func TestLaterVersionsAreNotReplacedOneAtATime(t *testing.T) {
+	for build, rolling := range map[string]bool{"1.19.2": true, "1.20.0": false} {
+		c := new(cluster)
+		judgeMembers(c, []*api.AgentMember{{Name: "s1", Tags: map[string]string{"role": "consul", "build": build, "raft_vsn": "3"}}})
+		if got := slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Subject == "members" }); got != rolling {
+			t.Errorf("%s: %+v", build, c.findings)
+		}
 	}
 }
