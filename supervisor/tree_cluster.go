@@ -25,6 +25,7 @@ import (
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/autopilot"
@@ -300,7 +301,11 @@ func (b *builder) tags() map[string]string {
 	}
 	if !b.cfg.Server {
 		id.ReconnectTimeout = b.cfg.LAN.AdvertiseReconnectTimeout
-		return gossip.ClientTags(id)
+		tags := gossip.ClientTags(id)
+		if b.cfg.Secure != nil && b.cfg.Secure.Credentials.Ephemeral() {
+			tags[enroll.EphemeralTag] = "1"
+		}
+		return tags
 	}
 	id.RPCPort = b.cfg.ServerRPC.port()
 	id.Bootstrap = b.cfg.Raft.Bootstrap

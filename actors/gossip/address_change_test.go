@@ -152,7 +152,9 @@ func TestDuplicateMember(t *testing.T) {
 			t.Errorf("a reports %q, and logs %v", got, logged.All())
 		}
 		b.kill(t)
-		second.join(t, a) // it now looks like a move
+		if n, _ := do(t, second, &messages.JoinPool{Addresses: []string{a.address()}}); n != 0 {
+			t.Error("the copy takes the place of an original that restarts")
+		}
 	})
 }
 

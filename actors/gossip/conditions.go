@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -144,8 +143,8 @@ func (a *gossipActor) recordJoin(j *joinAttempt) {
 	case j.reached > 0, isServer(a.lib.self) && (j.reason == snapshotJoin || j.reason == restartJoin):
 	case errors.As(j.err, new(*keyMismatch)):
 		a.diagnosis.rejected = rejection{cause: condition.GossipKeyMismatch, expires: a.rejectionExpiry()}
-	case j.refused && strings.Contains(fmt.Sprint(j.err), errCopy.Error()): // memberlist does not wrap the error
-		a.diagnosis.rejected = rejection{cause: condition.JoinRejected, detail: errCopy.Error() + ", and the original is running", expires: a.rejectionExpiry()}
+	case j.refused && a.lib.joinDelegate.isCopy():
+		a.diagnosis.rejected = rejection{cause: condition.JoinRejected, detail: errCopy.Error(), expires: a.rejectionExpiry()}
 	case j.refused:
 		a.diagnosis.rejected = rejection{cause: condition.JoinRejected, detail: "its log names the conflict", expires: a.rejectionExpiry()}
 	}

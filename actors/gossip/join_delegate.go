@@ -52,6 +52,7 @@ type joinDelegate struct {
 
 	isOtherProcess      func(messages.Member) bool // may block
 	suspected, original atomic.Bool                // see checkOriginal
+	proofs              atomic.Int32               // responses from the original
 }
 
 var (
@@ -78,18 +79,30 @@ func (d *joinDelegate) NotifyMerge(peers []*memberlist.Node) error {
 	return err
 }
 
-// checkOriginal keeps an agent with a copied data directory out of the pool while the original runs. A node that has moved also finds
-// itself at a different address, but nothing responds there. Memberlist does not hold its lock during a merge check.
+// copyProofs is how often the original must respond before an agent stays outside until it restarts. Otherwise it would take the
+// original's place as soon as that restarts.
+const copyProofs = 3
+
+var errCopy = errors.New("this agent's data directory is a copy of a running agent's, or the reverse")
+
+// checkOriginal keeps an agent with a copied data directory out of the pool. A node that has moved also finds itself at a different
+// address, but nothing responds there. Memberlist does not hold its lock during a merge check.
 func (d *joinDelegate) checkOriginal(peers []*memberlist.Node) error {
+	const remedy = "start the copy with its own name and an empty data directory, and restart this agent"
+	if d.original.Load() {
+		return nil
+	}
+	if d.proofs.Load() >= copyProofs {
+		return fmt.Errorf("%w; %s", errCopy, remedy)
+	}
 	self := d.holders.Load().self
-	i := slices.IndexFunc(peers, func(n *memberlist.Node) bool { return n.Name == self.Name })
-	if i >= 0 && !d.original.Load() {
+	if i := slices.IndexFunc(peers, func(n *memberlist.Node) bool { return n.Name == self.Name }); i >= 0 {
 		m, err := nodeMember(peers[i])
 		if err == nil && m.Status == messages.MemberAlive && (addressClaim{known: m, claimed: self}).isMove() {
 			d.suspected.Store(true)
 			if d.isOtherProcess(m) {
-				return fmt.Errorf("%w: %s is running with the same name and node ID; "+
-					"start this agent with its own name and an empty data directory", errCopy, describe(m))
+				d.proofs.Add(1)
+				return fmt.Errorf("%w: %s is running with the same name and node ID; %s", errCopy, describe(m), remedy)
 			}
 		}
 	}
@@ -97,7 +110,8 @@ func (d *joinDelegate) checkOriginal(peers []*memberlist.Node) error {
 	return nil
 }
 
-var errCopy = errors.New("this agent's data directory is a copy")
+// isCopy reports whether this agent is outside because its original has responded.
+func (d *joinDelegate) isCopy() bool { return d.proofs.Load() > 0 && !d.original.Load() }
 
 // NotifyAlive implements memberlist.AliveDelegate. Memberlist calls it for each message
 // that says a node is alive.

@@ -38,7 +38,10 @@ type SyncRequest struct {
 
 	JoinTokenID string // needed only to enroll
 	JoinSecret  secret.Text
-	Cert        string // an ephemeral node's last certificate, which proves that it has had the name
+
+	// An ephemeral node sends these with its join token. Cert is its last certificate, which proves that it has had the name.
+	Cert, Cluster string
+	CanReturn     bool // the agent can enroll again by itself, unlike release 0.5.0
 
 	Applied string // the Version of the bundle that the agent uses and has saved; empty: not reported
 	CSR     string // PEM; empty: the agent needs no certificate. Only its public key is used
@@ -51,7 +54,8 @@ func (*SyncRequest) RequestDatacenter() string { return "" }
 
 // SyncResponse is the response to a SyncRequest.
 type SyncResponse struct {
-	Removed bool // an operator has removed the node; the other fields are empty
+	Removed bool   // the node is no longer enrolled; Bundle and Cert are empty
+	Lapsed  string // why, unless an operator has removed it
 	Bundle  Bundle
 	Cert    string // for the CSR, with its chain
 }

@@ -81,6 +81,7 @@ type credentialsActor struct {
 
 	token        *enroll.Token // from the last read of its file
 	readingToken bool
+	tokenMissing bool // that read found none
 }
 
 // task tracks work that is done once for each version of the credentials.
@@ -122,7 +123,7 @@ func (a *credentialsActor) Receive(ctx actor.Context) {
 	case *taskEnded:
 		a.taskEnded(msg)
 	case *tokenRead:
-		a.token, a.readingToken = msg.token, false
+		a.token, a.readingToken, a.tokenMissing = msg.token, false, msg.token == nil
 	case *actor.Stopping, *actor.Restarting:
 		if a.cancel != nil {
 			a.timer.Stop()
@@ -152,7 +153,7 @@ func (a *credentialsActor) poll() {
 	a.startTasks()
 	a.readToken()
 	a.polling = true
-	p := poll{cfg: a.cfg, current: c, applied: a.settled(), token: a.token}
+	p := poll{cfg: a.cfg, current: c, applied: a.settled(), token: a.token, tokenMissing: a.tokenMissing || a.cfg.Agent.TokenFile == ""}
 	go func() { a.self.Tell(&polled{a, p.run(a.ctx)}) }()
 }
 
@@ -206,6 +207,8 @@ func (a *credentialsActor) publish(next *enroll.Credentials) {
 	}
 	a.cfg.Current.Publish(next)
 	switch {
+	case next.Lapsed != "":
+		a.log.Error("this node is no longer enrolled; leaving", zap.String("reason", next.Lapsed))
 	case next.Removed:
 		a.log.Error("an operator has removed this node from the cluster; leaving")
 	case next.Cert != last.Cert:

@@ -19,6 +19,8 @@ type poll struct {
 	current *enroll.Credentials
 	applied bool          // current is in use and saved
 	token   *enroll.Token // optional
+
+	tokenMissing bool // token is nil because there is none, and not because its file is still being read
 }
 
 type result struct {
@@ -41,10 +43,8 @@ func (p poll) run(ctx context.Context) (r result) {
 	timeout := min(callTimeout, agent.CertTTL/5)
 	r.next, r.err = agent.Sync(ctx, c, p.applied, func(ctx context.Context, args *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
 		r.confirmed = args.Applied
-		if c.Founding != nil {
-			c.Founding.Present(c, args)
-		} else if c.Ephemeral() && p.token != nil && cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster { // its enrollment may have ended
-			p.token.Present(c, args)
+		if token := p.tokenToPresent(); token != nil {
+			token.Present(c, args)
 		}
 		servers := p.cfg.Servers()
 		if c.Server || len(servers) > 0 && !expired(c, time.Now()) {
@@ -73,4 +73,17 @@ func (p poll) run(ctx context.Context) (r result) {
 		return result{renewing: r.renewing, err: fmt.Errorf("%w; with the new join token: %w", r.err, err)}
 	}
 	return result{next: next, direct: true}
+}
+
+// tokenToPresent returns the token with which an agent enrolls if the leader does not know it, or nil.
+func (p poll) tokenToPresent() *enroll.Token {
+	switch c := p.current; {
+	case !c.Ephemeral():
+		return c.Founding
+	case p.tokenMissing:
+		return new(enroll.Token) // so that the leader tells it to leave
+	case p.token != nil && cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster:
+		return p.token
+	}
+	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -128,6 +129,8 @@ func (v *view) addMember(m messages.Member) {
 			if v.replicates(s.ID) && v.now.Sub(v.failedSince[m.Name]) >= condition.Lookup(condition.GossipBlocked).After {
 				cause = condition.GossipBlocked
 			}
+		} else if m.Tags[enroll.EphemeralTag] != "" {
+			cause = condition.EphemeralFailed
 		}
 		v.add(m.Name, statusrpc.Condition{Cause: cause, Detail: "no gossip from " + m.Addr.String(), Since: v.failedSince[m.Name]})
 		return

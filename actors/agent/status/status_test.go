@@ -226,8 +226,11 @@ func TestCompile(t *testing.T) {
 		change func(*view)
 		want   string // the tolerance and the conditions
 	}{
-		"a client left":    {func(v *view) { v.members[0].Status = messages.MemberLeft }, "1 "},
-		"a client failed":  {func(v *view) { v.members[0].Status = messages.MemberFailed }, "1 c1:agent-failed"},
+		"a client left":   {func(v *view) { v.members[0].Status = messages.MemberLeft }, "1 "},
+		"a client failed": {func(v *view) { v.members[0].Status = messages.MemberFailed }, "1 c1:agent-failed"},
+		"an ephemeral client failed": {func(v *view) {
+			v.members[0].Status, v.members[0].Tags = messages.MemberFailed, map[string]string{"ephemeral": "1"}
+		}, "1 c1:ephemeral-agent-failed"},
 		"a server failed":  {func(v *view) { v.members[5].Status = messages.MemberFailed; unhealthy(v, time.Hour) }, "0 s3:server-failed :no-failure-tolerance"},
 		"a peer left":      {func(v *view) { v.members[5].Status = messages.MemberLeft }, "0 s3:stale-peer :no-failure-tolerance"},
 		"one slow poll":    {func(v *view) { unhealthy(v, time.Second) }, "1 "},

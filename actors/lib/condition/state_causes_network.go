@@ -71,7 +71,7 @@ var (
 	})
 	AdvertiseAddress = define(Definition{
 		Cause: "advertise-address", Severity: statusrpc.Critical, Summary: "An agent is not reachable at the address that it advertises",
-		DisablesServer: true, Explains: []statusrpc.Cause{AgentFailed, ServerFailed, ServerUnhealthy, ServerUnreachable, UDPBlocked, GossipBlocked, CannotReport},
+		DisablesServer: true, Explains: []statusrpc.Cause{AgentFailed, EphemeralFailed, ServerFailed, ServerUnhealthy, ServerUnreachable, UDPBlocked, GossipBlocked, CannotReport},
 		Remedy: []statusrpc.Step{
 			restartAfter("On {node}, set advertise_addr to an address that the other agents can reach. Behind NAT, also forward the gossip port for UDP and TCP."),
 		},

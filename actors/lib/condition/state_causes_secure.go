@@ -56,6 +56,12 @@ var (
 			{Text: "If the token was edited, delete it, and the servers replace it. Its description names {node}:", Command: "consul acl token list"},
 		},
 	})
+	EphemeralFailed = define(Definition{
+		Cause: "ephemeral-agent-failed", Severity: statusrpc.Warning, Summary: "An ephemeral agent has stopped without leaving",
+		Remedy: []statusrpc.Step{
+			{Text: "If its machine was terminated, do nothing: the servers remove {node} by themselves. Otherwise start its agent."},
+		},
+	})
 	JoinTokenOutdated = define(Definition{
 		Cause: "join-token-outdated", Severity: statusrpc.Warning, Summary: "A join token will soon stop working, or has stopped",
 		Remedy: []statusrpc.Step{
@@ -94,8 +100,9 @@ var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 	ServerUnreachable: {Lookup(ServerUnreachable).Remedy[0], {Text: "After a TLS error, check the clock and the log of {subject} instead."}},
 	GossipKeyMismatch: Lookup(GossipKeyOutdated).Remedy,
 	JoinRejected: {
-		{Text: "If the data directory of {node} is a copy, empty it, and join with a join token and a unique -node."},
-		{Text: "If the machine replaces a node, remove that, and then join with an empty data directory:", Command: removeCommand + "{node}"},
+		{Text: "If the agent at {node} has been replaced, stop it."},
+		{Text: "If its data directory is a copy, empty it, and join with a join token and a unique -node. If the other machine is the copy, " +
+			"stop that one, and restart this agent."},
 	},
 	CAMismatch: {
 		{Text: "Agents fetch the current CA from the leader. If {node} was off for many rotations, put a new join token in its -join-token-file."},

@@ -338,7 +338,7 @@ func (r *invocation) dispatchForAgent(ctx context.Context) error {
 	if r.cfg.Status.Load() == nil && r.method.Name() != RaftGetConfiguration.Name() {
 		return errStarting
 	}
-	if r.method.Name() == wire.CredentialsSyncMethod && len(r.cfg.Status.Load().Peers()) == 0 {
+	if s := r.cfg.Status.Load(); r.method.Name() == wire.CredentialsSyncMethod && s.Peers != nil && len(s.Peers()) == 0 {
 		return credentialrpc.ErrNotFormed
 	}
 	if r.cfg.Autopilot != nil && !answeredAnywhere(r.method) && r.method.Name() != RaftGetConfiguration.Name() {

@@ -79,7 +79,7 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 	now, key := time.Now(), ""
 	r := &credentialrpc.SyncRequest{
 		Node: c.Node, NodeID: a.NodeID, Address: a.Address, Server: c.Server, Secret: secret.Text(c.Secret), Now: now, CertTTL: a.CertTTL,
-		Names: a.Names.request(c.Server),
+		Names: a.Names.request(c.Server), CanReturn: true,
 	}
 	if applied && c.Leaf(now) != nil {
 		r.Applied = c.Version
@@ -94,7 +94,7 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 		return nil, err
 	}
 	next, now = new(*c), time.Now() // the call may have taken long
-	next.Removed, next.Founding = reply.Removed, nil
+	next.Removed, next.Lapsed, next.Founding = reply.Removed, reply.Lapsed, nil
 	if next.Removed {
 		return next, nil
 	}
@@ -135,6 +135,6 @@ func (a *Agent) Join(ctx context.Context, c *Credentials, t *Token, timeout time
 func (t *Token) Present(c *Credentials, r *credentialrpc.SyncRequest) {
 	r.JoinTokenID, r.JoinSecret = t.ID, secret.Text(t.Secret)
 	if c.Ephemeral() {
-		r.Cert = c.Cert
+		r.Cert, r.Cluster = c.Cert, c.Cluster
 	}
 }

@@ -18,11 +18,13 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 var errWrongPin = errors.New("its CA does not match the join token, so no secret was sent; " +
-	"the token is for a different cluster or a retired CA, or the connection is intercepted. Create a token with `consul join-token create`")
+	"the token is for a different cluster or a retired CA, or the connection is intercepted. " +
+	"Create a token with `consul join-token create`; a new cluster's tokens must all come from one `consul credentials init`")
 
 // ErrNoLeader means that a verified server was reached, but had no response from a leader.
 var ErrNoLeader = errors.New("the servers are reachable, but no leader responds; run `consul status` on a server")
@@ -31,6 +33,7 @@ var ErrNoLeader = errors.New("the servers are reachable, but no leader responds;
 type unreachableError struct {
 	error
 	vacant bool // no server that failed the verification was reached either
+	silent bool // a name did not resolve, or a host neither responded nor refused the connection
 }
 
 // IsUnreachable reports whether a call failed without reaching any of the cluster's servers.
@@ -40,6 +43,12 @@ func IsUnreachable(err error) bool { return errors.As(err, new(unreachableError)
 func IsVacant(err error) bool {
 	unreachable, _ := errors.AsType[unreachableError](err)
 	return unreachable.vacant
+}
+
+// IsInconclusive reports whether a call may have missed a server because the network or DNS does not work yet.
+func IsInconclusive(err error) bool {
+	unreachable, _ := errors.AsType[unreachableError](err)
+	return unreachable.silent
 }
 
 // IsFinal reports whether repeating a failed join is pointless until an operator acts.
@@ -85,8 +94,8 @@ func (a *Agent) withSeeds(known []string, conf *tls.Config, timeout time.Duratio
 			}
 		}
 		err := a.anyServer(addresses, conf, timeout)(ctx, r, reply)
-		if lookupErr != nil && IsUnreachable(err) {
-			return fmt.Errorf("%w; retry_join: %w", err, lookupErr)
+		if unreachable, ok := errors.AsType[unreachableError](err); ok && lookupErr != nil {
+			return unreachableError{fmt.Errorf("%w; retry_join: %w", unreachable.error, lookupErr), unreachable.vacant, true}
 		}
 		return err
 	}
@@ -182,15 +191,16 @@ func (a *Agent) try(ctx context.Context, address string, conf *tls.Config, r *cr
 // summarize returns one error for the failures of all servers.
 func summarize(failed []attempt) error {
 	if len(failed) == 0 {
-		return unreachableError{errors.New("no other server is known; set retry_join to the servers' addresses"), true}
+		return unreachableError{errors.New("no other server is known; check retry_join"), true, false}
 	}
 	slices.SortFunc(failed, func(a, b attempt) int { return strings.Compare(a.address, b.address) })
-	byReason, leaderless, vacant := map[string][]string{}, false, true
+	byReason, leaderless, vacant, silent := map[string][]string{}, false, true, false
 	for _, f := range failed {
 		switch {
 		case !f.verified, errors.Is(f.err, credentialrpc.ErrNotFormed):
 			byReason[explain(f.err)] = append(byReason[explain(f.err)], f.address)
 			vacant = vacant && !errors.Is(f.err, errWrongPin) && !isUntrusted(f.err)
+			silent = silent || isSilent(f.err)
 		case isTimeout(f.err) || errors.Is(f.err, wire.ErrNoLeader):
 			leaderless = true
 		default:
@@ -208,7 +218,12 @@ func summarize(failed []attempt) error {
 		lines = append(lines, "server "+strings.Join(at, ", ")+": "+reason)
 	}
 	slices.Sort(lines)
-	return unreachableError{errors.New(strings.Join(lines, "; ")), vacant}
+	return unreachableError{errors.New(strings.Join(lines, "; ")), vacant, silent}
+}
+
+func isSilent(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	return isTimeout(err) || op != nil && op.Op == "dial" && !errors.Is(err, platform.ErrConnRefused)
 }
 
 func isUntrusted(err error) bool {

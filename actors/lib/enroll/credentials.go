@@ -39,8 +39,9 @@ type Credentials struct {
 
 	Founding *Token `json:",omitempty"` // the token whose Initial secrets this server uses, until it has enrolled
 
-	Adopted bool `json:",omitempty"` // see Cluster
-	Removed bool `json:",omitempty"`
+	Adopted bool   `json:",omitempty"` // see Cluster
+	Removed bool   `json:",omitempty"`
+	Lapsed  string `json:",omitempty"` // see credentialrpc.SyncResponse
 	// SeenToken is the ID of the join token that was in its file at the last contact with the leader. That token is not used again,
 	// because it may pin a retired CA.
 	SeenToken string `json:",omitempty"`

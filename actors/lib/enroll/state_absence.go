@@ -12,6 +12,9 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
+// EphemeralTag is the gossip tag of an ephemeral node. Only the status reads it, because any agent can set it.
+const EphemeralTag = "ephemeral"
+
 // minAbsence is how long a node keeps its name after it has left or failed, at least. It covers a quick restart.
 const minAbsence = 2 * time.Second
 

@@ -77,6 +77,8 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 		return nil, credentialrpc.Rejectf("the join token is for client agents; omit -server, or %s", remedy)
 	case t.Server && !r.Server:
 		return nil, credentialrpc.Rejectf("the join token is for servers; add -server, or %s", remedy)
+	case t.FailedTTL > 0 && !r.CanReturn:
+		return nil, credentialrpc.Rejectf("the join token is for ephemeral nodes, which need release 0.6.0; upgrade this agent, or %s", remedy)
 	case slices.Contains(t.UsedBy, applicant):
 		return t, nil
 	case t.MaxUses > 0 && t.Uses >= t.MaxUses:

@@ -1,6 +1,8 @@
 package issuer
 
 import (
+	"context"
+	"crypto/tls"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -175,6 +177,59 @@ func TestEphemeralNodeReturns(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An agent that cannot enroll again must leave, or gossip would keep its name alive. A rebuilt cluster may still get its record from a backup.
+func TestEphemeralNodeWithoutAValidToken(t *testing.T) {
+	revoke := func(w *world, _ *machine, token *enroll.Token) {
+		w.write(wire.SystemMetadataRequestType, enroll.Tokens.Delete(token.ID))
+	}
+	for name, tc := range map[string]struct {
+		lose           func(*world, *machine, *enroll.Token)
+		absent, leaves bool
+	}{
+		"revoked":            {revoke, true, true},
+		"deleted":            {func(w *world, m *machine, _ *enroll.Token) { w.ok(os.Remove(m.agent.TokenFile)) }, true, true},
+		"revoked, but alive": {revoke, false, false},
+		"a different cluster": {func(w *world, m *machine, token *enroll.Token) {
+			revoke(w, m, token)
+			c := w.cluster()
+			c.ID = "rebuilt"
+			w.write(wire.SystemMetadataRequestType, enroll.Clusters.Put("", c))
+		}, true, false},
+	} {
+		inWorld(t, func(w *world) {
+			token := w.ephemeralToken()
+			m := w.joinWith("web", token)
+			if tc.absent {
+				w.kill(m)
+			}
+			tc.lose(w, m, token)
+			w.wait(2 * failedTTL)
+			w.turnOn(m)
+			w.wait(10 * time.Second)
+			if c := m.current.Load(); c.Removed != tc.leaves || (c.Lapsed != "") != tc.leaves {
+				w.Errorf("%s: removed %v, %q", name, c.Removed, c.Lapsed)
+			}
+		})
+	}
+}
+
+func TestOldAgentCannotBeEphemeral(t *testing.T) {
+	inWorld(t, func(w *world) {
+		m := w.newMachine("web", false)
+		dial := m.agent.Dial
+		m.agent.Dial = func(address string, conf *tls.Config) enroll.Call {
+			return func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
+				r.CanReturn = false
+				return dial(address, conf)(ctx, r, reply)
+			}
+		}
+		if err := w.tryJoin(m, w.ephemeralToken()); !enroll.IsFinal(err) {
+			w.Errorf("with an ephemeral token: %v", err)
+		}
+		w.ok(w.tryJoin(m, w.token(false)))
+	})
 }
 
 func TestRemovedEphemeralNodeDoesNotReturn(t *testing.T) {

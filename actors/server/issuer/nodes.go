@@ -26,8 +26,12 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 	if err := w.purgeIdentity(cluster, identity); err != nil { // which deletes the record if the node may return
 		return reply, err
 	}
-	if reply.Removed = enroll.Removed.Has(w.View(), identity); reply.Removed {
-		return reply, nil
+	if removed, err := enroll.Removed.Get(w.View(), identity); removed != nil || err != nil {
+		reply.Removed = true
+		if removed != nil && removed.Lapsed {
+			reply.Lapsed = "a new server has taken its name"
+		}
+		return reply, err
 	}
 	delete(w.absences, identity)
 	node, err := enroll.Nodes.Get(w.View(), r.Node)
@@ -36,6 +40,8 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 		w.audit(r, err)
 	}
 	switch {
+	case credentialrpc.IsRejected(err) && r.Cluster == cluster.ID: // it must leave gossip, or it would keep its name there
+		return credentialrpc.SyncResponse{Removed: true, Lapsed: "it was absent, and cannot enroll again: " + err.Error()}, nil
 	case err != nil:
 		return reply, err
 	case node.Server != r.Server:

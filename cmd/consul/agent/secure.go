@@ -34,7 +34,7 @@ func loadCredentials(rt *config.Runtime) (c *enroll.Credentials, err error) {
 	switch {
 	case c == nil:
 		return nil, err
-	case c.Removed:
+	case c.Removed && !startsAgain(rt, c):
 		return nil, fmt.Errorf("the node %s was removed from its cluster; to join again, empty the data directory %s, "+
 			"and pass a new token from `consul join-token create` (with -server for a server) in -join-token-file", c.Node, rt.DataDir)
 	case rt.Secure:
@@ -53,8 +53,8 @@ func credentialsPath(rt *config.Runtime) string {
 // enroll completes a secure agent's credentials and configuration. c holds the stored credentials, if there are any. The agent may be
 // killed after any step, and the next start continues.
 func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
-	if isEphemeralCopy(in.rt, c) {
-		w.ui.Output("==> The data directory belongs to the ephemeral node " + c.Node + ", so this agent joins as a new node.")
+	if startsAgain(in.rt, c) {
+		w.ui.Output("==> The data directory was used by the ephemeral node " + c.Node + "; this agent joins as a new node.")
 		if err := in.files.replaceNodeID(in.rt.NodeID); err != nil {
 			return err
 		}
@@ -85,6 +85,9 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 		return err
 	}
 	if isForeignToken(in.secure.Agent.TokenFile, c) {
+		if c.Founding != nil {
+			return errors.New("this server first started with the secrets of a different cluster; empty the data directory " + in.rt.DataDir)
+		}
 		in.warnings = append(in.warnings, config.Warning{Text: "this agent already belongs to a cluster, and does not know the join token's CA; " +
 			"to join a different cluster, empty the data directory " + in.rt.DataDir})
 	}
@@ -95,9 +98,10 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 	return err
 }
 
-// isEphemeralCopy reports whether an ephemeral node's data directory is started under a different name, as on a cloned machine.
-func isEphemeralCopy(rt *config.Runtime, c *enroll.Credentials) bool {
-	return c != nil && c.Ephemeral() && rt.JoinTokenFile != "" && !identity.Equal(c.Node, rt.NodeName)
+// startsAgain reports whether an ephemeral node's credentials are discarded: it could not enroll again, or its data directory starts under
+// a different name, as on a cloned machine.
+func startsAgain(rt *config.Runtime, c *enroll.Credentials) bool {
+	return c != nil && c.Ephemeral() && rt.JoinTokenFile != "" && (c.Lapsed != "" || !c.Removed && !identity.Equal(c.Node, rt.NodeName))
 }
 
 func hasOtherServers(c *enroll.Credentials) bool {
@@ -127,6 +131,7 @@ func (in *loaded) join(c *enroll.Credentials, w waiter) (joined *enroll.Credenti
 	}
 	w.ui.Output("==> Joining the cluster with the token in " + rt.JoinTokenFile + "...")
 	var token *enroll.Token
+	started := time.Now()
 	err = w.retry("Cannot join yet", maxJoinDelay, func(ctx context.Context) (final bool, err error) {
 		if latest, err := in.readJoinToken(); err == nil {
 			token = latest
@@ -137,7 +142,7 @@ func (in *loaded) join(c *enroll.Credentials, w waiter) (joined *enroll.Credenti
 		switch {
 		case enroll.IsFinal(err):
 			return true, fmt.Errorf("cannot join the cluster: %w", err)
-		case enroll.IsVacant(err) && token.Initial != nil && (rt.Bootstrap || rt.BootstrapExpect > 0):
+		case token.Initial != nil && mayCreate(rt, err, time.Since(started)):
 			w.ui.Output("==> No running cluster was found, so this server helps to create one.")
 			return true, c.FoundWith(token, time.Now())
 		}

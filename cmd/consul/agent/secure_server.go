@@ -26,8 +26,12 @@ import (
 // managementTokenFile is in the first server's data directory.
 const managementTokenFile = "secure/management.token"
 
-// probeTimeout limits how long a first server waits for each address in retry_join.
-const probeTimeout = 3 * time.Second
+const (
+	// probeTimeout limits how long a first server waits for each address in retry_join.
+	probeTimeout = 3 * time.Second
+	// networkWait is how long it keeps trying while names do not resolve or hosts are silent. They may also not exist yet.
+	networkWait = 30 * time.Second
+)
 
 const adoptRemedy = "set secure = true, agent_ca.cert_file and agent_ca.key_file, and keep the gossip key; see docs/guides/hardening.md"
 
@@ -68,12 +72,22 @@ func (in *loaded) found(c *enroll.Credentials, w waiter) (err error) {
 	return in.checkVacant(c, w)
 }
 
+// mayCreate reports whether a server creates a cluster, given the error from its search for one.
+func mayCreate(rt *config.Runtime, search error, waited time.Duration) bool {
+	return enroll.IsVacant(search) && (rt.BootstrapExpect > 0 || rt.Bootstrap && (!enroll.IsInconclusive(search) || waited >= networkWait))
+}
+
 // checkVacant returns an error if retry_join leads to a secure cluster, as it does when the first server has lost its disk.
 func (in *loaded) checkVacant(c *enroll.Credentials, w waiter) error {
-	return w.retry("", 0, func(ctx context.Context) (bool, error) {
-		probe := in.secure.Agent.Direct(c, nil, probeTimeout)
-		if enroll.IsVacant(probe(ctx, &credentialrpc.SyncRequest{Server: true}, new(credentialrpc.SyncResponse))) {
+	probe, started := in.secure.Agent.Direct(c, nil, probeTimeout), time.Now()
+	headline := fmt.Sprintf("Searching for a running cluster for up to %v, before creating one", networkWait)
+	return w.retry(headline, maxJoinDelay, func(ctx context.Context) (final bool, err error) {
+		err = probe(ctx, &credentialrpc.SyncRequest{Server: true}, new(credentialrpc.SyncResponse))
+		if mayCreate(in.rt, err, time.Since(started)) {
 			return true, nil
+		}
+		if enroll.IsVacant(err) {
+			return false, err
 		}
 		return true, errors.New("retry_join names a server of a running secure cluster, so this server does not create a second cluster. " +
 			"To join, run `consul join-token create -server` there, and pass the output with -join-token-file. " +

@@ -186,17 +186,48 @@ func TestInitialSecrets(t *testing.T) {
 	}
 }
 
+func TestFirstServerWaitsForTheNetwork(t *testing.T) {
+	const late = " -retry-join=a..b" // fails without a DNS query
+	server, _, err := enroll.Init("dc1", "consul.", 0, time.Now())
+	must(t, err)
+	for line, waits := range map[string]bool{
+		firstServer + late: true, firstServer + " -retry-join=127.0.0.9 -retry-join=127.0.0.10 -server-port=1": false,
+		"-server -join-token-file=t -bootstrap" + late: true, "-server -join-token-file=t -bootstrap-expect=3" + late: false,
+	} {
+		inDataDir(t, "t", server.Encode())
+		if _, err := prepare(t, line); (err != nil) != waits || waits && !strings.Contains(err.Error(), "interrupted") {
+			t.Errorf("%s: %v, want waiting = %v", line, err, waits)
+		}
+	}
+}
+
+func TestCorrectedInitialSecrets(t *testing.T) {
+	wrong, _, errWrong := enroll.Init("dc1", "consul.", 0, time.Now())
+	right, _, errRight := enroll.Init("dc1", "consul.", 0, time.Now())
+	must(t, cmp.Or(errWrong, errRight))
+	inDataDir(t, "wrong", wrong.Encode(), "right", right.Encode())
+	const line = "-server -bootstrap-expect=3 -join-token-file="
+	mustPrepare(t, line+"wrong")
+	if _, err := prepare(t, line+"right"); !strings.Contains(fmt.Sprint(err), "empty the data directory") {
+		t.Errorf("the server keeps its first secrets silently: %v", err)
+	}
+}
+
 func TestEphemeralCopy(t *testing.T) {
 	for _, tt := range []struct {
-		failedTTL time.Duration
-		flags     string
-		isNew     bool
-		reapAfter time.Duration
-	}{{time.Minute, "-node=b", true, 0}, {time.Minute, "-node=a", false, 65 * time.Second}, {0, "", false, 0}} {
+		failedTTL     time.Duration
+		removed       bool
+		lapsed, flags string
+		isNew         bool
+		reapAfter     time.Duration
+	}{
+		{time.Minute, false, "", "-node=b", true, 0}, {time.Minute, false, "", "-node=a", false, 65 * time.Second}, {0, false, "", "", false, 0},
+		{time.Minute, true, "it was absent", "-node=a", true, 0}, {time.Minute, true, "", "-node=b", false, 0},
+	} {
 		inDataDir(t, "t", westToken)
 		first := mustPrepare(t, firstServer+" -node=a")
 		c := first.secure.Credentials
-		c.Server, c.FailedTTL = false, tt.failedTTL
+		c.Server, c.FailedTTL, c.Removed, c.Lapsed = false, tt.failedTTL, tt.removed, tt.lapsed
 		must(t, c.Save("."))
 		in, _ := prepare(t, "-join-token-file=t "+tt.flags)
 		saved, err := enroll.Load(".")

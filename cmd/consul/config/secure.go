@@ -200,7 +200,7 @@ func (r *resolver) matchEnrollment() {
 		{"node_name", r.NodeName, e.Node}, {"datacenter", r.Datacenter, e.Datacenter}, {"domain", r.Domain, r.zone("domain", e.Domain)},
 	} {
 		if c.have != c.want {
-			r.bad(c.key, "is %q, but %s is for %q; remove the setting", c.have, e.Source, c.want)
+			r.bad(c.key, "is %q, but %s is for %q; remove the setting, or empty the data directory if it is a copy", c.have, e.Source, c.want)
 		}
 	}
 	const changeRole = ". To change the role, run `consul credentials remove -keep-join-token %s`, and join again with an empty data directory"

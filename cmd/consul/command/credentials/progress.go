@@ -88,7 +88,7 @@ func formatOutcome(s *credentialrpc.Status, keys credentialrpc.Keys) string {
 	var behind, unenrolled []string
 	for _, n := range s.Nodes {
 		switch {
-		case n.Current, n.Awaited: // an awaited node is behind only in the next rotation
+		case n.Current, n.Awaited, n.Ephemeral && n.Member != "alive": // an awaited node is behind only in the next rotation
 		case !n.Enrolled.IsZero():
 			behind = append(behind, n.Node)
 		case n.Member == "alive":

@@ -81,7 +81,7 @@ func TestCloneOfPermanentNode(t *testing.T) {
 	t.Parallel()
 	c, original := startWithClient(t)
 	twin := original.clone(original.Name)
-	twin.awaitStatus("data directory is a copy, and the original is running")
+	twin.awaitStatus("data directory is a copy")
 	c.servers[0].awaitStatus(original.Name, twin.Addr, "empty data directory")
 	agenttest.Check(t, original.checkService("web"))
 }
