@@ -81,6 +81,26 @@ func TestOtherClusterWithTheSameNodeID(t *testing.T) {
 	})
 }
 
+// TestLeaderWithoutAClusterID sends the heartbeats of a plain library. A peer may have been rolled back to Consul or an earlier release.
+func TestLeaderWithoutAClusterID(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		to := followers[0].cfg
+		earlier := server("earlier-release")
+		earlier.Tags[messages.OwnTag] = "1"
+		to.Pool.Publish(&messages.PoolView{Members: append(slices.Clone(to.Pool.Load().Members), earlier, server("consul"))})
+		sender := raft.NewNetworkTransportWithLogger(newStream(pipeHost+"0", to.Dial), 1, time.Minute, hclog.NewNullLogger())
+		defer sender.Close()
+		for id, accepted := range map[string]bool{leader.cfg.NodeID: true, earlier.Tags["id"]: true, "consul": false, "unknown": false} {
+			heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte(id), Addr: []byte(pipeHost + "0")}, Term: 1}
+			err := sender.AppendEntries("", raft.ServerAddress(to.NodeID+routeSeparator+to.Advertise), heartbeat, new(raft.AppendEntriesResponse))
+			if (err == nil) != accepted || !accepted && err.Error() != errStranger.Error() {
+				t.Errorf("from %s: %v", id, err)
+			}
+		}
+	})
+}
+
 // TestEarlierRelease adds a server that runs the plain library, as Consul and earlier releases do.
 func TestEarlierRelease(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

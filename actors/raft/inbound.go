@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -58,11 +59,35 @@ func (n *node) accept(rpc raft.RPC) error {
 	if err := cmp.Or(to.Check(self), n.fence.Load().check(rpc)); err != nil {
 		return err
 	}
+	if to.ID == "" && self.Cluster != "" && n.isStranger(rpc) {
+		return errStranger
+	}
 	if formed && n.raft.LastIndex() == 0 { // a configured node ID outlives the disk
 		return errEmptyLog
 	}
 	n.learnCluster(to.Cluster)
 	return nil
+}
+
+var errStranger = errors.New("this server belongs to a different cluster, whose peer set lacks the sender; " +
+	"stop the sender's cluster, or empty this server's data directory if it must join that cluster")
+
+// isStranger reports whether a request comes from a server that is neither a peer nor known to run this program. Consul's leader adds
+// every server in its gossip pool, and would overwrite the log of a cluster that has replaced it.
+func (n *node) isStranger(rpc raft.RPC) bool {
+	req, ok := rpc.Command.(raft.WithRPCHeader)
+	if !ok {
+		return false
+	}
+	sender, peers := string(req.GetRPCHeader().ID), n.peers()
+	if sender == "" || len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == sender }) {
+		return false
+	}
+	var members []messages.Member
+	if n.cfg.Pool != nil && n.cfg.Pool.Load() != nil {
+		members = n.cfg.Pool.Load().Members
+	}
+	return !slices.ContainsFunc(members, func(m messages.Member) bool { return m.Tags["id"] == sender && m.Tags[messages.OwnTag] != "" })
 }
 
 // reject responds with an error. The transport expects a snapshot to be read to its end first.
