@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -59,6 +60,8 @@ func (s *server) get(ctx context.Context, req request, within string) ([]any, er
 		return nil, nil // any other 404 may come from a proxy, or mean that the route is missing
 	case response.StatusCode == http.StatusOK:
 		return decodeObjects(body, within)
+	case errors.Is(wire.RemoteError(body), dispatch.ErrPeeringAtConsul):
+		return nil, errors.New("a migrated agent cannot read this from Consul's servers; rehearse with the address of a server")
 	case slices.ContainsFunc(unusedTexts, says):
 		return nil, errUnused
 	}

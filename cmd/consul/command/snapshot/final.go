@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ func (s raftStats) leads() bool { return s.State == "Leader" }
 // A fence shows that a snapshot has every acknowledged write: its server led until too few voters were left for any leader.
 type fence struct {
 	agent *api.Client
+	self  string // the server's Raft address
 	term  uint64 // in which the server last led
 }
 
@@ -48,7 +50,26 @@ func downloadFinal(ctx context.Context, agent *api.Client, file *os.File, prompt
 	if index, err = Download(ctx, agent, true, file); err != nil {
 		return 0, err
 	}
-	return index, f.verify(ctx, index)
+	if err := f.verify(ctx, index); err != nil {
+		return 0, err
+	}
+	prompt("The snapshot is complete so far. Now stop this server")
+	return index, f.awaitStop(ctx, index)
+}
+
+// awaitStop repeats verify until the server has stopped, because one more server that restarts would bring back the quorum.
+func (f *fence) awaitStop(ctx context.Context, index uint64) error {
+	for !isStopped(ctx, f.self) {
+		if stats, err := f.stats(ctx); err == nil { // its HTTP API stops first
+			if err := f.check(stats, index); err != nil {
+				return err
+			}
+		}
+		if !wallclock.Pause(ctx, fencePoll) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
 }
 
 func (f *fence) stats(ctx context.Context) (raftStats, error) {
@@ -58,13 +79,13 @@ func (f *fence) stats(ctx context.Context) (raftStats, error) {
 }
 
 // otherVoters returns the voters in the server's own peer set, except itself.
-func (f *fence) otherVoters(ctx context.Context, self string) (others []*api.RaftServer, err error) {
+func (f *fence) otherVoters(ctx context.Context) (others []*api.RaftServer, err error) {
 	peers, err := f.agent.Operator().RaftGetConfiguration((&api.QueryOptions{AllowStale: true}).WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range peers.Servers {
-		if s.Voter && s.Address != self {
+		if s.Voter && s.Address != f.self {
 			others = append(others, s)
 		}
 	}
@@ -80,14 +101,13 @@ func (f *fence) await(ctx context.Context, prompt func(string)) error {
 	if err != nil {
 		return err
 	}
-	if !stats.leads() {
-		return errors.New("-final needs the leader's HTTP address, while it still leads; start any stopped servers, and see `consul operator raft list-peers`")
-	}
-	self, err := f.agent.Status().Leader()
-	if err != nil {
+	if f.self, err = f.agent.Status().Leader(); err != nil {
 		return err
 	}
-	others, err := f.otherVoters(ctx, self)
+	if !stats.leads() {
+		return fmt.Errorf("-final needs the leader's HTTP address, and the leader is %s", cmp.Or(f.self, "missing; start any stopped servers"))
+	}
+	others, err := f.otherVoters(ctx)
 	if err != nil {
 		return err
 	}
@@ -101,7 +121,7 @@ func (f *fence) await(ctx context.Context, prompt func(string)) error {
 		if !wallclock.Pause(ctx, fencePoll) {
 			return context.Cause(ctx)
 		}
-		if others, err = f.otherVoters(ctx, self); err != nil { // a server that leaves changes the quorum
+		if others, err = f.otherVoters(ctx); err != nil { // a server that leaves changes the quorum
 			return err
 		}
 		if stats, err = f.stats(ctx); err != nil {
@@ -111,16 +131,20 @@ func (f *fence) await(ctx context.Context, prompt func(string)) error {
 	return checkStopped(ctx, others)
 }
 
-// checkStopped returns an error if a quorum may be running. A server that does not respond may be cut off, so only a refused
-// connection counts.
+// isStopped reports whether a server's port refuses connections. A server that does not respond may only be cut off.
+func isStopped(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: fenceDial}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return errors.Is(err, platform.ErrConnRefused)
+}
+
+// checkStopped returns an error if a quorum may be running.
 func checkStopped(ctx context.Context, others []*api.RaftServer) error {
 	var running []string
 	for _, s := range others {
-		conn, err := (&net.Dialer{Timeout: fenceDial}).DialContext(ctx, "tcp", s.Address)
-		if err == nil {
-			conn.Close()
-		}
-		if !errors.Is(err, platform.ErrConnRefused) {
+		if !isStopped(ctx, s.Address) {
 			running = append(running, s.Address)
 		}
 	}
@@ -133,9 +157,15 @@ func checkStopped(ctx context.Context, others []*api.RaftServer) error {
 
 // verify returns an error unless a snapshot with this index has every write that the cluster has acknowledged.
 func (f *fence) verify(ctx context.Context, index uint64) error {
-	switch stats, err := f.stats(ctx); {
-	case err != nil:
+	stats, err := f.stats(ctx)
+	if err != nil {
 		return err
+	}
+	return f.check(stats, index)
+}
+
+func (f *fence) check(stats raftStats, index uint64) error {
+	switch {
 	case stats.leads() || stats.LastLogTerm != f.term:
 		return errors.New("the cluster has elected a leader again, so the snapshot may miss writes; repeat this on the leader, and keep the other servers stopped")
 	case index < stats.CommitIndex:

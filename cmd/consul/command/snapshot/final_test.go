@@ -41,6 +41,7 @@ func TestFence(t *testing.T) {
 		{"quorum_runs", []string{stopped, running}, []raftStats{leader, fenced}, running + " may be running"},
 		{"another_leader_has_written", []string{stopped, stopped}, []raftStats{leader, {"Follower", 3, 3, 100}}, "elected a leader again"},
 		{"leads_again", []string{stopped, stopped}, []raftStats{leader, fenced, {"Leader", 4, 2, 100}}, "elected a leader again"},
+		{"leads_again_after_the_snapshot", []string{stopped, stopped}, []raftStats{leader, fenced, fenced, fenced, {"Leader", 4, 4, 120}}, "elected a leader again"},
 		{"snapshot_is_behind", []string{stopped, stopped}, []raftStats{leader, {"Follower", 2, 2, 101}}, "has committed 101"},
 	}
 	for _, tt := range tests {
@@ -69,6 +70,13 @@ func TestFence(t *testing.T) {
 			f := &fence{agent: agent}
 			if err = f.await(t.Context(), func(string) {}); err == nil {
 				err = f.verify(t.Context(), 100)
+			}
+			if err == nil {
+				f.self = stopped
+				if int(polls.Load()) < len(tt.polls) { // the server keeps running
+					f.self = running
+				}
+				err = f.awaitStop(t.Context(), 100)
 			}
 			if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
 				t.Errorf("got %v, want %q", err, tt.want)

@@ -36,9 +36,9 @@ never left incomplete.
 The snapshot contains secrets, so the file is readable only by its owner.
 
 With -final, the snapshot is the last one before the servers are replaced. Run it
-against the leader, and stop the other servers when it asks you to. It writes FILE
-only if the snapshot has every acknowledged write and the cluster can accept no
-more. It also works with Consul's servers, and must reach their server ports.`,
+against the leader. It asks you to stop the other servers, and then the leader. It
+writes FILE only if the snapshot has every write that was acknowledged until then.
+It also works with Consul's servers, and must reach their server ports.`,
 		Example: `
 $ consul snapshot save backup.snap
 Saved and verified snapshot to index 8419
@@ -47,7 +47,7 @@ $ consul snapshot save -stale - | ssh backup.example.com 'cat > consul.snap'`,
 	})}
 	c.ServerFlags()
 	c.Flags.StringVar(&c.append, "append-filename", "", "insert `FIELDS` before the file's extension: version, dc, or version,dc")
-	c.Flags.BoolVar(&c.final, "final", false, "wait until the other servers are stopped, and verify that no acknowledged write is missing")
+	c.Flags.BoolVar(&c.final, "final", false, "wait until all servers are stopped, and verify that no acknowledged write is missing")
 	return c
 }
 
@@ -81,7 +81,7 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 	}
 	message := fmt.Sprintf("Saved and verified snapshot to index %d", index)
 	if c.final {
-		message += ". It has every acknowledged write. Now stop this server"
+		message += ". It has every acknowledged write"
 	}
 	if path == cli.StandardStream {
 		c.UI.Error(message) // standard output has the archive

@@ -165,11 +165,14 @@ func (c *cutover) fence() {
 			s.Terminate()
 		}
 	}
+	if prompt, _ := output.ReadString('\n'); !strings.Contains(prompt, "Now stop this server") {
+		c.Fatalf("snapshot save -final: %s", prompt)
+	}
+	leader.Terminate()
 	result, _ := io.ReadAll(output)
 	if err := cmd.Wait(); err != nil {
 		c.Fatalf("snapshot save -final: %v\n%s", err, result)
 	}
-	leader.Terminate()
 	for _, s := range c.servers {
 		s.Wait()
 	}
