@@ -65,8 +65,8 @@ func TestRenewalUnderLoad(t *testing.T) {
 				t.Errorf("%s saw %s fail", m.Name, failed[1])
 			}
 		}
-		if n := len(m.certificate().Certificate); n != 3 {
-			t.Errorf("%s has a chain of %d certificates, want its own and two CAs", m.Name, n)
+		if n := len(m.certificate().Certificate); n != 4 {
+			t.Errorf("%s has a chain of %d certificates, want its own, two CAs and the last one for GnuTLS", m.Name, n)
 		}
 	}
 	c.expectRetired(old)
