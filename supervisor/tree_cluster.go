@@ -302,7 +302,7 @@ func (b *builder) tags() map[string]string {
 	if !b.cfg.Server {
 		id.ReconnectTimeout = b.cfg.LAN.AdvertiseReconnectTimeout
 		tags := gossip.ClientTags(id)
-		if b.cfg.Secure != nil && b.cfg.Secure.Credentials.Ephemeral() {
+		if c := b.credentials.Load(); c != nil && c.Ephemeral() {
 			tags[enroll.EphemeralTag] = "1"
 		}
 		return tags
