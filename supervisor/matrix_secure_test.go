@@ -124,7 +124,8 @@ func (c *matrixCluster) enrollVictim(t *testing.T, number int) {
 	c.must(t, c.server, "PUT /v1/catalog/register", `{"Node":"`+registered+`","Address":"127.0.0.9"}`)
 	maps.Copy(c.values, map[string]string{
 		"victim-enrolled": name, "victim-registered": registered, "victim-join-token": token.ID, "join-secret": token.Secret,
-		"new-node": fmt.Sprintf(`"NodeID":"7b7b7b7b-0000-4000-8000-%012d","Secret":%q,"Now":%q`, number, rand.Text(), time.Now().Format(time.RFC3339)),
+		"new-node": fmt.Sprintf(`"NodeID":"7b7b7b7b-0000-4000-8000-%012d","Secret":%q,"Now":%q,"CanReturn":true`,
+			number, rand.Text(), time.Now().Format(time.RFC3339)),
 	})
 }
 
