@@ -48,15 +48,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 	build, raft := version.ReadBuild(), rt.RaftConfig
 	raft.Bootstrap = rt.ElectsItself()
 	return supervisor.Config{
-		Node: supervisor.Node{
-			Name:              rt.NodeName,
-			ID:                nodeID,
-			Datacenter:        rt.Datacenter,
-			PrimaryDatacenter: rt.PrimaryDatacenter,
-			Address:           rt.AdvertiseAddr,
-			TaggedAddresses:   rt.TaggedAddresses,
-			Locality:          locality(rt.Locality),
-		},
+		Node:          nodeSettings(rt, nodeID),
 		Server:        rt.Server,
 		DataDir:       rt.DataDir,
 		RequestMemory: int64(rt.Limits.RequestMemory),
@@ -105,6 +97,18 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		TranslateWANAddrs: rt.TranslateWANAddrs,
 		AwaitRestore:      rt.AwaitRestore,
 		RejoinAfterLeave:  rt.RejoinAfterLeave,
+	}
+}
+
+func nodeSettings(rt *config.Runtime, nodeID string) supervisor.Node {
+	return supervisor.Node{
+		Name:              rt.NodeName,
+		ID:                nodeID,
+		Datacenter:        rt.Datacenter,
+		PrimaryDatacenter: rt.PrimaryDatacenter,
+		Address:           rt.AdvertiseAddr,
+		TaggedAddresses:   rt.TaggedAddresses,
+		Locality:          locality(rt.Locality),
 	}
 }
 
