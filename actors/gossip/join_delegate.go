@@ -113,11 +113,14 @@ func (d *joinDelegate) checkOriginal(peers []*memberlist.Node) error {
 // isCopy reports whether this agent is outside because its original has responded.
 func (d *joinDelegate) isCopy() bool { return d.proofs.Load() > 0 && !d.original.Load() }
 
+// errUnchecked postpones gossip until checkOriginal has passed. A member's ping carries gossip, and can overtake its response to a join.
+var errUnchecked = errors.New("this agent has not joined yet")
+
 // NotifyAlive implements memberlist.AliveDelegate. Memberlist calls it for each message
 // that says a node is alive.
 func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
-	if d.suspected.Load() && !d.original.Load() && n.Name != d.holders.Load().self.Name { // pings and their responses also carry gossip
-		return errCopy
+	if !d.original.Load() && (d.suspected.Load() || d.joining.Load() > 0) && n.Name != d.holders.Load().self.Name {
+		return errUnchecked
 	}
 	return d.admit(n)
 }
