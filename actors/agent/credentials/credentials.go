@@ -280,7 +280,7 @@ func (a *credentialsActor) joinServers() {
 		return
 	}
 	a.rejoin = false
-	join := new(messages.JoinPool)
+	join := &messages.JoinPool{Automatic: true} // while its old servers seem alive, it is rejected, and a later poll repeats it
 	for _, s := range c.Servers {
 		join.Addresses = append(join.Addresses, s.Gossip)
 	}
