@@ -72,7 +72,7 @@ func (c *cluster) removeAndReplace(m *machine) {
 		group, role = &c.servers, []string{"-server"}
 	}
 	if token, err := os.ReadFile(m.tokenFile); err == nil { // the first server has none
-		c.join(m.Name, string(token), role...).expectExit("was revoked")
+		c.join(m.Name, string(token), append(role, "-retry-join", c.servers[0].Addr)...).expectExit("was revoked")
 	}
 	*group = append(*group, c.join(m.Name, c.joinToken(role...), role...))
 	c.awaitWorking()
