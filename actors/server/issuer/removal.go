@@ -39,8 +39,10 @@ func (w *worker) remove(cluster *enroll.Cluster, msg *credentialrpc.Remove) (rep
 // lapseIfGone ends the enrollment of a node that has been absent for long enough, and reports whether it did.
 func (w *worker) lapseIfGone(cluster *enroll.Cluster, node *enroll.Node) (bool, error) {
 	gone := w.absences.Gone(node, w.View(), w.LAN.Load(), time.Now())
-	replicates := w.isPeer(node.Name) && w.Status.Load().SilenceOf(node.NodeID) == 0
-	if !gone || replicates {
+	if !gone {
+		return false, nil
+	}
+	if w.isPeer(node.Name) && w.Status.Load().SilenceOf(node.NodeID) == 0 { // it still replicates
 		return false, nil
 	}
 	node.Lapsed = true
