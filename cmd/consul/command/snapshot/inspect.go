@@ -39,7 +39,7 @@ Verifies a snapshot, and shows its Raft index and the count and size of each
 record type. FILE is an archive from "consul snapshot save", - for standard
 input, or a server's own state.bin with its meta.json in the same directory.
 No agent is required. It also lists the record types, config entry kinds and
-fields that a restore would drop or ignore, such as those of a newer Consul.`,
+fields that a restore would drop or ignore, such as a newer Consul's fields.`,
 			Example: `
 $ consul snapshot inspect backup.snap
  ID           2-13-1602222343947
