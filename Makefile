@@ -187,6 +187,9 @@ cluster: ## Clusters that leave, die, restart, move and span datacenters
 failover: ## The leader leaves, and is killed, while clients write and resolve names
 	$(GOTEST) -run '^TestClusterFailover$$' -count=1 -v ./cmd/consul/e2e -args -cluster
 
+growth: ## An agent's bulk operations with 100 and 1,000 services; the CPU time must not grow quadratically
+	$(GOTEST) -run '^TestGrowthOfAgent$$' -count=1 -v ./cmd/consul/e2e $(ARGS)
+
 # FROM is a version or a revision, which is built from the git history, or the path of a binary.
 FROM ?= $(LAST_RELEASE)
 FROM_BINARY = $(or $(wildcard $(FROM)),bin/releases/$(FROM)/consul)

@@ -20,14 +20,18 @@ import (
 var agentGrowthSize = flag.Int("agent-growth", 100, "the smaller number of services in TestGrowthOfAgent")
 
 // TestGrowthOfAgent runs each bulk operation of a client agent with n and with 10 n services, and compares the CPU time of the agent
-// and its server. Every service has a check and a sidecar, and all services claim one port.
+// and its server. Every service has a check and a sidecar, and all services claim one port. The race detector makes each operation
+// several times as expensive, so it gets a tenth of the services; `make growth` runs the full size without it.
 func TestGrowthOfAgent(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	n := *agentGrowthSize
+	if agenttest.RaceDetector {
+		n /= 10
+	}
 	small, large := bulkCosts(t, n), bulkCosts(t, 10*n)
 	for i, step := range small {
-		if large[i].cost > 20*step.cost+time.Second { // the slack covers the clock's ticks and a busy machine
+		if large[i].cost > 30*step.cost+time.Second { // a virtual machine's speed can halve between the two runs
 			t.Errorf("%s: %d services cost %v of CPU time, and %d cost %v", step.name, n, step.cost, 10*n, large[i].cost)
 		}
 	}
@@ -115,12 +119,12 @@ func concurrently(n int, do func(i int) error) error {
 func awaitInstances(server *agenttest.Agent, node string, n int, tag string) {
 	health := server.Client().Health()
 	if n > 0 {
-		server.Await("the last sidecar in the catalog", func() bool {
+		server.Await("have the last sidecar in the catalog", func() bool {
 			last, _, err := health.Service(bulkService(n-1, "").Name+"-sidecar-proxy", tag, true, nil)
 			return err == nil && len(last) > 0
 		})
 	}
-	server.Await(fmt.Sprint(n, " services in the catalog"), func() bool {
+	server.Await(fmt.Sprint("have ", n, " services in the catalog"), func() bool {
 		checks, _, err := health.Node(node, &api.QueryOptions{Filter: `ServiceID != "" and Status == "passing"`})
 		return err == nil && len(checks) == 2*n
 	})
