@@ -16,17 +16,6 @@ type Initial struct {
 	GossipKey       string `secret:"text"`
 	ManagementToken string `secret:"text"`
 	JoinTokens      []*StoredToken
-	Checksum        string // no server verifies these secrets, so a damaged copy would otherwise be saved and used
-}
-
-func (i *Initial) checksum() string {
-	text := i.CACert + i.CAKey + i.GossipKey + i.ManagementToken
-	for _, t := range i.JoinTokens {
-		if t != nil {
-			text += t.ID + t.Hash + t.Pin
-		}
-	}
-	return Hash(text)
 }
 
 // Init returns the first join tokens of a new cluster. The servers' token includes Initial. A positive failedTTL makes the client agents
@@ -53,7 +42,6 @@ func Init(datacenter, domain string, failedTTL time.Duration, now time.Time) (se
 		CACert: string(ca.Cert), CAKey: string(ca.Key), GossipKey: newGossipKey(), ManagementToken: management,
 		JoinTokens: []*StoredToken{forServers, forClients},
 	}
-	server.Initial.Checksum = server.Initial.checksum()
 	return server, client, nil
 }
 

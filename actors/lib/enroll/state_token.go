@@ -25,8 +25,14 @@ type Token struct {
 
 // Encode returns the token as one word.
 func (t *Token) Encode() string {
-	return tokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(toJSON(t)))
+	return tokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(withChecksum(strings.TrimSuffix(toJSON(t), "}"))))
 }
+
+// checksumField starts the last field of a token's JSON object. Tokens of 0.5.0 lack it, and agents of 0.5.0 ignore it.
+const checksumField = `,"sum":"`
+
+// withChecksum completes a JSON object with the checksum of its fields.
+func withChecksum(fields string) string { return fields + checksumField + Hash(fields)[:8] + `"}` }
 
 // ContainsToken reports whether a string appears to include a join token, and so must not be printed.
 func ContainsToken(text string) bool { return strings.Contains(text, tokenPrefix+"eyJ") } // base64 for {"
@@ -39,8 +45,9 @@ func ParseToken(text string) (*Token, error) {
 	}
 	t := new(Token)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
-	if err != nil || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" ||
-		t.Initial != nil && t.Initial.Checksum != t.Initial.checksum() {
+	fields, _, hasChecksum := strings.Cut(string(data), checksumField)
+	damaged := err != nil || hasChecksum && string(data) != withChecksum(fields)
+	if damaged || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" {
 		return nil, errors.New("the join token is incomplete or damaged; it must be exactly the line that `consul join-token create` prints on standard output")
 	}
 	return t, nil

@@ -1,6 +1,8 @@
 package enroll
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
@@ -32,28 +34,34 @@ func TestParseToken(t *testing.T) {
 	}
 }
 
-func TestParseTokenChecksTheInitialSecrets(t *testing.T) {
-	token, _, err := Init("dc1", "consul", 0, time.Now())
+func TestChangedCharacterNeverChangesAToken(t *testing.T) {
+	server, client, err := Init("dc1", "consul", 0, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := token.Encode()
-	for name, damage := range map[string]func(*Initial){
-		"CA certificate":   func(i *Initial) { i.CACert += "A" },
-		"CA key":           func(i *Initial) { i.CAKey += "A" },
-		"gossip key":       func(i *Initial) { i.GossipKey = newGossipKey() },
-		"management token": func(i *Initial) { i.ManagementToken += "A" },
-		"join token":       func(i *Initial) { i.JoinTokens[1].Hash += "A" },
-		"null join token":  func(i *Initial) { i.JoinTokens[0] = nil },
-	} {
-		parsed, err := ParseToken(text)
-		if err != nil {
-			t.Fatal(err)
+	for _, token := range []*Token{server, client, &sampleToken} {
+		text := token.Encode()
+		for i := len(tokenPrefix); i < len(text); i++ {
+			for _, other := range "Ag4" {
+				got, err := ParseToken(text[:i] + string(other) + text[i+1:])
+				if err == nil && toJSON(got) != toJSON(token) {
+					t.Fatalf("with %c at position %d, the token is accepted as %s", other, i, toJSON(got))
+				}
+			}
 		}
-		damage(parsed.Initial)
-		if _, err := ParseToken(parsed.Encode()); err == nil {
-			t.Errorf("a token with a damaged %s is accepted", name)
-		}
+	}
+}
+
+// TestChecksumIsCompatible reads a token of 0.5.0, and reads a new token as 0.5.0 does.
+func TestChecksumIsCompatible(t *testing.T) {
+	old := tokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(toJSON(&sampleToken)))
+	if got, err := ParseToken(old); err != nil || !reflect.DeepEqual(*got, sampleToken) {
+		t.Errorf("without a checksum: got %+v, %v", got, err)
+	}
+	var got Token
+	data, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(sampleToken.Encode(), tokenPrefix))
+	if err := json.Unmarshal(data, &got); err != nil || !reflect.DeepEqual(got, sampleToken) {
+		t.Errorf("ignoring the checksum: got %+v, %v", got, err)
 	}
 }
 

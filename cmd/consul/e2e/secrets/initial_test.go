@@ -117,22 +117,20 @@ func TestDamagedServerTokenIsNotShown(t *testing.T) {
 	t.Parallel()
 	c, token := initialSecrets(t)
 	whole := token.Encode()
-	with := func(change func(*enroll.Initial)) string {
-		damaged := *token
-		damaged.Initial = new(*token.Initial)
-		change(damaged.Initial)
-		return damaged.Encode()
+	prefix, encoded, _ := strings.Cut(whole, ".")
+	data, err := base64.RawURLEncoding.DecodeString(encoded)
+	c.must(err)
+	with := func(old, changed string) string {
+		return prefix + "." + base64.RawURLEncoding.EncodeToString([]byte(strings.Replace(string(data), old, changed, 1)))
 	}
 	for name, text := range map[string]string{
 		"truncated":        whole[:len(whole)-40],
 		"without prefix":   whole[5:],
 		"wrong character":  whole[:len(whole)-40] + "!" + whole[len(whole)-39:],
 		"twice":            whole + whole,
-		"CA key":           with(func(i *enroll.Initial) { i.CAKey = i.CAKey[1:] }),
-		"CA certificate":   with(func(i *enroll.Initial) { i.CACert = i.CAKey }),
-		"gossip key":       with(func(i *enroll.Initial) { i.GossipKey += "!" }),
-		"management token": with(func(i *enroll.Initial) { i.ManagementToken += "!" }),
-		"join tokens":      with(func(i *enroll.Initial) { i.JoinTokens = []*enroll.StoredToken{nil} }),
+		"CA key":           with("PRIVATE KEY", "PRIVATE"),
+		"gossip key":       with(token.Initial.GossipKey, token.Initial.GossipKey+"!"),
+		"management token": with(token.Initial.ManagementToken, token.Initial.ManagementToken+"!"),
 	} {
 		file := filepath.Join(t.TempDir(), "server.token")
 		c.must(os.WriteFile(file, []byte(text), 0o600))
