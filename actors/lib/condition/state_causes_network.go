@@ -31,6 +31,7 @@ var (
 		Remedy: []statusrpc.Step{
 			{Text: "Agents fetch the current keys from the servers. Allow TCP from {node} to the server port (8300 by default), and check its log."},
 			{Text: "If the node was removed or has never joined, stop its agent, or start it with a new join token."},
+			afterLoss,
 			{Text: "If a server was started with bootstrap and an empty data directory, there are now two clusters. Stop that server, " +
 				"empty its data directory again, and give it a join token for servers from the original cluster."},
 		},
