@@ -406,6 +406,7 @@ func (b *builder) leader() actor.Producer {
 		},
 		AliveMembers:  b.aliveMembers,
 		AwaitsRestore: b.invoker.AwaitsRestore,
+		WaitEnded:     b.fsm.WaitEnded,
 		ExpiredTokens: b.expiredTokens(),
 		View:          b.fsm.View,
 		VirtualIPs:    b.cfg.Connect.Enabled,

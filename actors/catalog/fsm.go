@@ -30,6 +30,7 @@ type FSM struct {
 	broken    atomic.Pointer[stateBroken] // set when applying an entry has panicked
 	listener  atomic.Pointer[ask.Address] // the catalog actor, while it runs
 	restoring atomic.Bool
+	waitEnded atomic.Pointer[time.Time] // see WaitEnded
 
 	loggedACLs atomic.Pointer[state.Store] // see ACLView
 

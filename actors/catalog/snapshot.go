@@ -105,7 +105,18 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 // Restoring reports whether Restore is running.
 func (f *FSM) Restoring() bool { return f.restoring.Load() }
 
+// WaitEnded returns when a snapshot replaced a state that waited for a restore. It is the zero time if this process has not seen that.
+func (f *FSM) WaitEnded() time.Time {
+	if at := f.waitEnded.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}
+
 func (f *FSM) replaceState(by *state.Store, result *restored) {
+	if f.View().AwaitsRestore() {
+		f.waitEnded.Store(new(time.Now()))
+	}
 	f.chunks = result.chunks
 	if f.prepare != nil {
 		f.prepare(by)

@@ -4,10 +4,12 @@ import (
 	"errors"
 
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
-// whyAwaiting follows the text of ErrNoLeader.
-const whyAwaiting = "the servers were started with -await-restore, and are waiting for `consul snapshot restore`"
+// ErrAwaitsRestore follows the text of ErrNoLeader.
+var ErrAwaitsRestore = wire.NewErrorAfter(wire.ErrNoLeader.Error()+": ",
+	"the servers were started with -await-restore, and are waiting for `consul snapshot restore`")
 
 // errRestoreToken explains a denied restore. The operator may have sent a token that exists only in the snapshot.
 var errRestoreToken = errors.New("the snapshot's tokens do not work before the restore; use acl.tokens.initial_management, " +

@@ -146,7 +146,7 @@ func (inv *Invoker) holdExpired(err error) error {
 
 func (inv *Invoker) noLeader() error {
 	if inv.cfg.View().AwaitsRestore() {
-		return fmt.Errorf("%w: %s", messages.ErrNoLeader, whyAwaiting)
+		return fmt.Errorf("%w: %w", messages.ErrNoLeader, ErrAwaitsRestore)
 	}
 	if why := inv.cfg.Status.Load().WhyNoLeader(); why != "" {
 		return fmt.Errorf("%w: %s", messages.ErrNoLeader, why)

@@ -102,6 +102,9 @@ type Config struct {
 	// AwaitsRestore reports whether the cluster waits for a snapshot restore. It needs Initialize and View. nil: it never does.
 	AwaitsRestore func() bool
 
+	// WaitEnded returns when a restore ended that wait, which may have happened under an earlier leader. Optional.
+	WaitEnded func() time.Time
+
 	// ExpiredTokens returns the accessors of tokens that have expired, for the leader to delete, and
 	// the time at which the next one does. nil: there is no access control.
 	ExpiredTokens func(now time.Time) (accessors []string, next time.Time)
@@ -155,7 +158,6 @@ type leaderActor struct {
 	servers       map[string]messages.Server // alive servers by name and datacenter
 	nameConflicts map[string]string          // members whose name another member has in the catalog, to that member's name
 	pending       bool                       // reconcile again when the running writes are done
-	rejoinUntil   time.Time                  // see rejoinAfterRestore
 	timer         *time.Timer
 	reports       *time.Timer // nil before the first report
 }
@@ -353,9 +355,6 @@ func (a *leaderActor) established(msg *established) {
 		a.log.Warn("could not establish leadership; retrying", zap.Error(msg.err))
 		a.retryEstablish()
 		return
-	}
-	if a.leadership.awaiting && !msg.awaiting {
-		a.rejoinUntil = time.Now().Add(rejoinAfterRestore)
 	}
 	a.leadership.awaiting = msg.awaiting
 	if a.leadership.outdated {

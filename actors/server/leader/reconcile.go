@@ -93,7 +93,7 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 		return all
 	}
 	monitored := catalog.MonitoredNodes()
-	if time.Now().Before(a.rejoinUntil) { // only the snapshot's servers are not expected
+	if a.cfg.WaitEnded != nil && time.Since(a.cfg.WaitEnded()) < rejoinAfterRestore { // only the snapshot's servers are not expected
 		monitored = slices.DeleteFunc(monitored, func(node string) bool { return stored(node).consul == nil })
 	}
 	return append(all, a.reconciler.reconcileMissing(pool.Members, monitored, stored, a.leadership.missing, time.Now())...)

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages/wire"
@@ -39,12 +40,14 @@ type stateSummary struct {
 	losses  []migration.Loss
 }
 
+func newStateSummary() *stateSummary { return &stateSummary{records: map[recordID][sha256.Size]byte{}} }
+
 // bookkeeping has the types of records that change all the time and that users do not write.
 var bookkeeping = []wire.MessageType{wire.IndexRequestType, wire.TombstoneRequestType, wire.CoordinateBatchUpdateType}
 
 // summarize reads an archive.
 func summarize(archived io.Reader) (*stateSummary, error) {
-	s := &stateSummary{records: map[recordID][sha256.Size]byte{}}
+	s := newStateSummary()
 	err := unpack(archived, func(meta *raft.SnapshotMeta, state io.Reader) (err error) {
 		s.index = meta.Index
 		s.losses, err = findLosses(state, func(state io.Reader) error { return eachRecord(state, s.add) })
@@ -81,9 +84,9 @@ func recordName(t wire.MessageType, data any) string {
 	case *wire.DirEntry:
 		return v.Key
 	case *wire.Session:
-		return v.ID
+		return shortID(v.ID)
 	case *wire.PreparedQuery:
-		return cmp.Or(v.Name, v.ID)
+		return cmp.Or(v.Name, shortID(v.ID))
 	case api.ConfigEntry:
 		return v.GetKind() + "/" + v.GetName()
 	case *wire.RegisterRequest:
@@ -107,6 +110,9 @@ func recordName(t wire.MessageType, data any) string {
 	}
 	return ""
 }
+
+// shortID returns the start of an ID that grants access when it is complete.
+func shortID(id string) string { return id[:min(len(id), 8)] }
 
 // compareStates returns a line for each record that differs: "+" if only then has it, "-" if only now has it, "~" if it has
 // another content.
@@ -147,7 +153,12 @@ func compareWithServers(ctx context.Context, agent *api.Client, stale bool, arch
 		return nil, nil, nil, err
 	}
 	defer func() { current.Close(); os.Remove(current.Name()) }()
-	if _, err := Download(ctx, agent, stale, current); err != nil {
+	_, err = Download(ctx, agent, stale, current)
+	if wire.Matches(err, dispatch.ErrAwaitsRestore) { // these servers have no state
+		now = newStateSummary()
+		return compareStates(now, then), now, then, nil
+	}
+	if err != nil {
 		return nil, nil, nil, err
 	}
 	if _, err := current.Seek(0, io.SeekStart); err != nil {

@@ -64,6 +64,8 @@ func TestRecordName(t *testing.T) {
 		"alder, check mem":           {wire.RegisterRequestType, &wire.RegisterRequest{Node: "alder", Check: &wire.HealthCheck{CheckID: "mem"}}},
 		"service-defaults/web":       {wire.ConfigEntryRequestType, &api.ServiceConfigEntry{Kind: "service-defaults", Name: "web"}},
 		"the accessor and no secret": {wire.ACLTokenSetRequestType, map[string]any{"SecretID": "secret", "AccessorID": "the accessor and no secret"}},
+		"adf4238a":                   {wire.SessionRequestType, &wire.Session{ID: "adf4238a-882b-9ddc-4a9d-5b6758e4159e"}},
+		"8f246b77":                   {wire.PreparedQueryRequestType, &wire.PreparedQuery{ID: "8f246b77-f3e1-ff88-5b48-8ec93abf3e05"}},
 		"":                           {wire.DeprecatedACLRequestType, map[string]any{"ID": "secret"}},
 	} {
 		if got := recordName(record.kind, record.data); got != want {

@@ -117,6 +117,9 @@ func TestAwaitRestore(t *testing.T) {
 	}
 	expectCommand(t, first, 1, "do not work before the restore", "snapshot", "restore", "-token", appToken, backup)
 	expectCommand(t, first, 1, "No cluster leader", "snapshot", "activate", "-token", management.SecretID)
+	for _, a := range []*agenttest.Agent{first, c.Servers[1], c.Clients[0]} {
+		expectCommand(t, a, 0, "+ KVS k", "snapshot", "restore", "-dry-run", "-token", management.SecretID, backup)
+	}
 	expectWaiting(t, first)
 
 	agenttest.Retry(t, "restore", func() error { return first.Manager().Snapshot().Restore(nil, strings.NewReader(string(whole))) })
@@ -126,18 +129,33 @@ func TestAwaitRestore(t *testing.T) {
 	}
 }
 
-// TestAwaitRestoreSparesMissingNodes checks that the leader gives the snapshot's client agents time to join.
+// TestAwaitRestoreSparesMissingNodes checks that the leader and its successor give the snapshot's client agents time to join.
 func TestAwaitRestoreSparesMissingNodes(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	backup := saveBackup(t)
 	s := agenttest.Start(t, agenttest.Options{Token: token, Args: agenttest.Bootstrap(append(agenttest.ACLs(token), "-await-restore")...)})
-	expectCommand(t, s, 0, "Restored", "snapshot", "restore", "-token", token, backup)
-	s.Await("mark the lost server as failed", func() bool { // nodes are reconciled in the order of their names
-		checks, _, err := s.Manager().Health().Node("lost", nil)
-		return err == nil && checks.AggregatedStatus() == api.HealthCritical
+	next := agenttest.Start(t, agenttest.Options{
+		Name: "next", Token: token, Args: slices.Concat(retryJoin([]*agenttest.Agent{s}), agenttest.ACLs(token), []string{"-server"}),
 	})
-	awaitLock(s)
+	agenttest.AwaitVoters(s, next)
+	expectCommand(t, s, 0, "Restored", "snapshot", "restore", "-token", token, backup)
+	awaitReconciled := func(leader *agenttest.Agent) {
+		leader.Await("mark the lost server as failed", func() bool { // nodes are reconciled in the order of their names
+			checks, _, err := leader.Manager().Health().Node("lost", nil)
+			return err == nil && checks.AggregatedStatus() == api.HealthCritical
+		})
+		awaitLock(leader)
+	}
+	awaitReconciled(s)
+
+	_, err := s.Manager().Catalog().Register(&api.CatalogRegistration{ // so that the next leader has to mark it again
+		Node: "lost", SkipNodeUpdate: true, Check: &api.AgentCheck{CheckID: "serfHealth", Name: "Serf Health Status", Status: api.HealthPassing},
+	}, nil)
+	agenttest.Check(t, err)
+	agenttest.Retry(t, "transfer the leadership", func() error { _, err := s.Manager().Operator().RaftLeaderTransfer("", nil); return err })
+	next.AwaitOutput("cluster leadership acquired")
+	awaitReconciled(next)
 }
 
 // TestAwaitRestoreNeverHidesData leaves the flag in the configuration of servers whose cluster has data.
