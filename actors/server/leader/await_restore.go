@@ -15,6 +15,14 @@ import (
 // of retry_join. Marking a node as failed would invalidate its sessions.
 const rejoinAfterRestore = time.Minute
 
+// restoreGrace returns how much of rejoinAfterRestore remains.
+func (a *leaderActor) restoreGrace() time.Duration {
+	if a.cfg.WaitEnded == nil {
+		return 0
+	}
+	return max(0, time.Until(a.cfg.WaitEnded().Add(rejoinAfterRestore)))
+}
+
 // prepareRestore makes the cluster wait for a restore, and creates the tokens that can authorize it. The marker must be the first
 // entry: a state with any other entry counts as data, which is never hidden.
 func prepareRestore(ctx context.Context, term *leading.Term, cfg Config) error {

@@ -116,6 +116,7 @@ type fixture struct {
 	held         []*messages.Barrier // the unanswered barriers
 	overloaded   atomic.Int64        // the number of barriers that raft still rejects
 	reports      atomic.Int64
+	waitEnded    time.Time
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -144,8 +145,9 @@ func newFixture(t *testing.T) *fixture {
 	s.leader = actortest.Spawn(t, sys, New(Config{
 		Logger: zap.NewNop(), NodeName: "s1", Datacenter: "dc1",
 		Raft: s.raft.Address(sys), Status: &s.status, LAN: &s.lan, ReconnectTimeout: 72 * time.Hour,
-		Catalog:  func() Catalog { return s.catalog },
-		Register: s.catalog.register, Deregister: s.catalog.deregister,
+		Catalog:   func() Catalog { return s.catalog },
+		WaitEnded: func() time.Time { return s.waitEnded },
+		Register:  s.catalog.register, Deregister: s.catalog.deregister,
 		Report: func() { s.reports.Add(1) },
 	}), Name)
 	synctest.Wait()
@@ -267,6 +269,23 @@ func TestRejoining(t *testing.T) {
 		s.want(t, "while the server is rejoining", "s1 passing")
 		s.lan.Publish(&messages.PoolView{Members: []messages.Member{self, well}, Rejoining: until})
 		time.Sleep(time.Until(until))
+		synctest.Wait()
+		s.want(t, "afterwards", "dead critical")
+	})
+}
+
+// TestRejoinAfterRestore has a server become leader 20 s after the restore that ended its cluster's wait.
+func TestRejoinAfterRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFixture(t)
+		s.waitEnded = time.Now().Add(-20 * time.Second)
+		s.catalog.entries["dead"] = stored(client("dead", messages.MemberAlive), wire.HealthPassing)
+		s.members(server("s1", messages.MemberAlive))
+		s.lead()
+		time.Sleep(rejoinAfterRestore - 21*time.Second)
+		synctest.Wait()
+		s.want(t, "while client agents may rejoin", "s1 passing")
+		time.Sleep(time.Second)
 		synctest.Wait()
 		s.want(t, "afterwards", "dead critical")
 	})

@@ -28,11 +28,11 @@ func (a *leaderActor) reconcile() {
 	}
 	a.pending = false
 	defer metric.LeaderReconcile.Since(time.Now())
-	rejoins := a.rejoinsFor()
-	changes := a.changes(rejoins > 0)
-	a.pending = rejoins > 0 // the missing nodes are still to be compared
+	rejoins, grace := a.rejoinsFor(), a.restoreGrace()
+	changes := a.changes(rejoins > 0, grace > 0)
+	a.pending = rejoins > 0 || grace > 0 // the missing nodes are still to be compared
 	if len(changes) == 0 {
-		a.arm(min(cmp.Or(rejoins, reconcileInterval), a.recordDisputes(nil)))
+		a.arm(min(cmp.Or(rejoins, grace, reconcileInterval), a.recordDisputes(nil)))
 		return
 	}
 	a.leadership.busy = true
@@ -47,7 +47,7 @@ func (a *leaderActor) reconcile() {
 
 // changes returns the writes that reconcile the catalog with the LAN pool. While this server is rejoining the pool, it leaves
 // nodes without a member alone: it may become leader before it has learned of thousands of members.
-func (a *leaderActor) changes(rejoining bool) []*change {
+func (a *leaderActor) changes(rejoining, restored bool) []*change {
 	pool := a.cfg.LAN.Load()
 	if pool == nil {
 		return nil
@@ -93,7 +93,7 @@ func (a *leaderActor) changes(rejoining bool) []*change {
 		return all
 	}
 	monitored := catalog.MonitoredNodes()
-	if a.cfg.WaitEnded != nil && time.Since(a.cfg.WaitEnded()) < rejoinAfterRestore { // only the snapshot's servers are not expected
+	if restored { // only the snapshot's servers are not expected
 		monitored = slices.DeleteFunc(monitored, func(node string) bool { return stored(node).consul == nil })
 	}
 	return append(all, a.reconciler.reconcileMissing(pool.Members, monitored, stored, a.leadership.missing, time.Now())...)
