@@ -83,7 +83,7 @@ var (
 var (
 	checkClocks = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
 	enrollAgain = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
-	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, remove it:", Command: removeCommand + "{node}"}
+	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, and no new one has its name, remove it:", Command: removeCommand + "{node}"}
 	afterLoss   = statusrpc.Step{Text: "If all servers were rebuilt from a backup, put a new join token in each client agent's -join-token-file."}
 	rotateCA    = statusrpc.Step{Text: "Start or resume the rotation of the CA:", Command: "consul credentials rotate-ca"}
 )
@@ -100,7 +100,7 @@ var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 	AgentFailed:       {Lookup(AgentFailed).Remedy[0], removeNode},
 	StalePeer:         {Lookup(StalePeer).Remedy[0], {Text: "Then revoke its credentials with `consul credentials remove -keep-join-token` and its node name."}},
 	ServerUnreachable: {Lookup(ServerUnreachable).Remedy[0], {Text: "After a TLS error, check the clock and the log of {subject} instead."}},
-	NoServers:         slices.Concat(Lookup(NoServers).Remedy, []statusrpc.Step{afterLoss}),
+	NoServers:         slices.Concat([]statusrpc.Step{afterLoss}, Lookup(NoServers).Remedy),
 	ForeignCluster:    slices.Concat([]statusrpc.Step{afterLoss}, Lookup(ForeignCluster).Remedy),
 	GossipKeyMismatch: Lookup(GossipKeyOutdated).Remedy,
 	JoinRejected: {
