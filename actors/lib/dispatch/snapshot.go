@@ -86,10 +86,12 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 		return a.snapshotOf(ctx, a.cfg.Datacenter, s.LeaderAddr, args, in)
 	}
 	awaiting := a.AwaitsRestore()
-	if awaiting && (args.Op != wire.SnapshotRestore || !s.Ready) { // an empty snapshot could displace the real backups
+	switch {
+	case awaiting && !s.Ready:
 		return nil, messages.ErrNotLeader
-	}
-	if awaiting && a.TokenUnknown() {
+	case awaiting && args.Op != wire.SnapshotRestore: // an empty snapshot could displace the real backups
+		return nil, a.noLeader()
+	case awaiting && a.TokenUnknown():
 		return nil, fmt.Errorf("%w: %w", wire.ErrACLNotFound, errRestoreToken)
 	}
 	if err := a.May(acl.ACLWrite); err != nil { // an archive holds every secret

@@ -38,16 +38,16 @@ type stateSummary struct {
 	records map[recordID][sha256.Size]byte
 	managed []string // the accessors of the ACL tokens that belong to a secure cluster's credentials
 	losses  []migration.Loss
-}
 
-func newStateSummary() *stateSummary { return &stateSummary{records: map[recordID][sha256.Size]byte{}} }
+	awaitsRestore bool // the servers have no state
+}
 
 // bookkeeping has the types of records that change all the time and that users do not write.
 var bookkeeping = []wire.MessageType{wire.IndexRequestType, wire.TombstoneRequestType, wire.CoordinateBatchUpdateType}
 
 // summarize reads an archive.
 func summarize(archived io.Reader) (*stateSummary, error) {
-	s := newStateSummary()
+	s := &stateSummary{records: map[recordID][sha256.Size]byte{}}
 	err := unpack(archived, func(meta *raft.SnapshotMeta, state io.Reader) (err error) {
 		s.index = meta.Index
 		s.losses, err = findLosses(state, func(state io.Reader) error { return eachRecord(state, s.add) })
@@ -154,8 +154,8 @@ func compareWithServers(ctx context.Context, agent *api.Client, stale bool, arch
 	}
 	defer func() { current.Close(); os.Remove(current.Name()) }()
 	_, err = Download(ctx, agent, stale, current)
-	if wire.Matches(err, dispatch.ErrAwaitsRestore) { // these servers have no state
-		now = newStateSummary()
+	if wire.Matches(err, dispatch.ErrAwaitsRestore) {
+		now = &stateSummary{records: map[recordID][sha256.Size]byte{}, awaitsRestore: true}
 		return compareStates(now, then), now, then, nil
 	}
 	if err != nil {

@@ -82,6 +82,9 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 		}
 		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(lines), now.index, then.index) +
 			lossesText(then.losses))
+		if now.awaitsRestore {
+			c.UI.Warn("The servers are waiting for a restore, so they have not checked your token. The snapshot's tokens do not work before the restore")
+		}
 	} else {
 		if err := agent.Snapshot().Restore((&api.WriteOptions{}).WithContext(ctx), f); err != nil {
 			return c.Failed("Error restoring snapshot: %s", c.HTTP.Explain(err))

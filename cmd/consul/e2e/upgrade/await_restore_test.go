@@ -120,6 +120,7 @@ func TestAwaitRestore(t *testing.T) {
 	for _, a := range []*agenttest.Agent{first, c.Servers[1], c.Clients[0]} {
 		expectCommand(t, a, 0, "+ KVS k", "snapshot", "restore", "-dry-run", "-token", management.SecretID, backup)
 	}
+	expectCommand(t, first, 0, "have not checked your token", "snapshot", "restore", "-dry-run", "-token", appToken, backup)
 	expectWaiting(t, first)
 
 	agenttest.Retry(t, "restore", func() error { return first.Manager().Snapshot().Restore(nil, strings.NewReader(string(whole))) })
