@@ -25,8 +25,10 @@ func TestRejectedJoins(t *testing.T) {
 	_, revokedID, _ := decodeToken(t, revoked)
 	c.consul("join-token", "revoke", revokedID)
 	text, validID, secret := decodeToken(t, valid)
-	wrong := joinTokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(strings.Replace(text, secret, strings.ToLower(secret), 1)))
-	other := startCluster(t, 1, 0) // on a separate network, with the same address
+	encode := func(text string) string { return joinTokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(text)) }
+	changed := strings.Replace(text, secret, strings.ToLower(secret), 1)
+	unchecked, _, _ := strings.Cut(changed, `,"sum":`) // as 0.5.0 writes it
+	other := startCluster(t, 1, 0)                     // on a separate network, with the same address
 	foreign := other.joinToken()
 	other.servers[0].Kill()
 
@@ -35,7 +37,8 @@ func TestRejectedJoins(t *testing.T) {
 	m.expectExit("incomplete or damaged", create)
 	for _, tt := range []struct{ token, reason string }{
 		{c.token, "not a join token"},
-		{wrong, "join token is wrong"},
+		{encode(changed), "incomplete or damaged"},
+		{encode(unchecked + "}"), "join token is wrong"},
 		{expired, "join token expired at"},
 		{used, "used up (1 of 1 uses)"},
 		{revoked, "was revoked"},
