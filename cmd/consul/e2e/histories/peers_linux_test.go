@@ -105,7 +105,7 @@ type raftStats struct {
 }
 
 // hasLog reports whether a server has applied everything that it knows to be committed. A follower's commit index never exceeds its
-// own log, so the other servers' index is the goal.
+// own log, so the other servers' index is the goal. A follower learns that index only from the leader's next request.
 func (r *run) hasLog(n *model.Node) bool {
 	if !n.Works() {
 		return false
@@ -118,8 +118,14 @@ func (r *run) hasLog(n *model.Node) bool {
 		}
 		goal = max(goal, self.Stats.Raft.Commit)
 	}
-	self, err := get[raftStats](r.machines[n.Name].process, "agent/self")
-	return err == nil && goal > 0 && self.Stats.Raft.Applied >= goal
+	err := eventually(time.Second, func() error {
+		self, err := get[raftStats](r.machines[n.Name].process, "agent/self")
+		if err == nil && self.Stats.Raft.Applied < goal {
+			err = errors.New("it lacks committed entries")
+		}
+		return err
+	})
+	return err == nil && goal > 0
 }
 
 // incomplete returns an error unless all running servers are in the peer set, and the right number of them vote.
