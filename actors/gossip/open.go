@@ -116,6 +116,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		return nil, p.cfg.errorf("start serf: %w", err)
 	}
 	lib.prunes.lib.Store(lib)
+	tr.deliver()
 	lib.flusher = newSnapshotFlusher(conf, lib.serf)
 	if !isServer(lib.self) {
 		lib.previous = lib.snapshotPeers.sample()

@@ -31,6 +31,8 @@ type transport struct {
 	done      chan struct{}
 	noStreams atomic.Bool // refuse all streams
 
+	delivering sync.Once // see deliver
+
 	beforeStart  func() // called once, just before memberlist starts; may be nil
 	started      sync.Once
 	beforePacket func() // called before each packet is sent; may be nil
@@ -74,10 +76,16 @@ const connectTimeout = 3 * time.Second
 var errLeavingPool = errors.New("this agent is leaving the pool")
 
 func newTransport(n network, l *streamLimiter) *transport {
-	t := &transport{network: n, limiter: l, streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), done: make(chan struct{})}
-	go t.acceptStreams()
-	go t.forwardPackets()
-	return t
+	return &transport{network: n, limiter: l, streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), done: make(chan struct{})}
+}
+
+// deliver starts forwarding inbound gossip. Memberlist listens before it has added its own node. A message about this agent's previous
+// process could then add that node as dead, and memberlist would never refute a suspicion.
+func (t *transport) deliver() {
+	t.delivering.Do(func() {
+		go t.acceptStreams()
+		go t.forwardPackets()
+	})
 }
 
 // forwardPackets passes inbound packets on to memberlist.
@@ -170,6 +178,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 // Shutdown implements memberlist.Transport. It closes the listeners first, because they
 // may still pass on a stream.
 func (t *transport) Shutdown() error {
+	t.deliver() // the listeners cannot stop while they hold a stream or packet
 	err := t.network.Shutdown()
 	close(t.done)
 	return err

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -15,6 +16,7 @@ import (
 func TestTransportWithoutStreams(t *testing.T) {
 	listen := func() *transport {
 		tr := loopbackTransport(t)
+		tr.deliver()
 		t.Cleanup(func() { tr.Shutdown() })
 		return tr
 	}
@@ -66,6 +68,36 @@ func TestSilentMembers(t *testing.T) {
 			t.Errorf("%s for two silent members", s.waited)
 		}
 	}
+}
+
+// slowStart is a network on which memberlist starts slowly. It asks for its address for the last time just before it adds its own node.
+type slowStart struct {
+	*memTransport
+	tookEarly bool
+}
+
+func (s *slowStart) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	time.Sleep(time.Second)
+	s.tookEarly = len(s.packets) == 0 || len(s.streams) == 0
+	return s.memTransport.FinalAdvertiseAddr(ip, port)
+}
+
+func TestGossipWaitsForTheStart(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		slow, cfg := &slowStart{memTransport: at[0]}, configOn(at[0], "server", "consul")
+		cfg.network = func(*memberlist.NetTransportConfig) (network, error) { return slow, nil }
+		at[0].receive([]byte("early"), at[1].addr())
+		conn, err := at[1].DialTimeout(at[0].addr().String(), time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Close()
+		start(t, cfg)
+		synctest.Wait()
+		if waiting := len(at[0].packets) + len(at[0].streams); slow.tookEarly || waiting > 0 {
+			t.Errorf("gossip was taken before the start: %t; still waiting after it: %d", slow.tookEarly, waiting)
+		}
+	})
 }
 
 // TestDiscard closes a transport while inbound connections wait in it.
