@@ -46,8 +46,9 @@ func ParseToken(text string) (*Token, error) {
 	t := new(Token)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
 	fields, _, hasChecksum := strings.Cut(string(data), checksumField)
-	damaged := err != nil || hasChecksum && string(data) != withChecksum(fields)
-	if damaged || json.Unmarshal(data, t) != nil || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" {
+	err = errors.Join(err, json.Unmarshal(data, t))
+	needsChecksum := hasChecksum || t.Initial != nil // no server verifies the initial secrets
+	if err != nil || needsChecksum && string(data) != withChecksum(fields) || t.ID == "" || t.Secret == "" || t.Pin == "" || t.Datacenter == "" {
 		return nil, errors.New("the join token is incomplete or damaged; it must be exactly the line that `consul join-token create` prints on standard output")
 	}
 	return t, nil

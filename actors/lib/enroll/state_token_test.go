@@ -52,6 +52,15 @@ func TestChangedCharacterNeverChangesAToken(t *testing.T) {
 	}
 }
 
+// No server verifies the initial secrets, and 0.5.0 never wrote any.
+func TestInitialSecretsNeedAChecksum(t *testing.T) {
+	token := sampleToken
+	token.Initial = new(Initial)
+	if _, err := ParseToken(tokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(toJSON(&token)))); err == nil {
+		t.Error("the token is accepted")
+	}
+}
+
 // TestChecksumIsCompatible reads a token of 0.5.0, and reads a new token as 0.5.0 does.
 func TestChecksumIsCompatible(t *testing.T) {
 	old := tokenPrefix + base64.RawURLEncoding.EncodeToString([]byte(toJSON(&sampleToken)))

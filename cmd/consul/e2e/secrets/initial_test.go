@@ -129,6 +129,8 @@ func TestDamagedServerTokenIsNotShown(t *testing.T) {
 		"wrong character":  whole[:len(whole)-40] + "!" + whole[len(whole)-39:],
 		"twice":            whole + whole,
 		"CA key":           with("PRIVATE KEY", "PRIVATE"),
+		"CA certificate":   with("CERTIFICATE", "PRIVATE KEY"),
+		"join tokens":      with(`"JoinTokens":[`, `"JoinTokens":[null,`),
 		"gossip key":       with(token.Initial.GossipKey, token.Initial.GossipKey+"!"),
 		"management token": with(token.Initial.ManagementToken, token.Initial.ManagementToken+"!"),
 	} {
