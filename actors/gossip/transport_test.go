@@ -70,7 +70,8 @@ func TestSilentMembers(t *testing.T) {
 	}
 }
 
-// slowStart is a network on which memberlist starts slowly. It asks for its address for the last time just before it adds its own node.
+// slowStart is a network on which memberlist starts slowly. Memberlist reads its address for the last time just before it adds its own
+// node. The sleep is in virtual time.
 type slowStart struct {
 	*memTransport
 	tookEarly bool

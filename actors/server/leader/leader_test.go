@@ -274,7 +274,7 @@ func TestRejoining(t *testing.T) {
 	})
 }
 
-// TestRejoinAfterRestore has a server become leader 20 s after the restore that ended its cluster's wait.
+// In TestRejoinAfterRestore, a server becomes leader 20 s after the restore that ended its cluster's wait.
 func TestRejoinAfterRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFixture(t)

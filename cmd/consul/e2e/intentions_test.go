@@ -107,7 +107,8 @@ func (m *intentionMesh) apply(config *intentionConfig, round int) {
 func (m *intentionMesh) awaitMarkers(plane string, d *meshDestination, probes []string, version uint16) {
 	probe := func(from meshService, route, gateway string, want func(meshReply) bool) {
 		c := &intentionCase{from: meshCaller{meshService: from}, to: d, route: route, gateway: gateway, method: "GET", path: "/", token: jwtSamples[0]}
-		call, deadline := m.prepare(c, plane), time.Now().Add(agenttest.Patience*9/10) // before Await fails, which cannot name the case
+		// The deadline is shorter than Await's timeout, so that the failure message names the case.
+		call, deadline := m.prepare(c, plane), time.Now().Add(agenttest.Patience*9/10)
 		m.agent.Await("configure the proxies", func() bool {
 			got := call.send()
 			if !want(got) && c.regular() && time.Now().After(deadline) {
