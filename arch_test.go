@@ -334,6 +334,30 @@ func TestMetricsAreDeclared(t *testing.T) {
 	})
 }
 
+// TestDispatchHasNoNewOperations keeps features out of the request path. Lower the numbers when operations move out.
+func TestDispatchHasNoNewOperations(t *testing.T) {
+	want := map[string]int{
+		"acl_bootstrap.go": 1, "auto_encrypt.go": 1, "connect_ca.go": 5, "coordinate.go": 1, "datacenters.go": 4, "digests.go": 1,
+		"intention.go": 1, "operator.go": 6, "pools.go": 3, "prepared_query.go": 3, "session.go": 1,
+	}
+	eachFile(t, func(path string, f *ast.File) {
+		name, ok := strings.CutPrefix(path, "actors/lib/dispatch/")
+		if !ok || strings.HasSuffix(name, "_test.go") {
+			return
+		}
+		got := 0
+		ast.Inspect(f, func(n ast.Node) bool {
+			if lit, ok := n.(*ast.CompositeLit); ok && lit.Type != nil && strings.HasPrefix(types.ExprString(lit.Type), "Operation[") {
+				got++
+			}
+			return true
+		})
+		if got != want[name] {
+			t.Errorf("%s declares %d operations, want %d: declare new ones in actors/lib/operations", path, got, want[name])
+		}
+	})
+}
+
 // TestActorsHaveNoLocks holds actors to their mailboxes: state with one owner
 // needs no mutex. Shared objects may use one: see docs/design/shared-state.md.
 func TestActorsHaveNoLocks(t *testing.T) {

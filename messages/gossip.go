@@ -94,6 +94,7 @@ type Server struct {
 	TLS        bool
 	Consul     bool   // it runs HashiCorp's Consul, which lacks the methods that only this program has
 	Cluster    string // see ClusterTag
+	Primary    string // see PrimaryTag
 }
 
 // OwnTag is the tag that tells the servers of this program from those of Consul, which ignores it.
@@ -106,6 +107,9 @@ const VersionTag = "actor_consul"
 // ClusterTag holds a server's cluster ID in the LAN pool. Consul, releases before 0.6.0 and servers that have not been added to a
 // peer set lack the tag.
 const ClusterTag = "cluster"
+
+// PrimaryTag holds the primary datacenter, on the servers of a secondary one. Consul and releases before 0.6.0 lack the tag.
+const PrimaryTag = "primary"
 
 // Server reads the tags of a member. It returns false if the member is not a server
 // or its tags are invalid: they come from the network.
@@ -136,6 +140,7 @@ func (m Member) Server() (Server, bool) {
 		TLS:        has("use_tls"),
 		Consul:     has("ft_fs") && !has(OwnTag), // earlier releases of this program have neither tag
 		Cluster:    m.Tags[ClusterTag],
+		Primary:    m.Tags[PrimaryTag],
 	}, true
 }
 
@@ -278,6 +283,16 @@ type MembersChanged struct {
 // Reply: none
 type ConnectionLost struct {
 	Address string // host:port, as it was dialled
+}
+
+// ForeignServerFound reports that the server at an address belongs to a different cluster than this agent.
+//
+// From:  the connections to servers
+// To:    gossip
+// Reply: none
+type ForeignServerFound struct {
+	Address string // host:port, as it was dialled
+	Cluster string // the ID that the server reported
 }
 
 // GossipConnAccepted hands over a connection that a server of another datacenter has opened through mesh gateways.

@@ -61,8 +61,8 @@ func TestDNSCrashes(t *testing.T) {
 			info := s.actors()["dns"]
 			return info.Restarts == n+1 && info.State == messages.ActorRunning
 		})
+		s.await("enough queries", func() bool { return asked.Load() >= queriesPerCrash*int64(n+1) })
 	}
-	s.await("enough queries", func() bool { return asked.Load() >= queriesPerCrash*int64(*dnsCrashes) })
 	stop()
 	all.Wait()
 	t.Logf("%d failures of the actor, %d queries, %d of them asked twice", *dnsCrashes, asked.Load(), again.Load())

@@ -63,6 +63,12 @@ func TestSequences(t *testing.T) {
 	}
 }
 
+// In TestReaddedServerKeepsItsEntries, the replication to a removed server outlives its removal, and sends a snapshot after its return.
+func TestReaddedServerKeepsItsEntries(t *testing.T) {
+	tier.Long(t)
+	simulateSequence(t, 119)
+}
+
 func simulateSequence(t *testing.T, seed uint64) {
 	synctest.Test(t, func(t *testing.T) {
 		sim := newSimulation(t, sequenceServers, nil)

@@ -47,6 +47,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/watch"
@@ -158,6 +159,9 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		pool.DialUnverified = b.dialer.DialUnverified
 	}
 	pool.Gateways, pool.Cluster, pool.Datacenter = b.gatewayDial(), b.clusterID, cfg.Node.Datacenter
+	pool.Foreign = func(address, cluster string) {
+		b.address(lanName).Tell(&messages.ForeignServerFound{Address: address, Cluster: cluster})
+	}
 	b.pool = client.NewPool(pool)
 	b.invoker = b.newInvoker()
 	b.follower = watch.New(b.invoker)
@@ -182,14 +186,11 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		GossipWAN:      b.address(wanName),
 		Sessions:       b.address(session.Name),
 		Authority:      b.address(authority.Name),
-		Issuer:         b.address(issuer.Name),
-		Mesh:           b.address(mesh.Name),
-		Telemetry:      b.address(telemetry.Name),
-		StatusActor:    b.address(status.Name),
+		Backups:        b.address(status.Name),
 		Coordinates:    b.address(coordinate.Name),
-		Peering:        b.address(peering.Name),
-		PeerStreams:    &b.peerStreams,
-		Events:         b.address(event.Name),
+		Features:       b.features(),
+		Secure:         b.has(issuer.Name),
+		Peering:        b.has(peering.Name),
 		Routes:         &b.routes,
 		WAN:            b.wanView(),
 		LAN:            &b.lan,
@@ -207,10 +208,22 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		ServiceMaxMeta: cfg.Services.ServiceMaxMeta,
 		DenyIntentions: cfg.HTTP.DenyIntentions,
 		AutoEncrypt:    b.keychain.AutoEncrypt,
-		AutoConfig:     b.introductions(),
 		Limits:         cfg.Settings.Requests,
 		Refusals:       b.memory.Refusals,
 	})
+}
+
+// features returns the settings for the operations in actors/lib/operations.
+func (b *builder) features() []any {
+	return []any{
+		b.introductions(),
+		operations.NewCredentials(b.address(issuer.Name), b.address(raft.Name)),
+		&operations.Conditions{Actor: b.address(status.Name)},
+		&operations.Mesh{Actor: b.address(mesh.Name)},
+		&operations.Orders{Events: b.address(event.Name)},
+		&operations.Peering{Actor: b.address(peering.Name), Streams: &b.peerStreams},
+		&operations.Telemetry{Actor: b.address(telemetry.Name)},
+	}
 }
 
 // connectionLost tells the gossip pools that a connection to a server has ended.
@@ -416,7 +429,7 @@ func (b *builder) leader() actor.Producer {
 		},
 
 		Maintain: func(ctx context.Context, args *wire.MaintenanceRequest) error {
-			return dispatch.Do(ctx, b.access(leader.Name), dispatch.Maintenance, args, new(struct{}))
+			return dispatch.Do(ctx, b.access(leader.Name), operations.Maintenance, args, new(struct{}))
 		},
 
 		ReconnectTimeout: b.cfg.LAN.ReconnectTimeout,

@@ -11,16 +11,17 @@ import (
 	"github.com/actor-consul/consul/actors/lib/authmethod"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// introductions returns how this server gives new client agents their configuration, or nil if it does not.
-func (b *builder) introductions() *dispatch.AutoConfig {
+// introductions returns how this server gives new client agents their configuration. It is empty if it does not.
+func (b *builder) introductions() *operations.AutoConfig {
 	if b.cfg.Introductions == nil {
-		return nil
+		return new(operations.AutoConfig)
 	}
-	return &dispatch.AutoConfig{Method: b.cfg.Introductions.Method, Assertions: b.cfg.Introductions.Assertions, Settings: b.clientSettings}
+	return &operations.AutoConfig{Method: b.cfg.Introductions.Method, Assertions: b.cfg.Introductions.Assertions, Settings: b.clientSettings}
 }
 
 // Check returns what is wrong with the settings. i may be nil.

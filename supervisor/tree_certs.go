@@ -25,7 +25,7 @@ func (b *builder) certs() actor.Producer {
 			certs.FollowRoots(ctx, b.follower, datacenter, deliver)
 		},
 		NodeName: b.cfg.Node.Name, Conditions: b.reporter(certs.Name), Tokens: b.tokens.Load, MaxRetryDelay: b.credentialInterval,
-		Managed: b.managedCertificate(), Revoked: b.revoked(),
+		Managed: b.managedCertificate(), Revoked: b.revoked(), Local: &b.local,
 		Sign: func(ctx context.Context, args *wire.AutoEncryptRequest) (*wire.SignedResponse, error) {
 			signed := new(wire.SignedResponse)
 			return signed, dispatch.Do(ctx, b.access(certs.Name), dispatch.AutoEncryptSign, args, signed)

@@ -311,6 +311,7 @@ func (b *builder) tags() map[string]string {
 	id.Bootstrap = b.cfg.Raft.Bootstrap
 	id.Expect = b.cfg.Raft.BootstrapExpect
 	id.ReadReplica = b.cfg.Raft.ReadReplica
+	id.Primary = b.cfg.Node.PrimaryDatacenter
 	id.UseTLS = b.cfg.Settings.TLS.RPC.CAFile != "" || b.cfg.Settings.TLS.RPC.CAPath != "" // as in Consul
 	id.ACLs = b.cfg.ACL.Enabled
 	id.ACLAllows = b.cfg.ACL.Enabled && b.cfg.ACL.DefaultAllow()

@@ -16,6 +16,7 @@ func (b *builder) peering() actor.Producer {
 		View:       b.fsm.View,
 		Watches:    b.follower,
 		Memory:     b.memory,
+		Reserve:    b.invoker.ReserveImport,
 		Streams:    &b.peerStreams,
 	})
 }

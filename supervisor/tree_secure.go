@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/issuer"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
@@ -54,7 +55,7 @@ func (b *builder) credentialsActor() actor.Producer {
 		Logger: b.cfg.Logger, Agent: b.cfg.Secure.Agent, Current: &b.credentials,
 		Save: func(c *enroll.Credentials) error { return c.Save(b.cfg.DataDir) },
 		Call: func(ctx context.Context, args *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
-			return dispatch.Do(ctx, b.access(credentials.Name), dispatch.CredentialsSync, args, reply)
+			return dispatch.Do(ctx, b.access(credentials.Name), operations.CredentialsSync, args, reply)
 		},
 		Servers: b.otherServers, Interval: b.credentialInterval, Conditions: b.reporter(credentials.Name),
 		Certs: b.address(certs.Name), Tokens: b.address(tokens.Name), Gossip: b.address(lanName), Leave: b.address(leave.Name),

@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -49,6 +50,7 @@ func (b *builder) localState() actor.Producer {
 		Read: func(ctx context.Context) (*wire.NodeServices, wire.HealthChecks, error) {
 			return local.ReadNode(ctx, b.access(local.Name), n.Datacenter, n.Name)
 		},
+		HidesServices:   func() bool { return !b.access(local.Name).Rights().Allows(acl.ServiceReadAll) },
 		Register:        b.registerLocal,
 		DefinitionToken: func() string { return b.tokens.Load().Secret(messages.TokenForDefinitions) },
 		Deregister:      b.deregisterLocal,
@@ -203,7 +205,7 @@ func (b *builder) mesh() actor.Producer {
 		Local: &b.local, Tokens: &b.tokens, Watches: b.follower, Invoker: b.invoker, Certs: b.address(certs.Name), NoBalancing: b.cfg.GRPC.NoXDSBalancing,
 		Conditions: b.reporter(mesh.Name), DataDir: b.absoluteDataDir(),
 		Report: func(ctx context.Context, args *wire.ProxyErrorsRequest) error {
-			return dispatch.Do(ctx, b.access(mesh.Name), dispatch.ReportProxyErrors, args, &struct{}{})
+			return dispatch.Do(ctx, b.access(mesh.Name), operations.ReportProxyErrors, args, &struct{}{})
 		},
 		Guard: func(produce actor.Producer) actor.Producer { return guarded(produce, log, &b.meshActivity) },
 	})

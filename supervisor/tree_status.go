@@ -1,34 +1,58 @@
 package supervisor
 
 import (
+	"context"
+	"slices"
+
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/agent/status"
+	"github.com/actor-consul/consul/actors/connect/peering"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 func (b *builder) status() actor.Producer {
 	return status.New(status.Config{
-		Secure: b.cfg.Secure != nil,
+		Roster: b.roster(), MeshConditions: b.meshConditions,
 		Logger: b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
-		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Send: b.access(status.Name).ReportStatus,
+		Conditions: b.reporter(status.Name), Gossip: b.address(lanName),
+		Send: func(ctx context.Context, report *statusrpc.Report) (statusrpc.Receipt, error) {
+			return operations.ReportStatus(ctx, b.access(status.Name), report)
+		},
+
 		AwaitsRestore: func() bool { return b.fsm.View().AwaitsRestore() },
 	})
 }
 
+// failedNodes omits removed servers, such as those in a restored snapshot. They are about to be deregistered, and must not be started.
 func (b *builder) failedNodes() (nodes []*wire.Node) {
 	view := b.fsm.View()
 	_, checks := view.ChecksInState(nil, wire.HealthCritical, nil)
 	for _, check := range checks {
-		if check.CheckID == wire.SerfCheckID {
-			_, node := view.Node(nil, check.Node)
+		if check.CheckID != wire.SerfCheckID {
+			continue
+		}
+		_, node := view.Node(nil, check.Node)
+		_, server := view.NodeService(nil, check.Node, wire.ConsulServiceID)
+		if server == nil || !(enroll.Roster{View: view}).Revoked(node.Node, node.ID) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
+}
+
+func (b *builder) meshConditions() []statusrpc.Condition {
+	view := b.fsm.View()
+	_, httpRoutes := view.ConfigEntries(nil, api.HTTPRoute)
+	_, tcpRoutes := view.ConfigEntries(nil, api.TCPRoute)
+	return append(peering.Conditions(view, b.peerStreams.Load()), status.RouteConditions(slices.Concat(httpRoutes, tcpRoutes))...)
 }
 
 // reporter returns the reporter for an actor's conditions.

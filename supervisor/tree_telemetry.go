@@ -7,6 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/telemetry"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
 
@@ -14,7 +15,7 @@ func (b *builder) telemetry() actor.Producer {
 	return telemetry.New(telemetry.Config{
 		Logger: b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Status: &b.raft,
 		Send: func(ctx context.Context, report *trafficrpc.Report, receipt *trafficrpc.Receipt) error {
-			return dispatch.Do(ctx, b.access(telemetry.Name), dispatch.ReportTraffic, report, receipt)
+			return dispatch.Do(ctx, b.access(telemetry.Name), operations.ReportTraffic, report, receipt)
 		},
 	})
 }

@@ -237,18 +237,30 @@ func TestRestoreDropsCredentialsUnlessSecure(t *testing.T) {
 	f.holds(false, "old-ca-key", "old-join")
 }
 
-func TestRotationAwaitsNodesThatARestoreDeregistered(t *testing.T) {
+func TestRotationAwaitsNodesThatAreNewerThanTheSnapshot(t *testing.T) {
 	f := newSecureFSM(t, "a")
-	snapshot := persist(t, f.FSM)
-	f.join("later", false)
-	f.cluster.Version, f.cluster.Rotation.Step = "2", credentialrpc.Distribute
-	f.write(enroll.Clusters.Put("", &f.cluster))
-	f.restore(snapshot)
-	for after, want := range map[time.Duration]bool{0: true, time.Hour: false} {
-		if nodes, err := f.cluster.Progress(f.View(), false, time.Now().Add(after)); err != nil || len(nodes) != 1 || nodes[0].Awaited != want {
-			t.Errorf("%v after the restore: %+v, %v", after, nodes, err)
-		}
+	register := func(name, id, status string) {
+		check := &wire.HealthCheck{Node: name, CheckID: wire.SerfCheckID, Status: status}
+		f.must(wire.RegisterRequestType, &wire.RegisterRequest{Node: name, ID: id + "0000000-0000-0000-0000-000000000000", Address: "192.0.2.1", Check: check})
 	}
+	register("rebuilt", "1", wire.HealthPassing)
+	snapshot := persist(t, f.FSM)
+	f.must(wire.DeregisterRequestType, &wire.DeregisterRequest{Node: "rebuilt"})
+	for _, name := range []string{"alive", "failed", "left", "rebuilt"} {
+		f.join(name, false)
+	}
+	register("alive", "2", wire.HealthPassing)
+	register("failed", "3", wire.HealthCritical)
+	register("rebuilt", "4", wire.HealthPassing)
+	register("stranger", "5", wire.HealthCritical)
+	f.restore(snapshot)
+	f.cluster.Version, f.cluster.Rotation.Step = "2", credentialrpc.Distribute
+	nodes, err := f.cluster.Progress(f.View(), true, time.Now().Add(time.Hour))
+	var got []string
+	for _, n := range nodes {
+		got = append(got, fmt.Sprint(n.Node, ":", n.Member, ":", n.Awaited))
+	}
+	equalText(t, "the nodes", fmt.Sprint(got, err), "[alive:alive:true failed:failed:true left:left:false rebuilt:alive:true] <nil>")
 }
 
 func TestRestoreRevokesNoServerThatAwaitsAdoption(t *testing.T) {

@@ -53,9 +53,9 @@ func TestHistoryComesFromTheLog(t *testing.T) {
 		t.Errorf("versions: %+v", v)
 	}
 	a.idx = 3
-	a.apply(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{{AccessorID: writerAccessor, SecretID: writerSecret, Description: "renamed"}}})
+	a.apply(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{{AccessorID: writerAccessor, SecretID: writerSecret, Name: "alice", Description: "renamed"}}})
 	a.applyBytes(keyEntry(t, "k", "c", writerSecret))
-	if v := a.View().KeyVersions(nil, "k"); v[0].Author.Description != "renamed" || v[1].Author.Description != "CI" {
+	if v := a.View().KeyVersions(nil, "k"); v[0].Author.Description != "alice (renamed)" || v[1].Author.Description != "CI" {
 		t.Errorf("authors after a change of the token: %+v, %+v", v[0].Author, v[1].Author)
 	}
 	if err := a.Restore(io.NopCloser(&snapshots[1])); err != nil {

@@ -298,15 +298,19 @@ func (q *query) callBeforeWait(fn func()) {
 // The response is nil if the query is for recursors. The metric is nil if there is none
 // for such queries.
 func (s *server) answer(q *query) (*response, *metric.Timer) {
+	u, unresolved := q.rights.(*acl.Unresolved)
 	if labels, domain, ok := s.zone.domains.find(q.name); ok {
 		q.domain = domain
-		if u, unresolved := q.rights.(*acl.Unresolved); unresolved {
+		if unresolved {
 			s.refusedToken(u.Err)
 			return &response{rcode: dns.RcodeServerFailure}, &s.durations.domain
 		}
 		return s.zone.answer(q, labels), &s.durations.domain
 	}
 	if dns.IsSubDomain("arpa.", q.name) {
+		if unresolved && len(q.set.Recursors) == 0 {
+			return &response{rcode: dns.RcodeServerFailure}, &s.durations.ptr
+		}
 		return s.zone.arpa(q, len(q.set.Recursors) > 0), &s.durations.ptr
 	}
 	return nil, nil
@@ -415,9 +419,13 @@ func (s *server) connEvicted() { metric.DNSShed.Add(1) }
 
 // refusedToken logs why DNS clients get no answers: they have no tokens, and that of the agent for them is unknown.
 func (s *server) refusedToken(err error) {
-	const text = "all queries return SERVFAIL because the DNS token is invalid"
+	text := "all queries return SERVFAIL because the DNS token is invalid"
+	remedy := "set acl.tokens.dns to a token from `consul acl token create -templated-policy=builtin/dns`"
+	if errors.Is(err, wire.ErrPermissionDenied) {
+		text, remedy = "all queries return SERVFAIL because the DNS token cannot be checked", "run `consul status` for the cause"
+	}
 	if _, ok := s.warnings.Allow(text); ok {
-		s.log.Warn(text, zap.Error(err), zap.String("remedy", "set acl.tokens.dns to a token from `consul acl token create -templated-policy=builtin/dns`"))
+		s.log.Warn(text, zap.Error(err), zap.String("remedy", remedy))
 	}
 }
 

@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -58,7 +59,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 // admit returns a connection that has a slot. If there is no slot, it closes the
 // connection and returns nil.
 func (l *limitedListener) admit(raw net.Conn) *conn {
-	c := &conn{Conn: raw, conns: l.conns, timeout: l.timeout}
+	c := &conn{Conn: raw, in: bufio.NewReaderSize(raw, dns.MinMsgSize), conns: l.conns, timeout: l.timeout}
 	c.used = time.Now()
 	c.slot = connSlot{source: addressOf(raw.RemoteAddr()), idleSince: c.used, close: func() { _ = raw.Close() }}
 	l.conns.mu.Lock()
@@ -79,6 +80,7 @@ func (l *limitedListener) admit(raw net.Conn) *conn {
 // conn is a connection of a limitedListener.
 type conn struct {
 	net.Conn
+	in      *bufio.Reader // miekg/dns reads a query's length first, and the deadline must not pass before it reads the rest
 	conns   *tcpConns
 	timeout time.Duration
 
@@ -105,7 +107,7 @@ func (c *conn) RemoteAddr() net.Addr { return connAddr{c.Conn.RemoteAddr(), c} }
 
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+	n, err := c.in.Read(p)
 	c.received = c.received || n > 0
 	return n, err
 }

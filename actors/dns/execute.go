@@ -54,7 +54,7 @@ func (s *server) queryNamesFunc(client netip.Addr) func(dc string) ([]string, er
 			return nil, err
 		}
 		defer release()
-		ctx, cancel := context.WithTimeout(s.ctx, lastgood.FreshTimeout)
+		ctx, cancel := context.WithTimeout(fair.WithAddress(s.ctx, client), lastgood.FreshTimeout)
 		defer cancel()
 		return s.cfg.QueryNames(ctx, dc)
 	}
@@ -78,7 +78,7 @@ func (s *server) executeUncached(client netip.Addr, args *wire.PreparedQueryExec
 		return nil, err
 	}
 	defer release()
-	ctx, cancel := context.WithTimeout(s.ctx, executeTimeout)
+	ctx, cancel := context.WithTimeout(fair.WithAddress(s.ctx, client), executeTimeout)
 	defer cancel()
 	found, err := s.cfg.Execute(ctx, args)
 	if err == nil && set.AllowStale && set.MaxStale > 0 && found.LastContact > set.MaxStale {

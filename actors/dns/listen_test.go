@@ -419,6 +419,8 @@ func TestSlowQuery(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			received, release := make(chan struct{}, 1), make(chan struct{})
 			o := newFakeRecursor(t, func(m *dns.Msg) *dns.Msg { received <- struct{}{}; <-release; return m })
+			respond := sync.OnceFunc(func() { close(release) })
+			defer respond()
 			s := newFixture(t, func(cfg *Config) {
 				cfg.Limits = tc.limits
 				cfg.DNS.Recursors, cfg.DNS.RecursorTimeout = []string{o.addr}, time.Minute
@@ -439,11 +441,28 @@ func TestSlowQuery(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			close(release)
+			respond()
 			if m, err := c.ReadMsg(); err != nil || m.Id != slow.Id {
 				t.Errorf("the slow query is answered with %v, %v", m, err)
 			}
 		})
+	}
+}
+
+func TestQueryArrivesJustBeforeDeadline(t *testing.T) {
+	ours, theirs := net.Pipe()
+	defer theirs.Close()
+	c := (&limitedListener{conns: &tcpConns{slots: newConnSlots(1, 1)}}).admit(ours)
+	defer c.Close()
+	go func() { _, _ = theirs.Write([]byte("\x00\x05query")) }()
+	if _, err := io.ReadFull(c, make([]byte, 2)); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SetReadDeadline(time.Unix(1, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(c, make([]byte, 5)); err != nil {
+		t.Errorf("a query that had arrived is lost: %v", err)
 	}
 }
 

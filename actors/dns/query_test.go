@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,7 +34,10 @@ func TestPreparedQuery(t *testing.T) {
 			}
 			return []string{"far.away", "many"}, nil
 		}
-		cfg.Execute = func(_ context.Context, args *wire.PreparedQueryExecuteRequest) (*wire.PreparedQueryExecuteResponse, error) {
+		cfg.Execute = func(ctx context.Context, args *wire.PreparedQueryExecuteRequest) (*wire.PreparedQueryExecuteResponse, error) {
+			if !fair.AddressIn(ctx).IsLoopback() {
+				t.Error("the rate limits do not get the client's address")
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			asked = *args

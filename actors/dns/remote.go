@@ -120,7 +120,7 @@ func (c *remoteClient) lookUp(ctx context.Context, client netip.Addr, l lookup, 
 		return nil, c.refusals.Reject("dns_remote_lookups", fair.Caller{Address: client}, errTooManyLookups)
 	}
 	defer c.slots.Release(fair.Caller{Address: client})
-	call := c.startOrJoin(ctx, l, set)
+	call := c.startOrJoin(fair.WithAddress(ctx, client), l, set)
 	select {
 	case <-call.done:
 		return call.answer, call.err

@@ -32,6 +32,9 @@ func TestUnknownToken(t *testing.T) {
 			t.Errorf("answered %q", got)
 		}
 	}
+	if got := formatAnswer(s.ask(t, askOptions{}, "1.0.0.10.in-addr.arpa", "PTR")); !slices.Equal(got, []string{"SERVFAIL aa"}) {
+		t.Errorf("answered a reverse query with %q", got)
+	}
 	if logged.Len() != 1 || logged.FilterMessageSnippet("the DNS token is invalid").Len() != 1 {
 		t.Errorf("logged %v, want one line about the token", logged.All())
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -19,6 +20,7 @@ type presenceDelegate struct {
 
 	acked     atomic.Pointer[string] // the last member that responded to a probe over UDP
 	probed    atomic.Bool
+	dialed    atomic.Bool // a stream has arrived, which is how probes reach an agent without UDP
 	forceLeft atomic.Bool
 }
 
@@ -63,7 +65,8 @@ func (a *gossipActor) checkAbsence() {
 	lib, b, members := a.lib, a.bridge, a.cfg.View.Load().Members
 	a.startTimer(absenceTimer, lib.config.ProbeInterval)
 	a.diagnose()
-	a.absence.observe(lib.presence.probed.Swap(false), silenceLimit(len(members), lib.config.ProbeInterval), time.Now())
+	probed, dialed, udpBlocked := lib.presence.probed.Swap(false), lib.presence.dialed.Swap(false), a.diagnosis.cause == condition.UDPBlocked
+	a.absence.observe(probed || udpBlocked && dialed, silenceLimit(len(members), lib.config.ProbeInterval), time.Now())
 	if lib.presence.forceLeft.Swap(false) {
 		a.absence.suspected = true
 	}
@@ -76,16 +79,19 @@ func (a *gossipActor) checkAbsence() {
 		return
 	}
 	a.reconnecting = true
+	tcpOnly := udpBlocked && a.absence.doublings == 0 // only once after a probe, or an agent that receives nothing would flap
 	lib.joins.Go(func() {
-		b.send(&reconnectTried{b, lib.ping(ping.Name, ping.Addr, ping.Port) && lib.exchangeStates(join)})
+		reachable := tcpOnly || lib.ping(ping.Name, ping.Addr, ping.Port)
+		b.send(&reconnectTried{b, reachable && lib.exchangeStates(join, tcpOnly)})
 	})
 }
 
-// exchangeStates joins a member, which also revokes a force-leave. A member that this agent regards as failed needs two push/pull
-// syncs: it refutes the failure after the first. The first bypasses Serf, where it could queue behind joins of unreachable servers.
-func (l *library) exchangeStates(m messages.Member) bool {
+// exchangeStates joins a member, which also revokes a force-leave. A failure is refuted after a push/pull sync, so a second one must
+// carry the refutation if the member has failed or this agent cannot gossip. The first bypasses Serf, where it could queue behind joins
+// of unreachable servers.
+func (l *library) exchangeStates(m messages.Member, tcpOnly bool) bool {
 	addrs := []string{m.Name + "/" + address(m)}
-	if m.Status == messages.MemberFailed {
+	if m.Status == messages.MemberFailed || tcpOnly {
 		_, _ = l.serf.Memberlist().Join(addrs)
 	}
 	n, _ := l.serf.Join(addrs, false) // memberlist logs the error

@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"fmt"
+	"net"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +53,61 @@ func TestReturnAfterForceLeave(t *testing.T) {
 			})
 		}
 	}
+}
+
+// In TestReturnWithoutUDP, an agent whose UDP is blocked misses some probes over TCP too. It cannot hear or refute that by gossip.
+func TestReturnWithoutUDP(t *testing.T) {
+	tier.Long(t)
+	inVirtualTime(t, 6, func(t *testing.T, at []*memTransport) {
+		server, others := startClients(t, at[:5])
+		knownAlive := func() bool { // gossip now and then misses one member
+			return slices.ContainsFunc(others, func(a *agent) bool { return a.status("blocked") == messages.MemberAlive })
+		}
+		wall := &firewalled{memTransport: at[5]}
+		wall.blocked.Store(true)
+		wall.deaf.Store(true)
+		client := start(t, configOn(wall, "blocked", "node"))
+		client.join(t, server)
+		time.Sleep(time.Minute)
+
+		client.rejoins.Store(0)
+		time.Sleep(2 * time.Minute)
+		if extra := client.rejoins.Load(); extra > 2 {
+			t.Errorf("%d extra syncs as a member", extra)
+		}
+		for range 5 {
+			wall.down.Store(true)
+			for knownAlive() {
+				time.Sleep(100 * time.Millisecond)
+			}
+			wall.down.Store(false)
+			time.Sleep(15 * time.Second)
+			if !knownAlive() {
+				t.Fatal("the client is still failed")
+			}
+		}
+	})
+}
+
+// withoutStreams receives no streams.
+type withoutStreams struct{ *memTransport }
+
+func (withoutStreams) StreamCh() <-chan net.Conn { return nil }
+
+func TestUnreachableAgentDoesNotKeepReturning(t *testing.T) {
+	tier.Long(t)
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		server, _ := startClients(t, at[:3])
+		at[3].deaf.Store(true)
+		client := start(t, configOn(withoutStreams{at[3]}, "unreachable", "node"))
+		client.join(t, server)
+		time.Sleep(time.Second)
+		client.rejoins.Store(0)
+		time.Sleep(2 * time.Minute)
+		if syncs := client.rejoins.Load(); syncs > 1 {
+			t.Errorf("it has returned %d times", syncs)
+		}
+	})
 }
 
 func TestRefutationOfReturnedMemberIsAnnounced(t *testing.T) {

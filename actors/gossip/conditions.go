@@ -43,8 +43,9 @@ func (a *gossipActor) diagnose() {
 			if inQuorum {
 				witnesses = withServers(witnesses, othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName))
 			}
+			wait := d.echoWait(lib.config.ProbeTimeout)
 			go func() {
-				result := lib.testPaths(witnesses)
+				result := lib.testPaths(witnesses, wait)
 				result.inQuorum = inQuorum
 				b.send(&pathTested{b, result})
 			}()
@@ -56,15 +57,19 @@ func (a *gossipActor) diagnose() {
 	a.reportConditions()
 }
 
-func (l *library) testPaths(members []messages.Member) (t pathTest) {
+func (l *library) testPaths(members []messages.Member, echoWait time.Duration) (t pathTest) {
 	var all sync.WaitGroup
+	began := time.Now()
+	all.Go(func() { t.starved = starved(began, l.config.ProbeTimeout) })
 	udp, tcp := make([]bool, len(members)), make([]bool, len(members))
 	for i, m := range members {
 		all.Go(func() { udp[i] = l.ping(m.Name, m.Addr, m.Port) })
 		all.Go(func() { tcp[i] = l.pingStream(m, l.isAck) })
 	}
-	t.echoed, _ = l.echo(members)
+	t.echoed, _ = l.echo(members, echoWait)
+	late := t.echoed && time.Since(began) > l.config.ProbeTimeout
 	all.Wait()
+	t.starved = t.starved || late
 	for i, m := range members {
 		if udp[i] {
 			t.acked = m.Name
@@ -74,6 +79,16 @@ func (l *library) testPaths(members []messages.Member) (t pathTest) {
 		}
 	}
 	return t
+}
+
+// starved sleeps through a ping's timeout in short steps, and reports whether the process was woken so late that it may have missed
+// the ack. A single timer would not notice a pause that ends near the timeout.
+func starved(began time.Time, timeout time.Duration) bool {
+	const steps = 10
+	for range steps {
+		time.Sleep(timeout / steps) //nolint:forbidigo // a path test runs on its own goroutines
+	}
+	return time.Since(began) > timeout*3/2
 }
 
 // isAck tells an ack from the error that a member with another key sends.
@@ -158,7 +173,7 @@ func (a *gossipActor) isOutside() bool {
 
 func (a *gossipActor) reportConditions() {
 	d, now := &a.diagnosis, time.Now()
-	all := d.rejections.conditions(now)
+	all := d.rejections.conditions(now, a.cfg.ManagedKeys != nil)
 	if now.Before(d.rejected.expires) && a.isOutside() {
 		all = []statusrpc.Condition{{Cause: d.rejected.cause, Detail: d.rejected.detail}}
 	} else {

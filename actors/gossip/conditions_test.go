@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"bytes"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -43,14 +44,20 @@ func startReporting(t *testing.T, cfg Config, key string) (*agent, func() string
 	}
 }
 
-// firewalled drops outbound UDP on demand, and honours the advertise address.
+// firewalled drops outbound UDP on demand or delays it, and honours the advertise address.
 type firewalled struct {
 	*memTransport
 	blocked atomic.Bool
+	delay   time.Duration
 }
 
 func (f *firewalled) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if f.blocked.Load() {
+		return time.Now(), nil
+	}
+	if f.delay > 0 {
+		b = bytes.Clone(b)
+		time.AfterFunc(f.delay, func() { _, _ = f.memTransport.WriteToAddress(b, a) })
 		return time.Now(), nil
 	}
 	return f.memTransport.WriteToAddress(b, a)
@@ -91,6 +98,24 @@ func TestOnlyTheUnreachableAgentIsBlamed(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestSlowUDPIsNotBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		on := memTransports(2)
+		server, ofServer := startReporting(t, configOn(&firewalled{memTransport: on[0], delay: 1300 * time.Millisecond}, "server", "consul"), "k")
+		client, ofClient := startReporting(t, configOn(on[1], "client", "node"), "k")
+		client.join(t, server)
+		for range 60 {
+			if time.Sleep(time.Second); ofClient()+ofServer() != "" {
+				t.Errorf("the client reports %q and the server %q", ofClient(), ofServer())
+				break
+			}
+		}
+		client.kill(t)
+		server.kill(t)
+		time.Sleep(time.Minute)
+	})
 }
 
 func TestRejectedJoinIsReportedOnBothSides(t *testing.T) {
@@ -151,10 +176,10 @@ func TestRejectionsAreBoundedAndExpire(t *testing.T) {
 		all.add(from(i), now)
 	}
 	all.add(from(1), now.Add(time.Minute))
-	if got := all.conditions(now); len(got) != maxRejections {
+	if got := all.conditions(now, false); len(got) != maxRejections {
 		t.Errorf("%d conditions, want %d", len(got), maxRejections)
 	}
-	if got := all.conditions(now.Add(time.Second)); len(got) != 1 || got[0].Peer != "10.0.0.1" {
+	if got := all.conditions(now.Add(time.Second), false); len(got) != 1 || got[0].Peer != "10.0.0.1" {
 		t.Errorf("%v, want only the address that has retried", got)
 	}
 }
@@ -167,6 +192,45 @@ func TestSilenceCountsOnlyWhileRaftWorks(t *testing.T) {
 		}
 		if (r.cause == "gossip-blocked") != inQuorum {
 			t.Errorf("in a quorum: %v, cause %q", inQuorum, r.cause)
+		}
+	}
+}
+
+func TestStarvedTestsProveNothing(t *testing.T) {
+	for want, result := range map[statusrpc.Cause]pathTest{
+		condition.UDPBlocked: {byTCP: make([]messages.Member, 2)}, condition.AdvertiseAddress: {echoed: true}, condition.GossipBlocked: {inQuorum: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const timeout = 500 * time.Millisecond
+			var r reachability
+			test := func(paused time.Duration) {
+				result.starved = starved(time.Now().Add(-paused), timeout)
+				r.record(result, true)
+			}
+			for range confirmTests {
+				test(timeout)
+			}
+			if r.cause != "" {
+				t.Errorf("a starved agent reports %s", r.cause)
+			}
+			for range confirmTests {
+				test(timeout / 10)
+				test(timeout)
+			}
+			if r.cause != want {
+				t.Errorf("a busy agent reports %q, want %s", r.cause, want)
+			}
+		})
+	}
+}
+
+func TestOldManagedKeyCountsOnlyIfItPersists(t *testing.T) {
+	all, now := rejections{}, time.Now()
+	attempt := rejection{from: netip.IPv6Loopback(), cause: condition.GossipKeyMismatch}
+	for _, after := range []time.Duration{0, time.Second, rejoinInterval} {
+		all.add(attempt, now.Add(after+rejoinInterval+rejectionMargin))
+		if got := all.conditions(now.Add(after), true); (len(got) == 1) != (after == rejoinInterval) {
+			t.Errorf("after %v: %v", after, got)
 		}
 	}
 }

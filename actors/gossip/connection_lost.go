@@ -15,12 +15,22 @@ import (
 // connectionLost checks whether a server still runs after a connection to it was lost.
 // This detects a killed server at once, while it may be seconds until the next probe.
 func (a *gossipActor) connectionLost(msg *messages.ConnectionLost) {
+	a.checkServersAt(msg.Address, (*library).isPortClosed)
+}
+
+// foreignServerFound suspects a member whose process has been replaced by another cluster's. The new process responds to the
+// old one's probes, and its own entry loses against the old one's higher incarnation, until it refutes the suspicion.
+func (a *gossipActor) foreignServerFound(msg *messages.ForeignServerFound) {
+	a.checkServersAt(msg.Address, func(_ *library, m messages.Member) bool { return clusterOf(m) != msg.Cluster })
+}
+
+func (a *gossipActor) checkServersAt(address string, isGone func(*library, messages.Member) bool) {
 	if a.shared.leaving || a.lib == nil {
 		return
 	}
-	for _, m := range serversAt(a.cfg.View.Load().Members, msg.Address) {
+	for _, m := range serversAt(a.cfg.View.Load().Members, address) {
 		if m.Name != a.cfg.NodeName && a.crashChecks.begin(m.Name, time.Now()) {
-			a.bridge.checkCrash(a.lib, m)
+			a.bridge.checkCrash(a.lib, m, isGone)
 		}
 	}
 }
@@ -50,10 +60,10 @@ func (a *gossipActor) crashChecked(msg *crashChecked) {
 
 // checkCrash checks whether the process of a member is gone, and if so makes memberlist
 // suspect the member.
-func (b *bridge) checkCrash(lib *library, m messages.Member) {
+func (b *bridge) checkCrash(lib *library, m messages.Member, isGone func(*library, messages.Member) bool) {
 	go func() {
 		result := &crashChecked{bridge: b, member: m}
-		if lib.isPortClosed(m) {
+		if isGone(lib, m) {
 			result.suspect, result.err = lib.suspect(m)
 		}
 		b.send(result)

@@ -159,3 +159,37 @@ func (a *agent) awaitFailed(t *testing.T, name string, lost time.Time, after tim
 		time.Sleep(leeway / 10)
 	}
 }
+
+// TestForeignServerFound rebuilds a server before its client agent notices. A periodic sync, whose timing is random, would also correct
+// the client's entry, so the test is repeated.
+func TestForeignServerFound(t *testing.T) {
+	for range 3 {
+		inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+			startOf := func(cluster string) *agent {
+				cfg := serverOn(at[0], "s", cluster)
+				cfg.NodeID, cfg.Tags["id"], cfg.Tags["port"] = "id-"+cluster, "id-"+cluster, "8300"
+				return start(t, cfg)
+			}
+			core, logs := observer.New(zap.InfoLevel)
+			s, cfg := startOf("A"), configOn(at[1], "c", "node", at[0])
+			cfg.Logger = zap.New(core)
+			c := start(t, cfg)
+			for i := range 5 { // each change raises the incarnation
+				s.actor.Tell(&messages.SetTags{Set: map[string]string{"n": fmt.Sprint(i)}})
+				time.Sleep(10 * time.Second)
+			}
+			s.kill(t)
+			at[0].down.Store(false)
+			startOf("B")
+			for range 2 { // the second report finds the entry correct
+				c.actor.Tell(&messages.ForeignServerFound{Address: "127.0.0.1:8300", Cluster: "B"})
+				time.Sleep(3 * time.Second) // the refutation comes with the response to a probe
+				wantPool(t, c, "B", "c s")
+				time.Sleep(time.Minute)
+			}
+			if suspicions := logs.FilterMessageSnippet("suspecting it").Len(); suspicions > 1 {
+				t.Errorf("the server was suspected %d times", suspicions)
+			}
+		})
+	}
+}

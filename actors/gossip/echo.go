@@ -24,7 +24,7 @@ const (
 
 // echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
 // whereas the responses to memberlist's own pings go to the advertise address. looped means that the ping arrived at this agent instead.
-func (l *library) echo(members []messages.Member) (responded, looped bool) {
+func (l *library) echo(members []messages.Member, wait time.Duration) (responded, looped bool) {
 	l.echoTurn <- struct{}{}
 	defer func() { <-l.echoTurn }()
 	seq := make([]byte, 4)
@@ -38,7 +38,7 @@ func (l *library) echo(members []messages.Member) (responded, looped bool) {
 			_, _ = l.transport.WriteTo(packet, address(m)) // an error counts as a lost packet
 		}
 	}
-	timeout := time.After(l.config.ProbeTimeout)
+	timeout := time.After(wait)
 	for {
 		select {
 		case packet := <-packets:

@@ -4,7 +4,7 @@
 //	http, rpc ──JoinPool, ForceLeave──▶ gossip ◀──Serf──▶ other agents
 //	invoke ──ChangeKeyring────────────▶
 //	leave ──LeavePool──▶ gossip ──StepDone──▶ leave
-//	connections to servers ──ConnectionLost──▶ gossip
+//	connections to servers ──ConnectionLost, ForeignServerFound──▶ gossip
 //	gossip ──MembersChanged──▶ router, raft, leader, autopilot
 //	gossip ──UserEventReceived──▶ event
 //	gossip ──PoolRejoined──▶ local
@@ -224,6 +224,8 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 		a.setTags(msg)
 	case *messages.ConnectionLost:
 		a.connectionLost(msg)
+	case *messages.ForeignServerFound:
+		a.foreignServerFound(msg)
 	case *messages.GossipConnAccepted:
 		a.connAccepted(msg)
 	case *messages.LeavePool:

@@ -172,10 +172,11 @@ func (l *library) warn(text string) {
 	}
 }
 
-// newLimiter returns a stream limiter that also notices agents with the wrong encryption setting.
+// newLimiter returns a stream limiter that also notices probes, and agents with the wrong encryption setting.
 func (l *library) newLimiter(cfg Config, logger *log.Logger) *streamLimiter {
 	limiter := newStreamLimiter(logger, l.keys == nil || !cfg.EncryptVerifyIncoming)
 	limiter.inspect = func(from netip.Addr, head []byte) {
+		l.presence.dialed.Store(true)
 		if detail := encryptionMismatch(head, l.keys != nil, limiter.plaintext); detail != "" {
 			l.reject(rejection{from: from, cause: condition.GossipKeyMismatch, detail: detail})
 		}

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"slices"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
@@ -22,6 +23,7 @@ type pathTest struct {
 	byTCP  []messages.Member // the members that respond over TCP
 
 	inQuorum bool // the test included every other live server, and Raft works with some of them
+	starved  bool // this agent or the members were too slow, so a missing response proves nothing
 }
 
 // cause returns what an unacknowledged test shows. If a server has only one client to compare with, the client takes the blame.
@@ -57,9 +59,21 @@ func (r *reachability) tick(acked string) bool {
 	return r.quiet >= quietProbes && (r.quiet <= eagerProbes || r.quiet%slowProbes == 0 || r.agreed < confirmTests)
 }
 
+// echoWait returns how long a test waits for an echo. The deciding test waits longer, because UDP packets queue up in an overloaded agent
+// while its TCP streams are served concurrently.
+func (r *reachability) echoWait(probeTimeout time.Duration) time.Duration {
+	if r.cause == "" && r.agreed >= confirmTests-1 {
+		return 4 * probeTimeout
+	}
+	return probeTimeout
+}
+
 func (r *reachability) record(t pathTest, server bool) {
 	if t.acked != "" {
 		r.tick(t.acked)
+		return
+	}
+	if t.starved {
 		return
 	}
 	if cause := t.cause(server); cause != r.candidate {

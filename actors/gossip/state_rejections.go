@@ -18,6 +18,9 @@ const (
 	maxRejections = 8
 	// rejectionMargin is how much longer than the retry interval a rejection is reported.
 	rejectionMargin = 15 * time.Second
+	// keyFetchTime is how long an agent of a secure cluster may use an old gossip key. By then it has fetched the current key, or has
+	// learned of its removal and stopped.
+	keyFetchTime = 10 * time.Second
 )
 
 // rejection is another agent's failed attempt to gossip with this one. Only TCP counts, because a UDP source can be forged.
@@ -26,6 +29,8 @@ type rejection struct {
 	cause   statusrpc.Cause
 	detail  string
 	expires time.Time
+
+	firstExpires time.Time // of the first attempt in this series
 }
 
 // rejectionIn parses a log line, which is memberlist's only report of a rejected stream.
@@ -67,6 +72,7 @@ type rejections map[netip.Addr]rejection
 
 func (all rejections) add(r rejection, expires time.Time) {
 	previous, known := all[r.from]
+	r.firstExpires = expires
 	if previous.cause == r.cause {
 		r = previous // the detail stays the same
 	}
@@ -75,10 +81,13 @@ func (all rejections) add(r rejection, expires time.Time) {
 	}
 }
 
-// conditions removes the expired rejections, and returns the others.
-func (all rejections) conditions(now time.Time) (list []statusrpc.Condition) {
+// conditions removes the expired rejections, and returns the others. With managed keys, only a repeated key mismatch counts.
+func (all rejections) conditions(now time.Time, managedKeys bool) (list []statusrpc.Condition) {
 	maps.DeleteFunc(all, func(_ netip.Addr, r rejection) bool { return now.After(r.expires) })
 	for _, r := range all {
+		if managedKeys && r.cause == condition.GossipKeyMismatch && r.expires.Sub(r.firstExpires) < keyFetchTime {
+			continue
+		}
 		list = append(list, statusrpc.Condition{Cause: r.cause, Peer: r.from.String(), Detail: r.detail})
 	}
 	slices.SortFunc(list, condition.Compare)

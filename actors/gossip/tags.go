@@ -34,6 +34,7 @@ type Identity struct {
 	ACLs      bool   // access control is on
 	ACLAllows bool   // access control allows by default
 	WANPort   uint16 // of the WAN pool; 0: no tag
+	Primary   string // the primary datacenter; "" or Datacenter: no tag
 
 	ReadReplica bool // never votes
 }
@@ -77,6 +78,9 @@ func ServerTags(id Identity) map[string]string {
 	}
 	if id.UseTLS {
 		tags["use_tls"] = "1"
+	}
+	if id.Primary != "" && id.Primary != id.Datacenter {
+		tags[messages.PrimaryTag] = id.Primary
 	}
 	if id.WANPort != 0 {
 		tags["wan_join_port"] = strconv.Itoa(int(id.WANPort))
@@ -166,6 +170,7 @@ func fitTags(tags map[string]string) map[string]string {
 		}
 	}
 	shorten(condition.Tag, condition.ShortenTag)
+	shorten(messages.PrimaryTag, func(string, int) string { return "" })
 	shorten(healthtag.Name, healthtag.Shorten)
 	return tags
 }

@@ -68,3 +68,11 @@ func TestOptionalTagsDoNotDisplaceTheClusterID(t *testing.T) {
 		}
 	})
 }
+
+func TestPrimaryTagIsOptional(t *testing.T) {
+	for primary, want := range map[string]string{"dc1": "dc1", "dc2": "", strings.Repeat("d", 400): ""} {
+		if got := fitTags(ServerTags(Identity{Datacenter: "dc2", Primary: primary}))[messages.PrimaryTag]; got != want {
+			t.Errorf("the tag is %q, want %q", got, want)
+		}
+	}
+}

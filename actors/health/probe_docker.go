@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -48,7 +49,7 @@ func dockerExec(cfg *Config, run *wire.CheckType) probe {
 		switch {
 		case ctx.Err() != nil:
 			hanging = id
-			return failing("%s", timeoutOutput(timeout(run), out))
+			return failing("%s", timeoutOutput(definition.ProbeTimeout(run), out))
 		case err != nil:
 			return failing("%s", err)
 		case code == 0:

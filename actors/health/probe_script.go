@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -21,7 +22,7 @@ func script(cfg *Config, run *wire.CheckType) probe {
 		err := runGroup(ctx, run.ScriptArgs, out)
 		switch {
 		case ctx.Err() != nil:
-			return failing("%s", timeoutOutput(timeout(run), out.String()))
+			return failing("%s", timeoutOutput(definition.ProbeTimeout(run), out.String()))
 		case err == nil:
 			return result{wire.HealthPassing, out.String()}
 		case out.total == 0:
@@ -48,7 +49,7 @@ func osService(_ *Config, run *wire.CheckType) probe {
 		out := &outputTail{limit: 200}
 		err := runGroup(ctx, []string{"systemctl", "is-active", "--", name}, out)
 		if ctx.Err() != nil {
-			return failing("%s", timeoutOutput(timeout(run), ""))
+			return failing("%s", timeoutOutput(definition.ProbeTimeout(run), ""))
 		}
 		switch state := strings.TrimSpace(out.String()); state {
 		case "active":

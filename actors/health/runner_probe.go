@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -58,7 +59,7 @@ func (a *probeActor) Receive(ctx actor.Context) {
 func (a *probeActor) startProbe(ctx actor.Context) {
 	base, cancel := context.WithCancel(context.Background())
 	a.cancel = cancel
-	b := bridge{self: mailbox.Self(ctx), timeout: timeout(a.run)}
+	b := bridge{self: mailbox.Self(ctx), timeout: definition.ProbeTimeout(a.run)}
 	go b.runProbe(base, a.probe, a)
 }
 

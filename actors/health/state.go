@@ -187,18 +187,6 @@ func (b *restartBackoff) failed(at time.Time, chance float64) time.Duration {
 	return backoff.Jitter(backoff.Delay(b.failures, minRestartDelay, maxRestartDelay), chance)
 }
 
-// timeout returns how long a probe may take.
-func timeout(run *wire.CheckType) time.Duration {
-	switch {
-	case run.Timeout > 0:
-		return run.Timeout
-	case len(run.ScriptArgs) > 0 || run.OSService != "":
-		return 30 * time.Second
-	default:
-		return 10 * time.Second
-	}
-}
-
 // timeoutOutput returns the output of a probe that took too long.
 func timeoutOutput(after time.Duration, output string) string {
 	text := fmt.Sprintf("Timed out (%s) running check", after)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -158,7 +159,7 @@ func TestTimeout(t *testing.T) {
 		"http":       {wire.CheckType{HTTP: "x"}, 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := timeout(&tt.run); got != tt.want {
+			if got := definition.ProbeTimeout(&tt.run); got != tt.want {
 				t.Errorf("the timeout is %v, want %v", got, tt.want)
 			}
 		})

@@ -3,8 +3,8 @@ package http
 import (
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -91,7 +91,7 @@ var (
 	}.handle
 
 	aclLogin = aclChange[wire.ACLLoginRequest, wire.ACLToken]{
-		method: dispatch.ACLLogin,
+		method: operations.ACLLogin,
 		args: func(r *request, args *wire.ACLLoginRequest) error {
 			args.Datacenter, args.Auth = r.datacenter(), new(wire.ACLLoginParams)
 			return r.decodeWithPrefix("Failed to decode request body", args.Auth)

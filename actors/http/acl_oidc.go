@@ -4,14 +4,14 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 var (
 	aclOIDCAuthURL = withOIDCErrors(aclChange[wire.ACLOIDCAuthURLRequest, wire.ACLOIDCAuthURLResponse]{
-		method: dispatch.ACLOIDCAuthURL,
+		method: operations.ACLOIDCAuthURL,
 		args: func(r *request, args *wire.ACLOIDCAuthURLRequest) error {
 			args.Datacenter = r.datacenter()
 			return r.decodeWithPrefix("Failed to decode request body", &args.Auth)
@@ -19,7 +19,7 @@ var (
 	}.handle)
 
 	aclOIDCCallback = withOIDCErrors(aclChange[wire.ACLOIDCCallbackRequest, wire.ACLToken]{
-		method: dispatch.ACLOIDCCallback,
+		method: operations.ACLOIDCCallback,
 		args: func(r *request, args *wire.ACLOIDCCallbackRequest) error {
 			args.Datacenter = r.datacenter()
 			return r.decodeWithPrefix("Failed to decode request body", &args.Auth)

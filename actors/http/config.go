@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
 	"github.com/actor-consul/consul/messages"
@@ -64,6 +65,8 @@ type Config struct {
 	LocalView *messages.Published[messages.LocalView]
 	// TokenView has the agent's own tokens, for requests without one. Optional.
 	TokenView *messages.Published[messages.AgentTokens]
+	// Credentials are empty unless the agent is part of a secure cluster. Optional.
+	Credentials *messages.Published[enroll.Credentials]
 
 	// Events has the newest user events. Required.
 	Events *messages.Published[messages.EventView]
@@ -120,23 +123,22 @@ type Metrics interface {
 
 // Facts are properties of the agent that do not change while it runs.
 type Facts struct {
-	NodeName          string
-	NodeID            string
-	Datacenter        string
-	PrimaryDatacenter string   // empty: the same as Datacenter
-	Domains           []string // the zones of DNS
-	Server            bool
-	Bootstrap         bool
-	Version           string // version of Consul whose API this agent has: 1.19.2
-	OwnVersion        string // version of this program
-	Revision          string // short commit hash
-	BuildDate         string // RFC 3339
-	Connect           bool   // the certificate authority of the service mesh is enabled
-	GRPCPort          int    // -1: there is none
-	GRPCTLSPort       int    // the same with TLS
-	ACLs              bool   // access control is on
-	GuardOverrides    bool   // registering Lua, Wasm or raw Envoy configuration needs mesh:write
-	ACLDefault        string // what happens to requests that no rule covers: allow (also if empty) or deny
+	NodeName       string
+	NodeID         string
+	Datacenter     string
+	Domains        []string // the zones of DNS
+	Server         bool
+	Bootstrap      bool
+	Version        string // version of Consul whose API this agent has: 1.19.2
+	OwnVersion     string // version of this program
+	Revision       string // short commit hash
+	BuildDate      string // RFC 3339
+	Connect        bool   // the certificate authority of the service mesh is enabled
+	GRPCPort       int    // -1: there is none
+	GRPCTLSPort    int    // the same with TLS
+	ACLs           bool   // access control is on
+	GuardOverrides bool   // registering Lua, Wasm or raw Envoy configuration needs mesh:write
+	ACLDefault     string // what happens to requests that no rule covers: allow (also if empty) or deny
 }
 
 // Limits are the limits on requests. A limit of 0 gets its default.

@@ -6,40 +6,41 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The routes for a secure cluster's join tokens and credentials. Consul has none of them.
 var (
-	joinTokenList = credentialsRoute(dispatch.JoinTokenList, datacenterArgs,
+	joinTokenList = credentialsRoute(operations.JoinTokenList, datacenterArgs,
 		func(_ *request, tokens *[]credentialrpc.JoinToken) (*answer, error) {
 			return jsonAnswer(orEmpty(*tokens)), nil
 		})
 
-	joinTokenCreate = credentialsRoute(dispatch.JoinTokenCreate, joinTokenArgs, replyAsJSON)
+	joinTokenCreate = credentialsRoute(operations.JoinTokenCreate, joinTokenArgs, replyAsJSON)
 
-	joinTokenRevoke = credentialsRoute(dispatch.JoinTokenRevoke, func(r *request, args *credentialrpc.RevokeTokenRequest) error {
+	joinTokenRevoke = credentialsRoute(operations.JoinTokenRevoke, func(r *request, args *credentialrpc.RevokeTokenRequest) error {
 		if args.Datacenter, args.ID = r.datacenter(), r.pathSuffix; !credentialrpc.IsTokenID(args.ID) {
 			return newError(http.StatusBadRequest, "Invalid join token ID: use an ID from GET /v1/join-tokens, not the token itself")
 		}
 		return nil
 	}, answerEmpty)
 
-	credentialsStatus = credentialsRoute(dispatch.CredentialsStatus, datacenterArgs,
+	credentialsStatus = credentialsRoute(operations.CredentialsStatus, datacenterArgs,
 		func(_ *request, status *credentialrpc.Status) (*answer, error) {
 			status.Nodes = orEmpty(status.Nodes)
 			return jsonAnswer(status), nil
 		})
 
-	credentialsRotate = credentialsRoute(dispatch.CredentialsRotate, func(r *request, args *credentialrpc.RotateRequest) error {
+	credentialsRotate = credentialsRoute(operations.CredentialsRotate, func(r *request, args *credentialrpc.RotateRequest) error {
 		var body credentialrpc.RotateBody
 		err := r.decode(&body)
 		args.Datacenter, args.Keys, args.Skip = r.datacenter(), body.Keys, body.Skip
 		return err
 	}, answerEmpty)
 
-	credentialsRemove = credentialsRoute(dispatch.CredentialsRemove, func(r *request, args *credentialrpc.RemoveRequest) error {
+	credentialsRemove = credentialsRoute(operations.CredentialsRemove, func(r *request, args *credentialrpc.RemoveRequest) error {
 		if args.Datacenter, args.Node, args.KeepJoinToken = r.datacenter(), r.pathSuffix, r.flag("keep-join-token"); args.Node == "" {
 			return missing("node name")
 		}
@@ -71,7 +72,7 @@ func joinTokenArgs(r *request, args *credentialrpc.CreateTokenRequest) (err erro
 		args.FailedTTL, err = optionalTTL("FailedTTL", body.FailedTTL)
 	}
 	if err == nil && args.FailedTTL > 0 {
-		err = r.access().AdmitEphemeral()
+		err = operations.AdmitEphemeral(r.access())
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 
 // intentionCheck asks a server whether a service may connect to another. A list of intentions is filtered by the token, so a decision
 // must never be derived from one. With ?default-policy, the response also contains the default policy, which is deny if
-// the server or this agent denies by default.
+// the server or this agent denies by default, and the peers that share the source's trust domain.
 var intentionCheck = query[wire.IntentionQueryRequest, wire.IntentionDecision]{
 	read: endpoint.IntentionCheck, plainErrors: true,
 	args: func(r *request, args *wire.IntentionQueryRequest) error {
@@ -39,7 +39,7 @@ var intentionCheck = query[wire.IntentionQueryRequest, wire.IntentionDecision]{
 			shown.Allowed, shown.DefaultPolicy = shown.Allowed && !shown.ByDefault, "deny"
 		}
 		if !r.query.Has("default-policy") {
-			shown.DefaultPolicy = ""
+			shown.DefaultPolicy, shown.TrustDomains = "", nil
 		}
 		return &answer{json: shown, withoutMeta: true}, nil
 	},

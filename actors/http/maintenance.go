@@ -7,6 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -25,8 +26,8 @@ func catalogMaintenance(r *request) (*answer, error) {
 			return nil, newError(http.StatusBadRequest, "Invalid duration: use a value such as 30m or 2h")
 		}
 	}
-	err = dispatch.Do(r.Context(), r.access(), dispatch.Maintenance, args, new(struct{}))
-	if errors.Is(err, dispatch.ErrUnknownNode) || errors.Is(err, endpoint.ErrUnknownService) {
+	err = dispatch.Do(r.Context(), r.access(), operations.Maintenance, args, new(struct{}))
+	if errors.Is(err, operations.ErrUnknownNode) || errors.Is(err, endpoint.ErrUnknownService) {
 		err = newError(http.StatusNotFound, err.Error())
 	}
 	return emptyAnswer, err

@@ -88,6 +88,8 @@ func snapshotOperations() []openapi.Operation {
 			Permission: "acl:write", Query: "dc stale", Response: openapi.Raw(typeArchive)},
 		{Request: "PUT /v1/snapshot", ID: "restoreSnapshot", Summary: "Replace the cluster's state with a snapshot",
 			Permission: "acl:write", Query: "dc", Body: openapi.Raw(typeBytes)},
+		{Request: "PUT /v1/snapshot/stored", ID: "confirmSnapshotStored", Summary: "Confirm that a downloaded snapshot is stored, so that the status counts it",
+			Permission: "acl:write", Query: "dc"},
 		{Request: "GET /v1/snapshot/isolation", ID: "getSnapshotIsolation", Summary: "List the external systems that a restored cluster may not contact yet",
 			Permission: "acl:write", Query: readQuery, Response: openapi.JSON[wire.SnapshotIsolation]()},
 		{Request: "PUT /v1/snapshot/activate", ID: "activateSnapshot", Summary: "Let a restored cluster contact its peers, datacenters and Vault",

@@ -1,10 +1,13 @@
 package http
 
-import "github.com/actor-consul/consul/messages/wire"
+import (
+	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // operatorStatus returns the datacenter's problems. Consul has no such route.
 func operatorStatus(r *request) (*answer, error) {
-	status, err := r.access().Status(r.Context(), r.datacenter())
+	status, err := operations.Status(r.Context(), r.access(), r.datacenter())
 	if err != nil {
 		if wire.IsUnknownMethod(err) {
 			return nil, errOlderServerOnPath()

@@ -3,6 +3,7 @@ package http
 import (
 	"net/http"
 
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/toprpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -10,7 +11,7 @@ import (
 // operatorTop returns the heaviest clients and the largest data. Consul has no such route.
 func operatorTop(r *request) (*answer, error) {
 	top := new(toprpc.Top)
-	if err := r.access().Top(r.Context(), r.datacenter(), top); err != nil {
+	if err := operations.Top(r.Context(), r.access(), r.datacenter(), top); err != nil {
 		if wire.IsUnknownMethod(err) {
 			return nil, errOlderServerOnPath()
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -28,9 +29,9 @@ func (r *request) peerings() ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
 	}
 	stale := args.AllowStale
 	args.AllowStale, args.MinQueryIndex = false, 0
-	err := dispatch.Do(r.Context(), r.access(), dispatch.PeeringDescribe, args, reply)
+	err := dispatch.Do(r.Context(), r.access(), operations.PeeringDescribe, args, reply)
 	var unknown *wire.PeeringExplanation
-	if stale && errors.Is(err, messages.ErrNoLeader) || dispatch.LacksPeering(err) {
+	if stale && errors.Is(err, messages.ErrNoLeader) || operations.LacksPeering(err) {
 		unknown = &wire.PeeringExplanation{Reason: "Only the leader knows whether the peer is connected, and it is unreachable: " + err.Error() + "."}
 		args.AllowStale, args.RequireConsistent = true, false
 		err = dispatch.Read(r.Context(), r.access(), endpoint.PeeringList, args, reply)
@@ -121,7 +122,7 @@ func peeringEstablish(r *request) (*answer, error) {
 	if args.PeeringToken == "" {
 		return nil, newError(http.StatusBadRequest, "PeeringToken is required in the payload when establishing a peering.")
 	}
-	switch err := dispatch.Do(r.Context(), r.access(), dispatch.PeeringEstablish, args, new(struct{})); {
+	switch err := dispatch.Do(r.Context(), r.access(), operations.PeeringEstablish, args, new(struct{})); {
 	case err == nil:
 		return jsonAnswer(struct{}{}), nil
 	case errors.Is(err, endpoint.ErrTokenUsed):

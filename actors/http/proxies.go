@@ -1,7 +1,7 @@
 package http
 
 import (
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -30,7 +30,7 @@ func agentLeaves(r *request) (*answer, error) {
 
 // proxyErrors lists the proxy errors, such as NACKs, that all agents have reported. Consul has no such route.
 var proxyErrors = operation[wire.DCSpecificRequest, wire.ProxyErrors]{
-	do: dispatch.ProxyErrors, args: leaderArgs,
+	do: operations.ProxyErrors, args: leaderArgs,
 	show: func(_ *request, reply *wire.ProxyErrors) (*answer, error) {
 		return jsonAnswer(orEmpty(reply.Troubles)), nil
 	},

@@ -78,17 +78,34 @@ func (r *request) may(right acl.Right) error { return r.access().May(right) }
 // mayThere returns an error unless the client has the right in the datacenter that the request is for. The
 // servers of another datacenter decide: a policy may be in force in some datacenters only.
 func (r *request) mayThere(right acl.Right) error {
-	args := &wire.RemoteACLAuthorizationRequest{Datacenter: r.datacenter()}
-	if args.Datacenter == r.api.cfg.Facts.Datacenter {
-		return r.may(right)
+	if r.datacenter() == r.api.cfg.Facts.Datacenter {
+		return r.mayWithNewToken(right)
 	}
+	if err := r.authorizeAtServers(right); !errors.Is(err, wire.ErrACLDisabled) {
+		return err
+	}
+	return nil
+}
+
+// mayWithNewToken is may for a token that can be newer than this server's state. As for a read, the leader then decides.
+func (r *request) mayWithNewToken(right acl.Right) error {
+	err := r.may(right)
+	if !r.api.cfg.Facts.Server || !errors.Is(err, wire.ErrACLNotFound) { // a client agent's lookup has already reached the leader
+		return err
+	}
+	if decision := r.authorizeAtServers(right); decision == nil || errors.Is(decision, wire.ErrPermissionDenied) {
+		return decision
+	}
+	return err
+}
+
+func (r *request) authorizeAtServers(right acl.Right) error {
+	args := &wire.RemoteACLAuthorizationRequest{Datacenter: r.datacenter()}
 	args.AllowStale = true
 	args.Requests = []wire.ACLAuthorizationRequest{{Resource: string(right.Resource), Access: string(right.Access), Segment: right.Name}}
 	var decided []wire.ACLAuthorizationResponse
 	err := r.access().Invoke(r.Context(), &endpoint.ACLAuthorize, args, &decided)
 	switch {
-	case errors.Is(err, wire.ErrACLDisabled):
-		return nil
 	case err != nil:
 		return err
 	case len(decided) != 1 || !decided[0].Allow:

@@ -372,6 +372,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 
 		at("/v1/snapshot", streams(get(snapshotSave)), streams(streamedBody(put(snapshotRestore)))),
 		at("/v1/snapshot/isolation", get(snapshotIsolation)),
+		at("/v1/snapshot/stored", put(snapshotStored)),
 		at("/v1/snapshot/activate", put(snapshotActivate)),
 
 		{path: "/", verbs: []verb{get(index).needing(anyone), head(index).needing(anyone)}, noAPIHeaders: true},

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"cmp"
 	"runtime"
 	"strconv"
 
@@ -63,7 +62,7 @@ func agentSelf(r *request) (*answer, error) {
 	s := self{
 		Config: selfConfig{
 			Datacenter:        f.Datacenter,
-			PrimaryDatacenter: cmp.Or(f.PrimaryDatacenter, f.Datacenter),
+			PrimaryDatacenter: cfg.Invoker.PrimaryDatacenter(),
 			NodeName:          f.NodeName,
 			NodeID:            f.NodeID,
 			Revision:          f.Revision,

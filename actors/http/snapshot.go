@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -53,6 +54,15 @@ func (r *request) sendSnapshot(w http.ResponseWriter, saved *dispatch.SavedSnaps
 	_ = t.control.SetWriteDeadline(time.Time{}) // an error means that the connection is closed
 }
 
+// snapshotStored makes the status count a downloaded snapshot as a backup. Consul has no such route.
+func snapshotStored(r *request) (*answer, error) {
+	err := dispatch.Do(r.Context(), r.access(), operations.SnapshotStored, &wire.DCSpecificRequest{Datacenter: r.datacenter()}, &struct{}{})
+	if err != nil && wire.IsUnknownMethod(err) {
+		return nil, errOlderServerOnPath()
+	}
+	return emptyAnswer, err
+}
+
 // snapshotRestore replaces the state of all servers by that of the archive in the body.
 func snapshotRestore(r *request) (*answer, error) {
 	t := r.chunkTimeout(r.api.cfg.Limits.BodyTimeout)
@@ -83,7 +93,7 @@ func snapshotActivate(r *request) (*answer, error) {
 
 // snapshot returns the arguments to save or restore a snapshot.
 func (r *request) snapshot(op wire.SnapshotOp) *wire.SnapshotRequest {
-	return &wire.SnapshotRequest{Datacenter: r.datacenter(), AllowStale: r.flag("stale"), Op: op}
+	return &wire.SnapshotRequest{Datacenter: r.datacenter(), AllowStale: r.flag("stale"), Op: op, Confirms: r.Header.Get(wire.SnapshotConfirmsHeader) == "true"}
 }
 
 // chunkTimeout is the time for each read or write of an archive. The whole archive may take longer,

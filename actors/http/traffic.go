@@ -6,14 +6,14 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // connectTraffic returns the traffic figures of the service mesh. Consul has no such route.
 func connectTraffic(r *request) (*answer, error) {
-	ans, err := operation[trafficrpc.Query, trafficrpc.Response]{do: dispatch.Traffic, args: trafficArgs, show: showTraffic}.handle(r)
+	ans, err := operation[trafficrpc.Query, trafficrpc.Response]{do: operations.Traffic, args: trafficArgs, show: showTraffic}.handle(r)
 	if wire.IsUnknownMethod(err) {
 		return nil, newError(http.StatusNotImplemented,
 			"A server runs HashiCorp Consul or an earlier release, which does not collect traffic figures: upgrade the servers")

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"net/http"
@@ -21,8 +20,8 @@ func (a *api) uiRoutes() []route {
 		h = http.StripPrefix(strings.TrimSuffix(cfg.Path, "/"), http.FileServer(ownFiles{http.Dir(cfg.Dir)}))
 	} else {
 		h = ui.New(ui.Config{
-			API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: a.cfg.Facts.ACLs, ReadOnly: cfg.ReadOnly, Secret: cfg.Secret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
-			MaxForm: a.maxForm(), PrimaryDatacenter: cmp.Or(a.cfg.Facts.PrimaryDatacenter, a.cfg.Facts.Datacenter),
+			API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: a.cfg.Facts.ACLs, ReadOnly: cfg.ReadOnly, Secret: a.uiSecret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
+			MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter,
 		})
 	}
 	page := handleWith(h)
@@ -45,6 +44,17 @@ func (a *api) uiRoutes() []route {
 		}
 	}
 	return all
+}
+
+func (a *api) isSecure() bool { return a.cfg.Credentials != nil && a.cfg.Credentials.Load() != nil }
+
+// uiSecret returns the secret for the web interface's cookies. The servers of a secure cluster use the agent CA's key, so that they accept
+// each other's logins. Only servers have that key, and they store every ACL token anyway. Removing a server rotates it, which ends all logins.
+func (a *api) uiSecret() []byte {
+	if a.isSecure() && a.cfg.Facts.Server {
+		return []byte(a.cfg.Credentials.Load().CAKey)
+	}
+	return a.cfg.UI.Secret
 }
 
 // ownFiles are the files of UIConfig.Dir. All other paths are pages of an application in index.html, as in

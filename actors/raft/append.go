@@ -12,7 +12,36 @@ const maxAppendBytes = 1 << 20
 
 // AppendEntries implements raft.Transport.
 func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	return e.early.appendEntries(id, target, args, resp)
+	err := e.early.appendEntries(id, target, args, resp)
+	if len(args.Entries) == 0 && args.PrevLogEntry == 0 { // a heartbeat
+		return err
+	}
+	var stored uint64
+	if err == nil && resp.Success {
+		stored = args.PrevLogEntry + uint64(len(args.Entries))
+	}
+	e.contacts.setStored(string(id), stored)
+	if err != nil {
+		e.awaitReturn(string(id), args.Term)
+	}
+	return err
+}
+
+// awaitReturn suspends replication to a server that is down, until it responds to a heartbeat. The library would double its pause after
+// each failure, up to ten seconds, and a server that has returned would not count towards the quorum for that long.
+func (e *electorate) awaitReturn(id string, term uint64) {
+	for e.contacts.down(id) && e.node.replicatesTo(id, term) {
+		select {
+		case <-time.After(contactInterval):
+		case <-e.node.stream.ctx.Done():
+			return
+		}
+	}
+}
+
+// replicatesTo reports whether this server leads in a term, and has a peer with the ID.
+func (n *node) replicatesTo(id string, term uint64) bool {
+	return hasPeer(n.peers(), id) && n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
 
 // appendInParts sends a request. The library limits a message by the number of its entries. 256 entries with

@@ -245,6 +245,9 @@ func (n *node) readArchive(from io.Reader) (got received, err error) {
 		got.restore, got.missing, err = n.checkState(whileRunning{n.stream.ctx, state})
 		return err
 	})
+	if err == nil {
+		err = n.checkComplete(got.meta, file)
+	}
 	if err != nil {
 		return got, err
 	}

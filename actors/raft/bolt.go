@@ -14,7 +14,7 @@ import (
 // of log segments. A wrong byte in the vote itself cannot be detected. A term that is
 // lower than that of the last log entry is detected (disk.go).
 //
-// The format is that of go.etcd.io/bbolt v1.3, page.go and db.go, on a 64-bit machine.
+// The format is that of go.etcd.io/bbolt, version 2, on a 64-bit machine.
 const (
 	boltMagic   = 0xED0CDAED
 	boltVersion = 2

@@ -7,6 +7,13 @@ import (
 	"time"
 )
 
+const (
+	// downAfter is the number of requests without a response after which a server is down. The first ones may have used old connections.
+	downAfter = transportPool + 1
+	// contactInterval is how often a goroutine that waits for a server reads its contact.
+	contactInterval = 20 * time.Millisecond
+)
+
 var errSilent = errors.New("the server does not respond to Raft messages")
 
 // contacts records which servers respond to this server's Raft messages, and at which address. It is the evidence that overrules
@@ -24,6 +31,7 @@ type contact struct {
 	heard   time.Time // of the last response
 
 	term    uint64    // of the last request
+	stored  uint64    // the index up to which the server has confirmed that term's log; 0 after a failure
 	waiting time.Time // of that term's first request since the last response; zero if there is none
 	tries   int       // requests since the last response
 	err     error     // of the last of them that failed
@@ -35,6 +43,9 @@ func (all *contacts) begin(id, inPeerSet string, term uint64) (address string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	c, now := all.byID[id], time.Now()
+	if c.term != term {
+		c.stored = 0
+	}
 	if c.waiting.IsZero() || c.term != term {
 		c.waiting, c.term = now, term
 	}
@@ -57,7 +68,7 @@ func (all *contacts) finish(id, address string, err error) {
 	c := all.byID[id]
 	c.err = err
 	if err == nil {
-		c = contact{address: address, heard: time.Now(), term: c.term}
+		c = contact{address: address, heard: time.Now(), term: c.term, stored: c.stored}
 	}
 	all.byID[id] = c
 }
@@ -72,6 +83,30 @@ func (all *contacts) silence(id string, term uint64) (time.Duration, error) {
 		return 0, c.err
 	}
 	return time.Since(c.waiting), cmp.Or(c.err, errSilent)
+}
+
+func (all *contacts) down(id string) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.byID[id].tries >= downAfter
+}
+
+func (all *contacts) setStored(id string, index uint64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c := all.byID[id]
+	c.stored = index
+	all.byID[id] = c
+}
+
+// stored returns the index up to which a server has confirmed the log in a term.
+func (all *contacts) stored(id string, term uint64) uint64 {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if c := all.byID[id]; c.term == term {
+		return c.stored
+	}
+	return 0
 }
 
 // forget drops a server's record, so that the silence of an earlier membership does not count.

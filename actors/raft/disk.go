@@ -29,8 +29,8 @@ var (
 	keyUpgradeIndex = []byte("UpgradeIndex")
 )
 
-// disk stores the log, the term and the votes of a server. After a failed write
-// raft-wal accepts no further ones, because it does not know what reached the file.
+// disk stores the log, the term and the votes of a server. A failed write can leave
+// entries in the file, and raft-wal accepts no writes after it failed to create a segment.
 // disk then reopens the log and removes the entries that were not acknowledged.
 //
 // Several goroutines of raft use it at the same time, so it has a lock.
@@ -79,7 +79,7 @@ func openLog(dir string, cfg Config, meta *metadb.BoltMetaDB, verify bool) (*wal
 	open := func() (*wal.WAL, error) {
 		filer := newSegmentFiler(dir, cfg, meta, verify)
 		log, err := wal.Open(dir,
-			wal.WithMetaStore(meta),
+			wal.WithMetaStore(sharedMeta{meta}),
 			wal.WithSegmentFiler(filer),
 			wal.WithSegmentSize(cfg.SegmentSize),
 			wal.WithLogger(cfg.Library.Named("wal")))

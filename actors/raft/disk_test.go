@@ -293,8 +293,7 @@ func copyFile(t *testing.T, from, to, name string) {
 	}
 }
 
-// TestDiskCutsAndRestarts removes the end of the log several times. raft-wal alone
-// cannot read such a log after a restart.
+// TestDiskCutsAndRestarts removes the end of the log several times, and restarts after each step.
 func TestDiskCutsAndRestarts(t *testing.T) {
 	dir, files := t.TempDir(), newFaulty()
 	d := openFaulty(t, dir, files)

@@ -90,12 +90,23 @@ func (n *node) isStranger(rpc raft.RPC) bool {
 	return !slices.ContainsFunc(members, func(m messages.Member) bool { return m.Tags["id"] == sender && m.Tags[messages.OwnTag] != "" })
 }
 
-// reject responds with an error. The transport expects a snapshot to be read to its end first.
+// reject responds with an error.
 func reject(rpc raft.RPC, err error) {
+	discardSnapshot(rpc)
+	rpc.Respond(nil, err)
+}
+
+// skipSnapshot confirms a snapshot without installing it.
+func (n *node) skipSnapshot(rpc raft.RPC) {
+	discardSnapshot(rpc)
+	rpc.Respond(&raft.InstallSnapshotResponse{Term: n.raft.CurrentTerm(), Success: true}, nil)
+}
+
+// discardSnapshot reads a request's snapshot to its end, which the transport expects before the response.
+func discardSnapshot(rpc raft.RPC) {
 	if rpc.Reader != nil {
 		_, _ = io.Copy(io.Discard, rpc.Reader) // if this fails, the response fails as well
 	}
-	rpc.Respond(nil, err)
 }
 
 // SetHeartbeatHandler implements raft.Transport. The library handles heartbeats beside its main loop, so that a slow disk does not
@@ -139,12 +150,23 @@ func (e *electorate) pass() {
 				go reject(rpc, err)
 				continue
 			}
+			if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && e.isOutdated(req) {
+				go e.node.skipSnapshot(rpc)
+				continue
+			}
 			e.admit(rpc.Command)
 			e.deliver(rpc)
 		case <-e.node.stream.ctx.Done():
 			return
 		}
 	}
+}
+
+// isOutdated reports whether the log is past a snapshot, once the main loop has stored the entries that it has already received. The loop
+// takes one request at a time, and ignores this one because of its term.
+func (e *electorate) isOutdated(snapshot *raft.InstallSnapshotRequest) bool {
+	e.deliver(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: snapshot.RPCHeader}, RespChan: make(chan raft.RPCResponse, 1)})
+	return e.node.journal.isPast(snapshot)
 }
 
 var errMainLoopBusy = errors.New("the server is still handling an earlier request; its disk may hang")

@@ -13,7 +13,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/archive"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // isolatingFSM restores the isolation record as one more word.
@@ -21,6 +24,10 @@ type isolatingFSM struct{ words }
 
 func (*isolatingFSM) IsolationRecord(index uint64) ([]byte, error) {
 	return fmt.Append(nil, "isolated at ", index), nil
+}
+
+func (*isolatingFSM) CheckComplete(state io.Reader) error {
+	return new(words).Restore(io.NopCloser(state))
 }
 
 func (f *isolatingFSM) Restore(r io.ReadCloser) error {
@@ -112,6 +119,25 @@ func TestSavedBy(t *testing.T) {
 	}{{"b", "b:8300", true}, {"new", "b:8300", false}, {"b", "127.0.0.1:18300", false}} {
 		if got := savedBy(meta, []messages.RaftServer{{ID: "c", Address: "c:8300"}, {ID: tt.id, Address: tt.address}}); got != tt.want {
 			t.Errorf("%s at %s: %t, want %t", tt.id, tt.address, got, tt.want)
+		}
+	}
+}
+
+// TestIsolationRecordCompletesNoCutArchive cuts as many bytes from the last value as the isolation record has.
+func TestIsolationRecordCompletesNoCutArchive(t *testing.T) {
+	fsm := catalog.NewFSM()
+	s := newServer(t, "a", func(c *Config) { c.Bootstrap, c.DataDir, c.FSM = true, t.TempDir(), fsm }).start().leads()
+	isolation, _ := fsm.IsolationRecord(7)
+	header, _ := wire.Encode(0, map[string]uint64{"LastIndex": 7})
+	key, _ := wire.Encode(wire.KVSRequestType, struct{ Key, Value string }{"k", strings.Repeat("v", 1000)})
+	whole := slices.Concat(header[1:], key)
+	for _, cut := range []int{len(isolation), 0} {
+		state, saved := whole[:len(whole)-cut], new(bytes.Buffer)
+		if err := archive.Write(saved, &raft.SnapshotMeta{Version: 1, Index: 7, Size: int64(len(state))}, bytes.NewReader(state)); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.restore(saved.Bytes()); (err == nil) != (cut == 0) {
+			t.Errorf("an archive without its last %d bytes: %v", cut, err)
 		}
 	}
 }

@@ -115,11 +115,22 @@ func (j *journal) GetLog(index uint64, out *raft.Log) error {
 	if j.recent.get(index, out) {
 		return nil
 	}
+	if first, err := j.FirstIndex(); err == nil && index < first { // raft-wal still returns deleted entries from its last segment
+		return raft.ErrLogNotFound
+	}
 	if err := j.store.GetLog(index, out); err != nil {
 		return err
 	}
 	j.record(out)
 	return nil
+}
+
+// isPast reports whether the log already has later entries from the leader that sends a snapshot. The leader keeps replicating to a removed
+// peer for a while, so one that was added again can get an outdated snapshot. The library would delete those entries, and then panic.
+func (j *journal) isPast(snapshot *raft.InstallSnapshotRequest) bool {
+	var last raft.Log
+	index, err := j.LastIndex()
+	return err == nil && index > snapshot.LastLogIndex && j.GetLog(index, &last) == nil && last.Term == snapshot.Term
 }
 
 // IsMonotonic implements raft.MonotonicLogStore: there are no gaps.

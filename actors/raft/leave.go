@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
 )
@@ -21,7 +20,7 @@ const defaultBudget = 10 * time.Second
 
 // handover is a transfer of leadership. It is complete when another server leads.
 type handover struct {
-	id, address string // the new leader; empty: the first healthy voter to respond
+	id, address string // the new leader; empty: see node.successor
 	retry       bool   // offer leadership again until another server leads
 	done        func(leader string, err error)
 
@@ -154,19 +153,8 @@ func (n *node) transfer(h *handover, to messages.RaftServer) {
 		case <-drained:
 		case <-time.After(drainBudget):
 		}
-		if to.ID == "" {
-			to = n.successor(n.stream.ctx)
-		}
 		n.notify(&transferDone{h, n.transferTo(to)})
 	})
-}
-
-// transferTo blocks until this server no longer leads. Without an ID, the library chooses the server with the longest log.
-func (n *node) transferTo(to messages.RaftServer) error {
-	if to.ID == "" {
-		return readError(n.raft.LeadershipTransfer().Error())
-	}
-	return readError(n.raft.LeadershipTransferToServer(raft.ServerID(to.ID), raft.ServerAddress(to.Address)).Error())
 }
 
 // replyTo returns a function that reports the result of a step in the leave plan. Any

@@ -122,8 +122,8 @@ func (n *node) leave(msg *messages.LeavePeers) (note string, err error) {
 // other server could leave.
 func (n *node) removeSelf(ctx context.Context) error {
 	if n.raft.State() == raft.Leader {
-		to := n.successor(ctx)
-		if to.ID == "" || n.transferTo(to) != nil {
+		to, fit := n.successor(ctx)
+		if !fit || n.transferTo(to) != nil {
 			return writeError(n.raft.RemoveServer(raft.ServerID(n.cfg.NodeID), 0, changeBudget).Error())
 		}
 	}

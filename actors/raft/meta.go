@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 )
 
 // errInUse is returned when another process has the log open.
@@ -18,6 +19,11 @@ var errInUse = errors.New("the log is in use by another agent")
 // lockTimeout is how long to wait until another process closes the log. An agent that
 // is being replaced may be about to stop.
 const lockTimeout = time.Second
+
+// sharedMeta is a metadata file that stays open when a log is closed, because the log that replaces it also uses the file.
+type sharedMeta struct{ *metadb.BoltMetaDB }
+
+func (sharedMeta) Close() error { return nil }
 
 // openMeta opens and checks the file in which raft-wal stores the term, the vote and
 // the list of segments. If another process has locked the file, openMeta returns
@@ -48,7 +54,7 @@ func checkMeta(path string) error {
 	}
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout})
 	switch {
-	case errors.Is(err, bbolt.ErrTimeout):
+	case errors.Is(err, bolterrors.ErrTimeout):
 		return fmt.Errorf("%s: %w", filepath.Dir(path), errInUse)
 	case err != nil && !isDiskError(err):
 		return &damaged{path, err.Error()}

@@ -266,7 +266,7 @@ func (n *node) progress(r role) messages.RaftProgress {
 	if p.Problem == noLeaderProblem && r.leaderID != "" {
 		p.Problem = ""
 	}
-	if p.Problem == "" && r.follows() && n.replaying() { // heartbeats resume before replication, which backs off for up to 10 s
+	if p.Problem == "" && r.follows() && n.replaying() { // heartbeats resume before replication
 		p.Problem = "it is still catching up after a restart"
 	}
 	p.DiskLatency, _ = n.journal.latency.current()

@@ -70,25 +70,3 @@ func (n *node) pollVoters(ctx context.Context) messages.Quorum {
 	staying := slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return reports[p.ID].leaving() })
 	return messages.QuorumOf(staying, func(p messages.RaftServer) bool { return reports[p.ID].healthy() })
 }
-
-// successor returns the first voter to report that it is healthy and stays, or the zero value. It blocks.
-func (n *node) successor(ctx context.Context) messages.RaftServer {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	voters := n.otherVoters()
-	found := make(chan messages.RaftServer, len(voters))
-	for _, p := range voters {
-		go func() {
-			if r := n.ask(ctx, p); !r.healthy() || r.leaving() {
-				p = messages.RaftServer{}
-			}
-			found <- p
-		}()
-	}
-	for range voters {
-		if p := <-found; p.ID != "" {
-			return p
-		}
-	}
-	return messages.RaftServer{}
-}

@@ -94,7 +94,7 @@ func (n *node) keepReserve() {
 		case <-n.reserve.released:
 			n.log.Error("the disk is full: this server released its reserved space and is compacting its log; free disk space before writes are rejected",
 				zap.String("path", n.dir))
-			if err := n.shortenLog(); err != nil {
+			if err := n.shortenLog(uint64(n.cfg.maxAppend()) + 1); err != nil {
 				n.log.Warn("could not compact the log", zap.Error(err))
 			}
 		case <-n.done:
@@ -103,11 +103,11 @@ func (n *node) keepReserve() {
 	}
 }
 
-// shortenLog takes a snapshot, and keeps as few entries before it as maxAppend allows. A follower
+// shortenLog takes a snapshot, and keeps at most so many entries; see maxAppend. A follower
 // that needs older ones gets the snapshot.
-func (n *node) shortenLog() error {
+func (n *node) shortenLog(trailing uint64) error {
 	keep := func(entries uint64) { n.reconfigure(func(c *raft.ReloadableConfig) { c.TrailingLogs = entries }) }
-	keep(min(uint64(n.cfg.maxAppend())+1, n.cfg.TrailingLogs))
+	keep(min(trailing, n.cfg.TrailingLogs))
 	defer keep(n.cfg.TrailingLogs)
 	taken := make(chan error, 1)
 	go func() { taken <- n.raft.Snapshot().Error() }() // it may wait for a write that waits for room

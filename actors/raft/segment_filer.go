@@ -17,14 +17,11 @@ import (
 	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
-// segmentFiler opens the segment files for raft-wal v0.4.0 and works around four of its
+// segmentFiler opens the segment files for raft-wal and works around three of its
 // problems:
 //
 //   - raft-wal does not verify all checksums. segmentFiler verifies each segment before it
 //     is opened (damage.go).
-//   - raft-wal removes the last entries of a segment when a follower has entries that its
-//     leader does not have. It stores no index for such a segment and cannot read it after
-//     a restart. segmentFiler reads the whole segment instead.
 //   - If the newest segment is missing, raft-wal creates it. That is right if the agent was
 //     killed before the segment was created. It is wrong if the file was deleted, together
 //     with its entries. segmentFiler therefore records which segment was created last.
@@ -135,7 +132,7 @@ func (f *segmentFiler) openSealed(info types.SegmentInfo) (types.SegmentReader, 
 			return nil, err
 		}
 	}
-	if info.IndexStart == 0 {
+	if info.IndexStart == 0 { // releases up to 0.5.0 wrote no index when they removed a segment's last entries
 		return f.SegmentFiler.RecoverTail(info)
 	}
 	return f.SegmentFiler.Open(info)

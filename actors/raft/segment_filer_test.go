@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 )
 
@@ -163,5 +165,55 @@ func TestOutOfFileDescriptors(t *testing.T) {
 	noError(t, d.Close())
 	if open := files.open.Load(); open != 0 {
 		t.Errorf("%d files are still open", open)
+	}
+}
+
+// Releases up to 0.5.0 removed the log's last entries by sealing the segment in the metadata only, without writing its index.
+func TestSealedSegmentWithoutIndex(t *testing.T) {
+	dir, files := t.TempDir(), newFaulty()
+	d := openFaulty(t, dir, files)
+	if err := errors.Join(d.SetUint64(keyCurrentTerm, 1), d.append(entries(1, 40))); err != nil {
+		t.Fatal(err)
+	}
+	truncated := segmentFull{scan: scan{entries: 30}}
+	if err := errors.Join(truncated.seal(dir, d.meta), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, last := range []uint64{30, 35} {
+		d = openFaulty(t, dir, files)
+		wantEntries(t, d, last)
+		if err := errors.Join(d.append(entries(last+1, last+5)), d.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// raft-wal writes a segment's index before it records the truncation. If the agent is killed in between, the entries remain.
+func TestKilledDuringTruncation(t *testing.T) {
+	dir, files := t.TempDir(), newFaulty()
+	d := openFaulty(t, dir, files)
+	if err := errors.Join(d.SetUint64(keyCurrentTerm, 1), d.append(entries(1, 40))); err != nil {
+		t.Fatal(err)
+	}
+	state, err := d.meta.Load(dir)
+	if err := errors.Join(err, d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	tail, err := segment.NewFiler(dir, files).RecoverTail(state.Segments[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = tail.ForceSeal()
+	if err := errors.Join(err, tail.Close()); err != nil {
+		t.Fatal(err)
+	}
+	d = openFaulty(t, dir, files)
+	wantEntries(t, d, 40)
+	if err := errors.Join(d.remove(31, 40), d.append(entries(31, 50))); err != nil {
+		t.Fatal(err)
+	}
+	wantEntries(t, d, 50)
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
 	}
 }

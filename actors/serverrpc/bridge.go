@@ -39,7 +39,7 @@ type server struct {
 	muxes      listener.InFlight // multiplexed connections
 	requests   *fair.Pool        // for those of all connections
 	snapshots  listener.Slots
-	unverified listener.Slots // connections without a certificate
+	unverified *fair.Pool     // connections without a certificate
 	incoming   listener.Quota // gRPC calls whose request has not arrived
 	grpcConns  chan net.Conn  // new connections for the HTTP/2 server
 
@@ -56,7 +56,7 @@ func newServer(cfg Config, log *zap.Logger) *server {
 		cfg: cfg, log: log, methods: methods(cfg),
 		limits: limits.New(log).ReportTo(cfg.Conditions), tokens: newUnknownTokens(log), warnings: throttle.Share(newWarnings()),
 		requests: fair.NewPool(cfg.MaxAllRequests), snapshots: make(listener.Slots, maxSnapshots), connCounts: newConnCounts(cfg.MaxConnsPerClient),
-		grpcConns: make(chan net.Conn), unverified: make(listener.Slots, maxUnverifiedConns),
+		grpcConns: make(chan net.Conn), unverified: fair.NewPool(maxUnverifiedConns),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.draining, s.startDrain = context.WithCancel(context.Background())

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/memory"
 	"github.com/actor-consul/consul/actors/lib/querycache"
@@ -173,14 +174,17 @@ func (s *callStream) receive(next *call) error {
 func (s *callStream) identify(call *call, size int) {
 	inv, name := s.srv.cfg.Invoker, call.method.name
 	accessor := inv.Accessor(call.args.TokenSecret())
-	call.caller = fair.NewCaller(accessor, s.client.address, dispatch.IsUrgent(name, call.args, accessor))
+	call.caller = fair.NewCaller(accessor, s.client.address, inv.IsUrgent(call.method.declared, call.args, accessor))
 	switch {
 	case call.method.local:
 		return
-	case dispatch.IsBackground(name):
+	case endpoint.TraitsOf(call.method.declared).Has(endpoint.Background):
 		call.share = inv.Scheduler().BeginBackground(call.caller, s.client.address, name)
 	default:
 		call.share = inv.Scheduler().Begin(call.caller, s.client.address, name)
+	}
+	if inv.IsServer(s.client.address) {
+		call.share.Forwarded()
 	}
 	call.share.Received(size)
 	call.memory.Assign(call.share)

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -53,7 +53,7 @@ func (s *server) servePeeringCall(r *http.Request, message []byte, resp *callRes
 		return messages.ErrLeaving
 	case errors.Is(err, endpoint.ErrPeeringSecret), errors.Is(err, endpoint.ErrTokenUsed):
 		return &status{codePermissionDenied, err.Error()}
-	case dispatch.LacksPeering(err): // another server can forward it
+	case operations.LacksPeering(err): // another server can forward it
 		return &status{codeUnavailable, err.Error()}
 	default:
 		return err
@@ -105,7 +105,7 @@ func (c *peeringCall) generateToken() ([]byte, error) {
 }
 
 func (c *peeringCall) establish() ([]byte, error) {
-	return c.write(wire.EstablishFormat, dispatch.PeeringEstablish)
+	return c.write(wire.EstablishFormat, operations.PeeringEstablish)
 }
 
 func (c *peeringCall) delete() ([]byte, error) {
@@ -119,11 +119,11 @@ func (c *peeringCall) exchangeSecret() ([]byte, error) {
 // peerings returns all peerings. A mesh gateway follows what is stored, with stale reads; others learn the state of the connections.
 func (c *peeringCall) peerings() (*wire.PeeringResponse, error) {
 	args, reply := &wire.DCSpecificRequest{QueryOptions: c.options()}, new(wire.IndexedPeerings)
-	err := dispatch.ErrPeeringAtConsul
+	err := endpoint.ErrPeeringAtConsul
 	if !args.AllowStale && args.MinQueryIndex == 0 {
-		err = c.invoke(dispatch.PeeringDescribe, args, reply)
+		err = c.invoke(operations.PeeringDescribe, args, reply)
 	}
-	if dispatch.LacksPeering(err) {
+	if operations.LacksPeering(err) {
 		args.AllowStale = true
 		err = c.invoke(&endpoint.PeeringList, args, reply)
 	}

@@ -23,9 +23,9 @@ const (
 	// maxSnapshotRequest is the maximum length of the arguments, in bytes. Their longest
 	// part is an ACL token.
 	maxSnapshotRequest = 16 << 10
-	// snapshotLingerTimeout is how long the server reads and discards an archive after it has
-	// refused it. The client is still sending, and can read the reason only if the connection
-	// stays open.
+	// snapshotLingerTimeout is how long the server discards input after its response: a rejected
+	// archive, or the alert with which TLS half-closes. Closing with unread input resets the
+	// connection, and drops the part of the response that is not sent yet.
 	snapshotLingerTimeout = 10 * time.Second
 )
 
@@ -59,11 +59,9 @@ func (s *server) serveSnapshot(ctx context.Context, nc net.Conn) {
 		s.warn(nc, "closed a snapshot connection: the client did not read the response", zap.Error(err))
 		return
 	}
-	if err != nil || saved == nil {
-		_ = frame.CloseWrite(nc)
-		_ = nc.SetReadDeadline(time.Now().Add(snapshotLingerTimeout))
-		_, _ = io.Copy(io.Discard, nc)
-	}
+	_ = frame.CloseWrite(nc)
+	_ = nc.SetReadDeadline(time.Now().Add(snapshotLingerTimeout))
+	_, _ = io.Copy(io.Discard, nc)
 }
 
 // admitSnapshot counts a snapshot that begins, or returns an error if there are too many or the

@@ -9,12 +9,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
-	// maxUnverifiedConns limits the connections without a certificate. It leaves room for enrolled agents in the issuer's queue.
+	// maxUnverifiedConns limits the connections without a certificate. One address cannot lock the others out.
 	maxUnverifiedConns = 512
 	// maxUnverifiedRequest is the maximum length of a request for a certificate, in bytes.
 	maxUnverifiedRequest = 64 << 10
@@ -22,12 +23,13 @@ const (
 
 // serveUnverified serves one request from a client without a certificate. Agents, including Consul's, open a connection for each.
 func (s *server) serveUnverified(ctx context.Context, nc net.Conn, client *clientInfo) {
-	if !s.unverified.Take() {
+	caller := fair.Caller{Address: client.address}
+	if !s.unverified.Take(caller) {
 		s.limits.Refused("rpc_requests", "closed a connection: too many clients are requesting a certificate",
 			fromField(nc), zap.Int("most", maxUnverifiedConns))
 		return
 	}
-	defer s.unverified.Release()
+	defer s.unverified.Release(caller)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -74,7 +75,9 @@ func TestRequestsStayInTheirCluster(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := startServer(t, nil)
-			s.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Datacenter: tt.datacenter, Cluster: func() string { return tt.own }})
+			var reported atomic.Bool
+			s.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Datacenter: tt.datacenter, Cluster: func() string { return tt.own },
+				Foreign: func(address, cluster string) { reported.Store(address == s.addr() && cluster == tt.theirs) }})
 			defer s.pool.Close()
 			status := *s.status.Load()
 			s.status.Publish(nil)
@@ -89,6 +92,9 @@ func TestRequestsStayInTheirCluster(t *testing.T) {
 			checked := s.pool.Check(t.Context(), s.addr(), time.Minute, false)
 			if c := s.pool.Diagnose(t.Context(), s.addr(), checked, false); (c.Cause == condition.ForeignCluster) != tt.rejected {
 				t.Errorf("the diagnosis: %+v", c)
+			}
+			if reported.Load() != tt.rejected {
+				t.Errorf("reported as foreign: %v", reported.Load())
 			}
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -23,6 +24,7 @@ import (
 // method is a method that clients can call. The arguments of run come from newArgs and newReply.
 type method struct {
 	name        string
+	declared    endpoint.Method
 	newArgs     func() wire.Request
 	newReply    func() any
 	run         func(ctx context.Context, share *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error)
@@ -38,8 +40,8 @@ type method struct {
 func methods(cfg Config) map[string]*method {
 	local := &localMethods{cfg}
 	all := map[string]*method{}
-	for _, m := range slices.Concat(endpoint.Methods, dispatch.Operations, dispatch.Reports) {
-		all[m.Name()] = &method{name: m.Name(), newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, share *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error) {
+	for _, m := range slices.Concat(endpoint.Methods, operations.All) {
+		all[m.Name()] = &method{name: m.Name(), declared: m, newArgs: m.NewArgs, newReply: m.NewReply, run: func(ctx context.Context, share *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error) {
 			return callerOf(cfg, args).Sharing(share).AnswerForAgent(ctx, m, args, reply)
 		}}
 	}
@@ -91,9 +93,10 @@ type argsPointer[A any] interface {
 // request for another datacenter is forwarded there.
 func newLocalMethod[A, R any, P argsPointer[A]](local *localMethods, name string, right acl.Right, run func(context.Context, *A, *R) error) *method {
 	m := &method{name: name, local: true, newArgs: func() wire.Request { return P(new(A)) }, newReply: func() any { return new(R) }}
+	m.declared = forwardedMethod{m}
 	m.run = func(ctx context.Context, _ *fair.Request, args wire.Request, reply any) (dispatch.Outcome, error) {
 		if dc := args.RequestDatacenter(); dc != "" && !strings.EqualFold(dc, local.cfg.Datacenter) {
-			return dispatch.Outcome{}, callerOf(local.cfg, args).Invoke(ctx, forwardedMethod{m}, args, reply)
+			return dispatch.Outcome{}, callerOf(local.cfg, args).Invoke(ctx, m.declared, args, reply)
 		}
 		if err := callerOf(local.cfg, args).May(right); err != nil {
 			return dispatch.Outcome{}, err
@@ -117,8 +120,8 @@ var _ endpoint.Method = forwardedMethod{}
 // Name implements endpoint.Method.
 func (m forwardedMethod) Name() string { return m.name }
 
-// RunsIn implements endpoint.Method.
-func (m forwardedMethod) RunsIn() endpoint.Placement { return endpoint.AnyDC }
+// Declared implements endpoint.Method.
+func (m forwardedMethod) Declared() endpoint.Traits { return endpoint.Urgent }
 
 // NewArgs implements endpoint.Method.
 func (m forwardedMethod) NewArgs() wire.Request { return m.newArgs() }

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"net/netip"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -176,9 +177,14 @@ func TestUnverifiedConnectionsAreLimited(t *testing.T) {
 		if synctest.Wait(); open.Load() != maxUnverifiedConns {
 			t.Errorf("%d connections are open, want %d", open.Load(), maxUnverifiedConns)
 		}
+		nc, _ := net.Pipe()
+		go s.serveUnverified(t.Context(), nc, &clientInfo{address: netip.IPv6Loopback(), unverified: true, waits: t.Context()})
+		if synctest.Wait(); s.unverified.Used() != maxUnverifiedConns+1 {
+			t.Error("one address has locked out a different one")
+		}
 		time.Sleep(DefaultHandshakeTimeout)
-		if synctest.Wait(); open.Load() != 0 || len(s.unverified) != 0 {
-			t.Errorf("%d idle connections are open, and %d slots are taken", open.Load(), len(s.unverified))
+		if synctest.Wait(); open.Load() != 0 || s.unverified.Used() != 0 {
+			t.Errorf("%d idle connections are open, and %d slots are taken", open.Load(), s.unverified.Used())
 		}
 	})
 }

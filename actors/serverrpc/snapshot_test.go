@@ -89,6 +89,26 @@ func TestSnapshot(t *testing.T) {
 	}
 }
 
+// In TestSnapshotSurvivesLateHalfClose, the client's last bytes arrive after the server has read the request, as TLS's alert can.
+func TestSnapshotSurvivesLateHalfClose(t *testing.T) {
+	s := startServer(t, nil)
+	s.savedArchive = make([]byte, 16<<20) // more than the buffers of the sockets hold
+	nc := s.dial(t, byte(frame.Snapshot))
+	if err := wire.NewEncoder(nc).Encode(&wire.SnapshotRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := wire.ReadValue(nc, nil, 1<<10); err != nil {
+		t.Fatal(err)
+	}
+	write(t, nc, "alert")
+	_ = frame.CloseWrite(nc)
+	slowly := make([]byte, 256)
+	n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{nc}, slowly)
+	if n != int64(len(s.savedArchive)) || err != nil {
+		t.Errorf("received %d of %d bytes: %v", n, len(s.savedArchive), err)
+	}
+}
+
 // TestSnapshotRefused checks that a client gets the reason of a refusal although it is still sending
 // a large archive.
 func TestSnapshotRefused(t *testing.T) {

@@ -271,3 +271,15 @@ func SidecarChecks(p *wire.NodeService) []messages.CheckDefinition {
 		{Name: "Connect Sidecar Aliasing " + service, AliasService: service},
 	})
 }
+
+// ProbeTimeout returns how long one probe of a check may take.
+func ProbeTimeout(run *wire.CheckType) time.Duration {
+	switch {
+	case run.Timeout > 0:
+		return run.Timeout
+	case len(run.ScriptArgs) > 0 || run.OSService != "":
+		return 30 * time.Second
+	default:
+		return 10 * time.Second
+	}
+}

@@ -13,7 +13,8 @@ type Report struct {
 	Datacenter string
 	Node       string
 	Conditions []Condition
-	LastBackup time.Time // only from servers
+	LastBackup time.Time // see Status.LastBackup; only from servers
+	LastStored time.Time // when a client last confirmed that it has stored one; only from servers
 	Forwarded  bool      // by a follower; it is not forwarded again
 	wire.WriteRequest
 }
@@ -36,6 +37,7 @@ type Receipt struct {
 	Outcome    Outcome
 	Now        time.Time // on the leader's clock
 	LastBackup time.Time // only for servers, so that it survives an election
+	LastStored time.Time // likewise
 }
 
 // StoreReport delivers an authorized report on the leader.
@@ -48,12 +50,12 @@ type StoreReport struct {
 	Report *Report
 }
 
-// BackupSaved reports that this server has delivered a complete snapshot.
+// BackupSaved reports that this server has delivered a complete snapshot to a client that will not confirm it, or that a client has stored one.
 //
 //	From:  dispatch
 //	To:    status
 //	Reply: none
-type BackupSaved struct{}
+type BackupSaved struct{ Stored bool }
 
 // TakeSnapshot requests everything that this agent knows.
 //
@@ -63,6 +65,7 @@ type BackupSaved struct{}
 type TakeSnapshot struct {
 	messages.Asked[*Snapshot]
 	ServersSilent bool // this client agent has just called every server in vain
+	Excluded      bool // a leader has just responded, and its peer set lacks this server
 }
 
 // Snapshot is a Status before ACL filtering and grouping. It is immutable.
@@ -76,5 +79,6 @@ type Snapshot struct {
 type NodeCondition struct {
 	Node, ReportedBy string
 	Address          netip.Addr // invalid unless Node is a member of the LAN pool
+	Unenrolled       bool       // Node is a member of an adopted cluster, and still has manual credentials
 	Condition
 }

@@ -41,7 +41,9 @@ type Status struct {
 	Servers          []Server
 	Agents           int // members of the LAN pool that have not left
 	Versions         []Version
-	LastBackup       *time.Time // when a server last delivered a complete snapshot; nil if unknown
+	// LastStored is when a client last confirmed that it has stored a snapshot. LastBackup also counts the downloads of clients that
+	// never confirm, such as curl. They are nil if unknown.
+	LastBackup, LastStored *time.Time
 
 	Problems []Problem // the worst first
 	Hidden   int       // entries that the token may not read

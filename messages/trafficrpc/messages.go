@@ -7,13 +7,13 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 )
 
-// StoreReport adds an agent's report to the leader's figures. The reply is the delay that the agent should leave between reports.
+// StoreReport adds an agent's report to the leader's figures.
 //
 //	From:  dispatch
 //	To:    telemetry
-//	Reply: time.Duration, or messages.ErrNotLeader
+//	Reply: Receipt without Rejected, or messages.ErrNotLeader
 type StoreReport struct {
-	messages.Asked[time.Duration]
+	messages.Asked[Receipt]
 	Report   *Report
 	Verified []Verified // replaces Report.Services
 }

@@ -38,6 +38,7 @@ type ServiceReport struct {
 	Service string
 	Proxies []Proxy
 	Samples []byte // in the telemetry actor's packed format, which the leader parses only after authorization
+	Seen    []byte // when the service's pairs were seen, packed likewise; sent once to each store
 }
 
 // Proxy identifies a proxy's registration. An unregistered proxy has no ID.
@@ -46,6 +47,7 @@ type Proxy struct{ Node, ID string }
 // Receipt is the response to a Report.
 type Receipt struct {
 	Interval time.Duration // the delay that the leader wants between reports
+	Store    uint64        // identifies the leader's figures, which start empty in each term; 0 from release 0.5.0
 	Rejected []string      // the first few services for which the agent may not report
 }
 

@@ -25,8 +25,10 @@ const (
 
 // ChainRules returns the rules for a decoded log entry.
 func (r *ConfigEntryRequest) ChainRules() ChainRules {
-	// An opaque entry keeps Consul's encoding when our leaders copy it, but they never write one with check-and-set.
-	if _, opaque := r.Entry.(*OpaqueConfigEntry); r.WithConsul || opaque && r.Op == ConfigEntryUpsertCAS {
+	// An opaque entry keeps Consul's encoding when our leaders copy it, but they never write or delete a whole one with check-and-set.
+	// A deletion through our API has only the kind, the name and the indexes.
+	e, opaque := r.Entry.(*OpaqueConfigEntry)
+	if r.WithConsul || opaque && (r.Op == ConfigEntryUpsertCAS || r.Op == ConfigEntryDeleteCAS && e.Fields["Listeners"] != nil) {
 		return ConsulChainRules
 	}
 	return r.encoderRules

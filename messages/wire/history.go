@@ -27,7 +27,7 @@ type KeyVersion struct {
 	Value   []byte `json:",omitempty"`
 }
 
-// Author identifies the token used for a write, with its description at that time.
+// Author identifies the token used for a write, with its name and description (ACLToken.Label) at that time.
 type Author struct{ AccessorID, Description string }
 
 // KeyHistory is the response to KVS.History.

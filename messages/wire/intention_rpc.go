@@ -99,4 +99,6 @@ type IntentionDecision struct {
 	// DefaultPolicy is the server's default intention policy, "allow" or "deny". Consul and earlier versions leave it empty.
 	DefaultPolicy api.IntentionAction `json:",omitempty"`
 	ByDefault     bool                `json:"-"` // no intention matches
+	// TrustDomains is set if the source's peer shares its trust domain. It lists these peers, which the destination cannot distinguish.
+	TrustDomains map[string]string `json:",omitempty"`
 }

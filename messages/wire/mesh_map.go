@@ -31,6 +31,7 @@ type MeshCall struct {
 	Via        string `json:",omitempty"` // the service that the caller connects to, and whose config entries lead to To
 	Port       int    `json:",omitempty"` // the upstream's local bind port
 	Source     string `json:",omitempty"` // one of the constants below; empty: a registered upstream
+	NamedPort  bool   `json:",omitempty"` // an upstream names a port; all but the default port bypass the config entries
 
 	Decision   string `json:",omitempty"` // by intentions: "allow", "deny" or "permissions"; empty: not decided here
 	Precedence int    `json:",omitempty"` // of the intention that decides; 0: the default policy does

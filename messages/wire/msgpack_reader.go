@@ -73,10 +73,11 @@ func (v *ValueReader) appendElement(r io.Reader, buf []byte, limit int) ([]byte,
 		return nil, tooLong(limit)
 	}
 	for v.pending > 0 && err == nil {
-		n := min(v.pending, readChunk)
-		if err = v.reserve(len(buf)); err == nil {
-			buf, err = appendFrom(r, buf, int(n))
+		if err := v.reserve(len(buf)); err != nil {
+			return nil, err
 		}
+		n := min(v.pending, readChunk)
+		buf, err = appendFrom(r, buf, int(n))
 		v.pending -= n
 	}
 	return buf, err
@@ -94,7 +95,7 @@ func (v *ValueReader) reserve(size int) error {
 // Unread returns the minimum size of the value's unread part.
 func (v *ValueReader) Unread() int64 { return v.pending + v.missing }
 
-// Discard consumes the rest of a value for which Append has returned ErrTooLarge, up to about limit bytes.
+// Discard consumes the rest of a value for which Append has returned ErrTooLarge or an error of Grow, up to about limit bytes.
 func (v *ValueReader) Discard(r *bufio.Reader, limit int) error {
 	header := make([]byte, 0, 8)
 	for budget := int64(limit); v.Unread() <= budget; {

@@ -17,7 +17,11 @@ type SnapshotRequest struct {
 	Token      string `secret:"text"`
 	AllowStale bool   // with SnapshotSave: any server may answer, from its own state
 	Op         SnapshotOp
+	Confirms   bool `codec:",omitempty"` // with SnapshotSave: the snapshot is a backup only once the client confirms that it is stored
 }
+
+// SnapshotConfirmsHeader sets SnapshotRequest.Confirms in the HTTP API.
+const SnapshotConfirmsHeader = "X-Consul-Confirms-Storage"
 
 // SnapshotResponse answers a SnapshotRequest. After a SnapshotSave on port 8300, the
 // archive follows it.

@@ -71,6 +71,9 @@ type Config struct {
 	// goroutines, may block, and returns when the context ends. Required for GetLeaf.
 	IssueLeaf func(context.Context, *messages.GetLeaf) (*wire.IssuedCert, error)
 
+	// Local holds the services on this agent, whose idle certificates stay cached for an outage. Optional.
+	Local *messages.Published[messages.LocalView]
+
 	// FollowRoots calls deliver with the ID of the active root certificate of a datacenter, and the index at which
 	// it was read, now and after each change until the context ends. It does not block. Required for GetLeaf.
 	FollowRoots func(ctx context.Context, datacenter string, deliver func(id string, index uint64, err error))

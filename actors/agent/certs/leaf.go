@@ -176,7 +176,7 @@ func (a *certsActor) leafIssued(ctx actor.Context, msg *issued) {
 	service.issuing = false
 	var have *leaf
 	if msg.err == nil {
-		a.loads.leaves.evictIdle(msg.key, a.awaited, time.Now())
+		a.loads.leaves.evictIdle(msg.key, a.needed, time.Now())
 		a.loads.leaves.makeRoom(msg.key, a.awaited)
 		have = a.loads.leaves.add(msg.key, msg.cert, msg.root, time.Now(), rand.Float64())
 	} else if have = a.loads.leaves.keep(msg.key, msg.root.index, time.Now()); have != nil {
@@ -198,6 +198,18 @@ func (a *certsActor) leafIssued(ctx actor.Context, msg *issued) {
 func (a *certsActor) awaited(key leafKey) bool {
 	dc := a.waiting[key.datacenter]
 	return dc != nil && dc.services[key] != nil
+}
+
+// needed reports whether a certificate is awaited, or belongs to a service on this agent.
+func (a *certsActor) needed(key leafKey) bool {
+	if a.cfg.Local != nil && a.cfg.Local.Load() != nil {
+		for _, s := range a.cfg.Local.Load().Services {
+			if s.Service == key.service || s.Proxy.DestinationServiceName == key.service {
+				return true
+			}
+		}
+	}
+	return a.awaited(key)
 }
 
 // refuse fails all pending requests.

@@ -28,6 +28,7 @@ type mesh struct {
 	t     *testing.T
 	sys   *actor.ActorSystem
 	actor ask.Address
+	local messages.Published[messages.LocalView]
 
 	broken atomic.Bool
 	mu     sync.Mutex
@@ -40,7 +41,7 @@ type mesh struct {
 func newMesh(t *testing.T) *mesh {
 	m := &mesh{t: t, sys: actortest.System(t)}
 	m.actor, _ = actortest.Parent(t, m.sys, New(Config{
-		Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."),
+		Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."), Local: &m.local,
 		IssueLeaf: func(_ context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 			m.mu.Lock()
 			m.tokens = append(m.tokens, r.Token.Reveal())
@@ -227,6 +228,16 @@ func TestIdleLeavesAreEvicted(t *testing.T) {
 			}
 			return n
 		}
+		registered := map[string]*wire.NodeService{}
+		for i := range 20 {
+			registered[fmt.Sprint("native", i)] = &wire.NodeService{Service: fmt.Sprint("native", i)}
+			sidecar := &wire.NodeService{Service: "sidecar"}
+			sidecar.Proxy.DestinationServiceName = fmt.Sprint("proxied", i)
+			registered[fmt.Sprint("sidecar", i)] = sidecar
+		}
+		m.local.Publish(&messages.LocalView{Services: registered})
+		issued("native", 20)
+		issued("proxied", 20)
 		issued("few", 100)
 		time.Sleep(time.Hour)
 		if issued("old", 100); issued("few", 100) != 0 {
@@ -236,6 +247,9 @@ func TestIdleLeavesAreEvicted(t *testing.T) {
 		time.Sleep(maxLeafIdle)
 		issued("used", minLeaves)
 		issued("new", 200)
+		if n := issued("native", 20) + issued("proxied", 20); n != 0 {
+			t.Errorf("%d certificates of this agent's services were evicted", n)
+		}
 		if used, old := issued("used", minLeaves), issued("old", 100); used != 0 || old < 50 {
 			t.Errorf("%d certificates in use were evicted, and %d of 100 idle ones", used, old)
 		}

@@ -109,13 +109,13 @@ func (l leaves) keep(key leafKey, rootIndex uint64, at time.Time) *leaf {
 }
 
 // evictIdle keeps services that no longer exist from filling the cache. An overdue certificate stays, because it is listed.
-func (l leaves) evictIdle(next leafKey, awaited func(leafKey) bool, at time.Time) {
+func (l leaves) evictIdle(next leafKey, needed func(leafKey) bool, at time.Time) {
 	left := leavesChecked
 	for key, have := range l {
 		if left--; left < 0 || len(l) < minLeaves || l[next] != nil {
 			return
 		}
-		if at.Sub(have.usedAt) >= maxLeafIdle && !have.overdue && !awaited(key) {
+		if at.Sub(have.usedAt) >= maxLeafIdle && !have.overdue && !needed(key) {
 			delete(l, key)
 		}
 	}

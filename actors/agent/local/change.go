@@ -234,7 +234,7 @@ func (a *localActor) applyResults(ctx actor.Context, records []record) error {
 	var errs []error
 	var toSync []recordKey
 	var newStatus []string
-	publish := false
+	publish, failedLate := false, false
 	for _, record := range records {
 		id, r := record.id, record.result
 		before := a.state.checks[id]
@@ -250,6 +250,7 @@ func (a *localActor) applyResults(ctx actor.Context, records []record) error {
 		if before.def.Status != r.status {
 			newStatus = append(newStatus, id)
 		}
+		failedLate = failedLate || before.held(at) && r.status == wire.HealthCritical && !at.Before(a.state.startupEnds)
 		switch urgency {
 		case syncNow:
 			toSync = append(toSync, recordKey{kindCheck, id})
@@ -263,7 +264,10 @@ func (a *localActor) applyResults(ctx actor.Context, records []record) error {
 	for _, id := range newStatus {
 		a.cfg.Health.Tell(&messages.CheckStatusChanged{ID: id})
 	}
-	if len(toSync) > 0 {
+	switch {
+	case failedLate: // that ends the hold of the check and its aliases
+		a.sync(ctx)
+	case len(toSync) > 0:
 		a.syncChanges(ctx, toSync...)
 	}
 	return errors.Join(errs...)

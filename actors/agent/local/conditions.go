@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // reportConditions sends the actor's conditions to the supervisor if they have changed.
@@ -22,6 +23,9 @@ func (a *localActor) reportConditions() {
 		fileConditions(condition.ServiceFileSkipped, a.shared.skippedFiles),
 		fileConditions(condition.RegistrationFileDamaged, *a.shared.persister.damaged.Load()),
 	)
+	if a.shared.delivery.omits {
+		all = append(all, statusrpc.Condition{Cause: condition.HealthUnreported})
+	}
 	if !slices.Equal(all, a.conditions) {
 		a.conditions = all
 		a.cfg.Conditions.Set("registrations", all...)

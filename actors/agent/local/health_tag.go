@@ -34,8 +34,12 @@ func (a *localActor) tagDue(ctx actor.Context) {
 // updateTag sends the health tag to the LAN pool if it has changed.
 func (a *localActor) updateTag() {
 	d := a.shared.delivery
-	before := d.tag
-	switch d.updateTag(a.state, time.Now()); d.tag {
+	before, omitted := d.tag, d.omits
+	d.updateTag(a.state, time.Now())
+	if d.omits != omitted {
+		a.reportConditions()
+	}
+	switch d.tag {
 	case before:
 	case "":
 		a.cfg.LAN.Tell(&messages.SetTags{Delete: []string{healthtag.Name}})

@@ -93,6 +93,9 @@ type Config struct {
 	// Optional.
 	DefinitionToken func() string
 
+	// HidesServices reports whether ACLs may hide some services from Read. It may block. nil: they hide none.
+	HidesServices func() bool
+
 	// InspectToken reads a token from any server if stale is set, and otherwise from the leader. It may block. nil: ACLs are off.
 	InspectToken  func(ctx context.Context, secret string, stale bool) (aclresolver.Inspection, error)
 	TokenInterval func() time.Duration // between two rounds of inspections; required with InspectToken
@@ -189,6 +192,7 @@ type localActor struct {
 	due         map[recordKey]bool // what has changed since the current sync began
 	failures    int                // of syncs, in a row
 	refused     int                // syncs in a row in which the ACLs have refused a write
+	postponed   bool               // see syncPlan
 	needsNode   bool               // the last sync has held back writes if it could not update the node
 	rewrites    bool               // the last sync could not update the node, and wrote services that ACLs may hide from the next one
 	serverFound bool               // the catalog could be read at least once
@@ -320,7 +324,10 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 		a.awaitSync(msg)
 	case *messages.NewLeader:
 		a.newLeader(ctx, msg)
-	case *messages.StateRestored, *messages.ReadOrders:
+	case *messages.StateRestored:
+		a.failures = 0 // the leader may still have to free this node's name
+		a.sync(ctx)
+	case *messages.ReadOrders:
 		a.sync(ctx)
 	case *messages.PoolRejoined:
 		a.poolRejoined(ctx)

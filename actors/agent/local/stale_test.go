@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -129,6 +130,28 @@ func TestUndeliveredDeregistrationAndNodeCheck(t *testing.T) {
 		if o.settle(); o.tag != "" {
 			t.Errorf("the tag %q remains", o.tag)
 		}
+	})
+}
+
+func TestFullHealthTagIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, observed := newObservers(t)
+		s := newStage(t, observed)
+		for i := range 100 {
+			must(t, s, web(strconv.Itoa(i)))
+		}
+		o.settle()
+		s.setWriteError(func(string) error { return wire.ErrNoServers })
+		for i := range 50 {
+			must(t, s, &messages.DeregisterService{ID: strconv.Itoa(i)})
+			if i == 10 {
+				o.want(t)
+			}
+		}
+		o.want(t, condition.HealthUnreported)
+		s.setWriteError(func(string) error { return nil })
+		time.Sleep(2 * time.Minute)
+		o.want(t)
 	})
 }
 

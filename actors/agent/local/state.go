@@ -35,6 +35,8 @@ type state struct {
 	updates map[string]*configUpdate // by service ID
 	parked  map[recordKey]record     // see state_parked.go
 
+	startupEnds time.Time // see holdStatus
+
 	refusals refusals // of the last sync
 	exposed  exposures
 	claims   claims
@@ -98,21 +100,24 @@ func (c *check) held(at time.Time) bool {
 	return at.Before(c.heldUntil)
 }
 
-func (s *state) anyHeld(at time.Time) bool {
+// inStartup reports whether the agent has just started, and still waits for first results.
+func (s *state) inStartup(at time.Time) bool {
 	for _, c := range s.checks {
 		if c.held(at) {
-			return true
+			return at.Before(s.startupEnds)
 		}
 	}
 	return false
 }
 
 func newState(node *wire.Node, server bool, r rules) *state {
-	return &state{
+	s := &state{
 		registry: newRegistry(), node: node, server: server, rules: r,
 		deregistered: map[recordKey]removal{}, unresolved: map[string]bool{}, exposed: newExposures(),
 		updates: map[string]*configUpdate{}, claims: newClaims(), parked: map[recordKey]record{},
 	}
+	s.claims.sidecarPorts = r.ports
+	return s
 }
 
 // registerService returns the records of a service with its checks and its sidecar
@@ -467,13 +472,16 @@ func (s *state) setResult(id, status, output string, at time.Time, hold time.Dur
 		return syncNone, unknownCheck(id)
 	case !wire.ValidStatus(status):
 		return syncNone, invalidStatus(id, status)
-	case c.def.Status == status && c.def.Output == output && (!c.held(at) || status == wire.HealthCritical):
+	case c.def.Status == status && c.def.Output == output && !c.held(at):
 		return syncNone, nil
 	}
 	next := c.withResult(status, output)
 	s.setCheck(next)
 	if c.held(at) && status == wire.HealthCritical && c.def.Status == status { // it may follow another check that has no result yet
 		next.outputDue = c.outputDue
+		if !c.isAlias() {
+			next.heldUntil = s.startupEnds
+		}
 		return syncLater, nil
 	}
 	next.heldUntil = time.Time{}

@@ -12,7 +12,8 @@ import (
 )
 
 // claims records the order in which services claimed each port and socket; see proxy.Machine. An order is persisted only if the
-// registrations cannot restore it: the port is contested, or a config entry adds a claim.
+// registrations cannot restore it: the port is contested, a config entry adds a claim, or the agent may have assigned the port to a
+// sidecar in a configuration file.
 type claims struct {
 	queues  map[string][]*holders // by proxy.Use.Key, oldest first
 	holders map[place]*holders
@@ -20,6 +21,8 @@ type claims struct {
 	view    viewMap[[]proxy.Claim]
 	// orders caches the results of order. Views share these slices, which only gain claims at the end and lose them at the front.
 	orders map[string][]proxy.Claim
+
+	sidecarPorts portRange
 
 	saved   map[string]bool // the keys that may have a file
 	unsaved map[string]bool // the keys that have changed since their file was written
@@ -54,6 +57,7 @@ func newClaims() claims {
 // clone returns a copy that can be changed, and that has no view.
 func (c *claims) clone() claims {
 	next := newClaims()
+	next.sidecarPorts = c.sidecarPorts
 	maps.Copy(next.places, c.places)
 	for key, queue := range c.queues {
 		for _, h := range queue {
@@ -195,13 +199,17 @@ func (c *claims) needsFile(key string) bool {
 	contested := slices.ContainsFunc(queue, func(h *holders) bool { return h.claims[0].Service != queue[0].claims[0].Service })
 	for _, h := range queue {
 		for i := range h.claims {
-			if h.claims[i].FromEntry || contested && h.claims[i].Role != proxy.Advertises {
+			one := &h.claims[i]
+			if one.FromEntry || contested && one.Role != proxy.Advertises || configuresPort(*one) && c.sidecarPorts.has(one.Port) {
 				return true
 			}
 		}
 	}
 	return false
 }
+
+// configuresPort reports whether a claim is the port of an instance in a configuration file.
+func configuresPort(c proxy.Claim) bool { return c.FromConfig && c.Role == proxy.Advertises }
 
 // maxClaimFiles is how many files one change writes, so that a proxy with many ports does not delay other registrations.
 const maxClaimFiles = 16
@@ -230,8 +238,9 @@ func (c *claims) takeUnsaved() (all []record) {
 
 // freeFor reports whether the agent may assign a port to a proxy.
 func (c *claims) freeFor(id string, port int) bool {
-	queue := c.queues[proxy.Use{Port: port}.Key()]
-	return len(queue) == 0 || queue[0].claims[0].ID == id
+	order := c.order(proxy.Use{Port: port}.Key())
+	configured := func(other proxy.Claim) bool { return other.ID != id && configuresPort(other) }
+	return len(order) == 0 || order[0].ID == id && !slices.ContainsFunc(order, configured)
 }
 
 // updateClaims records the addresses that an instance uses now.

@@ -49,7 +49,12 @@ func TestManyClaimsAreSavedAfterAPause(t *testing.T) {
 				synctest.Wait()
 			}
 			synctest.Wait()
-			return len(s.shared.persister.records[recordKey{kindClaim, "80"}].claims)
+			p := s.shared.persister
+			if err := p.sem.acquire(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			defer p.sem.release()
+			return len(p.records[recordKey{kindClaim, "80"}].claims)
 		}
 		if got := savedAfter(manyClaims); got != manyClaims {
 			t.Errorf("%d of %d claims are saved", got, manyClaims)

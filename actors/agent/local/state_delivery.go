@@ -24,6 +24,7 @@ type delivery struct {
 	unread    bool      // the catalog may have instances from before the agent's restart, and could not be read yet
 	readyFrom time.Time // when the agent stops waiting for that read
 	tag       string
+	omits     bool // the tag has too little space
 }
 
 func newDelivery(restarted bool, at time.Time) *delivery {
@@ -113,7 +114,7 @@ func (d *delivery) undelivered(s *state, at time.Time) map[string]string {
 
 // updateTag sets the health tag for the time at.
 func (d *delivery) updateTag(s *state, at time.Time) {
-	if d.tag == healthtag.Starting && (d.unread && at.Before(d.readyFrom) || s.anyHeld(at)) {
+	if d.tag == healthtag.Starting && (d.unread && at.Before(d.readyFrom) || s.inStartup(at)) {
 		return
 	}
 	health, behind, due := d.undelivered(s, at), map[string]time.Time{}, d.unread
@@ -121,7 +122,8 @@ func (d *delivery) updateTag(s *state, at time.Time) {
 		behind[id] = cmp.Or(d.behind[id], at)
 		due = due || d.tag != "" || at.Sub(behind[id]) >= gossipAfter
 	}
-	if d.behind, d.tag = behind, ""; !due {
+	d.behind, d.tag, d.omits = behind, "", false
+	if !due {
 		return
 	}
 	for _, id := range append(slices.Collect(maps.Keys(s.services)), "") {
@@ -132,4 +134,5 @@ func (d *delivery) updateTag(s *state, at time.Time) {
 		limit = healthtag.MaxServer
 	}
 	d.tag = healthtag.Encode(health, d.unread, limit)
+	d.omits = healthtag.Omits(d.tag, health, d.unread)
 }

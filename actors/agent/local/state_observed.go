@@ -32,7 +32,7 @@ func (s *state) observe(c *check, at time.Time, seen map[string]bool) string {
 	case c.run.AliasService == "" || s.services[c.run.AliasService] != nil:
 		seen[c.run.AliasService] = true
 		worst := wire.HealthPassing
-		for _, target := range slices.Concat(s.checksOf(c.run.AliasService), s.checksOf("")) {
+		for _, target := range s.aliasTargets(c) {
 			if status := s.observe(target, at, seen); healthtag.Worse(status, worst) {
 				worst = status
 			}
@@ -40,6 +40,14 @@ func (s *state) observe(c *check, at time.Time, seen map[string]bool) string {
 		return worst
 	}
 	return c.def.Status
+}
+
+// aliasTargets returns the checks on this agent whose worst status an alias check takes.
+func (s *state) aliasTargets(c *check) []*check {
+	if !c.isAlias() || c.run.AliasNode != "" && !identity.Equal(c.run.AliasNode, s.node.Node) {
+		return nil
+	}
+	return slices.Concat(s.checksOf(c.run.AliasService), s.checksOf(""))
 }
 
 // heartbeats tracks the updates of a TTL check beyond the end of their token. It is saved with the check's result.

@@ -2,9 +2,11 @@ package local
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -74,14 +76,36 @@ const (
 )
 
 // holdStatus keeps the catalog from getting the status of checks at the time at, when
-// the agent has started: they have their initial status, and no result yet.
+// the agent has started: they have their initial status, and no result yet. A failure is held until startupEnds. A probe without a
+// result is also held for its timeout, and so are its aliases.
 func (s *state) holdStatus(at time.Time) {
-	until := at.Add(holdTime + time.Duration(len(s.checks))*holdEach)
+	s.startupEnds = at.Add(holdTime + time.Duration(len(s.checks))*holdEach)
 	for _, c := range s.checks {
-		if c.run != nil && c.run.TTL <= 0 {
-			next := *c
-			next.heldUntil = until
-			s.setCheck(&next)
+		if c.run == nil || c.run.TTL > 0 {
+			continue
+		}
+		var slowest time.Duration
+		for _, probe := range append(s.aliasTargets(c), c) {
+			if probe.run != nil && probe.run.Interval > 0 {
+				slowest = max(slowest, definition.ProbeTimeout(probe.run))
+			}
+		}
+		s.holdUntil(c, s.startupEnds.Add(slowest))
+	}
+}
+
+func (s *state) holdUntil(c *check, until time.Time) {
+	next := *c
+	next.heldUntil = until
+	s.setCheck(&next)
+}
+
+// releaseAliases stops holding the aliases of failed checks.
+func (s *state) releaseAliases(at time.Time) {
+	failed := func(c *check) bool { return c.def.Status == wire.HealthCritical && !c.held(at) }
+	for _, c := range s.checks {
+		if c.held(at) && slices.ContainsFunc(s.aliasTargets(c), failed) {
+			s.holdUntil(c, s.startupEnds)
 		}
 	}
 }

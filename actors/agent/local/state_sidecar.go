@@ -17,6 +17,8 @@ import (
 // 0.
 type portRange struct{ first, last int }
 
+func (r portRange) has(port int) bool { return port >= r.first && port <= r.last }
+
 var errNoSidecarPorts = errors.New("no port provided for sidecar_service and auto-assignment disabled in config")
 
 // registerSidecar returns the records of a sidecar proxy and its checks. A proxy
@@ -50,18 +52,23 @@ func setPort(s *wire.NodeService, port int) {
 }
 
 // sidecarPort returns the port for a sidecar proxy: its current port if it is
-// registered, otherwise the first free one.
+// registered, or its port from before a restart, or else the first free one.
 func (s *state) sidecarPort(def *wire.NodeService) (int, error) {
 	id, ports := def.ID, s.rules.ports
 	if ports.first < 1 || ports.last < ports.first {
 		return 0, errNoSidecarPorts
 	}
-	if svc := s.services[id]; svc != nil && svc.def.Port >= ports.first && svc.def.Port <= ports.last {
+	if svc := s.services[id]; svc != nil && ports.has(svc.def.Port) {
 		return svc.def.Port, nil
 	}
 	taken := map[int]bool{}
 	for _, use := range proxy.Uses(s.node, def, nil) { // the proxy's own claims are not recorded yet
 		taken[use.Port] = true
+	}
+	for _, at := range s.claims.places[id] {
+		if at.Role == proxy.Advertises && ports.has(at.Port) && !taken[at.Port] && s.claims.freeFor(id, at.Port) {
+			return at.Port, nil
+		}
 	}
 	for port := ports.first; port <= ports.last; port++ {
 		if !taken[port] && s.claims.freeFor(id, port) {

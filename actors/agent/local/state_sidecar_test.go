@@ -2,6 +2,8 @@ package local
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -93,6 +95,30 @@ func TestSidecarsRestored(t *testing.T) {
 	if got := summary(s.view()); !slices.Equal(got, want) {
 		t.Errorf("restored %q, want %q", got, want)
 	}
+}
+
+func TestSidecarsInFilesKeepTheirPorts(t *testing.T) {
+	saved := map[recordKey]record{}
+	restart := func(want string, services ...*messages.RegisterService) {
+		t.Helper()
+		s := newState(testNode(), true, allowAll)
+		if problems := s.restore(append(configRecords(services, nil), slices.Collect(maps.Values(saved))...)); len(problems) != 0 {
+			t.Fatal(problems)
+		}
+		for _, r := range s.claims.takeUnsaved() {
+			saved[r.recordKey] = r
+		}
+		if got := fmt.Sprint(s.port("a-sidecar-proxy"), s.port("b-sidecar-proxy"), s.port("c-sidecar-proxy")); got != want {
+			t.Errorf("the ports are %s, want %s", got, want)
+		}
+	}
+	restart("-1 21000 21001", withSidecar("b"), withSidecar("c"))
+	restart("21002 21000 21001", withSidecar("a"), withSidecar("b"), withSidecar("c"))
+	restart("21002 -1 21001", withSidecar("a"), withSidecar("c"))
+	restart("21002 -1 21001", withSidecar("a"), withSidecar("c"))
+	fixed := withSidecar("b")
+	fixed.Sidecar.Service.Port = 21001
+	restart("21002 21001 21000", withSidecar("a"), fixed, withSidecar("c"))
 }
 
 func TestScripts(t *testing.T) {

@@ -17,6 +17,7 @@ type remoteState struct {
 	node     *wire.Node // nil: the catalog does not have the node
 	services map[string]*wire.NodeService
 	checks   wire.HealthChecks
+	partial  bool // ACLs may hide instances from before a restart
 }
 
 // newRemoteState returns the answer of the catalog about the node, or nothing if the
@@ -101,6 +102,7 @@ type syncPlan struct {
 	nameTaken bool
 	others    []*write
 	reports   []*write // made for the checks whose writes are rejected
+	postponed bool     // a service waits for its checks' first results
 }
 
 // withoutNode returns the writes to make if the update of the node is denied. The leader registers the node, and these writes use
@@ -217,6 +219,10 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 		}
 		for _, c := range checks {
 			withService[c.def.CheckID] = true
+		}
+		if has.partial && has.node != nil && has.services[id] == nil && slices.ContainsFunc(checks, func(c *check) bool { return c.held(at) }) {
+			p.postponed = true // the write would replace the hidden statuses
+			continue
 		}
 		w := s.serviceWrite(svc, checks)
 		w.premature = has.node == nil && s.isStarting(id, at)
@@ -354,10 +360,14 @@ func (s *state) clearOutputDue(c *check) {
 	}
 }
 
-// nextOutputDue returns the earliest outputDue or heldUntil after the time at.
+// nextOutputDue returns the earliest time after at when a delayed output or a held status may be due.
 func (s *state) nextOutputDue(at time.Time) (due time.Time, ok bool) {
 	for _, c := range s.checks {
-		for _, t := range []time.Time{c.outputDue, c.heldUntil} {
+		heldUntil := c.heldUntil
+		if c.held(at) && at.Before(s.startupEnds) { // it may fail meanwhile
+			heldUntil = s.startupEnds
+		}
+		for _, t := range []time.Time{c.outputDue, heldUntil} {
 			if t.After(at) && (!ok || t.Before(due)) {
 				due, ok = t, true
 			}

@@ -43,8 +43,10 @@ func (a *localActor) sync(ctx actor.Context) {
 	}
 	a.syncing, a.syncAgain, a.due = true, false, nil // it compares everything
 	send, base, name, read := a.selfSender(ctx), a.ctx, a.state.node.Node, a.cfg.Read
+	restarted, hides := a.cfg.Restarted, a.cfg.HidesServices
 	go func() {
 		has, err := fetch(base, name, read)
+		has.partial = err == nil && restarted && hides != nil && hides()
 		send(&fetched{has, err})
 	}()
 }
@@ -138,7 +140,9 @@ func (a *localActor) fetched(ctx actor.Context, msg *fetched) {
 	if a.shared.delivery.tag != "" { // the leader's checks are still needed
 		msg.has.checks = slices.DeleteFunc(slices.Clone(msg.has.checks), func(c *wire.HealthCheck) bool { return healthtag.IsCheck(c.CheckID) })
 	}
+	a.state.releaseAliases(time.Now())
 	plan := a.state.planSync(msg.has, time.Now())
+	a.postponed = plan.postponed
 	plan.reports = a.planReports(plan.others)
 	a.due = nil // it is in the plan
 	a.needsNode = plan.nameTaken || len(plan.withoutNode()) < len(plan.others)
@@ -321,7 +325,7 @@ func (a *localActor) finishSync(ctx actor.Context, succeeded bool) {
 // written, the others wait for that.
 func (a *localActor) endSync(succeeded bool) {
 	onlyNode := len(a.state.refusals) == 1 && a.state.refusals.hasNode() && !a.needsNode
-	a.syncing, a.inSync = false, succeeded && (len(a.state.refusals) == 0 || onlyNode)
+	a.syncing, a.inSync = false, succeeded && !a.postponed && (len(a.state.refusals) == 0 || onlyNode)
 	if a.inSync && a.shared.delivery.tag != "" {
 		a.updateTag()
 	}

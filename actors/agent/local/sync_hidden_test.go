@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -86,7 +87,7 @@ func TestRestartWithHiddenNodeKeepsStatus(t *testing.T) {
 		if got := s.check("c").Status; got != wire.HealthPassing {
 			t.Errorf("before its first result, the check is %s", got)
 		}
-		time.Sleep(2 * holdTime)
+		time.Sleep(2*holdTime + definition.ProbeTimeout(probed.Run))
 		if got := s.check("c").Status; got != wire.HealthCritical {
 			t.Errorf("without any result, the check is %s", got)
 		}

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/agentversion"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -23,13 +24,16 @@ type view struct {
 	members          []messages.Member // sorted by name
 	failedSince      map[string]time.Time
 	routes           *messages.Routes
-	lastBackup       time.Time
+	backups          backups
 	serversSilent    bool
+	excluded         bool // see statusrpc.TakeSnapshot
 
-	raft        *raftView            // nil on a client agent
-	reports     *reports             // nil except on the leader
-	autopilot   *wire.AutopilotState // nil except on the leader
-	failedNodes []*wire.Node         // according to the catalog; nil except on the leader
+	raft        *raftView             // nil on a client agent
+	reports     *reports              // nil except on the leader
+	autopilot   *wire.AutopilotState  // nil except on the leader
+	failedNodes []*wire.Node          // according to the catalog; nil except on the leader
+	mesh        []statusrpc.Condition // of peerings and gateway routes; nil except on the leader
+	unenrolled  func(string) bool     // nil except on a secure server
 
 	result statusrpc.Snapshot
 }
@@ -45,8 +49,11 @@ type raftView struct {
 
 func (v *view) compile() *statusrpc.Snapshot {
 	v.result.Status = statusrpc.Status{Datacenter: v.datacenter, Source: v.self}
-	if !v.lastBackup.IsZero() {
-		v.result.Status.LastBackup = &v.lastBackup
+	if !v.backups.latest.IsZero() {
+		v.result.Status.LastBackup = &v.backups.latest
+	}
+	if !v.backups.stored.IsZero() {
+		v.result.Status.LastStored = &v.backups.stored
 	}
 	v.addMembers()
 	if v.raft != nil {
@@ -63,6 +70,11 @@ func (v *view) compile() *statusrpc.Snapshot {
 			v.add("", statusrpc.Condition{Cause: condition.DatacenterUnreachable, Subject: dc})
 		}
 	}
+	for _, c := range v.mesh {
+		if v.now.Sub(c.Since) >= condition.Lookup(c.Cause).After {
+			v.add("", condition.Sanitize(c))
+		}
+	}
 	v.result.Conditions = rootCauses(v.result.Conditions)
 	return &v.result
 }
@@ -73,12 +85,30 @@ func (v *view) add(node string, conditions ...statusrpc.Condition) {
 		n := statusrpc.NodeCondition{Node: node, Condition: c}
 		if c.Peer != "" {
 			n.Node, n.ReportedBy, n.Peer = c.Peer, node, ""
+			if slices.Contains(condition.Lookup(c.Cause).Explains, condition.AgentFailed) {
+				n.Node = cmp.Or(v.failedAt(c.Peer), c.Peer)
+			}
 		}
 		if m, known := (&messages.PoolView{Members: v.members}).Member(n.Node); known {
-			n.Address = m.Addr
+			n.Address, n.Unenrolled = m.Addr, v.unenrolled != nil && n.Node != v.self && v.unenrolled(n.Node)
 		}
 		v.result.Conditions = append(v.result.Conditions, n)
 	}
+}
+
+// failedAt returns the name of the failed member at an IP address, or "" if there is none or it shares the address.
+func (v *view) failedAt(address string) (name string) {
+	addr, _ := netip.ParseAddr(address) // a name matches no member's address
+	for _, m := range v.members {
+		if m.Addr != addr || m.Status == messages.MemberLeft {
+			continue
+		}
+		if name != "" || m.Status != messages.MemberFailed {
+			return ""
+		}
+		name = m.Name
+	}
+	return name
 }
 
 func (v *view) addMembers() {
@@ -89,26 +119,13 @@ func (v *view) addMembers() {
 			continue
 		}
 		status.Agents++
-		versions[versionOf(m)]++
+		versions[agentversion.Of(m.Tags[messages.VersionTag], m.Tags["build"])]++
 		if m.Name != v.self {
 			v.addMember(m)
 		}
 	}
 	for _, version := range slices.Sorted(maps.Keys(versions)) {
 		status.Versions = append(status.Versions, statusrpc.Version{Version: version, Agents: versions[version]})
-	}
-}
-
-// versionOf adds the revision to a development version, which many builds share.
-func versionOf(m messages.Member) string {
-	build, revision, _ := strings.Cut(m.Tags["build"], ":")
-	switch own := m.Tags[messages.VersionTag]; {
-	case own == "":
-		return "Consul " + build
-	case strings.HasSuffix(own, "-dev") && revision != "":
-		return own + "+" + revision
-	default:
-		return own
 	}
 }
 
@@ -243,7 +260,7 @@ func (v *view) addCoverage() {
 		c.Detail, c.Since = "the new leader is still collecting their reports; try again in a few seconds", v.reports.began
 	case blocked && v.raft == nil:
 		c.Detail = "this agent cannot call any server"
-	case v.awaitsAddition():
+	case v.excluded || v.awaitsAddition():
 		v.add(v.self, statusrpc.Condition{Cause: condition.ServerExcluded, Detail: "a majority of the voters is running, but no leader has added this server"})
 		c.Detail = "this server has no contact with a leader"
 	case v.raft != nil && v.raft.leaderID == "":

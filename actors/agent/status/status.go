@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -41,7 +42,6 @@ type Config struct {
 	Logger               *zap.Logger
 	NodeName, Datacenter string
 	Server               bool
-	Secure               bool // selects the remedies for a secure cluster
 
 	Own       *messages.Published[[]statusrpc.Condition]
 	LAN       *messages.Published[messages.PoolView]
@@ -51,6 +51,10 @@ type Config struct {
 
 	// FailedNodes returns the catalog's nodes whose serfHealth check is critical. Required on a server.
 	FailedNodes func() []*wire.Node
+	// MeshConditions returns the conditions of peerings and gateway routes. Required on a server.
+	MeshConditions func() []statusrpc.Condition
+	// Roster is nil unless the cluster is secure, which changes some remedies.
+	Roster func() enroll.Roster
 	// AwaitsRestore reports whether the cluster waits for a snapshot restore. Optional.
 	AwaitsRestore func() bool
 
@@ -77,7 +81,7 @@ type statusActor struct {
 	sender      sender
 	reports     *reports // nil unless this server leads
 	failedSince map[string]time.Time
-	lastBackup  time.Time
+	backups     backups
 	metricAt    time.Time // zero while the metric is withdrawn
 }
 
@@ -113,12 +117,15 @@ func (a *statusActor) Receive(ctx actor.Context) {
 		msg.Answer(a.store(msg.Report, now))
 	case *statusrpc.TakeSnapshot:
 		v := a.view(now)
-		v.serversSilent = msg.ServersSilent
+		v.serversSilent, v.excluded = msg.ServersSilent, msg.Excluded
 		msg.Answer(v.compile())
 	case *statusrpc.BackupSaved:
-		a.lastBackup = now.UTC()
+		a.backups.latest = now.UTC()
+		if msg.Stored {
+			a.backups.stored = now.UTC()
+		}
 	case *messages.MembersChanged:
-		a.recordFailures(msg, now)
+		a.membersChanged(msg, now)
 	case *actor.Stopping, *actor.Restarting:
 		if a.timer != nil {
 			a.timer.Stop()
@@ -144,7 +151,9 @@ func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 	}
 	if own := a.own(); a.sender.begin(own, len(a.pool().Members), now) {
 		self, send := mailbox.Self(ctx), a.cfg.Send
-		report := &statusrpc.Report{Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.lastBackup}
+		report := &statusrpc.Report{
+			Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.backups.latest, LastStored: a.backups.stored,
+		}
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
 			defer cancel()
@@ -165,7 +174,7 @@ func (a *statusActor) reportSent(msg *reportSent, now time.Time) {
 		a.log.Debug("cannot report this agent's status to the leader", zap.Error(msg.err))
 	}
 	a.cfg.Conditions.Set("report", a.sender.finish(msg.receipt, msg.err != nil, now)...)
-	a.mergeBackup(msg.receipt.LastBackup, now)
+	a.backups.merge(msg.receipt.LastBackup, msg.receipt.LastStored, now)
 	a.updateTag(now)
 }
 
@@ -176,13 +185,6 @@ func (a *statusActor) updateTag(now time.Time) {
 		a.cfg.Gossip.Tell(&messages.SetTags{Delete: []string{tagName}})
 	default:
 		a.cfg.Gossip.Tell(&messages.SetTags{Set: map[string]string{tagName: tag}})
-	}
-}
-
-// mergeBackup ignores a time in the future, which would hide every later backup.
-func (a *statusActor) mergeBackup(at, now time.Time) {
-	if at.After(a.lastBackup) && !at.After(now) {
-		a.lastBackup = at.UTC()
 	}
 }
 
@@ -206,14 +208,17 @@ func (a *statusActor) store(report *statusrpc.Report, now time.Time) statusrpc.R
 	receipt := statusrpc.Receipt{Outcome: statusrpc.Stored, Now: now}
 	_, server := m.Server()
 	if server {
-		a.mergeBackup(report.LastBackup, now)
-		receipt.LastBackup = a.lastBackup
+		a.backups.merge(report.LastBackup, report.LastStored, now)
+		receipt.LastBackup, receipt.LastStored = a.backups.latest, a.backups.stored
 	}
-	a.reports.put(m.Name, report.Conditions, server, now)
+	if m.Status != messages.MemberLeft {
+		a.reports.put(m.Name, report.Conditions, server, now)
+	}
 	return receipt
 }
 
-func (a *statusActor) recordFailures(msg *messages.MembersChanged, now time.Time) {
+// membersChanged records when members fail. It also drops the report of an agent that has left, which would reappear after its restart.
+func (a *statusActor) membersChanged(msg *messages.MembersChanged, now time.Time) {
 	if msg.Pool != messages.LAN {
 		return
 	}
@@ -223,6 +228,9 @@ func (a *statusActor) recordFailures(msg *messages.MembersChanged, now time.Time
 		} else {
 			delete(a.failedSince, m.Name)
 		}
+		if msg.Change == messages.Left && a.reports != nil {
+			a.reports.remove(m.Name)
+		}
 	}
 }
 
@@ -230,16 +238,19 @@ func (a *statusActor) view(now time.Time) *view {
 	raft := a.trackLeadership(now)
 	v := &view{
 		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.pool().Members, failedSince: a.failedSince,
-		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, lastBackup: a.lastBackup,
-		result: statusrpc.Snapshot{Secure: a.cfg.Secure},
+		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, backups: a.backups,
+		result: statusrpc.Snapshot{Secure: a.cfg.Roster != nil},
 	}
 	if raft != nil {
 		v.raft = &raftView{leaderID: raft.LeaderID, peers: raft.Peers(), whyNoLeader: raft.WhyNoLeader(), lastContact: raft.LastContact()}
 		v.raft.awaitsRestore = a.cfg.AwaitsRestore != nil && a.cfg.AwaitsRestore()
+		if a.cfg.Roster != nil {
+			v.unenrolled = a.cfg.Roster().Unenrolled
+		}
 	}
 	if a.reports != nil {
 		a.reports.expire(len(v.members), now)
-		v.autopilot, v.failedNodes = a.cfg.Autopilot.Load(), a.cfg.FailedNodes()
+		v.autopilot, v.failedNodes, v.mesh = a.cfg.Autopilot.Load(), a.cfg.FailedNodes(), a.cfg.MeshConditions()
 	}
 	return v
 }

@@ -17,10 +17,13 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/consul/api"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -73,8 +76,8 @@ func newDatacenter(t *testing.T) *datacenter {
 			return true
 		})
 		a.address, _ = actortest.Parent(t, sys, New(Config{
-			FailedNodes: func() []*wire.Node { return nil },
-			Logger:      zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
+			FailedNodes: func() []*wire.Node { return nil }, MeshConditions: func() []statusrpc.Condition { return nil },
+			Logger: zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
 			Own: &a.own, LAN: &d.lan, Raft: &a.raft, Routes: new(messages.Published[messages.Routes]), Autopilot: new(messages.Published[wire.AutopilotState]),
 			Send: func(ctx context.Context, r *statusrpc.Report) (statusrpc.Receipt, error) {
 				if !server {
@@ -104,6 +107,16 @@ func (d *datacenter) setTag(i int, value string) {
 	members[i].Tags[tagName] = value
 	d.lan.Publish(&messages.PoolView{Members: members})
 	d.tagChanges.Add(1)
+}
+
+// setStatus changes a member's status, and notifies the leader.
+func (d *datacenter) setStatus(name string, status messages.MemberStatus, change messages.MembershipChange) {
+	d.pool.Lock()
+	defer d.pool.Unlock()
+	members, i := slices.Clone(d.lan.Load().Members), slices.Index(names, name)
+	members[i].Status = status
+	d.lan.Publish(&messages.PoolView{Members: members})
+	d.leader.Load().address.Tell(&messages.MembersChanged{Pool: messages.LAN, Change: change, Members: members[i : i+1]})
 }
 
 func (d *datacenter) elect(leader string) {
@@ -189,10 +202,36 @@ func TestHealthyClientsAreQuiet(t *testing.T) {
 	})
 }
 
+// TestReportEndsWithLeave checks that the leader discards a report when its agent leaves, and ignores later ones until the agent rejoins.
+func TestReportEndsWithLeave(t *testing.T) {
+	for _, tt := range []struct {
+		status messages.MemberStatus
+		change messages.MembershipChange
+		want   string
+	}{
+		{messages.MemberLeft, messages.Left, ""},
+		{messages.MemberFailed, messages.Failed, "c1:actor-hung"}, // it may be the same process
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDatacenter(t)
+			d.agents["c1"].own.Publish(&[]statusrpc.Condition{{Cause: condition.ActorHung}})
+			time.Sleep(2 * minRepeat)
+			d.setStatus("c1", tt.status, tt.change)
+			time.Sleep(minRepeat + tickInterval/2)
+			d.setStatus("c1", messages.MemberAlive, messages.Joined)
+			if got := summary(d.leader.Load().snapshot(t)); got != tt.want {
+				t.Errorf("after %s: got %q, want %q", tt.change, got, tt.want)
+			}
+		})
+	}
+}
+
 func TestOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, saved := newDatacenter(t), time.Now()
-		d.agents["s2"].address.Tell(&statusrpc.BackupSaved{})
+		d.agents["s2"].address.Tell(&statusrpc.BackupSaved{Stored: true})
+		time.Sleep(time.Hour)
+		d.agents["s1"].address.Tell(&statusrpc.BackupSaved{})
 		time.Sleep(10 * time.Second)
 		d.elect("")
 		for _, name := range []string{"c1", "s1"} {
@@ -203,8 +242,11 @@ func TestOutage(t *testing.T) {
 		if got := summary(s); got != ":no-leader s1:actor-hung" || s.Status.FailureTolerance != nil {
 			t.Errorf("got %q and %+v; only servers should use gossip", got, s.Status)
 		}
-		if at := s.Status.LastBackup; at == nil || !at.Equal(saved) {
+		if at := s.Status.LastStored; at == nil || !at.Equal(saved) {
 			t.Errorf("the last backup is %v, want %v", at, saved)
+		}
+		if at := s.Status.LastBackup; at == nil || at.Sub(saved) != time.Hour {
+			t.Errorf("the last download is %v, want an hour after %v", at, saved)
 		}
 	})
 }
@@ -220,6 +262,16 @@ func leaderView(names []string) *view {
 func TestCompile(t *testing.T) {
 	unhealthy := func(v *view, since time.Duration) {
 		v.autopilot = &wire.AutopilotState{Servers: map[string]*wire.AutopilotServerState{"s3": {Health: wire.AutopilotServerHealth{StableSince: v.now.Add(-since)}}}}
+	}
+	peeringLost := func(v *view, since time.Duration) {
+		v.mesh = []statusrpc.Condition{{Cause: condition.PeeringFailing, Subject: "east", Since: v.now.Add(-since)}}
+	}
+	rejected := func(v *view, cause statusrpc.Cause, at ...int) { // the first member at the address has failed
+		v.own = []statusrpc.Condition{{Cause: cause, Peer: "10.0.0.1"}}
+		v.members[at[0]].Status = messages.MemberFailed
+		for _, i := range at {
+			v.members[i].Addr = netip.MustParseAddr("10.0.0.1")
+		}
 	}
 	accusation := []statusrpc.Condition{{Cause: condition.ServerUnhealthy, Peer: "s3"}}
 	for name, tt := range map[string]struct {
@@ -246,9 +298,16 @@ func TestCompile(t *testing.T) {
 			v.own = []statusrpc.Condition{{Cause: condition.ServerUnreachable, Peer: "s3", Subject: "s3"}}
 			v.reports.put("c1", []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}, false, v.now)
 		}, "0 s3:server-unreachable :no-failure-tolerance"},
-		"a full disk":       {func(v *view) { v.own = []statusrpc.Condition{{Cause: condition.DiskFull}} }, "0 s1:disk-full :no-failure-tolerance"},
-		"a strange tag":     {func(v *view) { v.members[0].Tags[tagName] = "@@ x new@1 clock-skew@zzzzzzzzzzzzzz" }, "1 c1:unrecognized"},
-		"a lost datacenter": {func(v *view) { v.routes.Failed = map[string][]messages.Server{"dc2": {{}}} }, "1 :datacenter-unreachable"},
+		"a full disk":          {func(v *view) { v.own = []statusrpc.Condition{{Cause: condition.DiskFull}} }, "0 s1:disk-full :no-failure-tolerance"},
+		"a lost peering":       {func(v *view) { peeringLost(v, time.Minute) }, "1 :peering-failing"},
+		"a peer's election":    {func(v *view) { peeringLost(v, 5*time.Second) }, "1 "},
+		"a client's wrong key": {func(v *view) { rejected(v, condition.GossipKeyMismatch, 0) }, "1 c1:gossip-key-mismatch"},
+		"a server's old key":   {func(v *view) { rejected(v, condition.GossipKeyOutdated, 5) }, "0 s3:gossip-key-outdated :no-failure-tolerance"},
+		"a shared address":     {func(v *view) { rejected(v, condition.GossipKeyMismatch, 0, 1) }, "1 c1:agent-failed 10.0.0.1:gossip-key-mismatch"},
+		"a reused address":     {func(v *view) { rejected(v, condition.JoinRejected, 0) }, "1 c1:agent-failed 10.0.0.1:join-rejected"},
+		"a strange tag":        {func(v *view) { v.members[0].Tags[tagName] = "@@ x new@1 clock-skew@zzzzzzzzzzzzzz" }, "1 c1:unrecognized"},
+		"a forgotten server":   {func(v *view) { v.failedNodes = []*wire.Node{{ID: "s4", Node: "s4"}} }, "1 s4:agent-failed"},
+		"a lost datacenter":    {func(v *view) { v.routes.Failed = map[string][]messages.Server{"dc2": {{}}} }, "1 :datacenter-unreachable"},
 	} {
 		v := leaderView(names)
 		tt.change(v)
@@ -336,11 +395,55 @@ func TestRemovedServerDoesNotAdviseRecovery(t *testing.T) {
 	}
 }
 
+func TestServerThatMissedItsRemovalReportsNoOutage(t *testing.T) {
+	v := view{self: "s1", raft: &raftView{whyNoLeader: "no quorum"}, excluded: true}
+	if v.addCoverage(); len(v.result.Conditions) != 2 || v.result.Conditions[0].Cause != condition.ServerExcluded || v.result.Conditions[1].Cause != condition.Incomplete {
+		t.Errorf("got %+v", v.result.Conditions)
+	}
+}
+
 func TestNoLeaderExplainsOutdatedCredentials(t *testing.T) {
 	got := rootCauses([]statusrpc.NodeCondition{
 		{Node: "s1", Condition: statusrpc.Condition{Cause: condition.CredentialsOutdated}}, {Condition: statusrpc.Condition{Cause: condition.NoLeader}},
 	})
 	if len(got) != 1 || got[0].Cause != condition.NoLeader {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestUnenrolledAgentsGetManualRemedies(t *testing.T) {
+	v, store := leaderView(names), state.NewStore()
+	err := store.Update(1, v.now, func(tx *state.Tx) error {
+		return tx.SystemMetadataApply(enroll.Nodes.Put("c1", &enroll.Node{Name: "c1"}))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.members[0].Status, v.members[1].Status = messages.MemberFailed, messages.MemberFailed
+	for adopted, want := range map[bool]string{true: "consul force-leave c2", false: "consul credentials remove -keep-join-token c2"} {
+		v.result, v.unenrolled = statusrpc.Snapshot{Secure: true}, enroll.Roster{View: store.View(), Adopted: adopted}.Unenrolled
+		entries := condition.Group(v.compile(), func(statusrpc.NodeCondition) bool { return true }).Problems[0].Entries
+		if !strings.HasPrefix(entries[0].Remedy[1].Command, "consul credentials remove") || entries[1].Remedy[1].Command != want {
+			t.Errorf("adopted: %v, entries: %+v", adopted, entries)
+		}
+	}
+}
+
+func TestRouteConditions(t *testing.T) {
+	parents := []api.ResourceReference{{Name: "edge"}}
+	bound := func(status api.ConditionStatus) api.ConfigEntryStatus {
+		return api.ConfigEntryStatus{Conditions: []api.Condition{{Type: "Bound", Status: status, Message: "why"}}}
+	}
+	got := RouteConditions([]wire.ConfigEntry{
+		&api.HTTPRouteConfigEntry{Name: "new", Parents: parents},
+		&api.HTTPRouteConfigEntry{Name: "fine", Parents: parents, Status: bound(api.ConditionStatusTrue)},
+		&api.HTTPRouteConfigEntry{Name: "typo", Parents: parents, Status: bound(api.ConditionStatusFalse)},
+		&api.TCPRouteConfigEntry{Name: "orphan"},
+	})
+	if !slices.Equal(got, []statusrpc.Condition{
+		{Cause: condition.RouteNotInEffect, Subject: "http-route/typo", Detail: "why"},
+		{Cause: condition.RouteNotInEffect, Subject: "tcp-route/orphan", Detail: "it names no gateway in Parents"},
+	}) {
 		t.Errorf("got %+v", got)
 	}
 }

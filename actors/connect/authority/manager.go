@@ -192,6 +192,7 @@ func (m *caManager) configure(ctx context.Context, want *wire.CAConfiguration, p
 	}
 	if err == nil {
 		m.vault.Store(v)
+		m.retireVault(ctx, was, is, v)
 	}
 	return err
 }

@@ -34,10 +34,11 @@ type mockVault struct {
 }
 
 type mockEngine struct {
-	keys    map[string]*ecdsa.PrivateKey
-	issuers map[string]mockIssuer
-	usual   string // the default issuer
-	role    bool
+	keys        map[string]*ecdsa.PrivateKey
+	issuers     map[string]mockIssuer
+	usual       string // the default issuer
+	role        bool
+	description string
 }
 
 type mockIssuer struct {
@@ -47,10 +48,10 @@ type mockIssuer struct {
 
 // mockRequest has the parameters of all paths.
 type mockRequest struct {
-	CSR, Certificate, TTL, Default string
-	CommonName                     string `json:"common_name"`
-	URI                            string `json:"uri_sans"`
-	SecretID                       string `json:"secret_id"`
+	CSR, Certificate, TTL, Default, Description string
+	CommonName                                  string `json:"common_name"`
+	URI                                         string `json:"uri_sans"`
+	SecretID                                    string `json:"secret_id"`
 }
 
 type object = map[string]any
@@ -92,8 +93,11 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		v.renewed++
 		out = object{"auth": object{"lease_duration": 3600}}
 	case strings.HasSuffix(path, "/tune"):
+		out = object{"data": object{"description": v.engines[strings.Split(path, "/")[2]].description}}
+	case strings.HasPrefix(path, "sys/mounts/") && r.Method == http.MethodDelete:
+		delete(v.engines, strings.TrimPrefix(path, "sys/mounts/"))
 	case strings.HasPrefix(path, "sys/mounts/"):
-		v.engines[strings.TrimPrefix(path, "sys/mounts/")] = &mockEngine{keys: map[string]*ecdsa.PrivateKey{}, issuers: map[string]mockIssuer{}}
+		v.engines[strings.TrimPrefix(path, "sys/mounts/")] = &mockEngine{keys: map[string]*ecdsa.PrivateKey{}, issuers: map[string]mockIssuer{}, description: in.Description}
 	case e == nil:
 		w.WriteHeader(http.StatusNotFound)
 	case rest == "ca/pem" || rest == "ca_chain":

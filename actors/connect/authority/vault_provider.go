@@ -1,11 +1,14 @@
 package authority
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"reflect"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/connect/authority/vault"
 	"github.com/actor-consul/consul/actors/lib/connectca"
@@ -95,6 +98,18 @@ func (m *caManager) prepare(ctx context.Context, v *vaultProvider) error {
 	err := v.Prepare(ctx, connectca.IntermediateTTLOf(v.config), connectca.LeafTTLOf(v.config))
 	v.prepared = err == nil
 	return err
+}
+
+// retireVault removes a replaced configuration's intermediate path from Vault, if it still holds the certificate that this datacenter
+// has signed with. A return to that configuration mounts the path again. The root path stays, because other datacenters may use it.
+func (m *caManager) retireVault(ctx context.Context, was, is *connectca.State, next *vaultProvider) {
+	old, _ := openVault(was.Config) // invalid settings have mounted nothing
+	if old == nil || was.Signer().Equal(is.Signer()) {
+		return
+	}
+	if err := old.Retire(ctx, cmp.Or(next, &vaultProvider{}).Client, was.SignsWith); err != nil {
+		m.log.Warn("cannot unmount the previous IntermediatePKIPath; remove it with `vault secrets disable` if nothing else uses it", zap.Error(err))
+	}
 }
 
 // root returns the root in Vault, generating one if necessary.

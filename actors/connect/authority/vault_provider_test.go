@@ -3,8 +3,10 @@ package authority
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,6 +90,43 @@ func TestVault(t *testing.T) {
 			t.Errorf("Vault has %d keys and %d issuers of dc2, after %d logins and %d renewals", len(two.keys), len(two.issuers), v.logins, v.renewed)
 		}
 	})
+}
+
+func TestVaultUnmountsOnlyItsOwnIntermediatePath(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1")
+	dc1 := w.start("dc1", "dc1", nil)
+	dc1.awaitRootOf(dc1)
+	paths := func(root, intermediate string) *wire.CAConfiguration {
+		return &wire.CAConfiguration{Provider: "vault", Config: object{"Address": v.url, "Token": "given", "RootPKIPath": root, "IntermediatePKIPath": intermediate}}
+	}
+	for _, step := range []struct {
+		about  string
+		before func()
+		config *wire.CAConfiguration
+		want   string
+	}{
+		{"the first paths", func() {}, paths("root", "a"), "a root"},
+		{"a new root path", func() {}, paths("root2", "a"), "a root root2"},
+		{"a new intermediate path", func() {}, paths("root2", "b"), "b root root2"},
+		{"a rollback", func() {}, paths("root2", "a"), "a root root2"},
+		{"an operator's mount", func() { v.engines["a"].description = "mine" }, paths("root2", "c"), "a c root root2"},
+		{"the built-in provider", func() {}, &wire.CAConfiguration{Provider: "consul"}, "a root root2"},
+	} {
+		v.with(step.before)
+		if current := got(openVault(dc1.ca().Config)); current != nil { // a path with a different datacenter's certificate stays
+			w.must(current.Retire(t.Context(), nil, func(string) bool { return false }))
+			if got(current.Signer(t.Context())) == "" {
+				t.Fatalf("before %s, a path that is in use was unmounted", step.about)
+			}
+		}
+		w.must(dc1.configure(step.config))
+		w.sidecars(nil, dc1)
+		v.with(func() {
+			if got := strings.Join(slices.Sorted(maps.Keys(v.engines)), " "); got != step.want {
+				t.Errorf("after %s, Vault has %q, want %q", step.about, got, step.want)
+			}
+		})
+	}
 }
 
 // TestVaultRejectsSettings checks the errors for unusable settings. The CA must stay unchanged.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -49,24 +50,18 @@ func fromFiles(pairs []*keyPair) func(*tls.ClientHelloInfo) (*tls.Certificate, e
 	}
 }
 
-// certificateRank orders certificates as Envoy does: an exact name before a wildcard, and then ECDSA before other keys.
-func certificateRank(hello tls.ClientHelloInfo, c *tls.Certificate) (rank int) {
+// certificateRank prefers a certificate with the server name, then a valid one. It then orders them as Envoy does: an exact name before
+// a wildcard, and ECDSA before other keys.
+func certificateRank(hello tls.ClientHelloInfo, c *tls.Certificate) int {
 	server, names := strings.ToLower(hello.ServerName), proxy.CertificateNames(c.Leaf)
 	_, domain, _ := strings.Cut(server, ".")
-	switch hello.ServerName = ""; {
-	case hello.SupportsCertificate(c) != nil:
-		return 0
-	case slices.Contains(names, server):
-		rank = 3
-	case server == "" || slices.Contains(names, "*."+domain):
-		rank = 1
-	default:
+	hello.ServerName = ""
+	if hello.SupportsCertificate(c) != nil {
 		return 0
 	}
-	if c.Leaf.PublicKeyAlgorithm == x509.ECDSA {
-		rank++
-	}
-	return rank
+	exact := slices.Contains(names, server)
+	matches := exact || server == "" || slices.Contains(names, "*."+domain)
+	return proxy.Rank(matches, proxy.ValidAt(c.Leaf, time.Now()), exact, matches && c.Leaf.PublicKeyAlgorithm == x509.ECDSA)
 }
 
 // certificateProblems checks the certificate files of a gateway as they are now.

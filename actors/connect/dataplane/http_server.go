@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/http1"
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/mesh/match"
 )
@@ -28,7 +29,7 @@ const idleTimeout = 5 * time.Minute
 type httpServer struct {
 	ctx context.Context // canceled when the proxy has stopped
 	h1  *http1.Server
-	h2  func() *connListener // starts the HTTP/2 server on first use
+	h2  func() *listener.Queue // starts the HTTP/2 server on first use
 
 	// sized returns the server with a connection's header limit. nil: this server handles all connections.
 	sized func(*downstream) *httpServer
@@ -68,20 +69,20 @@ func (p *sidecar) newHTTPServer(open context.Context, handler http.Handler) *htt
 	w := &httpServer{
 		ctx: p.ctx, h1: &http1.Server{Handler: handler, Draining: open, DrainGrace: p.cfg.Lifecycle.grace, HeaderTimeout: p.cfg.headerTimeout(), IdleTimeout: idleTimeout},
 	}
-	w.h2 = sync.OnceValue(func() *connListener {
+	w.h2 = sync.OnceValue(func() *listener.Queue {
 		return p.serveHTTP2(open, handler, cmp.Or(w.h1.MaxHeadBytes, http1.MaxHeadBytes))
 	})
 	return w
 }
 
-func (p *sidecar) serveHTTP2(open context.Context, handler http.Handler, maxHeadBytes int) *connListener {
+func (p *sidecar) serveHTTP2(open context.Context, handler http.Handler, maxHeadBytes int) *listener.Queue {
 	s := &http.Server{
 		Handler: p.http2Handler(handler), ReadHeaderTimeout: p.cfg.headerTimeout(), IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeadBytes,
 		ErrorLog: log.New(debugWriter{p.log}, "", 0), Protocols: &http.Protocols{}, HTTP2: http2Config(),
 		ConnContext: func(_ context.Context, c net.Conn) context.Context { return c.(*http2Conn).ctx },
 	}
 	s.Protocols.SetUnencryptedHTTP2(true) // TLS is terminated before this layer
-	conns := &connListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+	conns := listener.NewQueue(make(chan net.Conn))
 	go func() {
 		if err := s.Serve(conns); !errors.Is(err, http.ErrServerClosed) {
 			p.log.Error("a listener's HTTP/2 server stopped", zap.Error(err))
@@ -121,7 +122,7 @@ func (w *httpServer) serve(c net.Conn, from *downstream) {
 		notice := &goAwayConn{Conn: maskPaths(opened)}
 		defer context.AfterFunc(h1.Draining, notice.announce)()
 		g := &http2Conn{batch(notice), ctx}
-		if !w.h2().push(g) {
+		if !w.h2().Pass(g) {
 			g.Close()
 		}
 		<-g.done
@@ -129,42 +130,6 @@ func (w *httpServer) serve(c net.Conn, from *downstream) {
 		h1.Serve(ctx, opened, opened.in)
 	}
 }
-
-// connListener is a net.Listener for connections that were accepted elsewhere.
-type connListener struct {
-	conns  chan net.Conn
-	closed chan struct{}
-	once   sync.Once
-}
-
-// push passes a connection to the server. It returns false if the server has stopped.
-func (l *connListener) push(c net.Conn) bool {
-	select {
-	case l.conns <- c:
-		return true
-	case <-l.closed:
-		return false
-	}
-}
-
-// Accept implements net.Listener.
-func (l *connListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (l *connListener) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return nil
-}
-
-// Addr implements net.Listener.
-func (l *connListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 // debugWriter logs net/http's messages about misbehaving clients at debug level.
 type debugWriter struct{ log *zap.Logger }

@@ -14,9 +14,9 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -58,7 +58,7 @@ func newSidecar(cfg *Config, admin *admin, memory *memoryGuard, name string, req
 	return &sidecar{
 		cfg: cfg, admin: admin, name: name, log: cfg.Logger.Named("proxy").With(zap.String("proxy", name)), request: request,
 		listeners: map[string]*boundListener{}, retry: listener.Retry{Every: bindRetry},
-		in: cfg.Lifecycle.newDirection(), out: cfg.Lifecycle.newDirection(), memory: memory, jwks: jwksCache{fetch: dispatch.FetchJWKS},
+		in: cfg.Lifecycle.newDirection(), out: cfg.Lifecycle.newDirection(), memory: memory, jwks: jwksCache{fetch: operations.FetchJWKS},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -21,7 +22,7 @@ func (s *services) Login(ctx context.Context, req *pbacl.LoginRequest) (*pbacl.L
 	}
 	token := new(wire.ACLToken)
 	args := &wire.ACLLoginRequest{Datacenter: req.GetDatacenter(), Auth: &wire.ACLLoginParams{AuthMethod: req.GetAuthMethod(), BearerToken: req.GetBearerToken(), Meta: req.GetMeta()}}
-	if err := dispatch.Do(ctx, s.access(ctx), dispatch.ACLLogin, args, token); err != nil {
+	if err := dispatch.Do(ctx, s.access(ctx), operations.ACLLogin, args, token); err != nil {
 		return nil, loginError(err)
 	}
 	return &pbacl.LoginResponse{Token: &pbacl.LoginToken{AccessorId: token.AccessorID, SecretId: token.SecretID}}, nil

@@ -194,14 +194,17 @@ type gatewayHealthOf struct{ datacenter string }
 
 func (dep gatewayHealthOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
 	args := &wire.ServiceDumpRequest{Datacenter: dep.datacenter, ServiceKind: wire.ServiceKindMeshGateway, UseServiceKind: true}
-	watch.Read(ctx, s.Watches, s.caller, endpoint.ServiceDump, args, func(u watch.Update[wire.IndexedNodesWithGateways]) {
-		if u.Err != nil {
-			deliver(nil, u.Err)
-			return
-		}
-		down := gatewaysDown(u.Reply)
-		deliver(&down, nil)
-	})
+	go func() { // resolving the token may block
+		rights := s.Invoker.As(s.caller).Rights()
+		watch.Read(ctx, s.Watches, s.caller, endpoint.ServiceDump, args, func(u watch.Update[wire.IndexedNodesWithGateways]) {
+			if u.Err != nil {
+				deliver(nil, u.Err)
+				return
+			}
+			down := gatewaysDown(u.Reply, rights)
+			deliver(&down, nil)
+		})
+	}()
 }
 
 // leaderOf watches another datacenter's leader. The result is true if it has had none for longer than an election takes.

@@ -66,6 +66,29 @@ func httpRoutesIn(reply *wire.IndexedConfigEntries) any {
 	return &all
 }
 
+// validityOf watches whether an inline certificate is valid. Proxies select their certificates for each new snapshot, so they
+// need one when that changes.
+type validityOf struct {
+	entry *api.InlineCertificateConfigEntry
+}
+
+func (dep validityOf) watch(ctx context.Context, _ *source, deliver func(any, error)) {
+	c, err := proxy.ParseInline(dep.entry)
+	if err != nil { // the proxy reports it
+		deliver(new(false), nil)
+		return
+	}
+	now := time.Now()
+	deliver(new(proxy.ValidAt(c, now)), nil)
+	go func() {
+		for _, date := range []time.Time{c.NotBefore, c.NotAfter} {
+			if date.After(now) && wallclock.Sleep(ctx, date, 0) {
+				deliver(new(proxy.ValidAt(c, date)), nil)
+			}
+		}
+	}()
+}
+
 // services watches the list of all services.
 type services struct{}
 

@@ -38,6 +38,7 @@ type fixture struct {
 
 	leaderLost  atomic.Pointer[time.Time] // when dc2 lost its leader; nil: it has one
 	leaderPolls atomic.Int32
+	overloaded  atomic.Pointer[string] // the method that the server rejects
 	queryReply  atomic.Pointer[wire.PreparedQueryExecuteResponse]
 
 	local   messages.Published[messages.LocalView]
@@ -139,6 +140,9 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 func (f *fixture) serve(ctx context.Context, server *dispatch.Invoker, m endpoint.Method, args wire.Request, reply any) error {
 	access, wan := server.As(acl.Token(args.(interface{ TokenSecret() string }).TokenSecret())), f.wan.Load()
 	lost := f.leaderLost.Load()
+	if method := f.overloaded.Load(); method != nil && *method == m.Name() {
+		return messages.ErrOverloaded
+	}
 	switch reply := reply.(type) {
 	case *string: // Status.Leader
 		if f.leaderPolls.Add(1); lost == nil {

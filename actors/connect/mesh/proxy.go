@@ -203,7 +203,7 @@ func (a *proxyActor) undecided(next *proxy.Snapshot) bool {
 
 // record stores a watch result. An error does not replace the previous value, unless it reports a deletion.
 func (a *proxyActor) record(ctx actor.Context, dep dependency, next watchResult) {
-	if instancesAreGone(a.results.results[dep], next.err) {
+	if last, ok := a.results.results[dep].value.(*proxy.Instances); ok && next.err != nil && !proxy.MayKeep(last.Origin(), unansweredOf(next.err)) {
 		next = watchResult{value: noInstances}
 	}
 	if next.err != nil && !queryIsGone(next.err) {
@@ -257,6 +257,9 @@ func (a *proxyActor) change(ctx actor.Context) {
 func (a *proxyActor) update(ctx actor.Context) {
 	next := messages.ProxyUpdate{Snapshot: a.results.buildSnapshot(settings{datacenter: a.cfg.Datacenter, defaultDeny: a.cfg.DefaultDeny, domains: a.cfg.Domains}, a.key)}
 	a.syncWatches(ctx, next.Snapshot != nil)
+	if a.latest.Snapshot == nil && next.Snapshot != nil && a.results.awaitsAddresses(next.Snapshot) {
+		next.Snapshot = nil // later snapshots do not wait, because they may revoke an intention
+	}
 	if next.Err = a.results.fatalError(next.Snapshot); next.Err == nil {
 		if a.results.pending() || a.undecided(next.Snapshot) {
 			a.startWaiting(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -168,7 +169,7 @@ func probeProxies(until context.Context, cfg *Config, proxies map[proxyName]know
 	}
 	var moved map[string][]string
 	if slices.ContainsFunc(slices.Collect(maps.Keys(proxies)), func(name proxyName) bool { return name.Node != "" }) {
-		moved, err = access.ProxiesOfOtherServers(ctx)
+		moved, err = operations.ProxiesOfOtherServers(ctx, access)
 	}
 	for name, p := range proxies {
 		inCatalog := name.Node != ""

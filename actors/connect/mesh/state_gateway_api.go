@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -53,7 +54,21 @@ func (res *watchResults) buildAPIGateway(snap *proxy.Snapshot) bool {
 			snap.Upstreams = append(snap.Upstreams, u)
 		}
 	}
+	g.Callers = res.namedCallers(snap.SharedTargets())
 	return g.Leaf != nil && complete
+}
+
+// namedCallers returns the local services that each target's own intentions allow by name. Unknown intentions allow none.
+func (res *watchResults) namedCallers(targets map[string]bool) map[string][]string {
+	callers := map[string][]string{}
+	for target := range targets {
+		for _, i := range cmp.Or(need[proxy.Intentions](res, intentionsTo{target}), &proxy.Intentions{}).List {
+			if i.Action == api.IntentionActionAllow && i.DestinationName == target && i.SourcePeer == "" && i.SourceSamenessGroup == "" {
+				callers[target] = append(callers[target], i.SourceName)
+			}
+		}
+	}
+	return callers
 }
 
 // apiNames returns the DNS names of a gateway's mesh certificate. Clients see it on a TLS listener that has no other certificate.
@@ -66,7 +81,7 @@ func apiNames(g *proxy.API) string {
 		}
 	}
 	for _, l := range g.Listeners {
-		for _, route := range l.HTTPRoutes {
+		for _, route := range slices.Concat(l.HTTPRoutes, l.Unbound) {
 			if g.Entry.TLS.Enabled && len(l.TLS.Certificates) == 0 {
 				names = append(names, route.Hostnames...)
 			}
@@ -84,6 +99,9 @@ func (res *watchResults) addCertificates(l *proxy.APIListener) (complete bool) {
 		} else {
 			complete = addEntry(res, &l.Certificates, api.InlineCertificate, ref.Name) && complete
 		}
+	}
+	for _, c := range l.Certificates {
+		need[bool](res, validityOf{c})
 	}
 	return complete
 }

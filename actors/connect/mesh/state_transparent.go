@@ -1,11 +1,13 @@
 package mesh
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -44,6 +46,31 @@ func (res *watchResults) implicitUpstreams(snap *proxy.Snapshot) (all []*proxy.U
 		}
 	}
 	return all
+}
+
+// awaitsAddresses reports whether a transparent proxy's snapshot lacks addresses that the local servers have yet to send. The proxy
+// would pass connections to them through, without mTLS. An invalid chain does not count, because any service's owner can cause one.
+func (res *watchResults) awaitsAddresses(snap *proxy.Snapshot) bool {
+	if snap.Service.Kind != wire.ServiceKindConnectProxy || snap.Service.Proxy.Mode != string(api.ProxyModeTransparent) {
+		return false
+	}
+	for dep := range res.needed {
+		hasAddresses := false
+		switch dep := dep.(type) {
+		case allowedTo, imports, importedInstancesOf, entryOf:
+			hasAddresses = true
+		case chainOf:
+			hasAddresses = !errors.Is(res.results[dep].err, endpoint.ErrInvalidChain)
+		case instancesOf:
+			hasAddresses = dep.datacenter == snap.Datacenter && dep.filter == ""
+		case peersOf:
+			hasAddresses = len(res.importedServices()) > 0
+		}
+		if hasAddresses && res.awaits(dep) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasInstances reports whether a service has instances, and not only terminating gateways.

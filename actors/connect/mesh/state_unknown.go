@@ -8,8 +8,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -22,6 +23,7 @@ import (
 //     Losing the local servers says nothing about any target, and changes nothing.
 //   - A target without a value has nil instances, and the proxy keeps the ones that it has.
 //   - An upstream whose settings, chain, peer or named port are unknown is listed as pending, and the proxy keeps the one that it has.
+//   - A transparent proxy gets its first snapshot only when the addresses of its upstreams are known.
 
 // errNoResponse marks a dependency whose watch has timed out.
 var errNoResponse = errors.New("no response yet")
@@ -86,7 +88,7 @@ func (res *watchResults) awaits(dep dependency) bool {
 	if known.value != nil || known.err == nil {
 		return known.value == nil
 	}
-	return !errors.Is(known.err, wire.ErrPermissionDenied) && !queryIsGone(known.err) && !dispatch.LacksPeering(known.err)
+	return !errors.Is(known.err, wire.ErrPermissionDenied) && !queryIsGone(known.err) && !operations.LacksPeering(known.err)
 }
 
 // hidesClusters reports whether a proxy should keep its other clusters while a dependency is missing. Mesh and terminating gateways
@@ -117,7 +119,7 @@ func (res *watchResults) throughGateways(t *proxy.Target, datacenter string) {
 		t.Instances, t.Gateways = nil, noInstances
 		return
 	}
-	t.LastResort = t.LastResort || !anyHealthy(t.Gateways.Nodes)
+	t.LastResort = t.LastResort || !t.Gateways.AnyHealthy(false)
 }
 
 // isDown returns the result of leaderOf or gatewayHealthOf, or false while it is unknown.
@@ -126,16 +128,12 @@ func (res *watchResults) isDown(dep dependency) bool {
 	return down != nil && *down
 }
 
-// gatewaysDown reports whether a datacenter has no healthy mesh gateway. A gateway that ACLs hide may be healthy.
-func gatewaysDown(reply *wire.IndexedNodesWithGateways) bool {
-	return !reply.ResultsFilteredByACLs && !anyHealthy(reply.Nodes)
-}
-
-func anyHealthy(nodes wire.CheckServiceNodes) bool {
-	return slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool {
-		healthy, _ := proxy.HealthOf(&n, false)
-		return healthy
-	})
+// gatewaysDown reports whether a datacenter has no healthy mesh gateway. A gateway that ACLs hide may be healthy, and servers do not
+// tell the anonymous token that they have hidden one.
+func gatewaysDown(reply *wire.IndexedNodesWithGateways, reader acl.Rights) bool {
+	token, resolved := reader.(*acl.Grant)
+	reliable := resolved && !token.Anonymous || reader.Allows(acl.ServiceReadAll) && reader.Allows(acl.NodeReadAll)
+	return reliable && !reply.ResultsFilteredByACLs && !(&proxy.Instances{Nodes: reply.Nodes}).AnyHealthy(false)
 }
 
 // gatewayLeaf returns a gateway's certificate, or its previous one until the CA has signed the new names. Otherwise an unavailable CA
@@ -197,13 +195,12 @@ func unansweredIn(reply *wire.PreparedQueryExecuteResponse) error {
 	return &unansweredError{names}
 }
 
-// instancesAreGone reports whether a prepared query's last instances came from a target that has now responded without any.
-func instancesAreGone(last watchResult, err error) bool {
-	var missing *unansweredError
-	found, ok := last.value.(*proxy.Instances)
-	return ok && errors.As(err, &missing) && slices.ContainsFunc(found.Nodes, func(n wire.CheckServiceNode) bool {
-		return n.Node.PeerName != "" || !slices.Contains(missing.datacenters, n.Node.Datacenter)
-	})
+// unansweredOf returns the datacenters of an unansweredError, or nil for any other error.
+func unansweredOf(err error) []string {
+	if missing, ok := errors.AsType[*unansweredError](err); ok {
+		return missing.datacenters
+	}
+	return nil
 }
 
 // queryIsGone reports whether an error means that a prepared query does not exist.

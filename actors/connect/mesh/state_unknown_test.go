@@ -1,12 +1,16 @@
 package mesh
 
 import (
+	"cmp"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -82,23 +86,95 @@ func TestQueryWithUnansweredDatacenter(t *testing.T) {
 	})
 }
 
+func TestQueryAfterRestartNamesUnansweredDatacenters(t *testing.T) {
+	res := resultsOf(nil)
+	res.results[queryOf{"q", "dc1"}] = watchResult{err: &unansweredError{[]string{"dc3"}}}
+	u := res.registeredUpstreams(sidecarWith(wire.Upstream{DestinationName: "q", DestinationType: "prepared_query", LocalBindPort: 1}))[0]
+	if u.Targets[""].Instances != nil || fmt.Sprint(u.Unanswered) != "[dc3]" {
+		t.Errorf("the instances are %v, and %v have not answered", u.Targets[""].Instances, u.Unanswered)
+	}
+}
+
+func TestTransparentProxyWaitsForAddressesAtStart(t *testing.T) {
+	for _, slow := range []string{"Internal.IntentionUpstreams", "Internal.PeeredUpstreams", "DiscoveryChain.Get", "Health.ServiceNodes"} {
+		synctest.Test(t, func(t *testing.T) {
+			f, service := newFixture(t, true), sidecar()
+			service.Proxy.Mode = string(api.ProxyModeTransparent)
+			f.register("n1", inMesh("db-1"))
+			f.overloaded.Store(&slow)
+			f.publish("web", service)
+			w := f.watch("", "")
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			for len(w.updates) > 0 {
+				if u := <-w.updates; u.Snapshot != nil || len(u.Unknown) == 0 {
+					t.Errorf("without %s: %s", slow, textOfUpdate(u))
+				}
+			}
+			f.overloaded.Store(nil)
+			w.want("with "+slow, time.Minute, "port 21000 db=1")
+
+			f.overloaded.Store(&slow)
+			changed := *service
+			changed.Port++
+			other := inMesh("new-1")
+			other.Service, other.Proxy.DestinationServiceName = "new-proxy", "new"
+			f.register("n1", other)
+			f.publish("web", &changed)
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			var last string
+			for len(w.updates) > 0 {
+				last = textOfUpdate(<-w.updates)
+			}
+			if !strings.HasPrefix(last, "port 21001 db=1") {
+				t.Errorf("a running proxy without %s: %s", slow, last)
+			}
+		})
+	}
+}
+
+func TestOnlySlowServersDelayTransparentProxy(t *testing.T) {
+	for name, tt := range map[string]struct {
+		dep dependency
+		err error
+	}{
+		"an invalid chain":       {chainOf{service: "db", in: "dc1"}, wire.RemoteError("failed to compile discovery chain: a cycle")},
+		"a denied chain":         {chainOf{service: "db", in: "dc1"}, wire.ErrPermissionDenied},
+		"an invalid subset":      {instancesOf{"db", "dc1", "=="}, errNoResponse},
+		"a different datacenter": {instancesOf{service: "db", datacenter: "dc2"}, errNoResponse},
+		"an older server":        {imports{}, wire.ErrUnknownMethod},
+	} {
+		res, snap := resultsOf(nil), sidecarWith()
+		snap.Service.Kind, snap.Service.Proxy.Mode = wire.ServiceKindConnectProxy, string(api.ProxyModeTransparent)
+		res.needed[tt.dep], res.results[tt.dep] = struct{}{}, watchResult{err: tt.err}
+		if res.awaitsAddresses(snap) {
+			t.Errorf("the proxy waits because of %s", name)
+		}
+	}
+}
+
 func TestRemoteGatewaysInLocalMode(t *testing.T) {
 	healthy := wire.CheckServiceNode{Service: &wire.NodeService{}}
 	critical := wire.CheckServiceNode{Service: &wire.NodeService{}, Checks: []*wire.HealthCheck{{Status: api.HealthCritical}}}
 	for name, c := range map[string]struct {
 		nodes                 wire.CheckServiceNodes
 		hidden, unknown, want bool
+		reader                acl.Rights
 	}{
-		"one healthy":   {nodes: wire.CheckServiceNodes{critical, healthy}},
-		"critical":      {nodes: wire.CheckServiceNodes{critical}, want: true},
-		"deregistered":  {want: true},
-		"partly hidden": {nodes: wire.CheckServiceNodes{critical}, hidden: true},
-		"hidden":        {hidden: true},
-		"unknown":       {unknown: true},
+		"no token":                             {reader: &acl.Grant{Rights: acl.Nothing, Anonymous: true}},
+		"no token, but everything is readable": {reader: &acl.Grant{Rights: acl.Everything, Anonymous: true}, want: true},
+		"no ACLs":                              {reader: acl.Everything, want: true},
+		"one healthy":                          {nodes: wire.CheckServiceNodes{critical, healthy}},
+		"critical":                             {nodes: wire.CheckServiceNodes{critical}, want: true},
+		"deregistered":                         {want: true},
+		"partly hidden":                        {nodes: wire.CheckServiceNodes{critical}, hidden: true},
+		"hidden":                               {hidden: true},
+		"unknown":                              {unknown: true},
 	} {
 		res := resultsOf(map[dependency]any{gatewaysOf{"dc1"}: &proxy.Instances{Nodes: wire.CheckServiceNodes{healthy}}})
 		if !c.unknown {
-			down := gatewaysDown(&wire.IndexedNodesWithGateways{Nodes: c.nodes, QueryMeta: wire.QueryMeta{ResultsFilteredByACLs: c.hidden}})
+			down := gatewaysDown(&wire.IndexedNodesWithGateways{Nodes: c.nodes, QueryMeta: wire.QueryMeta{ResultsFilteredByACLs: c.hidden}}, cmp.Or[acl.Rights](c.reader, &acl.Grant{Rights: acl.Nothing}))
 			res.results[gatewayHealthOf{"dc2"}] = watchResult{value: &down}
 		}
 		target := &wire.DiscoveryTarget{Service: "db", Datacenter: "dc2"}

@@ -41,7 +41,9 @@ func (res *watchResults) registeredUpstreams(snap *proxy.Snapshot) []*proxy.Upst
 			if found == nil && !res.awaits(query) {
 				found = noInstances
 			}
-			all = append(all, &proxy.Upstream{ID: upstreamID(settings), Settings: settings, Targets: map[string]*proxy.Target{"": {Instances: found}}})
+			all = append(all, &proxy.Upstream{
+				ID: upstreamID(settings), Settings: settings, Targets: map[string]*proxy.Target{"": {Instances: found}}, Unanswered: unansweredOf(res.results[query].err),
+			})
 			continue
 		}
 		if u := res.upstream(snap, upstreamID(settings), settings); u != nil {

@@ -1,6 +1,7 @@
 package peering
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -31,6 +33,9 @@ const (
 	importCost = 4
 )
 
+// errNoSpace is sent to the peer, which must not learn this cluster's quota.
+var errNoSpace = errors.New("the importing cluster has reached its storage quota")
+
 // importResource stores a resource and ACKs or NACKs it. If the Raft write fails, the stream is closed, because a peer never resends on the
 // same stream.
 func (s *session) importResource(ctx context.Context, r *wire.PeerResponse) error {
@@ -47,7 +52,7 @@ func (s *session) importResource(ctx context.Context, r *wire.PeerResponse) erro
 	switch key := (resourceKey{fmt.Sprintf("%.300s", r.ResourceURL), fmt.Sprintf("%.300s", r.ResourceID)}); {
 	case err == nil:
 		delete(s.rejected, key)
-	case errors.As(err, new(rejected)), errors.As(err, new(untrusted)), errors.As(err, new(tooLarge)):
+	case errors.As(err, new(rejected)), errors.As(err, new(untrusted)), errors.As(err, new(tooLarge)), errors.Is(err, errNoSpace):
 		s.rejected.add(key, explainRejected(key.id, err))
 		reply.Error = &wire.PeerError{Code: uint32(codes.InvalidArgument), Message: err.Error()}
 	default:
@@ -76,7 +81,38 @@ func (s *session) importService(ctx context.Context, name string, data []byte) e
 	if err != nil {
 		return rejected{err}
 	}
+	_, stored := s.View().Imported(s.peering.Name).CheckServiceTagNodes(nil, name, nil)
+	growth := storedSize(sent.Nodes...) - storedSize(stored...)
+	if growth <= 0 {
+		return s.replaceInstances(ctx, name, sent.Nodes)
+	}
+	release, err := s.Reserve(ctx, growth)
+	if release != nil {
+		defer release()
+	}
+	if errors.Is(err, quota.ErrExceeded) { // health changes and removals still apply
+		s.lacking = min(cmp.Or(s.lacking, growth), growth)
+		return cmp.Or(s.replaceInstances(ctx, name, withoutGrowth(stored, sent.Nodes)), errNoSpace)
+	}
+	if err != nil {
+		return err
+	}
 	return s.replaceInstances(ctx, name, sent.Nodes)
+}
+
+// retryImports closes the stream once a service fits that the quota has rejected, because only a new stream makes the peer resend it.
+func (s *session) retryImports(ctx context.Context) error {
+	if s.lacking == 0 || len(s.rejected) == 0 {
+		return nil
+	}
+	release, err := s.Reserve(ctx, s.lacking)
+	if release != nil {
+		release()
+	}
+	if err == nil {
+		return status.Error(codes.Unavailable, "reconnecting to import the services that had exceeded the storage quota")
+	}
+	return nil
 }
 
 // replaceInstances replaces a service's imported instances. It registers the new ones first, so that clients never see an empty list.

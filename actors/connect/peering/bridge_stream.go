@@ -40,6 +40,7 @@ type session struct {
 	subscribed    map[string]bool
 	nacks         chan *wire.PeerRequest // from the peer, for the exporter
 	rejected      problems               // imports
+	lacking       int64                  // the smallest growth, in bytes, that the storage quota has rejected; 0: none
 	heard         bool                   // a message has arrived
 	swept         bool                   // see removeEmptyNodes
 	remote        remote                 // set by the first message, before any subscription reaches the exporter
@@ -202,6 +203,7 @@ func (s *session) handle(ctx context.Context, m *wire.PeerMessage) error {
 	switch {
 	case m.Heartbeat != nil:
 		s.report(event{heartbeat: true})
+		return s.retryImports(ctx)
 	case m.Response != nil:
 		return s.importResource(ctx, m.Response)
 	case m.Request != nil:

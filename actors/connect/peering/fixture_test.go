@@ -29,7 +29,9 @@ import (
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/quota"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -63,6 +65,9 @@ type cluster struct {
 	applying sync.Mutex
 	index    uint64
 	removals atomic.Int64 // of what was imported
+
+	quotas atomic.Pointer[messages.Quotas]
+	ledger quota.Ledger
 }
 
 type server struct {
@@ -102,8 +107,11 @@ func (w *world) newCluster(name, peer string, number int) *cluster {
 		following := dispatch.New(dispatch.Config{Datacenter: "dc1", View: c.View, Status: &s.status, Follow: func(q *querycache.Query) { go q.Follow(w.Context()) }})
 		s.actor = actortest.Spawn(w, w.sys, New(Config{
 			Logger: w.log, Datacenter: "dc1", Raft: raft, Status: &s.status, View: c.View, Watches: watch.New(following), Streams: &s.streams, Dial: w.dial,
+			Reserve: func(ctx context.Context, bytes int64) (func(), error) {
+				return c.ledger.Admit(ctx, cmp.Or(c.quotas.Load(), &messages.Quotas{}), c.View, quota.Import(bytes))
+			},
 		}), actorName)
-		s.access = dispatch.New(dispatch.Config{Datacenter: "dc1", View: c.View, Status: &s.status, Raft: raft, Peering: s.actor, PeerStreams: &s.streams}).As(acl.Agent("test"))
+		s.access = dispatch.New(dispatch.Config{Datacenter: "dc1", View: c.View, Status: &s.status, Raft: raft, Peering: true, Features: []any{&operations.Peering{Actor: s.actor, Streams: &s.streams}}}).As(acl.Agent("test"))
 		c.servers[i], w.servers[host+":8503"] = s, s
 		c.write(wire.RegisterRequestType, &wire.RegisterRequest{Node: actorName, Address: host, Service: &wire.NodeService{
 			ID: wire.ConsulServiceName, Service: wire.ConsulServiceName, Meta: map[string]string{"grpc_tls_port": "8503"},
@@ -204,7 +212,7 @@ func (c *cluster) says(state api.PeeringState, part string) *wire.PeeringExplana
 	c.Helper()
 	synctest.Wait()
 	var reply wire.IndexedPeerings
-	c.must(dispatch.Do(c.Context(), c.leader().access, dispatch.PeeringDescribe, &wire.DCSpecificRequest{}, &reply))
+	c.must(dispatch.Do(c.Context(), c.leader().access, operations.PeeringDescribe, &wire.DCSpecificRequest{}, &reply))
 	if len(reply.Peerings) != 1 {
 		c.Fatalf("%s has %d peerings", c.name, len(reply.Peerings))
 	}
@@ -212,6 +220,10 @@ func (c *cluster) says(state api.PeeringState, part string) *wire.PeeringExplana
 	why := reply.Explanations[p.ID]
 	if p.State != state || !strings.Contains(why.Reason+why.Remedy, part) {
 		c.Errorf("%s says %s: %+v; want %s with %q", c.name, p.State, why, state, part)
+	}
+	listed := Conditions(c.View(), c.leader().streams.Load())
+	if failing := state == api.PeeringStateFailing; failing != (len(listed) == 1) || failing && (listed[0].Subject != p.Name || listed[0].Detail != why.Reason) {
+		c.Errorf("%s says %s, but its status has %+v", c.name, p.State, listed)
 	}
 	return why
 }
@@ -224,7 +236,7 @@ func (c *cluster) token() (token string) {
 
 func (c *cluster) establish(token string) error {
 	defer synctest.Wait()
-	return dispatch.Do(c.Context(), c.leader().access, dispatch.PeeringEstablish, &wire.PeeringRequest{PeerName: c.peer, PeeringToken: token}, new(struct{}))
+	return dispatch.Do(c.Context(), c.leader().access, operations.PeeringEstablish, &wire.PeeringRequest{PeerName: c.peer, PeeringToken: token}, new(struct{}))
 }
 
 func (c *cluster) deletePeering() {

@@ -4,10 +4,12 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -68,4 +70,40 @@ func TestRemoteLimit(t *testing.T) {
 			t.Errorf("%+v, dials: %t: %d, want %d", tt.first, tt.dials, got, tt.want)
 		}
 	}
+}
+
+func TestImportsRespectStorageQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.east.quotas.Store(&messages.Quotas{StateMaxBytes: 1 << 20})
+		w.west.register("db", "a", wire.HealthPassing)
+		w.west.register("db", "b", wire.HealthPassing)
+		w.east.must(w.east.establish(w.west.token()))
+		w.east.imports("db@a:passing", "db@b:passing", web)
+
+		w.west.registerLarge(2)
+		w.east.says(api.PeeringStateActive, `no space for the new instances of the peer's "big"`)
+		w.west.says(api.PeeringStateActive, "has reached its storage quota")
+		w.west.export("db", "web")
+		w.east.says(api.PeeringStateActive, "are connected")
+
+		w.east.quotas.Store(&messages.Quotas{StateMaxBytes: 1})
+		w.west.register("web", "a", wire.HealthCritical)
+		w.east.says(api.PeeringStateActive, "are connected")
+		w.west.register("db", "c", wire.HealthPassing)
+		w.west.register("db", "d", wire.HealthPassing)
+		w.east.imports("db@a:passing", "db@b:passing", "web@a:critical")
+		w.west.write(wire.DeregisterRequestType, &wire.DeregisterRequest{Node: "b"})
+		w.west.write(wire.RegisterRequestType, &wire.RegisterRequest{Node: "a", Address: "192.0.2.1", Service: &wire.NodeService{ID: "db", Service: "db", Tags: []string{"grown"}},
+			Check: &wire.HealthCheck{Node: "a", CheckID: "db", ServiceID: "db", Status: wire.HealthCritical},
+		})
+		time.Sleep(time.Minute)
+		w.east.imports("db@a:critical", "web@a:critical")
+		w.east.says(api.PeeringStateActive, "Raise limits.quotas.state_max_bytes")
+
+		w.east.quotas.Store(nil)
+		time.Sleep(time.Minute)
+		w.east.imports("db@a:critical", "db@c:passing", "db@d:passing", "web@a:critical")
+		w.east.says(api.PeeringStateActive, "are connected")
+	})
 }

@@ -51,6 +51,8 @@ type Config struct {
 	Watches    *watch.Manager                           // required
 	Memory     *memory.Budget                           // counts large imports; nil: no limit
 
+	// Reserve applies the storage quota to imports. Unless release is nil, the caller calls it after the writes. Required.
+	Reserve func(ctx context.Context, bytes int64) (release func(), err error)
 	// Streams receives the stream statuses, by peering ID. Required.
 	Streams *messages.Published[map[string]wire.PeerStream]
 	// Dial connects to a server of a peer. Default: gRPC with TLS.

@@ -122,6 +122,12 @@ func explainRejected(id string, err error) *wire.PeeringExplanation {
 	if errors.As(err, new(tooLarge)) {
 		return &wire.PeeringExplanation{Reason: fmt.Sprintf("The peer's %.100q is too large to import: %s.", id, messageOf(err)), Remedy: shrinkService}
 	}
+	if errors.Is(err, errNoSpace) {
+		return &wire.PeeringExplanation{
+			Reason: fmt.Sprintf("This cluster has no space for the new instances of the peer's %.100q.", id),
+			Remedy: "Raise limits.quotas.state_max_bytes on the servers, delete data, or export fewer services. The import then continues by itself.",
+		}
+	}
 	if errors.As(err, new(untrusted)) {
 		return &wire.PeeringExplanation{
 			Reason: fmt.Sprintf("This cluster has rejected the peer's CA roots: %s.", messageOf(err)),

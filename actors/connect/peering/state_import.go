@@ -72,14 +72,43 @@ func keyOf(n wire.CheckServiceNode) instanceKey {
 	return instanceKey{identity.Fold(n.Node.Node), identity.Fold(n.Service.ID)}
 }
 
-// sameInstance compares the fields of an instance that a peer sends.
-func sameInstance(stored, sent wire.CheckServiceNode) bool {
-	s := *stored.Service
-	s.TaggedAddresses, stored.Service = withoutVirtual(s.TaggedAddresses), &s
-	encode := func(n wire.CheckServiceNode) []byte {
-		return wire.PeerInstancesFormat.Marshal(&wire.PeerInstances{Nodes: wire.CheckServiceNodes{n}})
+// sentFields encodes the fields of an instance that a peer sends.
+func sentFields(n wire.CheckServiceNode) []byte {
+	s := *n.Service
+	s.TaggedAddresses, n.Service = withoutVirtual(s.TaggedAddresses), &s
+	return wire.PeerInstancesFormat.Marshal(&wire.PeerInstances{Nodes: wire.CheckServiceNodes{n}})
+}
+
+// storedSize estimates the space that instances take, in bytes. It omits their statuses, so that a health change is never growth.
+func storedSize(instances ...wire.CheckServiceNode) (size int64) {
+	const rowOverhead = 700 // for a node, a service or a check
+	for _, n := range instances {
+		size += int64(len(sentFields(n)) + 2*rowOverhead)
+		for _, c := range n.Checks {
+			size += int64(rowOverhead - len(c.Status))
+		}
 	}
-	return bytes.Equal(encode(stored), encode(sent))
+	return size
+}
+
+// withoutGrowth returns the sent instances without the new ones. An instance that has grown keeps its stored registration and, if
+// the new ones are larger, its checks.
+func withoutGrowth(stored, sent wire.CheckServiceNodes) (kept wire.CheckServiceNodes) {
+	known := byKey(stored)
+	for _, n := range sent {
+		was, ok := known[keyOf(n)]
+		if !ok {
+			continue
+		}
+		if storedSize(n) > storedSize(was) {
+			n.Node, n.Service = was.Node, was.Service
+		}
+		if storedSize(n) > storedSize(was) {
+			n = was
+		}
+		kept = append(kept, n)
+	}
+	return kept
 }
 
 // registrations returns the log entries for a service's new and changed instances.
@@ -87,7 +116,7 @@ func registrations(catalog state.Imported, peer, service string, instances wire.
 	_, all := catalog.CheckServiceTagNodes(nil, service, nil)
 	stored := byKey(all)
 	for _, n := range instances {
-		if was, known := stored[keyOf(n)]; known && sameInstance(was, n) {
+		if was, known := stored[keyOf(n)]; known && bytes.Equal(sentFields(was), sentFields(n)) {
 			continue
 		}
 		entries = append(entries, &wire.RegisterRequest{

@@ -2,12 +2,17 @@ package peering
 
 import (
 	"encoding/base64"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -79,6 +84,34 @@ func TestEstablishWithOwnClusterID(t *testing.T) {
 		synctest.Wait()
 		if bundle := w.east.View().TrustBundle("west"); bundle != nil {
 			t.Errorf("the peer's roots are trusted for this cluster's trust domain %s", bundle.TrustDomain)
+		}
+	})
+}
+
+func TestIntentionCheckWithSharedTrustDomain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newWorld(t).east
+		root, _, err := connectca.New(&wire.CAConfiguration{ClusterID: takenCluster}, time.Now())
+		c.must(err)
+		for i, peer := range []string{"north", "south"} {
+			c.write(wire.PeeringWriteType, wire.PeeringWriteMessage.Entry(&wire.PeeringWrite{Peering: &wire.Peering{ID: strconv.Itoa(i) + takenCluster[1:], Name: peer}}))
+			bundle := &wire.TrustBundle{PeerName: peer, TrustDomain: takenCluster + ".consul", RootPEMs: []string{root.RootCert}}
+			c.write(wire.PeeringTrustBundleWriteType, wire.TrustBundleWriteMessage.Entry(&struct{ PeeringTrustBundle *wire.TrustBundle }{bundle}))
+		}
+		write := func(e wire.ConfigEntry) {
+			c.write(wire.ConfigEntryRequestType, &wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: e})
+		}
+		write(&wire.ServiceIntentions{Kind: wire.IntentionKind, Name: "web", Sources: []*api.SourceIntention{
+			{Name: "app", Peer: "north", Action: api.IntentionActionAllow, Precedence: 9}, {Name: "app", Peer: "south", Action: api.IntentionActionDeny, Precedence: 9},
+		}})
+		for allowed, consumers := range map[bool][]api.ServiceConsumer{true: {{Peer: "north"}}, false: {{Peer: "north"}, {Peer: "south"}}} {
+			write(&api.ExportedServicesConfigEntry{Name: "default", Services: []api.ExportedService{{Name: "web", Consumers: consumers}}})
+			var got wire.IntentionDecision
+			args := &wire.IntentionQueryRequest{Check: &wire.IntentionPair{SourcePeer: "north", SourceName: "app", DestinationName: "web"}}
+			c.must(dispatch.Read(t.Context(), c.leader().access, endpoint.IntentionCheck, args, &got))
+			if got.Allowed != allowed || (got.TrustDomains == nil) != allowed {
+				t.Errorf("exported to %v: %+v", consumers, got)
+			}
 		}
 	})
 }

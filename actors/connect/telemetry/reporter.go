@@ -89,8 +89,12 @@ func (a *telemetryActor) reportSent(msg *reportSent) {
 	if msg.err != nil {
 		r.failures++
 		r.notBefore = time.Now().Add(a.retryDelay(msg.err))
-	} else if r.failures = 0; r.buffer.acknowledge() {
-		r.notBefore = r.began.Add(min(max(msg.receipt.Interval, minInterval), maxInterval))
+	} else {
+		r.failures = 0
+		r.buffer.seen.receivedBy(msg.receipt.Store)
+		if last := r.buffer.acknowledge(); last {
+			r.notBefore = r.began.Add(min(max(msg.receipt.Interval, minInterval), maxInterval))
+		}
 	}
 	if len(msg.receipt.Rejected) == 0 {
 		r.rejections = 0

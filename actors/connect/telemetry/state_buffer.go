@@ -45,6 +45,8 @@ type buffer struct {
 	listed map[trafficrpc.Proxy]time.Time // when each proxy was last added to a report
 	pruned time.Time                      // when listed was last cleaned up
 
+	seen sightings
+
 	outbox      []*trafficrpc.Report
 	cutAt       time.Time
 	outboxSince time.Time // firstSample at the time of the cut
@@ -54,11 +56,15 @@ type buffer struct {
 type serviceBuffer struct {
 	proxies               map[trafficrpc.Proxy]bool
 	samples               map[string][]byte // packed figures by packed labels
+	seen                  []byte            // packed sightings, which count towards sampleSize
 	proxySize, sampleSize int
 }
 
 func newBuffer(node, datacenter string, instance uint64) *buffer {
-	return &buffer{node: node, datacenter: datacenter, instance: instance, services: map[string]*serviceBuffer{}, listed: map[trafficrpc.Proxy]time.Time{}}
+	return &buffer{
+		node: node, datacenter: datacenter, instance: instance, services: map[string]*serviceBuffer{}, listed: map[trafficrpc.Proxy]time.Time{},
+		seen: sightings{services: map[string]*serviceSightings{}},
+	}
 }
 
 func (b *buffer) pending() bool { return len(b.services)+len(b.outbox) > 0 }
@@ -73,12 +79,13 @@ func (b *buffer) record(msg *messages.RecordTraffic, now time.Time) (dropped int
 	s := b.service(msg.Service, now)
 	if s != nil {
 		b.addProxy(s, proxy, now)
+		b.addSightings(s, b.seen.services[msg.Service], now)
 	}
 	if len(msg.Samples) > 0 && b.firstSample.IsZero() {
 		b.firstSample = now
 	}
 	for i := range msg.Samples {
-		if s == nil || !b.addSample(s, msg.Samples[i]) {
+		if s == nil || !b.addSample(s, msg.Service, msg.Samples[i], now) {
 			dropped++
 		}
 	}
@@ -113,7 +120,17 @@ func (b *buffer) addProxy(s *serviceBuffer, p trafficrpc.Proxy, now time.Time) {
 	}
 }
 
-func (b *buffer) addSample(s *serviceBuffer, sample telemetry.Sample) bool {
+// addSightings adds a service's sightings if they are due. They accompany a running proxy, because the leader authorizes a report by its
+// proxies.
+func (b *buffer) addSightings(s *serviceBuffer, seen *serviceSightings, now time.Time) {
+	if seen != nil && seen.due && s.seen == nil && b.fits(s.sampleSize, seen.size) {
+		s.seen, seen.due = seen.pack(now), false
+		s.sampleSize += len(s.seen)
+		b.size += len(s.seen)
+	}
+}
+
+func (b *buffer) addSample(s *serviceBuffer, service string, sample telemetry.Sample, now time.Time) bool {
 	if !validService(sample.Other) || !validName(sample.Subset) || !validName(sample.Linked) {
 		return false
 	}
@@ -128,6 +145,7 @@ func (b *buffer) addSample(s *serviceBuffer, sample telemetry.Sample) bool {
 	}
 	var total tally
 	total.addSample(&sample)
+	b.seen.add(service, sample, total.worked(sample.Side), now)
 	var labelSpace [128]byte
 	var figureSpace [maxPacked]byte
 	labels := appendLabels(labelSpace[:0], &sample)
@@ -149,11 +167,12 @@ func (b *buffer) addSample(s *serviceBuffer, sample telemetry.Sample) bool {
 
 // expire discards stale figures, and forgets proxies that are due for a heartbeat anyway.
 func (b *buffer) expire(now time.Time) {
-	if now.Sub(b.cutAt) > silence {
-		b.outbox = nil
+	b.seen.prune(now)
+	if len(b.outbox) > 0 && now.Sub(b.cutAt) > silence {
+		b.outbox, b.seen.store = nil, 0
 	}
 	if len(b.services) > 0 && now.Sub(b.oldest) > silence {
-		b.services, b.size, b.dropped, b.firstSample = map[string]*serviceBuffer{}, 0, 0, time.Time{}
+		b.services, b.size, b.dropped, b.firstSample, b.seen.store = map[string]*serviceBuffer{}, 0, 0, time.Time{}, 0
 	}
 	if now.Sub(b.pruned) >= heartbeat {
 		b.pruned = now
@@ -192,7 +211,7 @@ func (b *buffer) cut(now time.Time) {
 			latest = &trafficrpc.Report{Datacenter: b.datacenter, Agent: b.node, Instance: b.instance, Sequence: b.sequence, Dropped: b.dropped}
 			b.outbox, b.dropped, size = append(b.outbox, latest), 0, more
 		}
-		part := trafficrpc.ServiceReport{Service: name}
+		part := trafficrpc.ServiceReport{Service: name, Seen: s.seen}
 		for p := range s.proxies {
 			part.Proxies = append(part.Proxies, p)
 		}

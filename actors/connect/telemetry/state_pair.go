@@ -64,7 +64,7 @@ func (p *pair) observe(side telemetry.Side, sample *tally, now time.Duration) {
 		if p.lastOutbound = now; p.aloneSince == 0 && p.calleeSilent() {
 			p.aloneSince = now
 		}
-		p.succeeded = p.succeeded || sample.failures() < max(sample.attempts(), 1)
+		p.succeeded = p.succeeded || sample.worked(side)
 		if p.lastClosed == 0 || now-p.lastClosed > reportSkew {
 			p.outboundErrors = p.outboundErrors.after(sample.attempts(), sample.failures(), now)
 		}
@@ -75,14 +75,13 @@ func (p *pair) observe(side telemetry.Side, sample *tally, now time.Duration) {
 		p.lastAlone = p.lastOutbound
 	}
 	p.lastInbound, p.aloneSince = now, 0
-	allowed := less(sample.attempts(), sample.counts[denied])
-	if allowed > 0 || sample.counts[denied] == 0 {
+	if sample.worked(side) {
 		p.lastAllowed = now
 	}
 	if deniedConnections(sample) > 0 {
 		p.lastClosed, p.outboundErrors = now, nil
 	}
-	p.inboundErrors = p.inboundErrors.after(allowed, sample.failures(), now)
+	p.inboundErrors = p.inboundErrors.after(less(sample.attempts(), sample.counts[denied]), sample.failures(), now)
 }
 
 // deniedConnections returns how many of a callee's denials closed a connection. The caller cannot tell these from failures.

@@ -17,7 +17,7 @@ const pairOverhead, partyOverhead, subsetOverhead = 304, 256, 96
 // store holds the leader's figures. Times inside it are positive offsets from the epoch, so they follow the monotonic clock.
 type store struct {
 	datacenter string
-	epoch      time.Time // a multiple of longestStep on the wall clock, so that steps begin at round times
+	epoch      time.Time // a multiple of longestStep on the wall clock, so that steps begin at round times, and earlier than any sighting
 	since, now time.Duration
 
 	steps      steps
@@ -46,7 +46,7 @@ type account struct {
 }
 
 func newStore(datacenter string, budget int, now time.Time) *store {
-	since := now.Sub(now.Truncate(longestStep.offset())) + longestStep.offset()
+	since := now.Sub(now.Truncate(longestStep.offset())) + longestStep.offset() + remembered
 	return &store{
 		datacenter: datacenter, epoch: now.Add(-since), since: since, now: since, steps: steps{tick(since / tickLength)}, budget: budget,
 		parties: map[string]*party{}, pairs: map[pairKey]*pair{}, byService: map[string][]*pair{}, accounts: map[string]*account{},
@@ -109,6 +109,12 @@ func (s *store) addService(part *trafficrpc.Verified, backlog bool) (dropped int
 			dropped++
 		}
 	}
+	for rest := part.Seen; len(rest) > 0; {
+		var ok bool
+		if rest, ok = sample.cut(rest); !ok || !s.addSighting(&from, &sample) {
+			dropped++
+		}
+	}
 	return dropped
 }
 
@@ -119,16 +125,14 @@ func (s *store) addSample(from *source, sample *packedSample) bool {
 		return false
 	}
 	if from.backlog {
-		if figures.counts[denied] >= max(figures.attempts(), 1) {
+		if !figures.worked(telemetry.Inbound) {
 			return true // without its counts, the pair would look allowed
 		}
 		figures = tally{}
 	}
-	p := s.pairs[pairKey{s.parties[string(caller)], s.parties[string(callee)]}]
+	p := s.pairFor(caller, callee, from.account)
 	if p == nil {
-		if p = s.addPair(caller, callee, from.account); p == nil {
-			return false
-		}
+		return false
 	}
 	if sample.side == telemetry.Outbound {
 		figures.counts[denied] = 0 // only the callee knows
@@ -164,8 +168,11 @@ func (from *source) ends(sample *packedSample) (caller, callee []byte, ok bool) 
 	return sample.other, appendService(nil, telemetry.Service{Name: linked}), from.linked[identity.Fold(linked)]
 }
 
-// addPair returns nil if a name is invalid or the account has no capacity.
-func (s *store) addPair(caller, callee []byte, payer *account) *pair {
+// pairFor finds or adds a pair. It returns nil if a name is invalid or the account has no capacity.
+func (s *store) pairFor(caller, callee []byte, payer *account) *pair {
+	if p := s.pairs[pairKey{s.parties[string(caller)], s.parties[string(callee)]}]; p != nil {
+		return p
+	}
 	from, validCaller := parseService(caller, s.datacenter)
 	to, validCallee := parseService(callee, s.datacenter)
 	if !validCaller || !validCallee || to.Name == "" || !s.admits(payer) {

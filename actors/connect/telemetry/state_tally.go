@@ -45,6 +45,15 @@ func (t *tally) failures() uint64 { return t.counts[failedRequests] + t.counts[f
 func (t *tally) bytes() uint64    { return t.counts[bytesSent] + t.counts[bytesReceived] }
 func (t *tally) empty() bool      { return t.counts == [countKinds]uint64{} }
 
+// worked reports whether a caller's sample has a success, or a callee's has allowed traffic. A sample without attempts stands for an open
+// connection, which is both.
+func (t *tally) worked(side telemetry.Side) bool {
+	if side == telemetry.Outbound {
+		return t.failures() < max(t.attempts(), 1)
+	}
+	return t.counts[denied] < max(t.attempts(), 1)
+}
+
 // faulty reports whether a sample can make its pair's figures faulty. A sum is faulty only if one of its parts is.
 func (t *tally) faulty() bool {
 	return trafficrpc.Faulty(telemetry.Counts{Requests: max(t.attempts(), t.failures()), Errors: t.failures(), Denied: t.counts[denied]})

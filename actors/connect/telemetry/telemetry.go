@@ -8,7 +8,8 @@
 // state_buffer.go). On the leader, it also keeps the last hour within a fixed memory budget (state_store.go). It only copies figures
 // for readers, which summarize them on their own goroutines (state_summary.go). Permissions are checked in dispatch.
 //
-// Nothing survives a restart or a change of leader, and nothing is written to the Raft log. See docs/design/traffic-figures.md.
+// Nothing survives a restart, and nothing is written to the Raft log. A new leader gets from the agents when each pair was seen
+// (state_seen.go), but no counts. See docs/design/traffic-figures.md.
 package telemetry
 
 import (
@@ -66,9 +67,10 @@ type telemetryActor struct {
 
 	reporter reporter
 
-	terms  leading.Tracker
-	store  *store      // nil unless this server leads
-	upkeep *time.Timer // for the store's next upkeepDue
+	terms   leading.Tracker
+	store   *store      // nil unless this server leads
+	storeID uint64      // random, and never 0
+	upkeep  *time.Timer // for the store's next upkeepDue
 }
 
 var _ actor.Actor = (*telemetryActor)(nil)
@@ -114,7 +116,7 @@ func (a *telemetryActor) Receive(ctx actor.Context) {
 }
 
 func (a *telemetryActor) beginTerm(*leading.Term) {
-	a.store = newStore(a.cfg.Datacenter, storeBudget, time.Now())
+	a.store, a.storeID = newStore(a.cfg.Datacenter, storeBudget, time.Now()), rand.Uint64()|1
 	a.maintain()
 }
 
@@ -141,7 +143,7 @@ func (a *telemetryActor) storeReport(msg *trafficrpc.StoreReport) {
 		metric.TrafficDropped.With("leader").Add(dropped)
 		a.warn("traffic figures are incomplete: samples were invalid or exceeded the leader's memory budget", zap.String("agent", msg.Report.Agent))
 	}
-	msg.Answer(a.store.reportInterval())
+	msg.Answer(trafficrpc.Receipt{Interval: a.store.reportInterval(), Store: a.storeID})
 }
 
 // maintain expires old figures, updates the gauges and schedules the next run.

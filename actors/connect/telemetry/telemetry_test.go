@@ -3,6 +3,7 @@ package telemetry
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -34,7 +35,7 @@ func startServer(t *testing.T) *server {
 		if s.sent.Add(1); s.unsupported.Load() {
 			return wire.RemoteError("rpc: can't find service Mesh.ReportTraffic")
 		}
-		receipt.Interval, err = ask.Do(ctx, *self.Load(), &trafficrpc.StoreReport{Report: report, Verified: verifyAll(report, nil)})
+		*receipt, err = ask.Do(ctx, *self.Load(), &trafficrpc.StoreReport{Report: report, Verified: verifyAll(report, nil)})
 		if s.loseReceipts.Load() {
 			return errors.New("connection reset")
 		}
@@ -129,6 +130,47 @@ func TestLeaderChange(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got := summarize(t, s.snapshot(t), trafficrpc.Query{}); len(got.Pairs) > 0 || !got.Since.Equal(elected) {
 			t.Errorf("the new term has %+v", got)
+		}
+	})
+}
+
+func (s *server) elect(term uint64) {
+	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term})
+	s.Tell(&messages.LeadershipChanged{Leading: true, Term: term})
+	synctest.Wait()
+}
+
+// TestElectionKeepsWhenPairsWereSeen compares the pairs before and after elections, while their proxy is idle.
+func TestElectionKeepsWhenPairsWereSeen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(t)
+		s.report(1, outbound("db", counts{Requests: 1}), outbound("dead", counts{Connections: 1, FailedConnections: 1}),
+			inbound("job", counts{Requests: 1}), inbound("banned", counts{Requests: 1}), inbound("intruder", counts{Requests: 1, Denied: 1}))
+		s.report(60)
+		s.report(1, outbound("db", counts{Requests: 1}), inbound("banned", counts{Requests: 1, Denied: 1}))
+		s.report(20)
+		time.Sleep(26 * time.Hour)
+		s.report(20)
+		want := summarize(t, s.snapshot(t), trafficrpc.Query{}).Pairs
+		near := func(a, b time.Time) bool { return a.Sub(b).Abs() <= maxInterval }
+		for term, outage := range []bool{false, true} {
+			s.elect(uint64(2 + term))
+			if outage { // the times are lost on their way
+				for s.report(1) == 0 {
+				}
+				s.unsupported.Store(true)
+				s.report(60)
+				s.unsupported.Store(false)
+				s.report(130)
+			}
+			s.report(20)
+			got := summarize(t, s.snapshot(t), trafficrpc.Query{Window: time.Hour})
+			if got.Dropped > 0 || len(want) != 5 || !slices.EqualFunc(got.Pairs, want, func(a, b telemetry.Pair) bool {
+				return a.Caller == b.Caller && a.Callee == b.Callee && a.Source == b.Source && a.Counts == counts{} &&
+					near(a.FirstSeen, b.FirstSeen) && near(a.LastSeen, b.LastSeen) && near(a.LastAllowed, b.LastAllowed)
+			}) {
+				t.Errorf("outage %t: got\n%+v, want\n%+v", outage, got, want)
+			}
 		}
 	})
 }

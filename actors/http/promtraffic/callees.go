@@ -121,8 +121,8 @@ func (d *directory) failoverOf(primary callee) (others []callee) {
 	const start = "\x00"
 	chain, err := discoverychain.Compile(func(kind, name string) wire.ConfigEntry {
 		switch r := d.resolvers[identity.Fold(name)]; {
-		case kind == api.ProxyDefaults: // HTTP permits every resolver setting
-			return &api.ProxyConfigEntry{Kind: kind, Name: name, Config: map[string]any{"protocol": "http"}}
+		case kind == api.ProxyDefaults:
+			return discoverychain.AllHTTP
 		case kind == api.ServiceResolver && name == start:
 			return &api.ServiceResolverConfigEntry{Kind: kind, Name: name, Redirect: &api.ServiceResolverRedirect{
 				Service: primary.Name, ServiceSubset: primary.subset, Datacenter: primary.Datacenter, Peer: primary.Peer,
@@ -140,6 +140,19 @@ func (d *directory) failoverOf(primary callee) (others []callee) {
 		others = append(others, callee{d.service(to.Service, to.Datacenter, to.Peer), to.ServiceSubset})
 	}
 	return others
+}
+
+// subsets returns the defined subsets that Envoy labels correctly, as in the names of clusters.
+func (d *directory) subsets() (names []string) {
+	for _, r := range d.resolvers {
+		for subset := range r.Subsets {
+			if !strings.Contains(r.Name, ".") {
+				names = append(names, subset+"."+r.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // leadingTo returns a service's name, and the names of the services that fail over to it.

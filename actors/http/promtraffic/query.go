@@ -40,6 +40,7 @@ type selection struct {
 	callers    string // a pattern; "": any
 	service    string // one end of each pair; "": any
 	primaries  string // with service: a pattern for the services whose clusters may lead to it
+	subsets    string // a pattern for the subsets that resolvers define, such as v1.api; "": none
 }
 
 // literal returns a PromQL string, which has Go's escape sequences.
@@ -156,11 +157,18 @@ func (s selection) stats(period, offset time.Duration) string {
 func (s selection) promQL(period, offset time.Duration) string {
 	atEnd := " offset " + duration(offset)
 	var all []string
+	buckets := func(matchers string) string {
+		return s.clusters(metric("upstream_rq_time_bucket")+",consul_destination_service_subset"+matchers, "rate($["+duration(period)+"]"+atEnd+")")
+	}
+	// Envoy labels the service my.dot as the subset "my" of dot, so a service's percentiles include only the subsets that are defined.
+	ofService := buckets(`=""`)
+	if s.subsets != "" {
+		ofService = "(" + ofService + " or " + buckets(`!="",consul_destination_full_target=~`+literal(`(?i)(.*~)?(`+s.subsets+`)\.default\..*`)) + ")"
+	}
 	// Buckets are the most numerous series. Only subsets get their own percentiles, so that other clusters are read once for each.
-	for _, level := range [][2]string{{pairLabels, ""}, {clusterLabels, `,consul_destination_service_subset!=""`}} {
-		buckets := s.clusters(metric("upstream_rq_time_bucket")+level[1], "rate($["+duration(period)+"]"+atEnd+")")
+	for _, level := range [][2]string{{pairLabels, ofService}, {clusterLabels, buckets(`!=""`)}} {
 		for _, q := range []figure{p50, p95, p99} {
-			all = append(all, labeled(q, fmt.Sprintf("histogram_quantile(%s,sum by(le,%s)%s)>0", q, level[0], buckets)))
+			all = append(all, labeled(q, fmt.Sprintf("histogram_quantile(%s,sum by(le,%s)%s)>0", q, level[0], level[1])))
 		}
 	}
 	carriedHTTP := s.matching("upstream_rq_completed|upstream_cx_http[12]_total", "last_over_time($["+duration(period)+"]"+atEnd+")>0")

@@ -49,6 +49,7 @@ func (c *Client) Complete(ctx context.Context, summary *telemetry.Summary, req R
 		return
 	}
 	names, wanted := newDirectory(req, resolvers, summary.Coverage), selection{datacenter: req.Datacenter, service: req.Service}
+	wanted.subsets = anyOf(names.subsets())
 	if len(callers) <= maxNamedCallers {
 		wanted.callers = anyOf(callers)
 	}
@@ -177,7 +178,7 @@ func (m *merger) measure(p *telemetry.Pair, subsets pair) {
 		}
 	}
 	var combined *cluster
-	if key := all[0].labels.service(); len(all) > 1 && !slices.ContainsFunc(all, func(t part) bool { return t.labels.service() != key }) {
+	if key := all[0].labels.service(); len(all) > 1 && identity.Equal(key.Callee, p.Callee.Name) && !slices.ContainsFunc(all, func(t part) bool { return t.labels.service() != key }) {
 		combined = m.clusters[key]
 	}
 	p.Figures, p.Series = sum(all, combined, m.window()), m.seriesOf(all, combined)

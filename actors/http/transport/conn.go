@@ -178,7 +178,7 @@ func (c *Conn) handToNetHTTP(in []byte) {
 // passToNetHTTP makes net/http accept the connection in one of the forms that connOf knows.
 func (c *Conn) passToNetHTTP(as net.Conn) {
 	c.server.remove(c)
-	if !c.server.toNetHTTP.pass(as) {
+	if !c.server.toNetHTTP.Pass(as) {
 		_ = c.Close()
 		c.server.clients.connClosed(c)
 	}

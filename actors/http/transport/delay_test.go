@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/listener"
 )
 
 // arrivals sends bytes to a server and leaves the connection open. It returns each response, and the virtual time after which it
@@ -39,9 +41,10 @@ func arrivals(c net.Conn, sent string, late time.Duration) (all []string) {
 	for {
 		resp, err := http.ReadResponse(in, &http.Request{Method: method})
 		if err != nil {
+			all = append(all, fmt.Sprint("end after ", elapsed())) // closing TLS over a pipe may wait for the server
 			c.Close()
 			<-written
-			return append(all, fmt.Sprint("end after ", elapsed()))
+			return all
 		}
 		body, err := io.ReadAll(resp.Body)
 		all = append(all, fmt.Sprintf("%s after %s: %s %v", resp.Status, elapsed(), body, err))
@@ -61,10 +64,10 @@ func TestDelaysOfNetHTTP(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				core := zap.NewNop()
-				conns := make(chan net.Conn)
+				conns, bareConns := make(chan net.Conn), make(chan net.Conn)
 				s, err := listen(t, Config{
 					Logger: core, MaxConnsPerClient: func() int { return 0 }, ClientErrors: NewClientErrors(core),
-					Addrs: []string{"127.0.0.1:0"}, Listen: func(string, string) (net.Listener, error) { return newQueue(conns), nil },
+					Addrs: []string{"127.0.0.1:0"}, Listen: func(string, string) (net.Listener, error) { return listener.NewQueue(conns), nil },
 					MaxHeaderBytes: 16 << 10, ReadHeaderTimeout: headerTimeout,
 				})
 				if err != nil {
@@ -73,12 +76,12 @@ func TestDelaysOfNetHTTP(t *testing.T) {
 				s.Serve(t.Context(), http.HandlerFunc(echo), func(err error) { t.Error(err) })
 				defer s.Close()
 				bare := &http.Server{Handler: http.HandlerFunc(echo), MaxHeaderBytes: 16 << 10, ReadHeaderTimeout: headerTimeout, ErrorLog: log.New(io.Discard, "", 0)}
-				l := newQueue(make(chan net.Conn))
+				l := listener.NewQueue(bareConns)
 				go bare.Serve(serverSide(t, l)) //nolint:errcheck // it ends with the test
 				defer bare.Close()
 
 				var got [2][]string
-				for i, to := range []chan net.Conn{conns, l.conns} {
+				for i, to := range []chan net.Conn{conns, bareConns} {
 					server, client := net.Pipe()
 					to <- server
 					got[i] = arrivals(clientSide(t, client), sent, []time.Duration{patience, 0}[i])

@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/listener"
 )
 
 // pipeTo starts a Server with one socket in memory, and returns a connection to it.
 func pipeTo(t *testing.T, cfg Config, h http.HandlerFunc) net.Conn {
 	t.Helper()
-	socket := newQueue(make(chan net.Conn))
+	socket := listener.NewQueue(make(chan net.Conn))
 	cfg.Logger, cfg.ClientErrors, cfg.MaxConnsPerClient = zap.NewNop(), NewClientErrors(zap.NewNop()), func() int { return 0 }
 	cfg.Listen = func(string, string) (net.Listener, error) { return socket, nil }
 	s, err := listen(t, cfg)
@@ -28,7 +30,7 @@ func pipeTo(t *testing.T, cfg Config, h http.HandlerFunc) net.Conn {
 		client.Close()
 		s.Close()
 	})
-	socket.pass(server)
+	socket.Pass(server)
 	return clientSide(t, client)
 }
 

@@ -77,8 +77,8 @@ type Server struct {
 	log          *zap.Logger
 	writeTimeout time.Duration
 	plain, tls   []net.Listener
-	own          *queue // the connections of this process itself
-	toNetHTTP    *queue // the connections that net/http has to serve
+	own          *listener.Queue // the connections of this process itself
+	toNetHTTP    *listener.Queue // the connections that net/http has to serve
 	clients      *clients
 	clientErrors *ClientErrors
 	handler      http.Handler
@@ -97,7 +97,7 @@ type Server struct {
 // Listen opens the sockets. If one fails, it closes the others.
 func Listen(cfg Config) (*Server, error) {
 	s := &Server{
-		log: cfg.Logger, writeTimeout: cfg.WriteTimeout, own: newQueue(cfg.OwnConns), toNetHTTP: newQueue(make(chan net.Conn)), conns: map[*Conn]struct{}{},
+		log: cfg.Logger, writeTimeout: cfg.WriteTimeout, own: listener.NewQueue(cfg.OwnConns), toNetHTTP: listener.NewQueue(make(chan net.Conn)), conns: map[*Conn]struct{}{},
 		clients: newClients(cfg.Logger, cfg.MaxConnsPerClient), clientErrors: cfg.ClientErrors,
 		tlsConfig: cfg.TLS, handshakeTimeout: min(cmp.Or(cfg.HandshakeTimeout, cfg.ReadHeaderTimeout), cfg.ReadHeaderTimeout),
 	}

@@ -20,6 +20,9 @@ func (r *pageRequest) AccessPages() (all []menuEntry) {
 	for _, p := range accessPages {
 		all = append(all, menuEntry{p.name, r.Link("acls", p.path), strings.HasPrefix(r.page.path, "acls/"+p.path)})
 	}
+	if r.Secure() {
+		all = append(all, menuEntry{"Enrollment", r.Link("acls", "enrollment"), r.page.path == "acls/enrollment"})
+	}
 	return all
 }
 
@@ -37,9 +40,12 @@ func (r *pageRequest) readACL(into any, path, name string, params ...string) err
 	}
 	p = &Problem{
 		Status: p.Status, Title: "Log in to view this page", Text: "ACLs are enabled, and you are not logged in.",
-		Remedy: "Log in with a token that has acl:read. A new cluster has no such token yet: create the first one.",
-		Login:  true,
+		Remedy: "Log in with a token that has acl:read.", Login: true,
 	}
+	if r.Secure() {
+		return p
+	}
+	p.Remedy += " A new cluster has no such token yet: create the first one."
 	if r.ui.cfg.ReadOnly {
 		p.Code = "consul acl bootstrap"
 	} else {

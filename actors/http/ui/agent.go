@@ -36,7 +36,11 @@ type agentView struct {
 
 // Version returns the name, version and revision of the agent's binary.
 func (v *agentView) Version() string {
-	return ownVersion(v.Stats.Build["own_version"], v.Stats.Build["revision"])
+	version := "actor-consul " + v.Stats.Build["own_version"]
+	if revision := v.Stats.Build["revision"]; revision != "" {
+		version += " (" + revision + ")"
+	}
+	return version
 }
 
 // Failures returns how often actors were restarted.

@@ -186,6 +186,7 @@ func TestFindings(t *testing.T) {
 		last   string
 	}{
 		"a failed node":         {health{failing: dead, status: statusOf(conditions.ServerFailed, "", "n")}, 1, "n: A server is not responding"},
+		"an ephemeral node":     {health{failing: dead, status: statusOf(conditions.EphemeralFailed, "", "n")}, 1, "n: An ephemeral agent has stopped without leaving"},
 		"without operator:read": {health{failing: dead}, 1, "Node n is down"},
 		"many":                  {health{status: statusOf(conditions.ActorHung, "", strings.Split("abcdefghi", "")...)}, maxFindings + 1, "3 more: An actor is hung"},
 		"hidden":                {health{status: statusrpc.Status{Hidden: 2}}, 1, "2 problems hidden by ACLs"},

@@ -1,6 +1,8 @@
 package ui
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -15,6 +17,22 @@ func (r *pageRequest) changes() (all []wire.StatusChange) {
 		return nil
 	}
 	return all
+}
+
+// stillCurrent removes the changes of checks whose status differs from their latest change. Such a check has been deleted or registered
+// again, which the servers do not list as a change. changes must be sorted newest first.
+func stillCurrent(changes []wire.StatusChange, f *failing) []wire.StatusChange {
+	now, last := map[[2]string]string{}, map[[2]string]string{}
+	for _, c := range f.all {
+		now[[2]string{c.Node, c.CheckID}] = c.Status
+	}
+	for _, c := range slices.Backward(changes) {
+		last[[2]string{c.Node, c.CheckID}] = c.To
+	}
+	return slices.DeleteFunc(changes, func(c wire.StatusChange) bool {
+		id := [2]string{c.Node, c.CheckID}
+		return last[id] != cmp.Or(now[id], wire.HealthPassing)
+	})
 }
 
 // changeRow is a check's latest status change. It can stand for several checks of one service that made the same transition.

@@ -13,23 +13,23 @@ func (r *pageRequest) keep(kind, text string, valid time.Duration, maxAge int) {
 }
 
 func (r *pageRequest) sealedCookie(kind, text string, valid time.Duration, maxAge int) *http.Cookie {
-	name := r.ui.sealer.name(kind, r.http.Host)
-	return r.cookie(name, r.ui.sealer.seal(name, text, time.Now().Add(valid)), maxAge)
+	name := r.sealer.name(kind, r.http.Host)
+	return r.cookie(name, r.sealer.seal(name, text, time.Now().Add(valid)), maxAge)
 }
 
 // kept returns the string that keep stored.
 func (r *pageRequest) kept(kind string) (string, error) {
-	name := r.ui.sealer.name(kind, r.http.Host)
+	name := r.sealer.name(kind, r.http.Host)
 	c, err := r.http.Cookie(name)
 	if err != nil {
 		return "", err
 	}
-	return r.ui.sealer.open(name, c.Value, time.Now())
+	return r.sealer.open(name, c.Value, time.Now())
 }
 
 // forget deletes the cookie that keep set.
 func (r *pageRequest) forget(kind string) {
-	http.SetCookie(r.out, r.cookie(r.ui.sealer.name(kind, r.http.Host), "", -1))
+	http.SetCookie(r.out, r.cookie(r.sealer.name(kind, r.http.Host), "", -1))
 }
 
 // cookie returns a cookie that browsers send to the pages of the interface only, and that scripts cannot read.

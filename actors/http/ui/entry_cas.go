@@ -12,8 +12,8 @@ func (r *pageRequest) putEntry(kind, name, index string, body any) (saved bool, 
 // checkAndSet runs a conditional write of a config entry. A secondary datacenter forwards the write to the primary, where the entry has
 // a different index. So a rejected write is retried with that index, if both datacenters still have the content that the user saw.
 func (r *pageRequest) checkAndSet(kind, name, index string, write func(index string, done *bool) error) (done bool, err error) {
-	primary := r.ui.cfg.PrimaryDatacenter
-	if err := write(index, &done); done || err != nil || primary == "" || primary == r.Datacenter() {
+	primary := r.primaryDatacenter()
+	if err := write(index, &done); done || err != nil || primary == r.Datacenter() {
 		return done, err
 	}
 	replica, replicaIndex, err := r.entryIn(r.Datacenter(), kind, name)
@@ -26,6 +26,13 @@ func (r *pageRequest) checkAndSet(kind, name, index string, write func(index str
 	}
 	err = write(version(primaryIndex), &done)
 	return done, err
+}
+
+func (r *pageRequest) primaryDatacenter() string {
+	if r.ui.cfg.PrimaryDatacenter == nil {
+		return r.Datacenter()
+	}
+	return r.ui.cfg.PrimaryDatacenter()
 }
 
 // entryIn returns a datacenter's current config entry as entryText does, or zero values if there is none.

@@ -33,7 +33,7 @@ func TestEntryChangesInSecondary(t *testing.T) {
 				}
 			})
 			form := url.Values{"index": {tt.index}, "text": {fmt.Sprintf(entry, "c", 0)}, "weight-0": {"90"}, "weight-1": {"10"}}
-			got := post(New(Config{API: api, Datacenter: "dc2", PrimaryDatacenter: "dc1"}), "/ui/dc2/"+path, form)
+			got := post(New(Config{API: api, Datacenter: "dc2", PrimaryDatacenter: func() string { return "dc1" }}), "/ui/dc2/"+path, form)
 			if got.Code != tt.status || written != (tt.status == http.StatusSeeOther) {
 				t.Errorf("%s, %s: status %d, written: %t", path, name, got.Code, written)
 			}

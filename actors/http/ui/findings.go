@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -23,6 +24,7 @@ type finding struct {
 	List    bool        // the page is a list with all that has the status
 	Service *serviceRow // what it is about. Optional.
 	Text    string
+	Since   time.Time // zero: unknown
 	Remedy  string
 	Code    string           // the command for the remedy
 	Steps   []statusrpc.Step // instead of Remedy and Code
@@ -50,16 +52,16 @@ type health struct {
 	members  []*member
 	failing  *failing
 	services []serviceRow // the worst first
-	mesh     []finding
 	calls    callFaults
 
 	status    statusrpc.Status
 	statusErr error
 }
 
-// findings returns what is wrong, the worst first.
+// findings returns what is wrong, the worst first. Problems of the cluster come only from the status, so that `consul status` lists them
+// too. The rest are the applications' failing health checks and calls.
 func (h *health) findings() (all []finding) {
-	all = slices.Concat(h.statusFindings(), h.ofServices(), h.calls.findings(), h.nodes(), h.mesh)
+	all = slices.Concat(h.statusFindings(), h.ofServices(), h.calls.findings(), h.nodes())
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(a.place(), b.place()) })
 	return all
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -190,10 +191,10 @@ func (r gatewayRoute) wants(gateway, listener string) bool {
 
 func (l gatewayList) addAPI(e *api.APIGatewayConfigEntry, routes []gatewayRoute) {
 	g := l.configured(e.Name, wire.ServiceKindAPIGateway)
-	g.Troubles = unmet("", e.Status)
+	g.Troubles = apigateway.Unmet("", e.Status)
 	routes = slices.DeleteFunc(slices.Clone(routes), func(r gatewayRoute) bool { return !r.wants(e.Name, "") })
 	for _, r := range routes {
-		g.Troubles = append(g.Troubles, unmet(r.Kind+" "+r.Name+": ", r.status)...)
+		g.Troubles = append(g.Troubles, apigateway.Unmet(r.Kind+" "+r.Name+": ", r.status)...)
 	}
 	for _, at := range e.Listeners {
 		w, before := gatewayWay{Listener: listenerText(at.Port, at.Protocol, len(at.TLS.Certificates) > 0 || at.TLS.SDS != nil)}, len(g.Ways)
@@ -213,16 +214,6 @@ func (l gatewayList) addAPI(e *api.APIGatewayConfigEntry, routes []gatewayRoute)
 			g.Ways = append(g.Ways, w)
 		}
 	}
-}
-
-// unmet returns the messages of an entry's status conditions that indicate a problem.
-func unmet(prefix string, status api.ConfigEntryStatus) (all []string) {
-	for _, c := range status.Conditions {
-		if (c.Type == "Conflicted") == (c.Status == api.ConditionStatusTrue) {
-			all = append(all, prefix+cmp.Or(c.Message, c.Reason))
-		}
-	}
-	return slices.Compact(all)
 }
 
 // harm returns the route's sort key. Lower is worse.

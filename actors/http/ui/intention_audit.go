@@ -131,13 +131,9 @@ func createMissingIntentions(r *pageRequest) (string, error) {
 // intentionStore implements intentionaudit.Store with the user's token.
 type intentionStore struct{ r *pageRequest }
 
-func (s intentionStore) primary() string {
-	return cmp.Or(s.r.ui.cfg.PrimaryDatacenter, s.r.Datacenter())
-}
-
 // Entry implements intentionaudit.Store.
 func (s intentionStore) Entry(destination string) (entry json.RawMessage, err error) {
-	if err = s.r.current(&entry, "/v1/config/"+wire.IntentionKind+"/", destination, "dc", s.primary(), "consistent", ""); notFound(err) {
+	if err = s.r.current(&entry, "/v1/config/"+wire.IntentionKind+"/", destination, "dc", s.r.primaryDatacenter(), "consistent", ""); notFound(err) {
 		return nil, nil
 	}
 	return entry, err
@@ -145,6 +141,6 @@ func (s intentionStore) Entry(destination string) (entry json.RawMessage, err er
 
 // CheckAndSet implements intentionaudit.Store.
 func (s intentionStore) CheckAndSet(entry *wire.ServiceIntentions) (written bool, err error) {
-	err = s.r.write(http.MethodPut, &written, entry, "/v1/config", "", "dc", s.primary(), "cas", version(entry.ModifyIndex))
+	err = s.r.write(http.MethodPut, &written, entry, "/v1/config", "", "dc", s.r.primaryDatacenter(), "cas", version(entry.ModifyIndex))
 	return written, err
 }

@@ -82,7 +82,7 @@ func TestAuditWritesOnlyAfterConfirmation(t *testing.T) {
 	} {
 		api := auditedCluster()
 		api.answers["/v1/config/service-intentions/vault"] = `403 Permission denied: the token lacks permission 'intention:read' on "vault"`
-		got := post(New(Config{API: api, Datacenter: "dc1", PrimaryDatacenter: "dc2"}), auditPath, tt.form)
+		got := post(New(Config{API: api, Datacenter: "dc1", PrimaryDatacenter: func() string { return "dc2" }}), auditPath, tt.form)
 		writes := auditWrites(api)
 		if got.Code != tt.status || len(writes) != tt.writes || !strings.Contains(html.UnescapeString(got.Body.String()), tt.want) {
 			t.Errorf("%s: status %d, writes %q, page\n%s", name, got.Code, writes, got.Body)

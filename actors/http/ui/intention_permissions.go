@@ -134,23 +134,36 @@ func editPermissions(all []permissionForm, button string) (_ []permissionForm, f
 	return all, fmt.Sprintf("p%d.action", n)
 }
 
+// pathCondition returns the permission's conditions without the headers.
+func (p permissionForm) pathCondition() *api.IntentionHTTPPermission {
+	c := &api.IntentionHTTPPermission{Methods: p.Methods}
+	if field := pathFields(c)[p.PathTest]; field != nil {
+		*field = p.Path
+	}
+	return c
+}
+
+func (h headerForm) condition() api.IntentionHTTPHeaderPermission {
+	c := api.IntentionHTTPHeaderPermission{Name: h.Name, Present: h.Test == "present", Invert: h.Invert, IgnoreCase: h.IgnoreCase}
+	if field := headerFields(&c)[h.Test]; field != nil {
+		*field = h.Value
+	}
+	return c
+}
+
 // permission returns the permission that the fields describe, or what is wrong with them.
 func (p permissionForm) permission() (_ *api.IntentionPermission, mistake string) {
-	match := &api.IntentionHTTPPermission{Methods: p.Methods}
-	if field := pathFields(match)[p.PathTest]; field != nil {
-		*field = p.Path
-	} else if p.Path != "" {
+	match := p.pathCondition()
+	if p.Path != "" && pathFields(match)[p.PathTest] == nil {
 		return nil, "Choose how to match its path"
 	}
 	for _, h := range p.Headers {
-		header := api.IntentionHTTPHeaderPermission{Name: h.Name, Present: h.Test == "present", Invert: h.Invert, IgnoreCase: h.IgnoreCase}
-		switch field := headerFields(&header)[h.Test]; {
+		header := h.condition()
+		switch {
 		case h.Name == "":
 			return nil, "A header has no name. Enter one, or remove the header"
 		case header.Present != (h.Value == ""):
 			return nil, "The header " + h.Name + ` needs either a value or the test "is present"`
-		case field != nil:
-			*field = h.Value
 		}
 		match.Header = append(match.Header, header)
 	}

@@ -4,9 +4,9 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/agentversion"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -65,21 +65,12 @@ func (m *member) Role() string {
 	return "client"
 }
 
-// Version returns its agent's version: with the project's name and revision if it runs actor-consul, or else Consul's.
+// Version returns its agent's version as `consul status` prints it, or "" if m is nil.
 func (m *member) Version() string {
-	compatible, revision, _ := strings.Cut(m.Tags["build"], ":")
-	if own := m.Tags[messages.VersionTag]; own != "" {
-		return ownVersion(own, revision)
+	if m == nil {
+		return ""
 	}
-	return compatible
-}
-
-// ownVersion formats a version of this project. The revision may be empty.
-func ownVersion(version, revision string) string {
-	if revision != "" {
-		version += " (" + revision + ")"
-	}
-	return "actor-consul " + version
+	return agentversion.Of(m.Tags[messages.VersionTag], m.Tags["build"])
 }
 
 // members returns the members that this agent knows in the datacenter of the page: all agents of its own
@@ -98,6 +89,19 @@ func (r *pageRequest) members() (all []*member, err error) {
 		m.Name = m.Name[:max(0, len(m.Name)-len("."+dc))]
 	}
 	return all, nil
+}
+
+// membersByName indexes members. It returns nil if this agent does not know the pool: a client agent knows no other datacenter.
+func (r *pageRequest) membersByName() map[string]*member {
+	all, err := r.members()
+	if err != nil {
+		return nil
+	}
+	byName := make(map[string]*member, len(all))
+	for _, m := range all {
+		byName[m.Name] = m
+	}
+	return byName
 }
 
 // isOwn reports that the page is about the datacenter of this agent.

@@ -157,7 +157,7 @@ type meshFault struct {
 }
 
 // Missing reports that nothing is registered under the name of the service.
-func (f *meshFault) Missing() bool { return f.Denied == nil && f.Service.Instances == 0 }
+func (f *meshFault) Missing() bool { return f.Denied == nil && f.Service.Missing() }
 
 // Key identifies the fault on its page.
 func (f *meshFault) Key() string {

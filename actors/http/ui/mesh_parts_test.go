@@ -7,16 +7,21 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"math/big"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 
+	conditions "github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -178,10 +183,30 @@ func TestPeeringToken(t *testing.T) {
 	}
 }
 
-// TestMeshOnOverview: refusals and peerings are on the first page, too.
-func TestMeshOnOverview(t *testing.T) {
-	text := get(handler(withMesh(agents("web"), "web")), "/ui/dc1/overview").Body.String()
-	shows(t, text, "overview", `Envoy web-proxy rejected its configuration|cluster-1: web|Peering west is not active|Run <code>consul peering read</code>.`)
+// TestOverviewAgreesWithStatus breaks proxies, certificates, routes and peerings. The overview must list them only if the status does.
+func TestOverviewAgreesWithStatus(t *testing.T) {
+	keys := regexp.MustCompile(`<li[^>]* data-key="([^"]*)">\s*<p class="line">`)
+	overview := func(fake *fakeAPI, listed ...statusrpc.NodeCondition) (page string, findings []string) {
+		fake.answers["/v1/operator/status"] = conditions.Group(&statusrpc.Snapshot{Conditions: listed}, func(statusrpc.NodeCondition) bool { return true })
+		page = get(handler(fake), "/ui/dc1/overview").Body.String()
+		for _, m := range keys.FindAllStringSubmatch(page, -1) {
+			findings = append(findings, m[1])
+		}
+		return page, findings
+	}
+	_, ofChecks := overview(agents("web"))
+	broken := agents("web")
+	maps.Copy(broken.answers, meshParts("web"))
+	if _, got := overview(broken); !slices.Equal(got, ofChecks) {
+		t.Errorf("with a passing status, the findings are %q, want only %q", got, ofChecks)
+	}
+	page, got := overview(broken,
+		statusrpc.NodeCondition{Condition: statusrpc.Condition{Cause: conditions.PeeringFailing, Subject: "west"}},
+		statusrpc.NodeCondition{Condition: statusrpc.Condition{Cause: conditions.RouteNotInEffect, Subject: "http-route/r"}})
+	if len(got) != len(ofChecks)+2 {
+		t.Errorf("with two problems in the status, the findings are %q", got)
+	}
+	shows(t, page, "overview", `/ui/dc1/peers/west">west: A peering has failed|consul peering read -name=west|/ui/dc1/config/http-route/r"`)
 }
 
 // TestManyIntentions: with too many services the list is the default. The table then has those that matter most, and a search brings it back.

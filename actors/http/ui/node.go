@@ -17,6 +17,8 @@ type nodeView struct {
 	*wire.NodeInfo
 	State     string
 	Own       wire.HealthChecks // the checks of the node itself, the worst first
+	Problems  wire.HealthChecks // see nodeProblems
+	StatusErr error             // why they are missing
 	Instances []nodeInstance    // the worst first
 	Sessions  wire.Sessions
 	Member    *member // nil: it is not in the gossip pool
@@ -46,9 +48,6 @@ type trip struct {
 
 // String returns the time, as `consul rtt` prints it.
 func (t trip) String() string { return fmt.Sprintf("%.3f ms", t.Time.Seconds()*1000) }
-
-// Version returns the version that the agent of the node reports.
-func (v *nodeView) Version() string { return v.Meta["consul-version"] }
 
 // Middle returns the median of the round-trip times.
 func (v *nodeView) Middle() trip { return v.Trips[len(v.Trips)/2] }
@@ -87,7 +86,9 @@ func node(r *pageRequest) (any, error) {
 	for _, c := range view.Checks {
 		of[c.ServiceID] = append(of[c.ServiceID], c)
 	}
-	view.Own, view.State = of[""], nodeState(of[""], view.Checks)
+	problems, statusErr := r.nodeProblems()
+	view.Own, view.Problems, view.StatusErr = of[""], problems[view.Node], statusErr
+	view.State = nodeState(view.Own, slices.Concat(view.Checks, view.Problems))
 	for _, s := range view.Services {
 		for _, c := range proxyChecks(s, of[s.ID]) {
 			of[c.ServiceID] = append(of[c.ServiceID], c)
@@ -102,12 +103,8 @@ func node(r *pageRequest) (any, error) {
 	if err := r.read(&view.Sessions, "/v1/session/node/", name); err != nil {
 		return nil, err
 	}
-	if all, err := r.members(); err == nil { // a client agent does not know other datacenters
-		view.Pool = true
-		if i := slices.IndexFunc(all, func(m *member) bool { return m.Name == name }); i >= 0 {
-			view.Member = all[i]
-		}
-	}
+	members := r.membersByName()
+	view.Pool, view.Member = members != nil, members[name]
 	var coordinates wire.Coordinates
 	if err := r.glance(&coordinates, "/v1/coordinate/nodes"); err != nil {
 		return nil, err

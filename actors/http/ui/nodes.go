@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -12,6 +13,8 @@ type nodesView struct {
 	Tabs []tab
 	List []*nodeRow
 	More more
+
+	StatusErr error // why the problems in the cluster's status are missing
 }
 
 // nodeRow is a node with the health of the instances on it.
@@ -20,21 +23,33 @@ type nodeRow struct {
 	Services []string
 	Share    share
 	Own      wire.HealthChecks // the failing checks of the node itself
-	Failing  wire.HealthChecks // those of its instances
+	Failing  wire.HealthChecks // its instances' failing checks, and its problems in the cluster's status
+	Member   *member           // nil: unknown
 }
-
-// Version returns the version that the agent of the node reports.
-func (n *nodeRow) Version() string { return n.Meta["consul-version"] }
 
 // State returns one of states.
 func (n *nodeRow) State() string { return nodeState(n.Own, n.Failing) }
 
-// nodeState returns the state of a node. It is critical only by a check of its own: a failing instance gives it a warning.
-func nodeState(own, ofInstances wire.HealthChecks) string {
-	if state := stateOf(own); state != wire.HealthPassing || worstOf(ofInstances) == nil {
+// nodeState returns the state of a node. It is critical only by a check of its own: a failing instance or a problem in the
+// cluster's status gives it a warning.
+func nodeState(own, others wire.HealthChecks) string {
+	if state := stateOf(own); state != wire.HealthPassing || worstOf(others) == nil {
 		return state
 	}
 	return wire.HealthWarning
+}
+
+// nodeProblems returns the entries of the cluster's status by node. Each has the form of a failing check, with the summary as its output.
+func (r *pageRequest) nodeProblems() (map[string]wire.HealthChecks, error) {
+	status, err := r.status()
+	byNode := map[string]wire.HealthChecks{}
+	for _, p := range status.Problems {
+		for _, e := range p.Entries {
+			byNode[e.Node] = append(byNode[e.Node], &wire.HealthCheck{Status: string(p.Severity), ServiceName: e.Service, Output: p.Summary, Notes: e.Detail})
+		}
+	}
+	r.refresh(10 * time.Second)
+	return byNode, err
 }
 
 // Reason returns the check that explains the state, or nil.
@@ -76,7 +91,12 @@ func nodes(r *pageRequest) (any, error) {
 	rows := slices.DeleteFunc(nodeRows(all, summaries, r.withProxies(f, summaries)), func(n *nodeRow) bool {
 		return !words.matches(slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})...)
 	})
-	var view nodesView
+	problems, statusErr := r.nodeProblems()
+	members := r.membersByName()
+	for _, n := range rows {
+		n.Failing, n.Member = append(n.Failing, problems[n.Node.Node]...), members[n.Node.Node]
+	}
+	view := nodesView{StatusErr: statusErr}
 	rows, view.Tabs = byStatus(r, rows, (*nodeRow).State)
 	view.Tabs = worded(view.Tabs)
 	view.List, view.More = cut(r, rows)

@@ -40,13 +40,13 @@ func overview(r *pageRequest) (any, error) {
 	}
 	h.failing = r.withProxies(h.failing, summaries)
 	h.services = serviceRows(summaries, h.failing)
-	h.readStatus(r)
-	h.mesh = r.meshFindings()
+	h.status, h.statusErr = r.status()
+	h.peers.applyStatus(&h.status)
 	r.refresh(5 * time.Second)
 	h.calls = r.currentFaults(summaries, trafficRefresh)
 	h.calls.markServices(h.services)
 	r.alarm = r.alarmAbout(h.services, h.calls)
-	view := &overviewView{Findings: h.findings(), Peers: h.peers, Changes: latest(r.changes())}
+	view := &overviewView{Findings: h.findings(), Peers: h.peers, Changes: latest(stillCurrent(r.changes(), h.failing))}
 	view.count(&h)
 	if r.leaderless {
 		return view, nil // the usage is known to the leader only

@@ -95,6 +95,7 @@ func pagesOfAccess() []page {
 		{path: "acls/auth-methods/{name}/rules/{id}/edit", section: "ACLs", template: "acl_binding_rule_form", view: editBindingRule, change: saveBindingRule},
 		{path: "acls/auth-methods/{name}/rules/{id}/delete", section: "ACLs", template: "removal", view: removeBindingRule, change: deleteBindingRule},
 		{path: "acls/explain", section: "ACLs", template: "acl_explain", view: explainRight},
+		{path: "acls/enrollment", section: "ACLs", template: "acl_enrollment", view: enrollment},
 		{path: "acls/bootstrap", section: "ACLs", template: "acl_bootstrap", view: bootstrapPage, change: bootstrap},
 	}
 }

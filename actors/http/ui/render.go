@@ -128,7 +128,7 @@ var functions = template.FuncMap{
 	"last": func(name string) string { _, last := splitKey(name); return last },
 	"gist": gist, "word": word, "endpoint": endpoint, "kind": kindWord, "prose": prose,
 	"since":   func(t time.Time) string { return lasted(time.Since(t)) },
-	"ignored": ignoredInService,
+	"ignored": ignoredInService, "isAccessor": isAccessor,
 	"percent": display.Percent, "latency": display.Latency,
 	"tally":   func(checks wire.HealthChecks) tally { return tallyOf(checks) },
 	"number":  func(n int64) string { return grouped(uint64(max(n, 0))) },

@@ -10,10 +10,11 @@ import (
 
 // pageRequest is a request for a page. Templates call its exported methods.
 type pageRequest struct {
-	ui   *ui
-	out  http.ResponseWriter
-	http *http.Request
-	page *page
+	ui     *ui
+	out    http.ResponseWriter
+	http   *http.Request
+	page   *page
+	sealer *sealer
 
 	problem *Problem    // why the change that a form asked for has failed
 	notice  string      // what the last change has done
@@ -38,7 +39,7 @@ type pageRequest struct {
 }
 
 func (u *ui) newRequest(w http.ResponseWriter, hr *http.Request, p *page) *pageRequest {
-	r := &pageRequest{ui: u, out: w, http: hr, page: p}
+	r := &pageRequest{ui: u, out: w, http: hr, page: p, sealer: u.sealer()}
 	r.notice = r.takeNotice()
 	r.findLogin()
 	return r

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -18,10 +19,7 @@ func (r *pageRequest) routeFindings() (all []finding) {
 	_ = r.read(&httpRoutes, "/v1/config/", api.HTTPRoute) // the Gateways page says why they cannot be read
 	_ = r.read(&tcpRoutes, "/v1/config/", api.TCPRoute)
 	for _, route := range gatewayRoutes(httpRoutes, tcpRoutes) {
-		reasons := unmet("", route.status)
-		if len(route.parents) == 0 {
-			reasons = append(reasons, "it names no gateway in Parents")
-		}
+		reasons := apigateway.RouteFaults(route.parents, route.status)
 		if len(reasons) == 0 {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -25,12 +24,20 @@ type sealer struct {
 // sealedVersion prefixes each value, so that a later release can change the format.
 const sealedVersion = "1."
 
-// newSealer derives its key from a secret, for one datacenter. Without a secret, the key lasts as long as the process.
-func newSealer(secret []byte, datacenter string) *sealer {
-	if len(secret) == 0 {
-		secret = make([]byte, sha256.Size)
-		_, _ = rand.Read(secret) // it never fails
+// sealer returns the sealer for the current secret.
+func (u *ui) sealer() *sealer {
+	var secret []byte
+	if u.cfg.Secret != nil {
+		secret = u.cfg.Secret()
 	}
+	if len(secret) == 0 {
+		secret = u.ownSecret
+	}
+	return newSealer(secret, u.cfg.Datacenter)
+}
+
+// newSealer derives its key from a secret, for one datacenter.
+func newSealer(secret []byte, datacenter string) *sealer {
 	derive := func(purpose string, size int) []byte {
 		key, err := hkdf.Key(sha256.New, secret, nil, "consul web interface, "+purpose+" of "+datacenter, size)
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // agentWith returns the interface of an agent with a secret for its cookies.
 func agentWith(api http.Handler, secret string) http.Handler {
-	return New(Config{API: api, Datacenter: "dc1", ACLs: true, Secret: []byte(secret)})
+	return New(Config{API: api, Datacenter: "dc1", ACLs: true, Secret: func() []byte { return []byte(secret) }})
 }
 
 // cookies returns the cookies of an answer as a browser sends them.
@@ -85,7 +85,7 @@ func TestLoginElsewhere(t *testing.T) {
 		"the same agent after a restart":    {agentWith(api, "key"), "http://localhost:8500", "s3cret"},
 		"the same cluster through a tunnel": {agentWith(api, "key"), "http://localhost:8700", ""},
 		"another cluster":                   {agentWith(api, "other"), "http://localhost:8500", ""},
-		"another datacenter":                {New(Config{API: api, Datacenter: "dc2", ACLs: true, Secret: []byte("key")}), "http://localhost:8500", ""},
+		"another datacenter":                {New(Config{API: api, Datacenter: "dc2", ACLs: true, Secret: func() []byte { return []byte("key") }}), "http://localhost:8500", ""},
 		"an agent without a secret to keep": {agentWith(api, ""), "http://localhost:8500", ""},
 	} {
 		if got := tokenAt(api, tt.agent, tt.at, cookies(login)); got != tt.want {

@@ -103,6 +103,17 @@ func TestMissingUpstreams(t *testing.T) {
 	}
 }
 
+func TestServiceWithOnlyAProxyIsNotMissing(t *testing.T) {
+	api := healthyShop("web")
+	api.answers["/v1/internal/ui/mesh"] = &wire.MeshMap{Services: []*wire.MeshService{
+		{Name: "web", Instances: 1, Proxied: true, Calls: []*wire.MeshCall{{To: "tax", Decision: "allow"}}}, {Name: "tax", Proxied: true},
+	}}
+	text := get(handler(api), "/ui/dc1/mesh").Body.String()
+	if shows(t, text, "the map", ">down<|>tax</a>|only its proxy is registered"); strings.Contains(text, "missing") {
+		t.Errorf("the map calls the service missing:\n%s", text)
+	}
+}
+
 func TestDeadSidecarInLastHour(t *testing.T) {
 	const sidecar = "web" + sidecarSuffix
 	api, passing := deadSidecar(sidecar, "a"+sidecarSuffix), strings.Repeat("p", wire.HourMinutes)
@@ -129,12 +140,10 @@ func TestUnboundRoute(t *testing.T) {
 	api.answers["/v1/config/tcp-route"] = json.RawMessage(`[{"Name": "orphan"},
 		{"Name": "fine", "Parents": [{"Name": "edge"}], "Status": {"Conditions": [{"Type": "Bound", "Status": "True"}]}},
 		{"Name": "typo", "Parents": [{"Name": "egde"}], "Status": {"Conditions": [{"Type": "Bound", "Status": "False", "Message": "gateway was not found", "Resource": {"Name": "egde"}}]}}]`)
-	for _, page := range []string{"mesh", "overview"} {
-		text := get(handler(api), "/ui/dc1/"+page).Body.String()
-		shows(t, text, page, "The tcp-route orphan is not bound to a gateway|/config/tcp-route/typo|The tcp-route typo is not bound to egde|gateway was not found")
-		if strings.Contains(text, "tcp-route fine") {
-			t.Errorf("%s reports a bound route", page)
-		}
+	text := get(handler(api), "/ui/dc1/mesh").Body.String()
+	shows(t, text, "mesh", "The tcp-route orphan is not bound to a gateway|/config/tcp-route/typo|The tcp-route typo is not bound to egde|gateway was not found")
+	if strings.Contains(text, "tcp-route fine") {
+		t.Error("the page reports a bound route")
 	}
 }
 

@@ -3,17 +3,18 @@ package ui
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// readStatus reads the list of `consul status`. A user without operator:read gets an empty one.
-func (h *health) readStatus(r *pageRequest) {
-	if err := r.glance(&h.status, "/v1/operator/status"); err != nil && !isRefusal(err) {
-		h.statusErr = err
+// status reads the list of `consul status`. A user without operator:read gets an empty one.
+func (r *pageRequest) status() (status statusrpc.Status, err error) {
+	if err = r.glance(&status, "/v1/operator/status"); isRefusal(err) {
+		err = nil
 	}
-	h.peers.applyStatus(&h.status)
+	return status, err
 }
 
 // applyStatus replaces autopilot's verdicts with the stricter ones of the status.
@@ -34,13 +35,18 @@ func (h *health) statusFindings() (all []finding) {
 		shown := p.Entries[:min(len(p.Entries), maxFindings)]
 		for _, e := range shown {
 			f := finding{
-				ID: string(p.Cause) + " " + e.Name(), Status: string(p.Severity), Title: p.Summary, Text: e.Detail, Steps: e.Remedy,
+				ID: string(p.Cause) + " " + e.Name(), Status: string(p.Severity), Title: p.Summary, Text: e.Detail, Since: e.Since, Steps: e.Remedy,
 				Down: e.Node == "" && p.Severity == statusrpc.Critical,
 			}
 			if e.Name() != "" {
 				f.Title = e.Name() + ": " + f.Title
 			}
-			if slices.ContainsFunc(h.members, func(m *member) bool { return m.Name == e.Node }) {
+			switch {
+			case p.Cause == "peering-failing":
+				f.Page = []string{"peers", e.Subject}
+			case p.Cause == "route-not-in-effect":
+				f.Page = strings.SplitN("config/"+e.Subject, "/", 3)
+			case slices.ContainsFunc(h.members, func(m *member) bool { return m.Name == e.Node }):
 				f.Page = []string{"nodes", e.Node}
 			}
 			all = append(all, f)
@@ -61,7 +67,8 @@ func (h *health) statusFindings() (all []finding) {
 // statusExplains reports whether the status accounts for a node whose serfHealth check fails.
 func (h *health) statusExplains(node string) bool {
 	return slices.ContainsFunc(h.status.Problems, func(p statusrpc.Problem) bool {
-		return p.Cause == "agent-failed" && p.Count > len(p.Entries) ||
-			p.Severity == statusrpc.Critical && slices.ContainsFunc(p.Entries, func(e statusrpc.Entry) bool { return e.Node == node })
+		failed := p.Cause == "agent-failed" || p.Cause == "ephemeral-agent-failed"
+		return failed && p.Count > len(p.Entries) ||
+			(failed || p.Severity == statusrpc.Critical) && slices.ContainsFunc(p.Entries, func(e statusrpc.Entry) bool { return e.Node == node })
 	})
 }

@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -10,8 +11,9 @@ import (
 
 // tokensView is the list of tokens.
 type tokensView struct {
-	List []tokenRow
-	More more
+	List     []tokenRow
+	OfAgents int // the agents' own tokens that the list omits
+	More     more
 }
 
 type tokenRow struct{ *wire.ACLToken }
@@ -32,7 +34,14 @@ func (t tokenRow) ExpiresSoon() bool {
 	return t.Expires() && time.Until(*t.ExpirationTime) < 7*24*time.Hour
 }
 
-// tokens shows the tokens that match the search, the newest first.
+// ofAgent reports whether a secure cluster has issued the token to an agent. A token with further permissions never counts as one,
+// whatever its description says.
+func (t tokenRow) ofAgent() bool {
+	return strings.HasSuffix(t.Description, " (replaced if deleted)") && len(t.Sources()) == 1 &&
+		(len(t.NodeIdentities) == 1 || len(t.Policies) == 1 && strings.HasPrefix(t.Policies[0].Name, "agent-dns"))
+}
+
+// tokens shows the tokens that match the search, the newest first. It lists the agents' own tokens only on request or in a search.
 func tokens(r *pageRequest) (any, error) {
 	all, err := r.tokenRows()
 	if err != nil {
@@ -43,6 +52,10 @@ func tokens(r *pageRequest) (any, error) {
 		return !words.matches(append(t.Sources(), t.Name(), t.AccessorID, t.AuthMethod)...)
 	})
 	view := tokensView{}
+	if r.Secure() && len(words) == 0 && r.Param("all") == "" {
+		found = slices.DeleteFunc(found, tokenRow.ofAgent)
+		view.OfAgents = len(all) - len(found)
+	}
 	view.List, view.More = cut(r, found)
 	return view, nil
 }

@@ -3,6 +3,8 @@ package ui
 import (
 	"time"
 
+	"github.com/hashicorp/go-uuid"
+
 	"github.com/actor-consul/consul/messages/toprpc"
 )
 
@@ -14,4 +16,10 @@ func topPage(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	return top, nil
+}
+
+// isAccessor tells a stored token's accessor ID from the other names in the rankings, such as "anonymous" and "server-management-token".
+func isAccessor(name string) bool {
+	_, err := uuid.ParseUUID(name)
+	return err == nil
 }

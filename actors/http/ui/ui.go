@@ -10,6 +10,7 @@ package ui
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"html/template"
@@ -26,15 +27,17 @@ type Config struct {
 	Path string
 	// Datacenter is that of the agent. Required.
 	Datacenter string
-	// PrimaryDatacenter owns the config entries. Default: the datacenter of each page.
-	PrimaryDatacenter string
+	// PrimaryDatacenter returns the datacenter that owns the config entries. Default: the datacenter of each page.
+	PrimaryDatacenter func() string
 	// ACLs reports that access control is on, so that users can log in.
 	ACLs bool
 	// ReadOnly refuses all changes, except logging in and out (ui_config.read_only).
 	ReadOnly bool
-	// Secret is what the key for cookies is derived from. Agents with the same secret accept the logins of each other.
-	// Default: a random one, so that a restart of the process ends all logins.
-	Secret []byte
+	// Secure reports that the agent is part of a secure cluster.
+	Secure bool
+	// Secret returns the secret from which the key for cookies is derived. Agents with the same secret accept each other's logins, and a
+	// new one ends all logins. If it is nil or returns nothing, the secret is random and lasts as long as the process.
+	Secret func() []byte
 	// Dashboards are addresses for links on the page of a service, by name. They have the placeholders of
 	// ui_config.dashboard_url_templates.
 	Dashboards map[string]string
@@ -51,7 +54,7 @@ type ui struct {
 	mux       *http.ServeMux
 	templates map[string]func() *template.Template
 	origins   *http.CrossOriginProtection
-	sealer    *sealer
+	ownSecret []byte // see Config.Secret
 }
 
 // ownPath is the part of the path below which files and the login are. No datacenter has this name.
@@ -64,7 +67,7 @@ func newUI(cfg Config, pages []page) *ui {
 	cfg.Path = cmp.Or(cfg.Path, "/ui/")
 	cfg.MaxForm = cmp.Or(cfg.MaxForm, 4<<20)
 	cfg.MaxValue = cmp.Or(cfg.MaxValue, 512<<10)
-	u := &ui{cfg: cfg, pages: pages, mux: http.NewServeMux(), origins: http.NewCrossOriginProtection(), sealer: newSealer(cfg.Secret, cfg.Datacenter)}
+	u := &ui{cfg: cfg, pages: pages, mux: http.NewServeMux(), origins: http.NewCrossOriginProtection(), ownSecret: []byte(rand.Text())}
 	u.templates = parseTemplates(u.pages)
 	for i := range u.pages {
 		p := &u.pages[i]

@@ -1,13 +1,16 @@
 package aclresolver
 
 import (
+	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // A client agent does not learn that an unused token was deleted, and the down policy needs idle tokens during an outage. It therefore
-// forgets a token only after maxIdle without a use, and if minRemembered new tokens have arrived since.
+// forgets a token only after maxIdle without a use, and if minRemembered new tokens have arrived since. It keeps its own tokens.
 const (
 	maxIdle       = 3 * time.Minute
 	minRemembered = 1024
@@ -20,11 +23,17 @@ func (r *Resolver) deleted(secret string, e *entry) bool {
 }
 
 // superseded reports whether a token that other servers have resolved may be forgotten.
-func (r *Resolver) superseded(_ string, t *remoteToken) bool {
+func (r *Resolver) superseded(secret string, t *remoteToken) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	idle := !r.cfg.Server && wallclock.Since(t.at) >= maxIdle && r.remoteTokens.added.Load()-t.added >= minRemembered
-	return t.reading == nil && (t.rights == nil || idle)
+	return t.reading == nil && (t.rights == nil || idle && !r.isOwn(secret))
+}
+
+// isOwn reports whether the agent uses a token for itself, for DNS or for requests without a token.
+func (r *Resolver) isOwn(secret string) bool {
+	tokens := r.cfg.Tokens.Load()
+	return secret == wire.ACLTokenAnonymousSecret || slices.ContainsFunc(messages.TokenUses, func(use messages.TokenUse) bool { return tokens.Secret(use) == secret })
 }
 
 // settled reports whether an entry of newTokens has moved to remoteTokens, or holds no more than a new entry.

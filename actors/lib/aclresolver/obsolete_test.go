@@ -76,10 +76,12 @@ func TestClientAgentForgetsSupersededTokens(t *testing.T) {
 			outage = nil
 		}
 		const n = minRemembered
+		r.cfg.Tokens.Publish(messages.NewAgentTokens(map[messages.TokenUse]string{messages.TokenForDNS: "0"}))
 		use(0, 3*n, time.Millisecond)
 		useInOutage(0, 3*n)
 		use(3*n, 6*n, time.Hour)
 		useInOutage(5*n, 6*n)
+		useInOutage(0, 1)
 		if known, unknown := r.remoteTokens.count.Load(), r.newTokens.count.Load(); known > 2*n+2 || unknown > minSwept {
 			t.Errorf("%d known and %d new tokens are cached", known, unknown)
 		}

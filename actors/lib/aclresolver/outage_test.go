@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -116,4 +118,17 @@ func TestUnchangedTokenKeepsItsClass(t *testing.T) {
 			t.Error("the order of the policies changes the class")
 		}
 	})
+}
+
+// An empty list would tell clients that their services have no instances.
+func TestUncheckedTokenGetsAnErrorInsteadOfAnEmptyList(t *testing.T) {
+	for policy, fails := range map[string]bool{"allow": false, "deny": true, "extend-cache": true, "async-cache": true} {
+		o := newOutage(policy, nil)
+		o.server.Publish(serverRefuses)
+		env := &endpoint.Env{View: state.NewStore().View(), Rights: o.Rights(acl.Token("s"))}
+		err := endpoint.HealthServiceNodes.EvalAny(env, &wire.ServiceSpecificRequest{ServiceName: "web"}, endpoint.HealthServiceNodes.NewReply())
+		if errors.Is(err, wire.ErrPermissionDenied) != fails || o.rejects() {
+			t.Errorf("%s: err = %v, and the token counts as deleted: %t", policy, err, o.rejects())
+		}
+	}
 }

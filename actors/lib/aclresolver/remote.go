@@ -131,15 +131,24 @@ func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
 	}
 }
 
-// down returns the rights of all tokens while no server can be asked about them.
+// downAccessor is Consul's name for a token that no server could resolve.
+const downAccessor = "primary-dc-down"
+
+// down returns the rights of all tokens while no server can be asked about them. A denial is an error for every request, because
+// a filtered list would look like an empty catalog.
 func (r *Resolver) down(allow bool) acl.Rights {
-	opts := r.cfg.Options
-	opts.DefaultAllow = allow
-	grant := &acl.Grant{Rights: r.compileAll(nil, opts).Rights(), Accessor: "primary-dc-down"}
+	var blocked error
 	if r.cfg.Remote.Blocked != nil {
-		grant.Unchecked = r.cfg.Remote.Blocked()
+		blocked = r.cfg.Remote.Blocked()
 	}
-	return grant
+	if allow {
+		return &acl.Grant{Rights: r.compileAll(nil, r.cfg.Options).Rights(), Accessor: downAccessor, Unchecked: blocked}
+	}
+	cause := "no server responds"
+	if blocked != nil {
+		cause = blocked.Error()
+	}
+	return &acl.Unresolved{Err: fmt.Errorf("%w: token with AccessorID '%s' cannot be checked, because %s", wire.ErrPermissionDenied, downAccessor, cause)}
 }
 
 // readRemote asks the servers about a token, and wakes all requests that wait for the answer.

@@ -181,7 +181,7 @@ func (a *Authority) Issue(r Template, now time.Time) (*Pair, error) {
 
 // Sign is Issue for an existing key. It returns the certificate as DER.
 func (a *Authority) Sign(r Template, key *ecdsa.PublicKey, now time.Time) ([]byte, error) {
-	id, err := idOf(key)
+	id, err := KeyID(key)
 	if err != nil {
 		return nil, err
 	}
@@ -275,7 +275,7 @@ func newKey() (key *ecdsa.PrivateKey, id []byte, serial *big.Int, err error) {
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return nil, nil, nil, fmt.Errorf("generate the authority key: %w", err)
 	}
-	if id, err = idOf(key.Public()); err != nil {
+	if id, err = KeyID(key.Public()); err != nil {
 		return nil, nil, nil, err
 	}
 	serial, err = newSerial()
@@ -291,8 +291,8 @@ func newSerial() (*big.Int, error) {
 	return serial, nil
 }
 
-// idOf returns the ID of a key.
-func idOf(public any) ([]byte, error) {
+// KeyID returns the ID of a key.
+func KeyID(public any) ([]byte, error) {
 	der, err := x509.MarshalPKIXPublicKey(public)
 	if err != nil {
 		return nil, fmt.Errorf("a certificate needs a public key: %w", err)

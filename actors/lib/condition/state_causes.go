@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -32,6 +33,8 @@ type Definition struct {
 	DisablesServer bool
 	// BlocksRequests means that the agent cannot call any server, so its failed requests name this cause.
 	BlocksRequests bool
+	// Needs is the permission to read a condition whose subject belongs to no node or service. Optional.
+	Needs acl.Right
 }
 
 // definitions is complete once the package is initialized.
@@ -74,7 +77,7 @@ func Remedy(c statusrpc.NodeCondition, datacenter string, secure bool) []statusr
 	}
 	text, command := replacer(strings.Clone), replacer(statusrpc.ShellWord)
 	steps := slices.Clone(Lookup(c.Cause).Remedy)
-	if instead, ok := secureRemedies[c.Cause]; ok && secure {
+	if instead, ok := secureRemedies[c.Cause]; ok && secure && !c.Unenrolled {
 		steps = slices.Clone(instead)
 	}
 	for i, s := range steps {

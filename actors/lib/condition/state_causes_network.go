@@ -15,11 +15,14 @@ func restartAfter(text string) statusrpc.Step {
 // cutOff lists the symptoms of an agent that cannot call any server.
 var cutOff = []statusrpc.Cause{CannotReport, NoCertificate, CertificateRenewalFailing, ServerUnhealthy, ServerCutOff, ServerLagging, ServerUnreachable}
 
+// lockedOut lists the symptoms of an agent whose gossip cannot be decrypted.
+var lockedOut = slices.Concat(cutOff, []statusrpc.Cause{AgentFailed, EphemeralFailed, ServerFailed})
+
 // The causes that concern the LAN gossip pool.
 var (
 	GossipKeyMismatch = define(Definition{
 		Cause: "gossip-key-mismatch", Severity: statusrpc.Critical, Summary: "An agent cannot join because its gossip key differs",
-		BlocksRequests: true, Explains: cutOff,
+		BlocksRequests: true, Explains: lockedOut,
 		Remedy: []statusrpc.Step{
 			{Text: "Find the cluster's key on a working server: the first in serf/local.keyring in its data directory, or else its encrypt setting."},
 			restartAfter("On {node}, set encrypt to that key, and delete serf/*.keyring in its data directory."),
@@ -27,7 +30,7 @@ var (
 	})
 	GossipKeyOutdated = define(Definition{
 		Cause: "gossip-key-outdated", Severity: statusrpc.Critical, Summary: "An agent cannot join because it lacks the servers' current gossip key",
-		BlocksRequests: true, Explains: cutOff,
+		BlocksRequests: true, Explains: lockedOut,
 		Remedy: []statusrpc.Step{
 			{Text: "Agents fetch the current keys from the servers. Allow TCP from {node} to the server port (8300 by default), and check its log."},
 			{Text: "If the node was removed or has never joined, stop its agent, or start it with a new join token."},

@@ -34,6 +34,14 @@ var (
 			Text: "On {node}, correct {subject} as the error says, or raise the limit that it names on the servers. The agent retries automatically.",
 		}},
 	})
+	HealthUnreported = define(Definition{
+		Cause: "health-unreported", Severity: statusrpc.Warning, After: 15 * time.Second,
+		Summary: "An agent cannot sync and has too many instances to gossip, so failed or removed ones may be listed as healthy",
+		Remedy: []statusrpc.Step{
+			{Text: "Resolve the other problems of {node}, so that it can sync. Its log has the error."},
+			{Text: "Until then, you can take all its instances out of service. On {node}:", Command: "consul maint -enable"},
+		},
+	})
 	ServiceFileSkipped = define(Definition{
 		Cause: "service-file-skipped", Severity: statusrpc.Warning, Summary: "An invalid or empty file of service definitions is skipped",
 		Remedy: []statusrpc.Step{{Text: "On {node}, correct or remove {subject}, and reload. The command prints any remaining error:", Command: "consul reload"}},

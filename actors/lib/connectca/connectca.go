@@ -19,7 +19,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/binary"
@@ -64,7 +63,7 @@ var ErrNotReady = wire.NewError("CA has not finished initializing")
 
 // newRoot creates a root certificate for a key.
 func newRoot(clusterID string, key crypto.Signer, now time.Time, ttl time.Duration) (certPEM string, err error) {
-	keyID, err := idOf(key.Public())
+	keyID, err := agentca.KeyID(key.Public())
 	if err != nil {
 		return "", err
 	}
@@ -189,7 +188,7 @@ func (r *Admitted) Sign(ca *wire.CAConsulProviderState, now time.Time, ttl time.
 	if err != nil {
 		return nil, err
 	}
-	keyID, err := idOf(csr.PublicKey)
+	keyID, err := agentca.KeyID(csr.PublicKey)
 	if err != nil {
 		return nil, err
 	}
@@ -290,16 +289,6 @@ func newSerial() (*big.Int, error) {
 
 func encode(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
-}
-
-// idOf returns the ID of a key.
-func idOf(public any) ([]byte, error) {
-	der, err := x509.MarshalPKIXPublicKey(public)
-	if err != nil {
-		return nil, fmt.Errorf("a certificate needs a public key: %w", err)
-	}
-	id := sha256.Sum256(der)
-	return id[:], nil
 }
 
 // hexadecimal returns bytes in hexadecimal, separated by colons.

@@ -69,7 +69,7 @@ func SignIntermediate(csrPEM string, ca *wire.CAConsulProviderState, c *wire.CAC
 	if err != nil {
 		return "", err
 	}
-	keyID, err := idOf(csr.PublicKey)
+	keyID, err := agentca.KeyID(csr.PublicKey)
 	if err != nil {
 		return "", err
 	}

@@ -18,7 +18,7 @@ import (
 
 // ACLBootstrap creates the first management token. After a bootstrap there is another one only if an
 // operator has written the index of the last one into a file on the leader.
-var ACLBootstrap = &Operation[wire.ACLBootstrapRequest, wire.ACLToken]{method: endpoint.ACLBootstrap.Method, run: bootstrapACL}
+var ACLBootstrap = &Operation[wire.ACLBootstrapRequest, wire.ACLToken]{Method: endpoint.ACLBootstrap.Method, Traits: endpoint.BeforeRestore, Run: bootstrapACL}
 
 // resetFile is the name of that file. Its name and its content are Consul's.
 const resetFile = "acl-bootstrap-reset"
@@ -28,7 +28,7 @@ func bootstrapACL(ctx context.Context, a Access, args *wire.ACLBootstrapRequest,
 	if a.cfg.ACL.Enabled && a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (!a.cfg.Status.Load().Leads() || view.ACLPolicy(nil, acl.GlobalManagement.ID) == nil) {
 		return messages.ErrNotLeader // a new leader creates the policy in a moment
 	}
-	if a.cfg.Issuer.PID() != nil && !enroll.Clusters.Has(view, "") {
+	if a.cfg.Secure && !enroll.Clusters.Has(view, "") {
 		return messages.ErrNotLeader // the issuer is about to store the first server's management token
 	}
 	if last := view.ACLBootstrapIndex(); last != 0 && a.cfg.DataDir != "" {

@@ -30,6 +30,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -149,7 +150,7 @@ func (s *aclServer) method(kind, bindName string, config map[string]any) {
 // login logs in, and returns the service that the token belongs to.
 func (s *aclServer) login(method, proof string) (service, text string) {
 	token := new(wire.ACLToken)
-	text = s.call(dispatch.ACLLogin, &wire.ACLLoginRequest{Auth: &wire.ACLLoginParams{AuthMethod: method, BearerToken: proof}}, token)
+	text = s.call(operations.ACLLogin, &wire.ACLLoginRequest{Auth: &wire.ACLLoginParams{AuthMethod: method, BearerToken: proof}}, token)
 	if text == "" {
 		service = token.ServiceIdentities[0].ServiceName
 		if !token.Local || token.ExpirationTime == nil {
@@ -298,7 +299,7 @@ func TestLogout(t *testing.T) {
 	s.method("jwt", "web", map[string]any{"JWKSURL": i.URL, "JWKSCACert": ca(i.Server)})
 	token := new(wire.ACLToken)
 	login := &wire.ACLLoginRequest{Auth: &wire.ACLLoginParams{AuthMethod: "jwt", BearerToken: i.sign(t, "x"), Meta: map[string]string{"b": "2", "a": "1"}}}
-	s.want("login", s.call(dispatch.ACLLogin, login, token), "")
+	s.want("login", s.call(operations.ACLLogin, login, token), "")
 	s.want("description", token.Description, `token created via login: {"a":"1","b":"2"}`)
 	s.want("logout", logout(token.SecretID), "<nil>")
 	s.want("second logout", logout(token.SecretID), "ACL not found")

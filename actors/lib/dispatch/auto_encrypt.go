@@ -11,13 +11,13 @@ import (
 
 // AutoEncryptSign issues the certificate of a client agent. Every server answers it, and has the
 // leader sign.
-var AutoEncryptSign = &Operation[wire.AutoEncryptRequest, wire.SignedResponse]{method: wire.AutoEncryptMethod, run: autoEncryptSign, anywhere: true}
+var AutoEncryptSign = &Operation[wire.AutoEncryptRequest, wire.SignedResponse]{Method: wire.AutoEncryptMethod, Run: autoEncryptSign, Traits: endpoint.AnyServer}
 
 // The errors for requests for certificates. The first two texts are Consul's.
 var (
 	errAutoEncryptOff     = errors.New("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint")
 	errMismatchedDC       = errors.New("mismatched datacenter")
-	errNotForClientAgents = errors.New("the certificate request is not for a client agent")
+	ErrNotForClientAgents = errors.New("the certificate request is not for a client agent")
 )
 
 func autoEncryptSign(ctx context.Context, a Access, args *wire.AutoEncryptRequest, reply *wire.SignedResponse) error {
@@ -41,7 +41,7 @@ func autoEncryptSign(ctx context.Context, a Access, args *wire.AutoEncryptReques
 	}
 	if reply.IssuedCert.AgentURI == "" {
 		*reply = wire.SignedResponse{}
-		return errNotForClientAgents
+		return ErrNotForClientAgents
 	}
 	return nil
 }

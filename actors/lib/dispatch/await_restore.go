@@ -3,7 +3,7 @@ package dispatch
 import (
 	"errors"
 
-	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,14 +15,6 @@ var ErrAwaitsRestore = wire.NewErrorAfter(wire.ErrNoLeader.Error()+": ",
 var errRestoreToken = errors.New("the snapshot's tokens do not work before the restore; use acl.tokens.initial_management, " +
 	"a token from `consul acl bootstrap`, or a secure cluster's management token")
 
-// beforeRestore lists the methods with which servers form a cluster, and an operator gets a token for the restore.
-var beforeRestore = map[string]bool{
-	ACLBootstrap.Name(): true, CredentialsStatus.Name(): true,
-	JoinTokenCreate.Name(): true, JoinTokenList.Name(): true, JoinTokenRevoke.Name(): true,
-	AutopilotState.Name(): true, ServerHealth.Name(): true, TransferLeader.Name(): true,
-	RaftGetConfiguration.Name(): true, RaftRemovePeerByAddress.Name(): true, RaftRemovePeerByID.Name(): true,
-}
-
 // AwaitsRestore reports whether this server's cluster waits for a snapshot restore, or will as soon as it has a leader.
 func (inv *Invoker) AwaitsRestore() bool {
 	view := inv.cfg.View()
@@ -31,11 +23,5 @@ func (inv *Invoker) AwaitsRestore() bool {
 
 // needsRestore reports whether the request must be treated as if there were no leader, because the state is not restored yet.
 func (r *invocation) needsRestore() bool {
-	if !r.AwaitsRestore() {
-		return false
-	}
-	if sync, ok := r.args.(*credentialrpc.SyncRequest); ok {
-		return !sync.Server // a client agent's enrollment is in the snapshot
-	}
-	return !beforeRestore[r.method.Name()]
+	return r.AwaitsRestore() && !r.is(endpoint.BeforeRestore)
 }

@@ -46,7 +46,7 @@ func (inv *Invoker) Blocked() error {
 
 // explainBlocked replaces a transient error with a final one if a known condition explains it.
 func (inv *Invoker) explainBlocked(err error) error {
-	if !transient(err) {
+	if !Transient(err) {
 		return err
 	}
 	var none *unreached

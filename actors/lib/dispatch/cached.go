@@ -8,23 +8,19 @@ import (
 	"reflect"
 	"slices"
 	"time"
+	"weak"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/lastgood"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// cachedByAgents lists the reads that Consul's agents cache for ?cached, and thus serve during an outage.
-var cachedByAgents = map[string]bool{
-	"Catalog.ListDatacenters": true, "Catalog.ListServices": true, "Catalog.ServiceNodes": true, "Health.ServiceNodes": true,
-	"PreparedQuery.Execute": true, "DiscoveryChain.Get": true, "Intention.Match": true, "ConnectCA.Roots": true,
-}
-
-// survivesOutage reports whether this agent's own client has asked for such a read with ?cached.
+// survivesOutage reports whether this agent's own client has asked for a cacheable read with ?cached.
 func (r *invocation) survivesOutage() bool {
 	read, ok := r.args.(wire.Read)
-	return ok && read.Options().UseCache && !read.Options().RequireConsistent && !r.forAgent && cachedByAgents[r.method.Name()]
+	return ok && read.Options().UseCache && !read.Options().RequireConsistent && !r.forAgent && r.is(endpoint.Cached)
 }
 
 // outageMaxAge returns how old a cached response may be while no server responds. It is 0 if the client accepts none.
@@ -44,13 +40,14 @@ func (r *invocation) allowStaleWithoutLeader() {
 	var meta wire.QueryMeta
 	opts := optionsOf(r.args)
 	r.fillIn(&meta, opts)
-	opts.AllowStale = opts.AllowStale || !meta.KnownLeader && r.hasState() && meta.LastContact < outageMaxAge(opts)
+	opts.AllowStale = opts.AllowStale || !meta.KnownLeader && r.HasState() && meta.LastContact < outageMaxAge(opts)
 }
 
 // replyKey identifies a forwarded read. request includes the token. accessor changes if acl.down_policy stops trusting that token.
 type replyKey struct {
 	method, request, accessor string
-	rights                    acl.Rights // equal rules are the same object while this refers to it
+	// rules is zero for a token that may do everything. Equal rules are the same object while the resolver remembers a token with them.
+	rules weak.Pointer[acl.Authorizer]
 }
 
 // outages are the responses of a server that has not executed a read.
@@ -78,7 +75,8 @@ func (r *invocation) forwardCached(ctx context.Context, dc string) error {
 		}
 		return err
 	case *acl.Grant:
-		key.accessor, key.rights = rights.Accessor, acl.Enforced(rights.Rights)
+		rules, _ := acl.Enforced(rights.Rights).(*acl.Authorizer)
+		key.accessor, key.rules = rights.Accessor, weak.Make(rules)
 	}
 	args := reflect.New(reflect.TypeOf(r.args).Elem()) // a copy, because the request may continue in the background
 	args.Elem().Set(reflect.ValueOf(r.args).Elem())

@@ -3,9 +3,11 @@ package dispatch_test
 import (
 	"context"
 	"errors"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -51,6 +53,7 @@ func TestCachedReply(t *testing.T) {
 		{name: "resolved_again_in_trial", rights: &acl.Grant{Rights: acl.NewTrial(wide, nil), Accessor: "a"}, server: []error{down}, hit: true},
 		{name: "narrowed", rights: &acl.Grant{Rights: narrow, Accessor: "a"}, server: []error{down}},
 		{name: "narrowed_in_trial", rights: &acl.Grant{Rights: acl.NewTrial(narrow, nil), Accessor: "a"}, server: []error{down}},
+		{name: "unlimited", rights: &acl.Grant{Rights: acl.Everything, Accessor: "a"}, server: []error{down}},
 		{name: "down_policy_deny", rights: &acl.Grant{Rights: wide, Accessor: "primary-dc-down"}, server: []error{down}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -97,6 +100,29 @@ func TestCachedReply(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCachedReplyDoesNotKeepRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		compiled := acl.Compile(nil, acl.Options{DefaultAllow: true})
+		rules := weak.Make(compiled)
+		c := newCallingAgent(true, func(cfg *dispatch.Config) {
+			cfg.Rights = func(acl.Caller) acl.Rights { return &acl.Grant{Rights: compiled, Accessor: "a"} }
+		})
+		c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
+		c.answer = func(context.Context, string, any) error { return nil }
+		args := &wire.PreparedQueryExecuteRequest{Datacenter: "dc1", QueryIDOrName: "q", QueryOptions: wire.QueryOptions{UseCache: true}}
+		if err := dispatch.Do(t.Context(), c.inv.As(acl.Token("t")), dispatch.PreparedQueryExecute, args, new(wire.PreparedQueryExecuteResponse)); err != nil {
+			t.Fatal(err)
+		}
+		compiled = nil // the resolver forgets the token
+		synctest.Wait()
+		runtime.GC()
+		if rules.Value() != nil {
+			t.Error("the cache keeps the rules alive")
+		}
+		runtime.KeepAlive(c)
+	})
 }
 
 // TestCachedReadWithoutLeader checks that a server uses its own state, but only for its own clients.

@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
@@ -125,7 +126,7 @@ func TestConfirmedReadsShareCalls(t *testing.T) {
 		overlap(reads, func(int) { c.expectPort(1) })
 		c.expectCalls(3, 0)
 		var top toprpc.Top
-		if err := c.leader.inv.As(anonymous).Top(t.Context(), "", &top); err != nil || top.Tokens[0].Requests != reads || c.leader.confirms != 3 {
+		if err := operations.Top(t.Context(), c.leader.inv.As(anonymous), "", &top); err != nil || top.Tokens[0].Requests != reads || c.leader.confirms != 3 {
 			t.Errorf("%d quorum checks, usage %+v, error %v", c.leader.confirms, top.Tokens, err)
 		}
 	})

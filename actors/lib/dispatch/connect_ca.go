@@ -15,17 +15,17 @@ import (
 var (
 	// ConnectCAConfigurationSet changes the CA configuration. A new root or key in it rotates the CA.
 	ConnectCAConfigurationSet = &Operation[wire.CARequest, struct{}]{
-		method: "ConnectCA.ConfigurationSet", needs: needs[wire.CARequest](acl.OperatorWrite), run: caConfigurationSet,
+		Method: "ConnectCA.ConfigurationSet", Needs: Needs[wire.CARequest](acl.OperatorWrite), Run: caConfigurationSet,
 	}
 	// ConnectCARotate makes the built-in CA generate a new key and root. Consul has no such method.
-	ConnectCARotate = &Operation[wire.CARequest, struct{}]{method: "ConnectCA.Rotate", needs: needs[wire.CARequest](acl.OperatorWrite), run: caRotate}
+	ConnectCARotate = &Operation[wire.CARequest, struct{}]{Method: "ConnectCA.Rotate", Needs: Needs[wire.CARequest](acl.OperatorWrite), Run: caRotate}
 	// ConnectCASign signs a service's or agent's certificate. It writes no log entry.
-	ConnectCASign = &Operation[wire.CASignRequest, wire.IssuedCert]{method: "ConnectCA.Sign", run: caSign}
+	ConnectCASign = &Operation[wire.CASignRequest, wire.IssuedCert]{Method: "ConnectCA.Sign", Run: caSign}
 	// ConnectCASignIntermediate signs a secondary datacenter's intermediate CA certificate.
-	ConnectCASignIntermediate = &Operation[wire.CASignRequest, string]{method: "ConnectCA.SignIntermediate", run: caSignIntermediate}
+	ConnectCASignIntermediate = &Operation[wire.CASignRequest, string]{Method: "ConnectCA.SignIntermediate", Run: caSignIntermediate}
 	// ConnectCAStatus reports whether the CA works. Consul has no such method.
 	ConnectCAStatus = &Operation[wire.DCSpecificRequest, wire.CAStatus]{
-		method: "ConnectCA.Status", needs: needs[wire.DCSpecificRequest](acl.OperatorRead), run: caStatus,
+		Method: "ConnectCA.Status", Needs: Needs[wire.DCSpecificRequest](acl.OperatorRead), Run: caStatus,
 	}
 )
 
@@ -35,7 +35,7 @@ func caConfigurationSet(ctx context.Context, a Access, args *wire.CARequest, _ *
 	if args.Config == nil {
 		return errNoCAConfig
 	}
-	if err := a.mayUseCA(ctx); err != nil {
+	if err := a.ConfirmLeader(ctx); err != nil {
 		return err
 	}
 	_, err := ask.Do(ctx, a.cfg.Authority, &messages.ConfigureCA{Config: args.Config})
@@ -43,7 +43,7 @@ func caConfigurationSet(ctx context.Context, a Access, args *wire.CARequest, _ *
 }
 
 func caRotate(ctx context.Context, a Access, _ *wire.CARequest, _ *struct{}) error {
-	if err := a.mayUseCA(ctx); err != nil {
+	if err := a.ConfirmLeader(ctx); err != nil {
 		return err
 	}
 	_, err := ask.Do(ctx, a.cfg.Authority, &messages.ConfigureCA{})
@@ -51,7 +51,7 @@ func caRotate(ctx context.Context, a Access, _ *wire.CARequest, _ *struct{}) err
 }
 
 func caSign(ctx context.Context, a Access, args *wire.CASignRequest, reply *wire.IssuedCert) error {
-	if err := a.mayUseCA(ctx); err != nil {
+	if err := a.ConfirmLeader(ctx); err != nil {
 		return err
 	}
 	inVault := func(csr string) (string, error) {
@@ -60,7 +60,7 @@ func caSign(ctx context.Context, a Access, args *wire.CASignRequest, reply *wire
 	}
 	var cert *wire.IssuedCert
 	var err error
-	if canceled := a.share.Run(ctx, func() { cert, err = endpoint.SignLeaf(a.env(ctx), args, a.Datacenters(), inVault) }); canceled != nil {
+	if canceled := a.share.Run(ctx, func() { cert, err = endpoint.SignLeaf(a.Env(ctx), args, a.Datacenters(), inVault) }); canceled != nil {
 		return canceled
 	}
 	if err == nil {
@@ -70,26 +70,26 @@ func caSign(ctx context.Context, a Access, args *wire.CASignRequest, reply *wire
 }
 
 func caSignIntermediate(ctx context.Context, a Access, args *wire.CASignRequest, reply *string) (err error) {
-	if err := a.mayUseCA(ctx); err != nil {
+	if err := a.ConfirmLeader(ctx); err != nil {
 		return err
 	}
-	*reply, err = endpoint.SignIntermediate(a.env(ctx), args, func(csr string) (string, error) {
+	*reply, err = endpoint.SignIntermediate(a.Env(ctx), args, func(csr string) (string, error) {
 		return ask.Do(ctx, a.cfg.Authority, &messages.SignInVault{CSR: csr, Intermediate: true})
 	})
 	return err
 }
 
 func caStatus(ctx context.Context, a Access, args *wire.DCSpecificRequest, reply *wire.CAStatus) (err error) {
-	if err := a.mayUseCA(ctx); err != nil {
+	if err := a.ConfirmLeader(ctx); err != nil {
 		return err
 	}
 	*reply, err = ask.Do(ctx, a.cfg.Authority, &messages.CheckCA{Cached: args.UseCache})
 	return err
 }
 
-// mayUseCA returns an error unless this server is the leader and has the latest state. A deposed leader may hold a key
+// ConfirmLeader returns an error unless this server is the leader and has the latest state. A deposed leader may hold a key
 // that has been replaced.
-func (a Access) mayUseCA(ctx context.Context) error {
+func (a Access) ConfirmLeader(ctx context.Context) error {
 	if s := a.cfg.Status.Load(); !s.Leads() || !s.Ready {
 		return messages.ErrNotLeader
 	}

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -53,7 +53,7 @@ func TestConsulFields(t *testing.T) {
 		})
 	}
 	compared := 0
-	for _, m := range slices.Concat(endpoint.Methods, dispatch.Operations, dispatch.Reports) {
+	for _, m := range slices.Concat(endpoint.Methods, operations.All) {
 		reply := m.NewReply()
 		if r := reflect.TypeOf(reply).Elem(); r.Kind() == reflect.Struct {
 			_, hasMeta := r.FieldByName("QueryMeta")

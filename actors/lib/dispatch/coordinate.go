@@ -14,7 +14,7 @@ import (
 
 // CoordinateUpdate sends the coordinate of a node to the leader. It is answered before the
 // coordinate is written.
-var CoordinateUpdate = &Operation[wire.CoordinateUpdateRequest, struct{}]{method: "Coordinate.Update", run: updateCoordinate}
+var CoordinateUpdate = &Operation[wire.CoordinateUpdateRequest, struct{}]{Method: "Coordinate.Update", Traits: endpoint.Background, Run: updateCoordinate}
 
 // The reasons for which a coordinate is refused, in Consul's words.
 var (
@@ -36,7 +36,7 @@ func updateCoordinate(ctx context.Context, a Access, args *wire.CoordinateUpdate
 	case !a.cfg.Status.Load().Leads():
 		return messages.ErrNotLeader
 	}
-	known, err := endpoint.CheckCoordinateUpdate(a.env(ctx), args.Node)
+	known, err := endpoint.CheckCoordinateUpdate(a.Env(ctx), args.Node)
 	if err != nil || !known { // an unknown node is no error: it may register in a moment
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -17,13 +18,13 @@ import (
 // The reports about the cluster. Consul has all of them.
 var (
 	// StatusLeader returns the address of the leader, "" when there is none.
-	StatusLeader = &Operation[wire.DCSpecificRequest, string]{method: "Status.Leader", needs: needs[wire.DCSpecificRequest](acl.Anyone), run: statusLeader, anywhere: true}
+	StatusLeader = &Operation[wire.DCSpecificRequest, string]{Method: "Status.Leader", Needs: Needs[wire.DCSpecificRequest](acl.Anyone), Run: statusLeader, Traits: endpoint.AnyServer}
 	// StatusPeers returns the addresses of the peer set.
-	StatusPeers = &Operation[wire.DCSpecificRequest, []string]{method: "Status.Peers", needs: needs[wire.DCSpecificRequest](acl.Anyone), run: statusPeers, anywhere: true}
+	StatusPeers = &Operation[wire.DCSpecificRequest, []string]{Method: "Status.Peers", Needs: Needs[wire.DCSpecificRequest](acl.Anyone), Run: statusPeers, Traits: endpoint.AnyServer}
 	// ListDatacenters returns the names of the datacenters, the nearest first.
-	ListDatacenters = &Operation[wire.DatacentersRequest, []string]{method: "Catalog.ListDatacenters", needs: needs[wire.DatacentersRequest](acl.Anyone), run: listDatacenters, anywhere: true}
+	ListDatacenters = &Operation[wire.DatacentersRequest, []string]{Method: "Catalog.ListDatacenters", Needs: Needs[wire.DatacentersRequest](acl.Anyone), Run: listDatacenters, Traits: endpoint.AnyServer | endpoint.Cached}
 	// DatacenterMaps returns the servers of each datacenter with their WAN coordinates.
-	DatacenterMaps = &Operation[wire.EmptyReadRequest, []wire.DatacenterMap]{method: "Coordinate.ListDatacenters", needs: needs[wire.EmptyReadRequest](acl.Anyone), run: datacenterMaps, anywhere: true}
+	DatacenterMaps = &Operation[wire.EmptyReadRequest, []wire.DatacenterMap]{Method: "Coordinate.ListDatacenters", Needs: Needs[wire.EmptyReadRequest](acl.Anyone), Run: datacenterMaps, Traits: endpoint.AnyServer}
 )
 
 func statusLeader(_ context.Context, a Access, _ *wire.DCSpecificRequest, reply *string) error {

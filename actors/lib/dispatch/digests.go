@@ -14,8 +14,8 @@ import (
 // serviceDigests executes several health reads after one quorum check, and returns a digest of each result instead of its rows.
 // Client agents call it; see readConfirmed.
 var serviceDigests = &Operation[wire.ServiceDigestsRequest, wire.ServiceDigests]{
-	method: "Health.ServiceDigests",
-	run: func(ctx context.Context, a Access, args *wire.ServiceDigestsRequest, reply *wire.ServiceDigests) error {
+	Method: "Health.ServiceDigests",
+	Run: func(ctx context.Context, a Access, args *wire.ServiceDigestsRequest, reply *wire.ServiceDigests) error {
 		if n := len(args.Reads); n == 0 || n > wire.MaxServiceDigests {
 			return fmt.Errorf("the request has %d reads; send between 1 and %d", n, wire.MaxServiceDigests)
 		}

@@ -6,7 +6,7 @@
 //	         ──EvalAny──▶ the published state
 //
 // It is not an actor: it runs on the callers' goroutines. They share one Invoker, which holds the query cache, per-key locks,
-// rate limiters and JWT issuers' keys, and which outlives actor restarts. See docs/design/shared-state.md.
+// rate limiters and the features' state, and which outlives actor restarts. See docs/design/shared-state.md.
 //
 // # The way of a request
 //
@@ -49,8 +49,11 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"reflect"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,7 +67,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -100,28 +102,21 @@ type Config struct {
 	// the pool.
 	GossipLAN, GossipWAN ask.Address
 
-	// Events fires user events. The zero Address: agents do not learn at once of orders for them.
-	Events ask.Address
 	// Coordinates collects the coordinates of nodes. The zero Address: updates fail.
 	Coordinates ask.Address
-	// Mesh keeps the troubles of proxies that agents report. The zero Address: reports fail.
-	Mesh ask.Address
-	// Telemetry keeps the traffic figures while this server leads. The zero Address: reports and reads fail.
-	Telemetry ask.Address
-	// StatusActor keeps the agents' conditions. The zero Address: reports and reads fail.
-	StatusActor ask.Address
+	// Backups is notified of each snapshot that a client has read to its end. Optional.
+	Backups ask.Address
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:
 	// renewals fail.
 	Sessions ask.Address
 	// Authority changes the certificate authority of the mesh, and speaks to Vault, while this server leads. The zero Address:
 	// such requests fail.
 	Authority ask.Address
-	// Issuer manages a secure cluster's credentials while this server leads. The zero Address: such requests fail.
-	Issuer ask.Address
 
-	// Peering connects to other clusters while this server leads, and publishes PeerStreams. The zero Address: peering is turned off.
-	Peering     ask.Address
-	PeerStreams *messages.Published[map[string]wire.PeerStream]
+	// Features holds the settings of the operations that other packages declare: at most one pointer of each type. See Feature.
+	Features []any
+	// Secure is true on the servers of a secure cluster, and Peering on the servers that allow peering.
+	Secure, Peering bool
 
 	// Routes and Call reach other servers: Routes lists them, Call sends a method to the
 	// one at an address. Both nil: there is only this server.
@@ -165,8 +160,6 @@ type Config struct {
 	// AutoEncrypt returns what a client agent gets together with its certificate, or nil if this
 	// server has none signed for client agents. Optional.
 	AutoEncrypt func() *wire.SignedResponse
-	// AutoConfig is set on servers that give new client agents their configuration.
-	AutoConfig *AutoConfig
 
 	// DenyIntentions denies connections between services that no intention matches.
 	DenyIntentions bool
@@ -187,23 +180,19 @@ const (
 // Invoker executes endpoints, for the callers of As. Any number of goroutines may use it.
 type Invoker struct {
 	cfg      Config
+	agent    Agent
 	answers  *querycache.Table
 	waiting  atomic.Int64 // blocking queries
 	calls    pendingCalls
 	locking  locking
 	proposed proposals
 	ledger   quota.Ledger
-	issuers  issuers                        // the keys of the issuers of logins
 	rightsOf func(secret string) acl.Rights // what a token may do
 
 	rates     atomic.Pointer[rates]
 	meter     *fair.Meter
 	scheduler *fair.Scheduler
-	syncs     *fair.Pool // see maxSyncs
-
-	trafficRequests atomic.Int64 // waiting for the telemetry actor
-	statusReports   atomic.Int64 // waiting for the status actor
-	proxies         endpoint.ProxyCache
+	features  sync.Map // see Feature
 
 	confirmations *confirmations
 	lastReplies   *lastgood.Cache[replyKey, []byte]
@@ -224,10 +213,17 @@ func New(cfg Config) *Invoker {
 	if cfg.Rights == nil {
 		cfg.Rights = acl.Unrestricted
 	}
-	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), syncs: fair.NewPool(maxSyncs), confirmations: newConfirmations(), lastReplies: newLastReplies()}
+	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), confirmations: newConfirmations(), lastReplies: newLastReplies()}
 	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
+	inv.agent = Agent{
+		Datacenter: cfg.Datacenter, Client: cfg.Client, ACL: cfg.ACL, View: cfg.View, Raft: cfg.Status, LAN: cfg.LAN,
+		Quotas: inv.quotas, Meter: inv.meter, Refusals: cfg.Refusals,
+	}
 	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)
+	for _, f := range cfg.Features {
+		inv.features.Store(reflect.TypeOf(f), f)
+	}
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
 	inv.answers = querycache.New(querycache.Config{View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})
 	return inv
@@ -243,7 +239,7 @@ func (inv *Invoker) envOf(ctx context.Context, rights acl.Rights) *endpoint.Env 
 		View: inv.cfg.View(), Rights: rights, Now: time.Now(), Ended: FilterTime(ctx),
 		RightsOf:      inv.rightsOf,
 		SessionTTLMin: inv.cfg.SessionTTLMin, ServiceMaxMeta: inv.cfg.ServiceMaxMeta, Datacenter: inv.cfg.Datacenter, ACL: inv.cfg.ACL, Shuffle: rand.Shuffle,
-		DenyIntentions: inv.cfg.DenyIntentions, NoPeering: inv.cfg.Peering.PID() == nil, OlderServer: inv.olderServer, LAN: inv.cfg.LAN,
+		DenyIntentions: inv.cfg.DenyIntentions, NoPeering: !inv.cfg.Peering, OlderServer: inv.olderServer, LAN: inv.cfg.LAN,
 	}
 }
 
@@ -264,7 +260,8 @@ type Access struct {
 // As returns the access of a caller.
 func (inv *Invoker) As(caller acl.Caller) Access { return Access{Invoker: inv, caller: caller} }
 
-func (a Access) env(ctx context.Context) *endpoint.Env { return a.envOf(ctx, a.Rights()) }
+// Env returns the latest state with the caller's permissions.
+func (a Access) Env(ctx context.Context) *endpoint.Env { return a.envOf(ctx, a.Rights()) }
 
 // May returns an error unless the caller has the right.
 func (a Access) May(right acl.Right) error { return endpoint.May(a.Rights(), right) }
@@ -314,7 +311,7 @@ var errStarting = fmt.Errorf("%w: %w and is still loading its state", messages.E
 //
 // The servers of a pool may by mistake form two peer sets. The other agents then belong to the
 // larger one: what they wrote to a server of the smaller one would be nowhere else. For them,
-// such a server executes only Reports and RaftGetConfiguration.
+// such a server executes only the methods with the trait AnyServer or AnyPeerSet.
 func (a Access) InvokeForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
 	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true}
 	return r.dispatchForAgent(ctx)
@@ -335,18 +332,15 @@ func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire
 }
 
 func (r *invocation) dispatchForAgent(ctx context.Context) error {
-	if r.cfg.Status.Load() == nil && r.method.Name() != RaftGetConfiguration.Name() {
+	if r.cfg.Status.Load() == nil && !r.is(endpoint.AnyPeerSet) {
 		return errStarting
 	}
-	if s := r.cfg.Status.Load(); r.method.Name() == wire.CredentialsSyncMethod && s.Peers != nil && len(s.Peers()) == 0 {
-		return credentialrpc.ErrNotFormed
-	}
-	if r.cfg.Autopilot != nil && !answeredAnywhere(r.method) && r.method.Name() != RaftGetConfiguration.Name() {
+	if r.cfg.Autopilot != nil && !r.is(endpoint.AnyServer|endpoint.AnyPeerSet) {
 		if s := r.cfg.Autopilot.Load(); s != nil && s.Outnumbered {
 			return errOutnumbered
 		}
 	}
-	if r.args.AllowStaleRead() && r.Rights() == acl.OnlyOpen && !answeredAnywhere(r.method) && !r.cfg.Status.Load().Leads() {
+	if r.args.AllowStaleRead() && r.Rights() == acl.OnlyOpen && !r.is(endpoint.AnyServer) && !r.cfg.Status.Load().Leads() {
 		return errOpen
 	}
 	return r.dispatch(ctx)
@@ -378,6 +372,9 @@ type invocation struct {
 	meta        wire.QueryMeta
 }
 
+// is reports whether the request's method has any of the flags.
+func (r *invocation) is(flags endpoint.Traits) bool { return endpoint.TraitsOf(r.method).Has(flags) }
+
 // dispatch executes the request here, or forwards it to the server that can.
 func (r *invocation) dispatch(ctx context.Context) error {
 	if err := r.identify(); err != nil {
@@ -386,12 +383,12 @@ func (r *invocation) dispatch(ctx context.Context) error {
 	if err := r.redirectToPrimary(); err != nil {
 		return err
 	}
-	if err := r.limited(); err != nil {
+	if err := r.limited(ctx); err != nil {
 		return err
 	}
-	dc := r.otherDatacenter(r.args.RequestDatacenter())
+	dc := r.OtherDatacenter(r.args.RequestDatacenter())
 	if dc != "" || r.cfg.Client {
-		if err := cmp.Or(r.AdmitForwarded(r.args), r.rejectOwnRemoval()); err != nil {
+		if err := cmp.Or(r.AdmitForwarded(r.args), r.admit(true)); err != nil {
 			return err
 		}
 		if r.survivesOutage() && !r.replicaMayAnswer() {
@@ -402,7 +399,7 @@ func (r *invocation) dispatch(ctx context.Context) error {
 	if r.survivesOutage() {
 		r.allowStaleWithoutLeader()
 	}
-	if op, ok := r.method.(operation); ok && op.answeredAnywhere() {
+	if op, ok := r.method.(operation); ok && r.is(endpoint.AnyServer) {
 		return op.runAny(ctx, r.Access, r.args, r.reply)
 	}
 	return r.serve(ctx)
@@ -436,11 +433,12 @@ func (r *invocation) serve(ctx context.Context) error {
 }
 
 func (r *invocation) serveOnce(ctx context.Context) error {
-	if leader := r.otherLeader(); leader != "" {
-		if r.leaderLacks(leader) {
-			return ErrPeeringAtConsul
-		}
-		if err := cmp.Or(r.AdmitForwarded(r.args), r.rejectOwnRemoval()); err != nil {
+	leader := r.otherLeader()
+	if err := r.admit(leader != ""); err != nil {
+		return err
+	}
+	if leader != "" {
+		if err := cmp.Or(r.errorAtLeader(leader), r.awaitServerToken(), r.AdmitForwarded(r.args)); err != nil {
 			return err
 		}
 		return r.callUntilReplaced(r.beginCall(ctx, r.args, ""), r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
@@ -477,9 +475,18 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 	}
 }
 
-// otherDatacenter returns the name of the datacenter that a request is for, or "" if that is the
+// errorAtLeader returns an error if the leader at an address is a Consul server that lacks the request's method.
+func (r *invocation) errorAtLeader(leader string) error {
+	err := endpoint.ErrorAtConsul(r.method)
+	if err != nil && slices.ContainsFunc(r.servers(r.cfg.Datacenter), func(s messages.Server) bool { return s.Consul && s.Addr.String() == leader }) {
+		return err
+	}
+	return nil
+}
+
+// OtherDatacenter returns the name of the datacenter that a request is for, or "" if that is the
 // one of this agent. Agents write the names of their datacenters in lower case; clients may not.
-func (inv *Invoker) otherDatacenter(name string) string {
+func (inv *Invoker) OtherDatacenter(name string) string {
 	if name = strings.ToLower(name); name == inv.cfg.Datacenter {
 		return ""
 	}
@@ -498,6 +505,20 @@ func (r *invocation) identify() error {
 		r.args.SetTokenSecret(r.cfg.AgentSecret())
 	}
 	return nil
+}
+
+// awaitServerToken holds a starting server's own request until its log has supplied the servers' token. The leader would take the
+// request for an anonymous one.
+func (r *invocation) awaitServerToken() error {
+	if _, isToken := r.caller.Secret(); isToken || !r.cfg.ACL.Enabled || r.args.TokenSecret() != "" {
+		return nil
+	}
+	starting := r.cfg.View().LastIndex() == 0 || r.cfg.Status.Load().IsReplaying()
+	err := r.identify()
+	if err == nil && starting && r.args.TokenSecret() == "" {
+		return messages.ErrNotLeader
+	}
+	return err
 }
 
 // blocks reports whether the request is a blocking query.

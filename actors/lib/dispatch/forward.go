@@ -44,7 +44,7 @@ func (r *invocation) otherLeader() string {
 	if r.cfg.Call == nil || s == nil || s.Leads() {
 		return ""
 	}
-	if r.args.AllowStaleRead() && r.hasState() && !s.IsLagging() && !r.TokenUnknown() {
+	if r.args.AllowStaleRead() && r.HasState() && !s.IsLagging() && !r.TokenUnknown() {
 		return ""
 	}
 	return s.LeaderAddr
@@ -60,7 +60,7 @@ func (a Access) TokenUnknown() bool {
 // yet, right after a start, and there is no leader.
 func (r *invocation) staleReadServers() []messages.Server {
 	s := r.cfg.Status.Load()
-	if r.forAgent || r.cfg.Call == nil || s == nil || s.Leads() || !r.args.AllowStaleRead() || r.hasState() {
+	if r.forAgent || r.cfg.Call == nil || s == nil || s.Leads() || !r.args.AllowStaleRead() || r.HasState() {
 		return nil
 	}
 	return r.servers(r.cfg.Datacenter)
@@ -74,22 +74,22 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 		servers := r.servers(r.cfg.Datacenter)
 		if len(servers) == 0 {
 			metric.ClientFailed.Add(1)
-			return r.explainBlocked(r.noServers())
+			return r.explainBlocked(r.NoServers())
 		}
-		if servers = serversWith(r.method, servers); len(servers) == 0 {
-			if aboutPeerings(r.method) {
-				return ErrPeeringAtConsul
+		if err := endpoint.ErrorAtConsul(r.method); err != nil {
+			servers = slices.DeleteFunc(slices.Clone(servers), func(s messages.Server) bool { return s.Consul })
+			if len(servers) == 0 {
+				return err
 			}
-			return wire.ErrNoReplicas
 		}
 		return r.tryUnlessBlocked(ctx, servers)
 	}
-	if answeredAnywhere(r.method) || r.hasFallback {
+	if r.is(endpoint.AnyServer) || r.hasFallback {
 		return try() // not held: a client uses it to find out whether there is a server, or gets a cached reply
 	}
 	if read, ok := r.method.(endpoint.ReadMethod); ok && r.replicaMayAnswer() {
 		if !r.replicaIsCurrent() {
-			if err := try(); !transient(err) && !errors.Is(err, messages.ErrNoLeader) {
+			if err := try(); !Transient(err) && !errors.Is(err, messages.ErrNoLeader) {
 				return err
 			}
 		}
@@ -104,18 +104,9 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 	return r.hold(ctx, r.blocks(), try)
 }
 
-// serversWith returns the servers that have a method. Consul's servers lack those for
-// replicas and peerings. They log each request for a method that they lack, and close its stream.
-func serversWith(m endpoint.Method, servers []messages.Server) []messages.Server {
-	if m.Name() != endpoint.ReplicaSnapshot.Name() && m.Name() != endpoint.ReplicaChanges.Name() && !aboutPeerings(m) {
-		return servers
-	}
-	return slices.DeleteFunc(slices.Clone(servers), func(s messages.Server) bool { return s.Consul })
-}
-
-// noServers returns the error of a client agent that has no server to ask. It names the
+// NoServers returns the error of a client agent that has no server to ask. It names the
 // servers that have failed.
-func (inv *Invoker) noServers() error {
+func (inv *Invoker) NoServers() error {
 	var gone []string
 	for _, s := range inv.routes().Failed[inv.cfg.Datacenter] {
 		gone = append(gone, fmt.Sprintf("%s (%s)", s.Name, s.Addr))

@@ -117,14 +117,14 @@ func (inv *Invoker) aloneFor() time.Duration {
 	return 0
 }
 
-// transient reports whether a request that failed with this error may succeed in a moment.
-func transient(err error) bool {
+// Transient reports whether a request that failed with this error may succeed in a moment.
+func Transient(err error) bool {
 	_, none := errors.AsType[*unreached](err)
 	return none || errors.Is(err, messages.ErrNotLeader) || errors.Is(err, ErrNoServers)
 }
 
 // holdable reports whether hold retries a request that failed with this error.
-func holdable(err error) bool { return transient(err) || errors.Is(err, ErrNoMemory) }
+func holdable(err error) bool { return Transient(err) || errors.Is(err, ErrNoMemory) }
 
 // holdExpired returns the error of a request that was held for too long. It says why there is
 // no leader, or why it was not reached.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -18,7 +19,7 @@ import (
 )
 
 // IntentionApply changes an intention. The leader executes it. The rights are those to the config entry.
-var IntentionApply = &Operation[wire.IntentionRequest, string]{method: "Intention.Apply", Placement: endpoint.PrimaryUnlessInternal, run: intentionApply}
+var IntentionApply = &Operation[wire.IntentionRequest, string]{Method: "Intention.Apply", Traits: endpoint.PrimaryUnlessInternal, Run: intentionApply}
 
 // ApplyIntention creates, updates or deletes an intention that has an ID, and returns the ID. The leader must make the change:
 // Consul's servers drop the IDs from a config entry that an agent writes, and reject its intentions' metadata.
@@ -35,13 +36,47 @@ func (a Access) ApplyIntention(ctx context.Context, args *wire.IntentionRequest)
 func (a Access) ApplyIntentionByName(ctx context.Context, args *wire.IntentionRequest) error {
 	// Consul's leaders confuse a local source with a cluster peer's source of the same name, so their clients write the entry themselves.
 	withConsul := slices.ContainsFunc(a.servers(a.cfg.Datacenter), func(s messages.Server) bool { return s.Consul })
-	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (a.otherDatacenter(args.Datacenter) != "" || a.cfg.Client && !withConsul) {
+	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (a.OtherDatacenter(args.Datacenter) != "" || a.cfg.Client && !withConsul) {
 		// Consul and releases before 0.5.0 reject a source in a cluster peer.
-		if _, err := a.ApplyIntention(ctx, args); !errors.Is(err, wire.ErrIntentionPeer) {
+		err := a.checkPeerSources(ctx, args)
+		if err == nil {
+			_, err = a.ApplyIntention(ctx, args)
+		}
+		if !errors.Is(err, wire.ErrIntentionPeer) {
 			return err
 		}
 	}
 	return intentionApply(ctx, a, args, new(string))
+}
+
+// checkPeerSources returns ErrIntentionPeer if the destination has a peer's source with the name of the local source, and the
+// leader cannot tell them apart. It probes the leader by deleting a source of an invalid peer, which changes nothing.
+func (a Access) checkPeerSources(ctx context.Context, args *wire.IntentionRequest) error {
+	i, onlyHere := args.Intention, false
+	found, err := a.hasPeerSource(ctx, i, args.Datacenter, false)
+	if !found && err == nil && a.OtherDatacenter(args.Datacenter) != "" { // it may be a secondary of this one, and behind
+		onlyHere, err = a.hasPeerSource(ctx, i, a.cfg.Datacenter, true)
+	}
+	if !found && !onlyHere {
+		return err
+	}
+	probe := &wire.Intention{SourcePeer: "-", SourceName: i.SourceName, DestinationName: i.DestinationName}
+	_, err = a.ApplyIntention(ctx, &wire.IntentionRequest{Datacenter: args.Datacenter, Op: wire.IntentionDelete, Intention: probe})
+	if onlyHere && errors.Is(err, wire.ErrIntentionPeer) {
+		return fmt.Errorf("the leader could confuse %q with a peer's source of that name; write the service-intentions entry instead", i.SourceName)
+	}
+	return err
+}
+
+func (a Access) hasPeerSource(ctx context.Context, i *wire.Intention, datacenter string, stale bool) (bool, error) {
+	query, stored := &wire.ConfigEntryQuery{Kind: wire.IntentionKind, Name: i.DestinationName, Datacenter: datacenter}, new(wire.ConfigEntryResponse)
+	query.AllowStale = stale
+	err := Read(ctx, a, endpoint.ConfigEntryGet, query, stored)
+	if wire.IsDenied(err) { // the write is also denied, and names the permission that it needs
+		return false, nil
+	}
+	e, ok := stored.Entry.(*wire.ServiceIntentions)
+	return ok && slices.ContainsFunc(e.Sources, func(s *api.SourceIntention) bool { return s.Peer != "" && identity.Equal(s.Name, i.SourceName) }), err
 }
 
 var errSamenessGroup = errors.New("SourceSamenessGroup: Sameness groups are a Consul Enterprise feature; create an intention for each cluster peer instead")
@@ -163,8 +198,9 @@ var errIntentionsOfCopy = fmt.Errorf("%w. If the servers of this datacenter use 
 // returns. If change returns nil, it writes nothing. It tries again if another client has changed
 // the entry meanwhile.
 func (a Access) ChangeIntentions(ctx context.Context, datacenter string, change IntentionChange) error {
-	if !a.cfg.ACL.IsPrimary(a.cfg.Datacenter) { // which owns them: the index of a copy is another one
-		datacenter = a.cfg.ACL.PrimaryDatacenter
+	primary := a.PrimaryDatacenter()
+	if primary != a.cfg.Datacenter { // check-and-set needs the primary's index, which differs from a replica's
+		datacenter = primary
 	}
 	for range maxIntentionTries {
 		args := &wire.ConfigEntryQuery{Kind: wire.IntentionKind, Datacenter: datacenter}
@@ -180,10 +216,10 @@ func (a Access) ChangeIntentions(ctx context.Context, datacenter string, change 
 			return err
 		}
 	}
-	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && a.otherDatacenter(datacenter) != "" {
+	if primary == a.cfg.Datacenter && a.OtherDatacenter(datacenter) != "" {
 		return fmt.Errorf("%w. If %s is a secondary datacenter, send the request to the primary", errIntentionsBusy, datacenter)
 	}
-	if a.cfg.Client && a.cfg.ACL.IsPrimary(a.cfg.Datacenter) {
+	if a.cfg.Client && primary == a.cfg.Datacenter {
 		return errIntentionsOfCopy
 	}
 	return errIntentionsBusy

@@ -7,9 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -90,4 +93,49 @@ func TestWritesWaitForIntentionMigration(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestIntentionInOtherDatacenterSparesPeerSource writes a local source through a leader in dc2, whose entry has a peer's source.
+func TestIntentionInOtherDatacenterSparesPeerSource(t *testing.T) {
+	for _, tt := range []struct {
+		consul       bool
+		storedIn     string
+		source, want string // want is the method that writes
+	}{
+		{true, "dc2", "web", "ConfigEntry.Apply"},
+		{true, "dc1", "web", ""}, // dc2 has not replicated the entry yet
+		{true, "dc2", "api", "Intention.Apply"},
+		{false, "dc2", "web", "Intention.Apply"},
+		{false, "dc1", "web", "Intention.Apply"},
+	} {
+		entry := &wire.ServiceIntentions{Kind: wire.IntentionKind, Name: "db", Sources: []*api.SourceIntention{{Name: "web", Peer: "east", Action: "deny"}}}
+		var written string
+		c := newCallingAgent(true, func(cfg *dispatch.Config) {
+			cfg.Call = func(_ context.Context, _, method string, args wire.Request, reply any) error {
+				switch reply := reply.(type) {
+				case *wire.ConfigEntryResponse:
+					if args.RequestDatacenter() == tt.storedIn {
+						reply.Entry = entry
+					}
+				case *wire.IndexedConfigEntries:
+					reply.Entries = []wire.ConfigEntry{entry}
+				case *bool:
+					*reply, written = true, written+method
+				case *string:
+					if args.(*wire.IntentionRequest).Intention.SourcePeer == "" {
+						written += method
+					} else if tt.consul {
+						return wire.RemoteError(wire.ErrIntentionPeer.Error())
+					}
+				}
+				return nil
+			}
+		})
+		c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
+		i := &wire.Intention{SourceName: tt.source, DestinationName: "db", Action: "allow"}
+		err := c.inv.As(anonymous).ApplyIntentionByName(t.Context(), &wire.IntentionRequest{Datacenter: "dc2", Op: wire.IntentionUpsert, Intention: i})
+		if (err != nil) != (tt.want == "") || written != tt.want {
+			t.Errorf("%+v: written with %q, error %v", tt, written, err)
+		}
+	}
 }

@@ -72,14 +72,14 @@ func ReadLater[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], 
 	r := &invocation{Access: a, method: &ep, args: any(args).(wire.Request)}
 	opts := optionsOf(r.args)
 	if opts.MinQueryIndex == 0 || r.cfg.Client || r.identify() != nil || r.redirectToPrimary() != nil ||
-		r.otherDatacenter(r.args.RequestDatacenter()) != "" || r.otherLeader() != "" || r.needsRestore() {
+		r.OtherDatacenter(r.args.RequestDatacenter()) != "" || r.otherLeader() != "" || r.needsRestore() {
 		return nil
 	}
 	l := r.startRead(&ep, opts)
 	if !l.shared {
 		return nil
 	}
-	if done, err := l.next(ctx); done || err != nil || !l.shared || r.limited() != nil { // other rights may have ended the sharing
+	if done, err := l.next(ctx); done || err != nil || !l.shared || r.limited(ctx) != nil { // other rights may have ended the sharing
 		return nil
 	}
 	countCached(&ep, r.args, l.last)

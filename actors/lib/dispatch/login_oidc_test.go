@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/oidctest"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -41,7 +41,7 @@ func newOIDCServer(t *testing.T, p *oidctest.Provider, change map[string]any) (*
 func (s *aclServer) authURL(redirectURI string) (authURL, failure string) {
 	var reply wire.ACLOIDCAuthURLResponse
 	params := wire.ACLOIDCAuthURLParams{AuthMethod: "oidc", RedirectURI: redirectURI, ClientNonce: "mine", Meta: map[string]string{"a": "b"}}
-	failure = s.call(dispatch.ACLOIDCAuthURL, &wire.ACLOIDCAuthURLRequest{Auth: params}, &reply)
+	failure = s.call(operations.ACLOIDCAuthURL, &wire.ACLOIDCAuthURLRequest{Auth: params}, &reply)
 	return reply.AuthURL, failure
 }
 
@@ -56,7 +56,7 @@ func (s *aclServer) authorize() (state, code string) {
 func (s *aclServer) callback(state, code string) (token *wire.ACLToken, failure string) {
 	token = new(wire.ACLToken)
 	params := wire.ACLOIDCCallbackParams{AuthMethod: "oidc", State: state, Code: code, ClientNonce: "mine"}
-	return token, s.call(dispatch.ACLOIDCCallback, &wire.ACLOIDCCallbackRequest{Auth: params}, token)
+	return token, s.call(operations.ACLOIDCCallback, &wire.ACLOIDCCallbackRequest{Auth: params}, token)
 }
 
 func (s *aclServer) wantPart(what, got, want string) {

@@ -20,7 +20,7 @@ func (inv *Invoker) olderServer(since endpoint.ConsulRelease) string {
 // AdmitForwarded returns an error if a server of a write's datacenter would drop one of its fields. A client agent knows only the
 // servers of its own datacenter.
 func (a Access) AdmitForwarded(args wire.Request) error {
-	pool, dc := a.cfg.LAN, a.otherDatacenter(args.RequestDatacenter())
+	pool, dc := a.cfg.LAN, a.OtherDatacenter(args.RequestDatacenter())
 	if dc != "" {
 		pool = a.cfg.WAN
 	}

@@ -6,60 +6,61 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Operations lists the methods that are neither a Read nor a Write. An actor of a server, in
-// most cases of the leader, answers them.
+// Operations lists this package's operations. New ones belong in actors/lib/operations.
 var Operations = []endpoint.Method{
 	AutopilotState, ServerHealth, RaftGetConfiguration, RaftRemovePeerByAddress, RaftRemovePeerByID, TransferLeader,
-	SessionRenew, CoordinateUpdate, Maintenance, ReportProxyErrors, ProxyErrors, ReportTraffic, Traffic, serviceDigests,
-	PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
-	ConnectCAConfigurationSet, ConnectCARotate, ConnectCASign, ConnectCASignIntermediate, ConnectCAStatus, IntentionApply,
-	PeeringEstablish, PeeringDescribe,
-	ACLBootstrap, ACLLogin, ACLOIDCAuthURL, ACLOIDCCallback, AutoConfigure,
-	CredentialsSync, CredentialsStatus, CredentialsRotate, CredentialsRemove, JoinTokenCreate, JoinTokenList, JoinTokenRevoke,
+	SessionRenew, CoordinateUpdate, serviceDigests, PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
+	ConnectCAConfigurationSet, ConnectCARotate, ConnectCASign, ConnectCASignIntermediate, ConnectCAStatus, IntentionApply, ACLBootstrap,
+	StatusLeader, StatusPeers, ListDatacenters, DatacenterMaps, EventFire, KeyringOperation, AutoEncryptSign,
 }
 
-// Reports lists the operations that every server executes itself, with or without a leader:
-// what it knows about the cluster, and what it does in its gossip pools. A client uses them to
-// find out that there is no leader.
-var Reports = []endpoint.Method{
-	StatusLeader, StatusPeers, ListDatacenters, DatacenterMaps, EventFire, KeyringOperation, AutoEncryptSign, operatorTop,
-	operatorStatus, reportStatus, catalogProxies,
-}
-
-// Operation is one of Operations or Reports. Do executes it.
+// Operation is a method that is neither a Read nor a Write, usually because it calls an actor. Do executes it on the leader, unless it
+// is a stale read or has the trait AnyServer.
 type Operation[A, R any] struct {
-	method string
-	endpoint.Placement
-	// needs returns the right that the caller must have. nil: run checks the rights itself,
+	Method string
+	endpoint.Traits
+	// Credentials reports whether the arguments hold a valid secret that replaces a token, for the trait UrgentWithToken. Optional.
+	Credentials func(view *state.View, args *A) bool
+	// Admit may reject a request before this agent forwards it, or executes it as the leader. Optional.
+	Admit func(a Access, args *A, hop Hop) error
+	// Needs returns the right that the caller must have. nil: Run checks the rights itself,
 	// because they depend on the state.
-	needs func(args *A) acl.Right
-	run   func(ctx context.Context, a Access, args *A, reply *R) error
-
-	anywhere bool // it is one of Reports
+	Needs func(args *A) acl.Right
+	Run   func(ctx context.Context, a Access, args *A, reply *R) error
 }
 
-// needs returns the needs function of an operation whose right does not depend on its
+// Hop is this agent's position on a request's path.
+type Hop struct {
+	FromAgent bool // a different agent has forwarded the request
+	Forwards  bool // this agent is about to forward it
+}
+
+// Needs returns the Needs function of an operation whose right does not depend on its
 // arguments.
-func needs[A any](right acl.Right) func(*A) acl.Right { return func(*A) acl.Right { return right } }
+func Needs[A any](right acl.Right) func(*A) acl.Right { return func(*A) acl.Right { return right } }
 
 // operation is an Operation without its types.
 type operation interface {
 	endpoint.Method
 	runAny(ctx context.Context, a Access, args wire.Request, reply any) error
-	answeredAnywhere() bool
+	hasCredentials(view *state.View, args wire.Request) bool
+	admitAny(a Access, args wire.Request, hop Hop) error
 }
 
-// answeredAnywhere reports whether every server executes the method itself.
-func answeredAnywhere(m endpoint.Method) bool {
-	op, ok := m.(operation)
-	return ok && op.answeredAnywhere()
+// admit runs the operation's Admit function.
+func (r *invocation) admit(forwards bool) error {
+	if op, ok := r.method.(operation); ok {
+		return op.admitAny(r.Access, r.args, Hop{FromAgent: r.forAgent, Forwards: forwards})
+	}
+	return nil
 }
 
 // Name implements endpoint.Method.
-func (o *Operation[A, R]) Name() string { return o.method }
+func (o *Operation[A, R]) Name() string { return o.Method }
 
 // NewArgs implements endpoint.Method.
 func (o *Operation[A, R]) NewArgs() wire.Request { return any(new(A)).(wire.Request) }
@@ -67,21 +68,31 @@ func (o *Operation[A, R]) NewArgs() wire.Request { return any(new(A)).(wire.Requ
 // NewReply implements endpoint.Method.
 func (o *Operation[A, R]) NewReply() any { return new(R) }
 
-func (o *Operation[A, R]) answeredAnywhere() bool { return o.anywhere }
+func (o *Operation[A, R]) hasCredentials(view *state.View, args wire.Request) bool {
+	a, ok := any(args).(*A)
+	return ok && o.Credentials != nil && o.Credentials(view, a)
+}
+
+func (o *Operation[A, R]) admitAny(access Access, args wire.Request, hop Hop) error {
+	if a, ok := any(args).(*A); ok && o.Admit != nil {
+		return o.Admit(access, a, hop)
+	}
+	return nil
+}
 
 func (o *Operation[A, R]) runAny(ctx context.Context, access Access, args wire.Request, reply any) error {
 	a, ok := any(args).(*A)
 	if !ok {
-		return fmt.Errorf("%s: arguments are a %T, want a %T", o.method, args, a)
+		return fmt.Errorf("%s: arguments are a %T, want a %T", o.Method, args, a)
 	}
 	r, ok := reply.(*R)
 	if !ok {
-		return fmt.Errorf("%s: reply is a %T, want a %T", o.method, reply, r)
+		return fmt.Errorf("%s: reply is a %T, want a %T", o.Method, reply, r)
 	}
-	if o.needs != nil {
-		if err := access.May(o.needs(a)); err != nil {
+	if o.Needs != nil {
+		if err := access.May(o.Needs(a)); err != nil {
 			return err
 		}
 	}
-	return o.run(ctx, access, a, r)
+	return o.Run(ctx, access, a, r)
 }

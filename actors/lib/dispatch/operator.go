@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -19,18 +20,18 @@ import (
 // The operations on the peer set. Consul has all of them, but TransferLeader by gRPC only.
 var (
 	// AutopilotState returns the state of the servers, as the leader sees it.
-	AutopilotState = &Operation[wire.DCSpecificRequest, wire.AutopilotState]{method: "Operator.AutopilotState", needs: needs[wire.DCSpecificRequest](acl.OperatorRead), run: autopilotState}
+	AutopilotState = &Operation[wire.DCSpecificRequest, wire.AutopilotState]{Method: "Operator.AutopilotState", Traits: endpoint.BeforeRestore, Needs: Needs[wire.DCSpecificRequest](acl.OperatorRead), Run: autopilotState}
 	// ServerHealth returns the same in the older format.
-	ServerHealth = &Operation[wire.DCSpecificRequest, wire.AutopilotHealthReply]{method: "Operator.ServerHealth", needs: needs[wire.DCSpecificRequest](acl.OperatorRead), run: serverHealth}
+	ServerHealth = &Operation[wire.DCSpecificRequest, wire.AutopilotHealthReply]{Method: "Operator.ServerHealth", Traits: endpoint.BeforeRestore, Needs: Needs[wire.DCSpecificRequest](acl.OperatorRead), Run: serverHealth}
 	// RaftGetConfiguration returns the peer set of the leader or, where there is none, of this
 	// server.
-	RaftGetConfiguration = &Operation[wire.DCSpecificRequest, wire.RaftConfigurationResponse]{method: "Operator.RaftGetConfiguration", needs: needs[wire.DCSpecificRequest](acl.OperatorRead), run: raftGetConfiguration}
+	RaftGetConfiguration = &Operation[wire.DCSpecificRequest, wire.RaftConfigurationResponse]{Method: "Operator.RaftGetConfiguration", Traits: endpoint.BeforeRestore | endpoint.AnyPeerSet, Needs: Needs[wire.DCSpecificRequest](acl.OperatorRead), Run: raftGetConfiguration}
 	// RaftRemovePeerByAddress and RaftRemovePeerByID remove a server from the peer set.
-	RaftRemovePeerByAddress = &Operation[wire.RaftRemovePeerRequest, struct{}]{method: "Operator.RaftRemovePeerByAddress", needs: needs[wire.RaftRemovePeerRequest](acl.OperatorWrite), run: removePeerByAddress}
-	RaftRemovePeerByID      = &Operation[wire.RaftRemovePeerRequest, struct{}]{method: "Operator.RaftRemovePeerByID", needs: needs[wire.RaftRemovePeerRequest](acl.OperatorWrite), run: removePeerByID}
+	RaftRemovePeerByAddress = &Operation[wire.RaftRemovePeerRequest, struct{}]{Method: "Operator.RaftRemovePeerByAddress", Traits: endpoint.BeforeRestore, Needs: Needs[wire.RaftRemovePeerRequest](acl.OperatorWrite), Run: removePeerByAddress}
+	RaftRemovePeerByID      = &Operation[wire.RaftRemovePeerRequest, struct{}]{Method: "Operator.RaftRemovePeerByID", Traits: endpoint.BeforeRestore, Needs: Needs[wire.RaftRemovePeerRequest](acl.OperatorWrite), Run: removePeerByID}
 	// TransferLeader has the leader transfer its leadership. It is answered when the other
 	// server leads.
-	TransferLeader = &Operation[wire.TransferLeaderRequest, struct{}]{method: "Operator.TransferLeader", needs: needs[wire.TransferLeaderRequest](acl.OperatorWrite), run: transferLeader}
+	TransferLeader = &Operation[wire.TransferLeaderRequest, struct{}]{Method: "Operator.TransferLeader", Traits: endpoint.BeforeRestore, Needs: Needs[wire.TransferLeaderRequest](acl.OperatorWrite), Run: transferLeader}
 )
 
 // Unknown stands for the name of a server of the peer set that the pool does not know.
@@ -49,8 +50,8 @@ func (inv *Invoker) autopilot() (*wire.AutopilotState, error) {
 	return nil, messages.ErrNotLeader
 }
 
-// checkServers polls the servers, unless the client accepts the result of autopilot's last periodic poll.
-func (inv *Invoker) checkServers(ctx context.Context, args *wire.DCSpecificRequest) (*wire.AutopilotState, error) {
+// CheckServers polls the servers, unless the client accepts the result of autopilot's last periodic poll.
+func (inv *Invoker) CheckServers(ctx context.Context, args *wire.DCSpecificRequest) (*wire.AutopilotState, error) {
 	if args.UseCache || inv.cfg.AutopilotActor.PID() == nil {
 		return inv.autopilot()
 	}
@@ -58,7 +59,7 @@ func (inv *Invoker) checkServers(ctx context.Context, args *wire.DCSpecificReque
 }
 
 func autopilotState(ctx context.Context, a Access, args *wire.DCSpecificRequest, reply *wire.AutopilotState) error {
-	state, err := a.checkServers(ctx, args)
+	state, err := a.CheckServers(ctx, args)
 	if err == nil {
 		*reply = *state
 	}
@@ -66,7 +67,7 @@ func autopilotState(ctx context.Context, a Access, args *wire.DCSpecificRequest,
 }
 
 func serverHealth(ctx context.Context, a Access, args *wire.DCSpecificRequest, reply *wire.AutopilotHealthReply) error {
-	state, err := a.checkServers(ctx, args)
+	state, err := a.CheckServers(ctx, args)
 	if err != nil {
 		return err
 	}
@@ -156,7 +157,7 @@ func (inv *Invoker) removePeer(ctx context.Context, missing string, fits func(me
 		return err
 	}
 	if state, err := inv.autopilot(); err == nil {
-		if err := checkQuorum(state, p); err != nil {
+		if err := CheckQuorum(state, p); err != nil {
 			return err
 		}
 	}
@@ -179,9 +180,9 @@ func (inv *Invoker) peer(ctx context.Context, missing string, fits func(messages
 	return p, errors.New(missing)
 }
 
-// checkQuorum refuses to remove a voter that the others need for a quorum. The failed voters
+// CheckQuorum refuses to remove a voter that the others need for a quorum. The failed voters
 // can always be removed first.
-func checkQuorum(state *wire.AutopilotState, p messages.RaftServer) error {
+func CheckQuorum(state *wire.AutopilotState, p messages.RaftServer) error {
 	target := state.Servers[p.ID]
 	if !p.Voter || target == nil || !target.Health.Healthy {
 		return nil

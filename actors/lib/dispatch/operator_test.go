@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -281,9 +284,11 @@ func TestRaftConfigurationDuringElection(t *testing.T) {
 	}
 }
 
+var leaderOperations = slices.DeleteFunc(slices.Clone(operations.All), func(m endpoint.Method) bool { return m.Declared().Has(endpoint.AnyServer) })
+
 // TestOperationsAreForwarded checks that a follower forwards every operation to the leader.
 func TestOperationsAreForwarded(t *testing.T) {
-	for _, op := range dispatch.Operations {
+	for _, op := range leaderOperations {
 		t.Run(op.Name(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newScriptedServer(t)
@@ -302,7 +307,7 @@ func TestOperationsAreForwarded(t *testing.T) {
 // TestOperationsCheckTypes checks that an operation refuses arguments and replies of other types
 // than those that it makes.
 func TestOperationsCheckTypes(t *testing.T) {
-	for _, op := range dispatch.Operations {
+	for _, op := range leaderOperations {
 		t.Run(op.Name(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newScriptedServer(t)

@@ -61,7 +61,7 @@ func (p *Parked) Continue(ctx context.Context) (Outcome, error) {
 	p.state.Store(awake)
 	r.outcome = Outcome{}
 	err := p.step(ctx)
-	if transient(err) { // this server no longer leads
+	if Transient(err) { // this server no longer leads
 		err = r.serve(ctx)
 	}
 	return r.outcome, err

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -20,13 +21,13 @@ var (
 	// EventFire sends a user event to the LAN pool of this server. Consul's client agents call
 	// it; those of this project send events to the pool themselves.
 	EventFire = &Operation[wire.EventFireRequest, wire.EventFireResponse]{
-		method: "Internal.EventFire", run: eventFire, anywhere: true,
-		needs: func(args *wire.EventFireRequest) acl.Right { return acl.EventWrite(args.Name) },
+		Method: "Internal.EventFire", Run: eventFire, Traits: endpoint.AnyServer,
+		Needs: func(args *wire.EventFireRequest) acl.Right { return acl.EventWrite(args.Name) },
 	}
 	// KeyringOperation lists or changes the gossip keys of all pools.
 	KeyringOperation = &Operation[wire.KeyringRequest, wire.KeyringResponses]{
-		method: keyringMethod, run: keyringOperation, anywhere: true,
-		needs: func(args *wire.KeyringRequest) acl.Right {
+		Method: keyringMethod, Run: keyringOperation, Traits: endpoint.AnyServer,
+		Needs: func(args *wire.KeyringRequest) acl.Right {
 			if args.Operation == string(messages.ListKeys) {
 				return acl.KeyringRead
 			}
@@ -54,7 +55,7 @@ func keyringOperation(ctx context.Context, a Access, args *wire.KeyringRequest, 
 	if !all {
 		return nil
 	}
-	elsewhere := &Operation[wire.KeyringRequest, wire.KeyringResponses]{method: keyringMethod, anywhere: true} // without run: it is always forwarded
+	elsewhere := &Operation[wire.KeyringRequest, wire.KeyringResponses]{Method: keyringMethod, Traits: endpoint.AnyServer} // without run: it is always forwarded
 	others := a.Datacenters()[1:]
 	replies := make([]wire.KeyringResponses, len(others))
 	var calls sync.WaitGroup // in parallel: an unreachable datacenter takes long to fail

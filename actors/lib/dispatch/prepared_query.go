@@ -17,22 +17,22 @@ var (
 	// PreparedQueryExecute executes a prepared query. If this datacenter has no instance, it
 	// fails over to the datacenters that the query allows.
 	PreparedQueryExecute = &Operation[wire.PreparedQueryExecuteRequest, wire.PreparedQueryExecuteResponse]{
-		method: "PreparedQuery.Execute", run: executeQuery,
+		Method: "PreparedQuery.Execute", Run: executeQuery, Traits: endpoint.Cached,
 	}
 	// PreparedQueryExecuteRemote executes a query that another datacenter has sent.
 	PreparedQueryExecuteRemote = &Operation[wire.PreparedQueryExecuteRemoteRequest, wire.PreparedQueryExecuteResponse]{
-		method: "PreparedQuery.ExecuteRemote",
-		run: func(ctx context.Context, a Access, args *wire.PreparedQueryExecuteRemoteRequest, reply *wire.PreparedQueryExecuteResponse) error {
+		Method: "PreparedQuery.ExecuteRemote",
+		Run: func(ctx context.Context, a Access, args *wire.PreparedQueryExecuteRemoteRequest, reply *wire.PreparedQueryExecuteResponse) error {
 			args.MinQueryIndex = 0
-			return a.evaluate(ctx, &endpoint.PreparedQueryExecuteRemote, args, reply)
+			return a.Evaluate(ctx, &endpoint.PreparedQueryExecuteRemote, args, reply)
 		},
 	}
 	// PreparedQueryExplain returns the query that would be executed.
 	PreparedQueryExplain = &Operation[wire.PreparedQueryExecuteRequest, wire.PreparedQueryExplainResponse]{
-		method: "PreparedQuery.Explain",
-		run: func(ctx context.Context, a Access, args *wire.PreparedQueryExecuteRequest, reply *wire.PreparedQueryExplainResponse) error {
+		Method: "PreparedQuery.Explain",
+		Run: func(ctx context.Context, a Access, args *wire.PreparedQueryExecuteRequest, reply *wire.PreparedQueryExplainResponse) error {
 			args.MinQueryIndex = 0
-			return a.evaluate(ctx, &endpoint.PreparedQueryExplain, args, reply)
+			return a.Evaluate(ctx, &endpoint.PreparedQueryExplain, args, reply)
 		},
 	}
 )
@@ -40,7 +40,7 @@ var (
 func executeQuery(ctx context.Context, a Access, args *wire.PreparedQueryExecuteRequest, reply *wire.PreparedQueryExecuteResponse) error {
 	args.MinQueryIndex = 0
 	var here endpoint.Execution
-	if err := a.evaluate(ctx, &endpoint.PreparedQueryExecute, args, &here); err != nil {
+	if err := a.Evaluate(ctx, &endpoint.PreparedQueryExecute, args, &here); err != nil {
 		return err
 	}
 	*reply = here.PreparedQueryExecuteResponse

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -15,6 +16,17 @@ var errExportedServices = errors.New("exported-services writes must not target s
 
 // errLocalTokens begins with Consul's text.
 var errLocalTokens = errors.New("Local tokens are disabled: set acl.enable_token_replication and acl.tokens.replication on the servers, or use the primary datacenter")
+
+// PrimaryDatacenter returns the datacenter that owns the config entries. On a client agent, its servers' setting takes precedence,
+// because they forward the writes.
+func (inv *Invoker) PrimaryDatacenter() string {
+	for _, s := range inv.servers(inv.cfg.Datacenter) {
+		if inv.cfg.Client && s.Primary != "" && s.Status == messages.MemberAlive {
+			return s.Primary
+		}
+	}
+	return cmp.Or(inv.cfg.ACL.PrimaryDatacenter, inv.cfg.Datacenter)
+}
 
 // redirectToPrimary changes the datacenter of a request that the primary one has to execute. Client
 // agents leave that to the servers, which know what they have copies of.
@@ -49,7 +61,7 @@ func (r *invocation) explainAbsence(dc string, err error) error {
 
 func (r *invocation) belongsToPrimary() bool {
 	acls := &r.cfg.ACL
-	switch r.method.RunsIn() {
+	switch r.method.Declared().Placement() {
 	case endpoint.PrimaryDC:
 		return true
 	case endpoint.PrimaryUnlessInternal:

@@ -32,6 +32,11 @@ func (r *invocation) reserveStorage(ctx context.Context, body any) (_ context.Co
 	return ctx, func() {}, err
 }
 
+// ReserveImport applies the cap on the whole state to data from a cluster peer. See quota.Ledger.Admit.
+func (inv *Invoker) ReserveImport(ctx context.Context, bytes int64) (release func(), err error) {
+	return inv.ledger.Admit(ctx, inv.quotas(), inv.cfg.View, quota.Import(bytes))
+}
+
 // QuotaConditions reports the storage quotas for which this server rejects writes. It may block.
 func (inv *Invoker) QuotaConditions() []statusrpc.Condition {
 	all := inv.ledger.Conditions(inv.quotas(), inv.cfg.View) // a former leader also expires its rejections

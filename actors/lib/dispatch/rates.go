@@ -2,8 +2,8 @@ package dispatch
 
 import (
 	"cmp"
+	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -36,45 +36,45 @@ func (inv *Invoker) Limit(l messages.RequestLimits) {
 }
 
 // limited returns an error if the request exceeds a limit of this agent. It counts the request.
-// There is no limit for the actors of the agent itself, because the cluster depends on them. Nor is there one for the replicas of
-// client agents: without changes, these would send all reads to the servers. Traffic and status reports must not use up the limit
-// for writes, and have their own (maxTrafficRequests, maxStatusReports).
-func (r *invocation) limited() error {
+// There is no limit for the actors of the agent itself, because the cluster depends on them.
+func (r *invocation) limited(ctx context.Context) error {
 	method := r.method.Name()
-	if _, outside := r.caller.Secret(); !outside || strings.HasPrefix(method, "Replica.") || method == reportTrafficMethod || method == reportStatusMethod {
+	if _, outside := r.caller.Secret(); !outside || r.is(endpoint.NoLimit) {
 		return nil
 	}
 	now := r.rates.Load()
 	if r.cfg.Client {
-		if now.client == nil || r.staysLocal() || now.client.Allow(r.rateCaller()) {
+		if now.client == nil || r.staysLocal() || now.client.Allow(r.rateCaller(ctx)) {
 			return nil
 		}
 		metric.ClientExceeded.Add(1)
-		return r.cfg.Refusals.Explain("limits.rpc_rate", r.rateCaller(), wire.ErrRPCRateExceeded)
+		return r.cfg.Refusals.Explain("limits.rpc_rate", r.rateCaller(ctx), wire.ErrRPCRateExceeded)
 	}
-	if now.Mode == "" || now.Mode == "disabled" || exempt(r.method) {
+	if now.Mode == "" || now.Mode == "disabled" || r.is(endpoint.NoServerLimit) {
 		return nil
 	}
-	limit, setting, bucket, write := "global/read", "limits.request_limits.read_rate", now.reads, countsAsWrite(method, r.args)
+	write := r.is(endpoint.LimitedAsWrite) || !r.args.IsRead() && !r.is(endpoint.LimitedAsRead)
+	limit, setting, bucket := "global/read", "limits.request_limits.read_rate", now.reads
 	if write {
 		limit, setting, bucket = "global/write", "limits.request_limits.write_rate", now.writes
 	}
 	if bucket == nil {
 		return nil
 	}
-	allowed := bucket.Allow(r.rateCaller())
-	if r.limitBatch(bucket); allowed {
+	caller := r.rateCaller(ctx)
+	allowed := bucket.Allow(caller)
+	if r.limitBatch(bucket, caller); allowed {
 		return nil
 	}
 	metric.RPCLimitExceeded.With(limit, r.method.Name(), now.Mode).Add(1)
 	switch {
 	case now.Mode != "enforcing":
-		r.cfg.Refusals.Log(setting, "requests exceed a limit that is not enforced", zap.Stringer("caller", r.rateCaller()), zap.String("method", method))
+		r.cfg.Refusals.Log(setting, "requests exceed a limit that is not enforced", zap.Stringer("caller", caller), zap.String("method", method))
 		return nil
 	case write && r.cfg.Status.Load().Leads():
-		return r.cfg.Refusals.Explain(setting, r.rateCaller(), wire.ErrRetryLater)
+		return r.cfg.Refusals.Explain(setting, caller, wire.ErrRetryLater)
 	}
-	return r.cfg.Refusals.Explain(setting, r.rateCaller(), wire.ErrRetryElsewhere)
+	return r.cfg.Refusals.Explain(setting, caller, wire.ErrRetryElsewhere)
 }
 
 // staysLocal reports whether a client agent serves the request from its replica, without calling a server.
@@ -84,30 +84,20 @@ func (r *invocation) staysLocal() bool {
 
 // explainOverload names the caller if a full queue, such as Raft's, has rejected the request.
 func (r *invocation) explainOverload(err error) error {
-	if r.share == nil || !errors.Is(err, messages.ErrOverloaded) || IsBackground(r.method.Name()) {
+	if r.share == nil || !errors.Is(err, messages.ErrOverloaded) || r.is(endpoint.Background) {
 		return err
 	}
 	return r.cfg.Refusals.Explain("queue of "+r.method.Name(), r.share.Caller(), err)
 }
 
 // limitBatch counts a batch's reads after the first, and drops the reads that exceed the limit. The agent forwards them separately.
-func (r *invocation) limitBatch(bucket *fair.Rate) {
+func (r *invocation) limitBatch(bucket *fair.Rate, caller fair.Caller) {
 	batch, ok := r.args.(*wire.ServiceDigestsRequest)
 	for i := 1; ok && i < min(len(batch.Reads), wire.MaxServiceDigests); i++ {
-		if !bucket.Allow(r.rateCaller()) {
+		if !bucket.Allow(caller) {
 			batch.Reads = batch.Reads[:i]
 		}
 	}
-}
-
-// countsAsWrite selects a request's rate limit. Agents poll their credentials, which writes only during a join or a rotation.
-func countsAsWrite(method string, args wire.Request) bool {
-	return method == SessionRenew.Name() || !args.IsRead() && method != wire.CredentialsSyncMethod
-}
-
-// exempt reports whether a method has no limit: operators need it when there is too much load.
-func exempt(m endpoint.Method) bool {
-	return strings.HasPrefix(m.Name(), "Status.") || strings.HasPrefix(m.Name(), "Operator.")
 }
 
 // longestQuery returns how long another server may let a blocking query wait.

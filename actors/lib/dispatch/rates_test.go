@@ -195,6 +195,28 @@ func TestRateLimitSparesOthers(t *testing.T) {
 	})
 }
 
+func TestDNSClientsHaveTheirOwnRateShares(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newConfiguredServer(t, func(cfg *dispatch.Config) { cfg.Accessor = func(string, time.Duration) string { return "dns" } })
+		s.lead()
+		s.inv.Limit(messages.RequestLimits{Mode: "enforcing", ReadRate: 10})
+		query := func(client string) error {
+			ctx := fair.WithAddress(t.Context(), netip.MustParseAddr(client))
+			return dispatch.Do(ctx, s.inv.As(anonymous), dispatch.PreparedQueryExecute, &wire.PreparedQueryExecuteRequest{QueryIDOrName: "q"}, new(wire.PreparedQueryExecuteResponse))
+		}
+		var err error
+		for range 200 {
+			err = query("10.0.0.1")
+		}
+		if !errors.Is(err, wire.ErrRetryElsewhere) {
+			t.Errorf("the flood is not limited: %v", err)
+		}
+		if err := query("10.0.0.2"); !errors.Is(err, endpoint.ErrQueryNotFound) {
+			t.Errorf("a different client's query: %v", err)
+		}
+	})
+}
+
 // TestBackgroundMethods checks that the methods which agents poll throttle no caller, and that applications' methods do.
 func TestBackgroundMethods(t *testing.T) {
 	for want, methods := range map[bool][]endpoint.Method{
@@ -202,7 +224,7 @@ func TestBackgroundMethods(t *testing.T) {
 		false: {&endpoint.KVGet, &endpoint.KVApply, &endpoint.HealthServiceNodes, dispatch.SessionRenew},
 	} {
 		for _, m := range methods {
-			if got := dispatch.IsBackground(m.Name()); got != want {
+			if got := endpoint.TraitsOf(m).Has(endpoint.Background); got != want {
 				t.Errorf("%s: %t, want %t", m.Name(), got, want)
 			}
 		}

@@ -42,7 +42,7 @@ func (s *Result[R]) Same(ctx context.Context) bool {
 		return false
 	}
 	now := s.Meta
-	if l.fillIn(&now); now != s.Meta || l.request.limited() != nil {
+	if l.fillIn(&now); now != s.Meta || l.request.limited(ctx) != nil {
 		return false
 	}
 	countCached(l.method, l.request.args, l.last)
@@ -148,8 +148,8 @@ func (r *invocation) takeAnswer(l *LocalRead) {
 	}
 }
 
-// evaluate answers a read at once from the state of this server.
-func (a Access) evaluate(ctx context.Context, m endpoint.ReadMethod, args wire.Request, reply any) error {
+// Evaluate answers a read at once from the state of this server.
+func (a Access) Evaluate(ctx context.Context, m endpoint.ReadMethod, args wire.Request, reply any) error {
 	r := &invocation{Access: a, method: m, args: args, reply: reply}
 	return r.evaluate(ctx, m, optionsOf(args))
 }
@@ -178,7 +178,7 @@ func (r *invocation) evaluate(ctx context.Context, m endpoint.ReadMethod, opts *
 // mayAnswer returns nil when this server may answer the read now.
 func (inv *Invoker) mayAnswer(ctx context.Context, opts *wire.QueryOptions) error {
 	if opts.AllowStale && !opts.RequireConsistent {
-		if !inv.hasState() {
+		if !inv.HasState() {
 			return inv.noLeader()
 		}
 		return nil
@@ -193,10 +193,10 @@ func (inv *Invoker) mayAnswer(ctx context.Context, opts *wire.QueryOptions) erro
 	return err
 }
 
-// hasState reports whether this server has a state to answer from. A server that has
+// HasState reports whether this server has a state to answer from. A server that has
 // nothing yet, or still replays its log after a start, would answer with lists that are
 // empty or too short, and clients would take those for a change.
-func (inv *Invoker) hasState() bool {
+func (inv *Invoker) HasState() bool {
 	view := inv.cfg.View()
 	return view.LastIndex() > 0 && !view.AwaitsRestore() && !inv.cfg.Status.Load().IsReplaying()
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // errReplaced ends a call to a server that another one has replaced.
-var errReplaced = errors.New("the server has been replaced by another")
+var errReplaced = errors.New("the server has stopped responding, or has been replaced by another")
 
 const (
 	// checkInterval is how often an agent checks whether the servers of its calls have been replaced.

@@ -8,21 +8,6 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// inReplica has the reads that need only nodes, services and checks. A client agent has a
-// replica of those.
-var inReplica = map[string]bool{
-	endpoint.ListNodes.Name():          true,
-	endpoint.ListServices.Name():       true,
-	endpoint.ServiceNodes.Name():       true,
-	endpoint.NodeServices.Name():       true,
-	endpoint.NodeServiceList.Name():    true,
-	endpoint.ChecksInState.Name():      true,
-	endpoint.NodeChecks.Name():         true,
-	endpoint.ServiceChecks.Name():      true,
-	endpoint.HealthServiceNodes.Name(): true,
-	endpoint.NodeInfo.Name():           true,
-}
-
 // unnoticed is how long a client agent may take to notice that its replica gets no changes any more. Keep-alives
 // find out that its server stands still or cannot be reached, and each answer of the server says whether it still
 // hears from the leader.
@@ -50,10 +35,10 @@ func (r *invocation) replicaIsCurrent() bool {
 // does. The client must have allowed a stale or a cached answer.
 func (r *invocation) replicaMayAnswer() bool {
 	opts := optionsOf(r.args)
-	if !inReplica[r.method.Name()] || opts.RequireConsistent || r.cfg.View().LastIndex() == 0 {
+	if !r.is(endpoint.InReplica) || opts.RequireConsistent || r.cfg.View().LastIndex() == 0 {
 		return false
 	}
-	if r.otherDatacenter(r.args.RequestDatacenter()) != "" {
+	if r.OtherDatacenter(r.args.RequestDatacenter()) != "" {
 		return false
 	}
 	if p, ok := r.args.(interface{ Peer() string }); ok && p.Peer() != "" {

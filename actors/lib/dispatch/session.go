@@ -11,7 +11,7 @@ import (
 
 // SessionRenew moves the deadline of a session. The reply has the session, and is empty
 // when the session has ended.
-var SessionRenew = &Operation[wire.SessionSpecificRequest, wire.IndexedSessions]{method: "Session.Renew", run: renewSession}
+var SessionRenew = &Operation[wire.SessionSpecificRequest, wire.IndexedSessions]{Method: "Session.Renew", Traits: endpoint.Urgent | endpoint.LimitedAsWrite, Run: renewSession}
 
 // renewSession runs on the leader, after a quorum has confirmed it. Otherwise a deposed leader
 // could renew a session that its successor lets expire.
@@ -24,7 +24,7 @@ func renewSession(ctx context.Context, a Access, args *wire.SessionSpecificReque
 		return err
 	}
 	*reply = wire.IndexedSessions{}
-	if err := endpoint.SessionRenew.Eval(a.env(ctx), args, reply); err != nil || len(reply.Sessions) == 0 {
+	if err := endpoint.SessionRenew.Eval(a.Env(ctx), args, reply); err != nil || len(reply.Sessions) == 0 {
 		return err
 	}
 	sess := reply.Sessions[0]

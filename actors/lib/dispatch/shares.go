@@ -1,10 +1,14 @@
 package dispatch
 
 import (
-	"strings"
+	"context"
+	"net/netip"
+	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -22,6 +26,12 @@ func (inv *Invoker) AwaitAccessor(secret string, timeout time.Duration) string {
 	return inv.cfg.Accessor(secret, timeout)
 }
 
+// IsServer reports whether an address belongs to one of this datacenter's servers.
+func (inv *Invoker) IsServer(address netip.Addr) bool {
+	working, _ := inv.Servers()
+	return slices.ContainsFunc(working, func(s messages.Server) bool { return s.Addr.Addr() == address })
+}
+
 // Sharing returns an Access whose work is scheduled and counted as part of a listener's request.
 func (a Access) Sharing(share *fair.Request) Access {
 	a.share = share
@@ -33,35 +43,27 @@ func (a Access) Share() *fair.Request { return a.share }
 
 // IsUrgent reports whether a call is a session renewal, a health update, or something that operators and agents need during an
 // overload. accessor is empty if the call has no valid token.
-func IsUrgent(method string, args wire.Request, accessor string) bool {
-	switch service, _, _ := strings.Cut(method, "."); service {
-	case "ACL", "Operator", "Peer", "Status":
-		return true
-	case "Credentials", "JoinToken": // Credentials.Sync is also served to peers without a certificate
-		return accessor != ""
-	}
+func (inv *Invoker) IsUrgent(m endpoint.Method, args wire.Request, accessor string) bool {
 	if r, ok := args.(*wire.RegisterRequest); ok {
 		return r.SkipNodeUpdate && r.Service == nil
 	}
-	return method == "Session.Renew"
-}
-
-// IsBackground reports whether agents call a method for their own housekeeping.
-func IsBackground(method string) bool {
-	switch method {
-	case "ACL.OwnRights", "ACL.PolicyResolve", "ACL.RoleResolve", "ACL.TokenRead", "Catalog.NodeServiceList", "Coordinate.Update",
-		"Health.NodeChecks", "Mesh.ReportTroubles", reportStatusMethod, reportTrafficMethod, wire.CredentialsSyncMethod:
-		return true
+	traits := endpoint.TraitsOf(m)
+	if !traits.Has(endpoint.UrgentWithToken) {
+		return traits.Has(endpoint.Urgent)
 	}
-	return strings.HasPrefix(method, "Replica.") || strings.HasPrefix(method, "Status.")
+	op, ok := m.(operation)
+	return accessor != "" || ok && op.hasCredentials(inv.cfg.View(), args)
 }
 
-// rateCaller returns the owner of the request's share of a rate limit. DNS queries and anti-entropy have a token, but no address.
-func (r *invocation) rateCaller() fair.Caller {
+// rateCaller returns the owner of the request's share of a rate limit. DNS clients share one token, so each counts as its address.
+func (r *invocation) rateCaller(ctx context.Context) fair.Caller {
 	c := r.share.Caller()
-	if secret, _ := r.caller.Secret(); r.share == nil {
+	if r.share == nil {
+		c.Address = fair.AddressIn(ctx)
+	}
+	if secret, _ := r.caller.Secret(); r.share == nil && !c.Address.IsValid() { // anti-entropy
 		c.Accessor = r.Accessor(secret)
 	}
-	c.Urgent = IsUrgent(r.method.Name(), r.args, c.Accessor)
+	c.Urgent = r.IsUrgent(r.method, r.args, c.Accessor)
 	return c
 }

@@ -43,7 +43,7 @@ func (a Access) Snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 	if secret, ok := a.caller.Secret(); ok {
 		args.Token = secret
 	}
-	if dc := a.otherDatacenter(args.Datacenter); dc != "" {
+	if dc := a.OtherDatacenter(args.Datacenter); dc != "" {
 		servers, err := a.serversOf(dc)
 		if err != nil {
 			return nil, err
@@ -68,15 +68,15 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 	if a.cfg.Client {
 		servers := a.servers(a.cfg.Datacenter)
 		if len(servers) == 0 {
-			return nil, a.noServers()
+			return nil, a.NoServers()
 		}
 		return a.snapshotOfOne(ctx, servers, args, in)
 	}
-	if args.Op == wire.SnapshotSave && args.AllowStale && a.hasState() {
+	if args.Op == wire.SnapshotSave && args.AllowStale && a.HasState() {
 		if err := a.May(acl.ACLWrite); err != nil {
 			return nil, err
 		}
-		return a.save(ctx)
+		return a.save(ctx, args)
 	}
 	s := a.cfg.Status.Load()
 	switch {
@@ -98,8 +98,8 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 		return nil, err
 	}
 	if args.Op == wire.SnapshotRestore {
-		if a.cfg.Issuer.PID() != nil { // the restore keeps the credentials, so a new leader must first apply its predecessor's writes
-			if err := a.mayIssue(ctx); err != nil {
+		if a.cfg.Secure { // the restore keeps the credentials, so a new leader must first apply its predecessor's writes
+			if err := a.ConfirmLeader(ctx); err != nil {
 				return nil, err
 			}
 		}
@@ -109,12 +109,12 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 	if err := a.mayAnswer(ctx, &wire.QueryOptions{}); err != nil {
 		return nil, err
 	}
-	return a.save(ctx)
+	return a.save(ctx, args)
 }
 
 // save gets an archive from the raft actor of this server. It fills in the QueryMeta first, so
 // that this does not claim a newer state than the archive has.
-func (inv *Invoker) save(ctx context.Context) (*SavedSnapshot, error) {
+func (inv *Invoker) save(ctx context.Context, args *wire.SnapshotRequest) (*SavedSnapshot, error) {
 	var reply wire.SnapshotResponse
 	inv.fillIn(&reply.QueryMeta, &wire.QueryOptions{})
 	saved, err := ask.Do(ctx, inv.cfg.Raft, &messages.SaveSnapshot{})
@@ -122,7 +122,11 @@ func (inv *Invoker) save(ctx context.Context) (*SavedSnapshot, error) {
 		return nil, err
 	}
 	reply.Index, reply.ConsistencyLevel = saved.Index, ""
-	return &SavedSnapshot{QueryMeta: reply.QueryMeta, Archive: &countedArchive{ReadCloser: saved.Archive, status: inv.cfg.StatusActor}, Size: saved.Size}, nil
+	result := &SavedSnapshot{QueryMeta: reply.QueryMeta, Archive: saved.Archive, Size: saved.Size}
+	if !args.Confirms {
+		result.Archive = &countedArchive{ReadCloser: saved.Archive, status: inv.cfg.Backups}
+	}
+	return result, nil
 }
 
 // countedArchive counts an archive when its reader has reached the end.

@@ -41,11 +41,11 @@ func (r *Reply) Encoding(name string, encode func() (encoding any, size int)) an
 func (a Access) Subscribe(m endpoint.ReadMethod, args wire.Read, wake func()) *Subscription {
 	r := &invocation{Access: a, method: m, args: args}
 	*args.Options() = wire.QueryOptions{AllowStale: true, Filter: args.Options().Filter}
-	if r.identify() != nil || r.otherDatacenter(args.RequestDatacenter()) != "" || a.cfg.Client && !r.replicaMayAnswer() {
+	if r.identify() != nil || r.OtherDatacenter(args.RequestDatacenter()) != "" || a.cfg.Client && !r.replicaMayAnswer() {
 		return nil
 	}
 	l := r.startRead(m, args.Options())
-	if !l.shared || !a.cfg.Client && r.limited() != nil { // leave it to a server to respond, or to report the limit
+	if !l.shared || !a.cfg.Client && r.limited(context.Background()) != nil { // leave it to a server to respond, or to report the limit
 		return nil
 	}
 	return &Subscription{read: l, wake: wake}

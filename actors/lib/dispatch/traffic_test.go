@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -24,17 +25,17 @@ func newTrafficLeader(t *testing.T, received func(*trafficrpc.StoreReport)) (s *
 		}
 		return true
 	})
-	s = newConfiguredServer(t, func(cfg *dispatch.Config) { cfg.Telemetry = telemetry.Address(sys) })
+	s = newConfiguredServer(t, func(cfg *dispatch.Config) { cfg.Features = []any{&operations.Telemetry{Actor: telemetry.Address(sys)}} })
 	s.lead()
 	return s, func() error {
-		return dispatch.Do(t.Context(), s.inv.As(anonymous), dispatch.ReportTraffic, &trafficrpc.Report{Datacenter: "dc1", Agent: "n1"}, new(trafficrpc.Receipt))
+		return dispatch.Do(t.Context(), s.inv.As(anonymous), operations.ReportTraffic, &trafficrpc.Report{Datacenter: "dc1", Agent: "n1"}, new(trafficrpc.Receipt))
 	}
 }
 
 // TestTrafficReportsHaveNoRateLimit checks that reports neither use up the limit for writes, nor fail when it is used up.
 func TestTrafficReportsHaveNoRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, report := newTrafficLeader(t, func(msg *trafficrpc.StoreReport) { msg.Answer(time.Second) })
+		s, report := newTrafficLeader(t, func(msg *trafficrpc.StoreReport) { msg.Answer(trafficrpc.Receipt{Interval: time.Second}) })
 		s.inv.Limit(messages.RequestLimits{Mode: "enforcing", ReadRate: 1, WriteRate: 1})
 		for i := range 10 {
 			if err := errors.Join(report(), s.put(t.Context(), "k", "v"), report()); err != nil {
@@ -59,12 +60,12 @@ func TestTrafficRequestsInFlight(t *testing.T) {
 			if synctest.Wait(); len(waiting) != limit {
 				t.Fatalf("%d reports have reached the actor", len(waiting))
 			}
-			read := dispatch.Do(t.Context(), s.inv.As(anonymous), dispatch.Traffic, &trafficrpc.Query{Datacenter: "dc1"}, new(trafficrpc.Response))
+			read := dispatch.Do(t.Context(), s.inv.As(anonymous), operations.Traffic, &trafficrpc.Query{Datacenter: "dc1"}, new(trafficrpc.Response))
 			if err := report(); !errors.Is(err, messages.ErrOverloaded) || !errors.Is(read, messages.ErrOverloaded) {
 				t.Errorf("beyond the limit, a report returns %v, and a read %v", err, read)
 			}
 			for range limit {
-				(<-waiting).Answer(time.Second)
+				(<-waiting).Answer(trafficrpc.Receipt{Interval: time.Second})
 				if err := <-results; err != nil {
 					t.Fatal(err)
 				}

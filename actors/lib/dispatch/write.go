@@ -81,7 +81,7 @@ func (r *invocation) writeExclusively(ctx context.Context, m endpoint.WriteMetho
 
 // prepare returns the body of the entry for the log, or nil if the reply is complete without one.
 func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body any, err error) {
-	env := r.env(ctx)
+	env := r.Env(ctx)
 	body, err = m.PrepareAny(env, r.args, r.reply)
 	if err != nil || body != nil {
 		return body, err
@@ -98,7 +98,7 @@ func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body 
 	if r.cfg.View() == env.View {
 		return nil, nil
 	}
-	return m.PrepareAny(r.env(ctx), r.args, r.reply)
+	return m.PrepareAny(r.Env(ctx), r.args, r.reply)
 }
 
 // propose writes an entry to the log, and fills in the reply with its result.
@@ -116,7 +116,7 @@ func (r *invocation) propose(ctx context.Context, m endpoint.WriteMethod, body a
 	if err != nil {
 		return err
 	}
-	return m.ResultAny(r.env(ctx), applied.Result, r.reply)
+	return m.ResultAny(r.Env(ctx), applied.Result, r.reply)
 }
 
 // encode returns an entry for the log. An entry about the catalog does not get the token of the caller: followers of an earlier

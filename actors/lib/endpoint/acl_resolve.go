@@ -21,7 +21,7 @@ func ownToken(env *Env, secret string) (*wire.ACLToken, error) {
 }
 
 // ACLPolicyResolve returns policies of the caller's own token, or of its roles.
-var ACLPolicyResolve = Read[wire.ACLPolicyBatchGetRequest, wire.ACLPolicyBatchResponse]{"ACL.PolicyResolve", PrimaryOrTokenReplica, aclPolicyResolve}
+var ACLPolicyResolve = Read[wire.ACLPolicyBatchGetRequest, wire.ACLPolicyBatchResponse]{"ACL.PolicyResolve", PrimaryOrTokenReplica | Background, aclPolicyResolve}
 
 func aclPolicyResolve(env *Env, args *wire.ACLPolicyBatchGetRequest, reply *wire.ACLPolicyBatchResponse) error {
 	t, err := ownToken(env, args.Token)
@@ -46,7 +46,7 @@ func aclPolicyResolve(env *Env, args *wire.ACLPolicyBatchGetRequest, reply *wire
 }
 
 // ACLRoleResolve returns roles of the caller's own token.
-var ACLRoleResolve = Read[wire.ACLRoleBatchGetRequest, wire.ACLRoleBatchResponse]{"ACL.RoleResolve", PrimaryOrTokenReplica, aclRoleResolve}
+var ACLRoleResolve = Read[wire.ACLRoleBatchGetRequest, wire.ACLRoleBatchResponse]{"ACL.RoleResolve", PrimaryOrTokenReplica | Background, aclRoleResolve}
 
 func aclRoleResolve(env *Env, args *wire.ACLRoleBatchGetRequest, reply *wire.ACLRoleBatchResponse) error {
 	t, err := ownToken(env, args.Token)

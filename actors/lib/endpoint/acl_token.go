@@ -11,7 +11,7 @@ import (
 
 // ACLTokenRead returns a token by its accessor, or by its secret. The secret is proof enough that the
 // caller may read it.
-var ACLTokenRead = Read[wire.ACLTokenGetRequest, wire.ACLTokenResponse]{"ACL.TokenRead", PrimaryOrTokenReplica, aclTokenRead}
+var ACLTokenRead = Read[wire.ACLTokenGetRequest, wire.ACLTokenResponse]{"ACL.TokenRead", PrimaryOrTokenReplica | Background, aclTokenRead}
 
 func aclTokenRead(env *Env, args *wire.ACLTokenGetRequest, reply *wire.ACLTokenResponse) error {
 	var t *wire.ACLToken

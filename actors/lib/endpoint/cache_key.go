@@ -12,11 +12,7 @@ import (
 // cannot be cached, because it depends on more than the parts of the view that the evaluation
 // watches.
 func CacheKey(m ReadMethod, args wire.Request) (string, bool) {
-	switch args := args.(type) {
-	case *wire.ServiceSpecificRequest:
-		if namesOnlyService(*args) { // the most frequent read needs no encoding
-			return m.Name() + " " + strconv.Itoa(len(args.Datacenter)) + " " + args.Datacenter + args.ServiceName, true
-		}
+	switch args.(type) {
 	case *wire.ReplicaChangesRequest:
 		return "", false // the answer depends on MinQueryIndex
 	case *wire.ACLPolicyBatchGetRequest, *wire.ACLRoleBatchGetRequest:
@@ -26,18 +22,19 @@ func CacheKey(m ReadMethod, args wire.Request) (string, bool) {
 	if !ok {
 		return "", false
 	}
+	if s, ok := plain.(*wire.ServiceSpecificRequest); ok { // the most frequent read needs no encoding
+		dc, service := s.Datacenter, s.ServiceName
+		s.Datacenter, s.ServiceName = "", ""
+		if reflect.ValueOf(s).Elem().IsZero() {
+			return m.Name() + " " + strconv.Itoa(len(dc)) + " " + dc + service, true
+		}
+		s.Datacenter, s.ServiceName = dc, service
+	}
 	encoded, err := wire.EncodeCompact(0, plain) // the type byte terminates the name
 	if err != nil {
 		return "", false
 	}
 	return m.Name() + string(encoded), true
-}
-
-// namesOnlyService reports whether the answer depends on no argument but the datacenter and the service name.
-func namesOnlyService(rest wire.ServiceSpecificRequest) bool {
-	rest.Datacenter, rest.ServiceName, rest.Source = "", "", wire.QuerySource{Node: rest.Source.Node}
-	rest.QueryOptions = wire.QueryOptions{Filter: rest.Filter, AllowNotModifiedResponse: rest.AllowNotModifiedResponse}
-	return reflect.ValueOf(&rest).Elem().IsZero()
 }
 
 // CacheArgs returns a copy of the arguments of a read without the fields that do not change

@@ -18,7 +18,7 @@ var (
 )
 
 // ListNodes lists the nodes of the catalog.
-var ListNodes = Read[wire.DCSpecificRequest, wire.IndexedNodes]{"Catalog.ListNodes", AnyDC, withoutPeers(listNodes)}
+var ListNodes = Read[wire.DCSpecificRequest, wire.IndexedNodes]{"Catalog.ListNodes", AnyDC | InReplica, withoutPeers(listNodes)}
 
 func listNodes(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodes) error {
 	filter, err := compile[*wire.Node](env, args.Filter)
@@ -43,7 +43,7 @@ func canReadService(a acl.Rights, s *wire.NodeService) bool {
 }
 
 // ListServices lists the names of services with their tags.
-var ListServices = Read[wire.DCSpecificRequest, wire.IndexedServices]{"Catalog.ListServices", AnyDC, withoutPeers(listServices)}
+var ListServices = Read[wire.DCSpecificRequest, wire.IndexedServices]{"Catalog.ListServices", AnyDC | InReplica | Cached, withoutPeers(listServices)}
 
 func listServices(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedServices) error {
 	filter, err := compile[*wire.ServiceNode](env, args.Filter)
@@ -101,7 +101,7 @@ func serviceList(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedServ
 }
 
 // ServiceNodes lists the instances of a service with their nodes.
-var ServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedServiceNodes]{"Catalog.ServiceNodes", AnyDC, withPeers(serviceNodes)}
+var ServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedServiceNodes]{"Catalog.ServiceNodes", AnyDC | InReplica | Cached, withPeers(serviceNodes)}
 
 func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedServiceNodes) error {
 	if args.ServiceName == "" && args.ServiceAddress == "" {
@@ -140,7 +140,7 @@ func serviceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Index
 }
 
 // NodeServices returns a node with its services by ID.
-var NodeServices = Read[wire.NodeSpecificRequest, wire.IndexedNodeServices]{"Catalog.NodeServices", AnyDC, withPeers(nodeServices)}
+var NodeServices = Read[wire.NodeSpecificRequest, wire.IndexedNodeServices]{"Catalog.NodeServices", AnyDC | InReplica, withPeers(nodeServices)}
 
 func nodeServices(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeServices) error {
 	if args.Node == "" {
@@ -177,7 +177,7 @@ func (env *Env) missingNode(name string) {
 }
 
 // NodeServiceList returns a node with its services in a list.
-var NodeServiceList = Read[wire.NodeSpecificRequest, wire.IndexedNodeServiceList]{"Catalog.NodeServiceList", AnyDC, withoutPeers(nodeServiceList)}
+var NodeServiceList = Read[wire.NodeSpecificRequest, wire.IndexedNodeServiceList]{"Catalog.NodeServiceList", AnyDC | Background | InReplica, withoutPeers(nodeServiceList)}
 
 func nodeServiceList(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeServiceList) error {
 	if args.Node == "" {

@@ -61,3 +61,49 @@ func TestOwnEntriesAreRecognized(t *testing.T) {
 		}
 	}
 }
+
+// A Consul leader keeps a bound-api-gateway while any chain with intentions is invalid. Our leaders delete it.
+func TestDeletingBoundGatewayWithInvalidChain(t *testing.T) {
+	bound := func(fields ...string) wire.ConfigEntry {
+		all := map[string]any{"Kind": wire.BoundAPIGateway, "Name": "edge", "ModifyIndex": 1}
+		for _, name := range fields {
+			all[name] = nil
+		}
+		e, err := wire.NewOpaqueConfigEntry(all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return e
+	}
+	store := state.NewStore()
+	if err := store.Update(1, time.Time{}, func(tx *state.Tx) error {
+		for _, e := range []wire.ConfigEntry{
+			&api.ServiceRouterConfigEntry{Kind: api.ServiceRouter, Name: "web"}, &wire.ServiceIntentions{Kind: api.ServiceIntentions, Name: "web"}, bound(),
+		} {
+			if _, err := tx.ConfigEntryApply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: e}); err != nil {
+				return err
+			}
+		}
+		return tx.SystemMetadataApply(&wire.SystemMetadataRequest{Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: wire.MetadataIntentionFormat, Value: wire.IntentionsInConfigEntries}})
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		op    wire.ConfigEntryOp
+		entry wire.ConfigEntry
+		kept  bool
+	}{
+		"Consul's leader":   {wire.ConfigEntryDeleteCAS, bound("Listeners", "Services"), true},
+		"our leader":        {wire.ConfigEntryDelete, bound("Listeners", "Services"), false},
+		"our API, with cas": {wire.ConfigEntryDeleteCAS, bound(), false},
+	} {
+		data, err := (&wire.ConfigEntryRequest{Op: c.op, Entry: c.entry}).MarshalBinary()
+		var r wire.ConfigEntryRequest
+		if err != nil || r.UnmarshalBinary(data) != nil {
+			t.Fatalf("%s: the log entry is %q: %v", name, data, err)
+		}
+		if err := store.View().ConfigSandbox().Apply(&r); (err != nil) != c.kept {
+			t.Errorf("%s: the state returns %v", name, err)
+		}
+	}
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // ConnectCARoots returns the trusted CA roots, without their secrets.
-var ConnectCARoots = Read[wire.DCSpecificRequest, wire.IndexedCARoots]{"ConnectCA.Roots", AnyDC, connectCARoots}
+var ConnectCARoots = Read[wire.DCSpecificRequest, wire.IndexedCARoots]{"ConnectCA.Roots", AnyDC | Cached, connectCARoots}
 
 func connectCARoots(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedCARoots) error {
 	if err := env.may(acl.Anyone); err != nil {

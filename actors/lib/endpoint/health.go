@@ -38,7 +38,7 @@ func answerChecks(env *Env, expr string, nodeMeta map[string]string, reply *wire
 func nodeOfCheck(c *wire.HealthCheck) string { return c.Node }
 
 // ChecksInState lists the checks in a state.
-var ChecksInState = Read[wire.ChecksInStateRequest, wire.IndexedHealthChecks]{"Health.ChecksInState", AnyDC, withoutPeers(checksInState)}
+var ChecksInState = Read[wire.ChecksInStateRequest, wire.IndexedHealthChecks]{"Health.ChecksInState", AnyDC | InReplica, withoutPeers(checksInState)}
 
 func checksInState(env *Env, args *wire.ChecksInStateRequest, reply *wire.IndexedHealthChecks) error {
 	err := answerChecks(env, args.Filter, args.NodeMetaFilters, reply, func(nodeMeta map[string]string) (uint64, wire.HealthChecks) {
@@ -55,7 +55,7 @@ func checksInState(env *Env, args *wire.ChecksInStateRequest, reply *wire.Indexe
 }
 
 // NodeChecks lists the checks on a node.
-var NodeChecks = Read[wire.NodeSpecificRequest, wire.IndexedHealthChecks]{"Health.NodeChecks", AnyDC, withoutPeers(nodeChecks)}
+var NodeChecks = Read[wire.NodeSpecificRequest, wire.IndexedHealthChecks]{"Health.NodeChecks", AnyDC | Background | InReplica, withoutPeers(nodeChecks)}
 
 func nodeChecks(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedHealthChecks) error {
 	return answerChecks(env, args.Filter, nil, reply, func(map[string]string) (uint64, wire.HealthChecks) {
@@ -67,7 +67,7 @@ func nodeChecks(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedHea
 }
 
 // ServiceChecks lists the checks of a service.
-var ServiceChecks = Read[wire.ServiceSpecificRequest, wire.IndexedHealthChecks]{"Health.ServiceChecks", AnyDC, withPeers(serviceChecks)}
+var ServiceChecks = Read[wire.ServiceSpecificRequest, wire.IndexedHealthChecks]{"Health.ServiceChecks", AnyDC | InReplica, withPeers(serviceChecks)}
 
 func serviceChecks(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedHealthChecks) error {
 	if args.TagFilter {
@@ -85,7 +85,7 @@ func serviceChecks(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Inde
 
 // HealthServiceNodes lists the instances of a service with their nodes and checks. Without a
 // HealthFilterType it lists them all, healthy or not.
-var HealthServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{"Health.ServiceNodes", AnyDC, withPeers(healthServiceNodes)}
+var HealthServiceNodes = Read[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{"Health.ServiceNodes", AnyDC | InReplica | Cached, withPeers(healthServiceNodes)}
 
 func healthServiceNodes(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedCheckServiceNodes) error {
 	if args.ServiceName == "" {

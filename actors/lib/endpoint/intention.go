@@ -19,7 +19,7 @@ var (
 	// IntentionGet returns the intention with an ID, or with a source and a destination.
 	IntentionGet = Read[wire.IntentionQueryRequest, wire.IndexedIntentions]{"Intention.Get", AnyDC, intentionGet}
 	// IntentionMatch returns the intentions that apply to a source or a destination.
-	IntentionMatch = Read[wire.IntentionQueryRequest, wire.IndexedIntentionMatches]{"Intention.Match", AnyDC, intentionMatch}
+	IntentionMatch = Read[wire.IntentionQueryRequest, wire.IndexedIntentionMatches]{"Intention.Match", AnyDC | Cached, intentionMatch}
 	// IntentionCheck reports whether a service may connect to another.
 	IntentionCheck = Read[wire.IntentionQueryRequest, wire.IntentionDecision]{"Intention.Check", AnyDC, intentionCheck}
 )
@@ -128,7 +128,31 @@ func intentionCheck(env *Env, args *wire.IntentionQueryRequest, reply *wire.Inte
 		reply.DefaultPolicy = api.IntentionActionDeny
 	}
 	matching := intentionsTo(env, args.Check.DestinationName, new(wire.QueryMeta))
-	d := mesh.Decide(matching, args.Check.Source(), args.Check.DestinationName, env.DenyIntentions)
+	domains := sharedTrustDomain(env, args.Check.SourcePeer, args.Check.DestinationName)
+	d := mesh.NewPolicy(matching, mesh.Settings{DefaultDeny: env.DenyIntentions, TrustDomains: domains}).Decide(args.Check.Source())
 	reply.Allowed, reply.ByDefault = d.Allowed, d.By == nil
+	if env.allows(acl.IntentionRead(args.Check.DestinationName)) {
+		reply.TrustDomains = domains
+	}
 	return nil
+}
+
+// sharedTrustDomain maps the peers that a service's proxies cannot distinguish from a peer to their trust domain. It returns nil if
+// there is no other.
+func sharedTrustDomain(env *Env, peer, service string) map[string]string {
+	own := env.View.TrustBundle(peer)
+	if own == nil {
+		return nil
+	}
+	domains := map[string]string{}
+	_, bundles := trustedBundles(env, service)
+	for _, b := range bundles {
+		if b.TrustDomain == own.TrustDomain {
+			domains[b.PeerName] = b.TrustDomain
+		}
+	}
+	if len(domains) < 2 || domains[peer] == "" {
+		return nil
+	}
+	return domains
 }

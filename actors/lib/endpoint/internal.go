@@ -7,7 +7,7 @@ import (
 )
 
 // NodeInfo returns a node with its services and checks.
-var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", AnyDC, withPeers(nodeInfo)}
+var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", AnyDC | InReplica, withPeers(nodeInfo)}
 
 func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeDump) error {
 	idx, dump := env.catalog().NodeInfo(env.Watch, args.Node)

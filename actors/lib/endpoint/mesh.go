@@ -89,7 +89,10 @@ func prepareManualVIPs(env *Env, args *wire.ManualVirtualIPsRequest, _ *wire.Man
 }
 
 // DiscoveryChainGet returns the discovery chain of a service.
-var DiscoveryChainGet = Read[wire.DiscoveryChainRequest, wire.DiscoveryChainResponse]{"DiscoveryChain.Get", AnyDC, discoveryChainGet}
+var DiscoveryChainGet = Read[wire.DiscoveryChainRequest, wire.DiscoveryChainResponse]{"DiscoveryChain.Get", AnyDC | Cached, discoveryChainGet}
+
+// ErrInvalidChain means that a service's config entries do not fit together. The text is Consul's.
+var ErrInvalidChain = wire.NewError("failed to compile discovery chain")
 
 func discoveryChainGet(env *Env, args *wire.DiscoveryChainRequest, reply *wire.DiscoveryChainResponse) (err error) {
 	if err := env.may(acl.ServiceRead(args.Name)); err != nil {
@@ -107,7 +110,7 @@ func discoveryChainGet(env *Env, args *wire.DiscoveryChainRequest, reply *wire.D
 		Overrides: discoverychain.Overrides{Protocol: args.OverrideProtocol, ConnectTimeout: args.OverrideConnectTimeout, MeshGateway: args.OverrideMeshGateway.Mode},
 	})
 	if err != nil {
-		return fmt.Errorf("failed to compile discovery chain: %w", err)
+		return fmt.Errorf("%w: %w", ErrInvalidChain, err)
 	}
 	return nil
 }

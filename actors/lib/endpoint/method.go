@@ -11,7 +11,7 @@ import (
 type Read[A, R any] struct {
 	// Method is the name of the method in Consul's RPC, such as "KVS.Get".
 	Method string
-	Placement
+	Traits
 	// Eval answers args from env.View. It fills in reply, which must be a zero value. The
 	// reply shares values with the view and must not be changed. An error means that the
 	// client has asked for something invalid or forbidden, except for ErrNotFound: the reply
@@ -23,7 +23,7 @@ type Read[A, R any] struct {
 type Write[A, R any] struct {
 	// Method is the name of the method in Consul's RPC, such as "KVS.Apply".
 	Method string
-	Placement
+	Traits
 	// Type is the type of the log entry; args is its body.
 	Type wire.MessageType
 	// Prepare checks args against env.View and fills in the fields that the client has left
@@ -39,7 +39,7 @@ type Write[A, R any] struct {
 type Change[A, E, R any] struct {
 	// Method and Type are as in Write.
 	Method string
-	Placement
+	Traits
 	Type wire.MessageType
 	// Prepare is as in Write, and returns the body of the log entry, or nil if there is nothing to
 	// write.
@@ -53,8 +53,8 @@ type Change[A, E, R any] struct {
 type Method interface {
 	// Name is the name of the method in Consul's RPC.
 	Name() string
-	// RunsIn says which datacenter executes the method.
-	RunsIn() Placement
+	// Declared returns the method's own traits; see TraitsOf.
+	Declared() Traits
 	// NewArgs returns a pointer to zero arguments, to decode into.
 	NewArgs() wire.Request
 	// NewReply returns a pointer to a zero reply.

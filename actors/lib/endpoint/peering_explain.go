@@ -15,7 +15,7 @@ func PeeringListWith(streams map[string]wire.PeerStream) *Read[wire.DCSpecificRe
 		reply.Explanations = map[string]*wire.PeeringExplanation{}
 		for _, shown := range reply.Peerings {
 			stream := streams[shown.ID]
-			state, why := explainPeering(env, env.View.Peering(shown.ID), stream)
+			state, why := ExplainPeering(env, env.View.Peering(shown.ID), stream)
 			shown.State, shown.StreamStatus = state, stream.PeeringStreamStatus
 			if !stream.Since.IsZero() {
 				why.Since = &stream.Since
@@ -26,8 +26,8 @@ func PeeringListWith(streams map[string]wire.PeerStream) *Read[wire.DCSpecificRe
 	}}
 }
 
-// explainPeering returns a peering's state and the reason for it.
-func explainPeering(env *Env, p *wire.Peering, stream wire.PeerStream) (api.PeeringState, wire.PeeringExplanation) {
+// ExplainPeering returns a peering's state and the reason for it.
+func ExplainPeering(env *Env, p *wire.Peering, stream wire.PeerStream) (api.PeeringState, wire.PeeringExplanation) {
 	because := func(state wire.PeeringState, reason, remedy string) (api.PeeringState, wire.PeeringExplanation) {
 		return state.Shown(), wire.PeeringExplanation{Reason: reason, Remedy: remedy}
 	}

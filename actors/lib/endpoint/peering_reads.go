@@ -71,20 +71,25 @@ func trustBundles(env *Env, args *wire.TrustBundleRequest, reply *wire.IndexedTr
 	if err := env.may(needed); err != nil {
 		return err
 	}
-	reply.Index, reply.Bundles = env.View.TrustBundles(env.Watch)
-	if len(reply.Bundles) > 0 {
-		index, roots, config := env.View.CARoots(env.Watch)
-		reply.Index, reply.Bundles = max(reply.Index, index), connectca.BindBundles(connectca.OwnDomains(roots, config), reply.Bundles)
-	}
+	reply.Index, reply.Bundles = trustedBundles(env, args.ServiceName)
 	if args.PeerName != "" {
 		reply.Bundles = slices.DeleteFunc(reply.Bundles, func(b *wire.TrustBundle) bool { return b.PeerName != args.PeerName })
 	}
-	if args.ServiceName != "" && len(reply.Bundles) > 0 {
-		index, peers := env.View.PeersOf(env.Watch, args.ServiceName, env.Datacenter)
-		reply.Index = max(reply.Index, index)
-		reply.Bundles = slices.DeleteFunc(reply.Bundles, func(b *wire.TrustBundle) bool { return !slices.Contains(peers, b.PeerName) })
-	}
 	return nil
+}
+
+// trustedBundles returns the bundles that a service's proxies trust, or all usable ones if service is empty.
+func trustedBundles(env *Env, service string) (index uint64, bundles []*wire.TrustBundle) {
+	index, bundles = env.View.TrustBundles(env.Watch)
+	if len(bundles) > 0 {
+		changed, roots, config := env.View.CARoots(env.Watch)
+		index, bundles = max(index, changed), connectca.BindBundles(connectca.OwnDomains(roots, config), bundles)
+	}
+	if service != "" && len(bundles) > 0 {
+		changed, peers := env.View.PeersOf(env.Watch, service, env.Datacenter)
+		index, bundles = max(index, changed), slices.DeleteFunc(bundles, func(b *wire.TrustBundle) bool { return !slices.Contains(peers, b.PeerName) })
+	}
+	return index, bundles
 }
 
 func exportedServicesForPeer(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedServiceList) error {

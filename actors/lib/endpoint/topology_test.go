@@ -164,6 +164,25 @@ gateapi-gateway 1/1 >d allow0 gateway`
 	}
 }
 
+func TestMeshMapMarksNamedPorts(t *testing.T) {
+	s := linkedStore(t)
+	write(t, s, func(tx *state.Tx) error {
+		return tx.EnsureService("n", &wire.NodeService{Kind: wire.ServiceKindConnectProxy, ID: "e-proxy", Service: "e-proxy", Proxy: wire.ConnectProxyConfig{
+			DestinationServiceName: "e", Upstreams: []wire.Upstream{{DestinationName: "old"}, {DestinationName: "old", DestinationPort: "admin"}, {DestinationName: "b"}},
+		}})
+	})
+	_, _, services, _ := s.View().MeshMap(nil, "dc1")
+	var marked []string
+	for _, service := range services {
+		for _, c := range service.Calls {
+			if c.NamedPort {
+				marked = append(marked, service.Name+">"+c.Via)
+			}
+		}
+	}
+	equal(t, "the calls to named ports", strings.Join(marked, " "), "e>old")
+}
+
 func TestMeshMapUsesCentralProxyMode(t *testing.T) {
 	s := linkedStore(t)
 	for _, e := range []wire.ConfigEntry{

@@ -13,7 +13,7 @@ import (
 // that service on a node that the agent may write, which a node identity permits. An agent with service:write, such as a server, may
 // also report for proxies that are not in the catalog.
 func VerifyTraffic(view *state.View, rights acl.Rights, report trafficrpc.ServiceReport) (trafficrpc.Verified, bool) {
-	verified := trafficrpc.Verified{ServiceReport: trafficrpc.ServiceReport{Service: report.Service, Samples: report.Samples}}
+	verified := trafficrpc.Verified{ServiceReport: trafficrpc.ServiceReport{Service: report.Service, Samples: report.Samples, Seen: report.Seen}}
 	terminating := false
 	for _, p := range report.Proxies {
 		if !rights.Allows(acl.NodeWrite(p.Node)) {

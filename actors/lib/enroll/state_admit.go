@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -56,6 +57,18 @@ func Admit(view *state.View, msg *credentialrpc.Sync, now time.Time) (*Node, *St
 	return node, token, nil
 }
 
+// Recognizes reports whether a request has the secret of an enrolled node or of a stored join token. It authorizes nothing.
+func Recognizes(view *state.View, r *credentialrpc.SyncRequest) bool {
+	node, _ := Nodes.Get(view, r.Node) // the issuer reports damaged records
+	token, _ := Tokens.Get(view, r.JoinTokenID)
+	return node != nil && node.Identity == Identity(r.Node, r.Secret.Reveal()) || token.matches(r)
+}
+
+// matches reports whether the token exists, and the request has its secret.
+func (t *StoredToken) matches(r *credentialrpc.SyncRequest) bool {
+	return t != nil && subtle.ConstantTimeCompare([]byte(t.Hash), []byte(Hash(r.JoinSecret.Reveal()))) == 1
+}
+
 const clockRemedy = "synchronize the clocks, for example with `timedatectl set-ntp true`"
 
 func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, now time.Time) (*StoredToken, error) {
@@ -69,7 +82,7 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 		return nil, err
 	case r.JoinTokenID == "":
 		return nil, credentialrpc.Rejectf("the cluster does not know this agent; %s, and put it in the agent's -join-token-file", remedy)
-	case t == nil || subtle.ConstantTimeCompare([]byte(t.Hash), []byte(Hash(r.JoinSecret.Reveal()))) == 0:
+	case !t.matches(r):
 		return nil, credentialrpc.Rejectf("the join token is wrong, was revoked, or expired long ago; %s", remedy)
 	case !now.Before(t.Expires):
 		return nil, credentialrpc.Rejectf("the join token expired at %s; %s", t.Expires.UTC().Format(time.RFC3339), remedy)
@@ -90,13 +103,23 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 	return t, nil
 }
 
-// IsPlaceholder reports whether the catalog's node with this name has this ID, and only its gossip check. After a restore on new servers,
-// returning agents gossip about clients that the backup lacks. If all agents must enroll, such an entry has no other owner.
-func IsPlaceholder(view *state.View, name, id string) bool {
+// OwnsEntry reports whether an agent may take the catalog entry that gossip has created for its name and node ID. That can happen before it
+// enrolls: an ephemeral node keeps its gossip key, and after a restore, agents gossip about clients that the backup lacks.
+//
+// closed means that all agents must enroll, and returning that this one has had a certificate for the name. One of them is enough for an
+// entry that has only the leader's checks. A returning agent can also have registered services, through a server that lags.
+func OwnsEntry(view *state.View, name, id string, closed, returning bool) bool {
 	_, registered := view.NodeServices(nil, name)
+	_, serf := view.NodeCheck(nil, name, wire.SerfCheckID)
+	if registered == nil || serf == nil || !identity.Equal(registered.Node.ID, id) {
+		return false
+	}
 	_, checks := view.NodeChecks(nil, name)
-	return registered != nil && identity.Equal(registered.Node.ID, id) && len(registered.Services) == 0 &&
-		len(checks) == 1 && checks[0].CheckID == wire.SerfCheckID
+	byAgent := func(c *wire.HealthCheck) bool { return c.CheckID != wire.SerfCheckID && !healthtag.IsCheck(c.CheckID) }
+	if len(registered.Services) > 0 || slices.ContainsFunc(checks, byAgent) {
+		return closed && returning
+	}
+	return closed || returning
 }
 
 // HeldError means that the name belongs to a node that loses it once it is gone, so the agent keeps trying.

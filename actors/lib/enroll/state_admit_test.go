@@ -42,11 +42,14 @@ func admitState(t *testing.T, now time.Time) *state.View {
 	return fsm.View()
 }
 
-func TestIsPlaceholder(t *testing.T) {
+func TestOwnsEntry(t *testing.T) {
 	view := admitState(t, time.Now())
-	for node, want := range map[[2]string]bool{{"c", "c"}: true, {"c", "b"}: false, {"d", "d"}: false, {"registered", "a"}: false, {"new", "c"}: false} {
-		if got := enroll.IsPlaceholder(view, node[0], node[1]+takenID[1:]); got != want {
-			t.Errorf("%v: got %t", node, got)
+	const never = 3
+	for node, needed := range map[[2]string]int{{"c", "c"}: 1, {"d", "d"}: 2, {"c", "b"}: never, {"registered", "a"}: never, {"new", "c"}: never} {
+		for proofs, count := range map[[2]bool]int{{false, false}: 0, {true, false}: 1, {false, true}: 1, {true, true}: 2} {
+			if got := enroll.OwnsEntry(view, node[0], node[1]+takenID[1:], proofs[0], proofs[1]); got != (count >= needed) {
+				t.Errorf("%v, closed and returning %v: got %t", node, proofs, got)
+			}
 		}
 	}
 }
@@ -93,6 +96,18 @@ func TestAdmit(t *testing.T) {
 		_, token, err := enroll.Admit(view, msg, now)
 		if !matches(err, tc.want) || err != nil && enroll.IsFinal(err) == (tc.want == "timedatectl") || token != nil && token.Uses != 1 {
 			t.Errorf("case %d: got %+v, %v; want %q", i, token, err, tc.want)
+		}
+	}
+}
+
+func TestNewLeaderKnowsArrivals(t *testing.T) {
+	fsm, now := catalog.NewFSM(), time.Now()
+	put := enroll.Nodes.Put("first", &enroll.Node{Name: "first", NodeID: takenID, Enrolled: now})
+	fsm.Apply(&raft.Log{Index: 1, Data: must(wire.Encode(wire.SystemMetadataRequestType, put))})
+	for name, admitted := range map[string]bool{"second": false, "FIRST": true} {
+		err := new(enroll.Arrivals).Add(fsm.View(), &enroll.Node{Name: name, NodeID: strings.ToUpper(takenID), Enrolled: now})
+		if (err == nil) != admitted {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

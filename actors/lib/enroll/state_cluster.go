@@ -158,14 +158,13 @@ func (c *Cluster) Progress(view *state.View, others bool, now time.Time) ([]cred
 		skipped[identity.Fold(node)] = true
 	}
 	awaits := func(node string) bool { return c.Rotation.Step != "" && !skipped[identity.Fold(node)] }
-	restored := justRestored(view, now)
 	var all []credentialrpc.NodeStatus
 	for _, n := range nodes {
 		s := credentialrpc.NodeStatus{
 			Node: n.Name, Server: n.Server, Ephemeral: n.Ephemeral(), Enrolled: n.Enrolled, JoinTokenID: n.JoinTokenID,
 			Member: memberStatus(view, n.Name), Current: n.Applied == c.Version,
 		}
-		s.Awaited = !s.Current && awaits(n.Name) && (s.Member != left || restored || n.Applied == "" && now.Sub(n.Enrolled).Abs() < joinGrace)
+		s.Awaited = !s.Current && awaits(n.Name) && (s.Member != left || n.Applied == "" && now.Sub(n.Enrolled).Abs() < joinGrace)
 		if s.Ephemeral && (s.Member == failed || n.Enrolled.After(c.Rotation.Since)) { // the latter has started with this step's keys
 			s.Awaited = false
 		}

@@ -9,18 +9,8 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// restoredAt has one record if the last restore interrupted a rotation: its time.
-var restoredAt = Table[time.Time]{Prefix + "restored"}
-
-// justRestored reports whether members may still be missing from the catalog after a restore. A rotation must not skip them.
-func justRestored(view *state.View, now time.Time) bool {
-	at, _ := restoredAt.Get(view, "") // an unreadable time delays nothing
-	return at != nil && now.Sub(*at).Abs() < joinGrace
-}
 
 // OwnedTokens returns the accessors of the ACL tokens that belong to an entry of the system metadata.
 func OwnedTokens(key, value string) []string {
@@ -80,9 +70,7 @@ func (r *restore) keep(cluster *Cluster) error {
 		r.values[e.Key] = e.Value
 		r.keepTokens(OwnedTokens(e.Key, e.Value)...)
 	}
-	if r.values[restoredAt.Key("")] = ""; cluster.Rotation.Step != "" || cluster.Rotation.Queued != (credentialrpc.Keys{}) {
-		r.values[restoredAt.Key("")] = toJSON(&r.now)
-	}
+	r.keepMembers()
 	r.values[wire.SystemMetadataServerToken] = r.running.SystemMetadata(nil, wire.SystemMetadataServerToken)
 	if r.saved.ACLBootstrapIndex() == 0 {
 		r.BootstrapIndex = r.running.ACLBootstrapIndex()
@@ -92,6 +80,20 @@ func (r *restore) keep(cluster *Cluster) error {
 		r.keepPolicy(dns, !foreign || dns.Rules != DNSPolicy.Rules) // a new cluster's default must not widen an edited policy
 	}
 	return r.settleNodes(cluster, foreign)
+}
+
+// keepMembers keeps the catalog entries of enrolled nodes that are newer than the snapshot. A rotation would take a missing node for
+// one that has left, and the leader does not register a member that has failed.
+func (r *restore) keepMembers() {
+	_, nodes := r.running.Nodes(nil, nil)
+	for _, n := range nodes {
+		_, check := r.running.NodeCheck(nil, n.Node, wire.SerfCheckID)
+		_, byName := r.saved.Node(nil, n.Node)
+		_, byID := r.saved.NodeByID(nil, n.ID)
+		if check != nil && byName == nil && byID == nil && Nodes.Has(r.running, n.Node) {
+			r.Members = append(r.Members, state.Member{Node: n, Check: check})
+		}
+	}
 }
 
 // settleNodes decides about the saved nodes that the running cluster does not know. Only a different cluster's clients stay enrolled.

@@ -20,11 +20,16 @@ func (r Roster) Admits(name, id string) bool {
 	if node, err := Nodes.Get(r.View, name); node != nil || err != nil {
 		return r.isServer(node, id)
 	}
+	return r.Unenrolled(name) && !r.Revoked(name, id)
+}
+
+// Unenrolled reports whether the cluster is still being adopted, and no node has enrolled with this name.
+func (r Roster) Unenrolled(name string) bool {
 	adopted := r.Adopted
 	if c, err := Clusters.Get(r.View, ""); c != nil || err != nil {
 		adopted = err == nil && c.Adopted
 	}
-	return adopted && !r.Revoked(name, id)
+	return adopted && !Nodes.Has(r.View, name)
 }
 
 // Revoked reports whether the name or the node ID is a removed server's, and has not enrolled again. The name matters because a server's

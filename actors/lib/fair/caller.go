@@ -10,7 +10,10 @@
 // The package is not an actor. It runs on the goroutines of the requests, and its types are safe for concurrent use.
 package fair
 
-import "net/netip"
+import (
+	"context"
+	"net/netip"
+)
 
 // Caller is the owner of a share: a token, or the address of requests without a valid one.
 type Caller struct {
@@ -35,4 +38,17 @@ func NewCaller(accessor string, address netip.Addr, urgent bool) Caller {
 		return Caller{Accessor: accessor, Urgent: urgent}
 	}
 	return Caller{Address: address, Urgent: urgent}
+}
+
+type addressKey struct{}
+
+// WithAddress returns the context for work that a client without a Request, such as a DNS client, has caused.
+func WithAddress(ctx context.Context, client netip.Addr) context.Context {
+	return context.WithValue(ctx, addressKey{}, client)
+}
+
+// AddressIn returns the argument of WithAddress, or the zero value.
+func AddressIn(ctx context.Context) netip.Addr {
+	client, _ := ctx.Value(addressKey{}).(netip.Addr)
+	return client
 }

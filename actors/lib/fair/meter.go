@@ -53,13 +53,15 @@ func NewMeter() *Meter {
 	return &Meter{current: counters{since: now}, previous: counters{since: now}}
 }
 
-func (m *Meter) record(now time.Time, accessor string, address netip.Addr, route string, u *Usage) {
+func (m *Meter) record(now time.Time, r *Request, u *Usage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.rotate(now)
-	m.current.tokens.add(accessor, u)
-	m.current.addresses.add(address, u)
-	m.current.routes.add(route, u)
+	m.current.tokens.add(r.caller.Accessor, u)
+	m.current.routes.add(r.route, u)
+	if !r.forwarded {
+		m.current.addresses.add(r.address, u)
+	}
 }
 
 func (m *Meter) rotate(now time.Time) {

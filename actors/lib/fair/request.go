@@ -42,6 +42,7 @@ type Request struct {
 	address    netip.Addr
 	route      string
 	foreground bool // see BeginBackground
+	forwarded  bool // see Forwarded
 
 	size      atomic.Int64 // of the request's body
 	measured  atomic.Int64 // the duration of its turns since the last record
@@ -64,6 +65,10 @@ func (r *Request) Caller() Caller {
 	}
 	return r.caller
 }
+
+// Forwarded records that another server of this datacenter has sent the request. That server has counted it for the client's address, so
+// this one counts it for none. It must be called before the request is shared with other goroutines.
+func (r *Request) Forwarded() { r.forwarded = true }
 
 // Received records the size of the request's body.
 func (r *Request) Received(bytes int) {
@@ -138,7 +143,7 @@ func (r *Request) End() {
 func (r *Request) Repeated(n int64) {
 	if r != nil {
 		cost := time.Duration(n) * (messageCost + time.Duration(r.lastBytes)*byteCost)
-		r.scheduler.meter.record(time.Now(), r.caller.Accessor, r.address, r.route, &Usage{Requests: n, Bytes: n * r.lastBytes, Cost: cost.Microseconds()})
+		r.scheduler.meter.record(time.Now(), r, &Usage{Requests: n, Bytes: n * r.lastBytes, Cost: cost.Microseconds()})
 	}
 }
 
@@ -149,7 +154,7 @@ func (r *Request) record(now time.Duration, u *Usage) {
 	if r.account.charge(now, estimated); r.scheduler.throttles(r.account, now) {
 		r.account.owed.Add(int64(estimated))
 	}
-	r.scheduler.meter.record(r.scheduler.start.Add(now), r.caller.Accessor, r.address, r.route, u)
+	r.scheduler.meter.record(r.scheduler.start.Add(now), r, u)
 }
 
 // Run calls work when it is the request's turn to use a core, or returns the cause of ctx. work must not wait for the network or an

@@ -83,6 +83,16 @@ func Encode(health map[string]string, exhaustive bool, limit int) string {
 	return unhealthy(warning, critical, limit)
 }
 
+// Omits reports whether the result of Encode shows an instance as healthier than it is, or is not exhaustive as requested.
+func Omits(tag string, health map[string]string, exhaustive bool) bool {
+	for id, status := range health {
+		if rank(status) > 0 && Worse(status, Status(tag, id)) {
+			return true
+		}
+	}
+	return exhaustive && !strings.HasSuffix(tag, ",*")
+}
+
 // Shorten returns a report of at most limit bytes in which no instance is less healthy than in tag. It omits what does not fit.
 func Shorten(tag string, limit int) string {
 	parts := strings.Split(tag, ",")

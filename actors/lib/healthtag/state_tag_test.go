@@ -38,6 +38,9 @@ func TestEncode(t *testing.T) {
 		if len(tag) > MaxClient || omitted != tc.omitted || Status(tag, "other") != tc.unlisted {
 			t.Errorf("%v: %q omits %d instances", tc, tag, omitted)
 		}
+		if want := omitted > 0 || tc.exhaustive && tc.unlisted == wire.HealthPassing; Omits(tag, health, tc.exhaustive) != want {
+			t.Errorf("%v: Omits is not %v", tc, want)
+		}
 	}
 }
 

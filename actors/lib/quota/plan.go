@@ -40,6 +40,9 @@ type plan struct {
 
 func newPlan(view *state.View) *plan { return &plan{view: view, edits: map[objectID]edit{}} }
 
+// Import stands for the log entries that grow the data imported from a cluster peer, by this many bytes.
+type Import int64
+
 // planOf returns the plan for the body of a log entry. Entries that only operators write, such as ACL policies, have no edits.
 func planOf(view *state.View, body any) *plan {
 	p := newPlan(view)
@@ -70,6 +73,8 @@ func planOf(view *state.View, body any) *plan {
 			_, stored := view.ConfigEntry(nil, kind, name)
 			p.edits[foldedID("config", kind, name)] = edit{wire.PlainEntry(stored), wire.PlainEntry(b.Entry)}
 		}
+	case Import:
+		p.edits[objectID{table: "imported"}] = edit{after: b}
 	case *wire.ACLTokenBatchSet:
 		p.essential = true // an operator may have to log in to make space
 		for _, t := range b.Tokens {

@@ -63,6 +63,8 @@ func measure(object any) amount {
 		return amount{int64(len(o.Key) + len(o.Value)), 1}
 	case *wire.NodeService:
 		return amount{memory.SizeOf(asRegistered(o)), 1}
+	case Import:
+		return amount{bytes: int64(o)}
 	}
 	return amount{bytes: memory.SizeOf(object)}
 }

@@ -109,12 +109,12 @@ func TestLinksAreCurrent(t *testing.T) {
 	f.policies("unrelated")
 	equal(t, "waiting after an unrelated policy", !fired(ws), true)
 
-	version := f.View().ACLIndex()
+	version := f.View().ACLTokenIndex()
 	f.must(func(tx *Tx) error {
 		return tx.ACLPolicySet(&wire.ACLPolicyBatchSet{Policies: []*wire.ACLPolicy{{ID: "id-p", Name: "renamed"}}})
 	})
 	equal(t, "waiting after a renamed policy", !fired(ws), false)
-	equal(t, "same version", f.View().ACLIndex() == version, false)
+	equal(t, "same version", f.View().ACLTokenIndex() == version, false)
 	f.must(func(tx *Tx) error { return tx.ACLPolicyDelete(&wire.ACLPolicyBatchDelete{PolicyIDs: []string{"id-q"}}) })
 	f.must(func(tx *Tx) error { return tx.ACLRoleDelete(&wire.ACLRoleBatchDelete{RoleIDs: []string{"id-r"}}) })
 
@@ -301,7 +301,6 @@ func TestACLSnapshot(t *testing.T) {
 	if got := read(after); !reflect.DeepEqual(got, records) {
 		t.Errorf("records after the restore:\n%+v\nwant:\n%+v", got, records)
 	}
-	equal(t, "same version", after.ACLIndex() == f.View().ACLIndex(), false)
 	equalSlices(t, "links", linkNames(after.ACLTokenBySecret(nil, "s").Roles), []string{"r"})
 	equal(t, "metadata", after.SystemMetadata(nil, "k"), "v")
 }

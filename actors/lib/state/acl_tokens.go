@@ -221,15 +221,3 @@ func (q *Queries) ACLExpired(local bool, now time.Time, limit int) (accessors []
 	}
 	return accessors, time.Time{}
 }
-
-// ACLVersion changes with every write to tokens, policies and roles, and when a snapshot is
-// restored. Results that depend on nothing else can be kept for as long as it is the same.
-type ACLVersion struct {
-	store <-chan struct{}
-	index uint64
-}
-
-// ACLIndex returns the version of the tokens, policies and roles.
-func (v *View) ACLIndex() ACLVersion {
-	return ACLVersion{v.abandon, v.ACLTokenIndex()}
-}

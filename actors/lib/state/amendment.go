@@ -11,7 +11,14 @@ type Amendment struct {
 	Metadata       []wire.SystemMetadataEntry
 	Policies       []wire.ACLPolicy
 	Tokens         []wire.ACLToken
+	Members        []Member
 	BootstrapIndex uint64 // see ACLBootstrapIndex; 0: unchanged
+}
+
+// Member is a node of the catalog, with its gossip check.
+type Member struct {
+	Node  *wire.Node
+	Check *wire.HealthCheck
 }
 
 // Records returns the snapshot records of the objects, as if they had been written at an index.
@@ -29,6 +36,11 @@ func (a *Amendment) Records(index uint64) (records []byte, err error) {
 	for _, t := range a.Tokens {
 		t.RaftIndex = at
 		add(wire.Encode(wire.ACLTokenSetRequestType, &t))
+	}
+	for _, m := range a.Members {
+		node, check := *m.Node, *m.Check
+		node.RaftIndex, check.RaftIndex = at, at
+		add(wire.Encode(wire.RegisterRequestType, registrationOf(&node, nil, &check)))
 	}
 	if a.BootstrapIndex != 0 {
 		add(wire.Encode(wire.IndexRequestType, &indexRow{Key: bootstrapKey, Value: a.BootstrapIndex}))

@@ -110,12 +110,11 @@ func (q *Queries) checkConfigEntry(kind, name string, next, existing wire.Config
 	return p.refusal(after)
 }
 
-// AdmitConfigEntry sets a request's WithConsul field before the leader proposes it. With Consul's servers, it returns the error that
-// they would reject the write with. Such a write must stay out of the log, because earlier releases ignore the field.
+// AdmitConfigEntry sets a request's WithConsul field before the leader proposes it. It rejects the writes that must stay out of the log
+// because some servers would apply them: one that breaks a distant chain, and one that only Consul's servers would reject, since
+// earlier releases ignore the field.
 func (q *Queries) AdmitConfigEntry(r *wire.ConfigEntryRequest, withConsul bool) error {
-	if r.WithConsul = withConsul; !withConsul {
-		return nil
-	}
+	r.WithConsul = withConsul
 	kind, name, next := r.Entry.GetKind(), r.Entry.GetName(), wire.PlainEntry(r.Entry)
 	if ok, err := indexMatches(r, first[configEntry](q.tx, tableConfigEntries, byID, kind, name)); !ok {
 		return err
@@ -126,7 +125,49 @@ func (q *Queries) AdmitConfigEntry(r *wire.ConfigEntryRequest, withConsul bool) 
 			return nil
 		}
 	}
-	return q.checkConfigEntry(kind, name, next, existing, wire.ConsulChainRules)
+	distant := q.proposed(kind, name, next).checkDistantChains()
+	switch {
+	case withConsul:
+		return cmp.Or(q.checkConfigEntry(kind, name, next, existing, wire.ConsulChainRules), distant)
+	case distant != nil: // Consul's message comes first
+		return cmp.Or(q.checkConfigEntry(kind, name, next, existing, wire.OwnChainRules), distant)
+	}
+	return nil
+}
+
+// checkDistantChains returns an error if the write breaks a working chain that passes its service at any distance. When servers apply
+// the log, they check only the service's neighbors, as Consul does.
+func (p proposedEntries) checkDistantChains() error {
+	if p.kind != api.ServiceDefaults && !slices.Contains(configentry.RoutingKinds, p.kind) {
+		return nil
+	}
+	passing := p.chainsThrough(p.name)
+	delete(passing, identity.Fold(p.name))
+	if len(passing) == 0 {
+		return nil
+	}
+	var all []broken
+	current, exported := p.proposed(p.kind, p.name, p.findEntry(p.kind, p.name)), p.exportedServices()
+	for _, service := range slices.Sorted(maps.Values(passing)) {
+		if err := p.checkChain(service, exported[service]); err != nil && current.checkChain(service, exported[service]) == nil {
+			all = append(all, broken{service: service, err: err})
+		}
+	}
+	return p.refusal(all)
+}
+
+// checkChain returns an error if a service's chain is invalid, or unusable for its peers or its ingress gateways.
+func (p proposedEntries) checkChain(service string, exported bool) error {
+	c, err := discoverychain.Check(p.Entries, service)
+	if err == nil && exported {
+		err = p.checkLocal(service)
+	}
+	for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, identity.Fold(service)) {
+		if e, ok := row.ConfigEntry.(*api.IngressGatewayConfigEntry); ok && err == nil {
+			err = checkIngress(e, map[string]*discoverychain.Outline{service: c}, false)
+		}
+	}
+	return err
 }
 
 func withoutProtocol(e *api.ProxyConfigEntry) *api.ProxyConfigEntry {
@@ -214,7 +255,7 @@ func (p proposedEntries) addAffectedBy(service string, a *affected) {
 	passing := p.chainsThrough(service)
 	for _, e := range a.ingresses {
 		for name := range configentry.Related(e) {
-			if passing[identity.Fold(name)] {
+			if passing[identity.Fold(name)] != "" {
 				a.services[name] = true
 			}
 		}
@@ -228,9 +269,9 @@ func (p proposedEntries) addAffectedBy(service string, a *affected) {
 	}
 }
 
-// chainsThrough returns the services, in lower case, whose chains may pass a service: itself, and all that lead to it.
-func (p proposedEntries) chainsThrough(service string) map[string]bool {
-	all := map[string]bool{}
+// chainsThrough returns the services whose chains may pass a service: itself, and all that lead to it. The keys are in lower case.
+func (p proposedEntries) chainsThrough(service string) map[string]string {
+	all := map[string]string{}
 	for _, name := range reachable([]string{service}, func(name string) (from []string) {
 		for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, identity.Fold(name)) {
 			if row.GetKind() != api.IngressGateway {
@@ -239,7 +280,7 @@ func (p proposedEntries) chainsThrough(service string) map[string]bool {
 		}
 		return from
 	}) {
-		all[identity.Fold(name)] = true
+		all[identity.Fold(name)] = name
 	}
 	return all
 }

@@ -50,3 +50,47 @@ func TestEntriesOfEarlierReleases(t *testing.T) {
 		t.Error("a service with a splitter has become TCP")
 	}
 }
+
+func TestAdmissionChecksDistantChains(t *testing.T) {
+	type entries = []wire.ConfigEntry
+	protocol := func(name, protocol string) wire.ConfigEntry {
+		return &api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: name, Protocol: protocol}
+	}
+	split := func(name, to string) wire.ConfigEntry {
+		return &api.ServiceSplitterConfigEntry{Kind: api.ServiceSplitter, Name: name, Splits: []api.ServiceSplit{{Weight: 100, Service: to}}}
+	}
+	router := &api.ServiceRouterConfigEntry{Kind: api.ServiceRouter, Name: "Web", Routes: []api.ServiceRoute{{Destination: &api.ServiceRouteDestination{Service: "api"}}}}
+	ingress := &api.IngressGatewayConfigEntry{Kind: api.IngressGateway, Name: "edge", Listeners: []api.IngressListener{{Port: 1, Protocol: "http", Services: []api.IngressService{{Name: "web"}}}}}
+	export := &api.ExportedServicesConfigEntry{Name: "default", Services: []api.ExportedService{{Name: "web", Consumers: []api.ServiceConsumer{{Peer: "east"}}}}}
+	failover := &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: "db", Failover: map[string]api.ServiceResolverFailover{"*": {Datacenters: []string{"dc2"}}}}
+	for name, tt := range map[string]struct {
+		stored entries
+		write  wire.ConfigEntry
+		op     wire.ConfigEntryOp
+		want   string // a part of the error
+	}{
+		"a router":            {entries{router}, protocol("db", "grpc"), wire.ConfigEntryUpsert, `"Web" uses inconsistent protocols`},
+		"a deletion":          {entries{protocol("db", "grpc"), protocol("web", "grpc"), router}, protocol("db", ""), wire.ConfigEntryDelete, "inconsistent protocols"},
+		"an ingress gateway":  {entries{split("web", "api"), ingress}, protocol("db", "grpc"), wire.ConfigEntryUpsert, "does not match defined listener protocol"},
+		"an export":           {entries{split("web", "api"), export}, failover, wire.ConfigEntryUpsert, "cross-datacenter failover"},
+		"a harmless write":    {entries{router, ingress}, failover, wire.ConfigEntryUpsert, ""},
+		"a failed CAS":        {entries{router, protocol("db", "http")}, protocol("db", "grpc"), wire.ConfigEntryUpsertCAS, ""},
+		"a repair":            {entries{router, protocol("db", "grpc")}, protocol("db", "http"), wire.ConfigEntryUpsert, ""},
+		"a different failure": {entries{router, protocol("db", "grpc")}, protocol("db", "http2"), wire.ConfigEntryUpsert, ""},
+	} {
+		for _, withConsul := range []bool{false, true} {
+			s := newConfigStore(t)
+			all := &api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": "http"}}
+			for _, e := range append(entries{all, split("api", "db")}, tt.stored...) {
+				s.apply(e)
+			}
+			err := s.store.View().AdmitConfigEntry(&wire.ConfigEntryRequest{Op: tt.op, Entry: tt.write}, withConsul)
+			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("%s, with Consul %t: %v, want %q", name, withConsul, err, tt.want)
+			}
+			if err := s.try(tt.op, tt.write); err != nil {
+				t.Errorf("%s: the log entry must apply as in Consul: %v", name, err)
+			}
+		}
+	}
+}

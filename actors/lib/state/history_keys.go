@@ -70,7 +70,7 @@ func (tx *Tx) author() wire.Author {
 			return wire.Author{}
 		}
 	}
-	return wire.Author{AccessorID: h.writer.AccessorID, Description: h.writer.Description}
+	return wire.Author{AccessorID: h.writer.AccessorID, Description: h.writer.Label()}
 }
 
 // tokenChanged clears the cached token, so that the next key change looks it up again.

@@ -38,7 +38,7 @@ type mapper struct {
 type mapped struct {
 	*wire.MeshService
 	in    bool // the service is in the mesh
-	calls map[call]bool
+	calls map[call]*wire.MeshCall
 	mode  *string // cached by defaultMode
 }
 
@@ -54,7 +54,7 @@ type call struct{ to, datacenter, peer, via string }
 func (m *mapper) service(name string) *mapped {
 	s := m.services[identity.KeyOf(name)]
 	if s == nil {
-		s = &mapped{MeshService: &wire.MeshService{Name: name}, calls: map[call]bool{}}
+		s = &mapped{MeshService: &wire.MeshService{Name: name}, calls: map[call]*wire.MeshCall{}}
 		m.services[identity.KeyOf(name)] = s
 	}
 	return s
@@ -119,7 +119,9 @@ func (m *mapper) addProxy(n *wire.CheckServiceNode, status string) {
 		if u.CentrallyConfigured { // a copy of what addDefaults reads, or the settings for all upstreams
 			continue
 		}
-		m.connect(s, wire.MeshCall{To: u.DestinationName, Datacenter: u.Datacenter, Peer: u.DestinationPeer, Query: u.DestinationType == "prepared_query", Port: u.LocalBindPort})
+		m.connect(s, wire.MeshCall{
+			To: u.DestinationName, Datacenter: u.Datacenter, Peer: u.DestinationPeer, Query: u.DestinationType == "prepared_query", Port: u.LocalBindPort, NamedPort: u.DestinationPort != "",
+		})
 	}
 }
 
@@ -224,10 +226,11 @@ func (m *mapper) connect(from *mapped, to wire.MeshCall) {
 
 func (s *mapped) add(to wire.MeshCall) {
 	id := call{identity.Fold(to.To), to.Datacenter, to.Peer, identity.Fold(to.Via)}
-	if !s.calls[id] {
-		s.calls[id] = true
+	if s.calls[id] == nil {
+		s.calls[id] = &to
 		s.Calls = append(s.Calls, &to)
 	}
+	s.calls[id].NamedPort = s.calls[id].NamedPort || to.NamedPort
 }
 
 // targetsOf returns a service's chain targets. Without routing config entries, or if they are invalid, that is the service itself.

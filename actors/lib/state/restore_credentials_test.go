@@ -3,8 +3,8 @@ package state_test
 import (
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -38,20 +38,20 @@ func credentialGenerators() []*generator {
 	byName, byIdentity := func(n *enroll.Node) string { return n.Name }, func(n *enroll.Node) string { return n.Identity }
 	byID := func(t *enroll.StoredToken) string { return t.ID }
 	return []*generator{
-		stored(enroll.Nodes, "ephemeral", newEphemeral, byName).of(dispatch.CredentialsSync.Name()),
-		stored(enroll.Removed, "lapsed", newLapsed, byIdentity).of(dispatch.CredentialsSync.Name()),
-		stored(enroll.Tokens, "initial token", newInitialToken, byID).of(dispatch.CredentialsSync.Name()),
-		stored(enroll.Nodes, "", newNode, byName).of(dispatch.CredentialsSync.Name()),
-		stored(enroll.Removed, "", newNode, byIdentity).of(dispatch.CredentialsRemove.Name()),
-		stored(enroll.Clusters, "", newKeys, func(*enroll.Cluster) string { return "" }).of(dispatch.CredentialsRotate.Name()),
-		stored(enroll.Tokens, "", newToken, byID).of(dispatch.JoinTokenCreate.Name()),
+		stored(enroll.Nodes, "ephemeral", newEphemeral, byName).of(operations.CredentialsSync.Name()),
+		stored(enroll.Removed, "lapsed", newLapsed, byIdentity).of(operations.CredentialsSync.Name()),
+		stored(enroll.Tokens, "initial token", newInitialToken, byID).of(operations.CredentialsSync.Name()),
+		stored(enroll.Nodes, "", newNode, byName).of(operations.CredentialsSync.Name()),
+		stored(enroll.Removed, "", newNode, byIdentity).of(operations.CredentialsRemove.Name()),
+		stored(enroll.Clusters, "", newKeys, func(*enroll.Cluster) string { return "" }).of(operations.CredentialsRotate.Name()),
+		stored(enroll.Tokens, "", newToken, byID).of(operations.JoinTokenCreate.Name()),
 		logged(wire.SystemMetadataRequestType, nil, "", func(c *cluster) *wire.SystemMetadataRequest {
 			t := newToken(c)
 			_, _ = c.apply(wire.SystemMetadataRequestType, enroll.Tokens.Put(t.ID, t))
 			return enroll.Tokens.Delete(t.ID)
-		}).of(dispatch.JoinTokenRevoke.Name()),
+		}).of(operations.JoinTokenRevoke.Name()),
 		{
-			method: dispatch.CredentialsSync.Name(), variant: "ACL token", entryType: wire.ACLTokenSetRequestType,
+			method: operations.CredentialsSync.Name(), variant: "ACL token", entryType: wire.ACLTokenSetRequestType,
 			request: func(c *cluster) any { return newNode(c) },
 			send: func(c *cluster, request any) error {
 				node, token := request.(*enroll.Node), &wire.ACLToken{SecretID: c.newID(), Local: true}

@@ -19,8 +19,8 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -224,8 +224,8 @@ func TestEveryWriteHasAGenerator(t *testing.T) {
 			t.Errorf("%s has no generator", m.Name())
 		}
 	}
-	for _, m := range dispatch.Operations {
-		if !methods[m.Name()] && !slices.Contains(operationsWithoutOwnEntries, m.Name()) {
+	for _, m := range operations.All {
+		if !m.Declared().Has(endpoint.AnyServer) && !methods[m.Name()] && !slices.Contains(operationsWithoutOwnEntries, m.Name()) {
 			t.Errorf("%s has no generator; if it writes no log entries of its own, add it to operationsWithoutOwnEntries", m.Name())
 		}
 	}
@@ -242,6 +242,6 @@ var operationsWithoutOwnEntries = []string{
 	"Catalog.Maintenance", "Intention.Apply", "ConnectCA.Rotate", "ConnectCA.Sign", "ConnectCA.SignIntermediate", "ConnectCA.Status", "Mesh.ReportTroubles", "Mesh.Troubles",
 	"Operator.AutopilotState", "Operator.ServerHealth", "Operator.RaftGetConfiguration", "Operator.RaftRemovePeerByAddress",
 	"Operator.RaftRemovePeerByID", "Operator.TransferLeader", "Peering.Describe", "PreparedQuery.Execute", "PreparedQuery.ExecuteRemote",
-	"PreparedQuery.Explain", "Session.Renew", "Health.ServiceDigests", dispatch.AutoConfigure.Name(), dispatch.ACLOIDCAuthURL.Name(),
-	dispatch.ReportTraffic.Name(), dispatch.Traffic.Name(), dispatch.CredentialsStatus.Name(), dispatch.JoinTokenList.Name(),
+	"PreparedQuery.Explain", "Session.Renew", "Health.ServiceDigests", operations.AutoConfigure.Name(), operations.ACLOIDCAuthURL.Name(),
+	operations.ReportTraffic.Name(), operations.Traffic.Name(), operations.CredentialsStatus.Name(), operations.JoinTokenList.Name(),
 }

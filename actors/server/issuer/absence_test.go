@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
@@ -174,6 +175,26 @@ func TestEphemeralNodeReturns(t *testing.T) {
 			w.turnOn(m)
 			if w.wait(5 * time.Second); !w.accepts(m) || m.causes() != "" {
 				w.Errorf("adopted %v: the node has not enrolled again: %s", adopted, m.causes())
+			}
+		})
+	}
+}
+
+func TestEphemeralNodeReturnsToItsOwnEntry(t *testing.T) {
+	for name, added := range map[string]wire.RegisterRequest{
+		"a check that it gossips about":           {Check: healthtag.Check("web", "", wire.HealthCritical, "")},
+		"a service, through a server that lagged": {Service: &wire.NodeService{ID: "api", Service: "api"}},
+	} {
+		inWorld(t, func(w *world) {
+			m := w.joinWith("web", w.ephemeralToken())
+			w.kill(m)
+			w.wait(2 * failedTTL)
+			w.setMember(m, messages.MemberAlive)
+			added.Node, added.ID, added.Address = m.name, m.agent.NodeID, "127.0.0.1"
+			w.write(wire.RegisterRequestType, &added)
+			w.turnOn(m)
+			if w.wait(5 * time.Second); !w.accepts(m) {
+				w.Errorf("with %s, the node has not enrolled again: %s", name, m.causes())
 			}
 		})
 	}

@@ -130,6 +130,7 @@ type worker struct {
 	settled bool   // no proposal with an unknown outcome is in flight
 
 	absences enroll.Absences
+	arrivals enroll.Arrivals
 
 	pool        *messages.PoolView
 	poolServers []credentialrpc.ServerAddress // the servers in pool

@@ -215,3 +215,26 @@ func TestWorkIsLinear(t *testing.T) {
 		t.Errorf("ten times the nodes allocate %d bytes instead of %d", large, small)
 	}
 }
+
+func TestTwoMachinesWithOneNodeID(t *testing.T) {
+	inWorld(t, func(w *world) {
+		token, first, second := w.createToken(credentialrpc.CreateTokenRequest{}), w.newMachine("original", false), w.newMachine("second", false)
+		second.agent.NodeID = first.agent.NodeID
+		join := func(m *machine) error {
+			_, err := m.agent.Join(w.Context(), m.saved, token, time.Second)
+			return err
+		}
+		credentials, err := first.agent.Join(w.Context(), first.saved, token, time.Second)
+		w.ok(err)
+		if err := join(second); err == nil || enroll.IsFinal(err) || enroll.Nodes.Has(w.fsm.View(), "second") {
+			t.Errorf("before the first machine is in the catalog: %v", err)
+		}
+		w.register(first, credentials)
+		if err := join(second); !enroll.IsFinal(err) {
+			t.Errorf("once the first machine is in the catalog: %v", err)
+		}
+		w.setMember(first, messages.MemberLeft)
+		w.wait(time.Minute)
+		w.ok(join(second)) // as after a rename
+	})
+}

@@ -85,14 +85,16 @@ func (w *worker) confirm(cluster *enroll.Cluster, node *enroll.Node) error {
 
 func (w *worker) enroll(cluster *enroll.Cluster, msg credentialrpc.Sync) (*enroll.Node, error) {
 	r := &msg.Request
-	if enroll.IsPlaceholder(w.View(), r.Node, r.NodeID) {
-		msg.OwnsNode = msg.OwnsNode || !cluster.Adopted && !w.OtherClients || cluster.Issued(r.Cert, enroll.Identity(r.Node, r.Secret.Reveal()))
-	}
+	closed, returning := !cluster.Adopted && !w.OtherClients, cluster.Issued(r.Cert, enroll.Identity(r.Node, r.Secret.Reveal()))
+	msg.OwnsNode = msg.OwnsNode || enroll.OwnsEntry(w.View(), r.Node, r.NodeID, closed, returning)
 	node, token, err := enroll.Admit(w.View(), &msg, time.Now())
 	if held, ok := errors.AsType[*enroll.HeldError](err); ok {
 		if err = w.replace(cluster, held, r); err == nil {
 			node, token, err = enroll.Admit(w.View(), &msg, time.Now())
 		}
+	}
+	if err == nil {
+		err = w.arrivals.Add(w.View(), node)
 	}
 	if err == nil && token != nil {
 		err = w.write(enroll.Tokens.Put(token.ID, token))

@@ -253,7 +253,7 @@ func (p *planner) rejection(target entrySet) error {
 	return fmt.Errorf("this datacenter rejected %s: %w (blocked entries: %d)", first, p.errs[first], len(blocked))
 }
 
-// inconsistency returns an error if the primary's entries have an invalid discovery chain. Like Consul, the primary accepts a write that
+// inconsistency returns an error if the primary's entries have an invalid discovery chain. Consul and earlier releases accept a write that
 // breaks a chain two or more hops away. No order of writes may reproduce that here, and older servers would reject an unchecked write.
 func inconsistency(entries []wire.ConfigEntry) error {
 	names, err := state.InvalidChainsAmong(entries)

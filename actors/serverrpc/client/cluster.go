@@ -32,7 +32,7 @@ func (p *Pool) checkedStream(ctx context.Context, address, method string) (*stre
 // does not know its cluster yet.
 func (c *serverConn) checkServer(ctx context.Context) error {
 	if known := c.identity.Load(); known != nil {
-		return c.pool.checkCluster(known)
+		return c.pool.checkCluster(c.address, known)
 	}
 	if c.pool.ownCluster() == "" {
 		return nil
@@ -50,7 +50,7 @@ func (c *serverConn) checkServer(ctx context.Context) error {
 		return fmt.Errorf("%w: %s", messages.ErrImpaired, pong.Problem)
 	}
 	c.identity.Store(pong)
-	return c.pool.checkCluster(pong)
+	return c.pool.checkCluster(c.address, pong)
 }
 
 func (p *Pool) ownCluster() string {
@@ -61,11 +61,15 @@ func (p *Pool) ownCluster() string {
 }
 
 // checkCluster returns an error if a response is from a different cluster with this datacenter's name.
-func (p *Pool) checkCluster(pong *wire.PingResponse) error {
-	if own := p.ownCluster(); own != "" && pong.Cluster != "" && own != pong.Cluster && pong.Datacenter == p.cfg.Datacenter {
-		return fmt.Errorf("%w: its cluster ID is %q, and this agent's is %q", errForeign, pong.Cluster, own)
+func (p *Pool) checkCluster(address string, pong *wire.PingResponse) error {
+	own := p.ownCluster()
+	if own == "" || pong.Cluster == "" || own == pong.Cluster || pong.Datacenter != p.cfg.Datacenter {
+		return nil
 	}
-	return nil
+	if p.cfg.Foreign != nil {
+		p.cfg.Foreign(address, pong.Cluster)
+	}
+	return fmt.Errorf("%w: its cluster ID is %q, and this agent's is %q", errForeign, pong.Cluster, own)
 }
 
 // isInquiry reports whether a method finds out what a server is, so that it may also go to another cluster.

@@ -52,6 +52,9 @@ type Config struct {
 	Cluster    func() string
 	Datacenter string
 
+	// Foreign is called with the address and the cluster ID of such a server, on the caller's goroutine. Optional.
+	Foreign func(address, cluster string)
+
 	// Memory is for large replies to requests that have no memory.Account. nil: they have no limit.
 	Memory *memory.Budget
 

@@ -39,7 +39,7 @@ func (p *Pool) Check(ctx context.Context, address string, silence time.Duration,
 		return p.Call(ctx, address, "Status.Ping", wire.NewProbeRequest(padded), &pong)
 	})
 	if err == nil {
-		err = p.checkCluster(&pong)
+		err = p.checkCluster(address, &pong)
 	}
 	if err == nil && pong.Problem != "" {
 		return fmt.Errorf("%w: %s", messages.ErrImpaired, pong.Problem)

@@ -212,6 +212,29 @@ func TestSkip(t *testing.T) {
 	}
 }
 
+func TestSkipAfterDeniedMemory(t *testing.T) {
+	var stream []byte
+	for seq, args := range []any{make([]byte, 200<<10), 7} {
+		request, err := frame.Marshal(&frame.RequestHeader{Seq: uint64(seq)}, args)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stream = append(stream, request...)
+	}
+	r, denied := frame.NewReader(bytes.NewReader(stream), frame.RequestLimits(1<<20)), errors.New("no memory")
+	r.Grow = func(int) error { return denied }
+	if err := r.Header(new(frame.RequestHeader)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.Body(); !errors.Is(err, denied) {
+		t.Fatalf("err = %v, want %v", err, denied)
+	}
+	var next frame.RequestHeader
+	if err := errors.Join(r.Skip(), r.Header(&next)); err != nil || next.Seq != 1 {
+		t.Errorf("the next request is %+v, %v", next, err)
+	}
+}
+
 // TestDeepNesting checks that deeply nested arrays, which are within the size limit, do not
 // overflow the stack.
 func TestDeepNesting(t *testing.T) {

@@ -36,11 +36,9 @@ type Reader struct {
 	source io.Reader
 	r      *bufio.Reader // of source; nil after Release
 	limits Limits
-	value  []byte            // the bytes of the current value
-	shared *buffer           // from which value has its memory, or nil
-	last   wire.ValueReader  // has read the current value
-	onGrow func(int) error   // the method grow, bound once
-	denied *wire.ValueReader // last as it was when Grow failed, or nil
+	value  []byte           // the bytes of the current value
+	shared *buffer          // from which value has its memory, or nil
+	last   wire.ValueReader // has read the current value
 
 	// Grow is called before a long value takes so many bytes more. If it returns an error, the value is not
 	// read, and the stream cannot be used any more, except after Skip. Optional.
@@ -50,21 +48,7 @@ type Reader struct {
 // NewReader returns a reader whose bodies are subject to limits. It buffers: it may read more
 // from r than was asked for.
 func NewReader(r io.Reader, limits Limits) *Reader {
-	reader := &Reader{source: r, limits: limits}
-	reader.onGrow = reader.grow
-	return reader
-}
-
-// grow calls Grow. If that fails, it saves the position for Skip, because the ValueReader goes on to count the denied bytes as read.
-func (r *Reader) grow(bytes int) error {
-	if r.Grow == nil {
-		return nil
-	}
-	err := r.Grow(bytes)
-	if err != nil {
-		r.denied = new(r.last)
-	}
-	return err
+	return &Reader{source: r, limits: limits}
 }
 
 // Await waits until the first byte of the next value has arrived, and returns it. It does not consume it.
@@ -145,11 +129,8 @@ func (r *Reader) readValue(limits Limits) ([]byte, error) {
 		r.shared = newBuffer()
 		r.value = r.shared.b
 	}
-	r.last = wire.ValueReader{Grow: r.onGrow}
+	r.last = wire.ValueReader{Grow: r.Grow}
 	b, err := r.last.Append(r.r, r.value[:0], limits.Bytes)
-	if r.denied != nil {
-		r.last, r.denied = *r.denied, nil
-	}
 	if err != nil {
 		return nil, err
 	}

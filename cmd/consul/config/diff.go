@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
@@ -128,18 +129,11 @@ func display(k *Key, v any) string {
 	case map[string]string:
 		return fmt.Sprintf("%q", v)
 	case []Service:
-		return count(len(v), "definition")
+		return plural.Count(len(v), "definition")
 	case []Check:
-		return count(len(v), "definition")
+		return plural.Count(len(v), "definition")
 	case map[string]time.Duration, bool, int, uint, uint32, uint64, float64, time.Duration:
 		return strings.TrimPrefix(fmt.Sprint(v), "map")
 	}
 	return "(not shown)" // values of any structure may have secrets
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

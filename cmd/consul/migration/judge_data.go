@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/authmethod"
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,7 +31,7 @@ func judgeServices(c *cluster, services map[string][]string) {
 		c.add(Differs, "snapshot agent", "is included, with the same configuration but fewer storage backends",
 			"test it: `consul snapshot agent -interval=0` with its configuration saves one snapshot, or lists the unsupported keys")
 	}
-	c.add(Fine, count(len(services), "service"), "kept in the catalog, in DNS and on their agents", "")
+	c.add(Fine, plural.Count(len(services), "service"), "kept in the catalog, in DNS and on their agents", "")
 }
 
 func judgeQueries(c *cluster, queries []wire.PreparedQuery) {
@@ -61,7 +62,7 @@ func askChecks(ctx context.Context, c *cluster) error {
 		types[check.Type]++
 	}
 	for _, name := range sorted(types) {
-		c.add(Differs, fmt.Sprintf("%s of the type %s", count(types[name], "check"), name), "actor-consul agents do not run them. Results reported by other programs are kept",
+		c.add(Differs, fmt.Sprintf("%s of the type %s", plural.Count(types[name], "check"), name), "actor-consul agents do not run them. Results reported by other programs are kept",
 			"find out what runs them; the supported types are "+strings.Join(supported, ", "))
 	}
 	if len(checks) == 0 {
@@ -86,8 +87,8 @@ func askKeys(ctx context.Context, c *cluster) error {
 		}
 	}
 	if long > 0 {
-		c.add(Differs, count(long, "key")+" longer than 60 KiB", "agents reject requests for them", "set http_config.max_header_bytes")
+		c.add(Differs, plural.Count(long, "key")+" longer than 60 KiB", "agents reject requests for them", "set http_config.max_header_bytes")
 	}
-	c.add(Fine, count(len(keys), "key"), "kept, with indexes, flags and locks; limits.kv_max_value_size limits values as in Consul", "")
+	c.add(Fine, plural.Count(len(keys), "key"), "kept, with indexes, flags and locks; limits.kv_max_value_size limits values as in Consul", "")
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/plural"
 )
 
 // The answers of Consul Enterprise are those of its documentation and its Go client.
@@ -31,6 +32,6 @@ func judgeSegments(c *cluster, names []string) {
 
 func judgeAreas(c *cluster, areas []*api.Area) {
 	if len(areas) > 0 {
-		c.add(Blocks, count(len(areas), "network area"), "not supported: the datacenters are disconnected", "join the servers of all datacenters with retry_join_wan")
+		c.add(Blocks, plural.Count(len(areas), "network area"), "not supported: the datacenters are disconnected", "join the servers of all datacenters with retry_join_wan")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -27,7 +28,7 @@ func judgeMesh(c *cluster, answer api.Usage) {
 		case n == 0:
 		case kind == nativeKind:
 			c.certificates = true
-			c.add(Fine, count(n, kind+" service"), "certificates and intentions as before", "")
+			c.add(Fine, plural.Count(n, kind+" service"), "certificates and intentions as before", "")
 		default:
 			proxies = append(proxies, fmt.Sprintf("%d %s", n, kind))
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/version"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/plural"
 )
 
 // oldest and newest are the versions of Consul whose clusters can be migrated one agent at a time. newest is older than
@@ -48,10 +49,10 @@ func judgeMembers(c *cluster, members []*api.AgentMember) {
 	}
 	rolling := judgeVersions(c, builds)
 	for _, release := range sorted(own) {
-		c.add(Fine, fmt.Sprintf("%s %s on %s", version.Program, release, count(own[release], "agent")), "already migrated", "")
+		c.add(Fine, fmt.Sprintf("%s %s on %s", version.Program, release, plural.Count(own[release], "agent")), "already migrated", "")
 	}
 	if rolling {
-		c.add(Fine, "members", fmt.Sprintf("%s and %s can be migrated one at a time", count(len(servers), "server"), count(clients, "client agent")), "")
+		c.add(Fine, "members", fmt.Sprintf("%s and %s can be migrated one at a time", plural.Count(len(servers), "server"), plural.Count(clients, "client agent")), "")
 	}
 }
 
@@ -60,7 +61,7 @@ func judgeVersions(c *cluster, builds map[string]int) (rolling bool) {
 	rolling = true
 	for _, build := range sorted(builds) {
 		number, edition, _ := strings.Cut(build, "+")
-		subject := fmt.Sprintf("Consul %s on %s", build, count(builds[build], "agent"))
+		subject := fmt.Sprintf("Consul %s on %s", build, plural.Count(builds[build], "agent"))
 		switch {
 		case strings.HasPrefix(edition, "ent"):
 			c.add(Blocks, subject, "untested with actor-consul, which does not support namespaces or partitions in the Raft log",
@@ -99,7 +100,7 @@ func judgeServers(c *cluster, state api.AutopilotState) {
 	case len(ill) > 0 || !state.Healthy:
 		c.add(Blocks, "unhealthy servers: "+some(ill), "the cluster may lose its quorum when another server is replaced", "check `consul operator autopilot state`, and continue when all servers are healthy")
 	case state.FailureTolerance == 0:
-		c.add(Differs, count(len(state.Voters), "voter"), "writes fail while one of them is replaced", "add servers until there are three, or plan a short outage")
+		c.add(Differs, plural.Count(len(state.Voters), "voter"), "writes fail while one of them is replaced", "add servers until there are three, or plan a short outage")
 	default:
 		c.add(Fine, "servers", fmt.Sprintf("all are healthy, and %d may be down at a time", state.FailureTolerance), "")
 	}
@@ -126,6 +127,6 @@ func judgeKeyring(c *cluster, rings []*api.KeyringResponse) {
 func judgeDatacenters(c *cluster, names []string) {
 	c.several = len(names) > 1
 	if c.several {
-		c.add(Fine, count(len(names), "datacenter")+": "+some(names), "migrate them one at a time, in any order", "")
+		c.add(Fine, plural.Count(len(names), "datacenter")+": "+some(names), "migrate them one at a time, in any order", "")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,7 +31,7 @@ type Loss struct {
 // String returns the loss as a line of text, which may contain unprintable characters.
 func (l Loss) String() string {
 	subject := strings.TrimSuffix(l.Kind+", field "+l.Field, ", field ")
-	objects := strings.TrimSuffix(count(l.Count, "object")+", such as "+l.Example, ", such as ")
+	objects := strings.TrimSuffix(plural.Count(l.Count, "object")+", such as "+l.Example, ", such as ")
 	return fmt.Sprintf("%s: %s (%s)", subject, l.Problem, objects)
 }
 

@@ -51,21 +51,27 @@ func Rehearse(ctx context.Context, to *api.Config, progress func(step string)) (
 		return nil, err
 	}
 	defer saved.Close()
-	var archived bytes.Buffer
-	meta, err := archive.Check(io.TeeReader(saved, &archived), archive.Limits{}, func(_ *raft.SnapshotMeta, state io.Reader) error {
+	archived, err := io.ReadAll(saved) // before decoding, because Consul's servers can cut off a slow reader
+	if err != nil {
+		return nil, fmt.Errorf("receive the snapshot: %w", err)
+	}
+	meta, err := archive.Check(bytes.NewReader(archived), archive.Limits{}, func(_ *raft.SnapshotMeta, state io.Reader) error {
 		return EachRecord(state, r.addKey)
 	})
 	if err == nil {
 		progress("decoding the snapshot")
-		state, _ := archive.State(bytes.NewReader(archived.Bytes())) // Check has verified the archive
+		state, _ := archive.State(bytes.NewReader(archived)) // Check has verified the archive
 		r.Index = meta.Index
 		r.Losses, err = Dropped(state)
+	}
+	if errors.Is(err, archive.ErrTruncated) {
+		return nil, fmt.Errorf("read the snapshot: %w; Consul can cut off a snapshot that it forwards over TLS, so use the leader's address", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the snapshot: %w", err)
 	}
 	progress("restoring the snapshot")
-	handler, err := supervisor.Rehearsal(ctx, archived.Bytes())
+	handler, err := supervisor.Rehearsal(ctx, archived)
 	if err != nil {
 		r.Losses = append(r.Losses, Loss{Kind: "snapshot", Problem: "cannot be restored: " + withoutIDs(err.Error()), Count: 1})
 		return &r.Verdict, nil

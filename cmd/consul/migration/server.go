@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -60,7 +60,7 @@ func (s *server) get(ctx context.Context, req request, within string) ([]any, er
 		return nil, nil // any other 404 may come from a proxy, or mean that the route is missing
 	case response.StatusCode == http.StatusOK:
 		return decodeObjects(body, within)
-	case errors.Is(wire.RemoteError(body), dispatch.ErrPeeringAtConsul):
+	case errors.Is(wire.RemoteError(body), endpoint.ErrPeeringAtConsul):
 		return nil, errors.New("a migrated agent cannot read this from Consul's servers; rehearse with the address of a server")
 	case slices.ContainsFunc(unusedTexts, says):
 		return nil, errUnused

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 )
 
 func TestPeeringsAtAMigratedClientAgent(t *testing.T) {
 	for body, want := range map[string]string{
-		dispatch.ErrPeeringAtConsul.Error(): "rehearse with the address of a server",
+		endpoint.ErrPeeringAtConsul.Error(): "rehearse with the address of a server",
 		"some other failure":                "status 500",
 	} {
 		s := restoredServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusInternalServerError) }))

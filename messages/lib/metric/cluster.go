@@ -53,7 +53,7 @@ var (
 		"write_checksum_failures": logVerifier("write_checksum_failures", "log ranges that were already corrupt when this server received them", "it is above 0: a server has faulty memory or a faulty network link"),
 		"dropped_reports":         logVerifier("dropped_reports", "verifications skipped because the previous one was still running", "it increases: raise `raft_logstore.verification.interval`"),
 	}
-	SnapshotSaved = counter("snapshot.saved", "complete snapshots served to `consul snapshot save` and the snapshot agent",
+	SnapshotSaved = counter("snapshot.saved", "snapshots that `consul snapshot save FILE` or the snapshot agent has stored, or that other clients have downloaded",
 		"it stops increasing: backups are not being taken")
 	LogDropped = counter("log.dropped", "log lines dropped because their destination (stdout, stderr, file or syslog) was stalled or failing",
 		"it increases: check the process that reads the log, or the log file's disk", "destination")

@@ -17,11 +17,15 @@ import (
 // A service's owner controls its discovery chain, which applies after the gateway has checked a request. The chain must not lead to
 // another service for which a rule requires a JWT that the request's rule does not, whatever the path. Paths are compared only between
 // the rules of one service, to catch a mistake in its own router.
+//
+// The targets of a protected service's chain, such as its canary, are also protected. If two chains lead to one target, either owner may
+// have added the other's service, so only facts that neither controls can decide: the target's name and its intentions. If they do not,
+// the target may be a shared backend or fallback. The gateway then keeps the rule, reports the risk, and only skips routes.
 
 // protection indexes a gateway's rules that restrict access.
 type protection struct {
 	named   map[string][]apiRule           // by the services that they name
-	reached map[string][]string            // for each service, the named services whose chains lead to it
+	reached map[string][]string            // for each service, the other named services whose chains lead to it
 	routes  map[*Upstream][]protectedRoute // filled on demand
 	builder *apiBuilder                    // has separate budgets and problems
 }
@@ -47,12 +51,26 @@ func newProtection(snap *Snapshot) *protection {
 	}
 	for _, u := range snap.Upstreams {
 		for _, to := range u.Chain.Targets {
-			if len(p.named[u.ID]) > 0 && !slices.Contains(p.reached[to.Service], u.ID) {
+			if len(p.named[u.ID]) > 0 && to.Service != u.ID && !slices.Contains(p.reached[to.Service], u.ID) {
 				p.reached[to.Service] = append(p.reached[to.Service], u.ID)
 			}
 		}
 	}
 	return p
+}
+
+// SharedTargets returns the services that a protected service's chain leads to, and also another service's chain. API.Callers must
+// describe them.
+func (snap *Snapshot) SharedTargets() map[string]bool {
+	reached, shared := newProtection(snap).reached, map[string]bool{}
+	for _, u := range snap.Upstreams {
+		for _, to := range u.Chain.Targets {
+			if to.Service != u.ID && slices.ContainsFunc(reached[to.Service], func(owner string) bool { return owner != u.ID }) {
+				shared[to.Service] = true
+			}
+		}
+	}
+	return shared
 }
 
 // lacks reports whether a protected rule has a requirement that this rule does not.
@@ -101,22 +119,60 @@ func (b *apiBuilder) selectServices(r *apiRule) {
 	}
 }
 
-// chainBypass returns an error if a service's splitter or resolver leads a rule's requests to a protected service. Only the services
-// that rules name count as protected. Otherwise their owners could disable any rule by adding its targets to their own chains.
+// chainBypass returns an error if a service's splitter or resolver leads a rule's requests to a protected service.
 func (b *apiBuilder) chainBypass(r apiRule, service string) error {
 	u := b.UpstreamTo(service)
 	if u == nil {
 		return nil
 	}
 	for _, target := range u.Chain.usualServices() {
-		if target == service || r.names(target) {
+		shared, err := b.protected.bypass(r, service, target, false)
+		if err == nil {
 			continue
 		}
-		if rule := b.protected.stricter(r, target); rule != "" {
-			return fmt.Errorf("the discovery chain of %s leads to %s, which could bypass the JWT requirement of %s; require the same JWT, or remove that split, redirect or failover", service, target, rule)
+		err = fmt.Errorf("the discovery chain of %s leads to %s, which %w, or remove that split, redirect or failover", service, target, err)
+		if !shared {
+			return err
 		}
+		b.report(fmt.Errorf("%s still serves, but %w", r.name, err))
 	}
 	return nil
+}
+
+// bypass returns an error if the chain of a rule's service could bypass a JWT requirement through a target, and whether the target may
+// belong to both sides. Unless the path is rewritten, the rule already reaches the services that it names.
+func (p *protection) bypass(r apiRule, service, target string, rewritten bool) (shared bool, err error) {
+	own := func(name string) bool { return name == service || !rewritten && r.names(name) }
+	if own(target) {
+		return false, nil
+	}
+	if rule := p.stricter(r, target); rule != "" {
+		return false, errBypass(rule)
+	}
+	for _, owner := range p.reached[target] {
+		if own(owner) || namedAfter(target, service) > namedAfter(target, owner) || slices.Contains(p.builder.API.Callers[target], service) {
+			continue
+		}
+		if rule := p.stricter(r, owner); rule != "" {
+			err = fmt.Errorf("%w, allow %s to call %s with an intention", errBypass(rule+", whose service "+owner+" also leads there"), service, target)
+			if namedAfter(target, owner) > 0 {
+				return false, err
+			}
+		}
+	}
+	return err != nil, err
+}
+
+func errBypass(rule string) error {
+	return fmt.Errorf("could bypass the JWT requirement of %s; require the same JWT", rule)
+}
+
+// namedAfter returns the length of a service's name if a target is named after it, as shop-v2 is after shop, and otherwise 0.
+func namedAfter(target, service string) int {
+	if strings.HasPrefix(target, service+"-") {
+		return len(service)
+	}
+	return 0
 }
 
 // usableRoutes is routesTo without the router's routes that could bypass a JWT requirement.
@@ -127,11 +183,11 @@ func (b *apiBuilder) usableRoutes(r apiRule, s api.HTTPService) []apiRoute {
 		if route.inner == nil || budget.exceeded() {
 			return false
 		}
-		rule := cmp.Or(b.protected.bypassedNeighbor(route, budget), b.protected.bypassedPath(route, budget))
-		if rule != "" {
-			b.skip(route, fmt.Errorf("it could bypass the JWT requirement of %s; require the same JWT, or route these requests in the http-route", rule))
+		err := b.protected.routeBypass(route, budget)
+		if err != nil {
+			b.skip(route, fmt.Errorf("it %w, or route these requests in the http-route", err))
 		}
-		return rule != ""
+		return err != nil
 	})
 	if budget.exceeded() {
 		b.reportBudget(r, u)
@@ -140,28 +196,26 @@ func (b *apiBuilder) usableRoutes(r apiRule, s api.HTTPService) []apiRoute {
 	return all
 }
 
-// bypassedNeighbor returns the name of another service's rule that a router's route could bypass, or "". Skipping a route disables no
-// rule, so the targets of a protected service's chain also count, unless the route's service already leads there without its router.
-func (p *protection) bypassedNeighbor(r apiRoute, budget *routerBudget) string {
+// routeBypass returns an error if a router's route could bypass a JWT requirement.
+func (p *protection) routeBypass(r apiRoute, budget *routerBudget) error {
 	for _, target := range r.services() {
-		if target == r.to.ID || !r.rewrites() && r.rule.names(target) {
+		if target == r.to.ID {
 			continue
 		}
-		owners := []string{target}
-		if _, usual := slices.BinarySearch(r.to.Chain.usualServices(), target); !usual {
-			owners = append(owners, p.reached[target]...)
-		}
-		for _, owner := range owners {
-			if owner == r.to.ID {
-				continue
-			}
+		budget.steps += 1 + len(p.named[target])
+		for _, owner := range p.reached[target] {
 			budget.steps += 1 + len(p.named[owner])
-			if rule := p.stricter(r.rule, owner); rule != "" {
-				return rule
-			}
+		}
+		shared, err := p.bypass(r.rule, r.to.ID, target, r.rewrites())
+		_, usual := slices.BinarySearch(r.to.Chain.usualServices(), target)
+		if addsNothing := shared && usual && !r.rewrites(); err != nil && !addsNothing {
+			return err
 		}
 	}
-	return ""
+	if rule := p.bypassedPath(r, budget); rule != "" {
+		return errBypass(rule)
+	}
+	return nil
 }
 
 // bypassedPath returns the name of a rule of the same service whose paths a router's rewrite could lead to, or "".

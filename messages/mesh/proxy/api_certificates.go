@@ -36,7 +36,7 @@ func assignNames(entries []*api.InlineCertificateConfigEntry, now time.Time) (na
 	var all []*inlineCertificate
 	owners := map[string]*inlineCertificate{}
 	for _, e := range entries {
-		c, err := parseInline(e, now)
+		c, err := inlineAt(e, now)
 		if err != nil {
 			problems = errors.Join(problems, fmt.Errorf("%s: %w", e.Name, err))
 		}
@@ -55,18 +55,19 @@ func assignNames(entries []*api.InlineCertificateConfigEntry, now time.Time) (na
 			return owners[name] != c || !c.valid && wildcard != nil && wildcard.valid
 		})
 		if len(hosts) > 0 {
-			named = append(named, APICertificate{Name: c.entry.Name, Hosts: hosts, Inline: c.entry})
+			named = append(named, APICertificate{Name: c.entry.Name, Hosts: hosts, Inline: c.entry, invalid: !c.valid})
 		}
-		if rank := c.fallbackRank(len(hosts) > 0); rank > best {
+		// Clients of an IP address send no SNI. A certificate without hosts is superseded.
+		if rank := Rank(c.valid, c.hasIP, len(hosts) > 0); rank > best {
 			fallback, best = c.entry, rank
 		}
 	}
 	return named, fallback, problems
 }
 
-// fallbackRank prefers a valid certificate, then one for an IP address, whose clients send no SNI, then one that is not superseded.
-func (c *inlineCertificate) fallbackRank(ownsNames bool) (rank int) {
-	for _, merit := range []bool{c.valid, c.hasIP, ownsNames} {
+// Rank scores a certificate by its merits. Each merit outweighs all that follow it.
+func Rank(merits ...bool) (rank int) {
+	for _, merit := range merits {
 		if rank *= 2; merit {
 			rank++
 		}
@@ -76,19 +77,27 @@ func (c *inlineCertificate) fallbackRank(ownsNames bool) (rank int) {
 
 var errNoCertificate = errors.New("no PEM certificate found")
 
-// parseInline reads the first certificate of an entry's chain. After an error, the result is invalid and has no names.
-func parseInline(e *api.InlineCertificateConfigEntry, now time.Time) (*inlineCertificate, error) {
+// ParseInline reads the first certificate of an entry's chain.
+func ParseInline(e *api.InlineCertificateConfigEntry) (*x509.Certificate, error) {
 	block, _ := pem.Decode([]byte(e.Certificate))
 	if block == nil {
-		return &inlineCertificate{entry: e}, errNoCertificate
+		return nil, errNoCertificate
 	}
-	c, err := x509.ParseCertificate(block.Bytes)
+	return x509.ParseCertificate(block.Bytes)
+}
+
+// inlineAt describes an entry at a given time. After an error, the result is invalid and has no names.
+func inlineAt(e *api.InlineCertificateConfigEntry, now time.Time) (*inlineCertificate, error) {
+	c, err := ParseInline(e)
 	if err != nil {
 		return &inlineCertificate{entry: e}, err
 	}
-	return &inlineCertificate{
-		entry: e, names: CertificateNames(c), expires: c.NotAfter, valid: !now.Before(c.NotBefore) && !now.After(c.NotAfter), hasIP: len(c.IPAddresses) > 0,
-	}, nil
+	return &inlineCertificate{entry: e, names: CertificateNames(c), expires: c.NotAfter, valid: ValidAt(c, now), hasIP: len(c.IPAddresses) > 0}, nil
+}
+
+// ValidAt reports whether a certificate is valid. The result changes exactly at NotBefore and NotAfter.
+func ValidAt(c *x509.Certificate, now time.Time) bool {
+	return !now.Before(c.NotBefore) && now.Before(c.NotAfter)
 }
 
 // CertificateNames returns the server names that select a certificate, without duplicates.

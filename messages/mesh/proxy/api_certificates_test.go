@@ -57,4 +57,15 @@ func TestCertificateSelection(t *testing.T) {
 			t.Errorf("%s: got %v, want %s", name, got, tt.want)
 		}
 	}
+	l := &APIListener{
+		APIGatewayListener: &api.APIGatewayListener{},
+		Certificates:       []*api.InlineCertificateConfigEntry{{Name: "expired", Certificate: valid(-9, -1, "b.test")}, {Name: "valid", Certificate: usual}},
+	}
+	if got := b.certificates([]*APIListener{l}, api.GatewayTLSSDSConfig{CertResource: "c"}); len(got) != 2 || got[0].Name != "valid" || got[1].SDS == nil {
+		t.Errorf("an expired entry hides the SDS certificate: %+v", got)
+	}
+	l.Files = []*api.FileSystemCertificateConfigEntry{{}}
+	if got := b.certificates([]*APIListener{l}, api.GatewayTLSSDSConfig{}); len(got) != 2 || got[0].Name != "valid" || got[1].Files == nil {
+		t.Errorf("an expired entry hides the files: %+v", got)
+	}
 }

@@ -36,6 +36,8 @@ type APICertificate struct {
 	Inline *api.InlineCertificateConfigEntry
 	Files  []*api.FileSystemCertificateConfigEntry // only the proxy can read them, so it picks one by the server name
 	SDS    *api.GatewayTLSSDSConfig
+
+	invalid bool // Inline has expired, or is not valid yet
 }
 
 // Providers returns the names of the JWT providers that the port's rules require, sorted.
@@ -102,7 +104,7 @@ func (b *apiBuilder) report(err error) {
 	}
 }
 
-// port merges the listeners of one port. It returns nil for a TCP port without a destination, and for a port whose routes are all unbound.
+// port merges the listeners of one port. It returns nil for a TCP port without a destination.
 func (b *apiBuilder) port(listeners []*APIListener) *APIPort {
 	first := listeners[0]
 	p := &APIPort{Port: first.Port, Protocol: first.Protocol, TLS: apigateway.TLSOf(b.API.Entry, first.APIGatewayListener)}
@@ -124,9 +126,6 @@ func (b *apiBuilder) port(listeners []*APIListener) *APIPort {
 		}
 	} else if p.Refused == nil {
 		p.Hosts = b.hosts(listeners)
-		if !slices.ContainsFunc(listeners, func(l *APIListener) bool { return len(l.HTTPRoutes) > 0 || len(l.Unbound) == 0 }) {
-			return nil
-		}
 	}
 	if p.TLS.Enabled {
 		p.Certificates = b.certificates(listeners, p.TLS.SDS)
@@ -214,6 +213,9 @@ func (b *apiBuilder) certificates(listeners []*APIListener, sds api.GatewayTLSSD
 	named, fallback, err := assignNames(inline, time.Unix(b.API.now, 0))
 	if err != nil {
 		b.report(fmt.Errorf("the certificates of listener %q: %w", listeners[0].Name, err))
+	}
+	if len(rest.Files) > 0 || sds.CertResource != "" { // these may hold a valid certificate for the same names
+		named = slices.DeleteFunc(named, func(c APICertificate) bool { return c.invalid })
 	}
 	switch {
 	case len(rest.Files) > 0:

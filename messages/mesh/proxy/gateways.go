@@ -25,6 +25,8 @@ type API struct {
 	Entry     *api.APIGatewayConfigEntry // nil if the entry does not exist
 	Listeners []*APIListener             // the listeners that have a route, bound or not, or lack a certificate, in the order of the entry
 	Leaf      *wire.IssuedCert
+	// Callers maps each of Snapshot.SharedTargets to the services that its intentions allow by name.
+	Callers map[string][]string
 
 	now int64 // Unix time; see Snapshot.At
 }

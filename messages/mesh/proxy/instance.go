@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -49,6 +50,17 @@ func HealthOf(n *wire.CheckServiceNode, onlyPassing bool) (healthy bool, weight 
 		}
 	}
 	return healthy && weight > 0, max(weight, 1)
+}
+
+// AnyHealthy reports whether one of the instances may receive traffic. For onlyPassing, see HealthOf.
+func (found *Instances) AnyHealthy(onlyPassing bool) bool {
+	type key struct{ onlyPassing bool }
+	return Derive(&found.Derived, key{onlyPassing}, func() bool {
+		return slices.ContainsFunc(found.Nodes, func(n wire.CheckServiceNode) bool {
+			healthy, _ := HealthOf(&n, onlyPassing)
+			return healthy
+		})
+	})
 }
 
 // HostPort is net.JoinHostPort for pure packages, which must not import net.

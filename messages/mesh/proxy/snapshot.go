@@ -84,6 +84,8 @@ type Upstream struct {
 	Destination *Destination
 	// Port is set if the upstream leads to a named port that is not every sidecar's default port.
 	Port *NamedPort
+	// Unanswered is set if a prepared query's instances are unknown only because these datacenters have not responded. See MayKeep.
+	Unanswered []string
 }
 
 // Target is a set of instances that can receive traffic.

@@ -41,6 +41,9 @@ func (u *Upstream) withLastKnown(last *Upstream) *Upstream {
 		}
 		filled := *t
 		filled.Instances = before.Instances
+		if !MayKeep(before.Instances.Origin(), u.Unanswered) {
+			filled.Instances = &Instances{}
+		}
 		if t.Gateways != nil && len(t.Gateways.Nodes) == 0 {
 			filled.Gateways = cmp.Or(before.Gateways, t.Gateways)
 		}
@@ -55,4 +58,21 @@ func (u *Upstream) filterOf(id string) string {
 		return ""
 	}
 	return u.Chain.Targets[id].Subset.Filter
+}
+
+// Origin returns the datacenter or peer in which a prepared query has found its instances, or "" if there are none. found may be nil.
+func (found *Instances) Origin() string {
+	switch {
+	case found == nil || len(found.Nodes) == 0:
+		return ""
+	case found.Nodes[0].Node.PeerName != "":
+		return "peer:" + found.Nodes[0].Node.PeerName
+	}
+	return found.Nodes[0].Node.Datacenter
+}
+
+// MayKeep reports whether a proxy keeps its instances from an origin while the current ones are unknown. It drops them if a prepared
+// query has only lacked responses from other datacenters.
+func MayKeep(origin string, unanswered []string) bool {
+	return origin == "" || len(unanswered) == 0 || slices.Contains(unanswered, origin)
 }

@@ -36,3 +36,22 @@ func TestWithLastKnown(t *testing.T) {
 		}
 	}
 }
+
+func TestQueryKeepsOnlyInstancesOfUnansweredDatacenters(t *testing.T) {
+	for _, tt := range []struct {
+		node       wire.Node
+		unanswered []string
+		want       int
+	}{
+		{wire.Node{Datacenter: "dc2"}, nil, 1},
+		{wire.Node{Datacenter: "dc2"}, []string{"dc2", "dc3"}, 1},
+		{wire.Node{Datacenter: "dc2"}, []string{"dc3"}, 0},
+		{wire.Node{Datacenter: "dc2", PeerName: "east"}, []string{"dc2"}, 0},
+	} {
+		last := &Snapshot{Upstreams: []*Upstream{{ID: "q", Targets: map[string]*Target{"": {Instances: &Instances{Nodes: wire.CheckServiceNodes{{Node: &tt.node}}}}}}}}
+		next := &Snapshot{Upstreams: []*Upstream{{ID: "q", Targets: map[string]*Target{"": {}}, Unanswered: tt.unanswered}}}
+		if got := len(next.WithLastKnown(last).Upstreams[0].Targets[""].Instances.Nodes); got != tt.want {
+			t.Errorf("%+v: %d instances", tt, got)
+		}
+	}
+}

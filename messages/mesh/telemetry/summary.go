@@ -10,8 +10,8 @@ type Summary struct {
 	// Seconds is the length of the period that the Figures cover. It is the requested window (?window=, default 1m, at most 1h),
 	// rounded to the stored resolution, and shortened if collection began later.
 	Seconds float64
-	// Pairs lists every connection seen since Since, even if it had no traffic in the window. ?service= keeps only the pairs that
-	// have this caller or callee.
+	// Pairs lists every connection seen since Since, even if it had no traffic in the window, and the earlier ones that agents
+	// remember. ?service= keeps only the pairs that have this caller or callee.
 	Pairs    []Pair
 	Coverage []Coverage // for each service that has a proxy, and each gateway
 	Dropped  uint64     // samples discarded because of the memory budget; if not zero, Pairs may be incomplete

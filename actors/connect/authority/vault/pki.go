@@ -15,6 +15,9 @@ import (
 // leafRole is the role that signs leaf certificates. It has the same name as in Consul.
 const leafRole = "leaf-cert"
 
+// intermediateDescription marks the intermediate paths that this package has mounted.
+const intermediateDescription = "intermediate of Consul's service mesh"
+
 type fields = map[string]any
 
 // signed is a response that contains a certificate.
@@ -75,7 +78,7 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 	switch {
 	case err != nil:
 	case !mounted:
-		err = c.mount(ctx, e, "intermediate of Consul's service mesh", config)
+		err = c.mount(ctx, e, intermediateDescription, config)
 	default:
 		if _, err = c.call(ctx, http.MethodPost, e.namespace, "sys/mounts/"+e.path+"/tune", config); hasStatus(err, http.StatusForbidden) {
 			err = nil // Vault's operators manage the mount
@@ -87,6 +90,24 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 	return c.do(ctx, http.MethodPut, e, "roles/"+leafRole, fields{
 		"allow_any_name": true, "allowed_uri_sans": identity.DomainURI("*").String(), "key_type": "any", "max_ttl": leafTTL.String(), "no_store": true, "require_cn": false,
 	}, nil)
+}
+
+// Retire unmounts the intermediate path if this package has mounted it, isOwn accepts its certificate, and next, which may be nil,
+// does not use it. Two addresses may lead to the same Vault, so only the paths are compared.
+func (c *Client) Retire(ctx context.Context, next *Client, isOwn func(certPEM string) bool) error {
+	e := c.intermediate
+	if next != nil && (e.path == next.intermediate.path || e.path == next.root.path) {
+		return nil
+	}
+	if cert, err := c.Signer(ctx); err != nil || !isOwn(cert) {
+		return err
+	}
+	var mount struct{ Description string }
+	err := c.do(ctx, http.MethodGet, engine{e.namespace, "sys/mounts"}, e.path+"/tune", nil, &mount)
+	if err == nil && mount.Description == intermediateDescription {
+		_, err = c.call(ctx, http.MethodDelete, e.namespace, "sys/mounts/"+e.path, nil)
+	}
+	return err
 }
 
 // Signer returns the certificate that signs leaf certificates, or "" if there is none.

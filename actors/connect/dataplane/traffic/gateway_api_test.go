@@ -243,27 +243,77 @@ func TestChainsDoNotBypassJWTs(t *testing.T) {
 		},
 	} {
 		open, protected := prefixRule("/", "", "shop")+",", jwtRule("/admin", "checkout")
-		toCheckout, canary := []wire.ConfigEntry{link("shop", "checkout")}, link("shop", "canary")
+		toCheckout, canary := []wire.ConfigEntry{link("shop", "checkout")}, link("shop", "shop-v2")
+		shared := func(to string) []wire.ConfigEntry { return []wire.ConfigEntry{link("shop", to), link("checkout", to)} }
+		const both = `"Services":[{"Name":"shop"},{"Name":"checkout"}]}`
 		for name, c := range map[string]struct {
 			rules             string
 			entries           []wire.ConfigEntry
 			refused, reported bool
 		}{
-			"protected neighbor":  {open + protected, toCheckout, true, true},
-			"same JWT":            {jwtRule("/", "shop") + "," + protected, toCheckout, false, false},
-			"rule names both":     {`{"Services":[{"Name":"shop"},{"Name":"checkout"}]},` + protected, toCheckout, false, false},
-			"own canary":          {open + jwtRule("/admin", "shop"), []wire.ConfigEntry{canary}, false, false},
-			"named by a neighbor": {open + protected, []wire.ConfigEntry{canary, link("checkout", "shop")}, false, false},
-			"one service of two":  {`{"Services":[{"Name":"shop"},{"Name":"checkout"}]},` + jwtRule("/admin", "canary"), []wire.ConfigEntry{canary}, false, true},
+			"protected neighbor":    {open + protected, toCheckout, true, true},
+			"same JWT":              {jwtRule("/", "shop") + "," + protected, toCheckout, false, false},
+			"rule names both":       {`{"Services":[{"Name":"shop"},{"Name":"checkout"}]},` + protected, toCheckout, false, false},
+			"own canary":            {open + jwtRule("/admin", "shop"), []wire.ConfigEntry{canary}, false, false},
+			"named by a neighbor":   {open + protected, []wire.ConfigEntry{canary, link("checkout", "shop")}, false, false},
+			"neighbor's canary":     {open + protected, shared("checkout-v2"), true, true},
+			"shared backend":        {open + protected, shared("backend"), false, true},
+			"name without a dash":   {open + protected, shared("shopping"), false, true},
+			"canary, same JWT":      {jwtRule("/", "shop") + "," + protected, shared("checkout-v2"), false, false},
+			"claimed by a neighbor": {open + protected, shared("shop-v2"), false, false},
+			"shared by one rule":    {`{` + both + `,{"Matches":[{"Path":{"Match":"prefix","Value":"/a"}}],"Filters":{"JWT":{"Providers":[{"Name":"idp"}]}},` + both, shared("spare"), false, false},
+			"one service of two":    {`{"Services":[{"Name":"shop"},{"Name":"checkout"}]},` + jwtRule("/admin", "shop-v2"), []wire.ConfigEntry{canary}, false, true},
 		} {
 			e, h := newEdge(t, c.rules, "", c.entries...), hop{Path: "/"}
 			_, err := e.policies.Allow(e.host, h.request(), nil)
 			if (err != nil) != c.refused || strings.Contains(e.problems, "JWT requirement of rule 1") != c.reported {
 				t.Errorf("%s, %s: got the error %v and the problems %s", kind, name, err, e.problems)
 			}
-			if c.reported && !c.refused && h.through(e.host, 0).Service != "checkout" {
+			if name == "one service of two" && h.through(e.host, 0).Service != "checkout" {
 				t.Errorf("%s, %s: shop keeps its share", kind, name)
 			}
+		}
+	}
+}
+
+func TestRoutesToTargetsOfProtectedChains(t *testing.T) {
+	failover := func(from, to string) wire.ConfigEntry {
+		return &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: from, Failover: map[string]api.ServiceResolverFailover{"*": {Service: to}}}
+	}
+	for name, c := range map[string]struct {
+		target, want string
+		more         []wire.ConfigEntry
+	}{
+		"neighbor's canary":     {"canary", "shop", nil},
+		"behind an idle link":   {"checkout-v2", "", []wire.ConfigEntry{failover("shop", "checkout-v2")}},
+		"shared fallback":       {"spare", "shop", []wire.ConfigEntry{failover("shop", "spare")}},
+		"claimed by a neighbor": {"shop-search", "shop-search", nil},
+	} {
+		route := fmt.Sprintf(`{"Match":{"HTTP":{"PathPrefix":"/x"}},"Destination":{"Service":%q,"PrefixRewrite":"/admin"}}`, c.target)
+		e := newEdge(t, prefixRule("/", "", "shop")+","+jwtRule("/admin", "checkout"), route, append(c.more, failover("checkout", c.target))...)
+		h, got := hop{Path: "/x"}, ""
+		if allowed, _ := e.policies.Allow(e.host, h.request(), nil); allowed {
+			got = h.through(e.host, 0).Service
+		}
+		if got != c.want || strings.Contains(e.problems, "JWT requirement of rule 1") == (got == c.target) {
+			t.Errorf("%s: the request reaches %q, want %q; the problems are %s", name, got, c.want, e.problems)
+		}
+	}
+}
+
+func TestAPIGatewayWithoutBoundRoute(t *testing.T) {
+	snap := newEdge(t, prefixRule("/", "", "shop"), "").Snapshot
+	snap.Service.Kind, snap.Inbound = wire.ServiceKindAPIGateway, nil
+	l := snap.API.Listeners[0]
+	l.HTTPRoutes, l.Unbound = nil, l.HTTPRoutes
+	plan := New(snap, nil)
+	if len(plan.Listeners) != 1 {
+		t.Fatalf("the listeners are %v", plan.Listeners)
+	}
+	for _, listener := range plan.Listeners {
+		at := listener.Match("")
+		if allowed, err := at.Policies.Allow(at.Hosts.Find("h"), hop{Path: "/"}.request(), nil); allowed || err == nil || !strings.Contains(fmt.Sprint(plan.Problems), "is not bound") {
+			t.Errorf("allowed %t, with the error %v and the problems %v", allowed, err, plan.Problems)
 		}
 	}
 }

@@ -7,6 +7,7 @@
 //
 //   - Updates are make-before-break. Listeners and routes wait until Envoy has ACKed clusters and endpoints, and a cluster is
 //     removed only when nothing else is left to send. An aggregate cluster replaces a cluster after its members (next.go).
+//   - A warming cluster blocks all cluster updates, so its request for endpoints gets a response even if they are no longer offered.
 //   - A NACKed resource is not resent until it changes. Envoy keeps the previous version, so its clusters are also kept.
 //   - Unless a NACK lists the resources that it rejects, Envoy may have discarded the whole response. Its resources are resent in
 //     ever smaller responses, until each has been ACKed or NACKed alone.
@@ -45,6 +46,7 @@ type subscription struct {
 	all       bool // a wildcard subscription
 	names     map[string]bool
 	has       map[string]string // by name: the version last sent, or reported on connect; "" if it must be resent
+	initial   map[string]string // by name: the version reported on connect
 	inherited map[string]bool   // true: the version reported on connect is still in use; false: it or its parent has been replaced
 	rejected  map[string]bool   // NACKed, so the proxy has an older version or none
 	pending   *response         // sent but not yet ACKed or NACKed
@@ -55,8 +57,9 @@ type subscription struct {
 // response records a response that was sent.
 type response struct {
 	nonce   string
-	names   []string // the resources that it updates or removes
-	updates int      // how many of them it updates
+	names   []string         // the resources that it updates or removes
+	updates int              // how many of them it updates
+	from    *envoy.Resources // the offer at the time
 }
 
 // New returns the state of a new stream.
@@ -86,9 +89,9 @@ func (s *Stream) Receive(r *discovery.DeltaDiscoveryRequest) (*NACK, error) {
 	}
 	k := &s.kinds[kind]
 	if !k.begun {
-		k.begun = true
+		k.begun, k.initial = true, r.GetInitialResourceVersions()
 		k.all = len(r.GetResourceNamesSubscribe()) == 0
-		for name, version := range r.GetInitialResourceVersions() {
+		for name, version := range k.initial {
 			_, replaced := k.inherited[name]
 			k.has[name], k.inherited[name] = version, !replaced
 		}

@@ -124,6 +124,28 @@ func TestStream(t *testing.T) {
 			{offer: map[envoy.Kind]string{cluster: "a@2", endpoint: "a@1"}, want: "cluster:3 a@2"},
 			{kind: endpoint, nonce: "00000002", want: "endpoint:4 a@1"},
 		},
+		"a warming cluster gets what is no longer offered": {
+			{kind: cluster}, {kind: listener},
+			{offer: map[envoy.Kind]string{secret: "roots@1", cluster: "a@1 b@1", endpoint: "a@1 b@1"}, want: "cluster:1 a@1 b@1"},
+			{offer: map[envoy.Kind]string{cluster: "b@1", endpoint: "b@2"}},
+			{kind: endpoint, subscribe: "a b", want: "endpoint:2 a@1 b@2"},
+			{kind: secret, subscribe: "roots", want: "secret:3 roots@1"},
+			{kind: endpoint, nonce: "00000002"}, {kind: secret, nonce: "00000003"},
+			{kind: cluster, nonce: "00000001", want: "cluster:4 -a"},
+			{about: "no cluster is warming", kind: secret, subscribe: "roots"},
+		},
+		"a cluster is still warming after a reconnect": {
+			{offer: map[envoy.Kind]string{cluster: "b@1", endpoint: "b@1"}, partial: true},
+			{about: "its endpoints may yet be offered", kind: endpoint, subscribe: "a b", want: "endpoint:1 b@1"},
+			{kind: endpoint, nonce: "00000001"},
+			{offer: map[envoy.Kind]string{cluster: "b@1", endpoint: "b@1"}, want: "endpoint:2 -a"},
+			{about: "it is said once", kind: endpoint, nonce: "00000002"},
+		},
+		"no cluster is warming after a reconnect": {
+			{offer: map[envoy.Kind]string{cluster: "b@1", endpoint: "b@1"}},
+			{kind: cluster, initial: "a@1 b@1"},
+			{kind: endpoint, initial: "a@1 b@1", subscribe: "a b", want: "endpoint:1 b@1"},
+		},
 		"a cluster goes when no listener uses it": {
 			{kind: cluster}, {kind: listener},
 			{offer: map[envoy.Kind]string{cluster: "a@1 b@1", listener: "x@1 y@1"}, want: "cluster:1 a@1 b@1"},

@@ -2,6 +2,7 @@ package delta
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -34,15 +35,15 @@ func (s *Stream) Idle() bool {
 }
 
 // changes returns the response with a kind's new and changed resources. Listeners are removed in the same response, because a new
-// one may reuse the address.
+// one may reuse the address. So are endpoints until the proxy subscribes to clusters, which it does not while one is still warming.
 func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 	k := &s.kinds[kind]
 	if !k.begun || s.busy(kind) || kind >= envoy.Listener && s.busy(envoy.Cluster, envoy.Endpoint) {
 		return nil
 	}
-	r := &discovery.DeltaDiscoveryResponse{}
-	for name, resource := range s.offered.Of[kind] {
-		if (k.all || k.names[name]) && k.has[name] != resource.Version && (!resource.Placeholder || !k.inherited[name]) {
+	r, available := &discovery.DeltaDiscoveryResponse{}, s.available(kind)
+	for name, resource := range available {
+		if (k.all || k.names[name]) && k.has[name] != resource.Version && (!k.inherited[name] || !resource.Spares(k.initial[name])) {
 			r.Resources = append(r.Resources, &discovery.Resource{Name: name, Version: resource.Version, Resource: resource.Body})
 		}
 	}
@@ -50,13 +51,13 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 		r.Resources = k.membersFirst(r.Resources)
 	}
 	slices.SortFunc(r.Resources, func(a, b *discovery.Resource) int { return strings.Compare(a.GetName(), b.GetName()) })
-	if alone := func(one *discovery.Resource) bool { return s.offered.Of[kind][one.GetName()].Alone }; len(r.Resources) > 1 {
+	if alone := func(one *discovery.Resource) bool { return available[one.GetName()].Alone }; len(r.Resources) > 1 {
 		first := r.Resources[0]
 		if r.Resources = slices.DeleteFunc(r.Resources, alone); len(r.Resources) == 0 {
 			r.Resources = []*discovery.Resource{first}
 		}
 	}
-	if kind == envoy.Listener {
+	if kind == envoy.Listener || kind == envoy.Endpoint && !s.kinds[envoy.Cluster].begun {
 		r.RemovedResources = s.gone(kind)
 	}
 	switch {
@@ -73,6 +74,18 @@ func (s *Stream) changes(kind envoy.Kind) *discovery.DeltaDiscoveryResponse {
 		return nil
 	}
 	return s.send(kind, r)
+}
+
+// available returns the resources of a kind that can be sent. Envoy accepts no cluster update while a cluster is warming, so the
+// endpoints and secrets that were offered with a cluster remain available until its ACK.
+func (s *Stream) available(kind envoy.Kind) map[string]*envoy.Resource {
+	warming := s.kinds[envoy.Cluster].pending
+	if warming == nil || warming.from == s.offered || kind != envoy.Endpoint && kind != envoy.Secret {
+		return s.offered.Of[kind]
+	}
+	all := maps.Collect(maps.All(warming.from.Of[kind]))
+	maps.Copy(all, s.offered.Of[kind])
+	return all
 }
 
 // membersFirst postpones an aggregate cluster that would replace a working cluster before its members are ready. Envoy activates an
@@ -124,10 +137,11 @@ func (s *Stream) settled() bool {
 	return true
 }
 
-// gone returns the resources that the proxy has but should not. Resources subscribed to by name are left for the proxy to drop.
+// gone returns the resources that the proxy has but should not. Resources subscribed to by name are left for the proxy to drop,
+// except for endpoints that a cluster from an earlier stream may be waiting for.
 func (s *Stream) gone(kind envoy.Kind) (names []string) {
 	k := &s.kinds[kind]
-	if !s.complete && kind != envoy.Listener || !k.begun || !k.all {
+	if !s.complete && kind != envoy.Listener || !k.begun || !k.all && (kind != envoy.Endpoint || s.kinds[envoy.Cluster].begun) {
 		return nil
 	}
 	for name := range k.has {
@@ -145,7 +159,7 @@ func (s *Stream) send(kind envoy.Kind, r *discovery.DeltaDiscoveryResponse) *dis
 	k := &s.kinds[kind]
 	r.TypeUrl, r.Nonce = kind.TypeURL(), fmt.Sprintf("%08x", s.nonces)
 	k.responded = true
-	k.pending = &response{nonce: r.Nonce, updates: len(r.Resources)}
+	k.pending = &response{nonce: r.Nonce, updates: len(r.Resources), from: s.offered}
 	for _, resource := range r.Resources {
 		k.pending.names = append(k.pending.names, resource.Name)
 		k.has[resource.Name] = resource.Version

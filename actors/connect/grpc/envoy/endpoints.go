@@ -39,9 +39,11 @@ func (c *draft) endpoints(cluster string, t *proxy.Target, onlyPassing bool) {
 			return withoutSpillover(assignment(cluster, instances(t.Instances, c.Datacenter, onlyPassing, corev3.HealthStatus_UNKNOWN)))
 		})
 	default:
-		health := anyHealthy(t.Instances, onlyPassing)
-		if health == corev3.HealthStatus_HEALTHY && anyHealthy(t.Gateways, false) == health {
-			health = corev3.HealthStatus_UNKNOWN // the gateways' own health counts, unless that would leave none
+		health := corev3.HealthStatus_UNKNOWN // the gateways' own health counts
+		if !t.Instances.AnyHealthy(onlyPassing) {
+			health = corev3.HealthStatus_UNHEALTHY
+		} else if !t.Gateways.AnyHealthy(false) { // their own health would leave none
+			health = corev3.HealthStatus_HEALTHY
 		}
 		c.warn(cluster, unreachable(t.Gateways, c.Datacenter))
 		failures := t.Failures(onlyPassing)
@@ -146,19 +148,6 @@ func instances(found *proxy.Instances, datacenter string, onlyPassing bool, heal
 		all.LbEndpoints = append(all.LbEndpoints, one)
 	}
 	return all
-}
-
-// anyHealthy returns the health to report for the gateways in front of some instances: healthy if any of the instances is.
-func anyHealthy(found *proxy.Instances, onlyPassing bool) corev3.HealthStatus {
-	type key struct{ onlyPassing bool }
-	return proxy.Derive(&found.Derived, key{onlyPassing}, func() corev3.HealthStatus {
-		for i := range found.Nodes {
-			if health, _ := healthOf(&found.Nodes[i], onlyPassing); health == corev3.HealthStatus_HEALTHY {
-				return health
-			}
-		}
-		return corev3.HealthStatus_UNHEALTHY
-	})
 }
 
 func endpoint(n *wire.CheckServiceNode, datacenter string, onlyPassing bool) *endpointv3.LbEndpoint {

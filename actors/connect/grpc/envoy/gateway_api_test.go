@@ -125,7 +125,8 @@ func TestAPIGatewayRouteToTCPService(t *testing.T) {
 	}
 	l := snap.API.Listeners[0]
 	l.HTTPRoutes, l.Unbound = nil, l.HTTPRoutes
-	if built, err = new(Builder).Build(snap); len(built.Of[Listener]) != 0 || err == nil || !strings.Contains(err.Error(), "the route to a, b is not bound") {
-		t.Errorf("without a bound route, the listeners are %v, and the problems are %v", built.Of[Listener], err)
+	if built, err = new(Builder).Build(snap); len(built.Of[Listener]) != 1 || err == nil || !strings.Contains(err.Error(), "the route to a, b is not bound") {
+		t.Fatalf("without a bound route, the listeners are %v, and the problems are %v", built.Of[Listener], err)
 	}
+	expect(t, built, Route, map[string][]string{"80": {`{"path":"/a"},"directResponse":{"status":503`, `{"prefix":"/"},"directResponse":{"status":503`}})
 }

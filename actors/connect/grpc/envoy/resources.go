@@ -14,6 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // Kind is an xDS resource type. The constants are in delivery order, because Envoy NACKs a resource that refers to an unknown one.
@@ -57,8 +59,18 @@ type Resource struct {
 	Needs []string
 	// Alone is set if the resource must be sent in its own response: Envoy discards all secrets of a response if it rejects one.
 	Alone bool
-	// Placeholder is set if the resource's data is unknown. A proxy that has brought a version from an earlier stream keeps that.
+	// Placeholder is set if the resource's data is unknown. See Spares.
 	Placeholder bool
+	unanswered  []string // see proxy.Upstream
+}
+
+// originSeparator precedes the origin of a prepared query's instances in the version of its endpoints.
+const originSeparator = "@"
+
+// Spares reports whether a proxy keeps the version that it has brought from an earlier stream, instead of getting this resource.
+func (r *Resource) Spares(version string) bool {
+	_, origin, _ := strings.Cut(version, originSeparator)
+	return r.Placeholder && proxy.MayKeep(origin, r.unanswered)
 }
 
 // Resources is the whole configuration of a proxy.

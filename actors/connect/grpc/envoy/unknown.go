@@ -14,8 +14,15 @@ import (
 // keepUnknown lets Envoy keep the resources that the snapshot lacks the data for, and no others.
 func (c *draft) keepUnknown() {
 	for _, u := range c.Upstreams {
-		if u.Settings.DestinationType == preparedQuery && u.Targets[""].Instances == nil {
-			c.markPlaceholder(Cluster, queryName(c.Snapshot, u)) // it lists the instances' identities
+		if u.Settings.DestinationType != preparedQuery {
+			continue
+		}
+		name, found := queryName(c.Snapshot, u), u.Targets[""].Instances
+		if found == nil {
+			c.markPlaceholder(Cluster, name) // it lists the instances' identities
+			c.amend(Endpoint, name, func(r *Resource) { r.unanswered = u.Unanswered })
+		} else { // after a restart, the agent learns only the versions from Envoy
+			c.amend(Endpoint, name, func(r *Resource) { r.Version += originSeparator + found.Origin() })
 		}
 	}
 	for _, u := range c.Pending {
@@ -28,9 +35,14 @@ func (c *draft) keepUnknown() {
 
 // markPlaceholder sets Resource.Placeholder, if the resource exists.
 func (c *draft) markPlaceholder(kind Kind, name string) {
+	c.amend(kind, name, func(r *Resource) { r.Placeholder = true })
+}
+
+// amend replaces a resource with a changed copy, if it exists.
+func (c *draft) amend(kind Kind, name string, change func(*Resource)) {
 	if shared := c.resources.Of[kind][name]; shared != nil {
 		own := *shared
-		own.Placeholder = true
+		change(&own)
 		c.resources.Of[kind][name] = &own
 	}
 }

@@ -70,3 +70,22 @@ func TestOnlyItsOwnServiceUsesAPortsClusterName(t *testing.T) {
 		t.Errorf("the clusters are %s and %s", own, other)
 	}
 }
+
+func TestQueryKeepsOnlyEndpointsOfUnansweredDatacenters(t *testing.T) {
+	endpointsOf := func(found *proxy.Instances, unanswered ...string) *Resource {
+		settings := &wire.Upstream{DestinationName: "q", DestinationType: preparedQuery, LocalBindPort: 9191}
+		snap := sidecarOf(&proxy.Upstream{ID: "prepared_query:q", Settings: settings, Targets: map[string]*proxy.Target{"": {Instances: found}}, Unanswered: unanswered})
+		built, err := new(Builder).Build(snap)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return built.Of[Endpoint][queryName(snap, snap.Upstreams[0])]
+	}
+	brought := endpointsOf(instancesOf(instanceOf("db", "dc2", "10.2.0.1", 1, "passing"))).Version
+	if !endpointsOf(nil).Spares(brought) || !endpointsOf(nil, "dc2").Spares(brought) || !endpointsOf(nil, "dc3").Spares("of-an-earlier-release") {
+		t.Error("Envoy loses instances that may still work")
+	}
+	if endpointsOf(nil, "dc3").Spares(brought) {
+		t.Error("Envoy keeps the instances of a datacenter that has answered without any")
+	}
+}

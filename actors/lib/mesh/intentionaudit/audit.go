@@ -173,6 +173,9 @@ func (a *auditor) findIdle() {
 			} else if call.Peer == "" && !call.Query {
 				targets[call.To] = ""
 			}
+			if name := dialedName(call); call.NamedPort && a.registered[name] {
+				targets[name] = "an upstream names one of its ports"
+			}
 		}
 		for target, why := range targets {
 			c := Connection{Source: s.Name, Destination: target}

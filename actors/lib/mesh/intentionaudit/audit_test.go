@@ -161,6 +161,7 @@ func TestRun(t *testing.T) {
 func TestOnlyWorkingConnectionsAreMissing(t *testing.T) {
 	type counts = telemetry.Counts
 	const review, confirmed, unconfirmed = "review web => db", "missing web => db", "missing web => db?"
+	resent := func(in *Input) { in.Traffic.Pairs[0].LastSeen = in.Traffic.Since.Add(-time.Hour) }
 	closed := func(in *Input) { in.Traffic.Pairs[0].LastSeen = now.Add(-time.Minute) }
 	for name, tt := range map[string]struct {
 		pairs  string
@@ -168,17 +169,19 @@ func TestOnlyWorkingConnectionsAreMissing(t *testing.T) {
 		want   string
 		change func(*Input)
 	}{
-		"some errors":               {"web>db", counts{Requests: 9, Errors: 8}, confirmed, nil},
-		"only errors and denials":   {"web>db", counts{Requests: 9, Errors: 8, Denied: 1}, review, nil},
-		"the callee's report lags":  {"web>db", counts{Connections: 9, FailedConnections: 3}, review, nil},
-		"failures long ago":         {"web>db=caller", counts{}, review, func(in *Input) { in.Traffic.Pairs[0].LastAllowed = time.Time{} }},
-		"failures in dc2":           {"web>db=remote", counts{Requests: 1, Errors: 1}, review, nil},
-		"requests to Envoy":         {"web>db=caller", counts{Requests: 9}, unconfirmed, closed},
-		"open connection to Envoy":  {"web>db=caller", counts{Connections: 1}, unconfirmed, nil},
-		"closed connection":         {"web>db=caller", counts{Connections: 1}, review, closed},
-		"a silent destination":      {"web>db=caller", counts{Connections: 1}, unconfirmed, func(in *Input) { closed(in); in.Traffic.Coverage[1].Reporting = 1 }},
-		"before it reported":        {"web>db=caller", counts{Connections: 1}, unconfirmed, func(in *Input) { closed(in); in.Traffic.Coverage[1].Since = now }},
-		"it reports other requests": {"web>db=caller api>db", counts{Requests: 9}, "missing api => db; " + review, nil},
+		"some errors":                {"web>db", counts{Requests: 9, Errors: 8}, confirmed, nil},
+		"only errors and denials":    {"web>db", counts{Requests: 9, Errors: 8, Denied: 1}, review, nil},
+		"the callee's report lags":   {"web>db", counts{Connections: 9, FailedConnections: 3}, review, nil},
+		"failures long ago":          {"web>db=caller", counts{}, review, func(in *Input) { in.Traffic.Pairs[0].LastAllowed = time.Time{} }},
+		"failures in dc2":            {"web>db=remote", counts{Requests: 1, Errors: 1}, review, nil},
+		"requests to Envoy":          {"web>db=caller", counts{Requests: 9}, unconfirmed, closed},
+		"open connection to Envoy":   {"web>db=caller", counts{Connections: 1}, unconfirmed, nil},
+		"closed connection":          {"web>db=caller", counts{Connections: 1}, review, closed},
+		"a silent destination":       {"web>db=caller", counts{Connections: 1}, unconfirmed, func(in *Input) { closed(in); in.Traffic.Coverage[1].Reporting = 1 }},
+		"before it reported":         {"web>db=caller", counts{Connections: 1}, unconfirmed, func(in *Input) { closed(in); in.Traffic.Coverage[1].Since = now }},
+		"resent by the caller alone": {"web>db=caller api>db", counts{Requests: 9}, "missing api => db; " + review, resent},
+		"resent for Envoy":           {"web>db=caller", counts{}, unconfirmed, resent},
+		"it reports other requests":  {"web>db=caller api>db", counts{Requests: 9}, "missing api => db; " + review, nil},
 	} {
 		in := input("", tt.pairs)
 		for i := range in.Traffic.Pairs {

@@ -127,14 +127,11 @@ func (cc chainCompiler) spell(s identity.Service) identity.Service {
 	return s
 }
 
-// allHTTP replaces the services' protocols. The servers have validated those, and they do not affect the targets.
-var allHTTP = &api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": "http"}}
-
 func (cc chainCompiler) compile(name, protocol string) (*chain, error) {
 	c := &chain{name: name, targets: map[identity.Service]role{}}
 	compiled, err := discoverychain.Compile(func(kind, name string) wire.ConfigEntry {
 		if kind == api.ProxyDefaults {
-			return allHTTP
+			return discoverychain.AllHTTP
 		}
 		e := cc.entries[entryKey(kind, name)]
 		if e != nil && !slices.Contains(c.entries, e) {

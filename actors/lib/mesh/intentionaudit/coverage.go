@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
@@ -155,24 +156,17 @@ func some(names []string, total int) string {
 	return strings.Join(names, ", ")
 }
 
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
-
 // duration formats a duration in one unit, rounded down.
 func duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d < 2*time.Minute:
-		return count(int(d/time.Second), "second")
+		return plural.Count(int(d/time.Second), "second")
 	case d < 2*time.Hour:
-		return count(int(d/time.Minute), "minute")
+		return plural.Count(int(d/time.Minute), "minute")
 	case d < 2*day:
-		return count(int(d/time.Hour), "hour")
+		return plural.Count(int(d/time.Hour), "hour")
 	default:
-		return count(int(d/day), "day")
+		return plural.Count(int(d/day), "day")
 	}
 }

@@ -81,5 +81,6 @@ func allFailed(c telemetry.Counts) bool {
 func (a *auditor) calleeWouldReport(p telemetry.Pair) bool {
 	since, all := a.reporting[p.Callee.Name]
 	closed := p.Connections > 0 && p.Requests == 0 && a.Traffic.Now.Sub(p.LastSeen) > closedAfter
-	return all && p.LastSeen.After(since) && (closed || a.seesAll[p.Callee.Name])
+	resent := p.LastSeen.Before(a.Traffic.Since) // the callee's agents would also have resent it, and a caller could backdate its claim
+	return all && (resent || p.LastSeen.After(since)) && (closed || a.seesAll[p.Callee.Name])
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -134,17 +135,17 @@ func (r *Report) Period() string { return duration(r.Now.Sub(r.Since)) }
 func (r *Report) Conclusion() string {
 	switch unseen := r.unseen(); {
 	case unseen > 0 && unseen == len(r.Missing):
-		return "Default deny would break " + count(unseen, "connection") + " that routing needs."
+		return "Default deny would break " + plural.Count(unseen, "connection") + " that routing needs."
 	case unseen > 0:
-		return "Default deny would break " + count(len(r.Missing)-unseen, "seen connection") + ", and " + count(unseen, "connection") + " that routing needs."
+		return "Default deny would break " + plural.Count(len(r.Missing)-unseen, "seen connection") + ", and " + plural.Count(unseen, "connection") + " that routing needs."
 	case len(r.Missing) > 0:
-		return "Default deny would break " + count(len(r.Missing), "seen connection") + "."
+		return "Default deny would break " + plural.Count(len(r.Missing), "seen connection") + "."
 	case len(r.Review) > 0:
-		return "Review " + count(len(r.Review), "connection") + " before you switch to default deny."
+		return "Review " + plural.Count(len(r.Review), "connection") + " before you switch to default deny."
 	case r.Covered == 0:
 		return "No allowed traffic was seen, so the effect of default deny is unknown."
 	default:
-		return "Intentions cover all allowed traffic that was seen (" + count(r.Covered, "connection") + ")."
+		return "Intentions cover all allowed traffic that was seen (" + plural.Count(r.Covered, "connection") + ")."
 	}
 }
 

@@ -60,6 +60,9 @@ func TestRunFollowsChains(t *testing.T) {
 	dbDown := func(in *Input) { in.Mesh.Services[1].Critical = 1 }
 	dbGone := func(in *Input) { in.Mesh.Services[1].Instances, in.Mesh.Services[1].Proxied = 0, false }
 	firstFailed := func(in *Input) { in.Traffic.Pairs[0].LastAllowed = time.Time{} }
+	namedPort := func(in *Input) {
+		in.Mesh.Services[0].Calls = []*wire.MeshCall{{To: "green", Via: "db", NamedPort: true}}
+	}
 	native := func(in *Input) { in.Traffic.Coverage[0] = telemetry.Coverage{} }
 	for name, tt := range map[string]struct {
 		entries, upstreams, intentions, pairs, want string
@@ -85,6 +88,7 @@ func TestRunFollowsChains(t *testing.T) {
 		"virtual router":         {ordersRoute, "", "", "web>blue", "missing web => blue; missing web => orders", nil},
 		"virtual name of a peer": {ordersInPeer, "", "", "web>shop=imported", "missing web => orders", nil},
 		"redirected service":     {blueRedirect, "", "", "web>green", "missing web => blue; missing web => green", nil},
+		"idle named port":        {dbSplit, "db", "", "web>green", "missing web => green; idle web => db", namedPort},
 		"idle upstream":          {dbFailover, "db", "", "web>green", "missing web => green; idle web => blue; idle web => db", nil},
 		"attempts only":          {dbFailover, "db", "", "web>db=caller", "review web => db; idle web => blue", firstFailed},
 		"denied target":          {dbFailover, "db", "*>blue=deny", "web>db", "missing web => db; denied web => blue", nil},

@@ -43,24 +43,32 @@ func statusHeader(s *statusrpc.Status, now time.Time) string {
 	for _, v := range s.Versions {
 		versions = append(versions, fmt.Sprintf("%s (%d of %d agents)", v.Version, v.Agents, s.Agents))
 	}
-	health, tolerance, backup := string(s.Health), "", ""
+	health, tolerance := string(s.Health), ""
 	if s.Source != s.Leader {
 		health += ", as far as " + s.Source + " knows"
 	}
 	if s.FailureTolerance != nil {
 		tolerance = strconv.Itoa(*s.FailureTolerance)
 	}
-	if s.LastBackup != nil {
-		backup = "downloaded " + roughDuration(now.Sub(*s.LastBackup)) + " ago"
-	}
 	rows := [][]string{
 		{"Datacenter:", s.Datacenter}, {"Health:", health}, {"Leader:", s.Leader}, {"Servers:", strings.Join(servers, ", ")},
-		{"Failure tolerance:", tolerance}, {"Versions:", strings.Join(versions, ", ")}, {"Last backup:", backup},
+		{"Failure tolerance:", tolerance}, {"Versions:", strings.Join(versions, ", ")}, {"Last backup:", backupText(s, now)},
 	}
 	for _, row := range rows {
 		row[1] = cli.Printable(cmp.Or(row[1], "unknown"))
 	}
 	return cli.Align(rows)
+}
+
+func backupText(s *statusrpc.Status, now time.Time) string {
+	stored, download, text := s.LastStored, s.LastBackup, "unknown"
+	if stored != nil {
+		text = "stored " + roughDuration(now.Sub(*stored)) + " ago"
+	}
+	if download != nil && (stored == nil || download.Sub(*stored) > time.Minute) { // the times may come from different clocks
+		text += "; a snapshot was downloaded " + roughDuration(now.Sub(*download)) + " ago, but not confirmed as stored"
+	}
+	return text
 }
 
 func problemText(p statusrpc.Problem, detailed bool, now time.Time) string {

@@ -62,6 +62,13 @@ func (c *configWriteCommand) Run(args []string) int {
 	if name.kind == api.ProxyDefaults {
 		warnOfBroken(&c.HTTPCommand, agent)
 	}
+	if e, ok := entry.(*api.ServiceIntentionsConfigEntry); ok {
+		var intentions []*api.Intention
+		for _, s := range e.Sources {
+			intentions = append(intentions, &api.Intention{SourceName: s.Name, DestinationName: e.Name, Permissions: s.Permissions})
+		}
+		c.WarnOfUnmatchable(agent, intentions...)
+	}
 	return 0
 }
 

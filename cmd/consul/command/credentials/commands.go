@@ -52,17 +52,6 @@ func (c *command) requestFailed(doing string, err error) int {
 	return c.RequestFailed(doing, err)
 }
 
-func role(server, ephemeral bool) string {
-	switch {
-	case server:
-		return "server"
-	case ephemeral:
-		return "ephemeral client"
-	default:
-		return "client"
-	}
-}
-
 // ephemeralFlags select whether a join token's nodes are ephemeral.
 type ephemeralFlags struct {
 	set       *flag.FlagSet

@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
+	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
@@ -99,7 +100,7 @@ func (c *initCommand) generate(failedTTL time.Duration) ([]secretFile, error) {
 	}
 	return []secretFile{
 		{"server.token", "for servers; it gives full access", server.Encode() + "\n", 0o600},
-		{"client.token", fmt.Sprintf("for %s agents", role(false, failedTTL > 0)), client.Encode() + "\n", 0o600},
+		{"client.token", fmt.Sprintf("for %s agents", credentialrpc.Role(false, failedTTL > 0)), client.Encode() + "\n", 0o600},
 		{"management.token", "for CONSUL_HTTP_TOKEN_FILE and the web interface", server.Initial.ManagementToken + "\n", 0o600},
 		{"ca.pem", "for CONSUL_CACERT", server.Initial.CACert, 0o644},
 	}, nil

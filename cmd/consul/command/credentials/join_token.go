@@ -3,7 +3,6 @@ package credentials
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -85,7 +84,7 @@ func (c *tokenCreateCommand) Run(args []string) int {
 	}
 	c.UI.Output(cli.Printable(token.Token))
 	c.UI.Warn(fmt.Sprintf("Created join token %s for %ss. It expires at %s.",
-		cli.Printable(token.ID), role(token.Server, token.FailedTTL > 0), timestamp(token.Expires)))
+		cli.Printable(token.ID), token.Role(), timestamp(token.Expires)))
 	c.UI.Warn("Copy it to a file on the new machine, and run there:\n  " + start + " -join-token-file FILE -data-dir DIR")
 	return 0
 }
@@ -132,17 +131,7 @@ func (c *tokenListCommand) Run(args []string) int {
 func formatTokens(tokens []credentialrpc.JoinToken, now time.Time) string {
 	rows := [][]string{{"ID", "Type", "Status", "Uses", "Expires", "Description"}}
 	for _, t := range tokens {
-		status, uses := "valid", strconv.Itoa(t.Uses)
-		switch {
-		case !now.Before(t.Expires):
-			status = "expired"
-		case t.MaxUses > 0 && t.Uses >= t.MaxUses:
-			status = "used up"
-		}
-		if t.MaxUses > 0 {
-			uses += "/" + strconv.Itoa(t.MaxUses)
-		}
-		rows = append(rows, []string{cli.Printable(t.ID), role(t.Server, t.FailedTTL > 0), status, uses, timestamp(t.Expires), cli.Printable(t.Description)})
+		rows = append(rows, []string{cli.Printable(t.ID), t.Role(), t.State(now), t.UsesText(), timestamp(t.Expires), cli.Printable(t.Description)})
 	}
 	return cli.Align(rows)
 }

@@ -61,7 +61,7 @@ func (c *listCommand) Run(args []string) int {
 func formatStatus(s *credentialrpc.Status) string {
 	rotation := "none"
 	if r := s.Rotation; r.Step != "" {
-		rotation = fmt.Sprintf("%s, %s, since %s", keyNames(r.Keys), stepName(r.Step), timestamp(r.Since))
+		rotation = fmt.Sprintf("%s, %s, since %s", r.Keys.Names(), stepName(r.Step), timestamp(r.Since))
 	}
 	summary := [][]string{
 		{"CA pin:", cli.Printable(s.CAPin)},
@@ -69,22 +69,16 @@ func formatStatus(s *credentialrpc.Status) string {
 		{"Gossip key:", "in use since " + timestamp(s.GossipKeyCreated)},
 		{"Rotation:", rotation},
 	}
-	if queued := keyNames(s.Rotation.Queued); queued != "" {
+	if queued := s.Rotation.Queued.Names(); queued != "" {
 		summary = append(summary, []string{"Queued:", queued})
 	}
 	rows := [][]string{{"Node", "Type", "Status", "Keys", "Enrolled", "Join Token"}}
 	for _, n := range s.Nodes {
-		kind, keys, enrolled := role(n.Server, n.Ephemeral), "behind", timestamp(n.Enrolled)
-		switch {
-		case n.Enrolled.IsZero():
-			kind, keys, enrolled = "-", "not enrolled", "-"
-		case n.Current:
-			keys = "current"
+		enrolled := "-"
+		if !n.Enrolled.IsZero() {
+			enrolled = timestamp(n.Enrolled)
 		}
-		if n.Awaited {
-			keys += ", awaited"
-		}
-		rows = append(rows, []string{cli.Printable(n.Node), kind, cli.Printable(n.Member), keys, enrolled, cli.Printable(cmp.Or(n.JoinTokenID, "-"))})
+		rows = append(rows, []string{cli.Printable(n.Node), n.Role(), cli.Printable(n.Member), n.KeysText(), enrolled, cli.Printable(cmp.Or(n.JoinTokenID, "-"))})
 	}
 	text := cli.Align(summary) + "\n\n" + cli.Align(rows)
 	if s.CAStarts.Year() == 1969 && !s.Rotation.Keys.CA { // as version 0.5.0 generated it

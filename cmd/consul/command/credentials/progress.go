@@ -14,17 +14,6 @@ const maxNamed = 10
 
 func overlap(a, b credentialrpc.Keys) bool { return a.CA && b.CA || a.GossipKey && b.GossipKey }
 
-func keyNames(keys credentialrpc.Keys) string {
-	var names []string
-	if keys.CA {
-		names = append(names, "CA")
-	}
-	if keys.GossipKey {
-		names = append(names, "gossip key")
-	}
-	return strings.Join(names, " and ")
-}
-
 func rotateCommandLine(keys credentialrpc.Keys) string {
 	if keys.CA {
 		return "consul credentials rotate-ca"
@@ -48,9 +37,9 @@ func formatProgress(s *credentialrpc.Status, keys credentialrpc.Keys) string {
 			total++
 		}
 	}
-	line := fmt.Sprintf("Rotating the %s, %s: %d of %d nodes", keyNames(s.Rotation.Keys), stepName(s.Rotation.Step), done, total)
+	line := fmt.Sprintf("Rotating the %s, %s: %d of %d nodes", s.Rotation.Keys.Names(), stepName(s.Rotation.Step), done, total)
 	if overlap(keys, s.Rotation.Queued) {
-		line += "; next: a new " + keyNames(s.Rotation.Queued)
+		line += "; next: a new " + s.Rotation.Queued.Names()
 	}
 	return line
 }
@@ -96,7 +85,7 @@ func formatOutcome(s *credentialrpc.Status, keys credentialrpc.Keys) string {
 		}
 	}
 	return strings.Join(slices.Concat(
-		[]string{"Rotated the " + keyNames(keys) + "."},
+		[]string{"Rotated the " + keys.Names() + "."},
 		nodesLine("These nodes are behind, and will catch up when they return: %s", behind),
 		nodesLine("These nodes are not enrolled, and need a join token to get the new keys: %s", unenrolled),
 	), "\n")

@@ -56,7 +56,7 @@ func (c *removeCommand) Run(args []string) int {
 	if err := c.write(ctx, agent, credentialsPath+"/node/"+node, nil, &removed); err != nil {
 		return c.requestFailed("removing the node", err)
 	}
-	c.UI.Output(fmt.Sprintf("Removed %s %s, and revoked its certificate and ACL tokens.", role(removed.Server, false), node))
+	c.UI.Output(fmt.Sprintf("Removed %s %s, and revoked its certificate and ACL tokens.", credentialrpc.Role(removed.Server, false), node))
 	if removed.RevokedJoinTokenID != "" {
 		c.UI.Output("Revoked join token " + cli.Printable(removed.RevokedJoinTokenID) + ", which it used to join. Machines that share it need a new one to join.")
 	}

@@ -77,7 +77,7 @@ func isTemporary(status int) bool {
 // watch prints the progress until the keys are neither being rotated nor queued, and returns the exit status.
 func (c *watchingCommand) watch(ctx context.Context, agent *api.Client, keys credentialrpc.Keys) int {
 	if c.detach {
-		c.UI.Output("The leader is rotating the " + keyNames(keys) + "; `consul credentials list` shows the progress.")
+		c.UI.Output("The leader is rotating the " + keys.Names() + "; `consul credentials list` shows the progress.")
 		return 0
 	}
 	var printed, explained string

@@ -122,7 +122,7 @@ func (c *intentionCheckCommand) explain(from, to string, connection wire.Intenti
 	if err != nil {
 		return connection.Allowed, "", err
 	}
-	d := mesh.Decide(matching, source, destination, !connection.Allowed)
+	d := mesh.NewPolicy(matching, mesh.Settings{DefaultDeny: !connection.Allowed, TrustDomains: connection.TrustDomains}).Decide(source)
 	if !c.isRequest() {
 		return d.Allowed, connectionRuleText(d), nil
 	}
@@ -134,5 +134,5 @@ func (c *intentionCheckCommand) explain(from, to string, connection wire.Intenti
 		return false, "", err
 	}
 	request := checkedRequest{method: cmp.Or(c.method, http.MethodGet), target: cmp.Or(c.path, "/"), headers: c.headers}
-	return request.evaluate(matching, source, match.NormalizationOf(entry), connection.DefaultPolicy)
+	return request.evaluate(matching, source, match.NormalizationOf(entry), connection)
 }

@@ -39,7 +39,7 @@ func TestCheckedRequest(t *testing.T) {
 		if tt.header != "" {
 			request.headers = []string{tt.header}
 		}
-		allowed, rule, err := request.evaluate(intentions, wire.IntentionSource{Name: "web"}, match.Normalization{HeadersWithUnderscoresAction: "REJECT_REQUEST"}, tt.policy)
+		allowed, rule, err := request.evaluate(intentions, wire.IntentionSource{Name: "web"}, match.Normalization{HeadersWithUnderscoresAction: "REJECT_REQUEST"}, wire.IntentionDecision{DefaultPolicy: tt.policy})
 		got := fmt.Sprint(allowed, " ", rule)
 		if err != nil {
 			got = err.Error()
@@ -47,5 +47,16 @@ func TestCheckedRequest(t *testing.T) {
 		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s with %q: %s, want %s", tt.target, tt.header, got, tt.want)
 		}
+	}
+}
+
+func TestCheckedRequestWithSharedTrustDomain(t *testing.T) {
+	intentions := []*wire.Intention{
+		{SourcePeer: "north", SourceName: "web", DestinationName: "db", Action: "allow"}, {SourcePeer: "south", SourceName: "web", DestinationName: "db", Action: "deny"},
+	}
+	connection := wire.IntentionDecision{DefaultPolicy: "allow", TrustDomains: map[string]string{"north": "td", "south": "td"}}
+	allowed, rule, err := checkedRequest{method: "get", target: "/"}.evaluate(intentions, intentions[0].Source(), match.Normalization{}, connection)
+	if allowed || err != nil || !strings.Contains(rule, "south") {
+		t.Errorf("allowed is %t, %s: %v", allowed, rule, err)
 	}
 }

@@ -55,6 +55,7 @@ func (c *intentionGetCommand) Run(args []string) int {
 	}
 	c.UI.Output(intentionText(fullSource(i)))
 	warnOfLiteralPeers(c.UI, i)
+	c.WarnOfUnmatchable(agent, i)
 	return 0
 }
 

@@ -47,6 +47,7 @@ func (c *intentionListCommand) Run(args []string) int {
 	}
 	c.UI.Output(intentionsTable(list, isTerminal(os.Stdout)))
 	warnOfLiteralPeers(c.UI, list...)
+	c.WarnOfUnmatchable(agent, list...)
 	return 0
 }
 

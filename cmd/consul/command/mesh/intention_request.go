@@ -65,7 +65,7 @@ func (c checkedRequest) header() (http.Header, error) {
 }
 
 // evaluate does what a proxy does with the request, and names what decides. defaultPolicy is empty if it is unknown.
-func (c checkedRequest) evaluate(list []*wire.Intention, source wire.IntentionSource, n match.Normalization, defaultPolicy api.IntentionAction) (bool, string, error) {
+func (c checkedRequest) evaluate(list []*wire.Intention, source wire.IntentionSource, n match.Normalization, connection wire.IntentionDecision) (bool, string, error) {
 	h, err := c.header()
 	if err != nil {
 		return false, "", err
@@ -86,12 +86,12 @@ func (c checkedRequest) evaluate(list []*wire.Intention, source wire.IntentionSo
 	if hasQuery {
 		h[":path"][0] += "?" + query
 	}
-	policy := mesh.NewPolicy(list, mesh.Settings{DefaultDeny: defaultPolicy != api.IntentionActionAllow, Normalization: n})
+	policy := mesh.NewPolicy(list, mesh.Settings{DefaultDeny: connection.DefaultPolicy != api.IntentionActionAllow, Normalization: n, TrustDomains: connection.TrustDomains})
 	v := policy.Evaluate(source, r, func(*api.IntentionJWTRequirement) bool { return false })
 	switch {
 	case v.MissingJWT && looksLikeJWT.MatchString(query+" "+strings.Join(c.headers, " ")):
 		return false, "", errCheckJWT
-	case v.ByDefault && defaultPolicy == "":
+	case v.ByDefault && connection.DefaultPolicy == "":
 		return false, "", errCheckDefault
 	}
 	text := requestRuleText(policy.Decide(source), v, policy.SkippedForHeaders(source, r, v))

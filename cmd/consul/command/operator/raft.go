@@ -150,7 +150,8 @@ func newTransferLeaderCommand(ui cli.UI) cli.Command {
 		Summary: "Transfer leadership to another server",
 		About: `
 Transfers Raft leadership to another voter, and waits until that server is the
-leader. Requests that arrive in the meantime are held until then.`,
+leader. Requests that arrive in the meantime are held until then. It fails if
+that server is down, or does not catch up within two seconds.`,
 		Example: `
 $ consul operator raft transfer-leader
 Success`,

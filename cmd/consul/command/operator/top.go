@@ -30,7 +30,8 @@ Shows the tokens, addresses and routes that caused the most work in the last
 quotas. Requires operator:read, and works without a leader.
 
 The figures cover all servers and the queried agent. A forwarded request is
-counted at each of them that handles it. Cost is an estimate of CPU time.`,
+counted at each of them that handles it, but not for the address of a server
+that forwards it. Cost is an estimate of CPU time.`,
 			Example: `
 $ consul operator top
 

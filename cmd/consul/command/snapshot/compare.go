@@ -38,6 +38,7 @@ type stateSummary struct {
 	records map[recordID][sha256.Size]byte
 	managed []string // the accessors of the ACL tokens that belong to a secure cluster's credentials
 	losses  []migration.Loss
+	access  []byte // the records that decidesAccess selects
 
 	awaitsRestore bool // the servers have no state
 }
@@ -50,13 +51,20 @@ func summarize(archived io.Reader) (*stateSummary, error) {
 	s := &stateSummary{records: map[recordID][sha256.Size]byte{}}
 	err := unpack(archived, func(meta *raft.SnapshotMeta, state io.Reader) (err error) {
 		s.index = meta.Index
-		s.losses, err = findLosses(state, func(state io.Reader) error { return eachRecord(state, s.add) })
+		s.losses, err = findLosses(state, func(state io.Reader) error { return migration.EachRecord(state, s.add) })
 		return err
 	})
 	return s, err
 }
 
-func (s *stateSummary) add(t wire.MessageType, data any) error {
+func (s *stateSummary) add(t wire.MessageType, record []byte) error {
+	data, err := recordData(t, record)
+	if err != nil {
+		return err
+	}
+	if decidesAccess(t, data) {
+		s.access = append(append(s.access, byte(t)), record...)
+	}
 	if slices.Contains(bookkeeping, t) || t == wire.SystemMetadataRequestType && s.addCredentials(data) {
 		return nil
 	}
@@ -143,29 +151,47 @@ func compareStates(now, then *stateSummary) []string {
 	return lines
 }
 
+// A preview is what a restore would do.
+type preview struct {
+	now, then *stateSummary
+	lines     []string // see compareStates
+	warning   string
+}
+
 // compareWithServers returns what a restore of an archive would change.
-func compareWithServers(ctx context.Context, agent *api.Client, stale bool, archived io.Reader) (lines []string, now, then *stateSummary, err error) {
-	if then, err = summarize(archived); err != nil {
-		return nil, nil, nil, err
+func compareWithServers(ctx context.Context, agent *api.Client, stale bool, archived io.Reader) (*preview, error) {
+	then, err := summarize(archived)
+	if err != nil {
+		return nil, err
 	}
+	now, err := summarizeServers(ctx, agent, stale)
+	if err != nil {
+		return nil, err
+	}
+	before, after, err := predictAccess(now, then)
+	if err != nil {
+		return nil, err
+	}
+	now.omitKeptMembers(then, after)
+	err = then.omitRemovedNodes(after)
+	return &preview{now, then, compareStates(now, then), lockoutWarning(before, after)}, err
+}
+
+func summarizeServers(ctx context.Context, agent *api.Client, stale bool) (*stateSummary, error) {
 	current, err := os.CreateTemp("", "consul-snapshot-*")
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, err
 	}
 	defer func() { current.Close(); os.Remove(current.Name()) }()
 	_, err = Download(ctx, agent, stale, current)
 	if wire.Matches(err, dispatch.ErrAwaitsRestore) {
-		now = &stateSummary{records: map[recordID][sha256.Size]byte{}, awaitsRestore: true}
-		return compareStates(now, then), now, then, nil
+		return &stateSummary{records: map[recordID][sha256.Size]byte{}, awaitsRestore: true}, nil
 	}
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, err
 	}
 	if _, err := current.Seek(0, io.SeekStart); err != nil {
-		return nil, nil, nil, err
+		return nil, err
 	}
-	if now, err = summarize(current); err != nil {
-		return nil, nil, nil, err
-	}
-	return compareStates(now, then), now, then, nil
+	return summarize(current)
 }

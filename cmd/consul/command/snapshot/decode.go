@@ -104,7 +104,13 @@ func (c *snapshotDecodeCommand) print(meta *raft.SnapshotMeta, state io.Reader) 
 	if err := line("SnapshotHeader", meta); err != nil {
 		return err
 	}
-	return eachRecord(state, func(t wire.MessageType, data any) error { return line(t.String(), data) })
+	return migration.EachRecord(state, func(t wire.MessageType, record []byte) error {
+		data, err := recordData(t, record)
+		if err != nil {
+			return err
+		}
+		return line(t.String(), data)
+	})
 }
 
 // recordValues makes the values for records whose fields are not all text and numbers: some
@@ -118,17 +124,6 @@ var recordValues = map[wire.MessageType]func() any{
 	wire.ConnectCARequestType:      func() any { return new(wire.CARoot) },
 	wire.ConfigEntryRequestType:    func() any { return new(wire.ConfigEntryRequest) },
 	wire.CoordinateBatchUpdateType: func() any { return new(wire.Coordinates) },
-}
-
-// eachRecord calls use for each record of a state.bin.
-func eachRecord(state io.Reader, use func(t wire.MessageType, data any) error) error {
-	return migration.EachRecord(state, func(t wire.MessageType, record []byte) error {
-		data, err := recordData(t, record)
-		if err != nil {
-			return err
-		}
-		return use(t, data)
-	})
 }
 
 // recordData decodes a record. A record of a newer Consul may not fit the type that this program

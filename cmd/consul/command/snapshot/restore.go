@@ -73,16 +73,19 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	ctx, stop := cli.SignalContext()
 	defer stop()
 	if c.dryRun {
-		lines, now, then, err := compareWithServers(ctx, agent, c.HTTP.Stale, f)
+		p, err := compareWithServers(ctx, agent, c.HTTP.Stale, f)
 		if err != nil {
 			return c.Failed("Error comparing the snapshot with the servers: %s", c.HTTP.Explain(err))
 		}
-		for _, line := range lines {
+		for _, line := range p.lines {
 			c.UI.Output(cli.Printable(line))
 		}
-		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(lines), now.index, then.index) +
-			lossesText(then.losses))
-		if now.awaitsRestore {
+		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(p.lines), p.now.index, p.then.index) +
+			lossesText(p.then.losses))
+		if p.warning != "" {
+			c.UI.Warn(p.warning)
+		}
+		if p.now.awaitsRestore {
 			c.UI.Warn("The servers are waiting for a restore, so they have not checked your token. The snapshot's tokens do not work before the restore")
 		}
 	} else {

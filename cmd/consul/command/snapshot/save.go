@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/archive"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // snapshotSaveCommand writes the state of the servers to a file.
@@ -138,23 +139,42 @@ func (c *snapshotSaveCommand) fileName(agent *api.Client, path string, parts []s
 func (c *snapshotSaveCommand) save(agent *api.Client, path string) (index uint64, err error) {
 	ctx, stop := cli.SignalContext()
 	defer stop()
-	write := cli.ReplaceFile
-	if path == cli.StandardStream {
-		write = writeToOutput
+	write, get := cli.ReplaceFile, Download
+	if path == cli.StandardStream { // the reader of a pipe may still fail, so there is nothing to confirm
+		write, get = writeToOutput, download
 	}
 	err = write(path, func(f *os.File) (err error) {
 		if c.final { // after the file is created, so that a wrong path does not fail during the outage
 			index, err = downloadFinal(ctx, agent, f, c.UI.Warn)
 		} else {
-			index, err = Download(ctx, agent, c.HTTP.Stale, f)
+			index, err = get(ctx, agent, c.HTTP.Stale, f)
 		}
 		return err
 	})
+	if err == nil && path != cli.StandardStream && !c.final {
+		ConfirmStored(ctx, agent)
+	}
 	return index, err
 }
 
-// Download writes an archive from the agent to f, reads it back to verify it, and returns the raft index of its state.
+// ConfirmStored makes `consul status` count a downloaded snapshot as a backup. Consul and earlier releases reject the request, and
+// have counted the download instead, so its error is ignored.
+func ConfirmStored(ctx context.Context, agent *api.Client) {
+	ctx, cancel := context.WithTimeout(ctx, cli.CleanupTimeout)
+	defer cancel()
+	_, _ = agent.Raw().Write("/v1/snapshot/stored", nil, nil, new(api.WriteOptions).WithContext(ctx))
+}
+
+// Download is download for a snapshot that counts as a backup only after ConfirmStored.
 func Download(ctx context.Context, agent *api.Client, stale bool, f *os.File) (index uint64, err error) {
+	if agent.Headers().Get(wire.SnapshotConfirmsHeader) == "" {
+		agent.AddHeader(wire.SnapshotConfirmsHeader, "true")
+	}
+	return download(ctx, agent, stale, f)
+}
+
+// download writes an archive from the agent to f, reads it back to verify it, and returns the raft index of its state.
+func download(ctx context.Context, agent *api.Client, stale bool, f *os.File) (index uint64, err error) {
 	options := &api.QueryOptions{AllowStale: stale}
 	saved, meta, err := agent.Snapshot().Save(options.WithContext(ctx))
 	if err != nil {

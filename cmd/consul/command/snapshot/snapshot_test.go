@@ -25,6 +25,9 @@ func TestSnapshotSave(t *testing.T) {
 	if got := f.Requests[0]; got != "GET /v1/snapshot?dc=dc2&stale=" || f.Token != "secret" {
 		t.Errorf("request %s with the token %q", got, f.Token)
 	}
+	if got := f.Requests[1:]; len(got) != 1 || got[0] != "PUT /v1/snapshot/stored?dc=dc2" {
+		t.Errorf("the requests after the download are %q", got)
+	}
 	saved, err := os.ReadFile(path)
 	if err != nil || !bytes.Equal(saved, f.Archive) {
 		t.Errorf("the file differs from the archive, %v", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -50,7 +51,7 @@ func (a *lightAgent) inspectToken() error {
 func (a *lightAgent) report(conditions ...statusrpc.Condition) statusrpc.Outcome {
 	ctx, cancel := context.WithTimeout(a.ctx, 2*time.Second)
 	defer cancel()
-	receipt, _ := a.access.ReportStatus(ctx, &statusrpc.Report{Datacenter: "dc1", Node: nodeName(a.number), Conditions: conditions})
+	receipt, _ := operations.ReportStatus(ctx, a.access, &statusrpc.Report{Datacenter: "dc1", Node: nodeName(a.number), Conditions: conditions})
 	return receipt.Outcome
 }
 

@@ -30,7 +30,6 @@ var benchProxies = flag.Int("bench-proxies", 5000, "the number of proxies in Tes
 
 const (
 	benchUpstreams   = 10  // of each proxy
-	benchMeshWriters = 32  // clients that fill the catalog
 	benchMeshChanges = 100 // of instances
 )
 
@@ -46,14 +45,14 @@ func startMeshBenchmark(t *testing.T, binary string) *meshBenchmark {
 func TestBenchMesh(t *testing.T) {
 	b := startMeshBenchmark(t, *agenttest.ConsulBinary)
 	began := time.Now()
-	b.each(b.register)
+	concurrently(b.t, *benchProxies, b.register)
 	fmt.Printf("\n%d proxies with %d upstreams each, registered in %.1f s\n", *benchProxies, benchUpstreams, time.Since(began).Seconds())
 	b.collectGarbage()
 	memory, goroutines, cpu, connected := b.memory(), b.goroutines(), agenttest.CPUTime(b.agent.Pid()), time.Now()
 
 	stop := b.profileUntil("connect")
 	b.proxies = make([]*benchProxy, *benchProxies)
-	b.each(func(i int) error { return b.connect(i, b.agent.GRPCAddr) })
+	concurrently(b.t, *benchProxies, func(i int) error { return b.connect(i, b.agent.GRPCAddr) })
 	b.await("listeners", connected)
 	fmt.Printf("  all have their configuration after %.1f s, with %.1f s CPU\n", time.Since(connected).Seconds(), (agenttest.CPUTime(b.agent.Pid()) - cpu).Seconds())
 	stop()
@@ -81,25 +80,6 @@ type meshBenchmark struct {
 type benchProxy struct {
 	stream   xds.AggregatedDiscoveryService_DeltaAggregatedResourcesClient
 	listened atomic.Int64 // when it has got listeners last, in Unix nanoseconds
-}
-
-// each calls do for all proxies, several at once.
-func (b *meshBenchmark) each(do func(i int) error) {
-	b.t.Helper()
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for range benchMeshWriters {
-		all.Go(func() {
-			for i := int(next.Add(1)) - 1; i < *benchProxies && !b.t.Failed(); i = int(next.Add(1)) - 1 {
-				if err := do(i); err != nil {
-					b.t.Error(err)
-				}
-			}
-		})
-	}
-	if all.Wait(); b.t.Failed() {
-		b.t.FailNow()
-	}
 }
 
 func serviceOf(i int) string { return fmt.Sprintf("s%04d", i%*benchProxies) }
@@ -219,12 +199,7 @@ func (b *meshBenchmark) intention(action string) {
 	cancel()
 	writer.Wait()
 	fmt.Printf("  intention * to * %s: all have it after %.2f s, with %.2f s CPU; the longest write took %v, the median %v\n",
-		action, took.Seconds(), (agenttest.CPUTime(b.agent.Pid()) - cpu).Seconds(), slices.Max(writes).Round(time.Millisecond), middle(writes).Round(time.Microsecond))
-}
-
-func middle(all []time.Duration) time.Duration {
-	slices.Sort(all)
-	return all[len(all)/2]
+		action, took.Seconds(), (agenttest.CPUTime(b.agent.Pid()) - cpu).Seconds(), slices.Max(writes).Round(time.Millisecond), rankOf(writes, 0.5).Round(time.Microsecond))
 }
 
 // changes measures the CPU time for another instance of a service, which is an upstream of some proxies.

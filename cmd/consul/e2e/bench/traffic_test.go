@@ -56,7 +56,7 @@ func TestBenchProxyCost(t *testing.T) {
 			}
 			slices.Sort(ratios)
 			fmt.Printf("%s: baseline %v, current %v of CPU for a request or 1 GB; the median round differs by %+.1f %% (quartiles %+.1f and %+.1f)\n",
-				protocol, middle(costs[0]), middle(costs[1]), ratios[len(ratios)/2], ratios[len(ratios)/4], ratios[len(ratios)*3/4])
+				protocol, rankOf(costs[0], 0.5), rankOf(costs[1], 0.5), ratios[len(ratios)/2], ratios[len(ratios)/4], ratios[len(ratios)*3/4])
 		})
 	}
 }
@@ -81,9 +81,9 @@ func (m *mesh) startPair(name, binary, protocol string, service int) *benchPair 
 // token and connection, watches its config snapshots, and reports ten callees and ten callers with the real reporter.
 func TestBenchTrafficReports(t *testing.T) {
 	b := startMeshBenchmark(t, "")
-	b.each(b.register)
+	concurrently(b.t, *benchProxies, b.register)
 	agents := make([]*dataplane.Agent, *benchProxies)
-	b.each(func(i int) (err error) {
+	concurrently(b.t, *benchProxies, func(i int) (err error) {
 		agents[i], err = b.attach(i)
 		return err
 	})

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -149,7 +150,7 @@ func medianTurns[T any](rounds int, all []T, run func(T) turn) []turn {
 }
 
 // rankOf sorts values, and returns the one below which the given share lies.
-func rankOf(values []float64, share float64) float64 {
+func rankOf[T cmp.Ordered](values []T, share float64) T {
 	slices.Sort(values)
 	return values[int(float64(len(values))*share)]
 }

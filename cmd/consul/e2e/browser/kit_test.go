@@ -82,7 +82,7 @@ func openTab(browser context.Context, t testing.TB, agent *agenttest.Agent) *tab
 			if err != nil {
 				return
 			}
-			if !b.offline.Load() && !strings.HasSuffix(m.URL, nowhere) {
+			if !b.offline.Load() && !strings.Contains(m.URL, nowhere) { // also its live updates
 				t.Errorf("the console has: %s %s (%s)", m.Type, m.Text, m.URL)
 			}
 		}

@@ -34,7 +34,7 @@ func TestEveryPage(t *testing.T) {
 	b := open(t, a)
 	b.logIn()
 	kinds := newKinds(t)
-	queue := append(own, nowhere, "/ui/~/login", "/ui/dc1/acls/bootstrap") // a cluster with tokens has no links to these
+	queue := append(own, nowhere, "/ui/~/login", "/ui/dc1/acls/bootstrap", "/ui/dc1/acls/enrollment") // this cluster has no links to these
 	for _, address := range queue {
 		kinds.add(address)
 	}

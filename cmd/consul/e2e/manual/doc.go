@@ -9,12 +9,12 @@
 //   - An sh block is not run. Its section must say why: <!-- not run: needs several machines -->.
 //   - Any other block is an illustration. Indented blocks are not allowed.
 //
-// Two more comments control the test:
+// Three more comments control the test:
 //
 //   - <!-- after: PAGE --> runs the examples of another page first.
 //   - <!-- other terminal --> keeps the commands of the next block running, as if they ended in "&".
+//   - <!-- waits: dig, kv get --> repeats the next block's commands that contain one of these parts until their result is right. It is
+//     for results that take a moment, such as an agent's start or a proxy's new configuration. All other commands run once.
 //
 // The guide to other programs needs those programs, so TestIntegrations runs it instead, between two pages in testdata.
-//
-// A reader is slower than a test, so a command is repeated for a while until its result is right.
 package manual

@@ -16,7 +16,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
-// stepTimeout is how long a command is repeated until it gives the result that the page shows.
+// stepTimeout is how long a command that waits or keeps running may take to give the result that the page shows.
 const stepTimeout = 45 * time.Second
 
 // quickPages are part of `make test`.
@@ -121,6 +121,11 @@ func runStep(t *testing.T, sh *shell, s step) {
 	file, succeeded := sh.run(t, s.command, s.background)
 	first := readFile(t, file)
 	for output := first; !s.accepts(output, succeeded); output = readFile(t, file) {
+		if !s.waits && !s.background {
+			t.Fatalf("%s: $ %s\n--- the page shows:\n%s--- output (succeeded: %v):\n%s\n"+
+				"If the result is meant to take a moment, add <!-- waits: PART OF THE COMMAND --> above the block.\n%s",
+				s.at, s.command, s.output, succeeded, output, sh.jobLogs(t))
+		}
 		if now := <-retry.C; now.After(deadline) {
 			t.Fatalf("%s: $ %s\n--- the page shows:\n%s--- first output:\n%s\n--- last output (succeeded: %v):\n%s\n%s",
 				s.at, s.command, s.output, first, succeeded, output, sh.jobLogs(t))

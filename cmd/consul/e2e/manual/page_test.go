@@ -15,6 +15,7 @@ type step struct {
 	command    string
 	output     string // expected
 	background bool
+	waits      bool // the command is repeated until its result is right
 	file, text string
 }
 
@@ -29,10 +30,11 @@ type page struct {
 	prose         string // the last line of text
 	hasReason     bool   // the current section says why its sh blocks are not run
 	otherTerminal bool
+	waiting       []string // parts of the next block's commands that wait
 }
 
 var (
-	directive = regexp.MustCompile(`^<!-- (after|not run|other terminal)(?:: (.+))? -->$`)
+	directive = regexp.MustCompile(`^<!-- (after|not run|other terminal|waits)(?:: (.+))? -->$`)
 	fileName  = regexp.MustCompile("`([\\w-][\\w./-]*\\.\\w+)`:$")
 	heredoc   = regexp.MustCompile(`<<-?\s*'?(\w+)'?`)
 	listItem  = regexp.MustCompile(`^\s*([-*]|\d+\.) `)
@@ -91,6 +93,8 @@ func (p *page) apply(name, value string) error {
 		p.before = append(append(p.before, other.before...), other.steps...)
 	case "not run":
 		p.hasReason = value != ""
+	case "waits":
+		p.waiting = strings.Split(value, ", ")
 	default:
 		p.otherTerminal = true
 	}
@@ -99,7 +103,7 @@ func (p *page) apply(name, value string) error {
 
 // addBlock adds the code block whose opening fence is on the given line.
 func (p *page) addBlock(language string, line int, body []string) error {
-	defer func() { p.prose, p.otherTerminal = "", false }()
+	defer func() { p.prose, p.otherTerminal, p.waiting = "", false, nil }()
 	file := fileName.FindStringSubmatch(p.prose)
 	switch {
 	case language == "console":
@@ -117,6 +121,7 @@ func (p *page) addBlock(language string, line int, body []string) error {
 }
 
 func (p *page) addCommands(line int, body []string) error {
+	first := len(p.steps)
 	for i := 0; i < len(body); {
 		command, ok := strings.CutPrefix(body[i], "$ ")
 		if !ok {
@@ -132,6 +137,22 @@ func (p *page) addCommands(line int, body []string) error {
 		s.command, s.background = strings.CutSuffix(s.command, " &")
 		s.background = s.background || p.otherTerminal
 		p.steps = append(p.steps, s)
+	}
+	return markWaiting(p.steps[first:], p.waiting)
+}
+
+// markWaiting marks the foreground commands that contain one of the parts.
+func markWaiting(steps []step, parts []string) error {
+	for _, part := range parts {
+		found := false
+		for i, s := range steps {
+			if part != "" && !s.background && strings.Contains(s.command, part) {
+				steps[i].waits, found = true, true
+			}
+		}
+		if !found {
+			return fmt.Errorf("no command of this block contains %q; correct the comment <!-- waits: PART, … --> above it", part)
+		}
 	}
 	return nil
 }

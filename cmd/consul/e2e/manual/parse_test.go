@@ -21,9 +21,10 @@ name = "web"
 '''console
 $ make run
 '''
+<!-- waits: inside -->
 '''console
 $ cat <<EOF
-$ inside
+$ text
 EOF
 $ inside
 $ sleep 9 &
@@ -39,9 +40,9 @@ reboot
 	want := []step{
 		{at: "a.md:2", file: "web.hcl", text: "name = \"web\"\n"},
 		{at: "a.md:7", command: "make run", background: true},
-		{at: "a.md:10", command: "cat <<EOF\n$ inside\nEOF"},
-		{at: "a.md:13", command: "inside"},
-		{at: "a.md:14", command: "sleep 9", background: true},
+		{at: "a.md:11", command: "cat <<EOF\n$ text\nEOF"},
+		{at: "a.md:14", command: "inside", waits: true},
+		{at: "a.md:15", command: "sleep 9", background: true},
 	}
 	if !slices.Equal(p.steps, want) || p.skipped != 1 {
 		t.Errorf("got %+v and %d skipped blocks, want %+v and 1", p.steps, p.skipped, want)
@@ -53,6 +54,7 @@ func TestNoExampleEscapes(t *testing.T) {
 		"Run:\n\n    consul members\n":                   "a.md:3: use a fenced code block",
 		"'''\nconsul members\n'''":                       "a.md:1: mark the block",
 		"'''console\nconsul members\n'''":                "a.md:1: a console block must start",
+		"<!-- waits: dig -->\n'''console\n$ ls\n'''":     "a.md:2: no command of this block contains",
 		"<!-- not run: root -->\n# Next\n'''sh\nls\n'''": "a.md:3: make this a console block",
 	} {
 		if _, err := parsePage("a.md", markdown.Replace(text)); err == nil || !strings.HasPrefix(err.Error(), want) {

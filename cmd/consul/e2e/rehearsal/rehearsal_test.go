@@ -75,19 +75,20 @@ func TestInteropRehearsal(t *testing.T) {
 	}
 	t.Run("without_features", func(t *testing.T) { testWithoutFeatures(t, binary) })
 	t.Run("secondary", func(t *testing.T) { testSecondary(t, binary) })
-	ca, https := catest.New(t, "ca"), 0
+	ca, https := catest.New(t, "ca"), map[string]int{}
 	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 3, Options: options("source", binary), Customize: func(_ int, o *agenttest.Options) {
 		files := ca.Server()
-		https = agenttest.FreePort(t)
+		https[o.Name] = agenttest.FreePort(t)
 		o.Args = append(slices.Clone(o.Args), "-hcl", fmt.Sprintf(`ports { https = %d } tls {
 			internal_rpc { ca_file = %q, cert_file = %q, key_file = %q, verify_incoming = true, verify_outgoing = true, verify_server_hostname = true }
-			https { ca_file = %[2]q, cert_file = %[3]q, key_file = %[4]q, verify_incoming = true } }`, https, ca.File, files.Cert, files.Key))
+			https { ca_file = %[2]q, cert_file = %[3]q, key_file = %[4]q, verify_incoming = true } }`, https[o.Name], ca.File, files.Cert, files.Key))
 	}})
 	a, client := c.Leader(), ca.Client()
 	fill(t, a, binary)
 	t.Run("faults", func(t *testing.T) { testFaults(t, a) })
 	t.Run("snapshot_commands", func(t *testing.T) { testSnapshotCommands(t, a) })
-	testSource(t, a, *keys, "-ca-file", ca.File, "-client-cert", client.Cert, "-client-key", client.Key, "-tls-server-name", "localhost", fmt.Sprintf("https://127.0.0.1:%d", https))
+	leader := fmt.Sprintf("https://127.0.0.1:%d", https[a.Name]) // Consul can cut off a snapshot that a follower forwards
+	testSource(t, a, *keys, "-ca-file", ca.File, "-client-cert", client.Cert, "-client-key", client.Key, "-tls-server-name", "localhost", leader)
 }
 
 // testSource checks the verdicts for a filled cluster, which direct reaches without a proxy.

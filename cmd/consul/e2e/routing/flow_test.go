@@ -18,6 +18,8 @@ const (
 	// maxSample is the number of requests after which a destination without traffic is a disagreement. The smallest predicted share
 	// is about 10%, so chance causes that less than once in 10^13 samples.
 	maxSample = 300
+	// maxDraining is the number of connections that a flow keeps to an Envoy which checks its intentions: one for each target.
+	maxDraining = 4
 )
 
 // A flow is the traffic of one case through one data plane. One goroutine uses it at a time.
@@ -27,6 +29,9 @@ type flow struct {
 	client *client
 	tally  tally
 	wrong  bool // it disagreed with the model after the previous event
+
+	// Envoy decides one more request on each open connection by the old intentions. A balancer can leave such a connection idle for long.
+	draining int
 
 	held    net.Conn // a TCP connection that stays open during the next event
 	heldTo  *instance
@@ -160,6 +165,10 @@ func (f *flow) send(r request, hashKey int) result {
 		res.reached = denial
 	}
 	f.tally.record(res, f.calleeOf(res.reached))
+	if outdated := f.denied && res.err == nil || !f.denied && res.reached == denial; outdated && f.draining > 0 {
+		f.draining--
+		return f.send(r, hashKey)
+	}
 	return res
 }
 

@@ -104,7 +104,8 @@ func (r *round) converge(flows []*flow) []*flow {
 			f.tally.settled = false
 			defer func() { f.tally.settled = true }()
 			if r.event.intentions && f.http && (f.external || f.is(calleeProxy, meshtest.Envoy)) {
-				return f.sample(10 * sampleSize) // Envoy decides one more request on each open connection by the old intentions
+				f.draining = maxDraining
+				return f.sample(10 * sampleSize) // enough for a proxy with the old intentions to exceed that
 			}
 			return f.sample(sampleSize / 2)
 		}

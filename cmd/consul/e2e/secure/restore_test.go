@@ -65,6 +65,13 @@ func restoreOnNewMachines(t *testing.T, name string) {
 	server.awaitWorking()
 	c.restore(backup)
 	c.consul("snapshot", "activate")
+	server.Await("deregister the old server", func() bool {
+		if status, _ := server.consul("status", "-detailed"); strings.Contains(status, "Start the agent on s2") {
+			t.Fatalf("the status advises starting a removed server:\n%s", status)
+		}
+		node, _, err := server.Manager().Catalog().Node("s2", nil)
+		return err == nil && node == nil
+	})
 	c.expectTokens(true, c.token, oldManagement, client.credentials().AgentToken)
 	c.expectTokens(false, oldServer.AgentToken, oldServer.DNSToken)
 	client.Await("name the remedy in its status", func() bool {

@@ -43,6 +43,7 @@ var (
 		"GET /v1/catalog/node/$n?stale",
 		"GET /v1/catalog/service/$n-missing",
 		"GET /v1/discovery-chain/$n?cached",
+		"GET /v1/discovery-chain/$n?cached&compile-dc=dc2", // two replies in each round fill the client's cache during the warm-up
 		"GET /v1/connect/intentions/match?by=destination&name=$n",
 	}
 	deletions = []string{

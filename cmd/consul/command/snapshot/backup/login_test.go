@@ -49,7 +49,7 @@ func TestSnapshotAgentLogin(t *testing.T) {
 	status := Commands.Run([]string{
 		"snapshot", "agent", "-interval=0", "-local-path=" + t.TempDir(), "-login-auth-method=k8s", "-login-bearer-token-file=" + bearer, "-login-meta=a=b", "-login-meta=c=d",
 	}, io.Discard, &stderr)
-	want := []string{`/v1/acl/login  {"AuthMethod":"k8s","BearerToken":"b1","Meta":{"a":"b","c":"d"}}`, "/v1/snapshot t1", "/v1/acl/logout t1"}
+	want := []string{`/v1/acl/login  {"AuthMethod":"k8s","BearerToken":"b1","Meta":{"a":"b","c":"d"}}`, "/v1/snapshot t1", "/v1/snapshot/stored t1", "/v1/acl/logout t1"}
 	if status != 0 || !slices.Equal(requests, want) {
 		t.Errorf("exit status %d, log %s, requests\n%s", status, &stderr, strings.Join(requests, "\n"))
 	}

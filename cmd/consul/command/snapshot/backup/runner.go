@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/command/snapshot"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
@@ -190,6 +191,7 @@ func (r *snapshotRunner) save(ctx context.Context) error {
 		return err
 	}
 	r.schedule.succeed(time.Now(), saved.size)
+	snapshot.ConfirmStored(ctx, r.agent)
 	facts := []any{"index", saved.index, "bytes", saved.size}
 	if saved.place != "" {
 		facts = append(facts, "object", saved.place)

@@ -1,0 +1,21 @@
+// Package operations declares the RPC methods of the features that call an actor or an external service: logins, credentials,
+// maintenance, peering, proxies, traffic figures and the status. Package dispatch forwards and executes them.
+//
+// A feature keeps its actor addresses and its state in one struct. The supervisor lists that struct in dispatch.Config.Features, and the
+// feature's operations get it with dispatch.Feature.
+package operations
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
+)
+
+// All lists every operation that port 8300 serves.
+var All = slices.Concat(dispatch.Operations, []endpoint.Method{
+	ACLLogin, ACLOIDCAuthURL, ACLOIDCCallback, AutoConfigure,
+	CredentialsSync, CredentialsStatus, CredentialsRotate, CredentialsRemove, JoinTokenCreate, JoinTokenList, JoinTokenRevoke,
+	Maintenance, PeeringEstablish, PeeringDescribe, ReportProxyErrors, ProxyErrors, catalogProxies, ReportTraffic, Traffic,
+	operatorStatus, reportStatus, SnapshotStored, operatorTop,
+})
