@@ -77,6 +77,13 @@ OTHERS = $(filter-out $(E2E),$(shell go list ./...))
 test: ## The quick tests (ARGS=-short=false adds the long tests of the same packages)
 	@$(GOTEST) -short -p 4 $(OVERLAP) $(OTHERS) $(ARGS)
 
+SINCE ?= main
+
+changed: ## The quick tests of the packages that have changed since main, or SINCE=REVISION, without their importers
+	@changed=$$(.ci/changed '$(SINCE)') || exit 1; \
+	packages=$$(printf '%s\n' $(OTHERS) | grep -Fx "$$changed") || { echo 'no package with quick tests has changed since $(SINCE)'; exit 0; }; \
+	$(GOTEST) -short -p 4 $(OVERLAP) $$packages $(ARGS)
+
 check: fmt lint vet race e2e ## Everything a change must pass
 
 # SUITES="chaos fuzz" selects suites, JOBS runs several at once, and CONSUL=PATH is for the suite mixed.

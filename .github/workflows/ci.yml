@@ -17,6 +17,8 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --init --privileged
+      env:
+        GOCACHE: /root/.cache/go-build
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
@@ -24,7 +26,17 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      # Tests are not cached, because .ci/run passes -count=1. A release is built without a cache.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /go/pkg/mod
+            /root/.cache/go-build
+          key: go-${{ hashFiles('go.sum', 'Makefile') }}-${{ github.sha }}
+          restore-keys: go-${{ hashFiles('go.sum', 'Makefile') }}-
       - run: .ci/run
+      - name: Drop the build results that this run did not use # Go updates an entry's time at most once an hour
+        run: find "$GOCACHE" -type f -mmin +180 -delete
 
   release:
     if: startsWith(github.ref, 'refs/tags/v')

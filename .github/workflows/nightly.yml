@@ -30,6 +30,8 @@ jobs:
     container: # as in ci.yml
       image: golang:1.26-bookworm
       options: --init --privileged
+      env:
+        GOCACHE: /root/.cache/go-build
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
@@ -37,6 +39,13 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            /go/pkg/mod
+            /root/.cache/go-build
+          key: go-${{ hashFiles('go.sum', 'Makefile') }}-${{ github.sha }}
+          restore-keys: go-${{ hashFiles('go.sum', 'Makefile') }}-
       - run: .ci/prepare
       - name: Download HashiCorp Consul
         if: matrix.suite == 'mixed'
