@@ -86,8 +86,8 @@ groups:
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/monitoring.md#alerts
 
       - alert: ConsulBackupMissing
-        # The first line needs a snapshot agent with -metrics-file. The second only shows that snapshots were requested,
-        # not that they were stored.
+        # The first line needs a snapshot agent with -metrics-file. The second also counts downloads that were not
+        # confirmed as stored.
         expr: >
           time() - max by (dc) (consul_snapshot_agent_newest_archive_timestamp_seconds) > 86400
           or sum by (dc) (increase(consul_snapshot_saved{job="consul"}[1d])) == 0
@@ -159,11 +159,13 @@ groups:
 
       - alert: ConsulCertificateEnds
         # The agent logs warnings from 30 days before expiry. HashiCorp Consul reports 0 when TLS is disabled.
+        # The highest value in 20 days stands for the lifetime, so a long-lived certificate alerts ten days before it expires.
+        # A secure cluster renews with at least 40% of agent_ca.cert_ttl left.
         # Auto-encrypt certificates last three days and are renewed at least seven hours before they expire.
-        # A secure cluster renews with at least 12 of 30 days left. With a shorter agent_ca.cert_ttl, use a third of it as the threshold.
         expr: >-
-          (consul_agent_tls_cert_expiry{job="consul"} < 10 * 86400 unless max_over_time(consul_agent_tls_cert_expiry{job="consul"}[3d]) <= 3 * 86400
-          or consul_agent_tls_cert_expiry{job="consul"} < 6 * 3600) != 0
+          (consul_agent_tls_cert_expiry{job="consul"} < max_over_time(consul_agent_tls_cert_expiry{job="consul"}[20d:10m]) / 3 < 10 * 86400
+          unless (consul_agent_tls_cert_expiry{job="consul"} >= 6 * 3600
+          and max_over_time(consul_agent_tls_cert_expiry{job="consul"}[20d:10m]) <= 3 * 86400)) != 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: TLS certificate expires in {{ $value | humanizeDuration }}"

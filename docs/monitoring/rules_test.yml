@@ -40,6 +40,29 @@ tests:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 24h, exp_samples: [] }
 
+  - name: a peering fails, and recovers
+    interval: 1m
+    input_series:
+      - { series: 'consul_status_problems{job="consul",instance="s1",dc="dc1",cause="peering-failing",severity="critical"}', values: 0 1x8 0x5 }
+    promql_expr_test:
+      - expr: 'count by (alertname, cause) (ALERTS{alertstate="firing"})'
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="ConsulProblem",cause="peering-failing"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 12m, exp_samples: [] }
+
+  - name: certificates of 90 days, 7 days and 5 hours are renewed in time, or not at all
+    interval: 1m
+    input_series:
+      - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="90d",dc="dc1"}', values: 2700000-3600x600 540000x100 }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="7d",dc="dc1"}', values: 604800-3600x100 604800-3600x100 604800x600 }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="7d-stuck",dc="dc1"}', values: 604800-3600x120 172800x600 }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="5h",dc="dc1"}', values: 18000-60x180 18000-60x180 18000x400 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 100m, exp_samples: [] }
+      - expr: count by (instance) (max_over_time(ALERTS{alertstate="firing"}[12h]))
+        eval_time: 11h
+        exp_samples: [{ labels: '{instance="90d"}', value: 1 }, { labels: '{instance="7d-stuck"}', value: 1 }]
+
   - name: two agents have a problem while the leader changes
     interval: 1m
     input_series:
@@ -140,7 +163,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'consul_snapshot_saved{job="consul",instance="s1",dc="dc1"}', values: 0x9 1x1600 }
-      - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="s1",dc="dc1"}', values: 850000x1600 }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="s1",dc="dc1"}', values: 2600000 850000x1600 }
       - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="secure",dc="dc1"}', values: 1130400-60x1600 }
       - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="renewed",dc="dc1"}', values: 259140-60x1600 }
       - { series: 'consul_agent_tls_cert_expiry{job="consul",instance="not-renewed",dc="dc1"}', values: 100000-60x1600 }
