@@ -60,7 +60,7 @@ func (a *gossipActor) diagnose() {
 func (l *library) testPaths(members []messages.Member, echoWait time.Duration) (t pathTest) {
 	var all sync.WaitGroup
 	began := time.Now()
-	all.Go(func() { t.starved = starved(began, l.config.ProbeTimeout) })
+	all.Go(func() { t.starved = l.transport.starved(began, l.config.ProbeTimeout) })
 	udp, tcp := make([]bool, len(members)), make([]bool, len(members))
 	for i, m := range members {
 		all.Go(func() { udp[i] = l.ping(m.Name, m.Addr, m.Port) })
@@ -81,14 +81,18 @@ func (l *library) testPaths(members []messages.Member, echoWait time.Duration) (
 	return t
 }
 
-// starved sleeps through a ping's timeout in short steps, and reports whether the process was woken so late that it may have missed
-// the ack. A single timer would not notice a pause that ends near the timeout.
-func starved(began time.Time, timeout time.Duration) bool {
+// starved sleeps through a ping's timeout in short steps, and reports whether this agent may have missed the ack: the process was woken
+// late, or earlier packets were waiting for memberlist. A single timer would not notice a pause that ends near the timeout.
+func (t *transport) starved(began time.Time, timeout time.Duration) bool {
 	const steps = 10
+	backlogged := 0
 	for range steps {
 		time.Sleep(timeout / steps) //nolint:forbidigo // a path test runs on its own goroutines
+		if t.waiting.Load() {
+			backlogged++
+		}
 	}
-	return time.Since(began) > timeout*3/2
+	return backlogged > 1 || time.Since(began) > timeout*3/2
 }
 
 // isAck tells an ack from the error that a member with another key sends.

@@ -118,6 +118,53 @@ func TestSlowUDPIsNotBlocked(t *testing.T) {
 	})
 }
 
+// slowAcks takes time to respond to one address. Meanwhile memberlist processes no other packet, as on an agent that is short of CPU.
+type slowAcks struct {
+	*memTransport
+	to   string
+	cost time.Duration
+}
+
+func (s slowAcks) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	if a.Addr == s.to {
+		time.Sleep(s.cost)
+	}
+	return s.memTransport.WriteToAddress(b, a)
+}
+
+func TestBacklogIsNotBlockedUDP(t *testing.T) {
+	for name, tt := range map[string]struct {
+		cost    time.Duration // of each of 10 pings a second
+		blocked bool
+		want    statusrpc.Cause
+	}{
+		"backlog":          {cost: 300 * time.Millisecond},
+		"busy_and_blocked": {cost: 10 * time.Millisecond, blocked: true, want: condition.UDPBlocked},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				on := memTransports(3)
+				wall, pinger := &firewalled{memTransport: on[0]}, on[2]
+				server, _ := startReporting(t, configOn(wall, "server", "consul"), "")
+				client, ofClient := startReporting(t, configOn(slowAcks{on[1], pinger.addr().String(), tt.cost}, "client", "node"), "")
+				client.join(t, server)
+				wall.blocked.Store(tt.blocked)
+				for seq := range uint32(300) {
+					_, _ = pinger.WriteTo(encodePing(seq, "client"), on[1].addr().String())
+					time.Sleep(100 * time.Millisecond)
+				}
+				if got := ofClient(); got != string(tt.want) {
+					t.Errorf("the client reports %q, want %q", got, tt.want)
+				}
+				time.Sleep(2 * time.Minute)
+				client.kill(t)
+				server.kill(t)
+				time.Sleep(time.Minute)
+			})
+		})
+	}
+}
+
 func TestRejectedJoinIsReportedOnBothSides(t *testing.T) {
 	for name, tt := range map[string]struct{ serverKey, key, datacenter, want string }{
 		"other_key":        {"a", "b", "dc1", "gossip-key-mismatch"},
@@ -204,7 +251,7 @@ func TestStarvedTestsProveNothing(t *testing.T) {
 			const timeout = 500 * time.Millisecond
 			var r reachability
 			test := func(paused time.Duration) {
-				result.starved = starved(time.Now().Add(-paused), timeout)
+				result.starved = new(transport).starved(time.Now().Add(-paused), timeout)
 				r.record(result, true)
 			}
 			for range confirmTests {

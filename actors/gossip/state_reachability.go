@@ -59,7 +59,7 @@ func (r *reachability) tick(acked string) bool {
 	return r.quiet >= quietProbes && (r.quiet <= eagerProbes || r.quiet%slowProbes == 0 || r.agreed < confirmTests)
 }
 
-// echoWait returns how long a test waits for an echo. The deciding test waits longer, because UDP packets queue up in an overloaded agent
+// echoWait returns how long a test waits for an echo. The deciding test waits longer, because UDP packets queue up in an overloaded member
 // while its TCP streams are served concurrently.
 func (r *reachability) echoWait(probeTimeout time.Duration) time.Duration {
 	if r.cause == "" && r.agreed >= confirmTests-1 {

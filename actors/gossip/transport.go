@@ -28,6 +28,7 @@ type transport struct {
 	streams   chan net.Conn
 	packets   chan *memberlist.Packet
 	tap       atomic.Pointer[chan []byte] // receives copies of packets while echo runs
+	waiting   atomic.Bool                 // a packet waits until memberlist has processed the previous one
 	done      chan struct{}
 	noStreams atomic.Bool // refuse all streams
 
@@ -96,10 +97,12 @@ func (t *transport) forwardPackets() {
 			if tap := t.tap.Load(); tap != nil && len(*tap) < cap(*tap) {
 				*tap <- bytes.Clone(p.Buf)
 			}
+			t.waiting.Store(true)
 			select {
 			case t.packets <- p:
 			case <-t.done:
 			}
+			t.waiting.Store(false)
 		case <-t.done:
 			return
 		}

@@ -12,6 +12,8 @@ func restartAfter(text string) statusrpc.Step {
 	return statusrpc.Step{Text: text + " Then restart the agent:", Command: "systemctl restart consul"}
 }
 
+var openGossipPort = statusrpc.Step{Text: "Allow UDP and TCP on the gossip port (8301 by default) between {node} and all other agents, in both directions."}
+
 // cutOff lists the symptoms of an agent that cannot call any server.
 var cutOff = []statusrpc.Cause{CannotReport, NoCertificate, CertificateRenewalFailing, ServerUnhealthy, ServerCutOff, ServerLagging, ServerUnreachable}
 
@@ -66,12 +68,12 @@ var (
 	})
 	UDPBlocked = define(Definition{
 		Cause: "udp-blocked", Severity: statusrpc.Warning, Summary: "An agent's gossip works over TCP, but not over UDP",
-		Remedy: []statusrpc.Step{{Text: "Allow UDP and TCP on the gossip port (8301 by default) between {node} and all other agents, in both directions."}},
+		Remedy: []statusrpc.Step{openGossipPort},
 	})
 	GossipBlocked = define(Definition{
 		Cause: "gossip-blocked", Severity: statusrpc.Critical, Summary: "A server reaches the other servers by Raft, but not by gossip",
 		After: 3 * time.Second, Explains: []statusrpc.Cause{ServerFailed, UDPBlocked},
-		Remedy: Lookup(UDPBlocked).Remedy,
+		Remedy: []statusrpc.Step{openGossipPort, {Text: "If the port is open, {node} may be too short of CPU to process gossip. Check its load."}},
 	})
 	AdvertiseAddress = define(Definition{
 		Cause: "advertise-address", Severity: statusrpc.Critical, Summary: "An agent is not reachable at the address that it advertises",
