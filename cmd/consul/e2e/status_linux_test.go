@@ -23,6 +23,9 @@ const statusPath = "/v1/operator/status"
 
 // TestStatusOfMistakes makes common mistakes in a hardened cluster, and repairs them as `consul status` advises. See doc.go.
 func TestStatusOfMistakes(t *testing.T) {
+	if agenttest.RaceDetector && !*chaosAll {
+		t.Skip("with the race detector, its 16 agents need two cores of their own: make status")
+	}
 	t.Parallel()
 	steady, disruptive, clients := steadyMistakes(), disruptiveMistakes(), []string{"web-1"}
 	for _, m := range slices.Concat(steady, disruptive) {
