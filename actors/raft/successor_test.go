@@ -1,9 +1,13 @@
 package raft
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"net"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -30,4 +34,50 @@ func TestTransferWithoutReports(t *testing.T) {
 			}
 		}
 	})
+}
+
+// slowEntry delays the entry "slow". Heartbeats use another connection.
+type slowEntry struct {
+	net.Conn
+	lags  func() bool
+	delay time.Duration
+}
+
+func (c slowEntry) Write(b []byte) (int, error) {
+	if c.lags() && bytes.Contains(b, []byte("slow")) {
+		time.Sleep(c.delay)
+	}
+	return c.Conn.Write(b)
+}
+
+func TestTransferWaitsBrieflyForLaggingSuccessor(t *testing.T) {
+	for delay, want := range map[time.Duration]error{pollTimeout / 2: nil, 2 * pollTimeout: errBehind} {
+		t.Run(delay.String(), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				var lagging atomic.Value // an address
+				all := newCluster(t, func(c *Config) {
+					overPipes(c)
+					dial := c.Dial
+					c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+						conn, err := dial(ctx, address)
+						return slowEntry{conn, func() bool { return lagging.Load() == address }, delay}, err
+					}
+				})
+				leader, followers := leaderOf(t, all...)
+				successor, wantLeader := followers[0], followers[0]
+				lagging.Store(successor.cfg.Advertise)
+				leader.leads().mustPut("slow")
+				_, err := do(leader, &messages.TransferLeadership{ID: successor.cfg.NodeID, Address: successor.cfg.Advertise})
+				if !errors.Is(err, want) {
+					t.Fatalf("the transfer: %v, want %v", err, want)
+				}
+				if want != nil {
+					wantLeader = leader
+				}
+				wantLeader.awaitLeader()
+				wantLeader.leads().mustPut("after")
+				time.Sleep(delay)
+			})
+		})
+	}
 }
