@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 )
 
 // EphemeralTag is the gossip tag of an ephemeral node. Only the status reads it, because any agent can set it.
@@ -27,6 +28,9 @@ func (a Absences) Gone(n *Node, view *state.View, pool *messages.PoolView, now t
 	member, inPool := pool.Member(n.Name)
 	inPool = inPool && member.Tags["id"] == n.NodeID
 	status := memberStatus(view, n.Name)
+	if _, entry := view.Node(nil, n.Name); status == alive && entry.ID != "" && !identity.Equal(entry.ID, n.NodeID) {
+		status = left // its predecessor has returned to gossip, and waits for the name
+	}
 	if status == alive || inPool && member.Status == messages.MemberAlive {
 		delete(a, n.Identity)
 		return false

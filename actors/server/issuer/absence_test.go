@@ -110,6 +110,7 @@ func TestNodesThatMustKeepTheirName(t *testing.T) {
 		"no gossip, but polls":     func(w *world, m *machine) { w.setMember(m, messages.MemberFailed) },
 		"still starting":           func(w *world, m *machine) { w.write(wire.DeregisterRequestType, &wire.DeregisterRequest{Node: m.name}) },
 		"failed for short periods": flap,
+		"a new node ID":            changeID,
 	} {
 		inWorld(t, func(w *world) {
 			token := w.ephemeralToken()
@@ -127,6 +128,11 @@ func TestNodesThatMustKeepTheirName(t *testing.T) {
 			}
 		})
 	}
+}
+
+func changeID(w *world, m *machine) {
+	w.setMember(m, messages.MemberLeft)
+	w.setMember(w.newMachine(m.name, false), messages.MemberAlive)
 }
 
 func flap(w *world, m *machine) {
@@ -198,6 +204,27 @@ func TestEphemeralNodeReturnsToItsOwnEntry(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The returning node's gossip must not count as a sign of life of its successor.
+func TestReplacedEphemeralNodeReturns(t *testing.T) {
+	inWorld(t, func(w *world) {
+		token := w.ephemeralToken()
+		first := w.joinWith("web", token)
+		w.kill(first)
+		w.wait(2 * failedTTL)
+		successor := w.joinWith("web", token)
+		w.turnOn(first)
+		if w.wait(2 * failedTTL); w.accepts(first) || !w.accepts(successor) {
+			w.Fatal("the running successor has lost its name")
+		}
+		successor.turnOff()
+		w.setMember(successor, messages.MemberLeft)
+		w.setMember(first, messages.MemberAlive)
+		if w.wait(2 * failedTTL); !w.accepts(first) || w.accepts(successor) {
+			w.Errorf("the node has not enrolled again: %s", first.causes())
+		}
+	})
 }
 
 // An agent that cannot enroll again must leave, or gossip would keep its name alive. A rebuilt cluster may still get its record from a backup.
