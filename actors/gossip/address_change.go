@@ -107,7 +107,7 @@ func (l *library) pingBoth(c addressClaim) (known, claimed bool) {
 
 // isOtherProcess reports whether a member with this agent's name responds, and its address does not lead back to this agent.
 func (l *library) isOtherProcess(m messages.Member) bool {
-	responded, looped := l.echo([]messages.Member{m}, l.config.ProbeTimeout)
+	responded, looped := l.echo([]messages.Member{m})
 	return responded || !looped && l.pingStream(m, l.isAck)
 }
 

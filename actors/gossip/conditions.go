@@ -43,9 +43,8 @@ func (a *gossipActor) diagnose() {
 			if inQuorum {
 				witnesses = withServers(witnesses, othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName))
 			}
-			wait := d.echoWait(lib.config.ProbeTimeout)
 			go func() {
-				result := lib.testPaths(witnesses, wait)
+				result := lib.testPaths(witnesses)
 				result.inQuorum = inQuorum
 				b.send(&pathTested{b, result})
 			}()
@@ -53,11 +52,21 @@ func (a *gossipActor) diagnose() {
 			d.reachability = reachability{}
 		}
 	}
+	lib.quiet.Store(d.quiet > 0)
 	a.collectRejections()
 	a.reportConditions()
 }
 
-func (l *library) testPaths(members []messages.Member, echoWait time.Duration) (t pathTest) {
+// noticeAck also sees the acks that memberlist discards as late. It decodes no packet while probes succeed.
+func (l *library) noticeAck(packet []byte) {
+	if !l.quiet.Load() {
+		l.anyAck.Store(false)
+	} else if firstKind(openPacket(l.keys, packet)) == ackMsg {
+		l.anyAck.Store(true)
+	}
+}
+
+func (l *library) testPaths(members []messages.Member) (t pathTest) {
 	var all sync.WaitGroup
 	began := time.Now()
 	all.Go(func() { t.starved = l.transport.starved(began, l.config.ProbeTimeout) })
@@ -66,10 +75,9 @@ func (l *library) testPaths(members []messages.Member, echoWait time.Duration) (
 		all.Go(func() { udp[i] = l.ping(m.Name, m.Addr, m.Port) })
 		all.Go(func() { tcp[i] = l.pingStream(m, l.isAck) })
 	}
-	t.echoed, _ = l.echo(members, echoWait)
-	late := t.echoed && time.Since(began) > l.config.ProbeTimeout
+	t.echoed, _ = l.echo(members)
 	all.Wait()
-	t.starved = t.starved || late
+	t.anyAck = l.anyAck.Swap(false)
 	for i, m := range members {
 		if udp[i] {
 			t.acked = m.Name

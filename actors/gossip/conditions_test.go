@@ -48,16 +48,16 @@ func startReporting(t *testing.T, cfg Config, key string) (*agent, func() string
 type firewalled struct {
 	*memTransport
 	blocked atomic.Bool
-	delay   time.Duration
+	delay   atomic.Int64 // a time.Duration
 }
 
 func (f *firewalled) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if f.blocked.Load() {
 		return time.Now(), nil
 	}
-	if f.delay > 0 {
+	if delay := time.Duration(f.delay.Load()); delay > 0 {
 		b = bytes.Clone(b)
-		time.AfterFunc(f.delay, func() { _, _ = f.memTransport.WriteToAddress(b, a) })
+		time.AfterFunc(delay, func() { _, _ = f.memTransport.WriteToAddress(b, a) })
 		return time.Now(), nil
 	}
 	return f.memTransport.WriteToAddress(b, a)
@@ -100,22 +100,37 @@ func TestOnlyTheUnreachableAgentIsBlamed(t *testing.T) {
 	}
 }
 
+// The server's packets fall further and further behind, as they do when it is short of CPU.
 func TestSlowUDPIsNotBlocked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		on := memTransports(2)
-		server, ofServer := startReporting(t, configOn(&firewalled{memTransport: on[0], delay: 1300 * time.Millisecond}, "server", "consul"), "k")
-		client, ofClient := startReporting(t, configOn(on[1], "client", "node"), "k")
-		client.join(t, server)
-		for range 60 {
-			if time.Sleep(time.Second); ofClient()+ofServer() != "" {
-				t.Errorf("the client reports %q and the server %q", ofClient(), ofServer())
-				break
+	for _, key := range []string{"", "k"} {
+		synctest.Test(t, func(t *testing.T) {
+			on := memTransports(2)
+			slow := &firewalled{memTransport: on[0]}
+			server, ofServer := startReporting(t, configOn(slow, "server", "consul"), key)
+			client, ofClient := startReporting(t, configOn(on[1], "client", "node"), key)
+			client.join(t, server)
+			for i := range time.Duration(60) {
+				slow.delay.Store(int64(min(i, 15) * time.Second))
+				if time.Sleep(time.Second); ofClient()+ofServer() != "" {
+					t.Errorf("after %d s, the client reports %q and the server %q", i, ofClient(), ofServer())
+					break
+				}
 			}
+			client.kill(t)
+			server.kill(t)
+			time.Sleep(time.Minute)
+		})
+	}
+}
+
+func TestFirstKind(t *testing.T) {
+	for packet, want := range map[string]int{
+		"": -1, "\x02a": ackMsg, "\x00a": pingMsg, "\x07\x02\x00\x01\x00\x01\x02\x04": ackMsg, "\x07\x01\x00\x01\x00": pingMsg, "\x07\xff\x02": -1,
+	} {
+		if got := firstKind([]byte(packet)); got != want {
+			t.Errorf("%q: %d, want %d", packet, got, want)
 		}
-		client.kill(t)
-		server.kill(t)
-		time.Sleep(time.Minute)
-	})
+	}
 }
 
 // slowAcks takes time to respond to one address. Meanwhile memberlist processes no other packet, as on an agent that is short of CPU.

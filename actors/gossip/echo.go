@@ -15,6 +15,7 @@ import (
 
 const (
 	ackMsg            = 2
+	compoundMsg       = 7
 	checksumMsg       = 12
 	checksumHeaderLen = 5
 	maxPacket         = 64 << 10
@@ -24,7 +25,7 @@ const (
 
 // echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
 // whereas the responses to memberlist's own pings go to the advertise address. looped means that the ping arrived at this agent instead.
-func (l *library) echo(members []messages.Member, wait time.Duration) (responded, looped bool) {
+func (l *library) echo(members []messages.Member) (responded, looped bool) {
 	l.echoTurn <- struct{}{}
 	defer func() { <-l.echoTurn }()
 	seq := make([]byte, 4)
@@ -38,7 +39,7 @@ func (l *library) echo(members []messages.Member, wait time.Duration) (responded
 			_, _ = l.transport.WriteTo(packet, address(m)) // an error counts as a lost packet
 		}
 	}
-	timeout := time.After(wait)
+	timeout := time.After(l.config.ProbeTimeout)
 	for {
 		select {
 		case packet := <-packets:
@@ -98,6 +99,18 @@ func openPacket(keys *memberlist.Keyring, packet []byte) []byte {
 		packet, _ = io.ReadAll(io.LimitReader(unpacked, maxPacket))
 	}
 	return packet
+}
+
+// firstKind returns the type of the first message in an opened packet, or -1. A compound message has a count and two-byte lengths,
+// and its other messages are gossip.
+func firstKind(packet []byte) int {
+	if len(packet) > 1 && packet[0] == compoundMsg {
+		packet = packet[min(2+2*int(packet[1]), len(packet)):]
+	}
+	if len(packet) == 0 {
+		return -1
+	}
+	return int(packet[0])
 }
 
 func decryptPacket(keys *memberlist.Keyring, packet []byte) []byte {

@@ -54,6 +54,8 @@ type library struct {
 	flusher       *snapshotFlusher // nil without a snapshot
 
 	echoTurn   chan struct{}  // held while echo runs
+	quiet      atomic.Bool    // the last probe interval had no ack in time
+	anyAck     atomic.Bool    // see pathTest
 	tryingKeys atomic.Bool    // joinWithOtherKeys is running
 	joins      sync.WaitGroup // attempts to join that are under way
 
@@ -82,7 +84,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		return nil, err
 	}
 	lib.transport = tr
-	tr.beforePacket = file.update
+	tr.beforePacket, tr.received = file.update, lib.noticeAck
 	lib.port = uint16(tr.GetAutoBindPort())
 	if lib.self, err = advertisedMember(p, tr); err != nil {
 		tr.discard()

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"slices"
-	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
@@ -13,7 +12,7 @@ const (
 	// Path tests begin after quietProbes probe intervals without a UDP ack. After eagerProbes, only every slowProbes-th interval has one.
 	quietProbes, eagerProbes, slowProbes = 2, 10, 4
 	// confirmTests is the number of consecutive path tests that must agree.
-	confirmTests = 3
+	confirmTests = 4
 )
 
 // pathTest is the result of pinging a few members in three ways.
@@ -23,7 +22,8 @@ type pathTest struct {
 	byTCP  []messages.Member // the members that respond over TCP
 
 	inQuorum bool // the test included every other live server, and Raft works with some of them
-	starved  bool // this agent or the members were too slow, so a missing response proves nothing
+	starved  bool // this agent was too slow, so a missing response proves nothing
+	anyAck   bool // a UDP ack has arrived since the previous test, however late
 }
 
 // cause returns what an unacknowledged test shows. If a server has only one client to compare with, the client takes the blame.
@@ -31,6 +31,8 @@ func (t pathTest) cause(server bool) statusrpc.Cause {
 	switch {
 	case t.echoed:
 		return condition.AdvertiseAddress
+	case t.anyAck: // UDP packets queue up in an overloaded member, while its TCP streams are served concurrently
+		return ""
 	case len(t.byTCP) > 1, len(t.byTCP) == 1 && (!server || isServer(t.byTCP[0])):
 		return condition.UDPBlocked
 	case len(t.byTCP) == 0 && t.inQuorum:
@@ -57,15 +59,6 @@ func (r *reachability) tick(acked string) bool {
 	}
 	r.quiet++
 	return r.quiet >= quietProbes && (r.quiet <= eagerProbes || r.quiet%slowProbes == 0 || r.agreed < confirmTests)
-}
-
-// echoWait returns how long a test waits for an echo. The deciding test waits longer, because UDP packets queue up in an overloaded member
-// while its TCP streams are served concurrently.
-func (r *reachability) echoWait(probeTimeout time.Duration) time.Duration {
-	if r.cause == "" && r.agreed >= confirmTests-1 {
-		return 4 * probeTimeout
-	}
-	return probeTimeout
 }
 
 func (r *reachability) record(t pathTest, server bool) {

@@ -36,7 +36,8 @@ type transport struct {
 
 	beforeStart  func() // called once, just before memberlist starts; may be nil
 	started      sync.Once
-	beforePacket func() // called before each packet is sent; may be nil
+	beforePacket func()              // called before each packet is sent; may be nil
+	received     func(packet []byte) // called before memberlist gets a packet; may be nil
 }
 
 // network is a pair of UDP and TCP sockets on one port.
@@ -96,6 +97,9 @@ func (t *transport) forwardPackets() {
 		case p := <-t.network.PacketCh():
 			if tap := t.tap.Load(); tap != nil && len(*tap) < cap(*tap) {
 				*tap <- bytes.Clone(p.Buf)
+			}
+			if t.received != nil {
+				t.received(p.Buf)
 			}
 			t.waiting.Store(true)
 			select {
