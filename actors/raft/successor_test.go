@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -36,20 +35,6 @@ func TestTransferWithoutReports(t *testing.T) {
 	})
 }
 
-// slowEntry delays the entry "slow". Heartbeats use another connection.
-type slowEntry struct {
-	net.Conn
-	lags  func() bool
-	delay time.Duration
-}
-
-func (c slowEntry) Write(b []byte) (int, error) {
-	if c.lags() && bytes.Contains(b, []byte("slow")) {
-		time.Sleep(c.delay)
-	}
-	return c.Conn.Write(b)
-}
-
 func TestTransferWaitsBrieflyForLaggingSuccessor(t *testing.T) {
 	for delay, want := range map[time.Duration]error{pollTimeout / 2: nil, 2 * pollTimeout: errBehind} {
 		t.Run(delay.String(), func(t *testing.T) {
@@ -76,7 +61,6 @@ func TestTransferWaitsBrieflyForLaggingSuccessor(t *testing.T) {
 				}
 				wantLeader.awaitLeader()
 				wantLeader.leads().mustPut("after")
-				time.Sleep(delay)
 			})
 		})
 	}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -37,4 +38,18 @@ func overPipes(c *Config) {
 		s.address().Tell(&messages.RaftConnAccepted{Conn: theirs})
 		return ours, nil
 	}
+}
+
+// slowEntry delays the entry "slow". Heartbeats use another connection.
+type slowEntry struct {
+	net.Conn
+	lags  func() bool
+	delay time.Duration
+}
+
+func (c slowEntry) Write(b []byte) (int, error) {
+	if c.lags() && bytes.Contains(b, []byte("slow")) {
+		time.Sleep(c.delay)
+	}
+	return c.Conn.Write(b)
 }
