@@ -5,7 +5,6 @@
 //	invoke ──ChangeKeyring────────────▶
 //	leave ──LeavePool──▶ gossip ──StepDone──▶ leave
 //	connections to servers ──ConnectionLost, ForeignServerFound──▶ gossip
-//	issuer ──NameRequested──▶ gossip
 //	gossip ──MembersChanged──▶ router, raft, leader, autopilot
 //	gossip ──UserEventReceived──▶ event
 //	gossip ──PoolRejoined──▶ local
@@ -170,7 +169,7 @@ type gossipActor struct {
 	forcedLeaves    forcedLeaves
 	missedLeaves    missedLeaves
 	addressChecks   recentChecks           // of members that may have moved
-	crashChecks     recentChecks           // of members that may be down
+	crashChecks     recentChecks           // of servers to which a connection was lost
 	duplicates      throttle.Lines[string] // warnings about members that answer at two addresses
 
 	leaveRequests []leaveRequest // waiting until the agent has left the pool
@@ -227,8 +226,6 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 		a.connectionLost(msg)
 	case *messages.ForeignServerFound:
 		a.foreignServerFound(msg)
-	case *messages.NameRequested:
-		a.nameRequested(msg)
 	case *messages.GossipConnAccepted:
 		a.connAccepted(msg)
 	case *messages.LeavePool:
