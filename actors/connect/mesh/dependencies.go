@@ -214,6 +214,23 @@ func (dep leaderOf) watch(ctx context.Context, s *source, deliver func(any, erro
 	s.Watches.Leaderless(ctx, dep.datacenter, func(leaderless bool) { deliver(&leaderless, nil) })
 }
 
+// gatewayLag is how much later than a caller's proxy a mesh gateway may learn of an instance's failure.
+const gatewayLag = 10 * time.Second
+
+// gatewaysInformedOf is true once a value of proxy.Target.Failures has lasted for gatewayLag.
+type gatewaysInformedOf struct{ failures string }
+
+func (gatewaysInformedOf) watch(ctx context.Context, _ *source, deliver func(any, error)) {
+	go func() {
+		deliver(new(false), nil)
+		select {
+		case <-time.After(gatewayLag):
+			deliver(new(true), nil)
+		case <-ctx.Done():
+		}
+	}()
+}
+
 // queryOf polls a prepared query.
 type queryOf struct{ name, datacenter string }
 

@@ -95,7 +95,7 @@ func (res *watchResults) awaits(dep dependency) bool {
 // select clusters by SNI, so a cluster that they keep stays reachable.
 func hidesClusters(snap *proxy.Snapshot, dep dependency, err error) bool {
 	switch dep.(type) {
-	case gatewaysOf, gatewayHealthOf, leaderOf, gatewaysTo, queryOf:
+	case gatewaysOf, gatewayHealthOf, gatewaysInformedOf, leaderOf, gatewaysTo, queryOf:
 		return false
 	case instancesOf, importedInstancesOf, imports, entryOf:
 		if i, ok := dep.(instancesOf); ok && i.datacenter != snap.Datacenter {
@@ -122,10 +122,10 @@ func (res *watchResults) throughGateways(t *proxy.Target, datacenter string) {
 	t.LastResort = t.LastResort || !t.Gateways.AnyHealthy(false)
 }
 
-// isDown returns the result of leaderOf or gatewayHealthOf, or false while it is unknown.
-func (res *watchResults) isDown(dep dependency) bool {
-	down := need[bool](res, dep)
-	return down != nil && *down
+// isTrue returns a dependency's boolean result, or false while it is unknown.
+func (res *watchResults) isTrue(dep dependency) bool {
+	result := need[bool](res, dep)
+	return result != nil && *result
 }
 
 // gatewaysDown reports whether a datacenter has no healthy mesh gateway. A gateway that ACLs hide may be healthy, and servers do not

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -40,6 +41,50 @@ func TestLostDatacenter(t *testing.T) {
 		w.want("with only the local servers", time.Minute, lost)
 		f.connectWAN()
 		w.want("after dc2 has returned unchanged", time.Minute, current)
+	})
+}
+
+// TestConnectionsThroughGatewaysAreReplacedTwice follows Target.Failures, each of whose values gets its own connections.
+func TestConnectionsThroughGatewaysAreReplacedTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, true)
+		f.connectWAN()
+		f.register("n1", inMesh("db-1"))
+		f.register("n1", inMesh("db-2"))
+		web := sidecar("db@dc2")
+		web.Proxy.Upstreams[0].MeshGateway.Mode = string(api.MeshGatewayModeLocal)
+		f.publish("web", web)
+		w, last := f.watch("", ""), ""
+		expect := func(when string, within time.Duration, want int) {
+			t.Helper()
+			time.Sleep(within)
+			synctest.Wait()
+			changes := 0
+			for len(w.updates) > 0 {
+				if now := (<-w.updates).Snapshot.Upstreams[0].Targets["db.default.default.dc2"].Failures(false); now != last {
+					changes, last = changes+1, now
+				}
+			}
+			if changes != want {
+				t.Errorf("%s, the connections are replaced %d times, want %d", when, changes, want)
+			}
+		}
+		setStatus := func(status string) {
+			check := &wire.HealthCheck{Node: "n1", CheckID: "c", ServiceID: "db-1", Status: status}
+			f.update(func(tx *state.Tx) error {
+				return tx.EnsureRegistration(&wire.RegisterRequest{Datacenter: "dc1", Node: "n1", Address: "10.0.0.1", Check: check})
+			})
+		}
+		expect("while all instances are healthy", time.Hour, 0)
+		for range 2 {
+			setStatus(api.HealthCritical)
+			expect("after a failure", gatewayLag-time.Second, 1)
+			expect("when the gateways are informed", 2*time.Second, 1)
+			f.register("n1", inMesh("db-3"))
+			expect("while the failure lasts", time.Hour, 0)
+			setStatus(api.HealthPassing)
+			expect("after the recovery", time.Hour, 1)
+		}
 	})
 }
 

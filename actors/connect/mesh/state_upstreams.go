@@ -131,13 +131,16 @@ func (res *watchResults) target(snap *proxy.Snapshot, t *wire.DiscoveryTarget) *
 	if there == snap.Datacenter {
 		return found
 	}
-	found.LastResort = res.isDown(leaderOf{there}) || res.results[instances].lost
+	found.LastResort = res.isTrue(leaderOf{there}) || res.results[instances].lost
 	switch t.MeshGateway.Mode {
 	case api.MeshGatewayModeLocal:
-		found.LastResort = res.isDown(gatewayHealthOf{there}) || found.LastResort
+		found.LastResort = res.isTrue(gatewayHealthOf{there}) || found.LastResort
 		res.throughGateways(found, snap.Datacenter)
 	case api.MeshGatewayModeRemote:
 		res.throughGateways(found, there)
+	}
+	if failures := found.Failures(t.Subset.OnlyPassing); failures != "" {
+		found.GatewaysInformed = res.isTrue(gatewaysInformedOf{failures})
 	}
 	return found
 }

@@ -14,13 +14,14 @@ func HashesSource(lb *api.LoadBalancer) bool {
 }
 
 // Failures identifies the set of unhealthy instances behind a target's mesh gateways, and is "" if there are none. A gateway picks
-// an instance for each connection, so a proxy must not reuse the HTTP connections that it opened under a different value.
+// an instance for each connection, so a proxy must not reuse the HTTP connections that it opened under a different value. The value
+// changes once more when the gateways are informed, because a slow one may have sent new connections to a failed instance.
 func (t *Target) Failures(onlyPassing bool) string {
 	if t.Gateways == nil || t.Instances == nil {
 		return ""
 	}
-	type key struct{ onlyPassing bool }
-	return Derive(&t.Instances.Derived, key{onlyPassing}, func() string {
+	type key struct{ onlyPassing, informed bool }
+	return Derive(&t.Instances.Derived, key{onlyPassing, t.GatewaysInformed}, func() string {
 		var sum uint64 // independent of the order
 		for i := range t.Instances.Nodes {
 			n := &t.Instances.Nodes[i]
@@ -33,6 +34,6 @@ func (t *Target) Failures(onlyPassing bool) string {
 		if sum == 0 {
 			return ""
 		}
-		return fmt.Sprintf("%x", sum)
+		return fmt.Sprintf("%x-%t", sum, t.GatewaysInformed)
 	})
 }

@@ -100,6 +100,8 @@ type Target struct {
 	Near wire.Locality
 	// LastResort moves the target behind all others in a failover order, because its instances' health may not reflect reality.
 	LastResort bool
+	// GatewaysInformed means that the Gateways have had time to learn which instances are unhealthy. See Failures.
+	GatewaysInformed bool
 }
 
 // Destination is a service that represents hosts outside the mesh.

@@ -14,13 +14,14 @@ type event struct {
 	figures  bool // the traffic figures are checked afterwards
 
 	intentions bool // it changes which callers are allowed
+	reconnects bool // callers must replace some of their HTTP connections through mesh gateways
 }
 
 // events happen in this order, to all cases.
 var events = []event{
 	{name: "the mesh starts", apply: func(*mesh) {}, figures: true},
 	{name: "audit and default deny", apply: (*mesh).denyByDefault, seamless: true},
-	{name: "one instance fails", apply: eachCase((*mesh).failOne), figures: true},
+	{name: "one instance fails", apply: eachCase((*mesh).failOne), figures: true, reconnects: true},
 	{name: "all instances fail", apply: eachCase((*mesh).failAll), figures: true},
 	{name: "instances recover, an entry changes", apply: eachCase((*mesh).recoverAll, edit(changed))},
 	{name: "the entry is deleted", apply: eachCase(edit(deleted))},

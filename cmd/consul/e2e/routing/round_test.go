@@ -107,6 +107,9 @@ func (r *round) converge(flows []*flow) []*flow {
 				f.draining = maxDraining
 				return f.sample(10 * sampleSize) // enough for a proxy with the old intentions to exceed that
 			}
+			if r.event.reconnects && f.http && f.meshGateway {
+				return f.sample(10 * sampleSize) // enough to use each of the caller's connections
+			}
 			return f.sample(sampleSize / 2)
 		}
 	})
