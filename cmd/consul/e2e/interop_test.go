@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -130,6 +132,11 @@ func interopStreams(t *testing.T, server, client *agenttest.Agent) {
 			t.Error(err)
 		}
 	}), "a")
+	// Unlike ours, Consul's client agent notices only at its next full sync that a server has forgotten it.
+	server.Await("save the client agent's address", func() bool {
+		peers, _ := os.ReadFile(filepath.Join(server.DataDir, "serf", "local.snapshot"))
+		return strings.Contains(string(peers), "alive: "+client.Name+" ")
+	})
 	server.Restart()
 	server.AwaitLeader()
 	expect("from the cache", streamed(api.QueryOptions{UseCache: true}), "a")
