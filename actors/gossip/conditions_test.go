@@ -205,6 +205,24 @@ func TestRejectedJoinIsReportedOnBothSides(t *testing.T) {
 	}
 }
 
+func TestRejectionNamesTheClaimant(t *testing.T) {
+	const sender = "10.0.0.7"
+	up := messages.MemberAlive
+	known := newHolders(member("self", "id-self", "10.0.0.1:8301", up), []messages.Member{member("b", "id-b", "10.0.0.2:8301", up)})
+	for want, newcomer := range map[string]messages.Member{
+		"10.0.0.8": member("b", "id-x", "10.0.0.8:8301", up),
+		"10.0.0.9": member("self", "id-x", "10.0.0.9:8301", up),
+		"fd00::1":  member("c", "id-b", "[fd00::1]:8301", up),
+		sender:     member("", "id-x", "10.0.0.8:8301", up),
+	} {
+		err := joinRules{pool: messages.LAN, datacenter: "dc1"}.check(newcomer, known, false)
+		r, _ := rejectionIn(fmt.Sprintf("[ERR] memberlist: Failed push/pull merge: %v from=%s:50000", err, sender))
+		if r.from.String() != want {
+			t.Errorf("%v: the rejection names %v, want %s", err, r.from, want)
+		}
+	}
+}
+
 func TestOtherProtocolsAreNoRejections(t *testing.T) {
 	for _, key := range []string{"", base64.StdEncoding.EncodeToString(make([]byte, 32))} {
 		cfg := config("server").withDefaults()

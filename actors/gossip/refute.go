@@ -29,7 +29,7 @@ func (a *gossipActor) checkLeaving(members []messages.Member) {
 	ask, more := a.leavingMembers.review(members, a.cfg.NodeName, time.Now())
 	for _, m := range ask {
 		if !a.leavingMembers[m.Name].unreachable {
-			a.log.Info(fmt.Sprintf("%s %s seems to be leaving but is still up; asking it to refute that", a.cfg.logPrefix(), describe(m)))
+			a.log.Info(fmt.Sprintf("%s %s is still listed as leaving; checking whether it is up", a.cfg.logPrefix(), describe(m)))
 		}
 		a.bridge.requestRefutation(a.lib.serf, m, nil)
 	}

@@ -2,9 +2,11 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -43,11 +45,24 @@ func rejectionIn(line string) (r rejection, ok bool) {
 		return rejection{from: about.addr, cause: condition.ForeignCluster, detail: strings.TrimSpace(about.refuse)}, true
 	case about.refuse != "":
 		reason, _, _ := strings.Cut(about.refuse, "; ")
-		return rejection{from: about.addr, cause: condition.JoinRejected, detail: strings.TrimSpace(reason)}, true
+		return rejection{from: cmp.Or(claimantIn(reason), about.addr), cause: condition.JoinRejected, detail: strings.TrimSpace(reason)}, true
 	default:
 		return rejection{from: about.addr, cause: condition.GossipKeyMismatch, detail: "it uses a key that is not in the keyring"},
 			strings.HasPrefix(line, "[ERR] memberlist: failed to receive: no installed keys could decrypt")
 	}
+}
+
+// claimantPattern matches the end of a conflict that joinRules.check has described.
+var claimantPattern = regexp.MustCompile(` and claimed by agent .*, (\S+)\)$`)
+
+// claimantIn returns the address of the agent that has lost a conflict, if any. The sender may only have relayed its claim.
+func claimantIn(reason string) netip.Addr {
+	match := claimantPattern.FindStringSubmatch(reason)
+	if match == nil {
+		return netip.Addr{}
+	}
+	at, _ := netip.ParseAddrPort(match[1]) // zero after an error
+	return at.Addr()
 }
 
 // plainHead begins every unencrypted stream of an agent: compressMsg, and a msgpack map with the key "Algo".
