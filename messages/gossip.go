@@ -295,6 +295,15 @@ type ForeignServerFound struct {
 	Cluster string // the ID that the server reported
 }
 
+// NameRequested reports that an agent with a valid join token is waiting for a member's name.
+//
+// From:  issuer
+// To:    gossip
+// Reply: none
+type NameRequested struct {
+	Node string
+}
+
 // GossipConnAccepted hands over a connection that a server of another datacenter has opened through mesh gateways.
 //
 // From:  serverrpc

@@ -132,9 +132,8 @@ type (
 		err    error
 	}
 
-	// crashChecked says whether memberlist now suspects a member to which a connection
-	// was lost. With an error the member's process is gone, but memberlist does not
-	// suspect it.
+	// crashChecked says whether memberlist now suspects a member that was checked.
+	// With an error the member seems to be down, but memberlist does not suspect it.
 	crashChecked struct {
 		*bridge
 		member  messages.Member

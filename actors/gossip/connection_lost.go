@@ -24,14 +24,32 @@ func (a *gossipActor) foreignServerFound(msg *messages.ForeignServerFound) {
 	a.checkServersAt(msg.Address, func(_ *library, m messages.Member) bool { return clusterOf(m) != msg.Cluster })
 }
 
-func (a *gossipActor) checkServersAt(address string, isGone func(*library, messages.Member) bool) {
-	if a.shared.leaving || a.lib == nil {
+// nameRequested probes a member out of turn, because its successor is waiting. When most members have died, as in a replaced
+// autoscaling group, memberlist takes the failed probes for its own fault, and a round of probes takes eight times as long.
+// At full speed, its own probes are better: they also find a member that this agent reaches only through others.
+func (a *gossipActor) nameRequested(msg *messages.NameRequested) {
+	if a.lib == nil || a.lib.serf.Memberlist().GetHealthScore() == 0 {
 		return
 	}
+	m, _ := a.cfg.View.Load().Member(msg.Node)
+	if m.Status == messages.MemberAlive || m.Status == messages.MemberLeaving {
+		a.checkMember(m, (*library).isSilent)
+	}
+}
+
+func (a *gossipActor) checkServersAt(address string, isGone func(*library, messages.Member) bool) {
 	for _, m := range serversAt(a.cfg.View.Load().Members, address) {
-		if m.Name != a.cfg.NodeName && a.crashChecks.begin(m.Name, time.Now()) {
-			a.bridge.checkCrash(a.lib, m, isGone)
-		}
+		a.checkMember(m, isGone)
+	}
+}
+
+func (a *gossipActor) checkMember(m messages.Member, isGone func(*library, messages.Member) bool) {
+	if a.shared.leaving || a.lib == nil || m.Name == a.cfg.NodeName {
+		return
+	}
+	due := a.crashChecks.begin(m.Name, time.Now())
+	if due {
+		a.bridge.checkCrash(a.lib, m, isGone)
 	}
 }
 
@@ -46,15 +64,15 @@ func serversAt(members []messages.Member, address string) (at []messages.Member)
 	return at
 }
 
-// crashChecked logs that a server does not run any more. Memberlist only suspects it,
-// so a server that restarts has time to refute that.
+// crashChecked logs that a member seems to be down. Memberlist only suspects it,
+// so a member that restarts has time to refute that.
 func (a *gossipActor) crashChecked(msg *crashChecked) {
 	a.crashChecks.end(msg.member.Name, time.Now())
 	switch member := describe(msg.member); {
 	case msg.err != nil:
-		a.log.Warn(fmt.Sprintf("%s %s is no longer running, but memberlist could not be updated; the pool will detect the failure by its probes", a.cfg.logPrefix(), member), zap.Error(msg.err))
+		a.log.Warn(fmt.Sprintf("%s %s seems to be down, but memberlist could not be updated; the pool will detect the failure by its probes", a.cfg.logPrefix(), member), zap.Error(msg.err))
 	case msg.suspect:
-		a.log.Info(fmt.Sprintf("%s %s is no longer running, suspecting it", a.cfg.logPrefix(), member))
+		a.log.Info(fmt.Sprintf("%s %s seems to be down, suspecting it", a.cfg.logPrefix(), member))
 	}
 }
 
@@ -77,6 +95,16 @@ func (b *bridge) checkCrash(lib *library, m messages.Member, isGone func(*librar
 func (l *library) isPortClosed(m messages.Member) bool {
 	for range goneRounds {
 		if l.ping(m.Name, m.Addr, m.Port) || !l.refusesStream(m) {
+			return false
+		}
+	}
+	return true
+}
+
+// isSilent reports whether a member responds to neither UDP nor TCP. A terminated machine refuses no connection.
+func (l *library) isSilent(m messages.Member) bool {
+	for range goneRounds {
+		if l.ping(m.Name, m.Addr, m.Port) || l.pingStream(m, l.isAck) {
 			return false
 		}
 	}

@@ -75,7 +75,7 @@ func TestConnectionLost(t *testing.T) {
 				if tt.failed == 0 && a.status("b") == messages.MemberFailed {
 					t.Error("b has failed")
 				}
-				logged := logs.FilterMessage(`(LAN) agent "b" (ID id-b, 127.0.0.1:2) is no longer running, suspecting it`).Len()
+				logged := logs.FilterMessage(`(LAN) agent "b" (ID id-b, 127.0.0.1:2) seems to be down, suspecting it`).Len()
 				if logged != tt.logged {
 					t.Errorf("suspected %d times for that, want %d: %v", logged, tt.logged, logs.All())
 				}

@@ -5,6 +5,7 @@
 //	invoke ──ChangeKeyring────────────▶
 //	leave ──LeavePool──▶ gossip ──StepDone──▶ leave
 //	connections to servers ──ConnectionLost, ForeignServerFound──▶ gossip
+//	issuer ──NameRequested──▶ gossip
 //	gossip ──MembersChanged──▶ router, raft, leader, autopilot
 //	gossip ──UserEventReceived──▶ event
 //	gossip ──PoolRejoined──▶ local
@@ -169,7 +170,7 @@ type gossipActor struct {
 	forcedLeaves    forcedLeaves
 	missedLeaves    missedLeaves
 	addressChecks   recentChecks           // of members that may have moved
-	crashChecks     recentChecks           // of servers to which a connection was lost
+	crashChecks     recentChecks           // of members that may be down
 	duplicates      throttle.Lines[string] // warnings about members that answer at two addresses
 
 	leaveRequests []leaveRequest // waiting until the agent has left the pool
@@ -226,6 +227,8 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 		a.connectionLost(msg)
 	case *messages.ForeignServerFound:
 		a.foreignServerFound(msg)
+	case *messages.NameRequested:
+		a.nameRequested(msg)
 	case *messages.GossipConnAccepted:
 		a.connAccepted(msg)
 	case *messages.LeavePool:

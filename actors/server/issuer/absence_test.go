@@ -130,6 +130,30 @@ func TestNodesThatMustKeepTheirName(t *testing.T) {
 	}
 }
 
+func TestSuccessorHasTheHolderProbed(t *testing.T) {
+	inWorld(t, func(w *world) {
+		token := w.ephemeralToken()
+		w.joinWith("web", token)
+		w.join("permanent", false)
+		expired := w.createToken(credentialrpc.CreateTokenRequest{FailedTTL: failedTTL, TTL: time.Minute})
+		w.wait(2 * time.Minute)
+		for _, applicant := range []struct {
+			name  string
+			token *enroll.Token
+		}{{"web", expired}, {"permanent", token}, {"WEB", token}} {
+			if err := w.tryJoin(w.newMachine(applicant.name, false), applicant.token); err == nil {
+				w.Fatalf("%s has joined", applicant.name)
+			}
+		}
+		if got := actortest.Next[*messages.NameRequested](w.T, w.gossip); got.Node != "web" {
+			w.Errorf("gossip probes %s", got.Node)
+		}
+		if w.wait(time.Second); len(w.gossip.Messages()) > 0 {
+			w.Error("a rejected agent has caused a probe")
+		}
+	})
+}
+
 func changeID(w *world, m *machine) {
 	w.setMember(m, messages.MemberLeft)
 	w.setMember(w.newMachine(m.name, false), messages.MemberAlive)

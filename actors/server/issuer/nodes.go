@@ -118,6 +118,7 @@ func (w *worker) replace(cluster *enroll.Cluster, held *enroll.HeldError, r *cre
 	if lapsed, err := w.lapseIfGone(cluster, held.Holder); lapsed {
 		return err
 	}
+	w.Gossip.Tell(&messages.NameRequested{Node: held.Holder.Name})
 	return held
 }
 

@@ -65,7 +65,7 @@ func TestMaxStale(t *testing.T) {
 	client.Await("resolve the server", answers("NOERROR"))
 	server.Kill()
 	client.Await("answer with SERVFAIL", answers("SERVFAIL"))
-	client.AwaitOutput(`agent "server" .* is no longer running, suspecting it`) // the client agent notices that its connection was closed
+	client.AwaitOutput(`agent "server" .* seems to be down, suspecting it`) // the client agent notices that its connection was closed
 	server.Restart()
 	server.AwaitLeader()
 	client.Await("answer again", answers("NOERROR"))
