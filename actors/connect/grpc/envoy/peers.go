@@ -46,7 +46,12 @@ func (c *draft) peerUpstream(u *upstream) {
 func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamSettings, timeout time.Duration, protocol string) {
 	cluster := c.instanceCluster(name, timeout, s.ToUpstream)
 	cluster.AltStatName, cluster.CommonLbConfig, cluster.TransportSocket = statName, noPanicMode(), c.toPeer(t)
-	cluster.OutlierDetection.MaxEjectionPercent = number(100) // the health of a gateway says little about the instances behind it
+	// A gateway's health says little about the instances behind it, so ejections start a failover. Without another target, the last
+	// gateway stays, or the errors of one route would block all others.
+	cluster.OutlierDetection.MaxEjectionPercent = number(99)
+	if strings.HasPrefix(name, failoverPrefix) {
+		cluster.OutlierDetection.MaxEjectionPercent = number(100)
+	}
 	if proxy.UsesHTTP2(protocol) {
 		speakHTTP2(cluster)
 	}

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -40,6 +41,28 @@ func TestSidecarWithPeers(t *testing.T) {
 
 	built = with(importedFrom("gateway.example.com", "spiffe://td/svc/db"))
 	expect(t, built, Cluster, map[string][]string{localApp: nil, cluster: {"envoy.clusters.dns", `"exact":"spiffe://far"`}})
+}
+
+func TestLastGatewayOfPeerIsEjectedOnlyForFailover(t *testing.T) {
+	failover := upstreamTo("db", 9191)
+	failover.Chain.Targets["db.west"] = &wire.DiscoveryTarget{ID: "db.west", Service: "db", Peer: "west"}
+	failover.Chain.Nodes[failover.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: []string{"db.west"}}
+	failover.Targets["db.west"] = importedFrom("203.0.113.5")
+	direct := &proxy.Upstream{
+		ID: "db?peer=west", Settings: &wire.Upstream{DestinationName: "db", DestinationPeer: "west", LocalBindPort: 1},
+		Targets: map[string]*proxy.Target{"": importedFrom("203.0.113.5")},
+	}
+	for _, tt := range []struct {
+		upstream      *proxy.Upstream
+		cluster, want string
+	}{
+		{direct, "db.default.west.external.far", `"maxEjectionPercent":99`},
+		{failover, failoverName(1, "db.default.dc1.internal.td"), `"maxEjectionPercent":100`},
+	} {
+		if got := outgoing(t, sidecarOf(tt.upstream), Cluster)[tt.cluster]; !strings.Contains(got, tt.want) {
+			t.Errorf("%s lacks %s: %s", tt.cluster, tt.want, got)
+		}
+	}
 }
 
 func TestMeshGatewayWithPeers(t *testing.T) {
