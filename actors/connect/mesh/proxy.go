@@ -187,14 +187,15 @@ func (a *proxyActor) markLost(ctx actor.Context, msg *graceExpired) {
 	a.change(ctx)
 }
 
-// undecided reports whether the first snapshot must wait for a grace period. The proxy may have failed over before the agent
-// restarted, and must not return to a lost datacenter.
+// undecided reports whether a snapshot must wait for a grace period, because the last one was not complete. The proxy may have
+// failed over before the agent restarted, and must not return to a lost datacenter.
 func (a *proxyActor) undecided(next *proxy.Snapshot) bool {
-	if a.latest.Snapshot != nil || next == nil || !slices.ContainsFunc(next.Upstreams, func(u *proxy.Upstream) bool { return len(u.Targets) > 1 }) {
+	complete := a.latest.Snapshot != nil && !a.latest.Partial
+	if complete || next == nil || !slices.ContainsFunc(next.Upstreams, func(u *proxy.Upstream) bool { return len(u.Targets) > 1 }) {
 		return false
 	}
-	for _, w := range a.watches {
-		if w.grace != nil {
+	for dep, w := range a.watches {
+		if w.grace != nil && a.results.results[dep].value == nil {
 			return true
 		}
 	}

@@ -3,6 +3,7 @@ package mesh
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -42,6 +43,41 @@ func TestLostDatacenter(t *testing.T) {
 		f.connectWAN()
 		w.want("after dc2 has returned unchanged", time.Minute, current)
 	})
+}
+
+// TestRestartWithLostDatacenter also has servers that return the discovery chain only after the first snapshot.
+func TestRestartWithLostDatacenter(t *testing.T) {
+	for _, delay := range []time.Duration{0, 2 * watchTimeout} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, true)
+			f.connectWAN()
+			f.wan.Load().lose()
+			f.update(func(tx *state.Tx) error {
+				_, err := tx.ConfigEntryApply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: &api.ServiceResolverConfigEntry{
+					Kind: api.ServiceResolver, Name: "db", Failover: map[string]api.ServiceResolverFailover{"*": {Datacenters: []string{"dc2"}}},
+				}})
+				return err
+			})
+			f.publish("web", sidecar("db"))
+			if delay > 0 {
+				f.overloaded.Store(new(endpoint.DiscoveryChainGet.Name()))
+			}
+			w := f.watch("", "")
+			time.Sleep(delay)
+			f.overloaded.Store(nil)
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			var lastResort []bool
+			for len(w.updates) > 0 {
+				for _, u := range (<-w.updates).Snapshot.Upstreams {
+					lastResort = append(lastResort, u.Targets["db.default.default.dc2"].LastResort)
+				}
+			}
+			if len(lastResort) == 0 || slices.Contains(lastResort, false) {
+				t.Errorf("with a delay of %v, dc2 is the last resort in these snapshots: %v", delay, lastResort)
+			}
+		})
+	}
 }
 
 // TestConnectionsThroughGatewaysAreReplacedTwice follows Target.Failures, each of whose values gets its own connections.
