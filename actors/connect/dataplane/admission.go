@@ -17,6 +17,7 @@ import (
 type admission struct {
 	guard         *guard
 	close         func()
+	drain         func()   // tells an HTTP client to reconnect, so that closing cuts off no request; may be nil
 	id            *url.URL // nil unless it enforces intentions
 	allowed       func(*activePlan) bool
 	allowedAtOpen bool // whether it was allowed when it was opened
@@ -37,6 +38,9 @@ func (p *sidecar) admit(c net.Conn, id *url.URL, service func(*activePlan) *traf
 		caller, ok := in.Caller(id)
 		return ok && may(in, caller)
 	}}
+	if accepted, ok := layer[*acceptedConn](c); ok {
+		a.drain = accepted.drain
+	}
 	p.guard.mu.Lock()
 	defer p.guard.mu.Unlock()
 	a.allowedAtOpen = a.allowed(p.active.Load()) // under the lock, so that reauthorize cannot miss it
@@ -112,6 +116,9 @@ func (p *sidecar) review(a *admission, now *activePlan) {
 	case a.allowedNow:
 		a.cancelClose()
 	case before:
+		if a.drain != nil {
+			a.drain()
+		}
 		a.closing = time.AfterFunc(p.cfg.Drain, func() {
 			if a.id == nil {
 				p.log.Info("closing a connection: its listener, protocol, destination or security settings have changed")

@@ -26,7 +26,7 @@ func (c *closeRecorder) Close() error {
 	return nil
 }
 
-// TestRevertedIntention checks that a connection stays open if its denial is reverted within the drain time.
+// TestRevertedIntention checks that a denied connection drains, and stays open if its denial is reverted within the drain time.
 func TestRevertedIntention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &sidecar{cfg: &Config{Drain: time.Second}, log: zap.NewNop()}
@@ -39,11 +39,16 @@ func TestRevertedIntention(t *testing.T) {
 		}
 		denyOnly("nobody")
 		var web, other closeRecorder
+		drained := map[string]bool{}
 		for source, c := range map[string]net.Conn{"web": &web, "other": &other} {
+			c = &acceptedConn{Conn: c, drain: func() { drained[source] = true }}
 			id := &url.URL{Scheme: "spiffe", Host: "own.consul", Path: "/ns/default/dc/dc1/svc/" + source}
 			defer p.admit(c, id, ownService, (*traffic.Inbound).MayConnect).release()
 		}
 		denyOnly("other")
+		if !drained["other"] || drained["web"] {
+			t.Errorf("%v are told to reconnect, want only the denied client", drained)
+		}
 		time.Sleep(p.cfg.Drain - time.Millisecond)
 		denyOnly("web")
 		time.Sleep(p.cfg.Drain)

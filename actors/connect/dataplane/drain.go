@@ -20,10 +20,9 @@ type planCondition func(*activePlan) bool
 
 // newAdmission returns the admission that enforces a connection's conditions.
 func (c *acceptedConn) newAdmission(g *guard) *admission {
-	return &admission{guard: g, close: func() { c.Close() }, allowedNow: true, allowed: func(now *activePlan) bool {
+	return &admission{guard: g, close: func() { c.Close() }, drain: c.drain, allowedNow: true, allowed: func(now *activePlan) bool {
 		for _, holds := range c.conditions {
 			if !holds(now) {
-				c.drain()
 				return false
 			}
 		}
