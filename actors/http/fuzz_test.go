@@ -85,6 +85,9 @@ func FuzzRequest(f *testing.F) {
 
 // showsState reports whether the answer for a path depends only on the replicated state.
 func showsState(path string) bool {
+	if path == "/v1/health/stream" { // the drain ends it after any number of events
+		return false
+	}
 	return slices.ContainsFunc([]string{"/v1/catalog/", "/v1/health/", "/v1/kv/", "/v1/session/", "/v1/config/", "/v1/connect/intentions"},
 		func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
