@@ -3,6 +3,7 @@ package envoy
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,7 +110,9 @@ func clusterOf(u *proxy.Upstream) func(target string) string {
 func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string, withTLS bool) {
 	to := u.Chain.Targets[id]
 	if to.Peer != "" {
-		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain))
+		failover := node.Resolver.Failover
+		hasNext := failover != nil && slices.Index(failover.Targets, id) < len(failover.Targets)-1
+		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain), hasNext)
 		return
 	}
 	type inputs struct {

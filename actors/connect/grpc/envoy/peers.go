@@ -38,18 +38,18 @@ func (c *draft) peerUpstream(u *upstream) {
 	u.cluster, u.offered = importedName(u.Settings.DestinationName, t.Peer), offer.Protocol
 	if !c.rawCluster(u, t, offer.SNI, offer.Identities...) {
 		timeout := time.Duration(cmp.Or(u.own.ConnectTimeoutMs, defaultConnectTimeoutMs)) * time.Millisecond
-		c.peerCluster(u.cluster, "", t, u.own, timeout, u.protocol())
+		c.peerCluster(u.cluster, "", t, u.own, timeout, u.protocol(), false)
 	}
 }
 
 // peerCluster adds a cluster, with endpoints, for a peer's mesh gateways or the local ones. statName may be empty.
-func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamSettings, timeout time.Duration, protocol string) {
+func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamSettings, timeout time.Duration, protocol string, failsOver bool) {
 	cluster := c.instanceCluster(name, timeout, s.ToUpstream)
 	cluster.AltStatName, cluster.CommonLbConfig, cluster.TransportSocket = statName, noPanicMode(), c.toPeer(t)
-	// A gateway's health says little about the instances behind it, so ejections start a failover. Without another target, the last
+	// A gateway's health says little about the instances behind it, so ejections start a failover. Without a next target, the last
 	// gateway stays, or the errors of one route would block all others.
 	cluster.OutlierDetection.MaxEjectionPercent = number(99)
-	if strings.HasPrefix(name, failoverPrefix) {
+	if failsOver {
 		cluster.OutlierDetection.MaxEjectionPercent = number(100)
 	}
 	if proxy.UsesHTTP2(protocol) {

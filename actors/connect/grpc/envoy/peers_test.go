@@ -45,9 +45,12 @@ func TestSidecarWithPeers(t *testing.T) {
 
 func TestLastGatewayOfPeerIsEjectedOnlyForFailover(t *testing.T) {
 	failover := upstreamTo("db", 9191)
-	failover.Chain.Targets["db.west"] = &wire.DiscoveryTarget{ID: "db.west", Service: "db", Peer: "west"}
-	failover.Chain.Nodes[failover.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: []string{"db.west"}}
-	failover.Targets["db.west"] = importedFrom("203.0.113.5")
+	targets := []string{"db", "standby"}
+	for _, service := range targets {
+		failover.Chain.Targets[service] = &wire.DiscoveryTarget{ID: service, Service: service, Peer: "west"}
+		failover.Targets[service] = importedFrom("203.0.113.5")
+	}
+	failover.Chain.Nodes[failover.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: targets}
 	direct := &proxy.Upstream{
 		ID: "db?peer=west", Settings: &wire.Upstream{DestinationName: "db", DestinationPeer: "west", LocalBindPort: 1},
 		Targets: map[string]*proxy.Target{"": importedFrom("203.0.113.5")},
@@ -58,6 +61,7 @@ func TestLastGatewayOfPeerIsEjectedOnlyForFailover(t *testing.T) {
 	}{
 		{direct, "db.default.west.external.far", `"maxEjectionPercent":99`},
 		{failover, failoverName(1, "db.default.dc1.internal.td"), `"maxEjectionPercent":100`},
+		{failover, failoverName(2, "db.default.dc1.internal.td"), `"maxEjectionPercent":99`},
 	} {
 		if got := outgoing(t, sidecarOf(tt.upstream), Cluster)[tt.cluster]; !strings.Contains(got, tt.want) {
 			t.Errorf("%s lacks %s: %s", tt.cluster, tt.want, got)
