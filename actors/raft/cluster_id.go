@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,6 +100,22 @@ func (a *raftActor) clusterLearned() {
 			n.log.Warn("cannot store the cluster ID; after a restart, this server learns it from the leader again", zap.Error(err))
 		}
 	})
+}
+
+// forgetUnsharedCluster deletes the stored ID of a server that leaves, unless another server has it. Consul and earlier releases do not
+// learn an ID. After their upgrade they would create a different one, and reject this server.
+func (n *node) forgetUnsharedCluster() {
+	id, pool := n.clusterID(), n.cfg.poolView()
+	if id == "" || n.dir == "" || pool == nil {
+		return
+	}
+	shares := func(m messages.Member) bool { return m.Tags[messages.ClusterTag] == id && m.Tags["id"] != n.cfg.NodeID }
+	if slices.ContainsFunc(pool.Members, shares) {
+		return
+	}
+	if err := os.Remove(filepath.Join(n.dir, clusterFile)); err != nil {
+		n.log.Warn("cannot delete the cluster ID, which no other server has", zap.Error(err))
+	}
 }
 
 func (a *raftActor) advertiseCluster() {

@@ -105,8 +105,10 @@ func (n *node) leave(msg *messages.LeavePeers) (note string, err error) {
 		err := n.removeSelf(ctx)
 		switch {
 		case errors.Is(err, messages.ErrRemovedLater):
+			n.forgetUnsharedCluster()
 			return err.Error(), nil
 		case err == nil || !hasPeer(n.peers(), n.cfg.NodeID):
+			n.forgetUnsharedCluster()
 			return "the leader has removed this server from the peer set", nil
 		}
 		select {

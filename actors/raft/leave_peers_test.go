@@ -145,3 +145,33 @@ func TestHandOverAfterReelection(t *testing.T) {
 		}
 	})
 }
+
+// TestLeavingServerKeepsOnlyASharedClusterID treats servers without the tag as those of an earlier release.
+func TestLeavingServerKeepsOnlyASharedClusterID(t *testing.T) {
+	for name, shared := range map[string]bool{"shared": true, "unshared": false} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				all := newCluster(t, func(c *Config) {
+					removeThroughLeader(c)
+					c.DataDir = t.TempDir()
+				})
+				_, followers := leaderOf(t, all...)
+				leaving := followers[0]
+				await(t, "the cluster ID is stored", func() bool { return StoredClusterID(leaving.cfg.DataDir) != "" })
+				pool := poolOf(all...)
+				for _, m := range pool.Members {
+					if shared || m.Tags["id"] == leaving.cfg.NodeID {
+						m.Tags[messages.ClusterTag] = StoredClusterID(leaving.cfg.DataDir)
+					}
+				}
+				leaving.cfg.Pool.Publish(pool)
+				if done := leaving.runStep(&messages.LeavePeers{}); done.Err != nil {
+					t.Fatal(done.Err)
+				}
+				if kept := StoredClusterID(leaving.cfg.DataDir) != ""; kept != shared {
+					t.Errorf("the ID is kept: %t", kept)
+				}
+			})
+		})
+	}
+}
