@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/serverid"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The library sends a message to an address, and counts the response for whichever server the peer set has there. A server that has
@@ -81,9 +82,13 @@ func (e *electorate) InstallSnapshot(id raft.ServerID, target raft.ServerAddress
 	}
 	req := *args
 	req.Leader = e.node.addressee(id)
-	return e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
+	err := e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
 		return e.NetworkTransport.InstallSnapshot(id, route, &req, resp, data)
 	})
+	if err != nil && wire.RemoteError(err.Error()).Is(errOlderSnapshot) {
+		e.node.snapshotFor(id)
+	}
+	return err
 }
 
 // TimeoutNow implements raft.Transport. The library starts no other transfer until it returns, so it does not wait for a hung server.

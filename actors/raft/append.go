@@ -23,6 +23,8 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	e.contacts.setStored(string(id), stored)
 	if err != nil {
 		e.awaitReturn(string(id), args.Term)
+	} else if rejectsFirstEntry(args, resp) {
+		e.node.snapshotFor(id)
 	}
 	return err
 }

@@ -38,6 +38,7 @@ type node struct {
 	reserve    *reserve // likewise
 	journal    *journal
 	verified   *verified // nil: the log is not compared with the leader's
+	logs       libraryLog
 	snapshots  raft.SnapshotStore
 	fsm        *fsm
 	stream     *stream

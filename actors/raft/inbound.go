@@ -150,8 +150,12 @@ func (e *electorate) pass() {
 				go reject(rpc, err)
 				continue
 			}
-			if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && e.isOutdated(req) {
-				go e.node.skipSnapshot(rpc)
+			if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+				e.passSnapshot(rpc, req)
+				continue
+			}
+			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && beginsLog(req) && e.node.hasOnlySnapshot() {
+				rpc.Respond(&raft.AppendEntriesResponse{Term: e.node.raft.CurrentTerm(), LastLog: e.node.raft.LastIndex()}, nil)
 				continue
 			}
 			e.admit(rpc.Command)
@@ -159,6 +163,20 @@ func (e *electorate) pass() {
 		case <-e.node.stream.ctx.Done():
 			return
 		}
+	}
+}
+
+func (e *electorate) passSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
+	outdated := e.isOutdated(req)
+	switch {
+	case outdated:
+		go e.node.skipSnapshot(rpc)
+	case e.node.hasNewerSnapshot(req):
+		go reject(rpc, errOlderSnapshot)
+	case e.node.raft.LastIndex() >= req.LastLogIndex:
+		e.replaceLongerLog(rpc, req)
+	default:
+		e.deliver(rpc)
 	}
 }
 
@@ -183,5 +201,17 @@ func (e *electorate) deliver(rpc raft.RPC) {
 	case <-expired:
 		rpc.Respond(nil, errMainLoopBusy)
 	case <-e.node.stream.ctx.Done():
+	}
+}
+
+// exchange delivers a request, and waits for the library's response. It returns false if the node stops.
+func (e *electorate) exchange(request raft.WithRPCHeader, snapshot io.Reader) (raft.RPCResponse, bool) {
+	responses := make(chan raft.RPCResponse, 1)
+	e.deliver(raft.RPC{Command: request, Reader: snapshot, RespChan: responses})
+	select {
+	case resp := <-responses:
+		return resp, true
+	case <-e.node.stream.ctx.Done():
+		return raft.RPCResponse{}, false
 	}
 }

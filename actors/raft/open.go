@@ -76,12 +76,12 @@ func open(cfg Config, notify func(any)) (n *node, err error) {
 	if err := n.startReplay(); err != nil {
 		return n, err
 	}
-	var logs raft.LogStore = n.journal
+	n.logs.LogStore = n.journal
 	if cfg.Verify {
 		n.verified = newVerified(n.journal, n.logComparison)
-		logs = n.verified
+		n.logs.LogStore = n.verified
 	}
-	n.raft, err = raft.NewRaft(lib, n.fsm, logs, n.journal, n.snapshots, n.transport)
+	n.raft, err = raft.NewRaft(lib, n.fsm, &n.logs, n.journal, n.snapshots, n.transport)
 	if err != nil {
 		return n, err
 	}

@@ -1,0 +1,182 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// outage cuts connections between servers.
+type outage struct {
+	cuts atomic.Pointer[func(from, to string) bool] // nil: none
+}
+
+// isolate cuts off a server, except from the addresses for which spared is true.
+func (o *outage) isolate(s *testServer, spared func(address string) bool) {
+	own := s.cfg.Advertise
+	o.cuts.Store(new(func(from, to string) bool { return from == own && !spared(to) || to == own && !spared(from) }))
+}
+
+var errCutOff = errors.New("the server is cut off")
+
+// connect makes a server's connections subject to the outage.
+func (o *outage) connect(c *Config) {
+	overPipes(c)
+	from, dial := c.Advertise, c.Dial
+	c.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+		conn, err := dial(ctx, to)
+		if err != nil {
+			return nil, err
+		}
+		return cuttable{conn, func() bool {
+			cuts := o.cuts.Load()
+			return cuts != nil && (*cuts)(from, to)
+		}}, nil
+	}
+}
+
+type cuttable struct {
+	net.Conn
+	isCut func() bool
+}
+
+func (c cuttable) Write(b []byte) (int, error) {
+	if c.isCut() {
+		return 0, errCutOff
+	}
+	return c.Conn.Write(b)
+}
+
+func numbered(prefix string, count int) (words []string) {
+	for i := range count {
+		words = append(words, fmt.Sprint(prefix, i))
+	}
+	return words
+}
+
+// TestDeposedLeaderDropsItsRestore restores an archive on a leader that is cut off. It must return to the state of the majority.
+func TestDeposedLeaderDropsItsRestore(t *testing.T) {
+	for name, tt := range map[string]struct {
+		archived, later int // numbers of writes
+		compacted       bool
+	}{
+		"shorter_log":                    {1, 20, false},
+		"longer_log":                     {40, 1, false},
+		"shorter_log_and_older_snapshot": {1, 20, true},
+		"longer_log_and_older_snapshot":  {40, 1, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				source := newServer(t, "source", func(c *Config) { overPipes(c); c.Bootstrap = true }).start().leads()
+				source.mustPut(numbered("archived", tt.archived)...)
+				archive := source.save()
+				source.stop()
+
+				var cut outage
+				all := newCluster(t, func(c *Config) {
+					cut.connect(c)
+					c.DataDir, c.Verify = t.TempDir(), tt.compacted
+					if tt.compacted {
+						c.TrailingLogs = 2
+					}
+				})
+				deposed, others := leaderOf(t, all...)
+				want := numbered("early", 5)
+				deposed.leads().mustPut(want...)
+				awaitState(t, want, all...)
+				if tt.compacted {
+					takeSnapshots(t, all...)
+				}
+				cut.isolate(deposed, func(string) bool { return false })
+				if err := deposed.restore(archive); err == nil || !slices.Contains(deposed.words.get(), "archived0") {
+					t.Fatalf("restore without a quorum: %v, with the state %q", err, deposed.words.get())
+				}
+				leader, followers := leaderOf(t, others...)
+				leader.leads().mustPut(numbered("later", tt.later)...)
+				want = append(want, numbered("later", tt.later)...)
+
+				cut.cuts.Store(nil)
+				awaitState(t, want, deposed)
+				followers[0].stop()
+				leader.mustPut("needs_the_deposed_server")
+				want = append(want, "needs_the_deposed_server")
+				deposed.stop()
+				awaitState(t, want, deposed.start(), followers[0].start())
+			})
+		})
+	}
+}
+
+// TestRestartedFollowerDropsAMinorityRestore has a follower with the deposed leader's snapshot and no entries.
+func TestRestartedFollowerDropsAMinorityRestore(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var cut outage
+		deposed, others := leaderOf(t, newClusterOf(t, []string{"a", "b", "c", "d", "e"}, func(c *Config) {
+			cut.connect(c)
+			c.DataDir = t.TempDir()
+		})...)
+		deposed.leads().mustPut("archived")
+		archive := deposed.save()
+		deposed.mustPut("acknowledged")
+		want := []string{"archived", "acknowledged"}
+		awaitState(t, want, others...)
+		follower := others[0]
+		address, state := follower.cfg.Advertise, follower.words
+		cut.isolate(deposed, func(to string) bool { return to == address && slices.Equal(state.get(), want) })
+		var restoring sync.WaitGroup
+		restoring.Go(func() { _ = deposed.restore(archive) }) // it fails without a quorum
+		awaitState(t, want[:1], follower)
+		follower.stop()
+		restoring.Wait()
+		deposed.stop()
+
+		leader, _ := leaderOf(t, others[1:]...)
+		leader.leads().mustPut("later")
+		awaitState(t, []string{"archived", "acknowledged", "later"}, follower.start())
+	})
+}
+
+// TestFollowersThatLagNeedNoNewSnapshot has one follower that has missed entries, and one with an empty log.
+func TestFollowersThatLagNeedNoNewSnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		leader.leads()
+		var want []string
+		for i, f := range followers {
+			f.stop()
+			missed := numbered(f.cfg.NodeID, 5)
+			leader.mustPut(missed...)
+			if i == 1 {
+				f.cfg.DataDir, f.cfg.BootstrapExpect = t.TempDir(), 0
+			}
+			want = append(want, missed...)
+			awaitState(t, want, f.start())
+		}
+		if index := leader.status.Load().Stats()["last_snapshot_index"]; index != "0" {
+			t.Errorf("the leader took a snapshot at index %s", index)
+		}
+	})
+}
+
+func takeSnapshots(t *testing.T, servers ...*testServer) {
+	t.Helper()
+	for _, s := range servers {
+		if _, err := do(s, &messages.TakeSnapshot{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func awaitState(t *testing.T, want []string, servers ...*testServer) {
+	t.Helper()
+	for _, s := range servers {
+		await(t, s.cfg.NodeID+" has the leader's state", func() bool { return slices.Equal(s.words.get(), want) })
+	}
+}
