@@ -204,5 +204,9 @@ func TestStuckLeader(t *testing.T) {
 		if _, err := r.Read(b); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("a message that does not go on: %v", err)
 		}
+		failed := time.Now()
+		if _, err := r.Read(b); err == nil || time.Since(failed) > 0 {
+			t.Errorf("the next read returns %v after %v", err, time.Since(failed))
+		}
 	})
 }

@@ -80,8 +80,9 @@ func (d *dialled) Read(b []byte) (int, error) {
 type incoming struct {
 	net.Conn
 	activity  *activity
-	inMessage bool // a part of a message has arrived
-	handling  bool // the connection counts in activity.handling
+	inMessage bool  // a part of a message has arrived
+	handling  bool  // the connection counts in activity.handling
+	err       error // of a read; the library reads on after it, and would wait for stallTimeout again
 }
 
 // activity tells a follower whose log is waiting for a slow link, or for its own work, from one that receives nothing.
@@ -108,6 +109,9 @@ func (r *incoming) Close() error {
 
 // Read implements net.Conn.
 func (r *incoming) Read(b []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
 	var until time.Time
 	if r.inMessage {
 		until = time.Now().Add(stallTimeout)
@@ -115,6 +119,7 @@ func (r *incoming) Read(b []byte) (int, error) {
 	_ = r.SetReadDeadline(until) // if this fails, the read fails, too
 	r.endHandling()
 	n, err := r.Conn.Read(b)
+	r.err = err
 	if n > 0 {
 		if r.inMessage {
 			r.activity.continued.Store(true)
