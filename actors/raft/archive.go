@@ -147,6 +147,7 @@ func (a *raftActor) stateReplaced() {
 // stateReplaced is called by the fsm. A restore while the log is being opened is not
 // reported: no actor has seen an earlier state.
 func (n *node) stateReplaced() {
+	n.diverged.Store(false)
 	if n.journal.running.Load() {
 		n.notify(&stateReplaced{})
 	}

@@ -58,6 +58,7 @@ type node struct {
 	announced   atomic.Pointer[role]           // see announce
 	cluster     atomic.Pointer[string]         // the cluster ID; nil until it is known
 	foreign     atomic.Pointer[foreignContact] // the latest; nil if there was none
+	diverged    atomic.Bool                    // the state has entries that the leader has replaced, until the next snapshot
 	leaving     atomic.Bool                    // see announceLeave
 	heartbeats  sync.RWMutex                   // held for reading while the library handles a heartbeat, which its shutdown does not wait for
 

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"math"
 	"strconv"
 	"sync/atomic"
 
@@ -10,12 +11,12 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// A restore replaces the leader's state and log before any follower has it. If that leader is deposed, its log may share no entry with
-// the new leader's. The library (v1.8.0) cannot repair such a follower, so this file does:
+// In two cases, a follower's state is not a part of the leader's history: a restore has reached no quorum, or the server was lost in a
+// recovery and has returned. The library (v1.8.0) cannot repair such a follower, so this file does:
 //
-//   - A follower that has only a snapshot rejects the first entry. A leader sends a snapshot to any follower that rejects it.
-//   - A follower rejects a snapshot that is older than its own, which a restart would load instead. The leader then takes a new one.
-//   - A follower that has installed a snapshot makes the library forget the deleted log.
+//   - The follower rejects the entries, back to the first one. The leader then sends a snapshot.
+//   - The follower rejects a snapshot that is older than its own, which a restart would load instead. The leader then takes a new one.
+//   - When it has installed a snapshot, the follower makes the library forget the deleted log.
 
 var errOlderSnapshot = wire.NewError("this server's own snapshot is newer than the leader's")
 
@@ -34,6 +35,22 @@ func (n *node) snapshotFor(id raft.ServerID) {
 	if err := n.shortenLog(n.raft.LastIndex() - 1); err != nil {
 		n.log.Warn("could not take a snapshot for a follower", zap.String("peer", string(id)), zap.Error(err))
 	}
+}
+
+// replacesApplied reports whether one of the entries differs from an applied one. The library would replace it, but keep its effect.
+func (n *node) replacesApplied(entries []*raft.Log) bool {
+	applied := n.raft.AppliedIndex()
+	for _, entry := range entries {
+		if entry.Index > applied {
+			break
+		}
+		var own raft.Log
+		err := n.journal.GetLog(entry.Index, &own)
+		if err == nil && own.Term != entry.Term {
+			return true
+		}
+	}
+	return false
 }
 
 // hasOnlySnapshot reports whether the log is empty after a snapshot. The library would accept a leader's entries from the first one on,
@@ -62,7 +79,10 @@ func (e *electorate) replaceLongerLog(rpc raft.RPC, req *raft.InstallSnapshotReq
 	if resp, ok := installed.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
 		last := &raft.Log{Index: req.LastLogIndex, Term: req.LastLogTerm, Type: raft.LogNoop}
 		e.node.logs.unstored.Store(last)
-		_, running = e.exchange(&raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term, Entries: []*raft.Log{last}}, nil)
+		_, running = e.exchange(&raft.AppendEntriesRequest{
+			RPCHeader: req.RPCHeader, Term: req.Term, Entries: []*raft.Log{last},
+			LeaderCommitIndex: math.MaxUint64, // sets the commit index to that entry, even if it was higher
+		}, nil)
 		if !running {
 			return // the library may still handle the entry
 		}

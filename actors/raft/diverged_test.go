@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/actor-consul/consul/messages"
 )
@@ -141,6 +142,43 @@ func TestRestartedFollowerDropsAMinorityRestore(t *testing.T) {
 		leader.leads().mustPut("later")
 		awaitState(t, []string{"archived", "acknowledged", "later"}, follower.start())
 	})
+}
+
+// TestLostMajorityReturns lets two lost servers elect a leader and accept writes, before the recovered server adds them again.
+func TestLostMajorityReturns(t *testing.T) {
+	for name, lostWrites := range map[string]int{"shorter_log": 1, "longer_log": 40} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T) {
+				survivor, lost := newDurableCluster(t)
+				survivor.leads().mustPut("shared")
+				awaitState(t, []string{"shared"}, lost...)
+				lost[0].stop()
+				lost[1].stop()
+				survivor.cfg.Pool.Publish(poolOf(survivor))
+				await(t, "there is no leader", func() bool { return survivor.status.Load().LeaderID == "" })
+				if _, err := do(survivor, &messages.RecoverPeers{Confirm: true}); err != nil {
+					t.Fatal(err)
+				}
+				survivor.leads().mustPut(numbered("recovered", 5)...)
+				want := append([]string{"shared"}, numbered("recovered", 5)...)
+
+				rival, _ := leaderOf(t, lost[0].start(), lost[1].start())
+				rival.leads().mustPut(numbered("lost", lostWrites)...)
+				time.Sleep(10 * time.Second)
+				if !survivor.status.Load().Leads() {
+					t.Fatal("the lost servers have deposed the recovered one")
+				}
+				for _, s := range lost {
+					if _, err := do(survivor, &messages.PutPeer{Server: messages.RaftServer{ID: s.cfg.NodeID, Address: s.cfg.Advertise}}); err != nil {
+						t.Fatal(err)
+					}
+				}
+				awaitState(t, want, lost...)
+				survivor.mustPut("later")
+				awaitState(t, append(want, "later"), survivor, lost[0], lost[1])
+			})
+		})
+	}
 }
 
 // TestFollowersThatLagNeedNoNewSnapshot has one follower that has missed entries, and one with an empty log.

@@ -37,17 +37,18 @@ var errEmptyLog = errors.New("its log is empty, so it may have lost writes that 
 // accept returns an error if the library must not see a request. It learns the cluster ID from the others.
 func (n *node) accept(rpc raft.RPC) error {
 	var to serverid.Server
+	var term uint64
 	formed := false // the request is for a vote, and not in a cluster's first election
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		to = decodeAddressee(req.Leader) //nolint:staticcheck // see addressee.go
+		to, term = decodeAddressee(req.Leader), req.Term //nolint:staticcheck // see addressee.go
 	case *raft.InstallSnapshotRequest:
-		to = decodeAddressee(req.Leader)
+		to, term = decodeAddressee(req.Leader), req.Term
 	case *raft.RequestVoteRequest:
-		to = decodeAddressee(req.Candidate) //nolint:staticcheck // see addressee.go
+		to, term = decodeAddressee(req.Candidate), req.Term //nolint:staticcheck // see addressee.go
 		formed = to.Cluster != "" || req.LastLogIndex > firstEntries
 	case *raft.RequestPreVoteRequest:
-		formed = req.LastLogIndex > firstEntries
+		term, formed = req.Term, req.LastLogIndex > firstEntries
 		if n.unwritable.Load() != nil { // the candidate would wait in vain for the real vote
 			return messages.ErrLogUnwritable
 		}
@@ -61,6 +62,9 @@ func (n *node) accept(rpc raft.RPC) error {
 	}
 	if to.ID == "" && self.Cluster != "" && n.isStranger(rpc) {
 		return errStranger
+	}
+	if n.wasLost(rpc, term) {
+		return errRecovered
 	}
 	if formed && n.raft.LastIndex() == 0 { // a configured node ID outlives the disk
 		return errEmptyLog
@@ -150,20 +154,35 @@ func (e *electorate) pass() {
 				go reject(rpc, err)
 				continue
 			}
-			if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+			switch req := rpc.Command.(type) {
+			case *raft.AppendEntriesRequest:
+				e.passEntries(rpc, req)
+			case *raft.InstallSnapshotRequest:
 				e.passSnapshot(rpc, req)
-				continue
+			default:
+				e.admit(req)
+				e.deliver(rpc)
 			}
-			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && beginsLog(req) && e.node.hasOnlySnapshot() {
-				rpc.Respond(&raft.AppendEntriesResponse{Term: e.node.raft.CurrentTerm(), LastLog: e.node.raft.LastIndex()}, nil)
-				continue
-			}
-			e.admit(rpc.Command)
-			e.deliver(rpc)
 		case <-e.node.stream.ctx.Done():
 			return
 		}
 	}
+}
+
+func (e *electorate) passEntries(rpc raft.RPC, req *raft.AppendEntriesRequest) {
+	n := e.node
+	if len(req.Entries) == 0 || req.Term < n.raft.CurrentTerm() {
+		e.deliver(rpc)
+		return
+	}
+	if n.replacesApplied(req.Entries) {
+		n.diverged.Store(true)
+	}
+	if n.diverged.Load() || beginsLog(req) && n.hasOnlySnapshot() {
+		rpc.Respond(&raft.AppendEntriesResponse{Term: req.Term, LastLog: 1}, nil) // the leader goes back to its first entry
+		return
+	}
+	e.deliver(rpc)
 }
 
 func (e *electorate) passSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {

@@ -22,6 +22,18 @@ import (
 // term.
 const recoveryTermStep = 1000
 
+var errRecovered = errors.New("this server was recovered without the sender, which is not in its peer set")
+
+// wasLost reports whether a request comes from a server that a recovery has removed. It must not learn the new term from the response:
+// with other lost servers, it could elect a leader for a later one, which would overwrite the recovered log.
+func (n *node) wasLost(rpc raft.RPC, term uint64) bool {
+	req, ok := rpc.Command.(raft.WithRPCHeader)
+	if !ok || term == 0 || term+recoveryTermStep/2 > n.raft.CurrentTerm() {
+		return false
+	}
+	return !hasPeer(n.peers(), string(req.GetRPCHeader().ID))
+}
+
 // Messages about a recovery.
 type (
 	logEndsCollected struct {
