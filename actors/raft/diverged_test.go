@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -164,7 +165,8 @@ func TestLostMajorityReturns(t *testing.T) {
 
 				rival, _ := leaderOf(t, lost[0].start(), lost[1].start())
 				rival.leads().mustPut(numbered("lost", lostWrites)...)
-				time.Sleep(10 * time.Second)
+				time.Sleep(10 * time.Second) // several election timeouts
+				synctest.Wait()
 				if !survivor.status.Load().Leads() {
 					t.Fatal("the lost servers have deposed the recovered one")
 				}

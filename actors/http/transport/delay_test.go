@@ -63,6 +63,7 @@ func TestDelaysOfNetHTTP(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				defer time.Sleep(time.Second) // net/http lingers before it closes a connection with an unread request
 				core := zap.NewNop()
 				conns, bareConns := make(chan net.Conn), make(chan net.Conn)
 				s, err := listen(t, Config{
