@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 
@@ -64,12 +65,25 @@ func (r *run) forgetRetired(p *process) error {
 	}
 	for _, name := range r.model.Names((*model.Node).Retired) {
 		// Both requests fail once the node is unknown. If they fail earlier, the other conditions show it.
-		_ = p.operate(http.MethodPut, "agent/force-leave/"+string(name), "")
+		err := p.operate(http.MethodPut, "agent/force-leave/"+string(name), "")
+		if err != nil {
+			r.removeForgottenPeer(p, name)
+		}
 		if r.story.Shape.Secure {
 			_ = p.operate(http.MethodDelete, "operator/credentials/node/"+string(name)+"?keep-join-token=true", "")
 		}
 	}
 	return nil
+}
+
+// removeForgottenPeer follows the status's remedy for a server that gossip no longer knows, as after a restart of all servers.
+func (r *run) removeForgottenPeer(via *process, name story.Name) {
+	peers, _ := peerSet(via) // after an error here or below, hasAllPeers fails
+	for _, p := range peers {
+		if strings.HasPrefix(p.Address, r.ip(name)+":") {
+			_ = via.operate(http.MethodDelete, "operator/raft/peer?id="+p.ID, "")
+		}
+	}
 }
 
 func (r *run) hasAllPeers(p *process) error {
