@@ -12,6 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -181,6 +184,65 @@ func TestLostMajorityReturns(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestOnlyLostServersDoNotLearnTheTerm sends outdated heartbeats. A peer and a server that was removed a few terms ago must step down.
+func TestOnlyLostServersDoNotLearnTheTerm(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		to, peer := followers[0].cfg, leader.cfg.NodeID
+		leader.stop()
+		followers[1].stop()
+		removed := server("removed")
+		removed.Tags[messages.OwnTag] = "1"
+		to.Pool.Publish(&messages.PoolView{Members: append(slices.Clone(to.Pool.Load().Members), removed)})
+		sender := raft.NewNetworkTransportWithLogger(newStream(pipeHost+"0", to.Dial), 1, time.Minute, hclog.NewNullLogger())
+		defer sender.Close()
+		const current = 2 * recoveryTermStep
+		for _, tt := range []struct {
+			id           string
+			term, learns uint64
+		}{
+			{peer, current, current}, // raises the follower's term
+			{peer, 1, current},
+			{removed.Tags["id"], current - 100, current},
+			{removed.Tags["id"], current - recoveryTermStep, 0},
+		} {
+			heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte(tt.id), Addr: []byte(pipeHost + "0")}, Term: tt.term}
+			var resp raft.AppendEntriesResponse
+			err := sender.AppendEntries("", raft.ServerAddress(to.NodeID+routeSeparator+to.Advertise), heartbeat, &resp)
+			if resp.Term != tt.learns || (err != nil) != (tt.learns == 0) {
+				t.Errorf("%s in term %d learned term %d, want %d; error: %v", tt.id, tt.term, resp.Term, tt.learns, err)
+			}
+		}
+	})
+}
+
+// TestFollowerWithAnOlderSnapshotTakesTheLeaders has a follower whose next entry is no longer in the leader's log.
+func TestFollowerWithAnOlderSnapshotTakesTheLeaders(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir, c.Verify, c.TrailingLogs = t.TempDir(), true, 2
+		})
+		leader, followers := leaderOf(t, all...)
+		want := numbered("word", 30)
+		leader.leads().mustPut(want[:5]...)
+		awaitState(t, want[:5], all...)
+		takeSnapshots(t, all...)
+		followers[0].stop()
+		leader.mustPut(want[5:25]...)
+		takeSnapshots(t, leader)
+		taken := leader.status.Load().Stats()["last_snapshot_index"]
+		leader.mustPut(want[25:]...)
+
+		awaitState(t, want, followers[0].start())
+		for _, s := range []*testServer{leader, followers[0]} {
+			if index := s.status.Load().Stats()["last_snapshot_index"]; index != taken {
+				t.Errorf("%s has a snapshot at index %s, want %s", s.cfg.NodeID, index, taken)
+			}
+		}
+	})
 }
 
 // TestFollowersThatLagNeedNoNewSnapshot has one follower that has missed entries, and one with an empty log.
