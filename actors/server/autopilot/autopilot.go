@@ -17,8 +17,8 @@
 //   - Gossip only suggests. A server that responds to Raft is alive, and its own report on
 //     port 8300 gives its name, address and role (state_evidence.go).
 //   - A server that has left is removed at once. A voter that has failed is removed only from
-//     an even number of voters, so that no server of three or five loses its vote by a restart. With
-//     cleanup_dead_servers = false failed servers are not removed.
+//     an even number of voters, so that no server of three or five loses its vote by a restart. Promotions
+//     wait for such a removal. With cleanup_dead_servers = false failed servers are not removed.
 //   - A server that comes back without its data, and so with another ID, replaces its old self
 //     at once.
 //   - A secure cluster adds only enrolled servers, and removes servers with revoked credentials.

@@ -36,6 +36,7 @@ type simServer struct {
 	addr      netip.AddrPort
 	status    messages.MemberStatus // MemberNone: the pool has forgotten it
 	wiped     bool                  // its data is lost, including its ID
+	successor string                // ID that it got when it lost its data
 	leavesNow bool                  // it has left the peer set under the current leader, but not the pool yet
 	unhealthy bool
 	history   *history
@@ -302,7 +303,7 @@ func (sim *simulation) loseData(srv *simServer) {
 		return
 	}
 	again := sim.addServer()
-	again.name, again.addr = srv.name, srv.addr
+	again.name, again.addr, srv.successor = srv.name, srv.addr, again.id
 	srv.status, srv.wiped, srv.addr = messages.MemberNone, true, netip.AddrPort{}
 	sim.logf("%s was %s and has lost its data, it is at %s", again.id, srv.id, again.addr)
 }
@@ -405,6 +406,8 @@ func (sim *simulation) checkFinalState() {
 			sim.fail("%s is at %s, the peer set has it at %s", srv.name, srv.addr, p.Address)
 		case !srv.up() && !p.Voter:
 			sim.fail("%s is not alive and was not removed", srv.id)
+		case srv.wiped && up >= max(minVoters, int(sim.conf.MinQuorum)|1) && sim.voter(srv.successor):
+			sim.fail("%s has lost its data and still votes, beside its successor %s", srv.id, srv.successor)
 		}
 	}
 	for _, srv := range sim.sorted((*simServer).up) {

@@ -187,17 +187,12 @@ func (s *situation) quorum() messages.Quorum {
 }
 
 // additions adds newcomers. They get no vote yet, so that they receive the log before
-// they count for a quorum.
+// they count for a quorum. A newcomer at the address of a peer waits until that peer has moved or is removed: the shared address
+// may be the only evidence that the peer was replaced.
 func (s *situation) additions() (all []change) {
 	for _, id := range slices.Sorted(maps.Keys(s.pool.byID)) {
 		m := s.pool.byID[id]
-		if !s.isNewcomer(m) || !s.mayJoin(id) {
-			continue
-		}
-		if holder, held := s.addressHolder(m); held {
-			if s.mayLoseAddress(holder) && s.conditionOf(holder.ID) != peerAlive {
-				all = append(all, s.clearAddress(holder, m))
-			}
+		if _, held := s.addressHolder(m); held || !s.isNewcomer(m) || !s.mayJoin(id) {
 			continue
 		}
 		all = append(all, change{
@@ -217,6 +212,9 @@ func (s *situation) hasMoved(p messages.RaftServer) bool {
 
 // promotions gives a vote to the servers that may get one now.
 func (s *situation) promotions() (all []change) {
+	if slices.ContainsFunc(s.peers, s.awaitsRemoval) {
+		return nil
+	}
 	wanted := s.wantedVoters()
 	for _, p := range s.peers {
 		m := s.pool.byID[p.ID]
@@ -229,6 +227,12 @@ func (s *situation) promotions() (all []change) {
 		}
 	}
 	return all
+}
+
+// awaitsRemoval reports whether removalsOfFailed will remove a voter that gossip has forgotten, unless it responds within
+// silenceGrace. A promotion would make the number of voters odd, and the voter would stay forever.
+func (s *situation) awaitsRemoval(p messages.RaftServer) bool {
+	return s.conf.CleanupDeadServers && p.Voter && s.pool.byID[p.ID] == nil && s.isSurplus(p)
 }
 
 // promotable reports whether a server of the peer set can become a voter, now or later.

@@ -103,7 +103,7 @@ func TestEvidenceDecides(t *testing.T) {
 		{"moved", "a b c", with("ab", moved), truth{servers: with("ab", moved)}, "c@x", ""},
 		{"copy_of_a_running_server", "a b c", with("ab", moved), truth{servers: with("abc", moved)}, "", ""},
 		{"became_a_replica", "a b c", live("abc"), truth{servers: with("ab", server("c", alive, replica))}, "c-", ""},
-		{"lost_its_disk", "a b c", with("ab", successor), truth{servers: with("ab", successor), silent: "c"}, "!c c@?", "c"},
+		{"lost_its_disk", "a b c", with("ab", successor), truth{servers: with("ab", successor), silent: "c"}, "!c", "c"},
 		{"name_of_a_running_server", "a b c", with("ab", server("d", alive, named("c"))), truth{servers: with("abc", server("d", alive, named("c")))}, "d-", ""},
 		{"impostor_of_a_silent_server", "a b c", with("ab", moved), truth{servers: live("ab"), silent: "c"}, "", "c"},
 		{"impostor_of_a_former_voter", "a b", live("abe"), truth{servers: live("ab")}, "", ""},
