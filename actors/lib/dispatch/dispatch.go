@@ -433,6 +433,9 @@ func (r *invocation) serve(ctx context.Context) error {
 }
 
 func (r *invocation) serveOnce(ctx context.Context) error {
+	if r.args.AllowStaleRead() && inElection(r.cfg.Status.Load()) && r.HasState() && r.TokenUnknown() {
+		r.awaitElection(ctx) // the token may be among the last leader's final entries
+	}
 	leader := r.otherLeader()
 	if err := r.admit(leader != ""); err != nil {
 		return err

@@ -70,11 +70,19 @@ func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) er
 // electionWait covers a leadership transfer, without much delay for diagnostics during an outage.
 const electionWait = time.Second
 
+// inElection reports whether there is no leader, or this server leads and has not applied its predecessor's entries yet.
+func inElection(s *messages.RaftStatus) bool {
+	if s.Leads() {
+		return !s.Ready
+	}
+	return s != nil && s.LeaderID == ""
+}
+
 // awaitElection briefly holds a request that also works without a leader. It reports whether a leader appeared while it waited.
 func (inv *Invoker) awaitElection(ctx context.Context) (elected bool) {
 	ctx, cancel := context.WithTimeout(ctx, min(electionWait, inv.cfg.Hold))
 	defer cancel()
-	for s := inv.cfg.Status.Load(); s != nil && s.LeaderID == ""; s = inv.cfg.Status.Load() {
+	for s := inv.cfg.Status.Load(); inElection(s); s = inv.cfg.Status.Load() {
 		select {
 		case <-s.Replaced:
 			elected = true
