@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"time"
 
 	"go.uber.org/zap"
@@ -29,7 +30,7 @@ type Event struct {
 	Kind  EventKind
 	Actor string        // empty: the agent
 	Took  time.Duration // the duration of the change; for Restarting, the wait before the restart
-	Doing string        // for Advanced: what the actor does, and how far it is; for Hung: where it is stuck
+	Doing string        // for Advanced: what the actor does, and how far it is; for Hung: where it is stuck; for Overdue: its unfinished work
 }
 
 func (e Event) log(log *zap.Logger) {
@@ -54,7 +55,7 @@ func (e Event) log(log *zap.Logger) {
 	case Stopped:
 		log.Debug("actor stopped", name, took)
 	case Overdue:
-		log.Error("an actor did not stop in time and was abandoned", name, took)
+		log.Error("an actor did not stop in time and was abandoned", name, took, zap.String("unfinished", cmp.Or(e.Doing, "handling a message")))
 	case Ended:
 		log.Debug("all actors have stopped")
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -59,6 +61,8 @@ type root struct {
 	err        error // why the agent ends; nil if it was told to
 	leaving    *messages.LeaveStarted
 	timer      *time.Timer
+	stopOrder  []string // the children that have stopped
+	ran        bool     // the start has succeeded
 }
 
 // childState is what the root knows about a child.
@@ -68,16 +72,21 @@ type childState struct {
 	dispatcher    *pinnedDispatcher
 	status        actorStatus
 	stoppingSince time.Time
+	work          *work.Group
+	terminated    bool // its mailbox has ended, but perhaps not its work
 
 	activity  *activity
 	hung      *hungActor  // nil while the actor makes progress
 	rejecting atomic.Bool // read by the actor's rejectingMailbox
 }
 
+// unfinished describes the child's background work, or returns "" if it has none.
+func (s *childState) unfinished() string { return strings.Join(s.work.Unfinished(), "; ") }
+
 // result is how the agent has ended.
 type result struct {
 	err       error
-	unstopped []string // the actors that did not stop in time
+	unstopped []string // the actors that did not stop in time, with their unfinished work
 }
 
 // The messages that the root sends to itself, or that Agent sends.
@@ -89,6 +98,7 @@ type (
 		doing string // what it was doing when it last advanced; empty: it never has
 	}
 	stopTimeout         struct{ i int } // the child should have stopped by now
+	workEnded           struct{ i int } // the background work of a terminated child has ended
 	configurationLoaded struct {
 		request  *messages.Reload
 		settings *messages.Reconfigure
@@ -114,7 +124,9 @@ func (r *root) Receive(ctx actor.Context) {
 	case *messages.StartFailed:
 		r.startFailed(ctx, msg)
 	case *actor.Terminated:
-		r.childStopped(ctx, msg.Who)
+		r.terminated(ctx, msg.Who)
+	case *workEnded:
+		r.childStopped(ctx, msg.i)
 	case *restartDue:
 		r.restart(ctx, msg)
 	case *startTimeout:
@@ -154,6 +166,7 @@ func (r *root) perform(ctx actor.Context, a action) {
 	case stopChild:
 		r.stop(ctx, a.child)
 	case reportRunning:
+		r.ran = true
 		r.scheduleSample(ctx)
 		r.report(Event{Kind: Running})
 		r.startResult <- nil
@@ -168,6 +181,7 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.status.state = messages.ActorStarting
 	s.status.startedAt = time.Now()
 	s.activity = cmp.Or(c.activity, new(activity))
+	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
 	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name), s.activity),
 		actor.WithMailbox(deferMessages(func() actor.Mailbox { return &rejectingMailbox{actor.Unbounded(&s.counter)(), c.name, &s.rejecting} })),
 		actor.WithDispatcher(s.dispatcher))
@@ -241,7 +255,7 @@ func (r *root) stop(ctx actor.Context, i int) {
 	c, s := r.children[i], &r.states[i]
 	r.markStopping(i)
 	if s.pid == nil { // it could not be spawned
-		r.childStopped(ctx, ctx.ActorSystem().NewLocalPID(ctx.Self().Id+"/"+c.name))
+		r.terminated(ctx, ctx.ActorSystem().NewLocalPID(path(c.name)))
 		return
 	}
 	budget := cmp.Or(c.stopWithin, stopBudget)
@@ -249,7 +263,9 @@ func (r *root) stop(ctx actor.Context, i int) {
 		budget = hungStopBudget
 	}
 	r.setTimer(ctx, budget, &stopTimeout{i})
-	ctx.Stop(s.pid)
+	if !s.terminated {
+		ctx.Stop(s.pid)
+	}
 }
 
 // markStopping records that a child is stopping. A second call changes nothing.
@@ -263,29 +279,46 @@ func (r *root) markStopping(i int) {
 	r.report(Event{Kind: Stopping, Actor: r.children[i].name})
 }
 
-// childStopped handles the end of a child. If the root is not stopping it, the child was
-// given up, and the agent ends, too.
-func (r *root) childStopped(ctx actor.Context, pid *actor.PID) {
+// terminated handles the end of a child's mailbox. The child counts as stopped once its background work has also ended. If the root is
+// not stopping it, the child was given up, and the agent ends.
+func (r *root) terminated(ctx actor.Context, pid *actor.PID) {
 	i, ok := r.indexByPID[pid.Id]
-	if !ok || !r.lifecycle.started[i] {
+	if !ok || r.states[i].terminated {
 		return
 	}
-	c, s := r.children[i], &r.states[i]
-	s.status.state = messages.ActorStopped
+	c, s, lost := r.children[i], &r.states[i], r.lifecycle.phase < stopping
+	s.terminated = true
 	s.dispatcher.stop()
-	if r.lifecycle.phase == stopping {
-		r.report(Event{Kind: Stopped, Actor: c.name, Took: time.Since(s.stoppingSince)})
-		r.perform(ctx, r.lifecycle.childStopped(i))
-		return
+	self, ended := mailbox.Self(ctx), s.work.Close()
+	select {
+	case <-ended:
+		r.childStopped(ctx, i)
+	default:
+		go func() {
+			<-ended
+			self.Tell(&workEnded{i})
+		}()
 	}
-	r.lifecycle.childStopped(i)
-	r.report(Event{Kind: Lost, Actor: c.name})
-	r.stopAll(ctx, fmt.Errorf("%s cannot continue: %s", c.name, s.status.lastFailure))
+	if lost {
+		r.report(Event{Kind: Lost, Actor: c.name})
+		r.stopAll(ctx, fmt.Errorf("%s cannot continue: %s", c.name, s.status.lastFailure))
+	}
+}
+
+func (r *root) childStopped(ctx actor.Context, i int) {
+	name, s := r.children[i].name, &r.states[i]
+	if r.lifecycle.phase == stopping && s.status.state == messages.ActorStopping {
+		r.report(Event{Kind: Stopped, Actor: name, Took: time.Since(s.stoppingSince)})
+	}
+	s.status.state = messages.ActorStopped
+	r.stopOrder = append(r.stopOrder, name)
+	r.perform(ctx, r.lifecycle.childStopped(i))
 }
 
 func (r *root) stopOverdue(ctx actor.Context, i int) {
 	if r.lifecycle.phase == stopping && i == r.lifecycle.current && r.lifecycle.started[i] {
-		r.report(Event{Kind: Overdue, Actor: r.children[i].name, Took: time.Since(r.states[i].stoppingSince)})
+		s := &r.states[i]
+		r.report(Event{Kind: Overdue, Actor: r.children[i].name, Took: time.Since(s.stoppingSince), Doing: s.unfinished()})
 		r.perform(ctx, r.lifecycle.childOverdue(i))
 	}
 }
@@ -296,9 +329,16 @@ func (r *root) finish(ctx actor.Context) {
 	r.stopTimer()
 	res := result{err: r.err}
 	for _, i := range r.lifecycle.unstopped() {
-		res.unstopped = append(res.unstopped, r.children[i].name)
+		name := r.children[i].name
+		if doing := r.states[i].unfinished(); doing != "" {
+			name += " (still " + doing + ")"
+		}
+		res.unstopped = append(res.unstopped, name)
 	}
 	r.report(Event{Kind: Ended})
+	if r.ran { // after a failed start, the line would only distract from the error
+		r.log.Info("actors stopped in this order: " + strings.Join(r.stopOrder, ", "))
+	}
 	select {
 	case r.startResult <- errors.Join(r.err, errStopped):
 	default: // the start has already succeeded

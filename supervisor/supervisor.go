@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -23,12 +24,14 @@ const Name = "agent"
 // NewSystem returns the actor system for an agent. The framework logs to log. A process
 // has one system.
 func NewSystem(log *slog.Logger) *actor.ActorSystem {
-	return ask.NewSystem(
+	sys := ask.NewSystem(
 		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log }),
 		actor.WithDeadLetterThrottleCount(3),
 		actor.WithDeadLetterThrottleInterval(time.Second),
 		actor.WithDeadLetterRequestLogging(false),
 	)
+	work.Enable(sys)
+	return sys
 }
 
 // Agent is a running tree of actors.
@@ -136,7 +139,7 @@ func (a *Agent) Drain(ctx context.Context, why string) (messages.LeaveBegun, err
 // Stop starts to stop the actors in order, without leaving the cluster. It does not wait.
 func (a *Agent) Stop() { a.root.Tell(&stopAgent{}) }
 
-// Done is closed when the agent has ended, for whatever reason.
+// Done is closed when the agent has ended, for whatever reason. It then writes no more files, unless Err names unfinished work.
 func (a *Agent) Done() <-chan struct{} { return a.done }
 
 // Err returns why the agent has ended. It is valid after Done is closed. It is nil if the

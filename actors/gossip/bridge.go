@@ -16,10 +16,6 @@ const (
 	// full, Serf drops events if it also writes a snapshot, and blocks otherwise.
 	eventBuffer = 2048
 
-	// releaseTimeout is how long an instance waits for the previous one to release its
-	// port and files.
-	releaseTimeout = 5 * time.Second
-
 	// peerSample is how many members to contact when each of them passes the information
 	// on to the rest of the pool.
 	peerSample = 3
@@ -27,11 +23,8 @@ const (
 	// previousTimeout is how long the first join of a restarted client agent waits for its previous peers.
 	previousTimeout = 2 * time.Second
 
-	// stopTimeout is how long a stopping actor waits until Serf has written its snapshot.
-	stopTimeout = time.Second
-
 	// recordTimeout is how long a stop waits until the snapshot has received all events.
-	recordTimeout = stopTimeout / 4
+	recordTimeout = 250 * time.Millisecond
 )
 
 // bridge connects Serf's goroutines to the mailbox of one instance of the actor. Its
@@ -41,10 +34,9 @@ type bridge struct {
 	actor *actor.PID
 	root  *actor.RootContext
 
-	events   chan serf.Event
-	acked    chan struct{} // signals that the actor has handled the last message of forwardEvents
-	stop     chan struct{} // closed by the actor
-	released chan struct{} // closed when port and files are free
+	events chan serf.Event
+	acked  chan struct{} // signals that the actor has handled the last message of forwardEvents
+	stop   chan struct{} // closed by the actor
 }
 
 // The messages that the bridge sends to the actor. They never leave this package.
@@ -179,12 +171,11 @@ func (j *joinAttempt) Refuse(err error) {
 
 func newBridge(ctx actor.Context) *bridge {
 	return &bridge{
-		actor:    ctx.Self(),
-		root:     ctx.ActorSystem().Root,
-		events:   make(chan serf.Event, eventBuffer),
-		acked:    make(chan struct{}, 1),
-		stop:     make(chan struct{}),
-		released: make(chan struct{}),
+		actor:  ctx.Self(),
+		root:   ctx.ActorSystem().Root,
+		events: make(chan serf.Event, eventBuffer),
+		acked:  make(chan struct{}, 1),
+		stop:   make(chan struct{}),
 	}
 }
 
@@ -199,16 +190,9 @@ func (b *bridge) startTimer(d time.Duration, timer timerKind) *time.Timer {
 	return time.AfterFunc(d, func() { b.send(&timerFired{b, timer}) })
 }
 
-// run waits until the previous instance has released its port and files, opens the pool,
-// and forwards events until the actor closes stop. Only this goroutine shuts Serf down.
-func (b *bridge) run(p openOptions, previous <-chan struct{}) {
-	defer close(b.released)
-	if previous != nil {
-		select {
-		case <-previous:
-		case <-time.After(releaseTimeout):
-		}
-	}
+// run opens the pool, and forwards events until the actor closes stop. Only this goroutine
+// shuts Serf down.
+func (b *bridge) run(p openOptions) {
 	lib, err := open(p, b.events)
 	if err != nil {
 		b.send(&openFailed{b, err})
@@ -218,6 +202,7 @@ func (b *bridge) run(p openOptions, previous <-chan struct{}) {
 	b.forwardEvents(lib)
 	b.awaitRecorded(lib)
 	b.shutdown(lib.serf)
+	lib.keyringFile.close()
 }
 
 // forwardEvents sends Serf's events to the actor until the actor stops the bridge. It
@@ -327,14 +312,6 @@ func (b *bridge) shutdown(s *serf.Serf) {
 		case <-done:
 			return
 		}
-	}
-}
-
-// awaitReleased waits until the pool is closed, for stopTimeout at most.
-func (b *bridge) awaitReleased() {
-	select {
-	case <-b.released:
-	case <-time.After(stopTimeout):
 	}
 }
 

@@ -42,6 +42,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -88,9 +89,8 @@ const (
 // restart. Only the running instance uses it, so it needs no lock.
 type sharedState struct {
 	starts    int
-	wasReady  bool            // an instance has been ready
-	released  <-chan struct{} // closed when the previous instance has released port and files
-	unjoined  []string        // the addresses of -join, after the first attempt has reached none of them
+	wasReady  bool     // an instance has been ready
+	unjoined  []string // the addresses of -join, after the first attempt has reached none of them
 	retryJoin messages.RetryJoin
 	tags      map[string]string
 	keys      *memberlist.Keyring
@@ -135,6 +135,7 @@ type gossipActor struct {
 	cfg    Config
 	log    *zap.Logger
 	shared *sharedState
+	work   *work.Group
 
 	bridge    *bridge  // nil when there is nothing to release
 	lib       *library // nil while the pool is not open
@@ -186,13 +187,8 @@ func (a *gossipActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.start(ctx)
-	case *actor.Restarting:
+	case *actor.Stopping, *actor.Restarting:
 		a.release()
-	case *actor.Stopping:
-		if b := a.bridge; b != nil {
-			a.release()
-			b.awaitReleased()
-		}
 	case *actor.Stopped:
 	case anyResult:
 		a.refresh(ctx, nil)
@@ -282,6 +278,7 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 }
 
 func (a *gossipActor) start(ctx actor.Context) {
+	a.work = work.Of(ctx)
 	a.shared.starts++
 	if a.shared.leaving { // the actor failed while the agent was leaving: do not join again
 		a.ready(ctx)
@@ -295,10 +292,10 @@ func (a *gossipActor) start(ctx actor.Context) {
 }
 
 func (a *gossipActor) open(ctx actor.Context) {
-	a.bridge = newBridge(ctx)
+	b := newBridge(ctx)
+	a.bridge = b
 	p := openOptions{cfg: a.cfg, tags: a.advertisedTags(), keys: a.shared.keys, port: a.shared.port}
-	go a.bridge.run(p, a.shared.released)
-	a.shared.released = a.bridge.released
+	a.work.Queue("saving the known members and the gossip keys", func() { b.run(p) }) // after the previous instance has released port and files
 }
 
 // openFailed reports that the actor cannot start. If the port is in use after a restart,

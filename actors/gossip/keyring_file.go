@@ -25,9 +25,11 @@ type keyringFile struct {
 	keys *memberlist.Keyring
 	log  *log.Logger
 
-	write func(path string, text []byte, mode os.FileMode) error
+	write    func(path string, text []byte, mode os.FileMode) error
+	attempts sync.WaitGroup
 
 	mu      sync.Mutex
+	closed  bool
 	saved   [][]byte
 	saving  chan struct{} // closed when the current attempt has ended or timed out; nil: there is none
 	failed  [][]byte      // the keys of the last attempt, if it has failed
@@ -76,19 +78,33 @@ func (f *keyringFile) begin() <-chan struct{} {
 	switch {
 	case f.saving != nil:
 		return f.saving
-	case slices.EqualFunc(keys, f.saved, slices.Equal), slices.EqualFunc(keys, f.failed, slices.Equal) && time.Now().Before(f.retryAt):
+	case f.closed, slices.EqualFunc(keys, f.saved, slices.Equal), slices.EqualFunc(keys, f.failed, slices.Equal) && time.Now().Before(f.retryAt):
 		return nil
 	}
 	done := make(chan struct{})
 	f.saving = done
 	release := sync.OnceFunc(func() { close(done) })
 	timeout := time.AfterFunc(keyringPatience, release)
-	go func() {
+	f.attempts.Go(func() {
 		defer release()
 		defer timeout.Stop()
 		f.end(keys, f.save(keys))
-	}()
+	})
 	return done
+}
+
+// close waits for the current attempt, and saves the keys if they have changed since. Nothing is written after it returns.
+func (f *keyringFile) close() {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	f.closed = true
+	f.mu.Unlock()
+	f.attempts.Wait()
+	if keys := slices.Clone(f.keys.GetKeys()); !slices.EqualFunc(keys, f.saved, slices.Equal) {
+		f.end(keys, f.save(keys))
+	}
 }
 
 func (f *keyringFile) end(keys [][]byte, err error) {

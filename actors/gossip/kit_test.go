@@ -186,9 +186,7 @@ func (a *agent) leave(t *testing.T) string {
 // kill stops the agent without a leave message.
 func (a *agent) kill(t *testing.T) {
 	t.Helper()
-	if err := a.sys.Root.StopFuture(a.actor.PID()).Wait(); err != nil {
-		t.Fatal(err)
-	}
+	actortest.Stop(t, a.sys, a.actor.PID())
 }
 
 // crash makes the actor panic, and waits until it is ready again.

@@ -42,6 +42,7 @@ type library struct {
 	transport    *transport
 	self         messages.Member
 	keys         *memberlist.Keyring
+	keyringFile  *keyringFile
 	managedKeys  bool // see Config.ManagedKeys
 	port         uint16
 	warnings     []string // for the operator
@@ -83,7 +84,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	if err != nil {
 		return nil, err
 	}
-	lib.transport = tr
+	lib.transport, lib.keyringFile = tr, file
 	tr.beforePacket, tr.received = file.update, lib.noticeAck
 	lib.port = uint16(tr.GetAutoBindPort())
 	if lib.self, err = advertisedMember(p, tr); err != nil {

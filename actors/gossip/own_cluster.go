@@ -41,9 +41,9 @@ func (a *gossipActor) setCluster(id string) {
 		return
 	}
 	path, log := a.cfg.file("cluster"), a.log
-	go func() { // the disk may hang
+	a.work.Latest("saving the cluster ID", func() {
 		if err := durable.WriteFile(path, []byte(id), 0o644); err != nil {
 			log.Warn("cannot store the cluster ID", zap.Error(err))
 		}
-	}()
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -60,7 +61,12 @@ func (a *probeActor) startProbe(ctx actor.Context) {
 	base, cancel := context.WithCancel(context.Background())
 	a.cancel = cancel
 	b := bridge{self: mailbox.Self(ctx), timeout: definition.ProbeTimeout(a.run)}
-	go b.runProbe(base, a.probe, a)
+	if len(a.run.ScriptArgs) == 0 {
+		go b.runProbe(base, a.probe, a)
+		return
+	}
+	script := a.probe
+	work.Of(ctx).Go("running a check's script", func() { b.runProbe(base, script, a) }) // the agent must not exit before it has killed it
 }
 
 // probeDone handles a result. The time until the next probe begins when this one has

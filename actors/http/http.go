@@ -31,6 +31,7 @@ import (
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -92,7 +93,7 @@ func (a *httpActor) Receive(ctx actor.Context) {
 	case *socketFailed:
 		a.socketFailed(msg)
 	case *actor.Stopping, *actor.Restarting:
-		a.close()
+		a.close(ctx)
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -167,7 +168,7 @@ func (a *httpActor) socketFailed(msg *socketFailed) {
 }
 
 // close closes the sockets and all connections.
-func (a *httpActor) close() {
+func (a *httpActor) close(ctx actor.Context) {
 	a.retry.Stop()
 	if a.server == nil {
 		return
@@ -176,4 +177,7 @@ func (a *httpActor) close() {
 	a.cancelRequests()
 	a.server.Close()
 	a.server = nil
+	if auditor := a.api.auditor; auditor != nil {
+		work.Of(ctx).Go("writing the audit log", func() { auditor.flush(context.Background()) })
+	}
 }

@@ -75,6 +75,9 @@ type node struct {
 	done          chan struct{}
 	running       sync.WaitGroup // all goroutines except the following
 	applying      sync.WaitGroup // submit, complete and peer changes; a stopped library may never report their results
+
+	shutdown raft.Future // nil until the library is shut down
+	lingers  bool        // close has timed out; see closeLate
 }
 
 func newNode(cfg Config, notify func(any)) *node {
@@ -214,47 +217,68 @@ func (n *node) stop() {
 
 // close closes the node. It also works for a node that could not be opened completely.
 func (n *node) close() {
-	ended := true
 	if n.journal != nil {
 		close(n.journal.giveUp)
 	}
 	if n.raft != nil {
-		ended = n.shutdownRaft()
+		n.lingers = !n.shutdownRaft()
 		n.failPending()
 	}
 	n.closeTransport()
-	if ended && n.verified != nil {
+	if n.lingers {
+		n.log.Warn("raft is slow to stop, so its log is still open")
+		return
+	}
+	n.closeLog()
+}
+
+// closeLate completes a close that has timed out, however long that takes.
+func (n *node) closeLate() {
+	for n.shutdown == nil {
+		n.beginShutdown()
+	}
+	n.awaitShutdown()
+	n.closeLog()
+}
+
+func (n *node) closeLog() {
+	if n.verified != nil {
 		n.verified.end()
 	}
-	switch {
-	case !ended:
-		n.log.Warn("raft did not stop in time, so its log was not closed")
-	case n.disk != nil:
-		var err error
-		if n.raft != nil {
-			err = n.disk.saveStopIndex()
-		}
-		if err := errors.Join(err, n.disk.Close()); err != nil {
-			n.log.Warn("could not close the raft log", zap.Error(err))
-		}
+	if n.disk == nil {
+		return
+	}
+	var err error
+	if n.raft != nil {
+		err = n.disk.saveStopIndex()
+	}
+	if err := errors.Join(err, n.disk.Close()); err != nil {
+		n.log.Warn("could not close the raft log", zap.Error(err))
 	}
 }
 
 // shutdownRaft stops raft's goroutines and those of the node, and reports whether they have
 // ended in time.
 func (n *node) shutdownRaft() bool {
-	var stopped raft.Future
-	if n.interruptRestore() {
-		stopped = n.raft.Shutdown()
-	}
+	n.beginShutdown()
 	n.closeTransport() // otherwise raft waits for its peers
 	close(n.done)
-	return stopped != nil && within(shutdownBudget, func() {
-		_ = stopped.Error()
-		n.heartbeats.Lock() // the library ignores later heartbeats
-		defer n.heartbeats.Unlock()
-		n.running.Wait()
-	})
+	return n.shutdown != nil && within(shutdownBudget, n.awaitShutdown)
+}
+
+// beginShutdown shuts the library down, unless a restore still prevents that after shutdownBudget.
+func (n *node) beginShutdown() {
+	interrupted := n.interruptRestore()
+	if interrupted {
+		n.shutdown = n.raft.Shutdown()
+	}
+}
+
+func (n *node) awaitShutdown() {
+	_ = n.shutdown.Error()
+	n.heartbeats.Lock() // the library ignores later heartbeats
+	defer n.heartbeats.Unlock()
+	n.running.Wait()
 }
 
 // failPending answers the requests for which raft has returned no result. Whether they

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -96,7 +97,7 @@ func (a *raftActor) Receive(ctx actor.Context) {
 	case *loadingReport:
 		a.reportLoading(ctx, *msg)
 	case *actor.Stopping, *actor.Restarting:
-		a.stopNode()
+		a.stopNode(work.Of(ctx))
 	case *actor.Stopped:
 	default:
 		a.handle(ctx, msg)
@@ -194,7 +195,8 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 	case *checkpointDue:
 		a.writeCheckpoint()
 	case *seenDue:
-		go noteSeen(a.cfg) // the disk may hang
+		cfg := a.cfg
+		work.Of(ctx).Latest("saving the last-seen time", func() { noteSeen(cfg) })
 		a.armSeen()
 	default:
 		a.handleMonitor(msg)
@@ -260,8 +262,8 @@ func (a *raftActor) handleEarly(ctx actor.Context) {
 	}
 }
 
-// stopNode stops the node. It waits a limited time.
-func (a *raftActor) stopNode() {
+// stopNode stops the node. It waits a limited time, and leaves the rest to a background task.
+func (a *raftActor) stopNode(tasks *work.Group) {
 	stopTimers(a.seenTimer, a.checkpointTimer)
 	a.refusePending()
 	a.endLeaderCtx()
@@ -274,16 +276,31 @@ func (a *raftActor) stopNode() {
 		case o := <-a.opening:
 			a.node = o.node
 		case <-time.After(shutdownBudget):
-			a.log.Warn("the log is still being opened, so it was not closed")
+			opening := a.opening
+			tasks.Go("opening the Raft log", func() { (<-opening).discard() })
 		}
 		a.opening = nil
 	}
 	if a.node != nil {
 		a.node.stop()
+		if a.node.lingers {
+			tasks.Go("writing the Raft log or a snapshot", a.node.closeLate)
+		}
 		a.role = role{state: messages.Shutdown, term: a.role.term}
 		a.ready = false
 		a.publish()
 		a.node = nil
+	}
+}
+
+// discard closes a node that was opened after the actor had stopped.
+func (o *openResult) discard() {
+	if o.node == nil {
+		return
+	}
+	o.node.stop()
+	if o.node.lingers {
+		o.node.closeLate()
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -62,11 +63,11 @@ func (a *certsActor) requestAuto(ctx actor.Context) {
 		r.tokens = a.cfg.Tokens()
 	}
 	a.autoRequest = r
-	self, cfg, settings := mailbox.Self(ctx), a.cfg, a.loads.config.AutoEncrypt
+	self, tasks, cfg, settings := mailbox.Self(ctx), work.Of(ctx), a.cfg, a.loads.config.AutoEncrypt
 	go func() {
 		ctx, cancel := context.WithTimeout(latest, issueTimeout)
 		defer cancel()
-		cert, err := fetchAuto(ctx, cfg, settings)
+		cert, err := fetchAuto(ctx, tasks, cfg, settings)
 		if self.Tell(&autoIssued{r, cert, err}); err == nil {
 			return
 		}
@@ -78,7 +79,7 @@ func (a *certsActor) requestAuto(ctx actor.Context) {
 	}()
 }
 
-func fetchAuto(ctx context.Context, cfg Config, settings messages.AutoEncrypt) (*autoCert, error) {
+func fetchAuto(ctx context.Context, tasks *work.Group, cfg Config, settings messages.AutoEncrypt) (*autoCert, error) {
 	key, csr, err := RequestAuto(cfg.Keychain.datacenter, cfg.NodeName, settings)
 	if err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func fetchAuto(ctx context.Context, cfg Config, settings messages.AutoEncrypt) (
 	}
 	cert, err := newAutoCert(signed, rand.Float64())
 	if err == nil && cfg.Keep != nil {
-		cfg.Keep(signed)
+		tasks.Latest("saving the certificate from auto_config", func() { cfg.Keep(signed) })
 	}
 	return cert, err
 }

@@ -84,7 +84,7 @@ type Config struct {
 	Sign     func(context.Context, *wire.AutoEncryptRequest) (*wire.SignedResponse, error)
 	// First is the certificate that the agent has already, with its key. nil: Sign is called at the start.
 	First *wire.SignedResponse
-	// Keep stores each certificate from Sign, with its key, for the next start. It is called like Sign. Optional.
+	// Keep stores each certificate from Sign, with its key, for the next start. It may block; calls do not overlap. Optional.
 	Keep func(*wire.SignedResponse)
 	// Tokens returns the agent's tokens. When they change, a failed Sign is retried immediately. Optional.
 	Tokens func() *messages.AgentTokens

@@ -21,11 +21,11 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/spool"
 )
 
 // Name is the name the actor is spawned under.
@@ -56,16 +56,15 @@ type Config struct {
 
 // New returns the producer of a credentials actor.
 func New(cfg Config) actor.Producer {
-	disk := new(spool.Spool)
 	return func() actor.Actor {
-		return &credentialsActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), disk: disk}
+		return &credentialsActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name)}
 	}
 }
 
 type credentialsActor struct {
 	cfg  Config
 	log  *zap.Logger
-	disk *spool.Spool // orders the writes of all instances
+	work *work.Group
 
 	self   ask.Address
 	ctx    context.Context // ends with this instance
@@ -73,6 +72,7 @@ type credentialsActor struct {
 	timer  *time.Timer
 
 	apply, save task
+	saving      *enroll.Credentials // of the latest save
 	polling     bool
 	failures    int
 	failure     error  // of the last poll
@@ -110,6 +110,7 @@ type (
 func (a *credentialsActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
+		a.work = work.Of(ctx)
 		self := mailbox.Self(ctx)
 		a.self, a.timer = self, time.AfterFunc(0, func() { self.Tell(&pollDue{}) })
 		a.ctx, a.cancel = context.WithCancel(context.Background())
@@ -128,6 +129,7 @@ func (a *credentialsActor) Receive(ctx actor.Context) {
 		if a.cancel != nil {
 			a.timer.Stop()
 			a.cancel()
+			a.saveRemaining()
 		}
 	default:
 		mailbox.Unhandled(a.log, msg)
@@ -239,9 +241,24 @@ func (a *credentialsActor) startTasks() {
 		go func() { a.self.Tell(&taskEnded{t, c, apply(a.ctx, a.cfg)}) }()
 	}
 	if t := &a.save; !t.running && t.done != c {
-		t.running = true
-		a.disk.Do(func() { a.self.Tell(&taskEnded{t, c, a.cfg.Save(c)}) })
+		t.running, a.saving = true, c
+		a.work.Queue(savingCredentials, func() { a.self.Tell(&taskEnded{t, c, a.cfg.Save(c)}) })
 	}
+}
+
+const savingCredentials = "saving this agent's credentials"
+
+// saveRemaining saves credentials that arrived during the latest save, or whose save has failed.
+func (a *credentialsActor) saveRemaining() {
+	c := a.cfg.Current.Load()
+	if a.saving == c && a.save.err == nil {
+		return
+	}
+	a.work.Queue(savingCredentials, func() {
+		if err := a.cfg.Save(c); err != nil {
+			a.log.Error("the next start will use older credentials", zap.Error(err))
+		}
+	})
 }
 
 // apply makes the other actors use the published credentials.

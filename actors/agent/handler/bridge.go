@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
@@ -32,9 +33,9 @@ const (
 	outputDelay = time.Second
 )
 
-// follow runs the handler of a watch for each result, until ctx ends.
-func follow(ctx context.Context, cfg *Config, w *messages.Watch, log *zap.Logger) error {
-	plan, err := watchplan.Parse(maps.Clone(w.Query)) // Parse deletes what it has read
+// follow runs the handler of a watch for each result, until the run is stopped.
+func follow(r *run, cfg *Config, log *zap.Logger) error {
+	plan, err := watchplan.Parse(maps.Clone(r.watch.Query)) // Parse deletes what it has read
 	if err != nil {
 		return err
 	}
@@ -43,22 +44,30 @@ func follow(ctx context.Context, cfg *Config, w *messages.Watch, log *zap.Logger
 		return err
 	}
 	log = log.With(zap.String("watch", plan.Type))
-	plan.Handle(func(index uint64, result any) { handle(w, index, result, log) })
-	defer context.AfterFunc(ctx, plan.Stop)()
+	plan.Handle(func(index uint64, result any) {
+		if r.ctx.Err() == nil { // the plan stops a moment later
+			handle(r.handlers, r.watch, index, result, log)
+		}
+	})
+	defer context.AfterFunc(r.ctx, plan.Stop)()
 	return plan.RunWithClientAndHclog(client, cfg.Library)
 }
 
-// handle runs a handler for one result.
-func handle(w *messages.Watch, index uint64, result any, log *zap.Logger) {
+// handle runs a handler for one result, and terminates it when ctx ends.
+func handle(ctx context.Context, w *messages.Watch, index uint64, result any, log *zap.Logger) {
 	var input, output bytes.Buffer
 	err := json.NewEncoder(&input).Encode(result)
 	if err == nil {
 		tail := &tailWriter{to: &output}
 		if w.Request != nil {
-			err = send(w.Request, index, &input, tail)
+			err = send(ctx, w.Request, index, &input, tail)
 		} else {
-			err = execute(w, index, &input, tail)
+			err = execute(ctx, w, index, &input, tail)
 		}
+	}
+	if err != nil && ctx.Err() != nil {
+		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload", zap.String("output", output.String()))
+		return
 	}
 	if err != nil {
 		log.Error("watch handler failed", zap.Error(err), zap.String("output", output.String()))
@@ -69,12 +78,13 @@ func handle(w *messages.Watch, index uint64, result any, log *zap.Logger) {
 
 // execute runs the program of a handler. It stays in the process group of the agent, because
 // the reaper of package health takes zombies of other groups for those of checks.
-func execute(w *messages.Watch, index uint64, input io.Reader, output io.Writer) error {
+func execute(ctx context.Context, w *messages.Watch, index uint64, input io.Reader, output io.Writer) error {
 	args := w.Args
 	if len(args) == 0 {
 		args = wire.ShellCommand(os.Getenv("SHELL"), w.Script)
 	}
-	cmd := exec.Command(args[0], args[1:]...)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it is killed after WaitDelay
 	cmd.Env = append(os.Environ(), "CONSUL_INDEX="+strconv.FormatUint(index, 10))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, output
 	cmd.WaitDelay = outputDelay
@@ -88,8 +98,8 @@ func execute(w *messages.Watch, index uint64, input io.Reader, output io.Writer)
 }
 
 // send sends the HTTP request of a handler.
-func send(r *messages.WatchRequest, index uint64, body io.Reader, output io.Writer) error {
-	ctx, cancel := context.WithTimeout(context.Background(), r.Timeout)
+func send(ctx context.Context, r *messages.WatchRequest, index uint64, body io.Reader, output io.Writer) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, body)
 	if err != nil {

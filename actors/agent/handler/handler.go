@@ -9,9 +9,10 @@
 // The queries go through the HTTP API and the official client, so a handler reads the JSON
 // that handlers of Consul read.
 //
-// A watch whose goroutine has ended is started again. Nothing survives a restart of the actor:
-// the handlers run again for the present results, as after a start of the agent. Handlers that
-// are running when the actor stops are left running.
+// A watch whose goroutine has ended is started again. A reload leaves unchanged watches alone.
+// After a restart of the actor, all handlers run again for the present results. A watch that
+// replaces another first waits for that watch's handler. When the actor stops, running handlers
+// get stopGrace to finish, and are then terminated.
 package handler
 
 import (
@@ -19,6 +20,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,14 +29,21 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 )
 
 // Name is the name the actor is spawned under.
 const Name = "handler"
 
-// restartDelay is the time until a watch that has ended is started again.
-const restartDelay = 5 * time.Second
+const (
+	// restartDelay is the time until a watch that has ended is started again.
+	restartDelay = 5 * time.Second
+	// stopGrace is how long a handler may continue after the actor has stopped. With outputDelay, it fits into the stop timeout.
+	stopGrace = 3 * time.Second
+	// replaceGrace is how long a new watch waits for the handler that it replaces. The reload may be the fix for a handler that hangs.
+	replaceGrace = time.Minute
+)
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
@@ -50,17 +59,23 @@ type Config struct {
 
 // New returns the producer of a handler actor.
 func New(cfg Config) actor.Producer {
-	watches := &cfg.Watches // the newest ones, also after a restart
+	s := &shared{watches: cfg.Watches}
 	return func() actor.Actor {
-		return &handlerActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), watches: watches}
+		return &handlerActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), shared: s}
 	}
+}
+
+// shared survives a restart of the actor.
+type shared struct {
+	watches []*messages.Watch
+	retired []*run // stopped, but their handlers may still be running
 }
 
 // handlerActor has one run for each watch. All fields belong to the mailbox.
 type handlerActor struct {
-	cfg     Config
-	log     *zap.Logger
-	watches *[]*messages.Watch
+	cfg Config
+	log *zap.Logger
+	*shared
 
 	runs []*run
 }
@@ -73,6 +88,10 @@ type run struct {
 	ctx   context.Context // ends when the watch is no longer wanted
 	stop  context.CancelFunc
 	timer *time.Timer // until the goroutine is started again; nil: it runs
+
+	handlers  context.Context // ends when a running handler must be terminated
+	terminate context.CancelFunc
+	done      chan struct{} // closed when the latest goroutine has ended
 }
 
 // Messages that the actor sends to itself.
@@ -88,7 +107,7 @@ type (
 func (a *handlerActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.startAll(ctx)
+		a.reconfigure(ctx, a.watches)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.Reconfigure:
 		a.reconfigure(ctx, msg.Watches)
@@ -98,62 +117,100 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 		if msg.run.ctx.Err() == nil {
 			a.start(ctx, msg.run)
 		}
-	case *actor.Stopping, *actor.Restarting:
-		a.stopAll()
+	case *actor.Restarting:
+		a.retire(a.runs)
+	case *actor.Stopping:
+		a.retire(a.runs)
+		for _, r := range a.retired {
+			time.AfterFunc(stopGrace, r.terminate)
+		}
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
 }
 
-func (a *handlerActor) startAll(ctx actor.Context) {
-	for _, w := range *a.watches {
+// reconfigure replaces the watches. The handlers of unchanged watches do not run again.
+func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch) {
+	var added []*messages.Watch
+	removed := a.runs
+	a.watches, a.runs = watches, nil
+	for _, w := range watches {
+		i := slices.IndexFunc(removed, func(r *run) bool { return reflect.DeepEqual(r.watch, w) })
+		if i < 0 {
+			added = append(added, w)
+			continue
+		}
+		a.runs = append(a.runs, removed[i])
+		removed = slices.Delete(removed, i, i+1)
+	}
+	a.retire(removed)
+	for _, w := range added {
 		r := &run{watch: w}
 		r.ctx, r.stop = context.WithCancel(context.Background())
+		r.handlers, r.terminate = context.WithCancel(context.Background())
 		a.runs = append(a.runs, r)
 		a.start(ctx, r)
 	}
 }
 
-func (a *handlerActor) stopAll() {
-	for _, r := range a.runs {
+// retire stops watches, but lets their running handlers finish.
+func (a *handlerActor) retire(runs []*run) {
+	for _, r := range runs {
 		r.stop()
 		if r.timer != nil {
 			r.timer.Stop()
+		} else {
+			a.retired = append(a.retired, r)
 		}
 	}
-	a.runs = nil
 }
 
-// reconfigure replaces the watches. If they have not changed, their handlers do not run again.
-func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch) {
-	if len(watches) == len(*a.watches) && (len(watches) == 0 || reflect.DeepEqual(watches, *a.watches)) {
-		return
+// replaces reports whether one watch may be a new version of another. Watches have no names, so it is enough that they have the same
+// query or the same handler.
+func replaces(next, old messages.Watch) bool {
+	sameQuery := reflect.DeepEqual(next.Query, old.Query)
+	next.Query, old.Query = nil, nil
+	return sameQuery || reflect.DeepEqual(next, old)
+}
+
+// awaitReplaced waits until the handlers that this run replaces have ended, or until the run is stopped.
+func (r *run) awaitReplaced(retired []*run) {
+	for _, old := range retired {
+		if !replaces(*r.watch, *old.watch) {
+			continue
+		}
+		overdue := time.AfterFunc(replaceGrace, old.terminate)
+		select {
+		case <-old.done:
+		case <-r.ctx.Done():
+		}
+		overdue.Stop()
 	}
-	a.stopAll()
-	*a.watches = watches
-	a.startAll(ctx)
 }
 
 // start starts the goroutine of a watch.
 func (a *handlerActor) start(ctx actor.Context, r *run) {
-	r.timer = nil
-	self, cfg, log := mailbox.Self(ctx), a.cfg, a.log
-	go func() {
+	r.timer, r.done = nil, make(chan struct{})
+	self, cfg, log, retired := mailbox.Self(ctx), a.cfg, a.log, slices.Clone(a.retired)
+	work.Of(ctx).Go("running a watch's handler", func() {
 		ended := &runEnded{run: r}
 		defer func() {
 			if reason := recover(); reason != nil {
 				ended.err = fmt.Errorf("the handler panicked: %v", reason)
 				log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
 			}
+			close(r.done)
 			self.Tell(ended)
 		}()
-		ended.err = follow(r.ctx, &cfg, r.watch, log)
-	}()
+		r.awaitReplaced(retired)
+		ended.err = follow(r, &cfg, log)
+	})
 }
 
 // ended starts a watch again whose goroutine has ended, unless it was stopped.
 func (a *handlerActor) ended(ctx actor.Context, msg *runEnded) {
 	if msg.run.ctx.Err() != nil {
+		a.retired = slices.DeleteFunc(a.retired, func(r *run) bool { return r == msg.run })
 		return
 	}
 	a.log.Error("a watch stopped unexpectedly; restarting it", zap.Any("type", msg.run.watch.Query["type"]), zap.Duration("in", restartDelay), zap.Error(msg.err))

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -159,13 +161,33 @@ func (a *localActor) startNextChange(ctx actor.Context) {
 		}
 		c.inherited = a.state.inheritedResults(records)
 		a.saving, a.savingSince = c, time.Now()
-		send, base, persister := a.selfSender(ctx), a.ctx, a.shared.persister
-		go func() { send(&saved{records, persister.save(base, records)}) }()
+		send, persister := a.selfSender(ctx), a.shared.persister
+		work.Of(ctx).Queue(savingState, func() { send(&saved{records, persister.save(records)}) })
 	}
 }
 
+// saveRemaining saves the TTL results and port claims that are in effect, but were still waiting for the disk when the instance ended.
+func (a *localActor) saveRemaining(ctx actor.Context) {
+	records := a.takeUnsavedResults()
+	for len(a.state.claims.unsaved) > 0 {
+		records = append(records, a.state.claims.takeUnsaved()...)
+	}
+	if !a.ready || len(records) == 0 {
+		return
+	}
+	persister, log := a.shared.persister, a.log
+	deregistered := func(r record) bool { // by the save that was running
+		return r.kind == kindResult && persister.records[recordKey{kindCheck, r.id}].check == nil
+	}
+	work.Of(ctx).Queue(savingState, func() {
+		if err := persister.save(slices.DeleteFunc(records, deregistered)); err != nil {
+			log.Error("cannot save the latest TTL results and port claims", zap.Error(err))
+		}
+	})
+}
+
 // A file lists all claims to its port, so a bulk job on one port must not rewrite it for each registration. After a save of more than
-// manyClaims, the next one waits for claimPause per claim. If the agent stops meanwhile, the newest claims are restored by file age.
+// manyClaims, the next one waits for claimPause per claim. If the agent crashes meanwhile, the newest claims are restored by file age.
 const (
 	manyClaims = 64
 	claimPause = time.Millisecond

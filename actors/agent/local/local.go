@@ -48,6 +48,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -247,6 +248,7 @@ func (a *localActor) Receive(ctx actor.Context) {
 		a.started(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.release()
+		a.saveRemaining(ctx)
 	case *actor.Stopped, *actor.DeadLetterResponse:
 	case *selfMessage:
 		if msg.instance == a {
@@ -344,11 +346,11 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 // they are in the state.
 func (a *localActor) started(ctx actor.Context) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	send, base, persister := a.selfSender(ctx), a.ctx, a.shared.persister
-	go func() {
-		records, problems, err := persister.load(base)
+	send, persister := a.selfSender(ctx), a.shared.persister
+	work.Of(ctx).Queue(savingState, func() {
+		records, problems, err := persister.load()
 		send(&loaded{records, problems, err})
-	}()
+	})
 }
 
 func (a *localActor) loaded(ctx actor.Context, msg *loaded) {

@@ -160,9 +160,7 @@ func TestRestartAnswersAllRequests(t *testing.T) {
 		s := newStage(t, func(cfg *Config) { cfg.DataDir = dir })
 		must(t, s, registerTTLCheck("", "n"))
 		synctest.Wait()
-		if err := s.shared.persister.sem.acquire(t.Context()); err != nil { // the save has to wait
-			t.Fatal(err)
-		}
+		resumeDisk := s.hangDisk()
 		underWay := send(s, web("under-way"))
 		waiting := send(s, web("waiting"))
 		synctest.Wait()
@@ -180,7 +178,7 @@ func TestRestartAnswersAllRequests(t *testing.T) {
 		known := send(s, result("n", wire.HealthPassing, ""))
 		s.local.Tell(&messages.NewLeader{ID: "x"})
 		synctest.Wait()
-		s.shared.persister.sem.release()
+		resumeDisk()
 		synctest.Wait()
 		if err := received(t, early); err != nil {
 			t.Errorf("during the restart: %v", err)
@@ -191,10 +189,10 @@ func TestRestartAnswersAllRequests(t *testing.T) {
 		if err := received(t, unknown); !errors.Is(err, messages.ErrUnknownCheck) {
 			t.Errorf("a result for an unregistered check: %v", err)
 		}
-		if got, want := summary(s.view.Load()), []string{"-: n=passing", "early: a=critical"}; !slices.Equal(got, want) {
+		if got, want := summary(s.view.Load()), []string{"-: n=passing", "early: a=critical", "under-way:"}; !slices.Equal(got, want) {
 			t.Errorf("registered %q, want %q", got, want)
 		}
-		if got := files(t, dir); len(got) != 3 {
+		if got := files(t, dir); len(got) != 4 {
 			t.Errorf("files %q, want those of the registrations", got)
 		}
 	})
@@ -217,9 +215,8 @@ func TestRestartFindsWhatWasSaved(t *testing.T) {
 func TestStopAnswersAllRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t)
-		if err := s.shared.persister.sem.acquire(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		resumeDisk := s.hangDisk()
+		defer resumeDisk()
 		one, two := send(s, web("one")), send(s, web("two"))
 		synctest.Wait()
 		s.stop()

@@ -1,7 +1,6 @@
 package local
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -23,9 +22,11 @@ import (
 // maxFileSize limits the size of a persisted file, for writing and for reading.
 const maxFileSize = 1 << 20
 
+const savingState = "saving registrations or results of TTL checks"
+
 // persister keeps registrations for the next instance of the actor and for the next
 // start of the agent. All of them are in memory. Those that were made over HTTP are
-// also files, if the agent has a data directory. Its methods block.
+// also files, if the agent has a data directory. Its methods block, and run in the queue savingState.
 //
 // The files are DIR/services/HASH, DIR/checks/HASH and, for results of TTL checks,
 // DIR/checks/state/HASH. They have Consul's format: this agent reads the files of
@@ -38,15 +39,12 @@ type persister struct {
 	skipsFiles bool                         // config lacks the services of an invalid file
 	damaged    messages.Published[[]string] // see recordLosses
 
-	// After a restart of the actor, a goroutine of the previous instance may still be
-	// writing. The next instance waits for it before it reads.
-	sem     semaphore
 	records map[recordKey]record // nil until the files are read
 	lost    []string             // the paths of damaged files without a usable copy
 }
 
 func newPersister(dir string, config []record) *persister {
-	return &persister{dir: dir, config: config, sem: newSemaphore()}
+	return &persister{dir: dir, config: config}
 }
 
 // The contents of the files. The names are Consul's.
@@ -82,11 +80,7 @@ const sourceRemote = "remote"
 // A damaged file is repaired or renamed, and reported in problems, and the other files are still
 // read. If a file cannot be read at all, load returns an error: the file may be valid,
 // and starting without it would remove its service from the catalog.
-func (p *persister) load(ctx context.Context) (all []record, problems []error, err error) {
-	if err := p.sem.acquire(ctx); err != nil {
-		return nil, nil, err
-	}
-	defer p.sem.release()
+func (p *persister) load() (all []record, problems []error, err error) {
 	if p.records == nil {
 		if problems, err = p.readFiles(); err != nil {
 			return nil, problems, fmt.Errorf("cannot read the registrations in %s: %w; make them readable for the agent, or move them away to start without them", p.dir, err)
@@ -139,18 +133,11 @@ func (p *persister) readFiles() (problems []error, err error) {
 	return problems, nil
 }
 
-// save saves all records or, if it returns an error, none. It does nothing after ctx
-// has ended.
-func (p *persister) save(ctx context.Context, records []record) error {
-	if p.sem.acquire(ctx) != nil {
-		return messages.ErrUnavailable
-	}
-	defer p.sem.release()
-	if ctx.Err() != nil {
-		return messages.ErrUnavailable
-	}
+// save saves all records or, if it returns an error, none.
+func (p *persister) save(records []record) error {
 	if p.dir != "" {
 		if err := p.writeFiles(records); err != nil {
+			p.dropOutdatedResults(records)
 			return err
 		}
 		p.updateCopies(records)
@@ -167,6 +154,16 @@ func (p *persister) save(ctx context.Context, records []record) error {
 		}
 	}
 	return nil
+}
+
+// dropOutdatedResults deletes the saved results whose new status could not be saved, which also works on a full disk. A restart would
+// otherwise make a failed check pass again.
+func (p *persister) dropOutdatedResults(unsaved []record) {
+	for _, r := range unsaved {
+		if old := p.records[r.recordKey].result; old != nil && r.result != nil && old.status != r.result.status {
+			_ = removeFile(p.path(r.recordKey)) // the caller reports the failed save
+		}
+	}
 }
 
 // writeFiles updates the files for the records. It first writes all new contents to

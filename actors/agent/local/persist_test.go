@@ -1,7 +1,6 @@
 package local
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"os"
@@ -12,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,7 +28,7 @@ func goneRecord(k kind, id string) record { return record{recordKey: recordKey{k
 func openPersister(t *testing.T, dir string, config ...record) (s *persister, all []record, problems []error) {
 	t.Helper()
 	s = newPersister(dir, config)
-	all, problems, err := s.load(t.Context())
+	all, problems, err := s.load()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +37,7 @@ func openPersister(t *testing.T, dir string, config ...record) (s *persister, al
 
 func mustSave(t *testing.T, s *persister, records ...record) {
 	t.Helper()
-	if err := s.save(t.Context(), records); err != nil {
+	if err := s.save(records); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -96,7 +94,7 @@ func TestPersisterSaves(t *testing.T) {
 				for _, records := range tt.puts {
 					mustSave(t, s, records...)
 				}
-				if all, _, _ := s.load(t.Context()); !slices.Equal(names(all), tt.want) {
+				if all, _, _ := s.load(); !slices.Equal(names(all), tt.want) {
 					t.Errorf("the next instance finds %q, want %q", names(all), tt.want)
 				}
 				if path == "" {
@@ -235,7 +233,7 @@ func TestUnreadableFilesAreAnError(t *testing.T) {
 			if err := spoil(dir); err != nil {
 				t.Fatal(err)
 			}
-			_, _, err := newPersister(dir, nil).load(t.Context())
+			_, _, err := newPersister(dir, nil).load()
 			if err == nil || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "move them away") {
 				t.Errorf("err = %v, want the path and what to do", err)
 			}
@@ -301,7 +299,7 @@ func TestFullDisk(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "checks"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	err := s.save(t.Context(), []record{serviceRecord("w", 2), checkRecord("c", "w")})
+	err := s.save([]record{serviceRecord("w", 2), checkRecord("c", "w")})
 	if err == nil || !strings.Contains(err.Error(), "check 'c' cannot be persisted") || !strings.Contains(err.Error(), "nothing was changed") {
 		t.Errorf("err = %v", err)
 	}
@@ -309,7 +307,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	for when, all := range map[string]func() []record{
-		"instance": func() []record { all, _, _ := s.load(t.Context()); return all },
+		"instance": func() []record { all, _, _ := s.load(); return all },
 		"agent":    func() []record { _, all, _ := openPersister(t, dir); return all },
 	} {
 		if got := all(); len(got) != 1 || got[0].service.Port != 1 {
@@ -326,7 +324,7 @@ func TestRegistrationThatIsTooLarge(t *testing.T) {
 	s, _, _ := openPersister(t, t.TempDir())
 	r := serviceRecord("w", 1)
 	r.service.Meta = map[string]string{"x": strings.Repeat("x", maxFileSize)}
-	if err := s.save(t.Context(), []record{r}); err == nil || !strings.Contains(err.Error(), "the limit is 1048576") {
+	if err := s.save([]record{r}); err == nil || !strings.Contains(err.Error(), "the limit is 1048576") {
 		t.Errorf("err = %v, want the size limit that applies to reading", err)
 	}
 }
@@ -361,24 +359,7 @@ func TestConfigurationIsNotPersisted(t *testing.T) {
 	if got := files(t, dir); len(got) != 0 {
 		t.Errorf("files %q, want none", got)
 	}
-	if all, _, _ := s.load(t.Context()); len(all) != 1 || all[0].service.Port != 2 {
+	if all, _, _ := s.load(); len(all) != 1 || all[0].service.Port != 2 {
 		t.Errorf("the next instance finds %q", names(all))
-	}
-}
-
-// TestSaveAfterTheInstanceHasEnded checks that a goroutine of a previous instance saves
-// nothing: the next instance may have read the files already.
-func TestSaveAfterTheInstanceHasEnded(t *testing.T) {
-	dir := t.TempDir()
-	s, _, _ := openPersister(t, dir)
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	for range 20 { // the semaphore is free, so select may choose it or the ended context
-		if err := s.save(ctx, []record{serviceRecord("w", 1)}); !errors.Is(err, messages.ErrUnavailable) {
-			t.Errorf("err = %v", err)
-		}
-	}
-	if got := files(t, dir); len(got) != 0 {
-		t.Errorf("files %q, want none", got)
 	}
 }

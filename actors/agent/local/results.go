@@ -77,19 +77,25 @@ func (a *localActor) nextResultBatch(ctx actor.Context) *resultBatch {
 	batch.timer = time.AfterFunc(resultSaveTimeout, func() { send(&resultsOverdue{batch}) })
 	a.results.next = batch
 	a.queue = append(a.queue, &change{
-		records: func() (current []record, _ error) {
-			a.results.next = nil
-			for id, r := range batch.records {
-				if c := a.state.checks[id]; c != nil && c.expires.Equal(r.result.expires) { // not deregistered meanwhile
-					current = append(current, r)
-				}
-			}
-			return current, nil
-		},
-		apply:  func(actor.Context, []record) {},
-		answer: func(_ messages.Unit, err error) { a.resultsSaved(batch, err) },
+		records: func() ([]record, error) { return a.takeUnsavedResults(), nil },
+		apply:   func(actor.Context, []record) {},
+		answer:  func(_ messages.Unit, err error) { a.resultsSaved(batch, err) },
 	})
 	return batch
+}
+
+// takeUnsavedResults returns the records of the batch that waits in the queue. Later results begin a new batch.
+func (a *localActor) takeUnsavedResults() (current []record) {
+	if a.results.next == nil {
+		return nil
+	}
+	for id, r := range a.results.next.records {
+		if c := a.state.checks[id]; c != nil && c.expires.Equal(r.result.expires) { // not deregistered meanwhile
+			current = append(current, r)
+		}
+	}
+	a.results.next = nil
+	return current
 }
 
 func (a *localActor) resultsSaved(batch *resultBatch, err error) {

@@ -8,7 +8,62 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/work"
 )
+
+// hangDisk holds back all further reads and writes.
+func (s *stage) hangDisk() (resume func()) {
+	step := make(chan struct{})
+	work.At(s.sys, s.local.PID()).Queue(savingState, func() {
+		step <- struct{}{}
+		<-step
+	})
+	<-step
+	return func() { close(step) }
+}
+
+// TestAcknowledgedResultSurvives ends the instance while one result is being saved, and a later one waits behind it.
+func TestAcknowledgedResultSurvives(t *testing.T) {
+	for name, end := range map[string]func(*stage){"stop": (*stage).stop, "crash": (*stage).crash} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				inDir := func(cfg *Config) { cfg.DataDir = dir }
+				s := newStage(t, inDir)
+				must(t, s, web("w", ttlCheck("a", "")))
+				resumeDisk := s.hangDisk()
+				must(t, s, resultUntil("a", "passing", "", time.Minute))
+				must(t, s, resultUntil("a", "warning", "", time.Minute))
+				end(s)
+				synctest.Wait()
+				resumeDisk()
+				synctest.Wait()
+				if status, _, _ := newStage(t, inDir).resultOfA(); status != "warning" {
+					t.Errorf("the saved status is %s", status)
+				}
+			})
+		})
+	}
+}
+
+// TestFailedSaveDropsOutdatedResult makes a save fail through its size. The old result may survive only if its status is still right.
+func TestFailedSaveDropsOutdatedResult(t *testing.T) {
+	for _, reported := range []string{"passing", "critical"} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			inDir := func(cfg *Config) { cfg.DataDir = dir }
+			s := newStage(t, inDir)
+			must(t, s, web("w", ttlCheck("a", "")))
+			must(t, s, resultUntil("a", "passing", "", time.Minute))
+			must(t, s, resultUntil("a", reported, strings.Repeat("x", maxFileSize), time.Minute))
+			s.stop()
+			if status, _, _ := newStage(t, inDir).resultOfA(); status != reported || !s.logged("cannot save the results") {
+				t.Errorf("the check reported %s, and is %s after the restart; the log: %v", reported, status, s.logs.All())
+			}
+		})
+	}
+}
 
 // TestResultsWithHungDisk blocks all saves. Results must reach the catalog, and the latest one must be saved afterwards.
 func TestResultsWithHungDisk(t *testing.T) {
@@ -18,9 +73,7 @@ func TestResultsWithHungDisk(t *testing.T) {
 		s := newStageOn(t, c, inDir)
 		must(t, s, web("w", ttlCheck("a", "")))
 		s.want(t, "after the registration", "node", "w+a")
-		if err := s.shared.persister.sem.acquire(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		resumeDisk := s.hangDisk()
 		again := send(s, web("w", ttlCheck("a", "")))
 		for _, status := range []string{"passing", "critical", "warning"} {
 			must(t, s, resultUntil("a", status, "", time.Minute))
@@ -31,7 +84,7 @@ func TestResultsWithHungDisk(t *testing.T) {
 			t.Errorf("a registration returned %v", err)
 		}
 
-		s.shared.persister.sem.release()
+		resumeDisk()
 		synctest.Wait()
 		if status, _, _ := s.resultOfA(); received(t, again) != nil || status != "warning" {
 			t.Errorf("the delayed registration has failed, or changed the status to %s", status)

@@ -50,10 +50,7 @@ func TestManyClaimsAreSavedAfterAPause(t *testing.T) {
 			}
 			synctest.Wait()
 			p := s.shared.persister
-			if err := p.sem.acquire(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			defer p.sem.release()
+			defer s.hangDisk()()
 			return len(p.records[recordKey{kindClaim, "80"}].claims)
 		}
 		if got := savedAfter(manyClaims); got != manyClaims {

@@ -99,15 +99,13 @@ func TestWithdrawWhileLoading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t)
 		s.want(t, "at the start", "node")
-		if err := s.shared.persister.sem.acquire(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		resumeDisk := s.hangDisk()
 		s.crash()
 		s.withdraw(3 * time.Second)
 		if done := s.withdrawn(t); done.Err != nil {
 			t.Errorf("answered %v", done.Err)
 		}
-		s.shared.persister.sem.release()
+		resumeDisk()
 		time.Sleep(syncInterval)
 		s.want(t, "after the withdrawal", "-node")
 	})

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )
@@ -166,7 +167,7 @@ func (a *tokensActor) save(ctx actor.Context) {
 		return
 	}
 	send, to := mailbox.Self(ctx).Tell, a.file
-	go func() { send(&saved{r, next, to.write(next)}) }()
+	work.Of(ctx).Queue("saving the ACL tokens", func() { send(&saved{r, next, to.write(next)}) })
 }
 
 func (a *tokensActor) saved(ctx actor.Context, msg *saved) {

@@ -182,6 +182,8 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	case *serversCounted:
 		a.balance.servers = msg.servers
 		a.updateShare(ctx)
+	case *proxiesLoaded:
+		a.addKnown(ctx, msg)
 	case *drainNext:
 		a.drainOne(ctx)
 	case *actor.Terminated:
@@ -197,14 +199,13 @@ func (a *meshActor) start(ctx actor.Context) {
 	a.until, a.stop = context.WithCancel(context.Background())
 	a.watchLocal(ctx)
 	a.countAll(ctx)
-	a.loadKnown()
-	a.scheduleConfirm(ctx)
-	ctx.Request(ctx.Parent(), &messages.Ready{})
+	a.loadKnown(ctx)
 }
 
 func (a *meshActor) release() {
 	a.stopping = true // the framework now stops the children and sends Terminated for each
 	a.stop()
+	a.saveKnown()
 	for _, timer := range []*time.Timer{a.drain, a.reporter.timer, a.ages.timer} {
 		if timer != nil {
 			timer.Stop()

@@ -17,7 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/operations"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -54,7 +54,7 @@ type ageTracker struct {
 	probed, outage time.Time
 	reported       []statusrpc.Condition
 	unsaved        bool
-	saves          watch.Latest[savedProxies]
+	saves          *work.Group // nil until proxiesFile has been read
 }
 
 func (a *meshActor) scheduleConfirm(ctx actor.Context) {

@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/work"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
@@ -21,42 +24,53 @@ const proxiesFile = "proxies.json"
 // savedProxies is the content of proxiesFile, by service ID.
 type savedProxies map[string]knownProxy
 
-// loadKnown reads proxiesFile, and starts the goroutine that writes it. The ages start from now.
-func (a *meshActor) loadKnown() {
-	a.ages.known, a.ages.saves = knownProxies{}, make(watch.Latest[savedProxies], 1)
+const savingProxies = "saving the list of proxies"
+
+// proxiesLoaded carries the content of proxiesFile to the instance that has requested it.
+type proxiesLoaded struct {
+	instance *meshActor
+	saved    savedProxies
+}
+
+// loadKnown reads proxiesFile, after the writes of an earlier instance. The actor is then ready.
+func (a *meshActor) loadKnown(ctx actor.Context) {
+	a.ages.known = knownProxies{}
 	if a.cfg.DataDir == "" {
+		ctx.Request(ctx.Parent(), &messages.Ready{})
 		return
 	}
-	path, saves, until, log := filepath.Join(a.cfg.DataDir, proxiesFile), a.ages.saves, a.until, a.log
-	var saved savedProxies
-	data, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(data, &saved)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("cannot read the list of proxies; the status will not report one that fails to reconnect", zap.String("file", path), zap.Error(err))
-	}
-	for id, p := range saved {
-		p.confirmed = time.Now()
-		a.ages.known[proxyName{ID: id}] = &p
-	}
-	go func() {
-		for {
-			select {
-			case next := <-saves:
-				data, _ := json.Marshal(next) // it contains only strings
-				if err := durable.WriteFile(path, data, 0o600); err != nil {
-					log.Warn("cannot save the list of proxies", zap.Error(err))
-				}
-			case <-until.Done():
-				return
-			}
+	path, self, log := filepath.Join(a.cfg.DataDir, proxiesFile), mailbox.Self(ctx), a.log
+	work.Of(ctx).Queue(savingProxies, func() {
+		var saved savedProxies
+		data, err := os.ReadFile(path)
+		if err == nil {
+			err = json.Unmarshal(data, &saved)
 		}
-	}()
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			log.Warn("cannot read the list of proxies; the status will not report one that fails to reconnect", zap.String("file", path), zap.Error(err))
+		}
+		self.Tell(&proxiesLoaded{a, saved})
+	})
+}
+
+// addKnown adds the saved proxies that have not connected yet. Their ages start from now.
+func (a *meshActor) addKnown(ctx actor.Context, msg *proxiesLoaded) {
+	if msg.instance != a {
+		return
+	}
+	for id, p := range msg.saved {
+		if name := (proxyName{ID: id}); a.ages.known[name] == nil {
+			p.confirmed = time.Now()
+			a.ages.known[name] = &p
+		}
+	}
+	a.ages.saves = work.Of(ctx)
+	a.scheduleConfirm(ctx)
+	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
 
 func (a *meshActor) saveKnown() {
-	if !a.ages.unsaved {
+	if !a.ages.unsaved || a.ages.saves == nil {
 		return
 	}
 	local := savedProxies{}
@@ -66,5 +80,11 @@ func (a *meshActor) saveKnown() {
 		}
 	}
 	a.ages.unsaved = false
-	a.ages.saves.Put(local)
+	path, log := filepath.Join(a.cfg.DataDir, proxiesFile), a.log
+	a.ages.saves.Latest(savingProxies, func() {
+		data, _ := json.Marshal(local) // it contains only strings
+		if err := durable.WriteFile(path, data, 0o600); err != nil {
+			log.Warn("cannot save the list of proxies", zap.Error(err))
+		}
+	})
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -36,6 +37,7 @@ func System(t testing.TB) *actor.ActorSystem {
 		actor.WithDeadLetterThrottleInterval(throttle),
 		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return quiet }),
 	)
+	work.Enable(sys)
 	stop := ask.DeadLetters(sys)
 	t.Cleanup(func() {
 		stop()
@@ -82,9 +84,30 @@ func Parent(t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name s
 		}
 	})
 	p.pid = sys.Root.SpawnPrefix(props, name+"-parent")
-	t.Cleanup(func() { sys.Root.StopFuture(p.pid).Wait() })
+	pid := <-child
+	t.Cleanup(func() {
+		sys.Root.StopFuture(p.pid).Wait()
+		awaitWork(t, sys, pid)
+	})
 	<-started.Done()
-	return ask.At(sys, <-child), p
+	return ask.At(sys, pid), p
+}
+
+// Stop stops an actor and waits for its background work, as the supervisor does.
+func Stop(t testing.TB, sys *actor.ActorSystem, pid *actor.PID) {
+	t.Helper()
+	sys.Root.StopFuture(pid).Wait()
+	awaitWork(t, sys, pid)
+}
+
+func awaitWork(t testing.TB, sys *actor.ActorSystem, pid *actor.PID) {
+	t.Helper()
+	tasks := work.At(sys, pid)
+	select {
+	case <-tasks.Close():
+	case <-time.After(30 * time.Second):
+		t.Errorf("30s after its stop, %s is still %q", pid.Id, tasks.Unfinished())
+	}
 }
 
 // Probe is an actor that keeps the messages it receives.

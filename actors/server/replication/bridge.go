@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/work"
 )
 
 const (
@@ -25,6 +26,7 @@ type replicator struct {
 	Config
 	log    *zap.Logger
 	term   *leading.Term
+	work   *work.Group
 	report func(outcome)
 }
 

@@ -67,7 +67,23 @@ func (b *backups) synced(s subject, index uint64) {
 }
 
 // save writes a snapshot of this datacenter to disk, and returns its path.
-func (b *backups) save(ctx context.Context) (path string, err error) {
+func (b *backups) save(ctx context.Context) (string, error) {
+	var path string
+	written := make(chan error, 1)
+	b.work.Queue("saving a snapshot in "+backupDir, func() {
+		var err error
+		path, err = b.writeSnapshot(ctx)
+		written <- err
+	})
+	select {
+	case err := <-written:
+		return path, err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+func (b *backups) writeSnapshot(ctx context.Context) (path string, err error) {
 	dir := filepath.Join(b.DataDir, backupDir)
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return "", err

@@ -30,6 +30,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -76,6 +77,7 @@ type replicationActor struct {
 	cfg        Config
 	log        *zap.Logger
 	self       ask.Address
+	work       *work.Group
 	terms      leading.Tracker
 	leadership *leadership // nil while this server does not lead
 }
@@ -95,7 +97,7 @@ type attempted struct {
 func (a *replicationActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.self = mailbox.Self(ctx)
+		a.self, a.work = mailbox.Self(ctx), work.Of(ctx)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 		a.syncTerm()
 	case *messages.LeadershipChanged:
@@ -121,7 +123,7 @@ func (a *replicationActor) becomeLeader(term *leading.Term) {
 	l := &leadership{progress: newProgress(a.cfg.Primary, a.cfg.ACL, a.cfg.ACLTokens)}
 	a.leadership = l
 	a.publish()
-	r := &replicator{Config: a.cfg, log: a.log, term: term, report: func(o outcome) { a.self.Tell(&attempted{l, o}) }}
+	r := &replicator{Config: a.cfg, log: a.log, term: term, work: a.work, report: func(o outcome) { a.self.Tell(&attempted{l, o}) }}
 	term.Go(r.run)
 }
 

@@ -63,6 +63,11 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	}
 
 	sup.Trace = progress(ui, manager)
+	defer func() {
+		if err != nil {
+			files.keepLocked()
+		}
+	}()
 	agent, err := start(signals, sup)
 	if err != nil {
 		return fmt.Errorf("Error starting agent: %w", err)

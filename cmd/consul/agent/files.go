@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 
 	"go.uber.org/zap"
 
@@ -92,6 +93,15 @@ func readKeyring(dataDir string) (keys []string, err error) {
 		return nil, errors.New("it is not a JSON list of keys")
 	}
 	return keys, err
+}
+
+// lockedUntilExit keeps the garbage collector from closing the lock file.
+var lockedUntilExit atomic.Pointer[datadir.Dir]
+
+// keepLocked leaves the data directory locked until the process has exited. After a failed stop, an actor may still be writing to it.
+func (f *files) keepLocked() {
+	lockedUntilExit.Store(f.dir)
+	f.dir = nil
 }
 
 // close waits only for a limited time, because the disk may hang.

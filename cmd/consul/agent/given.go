@@ -22,7 +22,6 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/lib/spool"
 	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 	"github.com/actor-consul/consul/supervisor"
@@ -38,8 +37,6 @@ const introduceAgainMax = 30 * time.Second
 // given is what the servers have given to this client agent. The file is written after each new certificate, so that the agent
 // starts without a new introduction.
 type given struct {
-	writes spool.Spool // keeps a hung disk from holding back a renewed certificate
-
 	rt     *config.Runtime // says how to introduce this agent
 	path   string          // of the file; "": it is kept in memory only
 	answer atomic.Pointer[wire.AutoConfigResponse]
@@ -235,11 +232,8 @@ func (g *given) keep(cert *wire.SignedResponse, servers []string) {
 		gossip.RetryJoinLAN = servers
 		settings.Gossip, answer.Config = &gossip, &settings
 	}
-	g.writes.Do(func() {
-		if err := g.write(&answer); err != nil {
-			g.log.Error("this agent will need a valid intro token after a restart", zap.Error(err))
-		}
-	})
-	spool.Flush(&g.writes)
 	g.answer.Store(&answer)
+	if err := g.write(&answer); err != nil {
+		g.log.Error("this agent will need a valid intro token after a restart", zap.Error(err))
+	}
 }
