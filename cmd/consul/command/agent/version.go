@@ -29,7 +29,7 @@ Consul v2.0.4
 Revision 2ec7eef5
 Build Date 2026-03-04T05:06:07Z
 Protocol 2 spoken by default, understands 2 to 3 (agent will automatically use protocol >2 when speaking to compatible agents)
-actor-consul 0.6.0 (2ec7eef5)`,
+actor-consul 0.7.0 (2ec7eef5)`,
 		}),
 		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
 	}

@@ -24,17 +24,24 @@ func TestSecureUpgradeAndRollback(t *testing.T) {
 	d.check("previous release")
 	early := d.joinToken(dc.client)
 
+	help, _ := exec.Command(*previous, "join-token", "create", "-h").CombinedOutput() // the binary has already run
+	lacksEphemeral := !strings.Contains(string(help), "-ephemeral")
+
 	old, upgraded := dc.Servers[0], dc.Servers[1]
 	d.replaceServers(dc, dc.Servers[1:], current, "upgrade")
 	for _, leader := range []*agenttest.Agent{old, upgraded} {
 		lead(t, leader, dc.Servers...)
 		d.joinAndRotate(leader, "mixed-under-"+leader.Name)
-		d.expectNoEphemeralToken(upgraded, "upgrade all servers first")
-		d.expectNoEphemeralToken(old, unknownField)
+		if lacksEphemeral {
+			d.expectNoEphemeralToken(upgraded, "upgrade all servers first")
+			d.expectNoEphemeralToken(old, unknownField)
+		}
 	}
 
 	d.replaceServers(dc, dc.Servers[:1], current, "upgrade")
-	d.expectNoEphemeralToken(dc.client, unknownField)
+	if lacksEphemeral {
+		d.expectNoEphemeralToken(dc.client, unknownField)
+	}
 	d.replaceClient(dc, current, "upgrade")
 	d.replaceProxies(dc, current, "upgrade")
 	d.join("early-token", current, early).Interrupt()

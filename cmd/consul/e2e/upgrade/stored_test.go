@@ -65,6 +65,45 @@ func TestSecureDataOfRelease050(t *testing.T) {
 	}
 }
 
+// TestInitialSecretsOfRelease060 uses the initial secrets and the cluster ID that release 0.6.0 wrote. Never regenerate them.
+//
+// The tokens are valid until after 2100. The server s1 and the client agent c1 used them on the first two hosts of a test network, stored
+// the key "before", and were killed.
+func TestInitialSecretsOfRelease060(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	dir := unzip(t, "testdata/initial-0.6.0.zip")
+	read := func(file string) string {
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		agenttest.Check(t, err)
+		return strings.TrimSpace(string(text))
+	}
+	secret, id := read("management.token"), read("s1/raft/cluster-id")
+	start := func(server, client string) *agenttest.Agent {
+		n, err := network.New(t, 2)
+		agenttest.Require(t, err)
+		on := func(host int, name, token string, args ...string) agenttest.Options {
+			return agenttest.Options{
+				Name: name, DataDir: filepath.Join(dir, name), Host: n.Hosts[host], Addr: n.Hosts[host].IP, Client: "127.0.0.1", Token: secret,
+				Ports: agenttest.Ports{SerfWAN: -1}, Args: append(args, "-join-token-file", filepath.Join(dir, token), "-retry-join", n.Hosts[0].IP),
+			}
+		}
+		agenttest.Start(t, on(0, server, "server.token", "-server", "-bootstrap-expect=1", "-hcl", `server_rejoin_age_max = "1000000h"`))
+		a := agenttest.Start(t, on(1, client, "client.token"))
+		awaitSynced(a)
+		return a
+	}
+
+	client := start("s1", "c1")
+	if value := run(t, client, "kv", "get", "-token", secret, "before"); value != "1\n" {
+		t.Errorf("the stored key is %q", value)
+	}
+	if members := run(t, client, "members", "-token", secret, "-detailed"); !strings.Contains(members, "cluster="+id) || read("c1/serf/local.cluster") != id {
+		t.Errorf("the cluster ID is no longer %s:\n%s", id, members)
+	}
+	run(t, start("new-server", "new-client"), "kv", "put", "-token", secret, "founded")
+}
+
 func unzip(t *testing.T, file string) (dir string) {
 	archive, err := zip.OpenReader(file)
 	agenttest.Check(t, err)
