@@ -38,6 +38,8 @@ type StartAdvanced struct {
 // Reply: []ActorInfo, in start order
 type ListActors struct {
 	Asked[[]ActorInfo]
+	Tree       bool // also list the supervisor and child actors, each after its parent
+	ChildNames bool // the caller may read all check and service IDs, after which child actors are named
 }
 
 // ActorState is the state of an actor in its life cycle.
@@ -63,6 +65,11 @@ type ActorInfo struct {
 	Since         time.Time // of the last start
 	LastFailure   string    `json:",omitempty"` // text of the last panic or hang
 	LastFailureAt time.Time `json:",omitzero"`
+
+	// These are set only in a tree, which does not count the messages of the supervisor and of child actors.
+	Parent  string  `json:",omitempty"` // the name of its supervisor
+	Busy    float64 `json:",omitempty"` // the share of the last minute's samples in which it was handling a message, from 0 to 1
+	Message string  `json:",omitempty"` // the type of the message that it is handling
 }
 
 // Reload asks the agent to read its configuration again.

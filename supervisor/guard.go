@@ -60,6 +60,12 @@ func (g *guard) Receive(ctx actor.Context) {
 		panic(msg.reason)
 	case *checkResponsive:
 		msg.Answer(messages.Unit{})
+	case *actor.Started:
+		g.activity.started(ctx.Self())
+		g.inner.Receive(ctx)
+	case *actor.Stopped:
+		g.activity.stopped(ctx.Self())
+		g.inner.Receive(ctx)
 	default:
 		g.inner.Receive(ctx)
 	}
@@ -91,6 +97,7 @@ func (g *guard) failed(ctx actor.Context, reason any) {
 	switch msg.(type) {
 	case *actor.Restarting, *actor.Stopping, *actor.Stopped:
 	default:
+		g.activity.failed(ctx.Self())
 		panic(reason)
 	}
 }

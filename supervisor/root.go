@@ -61,6 +61,7 @@ type root struct {
 	err        error // why the agent ends; nil if it was told to
 	leaving    *messages.LeaveStarted
 	timer      *time.Timer
+	startedAt  time.Time
 	stopOrder  []string // the children that have stopped
 	ran        bool     // the start has succeeded
 }
@@ -116,6 +117,7 @@ var (
 func (r *root) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
+		r.startedAt = time.Now()
 		r.perform(ctx, r.lifecycle.begin())
 	case *messages.Ready:
 		r.ready(ctx)
@@ -148,7 +150,7 @@ func (r *root) Receive(ctx actor.Context) {
 	case *statusrpc.ObserveCondition:
 		r.conditions.observe(msg, time.Now())
 	case *messages.ListActors:
-		msg.Answer(r.list())
+		msg.Answer(r.describe(msg))
 	case *messages.Reload:
 		r.loadConfiguration(ctx, msg)
 	case *configurationLoaded:
@@ -404,17 +406,6 @@ func (r *root) restartNow(sup actor.Supervisor, s *childState, pid *actor.PID) {
 	s.status.state = messages.ActorStarting
 	s.status.startedAt = time.Now()
 	sup.RestartChildren(pid)
-}
-
-func (r *root) list() []messages.ActorInfo {
-	all := make([]messages.ActorInfo, len(r.children))
-	for i, c := range r.children {
-		all[i] = r.states[i].status.info(c.name, &r.states[i].counter)
-		if r.states[i].hung != nil && r.lifecycle.phase == running {
-			all[i].State = messages.ActorHung
-		}
-	}
-	return all
 }
 
 func (r *root) sender(ctx actor.Context) (i int, ok bool) {

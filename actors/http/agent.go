@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -22,7 +23,8 @@ func agentVersion(r *request) (*answer, error) {
 
 // agentActors answers with the state of all actors. Consul has no such route.
 func agentActors(r *request) (*answer, error) {
-	actors, err := ask.Do(r.Context(), r.api.cfg.Supervisor, &messages.ListActors{})
+	names := acl.ReadsRegistrations(r.rights(), r.api.cfg.Facts.NodeName)
+	actors, err := ask.Do(r.Context(), r.api.cfg.Supervisor, &messages.ListActors{Tree: r.flag("tree"), ChildNames: names})
 	if err != nil {
 		return nil, err
 	}

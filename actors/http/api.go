@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -45,6 +46,8 @@ type api struct {
 	requests      *fair.Pool
 	writes        *fair.Pool
 	inFlight      listener.InFlight // the requests that a drain waits for
+	monitors      listener.InFlight // the log streams that report the stop
+	stopping      atomic.Bool       // the drain is for a graceful stop, not for a restart of the actor
 
 	healthStreams     *healthstream.Hub
 	compressedStreams listener.Slots

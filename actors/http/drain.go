@@ -18,6 +18,7 @@ func finishDrain(server *transport.Server, a *api, begun int, idle <-chan struct
 
 	go server.Shutdown(a.closing) // on a goroutine, because it also waits for long-lived requests
 
+	a.monitors.AwaitIdle(listener.MonitorGrace)
 	left := 0
 	select {
 	case <-idle:

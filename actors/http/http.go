@@ -155,6 +155,7 @@ func (a *httpActor) drain(ctx actor.Context, msg *messages.Drain) {
 	}
 	a.server.StopAccepting()
 	begun, idle := a.api.inFlight.Idle() // before startDraining, to count the blocking queries
+	a.api.stopping.Store(true)
 	a.api.startDraining()
 	go finishDrain(a.server, a.api, begun, idle, msg.Budget, report)
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/ask"
 )
 
@@ -26,7 +28,7 @@ func agentMonitor(r *request) (*answer, error) {
 			return nil, newError(http.StatusBadRequest, "Unknown log level: "+name)
 		}
 	}
-	m := &monitor{api: r.api, level: level, format: r.api.cfg.LogText}
+	m := &monitor{api: r.api, level: level, format: r.api.cfg.LogText, reportStop: r.flag("reportstop")}
 	if r.flag("logjson") {
 		m.format = r.api.cfg.LogJSON
 	}
@@ -38,9 +40,10 @@ func agentMonitor(r *request) (*answer, error) {
 
 // monitor is one stream of the log.
 type monitor struct {
-	api    *api
-	level  messages.LogLevel
-	format func([]byte, messages.LogEntry) []byte
+	api        *api
+	level      messages.LogLevel
+	format     func([]byte, messages.LogEntry) []byte
+	reportStop bool
 
 	out     http.ResponseWriter
 	control *http.ResponseController
@@ -53,7 +56,12 @@ type monitor struct {
 func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(m.api.draining, cancel)()
+	if m.reportStop {
+		m.api.monitors.Enter()
+		defer m.api.monitors.Leave()
+	} else {
+		defer context.AfterFunc(m.api.draining, cancel)()
+	}
 
 	m.out, m.control = w, http.NewResponseController(w)
 	defer func() { _ = m.control.SetWriteDeadline(time.Time{}) }() // an error means that the connection is closed
@@ -67,9 +75,17 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 			pause(ctx, resubscribeAfter)
 			continue
 		}
+		unsubscribe := sync.OnceFunc(func() { m.api.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) })
+		stop := context.AfterFunc(m.api.draining, unsubscribe) // the logs actor first delivers the remaining entries
 		err = m.follow(ctx, sub)
-		m.api.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID})
+		stop()
+		unsubscribe()
 		if err != nil {
+			return
+		}
+		if m.reportStop && m.api.stopping.Load() {
+			fmt.Fprintln(w, agentrpc.StopNotice)
+			_ = m.flush() // the stream ends either way
 			return
 		}
 	}

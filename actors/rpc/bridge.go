@@ -25,6 +25,7 @@ type server struct {
 	cancel     context.CancelFunc
 	conns      listener.Quota
 	inFlight   listener.InFlight // commands
+	monitors   listener.InFlight // those that report the stop
 	draining   context.Context   // ends when a drain begins
 	startDrain context.CancelFunc
 
@@ -82,8 +83,8 @@ func (s *server) drain() {
 // close closes all sockets and connections. It does not wait for their goroutines, which
 // hold nothing that the actor needs after a restart.
 func (s *server) close() {
+	s.cancel() // first, so that no monitor reports a restart as a graceful stop
 	s.drain()
-	s.cancel()
 }
 
 // admit serves a connection, or closes it if there are too many. It runs on the goroutine of the socket.

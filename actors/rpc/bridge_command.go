@@ -56,6 +56,8 @@ func (c *conn) serveRequest(h agentrpc.RequestHeader) error {
 		return serveCommand(c, h, remoteTimeout, commands.reloadReport)
 	case agentrpc.Actors:
 		return serveCommand(c, h, localTimeout, commands.actors)
+	case agentrpc.ActorTree:
+		return serveCommand(c, h, localTimeout, commands.actorTree)
 	case agentrpc.InstallKey:
 		return serveCommand(c, h, remoteTimeout, commands.keyring(messages.InstallKey))
 	case agentrpc.UseKey:

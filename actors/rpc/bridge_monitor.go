@@ -28,8 +28,9 @@ type monitor struct {
 	level  messages.LogLevel
 	format func([]byte, messages.LogEntry) []byte
 
-	ctx  context.Context // ends with the monitor
-	stop context.CancelFunc
+	ctx      context.Context // ends with the monitor
+	stop     context.CancelFunc
+	draining context.Context // never ends unless the client has set ReportStop
 
 	// Only the goroutine of run uses these.
 	lastSeq uint64 // of the newest entry that was sent or lost
@@ -43,6 +44,7 @@ type line struct {
 	lostBefore int // how many lines were lost before this one
 	entry      messages.LogEntry
 	lossOnly   bool // report only the lost lines; there is no entry
+	stopNotice bool // send agentrpc.StopNotice instead
 }
 
 // startMonitor serves the monitor command.
@@ -58,7 +60,7 @@ func (c *conn) startMonitor(h agentrpc.RequestHeader) error {
 	if c.monitor != nil {
 		return c.reply(h.Seq, errors.New(agentrpc.MonitorExists))
 	}
-	m := &monitor{conn: c, seq: h.Seq, level: level, format: c.srv.cfg.Format}
+	m := &monitor{conn: c, seq: h.Seq, level: level, format: c.srv.cfg.Format, draining: context.Background()}
 	if q.JSON {
 		m.format = c.srv.cfg.FormatJSON
 	}
@@ -69,6 +71,11 @@ func (c *conn) startMonitor(h agentrpc.RequestHeader) error {
 		return c.reply(h.Seq, err)
 	}
 	c.monitor = m
+	if q.ReportStop {
+		m.draining = c.srv.draining
+		c.srv.monitors.Enter()
+		context.AfterFunc(m.ctx, c.srv.monitors.Leave) // the client disconnects after the notice
+	}
 	err = c.reply(h.Seq, nil)
 	go m.run(sub)
 	return err
@@ -99,11 +106,22 @@ func (m *monitor) subscribe() (*messages.LogSubscription, error) {
 func (m *monitor) run(sub *messages.LogSubscription) {
 	defer m.conn.recoverPanic()
 	for m.forward(sub) {
+		if m.draining.Err() != nil {
+			m.sendStopNotice()
+			return
+		}
 		if sub = m.resubscribe(); sub == nil {
 			return
 		}
 	}
 	m.conn.srv.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID})
+}
+
+func (m *monitor) sendStopNotice() {
+	select {
+	case m.conn.lines <- line{monitor: m, lostBefore: m.lost, stopNotice: true}:
+	case <-m.ctx.Done():
+	}
 }
 
 // resubscribe retries until it has a subscription. It returns nil if the monitor ends before that.
@@ -121,6 +139,8 @@ func (m *monitor) resubscribe() *messages.LogSubscription {
 // forward sends the recent entries and then each new one, until the subscription is closed or the
 // monitor ends. It returns true in the first case.
 func (m *monitor) forward(sub *messages.LogSubscription) (closed bool) {
+	// The logs actor delivers the remaining entries before it closes a subscription.
+	defer context.AfterFunc(m.draining, func() { m.conn.srv.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) })()
 	for _, e := range unseen(sub.Recent, m.lastSeq) {
 		select {
 		case m.conn.lines <- m.line(e):
@@ -187,6 +207,9 @@ func (l line) encode(enc *agentrpc.Encoder, text []byte) ([]byte, error) {
 		if err := enc.Encode(h, &agentrpc.LogRecord{Log: string(text)}); err != nil || l.lossOnly {
 			return text, err
 		}
+	}
+	if l.stopNotice {
+		return text, enc.Encode(h, &agentrpc.LogRecord{Log: agentrpc.StopNotice})
 	}
 	text = l.monitor.format(text[:0], l.entry)
 	return text, enc.Encode(h, &agentrpc.LogRecord{Log: string(text)})

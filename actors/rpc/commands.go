@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
@@ -91,6 +92,12 @@ func (c commands) reloadReport(ctx context.Context, _ noBody) (agentrpc.ReloadRe
 
 func (c commands) actors(ctx context.Context, _ noBody) (agentrpc.ActorsResponse, error) {
 	tree, err := ask.Do(ctx, c.cfg.Supervisor, &messages.ListActors{})
+	return actorsResponse(tree), err
+}
+
+func (c commands) actorTree(ctx context.Context, _ noBody) (agentrpc.ActorsResponse, error) {
+	names := acl.ReadsRegistrations(c.cfg.Invoker.As(c.cfg.caller()).Rights(), c.cfg.NodeName)
+	tree, err := ask.Do(ctx, c.cfg.Supervisor, &messages.ListActors{Tree: true, ChildNames: names})
 	return actorsResponse(tree), err
 }
 

@@ -32,6 +32,7 @@ var routes = map[agentrpc.Command]route{
 	agentrpc.MembersLAN:    {"/v1/agent/members", false},
 	agentrpc.MembersWAN:    {"/v1/agent/members", false},
 	agentrpc.Stats:         {"/v1/agent/self", false},
+	agentrpc.ActorTree:     {"/v1/agent/actors", false},
 	agentrpc.Actors:        {"/v1/agent/actors", false},
 	agentrpc.Monitor:       {"/v1/agent/monitor", false},
 	agentrpc.Join:          {"/v1/agent/join/", true},

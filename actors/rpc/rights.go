@@ -32,7 +32,7 @@ func (c *Config) mayMonitor() bool {
 // commands that read and change nothing, and for unknown ones.
 func needs(command agentrpc.Command, node string) (right acl.Right, ok bool) {
 	switch command {
-	case agentrpc.MembersLAN, agentrpc.MembersWAN, agentrpc.Stats, agentrpc.Actors, agentrpc.Monitor:
+	case agentrpc.MembersLAN, agentrpc.MembersWAN, agentrpc.Stats, agentrpc.Actors, agentrpc.ActorTree, agentrpc.Monitor:
 		return acl.AgentRead(node), true
 	case agentrpc.Join, agentrpc.Reload, agentrpc.ReloadReport, agentrpc.Leave, agentrpc.LeaveProgress:
 		return acl.AgentWrite(node), true

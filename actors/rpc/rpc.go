@@ -216,7 +216,11 @@ func (a *rpcActor) drain(ctx actor.Context, msg *messages.Drain) {
 	a.unbound = nil
 	a.srv.drain()
 	commands, idle := a.srv.inFlight.Idle()
-	listener.ReportOn(ctx, msg).WhenIdle(commands, "command", idle) // at the latest when the server is closed, which ends all commands
+	monitors, report := &a.srv.monitors, listener.ReportOn(ctx, msg)
+	go func() {
+		monitors.AwaitIdle(listener.MonitorGrace)
+		report.WhenIdle(commands, "command", idle) // at the latest when the server is closed, which ends all commands
+	}()
 }
 
 func (a *rpcActor) release() {

@@ -66,6 +66,9 @@ func actorsResponse(tree []messages.ActorInfo) agentrpc.ActorsResponse {
 			Since:         unixNano(a.Since),
 			LastFailure:   a.LastFailure,
 			LastFailureAt: unixNano(a.LastFailureAt),
+			Parent:        a.Parent,
+			Busy:          a.Busy,
+			Message:       a.Message,
 		})
 	}
 	return out

@@ -65,7 +65,12 @@ type Member struct {
 type MonitorRequest struct {
 	LogLevel string // the lowest level to send, in upper or lower case
 	JSON     bool   // ours: send lines as JSON objects instead of text
+
+	ReportStop bool `codec:",omitempty"` // ours: end the stream with StopNotice if the agent stops gracefully
 }
+
+// StopNotice is the last line of a log stream, also over HTTP, if the client has asked for it. No log line equals it.
+const StopNotice = "The agent is stopping gracefully, so the log ends here."
 
 // LogRecord is a log line, without a line break.
 type LogRecord struct {
@@ -129,6 +134,11 @@ type Actor struct {
 	Since         int64  // of the last start, in Unix nanoseconds
 	LastFailure   string // text of the last panic or hang; empty: none
 	LastFailureAt int64  // in Unix nanoseconds; 0: never
+
+	// These are only in the response to ActorTree; see messages.ActorInfo.
+	Parent  string  `codec:",omitempty"`
+	Busy    float64 `codec:",omitempty"`
+	Message string  `codec:",omitempty"`
 }
 
 // Up returns how long the actor has been running at the time now, or 0 if it has not

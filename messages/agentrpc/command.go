@@ -36,6 +36,9 @@ const (
 	// Actors lists the actors of the agent: no body; ActorsResponse.
 	Actors Command = "actors"
 
+	// ActorTree is Actors with the supervisor and child actors: no body; ActorsResponse.
+	ActorTree Command = "actor-tree"
+
 	// LeaveProgress is Leave with a report: LeaveRequest; no body, then LeaveRecords
 	// until one with End.
 	LeaveProgress Command = "leave-progress"
@@ -47,7 +50,7 @@ const (
 // Commands lists all of them.
 var Commands = []Command{
 	Handshake, ForceLeave, Join, MembersLAN, MembersWAN, Monitor, Stop, Leave, Stats, Reload,
-	InstallKey, UseKey, RemoveKey, ListKeys, Actors, LeaveProgress, ReloadReport,
+	InstallKey, UseKey, RemoveKey, ListKeys, Actors, LeaveProgress, ReloadReport, ActorTree,
 }
 
 // The errors of the protocol itself. Clients match the texts.

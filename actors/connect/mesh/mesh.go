@@ -23,6 +23,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -230,7 +231,7 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *messages.WatchProxy) {
 	}
 	if c == nil {
 		c = &child{key: key, subscribers: map[*messages.WatchProxy]func() bool{}}
-		c.pid = ctx.Spawn(actor.PropsFromProducer(a.cfg.Guard(func() actor.Actor { return newProxyActor(&a.cfg, key) })))
+		c.pid = ctx.SpawnPrefix(actor.PropsFromProducer(a.cfg.Guard(func() actor.Actor { return newProxyActor(&a.cfg, key) })), url.PathEscape(msg.ID))
 		ctx.Watch(c.pid)
 		a.children[key], a.byPID[c.pid.Id] = c, c
 		a.sendRegistration(ctx, c)

@@ -94,6 +94,8 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"prune":                   flag("Removes the member from the member list immediately."),
 		"force":                   flag("Leaves even if the cluster would lose its quorum."),
 		"loglevel":                text("The lowest log level to stream. The default is `info`."),
+		"reportstop":              flag("Ends the stream with a line of plain text if the agent stops gracefully."),
+		"tree":                    flag("Adds the supervisor, child actors, and the fields `Parent`, `Busy` and `Message`."),
 		"logjson":                 flag("Streams each line as JSON."),
 		"metrics.format":          text("Returns the Prometheus text format.", "prometheus"),
 		"health.format":           text("Returns only the status, as plain text.", "text"),

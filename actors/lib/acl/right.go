@@ -222,3 +222,8 @@ func Unrestricted(c Caller) Rights {
 	}
 	return Everything
 }
+
+// ReadsRegistrations reports whether a caller may read every service and check of a node.
+func ReadsRegistrations(r Rights, node string) bool {
+	return r.Allows(ServiceReadAll) && r.Allows(NodeRead(node))
+}

@@ -3,6 +3,7 @@ package listener
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -70,6 +71,18 @@ func (f *InFlight) Idle() (int, <-chan struct{}) {
 	}
 	return f.n, idle
 }
+
+// AwaitIdle waits until no request is in flight, but no longer than the timeout.
+func (f *InFlight) AwaitIdle(timeout time.Duration) {
+	_, idle := f.Idle()
+	select {
+	case <-idle:
+	case <-time.After(timeout):
+	}
+}
+
+// MonitorGrace is how long a drain waits for log streams to send their last lines. A client that has stopped reading must not fail it.
+const MonitorGrace = time.Second
 
 // Slots lets a limited number of requests in at the same time: as many as the channel has
 // room for.

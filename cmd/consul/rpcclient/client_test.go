@@ -252,7 +252,7 @@ func TestLeave(t *testing.T) {
 func TestMonitor(t *testing.T) {
 	serve := func(end func(*remote)) func(*remote) {
 		return func(r *remote) {
-			seq := r.expect(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: "debug", JSON: true})
+			seq := r.expect(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: "debug", JSON: true, ReportStop: true})
 			r.reply(seq, "")
 			r.reply(seq, "", &agentrpc.LogRecord{Log: "a"})
 			r.reply(seq, "", &agentrpc.LogRecord{Log: "b"})
@@ -277,7 +277,7 @@ func TestMonitor(t *testing.T) {
 	})
 	t.Run("refused", func(t *testing.T) {
 		c := connect(t, agent(t, false, func(r *remote) {
-			r.reply(r.expect(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: "loud"}), "Unknown log level: LOUD")
+			r.reply(r.expect(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: "loud", ReportStop: true}), "Unknown log level: LOUD")
 		}))
 		check(t, "Monitor", nil, c.Monitor(t.Context(), "loud", false, func(string) {}), nil, "Unknown log level: LOUD")
 	})

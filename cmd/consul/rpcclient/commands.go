@@ -46,6 +46,13 @@ func (c *Client) Actors() ([]agentrpc.Actor, error) {
 	return out.Actors, err
 }
 
+// ActorTree is Actors with the supervisor, child actors, and what each is doing.
+func (c *Client) ActorTree() ([]agentrpc.Actor, error) {
+	var out agentrpc.ActorsResponse
+	err := c.call(agentrpc.ActorTree, nil, &out)
+	return out.Actors, err
+}
+
 // Reload makes the agent reload its configuration, and returns a report about the changed
 // keys. An agent of Consul sends no report, and answers before the reload has ended: the
 // report is then nil.

@@ -38,10 +38,11 @@ func (c *Client) Leave(force bool, progress func(agentrpc.LeaveRecord)) error {
 //
 // If line is too slow, the agent drops lines and reports how many. The client cannot be used
 // after ctx has ended, since that closes the connection.
+// If the agent stops gracefully, the last line is agentrpc.StopNotice.
 func (c *Client) Monitor(ctx context.Context, level string, json bool, line func(string)) error {
 	stop := context.AfterFunc(ctx, func() { _ = c.conn.Close() })
 	defer stop()
-	err := c.call(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: level, JSON: json}, nil)
+	err := c.call(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: level, JSON: json, ReportStop: true}, nil)
 	for err == nil {
 		var r agentrpc.LogRecord
 		if err = c.record(&r); err == nil {

@@ -18,6 +18,7 @@ const maxFailure = 80
 type actorsCommand struct {
 	rpcOrHTTPCommand
 	format cli.Choice
+	tree   bool
 }
 
 func newActorsCommand(ui cli.UI) cli.Command {
@@ -30,7 +31,12 @@ Lists the agent's internal components (actors) in start order, with each
 actor's state, queued and handled messages, restart count, start time and last
 failure. Use it to find out which part of an agent is misbehaving. An actor in
 the state "hung" is stuck in one message; its last failure says in which, and
-since when.`,
+since when.
+
+With -tree, it shows each actor below its supervisor, with the type of the
+message that it is handling. "Busy" is its share of the last minute, estimated
+from one sample per second. Each check and each proxy has a child actor, whose
+name is hidden unless the token can read this node and all services.`,
 			Example: `
 $ consul actors
 Actor   State    Mailbox  Handled  Restarts  Up since              Last failure
@@ -40,6 +46,7 @@ gossip  running  2        90211    1         2026-03-04T07:00:01Z  index out of 
 		format: cli.Choice{Word: "table", Options: []string{"table", "json"}},
 	}
 	c.Flags.Var(&c.format, "format", "output `FORMAT`: table, or json, which includes the full text of the last failure")
+	c.Flags.BoolVar(&c.tree, "tree", false, "show supervisors and their children, with busy time and current message")
 	return c
 }
 
@@ -53,14 +60,18 @@ func (c *actorsCommand) Run(args []string) int {
 		return 1
 	}
 	defer agent.Close()
-	actors, err := agent.Actors()
+	list, table := agent.Actors, actorsTable
+	if c.tree {
+		list, table = agent.ActorTree, actorsTree
+	}
+	actors, err := list()
 	if err != nil {
 		return c.RequestFailed("listing the actors", err)
 	}
 	if c.format.Word == "json" {
 		c.UI.Output(actorsJSON(actors))
 	} else {
-		c.UI.Output(actorsTable(actors))
+		c.UI.Output(table(actors))
 	}
 	return 0
 }
@@ -118,6 +129,9 @@ func actorsJSON(actors []agentrpc.Actor) string {
 			Since:         timeOf(a.Since),
 			LastFailure:   a.LastFailure,
 			LastFailureAt: timeOf(a.LastFailureAt),
+			Parent:        a.Parent,
+			Busy:          a.Busy,
+			Message:       a.Message,
 		}
 	}
 	return cli.ToJSON(list)

@@ -12,6 +12,7 @@ import (
 // HTTP (see rpcOrHTTPCommand.onlyHTTP).
 type agentClient interface {
 	Actors() ([]agentrpc.Actor, error)
+	ActorTree() ([]agentrpc.Actor, error)
 	ForceLeave(forceLeave) error
 	// Join returns how many of the agents at addrs were reached. If that is more than 0 and
 	// there is an error, the others were not reached.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/cmd/consul/rpcclient"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
@@ -39,9 +40,20 @@ func (a httpAgent) Actors() ([]agentrpc.Actor, error) {
 		list[i] = agentrpc.Actor{
 			Name: info.Name, State: string(info.State), MailboxDepth: info.MailboxDepth, Handled: info.Handled, Restarts: info.Restarts,
 			Since: unixNanos(info.Since), LastFailure: info.LastFailure, LastFailureAt: unixNanos(info.LastFailureAt),
+			Parent: info.Parent, Busy: info.Busy, Message: info.Message,
 		}
 	}
 	return list, nil
+}
+
+// ActorTree implements agentClient.
+func (a httpAgent) ActorTree() ([]agentrpc.Actor, error) {
+	a.http.Transport = flagTransport{a.http.Transport, "tree"}
+	actors, err := a.Actors()
+	if err == nil && !slices.ContainsFunc(actors, func(a agentrpc.Actor) bool { return a.Parent != "" }) {
+		return nil, rpcclient.ErrUnsupported // the agent has ignored the parameter
+	}
+	return actors, err
 }
 
 // unixNanos returns t as Unix nanoseconds, and 0 for the zero time. timeOf is its inverse.
@@ -119,7 +131,7 @@ func keyringResponse(list []*api.KeyringResponse, primary bool) *agentrpc.Keyrin
 // transport of our own adds it to the request.
 func (a httpAgent) Leave(force bool, progress func(agentrpc.LeaveRecord)) error {
 	if force {
-		a.http.Transport = forceTransport{a.http.Transport}
+		a.http.Transport = flagTransport{a.http.Transport, "force"}
 	}
 	var steps []agentrpc.LeaveRecord
 	_, err := a.Raw().Write("/v1/agent/leave", nil, &steps, nil)
@@ -132,14 +144,17 @@ func (a httpAgent) Leave(force bool, progress func(agentrpc.LeaveRecord)) error 
 	return err
 }
 
-// forceTransport adds the parameter force=1 to each request.
-type forceTransport struct{ http.RoundTripper }
+// flagTransport adds a query parameter that the official client does not know to each request.
+type flagTransport struct {
+	http.RoundTripper
+	name string
+}
 
 // RoundTrip implements http.RoundTripper.
-func (f forceTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f flagTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	q := r.URL.Query()
-	q.Set("force", "1")
+	q.Set(f.name, "1")
 	r.URL.RawQuery = q.Encode()
 	return f.RoundTripper.RoundTrip(r)
 }
@@ -163,6 +178,7 @@ func (a httpAgent) Members(q membersQuery) ([]agentrpc.Member, error) {
 
 // Monitor implements agentClient.
 func (a httpAgent) Monitor(ctx context.Context, level string, json bool, line func(string)) error {
+	a.http.Transport = flagTransport{a.http.Transport, "reportstop"}
 	monitor := a.Agent().Monitor
 	if json {
 		monitor = a.Agent().MonitorJSON

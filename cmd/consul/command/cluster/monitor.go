@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/agentrpc"
 )
 
 // monitorCommand streams the agent's log.
@@ -18,8 +19,9 @@ func newMonitorCommand(ui cli.UI) cli.Command {
 			Summary: "Stream the agent's log",
 			About: `
 Shows the agent's recent log lines, then streams new ones until you press
-Ctrl-C. The level is independent of the agent's own log level. If the command
-cannot keep up, the agent drops lines and reports how many.`,
+Ctrl-C or the agent stops. The exit status is 1 if that stop was not graceful.
+The level is independent of the agent's own log level. If the command cannot
+keep up, the agent drops lines and reports how many.`,
 			Example: `
 $ consul monitor -log-level=debug
 2026-03-04T05:06:07.890Z [INFO]  serf: EventMemberJoin: web-3 10.0.0.7
@@ -44,7 +46,15 @@ func (c *monitorCommand) Run(args []string) int {
 	defer agent.Close()
 	ctx, stop := cli.SignalContext()
 	defer stop()
-	if err := agent.Monitor(ctx, c.level.Word, c.json, c.show); err != nil {
+	receive := func(line string) {
+		if line == agentrpc.StopNotice {
+			c.UI.Error(line) // standard output has only the log
+			stop()
+			return
+		}
+		c.show(line)
+	}
+	if err := agent.Monitor(ctx, c.level.Word, c.json, receive); err != nil {
 		return c.RequestFailed("monitoring the agent", err)
 	}
 	return 0

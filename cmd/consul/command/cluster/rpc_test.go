@@ -304,7 +304,7 @@ func TestCommandsOverRPC(t *testing.T) {
 			stdout:  `[INFO] agent: \x1b[2Jone` + "\n",
 			stderr: "Error monitoring the agent: the agent closed the connection; it has exited," +
 				" or its RPC listener was restarted\n",
-			request: &agentrpc.MonitorRequest{LogLevel: "debug"},
+			request: &agentrpc.MonitorRequest{LogLevel: "debug", ReportStop: true},
 		},
 	}
 	for _, tt := range tests {
@@ -360,7 +360,7 @@ func TestMonitorInterrupted(t *testing.T) {
 	if status != 0 || stdout.String() != `{"m":"\u001b"}`+"\n" || stderr.Len() > 0 {
 		t.Errorf("exit status %d, stdout %q, stderr %q", status, stdout.String(), &stderr)
 	}
-	assertRequest(t, agent.lastRequest(), &agentrpc.MonitorRequest{LogLevel: "info", JSON: true})
+	assertRequest(t, agent.lastRequest(), &agentrpc.MonitorRequest{LogLevel: "info", JSON: true, ReportStop: true})
 }
 
 func assertRequest(t *testing.T, got, want any) {

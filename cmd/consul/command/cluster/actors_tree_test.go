@@ -1,0 +1,34 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/actor-consul/consul/messages/agentrpc"
+)
+
+func TestActorsTree(t *testing.T) {
+	actors := []agentrpc.Actor{
+		{Name: "agent", State: "running"},
+		{Name: "health", Parent: "agent", State: "running", Busy: 0.05},
+		{Name: "health/db", Parent: "health", State: "running", Restarts: 2},
+		{Name: "health/web/1", Parent: "health", State: "hung", Busy: 0.5, Message: "health.probeDone"},
+		{Name: "leave", Parent: "agent", State: "running"},
+	}
+	const want = `Actor        State    Restarts  Busy  Current message
+agent        running  -         -     -
+├─ health    running  0         5%    -
+│  ├─ web/1  hung     0         50%   health.probeDone
+│  └─ db     running  2         0%    -
+└─ leave     running  0         0%    -`
+	if got := actorsTree(actors); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	for i := range 100 {
+		actors = append(actors, agentrpc.Actor{Name: fmt.Sprint("health/", i), Parent: "health"})
+	}
+	if got := actorsTree(actors); !strings.Contains(got, "└─ 92 more") || !strings.Contains(got, "web/1") {
+		t.Errorf("with many children:\n%s", got)
+	}
+}

@@ -1,0 +1,59 @@
+package supervisor
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// describe returns the reply to ListActors.
+func (r *root) describe(msg *messages.ListActors) []messages.ActorInfo {
+	if !msg.Tree {
+		return r.list()
+	}
+	tree := []messages.ActorInfo{{Name: Name, State: messages.ActorRunning, Since: r.startedAt}}
+	for i, info := range r.list() {
+		var members map[string]*messages.ActorInfo
+		if a := r.states[i].activity; a != nil { // nil until the actor starts
+			members = a.describe()
+		}
+		info.Parent = Name
+		if own := members[path(info.Name)]; own != nil {
+			info.Busy, info.Message = own.Busy, own.Message
+			delete(members, path(info.Name))
+		}
+		tree = append(tree, info)
+		for _, id := range slices.Sorted(maps.Keys(members)) {
+			child := *members[id]
+			child.Parent, child.Name = info.Name, info.Name+"/"+childName(id, msg.ChildNames)
+			tree = append(tree, child)
+		}
+	}
+	return tree
+}
+
+func (r *root) list() []messages.ActorInfo {
+	all := make([]messages.ActorInfo, len(r.children))
+	for i, c := range r.children {
+		all[i] = r.states[i].status.info(c.name, &r.states[i].counter)
+		if r.states[i].hung != nil && r.lifecycle.phase == running {
+			all[i].State = messages.ActorHung
+		}
+	}
+	return all
+}
+
+// childName returns the check or service ID in a child's PID, such as "web" in "agent/health/web$7". If there is none, or it must stay
+// hidden, it returns the suffix with which the framework makes the PID unique.
+func childName(id string, readable bool) string {
+	name := id[strings.LastIndex(id, "/")+1:]
+	suffix := max(strings.LastIndex(name, "$"), 0)
+	subject, err := url.PathUnescape(name[:suffix])
+	if err != nil || subject == "" || !readable {
+		return name[suffix:]
+	}
+	return subject
+}
