@@ -171,7 +171,7 @@ func TestCannotStart(t *testing.T) {
 		want   string
 	}{
 		{"tcp_port_taken", func(c *Config) { c.Bind = netip.MustParseAddrPort(tcp.Addr().String()) },
-			"gossip lan: listen on " + tcp.Addr().String() + ": address already in use; is another agent running here? Choose other ports with ports.serf_lan or another -bind address"},
+			"gossip lan: listen on " + tcp.Addr().String() + ": address already in use; is another agent running here? Choose other ports with ports.serf_lan"},
 		{"udp_port_taken", func(c *Config) { c.Bind = netip.MustParseAddrPort(udp.LocalAddr().String()) },
 			"gossip lan: listen on " + udp.LocalAddr().String() + ": address already in use"},
 		{"wan_port_taken", func(c *Config) { c.Pool, c.Bind = messages.WAN, netip.MustParseAddrPort(tcp.Addr().String()) },

@@ -66,7 +66,7 @@ type library struct {
 }
 
 // errPortInUse is in the error of open when the port is in use. A retry may help.
-var errPortInUse = errors.New("address already in use")
+const errPortInUse = platform.ErrAddrInUse
 
 // open prepares the files, listens, and starts Serf. Serf leaves goroutines behind when
 // its start fails, so everything that is likely to fail comes first.
@@ -226,7 +226,7 @@ func listenError(cfg Config, port uint16, err error) error {
 	is := func(e syscall.Errno) bool { return strings.Contains(err.Error(), e.Error()) }
 	switch {
 	case is(platform.ErrAddrInUse):
-		return cfg.errorf("listen on %s: %w; is another agent running here? Choose other ports with %s or another -bind address",
+		return cfg.errorf("listen on %s: %w; is another agent running here? Choose other ports with %s",
 			at, errPortInUse, cfg.portKey())
 	case is(platform.ErrAddrNotAvail):
 		return cfg.errorf("listen on %s: this machine has no such address; choose another -bind address", at)

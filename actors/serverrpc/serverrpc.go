@@ -196,7 +196,7 @@ func (a *serverrpcActor) start(ctx actor.Context) {
 
 // bindCauses tells the user what to do when the address cannot be bound.
 var bindCauses = listener.Causes{
-	Taken:  "the port is in use by another process, perhaps another agent: stop it, or choose another port with ports.server or another address with -bind",
+	Taken:  "the port is in use by another process, perhaps another agent: stop it, or choose another port with ports.server or -server-port",
 	Absent: "this machine does not have that address: choose a local address with -bind",
 	Denied: "ports below 1024 require privileges: choose another with ports.server",
 	Other:  "choose another with -bind or ports.server",

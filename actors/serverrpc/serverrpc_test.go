@@ -354,7 +354,7 @@ func TestPortTaken(t *testing.T) {
 	defer ln.Close()
 	s := spawnServer(t, func(cfg *Config) { cfg.Addr = ln.Addr().String() })
 	text := actortest.Next[*messages.StartFailed](t, s.parent).Err.Error()
-	for _, want := range []string{ln.Addr().String(), "ports.server", "-bind", "address already in use"} {
+	for _, want := range []string{ln.Addr().String(), "ports.server", "-server-port", "address already in use"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q does not contain %q", text, want)
 		}

@@ -70,7 +70,7 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	}()
 	agent, err := start(signals, sup)
 	if err != nil {
-		return fmt.Errorf("Error starting agent: %w", err)
+		return fmt.Errorf("Error starting agent: %w", suggestSecondAgent(err, rt))
 	}
 	in.announce(ui, agent.Encrypted())
 	log.stream()
@@ -140,7 +140,7 @@ func load(flags *config.FlagValues, ui *cli.Console, signals *signals, manager s
 		return in, err
 	}
 	if in.files, err = openFiles(in.rt); err != nil {
-		return in, err
+		return in, suggestSecondAgent(err, in.rt)
 	}
 	credentials, err := loadCredentials(in.rt)
 	switch w := (waiter{ui, signals, manager}); {

@@ -25,6 +25,9 @@ const (
 	nodeIDFile = "node-id"
 )
 
+// ErrInUse means that another process has locked the directory.
+var ErrInUse = errors.New("in use by another agent")
+
 // secretSize is the number of bytes of a secret.
 const secretSize = 32
 
@@ -47,7 +50,7 @@ func Open(path string) (*Dir, error) {
 	if err := platform.Lock(lock); err != nil {
 		defer lock.Close()
 		if errors.Is(err, platform.ErrLocked) {
-			return nil, fmt.Errorf("data directory %s is in use by another agent%s; stop it, or give this one its own -data-dir", path, holder(lock))
+			return nil, fmt.Errorf("data directory %s is %w%s; stop it, or give this one its own -data-dir", path, ErrInUse, holder(lock))
 		}
 		return nil, fmt.Errorf("data directory %s cannot be locked: %w", path, err)
 	}

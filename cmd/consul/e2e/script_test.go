@@ -210,7 +210,8 @@ func refused(ts *testscript.TestScript, neg bool, args []string) {
 	status := a.Wait()
 	fmt.Fprint(ts.Stdout(), a.Output())
 	fmt.Fprint(ts.Stderr(), stderr.String())
-	if n := strings.Count(stderr.String(), "\n"); status != 1 || n != 1 {
+	reason, _, _ := strings.Cut(stderr.String(), "    To run another agent")
+	if n := strings.Count(reason, "\n"); status != 1 || n != 1 {
 		ts.Fatalf("exited with %d after %d lines of errors, want 1 after one line:\n%s", status, n, stderr.String())
 	}
 }
