@@ -42,6 +42,7 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	defer func() { log.close(err) }()
 
 	ui.Output("==> Starting Consul agent...")
+	rememberAddress(log.Named("agent"), rt)
 	sup := settings(rt, files.nodeID)
 	sup.HTTP.UI.Secret = files.uiSecret(rt, log.Named("agent"))
 	sup.Logger, sup.LogControl = log.Logger, log.control
@@ -76,6 +77,7 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	log.stream()
 	log.Named("agent").Info(stopActions(rt), zap.String("node_id", files.nodeID),
 		zap.String("version", sup.Version.Own), zap.String("revision", sup.Version.Revision))
+	logAddress(log.Named("agent"), rt.AddressChoice())
 	logRestrictedRPC(log.Named("agent"), rt)
 	manager.ready()
 	time.AfterFunc(settleTime, releaseProgram)
@@ -130,7 +132,8 @@ func load(flags *config.FlagValues, ui *cli.Console, signals *signals, manager s
 			ui.Output("==> WARNING: " + w.String())
 		}
 	}()
-	if err = in.configure(); err == nil {
+	err = in.chooseAddress(AddressChooser{})
+	if err == nil {
 		err = CheckIntroductions(in.rt)
 	}
 	if flags.LogJSON() {

@@ -133,10 +133,17 @@ func (in *loaded) join(c *enroll.Credentials, w waiter) (joined *enroll.Credenti
 	var token *enroll.Token
 	started := time.Now()
 	err = w.retry("Cannot join yet", maxJoinDelay, func(ctx context.Context) (final bool, err error) {
+		first := token == nil
 		if latest, err := in.readJoinToken(); err == nil {
 			token = latest
 		} else if absent := errors.Is(err, enroll.ErrNoToken); !absent || token == nil { // a pipe can be read only once
 			return !absent, err
+		}
+		if first {
+			err = in.chooseAddressFor(token)
+		}
+		if err != nil {
+			return true, err
 		}
 		joined, err = in.secure.Agent.Join(ctx, c, token, joinTimeout)
 		switch {
@@ -182,14 +189,21 @@ func (in *loaded) readJoinToken() (*enroll.Token, error) {
 // isForeignToken reports whether a file holds a new join token with an unknown CA. That is not an error, because the agent may have
 // missed a rotation.
 func isForeignToken(path string, c *enroll.Credentials) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe would block
-		return false
-	}
-	t, err := enroll.ReadToken(path)
-	return err == nil && t.ID != c.SeenToken && !slices.ContainsFunc(slices.Concat(c.Roots, c.Chain), func(pem string) bool {
+	t := peekToken(path)
+	return t != nil && t.ID != c.SeenToken && !slices.ContainsFunc(slices.Concat(c.Roots, c.Chain), func(pem string) bool {
 		ca, err := agentca.Parse(pem)
 		return err == nil && agentca.Pin(ca) == t.Pin
 	})
+}
+
+// peekToken returns the join token in a regular file, or nil. Reading a pipe would block, or consume the token.
+func peekToken(path string) *enroll.Token {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	t, _ := enroll.ReadToken(path) // only a join needs it, and reports the error
+	return t
 }
 
 // savedServers returns a retry_join source for the servers in the agent's credentials. It reads them for each attempt, because servers

@@ -54,16 +54,21 @@ func (s *seeds) hosts(ctx context.Context) ([]string, error) {
 		cloud = &cloudResult{found, err, time.Now().Add(cloudInterval)}
 		s.cloud.Store(cloud)
 	}
+	hosts, err := resolveHosts(ctx, slices.Concat(agents.Addresses, cloud.addresses))
+	return hosts, cmp.Or(cloud.err, err)
+}
+
+// resolveHosts returns the IP addresses of all entries that it can resolve.
+func resolveHosts(ctx context.Context, entries []string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	entries := slices.Concat(agents.Addresses, cloud.addresses)
 	resolved, errs := make([][]string, len(entries)), make([]error, len(entries))
 	var lookups sync.WaitGroup
 	for i, entry := range entries {
 		lookups.Go(func() { resolved[i], errs[i] = resolveHost(ctx, entry) })
 	}
 	lookups.Wait()
-	return slices.Concat(resolved...), cmp.Or(cloud.err, cmp.Or(errs...))
+	return slices.Concat(resolved...), cmp.Or(errs...)
 }
 
 // resolveHost returns the IP addresses for [NODE/]HOST[:PORT].

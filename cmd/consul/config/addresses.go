@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -58,9 +57,9 @@ func (r *resolver) ip(key string, field *string) netip.Addr {
 		r.bad(key, "cannot be several addresses (%s). Must be one", strings.Join(list, ", "))
 		return netip.Addr{}
 	}
-	a, ok := parseIP(list[0])
+	a, ok := r.ipOrInterface(key, list[0])
 	if !ok {
-		r.bad(key, "cannot be %q. Must be an IP address", list[0])
+		r.bad(key, "cannot be %q. Must be an IP address%s", list[0], r.interfaceAdvice())
 		return netip.Addr{}
 	}
 	*field = a.String()
@@ -130,49 +129,6 @@ func (r *resolver) advertise() {
 		}
 	}
 	r.tagAddresses()
-}
-
-// deriveAdvertise sets advertise_addr if the configuration has none: to bind_addr or, if that is 0.0.0.0 or ::, to the only
-// private IPv4 or global IPv6 address of the host. If the host has none or several, advertise_addr_ipv4 or advertise_addr_ipv6
-// decides. It reports whether it has found an address.
-func (r *resolver) deriveAdvertise() bool {
-	bind, ok := parseIP(r.BindAddr)
-	if !ok {
-		return false // bind has reported the mistake
-	}
-	if !bind.IsUnspecified() {
-		r.AdvertiseAddr = r.BindAddr
-		return true
-	}
-	scope, candidates, fallback := "private IPv4", r.host.PrivateIPv4, cmp.Or(r.AdvertiseAddrIPv4, r.AdvertiseAddrIPv6)
-	if bind.Is6() {
-		scope, candidates = "global IPv6", r.host.GlobalIPv6
-	}
-	found, err := candidates()
-	const advice = "with -advertise, or set the listen address with -bind"
-	switch {
-	case len(found) != 1 && fallback != "":
-		r.AdvertiseAddr = fallback
-		return true
-	case err != nil:
-		r.problems.add(origin{}, "cannot list this host's addresses (%v); pass the address that other agents can reach %s", err, advice)
-	case len(found) == 0:
-		r.problems.add(origin{}, "no %s address found; pass the address that other agents can reach %s", scope, advice)
-	case len(found) > 1:
-		r.problems.add(origin{}, "multiple %s addresses found (%s); pass the one that other agents can reach %s", scope, joined(found), advice)
-	default:
-		r.AdvertiseAddr = found[0].String()
-		return true
-	}
-	return false
-}
-
-func joined(addrs []netip.Addr) string {
-	texts := make([]string, len(addrs))
-	for i, a := range addrs {
-		texts[i] = a.String()
-	}
-	return strings.Join(texts, ", ")
 }
 
 // tagAddresses collects the addresses that the catalog shows for this node. The values of tagged_addresses win.
@@ -284,7 +240,7 @@ func (r *resolver) listenAddrs(key, text string) []listenAddr {
 	var all []listenAddr
 	for _, item := range r.expand(key, text) {
 		path, isSocket := strings.CutPrefix(item, unixScheme)
-		ip, isIP := parseIP(item)
+		ip, isIP := r.ipOrInterface(key, item)
 		switch {
 		case isSocket && path == "":
 			r.bad(key, "has %q, which has no socket path", item)
@@ -293,7 +249,7 @@ func (r *resolver) listenAddrs(key, text string) []listenAddr {
 		case isIP:
 			all = appendOnce(all, listenAddr{ip: ip})
 		default:
-			r.bad(key, "has %q. Must be IP addresses or %s paths", item, unixScheme)
+			r.bad(key, "has %q. Must be IP addresses or %s paths%s", item, unixScheme, r.interfaceAdvice())
 		}
 	}
 	return all

@@ -13,17 +13,17 @@ import (
 
 // agentFlags lists the key that each flag sets, and its help text. A flag accepts the same values as its key. Flags for lists and maps may repeat.
 var agentFlags = []struct{ flag, key, help string }{
-	{"advertise", "advertise_addr", "`ADDR` to advertise to other agents (default the -bind address, or the only private IPv4 address)"},
+	{"advertise", "advertise_addr", "`ADDR` to advertise to other agents (default the -bind address, or a private address of this host)"},
 	{"advertise-wan", "advertise_addr_wan", "`ADDR` to advertise to other datacenters (default the -advertise address)"},
 	{"allow-write-http-from", "http_config.allow_write_http_from", "allow HTTP writes only from the network `CIDR` (default all networks)"},
 	{"alt-domain", "alt_domain", "additional DNS `DOMAIN` to serve"},
 	{"auto-reload-config", "auto_reload_config", "reload when a configuration or certificate file changes"},
 	{"await-restore", "await_restore", "make a new cluster reject requests until a snapshot is restored"},
-	{"bind", "bind_addr", "`ADDR` to bind for gossip and server RPC; can be a go-sockaddr template"},
+	{"bind", "bind_addr", "`ADDR` to bind for gossip and server RPC; can be an interface name or a go-sockaddr template"},
 	{"bootstrap", "bootstrap", "let this server elect itself leader; use it only on a datacenter's first server"},
 	{"bootstrap-expect", "bootstrap_expect", "wait for `N` servers before electing the first leader"},
 	{"check_output_max_size", "check_output_max_size", "keep up to `BYTES` of each check's output"},
-	{"client", "client_addr", "space-separated `ADDRESSES` to bind for DNS, HTTP, gRPC and CLI RPC; can be templates or unix:// paths"},
+	{"client", "client_addr", "space-separated `ADDRESSES` to bind for DNS, HTTP, gRPC and CLI RPC; can be interface names, templates or unix:// paths"},
 	{"data-dir", "data_dir", "store the agent's state in `DIR`; required except with -dev"},
 	{"datacenter", "datacenter", "`NAME` of the agent's datacenter"},
 	{"dc", "datacenter", "same as -datacenter=`NAME`"},

@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -16,7 +17,12 @@ type Args struct {
 	Given *wire.AgentConfig
 	// Enrollment describes a secure agent's credentials. Optional.
 	Enrollment *Enrollment
+	// ChooseAddress wraps address.Choose, to add inputs from outside the configuration. Optional.
+	ChooseAddress AddressChooser
 }
+
+// AddressChooser chooses the address to advertise. In rt, only the names, the role and the join addresses are resolved.
+type AddressChooser func(rt *Runtime, in address.Inputs) (address.Choice, error)
 
 // dev is the configuration that -dev stands for: a server for this host only, which keeps its state in memory and has short
 // timeouts. It overrides the defaults, and files override it.

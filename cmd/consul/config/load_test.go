@@ -10,26 +10,29 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf16"
 
+	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages"
 )
 
+// locals returns a Host.Locals that has one address on each of eth0, eth1 and so on.
+func locals(addrs ...string) func() ([]address.Local, error) {
+	var list []address.Local
+	for i, a := range addrs {
+		list = append(list, address.Local{Addr: netip.MustParseAddr(a), Interface: "eth" + strconv.Itoa(i)})
+	}
+	return func() ([]address.Local, error) { return list, nil }
+}
+
 // testHost returns a Host with one private address.
 func testHost() Host {
-	addrs := func(texts ...string) func() ([]netip.Addr, error) {
-		var list []netip.Addr
-		for _, t := range texts {
-			list = append(list, netip.MustParseAddr(t))
-		}
-		return func() ([]netip.Addr, error) { return list, nil }
-	}
 	return Host{
-		Hostname:    func() (string, error) { return "web1", nil },
-		PrivateIPv4: addrs("10.1.10.38"),
-		GlobalIPv6:  addrs("2001:db8::38"),
+		Hostname: func() (string, error) { return "web1", nil },
+		Locals:   locals("10.1.10.38", "2001:db8::38"),
 		Expand: func(text string) (string, error) {
 			answers := map[string]string{
 				"{{ GetPrivateIP }}":  "10.1.10.38",
@@ -402,15 +405,8 @@ func TestThisHost(t *testing.T) {
 	if rt.NodeName == "" || rt.ClientAddr != "127.0.0.1" {
 		t.Errorf("node_name is %q, client_addr %q", rt.NodeName, rt.ClientAddr)
 	}
-	for what, list := range map[string]func() ([]netip.Addr, error){"private IPv4": a.Host.PrivateIPv4, "global IPv6": a.Host.GlobalIPv6} {
-		addrs, err := list()
-		if err != nil {
-			t.Errorf("%s: %v", what, err)
-		}
-		for _, addr := range addrs {
-			if addr.IsLoopback() || addr.Is6() != (what == "global IPv6") {
-				t.Errorf("%s lists %s", what, addr)
-			}
-		}
+	all, err := a.Host.Locals()
+	if !slices.ContainsFunc(all, func(l address.Local) bool { return l.Loopback && l.Addr.IsLoopback() }) {
+		t.Errorf("no loopback interface in %v: %v", all, err)
 	}
 }

@@ -37,11 +37,13 @@ type resolver struct {
 	host     Host
 	problems Problems
 	warnings []Warning
+
+	chooseAddress AddressChooser // see Args
 }
 
 // resolve returns the Runtime for the settings of all sources together.
 func resolve(all settings, a Args) (*Runtime, []Warning, error) {
-	r := &resolver{Runtime: &Runtime{Dev: a.Flags.Dev, settings: all, enrollment: a.Enrollment}, host: a.Host}
+	r := &resolver{Runtime: &Runtime{Dev: a.Flags.Dev, settings: all, enrollment: a.Enrollment}, host: a.Host, chooseAddress: a.ChooseAddress}
 	r.lenientValues(all)
 	r.useDefaults(all)
 	inheritTLS(all)
@@ -51,8 +53,8 @@ func resolve(all settings, a Args) (*Runtime, []Warning, error) {
 		return nil, r.warnings, err
 	}
 	for _, step := range []func(){
-		r.secretFiles, r.names, r.meta, r.featureGates, r.httpTimeouts, r.election, r.bind, r.advertise, r.servers, r.listeners, r.ports,
-		r.joins, r.leaving, r.encryption, r.security, r.autoEncrypt, r.sockets, r.consensus, r.logging, r.audit, r.domains, r.recursors, r.queries, r.requestLimits, r.checkQuotas, r.acl, r.autoConfig, r.aclBootstrap, r.access, r.telemetry, r.definitions, r.mesh, r.federation, r.watches, r.entries, r.ignoredFields, r.webInterface,
+		r.secretFiles, r.names, r.meta, r.featureGates, r.httpTimeouts, r.election, r.joins, r.bind, r.advertise, r.servers, r.listeners, r.ports,
+		r.leaving, r.encryption, r.security, r.autoEncrypt, r.sockets, r.consensus, r.logging, r.audit, r.domains, r.recursors, r.queries, r.requestLimits, r.checkQuotas, r.acl, r.autoConfig, r.aclBootstrap, r.access, r.telemetry, r.definitions, r.mesh, r.federation, r.watches, r.entries, r.ignoredFields, r.webInterface,
 		r.secure,
 	} {
 		step()

@@ -4,12 +4,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -41,15 +41,15 @@ func TestRefused(t *testing.T) {
 		"expect_negative":  {server("-bootstrap-expect", "-1"), `-bootstrap-expect: bootstrap_expect cannot be -1. Must be greater than or equal to zero`},
 		"expect_dev":       {[]string{"-dev", "-bootstrap-expect", "3"}, `'bootstrap_expect > 0' not allowed in dev mode`},
 
-		"bind_text":        {client("-bind", "web1"), `-bind: bind_addr cannot be "web1". Must be an IP address`},
+		"bind_text":        {client("-bind", "web1"), `-bind: bind_addr cannot be "web1". Must be an IP address, or the name of an interface that has an address: eth0, eth1`},
 		"bind_empty":       {client("-bind", ""), `-bind: bind_addr cannot be empty`},
 		"bind_several":     {client("-bind", "{{ GetAllPrivate }}"), `-bind: bind_addr cannot be several addresses (10.1.10.38, 172.17.0.1). Must be one`},
 		"bind_no_template": {client("-bind", "{{ Foo }}"), `-bind: bind_addr has an invalid template: no such function`},
 		"bind_no_result":   {client("-bind", "{{ GetNothing }}"), `-bind: bind_addr has a template that matches no address on this host: {{ GetNothing }}`},
 		"advertise_family": {client("-hcl", `advertise_addr_ipv4 = "::1"`), `-hcl:1: advertise_addr_ipv4 cannot be ::1, which is in the wrong address family`},
-		"serf_lan":         {client("-serf-lan-bind", "x"), `-serf-lan-bind: serf_lan cannot be "x". Must be an IP address`},
+		"serf_lan":         {client("-serf-lan-bind", "x"), `-serf-lan-bind: serf_lan cannot be "x". Must be an IP address, or the name of an interface that has an address: eth0, eth1`},
 		"client_empty":     {client("-client", " "), `-client: client_addr cannot be empty`},
-		"client_name":      {client("-client", "localhost"), `-client: client_addr has "localhost". Must be IP addresses or unix:// paths`},
+		"client_name":      {client("-client", "localhost"), `-client: client_addr has "localhost". Must be IP addresses or unix:// paths, or the name of an interface that has an address: eth0, eth1`},
 		"dns_socket":       {client("-hcl", `addresses { dns = "unix:///a" }`), `-hcl:1: addresses.dns cannot be the unix socket /a. Must be IP addresses`},
 		"client_socket":    {client("-client", "127.0.0.1 unix:///a"), `-client: client_addr has the unix socket /a, which DNS cannot use. Also set addresses.dns to an IP address`},
 		"socket_without":   {client("-hcl", `addresses { http = "unix://" }`), `-hcl:1: addresses.http has "unix://", which has no socket path`},
@@ -131,19 +131,11 @@ func TestSecretsStaySecret(t *testing.T) {
 }
 
 func TestAdvertise(t *testing.T) {
-	addrs := func(texts ...string) func() ([]netip.Addr, error) {
-		list := []netip.Addr{}
-		for _, s := range texts {
-			list = append(list, netip.MustParseAddr(s))
-		}
-		return func() ([]netip.Addr, error) { return list, nil }
-	}
-	broken := func() ([]netip.Addr, error) { return nil, errors.New("no rights") }
+	broken := func() ([]address.Local, error) { return nil, errors.New("no rights") }
 	const advice = " with -advertise, or set the listen address with -bind"
 	tests := map[string]struct {
 		line []string
-		v4   func() ([]netip.Addr, error)
-		v6   func() ([]netip.Addr, error)
+		host func() ([]address.Local, error)
 		lan  string
 		wan  string
 		err  string
@@ -152,23 +144,23 @@ func TestAdvertise(t *testing.T) {
 		"bound_6":  {line: []string{"-bind", "[2001:DB8::1]"}, lan: "2001:db8::1", wan: "2001:db8::1"},
 		"template": {line: []string{"-bind", "{{ GetPrivateIP }}"}, lan: "10.1.10.38", wan: "10.1.10.38"},
 		"set":      {line: []string{"-advertise", "10.0.0.2", "-advertise-wan", "192.0.2.1"}, lan: "10.0.0.2", wan: "192.0.2.1"},
-		"family":   {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.3" advertise_addr_wan_ipv6 = "2001:db8::3"`}, v4: addrs("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
-		"decides":  {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.4"`}, v4: addrs("10.0.0.4", "172.17.0.1"), lan: "10.0.0.4", wan: "10.0.0.4"},
-		"only_6":   {line: []string{"-hcl", `advertise_addr_ipv6 = "2001:db8::3"`}, v4: addrs(), lan: "2001:db8::3", wan: "2001:db8::3"},
-		"private":  {v4: addrs("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
-		"none":     {v4: addrs(), err: "no private IPv4 address found; pass the address that other agents can reach" + advice},
-		"several":  {v4: addrs("10.0.0.4", "172.17.0.1"), err: "multiple private IPv4 addresses found (10.0.0.4, 172.17.0.1); pass the one that other agents can reach" + advice},
-		"broken":   {v4: broken, err: "cannot list this host's addresses (no rights); pass the address that other agents can reach" + advice},
-		"global_6": {line: []string{"-bind", "::"}, v6: addrs("2001:db8::5"), lan: "2001:db8::5", wan: "2001:db8::5"},
-		"none_6":   {line: []string{"-bind", "[::]"}, v6: addrs(), err: "no global IPv6 address found; pass the address that other agents can reach" + advice},
+		"family":   {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.3" advertise_addr_wan_ipv6 = "2001:db8::3"`}, host: locals("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
+		"decides":  {line: []string{"-hcl", `advertise_addr_ipv4 = "10.0.0.4"`}, host: locals("10.0.0.4", "172.17.0.1"), lan: "10.0.0.4", wan: "10.0.0.4"},
+		"only_6":   {line: []string{"-hcl", `advertise_addr_ipv6 = "2001:db8::3"`}, host: locals(), lan: "2001:db8::3", wan: "2001:db8::3"},
+		"private":  {host: locals("10.0.0.4"), lan: "10.0.0.4", wan: "10.0.0.4"},
+		"none":     {host: locals(), err: "no private IPv4 address found"},
+		"several":  {host: locals("10.0.0.4", "172.17.0.1"), err: "multiple private IPv4 addresses found"},
+		"broken":   {host: broken, err: "cannot list this host's addresses (no rights); pass the address that other agents can reach" + advice},
+		"global_6": {line: []string{"-bind", "::"}, host: locals("2001:db8::5"), lan: "2001:db8::5", wan: "2001:db8::5"},
+		"none_6":   {line: []string{"-bind", "[::]"}, host: locals(), err: "no private IPv6 address found"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			a := args(t, append([]string{"-data-dir", "/tmp/consul"}, tt.line...)...)
-			a.Host.PrivateIPv4, a.Host.GlobalIPv6 = tt.v4, tt.v6
+			a.Host.Locals = tt.host
 			rt, _, err := Load(a)
 			if tt.err != "" {
-				if err == nil || err.Error() != tt.err {
+				if err == nil || !strings.HasPrefix(err.Error(), tt.err) {
 					t.Errorf("error is %v, want %s", err, tt.err)
 				}
 				return
@@ -405,8 +397,9 @@ func TestAnyHost(t *testing.T) {
 	for hcl, want := range map[string]string{
 		``: "",
 		`bind_addr = "{{ GetInterfaceIP \"wg7\" }}" client_addr = "{{ GetPrivateIP }} 127.0.0.1" recursors = ["resolver.example"]`: "",
-		`bind_addr = "{{ GetIntrfaceIP }}"`: "function",
-		`bind_addr = "nonsense"`:            `cannot be "nonsense"`,
+		`bind_addr = "{{ GetIntrfaceIP }}"`:              "function",
+		`bind_addr = "ens7" advertise_addr_ipv6 = "wg0"`: "",
+		`bind_addr = "nonsense"`:                         `cannot be "nonsense"`,
 	} {
 		a := args(t, "-data-dir", "/tmp/consul", "-hcl", hcl)
 		a.Host = AnyHost()

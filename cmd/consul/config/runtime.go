@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -182,7 +183,8 @@ type Runtime struct {
 
 	settings settings // all keys as merged, before resolution; for Origin, Value and Diff
 
-	enrollment *Enrollment // see Args
+	enrollment *Enrollment    // see Args
+	chosen     address.Choice // zero if the address is configured
 }
 
 // Entries has the config entries of the configuration.

@@ -20,9 +20,9 @@ var table = []Key{
 	{"locality.zone", Text, "", Supported, "cloud availability zone of this node"},
 
 	// Addresses and ports.
-	{"bind_addr", Text, "0.0.0.0", Supported, "address to bind for gossip and server RPC; accepts a go-sockaddr template"},
+	{"bind_addr", Text, "0.0.0.0", Supported, "address to bind for gossip and server RPC; accepts an interface name or a go-sockaddr template"},
 	{"client_addr", Text, "127.0.0.1", Supported, "space-separated addresses to bind for DNS, HTTP, gRPC and CLI RPC; accepts templates and `unix://` paths"},
-	{"advertise_addr", Text, "", Supported, "address advertised to other agents; defaults to `bind_addr` or the host's only private IPv4 address"},
+	{"advertise_addr", Text, "", Supported, "address advertised to other agents; defaults to `bind_addr` or a private address of the host"},
 	{"advertise_addr_ipv4", Text, "", Supported, "IPv4 address to advertise in addition to `advertise_addr`"},
 	{"advertise_addr_ipv6", Text, "", Supported, "IPv6 address to advertise in addition to `advertise_addr`"},
 	{"advertise_addr_wan", Text, "", Supported, "address advertised to other datacenters; defaults to `advertise_addr`"},

@@ -85,7 +85,8 @@ func (c *validateCommand) validate(paths []string) ([]config.Warning, error) {
 	if only, warnings, err := config.CheckDefinitions(flags); only {
 		return warnings, err
 	}
-	rt, warnings, here := config.Load(config.Args{Flags: flags, Host: config.ThisHost()})
+	chooser := agent.AddressChooser{SkipCloud: true}
+	rt, warnings, here := config.Load(config.Args{Flags: flags, Host: config.ThisHost(), ChooseAddress: chooser.Choose})
 	if here == nil {
 		if err := agent.CheckIntroductions(rt); err != nil {
 			return warnings, err

@@ -3,6 +3,8 @@ package credentials
 import (
 	"errors"
 	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +88,19 @@ func (c *tokenCreateCommand) Run(args []string) int {
 	c.UI.Warn(fmt.Sprintf("Created join token %s for %ss. It expires at %s.",
 		cli.Printable(token.ID), token.Role(), timestamp(token.Expires)))
 	c.UI.Warn("Copy it to a file on the new machine, and run there:\n  " + start + " -join-token-file FILE -data-dir DIR")
+	if hasOnlyLoopbackServers(token.Token) {
+		c.UI.Warn("The servers advertise only loopback addresses, so this token works only on their machine. " +
+			"For other machines, restart the servers with -bind and a reachable address or interface name, and create a new token.")
+	}
 	return 0
+}
+
+func hasOnlyLoopbackServers(encoded string) bool {
+	token, err := enroll.ParseToken(encoded)
+	return err == nil && len(token.Servers) > 0 && !slices.ContainsFunc(token.Servers, func(server string) bool {
+		at, _ := netip.ParseAddrPort(server) // a name is not a loopback address
+		return !at.Addr().IsLoopback()
+	})
 }
 
 type tokenListCommand struct {
