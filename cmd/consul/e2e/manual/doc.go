@@ -17,4 +17,5 @@
 //     for results that take a moment, such as an agent's start or a proxy's new configuration. All other commands run once.
 //
 // The guide to other programs needs those programs, so TestIntegrations runs it instead, between two pages in testdata.
+// TestFirstAgent and its neighbours use the same shell to start agents without address flags on different kinds of hosts.
 package manual
