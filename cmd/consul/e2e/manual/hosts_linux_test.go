@@ -74,7 +74,7 @@ func (h host) start(command, output string) {
 }
 
 // interrupt sends Ctrl-C to the latest agent, which must exit with 0.
-func (h host) interrupt() { h.run("kill -INT $! && wait $!", "") }
+func (h host) interrupt() { h.run(interrupt, "") }
 
 func (h host) awaitCatalog(addr string) {
 	h.t.Helper()
@@ -111,6 +111,20 @@ func TestFirstAgent(t *testing.T) {
 				h.run("! ss -Hlntu | grep -vF -e 127.0.0.1: -e "+tt.addr+":", "")
 			}
 			h.interrupt()
+		})
+	}
+}
+
+// TestReadmeOnOtherHosts runs the README where the agent does not choose loopback, as it does in TestExamples.
+func TestReadmeOnOtherHosts(t *testing.T) {
+	readme, err := readPage(root + "/README.md")
+	check(t, err)
+	for name, links := range map[string][]string{"laptop": {lanLink, dockerLink, "wan0=2001:db8::20/64"}, "ipv6": {"eth0=fd12::20/64"}} {
+		t.Run(name, func(t *testing.T) {
+			h := newHost(t, links...)
+			for _, s := range readme.steps {
+				runStep(t, h.sh, s)
+			}
 		})
 	}
 }

@@ -34,11 +34,14 @@ type page struct {
 }
 
 var (
-	directive = regexp.MustCompile(`^<!-- (after|not run|other terminal|waits)(?:: (.+))? -->$`)
+	directive = regexp.MustCompile(`^<!-- (after|interrupt|not run|other terminal|waits)(?:: (.+))? -->$`)
 	fileName  = regexp.MustCompile("`([\\w-][\\w./-]*\\.\\w+)`:$")
 	heredoc   = regexp.MustCompile(`<<-?\s*'?(\w+)'?`)
 	listItem  = regexp.MustCompile(`^\s*([-*]|\d+\.) `)
 )
+
+// interrupt is the command of a step that presses Ctrl-C.
+const interrupt = "^C"
 
 func readPage(path string) (*page, error) {
 	text, err := os.ReadFile(path)
@@ -91,6 +94,8 @@ func (p *page) apply(name, value string) error {
 			return err
 		}
 		p.before = append(append(p.before, other.before...), other.steps...)
+	case "interrupt":
+		p.steps = append(p.steps, step{at: p.path, command: interrupt})
 	case "not run":
 		p.hasReason = value != ""
 	case "waits":
@@ -124,18 +129,18 @@ func (p *page) addCommands(line int, body []string) error {
 	first := len(p.steps)
 	for i := 0; i < len(body); {
 		command, ok := strings.CutPrefix(body[i], "$ ")
-		if !ok {
+		if !ok && command != interrupt {
 			return errors.New(`a console block must start with "$ "`)
 		}
 		s := step{at: p.position(line + i), command: command}
 		for i++; i < len(body) && continues(s.command); i++ {
 			s.command += "\n" + body[i]
 		}
-		for ; i < len(body) && !strings.HasPrefix(body[i], "$ "); i++ {
+		for ; i < len(body) && !strings.HasPrefix(body[i], "$ ") && body[i] != interrupt; i++ {
 			s.output += body[i] + "\n"
 		}
 		s.command, s.background = strings.CutSuffix(s.command, " &")
-		s.background = s.background || p.otherTerminal
+		s.background = s.background || p.otherTerminal && command != interrupt
 		p.steps = append(p.steps, s)
 	}
 	return markWaiting(p.steps[first:], p.waiting)
@@ -175,7 +180,9 @@ func (s step) accepts(output string, succeeded bool) bool {
 		parts[i] = regexp.QuoteMeta(squeeze(part))
 	}
 	pattern := strings.Join(parts, ".*")
-	if !s.background {
+	if s.command == interrupt {
+		pattern += "$"
+	} else if !s.background {
 		pattern = "^" + pattern + "$"
 	}
 	return regexp.MustCompile(pattern).MatchString(squeeze(output))

@@ -23,11 +23,12 @@ const shellArg = "become-shell"
 
 // A shell is a bash process in its own network and host name namespaces, so examples can use the default ports.
 type shell struct {
-	in     io.Writer
-	status *bufio.Reader
-	dir    string   // the working directory
-	logs   string   // the directory for scripts and their output
-	jobs   []string // the output files of background commands
+	in      io.Writer
+	status  *bufio.Reader
+	dir     string   // the working directory
+	logs    string   // the directory for scripts and their output
+	jobs    []string // the output files of background commands
+	running []int    // the indexes of the jobs that were not interrupted
 }
 
 // An isolation says whether a shell also has its own PID and mount namespaces.
@@ -84,13 +85,32 @@ func (s *shell) send(line string) bool {
 // run runs a command in the shell itself, so that variables and jobs persist. It returns the file that receives the output.
 func (s *shell) run(t *testing.T, command string, background bool) (output string, succeeded bool) {
 	t.Helper()
+	if command == interrupt {
+		return s.interrupt(t), true
+	}
 	name := filepath.Join(s.logs, fmt.Sprint(len(s.jobs)))
 	if background {
-		command += " &"
+		command += fmt.Sprintf(" & job%d=$!", len(s.jobs))
+		s.running = append(s.running, len(s.jobs))
 		s.jobs = append(s.jobs, name+".out")
 	}
 	check(t, os.WriteFile(name+".sh", []byte(command+"\n"), 0o600))
 	return name + ".out", s.send(fmt.Sprintf("source '%[1]s.sh' >'%[1]s.out' 2>&1 </dev/null", name))
+}
+
+// interrupt sends SIGINT to the latest background command, waits until it has exited, and returns its output file.
+func (s *shell) interrupt(t *testing.T) (output string) {
+	t.Helper()
+	if len(s.running) == 0 {
+		t.Fatal("the page presses Ctrl-C, but no command is running")
+	}
+	job := s.running[len(s.running)-1]
+	s.running = s.running[:len(s.running)-1]
+	succeeded := s.send(fmt.Sprintf("kill -INT $job%[1]d && wait $job%[1]d", job))
+	if !succeeded {
+		t.Fatalf("a command failed after Ctrl-C:\n%s", readFile(t, s.jobs[job]))
+	}
+	return s.jobs[job]
 }
 
 // jobLogs returns the last lines of each background command's output, and of the log files that commands redirect it to.
