@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 	"slices"
@@ -46,14 +47,12 @@ func (r *root) list() []messages.ActorInfo {
 	return all
 }
 
-// childName returns the check or service ID in a child's PID, such as "web" in "agent/health/web$7". If there is none, or it must stay
-// hidden, it returns the suffix with which the framework makes the PID unique.
+// childName returns the check or service ID in a child's PID, such as "web" in "agent/health/web$7". The framework adds the suffix.
 func childName(id string, readable bool) string {
-	name := id[strings.LastIndex(id, "/")+1:]
-	suffix := max(strings.LastIndex(name, "$"), 0)
-	subject, err := url.PathUnescape(name[:suffix])
-	if err != nil || subject == "" || !readable {
-		return name[suffix:]
+	if !readable {
+		return "(hidden)"
 	}
-	return subject
+	name := id[strings.LastIndex(id, "/")+1:]
+	subject, _ := url.PathUnescape(name[:max(strings.LastIndex(name, "$"), 0)]) // the parent has escaped it
+	return cmp.Or(subject, "(unnamed)")
 }

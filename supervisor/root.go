@@ -35,8 +35,9 @@ type child struct {
 }
 
 const (
-	stopBudget  = 5 * time.Second
-	startBudget = 60 * time.Second // since the start, or since the actor has last advanced
+	stopBudget     = 5 * time.Second
+	slowStopBudget = 30 * time.Second // replaces stopBudget while the actor's background work advances
+	startBudget    = 60 * time.Second // since the start, or since the actor has last advanced
 )
 
 // root is the actor at the top of the tree. It starts the children in order, restarts
@@ -74,7 +75,9 @@ type childState struct {
 	status        actorStatus
 	stoppingSince time.Time
 	work          *work.Group
-	terminated    bool // its mailbox has ended, but perhaps not its work
+	workSteps     int64 // when the stop timer was last set
+	lost          bool  // it was given up, so the event Lost replaces Stopping and Stopped
+	terminated    bool  // its mailbox has ended, but perhaps not its work
 
 	activity  *activity
 	hung      *hungActor  // nil while the actor makes progress
@@ -264,6 +267,7 @@ func (r *root) stop(ctx actor.Context, i int) {
 	if s.hung != nil {
 		budget = hungStopBudget
 	}
+	s.workSteps = s.work.Steps()
 	r.setTimer(ctx, budget, &stopTimeout{i})
 	if !s.terminated {
 		ctx.Stop(s.pid)
@@ -278,7 +282,9 @@ func (r *root) markStopping(i int) {
 	}
 	s.status.state = messages.ActorStopping
 	s.stoppingSince = time.Now()
-	r.report(Event{Kind: Stopping, Actor: r.children[i].name})
+	if !s.lost {
+		r.report(Event{Kind: Stopping, Actor: r.children[i].name})
+	}
 }
 
 // terminated handles the end of a child's mailbox. The child counts as stopped once its background work has also ended. If the root is
@@ -288,8 +294,8 @@ func (r *root) terminated(ctx actor.Context, pid *actor.PID) {
 	if !ok || r.states[i].terminated {
 		return
 	}
-	c, s, lost := r.children[i], &r.states[i], r.lifecycle.phase < stopping
-	s.terminated = true
+	c, s := r.children[i], &r.states[i]
+	s.terminated, s.lost = true, r.lifecycle.phase < stopping
 	s.dispatcher.stop()
 	self, ended := mailbox.Self(ctx), s.work.Close()
 	select {
@@ -301,7 +307,7 @@ func (r *root) terminated(ctx actor.Context, pid *actor.PID) {
 			self.Tell(&workEnded{i})
 		}()
 	}
-	if lost {
+	if s.lost {
 		r.report(Event{Kind: Lost, Actor: c.name})
 		r.stopAll(ctx, fmt.Errorf("%s cannot continue: %s", c.name, s.status.lastFailure))
 	}
@@ -309,7 +315,7 @@ func (r *root) terminated(ctx actor.Context, pid *actor.PID) {
 
 func (r *root) childStopped(ctx actor.Context, i int) {
 	name, s := r.children[i].name, &r.states[i]
-	if r.lifecycle.phase == stopping && s.status.state == messages.ActorStopping {
+	if r.lifecycle.phase == stopping && !s.lost {
 		r.report(Event{Kind: Stopped, Actor: name, Took: time.Since(s.stoppingSince)})
 	}
 	s.status.state = messages.ActorStopped
@@ -318,11 +324,18 @@ func (r *root) childStopped(ctx actor.Context, i int) {
 }
 
 func (r *root) stopOverdue(ctx actor.Context, i int) {
-	if r.lifecycle.phase == stopping && i == r.lifecycle.current && r.lifecycle.started[i] {
-		s := &r.states[i]
-		r.report(Event{Kind: Overdue, Actor: r.children[i].name, Took: time.Since(s.stoppingSince), Doing: s.unfinished()})
-		r.perform(ctx, r.lifecycle.childOverdue(i))
+	if r.lifecycle.phase != stopping || i != r.lifecycle.current || !r.lifecycle.started[i] {
+		return
 	}
+	s := &r.states[i]
+	took, steps := time.Since(s.stoppingSince), s.work.Steps()
+	if steps > s.workSteps && took < slowStopBudget {
+		s.workSteps = steps
+		r.setTimer(ctx, stopBudget, &stopTimeout{i})
+		return
+	}
+	r.report(Event{Kind: Overdue, Actor: r.children[i].name, Took: took, Doing: s.unfinished()})
+	r.perform(ctx, r.lifecycle.childOverdue(i))
 }
 
 // finish reports the result. The root stops itself only if all children have stopped,

@@ -54,7 +54,7 @@ func TestStopAwaitsWork(t *testing.T) {
 		},
 		"lost": {
 			policy: noRestart, writes: []time.Duration{time.Second}, crash: true,
-			want: []string{"lost b", "stopping b", "write 1", "stopped b"},
+			want: []string{"lost b", "write 1"},
 			err:  "b cannot continue: chaos",
 		},
 	}
@@ -81,6 +81,34 @@ func TestStopAwaitsWork(t *testing.T) {
 				}
 				time.Sleep(time.Hour)
 			})
+		})
+	}
+}
+
+func TestStopWaitsLongerWhileWorkAdvances(t *testing.T) {
+	for takes, want := range map[time.Duration]string{
+		slowStopBudget - time.Second: "<nil>",
+		slowStopBudget + time.Second: "did not stop in time: a (still saving many files)",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newTestTree(t)
+			a, err := w.start(child{name: "a", produce: testActor{}.produce})
+			if err != nil {
+				t.Fatal(err)
+			}
+			tasks := work.At(w.sys, w.at("a").PID())
+			tasks.Go("saving many files", func() {
+				for range takes / time.Second {
+					time.Sleep(time.Second)
+					tasks.Advance()
+				}
+			})
+			a.Stop()
+			<-a.Done()
+			if got := fmt.Sprint(a.Err()); got != want {
+				t.Errorf("with work for %v, Err = %s, want %s", takes, got, want)
+			}
+			time.Sleep(takes)
 		})
 	}
 }

@@ -27,7 +27,9 @@ var flags = map[string]func(text string, err error) error{
 	"raw":                     nil,
 	"recurse":                 nil,
 	"replace-existing-checks": nil,
+	"reportstop":              nil,
 	"stale":                   nil,
+	"tree":                    nil,
 	"values":                  nil,
 	"wan":                     nil,
 

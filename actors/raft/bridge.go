@@ -232,8 +232,11 @@ func (n *node) close() {
 	n.closeLog()
 }
 
-// closeLate completes a close that has timed out, however long that takes.
+// closeLate completes the close if it has timed out, however long that takes.
 func (n *node) closeLate() {
+	if !n.lingers {
+		return
+	}
 	for n.shutdown == nil {
 		n.beginShutdown()
 	}

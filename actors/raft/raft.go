@@ -282,10 +282,13 @@ func (a *raftActor) stopNode(tasks *work.Group) {
 		a.opening = nil
 	}
 	if a.node != nil {
-		a.node.stop()
-		if a.node.lingers {
-			tasks.Go("writing the Raft log or a snapshot", a.node.closeLate)
-		}
+		n, stopped := a.node, make(chan struct{})
+		tasks.Go("closing the Raft log", func() { // started first, so that the supervisor can also name a hang in stop
+			<-stopped
+			n.closeLate()
+		})
+		defer close(stopped)
+		n.stop()
 		a.role = role{state: messages.Shutdown, term: a.role.term}
 		a.ready = false
 		a.publish()
@@ -295,11 +298,8 @@ func (a *raftActor) stopNode(tasks *work.Group) {
 
 // discard closes a node that was opened after the actor had stopped.
 func (o *openResult) discard() {
-	if o.node == nil {
-		return
-	}
-	o.node.stop()
-	if o.node.lingers {
+	if o.node != nil {
+		o.node.stop()
 		o.node.closeLate()
 	}
 }

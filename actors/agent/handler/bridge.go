@@ -31,6 +31,8 @@ const (
 	// outputDelay is how long to wait for the rest of the output after a program has ended. A
 	// daemon that it has started may keep the output open.
 	outputDelay = time.Second
+	// killDelay is the time between SIGTERM and SIGKILL.
+	killDelay = 500 * time.Millisecond
 )
 
 // follow runs the handler of a watch for each result, until the run is stopped.
@@ -66,7 +68,8 @@ func handle(ctx context.Context, w *messages.Watch, index uint64, result any, lo
 		}
 	}
 	if err != nil && ctx.Err() != nil {
-		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload", zap.String("output", output.String()))
+		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload",
+			zap.Strings("program", w.Args[:min(len(w.Args), 1)]), zap.String("output", output.String()))
 		return
 	}
 	if err != nil {
@@ -84,7 +87,7 @@ func execute(ctx context.Context, w *messages.Watch, index uint64, input io.Read
 		args = wire.ShellCommand(os.Getenv("SHELL"), w.Script)
 	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it is killed after WaitDelay
+	cmd.Cancel = func() error { return terminate(cmd.Process) }
 	cmd.Env = append(os.Environ(), "CONSUL_INDEX="+strconv.FormatUint(index, 10))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, output
 	cmd.WaitDelay = outputDelay
@@ -93,6 +96,25 @@ func execute(ctx context.Context, w *messages.Watch, index uint64, input io.Read
 	}
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("run %s: %w", args[0], err)
+	}
+	return nil
+}
+
+// terminate ends a handler's program with its descendants, because a script's work is usually done by a child. A daemon that has
+// detached itself is no longer a descendant.
+func terminate(program *os.Process) error {
+	all := []*os.Process{program}
+	for _, pid := range descendants(program.Pid) {
+		if p, err := os.FindProcess(pid); err == nil {
+			all = append(all, p)
+		}
+	}
+	for _, p := range all {
+		_ = p.Signal(syscall.SIGTERM) // it may have exited
+	}
+	<-time.After(killDelay)
+	for _, p := range all {
+		_ = p.Kill()
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ const Name = "handler"
 const (
 	// restartDelay is the time until a watch that has ended is started again.
 	restartDelay = 5 * time.Second
-	// stopGrace is how long a handler may continue after the actor has stopped. With outputDelay, it fits into the stop timeout.
+	// stopGrace is how long a handler may continue after the actor has stopped. With killDelay and outputDelay, it fits into the stop timeout.
 	stopGrace = 3 * time.Second
 	// replaceGrace is how long a new watch waits for the handler that it replaces. The reload may be the fix for a handler that hangs.
 	replaceGrace = time.Minute

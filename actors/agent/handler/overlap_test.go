@@ -1,4 +1,4 @@
-//go:build !windows
+//go:build linux
 
 package handler
 
@@ -63,7 +63,7 @@ func TestStopEndsHandlers(t *testing.T) {
 	t.Run("agent", func(t *testing.T) { // the actor stops at its end
 		start(t, newAgent(t),
 			quick.watch("echo begin; sleep 0.5; echo end"),
-			endless.watch(`trap 'echo terminated' TERM; echo begin; while :; do sleep 0.05; done`))
+			endless.watch(`(trap 'echo terminated' TERM; echo begin; while :; do sleep 0.05; done); echo continued`))
 		endless.await(t, "begin")
 		realtime.Poll(10*time.Millisecond, 30*time.Second, func() bool { return quick.String() != "" })
 	})

@@ -346,8 +346,9 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 // they are in the state.
 func (a *localActor) started(ctx actor.Context) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	send, persister := a.selfSender(ctx), a.shared.persister
-	work.Of(ctx).Queue(savingState, func() {
+	send, persister, tasks := a.selfSender(ctx), a.shared.persister, work.Of(ctx)
+	tasks.Queue(savingState, func() {
+		persister.advance = tasks.Advance
 		records, problems, err := persister.load()
 		send(&loaded{records, problems, err})
 	})

@@ -173,7 +173,7 @@ func withJoinPort(args []string, flag string, joins []string, port int) []string
 			continue
 		}
 		addr := net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
-		if i := slices.Index(args, host); i > 0 && args[i-1] == flag {
+		if i := slices.Index(args, host); i > 0 && (args[i-1] == flag || "-retry"+args[i-1] == flag) {
 			args[i] = addr
 		} else {
 			args = append(args, flag, addr)

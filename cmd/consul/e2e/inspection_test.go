@@ -68,8 +68,8 @@ func TestActorTreeHidesCheckIDs(t *testing.T) {
 		})
 	}
 	expect("health pay/roll$1 coordinate", "-http-addr", a.HTTPAddr, "-token", manager)
-	expect("health $", "-http-addr", a.HTTPAddr)
-	expect("health $", "-rpc-addr", a.RPCAddr)
+	expect("health (hidden) coordinate", "-http-addr", a.HTTPAddr)
+	expect("health (hidden) coordinate", "-rpc-addr", a.RPCAddr)
 	agenttest.Check(t, a.Manager().Agent().CheckDeregister(check.Name))
 	expect("health coordinate", "-rpc-addr", a.RPCAddr)
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -89,6 +90,9 @@ func (s *shell) run(t *testing.T, command string, background bool) (output strin
 		return s.interrupt(t), true
 	}
 	name := filepath.Join(s.logs, fmt.Sprint(len(s.jobs)))
+	if background && strings.HasPrefix(command, "consul monitor") {
+		command = "(trap - INT; exec " + command + ")" // bash makes its jobs ignore SIGINT, which only an agent overrides
+	}
 	if background {
 		command += fmt.Sprintf(" & job%d=$!", len(s.jobs))
 		s.running = append(s.running, len(s.jobs))
@@ -149,6 +153,7 @@ func becomeShell() error {
 	if err != nil {
 		return err
 	}
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // bash cannot restore a signal that it inherits as ignored
 	return unix.Exec(bash, []string{"bash", "--norc"}, os.Environ())
 }
 
