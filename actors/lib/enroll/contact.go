@@ -251,6 +251,9 @@ func explain(err error) string {
 	case isTimeout(err):
 		return "no response" + unreachable
 	case errors.As(err, &op) && op.Op == "dial":
+		if to, ok := op.Addr.(*net.TCPAddr); ok && to.IP.IsLoopback() {
+			return op.Err.Error() + unreachable + ". If it runs on another machine, restart it with -bind and create a new join token"
+		}
 		return op.Err.Error() + unreachable
 	default:
 		return localAddress.ReplaceAllString(err.Error(), "")
