@@ -74,15 +74,18 @@ ISOLATED := $(GOTEST) -count=1 -v -exec $(CURDIR)/.ci/isolate
 E2E    = $(filter-out %/manual,$(shell go list ./cmd/consul/e2e/...))
 OTHERS = $(filter-out $(E2E),$(shell go list ./...))
 
+# The tests allocate much and keep little, so fewer garbage collections save CPU time.
+QUICKTEST = GOGC=400 $(GOTEST) -short -p 4 $(OVERLAP)
+
 test: ## The quick tests (ARGS=-short=false adds the long tests of the same packages)
-	@$(GOTEST) -short -p 4 $(OVERLAP) $(OTHERS) $(ARGS)
+	@$(QUICKTEST) $(OTHERS) $(ARGS)
 
 SINCE ?= main
 
 changed: ## The quick tests of the packages that have changed since main, or SINCE=REVISION, without their importers
 	@changed=$$(.ci/changed '$(SINCE)') || exit 1; \
 	packages=$$(printf '%s\n' $(OTHERS) | grep -Fx "$$changed") || { echo 'no package with quick tests has changed since $(SINCE)'; exit 0; }; \
-	$(GOTEST) -short -p 4 $(OVERLAP) $$packages $(ARGS)
+	$(QUICKTEST) $$packages $(ARGS)
 
 check: fmt lint vet race e2e ## Everything a change must pass
 
