@@ -112,7 +112,9 @@ func udpDatagram(_ *Config, run *wire.CheckType) probe {
 			return failing("%s", err)
 		}
 		_, err = conn.Read(make([]byte, 1))
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		// On a busy machine, the timeout can close the socket before the read notices its deadline.
+		timedOut := errors.Is(err, net.ErrClosed) && errors.Is(ctx.Err(), context.DeadlineExceeded)
+		if err != nil && !timedOut && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return failing("%s", err)
 		}
 		return passing("UDP connect %s: Success", run.UDP)

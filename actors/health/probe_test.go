@@ -32,6 +32,35 @@ func runProbe(t *testing.T, run wire.CheckType, within time.Duration) result {
 	return newProbe(&Config{OutputMaxSize: DefaultOutputMaxSize}, &run)(ctx)
 }
 
+// runProbeUntil runs a probe whose timeout expires when wait returns, however long the machine takes to get there.
+func runProbeUntil(t *testing.T, run wire.CheckType, wait func()) result {
+	t.Helper()
+	run.Timeout, run.Interval = shortTimeout, time.Second
+	ctx := manualTimeout{context.Background(), make(chan struct{})}
+	go func() {
+		defer close(ctx.expired)
+		wait()
+	}()
+	return newProbe(&Config{OutputMaxSize: DefaultOutputMaxSize}, &run)(ctx)
+}
+
+// manualTimeout is a context that times out when its channel is closed.
+type manualTimeout struct {
+	context.Context
+	expired chan struct{}
+}
+
+func (c manualTimeout) Done() <-chan struct{} { return c.expired }
+
+func (c manualTimeout) Err() error {
+	select {
+	case <-c.expired:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
 const (
 	longTimeout  = time.Minute
 	shortTimeout = 300 * time.Millisecond
@@ -161,7 +190,9 @@ func TestUDPProbe(t *testing.T) {
 	}
 	defer conn.Close()
 	addr := conn.LocalAddr().String()
-	wantResult(t, runProbe(t, wire.CheckType{UDP: addr}, shortTimeout), "passing", "UDP connect "+addr+": Success")
+	received := func() { _, _, _ = conn.ReadFrom(make([]byte, 1)) }
+	wantResult(t, runProbeUntil(t, wire.CheckType{UDP: addr}, received), "passing", "UDP connect "+addr+": Success")
+	wantResult(t, runProbe(t, wire.CheckType{UDP: addr}, time.Second), "passing", "UDP connect "+addr+": Success")
 	wantResult(t, runProbe(t, wire.CheckType{UDP: "127.0.0.1:1"}, longTimeout), "critical", "connection refused")
 	go func() {
 		b := make([]byte, 1)

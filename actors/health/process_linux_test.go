@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -47,6 +48,21 @@ func alive(t *testing.T, file string) bool {
 	}
 }
 
+// runWithPIDFile runs a script that writes a PID to the file $F. A short timeout expires only after that.
+func runWithPIDFile(t *testing.T, script, file string, within time.Duration) result {
+	t.Helper()
+	run := wire.CheckType{ScriptArgs: wire.ShellCommand("", "export F="+file+"; "+script)}
+	if within != shortTimeout {
+		return runProbe(t, run, within)
+	}
+	return runProbeUntil(t, run, func() {
+		realtime.Poll(time.Millisecond, longTimeout, func() bool {
+			info, err := os.Stat(file)
+			return err == nil && info.Size() > 0
+		})
+	})
+}
+
 // TestProcessGroupIsKilled runs programs that start other processes. These are killed
 // when the program times out, and when it ends before them.
 func TestProcessGroupIsKilled(t *testing.T) {
@@ -66,7 +82,7 @@ func TestProcessGroupIsKilled(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "pid")
-			got := runProbe(t, wire.CheckType{ScriptArgs: wire.ShellCommand("", "F="+file+"; "+tt.script)}, tt.within)
+			got := runWithPIDFile(t, tt.script, file, tt.within)
 			if got != tt.want {
 				t.Errorf("%+v, want %+v", got, tt.want)
 			}
@@ -126,7 +142,7 @@ func TestProcessesOutsideTheGroupAreKilled(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "pid")
-			got := runProbe(t, wire.CheckType{ScriptArgs: wire.ShellCommand("", "export F="+file+"; "+tt.script)}, tt.within)
+			got := runWithPIDFile(t, tt.script, file, tt.within)
 			if got != tt.want {
 				t.Errorf("%+v, want %+v", got, tt.want)
 			}
