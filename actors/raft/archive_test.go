@@ -118,36 +118,41 @@ func TestArchiveAfterKill(t *testing.T) {
 }
 
 func TestArchiveReachesAll(t *testing.T) {
-	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	leader.mustPut("x", "y")
-	saved := leader.save()
-	leader.mustPut("z")
-	for _, f := range followers {
-		if err := f.restore(saved); !errors.Is(err, messages.ErrNotLeader) {
-			t.Errorf("a follower's restore = %v, want %v", err, messages.ErrNotLeader)
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir = t.TempDir()
+		})
+		leader, followers := leaderOf(t, all...)
+		leader.leads()
+		leader.mustPut("x", "y")
+		saved := leader.save()
+		leader.mustPut("z")
+		for _, f := range followers {
+			if err := f.restore(saved); !errors.Is(err, messages.ErrNotLeader) {
+				t.Errorf("a follower's restore = %v, want %v", err, messages.ErrNotLeader)
+			}
+			f.leader.Messages()
 		}
-		f.leader.Messages()
-	}
-	if err := leader.restore(saved); err != nil {
-		t.Fatal(err)
-	}
-	leader.mustPut("w")
-	for _, f := range followers {
-		await(t, f.cfg.NodeID+" has the restored state", func() bool { return slices.Equal(f.words.get(), []string{"x", "y", "w"}) })
-		actortest.Next[*messages.StateRestored](t, f.leader)
-	}
-	if got, err := archive.Verify(bytes.NewReader(followers[0].save()), archive.Limits{}); err != nil || got.Index == 0 {
-		t.Errorf("a follower's archive: %+v, %v", got, err)
-	}
-	if conf, err := do(leader, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 3 {
-		t.Errorf("the peer set is %+v, %v", conf, err)
-	}
-	last := followers[0]
-	last.stop()
-	last.start()
-	await(t, "a restarted follower has the restored state", func() bool { return slices.Equal(last.words.get(), []string{"x", "y", "w"}) })
+		if err := leader.restore(saved); err != nil {
+			t.Fatal(err)
+		}
+		leader.mustPut("w")
+		for _, f := range followers {
+			await(t, f.cfg.NodeID+" has the restored state", func() bool { return slices.Equal(f.words.get(), []string{"x", "y", "w"}) })
+			actortest.Next[*messages.StateRestored](t, f.leader)
+		}
+		if got, err := archive.Verify(bytes.NewReader(followers[0].save()), archive.Limits{}); err != nil || got.Index == 0 {
+			t.Errorf("a follower's archive: %+v, %v", got, err)
+		}
+		if conf, err := do(leader, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 3 {
+			t.Errorf("the peer set is %+v, %v", conf, err)
+		}
+		last := followers[0]
+		last.stop()
+		last.start()
+		await(t, "a restarted follower has the restored state", func() bool { return slices.Equal(last.words.get(), []string{"x", "y", "w"}) })
+	})
 }
 
 // TestArchiveOfAnotherCluster restores an archive into a cluster with a shorter log.

@@ -145,91 +145,100 @@ func TestExpectFindsAPeerSet(t *testing.T) {
 }
 
 func TestLeaderDies(t *testing.T) {
-	all := newCluster(t, func(c *Config) { c.DataDir = "" })
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	leader.mustPut("x")
-	leader.stop()
-	_ = leader.ln.Close()
-	next, _ := leaderOf(t, followers...)
-	next.leads()
-	next.mustPut("y")
-	if got := next.words.get(); !slices.Equal(got, []string{"x", "y"}) {
-		t.Errorf("the next leader has %v", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir = ""
+		})
+		leader, followers := leaderOf(t, all...)
+		leader.leads()
+		leader.mustPut("x")
+		leader.stop()
+		next, _ := leaderOf(t, followers...)
+		next.leads()
+		next.mustPut("y")
+		if got := next.words.get(); !slices.Equal(got, []string{"x", "y"}) {
+			t.Errorf("the next leader has %v", got)
+		}
+	})
 }
 
 func TestCutOffLeaderConfirmsNothing(t *testing.T) {
-	all := newCluster(t, nil)
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	for _, f := range followers {
-		f.stop()
-		_ = f.ln.Close()
-	}
-	if _, err := do(leader, &messages.ConfirmLeader{}); !errors.Is(err, messages.ErrNotLeader) {
-		t.Errorf("confirm without a quorum = %v, want %v", err, messages.ErrNotLeader)
-	}
-	if err := leader.put("x"); !errors.Is(err, messages.ErrLeadershipLost) && !errors.Is(err, messages.ErrNotLeader) {
-		t.Errorf("apply without a quorum = %v", err)
-	}
-	await(t, "it steps down", func() bool { return !leader.status.Load().Leads() })
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, overPipes)
+		leader, followers := leaderOf(t, all...)
+		leader.leads()
+		for _, f := range followers {
+			f.stop()
+		}
+		if _, err := do(leader, &messages.ConfirmLeader{}); !errors.Is(err, messages.ErrNotLeader) {
+			t.Errorf("confirm without a quorum = %v, want %v", err, messages.ErrNotLeader)
+		}
+		if err := leader.put("x"); !errors.Is(err, messages.ErrLeadershipLost) && !errors.Is(err, messages.ErrNotLeader) {
+			t.Errorf("apply without a quorum = %v", err)
+		}
+		await(t, "it steps down", func() bool { return !leader.status.Load().Leads() })
+	})
 }
 
 func TestHandOver(t *testing.T) {
-	all := newCluster(t, nil)
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	leader.mustPut("x")
-	coordinator := actortest.NewProbe(t, leader.sys, "leave")
-	ask := func(msg any) *messages.StepDone {
-		t.Helper()
-		leader.sys.Root.RequestWithCustomSender(leader.addr.PID(), msg, coordinator.PID())
-		return actortest.Next[*messages.StepDone](t, coordinator)
-	}
-	done := ask(&messages.HandOver{Step: 2, Budget: 20 * time.Second})
-	if done.Err != nil || done.Step != 2 {
-		t.Fatalf("hand over: %+v", done)
-	}
-	next, _ := leaderOf(t, followers...)
-	if want := next.cfg.NodeID + " leads now"; done.Note != want {
-		t.Errorf("note = %q, want %q", done.Note, want)
-	}
-	if done := ask(&messages.HandOver{Step: 3}); done.Note != "this server does not lead" {
-		t.Errorf("a second handover: %+v", done)
-	}
-	if done := ask(&messages.LeavePeers{Step: 4}); done.Err != nil || done.Note != "this server stays in the peer set, because the leader is unreachable" {
-		t.Errorf("leave peers: %+v", done)
-	}
-	next.leads()
-	next.mustPut("y")
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, overPipes)
+		leader, followers := leaderOf(t, all...)
+		leader.leads()
+		leader.mustPut("x")
+		coordinator := actortest.NewProbe(t, leader.sys, "leave")
+		ask := func(msg any) *messages.StepDone {
+			t.Helper()
+			leader.sys.Root.RequestWithCustomSender(leader.addr.PID(), msg, coordinator.PID())
+			return actortest.Next[*messages.StepDone](t, coordinator)
+		}
+		done := ask(&messages.HandOver{Step: 2, Budget: 20 * time.Second})
+		if done.Err != nil || done.Step != 2 {
+			t.Fatalf("hand over: %+v", done)
+		}
+		next, _ := leaderOf(t, followers...)
+		if want := next.cfg.NodeID + " leads now"; done.Note != want {
+			t.Errorf("note = %q, want %q", done.Note, want)
+		}
+		if done := ask(&messages.HandOver{Step: 3}); done.Note != "this server does not lead" {
+			t.Errorf("a second handover: %+v", done)
+		}
+		if done := ask(&messages.LeavePeers{Step: 4}); done.Err != nil || done.Note != "this server stays in the peer set, because the leader is unreachable" {
+			t.Errorf("leave peers: %+v", done)
+		}
+		next.leads()
+		next.mustPut("y")
 
-	if _, err := do(next, &messages.RemovePeer{ID: leader.cfg.NodeID}); err != nil {
-		t.Fatalf("remove: %v", err)
-	}
-	await(t, "the server is removed", func() bool {
+		if _, err := do(next, &messages.RemovePeer{ID: leader.cfg.NodeID}); err != nil {
+			t.Fatalf("remove: %v", err)
+		}
+		await(t, "the server is removed", func() bool {
+			conf, _ := do(next, &messages.GetRaftConfiguration{})
+			return len(conf.Servers) == 2 && conf.Index > 1
+		})
+		if _, err := do(next, &messages.PutPeer{Server: messages.RaftServer{ID: leader.cfg.NodeID, Address: leader.cfg.Advertise}}); err != nil {
+			t.Fatalf("put: %v", err)
+		}
 		conf, _ := do(next, &messages.GetRaftConfiguration{})
-		return len(conf.Servers) == 2 && conf.Index > 1
+		if i := slices.IndexFunc(conf.Servers, func(s messages.RaftServer) bool { return s.ID == leader.cfg.NodeID }); i < 0 || conf.Servers[i].Voter {
+			t.Errorf("the peer set is %+v, want %s in it without a vote", conf.Servers, leader.cfg.NodeID)
+		}
 	})
-	if _, err := do(next, &messages.PutPeer{Server: messages.RaftServer{ID: leader.cfg.NodeID, Address: leader.cfg.Advertise}}); err != nil {
-		t.Fatalf("put: %v", err)
-	}
-	conf, _ := do(next, &messages.GetRaftConfiguration{})
-	if i := slices.IndexFunc(conf.Servers, func(s messages.RaftServer) bool { return s.ID == leader.cfg.NodeID }); i < 0 || conf.Servers[i].Voter {
-		t.Errorf("the peer set is %+v, want %s in it without a vote", conf.Servers, leader.cfg.NodeID)
-	}
 }
 
 func TestTransferLeadership(t *testing.T) {
-	all := newCluster(t, nil)
-	leader, followers := leaderOf(t, all...)
-	to := followers[0]
-	if _, err := do(leader, &messages.TransferLeadership{ID: to.cfg.NodeID, Address: to.cfg.Advertise}); err != nil {
-		t.Fatalf("transfer: %v", err)
-	}
-	if next, _ := leaderOf(t, all...); next != to {
-		t.Errorf("%s leads, want %s", next.cfg.NodeID, to.cfg.NodeID)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, overPipes)
+		leader, followers := leaderOf(t, all...)
+		to := followers[0]
+		if _, err := do(leader, &messages.TransferLeadership{ID: to.cfg.NodeID, Address: to.cfg.Advertise}); err != nil {
+			t.Fatalf("transfer: %v", err)
+		}
+		if next, _ := leaderOf(t, all...); next != to {
+			t.Errorf("%s leads, want %s", next.cfg.NodeID, to.cfg.NodeID)
+		}
+	})
 }
 
 func TestLeavingAlone(t *testing.T) {

@@ -421,40 +421,46 @@ func TestStopOnAFullDisk(t *testing.T) {
 }
 
 func TestFullDiskInACluster(t *testing.T) {
-	disks := map[string]*faultyFS{"a": newFaulty(), "b": newFaulty(), "c": newFaulty()}
-	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir(); c.files = disks[c.NodeID] })
-	full, others := leaderOf(t, all...)
-	full.leads()
-	full.mustPut("a")
-	disks[full.cfg.NodeID].full.Store(true)
-	if err := full.put("unknown"); !errors.Is(err, messages.ErrLogUnwritable) ||
-		!strings.HasSuffix(err.Error(), full.cfg.Advertise+", free disk space; this write may still take effect") {
-		t.Errorf("put = %v, want %v with the server, a remedy and the outcome", err, messages.ErrLogUnwritable)
-	}
-	next, _ := leaderOf(t, others...)
-	next.leads()
-	next.mustPut("b", "c")
-	want := next.words.get() // it has the failed write if it received it before the old leader stepped down
-	if !slices.Equal(want, []string{"a", "b", "c"}) && !slices.Equal(want, []string{"a", "unknown", "b", "c"}) {
-		t.Errorf("the next leader has %v", want)
-	}
-	if n := len(full.errorLines("the raft log cannot be written")); n != 1 {
-		t.Errorf("%d lines say that the log cannot be written, want 1", n)
-	}
-	if err := full.status.Load().WhyUnwritable(); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("the status says %v, want %v", err, syscall.ENOSPC)
-	}
-	if err := next.status.Load().WhyUnwritable(); err != nil {
-		t.Errorf("the status of a server with room says %v", err)
-	}
-	disks[full.cfg.NodeID].full.Store(false)
-	await(t, "the server with the full disk catches up", func() bool { return slices.Equal(full.words.get(), want) })
-	await(t, "it logs that", func() bool {
-		return full.logs.FilterMessage("the raft log is writable again; accepting writes").Len() > 0
+	inVirtualTime(t, func(t *testing.T) {
+		disks := map[string]*faultyFS{"a": newFaulty(), "b": newFaulty(), "c": newFaulty()}
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir = t.TempDir()
+			c.files = disks[c.NodeID]
+		})
+		full, others := leaderOf(t, all...)
+		full.leads()
+		full.mustPut("a")
+		disks[full.cfg.NodeID].full.Store(true)
+		if err := full.put("unknown"); !errors.Is(err, messages.ErrLogUnwritable) ||
+			!strings.HasSuffix(err.Error(), full.cfg.Advertise+", free disk space; this write may still take effect") {
+			t.Errorf("put = %v, want %v with the server, a remedy and the outcome", err, messages.ErrLogUnwritable)
+		}
+		next, _ := leaderOf(t, others...)
+		next.leads()
+		next.mustPut("b", "c")
+		want := next.words.get() // it has the failed write if it received it before the old leader stepped down
+		if !slices.Equal(want, []string{"a", "b", "c"}) && !slices.Equal(want, []string{"a", "unknown", "b", "c"}) {
+			t.Errorf("the next leader has %v", want)
+		}
+		if n := len(full.errorLines("the raft log cannot be written")); n != 1 {
+			t.Errorf("%d lines say that the log cannot be written, want 1", n)
+		}
+		if err := full.status.Load().WhyUnwritable(); !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("the status says %v, want %v", err, syscall.ENOSPC)
+		}
+		if err := next.status.Load().WhyUnwritable(); err != nil {
+			t.Errorf("the status of a server with room says %v", err)
+		}
+		disks[full.cfg.NodeID].full.Store(false)
+		await(t, "the server with the full disk catches up", func() bool { return slices.Equal(full.words.get(), want) })
+		await(t, "it logs that", func() bool {
+			return full.logs.FilterMessage("the raft log is writable again; accepting writes").Len() > 0
+		})
+		if err := full.status.Load().WhyUnwritable(); err != nil {
+			t.Errorf("with room again, the status says %v", err)
+		}
 	})
-	if err := full.status.Load().WhyUnwritable(); err != nil {
-		t.Errorf("with room again, the status says %v", err)
-	}
 }
 
 func TestFullDiskAtStart(t *testing.T) {

@@ -92,16 +92,21 @@ func TestPeersWithoutPreVotes(t *testing.T) {
 
 // TestPreVoteDisabled leaves one of three servers alone. Without pre-vote, each election that it loses advances its term.
 func TestPreVoteDisabled(t *testing.T) {
-	leader, followers := leaderOf(t, newCluster(t, func(c *Config) { c.PreVoteDisabled = true })...)
-	alone := followers[0]
-	term := func() int {
-		n, _ := strconv.Atoi(alone.status.Load().Stats()["term"])
-		return n
-	}
-	followers[1].stop()
-	leader.stop()
-	before := term()
-	await(t, "the term advances twice", func() bool { return term() >= before+2 })
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.PreVoteDisabled = true
+		})...)
+		alone := followers[0]
+		term := func() int {
+			n, _ := strconv.Atoi(alone.status.Load().Stats()["term"])
+			return n
+		}
+		followers[1].stop()
+		leader.stop()
+		before := term()
+		await(t, "the term advances twice", func() bool { return term() >= before+2 })
+	})
 }
 
 // TestClosedConnectionIsNotAPreVote: something accepts connections for two stopped servers and closes them, as a port mapping does.

@@ -16,76 +16,86 @@ import (
 )
 
 func TestPeersJSON(t *testing.T) {
-	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	leader.mustPut("x", "y")
-	index, err := do(leader, &messages.ConfirmLeader{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	survivor := followers[0]
-	if err := survivor.status.Load().AwaitApplied(t.Context(), index.Index); err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range all {
-		s.stop()
-	}
-	dir := filepath.Join(survivor.cfg.DataDir, "raft")
-	if _, err := os.Stat(filepath.Join(dir, "peers.info")); err != nil {
-		t.Errorf("peers.info: %v", err)
-	}
-	path := filepath.Join(dir, "peers.json")
-	if err := os.WriteFile(path, []byte(`[{"id": "x", "address": "10.0.0.1:8300"}]`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := survivor.startError(); !strings.Contains(got, "is not in the new peer set; correct it as described in "+dir) {
-		t.Errorf("a peers.json without this server: %q", got)
-	}
-	peers := fmt.Sprintf(`[{"id": %q, "address": %q, "non_voter": false}]`, survivor.cfg.NodeID, survivor.cfg.Advertise)
-	if err := os.WriteFile(path, []byte(peers), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, start := range []string{"first start", "second start"} {
-		survivor.start().leads()
-		if got := survivor.words.get(); !slices.Equal(got, []string{"x", "y"}) {
-			t.Errorf("%s: the state is %v", start, got)
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir = t.TempDir()
+		})
+		leader, followers := leaderOf(t, all...)
+		leader.leads()
+		leader.mustPut("x", "y")
+		index, err := do(leader, &messages.ConfirmLeader{})
+		if err != nil {
+			t.Fatal(err)
 		}
-		if conf, err := do(survivor, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 1 {
-			t.Errorf("%s: the peer set is %+v, %v", start, conf, err)
+		survivor := followers[0]
+		if err := survivor.status.Load().AwaitApplied(t.Context(), index.Index); err != nil {
+			t.Fatal(err)
 		}
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s: peers.json is still there: %v", start, err)
+		for _, s := range all {
+			s.stop()
 		}
-		survivor.stop()
-	}
-	if applied, err := filepath.Glob(path + ".applied-*"); err != nil || len(applied) != 1 {
-		t.Errorf("the file is kept as %q, %v", applied, err)
-	} else if data, err := os.ReadFile(applied[0]); err != nil || string(data) != peers {
-		t.Errorf("it has %s, %v", data, err)
-	}
+		dir := filepath.Join(survivor.cfg.DataDir, "raft")
+		if _, err := os.Stat(filepath.Join(dir, "peers.info")); err != nil {
+			t.Errorf("peers.info: %v", err)
+		}
+		path := filepath.Join(dir, "peers.json")
+		if err := os.WriteFile(path, []byte(`[{"id": "x", "address": "10.0.0.1:8300"}]`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := survivor.startError(); !strings.Contains(got, "is not in the new peer set; correct it as described in "+dir) {
+			t.Errorf("a peers.json without this server: %q", got)
+		}
+		peers := fmt.Sprintf(`[{"id": %q, "address": %q, "non_voter": false}]`, survivor.cfg.NodeID, survivor.cfg.Advertise)
+		if err := os.WriteFile(path, []byte(peers), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, start := range []string{"first start", "second start"} {
+			survivor.start().leads()
+			if got := survivor.words.get(); !slices.Equal(got, []string{"x", "y"}) {
+				t.Errorf("%s: the state is %v", start, got)
+			}
+			if conf, err := do(survivor, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 1 {
+				t.Errorf("%s: the peer set is %+v, %v", start, conf, err)
+			}
+			if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("%s: peers.json is still there: %v", start, err)
+			}
+			survivor.stop()
+		}
+		if applied, err := filepath.Glob(path + ".applied-*"); err != nil || len(applied) != 1 {
+			t.Errorf("the file is kept as %q, %v", applied, err)
+		} else if data, err := os.ReadFile(applied[0]); err != nil || string(data) != peers {
+			t.Errorf("it has %s, %v", data, err)
+		}
+	})
 }
 
 // TestPeersJSONOfAddresses uses Consul's format from before raft protocol 3.
 func TestPeersJSONOfAddresses(t *testing.T) {
-	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
-	leader, _ := leaderOf(t, all...)
-	leader.leads()
-	leader.mustPut("x", "y")
-	for _, s := range all {
-		s.stop()
-	}
-	peers := fmt.Sprintf("[%q]", leader.cfg.Advertise)
-	if err := os.WriteFile(filepath.Join(leader.cfg.DataDir, "raft", "peers.json"), []byte(peers), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	leader.start().leads()
-	if got := leader.words.get(); !slices.Equal(got, []string{"x", "y"}) {
-		t.Errorf("the state is %v", got)
-	}
-	if conf, err := do(leader, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 1 || conf.Servers[0].ID != leader.cfg.NodeID {
-		t.Errorf("the peer set is %+v, %v", conf, err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir = t.TempDir()
+		})
+		leader, _ := leaderOf(t, all...)
+		leader.leads()
+		leader.mustPut("x", "y")
+		for _, s := range all {
+			s.stop()
+		}
+		peers := fmt.Sprintf("[%q]", leader.cfg.Advertise)
+		if err := os.WriteFile(filepath.Join(leader.cfg.DataDir, "raft", "peers.json"), []byte(peers), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		leader.start().leads()
+		if got := leader.words.get(); !slices.Equal(got, []string{"x", "y"}) {
+			t.Errorf("the state is %v", got)
+		}
+		if conf, err := do(leader, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 1 || conf.Servers[0].ID != leader.cfg.NodeID {
+			t.Errorf("the peer set is %+v, %v", conf, err)
+		}
+	})
 }
 
 func TestParsePeers(t *testing.T) {

@@ -106,56 +106,61 @@ func TestRecoveryCutShort(t *testing.T) {
 // TestRecovery makes one of three servers continue alone, without a restart. Later it
 // adds another of them again.
 func TestRecovery(t *testing.T) {
-	all := newCluster(t, func(c *Config) { c.DataDir = t.TempDir() })
-	pool := all[0].cfg.Pool
-	leader, followers := leaderOf(t, all...)
-	leader.leads()
-	leader.mustPut("x", "y")
-	last, lost := followers[0], followers[1]
-	await(t, "the follower has the words", func() bool { return slices.Equal(last.words.get(), []string{"x", "y"}) })
-	if plan, err := do(last, &messages.RecoverPeers{}); err != nil || !strings.Contains(plan.Objection, "is the leader, so no recovery is needed") {
-		t.Errorf("plan while there is a leader: %+v, %v", plan, err)
-	}
-	if _, err := do(last, &messages.RecoverPeers{Confirm: true}); err == nil || !strings.Contains(err.Error(), "is the leader, so no recovery is needed") {
-		t.Errorf("recovery while there is a leader: %v", err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir = t.TempDir()
+		})
+		pool := all[0].cfg.Pool
+		leader, followers := leaderOf(t, all...)
+		leader.leads()
+		leader.mustPut("x", "y")
+		last, lost := followers[0], followers[1]
+		await(t, "the follower has the words", func() bool { return slices.Equal(last.words.get(), []string{"x", "y"}) })
+		if plan, err := do(last, &messages.RecoverPeers{}); err != nil || !strings.Contains(plan.Objection, "is the leader, so no recovery is needed") {
+			t.Errorf("plan while there is a leader: %+v, %v", plan, err)
+		}
+		if _, err := do(last, &messages.RecoverPeers{Confirm: true}); err == nil || !strings.Contains(err.Error(), "is the leader, so no recovery is needed") {
+			t.Errorf("recovery while there is a leader: %v", err)
+		}
 
-	lost.stop()
-	leader.stop()
-	pool.Publish(poolOf(last))
-	await(t, "there is no leader", func() bool { return last.status.Load().LeaderID == "" })
-	plan, err := do(last, &messages.RecoverPeers{})
-	if err != nil || plan.Objection != "" || plan.Present != 1 || plan.Quorum != 2 || plan.Done {
-		t.Fatalf("plan = %+v, %v", plan, err)
-	}
-	if _, err := do(last, &messages.GetRaftConfiguration{}); err != nil || last.status.Load().LeaderID != "" {
-		t.Fatalf("a plan without confirmation has changed something: %v", err)
-	}
-	plan, err = do(last, &messages.RecoverPeers{Confirm: true})
-	if err != nil || !plan.Done {
-		t.Fatalf("recovery = %+v, %v", plan, err)
-	}
-	last.leads()
-	last.mustPut("z")
-	if got := last.words.get(); !slices.Equal(got, []string{"x", "y", "z"}) {
-		t.Errorf("the state is %v", got)
-	}
-	if conf, err := do(last, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 1 {
-		t.Errorf("the peer set is %+v, %v", conf, err)
-	}
+		lost.stop()
+		leader.stop()
+		pool.Publish(poolOf(last))
+		await(t, "there is no leader", func() bool { return last.status.Load().LeaderID == "" })
+		plan, err := do(last, &messages.RecoverPeers{})
+		if err != nil || plan.Objection != "" || plan.Present != 1 || plan.Quorum != 2 || plan.Done {
+			t.Fatalf("plan = %+v, %v", plan, err)
+		}
+		if _, err := do(last, &messages.GetRaftConfiguration{}); err != nil || last.status.Load().LeaderID != "" {
+			t.Fatalf("a plan without confirmation has changed something: %v", err)
+		}
+		plan, err = do(last, &messages.RecoverPeers{Confirm: true})
+		if err != nil || !plan.Done {
+			t.Fatalf("recovery = %+v, %v", plan, err)
+		}
+		last.leads()
+		last.mustPut("z")
+		if got := last.words.get(); !slices.Equal(got, []string{"x", "y", "z"}) {
+			t.Errorf("the state is %v", got)
+		}
+		if conf, err := do(last, &messages.GetRaftConfiguration{}); err != nil || len(conf.Servers) != 1 {
+			t.Errorf("the peer set is %+v, %v", conf, err)
+		}
 
-	lost.start()
-	pool.Publish(poolOf(last, lost))
-	if _, err := do(last, &messages.PutPeer{Server: messages.RaftServer{ID: lost.cfg.NodeID, Address: lost.cfg.Advertise, Voter: true}}); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "the returned server has all words", func() bool { return slices.Equal(lost.words.get(), []string{"x", "y", "z"}) })
-	last.stop()
-	lost.stop()
-	last.start()
-	lost.start()
-	leaderOf(t, last, lost)
-	for _, s := range []*testServer{last, lost} {
-		await(t, "all words are there after a restart", func() bool { return slices.Equal(s.words.get(), []string{"x", "y", "z"}) })
-	}
+		lost.start()
+		pool.Publish(poolOf(last, lost))
+		if _, err := do(last, &messages.PutPeer{Server: messages.RaftServer{ID: lost.cfg.NodeID, Address: lost.cfg.Advertise, Voter: true}}); err != nil {
+			t.Fatal(err)
+		}
+		await(t, "the returned server has all words", func() bool { return slices.Equal(lost.words.get(), []string{"x", "y", "z"}) })
+		last.stop()
+		lost.stop()
+		last.start()
+		lost.start()
+		leaderOf(t, last, lost)
+		for _, s := range []*testServer{last, lost} {
+			await(t, "all words are there after a restart", func() bool { return slices.Equal(s.words.get(), []string{"x", "y", "z"}) })
+		}
+	})
 }

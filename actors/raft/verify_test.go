@@ -83,13 +83,18 @@ func write(t *testing.T, to raft.LogStore, log *raft.Log) {
 }
 
 func TestClusterVerifies(t *testing.T) {
-	servers := newCluster(t, func(c *Config) { c.Verify, c.VerifyInterval = true, 20*time.Millisecond })
-	leader, _ := leaderOf(t, servers...)
-	leader.leads().mustPut("a", "b")
-	for _, s := range servers {
-		await(t, s.cfg.NodeID+" has compared its log", func() bool { return s.logs.FilterMessage("the log matches the leader's").Len() > 1 })
-		if bad := s.logs.FilterMessageSnippet("differ").All(); len(bad) > 0 {
-			t.Errorf("%s: %v", s.cfg.NodeID, bad)
+	inVirtualTime(t, func(t *testing.T) {
+		servers := newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.Verify, c.VerifyInterval = true, 20*time.Millisecond
+		})
+		leader, _ := leaderOf(t, servers...)
+		leader.leads().mustPut("a", "b")
+		for _, s := range servers {
+			await(t, s.cfg.NodeID+" has compared its log", func() bool { return s.logs.FilterMessage("the log matches the leader's").Len() > 1 })
+			if bad := s.logs.FilterMessageSnippet("differ").All(); len(bad) > 0 {
+				t.Errorf("%s: %v", s.cfg.NodeID, bad)
+			}
 		}
-	}
+	})
 }
