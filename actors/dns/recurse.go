@@ -25,6 +25,7 @@ type recursors struct {
 	log      *zap.Logger
 	slots    *fair.Pool // one for each query that waits
 	refusals *limits.Refusals
+	dial     func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu     sync.Mutex
 	health recursorHealth
@@ -33,7 +34,7 @@ type recursors struct {
 }
 
 func newRecursors(log *zap.Logger, limit int, refusals *limits.Refusals) *recursors {
-	return &recursors{log: log, refusals: refusals, slots: fair.NewPool(limit), health: recursorHealth{}}
+	return &recursors{log: log, refusals: refusals, dial: new(net.Dialer).DialContext, slots: fair.NewPool(limit), health: recursorHealth{}}
 }
 
 // forward sends a query to one recursor after the other until one has an answer. NXDOMAIN
@@ -96,7 +97,7 @@ func forwardedOPT(client, from *dns.OPT, size uint16) *dns.OPT {
 // recursor has no usable answer.
 func (r *recursors) askOne(ctx context.Context, ask *dns.Msg, addr string, timeout time.Duration, tcp bool) *dns.Msg {
 	began := time.Now()
-	answer, err := exchange(ctx, ask, addr, timeout, tcp)
+	answer, err := r.exchange(ctx, ask, addr, timeout, tcp)
 	var fault net.Error
 	switch {
 	case !errors.As(err, &fault): // it has answered, even if the answer cannot be used
@@ -151,15 +152,14 @@ var resendParts = []time.Duration{4, 4, 2}
 
 // exchange sends a query to one recursor. A truncated answer is a valid one: the client
 // repeats its query over TCP.
-func exchange(ctx context.Context, ask *dns.Msg, addr string, timeout time.Duration, tcp bool) (*dns.Msg, error) {
+func (r *recursors) exchange(ctx context.Context, ask *dns.Msg, addr string, timeout time.Duration, tcp bool) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	network, parts := "udp", resendParts
 	if tcp {
 		network, parts = "tcp", []time.Duration{1}
 	}
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, network, addr)
+	conn, err := r.dial(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}

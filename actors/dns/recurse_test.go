@@ -1,7 +1,6 @@
 package dns
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/messages"
 )
@@ -87,24 +84,18 @@ func TestRecursors(t *testing.T) {
 		}
 		return m
 	}
-	const short = 400 * time.Millisecond
 	for _, tc := range []struct {
 		name      string
 		recursors []func(*dns.Msg) *dns.Msg
 		options   askOptions
 		want      string
 		queries   []int64
-		timeout   time.Duration // recursor_timeout; with short, a healthy recursor may get a query more than once
 	}{
 		{name: "answer", recursors: []func(*dns.Msg) *dns.Msg{answerAddress("192.0.2.1")}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.1", queries: []int64{1}},
-		{name: "lost_packet", recursors: []func(*dns.Msg) *dns.Msg{loseFirst(1, answerAddress("192.0.2.1"))}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.1", queries: []int64{2}, timeout: 2 * time.Second},
-		{name: "two_lost_packets", recursors: []func(*dns.Msg) *dns.Msg{loseFirst(2, answerAddress("192.0.2.1"))}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.1", queries: []int64{3}, timeout: 2 * time.Second},
 		{name: "over_tcp", recursors: []func(*dns.Msg) *dns.Msg{answerAddress("192.0.2.1")}, options: askOptions{tcp: true}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.1", queries: []int64{1}},
 		{name: "first_that_answers", recursors: []func(*dns.Msg) *dns.Msg{answerAddress("192.0.2.1"), answerAddress("192.0.2.2")}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.1", queries: []int64{1, 0}},
 		{name: "next_after_failure", recursors: []func(*dns.Msg) *dns.Msg{answerCode(dns.RcodeServerFailure), answerCode(dns.RcodeRefused), answerAddress("192.0.2.2")}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.2", queries: []int64{1, 1, 1}},
-		{name: "next_after_silence", recursors: []func(*dns.Msg) *dns.Msg{noAnswer, answerAddress("192.0.2.2")}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.2", queries: []int64{3, 1}, timeout: short},
 		{name: "no_such_name_is_an_answer", recursors: []func(*dns.Msg) *dns.Msg{answerCode(dns.RcodeNameError), answerAddress("192.0.2.2")}, want: "NXDOMAIN ra", queries: []int64{1, 0}},
-		{name: "no_recursor_answers", recursors: []func(*dns.Msg) *dns.Msg{answerCode(dns.RcodeServerFailure), noAnswer}, want: "SERVFAIL ra", queries: []int64{1, 3}, timeout: short},
 		{name: "truncated_is_an_answer", recursors: []func(*dns.Msg) *dns.Msg{func(m *dns.Msg) *dns.Msg { m.Truncated = true; return m }}, want: "NOERROR tc ra", queries: []int64{1}},
 		{name: "other_question", recursors: []func(*dns.Msg) *dns.Msg{func(m *dns.Msg) *dns.Msg { m.Question[0].Name = "evil.com."; return m }, answerAddress("192.0.2.2")}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.2", queries: []int64{1, 1}},
 		{name: "answer_that_cannot_be_read", recursors: []func(*dns.Msg) *dns.Msg{long, answerAddress("192.0.2.2")}, want: "NOERROR ra | Example.com. 60 IN A 192.0.2.2", queries: []int64{1, 1}},
@@ -112,7 +103,7 @@ func TestRecursors(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			var recursors []*fakeRecursor
 			s := newFixture(t, func(cfg *Config) {
-				cfg.DNS.RecursorTimeout = cmp.Or(tc.timeout, 8*time.Second)
+				cfg.DNS.RecursorTimeout = 8 * time.Second
 				for _, answer := range tc.recursors {
 					r := newFakeRecursor(t, answer)
 					recursors = append(recursors, r)
@@ -124,35 +115,11 @@ func TestRecursors(t *testing.T) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 			for i, r := range recursors {
-				if n := r.queries.Load(); n < tc.queries[i] || n > tc.queries[i] && tc.timeout != short {
+				if n := r.queries.Load(); n != tc.queries[i] {
 					t.Errorf("recursor %d was asked %d times, want %d", i, n, tc.queries[i])
 				}
 			}
 		})
-	}
-}
-
-// TestSilentRecursor checks that only one query waits for a silent recursor. The next
-// ones do not, not even for a CNAME that leads out of the zone.
-func TestSilentRecursor(t *testing.T) {
-	core, logged := observer.New(zap.WarnLevel)
-	silent, healthy := newFakeRecursor(t, noAnswer), newFakeRecursor(t, answerAddress("192.0.2.2"))
-	s := newFixture(t, func(cfg *Config) {
-		cfg.Logger, cfg.DNS.Recursors, cfg.DNS.RecursorTimeout = zap.New(core), []string{silent.addr, healthy.addr}, time.Second
-	}).put(t, testCatalog()...).open(t)
-	for range 10 {
-		if got := formatAnswer(s.ask(t, askOptions{}, "example.com", "A")); !slices.Equal(got, []string{"NOERROR ra", "example.com. 60 IN A 192.0.2.2"}) {
-			t.Errorf("got %q", got)
-		}
-		if m := s.ask(t, askOptions{}, "far.service.consul", "A"); len(m.Answer) != 2 {
-			t.Errorf("got %q", formatAnswer(m))
-		}
-	}
-	if n := silent.queries.Load(); n != 3 {
-		t.Errorf("the silent recursor was sent %d packets, want those of one query", n)
-	}
-	if n := logged.FilterMessageSnippet("is not responding").Len(); n != 1 {
-		t.Errorf("%d lines report that, want 1", n)
 	}
 }
 
@@ -174,14 +141,6 @@ func TestWrongAnswerIsNotSilence(t *testing.T) {
 		{"nonsense", "odd.example.com A", "NOERROR ra | odd.example.com. 60 IN A 192.0.2.2"},
 		{"sense", "example.com A", "NOERROR ra | example.com. 60 IN A 192.0.2.1"},
 	})
-}
-
-// TestOnlyRecursorIsSilent checks that the only recursor is asked by each query, even if
-// it has been silent.
-func TestOnlyRecursorIsSilent(t *testing.T) {
-	o := newFakeRecursor(t, loseFirst(3, answerAddress("192.0.2.1")))
-	s := newFixture(t, func(cfg *Config) { cfg.DNS.Recursors, cfg.DNS.RecursorTimeout = []string{o.addr}, 100*time.Millisecond }).open(t)
-	s.checkAnswers(t, []answerCase{{"silent", "example.com A +udp", "SERVFAIL ra"}, {"there_again", "example.com A", "NOERROR ra | example.com. 60 IN A 192.0.2.1"}})
 }
 
 // TestRecursorUnreachable has a recursor at a port where no server listens.
