@@ -439,10 +439,13 @@ func eachFile(t *testing.T, fn func(path string, f *ast.File)) {
 var parsed = sync.OnceValues(func() (map[string]*ast.File, error) {
 	files := map[string]*ast.File{}
 	err := fs.WalkDir(os.DirFS("."), ".", func(path string, d fs.DirEntry, err error) error {
+		if (path == "bin" || path == ".git") && d.IsDir() { // they change while the tests run
+			return fs.SkipDir
+		}
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") {
 			return err
 		}
-		files[path], err = parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments)
+		files[path], err = parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
 		return err
 	})
 	return files, err
@@ -459,9 +462,10 @@ var (
 func TestDocs(t *testing.T) {
 	identifiers := map[string]bool{} // "folder.name", and ".name" for any folder
 	eachFile(t, func(path string, f *ast.File) {
+		dir := filepath.Dir(path)
 		ast.Inspect(f, func(n ast.Node) bool {
-			if id, ok := n.(*ast.Ident); ok {
-				identifiers[filepath.Dir(path)+"."+id.Name], identifiers["."+id.Name] = true, true
+			if id, ok := n.(*ast.Ident); ok && !identifiers[dir+"."+id.Name] {
+				identifiers[dir+"."+id.Name], identifiers["."+id.Name] = true, true
 			}
 			return true
 		})

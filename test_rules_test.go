@@ -241,8 +241,9 @@ func onlyLogsAndReturns(list []ast.Stmt) bool {
 // mentions reports whether a node contains one of the expressions.
 func mentions(node ast.Node, expressions []string) (found bool) {
 	ast.Inspect(node, func(n ast.Node) bool {
-		if e, ok := n.(ast.Expr); ok && slices.Contains(expressions, types.ExprString(e)) {
-			found = true
+		switch n.(type) {
+		case *ast.Ident, *ast.SelectorExpr, *ast.StarExpr, *ast.IndexExpr:
+			found = found || slices.Contains(expressions, types.ExprString(n.(ast.Expr)))
 		}
 		return !found
 	})
