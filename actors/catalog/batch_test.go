@@ -9,13 +9,14 @@ import (
 	"github.com/hashicorp/go-memdb"
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestBatches applies the same entries one by one and in random batches. The results and
 // the states must be equal.
 func TestBatches(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(tier.Size(20, 200)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		single, batched := populated(t), populated(t)
 		logs := randomEntries(t, rng, single.idx+1)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -107,7 +108,7 @@ func (f *follower) randomTxn(random *rand.Rand) *wire.TxnRequest {
 // equal when the replica has all changes. A client must be told when it has an old one.
 func TestReplicaIsLikeServer(t *testing.T) {
 	reads := replicaReads()
-	for seed := range uint64(8) {
+	for seed := range uint64(tier.Size(1, 8)) {
 		t.Run(fmt.Sprintf("seed_%d", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))
 			f := newFollower(t)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -329,7 +330,7 @@ func randomEntry(r *rand.Rand) (wire.MessageType, any) {
 // TestSameLogSameState applies random entries to two servers, and to a third that
 // restores a snapshot half-way. All must end with equal snapshots.
 func TestSameLogSameState(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(tier.Size(2, 12)) {
 		t.Run(fmt.Sprintf("seed_%d", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			one, two, late := newTestFSM(t), newTestFSM(t), newTestFSM(t)

@@ -128,7 +128,7 @@ func TestPackedMatchesUncached(t *testing.T) {
 	d := newReaderFixture(t, nil)
 	d.put(t, node("n0", "10.0.0.1"))
 	packed := 0
-	for range 3000 {
+	for range tier.Size(600, 3000) {
 		n, s := random.IntN(3), random.IntN(3)
 		on, svc := fmt.Sprintf("n%d", n), fmt.Sprintf("s%d", s)
 		switch random.IntN(16) {
@@ -157,7 +157,7 @@ func TestPackedMatchesUncached(t *testing.T) {
 			}
 		}
 	}
-	if packed < 500 {
+	if packed < tier.Size(50, 500) {
 		t.Errorf("only %d answers were packed", packed)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -24,7 +25,7 @@ func TestTagsKeepExistingNames(t *testing.T) {
 	slices.Sort(words)
 	rng, off := rand.New(rand.NewPCG(1, 2)), newSettings(defaults())
 	existing, added := 0, 0
-	for range 300_000 {
+	for range tier.Size(30_000, 300_000) {
 		labels := make([]string, rng.IntN(10))
 		for i := range labels {
 			labels[i] = words[rng.IntN(len(words))]
@@ -47,7 +48,7 @@ func TestTagsKeepExistingNames(t *testing.T) {
 			t.Fatalf("%q was invalid and is %+v", labels, after)
 		}
 	}
-	if existing < 100_000 || added < 500 {
+	if existing < tier.Size(10_000, 100_000) || added < tier.Size(50, 500) {
 		t.Errorf("compared only %d existing and %d new names", existing, added)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -204,7 +205,7 @@ func rawAsk(t testing.TB, at, name string, qtype, size uint16) (*dns.Msg, int) {
 func TestFillRandom(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	text := func() string { return strings.Repeat("x", 1+random.IntN(60)) }
-	for range 3000 {
+	for range tier.Size(300, 3000) {
 		selected := &selection{omitted: random.IntN(2)}
 		for range random.IntN(30) {
 			host := text() + ".node.dc1.consul."

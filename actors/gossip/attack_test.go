@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +82,7 @@ func TestJoinWithWrongKey(t *testing.T) {
 // TestInvalidTraffic sends invalid packets and streams to an agent. They must not harm
 // its pool, nor use much memory, nor fill its log.
 func TestInvalidTraffic(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the measured heap includes garbage
 	for _, key := range []string{"", keyHere} {
 		t.Run(fmt.Sprintf("encrypted_%t", key != ""), func(t *testing.T) {
 			a, b := startPair(t, key)

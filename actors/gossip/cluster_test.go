@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -222,7 +223,7 @@ func TestClientMovesAndOldServerStaysOut(t *testing.T) {
 			if at[0].down.Store(false); paused {
 				old.resume()
 			}
-			time.Sleep(5 * time.Minute)
+			time.Sleep(tier.Size(2*time.Minute, 5*time.Minute))
 			wantPool(t, c, "B", "b c")
 			wantPool(t, b, "B", "b c")
 			if _, known := a.view.Load().Member("b"); known {

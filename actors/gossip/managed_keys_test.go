@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
 )
@@ -172,8 +173,11 @@ func TestManagedKeyMismatchHasItsOwnCause(t *testing.T) {
 	manage(&cfg, "a")
 	client, ofClient := startReporting(t, cfg, "")
 	both := func() string { return ofServer() + ", " + ofClient() }
-	eventually(t, func() bool {
+	reported := realtime.Poll(250*time.Millisecond, time.Minute, func() bool { // the server waits for keyFetchTime
 		_, err := do(t, client, &messages.JoinPool{Addresses: []string{server.address()}})
 		return err != nil && both() == "gossip-key-outdated 127.0.0.1, gossip-key-outdated"
-	}, both)
+	})
+	if !reported {
+		t.Error(both())
+	}
 }

@@ -24,6 +24,7 @@ type memNetwork struct {
 // transport adds a transport. Its port is its number, counted from 1.
 func (n *memNetwork) transport(name string) *memTransport {
 	t := &memTransport{net: n, port: len(n.transports) + 1, packets: make(chan *memberlist.Packet, 1000), streams: make(chan net.Conn, 10)}
+	t.address = t.addr().String()
 	n.transports[name] = t
 	return t
 }
@@ -41,6 +42,7 @@ func memTransports(n int) (all []*memTransport) {
 type memTransport struct {
 	net     *memNetwork
 	port    int
+	address string
 	alias   string // a second address that leads to it
 	down    atomic.Bool
 	deaf    atomic.Bool // it receives streams, but no packets
@@ -53,7 +55,7 @@ var _ memberlist.NodeAwareTransport = (*memTransport)(nil)
 // peer returns the transport at an address, or nil if it cannot be reached.
 func (t *memTransport) peer(addr string) *memTransport {
 	for _, to := range t.net.transports {
-		if (to.addr().String() == addr || to.alias == addr) && !to.down.Load() && !t.down.Load() {
+		if (to.address == addr || to.alias == addr) && !to.down.Load() && !t.down.Load() {
 			return to
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -74,7 +75,7 @@ func TestNameOfRunningMember(t *testing.T) {
 				}
 				path.noUDP.Store(tc.noUDP)
 				path.noTCP.Store(tc.noTCP)
-				for range 120 {
+				for range tier.Size(40, 120) {
 					for _, node := range []string{"holder", "leader", "unknown"} {
 						leader.actor.Tell(&messages.NameRequested{Node: node})
 					}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -63,14 +64,14 @@ func TestRebuiltServersAreFound(t *testing.T) {
 				a := start(t, cfg)
 				a.awaitChange(t, messages.Joined, "old")
 				old.kill(t)
-				time.Sleep(5 * time.Minute)
+				time.Sleep(tier.Size(2*time.Minute, 5*time.Minute))
 				server(at[2], "new")
 				time.Sleep(time.Minute)
 				if a.status("new") != messages.MemberAlive || len(a.parent.Messages()) > 0 {
 					t.Fatalf("the new server is %q, and the parent received %v", a.status("new"), a.parent.Messages())
 				}
 				lookups.Store(0)
-				time.Sleep(5 * time.Minute)
+				time.Sleep(tier.Size(2*time.Minute, 5*time.Minute))
 				if n := lookups.Load(); n > 0 {
 					t.Errorf("%d lookups although no server is missing", n)
 				}

@@ -165,7 +165,7 @@ func TestHealthStreamMatchesReads(t *testing.T) {
 				query, services = query+"&service="+strings.Join(tt.services, ","), tt.services
 			}
 			s, backup, resumed := c.connect(c.server, query), new(bytes.Buffer), 0
-			for step := range 150 {
+			for step := range tier.Size(50, 150) {
 				for range random.IntN(4) {
 					c.randomChange(random, all, backup)
 				}

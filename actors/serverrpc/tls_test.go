@@ -93,6 +93,7 @@ func TestTLSRefusals(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			s := startTLSServer(t, ca, nil)
 			for range 2 {
 				wantRefused(t, tt.connect(t, s))

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // incompressible returns n bytes that gzip cannot compress.
@@ -35,7 +37,7 @@ func refused(err error) bool {
 	return false
 }
 
-// TestDamageIsFound flips bits in every byte of an archive. Read must return an error
+// TestDamageIsFound flips bits in every byte of an archive (every seventh with -short). Read must return an error
 // or the original contents. Some bits have no meaning, and changing them goes
 // unnoticed: parts of gzip's header, such as the time, and the bits with which
 // deflate fills up a byte.
@@ -44,7 +46,7 @@ func TestDamageIsFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			archive := packed(t, state)
 			whole := unpacked(t, archive)
-			for at := range archive {
+			for at := 0; at < len(archive); at += tier.Size(7, 1) {
 				for _, flip := range []byte{0x01, 0x80} {
 					harmed := bytes.Clone(archive)
 					harmed[at] ^= flip

@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 type (
@@ -128,7 +130,7 @@ func TestCheckMapsAgreesWithLibrary(t *testing.T) {
 	asArrays.StructToArray = true
 	for i, typ := range checkedTypes() {
 		r := rand.New(rand.NewPCG(2, uint64(i)))
-		for _, handle := range slices.Repeat([]*codec.MsgpackHandle{Handle, asArrays}, 8) {
+		for _, handle := range slices.Repeat([]*codec.MsgpackHandle{Handle, asArrays}, tier.Size(2, 8)) {
 			var data []byte
 			v := reflect.New(typ)
 			fill(r, v.Elem(), 2)
@@ -151,7 +153,7 @@ func TestCheckMapsAgreesWithLibrary(t *testing.T) {
 			}
 		}
 	}
-	if found < 100 {
+	if found < tier.Size(25, 100) {
 		t.Errorf("the library expected a map only %d times; check whether its error message has changed", found)
 	}
 }

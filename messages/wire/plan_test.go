@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // oddities has the kinds of fields that no message has yet.
@@ -187,7 +189,7 @@ func TestPlansMatchLibrary(t *testing.T) {
 	for i, typ := range planned {
 		t.Run(typ.String(), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(1, uint64(i)))
-			for range 100 {
+			for range tier.Size(10, 100) {
 				v := randomValue(r, typ)
 				data := sameEncoding(t, v)
 				sameEncoding(t, reflect.ValueOf(v).Elem().Interface())

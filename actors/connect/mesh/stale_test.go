@@ -19,6 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -183,7 +184,7 @@ func TestStaleProxyIsReported(t *testing.T) {
 func TestWorkingProxyIsNeverReported(t *testing.T) {
 	for name, run := range map[string]func(*staleFixture){
 		"run_by_other_software": func(*staleFixture) {},
-		"quiet":                 func(s *staleFixture) { s.start(""); time.Sleep(2 * time.Hour) },
+		"quiet":                 func(s *staleFixture) { s.start(""); time.Sleep(tier.Size(20*time.Minute, 2*time.Hour)) },
 		"never_authorized": func(s *staleFixture) {
 			s.watch("", "") // it gets no configuration
 		},
@@ -236,7 +237,7 @@ func TestWorkingProxyIsNeverReported(t *testing.T) {
 		},
 		"servers_down": func(s *staleFixture) {
 			s.start("")
-			for outage := 5 * time.Second; outage < 3*time.Minute; outage += 7 * time.Second {
+			for outage := 5 * time.Second; outage < 3*time.Minute; outage += tier.Size[time.Duration](43, 7) * time.Second {
 				s.disconnect()
 				time.Sleep(outage)
 				s.connect()

@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -29,7 +30,7 @@ func TestLostDatacenter(t *testing.T) {
 		w.want("at first", time.Second, current)
 
 		f.disconnect()
-		w.want("without local servers", time.Hour, "nothing")
+		w.want("without local servers", tier.Size(10*time.Minute, time.Hour), "nothing")
 		f.connect()
 		w.want("with local servers again", time.Minute, current)
 
@@ -37,7 +38,7 @@ func TestLostDatacenter(t *testing.T) {
 		w.want("during the grace period", watchTimeout-time.Second, "nothing")
 		w.want("without dc2", 2*time.Second, lost)
 		f.disconnect()
-		w.want("without any servers", time.Hour, "nothing")
+		w.want("without any servers", tier.Size(10*time.Minute, time.Hour), "nothing")
 		f.connect()
 		w.want("with only the local servers", time.Minute, lost)
 		f.connectWAN()
@@ -143,12 +144,12 @@ func TestLeaderlessDatacenter(t *testing.T) {
 			t.Errorf("%d polls, want one every 5 s", polls)
 		}
 		f.disconnect()
-		w.want("without local servers", time.Hour, "nothing")
+		w.want("without local servers", tier.Size(10*time.Minute, time.Hour), "nothing")
 		f.connect()
 		w.want("during another election", 25*time.Second, current)
 		w.want("without a quorum", 15*time.Second, lost)
 		f.disconnect()
-		w.want("without local servers either", time.Hour, "nothing")
+		w.want("without local servers either", tier.Size(10*time.Minute, time.Hour), "nothing")
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -196,7 +197,7 @@ func TestDeletion(t *testing.T) {
 // TestNoExportAfterDeletion commits a deletion and a registration in one batch, so that the watch of the service races with its
 // cancellation.
 func TestNoExportAfterDeletion(t *testing.T) {
-	for round := range 40 {
+	for round := range tier.Size(6, 40) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			w.fromDialer = func(m *wire.PeerMessage) bool {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
@@ -89,7 +90,7 @@ func checkSummary(t *testing.T, s telemetry.Summary, q trafficrpc.Query, events 
 
 // TestStoreAgainstModel reports hours of random traffic from both sides, at each resolution. It also checks that snapshots do not change.
 func TestStoreAgainstModel(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range uint64(tier.Size(1, 8)) {
 		random, p := rand.New(rand.NewPCG(seed, 43)), newPipeline(storeBudget)
 		pick := func(names ...string) string { return names[random.IntN(len(names))] }
 		var events []event

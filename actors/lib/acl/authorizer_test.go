@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // policies compiles rules, one policy for each text.
@@ -366,7 +367,7 @@ func compiled(opts acl.Options, rules ...[]acl.Rule) *acl.Authorizer {
 // TestMergeInAnyOrder checks that neither the order of policies nor that of rules decides.
 func TestMergeInAnyOrder(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range 2000 {
+	for range tier.Size(200, 2000) {
 		sets := [][]acl.Rule{randomRules(r), randomRules(r), randomRules(r)}
 		opts := acl.Options{DefaultAllow: r.IntN(2) == 0}
 		one := compiled(opts, sets...)

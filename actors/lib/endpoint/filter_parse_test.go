@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/go-bexpr/grammar"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // TestParserAgreesWithLibrary has both parsers read random expressions, most of them invalid.
@@ -15,7 +17,7 @@ func TestParserAgreesWithLibrary(t *testing.T) {
 		"m[ `x` ].0|not|not|and|or|and|or|(|)|( |)|\t|\n|is|,|\"/a/b\" ==|/|empty|and(|)or", "|")
 	random := rand.New(rand.NewPCG(1, 2))
 	valid := 0
-	for range 2_000 {
+	for range tier.Size(500, 2_000) {
 		var b strings.Builder
 		for range 1 + random.IntN(8) {
 			b.WriteString(words[random.IntN(len(words))])
@@ -46,7 +48,7 @@ func TestParserAgreesWithLibrary(t *testing.T) {
 			t.Errorf("%q is read as\n%s, by the library as\n%s", text, &is, &was)
 		}
 	}
-	if valid < 20 {
+	if valid < tier.Size(5, 20) {
 		t.Errorf("only %d expressions were valid", valid)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 var sampleToken = Token{ID: "id", Secret: "s3cret", Cluster: "c", Pin: "pin", Servers: []string{"127.0.0.1:8300"}, Datacenter: "dc1"}
@@ -42,7 +44,7 @@ func TestChangedCharacterNeverChangesAToken(t *testing.T) {
 	for _, token := range []*Token{server, client, &sampleToken} {
 		text := token.Encode()
 		for i := len(tokenPrefix); i < len(text); i++ {
-			for _, other := range "Ag4" {
+			for _, other := range tier.Size("g", "Ag4") {
 				got, err := ParseToken(text[:i] + string(other) + text[i+1:])
 				if err == nil && toJSON(got) != toJSON(token) {
 					t.Fatalf("with %c at position %d, the token is accepted as %s", other, i, toJSON(got))

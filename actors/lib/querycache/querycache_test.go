@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -367,7 +368,7 @@ func TestAnswerIsNotOlderThanTheState(t *testing.T) {
 			}
 		})
 	}
-	for range 30000 {
+	for range tier.Size(2000, 30000) {
 		b.put(t, "a", fmt.Sprint(b.index))
 	}
 	close(done)

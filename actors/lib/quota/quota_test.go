@@ -17,6 +17,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/toprpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -250,7 +251,7 @@ func TestUsageMatchesRecount(t *testing.T) {
 		Services:      []messages.ServiceQuota{{Name: "*", MaxInstances: 2}, {Name: "Web", MaxBytes: 9000}},
 	})
 	r, rejections := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
-	for i := range 5000 {
+	for i := range tier.Size(1200, 5000) {
 		if i%1000 == 0 {
 			l.store = newLeader(t, l.quotas, register(nil)).store // as after a restore
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -149,7 +150,7 @@ func randomEntries(r *rand.Rand) (entries []wire.ConfigEntry) {
 // chains in any write order.
 func TestDiscoveryChainProperties(t *testing.T) {
 	compiled := 0
-	for seed := range uint64(150) {
+	for seed := range uint64(tier.Size(30, 150)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		s := newConfigStore(t)
 		var accepted []wire.ConfigEntry
@@ -184,7 +185,7 @@ func TestDiscoveryChainProperties(t *testing.T) {
 			}
 		}
 	}
-	if compiled < 300 {
+	if compiled < tier.Size(60, 300) {
 		t.Errorf("only %d chains were compared", compiled)
 	}
 }

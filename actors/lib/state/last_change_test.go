@@ -3,6 +3,8 @@ package state
 import (
 	"fmt"
 	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // TestLastChangesAreForgotten ends more sessions than the table has room for. The index of a
@@ -43,7 +45,7 @@ func TestIndexOfAPrefixAfterTreeDeletion(t *testing.T) {
 // TestWithoutManyNames compares so many names that the test would time out if each were compared with
 // each: in the state machine, that would stop all servers.
 func TestWithoutManyNames(t *testing.T) {
-	names := make([]string, 1_000_000)
+	names := make([]string, tier.Size(10_000, 1_000_000))
 	for i := range names {
 		names[i] = fmt.Sprint(i)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -117,7 +118,7 @@ func TestNodesThatMustKeepTheirName(t *testing.T) {
 			m := w.joinWith("web", token)
 			secret := m.current.Load().AgentToken
 			event(w, m)
-			for range 10 {
+			for range tier.Size(6, 10) {
 				w.wait(failedTTL / 3)
 				if err := w.tryJoin(w.newMachine("WEB", false), token); err == nil || enroll.IsFinal(err) {
 					w.Fatalf("%s: a second machine gets %v, want it to wait", name, err)

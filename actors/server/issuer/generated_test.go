@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )
 
@@ -38,7 +39,7 @@ func TestGeneratedHistories(t *testing.T) {
 				}
 				faults := rand.New(rand.NewPCG(seed, 1))
 				w.locked(func() { w.changed, w.fault = h.checkInvariants, func() fault { return fault(faults.IntN(12)) } })
-				for i := 0; i < 60 && !t.Failed(); i++ {
+				for i := 0; i < tier.Size(20, 60) && !t.Failed(); i++ {
 					h.step()
 					w.wait(time.Duration(h.random.IntN(5000)) * time.Millisecond)
 					h.trackAwaited()

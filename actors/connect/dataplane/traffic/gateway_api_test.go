@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -136,7 +137,7 @@ func (c choices) route(service string) string {
 // A gateway must route like a gateway without routers, followed by a sidecar. Routers must not change which requests it denies.
 func TestAPIGatewayAgreesWithSidecar(t *testing.T) {
 	c, routed := choices{rand.New(rand.NewPCG(1, 2))}, 0
-	for range 400 {
+	for range tier.Size(40, 400) {
 		rules, routes := c.rule()+","+c.rule(), c.route("one")+","+c.route("two")+","+c.route("three")
 		plain, full := newEdge(t, rules, ""), newEdge(t, rules, routes)
 		for range 60 {
@@ -156,7 +157,7 @@ func TestAPIGatewayAgreesWithSidecar(t *testing.T) {
 			}
 		}
 	}
-	if routed < 1000 {
+	if routed < tier.Size(100, 1000) {
 		t.Errorf("only %d requests matched a route", routed)
 	}
 }
@@ -324,7 +325,7 @@ func TestWorkOnRoutersIsBounded(t *testing.T) {
 		match         string
 		bounded       bool
 	}{
-		"many regexes":   {1, 3000, `"PathRegex":"/a+/%d/.*"`, false},
+		"many regexes":   {1, tier.Size(300, 3000), `"PathRegex":"/a+/%d/.*"`, false},
 		"never matching": {400, 2000, `"PathPrefix":"/b%d"`, true},
 		"too complex":    {5, 200, `"PathRegex":"/(a*a?|a+b?)*(.*a){50}%d"`, true},
 		"header regexes": {50, 100, `"Header":[{"Name":"x","Regex":"b{900}%d"}]`, true},

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
@@ -81,7 +82,7 @@ func TestPeakEWMA(t *testing.T) {
 		"responds with a fast 404": {behavior{time.Millisecond, Outcome{Status: 404}}, fast, 0.01, 30},
 		"all fail":                 {behavior{time.Millisecond, Outcome{Status: 503}}, behavior{time.Millisecond, Outcome{Status: 503}}, 10, 30},
 	} {
-		for _, warmUp := range []time.Duration{time.Second, 0} {
+		for _, warmUp := range tier.Size([]time.Duration{time.Second}, []time.Duration{time.Second, 0}) {
 			s := newSimulation()
 			s.run(warmUp, tt.others, tt.others)
 			if share := s.run(time.Minute, tt.first, tt.others); share < tt.least || share > tt.most {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/configentry"
@@ -140,7 +141,7 @@ func generateRequest(random *rand.Rand, source wire.IntentionSource, isHTTP bool
 // HTTP API, for generated intentions and requests.
 func TestRBACAgreesWithPolicy(t *testing.T) {
 	random, compiled, outcomes := rand.New(rand.NewPCG(5, 6)), map[string]*regexp.Regexp{}, map[bool]int{}
-	for round := range 300 {
+	for round := range tier.Size(45, 300) {
 		list := generateIntentions(random)
 		r := &rules{
 			http: round%4 > 0, defaultDeny: random.IntN(2) == 0, domains: anyOf([]string{"td.consul"}),
@@ -176,7 +177,7 @@ func TestRBACAgreesWithPolicy(t *testing.T) {
 			}
 		}
 	}
-	if outcomes[true] < 2000 || outcomes[false] < 2000 {
+	if min(outcomes[true], outcomes[false]) < tier.Size(300, 2000) {
 		t.Errorf("the generated requests are one-sided: %v", outcomes)
 	}
 }

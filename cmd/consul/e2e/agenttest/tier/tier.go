@@ -10,3 +10,12 @@ func Long(t *testing.T) {
 		t.Skip("a long test: run it without -short")
 	}
 }
+
+// Size returns quick with -short, and otherwise full. Use it for the number of generated cases, the size of a cluster, or a period of
+// virtual time. It must be called after the flags are parsed.
+func Size[T any](quick, full T) T {
+	if testing.Short() {
+		return quick
+	}
+	return full
+}
