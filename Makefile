@@ -74,11 +74,25 @@ ISOLATED := $(GOTEST) -count=1 -v -exec $(CURDIR)/.ci/isolate
 E2E    = $(filter-out %/manual,$(shell go list ./cmd/consul/e2e/...))
 OTHERS = $(filter-out $(E2E),$(shell go list ./...))
 
-# The tests allocate much and keep little, so fewer garbage collections save CPU time.
-QUICKTEST = GOGC=400 $(GOTEST) -short -p 4 $(OVERLAP)
+# The tests allocate much and keep little, so fewer garbage collections save CPU time. The commands under test must not see the
+# address, token or certificates that the shell has exported for a real agent.
+QUICKTEST = env $(addprefix -u ,$(filter CONSUL_%,$(.VARIABLES))) GOGC=400 $(GOTEST) -short -p 4 $(OVERLAP)
 
+# Linking the test binaries costs more CPU time than running them. Go does not cache them, but it reuses those in the directory of -o
+# that are up to date. They take 2 GB; KEEP= discards them.
+KEEP ?= $(if $(CI),,bin/tests)
+
+# -o names a binary after the last element of its package's path, so round n tests the nth package of each name.
 test: ## The quick tests (ARGS=-short=false adds the long tests of the same packages)
+ifeq ($(KEEP),)
 	@$(QUICKTEST) $(OTHERS) $(ARGS)
+else
+	@n=1 status=0; \
+	while round=$$(printf '%s\n' $(or $(OTHERS),$(error go list found no packages)) | awk -F/ -v n=$$n '++seen[$$NF] == n') || exit 1; test -n "$$round"; do \
+		$(QUICKTEST) -ldflags '-s -w' -o $(KEEP)/$$n/ $$round $(ARGS) || status=1; \
+		n=$$((n + 1)); \
+	done; exit $$status
+endif
 
 SINCE ?= main
 
