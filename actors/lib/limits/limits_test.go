@@ -22,6 +22,7 @@ func TestRefused(t *testing.T) {
 		if _, err := metrics.NewGlobal(config, sink); err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(func() { _, _ = metrics.NewGlobal(config, &metrics.BlackholeSink{}) })
 		r := New(zap.New(core))
 		for range 3 {
 			r.Refused("requests", "too many requests")
