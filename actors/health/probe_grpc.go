@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -33,8 +34,11 @@ func grpcHealth(cfg *Config, run *wire.CheckType) probe {
 		if err != nil {
 			return failing("%s", err)
 		}
-		transport := &http.Transport{Protocols: protocols, TLSClientConfig: secure}
-		defer transport.CloseIdleConnections()
+		// CloseIdleConnections would miss a connection whose request has just timed out.
+		running, closeConns := context.WithCancel(context.WithoutCancel(ctx))
+		defer closeConns()
+		transport := &http.Transport{Protocols: protocols, TLSClientConfig: secure, DialContext: dialUntil(running)}
+		defer transport.CloseIdleConnections() // ends TLS cleanly
 		status, err := callHealth(ctx, transport, target.String(), service)
 		switch {
 		case err != nil:
@@ -44,6 +48,17 @@ func grpcHealth(cfg *Config, run *wire.CheckType) probe {
 		default:
 			return passing("gRPC check %s: success", run.GRPC)
 		}
+	}
+}
+
+// dialUntil returns a dial function whose connections are closed when ctx is done.
+func dialUntil(ctx context.Context) func(context.Context, string, string) (net.Conn, error) {
+	return func(_ context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err == nil {
+			context.AfterFunc(ctx, func() { conn.Close() })
+		}
+		return conn, err
 	}
 }
 

@@ -236,6 +236,33 @@ func TestH2Probe(t *testing.T) {
 	wantResult(t, runProbe(t, wire.CheckType{H2PING: silentServer(t)}, shortTimeout), "critical", "HTTP2 ping failed: context deadline exceeded")
 }
 
+// TestGRPCProbeClosesAfterTimeout repeats the probe because the request's cancellation races with the probe's return.
+func TestGRPCProbeClosesAfterTimeout(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	for range 50 {
+		var conn net.Conn
+		got := runProbeUntil(t, wire.CheckType{GRPC: l.Addr().String()}, func() {
+			if conn, err = l.Accept(); err == nil {
+				_, err = conn.Read(make([]byte, 1))
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantResult(t, got, "critical", "deadline exceeded")
+		_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+		_, err = io.Copy(io.Discard, conn)
+		conn.Close()
+		if err != nil {
+			t.Fatalf("the probe has not closed its connection: %v", err)
+		}
+	}
+}
+
 // silentServer accepts connections and never answers.
 func silentServer(t *testing.T) string {
 	t.Helper()
@@ -246,9 +273,14 @@ func silentServer(t *testing.T) string {
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
-			if _, err := l.Accept(); err != nil {
+			conn, err := l.Accept()
+			if err != nil {
 				return
 			}
+			go func() { // the garbage collector would close an unused connection
+				defer conn.Close()
+				_, _ = io.Copy(io.Discard, conn)
+			}()
 		}
 	}()
 	return l.Addr().String()
