@@ -36,6 +36,11 @@ func (c *conn) serveRequest(h agentrpc.RequestHeader) error {
 	if right, ok := needs(h.Command, c.srv.cfg.NodeName); ok && c.srv.cfg.Invoker.As(c.srv.cfg.caller()).May(right) != nil {
 		return c.refuse(h, wire.ErrPermissionDenied.Error())
 	}
+	return c.execute(h)
+}
+
+// execute runs a command that the client may use.
+func (c *conn) execute(h agentrpc.RequestHeader) error {
 	commands := c.srv.commands
 	switch h.Command {
 	case agentrpc.Handshake:

@@ -165,14 +165,6 @@ func (a *meshActor) Receive(ctx actor.Context) {
 		a.report(ctx, msg)
 	case *reportSent:
 		a.reportSent(ctx, msg)
-	case *confirmDue:
-		a.checkAges(ctx, msg)
-	case *proxySeen:
-		a.recordSeen(msg)
-	case *proxyProbed:
-		a.recordProbe(msg)
-	case *leaderMissed:
-		a.ages.outage = time.Now()
 	case *unsubscribe:
 		a.unsubscribe(ctx, msg)
 	case *localChanged:
@@ -183,14 +175,30 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	case *serversCounted:
 		a.balance.servers = msg.servers
 		a.updateShare(ctx)
-	case *proxiesLoaded:
-		a.addKnown(ctx, msg)
 	case *drainNext:
 		a.drainOne(ctx)
 	case *actor.Terminated:
 		a.ended(msg.Who)
 	case *actor.Stopping, *actor.Restarting:
 		a.release()
+	default:
+		a.trackAges(ctx)
+	}
+}
+
+// trackAges handles the messages about the age of each proxy's configuration.
+func (a *meshActor) trackAges(ctx actor.Context) {
+	switch msg := ctx.Message().(type) {
+	case *proxiesLoaded:
+		a.addKnown(ctx, msg)
+	case *confirmDue:
+		a.checkAges(ctx, msg)
+	case *proxySeen:
+		a.recordSeen(msg)
+	case *proxyProbed:
+		a.recordProbe(msg)
+	case *leaderMissed:
+		a.ages.outage = time.Now()
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}

@@ -64,11 +64,7 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	}
 
 	sup.Trace = progress(ui, manager)
-	defer func() {
-		if err != nil {
-			files.keepLocked()
-		}
-	}()
+	defer func() { files.keepLockedAfter(err) }()
 	agent, err := start(signals, sup)
 	if err != nil {
 		return fmt.Errorf("Error starting agent: %w", suggestSecondAgent(err, rt))

@@ -98,8 +98,11 @@ func readKeyring(dataDir string) (keys []string, err error) {
 // lockedUntilExit keeps the garbage collector from closing the lock file.
 var lockedUntilExit atomic.Pointer[datadir.Dir]
 
-// keepLocked leaves the data directory locked until the process has exited. After a failed stop, an actor may still be writing to it.
-func (f *files) keepLocked() {
+// keepLockedAfter leaves the data directory locked until the process has exited, if the agent has failed. An actor may still be writing.
+func (f *files) keepLockedAfter(err error) {
+	if err == nil {
+		return
+	}
 	lockedUntilExit.Store(f.dir)
 	f.dir = nil
 }
