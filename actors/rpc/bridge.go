@@ -25,7 +25,7 @@ type server struct {
 	cancel     context.CancelFunc
 	conns      listener.Quota
 	inFlight   listener.InFlight // commands
-	monitors   listener.InFlight // those that report the stop
+	monitors   listener.InFlight // the log streams that report the stop
 	draining   context.Context   // ends when a drain begins
 	startDrain context.CancelFunc
 

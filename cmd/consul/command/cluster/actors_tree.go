@@ -22,7 +22,7 @@ func actorsTree(actors []agentrpc.Actor) string {
 	}
 	rows := [][]string{{"Actor", "State", "Restarts", "Busy", "Current message"}}
 	for _, root := range byParent[""] {
-		rows = append(rows, []string{cli.Printable(root.Name), cli.Printable(root.State), "-", "-", "-"}) // it takes the samples
+		rows = append(rows, []string{cli.Printable(root.Name), cli.Printable(root.State), "-", "-", "-"}) // the supervisor does not sample itself
 		for i, a := range byParent[root.Name] {
 			branch, indent := branches(i, len(byParent[root.Name]))
 			rows = append(rows, treeRow(branch, a))
@@ -32,7 +32,7 @@ func actorsTree(actors []agentrpc.Actor) string {
 	return cli.Align(rows)
 }
 
-// childRows lists the busiest children first, and then those that have failed most often.
+// childRows lists the children by busy time and then by restarts, highest first.
 func childRows(indent string, children []agentrpc.Actor) (rows [][]string) {
 	slices.SortStableFunc(children, func(a, b agentrpc.Actor) int {
 		return cmp.Or(cmp.Compare(b.Busy, a.Busy), cmp.Compare(b.Restarts, a.Restarts))
