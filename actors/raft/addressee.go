@@ -66,9 +66,23 @@ func checkCertificate(conn net.Conn, id string) error {
 	return nil
 }
 
-// RequestVote implements raft.Transport. The library shares args between its requests.
+// RequestVote implements raft.Transport. It repeats a failed request while the election lasts, because a voter whose disk was too slow
+// for the first request has saved its vote by the next.
 func (e *electorate) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	req := *args
+	for {
+		err := e.requestVoteOnce(id, target, args, resp)
+		if err == nil {
+			return nil
+		}
+		running := e.backOff()
+		if !running || e.node.raft.State() != raft.Candidate || e.node.raft.CurrentTerm() != args.Term {
+			return err
+		}
+	}
+}
+
+func (e *electorate) requestVoteOnce(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	req := *args                         // the library shares args between its requests
 	req.Candidate = e.node.addressee(id) //nolint:staticcheck // see the top of the file
 	return e.call(id, target, args.Term, resp, func(route raft.ServerAddress) error {
 		return e.NetworkTransport.RequestVote(id, route, &req, resp)
@@ -97,7 +111,7 @@ func (e *electorate) TimeoutNow(id raft.ServerID, target raft.ServerAddress, arg
 	var err error
 	send := func(route raft.ServerAddress) error { return e.NetworkTransport.TimeoutNow(id, route, args, &resp) }
 	term := e.node.raft.CurrentTerm()
-	if !within(timingFor(e.node.cfg.RaftMultiplier).election, func() { err = e.call(id, target, term, &resp, send) }) {
+	if !within(e.node.electionTimeout(), func() { err = e.call(id, target, term, &resp, send) }) {
 		return errSilent
 	}
 	return err

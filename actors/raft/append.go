@@ -10,19 +10,29 @@ import (
 // to store them and answer within transportTimeout.
 const maxAppendBytes = 1 << 20
 
-// AppendEntries implements raft.Transport.
+// retryInterval is the time between two requests to a server that is down.
+const retryInterval = 200 * time.Millisecond
+
+// AppendEntries implements raft.Transport. The library repeats its commit index 13 times a second, and most repetitions are not sent.
 func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if e.contacts.isRepetition(string(id), args) {
+		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
+		return nil
+	}
 	err := e.early.appendEntries(id, target, args, resp)
 	if len(args.Entries) == 0 && args.PrevLogEntry == 0 { // a heartbeat
 		return err
 	}
-	var stored uint64
+	var stored, committed uint64
 	if err == nil && resp.Success {
 		stored = args.PrevLogEntry + uint64(len(args.Entries))
+		if len(args.Entries) == 0 { // entries may have been sent early, with an older commit index
+			committed = args.LeaderCommitIndex
+		}
 	}
-	e.contacts.setStored(string(id), stored)
+	e.contacts.setStored(string(id), stored, committed)
 	if err != nil {
-		e.awaitReturn(string(id), args.Term)
+		e.awaitReturn(id, target, args.Term)
 	} else if rejectsFirstEntry(args, resp) {
 		e.node.snapshotFor(id)
 	}
@@ -31,13 +41,24 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 
 // awaitReturn suspends replication to a server that is down, until it responds to a heartbeat. The library would double its pause after
 // each failure, up to ten seconds, and a server that has returned would not count towards the quorum for that long.
-func (e *electorate) awaitReturn(id string, term uint64) {
-	for e.contacts.down(id) && e.node.replicatesTo(id, term) {
-		select {
-		case <-time.After(contactInterval):
-		case <-e.node.stream.ctx.Done():
+func (e *electorate) awaitReturn(id raft.ServerID, target raft.ServerAddress, term uint64) {
+	heartbeat := &raft.AppendEntriesRequest{RPCHeader: e.node.header(), Term: term}
+	for e.contacts.down(string(id)) {
+		running := e.backOff()
+		if !running || !e.node.replicatesTo(string(id), term) {
 			return
 		}
+		_ = e.appendInParts(id, target, heartbeat, &raft.AppendEntriesResponse{}) // contacts records the result
+	}
+}
+
+// backOff waits for retryInterval. It returns false if the node stops.
+func (e *electorate) backOff() bool {
+	select {
+	case <-time.After(retryInterval):
+		return true
+	case <-e.node.stream.ctx.Done():
+		return false
 	}
 }
 

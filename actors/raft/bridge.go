@@ -20,10 +20,6 @@ const (
 	// goroutines. The supervisor allows 10 s for all.
 	drainBudget    = time.Second
 	shutdownBudget = 3 * time.Second
-
-	// roleCheckInterval is how often the role is read without a notification. The
-	// library does not notify about a new term alone.
-	roleCheckInterval = time.Second
 )
 
 // node is a running raft with its log, and the goroutines that call the library. The
@@ -53,6 +49,8 @@ type node struct {
 	unwritable atomic.Pointer[error] // why the log cannot be written now; nil: it can
 
 	assessment  atomic.Pointer[assessment]     // the monitor's latest
+	heard       atomic.Pointer[leaderMessage]  // see lastContact
+	standing    atomic.Bool                    // see standForElection
 	probeFailed atomic.Bool                    // the last probe of the disk
 	fence       atomic.Pointer[fence]          // nil: no server is fenced off
 	announced   atomic.Pointer[role]           // see announce
@@ -92,7 +90,8 @@ func newNode(cfg Config, notify func(any)) *node {
 		done:          make(chan struct{}),
 	}
 	n.addresses.n = n
-	n.assessment.Store(&assessment{})
+	silence := timingFor(cfg.RaftMultiplier).silence
+	n.assessment.Store(&assessment{leaderTimeout: silence, electionTimeout: silence})
 	if cfg.DataDir != "" {
 		n.dir = filepath.Join(cfg.DataDir, Name)
 	}
@@ -101,6 +100,7 @@ func newNode(cfg Config, notify func(any)) *node {
 
 // run starts the goroutines of the node. Raft must be running.
 func (n *node) run() {
+	n.heard.Store(&leaderMessage{at: time.Now()})
 	n.journal.running.Store(true)
 	n.raft.RegisterObserver(raft.NewObserver(n.observations, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -116,23 +116,10 @@ func (n *node) run() {
 	}
 	n.applying.Go(n.submit)
 	n.applying.Go(n.complete)
-	if n.soleVoter() {
-		n.checkHeartbeatNow()
+	if n.soleVoter() { // there is no leader to wait for
+		n.reportTimeout(role{})
+		n.standForElection(n.raft.CurrentTerm())
 	}
-}
-
-// checkHeartbeatNow makes a follower check its heartbeat timeout at once. A server
-// without other voters has no leader to wait for and can start its election
-// immediately. The library checks the timeout whenever the configured value becomes
-// shorter.
-func (n *node) checkHeartbeatNow() {
-	t := timingFor(n.cfg.RaftMultiplier)
-	n.setTiming(timing{heartbeat: t.heartbeat + time.Millisecond, election: t.election + time.Millisecond})
-	n.setTiming(t)
-}
-
-func (n *node) setTiming(t timing) {
-	n.reconfigure(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = t.heartbeat, t.election })
 }
 
 // reconfigure changes settings of the running library.
@@ -150,10 +137,9 @@ func (n *node) reconfigure(change func(*raft.ReloadableConfig)) {
 // notifications, but only while another one is still queued, and the role is read again
 // after each of them.
 func (n *node) watchRole() {
-	tick := time.NewTicker(roleCheckInterval)
-	defer tick.Stop()
 	var seen role
 	for {
+		n.setLibraryTimers()
 		if now := n.role(); now != seen {
 			seen = now
 			n.notify(&roleChanged{now})
@@ -161,15 +147,34 @@ func (n *node) watchRole() {
 		select {
 		case <-n.observations:
 		case <-n.leaderChanges:
-		case <-tick.C:
 		case <-n.done:
 			return
 		}
 	}
 }
 
-// role reads the role from raft. All its values belong to the same term.
+// checkRole wakes watchRole, for a change that the library does not notify about, such as a new term alone.
+func (n *node) checkRole() {
+	select {
+	case n.observations <- raft.Observation{}:
+	default: // watchRole is about to run
+	}
+}
+
+// role returns the library's role, without a leader that has timed out.
 func (n *node) role() role {
+	r := n.libraryRole()
+	if r.state == messages.Follower && n.leaderLost() {
+		r.leaderID, r.leaderAddr = "", ""
+		if votes(n.peers(), n.cfg.NodeID) {
+			r.state = messages.Candidate
+		}
+	}
+	return r
+}
+
+// libraryRole reads the role from raft. All its values belong to the same term.
+func (n *node) libraryRole() role {
 	for {
 		term, state := n.raft.CurrentTerm(), n.raft.State()
 		addr, id := n.raft.LeaderWithID()
@@ -181,6 +186,8 @@ func (n *node) role() role {
 		}
 		if state == raft.Leader { // the library sets the leader's ID a moment later
 			id, addr = raft.ServerID(n.cfg.NodeID), raft.ServerAddress(n.cfg.Advertise)
+		} else if n.heard.Load().term < term { // it keeps the old leader if a heartbeat arrives while it saves a new term
+			id, addr = "", ""
 		}
 		return role{messages.RaftState(state.String()), term, string(id), string(addr)}
 	}

@@ -65,7 +65,8 @@ type Config struct {
 
 	forcedPeers []messages.RaftServer // the peer set to start with, in a recovery
 
-	files types.VFS // the file system of the log; tests inject faults here
+	files  types.VFS // the file system of the log; tests inject faults here
+	memory store     // the log if there is no DataDir; likewise
 
 	loading        *loading
 	reportInterval time.Duration // how often the actor reports how far its start is
@@ -125,13 +126,11 @@ func (c Config) maxAppend() int { return int(max(1, min(maxBatch, c.TrailingLogs
 
 // raftConfig returns the configuration of hashicorp/raft.
 func (c Config) raftConfig() *raft.Config {
-	t := timingFor(c.RaftMultiplier)
 	lib := raft.DefaultConfig()
 	lib.LocalID = raft.ServerID(c.NodeID)
 	lib.Logger = c.Library
-	lib.HeartbeatTimeout = t.heartbeat
-	lib.ElectionTimeout = t.election
-	lib.LeaderLeaseTimeout = t.lease
+	lib.HeartbeatTimeout, lib.ElectionTimeout = noTimeout, noTimeout // see setLibraryTimers
+	lib.LeaderLeaseTimeout = timingFor(c.RaftMultiplier).lease
 	lib.SnapshotThreshold = c.SnapshotThreshold
 	lib.SnapshotInterval = c.SnapshotInterval
 	lib.TrailingLogs = c.TrailingLogs

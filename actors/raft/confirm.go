@@ -78,15 +78,7 @@ const (
 // an AppendEntries request without entries, as a heartbeat does. It retries until the
 // server has answered or lost its vote, or until this server stops leading.
 func (n *node) askVoter(leaderCtx context.Context, s messages.RaftServer, term uint64) {
-	req := &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{
-			ProtocolVersion: raft.ProtocolVersionMax,
-			ID:              []byte(n.cfg.NodeID),
-			Addr:            n.transport.EncodePeer(raft.ServerID(n.cfg.NodeID), n.transport.LocalAddr()),
-		},
-		Term:   term,
-		Leader: n.transport.EncodePeer(raft.ServerID(n.cfg.NodeID), n.transport.LocalAddr()),
-	}
+	req := &raft.AppendEntriesRequest{RPCHeader: n.header(), Term: term}
 	n.running.Go(func() {
 		for try := 1; leaderCtx.Err() == nil; try++ {
 			var resp raft.AppendEntriesResponse

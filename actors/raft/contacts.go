@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 const (
@@ -12,6 +14,8 @@ const (
 	downAfter = transportPool + 1
 	// contactInterval is how often a goroutine that waits for a server reads its contact.
 	contactInterval = 20 * time.Millisecond
+	// idleInterval keeps the gaps between messages to a follower within 400 ms. Releases up to 0.6.0 start an election after 500 ms.
+	idleInterval = 300 * time.Millisecond
 )
 
 var errSilent = errors.New("the server does not respond to Raft messages")
@@ -30,11 +34,12 @@ type contact struct {
 	address string    // of the last response
 	heard   time.Time // of the last response
 
-	term    uint64    // of the last request
-	stored  uint64    // the index up to which the server has confirmed that term's log; 0 after a failure
-	waiting time.Time // of that term's first request since the last response; zero if there is none
-	tries   int       // requests since the last response
-	err     error     // of the last of them that failed
+	term      uint64    // of the last request
+	stored    uint64    // the index up to which the server has confirmed that term's log; 0 after a failure
+	committed uint64    // the commit index that it has confirmed with stored; 0 if that is unknown
+	waiting   time.Time // of that term's first request since the last response; zero if there is none
+	tries     int       // requests since the last response
+	err       error     // of the last of them that failed
 }
 
 // begin records a request, and returns the address for it. While a server responds, its address stays. Otherwise the requests alternate
@@ -44,7 +49,7 @@ func (all *contacts) begin(id, inPeerSet string, term uint64) (address string) {
 	defer all.mu.Unlock()
 	c, now := all.byID[id], time.Now()
 	if c.term != term {
-		c.stored = 0
+		c.stored, c.committed = 0, 0
 	}
 	if c.waiting.IsZero() || c.term != term {
 		c.waiting, c.term = now, term
@@ -68,7 +73,9 @@ func (all *contacts) finish(id, address string, err error) {
 	c := all.byID[id]
 	c.err = err
 	if err == nil {
-		c = contact{address: address, heard: time.Now(), term: c.term, stored: c.stored}
+		c = contact{address: address, heard: time.Now(), term: c.term, stored: c.stored, committed: c.committed}
+	} else {
+		c.committed = 0 // a server forgets it in a restart
 	}
 	all.byID[id] = c
 }
@@ -91,12 +98,21 @@ func (all *contacts) down(id string) bool {
 	return all.byID[id].tries >= downAfter
 }
 
-func (all *contacts) setStored(id string, index uint64) {
+func (all *contacts) setStored(id string, index, committed uint64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	c := all.byID[id]
-	c.stored = index
+	c.stored, c.committed = index, committed
 	all.byID[id] = c
+}
+
+// isRepetition reports whether a request has nothing new for a server that has responded within idleInterval.
+func (all *contacts) isRepetition(id string, req *raft.AppendEntriesRequest) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c := all.byID[id]
+	return len(req.Entries) == 0 && c.committed > 0 && time.Since(c.heard) < idleInterval &&
+		req.Term == c.term && req.PrevLogEntry == c.stored && req.LeaderCommitIndex == c.committed
 }
 
 // stored returns the index up to which a server has confirmed the log in a term.

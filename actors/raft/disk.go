@@ -44,6 +44,9 @@ type disk struct {
 	mu     sync.Mutex // held while the log changes
 	last   uint64     // last index of the log, as raft knows it
 	broken bool       // a write has failed, and the log has not been reopened since
+
+	setting sync.Mutex
+	synced  map[string]string // see Set
 }
 
 // openDisk opens the log in dir, or creates it, and checks it. It may panic on damaged
@@ -53,7 +56,7 @@ func openDisk(dir string, cfg Config) (*disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &disk{dir: dir, files: cfg.files, meta: meta, open: func(verify bool) (*wal.WAL, error) {
+	d := &disk{dir: dir, files: cfg.files, meta: meta, synced: map[string]string{}, open: func(verify bool) (*wal.WAL, error) {
 		return openLog(dir, cfg, meta, verify)
 	}}
 	ok := false
@@ -279,8 +282,21 @@ func (d *disk) LastIndex() (index uint64, err error) {
 	return index, err
 }
 
-// Set implements raft.StableStore.
-func (d *disk) Set(key, value []byte) error { return d.meta.SetStable(key, value) }
+// Set implements raft.StableStore. It skips a value that this process has already synced: the library saves its term again whenever a
+// candidate becomes a follower, and often votes for the same server.
+func (d *disk) Set(key, value []byte) error {
+	d.setting.Lock()
+	defer d.setting.Unlock()
+	if synced, ok := d.synced[string(key)]; ok && synced == string(value) {
+		return nil
+	}
+	delete(d.synced, string(key))
+	err := d.meta.SetStable(key, value)
+	if err == nil {
+		d.synced[string(key)] = string(value)
+	}
+	return err
+}
 
 // Get returns a value, or nil if there is none.
 func (d *disk) Get(key []byte) ([]byte, error) { return d.meta.GetStable(key) }

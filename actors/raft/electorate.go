@@ -55,7 +55,7 @@ func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 		if isNeverAnswered(err) {
 			// A port mapping in front of a stopped server also closes connections. A vote request for term 0 has no effect, and
 			// shows whether a server is there.
-			err = e.RequestVote(id, target, &raft.RequestVoteRequest{RPCHeader: args.RPCHeader}, &raft.RequestVoteResponse{})
+			err = e.requestVoteOnce(id, target, &raft.RequestVoteRequest{RPCHeader: args.RPCHeader}, &raft.RequestVoteResponse{})
 			if err != nil {
 				return err
 			}
@@ -77,14 +77,19 @@ func isNeverAnswered(err error) bool {
 	return errors.Is(err, errNeverAnswered) || errors.As(err, &decoding) && errors.Is(decoding.Cause(), errNeverAnswered)
 }
 
-// admit changes a vote request so that raft checks only the candidate's log.
+// admit changes a vote request so that raft checks only the candidate's log. The library does not know that its leader has timed out, and
+// would vote only in a transfer or for that leader.
 func (e *electorate) admit(request any) {
 	switch req := request.(type) {
 	case *raft.RequestVoteRequest:
+		req.LeadershipTransfer = req.LeadershipTransfer || e.node.leaderTimedOut()
 		if _, ok := e.unknownVoter(req.ID); ok {
 			req.ID = nil // raft skips the check for requests without an ID, which old versions send
 		}
 	case *raft.RequestPreVoteRequest:
+		if addr, id := e.node.raft.LeaderWithID(); addr != "" && e.node.leaderTimedOut() {
+			req.Addr = e.EncodePeer(id, addr)
+		}
 		if voter, ok := e.unknownVoter(req.ID); ok {
 			req.ID = []byte(voter) // raft uses the ID for this check only
 		}

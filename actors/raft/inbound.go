@@ -20,10 +20,13 @@ type fence struct {
 	reason string
 }
 
+// excludes reports whether the server with an ID is fenced off. f may be nil.
+func (f *fence) excludes(id string) bool { return f != nil && f.leader == id }
+
 // check returns an error if a request comes from the fenced server. f may be nil.
 func (f *fence) check(rpc raft.RPC) error {
 	req, ok := rpc.Command.(raft.WithRPCHeader)
-	if f == nil || !ok || rpc.Reader != nil || string(req.GetRPCHeader().ID) != f.leader {
+	if !ok || rpc.Reader != nil || !f.excludes(string(req.GetRPCHeader().ID)) {
 		return nil
 	}
 	return errors.New("the followers are electing another leader: " + f.reason)
@@ -70,7 +73,20 @@ func (n *node) accept(rpc raft.RPC) error {
 		return errEmptyLog
 	}
 	n.learnCluster(to.Cluster)
+	n.recordContact(rpc)
 	return nil
+}
+
+// recordContact restarts the election timer when a leader's message arrives. The library records only those that it has stored.
+func (n *node) recordContact(rpc raft.RPC) {
+	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	if !ok || req.Term < n.raft.CurrentTerm() {
+		return
+	}
+	before := n.heard.Swap(&leaderMessage{time.Now(), req.Term})
+	if before.term != req.Term || !n.assessment.Load().lostAt.IsZero() {
+		n.checkRole()
+	}
 }
 
 var errStranger = errors.New("this server belongs to a different cluster, whose peer set lacks the sender; " +
@@ -139,10 +155,7 @@ func (e *electorate) SetHeartbeatHandler(handle func(raft.RPC)) {
 // a hung disk never does. Such a server can still forward requests.
 func (n *node) announce(r *role) {
 	n.announced.Store(r)
-	select {
-	case n.observations <- raft.Observation{}:
-	default: // watchRole is about to run
-	}
+	n.checkRole()
 }
 
 // pass forwards incoming requests to raft until the transport is closed.
@@ -159,6 +172,8 @@ func (e *electorate) pass() {
 				e.passEntries(rpc, req)
 			case *raft.InstallSnapshotRequest:
 				e.passSnapshot(rpc, req)
+			case *raft.RequestPreVoteRequest:
+				e.passPreVote(rpc, req)
 			default:
 				e.admit(req)
 				e.deliver(rpc)
@@ -167,6 +182,19 @@ func (e *electorate) pass() {
 			return
 		}
 	}
+}
+
+func (e *electorate) passPreVote(rpc raft.RPC, req *raft.RequestPreVoteRequest) {
+	candidate := string(req.ID)
+	e.admit(req)
+	result, running := e.exchange(req, nil)
+	if !running {
+		return
+	}
+	if resp, ok := result.Response.(*raft.RequestPreVoteResponse); ok && resp.Granted {
+		e.node.notify(&preVoteGiven{candidate})
+	}
+	rpc.Respond(result.Response, result.Error)
 }
 
 func (e *electorate) passEntries(rpc raft.RPC, req *raft.AppendEntriesRequest) {
@@ -199,28 +227,35 @@ func (e *electorate) passSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest
 	}
 }
 
-// isOutdated reports whether the log is past a snapshot, once the main loop has stored the entries that it has already received. The loop
-// takes one request at a time, and ignores this one because of its term.
+// isOutdated reports whether the log is past a snapshot, once the main loop has stored the entries that it has already received.
 func (e *electorate) isOutdated(snapshot *raft.InstallSnapshotRequest) bool {
-	e.deliver(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: snapshot.RPCHeader}, RespChan: make(chan raft.RPCResponse, 1)})
+	e.awaitMainLoop(snapshot.RPCHeader)
 	return e.node.journal.isPast(snapshot)
+}
+
+// awaitMainLoop reports whether the library's main loop has finished its earlier requests within transportTimeout. It takes one request
+// at a time, and ignores this one because of its term.
+func (e *electorate) awaitMainLoop(sender raft.RPCHeader) bool {
+	return e.deliver(raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: sender}, RespChan: make(chan raft.RPCResponse, 1)})
 }
 
 var errMainLoopBusy = errors.New("the server is still handling an earlier request; its disk may hang")
 
 // deliver passes a request to the library's main loop, or rejects it when the sender has given up. Each retry would otherwise
 // hold another connection for as long as the disk hangs. A snapshot has a longer timeout.
-func (e *electorate) deliver(rpc raft.RPC) {
+func (e *electorate) deliver(rpc raft.RPC) (taken bool) {
 	var expired <-chan time.Time
 	if rpc.Reader == nil {
 		expired = time.After(transportTimeout)
 	}
 	select {
 	case e.requests <- rpc:
+		return true
 	case <-expired:
 		rpc.Respond(nil, errMainLoopBusy)
 	case <-e.node.stream.ctx.Done():
 	}
+	return false
 }
 
 // exchange delivers a request, and waits for the library's response. It returns false if the node stops.

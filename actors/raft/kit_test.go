@@ -27,6 +27,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -156,7 +157,7 @@ func serverAt(address string) (*testServer, error) {
 	if s, ok := listening.Load(address); ok && s.(*testServer).up.Load() && s.(*testServer).status.Load() != nil {
 		return s.(*testServer), nil
 	}
-	return nil, errors.New("connection refused")
+	return nil, platform.ErrConnRefused
 }
 
 // probeServer responds as Status.RaftStats does.
@@ -168,7 +169,7 @@ func probeServer(_ context.Context, address string) (*wire.RaftStats, error) {
 	status := s.status.Load()
 	own, p := status.Stats(), status.CurrentProgress()
 	stats := &wire.RaftStats{
-		LastContact: own["last_contact"], DiskLatency: p.DiskLatency, Opposes: p.Opposes, Hung: p.Hung, Leaving: p.Leaving,
+		LastContact: own["last_contact"], Problem: p.Problem, DiskLatency: p.DiskLatency, Opposes: p.Opposes, Hung: p.Hung, Leaving: p.Leaving,
 		Self: &wire.ServerSelf{ID: s.cfg.NodeID, Cluster: status.ClusterID()},
 	}
 	_, err = fmt.Sscan(own["last_log_term"]+" "+own["last_log_index"], &stats.LastTerm, &stats.LastIndex)

@@ -50,7 +50,7 @@ func (a *raftActor) transfer(msg *messages.TransferLeadership) {
 		id:      msg.ID,
 		address: msg.Address,
 		done:    func(_ string, err error) { msg.Settle(messages.Unit{}, err) },
-	}, defaultBudget)
+	}, max(defaultBudget, 3*a.node.electionTimeout()))
 }
 
 // handOver hands over leadership because this server leaves.
@@ -151,7 +151,7 @@ func (n *node) transfer(h *handover, to messages.RaftServer) {
 	n.running.Go(func() {
 		select {
 		case <-drained:
-		case <-time.After(drainBudget):
+		case <-time.After(max(drainBudget, n.electionTimeout())):
 		}
 		n.notify(&transferDone{h, n.transferTo(to)})
 	})

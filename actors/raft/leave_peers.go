@@ -30,9 +30,9 @@ func (a *raftActor) prepareLeave(msg *messages.PrepareLeave) {
 	})
 }
 
-// awaitLeader reports whether a leader is known within pollTimeout. Another server that leaves may be transferring leadership.
+// awaitLeader reports whether a leader is known within catchUpTimeout. Another server that leaves may be transferring leadership.
 func (n *node) awaitLeader() bool {
-	expired := time.After(pollTimeout)
+	expired := time.After(n.catchUpTimeout())
 	for status := n.cfg.Status.Load(); status.LeaderID == ""; status = n.cfg.Status.Load() {
 		select {
 		case <-status.Replaced:

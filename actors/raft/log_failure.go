@@ -24,13 +24,11 @@ func (a *raftActor) logWriteStatus(err error) {
 	if err == nil {
 		a.writeErr = nil
 		a.log.Info("the raft log is writable again; accepting writes")
-		a.node.setTiming(timingFor(a.cfg.RaftMultiplier))
 		return
 	}
 	a.writeErr = a.cfg.withDiskRemedy(fmt.Errorf("%w: %w", messages.ErrLogUnwritable, err))
 	a.log.Error("the raft log cannot be written: writes are rejected, reads continue; "+durable.Remedy(err),
 		zap.String("path", filepath.Join(a.node.dir, "wal")), zap.Int("new_file_mib", a.cfg.SegmentSize>>20), zap.Error(err))
-	a.node.setTiming(passiveTiming)
 	a.writeCheckTimer = a.sendAfter(writeCheckInterval, &checkWritable{})
 }
 

@@ -2,6 +2,8 @@ package raft
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -22,7 +25,7 @@ const (
 	monitorInterval = 500 * time.Millisecond
 	suspectInterval = 125 * time.Millisecond
 	// fenceElections is how many election timeouts a fence lasts if no other leader is elected.
-	fenceElections = 8
+	fenceElections = 6
 	// fenceBackoff is the time between the end of a fence and the next one.
 	fenceBackoff = 5 * time.Second
 )
@@ -30,8 +33,11 @@ const (
 // monitoring is the actor's state for one node's monitor.
 type monitoring struct {
 	monitor
-	probing map[string]bool   // by server ID
-	opposes map[string]uint64 // by server ID: wire.RaftStats.Opposes, while this server has a complaint
+	election  electionTimer
+	outranked time.Time // see preVoteGiven
+
+	probing map[string]bool            // by server ID
+	voters  map[string]*wire.RaftStats // by ID: the voters that respond, while this server has a complaint or no leader
 
 	comparing  bool   // a reachCompared will arrive
 	outreached uint64 // the term whose leader reached fewer members than this server in the last comparison
@@ -44,12 +50,14 @@ type (
 	sampleDue struct {
 		of      *monitoring
 		elapsed time.Duration
+		at      time.Time
 	}
 	probeDone struct {
 		of    *monitoring
 		id    string
 		term  uint64
 		stats *wire.RaftStats // nil: the server did not respond
+		err   error
 	}
 	reachCompared struct {
 		of         *monitoring
@@ -63,6 +71,10 @@ func (a *raftActor) handleMonitor(msg any) {
 		a.takeSample(msg)
 	case *probeDone:
 		a.probeDone(msg)
+	case *preVoteReceived:
+		a.preVoteReceived(msg)
+	case *preVoteGiven:
+		a.preVoteGiven(msg.candidate)
 	case *clusterChosen:
 		a.clusterChosen(msg)
 	case *clusterLearned:
@@ -75,9 +87,10 @@ func (a *raftActor) handleMonitor(msg any) {
 }
 
 func (a *raftActor) startMonitor() {
+	t := timingFor(a.cfg.RaftMultiplier)
 	a.monitor = &monitoring{
-		monitor: newMonitor(timingFor(a.cfg.RaftMultiplier)),
-		probing: map[string]bool{}, opposes: map[string]uint64{},
+		monitor: newMonitor(t), election: electionTimer{timing: t},
+		probing: map[string]bool{}, voters: map[string]*wire.RaftStats{},
 	}
 	a.publishProgress()
 	a.scheduleSample(monitorInterval)
@@ -85,8 +98,8 @@ func (a *raftActor) startMonitor() {
 
 // scheduleSample adds jitter, because followers that start their elections together split the vote.
 func (a *raftActor) scheduleSample(interval time.Duration) {
-	interval += rand.N(interval / 5)
-	a.monitorTimer = a.sendAfter(interval, &sampleDue{a.monitor, interval})
+	interval += rand.N(interval/5 + 1)
+	a.monitorTimer = a.sendAfter(interval, &sampleDue{a.monitor, interval, time.Now().Add(interval)})
 }
 
 func (a *raftActor) takeSample(msg *sampleDue) {
@@ -94,13 +107,15 @@ func (a *raftActor) takeSample(msg *sampleDue) {
 	if msg.of != m {
 		return
 	}
+	a.watchLeader(msg.at)
 	latency, _ := n.journal.latency.current()
 	leaderFailed := a.role.follows() && failedInPool(n.addresses.servers(), a.role.leaderID)
 	m.observe(sample{
 		elapsed: msg.elapsed, role: a.role,
 		stored: n.raft.LastIndex(), applied: n.applied(), receiving: n.stream.activity.take(),
 		diskLatency: latency, diskPeak: n.journal.latency.takePeak(), diskFails: a.writeErr != nil || n.probeFailed.Load(),
-		leaderFailed: leaderFailed && m.outreached == a.role.term,
+		leaderFailed:  leaderFailed && m.outreached == a.role.term,
+		leaderOverdue: m.election.absence.overdue, quorumSilent: a.role.leads() && n.quorumSilent(a.role.term),
 	})
 	if leaderFailed {
 		a.compareReach()
@@ -109,7 +124,7 @@ func (a *raftActor) takeSample(msg *sampleDue) {
 	if m.suspicious() || latency >= slowDisk || a.archives.restoring {
 		n.probeDisk()
 	}
-	if a.role.follows() {
+	if m.leader.probeDue {
 		a.probe(a.role.leaderID, a.role.leaderAddr)
 	}
 	if a.role.follows() && latency >= slowDisk {
@@ -118,16 +133,17 @@ func (a *raftActor) takeSample(msg *sampleDue) {
 	a.maintainFence()
 	a.publishProgress()
 	a.reportConditions()
-	if a.complaint() == "" {
-		clear(m.opposes)
+	a.maybeCampaign()
+	if a.complaint() == "" && a.role.leaderID != "" {
+		clear(m.voters)
 	} else {
 		a.probeVoters()
 	}
+	next := m.election.nextSample()
 	if m.suspicious() {
-		a.scheduleSample(suspectInterval)
-	} else {
-		a.scheduleSample(monitorInterval)
+		next = min(next, suspectInterval)
 	}
+	a.scheduleSample(next)
 }
 
 // complaint returns why this server is ready to fence off its leader, or "".
@@ -158,21 +174,24 @@ func (a *raftActor) probe(id, address string) {
 		if err != nil {
 			n.log.Debug("a server did not respond to a probe", zap.String("address", address), zap.Error(err))
 		}
-		n.notify(&probeDone{m, id, term, stats})
+		n.notify(&probeDone{m, id, term, stats, err})
 	})
 }
 
 func (a *raftActor) probeDone(msg *probeDone) {
 	m := msg.of
 	delete(m.probing, msg.id)
+	if errors.Is(msg.err, platform.ErrConnRefused) || msg.stats != nil && msg.stats.LastContact != "0" {
+		m.election.doesNotLead(msg.id)
+	}
 	switch {
 	case m != a.monitor || msg.term != a.role.term:
 	case msg.id == a.role.leaderID:
 		m.probed(msg.stats)
-	case msg.stats == nil:
-		delete(m.opposes, msg.id)
+	case msg.stats == nil || msg.stats.LastIndex == 0 || msg.stats.Self != nil && msg.stats.Self.ID != msg.id:
+		delete(m.voters, msg.id)
 	default:
-		m.opposes[msg.id] = msg.stats.Opposes
+		m.voters[msg.id] = msg.stats
 		a.maybeFence()
 	}
 }
@@ -204,16 +223,42 @@ func (a *raftActor) compareReach() {
 	})
 }
 
+// quorumReports reports whether this server and the voters with matching stats are a quorum.
+func (a *raftActor) quorumReports(matches func(*wire.RaftStats) bool) bool {
+	return messages.QuorumOf(a.node.peers(), func(p messages.RaftServer) bool {
+		stats := a.monitor.voters[p.ID]
+		return p.ID == a.cfg.NodeID || stats != nil && matches(stats)
+	}).Holds()
+}
+
+// quorumSilent reports whether the leader of a term will lose its lease, unless more followers respond.
+func (n *node) quorumSilent(term uint64) bool {
+	return !messages.QuorumOf(n.peers(), func(p messages.RaftServer) bool {
+		silence, _ := n.transport.contacts.silence(p.ID, term)
+		return silence == 0
+	}).Holds()
+}
+
+// deposed handles the loss of leadership without a transfer.
+func (a *raftActor) deposed(steppedDown bool) {
+	if votes(a.node.peers(), a.cfg.NodeID) && !a.node.leaving.Load() && a.writeErr == nil {
+		a.monitor.election.falseAlarm(time.Now(), true)
+	}
+	if steppedDown {
+		a.monitor.lostQuorum()
+	}
+	a.publishProgress()
+}
+
 // maybeFence fences the leader off if a quorum opposes it.
 func (a *raftActor) maybeFence() {
 	m, reason := a.monitor, a.complaint()
-	opposes := func(p messages.RaftServer) bool { return p.ID == a.cfg.NodeID || m.opposes[p.ID] == a.role.term }
-	if reason == "" || !messages.QuorumOf(a.node.peers(), opposes).Holds() {
+	if reason == "" || !a.quorumReports(func(s *wire.RaftStats) bool { return s.Opposes == a.role.term }) {
 		return
 	}
 	a.log.Warn("electing another leader: "+reason, zap.String("leader", a.role.leaderAddr))
 	a.node.fence.Store(&fence{leader: a.role.leaderID, term: a.role.term, reason: reason})
-	m.fenceEnd = m.now + fenceElections*timingFor(a.cfg.RaftMultiplier).election
+	m.fenceEnd = m.now + fenceElections*m.election.electionTimeout()
 	m.nextFence = m.fenceEnd + fenceBackoff
 }
 
@@ -223,8 +268,6 @@ func (a *raftActor) maintainFence() {
 	case f == nil:
 	case a.monitor.now >= a.monitor.fenceEnd, a.role.leaderID != "" && a.role.leaderID != f.leader, a.writeErr != nil:
 		a.node.fence.Store(nil)
-	case a.role.follows():
-		a.node.checkHeartbeatNow()
 	}
 }
 
@@ -237,7 +280,13 @@ func (a *raftActor) publishProgress() {
 	} else if a.complaint() != "" {
 		p.Opposes = a.role.term
 	}
+	e := &a.monitor.election
+	p.leaderTimeout, p.electionTimeout, p.responding = e.leaderTimeout(), e.electionTimeout(), slices.Collect(maps.Keys(a.monitor.voters))
+	if e.absence.lost {
+		p.lostAt = e.last.at
+	}
 	a.node.assessment.Store(&p)
+	a.node.checkRole()
 	switch {
 	case p.Problem == before.Problem, p.Problem == noLeaderProblem:
 	case p.Problem != "":
@@ -248,7 +297,9 @@ func (a *raftActor) publishProgress() {
 }
 
 func (a *raftActor) reportConditions() {
-	all := append(a.monitor.conditions(a.writeErr), a.node.foreign.Load().conditions()...)
+	failing := a.role.leaderID == "" && a.writeErr == nil && votes(a.node.peers(), a.cfg.NodeID) &&
+		a.quorumReports(func(s *wire.RaftStats) bool { return s.Problem != "" && s.Unwritable == "" })
+	all := slices.Concat(a.monitor.conditions(a.writeErr), a.monitor.election.conditions(failing), a.node.foreign.Load().conditions())
 	if !slices.Equal(all, a.conditions) {
 		a.conditions = all
 		a.cfg.Conditions.Set("monitor", all...)

@@ -4,8 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/messages"
 )
 
 // noLeaderInterval is how often a server without a leader looks for the reason. An
@@ -47,14 +48,14 @@ func (a *raftActor) logNoLeader() {
 // noLeaderReason returns why the servers have no leader. Any goroutine may call it.
 func (n *node) noLeaderReason(expect int) string {
 	c := bootstrapConfig{servers: expect, self: n.cfg.NodeID, datacenter: n.cfg.Datacenter}
-	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.whyNoVote)
+	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.assessment.Load().responding, n.whyNoVote)
 }
 
 // whyNoVote returns why this candidate's requests to a voter fail, or nil. It replaces network errors, whose text changes each time.
 func (n *node) whyNoVote(id string) error {
 	_, err := n.transport.contacts.silence(id, n.raft.CurrentTerm())
 	switch {
-	case err == nil || n.raft.State() != raft.Candidate:
+	case err == nil || n.role().state != messages.Candidate:
 		return nil
 	case strings.Contains(err.Error(), "tcp "):
 		return errSilent

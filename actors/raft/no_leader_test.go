@@ -48,13 +48,27 @@ func TestNoLeaderReason(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			e := bootstrapConfig{servers: tt.expect, self: "a", datacenter: "dc1"}
-			if got := e.noLeaderReason(tt.peers, &messages.PoolView{Members: tt.members}, func(string) error { return nil }); got != tt.want {
+			if got := e.noLeaderReason(tt.peers, &messages.PoolView{Members: tt.members}, nil, func(string) error { return nil }); got != tt.want {
 				t.Errorf("noLeaderReason = %q\nwant             %q", got, tt.want)
 			}
 		})
 	}
-	if got := (bootstrapConfig{}).noLeaderReason(nil, nil, nil); got != "" {
+	if got := (bootstrapConfig{}).noLeaderReason(nil, nil, nil, nil); got != "" {
 		t.Errorf("without a pool: %q", got)
+	}
+}
+
+func TestNoRecoveryAdviceWhileAQuorumResponds(t *testing.T) {
+	peers := []messages.RaftServer{{ID: "a", Voter: true}, {ID: "b", Voter: true}}
+	pool := &messages.PoolView{Members: []messages.Member{server("a")}}
+	for _, err := range []error{nil, errSilent, messages.ErrLogUnwritable} {
+		whyNoVote := func(id string) error { return map[string]error{"b": err}[id] }
+		for _, responding := range [][]string{nil, {"b"}} {
+			got := bootstrapConfig{self: "a"}.noLeaderReason(peers, pool, responding, whyNoVote)
+			if strings.Contains(got, "recover") != (responding == nil) {
+				t.Errorf("with the error %v and responses from %v: %q", err, responding, got)
+			}
+		}
 	}
 }
 

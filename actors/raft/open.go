@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -91,7 +92,7 @@ func open(cfg Config, notify func(any)) (n *node, err error) {
 
 func (n *node) openStores() error {
 	if n.cfg.DataDir == "" {
-		n.journal = newJournal(memory{raft.NewInmemStore()}, n.soleVoter, n.logWriteStatus)
+		n.journal = newJournal(cmp.Or[store](n.cfg.memory, memory{raft.NewInmemStore()}), n.soleVoter, n.logWriteStatus)
 		n.snapshots = snapshots{raft.NewInmemSnapshotStore(), n.cfg.loading, ""}
 	} else {
 		if n.cfg.files == nil {
@@ -294,7 +295,7 @@ func (n *node) openTransport() {
 	}
 	n.transport = &electorate{NetworkTransport: raft.NewNetworkTransportWithConfig(conf), node: n, requests: make(chan raft.RPC)}
 	n.transport.contacts = &contacts{
-		timeout: max(time.Second, timingFor(n.cfg.RaftMultiplier).heartbeat), suggest: n.addresses.suggest, byID: map[string]contact{},
+		timeout: max(time.Second, timingFor(n.cfg.RaftMultiplier).silence), suggest: n.addresses.suggest, byID: map[string]contact{},
 	}
 	n.transport.early = newEarlySender(n.transport.appendInParts, n.running.Go)
 	n.journal.storing = n.sendEarly

@@ -356,9 +356,8 @@ func (a *raftActor) publish() {
 func (a *raftActor) roleChanged(now role) {
 	before := a.role
 	a.role = now
-	if before.leads() && !now.leads() && now.term == before.term && len(a.handovers) == 0 {
-		a.monitor.lostQuorum()
-		a.publishProgress()
+	if before.leads() && !now.leads() && len(a.handovers) == 0 {
+		a.deposed(now.term == before.term)
 	}
 	if !before.leads() || !now.leads() || now.term != before.term {
 		a.resetLeadership()

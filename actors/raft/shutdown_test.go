@@ -78,7 +78,7 @@ func TestTransferToHungServerTimesOut(t *testing.T) {
 		defer n.stop()
 		start := time.Now()
 		err := n.transport.TimeoutNow("b", "127.0.0.1:2", &raft.TimeoutNowRequest{}, new(raft.TimeoutNowResponse))
-		if waited, want := time.Since(start), timingFor(n.cfg.RaftMultiplier).election; !errors.Is(err, errSilent) || waited != want {
+		if waited, want := time.Since(start), n.electionTimeout(); !errors.Is(err, errSilent) || waited != want {
 			t.Errorf("TimeoutNow = %v after %v, want %v after %v", err, waited, errSilent, want)
 		}
 	})

@@ -23,6 +23,9 @@ const (
 	// unstableTime is how long a server remembers that it lost its quorum.
 	unstableTime = 30 * time.Second
 
+	// idleProbeInterval is the time between two probes of a healthy leader once the log has stopped growing.
+	idleProbeInterval = 2 * time.Second
+
 	// slowDisk is the latency from which a disk counts as slow.
 	slowDisk = 250 * time.Millisecond
 	// diskAdvantage is how many times faster than the leader's fault a follower's disk must be.
@@ -46,7 +49,9 @@ type sample struct {
 	diskLatency, diskPeak time.Duration // see diskLatency
 	diskFails             bool
 
-	leaderFailed bool // in the LAN pool, where it also reaches fewer members than this server
+	leaderFailed  bool // in the LAN pool, where it also reaches fewer members than this server
+	leaderOverdue bool // its heartbeats are missing
+	quorumSilent  bool // this server leads, but too few followers respond
 }
 
 // monitor judges this server and its leader by their progress. Heartbeats are not enough: they are small, travel in one direction,
@@ -56,6 +61,7 @@ type monitor struct {
 	now     time.Duration // the sum of all sample.elapsed
 	last    sample
 	wasSlow bool // the disk, at the sample before last; a pause of the process makes only one write look slow
+	cutOff  bool // this server has led without a quorum, and has not found one since
 	writes  []pastLatency
 	leader  leaderWatch
 
@@ -68,6 +74,8 @@ type pastLatency struct{ at, latency time.Duration }
 type leaderWatch struct {
 	stats       wire.RaftStats // from the last probe
 	unreachable bool           // the last probe failed
+	probeDue    bool           // at this sample
+	idleUntil   time.Duration  // on the monitor's clock: when the next probe is due at the latest
 	target      uint64         // an index of the leader's log that the state should reach soon
 
 	// For how long:
@@ -80,12 +88,12 @@ type leaderWatch struct {
 	behind   time.Duration // the state has lacked target, or may have
 }
 
-func newMonitor(t timing) monitor { return monitor{timeout: max(faultTimeout, t.heartbeat*3/2)} }
+func newMonitor(t timing) monitor { return monitor{timeout: max(faultTimeout, t.silence*3/2)} }
 
 // probed records the result of a probe of the leader. stats is nil if the leader did not respond.
 func (m *monitor) probed(stats *wire.RaftStats) {
 	if m.leader.unreachable = stats == nil; stats != nil {
-		m.leader.stats, m.leader.silent = *stats, 0
+		m.leader.stats, m.leader.silent, m.leader.idleUntil = *stats, 0, m.now+idleProbeInterval
 	}
 }
 
@@ -94,8 +102,13 @@ func (m *monitor) observe(s sample) {
 	m.last, m.now, m.wasSlow = s, m.now+s.elapsed, before.diskLatency >= slowDisk
 	m.writes = slices.DeleteFunc(m.writes, func(w pastLatency) bool { return m.now-w.at > rememberedWrites })
 	m.writes = append(m.writes, pastLatency{m.now, max(s.diskLatency, s.diskPeak)})
+	m.cutOff = s.quorumSilent && before.quorumSilent || m.cutOff && s.role.leaderID == ""
 	if s.role.leads() || s.role.leaderID != before.role.leaderID || s.role.follows() && s.role.term != before.role.term {
-		m.leader = leaderWatch{}
+		m.leader = leaderWatch{probeDue: s.role.follows()}
+		return
+	}
+	if s.leaderOverdue && s.role.follows() { // a leader without heartbeats is left to the election timer
+		m.leader.probeDue = true
 		return
 	}
 	count := func(d *time.Duration, holds bool) {
@@ -105,7 +118,7 @@ func (m *monitor) observe(s sample) {
 	}
 	l, advanced := &m.leader, s.stored != before.stored
 	count(&l.missing, !s.role.follows())
-	count(&l.silent, s.role.follows())
+	count(&l.silent, l.probeDue)
 	count(&l.slow, l.stats.DiskLatency >= slowDisk)
 	count(&l.hung, l.stats.Hung)
 	count(&l.isolated, s.leaderFailed)
@@ -114,6 +127,10 @@ func (m *monitor) observe(s sample) {
 	if s.applied >= l.target {
 		l.target = l.stats.LastIndex
 	}
+	if advanced {
+		l.idleUntil = 0
+	}
+	l.probeDue = s.role.follows() && (m.now >= l.idleUntil || m.suspicious() || s.applied < s.stored)
 }
 
 // lostQuorum records that this server has stepped down without a successor. It has the longest log, so it tends to win the next election
@@ -128,7 +145,7 @@ func (m *monitor) lostQuorum() {
 // suspicious reports whether the leader shows a fault, however briefly.
 func (m *monitor) suspicious() bool {
 	l := &m.leader
-	return l.unreachable || l.slow > 0 || l.hung > 0 || l.starved > 0 || l.isolated > 0
+	return m.last.leaderOverdue && m.last.role.follows() || l.unreachable || l.slow > 0 || l.hung > 0 || l.starved > 0 || l.isolated > 0
 }
 
 // complaint returns why the leader should be replaced, or "". A server complains only if its own disk would do much better: when
@@ -173,6 +190,10 @@ type assessment struct {
 	abstains bool            // it does not stand for election
 	cause    statusrpc.Cause // of Problem; empty for a missing leader, which the status actor reports
 	expires  time.Time       // the actor has hung if it has not published another one by then; zero before the monitor starts
+
+	lostAt                         time.Time     // the sample at which the election timer had expired; zero if it had not
+	leaderTimeout, electionTimeout time.Duration // see electionTimer
+	responding                     []string      // the IDs in monitoring.voters
 }
 
 func (p *assessment) hung(now time.Time) bool { return !p.expires.IsZero() && now.After(p.expires) }
@@ -189,6 +210,8 @@ func (m *monitor) assess() (p assessment) {
 		p.cause, p.Problem = condition.DiskHung, "its disk hangs or is very slow"
 	case l.missing >= m.timeout:
 		p.Problem = noLeaderProblem
+	case m.cutOff:
+		p.Problem = "too few of its followers respond"
 	case l.unreachable && l.silent >= m.timeout:
 		p.cause, p.Problem = condition.ServerCutOff, "its requests do not reach the leader"
 	case p.behind > 0:

@@ -15,7 +15,7 @@ type scenario func(at time.Duration, s *sample) *wire.RaftStats
 
 // play returns the monitor at its first complaint, or after the duration.
 func (sc scenario) play(duration time.Duration) *monitor {
-	m := newMonitor(defaultTiming)
+	m := newMonitor(timingFor(0))
 	for m.now < duration && m.complaint() == "" {
 		s := sample{elapsed: suspectInterval, role: role{messages.Follower, 2, "leader", "addr"}, stored: 10, applied: 10, diskLatency: time.Millisecond}
 		stats := sc(m.now, &s)
@@ -113,7 +113,7 @@ func TestEquallySlowDisks(t *testing.T) {
 }
 
 func TestUnstableLeaderAbstains(t *testing.T) {
-	m := newMonitor(defaultTiming)
+	m := newMonitor(timingFor(0))
 	for i, step := range []struct {
 		after       time.Duration
 		loses, want bool

@@ -1,7 +1,9 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages"
@@ -10,8 +12,9 @@ import (
 // noLeaderReason returns why no leader can be elected, and what to do about it. It
 // returns "" if enough voters are alive, because an election takes a moment. The LAN
 // pool shows which servers are alive; it needs five seconds to notice that a server has
-// failed. whyNoVote explains why a voter does not take part in the election.
-func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messages.PoolView, whyNoVote func(id string) error) string {
+// failed. whyNoVote explains why a voter does not take part in the election. responding
+// lists the other voters that respond to probes and have a log.
+func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messages.PoolView, responding []string, whyNoVote func(id string) error) string {
 	if pool == nil {
 		return ""
 	}
@@ -21,7 +24,14 @@ func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messa
 	var missing []string
 	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
 		name, why := voterStatus(p, pool)
-		if err := whyNoVote(p.ID); err != nil && (why == "" || isWrongServer(err)) {
+		err := whyNoVote(p.ID)
+		if slices.Contains(responding, p.ID) {
+			why = ""
+			if errors.Is(err, errSilent) { // it is saving a vote
+				err = nil
+			}
+		}
+		if err != nil && (why == "" || isWrongServer(err)) {
 			why = "does not vote: " + err.Error()
 		}
 		if why != "" {
@@ -32,8 +42,11 @@ func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messa
 	if q.Holds() {
 		return ""
 	}
-	return fmt.Sprintf("%s up and %d are needed: %s; restart them, or if they are permanently lost see `consul operator raft recover -h`",
-		countOf(len(q.Working), q.Voters(), "voting server"), q.Size(), strings.Join(missing, ", "))
+	reason := fmt.Sprintf("%s up and %d are needed: %s", countOf(len(q.Working), q.Voters(), "voting server"), q.Size(), strings.Join(missing, ", "))
+	if messages.QuorumOf(peers, func(p messages.RaftServer) bool { return p.ID == c.self || slices.Contains(responding, p.ID) }).Holds() {
+		return reason
+	}
+	return reason + "; restart them, or if they are permanently lost see `consul operator raft recover -h`"
 }
 
 // waiting returns what a server without a peer set is waiting for.

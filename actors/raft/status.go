@@ -124,5 +124,5 @@ func (n *node) replaying() bool {
 		return false
 	}
 	_, leader := n.raft.LeaderWithID()
-	return !n.replay.timedOut(leader != "", time.Now())
+	return !n.replay.timedOut(leader != "" && !n.leaderLost(), time.Now())
 }

@@ -41,7 +41,7 @@ func (n *node) transferTo(to messages.RaftServer) error {
 // successor returns the first voter that has caught up and is fit: it reports that it is healthy and stays. Otherwise it returns any voter
 // that has caught up, or the zero value. It blocks.
 func (n *node) successor(ctx context.Context) (best messages.RaftServer, fit bool) {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.catchUpTimeout())
 	defer cancel()
 	type candidate struct {
 		server        messages.RaftServer
@@ -71,10 +71,13 @@ func (n *node) successor(ctx context.Context) (best messages.RaftServer, fit boo
 	return best, false
 }
 
-// awaitCaughtUp waits for at most pollTimeout until a server has the entries that are now in this server's log. Writes wait as well, so a
+// catchUpTimeout allows for followers whose disks are as slow as this server's.
+func (n *node) catchUpTimeout() time.Duration { return max(pollTimeout, n.electionTimeout()) }
+
+// awaitCaughtUp waits for at most catchUpTimeout until a server has the entries that are now in this server's log. Writes wait as well, so a
 // silent server gets only the time for another heartbeat.
 func (n *node) awaitCaughtUp(ctx context.Context, id string) error {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.catchUpTimeout())
 	defer cancel()
 	contacts, term, last, began := n.transport.contacts, n.raft.CurrentTerm(), n.raft.LastIndex(), time.Now()
 	for n.replicatesTo(id, term) {
@@ -82,7 +85,7 @@ func (n *node) awaitCaughtUp(ctx context.Context, id string) error {
 		if silence == 0 && contacts.stored(id, term) >= last {
 			return nil
 		}
-		if silence > 0 && time.Since(began) > timingFor(n.cfg.RaftMultiplier).heartbeat {
+		if silence > 0 && time.Since(began) > timingFor(n.cfg.RaftMultiplier).silence {
 			return errSilent
 		}
 		select {

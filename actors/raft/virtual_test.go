@@ -13,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
-// inVirtualTime runs a test whose servers use overPipes. In real time, a leader loses its lease if a busy machine delays it by 400 ms.
+// inVirtualTime runs a test whose servers use overPipes. In real time, a leader is replaced if a busy machine delays it by 700 ms.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last request has timed out

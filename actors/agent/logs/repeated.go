@@ -19,6 +19,7 @@ var repeated = map[string]string{
 	"entering candidate state":                               "",
 	"pre-vote campaign failed, waiting for election timeout": "",
 	"failed to make requestVote RPC":                         "target",
+	"rejecting pre-vote request since we have a leader":      "from",
 
 	"failed to append to logs": "",
 }

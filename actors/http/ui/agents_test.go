@@ -215,7 +215,7 @@ func TestOverview(t *testing.T) {
 	api.answers["/v1/operator/raft/configuration"] = wire.RaftConfigurationResponse{NoLeaderBecause: "two of three are missing", Servers: []*wire.RaftServer{{ID: "p1", Node: "lead", Voter: true}}}
 	api.answers["/v1/operator/status"] = statusOf(conditions.NoLeader, "two of three are missing", "")
 	api.answers["/v1/operator/usage"] = "500 No cluster leader"
-	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `no leader|There is no leader|two of three are missing|<details open>|raft recover`)
+	inOrder(t, get(h, "/ui/dc1/overview").Body.String(), `no leader|There is no leader|two of three are missing|<details open>|any missing servers`)
 	if strings.Contains(get(h, "/ui/dc1/overview").Body.String(), "can lose") {
 		t.Error("without a leader, the page says how many servers may fail")
 	}

@@ -10,9 +10,18 @@ import (
 var (
 	NoLeader = define(Definition{
 		Cause: "no-leader", Severity: statusrpc.Critical, Summary: "There is no leader",
+		Remedy: []statusrpc.Step{{Text: "Start or repair any missing servers. Writes fail until a majority of the voters can reach each other."}},
+	})
+	ElectionsFailing = define(Definition{
+		Cause: "elections-failing", Severity: statusrpc.Critical, Summary: "Enough servers respond, but they have not elected a leader",
+		After: 10 * time.Second, Remedy: Lookup(ElectionsFrequent).Remedy,
+	})
+	ElectionsFrequent = define(Definition{
+		Cause: "elections-frequent", Severity: statusrpc.Warning, Summary: "Frequent elections pause writes and restart the TTLs of sessions",
 		Remedy: []statusrpc.Step{
-			{Text: "Start or repair the missing servers. Writes fail until a majority of the voters can reach each other."},
-			{Text: "If they are permanently lost and no other server reports a leader, show the recovery plan on a remaining server:", Command: "consul operator raft recover"},
+			{Text: "Check the servers for CPU starvation, slow disks and packet loss."},
+			{Text: "If they cannot be faster, set performance.raft_multiplier on all servers to more seconds than the longest stall, up to 10, " +
+				"and restart them one at a time. Replacing a failed leader then takes that long."},
 		},
 	})
 	AwaitingRestore = define(Definition{

@@ -92,7 +92,6 @@ var (
 var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 	NoLeader: {
 		Lookup(NoLeader).Remedy[0], {Text: "If their addresses have changed, restart them with -retry-join and the new addresses."},
-		Lookup(NoLeader).Remedy[1],
 	},
 	ServerFailed: {
 		Lookup(ServerFailed).Remedy[0], {Text: "To rebuild it, start it with an empty data directory and a join token for servers."}, removeNode,

@@ -40,6 +40,9 @@ type health struct {
 	why     string    // the reason if it is not healthy
 }
 
+// heartbeatInterval is the longest time for which an idle leader sends nothing. It does not count towards last_contact_threshold.
+const heartbeatInterval = 400 * time.Millisecond
+
 // notAsked is why a server does not count as healthy before the leader has its first report.
 const notAsked = "it has not been polled yet"
 
@@ -84,7 +87,7 @@ func (s stats) unhealthyReason(leader pollResult, conf wire.AutopilotConfig) str
 		return "it does not report its state: " + s.err.Error()
 	case s.contact < 0:
 		return "it has had no contact with the leader"
-	case s.contact > conf.LastContactThreshold:
+	case s.contact > heartbeatInterval+conf.LastContactThreshold:
 		return fmt.Sprintf("its last contact with the leader was %v ago (last_contact_threshold is %v)", s.contact, conf.LastContactThreshold)
 	case s.term != leader.term:
 		return fmt.Sprintf("its log ends in term %d, the leader's in %d", s.term, leader.term)

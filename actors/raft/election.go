@@ -1,0 +1,180 @@
+package raft
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/go-metrics"
+	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+// The library's timeouts cannot be shorter than its lease, which is fixed at the start and must outlast a stall. So a follower turns
+// the library's timer off, and uses the monitor's (state_election.go). When that expires, it asks the voters for pre-votes. If a quorum
+// grants them, it sends itself the message with which a leader starts its successor's election. The library does the rest.
+
+// unwritableDelay is how long a server that cannot write its log leaves elections to the others.
+const unwritableDelay = 10 * time.Second
+
+// campaign is one round of pre-votes. It has no deadline, so slow voters also count.
+type campaign struct {
+	term    uint64
+	began   time.Time
+	granted map[string]bool // by server ID
+}
+
+// Messages about elections.
+type (
+	preVoteReceived struct {
+		of    *campaign
+		voter string
+	}
+	preVoteGiven struct{ candidate string }
+)
+
+// watchLeader advances the election timer.
+func (a *raftActor) watchLeader(due time.Time) {
+	e, n := &a.monitor.election, a.node
+	wasLost, s := e.absence.lost, electionSample{at: time.Now(), role: n.libraryRole(), contact: n.lastContact(), latency: a.monitor.worstLatency()}
+	s.late, s.fenced = s.at.Sub(due), n.fence.Load().excludes(s.role.leaderID)
+	if s.role.leads() || s.role.term > n.raft.CurrentTerm() { // no heartbeat arrives while this server saves a new leader's term
+		s.contact = s.at
+	}
+	e.observe(s)
+	if e.absence.lost && !wasLost && s.role.follows() && votes(n.peers(), a.cfg.NodeID) {
+		n.reportTimeout(s.role)
+	}
+}
+
+// reportTimeout logs and counts a timeout as the library does, because operators have alerts for both.
+func (n *node) reportTimeout(last role) {
+	metrics.IncrCounter([]string{"raft", "transition", "heartbeat_timeout"}, 1)
+	n.cfg.Library.Warn("heartbeat timeout reached, starting election",
+		"last-leader-addr", raft.ServerAddress(last.leaderAddr), "last-leader-id", raft.ServerID(last.leaderID))
+}
+
+func (a *raftActor) wantsElection() bool {
+	n := a.node
+	return n.leaderLost() && n.raft.State() == raft.Follower && votes(n.peers(), a.cfg.NodeID) && !n.standing.Load() &&
+		(a.writeErr == nil || time.Since(n.lastContact()) >= unwritableDelay)
+}
+
+func (a *raftActor) maybeCampaign() {
+	if !a.wantsElection() {
+		return
+	}
+	ourTurn := a.monitor.election.takeTurn()
+	if !ourTurn {
+		return
+	}
+	n := a.node
+	c := &campaign{term: n.raft.CurrentTerm(), began: time.Now(), granted: map[string]bool{}}
+	if a.cfg.PreVoteDisabled || n.soleVoter() {
+		n.standForElection(c.term)
+		return
+	}
+	c.granted[a.cfg.NodeID] = true
+	req := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: c.term + 1}
+	req.LastLogIndex, req.LastLogTerm = n.lastEntry()
+	for _, voter := range n.otherVoters() {
+		n.running.Go(func() {
+			var resp raft.RequestPreVoteResponse
+			err := n.transport.RequestPreVote(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address), req, &resp)
+			if err == nil && (resp.Granted || resp.Term > req.Term) { // only an election brings this server to the voter's later term
+				n.notify(&preVoteReceived{c, voter.ID})
+			}
+		})
+	}
+}
+
+func (a *raftActor) preVoteReceived(msg *preVoteReceived) {
+	c, n := msg.of, a.node
+	c.granted[msg.voter] = true
+	current := c.began.After(a.monitor.outranked) && c.began.After(n.lastContact())
+	if current && a.wantsElection() && messages.QuorumOf(n.peers(), func(p messages.RaftServer) bool { return c.granted[p.ID] }).Holds() {
+		n.standForElection(c.term)
+	}
+}
+
+// preVoteGiven avoids a split vote. If two servers have asked each other, the one with the lower ID continues.
+func (a *raftActor) preVoteGiven(candidate string) {
+	a.monitor.election.yield(candidate, time.Now())
+	if candidate < a.cfg.NodeID {
+		a.monitor.outranked = time.Now()
+	}
+}
+
+// standForElection makes the library start an election, unless it turns out to have voted or found a leader in the meantime.
+func (n *node) standForElection(term uint64) {
+	n.standing.Store(true)
+	contact := n.lastContact()
+	n.running.Go(func() {
+		defer n.standing.Store(false)
+		idle := n.transport.awaitMainLoop(n.header())
+		if idle && n.raft.State() == raft.Follower && n.raft.CurrentTerm() == term && n.lastContact().Equal(contact) {
+			n.transport.exchange(&raft.TimeoutNowRequest{RPCHeader: n.header()}, nil)
+		}
+	})
+}
+
+// leaderMessage is the arrival of a leader's message.
+type leaderMessage struct {
+	at   time.Time
+	term uint64
+}
+
+// lastContact returns when a leader's message last arrived, or this server last started, voted or led.
+func (n *node) lastContact() time.Time {
+	heard, library := n.heard.Load().at, n.raft.LastContact()
+	if library.After(heard) {
+		return library
+	}
+	return heard
+}
+
+// leaderLost reports whether the election timer has expired, and no leader has sent anything since.
+func (n *node) leaderLost() bool {
+	return n.assessment.Load().lostAt.After(n.lastContact()) && n.raft.State() != raft.Leader
+}
+
+// leaderTimedOut is leaderLost for a voter. It does not wait for the next sample, which a hung actor never takes.
+func (n *node) leaderTimedOut() bool {
+	return n.leaderLost() || time.Since(n.lastContact()) >= n.assessment.Load().leaderTimeout && n.raft.State() != raft.Leader
+}
+
+// electionTimeout returns how long an election may take on this server's disk.
+func (n *node) electionTimeout() time.Duration { return n.assessment.Load().electionTimeout }
+
+// setLibraryTimers adapts the library's timeouts to this server's role. A leader derives its heartbeat interval from them.
+func (n *node) setLibraryTimers() {
+	n.reconfigure(func(c *raft.ReloadableConfig) {
+		c.HeartbeatTimeout = timingFor(n.cfg.RaftMultiplier).lease
+		if n.raft.State() == raft.Follower {
+			c.HeartbeatTimeout = noTimeout
+		}
+		c.ElectionTimeout = max(c.HeartbeatTimeout, n.electionTimeout())
+	})
+}
+
+// lastEntry returns the end of the log, or of the latest snapshot if that is later.
+func (n *node) lastEntry() (index, term uint64) {
+	stats := n.raft.Stats()
+	number := func(name string) uint64 {
+		value, _ := strconv.ParseUint(stats[name], 10, 64) // the library has formatted it
+		return value
+	}
+	if number("last_snapshot_index") > number("last_log_index") {
+		return number("last_snapshot_index"), number("last_snapshot_term")
+	}
+	return number("last_log_index"), number("last_log_term")
+}
+
+// header returns the header of this server's requests.
+func (n *node) header() raft.RPCHeader {
+	return raft.RPCHeader{
+		ProtocolVersion: raft.ProtocolVersionMax,
+		ID:              []byte(n.cfg.NodeID),
+		Addr:            n.transport.EncodePeer(raft.ServerID(n.cfg.NodeID), n.transport.LocalAddr()),
+	}
+}

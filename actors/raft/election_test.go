@@ -1,0 +1,231 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// machines is a cluster in virtual time whose disks can be slow, and whose servers can fall silent.
+type machines struct {
+	t       *testing.T
+	servers []*testServer
+
+	syncTime         atomic.Int64
+	silent           atomic.Pointer[string] // an address
+	requests, probes atomic.Int64
+}
+
+func newMachines(t *testing.T, servers int, syncTime time.Duration) *machines {
+	m := &machines{t: t}
+	m.syncTime.Store(int64(syncTime))
+	m.servers = newClusterOf(t, strings.Split("abcde"[:servers], ""), func(c *Config) {
+		overPipes(c)
+		self, dial := c.Advertise, c.Dial
+		c.memory = slowStore{memory{raft.NewInmemStore()}, m}
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			return pausingConn{conn, m, self, address}, err
+		}
+		c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+			m.probes.Add(1)
+			if m.isSilent(self, address) {
+				return nil, errSilent
+			}
+			return probeServer(ctx, address)
+		}
+	})
+	t.Cleanup(func() {
+		m.syncTime.Store(0)
+		m.silent.Store(nil)
+	})
+	return m
+}
+
+func (m *machines) isSilent(addresses ...string) bool {
+	silent := m.silent.Load()
+	return silent != nil && slices.Contains(addresses, *silent)
+}
+
+func (m *machines) silence(s *testServer, d time.Duration) {
+	m.silent.Store(&s.cfg.Advertise)
+	time.Sleep(d)
+	m.silent.Store(nil)
+}
+
+// leader returns the running server, other than old, that leads within a virtual time.
+func (m *machines) leader(old *testServer, within time.Duration) *testServer {
+	m.t.Helper()
+	for end := time.Now().Add(within); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		for _, s := range m.servers {
+			if s != old && s.up.Load() && s.status.Load().Leads() {
+				return s
+			}
+		}
+	}
+	m.t.Fatalf("no leader within %v", within)
+	return nil
+}
+
+type pausingConn struct {
+	net.Conn
+	machines *machines
+	from, to string
+}
+
+func (c pausingConn) Write(b []byte) (int, error) {
+	c.machines.requests.Add(1)
+	for c.machines.isSilent(c.from, c.to) {
+		time.Sleep(20 * time.Millisecond)
+	}
+	return c.Conn.Write(b)
+}
+
+// slowStore syncs as often as the real one.
+type slowStore struct {
+	memory
+	machines *machines
+}
+
+func (s slowStore) sync(times int64) { time.Sleep(time.Duration(times * s.machines.syncTime.Load())) }
+
+func (s slowStore) append(logs []*raft.Log) error {
+	s.sync(1)
+	return s.memory.append(logs)
+}
+
+func (s slowStore) Set(key, value []byte) error {
+	s.sync(2)
+	return s.memory.Set(key, value)
+}
+
+func (s slowStore) SetUint64(key []byte, n uint64) error {
+	s.sync(2)
+	return s.memory.SetUint64(key, n)
+}
+
+// fastFailover is the virtual time in which fast servers replace a leader.
+const fastFailover = 1100 * time.Millisecond
+
+func TestElectionsOnSlowDisks(t *testing.T) {
+	for _, servers := range []int{3, 5} {
+		for _, syncTime := range []time.Duration{0, 120 * time.Millisecond, 450 * time.Millisecond, 2 * time.Second} {
+			t.Run(fmt.Sprint(servers, "_servers_", syncTime), func(t *testing.T) {
+				inVirtualTime(t, func(t *testing.T) {
+					m, limit := newMachines(t, servers, syncTime), fastFailover+60*syncTime
+					first := m.leader(nil, time.Second+limit).leads()
+					_, err := do(first, &messages.TransferLeadership{})
+					noError(t, err)
+					second := m.leader(first, limit).leads()
+					second.stop()
+					m.leader(second, limit).leads().mustPut("after")
+				})
+			})
+		}
+	}
+}
+
+// TestDisksSlowDownAndRecover starts an election before any server has measured its slow disk.
+func TestDisksSlowDownAndRecover(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 5, 0)
+		first := m.leader(nil, time.Minute).leads()
+		time.Sleep(time.Second)
+		first.stop()
+		m.syncTime.Store(int64(450 * time.Millisecond))
+		second := m.leader(first, time.Minute).leads()
+		m.syncTime.Store(0)
+		time.Sleep(5 * time.Second)
+		m.silent.Store(&second.cfg.Advertise)
+		m.leader(second, fastFailover)
+	})
+}
+
+func TestPausesCauseOneElection(t *testing.T) {
+	for _, servers := range []int{3, 5} {
+		inVirtualTime(t, func(t *testing.T) {
+			m := newMachines(t, servers, 0)
+			before := m.leader(nil, time.Minute).leads().status.Load().Term
+			for range 10 {
+				m.silence(m.leader(nil, time.Second), 1900*time.Millisecond)
+				time.Sleep(2 * time.Second)
+			}
+			leader := m.leader(nil, time.Second)
+			if elections := leader.status.Load().Term - before; elections != 1 {
+				t.Errorf("%d servers held %d elections, want 1", servers, elections)
+			}
+			leader.stop() // a closed port is no pause
+			m.leader(leader, fastFailover+2*suspectInterval)
+		})
+	}
+}
+
+func TestIsolatedServers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 0)
+		leader, followers := leaderOf(t, m.servers...)
+		term := leader.leads().status.Load().Term
+		m.silence(followers[0], 20*time.Second)
+		if known := followers[0].status.Load().LeaderID; known != "" {
+			t.Errorf("the isolated follower still reports the leader %q", known)
+		}
+		time.Sleep(time.Second)
+		if got := followers[0].status.Load(); got.Term != term || got.LeaderID != leader.cfg.NodeID {
+			t.Errorf("after the follower's return, %q leads in term %d; want no election", got.LeaderID, got.Term)
+		}
+		m.silence(leader, defaultLease+monitorInterval)
+		if leader.status.Load().CurrentProgress().Problem == "" {
+			t.Error("the isolated leader does not report that it is impaired")
+		}
+	})
+}
+
+// TestQuorumReturns restarts a server with a shorter log, so the survivor has to win.
+func TestQuorumReturns(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 0)
+		leader, followers := leaderOf(t, m.servers...)
+		leader.leads()
+		followers[0].stop()
+		leader.mustPut("missed")
+		leader.stop()
+		time.Sleep(time.Minute)
+		followers[0].start()
+		m.leader(leader, fastFailover)
+	})
+}
+
+func TestIdleTraffic(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 0)
+		leader, followers := leaderOf(t, m.servers...)
+		leader.leads()
+		time.Sleep(time.Second)
+		m.requests.Store(0)
+		m.probes.Store(0)
+		for range 3000 {
+			time.Sleep(20 * time.Millisecond)
+			if gap := time.Since(followers[0].status.Load().LastContact()); gap > 400*time.Millisecond {
+				t.Fatalf("no message for %v, which is too long for autopilot and for earlier releases", gap)
+			}
+		}
+		if requests, probes := m.requests.Load(), m.probes.Load(); requests > 600 || probes > 60 {
+			t.Errorf("%d Raft requests and %d probes in a minute, want at most 600 and 60", requests, probes)
+		}
+		leader.mustPut("news")
+		time.Sleep(101 * time.Millisecond)
+		if got := followers[0].words.get(); len(got) != 1 {
+			t.Errorf("the follower has applied %q, want the commit index without delay", got)
+		}
+	})
+}
