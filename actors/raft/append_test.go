@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -141,7 +142,7 @@ func TestSlowTransfer(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				near, far := net.Pipe()
-				d := &dialled{Conn: near}
+				d := &dialled{Conn: near, diskTime: new(atomic.Int64)}
 				_ = d.SetDeadline(time.Now().Add(transportTimeout))
 				message := bytes.Repeat([]byte("x"), 5*writePart)
 				go func() {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 const (
@@ -96,6 +98,13 @@ func (all *contacts) down(id string) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	return all.byID[id].tries >= downAfter
+}
+
+// refused reports whether the last request found a server's port closed.
+func (all *contacts) refused(id string) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return errors.Is(all.byID[id].err, platform.ErrConnRefused)
 }
 
 func (all *contacts) setStored(id string, index, committed uint64) {

@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -32,17 +34,24 @@ func newMachines(t *testing.T, servers int, syncTime time.Duration) *machines {
 	m.servers = newClusterOf(t, strings.Split("abcde"[:servers], ""), func(c *Config) {
 		overPipes(c)
 		self, dial := c.Advertise, c.Dial
-		c.memory = slowStore{memory{raft.NewInmemStore()}, m}
+		c.memory, c.TrailingLogs = slowStore{memory{raft.NewInmemStore()}, m}, 2
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := dial(ctx, address)
-			return pausingConn{conn, m, self, address}, err
+			if err != nil {
+				return nil, platform.ErrConnRefused
+			}
+			return pausingConn{conn, m, self, address}, nil
 		}
 		c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
 			m.probes.Add(1)
 			if m.isSilent(self, address) {
 				return nil, errSilent
 			}
-			return probeServer(ctx, address)
+			stats, err := probeServer(ctx, address)
+			if err != nil {
+				return nil, platform.ErrConnRefused
+			}
+			return stats, nil
 		}
 	})
 	t.Cleanup(func() {
@@ -135,6 +144,36 @@ func TestElectionsOnSlowDisks(t *testing.T) {
 	}
 }
 
+func TestSnapshotIsSentOnceToASlowDisk(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, time.Second)
+		leader, followers := leaderOf(t, m.servers...)
+		followers[0].stop()
+		leader.leads().mustPut("x", "y", "z")
+		_, err := do(leader, &messages.TakeSnapshot{})
+		noError(t, err)
+		restores := &slowRestores{words: &words{}}
+		followers[0].cfg.FSM = restores
+		followers[0].start()
+		time.Sleep(2 * time.Minute)
+		if count := restores.count.Load(); count != 1 {
+			t.Errorf("the follower has restored %d snapshots, want 1", count)
+		}
+	})
+}
+
+// slowRestores takes as long as the 14 syncs with which a real follower installs a snapshot.
+type slowRestores struct {
+	*words
+	count atomic.Int32
+}
+
+func (s *slowRestores) Restore(r io.ReadCloser) error {
+	s.count.Add(1)
+	time.Sleep(14 * time.Second)
+	return s.words.Restore(r)
+}
+
 // TestDisksSlowDownAndRecover starts an election before any server has measured its slow disk.
 func TestDisksSlowDownAndRecover(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
@@ -202,6 +241,19 @@ func TestQuorumReturns(t *testing.T) {
 		time.Sleep(time.Minute)
 		followers[0].start()
 		m.leader(leader, fastFailover)
+	})
+}
+
+func TestLastServerStopsWithoutASuccessor(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := leaderOf(t, newMachines(t, 3, 0).servers...)
+		leader.leads()
+		for _, f := range followers {
+			f.stop()
+		}
+		if done := leader.runStep(&messages.HandOver{}); done.Err != nil || done.Note != "no other voter is running" {
+			t.Errorf("hand over: %+v", done)
+		}
 	})
 }
 

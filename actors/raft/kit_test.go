@@ -27,7 +27,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -157,7 +156,7 @@ func serverAt(address string) (*testServer, error) {
 	if s, ok := listening.Load(address); ok && s.(*testServer).up.Load() && s.(*testServer).status.Load() != nil {
 		return s.(*testServer), nil
 	}
-	return nil, platform.ErrConnRefused
+	return nil, errors.New("connection refused")
 }
 
 // probeServer responds as Status.RaftStats does.

@@ -63,11 +63,14 @@ func (a *raftActor) handOver(ctx actor.Context, msg *messages.HandOver) {
 		reply("there is no other voter to transfer leadership to", nil)
 	default:
 		a.startHandover(&handover{retry: true, done: func(leader string, err error) {
-			if err != nil {
+			switch {
+			case err != nil:
 				reply("", err)
-				return
+			case leader == "":
+				reply("no other voter is running", nil)
+			default:
+				reply(leader+" leads now", nil)
 			}
-			reply(leader+" leads now", nil)
 		}}, msg.Budget)
 	}
 }
@@ -97,6 +100,8 @@ func (a *raftActor) transferDone(msg *transferDone) {
 	msg.h.trying = false
 	switch {
 	case !slices.Contains(a.handovers, msg.h):
+	case msg.h.retry && a.node.aloneAmongVoters():
+		a.endHandover(msg.h, "", nil)
 	case msg.h.retry:
 		msg.h.lastErr = msg.err
 		msg.h.retryTimer = a.sendAfter(transferRetryInterval, &retryHandover{msg.h})
@@ -104,6 +109,11 @@ func (a *raftActor) transferDone(msg *transferDone) {
 		a.endHandover(msg.h, "", msg.err)
 	}
 	a.completeHandovers()
+}
+
+// aloneAmongVoters reports whether all other voters are down, as when the whole cluster stops.
+func (n *node) aloneAmongVoters() bool {
+	return !slices.ContainsFunc(n.otherVoters(), func(p messages.RaftServer) bool { return !n.transport.contacts.refused(p.ID) })
 }
 
 // retryHandover also tries while there is no leader, because this server may win the election.

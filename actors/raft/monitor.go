@@ -28,6 +28,11 @@ const (
 	fenceElections = 6
 	// fenceBackoff is the time between the end of a fence and the next one.
 	fenceBackoff = 5 * time.Second
+
+	// snapshotWrites covers the syncs before a follower confirms a snapshot. If its disk is as slow as the leader's, a fixed timeout
+	// would make the leader send the snapshot again and again.
+	snapshotWrites   = 20
+	maxResponseDelay = 2 * time.Minute
 )
 
 // monitoring is the actor's state for one node's monitor.
@@ -286,6 +291,7 @@ func (a *raftActor) publishProgress() {
 		p.lostAt = e.last.at
 	}
 	a.node.assessment.Store(&p)
+	a.node.stream.diskTime.Store(int64(min(snapshotWrites*e.last.latency, maxResponseDelay)))
 	a.node.checkRole()
 	switch {
 	case p.Problem == before.Problem, p.Problem == noLeaderProblem:

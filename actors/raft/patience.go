@@ -37,6 +37,7 @@ type dialled struct {
 	answered bool
 	limit    time.Duration // for a part of the request, and for the answer
 	sent     int           // bytes of the request
+	diskTime *atomic.Int64 // see stream
 }
 
 // SetDeadline implements net.Conn. The library calls it before each request.
@@ -57,7 +58,7 @@ func (d *dialled) Write(b []byte) (written int, err error) {
 	}
 	d.sent += written
 	buffered := time.Duration(min(d.sent, maxBuffered)) * time.Second / minRate
-	_ = d.SetReadDeadline(time.Now().Add(d.limit + buffered)) // if this fails, the read fails, too
+	_ = d.SetReadDeadline(time.Now().Add(d.limit + buffered + time.Duration(d.diskTime.Load()))) // if this fails, the read fails, too
 	return written, nil
 }
 

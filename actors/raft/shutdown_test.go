@@ -95,7 +95,7 @@ func TestLeaveWaitsForTransfer(t *testing.T) {
 					close(replaced)
 				})
 			}
-			if got := (&node{cfg: Config{Status: status}}).awaitLeader(); got != elected {
+			if got := newNode(Config{Logger: zap.NewNop(), Status: status}, nil).awaitLeader(); got != elected {
 				t.Errorf("awaitLeader = %t, want %t", got, elected)
 			}
 		})

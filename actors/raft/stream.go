@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,7 +27,8 @@ type stream struct {
 	addr     net.Addr
 	dial     func(context.Context, string) (net.Conn, error)
 	accepted chan net.Conn
-	activity activity // of the incoming connections
+	activity activity     // of the incoming connections
+	diskTime atomic.Int64 // a time.Duration that is added to the timeout for each response
 
 	ctx    context.Context // canceled when the stream is closed
 	cancel context.CancelFunc
@@ -89,7 +91,7 @@ func (s *stream) Dial(route raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return &dialled{Conn: conn}, nil
+	return &dialled{Conn: conn, diskTime: &s.diskTime}, nil
 }
 
 // Close implements net.Listener.

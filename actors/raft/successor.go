@@ -85,7 +85,7 @@ func (n *node) awaitCaughtUp(ctx context.Context, id string) error {
 		if silence == 0 && contacts.stored(id, term) >= last {
 			return nil
 		}
-		if silence > 0 && time.Since(began) > timingFor(n.cfg.RaftMultiplier).silence {
+		if (silence > 0 || contacts.refused(id)) && time.Since(began) > timingFor(n.cfg.RaftMultiplier).silence {
 			return errSilent
 		}
 		select {

@@ -21,11 +21,11 @@ func TestUnhealthyReason(t *testing.T) {
 	}{
 		{name: "in_step", report: stats{term: 5, index: 1000, contact: 50 * time.Millisecond}},
 		{name: "ahead_by_now", report: stats{term: 5, index: 1010}},
-		{name: "just_good_enough", report: stats{term: 5, index: 750, contact: 200 * time.Millisecond}},
+		{name: "just_good_enough", report: stats{term: 5, index: 750, contact: 600 * time.Millisecond}},
 		{name: "silent", report: stats{err: errors.New("connection refused")}, want: "it does not report its state: connection refused"},
 		{name: "full_disk", report: stats{err: fmt.Errorf("%w: no space left on device", messages.ErrLogUnwritable)}, want: "the raft log cannot be written: no space left on device"},
 		{name: "never_in_contact", report: stats{term: 5, index: 1000, contact: -1}, want: "it has had no contact with the leader"},
-		{name: "out_of_contact", report: stats{term: 5, index: 1000, contact: 201 * time.Millisecond}, want: "its last contact with the leader was 201ms ago (last_contact_threshold is 200ms)"},
+		{name: "out_of_contact", report: stats{term: 5, index: 1000, contact: 601 * time.Millisecond}, want: "its last contact with the leader was 601ms ago (last_contact_threshold is 200ms)"},
 		{name: "other_term", report: stats{term: 4, index: 1000}, want: "its log ends in term 4, the leader's in 5"},
 		{name: "behind", report: stats{term: 5, index: 749}, want: "its log is 251 entries behind (max_trailing_logs is 250)"},
 	}
