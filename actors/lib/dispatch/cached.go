@@ -87,6 +87,7 @@ func (r *invocation) forwardCached(ctx context.Context, dc string) error {
 		return err
 	}
 	*optionsOf(own.args), key.request = opts, string(request)
+	own.beginWait()
 
 	maxAge := outageMaxAge(&opts)
 	policy := lastgood.Policy{AllowStale: maxAge > 0 && !r.blocks(), MaxStale: maxAge} // a blocking query's client has the last reply

@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,10 +20,10 @@ import (
 func (r *invocation) callUntilReplaced(attempt *timedCall, dc, address string, gone func() time.Duration) error {
 	defer attempt.end()
 	defer r.calls.remove(r.calls.add(gone, attempt.cancel))
-	began := time.Now()
 	err := r.send(attempt, dc, address, r.method.Name(), r.args, r.reply)
 	if err != nil {
-		r.reduceWait(time.Since(began))
+		r.wait.callFailed(attempt.connected, r.cfg.Hold, err)
+		r.wait.shorten()
 	}
 	switch {
 	case !errors.Is(err, errReplaced):
@@ -33,14 +32,6 @@ func (r *invocation) callUntilReplaced(attempt *timedCall, dc, address string, g
 		return retriable{err}
 	default:
 		return fmt.Errorf("%w; it is unknown whether the request was executed", err)
-	}
-}
-
-// reduceWait subtracts d from the wait of a blocking query, which has waited that long at a server
-// that did not answer. It waits the rest of the time at the next server.
-func (r *invocation) reduceWait(d time.Duration) {
-	if o := optionsOf(r.args); o.MinQueryIndex > 0 {
-		o.MaxQueryTime = max(cmp.Or(o.MaxQueryTime, r.cfg.DefaultQueryTime)-d, 1) // 0 means the default
 	}
 }
 

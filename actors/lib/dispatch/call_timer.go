@@ -26,6 +26,8 @@ type timedCall struct {
 	router  *ask.Address
 	slowIn  string // the datacenter to report to the router; empty: none
 
+	connected time.Time // see Connected
+
 	mu       sync.Mutex
 	timer    *time.Timer // nil after end
 	advanced time.Time
@@ -98,6 +100,13 @@ func (c *timedCall) Value(key any) any {
 		return c
 	}
 	return c.Context.Value(key)
+}
+
+// Connected records that a call has a working connection. Config.Call calls it on the caller's goroutine, before it sends the request.
+func Connected(ctx context.Context) {
+	if c, ok := ctx.Value(timedCallKey{}).(*timedCall); ok {
+		c.connected = time.Now()
+	}
 }
 
 // Progress returns the function that Config.Call calls whenever a part of the request was sent, or a part of the response has arrived.

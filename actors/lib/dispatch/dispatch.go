@@ -343,7 +343,7 @@ func (r *invocation) dispatchForAgent(ctx context.Context) error {
 	if r.args.AllowStaleRead() && r.Rights() == acl.OnlyOpen && !r.is(endpoint.AnyServer) && !r.cfg.Status.Load().Leads() {
 		return errOpen
 	}
-	return r.dispatch(ctx)
+	return r.leftIfDrained(ctx, r.dispatch(ctx))
 }
 
 // invocation is the call of one method, on its way to the server that executes it.
@@ -352,6 +352,7 @@ type invocation struct {
 	method endpoint.Method
 	args   wire.Request
 	reply  any // a pointer to a zero reply, to be filled in
+	wait   queryWait
 
 	redirected bool // the client has not asked for the primary datacenter, which owns what the request is about
 	forAgent   bool // another agent has forwarded it, and can ask other servers itself
@@ -386,6 +387,7 @@ func (r *invocation) dispatch(ctx context.Context) error {
 	if err := r.limited(ctx); err != nil {
 		return err
 	}
+	r.beginWait()
 	dc := r.OtherDatacenter(r.args.RequestDatacenter())
 	if dc != "" || r.cfg.Client {
 		if err := cmp.Or(r.AdmitForwarded(r.args), r.admit(true)); err != nil {
@@ -419,7 +421,7 @@ func (r *invocation) forward(ctx context.Context, dc string) error {
 // serve executes the request on this server, or forwards it to the leader.
 func (r *invocation) serve(ctx context.Context) error {
 	var rejected error
-	err := r.hold(ctx, r.blocks(), func() error {
+	err := r.hold(ctx, &r.wait, func() error {
 		err := r.explainBlocked(r.serveOnce(ctx))
 		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
 			rejected, err = err, nil

@@ -101,7 +101,7 @@ func (r *invocation) forwardToServer(ctx context.Context) error {
 		r.shared, r.outcome = nil, Outcome{} // the replica was dropped meanwhile, so the result may be that of an empty catalog
 		reflect.ValueOf(r.reply).Elem().SetZero()
 	}
-	return r.hold(ctx, r.blocks(), try)
+	return r.hold(ctx, &r.wait, try)
 }
 
 // NoServers returns the error of a client agent that has no server to ask. It names the
@@ -128,7 +128,20 @@ func (r *invocation) forwardToDatacenter(ctx context.Context, dc string) error {
 	}
 	r.hideLocalToken()
 	metric.RPCCrossDC.With(dc).Add(1)
-	return r.explainAbsence(dc, unavailable(r.tryServers(ctx, servers)))
+	err = unavailable(r.tryServers(ctx, servers))
+	if Transient(err) && r.wait.interruptions > 0 { // the datacenter was reachable a moment ago
+		err = r.hold(ctx, &r.wait, func() error { return r.tryDatacenter(ctx, dc) })
+	}
+	return r.explainAbsence(dc, err)
+}
+
+// tryDatacenter calls the current servers of another datacenter.
+func (r *invocation) tryDatacenter(ctx context.Context, dc string) error {
+	servers, err := r.serversOf(dc)
+	if err != nil {
+		return err
+	}
+	return unavailable(r.tryServers(ctx, servers))
 }
 
 // serversOf returns the servers of another datacenter that this agent can call. A client agent
@@ -194,11 +207,13 @@ func (u *unreached) Error() string {
 //
 // After a server that did not answer for a long time, the next ones are probed first. If the
 // link to a datacenter is down, each call would take as long.
+//
+// After a blocking query has waited normally, the list and the earlier failures may be minutes old, so it starts over.
 func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) error {
 	none := &unreached{}
 	var leaderless, busy error
 	silent := false
-	for i := range servers {
+	for i := 0; i < len(servers); i++ {
 		if i > 0 {
 			servers = r.preferWorking(servers, i)
 		}
@@ -213,11 +228,15 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 			servers = slices.Concat(servers[:i], rest)
 		}
 		s := servers[i]
-		began := time.Now()
+		began, interruptions := time.Now(), r.wait.interruptions
 		attempt, end := timeShare(ctx, len(servers)-i, r.args)
 		err := r.callServer(attempt, s)
 		late := attempt.Err() != nil && ctx.Err() == nil
 		end()
+		if r.wait.interruptions > interruptions {
+			servers, i = r.startingWith(s), 0
+			none, leaderless, busy = &unreached{}, nil, nil
+		}
 		switch {
 		case late && err != nil: // it has used up its share of the time
 			r.failed(s)
@@ -242,7 +261,18 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 	return none
 }
 
-// preferWorking moves the first remaining server that is not impaired to position i. The order may be minutes old after a blocking query.
+// startingWith returns a server, followed by the other current servers of its datacenter that have the request's method.
+func (r *invocation) startingWith(first messages.Server) []messages.Server {
+	servers := []messages.Server{first}
+	for _, s := range r.servers(first.Datacenter) {
+		if s.Addr != first.Addr && (!s.Consul || endpoint.ErrorAtConsul(r.method) == nil) {
+			servers = append(servers, s)
+		}
+	}
+	return servers
+}
+
+// preferWorking moves the first remaining server that is not impaired to position i.
 func (inv *Invoker) preferWorking(servers []messages.Server, i int) []messages.Server {
 	impaired := inv.routes().Impaired
 	if skip := slices.IndexFunc(servers[i:], func(s messages.Server) bool { return !impaired[s.Addr] }); skip > 0 {

@@ -41,11 +41,11 @@ func (inv *Invoker) holdPause(blocking bool, held time.Duration, err error) time
 
 // hold retries a request for a limited time while there is no leader, no server can be
 // reached, no server is known yet, or a server has no memory for it. If ctx ends first, the error also says what
-// the request has waited for.
+// the request has waited for. The time starts again after a blocking query has waited normally.
 //
 // Without any server for that long, the next requests fail at once: another agent may answer their
 // clients, such as the next resolver of a DNS client, which waits for 5 s.
-func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) error {
+func (inv *Invoker) hold(ctx context.Context, wait *queryWait, do func() error) error {
 	try := func() error {
 		err := do()
 		inv.noteServers(!errors.Is(err, ErrNoServers))
@@ -57,11 +57,17 @@ func (inv *Invoker) hold(ctx context.Context, blocking bool, do func() error) er
 	}
 	began := time.Now()
 	for held := time.Duration(0); held < inv.cfg.Hold; held = time.Since(began) {
-		if !wallclock.Pause(ctx, min(inv.holdPause(blocking, held, err), inv.cfg.Hold-held)) {
+		if !wallclock.Pause(ctx, min(inv.holdPause(wait.blocks(), held, err), inv.cfg.Hold-held)) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), inv.holdExpired(err))
 		}
-		if err = try(); !holdable(err) {
+		wait.shorten()
+		before := wait.interruptions
+		err = try()
+		if !holdable(err) {
 			return err
+		}
+		if wait.interruptions > before {
+			began = time.Now()
 		}
 	}
 	return inv.holdExpired(err)
@@ -95,6 +101,15 @@ func (inv *Invoker) awaitElection(ctx context.Context) (elected bool) {
 
 // errLeft sends another agent to the next server; see errStarting.
 var errLeft = fmt.Errorf("%w: %w", messages.ErrNoLeader, messages.ErrLeaving)
+
+// leftIfDrained replaces the error of a blocking query that this server has canceled because it is stopping. The other agent might
+// take the original error for a final one.
+func (r *invocation) leftIfDrained(ctx context.Context, err error) error {
+	if err != nil && r.blocks() && errors.Is(context.Cause(ctx), messages.ErrLeaving) {
+		return errLeft
+	}
+	return err
+}
 
 // leftWithoutLeader reports whether holding a request is pointless: this server is leaving, and no leader will contact it again.
 func (inv *Invoker) leftWithoutLeader() bool {
@@ -139,7 +154,7 @@ func holdable(err error) bool { return Transient(err) || errors.Is(err, ErrNoMem
 func (inv *Invoker) holdExpired(err error) error {
 	var none *unreached
 	switch {
-	case errors.Is(err, ErrNoServers), errors.Is(err, ErrNoMemory):
+	case errors.Is(err, ErrNoServers), errors.Is(err, ErrNoMemory), errors.Is(err, ErrUnavailable):
 		return err
 	case errors.As(err, &none) && inv.cfg.Client && !none.anyResponded():
 		return &cutOff{"the servers", none}

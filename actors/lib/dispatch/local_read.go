@@ -183,6 +183,9 @@ func (l *LocalRead) Wait(ctx context.Context, s Sleeper) error {
 	defer l.request.waiting.Add(-1)
 	for wake := s.Wake; ; {
 		if done, err := l.look(ctx, wake); done || err != nil || !s.Sleep(l.until) {
+			if err != nil {
+				l.request.wait.interruptions++
+			}
 			return err
 		}
 	}

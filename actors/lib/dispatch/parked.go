@@ -62,9 +62,10 @@ func (p *Parked) Continue(ctx context.Context) (Outcome, error) {
 	r.outcome = Outcome{}
 	err := p.step(ctx)
 	if Transient(err) { // this server no longer leads
+		r.wait.shorten()
 		err = r.serve(ctx)
 	}
-	return r.outcome, err
+	return r.outcome, r.leftIfDrained(ctx, err)
 }
 
 // step fills in the reply, or parks the query.

@@ -55,7 +55,7 @@ func (a Access) Snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 		// This is a client agent: the servers of its datacenter forward the request.
 	}
 	var saved *SavedSnapshot
-	err := a.hold(ctx, false, func() (err error) {
+	err := a.hold(ctx, new(queryWait), func() (err error) {
 		saved, err = a.snapshot(ctx, args, in)
 		return err
 	})

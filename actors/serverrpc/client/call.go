@@ -45,6 +45,7 @@ func (p *Pool) Call(ctx context.Context, address, method string, args wire.Reque
 		return &dispatch.Unsent{Err: err}
 	}
 	defer p.release(s.conn)
+	dispatch.Connected(ctx)
 	if memory.Of(ctx) == nil { // a request of the agent itself, or of DNS
 		account := p.cfg.Memory.Open(netip.Addr{})
 		defer account.Close()
