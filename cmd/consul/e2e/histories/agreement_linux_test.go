@@ -33,6 +33,7 @@ func (r *run) awaitAgreement() error {
 		func(p *process) error { return sameLeader(p, all[0]) },
 		func(p *process) error { return hasKeys(p, keys) },
 		r.seesAllServices,
+		r.resolvesAllServices,
 		r.isClean,
 	}
 	var noted string
@@ -140,9 +141,11 @@ func (r *run) seesAllServices(p *process) (err error) {
 	return err
 }
 
-// isClean checks the status, and that no rotation is running. After a merge, the status rightly reports the second cluster.
+// isClean checks the status, and that no rotation is running. After a merge, the status rightly reports the second cluster. It may
+// also report slow disks.
 func (r *run) isClean(p *process) error {
-	if r.model.Merged || r.model.Count(func(n *model.Node) bool { return n.Previous }) > 0 {
+	slow := r.story.Shape.SlowDisks && r.slowness.Err() == nil
+	if slow || r.model.Merged || r.model.Count(func(n *model.Node) bool { return n.Previous }) > 0 {
 		return nil
 	}
 	err := r.problems(p)

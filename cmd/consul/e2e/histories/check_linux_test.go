@@ -19,7 +19,11 @@ const electionTime = 3 * time.Second
 
 // check compares the cluster with the model, and updates the model's knowledge.
 func (r *run) check() *violation {
-	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkLeader, r.checkServing, r.checkForgotten, r.checkStatus)
+	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkLeader, r.checkServing, r.checkForgotten, r.checkStatus,
+		r.checkDNS, r.checkApplications)
+	if v == nil {
+		r.startApplications()
+	}
 	return cmp.Or(r.checkAlive(), r.checkApart(), v) // the first two explain most other violations
 }
 
@@ -140,11 +144,13 @@ type status struct {
 }
 
 // problems returns an error if an agent reports problems, or cannot report. Fewer than three servers cannot tolerate a failure.
+// A history may cause frequent elections, and that warning outlasts the repairs.
 func (r *run) problems(p *process) error {
 	s, err := get[status](p, "operator/status")
 	small := r.model.Count(func(n *model.Node) bool { return n.Name.MayVote() && n.Up }) < 3
 	for _, problem := range s.Problems {
-		if problem.Cause != "no-failure-tolerance" || !small {
+		expected := problem.Cause == "elections-frequent" || problem.Cause == "no-failure-tolerance" && small
+		if !expected {
 			err = errors.Join(err, fmt.Errorf("%s reports %s: %v", p.Name, problem.Cause, problem.Entries))
 		}
 	}

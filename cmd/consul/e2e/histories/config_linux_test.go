@@ -35,13 +35,16 @@ type autopilot struct {
 	ZoneTag string `json:"redundancy_zone_tag"`
 }
 
-// timing detects failures and promotes servers quickly, but keeps a busy test machine from causing elections.
+// timing joins and promotes servers quickly.
 const timing = `
 retry_interval = "1s"
-gossip_lan { probe_interval = "500ms", probe_timeout = "250ms" }
 autopilot { server_stabilization_time = "1s", last_contact_threshold = "2s" }
-performance { raft_multiplier = 1 }
 raft_logstore { wal { segment_size_mb = 1 } }`
+
+// detection finds failed agents quickly, but keeps a busy test machine from causing elections. Slow servers must work with the defaults.
+const detection = `
+gossip_lan { probe_interval = "500ms", probe_timeout = "250ms" }
+performance { raft_multiplier = 1 }`
 
 func fixedID(name story.Name) string {
 	return fmt.Sprintf("11111111-1111-1111-1111-%012x", string(name))

@@ -4,6 +4,12 @@
 // agent runs in its own network namespace, whose packets the test forwards or drops, so there are no firewall rules. A client writes
 // new keys through all agents in turn. Each client agent has a service, and a lock whose session depends only on serfHealth.
 //
+// Each voter and client agent also has an application without retries: the Go client's lock, a blocking read, and a DNS query every
+// second. It is excused by a block, a fault other than a pause, a restore, the previous release, or 5 s without a consistent read.
+//
+// The shape slow-disks delays each sync of all servers by 200 ms, and the shape pauses stops the servers in turn for 0.3 to 2 s. Both
+// use the default Raft and gossip timing.
+//
 // After each step:
 //
 //   - no agent has exited by itself, and no agent uses or has joined the second cluster
@@ -11,6 +17,8 @@
 //   - no acknowledged write is missing, unless a restore has rolled it back
 //   - a voter has lost its vote only if the history gave a reason
 //   - an undisturbed client agent has its service and its lock
+//   - no application has seen an error, or given up its lock
+//   - a voter or undisturbed client agent still resolves its node in DNS, even without a server
 //   - a clone of a client agent says that it is a copy, and the catalog keeps the original's address
 //   - an ephemeral node that is down disappears from the catalog and from the enrolled nodes
 //   - the status reports a problem while an agent is down, paused or cut off
@@ -18,7 +26,7 @@
 // At the end, the test heals all faults, completes the upgrade, and starts every agent that was not removed. It runs `raft recover` only
 // if lost disks may have cost the quorum, and never joins agents by hand. A secure cluster keeps the two join tokens of its start, and
 // a machine that has lost its disk needs no operator. All agents must then agree on the leader, the members and the keys, and the
-// status must be clean.
+// status must be clean. DNS must list all services, and each blocking read must notice a write.
 //
 // A failing history is shrunk by running simpler ones. Timing is not reproducible, so a race may survive fewer simplifications than
 // it needs. Save the printed story in testdata, where it runs with every change.

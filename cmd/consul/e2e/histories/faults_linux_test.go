@@ -20,9 +20,9 @@ func (r *run) inject(fault story.Verb, m *machine) (end func()) {
 		m.process.Signal(unix.SIGSTOP)
 		return func() { m.process.Signal(unix.SIGCONT) }
 	case story.HangDisk:
-		return m.delaySyncs(func() time.Duration { return time.Hour })
+		return r.delaySyncs(m, func() time.Duration { return time.Hour })
 	case story.SlowDisk:
-		return m.delaySyncs(func() time.Duration { return 200*time.Millisecond + rand.N(2800*time.Millisecond) })
+		return r.delaySyncs(m, func() time.Duration { return 200*time.Millisecond + rand.N(2800*time.Millisecond) })
 	case story.FillDisk:
 		return m.process.exhaust(unix.RLIMIT_FSIZE)
 	case story.ExhaustFiles:
@@ -31,9 +31,12 @@ func (r *run) inject(fault story.Verb, m *machine) (end func()) {
 	return nil // see filterPackets
 }
 
-func (m *machine) delaySyncs(delay func() time.Duration) (end func()) {
+func (r *run) delaySyncs(m *machine, delay func() time.Duration) (end func()) {
 	release := m.disk.Delay(func(uint32) time.Duration { return delay() })
-	return func() { release() }
+	return func() {
+		release()
+		r.resetDisk(m)
+	}
 }
 
 // exhaust lowers a resource limit to 1. The calls fail only if the process has exited, which the next check reports.

@@ -30,6 +30,8 @@ type machine struct {
 	process  *process // the latest one
 	endFault func()   // nil without a fault
 	lock     heldLock
+
+	application *application // nil: none
 }
 
 func (m *machine) dataDir() string    { return filepath.Join(m.dir, "data") }
@@ -57,12 +59,13 @@ func (r *run) newMachine(name story.Name) *machine {
 func (r *run) assignHost(m *machine) {
 	m.host = r.hosts
 	r.hosts++
-	if slices.ContainsFunc(r.story.Events(), func(e story.Event) bool {
+	if r.story.Shape.SlowDisks && !m.name.IsClient() || slices.ContainsFunc(r.story.Events(), func(e story.Event) bool {
 		return (e.Verb == story.HangDisk || e.Verb == story.SlowDisk) && e.Nodes[0] == m.name
 	}) {
 		var err error
 		m.disk, err = r.network.Hosts[m.host].Intercept(r.t, unix.SYS_FSYNC, unix.SYS_FDATASYNC)
 		agenttest.Check(r.t, err)
+		r.resetDisk(m)
 	}
 }
 
@@ -86,6 +89,9 @@ func (r *run) spawn(m *machine) {
 			output := io.MultiWriter(cmd.Stdout, &lineWriter{journal: r.journal, source: m.name})
 			cmd.Stdout, cmd.Stderr = output, output
 		},
+	}
+	if !r.story.Shape.Slow() {
+		o.Args = append(o.Args, "-hcl", detection)
 	}
 	if m.disk != nil {
 		o.Host = m.disk

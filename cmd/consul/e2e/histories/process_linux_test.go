@@ -27,6 +27,8 @@ type process struct {
 	ctx   context.Context
 	http  *http.Client
 	token atomic.Pointer[string]
+
+	resolved bool // it has found its node in DNS; see checkDNS
 }
 
 func newProcess(t *testing.T, a *agenttest.Agent, token string) *process {

@@ -17,6 +17,7 @@ const operatorPatience = 10 * time.Second
 // repair does what an operator would do after the story, and checks that the cluster is whole again.
 func (r *run) repair() *violation {
 	r.lastStep = "the repairs"
+	r.endSlowness()
 	return firstViolation(
 		func() *violation { return r.happen(story.Event{Verb: story.Heal}) },
 		r.restoreRetryJoin,
@@ -25,6 +26,7 @@ func (r *run) repair() *violation {
 		r.restoreQuorum,
 		r.check,
 		r.checkAgreement,
+		r.checkWatches,
 		r.check,
 	)
 }

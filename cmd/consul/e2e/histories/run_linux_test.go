@@ -2,6 +2,7 @@ package histories
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path"
@@ -29,6 +30,8 @@ const (
 	keepsWrites rule = "an acknowledged write must survive"
 	keepsVoters rule = "a voter must keep its vote"
 	keepsLocks  rule = "an undisturbed client agent must keep its service and its lock"
+	keepsReads  rule = "an application must see no error without an outage"
+	servesDNS   rule = "an agent must keep serving DNS"
 	keepsPlace  rule = "a copy of a client agent must say so, and must not replace the original"
 	forgets     rule = "an ephemeral node that is gone must lose its name"
 	reports     rule = "the status must report a broken agent"
@@ -67,6 +70,9 @@ type run struct {
 	machines map[story.Name]*machine
 	copy     *machine // the clone of the current step, or nil
 
+	slowness    context.Context // the shape's slow disks and pauses last until it is done
+	endSlowness context.CancelFunc
+
 	secrets  string // the directory with a secure cluster's join tokens
 	token    string // its management token
 	snapshot snapshot
@@ -80,6 +86,7 @@ func play(t *testing.T, s story.Story) *violation {
 	r.network, err = network.New(t, hostsFor(s))
 	agenttest.Check(t, err)
 	r.writer, r.secrets = newWriter(t), t.TempDir()
+	r.slowness, r.endSlowness = context.WithCancel(t.Context())
 	v := r.steps()
 	if v != nil {
 		v.after = r.lastStep
@@ -106,6 +113,12 @@ func hostsFor(s story.Story) int {
 
 func (r *run) steps() *violation {
 	v := violated(forms, r.form())
+	var pausing sync.WaitGroup
+	defer pausing.Wait()
+	defer r.endSlowness()
+	if r.story.Shape.Pauses {
+		pausing.Go(r.pauseServers)
+	}
 	for _, step := range r.story.Steps {
 		if v != nil {
 			return v
@@ -134,7 +147,7 @@ func (r *run) step(step story.Step) *violation {
 
 // happen begins the allowed events in their order, and waits until all have finished.
 func (r *run) happen(events ...story.Event) *violation {
-	dropped := r.checkVotersKept() // before the events give a reason
+	earlier := cmp.Or(r.checkVotersKept(), r.checkApplications()) // before the events give a reason
 	r.stopCopy()
 	var (
 		pending  sync.WaitGroup
@@ -152,6 +165,7 @@ func (r *run) happen(events ...story.Event) *violation {
 			continue
 		}
 		r.model.Apply(e)
+		r.dropApplications(e.Verb == story.Restore)
 		r.filterPackets()
 		if finish != nil {
 			pending.Go(func() { outcomes[i] = finish() })
@@ -170,5 +184,5 @@ func (r *run) happen(events ...story.Event) *violation {
 		failure = cmp.Or(failure, o.failure)
 	}
 	r.model.EndStep(rejected)
-	return cmp.Or(dropped, violated(keepsAlive, failure))
+	return cmp.Or(earlier, violated(keepsAlive, failure))
 }

@@ -9,7 +9,7 @@ import (
 // Allows reports whether an event from Step.Split is possible now, and whether the product promises to survive it.
 func (c *Cluster) Allows(e story.Event) bool {
 	switch {
-	case c.HasPreviousServer() && c.breaksPreviousRelease(e), c.Merged && !allowedAfterMerge(e):
+	case c.Merged && !allowedAfterMerge(e):
 		return false
 	case len(c.step) > 0 && (e.Verb == story.Clone || c.step[0].Verb == story.Clone):
 		return false // a copy may take the place of an original that the cluster cannot reach
@@ -53,6 +53,8 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 		return (server || c.Shape.Ephemeral) && (n.Up || !n.Empty) && c.survivesWipe(n)
 	case story.Clone:
 		return !server && n.Works() && c.calm && !c.has(func(o *Node) bool { return o.Previous })
+	case story.Pause:
+		return n.Works() && (!server || !c.Shape.Pauses) // the end of a short pause would resume it
 	case story.Move:
 		return true
 	case story.Upgrade:
@@ -88,23 +90,6 @@ func (c *Cluster) tokensSurviveRotation() bool {
 func (c *Cluster) survivesWipe(n *Node) bool {
 	intact := c.Count(func(o *Node) bool { return o != n && o.Vote == Voter })
 	return n.Vote == NoVoter || intact >= c.lost+1
-}
-
-// breaksPreviousRelease reports whether an event can cause a known outage while a server runs the previous release.
-func (c *Cluster) breaksPreviousRelease(e story.Event) bool {
-	hasLeft := func(n *Node) bool { return !n.Name.IsClient() && (n.Left || n.Removed) }
-	switch e.Verb {
-	case story.Wipe: // an empty server votes in its predecessor's place, or does not get its name
-		return true
-	case story.BlockGossip: // followers without gossip depose the leader
-		return true
-	case story.Leave, story.Interrupt: // two leaves cost the quorum
-		return !e.Nodes[0].IsClient() && c.has(hasLeft)
-	case story.Start: // an old leave removes a server that has returned
-		n := c.Node(e.Nodes[0])
-		return n != nil && hasLeft(n)
-	}
-	return false
 }
 
 // allowedAfterMerge omits the events after which an agent could rightly choose the second cluster.

@@ -18,6 +18,7 @@ func (c *Cluster) Apply(e story.Event) {
 			n.Fault = ""
 		}
 	case e.Verb == story.Restore:
+		c.restored = true
 		for _, n := range c.Nodes {
 			n.Registered, n.Disturbed = false, n.Name.IsClient()
 		}
@@ -139,7 +140,7 @@ func (c *Cluster) Observe(p Peers) {
 		}
 	}
 	c.doubtVoters()
-	c.calm = c.Faultless() && c.MustLead()
+	c.calm = c.Faultless() && c.MustLead() && !c.Shape.Slow()
 }
 
 // doubtVoters marks the voters that autopilot may remove or demote from now on.

@@ -53,11 +53,12 @@ type Cluster struct {
 	Blocks []story.Event
 	Merged bool // an operator has joined its gossip pool with the second cluster's
 
-	lost    int           // possible voters whose disk is gone
-	rotated int           // CA rotations that an operator has requested
-	step    []story.Event // the events of the current step
-	calm    bool          // the current step began with a leader, and without blocks or faults
-	leaves  bool          // the last step had only leaves that the servers could have rejected, so a quorum must remain
+	lost     int           // possible voters whose disk is gone
+	rotated  int           // CA rotations that an operator has requested
+	restored bool          // an operator has requested a snapshot restore
+	step     []story.Event // the events of the current step
+	calm     bool          // the current step began with a leader, and without blocks, faults or slow servers
+	leaves   bool          // the last step had only leaves that the servers could have rejected, so a quorum must remain
 }
 
 // New returns a healthy cluster. Observe tells it the voters.

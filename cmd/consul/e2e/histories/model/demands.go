@@ -50,6 +50,23 @@ func (c *Cluster) MustServe() []story.Name {
 	return c.Names(func(n *Node) bool { return n.Works() && (n.Name.IsClient() || n.Vote == Voter) })
 }
 
+// MustKeepReads reports whether blocking reads through an agent may fail only after an outage. The previous release fails them at the
+// second leader change.
+func (c *Cluster) MustKeepReads(name story.Name) bool {
+	n := c.Node(name)
+	gray := len(c.Blocks) > 0 || c.has(func(o *Node) bool { return o.Fault != "" && o.Fault != story.Pause })
+	return n.established() && !gray && !n.Previous && !c.HasPreviousServer() && !c.Merged
+}
+
+// MustResolve reports whether an agent that has found its node in DNS must continue to. A restore can remove the node, and reaches each
+// agent at an unknown time.
+func (c *Cluster) MustResolve(name story.Name) bool { return c.Node(name).established() && !c.restored }
+
+// established reports whether the agent works, and the leader has no reason to remove its node.
+func (n *Node) established() bool {
+	return n.Works() && (n.Vote == Voter || n.Name.IsClient() && !n.Disturbed)
+}
+
 // MustKeepVote reports whether it is wrong to remove or demote a server.
 func (c *Cluster) MustKeepVote(name story.Name) bool {
 	n := c.Node(name)

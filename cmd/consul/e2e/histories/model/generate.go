@@ -36,6 +36,9 @@ type generator struct {
 func Generate(seed uint64) story.Story {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 	shape := g.shape()
+	if len(shape.Previous) == 0 && !shape.Zones { // with zones, autopilot may replace a slow voter
+		shape.SlowDisks, shape.Pauses = seed%10 == 8, seed%10 == 9
+	}
 	g.cluster, g.verbs = New(shape), g.swarm(shape)
 	g.settle()
 	length := 6 + g.IntN(maxEvents-5)

@@ -9,12 +9,15 @@ import (
 // TestGenerate checks that one night's worth of seeds is repeatable, survives the text format, and uses every event.
 func TestGenerate(t *testing.T) {
 	used := map[story.Verb]bool{}
+	type slowShape struct{ secure, slowDisks, pauses bool }
+	shapes := map[slowShape]bool{}
 	for seed := range uint64(300) {
 		s := Generate(seed)
 		parsed, err := story.Parse(s.String())
 		if err != nil || parsed.String() != Generate(seed).String() {
 			t.Fatalf("seed %d: %v; generated:\n%sparsed:\n%s", seed, err, s, parsed)
 		}
+		shapes[slowShape{s.Shape.Secure, s.Shape.SlowDisks, s.Shape.Pauses}] = true
 		events := 0
 		for _, step := range s.Steps {
 			events += len(step.Events)
@@ -25,6 +28,9 @@ func TestGenerate(t *testing.T) {
 		if events > maxEvents {
 			t.Errorf("seed %d has %d events", seed, events)
 		}
+	}
+	if len(shapes) != 6 {
+		t.Errorf("slow disks, pauses and neither must each occur with and without secure: %+v", shapes)
 	}
 	for _, verb := range story.Verbs {
 		if !used[verb] {

@@ -130,13 +130,8 @@ func TestAllows(t *testing.T) {
 		"servers 3, clients 1; clone s1":                                              false,
 		"servers 3, clients 1; pause s1; clone c1":                                    false,
 
-		"servers 3, previous s1; wipe s2":                 false,
-		"servers 3, previous s1; leave s2":                true,
-		"servers 3, previous s1; leave s2; leave s3":      false,
-		"servers 3, previous s1; leave s2; start s2":      false,
-		"servers 3, previous s1; block-gossip s1 from s2": false,
-		"servers 3, previous s1; upgrade s1; wipe s2":     true,
-		"servers 3, clients 1, previous c1; wipe s2":      true,
+		"servers 3, previous s1; wipe s2": true,
+		"servers 3, pauses; pause s1":     false,
 	} {
 		i := strings.LastIndex(text, ";")
 		last := parse(t, "servers 1"+text[i:]).Steps[0].Events[0]
@@ -159,6 +154,25 @@ func TestDisturbed(t *testing.T) {
 	} {
 		if got := after(t, "servers 3, clients 1; "+text).Node("c1").Disturbed; got != want {
 			t.Errorf("%s: Disturbed = %t", text, got)
+		}
+	}
+}
+
+func TestPromisesToApplications(t *testing.T) {
+	for text, want := range map[string]struct{ reads, dns string }{
+		"; transfer-to s2":        {"[s1 s2 s3 c1]", "[s1 s2 s3 c1]"},
+		"; kill s1; pause s2":     {"[s3 c1]", "[s3 c1]"},
+		"; block-rpc c1 from s1":  {"[]", "[s1 s2 s3 c1]"},
+		"; fill-disk s1":          {"[]", "[s2 s3 c1]"},
+		"; restore-snapshot":      {"[s1 s2 s3]", "[]"},
+		", previous s1":           {"[]", "[s1 s2 s3 c1]"},
+		", previous c1; leave s1": {"[s2 s3]", "[s2 s3 c1]"},
+	} {
+		c := after(t, "servers 3, clients 1"+text)
+		reads := fmt.Sprint(c.Names(func(n *Node) bool { return c.MustKeepReads(n.Name) }))
+		dns := fmt.Sprint(c.Names(func(n *Node) bool { return c.MustResolve(n.Name) }))
+		if reads != want.reads || dns != want.dns {
+			t.Errorf("%s: reads at %s and DNS at %s, want %v", text, reads, dns, want)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func (s *Shape) counts() []field[int] {
 func (s *Shape) options() []field[bool] {
 	return []field[bool]{
 		{"zones", &s.Zones}, {"secure", &s.Secure}, {"init", &s.Init}, {"ephemeral", &s.Ephemeral},
-		{"fixed-ids", &s.FixedIDs}, {"neighbour", &s.Neighbour},
+		{"fixed-ids", &s.FixedIDs}, {"neighbour", &s.Neighbour}, {"slow-disks", &s.SlowDisks}, {"pauses", &s.Pauses},
 	}
 }
 

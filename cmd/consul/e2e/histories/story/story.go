@@ -42,11 +42,16 @@ type Shape struct {
 	Ephemeral bool   // its client agents are ephemeral; needs Secure
 	FixedIDs  bool   // node IDs are configured, so they survive the loss of a disk
 	Neighbour bool   // a second cluster with the same datacenter name is within reach
+	SlowDisks bool   // every sync of every server is slow, from the start until the repairs
+	Pauses    bool   // the servers pause briefly in turn, from the first step until the repairs
 	Previous  []Name // the agents that run the previous release
 }
 
 // valid reports whether the options fit together. The previous release can use neither kind of token.
 func (s Shape) valid() bool { return !s.Init && !s.Ephemeral || s.Secure && len(s.Previous) == 0 }
+
+// Slow reports whether all servers are slow.
+func (s Shape) Slow() bool { return s.SlowDisks || s.Pauses }
 
 // Names returns the cluster's agents, servers first.
 func (s Shape) Names() []Name {
