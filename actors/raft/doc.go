@@ -44,7 +44,7 @@
 // does not start, because it could have lost writes that it has acknowledged. When the
 // disk is full, the server refuses writes and continues to answer reads (journal.go).
 //
-// Followers replace a leader that sends heartbeats but makes no progress (monitor.go).
+// Followers replace a leader that is silent (election.go), or that sends heartbeats but makes no progress (monitor.go).
 //
 // A server whose peer set has lost its quorum for good can continue with the remaining
 // servers (recovery_online.go). The actor then closes its node and opens it again with
