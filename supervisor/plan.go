@@ -18,19 +18,19 @@ import (
 var leavePlan = []leave.Step{
 	{Name: "redirect gRPC clients to other servers", Owner: "grpc", Budget: 2 * time.Second, Stops: true, Make: drain},
 	{
-		Name: "deregister this agent's services and node", Owner: "local", Budget: 3 * time.Second,
+		Name: "deregister this agent's services and node", Owner: "local", Budget: 3 * time.Second, Commits: true,
 		Make: func(id messages.StepID, budget time.Duration, _ bool) messages.Step {
 			return &messages.Withdraw{Step: id, Budget: budget}
 		},
 	},
 	{
-		Name: "transfer leadership", Owner: "raft", Budget: 5 * time.Second, Stops: true,
+		Name: "transfer leadership", Owner: "raft", Budget: 5 * time.Second, Commits: true, Stops: true,
 		Make: func(id messages.StepID, budget time.Duration, _ bool) messages.Step {
 			return &messages.HandOver{Step: id, Budget: budget}
 		},
 	},
 	{
-		Name: "leave the raft peers", Owner: "raft", Budget: 5 * time.Second,
+		Name: "leave the raft peers", Owner: "raft", Budget: 5 * time.Second, Commits: true,
 		Make: func(id messages.StepID, budget time.Duration, force bool) messages.Step {
 			return &messages.LeavePeers{Step: id, Budget: budget, Force: force}
 		},

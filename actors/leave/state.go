@@ -1,6 +1,7 @@
 package leave
 
 import (
+	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -19,6 +20,9 @@ type Step struct {
 	// Stops says that the step is also part of a stop without a leave.
 	Stops bool
 
+	// Commits says that the step waits for Raft's disk writes, so its budget grows on a slow disk.
+	Commits bool
+
 	// Make returns the request to the owner.
 	Make func(id messages.StepID, budget time.Duration, force bool) messages.Step
 }
@@ -31,6 +35,29 @@ func stopping(plan []Step) (steps []Step) {
 		}
 	}
 	return steps
+}
+
+const (
+	// budgetedLatency is the highest disk latency for which the plan's budgets are meant. An election takes about a dozen serial syncs.
+	budgetedLatency = 100 * time.Millisecond
+	maxBudgetFactor = 8
+	// hungLatency is the disk latency from which waiting longer is pointless.
+	hungLatency = 10 * time.Second
+)
+
+// scaled returns a plan whose budgets suit a disk's latency.
+func scaled(plan []Step, latency time.Duration) []Step {
+	if latency <= budgetedLatency || latency >= hungLatency {
+		return plan
+	}
+	factor := min(int(latency/budgetedLatency), maxBudgetFactor)
+	plan = slices.Clone(plan)
+	for i := range plan {
+		if plan[i].Commits {
+			plan[i].Budget *= time.Duration(factor)
+		}
+	}
+	return plan
 }
 
 // progress tracks the execution of a plan. It is pure; the actor sends the messages.
