@@ -36,7 +36,7 @@ type child struct {
 
 const (
 	stopBudget     = 5 * time.Second
-	slowStopBudget = 30 * time.Second // replaces stopBudget while the actor's background work advances
+	slowStopBudget = 30 * time.Second // replaces stopBudget for unfinished background work, until an actor is abandoned
 	startBudget    = 60 * time.Second // since the start, or since the actor has last advanced
 )
 
@@ -75,9 +75,8 @@ type childState struct {
 	status        actorStatus
 	stoppingSince time.Time
 	work          *work.Group
-	workSteps     int64 // when the stop timer was last set
-	lost          bool  // it was given up, so the event Lost replaces Stopping and Stopped
-	terminated    bool  // its mailbox has ended, but perhaps not its work
+	lost          bool // it was given up, so the event Lost replaces Stopping and Stopped
+	terminated    bool // its mailbox has ended, but perhaps not its work
 
 	activity  *activity
 	hung      *hungActor  // nil while the actor makes progress
@@ -267,7 +266,6 @@ func (r *root) stop(ctx actor.Context, i int) {
 	if s.hung != nil {
 		budget = hungStopBudget
 	}
-	s.workSteps = s.work.Steps()
 	r.setTimer(ctx, budget, &stopTimeout{i})
 	if !s.terminated {
 		ctx.Stop(s.pid)
@@ -323,15 +321,15 @@ func (r *root) childStopped(ctx actor.Context, i int) {
 	r.perform(ctx, r.lifecycle.childStopped(i))
 }
 
+// stopOverdue abandons a child, unless it may be waiting for a slow disk. A hung disk looks the same, but delays the stop only once.
 func (r *root) stopOverdue(ctx actor.Context, i int) {
 	if r.lifecycle.phase != stopping || i != r.lifecycle.current || !r.lifecycle.started[i] {
 		return
 	}
 	s := &r.states[i]
-	took, steps := time.Since(s.stoppingSince), s.work.Steps()
-	if steps > s.workSteps && took < slowStopBudget {
-		s.workSteps = steps
-		r.setTimer(ctx, stopBudget, &stopTimeout{i})
+	took := time.Since(s.stoppingSince)
+	if took < slowStopBudget && s.unfinished() != "" && s.hung == nil && !r.lifecycle.hasAbandoned() {
+		r.setTimer(ctx, slowStopBudget-took, &stopTimeout{i})
 		return
 	}
 	r.report(Event{Kind: Overdue, Actor: r.children[i].name, Took: took, Doing: s.unfinished()})

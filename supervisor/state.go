@@ -1,5 +1,7 @@
 package supervisor
 
+import "slices"
+
 // phase is the state of the agent as a whole.
 type phase int
 
@@ -79,6 +81,9 @@ func (l *lifecycle) childOverdue(i int) action {
 	}
 	return l.stopFrom(i - 1)
 }
+
+// hasAbandoned reports whether the stop has passed a child that is still running.
+func (l *lifecycle) hasAbandoned() bool { return slices.Contains(l.started[l.current+1:], true) }
 
 // unstopped returns the children that are not known to have stopped.
 func (l *lifecycle) unstopped() []int {

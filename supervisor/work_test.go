@@ -40,7 +40,7 @@ func TestStopAwaitsWork(t *testing.T) {
 		err    string
 	}{
 		"slow": {
-			writes: []time.Duration{stopBudget - time.Second},
+			writes: []time.Duration{slowStopBudget - time.Second},
 			want:   []string{"stopping b", "write 1", "stopped b"},
 		},
 		"hung": {
@@ -85,30 +85,24 @@ func TestStopAwaitsWork(t *testing.T) {
 	}
 }
 
-func TestStopWaitsLongerWhileWorkAdvances(t *testing.T) {
-	for takes, want := range map[time.Duration]string{
-		slowStopBudget - time.Second: "<nil>",
-		slowStopBudget + time.Second: "did not stop in time: a (still saving many files)",
-	} {
+func TestOnlyTheFirstHungWriteProlongsTheStop(t *testing.T) {
+	const slow = slowStopBudget - time.Second
+	for write, want := range map[time.Duration]time.Duration{slow: 2 * slow, time.Hour: slowStopBudget + stopBudget} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newTestTree(t)
-			a, err := w.start(child{name: "a", produce: testActor{}.produce})
+			a, err := w.start(child{name: "a", produce: testActor{}.produce}, child{name: "b", produce: testActor{}.produce})
 			if err != nil {
 				t.Fatal(err)
 			}
-			tasks := work.At(w.sys, w.at("a").PID())
-			tasks.Go("saving many files", func() {
-				for range takes / time.Second {
-					time.Sleep(time.Second)
-					tasks.Advance()
-				}
-			})
+			work.At(w.sys, w.at("b").PID()).Go("saving a file", func() { time.Sleep(write) })
+			work.At(w.sys, w.at("a").PID()).Go("saving two files", func() { time.Sleep(2 * write) })
+			began := time.Now()
 			a.Stop()
 			<-a.Done()
-			if got := fmt.Sprint(a.Err()); got != want {
-				t.Errorf("with work for %v, Err = %s, want %s", takes, got, want)
+			if took := time.Since(began); took != want || (a.Err() == nil) != (write == slow) {
+				t.Errorf("with writes of %v, the stop took %v, want %v; Err = %v", write, took, want, a.Err())
 			}
-			time.Sleep(takes)
+			time.Sleep(2 * write)
 		})
 	}
 }

@@ -346,9 +346,8 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 // they are in the state.
 func (a *localActor) started(ctx actor.Context) {
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	send, persister, tasks := a.selfSender(ctx), a.shared.persister, work.Of(ctx)
-	tasks.Queue(savingState, func() {
-		persister.advance = tasks.Advance
+	send, persister := a.selfSender(ctx), a.shared.persister
+	work.Of(ctx).Queue(savingState, func() {
 		records, problems, err := persister.load()
 		send(&loaded{records, problems, err})
 	})

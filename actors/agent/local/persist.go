@@ -39,13 +39,12 @@ type persister struct {
 	skipsFiles bool                         // config lacks the services of an invalid file
 	damaged    messages.Published[[]string] // see recordLosses
 
-	advance func()               // called for each file that is written
 	records map[recordKey]record // nil until the files are read
 	lost    []string             // the paths of damaged files without a usable copy
 }
 
 func newPersister(dir string, config []record) *persister {
-	return &persister{dir: dir, config: config, advance: func() {}}
+	return &persister{dir: dir, config: config}
 }
 
 // The contents of the files. The names are Consul's.
@@ -191,13 +190,11 @@ func (p *persister) writeFiles(records []record) error {
 			return fmt.Errorf("%s cannot be persisted: %w; nothing was changed", r.recordKey, err)
 		}
 		staged = append(staged, tempFile{tmp, path})
-		p.advance()
 	}
 	for _, f := range staged {
 		if err := os.Rename(f.tmp, f.path); err != nil {
 			return fmt.Errorf("cannot persist a registration: %w", err)
 		}
-		p.advance()
 	}
 	for _, r := range records {
 		if r.deleted() || r.fromConfig {

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 )
 
 // A Group holds the tasks of one actor, including its earlier instances and its children. Its methods never block, and any goroutine
@@ -22,8 +21,6 @@ type Group struct {
 	queues  map[string][]func() // the tasks behind the running one; a name is present while its goroutine runs
 	closing bool
 	ended   chan struct{}
-
-	steps atomic.Int64
 }
 
 func newGroup() *Group {
@@ -50,12 +47,6 @@ func (g *Group) Latest(name string, task func()) {
 	defer g.mu.Unlock()
 	g.setQueue(name, []func(){task})
 }
-
-// Advance reports that a long task has completed a step. The supervisor waits longer for a slow disk than for a hung one.
-func (g *Group) Advance() { g.steps.Add(1) }
-
-// Steps returns a number that grows with each call of Advance, and with each completed task of a queue.
-func (g *Group) Steps() int64 { return g.steps.Load() }
 
 // Close is for the supervisor, after the actor's last message. The channel is closed when all tasks have ended. From then on, the group
 // drops new tasks, so that a canceled goroutine cannot write after the stop.
@@ -110,7 +101,6 @@ func (g *Group) setQueue(name string, tasks []func()) {
 	g.start(name, func() {
 		for task := g.dequeue(name); task != nil; task = g.dequeue(name) {
 			task()
-			g.Advance()
 		}
 	})
 }
