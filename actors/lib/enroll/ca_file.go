@@ -1,6 +1,8 @@
 package enroll
 
 import (
+	"bytes"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -15,10 +17,19 @@ func (c *Credentials) saveCAFile(dataDir string) error {
 	public, text := filepath.Join(dataDir, publicCAFile), []byte(strings.Join(c.Roots, ""))
 	err := durable.MkdirAll(filepath.Dir(public), 0o755)
 	if err == nil {
-		err = durable.WriteFile(public, text, 0o644)
+		err = writeIfChanged(public, text)
 	}
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(filepath.Join(dataDir, CAFile), text, 0o644)
+	return writeIfChanged(filepath.Join(dataDir, CAFile), text)
+}
+
+// writeIfChanged avoids two syncs at each start and renewal.
+func writeIfChanged(path string, text []byte) error {
+	old, err := os.ReadFile(path)
+	if err == nil && bytes.Equal(old, text) {
+		return nil
+	}
+	return durable.WriteFile(path, text, 0o644)
 }

@@ -40,6 +40,22 @@ func TestCAFilesHoldOnlyTheCurrentCA(t *testing.T) {
 	}
 }
 
+func TestCAFileIsWrittenOnlyWhenItChanges(t *testing.T) {
+	c, dir := found(nil), t.TempDir()
+	path := filepath.Join(dir, enroll.CAFile)
+	must(0, c.Save(dir))
+	first := must(os.Stat(path))
+	must(0, c.Save(dir))
+	if !os.SameFile(first, must(os.Stat(path))) {
+		t.Error("an unchanged file was replaced")
+	}
+	c = rotated(c, 1, 0)
+	must(0, c.Save(dir))
+	if got := string(must(os.ReadFile(path))); got != c.Roots[0] {
+		t.Errorf("after a rotation: got %s", got)
+	}
+}
+
 func TestLastCertificateInTheChainGrantsNothing(t *testing.T) {
 	chain := must(agentca.ParseAll([]byte(rotated(found(nil), 1, 0).Cert)))
 	last := chain[len(chain)-1]
