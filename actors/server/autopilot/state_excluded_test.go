@@ -1,6 +1,7 @@
 package autopilot
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,8 +13,12 @@ import (
 )
 
 func TestExcludedServerIsACondition(t *testing.T) {
+	noTokens := peerSetAnswer{err: wire.ErrNoACLsYet}
 	for want, answer := range map[string]peerSetAnswer{
-		"upgrade it": {err: wire.ErrNoACLsYet}, "has not started": {err: messages.ErrUnavailable}, "its own peer set": {peers: peers("d")},
+		"has not started":  {err: messages.ErrUnavailable},
+		"its own peer set": {peers: peers("d")},
+		"upgrade it":       noTokens.explainedBy(messages.Server{}, stats{term: 1, index: 1}, ""),
+		"read its log":     noTokens.explainedBy(messages.Server{}, stats{err: errors.New("the server is starting or stopping")}, ""),
 	} {
 		pool := &messages.PoolView{Members: live("abcd")}
 		s := setup{peers: "a b c", members: pool.Members}.situation()

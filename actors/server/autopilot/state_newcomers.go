@@ -33,6 +33,9 @@ func (a peerSetAnswer) explainedBy(s messages.Server, report stats, cluster stri
 	if report.emptyLog() && report.confirms() {
 		return peerSetAnswer{}
 	}
+	if a.knowsNoTokens() && !report.arrived() { // every release rejects tokens until it has opened its log
+		a.err = messages.ErrUnavailable
+	}
 	// A server in bootstrap mode is about to lead its own peer set.
 	a.needsLeader = s.Consul && !s.Bootstrap && report.err == nil && report.contact < 0
 	return a
