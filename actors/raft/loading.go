@@ -17,14 +17,14 @@ import (
 // hangs. The goroutine that opens the node writes it, and the actor reads it.
 type loading struct{ step atomic.Pointer[loadingStep] }
 
-// loadingStep is a file that the node reads.
+// loadingStep is a file that the node reads, or a series of syncs.
 type loadingStep struct {
 	doing string
-	size  int64 // of the file
+	size  int64 // of the file, or 0
 	read  atomic.Int64
 }
 
-// begin records that the node begins to read a file.
+// begin records that the node begins a step.
 func (l *loading) begin(doing string, size int64) *loadingStep {
 	s := &loadingStep{doing: doing, size: size}
 	if l != nil {
@@ -55,6 +55,9 @@ func (l *loading) report() loadingReport {
 }
 
 func (r loadingReport) String() string {
+	if r.step.size == 0 {
+		return r.step.doing
+	}
 	return fmt.Sprintf("%s, %d of %d MiB", r.step.doing, r.read>>20, r.step.size>>20)
 }
 

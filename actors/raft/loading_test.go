@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft-wal/types"
+
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 )
@@ -58,5 +60,28 @@ func TestStartAdvances(t *testing.T) {
 		}
 		reported <- struct{}{}
 	}
+	actortest.AwaitReady(t, s.parent)
+}
+
+// heldFiles creates no file until release is closed.
+type heldFiles struct {
+	types.VFS
+	release chan struct{}
+}
+
+func (f heldFiles) Create(dir, name string, size uint64) (types.WritableFile, error) {
+	<-f.release
+	return f.VFS.Create(dir, name, size)
+}
+
+// TestFirstStartAdvances starts a server that has nothing to read, but takes long to create its files.
+func TestFirstStartAdvances(t *testing.T) {
+	files := heldFiles{systemFiles(), make(chan struct{})}
+	s := newServer(t, "a", func(c *Config) { c.DataDir, c.files, c.reportInterval = t.TempDir(), files, time.Millisecond })
+	s.spawn()
+	if msg := actortest.Next[*messages.StartAdvanced](t, s.parent); msg.Doing != "opening the log" {
+		t.Errorf("the server reports %q", msg.Doing)
+	}
+	close(files.release)
 	actortest.AwaitReady(t, s.parent)
 }

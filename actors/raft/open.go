@@ -137,6 +137,7 @@ func (n *node) openDirectory() error {
 	_, err := os.Stat(filepath.Join(dir, metadb.FileName))
 	existed := !errors.Is(err, fs.ErrNotExist)
 	n.reserve = newReserve(n.dir, n.cfg.files)
+	n.cfg.loading.begin("opening the log", 0)
 	disk, err := openDisk(dir, n.cfg)
 	if n.reserve.release(err) {
 		disk, err = openDisk(dir, n.cfg)
@@ -145,6 +146,7 @@ func (n *node) openDirectory() error {
 		return err
 	}
 	n.disk = disk // it is locked now, so no other agent uses the directory
+	n.cfg.loading.begin("preparing the Raft directory", 0)
 	if err := writeGuard(n.dir); err != nil {
 		return err
 	}
@@ -313,6 +315,7 @@ func (n *node) bootstrapAlone(lib *raft.Config) error {
 	if has || !n.cfg.Bootstrap {
 		return nil
 	}
+	n.cfg.loading.begin("creating the peer set", 0)
 	self := raft.Server{ID: lib.LocalID, Address: n.transport.LocalAddr(), Suffrage: raft.Voter}
 	return raft.BootstrapCluster(lib, n.journal, n.journal, n.snapshots, n.transport, raft.Configuration{Servers: []raft.Server{self}})
 }
