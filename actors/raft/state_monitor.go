@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -28,6 +29,8 @@ const (
 
 	// slowDisk is the latency from which a disk counts as slow.
 	slowDisk = 250 * time.Millisecond
+	// hungDisk is the latency from which a disk counts as hung even if its earlier writes were slow as well.
+	hungDisk = 10 * time.Second
 	// diskAdvantage is how many times faster than the leader's fault a follower's disk must be.
 	diskAdvantage = 8
 	// A slow write counts in full for recentWrites. It then counts as at most oldLatency until rememberedWrites, so that a disk
@@ -57,13 +60,14 @@ type sample struct {
 // monitor judges this server and its leader by their progress. Heartbeats are not enough: they are small, travel in one direction,
 // and touch no disk.
 type monitor struct {
-	timeout time.Duration // see faultTimeout
-	now     time.Duration // the sum of all sample.elapsed
-	last    sample
-	wasSlow bool // the disk, at the sample before last; a pause of the process makes only one write look slow
-	cutOff  bool // this server has led without a quorum, and has not found one since
-	writes  []pastLatency
-	leader  leaderWatch
+	timeout   time.Duration // see faultTimeout
+	now       time.Duration // the sum of all sample.elapsed
+	last      sample
+	wasSlow   bool          // the disk, at the sample before last; a pause of the process makes only one write look slow
+	cutOff    bool          // this server has led without a quorum, and has not found one since
+	completed time.Duration // the latency of the last write that has returned
+	writes    []pastLatency
+	leader    leaderWatch
 
 	unstableUntil, abstainUntil time.Duration // see lostQuorum
 }
@@ -102,6 +106,7 @@ func (m *monitor) observe(s sample) {
 	m.last, m.now, m.wasSlow = s, m.now+s.elapsed, before.diskLatency >= slowDisk
 	m.writes = slices.DeleteFunc(m.writes, func(w pastLatency) bool { return m.now-w.at > rememberedWrites })
 	m.writes = append(m.writes, pastLatency{m.now, max(s.diskLatency, s.diskPeak)})
+	m.completed = cmp.Or(s.diskPeak, m.completed)
 	m.cutOff = s.quorumSilent && before.quorumSilent || m.cutOff && s.role.leaderID == ""
 	if s.role.leads() || s.role.leaderID != before.role.leaderID || s.role.follows() && s.role.term != before.role.term {
 		m.leader = leaderWatch{probeDue: s.role.follows()}
@@ -206,7 +211,7 @@ func (m *monitor) assess() (p assessment) {
 	p.abstains = m.now < m.abstainUntil
 	p.lagging = l.behind >= forwardFactor*m.timeout && !l.unreachable
 	switch {
-	case m.wasSlow && m.last.diskLatency >= m.timeout:
+	case m.wasSlow && m.last.diskLatency >= max(m.timeout, min(diskAdvantage*m.completed, hungDisk)):
 		p.cause, p.Problem = condition.DiskHung, "its disk hangs or is very slow"
 	case l.missing >= m.timeout:
 		p.Problem = noLeaderProblem

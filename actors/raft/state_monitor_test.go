@@ -47,6 +47,14 @@ func TestMonitor(t *testing.T) {
 			s.diskLatency = max(0, at-time.Second)
 			return &wire.RaftStats{DiskLatency: at}
 		}},
+		{"all_disks_are_very_slow", long, "", "", func(_ time.Duration, s *sample) *wire.RaftStats {
+			s.diskLatency, s.diskPeak = 2*time.Second, 2*time.Second
+			return &wire.RaftStats{DiskLatency: 2 * time.Second}
+		}},
+		{"leader_stalls", long, "", "", func(_ time.Duration, s *sample) *wire.RaftStats {
+			s.leaderOverdue = true
+			return nil
+		}},
 		{"own_disk_hung_earlier", 9 * time.Second, "disk hangs", "", func(at time.Duration, s *sample) *wire.RaftStats {
 			if at == 0 {
 				s.diskPeak = time.Hour

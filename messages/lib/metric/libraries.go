@@ -24,7 +24,7 @@ var libraries = []Declaration{
 	{Name: "raft.candidate.electSelf", Type: TypeSummary, Unit: "ms", Meaning: "time for a candidate to request votes"},
 	{Name: "raft.candidate.preElectSelf", Type: TypeSummary, Unit: "ms", Meaning: "time for a candidate to request pre-votes"},
 
-	{Name: "raft.leader.lastContact", Type: TypeSummary, Unit: "ms", Meaning: "time since the leader last heard from its followers", Worry: "it exceeds 200 ms: followers start an election after 500 ms without contact (see `performance.raft_multiplier`)"},
+	{Name: "raft.leader.lastContact", Type: TypeSummary, Unit: "ms", Meaning: "time since the leader last heard from its followers", Worry: "it exceeds 200 ms: followers start an election after 700 ms without contact (see `performance.raft_multiplier`)"},
 	{Name: "raft.leader.dispatchLog", Type: TypeSummary, Unit: "ms", Meaning: "time for the leader to write log entries to disk", Worry: "it exceeds 100 ms: the disk is slow or overloaded"},
 	{Name: "raft.leader.dispatchNumLogs", Type: TypeGauge, Meaning: "log entries in the leader's last write batch"},
 	{Name: "raft.leader.oldestLogAge", Type: TypeGauge, Unit: "ms", Meaning: "age of the oldest entry in the leader's log", Worry: "it is shorter than the time to restore a snapshot: a lagging follower can never catch up"},
