@@ -117,6 +117,7 @@ func (n *node) run() {
 	n.applying.Go(n.submit)
 	n.applying.Go(n.complete)
 	if n.soleVoter() { // there is no leader to wait for
+		n.transport.awaitMainLoop(n.header()) // it logs its start first
 		n.reportTimeout(role{})
 		n.standForElection(n.raft.CurrentTerm())
 	}
