@@ -123,8 +123,9 @@ RACE ?= -race
 # With Go 1.26, the race detector crashes when two synctest timers fire at once (golang/go#78156). Go downloads the newer toolchain.
 GORACETEST = $(if $(RACE),CGO_ENABLED=1 $(if $(filter go1.26%,$(GO_VERSION)),$(WITH_GO_127))) $(GOTEST) $(RACE)
 
+# OMIT=%/NAME skips a package.
 e2e: ## The tests with agents in separate processes, with the race detector
-	@$(GORACETEST) $(OVERLAP) -timeout 30m $(E2E) $(ARGS)
+	@$(GORACETEST) $(OVERLAP) -timeout 30m $(filter-out $(OMIT),$(E2E)) $(ARGS)
 
 race: ## The tests of all other packages, including the long ones, with the race detector
 	@$(GORACETEST) $(OVERLAP) -timeout 30m $(OTHERS) $(ARGS)
@@ -203,7 +204,7 @@ dnsperf: build ## DNS as dnsperf sees it, beside a bare server (installs Debian'
 	$(BENCH) -run '^TestDNSPerf$$' -timeout 10m
 
 crash: ## kill -9 at 200 random moments under write load; nothing acknowledged may be lost
-	$(GOTEST) -run '^TestCrash' -count=1 -v -timeout 90m ./cmd/consul/e2e -args -crashes 200 -ttl-crashes 500
+	$(GOTEST) -run '^TestCrash' -count=1 -v -timeout 90m ./cmd/consul/e2e -args -crash-seed 0 -crashes 200 -ttl-crashes 500
 
 cluster: ## Clusters that leave, die, restart, move and span datacenters
 	$(GORACETEST) -run '^TestCluster' -count=1 -v -timeout 30m ./cmd/consul/e2e -args -cluster
@@ -270,7 +271,7 @@ chaos: convergence gray linearizable ## The three suites that inject faults into
 # ARGS are TestChaos's: -chaos-seed repeats a run, -chaos-servers, -chaos-only and
 # -chaos-time choose what is done and for how long.
 linearizable: ## Cut, slow, stop, kill and mis-set servers; histories must be linearizable
-	$(GOTEST) -run '^TestChaos$$' -count=1 -v -artifacts -timeout 90m ./cmd/consul/e2e -args -chaos $(ARGS)
+	$(GOTEST) -run '^TestChaos$$' -count=1 -v -artifacts -timeout 90m ./cmd/consul/e2e -args -chaos -chaos-seed 0 $(ARGS)
 	$(GORACETEST) -run '^TestDNSCrashes$$' -count=1 -v ./supervisor -args -dns-crashes 30
 
 RESOLVERS := unbound bind9 dnsmasq-base haproxy

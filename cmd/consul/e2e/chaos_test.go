@@ -18,7 +18,7 @@ import (
 
 var (
 	chaosAll     = flag.Bool("chaos", false, "run TestChaos and the TestGray tests in full, and TestStatusOfMistakes with the race detector")
-	chaosSeed    = flag.Uint64("chaos-seed", 0, "the random seed of TestChaos; 0: a new one")
+	chaosSeed    = flag.Uint64("chaos-seed", 1, "the random seed of TestChaos; 0: a new one")
 	chaosTime    = flag.Duration("chaos-time", 15*time.Second, "for how long TestGrayOverload and each scenario of TestChaos break things")
 	chaosServers = flag.Int("chaos-servers", 0, "only the scenarios of TestChaos with this number of servers; 0: all")
 	chaosOnly    = flag.String("chaos-only", "", "only the scenarios of TestChaos with this fault; empty: all")
