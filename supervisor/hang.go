@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
@@ -57,7 +58,8 @@ type (
 )
 
 func (r *root) scheduleSample(ctx actor.Context) {
-	r.setTimer(ctx, sampleInterval, &sampleDue{time.Now().Add(sampleInterval)})
+	wait := tick.Align(sampleInterval)
+	r.setTimer(ctx, wait, &sampleDue{time.Now().Add(wait)})
 }
 
 // sample looks for hung actors while the agent runs. Starting and stopping have their own timeouts.

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -63,7 +64,7 @@ func (a *gossipActor) checkAbsence() {
 		return
 	}
 	lib, b, members := a.lib, a.bridge, a.cfg.View.Load().Members
-	a.startTimer(absenceTimer, lib.config.ProbeInterval)
+	a.startTimer(absenceTimer, tick.Align(lib.config.ProbeInterval))
 	a.diagnose()
 	probed, dialed, udpBlocked := lib.presence.probed.Swap(false), lib.presence.dialed.Swap(false), a.diagnosis.cause == condition.UDPBlocked
 	a.absence.observe(probed || udpBlocked && dialed, silenceLimit(len(members), lib.config.ProbeInterval), time.Now())

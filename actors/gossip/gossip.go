@@ -42,6 +42,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 )
@@ -332,7 +333,7 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 		a.rejoining = time.Now().Add(rejoinTime)
 	}
 	a.refresh(ctx, nil)
-	a.startTimer(publishTimer, refreshInterval)
+	a.startTimer(publishTimer, tick.Align(refreshInterval))
 	a.startTimer(forgetTimer, a.cfg.ReconnectTimeout)
 	a.scheduleSnapshotJoin()
 	if a.cfg.Pool == messages.LAN {
@@ -364,7 +365,7 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		a.open(ctx)
 	case publishTimer:
 		a.refresh(ctx, nil)
-		a.startTimer(publishTimer, refreshInterval)
+		a.startTimer(publishTimer, tick.Align(refreshInterval))
 	case startJoinTimer:
 		if !a.shared.wasReady {
 			a.ready(ctx)

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -117,6 +118,9 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	if lib.serf, err = serf.Create(conf); err != nil {
 		tr.discard()
 		return nil, p.cfg.errorf("start serf: %w", err)
+	}
+	if p.cfg.Pool == messages.LAN {
+		tick.Start()
 	}
 	lib.prunes.lib.Store(lib)
 	tr.deliver()

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
@@ -78,7 +79,7 @@ func (a *probeActor) probeDone(ctx actor.Context, msg *probeDone) {
 	if msg.finished {
 		a.cancel()
 		a.cancel = nil
-		a.setTimer(ctx, a.schedule.next(a.status, rand.Float64()))
+		a.setTimer(ctx, tick.AlignFine(a.schedule.next(a.status, rand.Float64())))
 	}
 }
 

@@ -44,6 +44,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -307,7 +308,7 @@ func (a *certsActor) checkExpiry(ctx actor.Context) {
 	}
 	a.stopTimer()
 	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(checkEvery, func() { self.Tell(&expiryDue{}) })
+	a.timer = time.AfterFunc(tick.Align(checkEvery), func() { self.Tell(&expiryDue{}) })
 }
 
 func (a *certsActor) reportConditions(now time.Time) {

@@ -21,6 +21,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -173,7 +174,7 @@ func (a *credentialsActor) readToken() {
 
 func (a *credentialsActor) polled(r result) {
 	a.polling, a.failure = false, r.err
-	delay := a.cfg.Interval()
+	delay := tick.Align(a.cfg.Interval())
 	if r.err != nil {
 		if a.failures++; a.failures == quietFailures+1 {
 			a.log.Warn("cannot fetch this agent's credentials from the leader; retrying", zap.Error(r.err))

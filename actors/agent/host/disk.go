@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -52,7 +53,7 @@ func (a *hostActor) checkDisk(ctx actor.Context) {
 		a.reportDisk(statusrpc.Condition{Cause: condition.DataDirUnusable, Detail: "the file system does not respond"})
 	}
 	a.disk.pending++
-	a.disk.timer = time.AfterFunc(diskInterval, func() { self.Tell(&diskDue{a}) })
+	a.disk.timer = time.AfterFunc(tick.Align(diskInterval), func() { self.Tell(&diskDue{a}) })
 }
 
 // checkDescriptors reports a condition if the process cannot open another file or connection.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -122,5 +123,5 @@ func (a *hostActor) report(ctx actor.Context, msg *sampled) {
 	}
 	a.latest = msg.sample
 	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(interval, func() { self.Tell(&reportDue{}) })
+	a.timer = time.AfterFunc(tick.Align(interval), func() { self.Tell(&reportDue{}) })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -41,7 +42,7 @@ type (
 func (a *localActor) scheduleTokenCheck(ctx actor.Context) {
 	if a.cfg.InspectToken != nil {
 		send := a.selfSender(ctx)
-		a.tokenTimer = time.AfterFunc(addJitter(a.cfg.TokenInterval(), rand.Float64()), func() { send(&tokensDue{}) })
+		a.tokenTimer = time.AfterFunc(tick.Align(addJitter(a.cfg.TokenInterval(), rand.Float64())), func() { send(&tokensDue{}) })
 	}
 }
 

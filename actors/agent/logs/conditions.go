@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -32,7 +33,7 @@ func (a *logsActor) inspect(self ask.Address) {
 		}
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.LogLinesDropped, Subject: d.name, Detail: reason}, 3*inspectEvery)
 	}
-	a.inspection = time.AfterFunc(inspectEvery, func() { self.Tell(&inspectionDue{a}) })
+	a.inspection = time.AfterFunc(tick.Align(inspectEvery), func() { self.Tell(&inspectionDue{a}) })
 }
 
 // retry makes the spool write its warning about the dropped lines, so that an agent that logs nothing also notices a repair.

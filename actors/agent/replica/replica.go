@@ -40,6 +40,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/backoff"
@@ -161,7 +162,7 @@ func (a *replicaActor) Receive(ctx actor.Context) {
 		if a.altered() {
 			a.discard(errAltered, a.index)
 		}
-		a.timer.Reset(a.cfg.CheckInterval)
+		a.timer.Reset(tick.Align(a.cfg.CheckInterval))
 	case *actor.Stopping, *actor.Restarting:
 		if a.stop != nil {
 			a.stop()

@@ -30,6 +30,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -140,7 +141,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *messages.FindServer:
 		a.probe(a.prober.forRequest(msg))
 	case *probeDue:
-		a.probeTimer.Reset(retryInterval)
+		a.probeTimer.Reset(tick.Align(retryInterval))
 		a.probeDatacenters()
 	case *probed:
 		a.probed(msg)
@@ -196,7 +197,7 @@ func (a *routerActor) flood(ctx actor.Context) {
 		a.cfg.LANPool.Tell(&messages.JoinPool{Addresses: addresses, Automatic: true})
 	}
 	self := mailbox.Self(ctx)
-	a.floodTimer = time.AfterFunc(floodInterval, func() { self.Tell(&flood{}) })
+	a.floodTimer = time.AfterFunc(tick.Align(floodInterval), func() { self.Tell(&flood{}) })
 }
 
 // rotate moves on to the next server. A client agent probes that server first.

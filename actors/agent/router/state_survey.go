@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -54,7 +55,7 @@ func (p *prober) surveyDue(members int, now time.Time) bool {
 	if s.client && len(p.order[p.local]) > 1 {
 		wait = min(wait, p.interval)
 	}
-	return !s.running && now.Sub(s.began) >= wait
+	return !s.running && tick.Elapsed(s.began, now) >= wait
 }
 
 // beginSurvey returns a survey's round.
@@ -121,7 +122,7 @@ func (s *survey) extend(f fault, latest statusrpc.Condition, now time.Time) faul
 	if f.Cause == condition.CertificateRejected && s.client && s.accepted {
 		wait = loadTime
 	}
-	f.confirmed = f.rounds >= confirmRounds && now.Sub(f.Since) >= wait
+	f.confirmed = f.rounds >= confirmRounds && tick.Elapsed(f.Since, now) >= wait
 	return f
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -53,7 +54,7 @@ func (s *sender) begin(own []statusrpc.Condition, members int, now time.Time) bo
 	case s.outcome == statusrpc.Stored && len(own) == 0 && !s.server:
 		wait = idleRepeat - time.Duration(s.jitter*float64(idleRepeat/4))
 	}
-	if s.inFlight || elapsed < wait {
+	if s.inFlight || tick.Elapsed(s.sentAt, now) < wait {
 		return false
 	}
 	s.inFlight, s.sent, s.sentAt = true, own, now

@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -145,7 +146,7 @@ func (a *statusActor) own() []statusrpc.Condition {
 }
 
 func (a *statusActor) tick(ctx actor.Context, now time.Time) {
-	a.timer.Reset(tickInterval)
+	a.timer.Reset(tick.Align(tickInterval))
 	if raft := a.cfg.Raft.Load(); len(a.failedSince) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.pool().Members, raft.Peers()) {
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.GossipBlocked}, 2*tickInterval)
 	}
@@ -164,7 +165,7 @@ func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 	a.updateTag(now)
 	if raft := a.trackLeadership(now); raft == nil || !raft.Leads() && raft.LeaderAddr != "" && a.sender.outcome != statusrpc.Unsupported {
 		a.withdrawMetric()
-	} else if now.Sub(a.metricAt) >= metricInterval {
+	} else if tick.Elapsed(a.metricAt, now) >= metricInterval {
 		a.reportMetric(now)
 	}
 }

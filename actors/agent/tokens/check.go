@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
@@ -127,5 +128,5 @@ func (a *tokensActor) checked(ctx actor.Context, msg *checked) {
 	} else {
 		delay = backoff.Delay(a.check.unsettled, firstRecheck, delay)
 	}
-	a.scheduleCheck(ctx, delay-rand.N(delay/5))
+	a.scheduleCheck(ctx, tick.Align(delay-rand.N(delay/5)))
 }

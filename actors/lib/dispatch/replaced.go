@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -83,7 +84,7 @@ func (p *pendingCalls) check() {
 		p.endReplaced(time.Now())
 	}
 	if p.ticking = len(p.all) > 0; p.ticking {
-		p.timer.Reset(checkInterval)
+		p.timer.Reset(tick.Align(checkInterval))
 	}
 }
 

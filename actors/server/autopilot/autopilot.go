@@ -62,6 +62,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
@@ -416,6 +417,9 @@ func (a *autopilotActor) polled(ctx actor.Context, msg *polled) {
 
 // wakeWithin makes sure that the actor wakes after d at the latest.
 func (a *autopilotActor) wakeWithin(ctx actor.Context, d time.Duration) {
+	if d == checkInterval { // nothing is due
+		d = tick.Align(d)
+	}
 	at := time.Now().Add(d)
 	if !a.wakeAt.IsZero() && !at.Before(a.wakeAt) {
 		return

@@ -1,6 +1,10 @@
 package leader
 
-import "time"
+import (
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/tick"
+)
 
 // reportInterval is the time between two reports of the gauges. The in-memory metrics
 // sink has intervals of ten seconds, and each interval must contain every gauge.
@@ -25,7 +29,7 @@ func (a *leaderActor) report() {
 
 func (a *leaderActor) armReport() {
 	a.disarmReport()
-	a.reports = time.AfterFunc(reportInterval, func() { a.self.Tell(&report{}) })
+	a.reports = time.AfterFunc(tick.Align(reportInterval), func() { a.self.Tell(&report{}) })
 }
 
 func (a *leaderActor) disarmReport() {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/tick"
 )
 
 const (
@@ -60,7 +62,7 @@ func (m *Mux) keepAlive() bool {
 		m.sendSoon(frameHeader{typ: pingFrame, flags: flagSYN})
 		k.pinged, next = now, now+pingTimeout
 	}
-	k.timer.Reset(min(next-now, k.interval))
+	k.timer.Reset(tick.AlignFine(min(next-now, k.interval)))
 	return true
 }
 

@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/tick"
 )
 
 // revocationInterval is how often an idle RevocableConn checks its certificate.
@@ -33,7 +35,7 @@ func (c *RevocableConn) Watch(chain []*x509.Certificate) {
 
 func (c *RevocableConn) poll() {
 	if !c.closed.Load() && !c.closeIfRevoked() {
-		time.AfterFunc(revocationInterval, c.poll)
+		time.AfterFunc(tick.Align(revocationInterval), c.poll)
 	}
 }
 
