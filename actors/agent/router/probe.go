@@ -31,6 +31,7 @@ func (a *routerActor) probeDatacenters() {
 	if a.prober.surveyDue(a.members, now) {
 		a.probe(a.prober.beginSurvey(a.members, now))
 	}
+	a.probe(a.prober.interimRound(a.members, now))
 	for dc := range a.state.order {
 		a.probe(a.prober.remoteRound(dc, now))
 	}

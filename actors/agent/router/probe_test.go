@@ -28,7 +28,7 @@ func TestAvoidance(t *testing.T) {
 		"slow_call_remote":       {faults: []error{errSilent}, remote: true, slow: true, within: time.Second, first: 1, impaired: 1},
 		"slow_call_two_broken":   {faults: []error{errRefused, errLagging}, slow: true, first: 2, impaired: 2},
 		"third_is_silent":        {faults: []error{errLagging, nil, errSilent}, slow: true, first: 1, impaired: 1},
-		"unused_server":          {faults: []error{nil, errLagging}, within: surveyInterval, impaired: 1},
+		"unused_server":          {faults: []error{nil, errLagging}, within: fullInterval, impaired: 1},
 		"server_is_not_at_fault": {slow: true, within: time.Minute},
 		"no_leader":              {faults: []error{errLeaderless, errLeaderless, errLeaderless}, slow: true, within: time.Minute},
 		"no_leader_large_pool":   {faults: []error{errLeaderless, errLeaderless, errLeaderless}, members: largePool, within: time.Minute},
@@ -54,6 +54,20 @@ func TestAvoidance(t *testing.T) {
 					t.Errorf("after the repair, %v are impaired", r.Impaired)
 				}
 			})
+		})
+	}
+}
+
+func TestServerInUseIsProbedBetweenSurveys(t *testing.T) {
+	for delay := time.Duration(0); delay < 2*fullInterval; delay += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			a := startAgent(t, true, 0)
+			pass(delay)
+			a.set(true, errLarge)
+			pass(2 * time.Second)
+			if a.first() == 0 {
+				t.Errorf("a server that began to lose large packets after %v is still in use", delay)
+			}
 		})
 	}
 }
@@ -114,12 +128,12 @@ func TestProbeLoad(t *testing.T) {
 		faults       []error
 		limit        int
 	}{
-		"small_pool":        {limit: 3 * 50},
+		"small_pool":        {limit: 50 + 2*25},
 		"large_pool":        {members: largePool, limit: 13},
 		"slow_calls":        {members: largePool, slow: true, limit: 13 + 400},
 		"outage":            {members: largePool, faults: outage, limit: 3 * 13},
 		"outage_slow_calls": {members: largePool, faults: outage, slow: true, limit: 13 + 3*30},
-		"unused_datacenter": {server: true, faults: outage, limit: 3 * 50},
+		"unused_datacenter": {server: true, faults: outage, limit: 3 * 25},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -19,6 +19,9 @@ const (
 	retryInterval, retryRate   = time.Second, 500
 	// smallPool is the number of members up to which each agent surveys all servers. In a larger pool, some agent uses each server.
 	smallPool = 64
+	// fullInterval replaces surveyInterval for a survey of all servers. A longer one would save little, because a silent connection
+	// sends keepalives.
+	fullInterval = 2 * surveyInterval
 
 	// A fault counts when it has lasted for confirmTime and confirmRounds surveys.
 	confirmTime, confirmRounds = 4 * time.Second, 3
@@ -40,6 +43,7 @@ type survey struct {
 	client   bool
 	began    time.Time
 	running  bool
+	interim  bool            // an interim round has begun since then
 	suspects map[string]bool // addresses at which a call has failed since then
 	faults   map[netip.AddrPort]fault
 	reloaded bool // the certificates have changed since then
@@ -49,6 +53,9 @@ type survey struct {
 func (p *prober) surveyDue(members int, now time.Time) bool {
 	s := &p.survey
 	wait := max(surveyInterval, time.Duration(members)*time.Second/surveyRate)
+	if s.coversAll(members) {
+		wait = max(wait, fullInterval)
+	}
 	if len(s.faults) > 0 || len(s.suspects) > 0 || s.reloaded {
 		wait = max(retryInterval, time.Duration(members)*time.Second/retryRate)
 	}
@@ -56,6 +63,18 @@ func (p *prober) surveyDue(members int, now time.Time) bool {
 		wait = min(wait, p.interval)
 	}
 	return !s.running && tick.Elapsed(s.began, now) >= wait
+}
+
+func (s *survey) coversAll(members int) bool { return members <= smallPool || !s.client }
+
+// interimRound returns a client agent's round between two surveys of all servers, if it is due. Requests depend on its servers.
+func (p *prober) interimRound(members int, now time.Time) round {
+	s := &p.survey
+	if !s.client || !s.coversAll(members) || s.running || s.interim || tick.Elapsed(s.began, now) < surveyInterval {
+		return round{}
+	}
+	s.interim = true
+	return p.newRound(p.local, p.matters)
 }
 
 // beginSurvey returns a survey's round.
@@ -66,14 +85,14 @@ func (p *prober) beginSurvey(members int, now time.Time) round {
 		fresh = fresh || f.Cause != condition.ServersUnreachable && !s.accepted
 	}
 	r := p.newRound(p.local, func(r row) bool {
-		return p.matters(r) || len(s.faults) > 0 || members <= smallPool || !s.client || s.suspects[r.server.Addr.String()]
+		return p.matters(r) || len(s.faults) > 0 || s.coversAll(members) || s.suspects[r.server.Addr.String()]
 	})
 	for i, row := range r.rows {
 		f, failing := s.faults[row.server.Addr]
 		r.rows[i].padded, r.rows[i].fresh = row.padded || failing, fresh || failing && f.Cause != condition.ServersUnreachable
 	}
 	s.began, s.suspects, s.accepted, s.reloaded = now, map[string]bool{}, s.accepted && !s.reloaded, false
-	r.survey, s.running = true, true
+	r.survey, s.running, s.interim = true, true, false
 	return r
 }
 
