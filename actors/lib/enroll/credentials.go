@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
@@ -84,15 +85,35 @@ func (c *Credentials) Found(ca *agentca.Pair, gossipKeys []string, now time.Time
 	return nil
 }
 
-// Leaf returns the certificate if it is valid and the signing CA issued it, or else nil.
+// Leaf returns the certificate if it is valid and the signing CA issued it, or else nil. The caller must not modify it.
 func (c *Credentials) Leaf(now time.Time) *x509.Certificate {
+	leaf := c.issuedLeaf()
+	if leaf == nil || now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
+		return nil
+	}
+	return leaf
+}
+
+// lastVerified caches one signature check, because each poll needs the certificate several times.
+var lastVerified atomic.Pointer[verifiedLeaf]
+
+type verifiedLeaf struct {
+	cert, root string
+	leaf       *x509.Certificate
+}
+
+func (c *Credentials) issuedLeaf() *x509.Certificate {
+	if v := lastVerified.Load(); v != nil && v.cert == c.Cert && v.root == c.Roots[0] {
+		return v.leaf
+	}
 	leaf, err := agentca.Parse(c.Cert)
-	if err != nil || now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
+	if err != nil {
 		return nil
 	}
 	if ca, err := agentca.Parse(c.Roots[0]); err != nil || leaf.CheckSignatureFrom(ca) != nil {
 		return nil
 	}
+	lastVerified.Store(&verifiedLeaf{c.Cert, c.Roots[0], leaf})
 	return leaf
 }
 
