@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
@@ -30,6 +31,7 @@ func (s *metricsStore) Prometheus() http.Handler { return s.prometheus }
 func newMetrics(rt *config.Runtime, log *zap.Logger) (*metricsStore, error) {
 	cfg := metrics.DefaultConfig(rt.Telemetry.MetricsPrefix)
 	cfg.EnableHostname = !rt.Telemetry.DisableHostname
+	cfg.EnableRuntimeMetrics = false // see reportRuntime
 	cfg.FilterDefault = rt.Telemetry.FilterDefault
 	cfg.AllowedPrefixes, cfg.BlockedPrefixes = filters(rt.Telemetry.PrefixFilter)
 	store := &metricsStore{recentMetrics: newRecentMetrics(metricsInterval)}
@@ -50,7 +52,17 @@ func newMetrics(rt *config.Runtime, log *zap.Logger) (*metricsStore, error) {
 		sinks = append(sinks, metric.ValuesOnly(sink))
 	}
 	period := max(rt.Telemetry.PrometheusRetentionTime, time.Hour) // the sink for Prometheus has at most the series of two periods
-	return store, metric.Install(cfg, period, sinks...)
+	if err := metric.Install(cfg, period, sinks...); err != nil {
+		return nil, err
+	}
+	reportRuntime(metrics.Default())
+	return store, nil
+}
+
+// reportRuntime reports the Go runtime's metrics now, and twice in each interval. Each report stops all goroutines for a moment.
+func reportRuntime(registry *metrics.Metrics) {
+	registry.EmitRuntimeStats()
+	time.AfterFunc(tick.Align(metricsInterval/2), func() { reportRuntime(registry) })
 }
 
 // filters splits the rules of prefix_filter. The configuration has checked that each begins
