@@ -15,6 +15,9 @@ const (
 	collectorShare = 0.03
 	// maxHeadroom is by how much more than its own size the heap may grow for that. It is less where memory is scarce.
 	maxHeadroom = 256 << 20
+	// minGrowth is how much a small heap may grow. Memberlist allocates 64 KiB for each packet that it sends or receives, so with Go's
+	// pace, collections take a seventh of an idle agent's CPU time.
+	minGrowth = 12 << 20
 	// Above largeHeap, doubling the heap costs more than collecting it. The collector may then take largeHeapShare of a processor, to
 	// keep the growth as low as minGCPercent.
 	largeHeap      = 256 << 20
@@ -25,6 +28,7 @@ const (
 	// settleTime is how long after its start an agent has run the code that it needs only once.
 	settleTime = time.Second
 
+	minHeap          = 4 << 20 // Go applies the percentage to at least this size
 	minGCPercent     = 20
 	defaultGCPercent = 100
 	maxGCPercent     = 1600
@@ -108,7 +112,8 @@ func paceAfter(before, now collection, headroom uint64) pace {
 		}
 	}
 	if wanted <= live {
-		return pace{percent: defaultGCPercent}
+		growth := float64(min(minGrowth, headroom))
+		return pace{percent: max(defaultGCPercent, int(100*growth/max(live, minHeap)))}
 	}
 	growth := min(wanted, live+float64(headroom), live*maxGCPercent/100)
 	return pace{int(math.Round(100 * growth / live)), time.Duration(growth / rate * float64(time.Second))}

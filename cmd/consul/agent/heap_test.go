@@ -13,7 +13,10 @@ func TestPace(t *testing.T) {
 		spent                time.Duration
 		want                 pace
 	}{
-		{"an idle agent", 8, 1, 256, 15 * ms, pace{100, 0}},
+		{"an idle agent", 8, 1, 256, 15 * ms, pace{150, 0}},
+		{"an idle agent with a tiny heap", 1, 1, 256, 15 * ms, pace{300, 0}},
+		{"an idle agent with a larger state", 16, 1, 256, 15 * ms, pace{100, 0}},
+		{"an idle agent with scarce memory", 8, 1, 4, 15 * ms, pace{100, 0}},
 		{"many requests", 8, 100, 256, 15 * ms, pace{625, 500 * ms}},
 		{"a state that takes longer to mark", 16, 100, 256, 60 * ms, pace{1250, 2000 * ms}},
 		{"no more than the headroom", 128, 100, 256, 400 * ms, pace{300, 3840 * ms}},
