@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -43,6 +44,7 @@ func (b bridge) runProbe(base context.Context, run probe, instance *probeActor) 
 
 // recoverPanic runs a probe and turns a panic into a critical result.
 func recoverPanic(ctx context.Context, run probe) (r result) {
+	listener.GrowStack[listener.Stack8KiB]()
 	defer func() {
 		if reason := recover(); reason != nil {
 			r = result{wire.HealthCritical, fmt.Sprintf("The check failed with an internal error: %v", reason)}

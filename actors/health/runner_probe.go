@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"math/rand/v2"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -79,8 +80,23 @@ func (a *probeActor) probeDone(ctx actor.Context, msg *probeDone) {
 	if msg.finished {
 		a.cancel()
 		a.cancel = nil
-		a.setTimer(ctx, tick.AlignFine(a.schedule.next(a.status, rand.Float64())))
+		a.setTimer(ctx, a.nextDelay())
 	}
+}
+
+// maxBatch is how many probes may start together on average.
+const maxBatch = 4
+
+// nextDelay returns the time until the next probe. A few checks share the agent's other wakeups, and many stay spread out.
+func (a *probeActor) nextDelay() time.Duration {
+	delay := a.schedule.next(a.status, rand.Float64())
+	if delay == a.schedule.interval && delay%time.Second != 0 { // rounding would change the interval
+		return delay
+	}
+	if len(viewOf(a.cfg).Checks) <= maxBatch*int(delay/time.Second) {
+		return tick.Align(delay)
+	}
+	return delay
 }
 
 // handleResult reports a result if it counts. It returns the status that the check has then.

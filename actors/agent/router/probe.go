@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -82,6 +83,7 @@ func (r round) run(ctx context.Context, cfg *Config, router ask.Address) {
 }
 
 func (r row) check(ctx context.Context, cfg *Config, q *messages.FindServer) row {
+	listener.GrowStack[listener.Stack8KiB]()
 	ctx, cancel := context.WithTimeout(ctx, usedInterval)
 	defer cancel()
 	r.err = cfg.Check(ctx, r.server, r.padded)

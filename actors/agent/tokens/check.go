@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
@@ -74,6 +75,7 @@ func (a *tokensActor) scheduleCheck(ctx actor.Context, delay time.Duration) {
 }
 
 func (c *Checks) run(ctx context.Context, tokens *messages.AgentTokens) *checked {
+	listener.GrowStack[listener.Stack16KiB]()
 	result := &checked{tokens: tokens, enforced: c.ServersHaveACLs(), found: inspections{}, interval: c.Interval()}
 	if !result.enforced {
 		return result

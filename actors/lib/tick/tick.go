@@ -26,7 +26,7 @@ func Start() { process.start() }
 // its period, if that is whole seconds or half a second. Do not use it for a timeout.
 func Align(d time.Duration) time.Duration { return process.align(d) }
 
-// AlignFine is like Align, but adjusts the delay by up to 100 ms. It suits numerous timers that must stay spread out.
+// AlignFine is like Align, but adjusts the delay by up to 100 ms.
 func AlignFine(d time.Duration) time.Duration { return process.round(d, gossipStep) }
 
 // phase ignores times before its creation. Those come from virtual clocks, which must not affect each other.
