@@ -42,7 +42,7 @@ func (b *builder) tokenChecks() *tokens.Checks {
 			Node: b.cfg.Node.Name, Server: b.cfg.Server, Secondary: !b.primary(), DNS: len(b.cfg.DNS.Addrs) > 0, ACLs: b.cfg.ACL.Enabled,
 			Managed: b.cfg.Secure != nil,
 		},
-		Conditions: b.reporter(tokens.Name), ServersHaveACLs: b.serversHaveACLs, Interval: b.credentialInterval, Inspect: b.inspectToken,
+		Conditions: b.reporter(tokens.Name), ServersHaveACLs: b.serversHaveACLs, Interval: b.tokenInterval, Inspect: b.inspectToken,
 	}
 }
 
@@ -66,6 +66,11 @@ func (b *builder) credentialInterval() time.Duration {
 		return max(minCredentialInterval, time.Duration(len(pool.Members))*time.Second/credentialChecksPerSecond)
 	}
 	return minCredentialInterval
+}
+
+// tokenInterval is the time between two checks of the agent's tokens, which only report conditions.
+func (b *builder) tokenInterval() time.Duration {
+	return max(2*minCredentialInterval, b.credentialInterval())
 }
 
 func (b *builder) inspectToken(ctx context.Context, secret string, stale bool) (aclresolver.Inspection, error) {

@@ -59,7 +59,7 @@ func (b *builder) localState() actor.Producer {
 		},
 	}
 	if b.cfg.ACL.Enabled && b.cfg.Rights == nil {
-		cfg.InspectToken, cfg.TokenInterval = b.inspectToken, b.credentialInterval
+		cfg.InspectToken, cfg.TokenInterval = b.inspectToken, b.tokenInterval
 	}
 	if s.CentralConfig {
 		cfg.FollowCentral = func(ctx context.Context, token string, args *wire.ServiceConfigRequest, deliver func(*wire.ServiceConfigResponse, error)) {
