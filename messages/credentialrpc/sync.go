@@ -47,6 +47,8 @@ type SyncRequest struct {
 	CSR     string // PEM; empty: the agent needs no certificate. Only its public key is used
 	CertTTL time.Duration
 	Names   []string // the DNS names and IP addresses that a client agent wants in its certificate, or that a server reserves
+
+	BundleDigest string // identifies the bundle that the agent has; optional
 }
 
 // RequestDatacenter implements wire.Request. The request never leaves its datacenter.
@@ -58,6 +60,8 @@ type SyncResponse struct {
 	Lapsed  string // why, unless an operator has removed it
 	Bundle  Bundle
 	Cert    string // for the CSR, with its chain
+
+	Unchanged bool // Bundle is omitted, because it matches the request's BundleDigest
 }
 
 // Bundle holds the credentials that the leader provides to an agent. Its JSON is stored in the data directory.

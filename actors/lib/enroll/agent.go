@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -79,7 +80,7 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 	now, key := time.Now(), ""
 	r := &credentialrpc.SyncRequest{
 		Node: c.Node, NodeID: a.NodeID, Address: a.Address, Server: c.Server, Secret: secret.Text(c.Secret), Now: now, CertTTL: a.CertTTL,
-		Names: a.Names.request(c.Server), CanReturn: true,
+		Names: a.Names.request(c.Server), CanReturn: true, BundleDigest: BundleDigest(c.Bundle),
 	}
 	if applied && c.Leaf(now) != nil {
 		r.Applied = c.Version
@@ -98,7 +99,10 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 	if next.Removed {
 		return next, nil
 	}
-	switch next.Bundle = reply.Bundle; {
+	if !reply.Unchanged {
+		next.Bundle = reply.Bundle
+	}
+	switch {
 	case len(next.Roots) == 0 || key != "" && reply.Cert == "":
 		return nil, errors.New("the leader's response is incomplete")
 	case key != "":
@@ -110,6 +114,11 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 		return nil, err
 	}
 	return next, next.check()
+}
+
+// BundleDigest returns a hash of the whole bundle. Its Version covers neither the tokens nor the servers.
+func BundleDigest(b credentialrpc.Bundle) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(toJSON(&b))))
 }
 
 // Join enrolls the agent with a join token. The token also leads an enrolled agent to servers that it cannot find or verify. It tries

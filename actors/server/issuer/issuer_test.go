@@ -1,10 +1,12 @@
 package issuer
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"syscall"
 	"testing"
@@ -96,6 +98,29 @@ func TestRevocationOutlastsAClockJump(t *testing.T) {
 		w.ok(w.rotate(theCA))
 		if w.wait(3 * idleInterval); enroll.Removed.Has(w.fsm.View(), record.Identity) {
 			w.Fatal("the record outlasts its CA")
+		}
+	})
+}
+
+func TestUnchangedBundleIsOmitted(t *testing.T) {
+	inWorld(t, func(w *world) {
+		m := w.join("a", false)
+		w.wait(10 * time.Second)
+		c := m.current.Load()
+		for _, oldRelease := range []bool{false, true} {
+			call := func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
+				if oldRelease {
+					r.BundleDigest = ""
+				}
+				err := w.call(ctx, m, r, reply)
+				if sent := len(reply.Bundle.Roots) > 0; sent != oldRelease {
+					w.Errorf("old release: %v; the bundle was sent: %v", oldRelease, sent)
+				}
+				return err
+			}
+			if next := must(m.agent.Sync(w.Context(), c, true, call)); !reflect.DeepEqual(next, c) {
+				w.Errorf("old release: %v; the credentials have changed", oldRelease)
+			}
 		}
 	})
 }

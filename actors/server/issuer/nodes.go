@@ -68,7 +68,10 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 		}
 	}
 	b.Servers = w.servers()
-	reply.Bundle = b
+	reply.Unchanged = r.BundleDigest == enroll.BundleDigest(b)
+	if !reply.Unchanged {
+		reply.Bundle = b
+	}
 	return reply, nil
 }
 
