@@ -53,7 +53,7 @@ type survey struct {
 func (p *prober) surveyDue(members int, now time.Time) bool {
 	s := &p.survey
 	wait := max(surveyInterval, time.Duration(members)*time.Second/surveyRate)
-	if s.coversAll(members) {
+	if s.coversAll(members) && s.accepted { // a new agent must find its faults early
 		wait = max(wait, fullInterval)
 	}
 	if len(s.faults) > 0 || len(s.suspects) > 0 || s.reloaded {
