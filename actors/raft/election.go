@@ -4,10 +4,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hashicorp/go-metrics"
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 // The library's timeouts cannot be shorter than its lease, which is fixed at the start and must outlast a stall. So a follower turns
@@ -49,7 +49,7 @@ func (a *raftActor) watchLeader(due time.Time) {
 
 // reportTimeout logs and counts a timeout as the library does, because operators have alerts for both.
 func (n *node) reportTimeout(last role) {
-	metrics.IncrCounter([]string{"raft", "transition", "heartbeat_timeout"}, 1)
+	metric.RaftHeartbeatTimeout.Add(1)
 	n.cfg.Library.Warn("heartbeat timeout reached, starting election",
 		"last-leader-addr", raft.ServerAddress(last.leaderAddr), "last-leader-id", raft.ServerID(last.leaderID))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -76,6 +77,7 @@ func (m *machines) silence(s *testServer, d time.Duration) {
 func (m *machines) leader(old *testServer, within time.Duration) *testServer {
 	m.t.Helper()
 	for end := time.Now().Add(within); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		synctest.Wait()
 		for _, s := range m.servers {
 			if s != old && s.up.Load() && s.status.Load().Leads() {
 				return s

@@ -25,7 +25,7 @@ const (
 	unstableTime = 30 * time.Second
 
 	// idleProbeInterval is the time between two probes of a healthy leader once the log has stopped growing.
-	idleProbeInterval = 2 * time.Second
+	idleProbeInterval = 3 * time.Second
 
 	// slowDisk is the latency from which a disk counts as slow.
 	slowDisk = 250 * time.Millisecond

@@ -3,6 +3,9 @@ package metric
 // inPool is the label of metrics about gossip: its value is lan or wan.
 var inPool = []string{"network"}
 
+// RaftHeartbeatTimeout is the library's counter, which the raft actor increments because it runs the followers' timer.
+var RaftHeartbeatTimeout = Counter{series{name: []string{"raft", "transition", "heartbeat_timeout"}}}
+
 // libraries has the metrics that the libraries of the agent report. TestLibraries compares it with
 // their sources.
 var libraries = []Declaration{
