@@ -146,6 +146,17 @@ func TestElectionsOnSlowDisks(t *testing.T) {
 	}
 }
 
+func TestTransferOutlastsTheLibrarysTimeout(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 0)
+		leader := m.leader(nil, time.Minute).leads()
+		time.Sleep(time.Second)
+		m.syncTime.Store(int64(700 * time.Millisecond))
+		_, err := do(leader, &messages.TransferLeadership{})
+		noError(t, err)
+	})
+}
+
 func TestSnapshotIsSentOnceToASlowDisk(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		m := newMachines(t, 3, time.Second)

@@ -18,6 +18,11 @@ const transferRetryInterval = 100 * time.Millisecond
 // defaultBudget bounds a handover or a leave for which no budget was set.
 const defaultBudget = 10 * time.Second
 
+// transferTimeoutText is the library's error when it stops waiting for the successor, whose election continues.
+const transferTimeoutText = "leadership transfer timeout"
+
+var errSlowElection = errors.New("the successor's election may still succeed; check `consul operator raft list-peers` before you try again")
+
 // handover is a transfer of leadership. It is complete when another server leads.
 type handover struct {
 	id, address string // the new leader; empty: see node.successor
@@ -105,6 +110,8 @@ func (a *raftActor) transferDone(msg *transferDone) {
 	case msg.h.retry:
 		msg.h.lastErr = msg.err
 		msg.h.retryTimer = a.sendAfter(transferRetryInterval, &retryHandover{msg.h})
+	case msg.err != nil && msg.err.Error() == transferTimeoutText:
+		msg.h.lastErr = errSlowElection
 	case msg.err != nil:
 		a.endHandover(msg.h, "", msg.err)
 	}

@@ -31,6 +31,8 @@ const (
 	slowDisk = 250 * time.Millisecond
 	// hungDisk is the latency from which a disk counts as hung even if its earlier writes were slow as well.
 	hungDisk = 10 * time.Second
+	// lagWrites is how many of its own writes a follower may be behind, if they take longer than the timeout.
+	lagWrites = 4
 	// diskAdvantage is how many times faster than the leader's fault a follower's disk must be.
 	diskAdvantage = 8
 	// A slow write counts in full for recentWrites. It then counts as at most oldLatency until rememberedWrites, so that a disk
@@ -219,7 +221,7 @@ func (m *monitor) assess() (p assessment) {
 		p.Problem = "too few of its followers respond"
 	case l.unreachable && l.silent >= m.timeout:
 		p.cause, p.Problem = condition.ServerCutOff, "its requests do not reach the leader"
-	case p.behind > 0:
+	case p.behind > 0 && p.behind >= min(lagWrites*m.completed, hungDisk):
 		p.cause, p.Problem = condition.ServerLagging, "its state is not keeping up with the leader's log"
 	}
 	return p

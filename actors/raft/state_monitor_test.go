@@ -51,6 +51,10 @@ func TestMonitor(t *testing.T) {
 			s.diskLatency, s.diskPeak = 2*time.Second, 2*time.Second
 			return &wire.RaftStats{DiskLatency: 2 * time.Second}
 		}},
+		{"one_slow_write_behind", 3 * time.Second, "", "", func(_ time.Duration, s *sample) *wire.RaftStats {
+			s.diskLatency, s.diskPeak = 2*time.Second, 2*time.Second
+			return &wire.RaftStats{LastIndex: 11}
+		}},
 		{"leader_stalls", long, "", "", func(_ time.Duration, s *sample) *wire.RaftStats {
 			s.leaderOverdue = true
 			return nil

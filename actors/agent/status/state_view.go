@@ -264,7 +264,7 @@ func (v *view) addCoverage() {
 		v.add(v.self, statusrpc.Condition{Cause: condition.ServerExcluded, Detail: "a majority of the voters is running, but no leader has added this server"})
 		c.Detail = "this server has no contact with a leader"
 	case v.raft != nil && v.raft.leaderID == "":
-		c = statusrpc.Condition{Cause: condition.NoLeader, Detail: v.raft.whyNoLeader, Since: v.raft.lastContact}
+		c = statusrpc.Condition{Cause: condition.NoLeader, Detail: cmp.Or(v.raft.whyNoLeader, "an election is in progress"), Since: v.raft.lastContact}
 	case v.serversSilent:
 		c.Cause = condition.NoServers
 	default:
@@ -296,6 +296,9 @@ func rootCauses(all []statusrpc.NodeCondition) []statusrpc.NodeCondition {
 	all = slices.DeleteFunc(all, func(c statusrpc.NodeCondition) bool {
 		if c.Cause == condition.ServerUnreachable && c.ReportedBy == "" && (unreachable[c.Subject] || slices.Contains(explained[c.Subject], c.Cause)) {
 			return true // a client agent has noticed that server's condition
+		}
+		if c.Cause == condition.ElectionsFailing && !leaderless {
+			return true // the report is older than the leader
 		}
 		return slices.Contains(explained[c.Node], c.Cause) || leaderless && c.Cause == condition.CredentialsOutdated
 	})

@@ -447,3 +447,13 @@ func TestRouteConditions(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestFailingElectionsEndWithALeader(t *testing.T) {
+	failing := statusrpc.NodeCondition{Node: "s1", Condition: statusrpc.Condition{Cause: condition.ElectionsFailing}}
+	if got := rootCauses([]statusrpc.NodeCondition{failing}); len(got) != 0 {
+		t.Errorf("with a leader: %v", got)
+	}
+	if got := rootCauses([]statusrpc.NodeCondition{failing, {Condition: statusrpc.Condition{Cause: condition.NoLeader}}}); len(got) != 2 {
+		t.Errorf("without a leader: %v", got)
+	}
+}

@@ -10,11 +10,16 @@ import (
 var (
 	NoLeader = define(Definition{
 		Cause: "no-leader", Severity: statusrpc.Critical, Summary: "There is no leader",
-		Remedy: []statusrpc.Step{{Text: "Start or repair any missing servers. Writes fail until a majority of the voters can reach each other."}},
+		Remedy: []statusrpc.Step{{Text: "Start or repair any missing servers. Writes fail until a majority of the voters has elected a leader."}},
 	})
 	ElectionsFailing = define(Definition{
 		Cause: "elections-failing", Severity: statusrpc.Critical, Summary: "Enough servers respond, but they have not elected a leader",
-		After: 10 * time.Second, Remedy: Lookup(ElectionsFrequent).Remedy,
+		After: 10 * time.Second,
+		Remedy: []statusrpc.Step{
+			{Text: "Wait, and do not restart a server. An election takes twelve disk syncs in a row, and gets more time after each failure."},
+			Lookup(ElectionsFrequent).Remedy[0],
+			{Text: "If there is still no leader after five minutes, raise performance.raft_multiplier on all servers, up to 10, and restart them."},
+		},
 	})
 	ElectionsFrequent = define(Definition{
 		Cause: "elections-frequent", Severity: statusrpc.Warning, Summary: "Frequent elections pause writes and restart the TTLs of sessions",
@@ -80,7 +85,7 @@ var (
 	})
 	Incomplete = define(Definition{
 		Cause: "status-incomplete", Severity: statusrpc.Warning, Summary: "Other agents may have problems that are not listed",
-		Remedy: []statusrpc.Step{{Text: "Resolve the other problems first. The full list needs a leader that runs this release."}},
+		Remedy: []statusrpc.Step{{Text: "Resolve any other problems, and try again. The full list needs a leader that runs 0.5.0 or later."}},
 	})
 )
 
