@@ -101,10 +101,8 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 
 	lib.config = memberlistConfig(p.cfg, lib.keys, lib.joinDelegate, logger)
 	lib.config.Transport = tr
-	lib.config.BindAddr = p.cfg.Bind.Addr().String()
-	lib.config.BindPort = int(lib.port)
-	lib.config.AdvertiseAddr = lib.self.Addr.String()
-	lib.config.AdvertisePort = int(lib.self.Port)
+	lib.config.BindAddr, lib.config.BindPort = p.cfg.Bind.Addr().String(), int(lib.port)
+	lib.config.AdvertiseAddr, lib.config.AdvertisePort = lib.self.Addr.String(), int(lib.self.Port)
 	conf := serfConfig(p.cfg, maps.Clone(p.tags), logger, events)
 	tr.beforeStart = func() {
 		if lib.managedKeys {

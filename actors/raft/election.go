@@ -36,11 +36,12 @@ type (
 // watchLeader advances the election timer.
 func (a *raftActor) watchLeader(due time.Time) {
 	e, n := &a.monitor.election, a.node
-	wasLost, s := e.absence.lost, electionSample{at: time.Now(), role: n.libraryRole(), contact: n.lastContact(), latency: a.monitor.worstLatency()}
+	s := electionSample{at: time.Now(), role: n.libraryRole(), contact: n.lastContact(), latency: a.monitor.worstLatency()}
 	s.late, s.fenced = s.at.Sub(due), n.fence.Load().excludes(s.role.leaderID)
 	if s.role.leads() || s.role.term > n.raft.CurrentTerm() { // no heartbeat arrives while this server saves a new leader's term
 		s.contact = s.at
 	}
+	wasLost := e.absence.lost
 	e.observe(s)
 	if e.absence.lost && !wasLost && s.role.follows() && votes(n.peers(), a.cfg.NodeID) {
 		n.reportTimeout(s.role)
