@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -156,7 +157,7 @@ func (r *chaosTokens) read(ctx context.Context, at int, t *tokenLife, path strin
 	case http.StatusForbidden, http.StatusTooManyRequests:
 		r.refused.Add(1)
 		if t.revoking.Load() == 0 {
-			r.chaos.t.Errorf("%s refuses a %q read with a token that was created before", name, path)
+			r.chaos.t.Errorf("%s refuses a %q read with a token that was created before: status %d", name, path, status)
 		}
 	}
 }
@@ -173,7 +174,11 @@ func (r *chaosTokens) get(ctx context.Context, at int, t *tokenLife, path string
 	if err != nil {
 		return 0
 	}
-	resp.Body.Close()
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	if strings.Contains(string(body), "too many concurrent connections") { // they pile up at a paused agent; the token was not checked
+		return 0
+	}
 	return resp.StatusCode
 }
 
