@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/serverid"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -74,7 +75,7 @@ func (e *electorate) RequestVote(id raft.ServerID, target raft.ServerAddress, ar
 		if err == nil {
 			return nil
 		}
-		running := e.backOff()
+		running := wallclock.Pause(e.node.stream.ctx, retryInterval)
 		if !running || e.node.raft.State() != raft.Candidate || e.node.raft.CurrentTerm() != args.Term {
 			return err
 		}

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // maxAppendBytes is how many bytes of entries a message to a follower has, unless a single entry is larger. The follower has
@@ -44,21 +46,11 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 func (e *electorate) awaitReturn(id raft.ServerID, target raft.ServerAddress, term uint64) {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: e.node.header(), Term: term}
 	for e.contacts.down(string(id)) {
-		running := e.backOff()
+		running := wallclock.Pause(e.node.stream.ctx, retryInterval)
 		if !running || !e.node.replicatesTo(string(id), term) {
 			return
 		}
 		_ = e.appendInParts(id, target, heartbeat, &raft.AppendEntriesResponse{}) // contacts records the result
-	}
-}
-
-// backOff waits for retryInterval. It returns false if the node stops.
-func (e *electorate) backOff() bool {
-	select {
-	case <-time.After(retryInterval):
-		return true
-	case <-e.node.stream.ctx.Done():
-		return false
 	}
 }
 

@@ -77,7 +77,7 @@ func (n *node) accept(rpc raft.RPC) error {
 	return nil
 }
 
-// recordContact restarts the election timer when a leader's message arrives. The library records only those that it has stored.
+// recordContact restarts the election timer when a leader's message arrives. The library waits until it has stored the entries.
 func (n *node) recordContact(rpc raft.RPC) {
 	req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	if !ok || req.Term < n.raft.CurrentTerm() {

@@ -32,7 +32,7 @@ const (
 // electionSample is what the election timer observes at one tick of the monitor.
 type electionSample struct {
 	at      time.Time
-	late    time.Duration // the tick
+	late    time.Duration // how long after its due time the sample was taken
 	role    role
 	contact time.Time     // the last one with a leader; at, if this server leads
 	latency time.Duration // of the disk's slowest recent write
@@ -44,11 +44,11 @@ type electionTimer struct {
 	timing
 	last electionSample
 
-	absence      absence
-	patientUntil time.Time // after a false alarm
-	yielded      time.Time // when another server began an election; zero once that has timed out
-	candidates   []string  // the servers that it has yielded to
-	terms        int       // begun since there was a leader
+	absence          absence
+	longTimeoutUntil time.Time // after a false alarm
+	yielded          time.Time // when another server began an election; zero once that has timed out
+	candidates       []string  // the servers that it has yielded to
+	terms            int       // begun since there was a leader
 
 	unplanned []time.Time // when a leader was replaced although it may have been running
 	stall     electionSample
@@ -107,7 +107,7 @@ func (e *electionTimer) doesNotLead(id string) {
 
 // falseAlarm records that a leader was suspected without proof that it had stopped.
 func (e *electionTimer) falseAlarm(at time.Time, replaced bool) {
-	e.patientUntil = at.Add(alarmMemory)
+	e.longTimeoutUntil = at.Add(alarmMemory)
 	if replaced {
 		e.unplanned = append(e.unplanned, at)
 	}
@@ -131,7 +131,7 @@ func (e *electionTimer) nextSample() time.Duration {
 
 // leaderTimeout returns how long the leader may be silent.
 func (e *electionTimer) leaderTimeout() time.Duration {
-	if e.last.role.follows() && !e.absence.gone && e.last.at.Before(e.patientUntil) {
+	if e.last.role.follows() && !e.absence.gone && e.last.at.Before(e.longTimeoutUntil) {
 		return e.lease
 	}
 	return e.silence

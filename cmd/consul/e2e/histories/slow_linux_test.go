@@ -1,13 +1,13 @@
 package histories
 
 import (
-	"context"
 	"math/rand/v2"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 const (
@@ -38,17 +38,9 @@ func (r *run) pauseServers() {
 			pause := minPause + time.Duration(random.Int64N(int64(maxPause-minPause)))
 			r.journal.note("%s pauses for %v", p.Name, pause)
 			p.Signal(unix.SIGSTOP)
-			elapse(r.slowness, pause)
+			wallclock.Pause(r.slowness, pause)
 			p.Signal(unix.SIGCONT)
 		}
-		elapse(r.slowness, betweenPauses)
-	}
-}
-
-// elapse waits for a fault's duration, or until ctx is done.
-func elapse(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		wallclock.Pause(r.slowness, betweenPauses)
 	}
 }
