@@ -76,6 +76,8 @@ func stopDuringWrite(t *testing.T, c child) {
 	if writes {
 		s.cfg.ACL = messages.ACLConfig{Enabled: true, DefaultPolicy: "allow", PersistTokens: true, InitialManagement: matrixManager}
 		s.cfg.Encrypt.EncryptKey = gossipKey(1)
+		// Serf cannot cancel a key query, which lasts 16 gossip intervals. The WAN pool's default would outlast the leak check.
+		s.cfg.WAN.Gossip.GossipInterval = 200 * time.Millisecond
 	}
 	s.start()
 	var requests sync.WaitGroup
