@@ -412,6 +412,7 @@ func (b *builder) leader() actor.Producer {
 		Catalog:    func() leader.Catalog { return leader.CatalogOf(b.fsm.View()) },
 		Register:   b.register(leader.Name),
 		Deregister: b.deregister(leader.Name),
+		SetCheck:   b.setNodeCheck,
 		Initialize: func(ctx context.Context, term *leading.Term) error {
 			logOverrides()
 			leader.LogForeignTenants(b.cfg.Logger, b.fsm.View())
@@ -461,6 +462,17 @@ func (b *builder) deregister(name string) func(context.Context, *wire.Deregister
 	return func(ctx context.Context, r *wire.DeregisterRequest) error {
 		return dispatch.Write(ctx, b.access(name), endpoint.Deregister, r, new(struct{}))
 	}
+}
+
+// setNodeCheck implements leader.Config.SetCheck. Unlike a registration, a transaction never creates or renames the node.
+func (b *builder) setNodeCheck(ctx context.Context, check *wire.HealthCheck) error {
+	req := &wire.TxnRequest{Datacenter: b.cfg.Node.Datacenter, Ops: wire.TxnOps{{Check: &wire.TxnCheckOp{Verb: wire.CatalogSet, Check: *check}}}}
+	var reply wire.TxnResponse
+	err := dispatch.Write(ctx, b.access(leader.Name), endpoint.TxnApply, req, &reply)
+	if len(reply.Errors) > 0 && b.fsm.View().StoredNode(check.Node) != nil {
+		return reply.Errors[0]
+	}
+	return err
 }
 
 // datacenterDefaults returns the settings of a new datacenter.

@@ -45,6 +45,7 @@ type writer struct {
 	log        *zap.Logger
 	register   func(context.Context, *wire.RegisterRequest) error
 	deregister func(context.Context, *wire.DeregisterRequest) error
+	setCheck   func(context.Context, *wire.HealthCheck) error
 }
 
 // write applies the changes in order. It continues after a failed change and returns all
@@ -67,6 +68,9 @@ func (w writer) writeOne(ctx context.Context, c *change) error {
 	defer metric.LeaderReconcileMember.Since(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
+	if c.check != nil {
+		return w.setCheck(ctx, c.check)
+	}
 	if c.register != nil {
 		return w.register(ctx, c.register)
 	}

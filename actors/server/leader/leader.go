@@ -90,6 +90,8 @@ type Config struct {
 	// block.
 	Register   func(context.Context, *wire.RegisterRequest) error   // required
 	Deregister func(context.Context, *wire.DeregisterRequest) error // required
+	// SetCheck writes a check in the same way, unless its node is no longer in the catalog. Required.
+	SetCheck func(context.Context, *wire.HealthCheck) error
 
 	// AliveMembers asks the server at an address which of some members it sees alive. It returns nil with an error, and may
 	// block. nil: the leader trusts its own view.

@@ -88,6 +88,14 @@ func (c *fakeCatalog) register(_ context.Context, r *wire.RegisterRequest) error
 	return nil
 }
 
+func (c *fakeCatalog) setCheck(ctx context.Context, check *wire.HealthCheck) error {
+	node, _, service := c.NodeEntry(check.Node)
+	if node == nil {
+		return nil
+	}
+	return c.register(ctx, &wire.RegisterRequest{ID: node.ID, Node: node.Node, Address: node.Address, Service: service, Check: check})
+}
+
 func (c *fakeCatalog) deregister(_ context.Context, r *wire.DeregisterRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -147,7 +155,7 @@ func newFixture(t *testing.T) *fixture {
 		Raft: s.raft.Address(sys), Status: &s.status, LAN: &s.lan, ReconnectTimeout: 72 * time.Hour,
 		Catalog:   func() Catalog { return s.catalog },
 		WaitEnded: func() time.Time { return s.waitEnded },
-		Register:  s.catalog.register, Deregister: s.catalog.deregister,
+		Register:  s.catalog.register, Deregister: s.catalog.deregister, SetCheck: s.catalog.setCheck,
 		Report: func() { s.reports.Add(1) },
 	}), Name)
 	synctest.Wait()

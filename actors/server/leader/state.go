@@ -18,13 +18,14 @@ type catalogNode struct {
 }
 
 // change is one write that reconciles the catalog with the members. Exactly one of the
-// two requests is set.
+// requests is set.
 type change struct {
 	register   *wire.RegisterRequest
 	deregister *wire.DeregisterRequest
-	logLine    string // logged before the write
-	failed     string // the member whose failure is the reason for the write, if any
-	partial    bool   // another reconciliation must follow
+	check      *wire.HealthCheck // of an existing node
+	logLine    string            // logged before the write
+	failed     string            // the member whose failure is the reason for the write, if any
+	partial    bool              // another reconciliation must follow
 }
 
 // reconciler compares members with the catalog. It has the name and datacenter of this
@@ -111,23 +112,16 @@ func (s reconciler) failed(m messages.Member, stored catalogNode) *change {
 		return nil
 	}
 	return &change{
-		register: s.critical(stored.node),
-		failed:   m.Name,
-		logLine:  "member '" + m.Name + "' failed, marking health critical",
+		check:   critical(stored.node),
+		failed:  m.Name,
+		logLine: "member '" + m.Name + "' failed, marking health critical",
 	}
 }
 
-// critical returns the write that sets the serfHealth check of a node to critical and
-// changes nothing else.
-func (s reconciler) critical(node *wire.Node) *wire.RegisterRequest {
-	return &wire.RegisterRequest{
-		Datacenter:     s.datacenter,
-		Node:           node.Node,
-		ID:             node.ID,
-		Address:        node.Address,
-		Check:          serfHealth(node.Node, wire.HealthCritical, wire.SerfCheckFailedOutput),
-		SkipNodeUpdate: true,
-	}
+// critical returns the serfHealth check of a failed node. It must not be written as a registration: the agent may take a new name while
+// the leader confirms the failure, and a registration would rename the node back and delete its services.
+func critical(node *wire.Node) *wire.HealthCheck {
+	return serfHealth(node.Node, wire.HealthCritical, wire.SerfCheckFailedOutput)
 }
 
 func (s reconciler) left(m messages.Member, stored catalogNode) *change {

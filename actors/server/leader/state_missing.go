@@ -90,5 +90,5 @@ func (s reconciler) reconcileMissingNode(node string, stored catalogNode, alive 
 	case stored.serf.Status == wire.HealthCritical:
 		return nil
 	}
-	return &change{register: s.critical(stored.node), failed: node, logLine: "member '" + node + "' is not in the pool, marking health critical"}
+	return &change{check: critical(stored.node), failed: node, logLine: "member '" + node + "' is not in the pool, marking health critical"}
 }

@@ -81,6 +81,8 @@ func outline(c *change) string {
 		return ""
 	case c.deregister != nil:
 		return "deregister"
+	case c.check != nil:
+		return "register " + c.check.Status
 	default:
 		return "register " + c.register.Check.Status
 	}
@@ -159,8 +161,8 @@ func TestFailedChangesOnlyTheCheck(t *testing.T) {
 	m := client("n", messages.MemberFailed)
 	has := stored(client("n", messages.MemberAlive), wire.HealthPassing)
 	has.node = &wire.Node{Node: "N", ID: "other", Address: "127.0.0.9"}
-	got := rec.reconcileMember(m, has).register
-	if got.Node != "N" || got.ID != "other" || got.Address != "127.0.0.9" || !got.SkipNodeUpdate || got.Check.Status != wire.HealthCritical {
+	got := rec.reconcileMember(m, has)
+	if got.register != nil || got.check.Node != "N" || got.check.Status != wire.HealthCritical {
 		t.Errorf("written as %+v", got)
 	}
 }
@@ -216,8 +218,8 @@ func TestMissingNodes(t *testing.T) {
 			missing := newMissingNodes(time.Hour)
 			find := func(at time.Time) (got []string) {
 				for _, c := range rec.reconcileMissing(members, []string{"here", "failed", "gone", "s1"}, func(string) catalogNode { return tt.has }, missing, at) {
-					if c.register != nil {
-						got = append(got, c.register.Node+" "+c.register.Check.Status)
+					if c.check != nil {
+						got = append(got, c.check.Node+" "+c.check.Status)
 					} else {
 						got = append(got, c.deregister.Node+" deregistered")
 					}
