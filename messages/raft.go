@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strconv"
 	"time"
 )
 
@@ -95,6 +96,19 @@ type RaftStatus struct {
 	Replaced chan struct{} // the raft actor closes it when it has published a newer status
 }
 
+// LastEntry returns how much data a server has: the end of its log, or of its latest snapshot if that is later. stats is the result of
+// RaftStatus.Stats.
+func LastEntry(stats map[string]string) (term, index uint64) {
+	number := func(name string) uint64 {
+		value, _ := strconv.ParseUint(stats[name], 10, 64) // the library has formatted it
+		return value
+	}
+	if number("last_snapshot_index") > number("last_log_index") {
+		return number("last_snapshot_term"), number("last_snapshot_index")
+	}
+	return number("last_log_term"), number("last_log_index")
+}
+
 // RaftProgress describes what heartbeats do not show about a server.
 type RaftProgress struct {
 	Problem     string        // why the server is impaired, or ""; any agent may read it
@@ -103,6 +117,8 @@ type RaftProgress struct {
 	Opposes     uint64        // the term whose leader it is ready to replace, or 0
 	Hung        bool          // its raft actor has stopped handling messages
 	Leaving     bool          // it is about to leave the peer set
+	CatchingUp  bool          // it started with an empty log, and may still lack entries that it had acknowledged
+	PeersFile   bool          // it is waiting to apply peers.json
 }
 
 // ProblemStarting is the RaftProgress.Problem of a server that has not opened its log yet.

@@ -50,3 +50,11 @@ func leavePool(id messages.StepID, budget time.Duration, _ bool) messages.Step {
 func drain(id messages.StepID, budget time.Duration, _ bool) messages.Step {
 	return &messages.Drain{Step: id, Budget: budget}
 }
+
+// diskLatency estimates how long the servers need for a sync.
+func (b *builder) diskLatency() time.Duration {
+	if b.cfg.Server {
+		return b.raft.Load().CurrentProgress().DiskLatency
+	}
+	return b.pool.DiskLatency()
+}

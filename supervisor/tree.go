@@ -494,7 +494,7 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 }
 
 func (b *builder) leave() actor.Producer {
-	cfg := leave.Config{Logger: b.cfg.Logger, Owners: map[string]ask.Address{}, Raft: &b.raft, Objection: b.objection}
+	cfg := leave.Config{Logger: b.cfg.Logger, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection}
 	for _, s := range leavePlan {
 		if b.has(s.Owner) {
 			cfg.Plan = append(cfg.Plan, s)

@@ -41,7 +41,7 @@ type Config struct {
 	Plan   []Step                 // required
 	Owners map[string]ask.Address // required: the addresses of the actors that own the steps
 
-	Raft *messages.Published[messages.RaftStatus] // for the disk latency; optional
+	DiskLatency func() time.Duration // of the servers; optional
 
 	// Objection returns the reason why this agent should not leave, or nil. A leave that
 	// is neither forced nor caused by a signal is refused with that error. Objection may
@@ -150,8 +150,8 @@ func (a *leaveActor) leave(ctx actor.Context, msg *messages.BeginLeave) {
 		if a.plan, a.verb, a.done = a.cfg.Plan, "leave", "left"; msg.Stay {
 			a.plan, a.verb, a.done = stopping(a.cfg.Plan), "stop", "drained"
 		}
-		if a.cfg.Raft != nil {
-			a.plan = scaled(a.plan, a.cfg.Raft.Load().CurrentProgress().DiskLatency)
+		if a.cfg.DiskLatency != nil {
+			a.plan = scaled(a.plan, a.cfg.DiskLatency())
 		}
 		a.progress = newProgress(a.plan)
 		a.force = msg.Force

@@ -148,6 +148,9 @@ func newUnknownTokens(log *zap.Logger) *limits.UnknownTokens {
 // noteToken counts a request that has failed because its token does not exist. It refuses no further ones: an
 // agent has many clients, and slows down those with such tokens itself.
 func (s *server) noteToken(nc net.Conn, args wire.Request, err error) {
+	if status := s.cfg.Status.Load(); status == nil || status.LeaderID == "" { // it may not have received the token yet
+		return
+	}
 	if err != nil && args.TokenSecret() != "" && errors.Is(err, wire.ErrACLNotFound) && callerOf(s.cfg, args).TokenUnknown() {
 		s.tokens.Refused(clientAddr(nc))
 	}

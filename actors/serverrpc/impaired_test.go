@@ -99,3 +99,14 @@ func TestRequestsStayInTheirCluster(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckReportsDiskLatency(t *testing.T) {
+	s := startServer(t, nil)
+	for latency, want := range map[time.Duration]time.Duration{time.Millisecond: 0, 3010 * time.Millisecond: 3 * time.Second} {
+		s.status.Publish(&messages.RaftStatus{Progress: func() messages.RaftProgress { return messages.RaftProgress{DiskLatency: latency} }})
+		err := s.pool.Check(t.Context(), s.addr(), time.Minute, false)
+		if got := s.pool.DiskLatency(); err != nil || got != want {
+			t.Errorf("the latency is %v, %v; want %v", got, err, want)
+		}
+	}
+}

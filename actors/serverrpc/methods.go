@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -131,7 +130,8 @@ func (m forwardedMethod) NewReply() any { return m.newReply() }
 
 // ping shows that the server is alive, and reports whether agents should prefer another one.
 func (l *localMethods) ping(_ context.Context, args *wire.ProbeRequest, reply *wire.PingResponse) error {
-	*reply = wire.PingResponse{Problem: l.cfg.Status.Load().CurrentProgress().Problem, Padding: args.ResponsePadding()}
+	progress := l.cfg.Status.Load().CurrentProgress()
+	*reply = wire.PingResponse{Problem: progress.Problem, DiskLatency: progress.DiskLatency.Truncate(100 * time.Millisecond), Padding: args.ResponsePadding()}
 	if id := l.cfg.Status.Load().ClusterID(); id != "" {
 		reply.Datacenter, reply.Cluster = l.cfg.Datacenter, id
 	}
@@ -145,24 +145,19 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		return messages.ErrUnavailable
 	}
 	stats, progress := s.Stats(), s.CurrentProgress()
-	var err error
-	number := func(name string) uint64 {
-		n, parseErr := strconv.ParseUint(stats[name], 10, 64)
-		if parseErr != nil && err == nil {
-			err = fmt.Errorf("raft's %s is %q: %w", name, stats[name], parseErr)
-		}
-		return n
-	}
+	term, index := messages.LastEntry(stats)
 	*reply = wire.RaftStats{
 		LastContact: stats["last_contact"],
-		LastTerm:    number("last_log_term"),
-		LastIndex:   number("last_log_index"),
+		LastTerm:    term,
+		LastIndex:   index,
 		Problem:     progress.Problem,
 		DiskLatency: progress.DiskLatency,
 		Restoring:   progress.Restoring,
 		Opposes:     progress.Opposes,
 		Hung:        progress.Hung,
 		Leaving:     progress.Leaving,
+		CatchingUp:  progress.CatchingUp,
+		PeersFile:   progress.PeersFile,
 		Padding:     args.ResponsePadding(),
 		Self:        l.self(s),
 	}
@@ -175,7 +170,7 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 	if unwritable := s.WhyUnwritable(); unwritable != nil {
 		reply.Unwritable = unwritable.Error()
 	}
-	return err
+	return nil
 }
 
 // self describes this server as it advertises itself, or returns nil before it has opened the LAN pool.

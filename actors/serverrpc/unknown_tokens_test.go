@@ -7,6 +7,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -20,6 +21,15 @@ func TestUnknownTokenIsNamed(t *testing.T) {
 	cfg.Invoker = dispatch.New(invoker)
 	s.spawn(t, cfg)
 	actortest.AwaitReady(t, s.parent)
+	s.status.Publish(&messages.RaftStatus{State: messages.Follower})
+	for range 30 {
+		_ = s.pool.Call(t.Context(), s.addr(), "Operator.RaftGetConfiguration", // as the leader asks a new server
+			&wire.DCSpecificRequest{Datacenter: "dc1", QueryOptions: wire.QueryOptions{AllowStale: true, Token: "s3cr3t"}}, new(wire.RaftConfigurationResponse))
+	}
+	if lines := s.drainLog(); len(lines) > 0 {
+		t.Errorf("a server without a leader logs %q", lines)
+	}
+	s.becomeLeader(s.addr())
 	for range 300 {
 		_, err := s.get(t.Context(), s.addr(), "k", wire.QueryOptions{Token: "s3cr3t"})
 		if err == nil || !strings.Contains(err.Error(), "ACL not found") {

@@ -53,6 +53,8 @@ type PingResponse struct {
 	Problem             string `codec:",omitempty"` // why agents should prefer another server
 	Datacenter, Cluster string `codec:",omitempty"` // empty without a cluster ID
 	Padding             string `codec:",omitempty"`
+
+	DiskLatency time.Duration `codec:",omitempty"` // rounded down to 100 ms
 }
 
 // RaftStats is the reply of Status.RaftStats: the state of a server's raft log.
@@ -71,6 +73,8 @@ type RaftStats struct {
 	Opposes     uint64        `codec:",omitempty"`
 	Hung        bool          `codec:",omitempty"`
 	Leaving     bool          `codec:",omitempty"`
+	CatchingUp  bool          `codec:",omitempty"`
+	PeersFile   bool          `codec:",omitempty"`
 	Padding     string        `codec:",omitempty"`
 
 	// Self identifies the server that responds. Consul and releases up to 0.5.0 omit it.

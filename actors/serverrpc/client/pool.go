@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -76,6 +77,8 @@ type Pool struct {
 
 	ctx context.Context // ends with the pool
 	end context.CancelFunc
+
+	diskLatency atomic.Int64 // see DiskLatency
 
 	mu       sync.Mutex
 	conns    map[string]*serverConn // by address

@@ -44,8 +44,14 @@ func (p *Pool) Check(ctx context.Context, address string, silence time.Duration,
 	if err == nil && pong.Problem != "" {
 		return fmt.Errorf("%w: %s", messages.ErrImpaired, pong.Problem)
 	}
+	if err == nil {
+		p.diskLatency.Store(int64(pong.DiskLatency))
+	}
 	return err
 }
+
+// DiskLatency returns the disk latency of the server that has last passed a Check.
+func (p *Pool) DiskLatency() time.Duration { return time.Duration(p.diskLatency.Load()) }
 
 // KnowsLeader reports whether the server at address knows a leader. Consul's servers do not report a missing one to Check.
 func (p *Pool) KnowsLeader(ctx context.Context, datacenter, address string) bool {
