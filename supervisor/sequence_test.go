@@ -432,8 +432,8 @@ func (sim *simulation) stats(_ context.Context, address string) (*wire.RaftStats
 		LastContact: own["last_contact"], Leaving: status.CurrentProgress().Leaving,
 		Self: &wire.ServerSelf{ID: inst.id, Name: inst.member(messages.MemberAlive).Name, Address: address, Cluster: status.ClusterID()},
 	}
-	stats.LastTerm, _ = strconv.ParseUint(own["last_log_term"], 10, 64)
-	stats.LastIndex, _ = strconv.ParseUint(own["last_log_index"], 10, 64)
+	stats.LastTerm, stats.LastIndex = messages.LastEntry(own)
+	stats.CatchingUp = status.CurrentProgress().CatchingUp
 	return stats, nil
 }
 

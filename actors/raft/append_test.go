@@ -211,3 +211,24 @@ func TestStuckLeader(t *testing.T) {
 		}
 	})
 }
+
+// TestShortenedRequestCommitsOnlyStoredEntries fails if the library does not reread a request after the transport has shortened it.
+func TestShortenedRequestCommitsOnlyStoredEntries(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, followers := newLossyCluster(t, &drops)
+		leader.leads()
+		followers[0].stop()
+		followers[1].stop()
+		drops.Store(true)
+		for _, word := range []string{strings.Repeat("x", maxAppendBytes+1), "acknowledged"} {
+			go func() { _ = leader.put(word) }()
+			synctest.Wait()
+		}
+		followers[0].start()
+		time.Sleep(5 * time.Second)
+		if committed := len(leader.words.get()); committed != 1 {
+			t.Errorf("%d entries are committed, but a quorum has stored one", committed)
+		}
+	})
+}

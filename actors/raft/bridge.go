@@ -56,6 +56,8 @@ type node struct {
 	announced   atomic.Pointer[role]           // see announce
 	cluster     atomic.Pointer[string]         // the cluster ID; nil until it is known
 	foreign     atomic.Pointer[foreignContact] // the latest; nil if there was none
+	catchUp     atomic.Pointer[logEnd]         // the target of lost_log.go; nil if there is none
+	listed      atomic.Pointer[peerList]       // by peers.json; nil unless the file waits to be applied
 	diverged    atomic.Bool                    // the state has entries that the leader has replaced, until the next snapshot
 	leaving     atomic.Bool                    // see announceLeave
 	heartbeats  sync.RWMutex                   // held for reading while the library handles a heartbeat, which its shutdown does not wait for
@@ -200,8 +202,11 @@ func (n *node) peers() []messages.RaftServer {
 	if !n.journal.running.Load() {
 		return nil
 	}
-	var peers []messages.RaftServer
-	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+	return serversOf(n.raft.GetConfiguration().Configuration())
+}
+
+func serversOf(conf raft.Configuration) (peers []messages.RaftServer) {
+	for _, s := range conf.Servers {
 		peers = append(peers, messages.RaftServer{ID: string(s.ID), Address: string(s.Address), Voter: s.Suffrage == raft.Voter})
 	}
 	return peers

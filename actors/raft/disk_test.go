@@ -474,3 +474,17 @@ func TestFullDiskAtStart(t *testing.T) {
 	s.start().leads()
 	s.mustPut("a")
 }
+
+// TestSetSkipsOnlySyncedValues closes the database, so that every real write fails.
+func TestSetSkipsOnlySyncedValues(t *testing.T) {
+	d, err := openDisk(t.TempDir(), Config{Library: hclog.NewNullLogger(), SegmentSize: 4 << 10, files: systemFiles()})
+	noError(t, err)
+	noError(t, d.SetUint64(keyCurrentTerm, 1))
+	noError(t, d.Close())
+	noError(t, d.SetUint64(keyCurrentTerm, 1))
+	for _, term := range []uint64{2, 2, 1} { // after a failed write, the stored value is unknown
+		if d.SetUint64(keyCurrentTerm, term) == nil {
+			t.Errorf("term %d was not written, but Set has succeeded", term)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"math"
 	"strconv"
 	"sync/atomic"
@@ -77,18 +78,35 @@ func (e *electorate) replaceLongerLog(rpc raft.RPC, req *raft.InstallSnapshotReq
 		return
 	}
 	if resp, ok := installed.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
-		last := &raft.Log{Index: req.LastLogIndex, Term: req.LastLogTerm, Type: raft.LogNoop}
-		e.node.logs.unstored.Store(last)
-		_, running = e.exchange(&raft.AppendEntriesRequest{
-			RPCHeader: req.RPCHeader, Term: req.Term, Entries: []*raft.Log{last},
+		installed.Error = e.resetLastEntry(req)
+	}
+	rpc.RespChan <- installed
+}
+
+var errStaleLastEntry = errors.New("this server has installed the snapshot, but cannot continue its log; restart it")
+
+// resetLastEntry sends that entry. The library ignores it if a later term has begun since the snapshot, so it is sent again in that term.
+func (e *electorate) resetLastEntry(snapshot *raft.InstallSnapshotRequest) error {
+	n, last := e.node, &raft.Log{Index: snapshot.LastLogIndex, Term: snapshot.LastLogTerm, Type: raft.LogNoop}
+	n.logs.unstored.Store(last)
+	for term := uint64(0); term != n.raft.CurrentTerm(); {
+		term = n.raft.CurrentTerm()
+		addr, id := n.raft.LeaderWithID()
+		_, running := e.exchange(&raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: e.EncodePeer(id, addr)},
+			Term:      term, Entries: []*raft.Log{last},
 			LeaderCommitIndex: math.MaxUint64, // sets the commit index to that entry, even if it was higher
 		}, nil)
 		if !running {
-			return // the library may still handle the entry
+			return raft.ErrRaftShutdown // the library may still handle the entry
 		}
-		e.node.logs.unstored.Store(nil)
 	}
-	rpc.RespChan <- installed
+	n.logs.unstored.Store(nil)
+	if n.lastEntry().compare(logEnd{term: last.Term, index: last.Index}) != 0 {
+		n.log.Error(errStaleLastEntry.Error())
+		return errStaleLastEntry
+	}
+	return nil
 }
 
 // libraryLog is the log as the library sees it.

@@ -282,3 +282,33 @@ func awaitState(t *testing.T, want []string, servers ...*testServer) {
 		await(t, s.cfg.NodeID+" has the leader's state", func() bool { return slices.Equal(s.words.get(), want) })
 	}
 }
+
+// TestTermChangesWhileALongerLogIsReplaced elects another leader while a follower installs a snapshot.
+func TestTermChangesWhileALongerLogIsReplaced(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var cut outage
+		deposed, others := leaderOf(t, newCluster(t, func(c *Config) {
+			cut.connect(c)
+			c.TrailingLogs, c.FSM = 2, &slowRestores{words: &words{}}
+		})...)
+		deposed.leads()
+		cut.isolate(deposed, func(string) bool { return false })
+		for _, word := range numbered("uncommitted", 40) {
+			go func() { _ = deposed.put(word) }()
+		}
+		first, followers := leaderOf(t, others...)
+		first.leads().mustPut(numbered("later", 10)...)
+		takeSnapshots(t, first)
+		cut.cuts.Store(nil)
+		state := deposed.cfg.FSM.(*slowRestores)
+		await(t, "the restore begins", func() bool { return state.count.Load() > 0 })
+		time.Sleep(9 * time.Second)
+		_, err := do(first, &messages.TransferLeadership{ID: followers[0].cfg.NodeID})
+		noError(t, err)
+		followers[0].leads().mustPut("last")
+		await(t, "the follower continues the log", func() bool { return slices.Contains(state.get(), "last") })
+		if count := state.count.Load(); count != 1 {
+			t.Errorf("it has needed %d snapshots, want 1", count)
+		}
+	})
+}

@@ -36,7 +36,7 @@
 //	reserve     room that the server gives up when the disk is full; may be deleted
 //	probe       synced to measure the disk's latency; may be deleted
 //	cluster-id  the cluster's ID; a server without the file learns it from its leader
-//	peers.json  written by an operator to force a peer set; read and renamed at start
+//	peers.json  written by an operator to force a peer set; read at the start, and renamed once applied
 //	peers.info  explains peers.json to the operator
 //
 // All files survive a restart. The checksums of the log are verified before it is used

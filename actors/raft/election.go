@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -58,6 +57,7 @@ func (n *node) reportTimeout(last role) {
 func (a *raftActor) wantsElection() bool {
 	n := a.node
 	return n.leaderLost() && n.raft.State() == raft.Follower && votes(n.peers(), a.cfg.NodeID) && !n.standing.Load() &&
+		!n.catchingUp() && n.listed.Load() == nil &&
 		(a.writeErr == nil || time.Since(n.lastContact()) >= unwritableDelay)
 }
 
@@ -76,8 +76,8 @@ func (a *raftActor) maybeCampaign() {
 		return
 	}
 	c.granted[a.cfg.NodeID] = true
-	req := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: c.term + 1}
-	req.LastLogIndex, req.LastLogTerm = n.lastEntry()
+	last := n.lastEntry()
+	req := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: c.term + 1, LastLogTerm: last.term, LastLogIndex: last.index}
 	for _, voter := range n.otherVoters() {
 		n.running.Go(func() {
 			var resp raft.RequestPreVoteResponse
@@ -158,17 +158,18 @@ func (n *node) setLibraryTimers() {
 	})
 }
 
-// lastEntry returns the end of the log, or of the latest snapshot if that is later.
-func (n *node) lastEntry() (index, term uint64) {
-	stats := n.raft.Stats()
-	number := func(name string) uint64 {
-		value, _ := strconv.ParseUint(stats[name], 10, 64) // the library has formatted it
-		return value
+func (n *node) lastEntry() logEnd {
+	term, index := messages.LastEntry(n.raft.Stats())
+	return logEnd{term: term, index: index}
+}
+
+// endCandidacy prepares the loser of a split vote for a leadership transfer. The library keeps it a candidate until its election times out,
+// and would not start another one. A vote request for the next term makes it a follower, and gets no vote because its log is empty.
+func (e *electorate) endCandidacy(leader raft.RPCHeader) {
+	n := e.node
+	if term := n.raft.CurrentTerm(); n.raft.State() == raft.Candidate && n.heard.Load().term == term {
+		e.exchange(&raft.RequestVoteRequest{RPCHeader: leader, Term: term + 1, LeadershipTransfer: true}, nil)
 	}
-	if number("last_snapshot_index") > number("last_log_index") {
-		return number("last_snapshot_index"), number("last_snapshot_term")
-	}
-	return number("last_log_index"), number("last_log_term")
 }
 
 // header returns the header of this server's requests.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
@@ -292,5 +293,55 @@ func TestIdleTraffic(t *testing.T) {
 		if got := followers[0].words.get(); len(got) != 1 {
 			t.Errorf("the follower has applied %q, want the commit index without delay", got)
 		}
+	})
+}
+
+// TestTransferAfterASplitVote makes both followers stand for election in the same term.
+func TestTransferAfterASplitVote(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 10*time.Millisecond)
+		first, followers := leaderOf(t, m.servers...)
+		first.leads()
+		time.Sleep(10 * time.Second)
+		transport := raft.NewNetworkTransport(newStream(first.cfg.Advertise, first.cfg.Dial), 1, time.Second, io.Discard)
+		defer func() { _ = transport.Close() }()
+		req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(first.cfg.NodeID)}}
+		for _, f := range followers {
+			noError(t, transport.TimeoutNow("", raft.ServerAddress(f.cfg.NodeID+routeSeparator+f.cfg.Advertise), req, &raft.TimeoutNowResponse{}))
+		}
+		winner := m.leader(first, time.Second).leads()
+		loser := followers[1-slices.Index(followers, winner)]
+		_, err := do(winner, &messages.TransferLeadership{ID: loser.cfg.NodeID})
+		noError(t, err)
+		if got := m.leader(winner, time.Second); got != loser {
+			t.Errorf("%s leads, want %s", got.cfg.NodeID, loser.cfg.NodeID)
+		}
+	})
+}
+
+// TestFailingElectionsAreReported blocks only Raft's messages, so that the servers still respond to probes.
+func TestFailingElectionsAreReported(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var cut outage
+		sys := actortest.System(t)
+		status := actortest.NewProbe(t, sys, "status")
+		all := newCluster(t, func(c *Config) {
+			cut.connect(c)
+			if c.NodeID == "a" {
+				c.Conditions.Supervisor = status.Address(sys)
+			}
+		})
+		expect := func(when string, want bool) {
+			time.Sleep(10 * time.Second)
+			if causes := actortest.Causes(status.LastConditions()); strings.Contains(causes, "elections-failing") != want {
+				t.Errorf("%s, the status is %q", when, causes)
+			}
+		}
+		expect("with a leader", false)
+		cut.cuts.Store(new(func(_, _ string) bool { return true }))
+		expect("without votes", true)
+		all[1].stop()
+		all[2].stop()
+		expect("without a quorum", false)
 	})
 }

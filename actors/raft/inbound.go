@@ -32,16 +32,10 @@ func (f *fence) check(rpc raft.RPC) error {
 	return errors.New("the followers are electing another leader: " + f.reason)
 }
 
-// firstEntries is more entries than a leader appends before any follower has stored one.
-const firstEntries = 32
-
-var errEmptyLog = errors.New("its log is empty, so it may have lost writes that it has acknowledged")
-
 // accept returns an error if the library must not see a request. It learns the cluster ID from the others.
 func (n *node) accept(rpc raft.RPC) error {
 	var to serverid.Server
 	var term uint64
-	formed := false // the request is for a vote, and not in a cluster's first election
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		to, term = decodeAddressee(req.Leader), req.Term //nolint:staticcheck // see addressee.go
@@ -49,9 +43,8 @@ func (n *node) accept(rpc raft.RPC) error {
 		to, term = decodeAddressee(req.Leader), req.Term
 	case *raft.RequestVoteRequest:
 		to, term = decodeAddressee(req.Candidate), req.Term //nolint:staticcheck // see addressee.go
-		formed = to.Cluster != "" || req.LastLogIndex > firstEntries
 	case *raft.RequestPreVoteRequest:
-		term, formed = req.Term, req.LastLogIndex > firstEntries
+		term = req.Term
 		if n.unwritable.Load() != nil { // the candidate would wait in vain for the real vote
 			return messages.ErrLogUnwritable
 		}
@@ -69,8 +62,8 @@ func (n *node) accept(rpc raft.RPC) error {
 	if n.wasLost(rpc, term) {
 		return errRecovered
 	}
-	if formed && n.raft.LastIndex() == 0 { // a configured node ID outlives the disk
-		return errEmptyLog
+	if err := n.guardLostLog(rpc, to); err != nil {
+		return err
 	}
 	n.learnCluster(to.Cluster)
 	n.recordContact(rpc)
@@ -174,6 +167,9 @@ func (e *electorate) pass() {
 				e.passSnapshot(rpc, req)
 			case *raft.RequestPreVoteRequest:
 				e.passPreVote(rpc, req)
+			case *raft.TimeoutNowRequest:
+				e.endCandidacy(req.RPCHeader)
+				e.deliver(rpc)
 			default:
 				e.admit(req)
 				e.deliver(rpc)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/gob"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -171,8 +170,9 @@ func probeServer(_ context.Context, address string) (*wire.RaftStats, error) {
 		LastContact: own["last_contact"], Problem: p.Problem, DiskLatency: p.DiskLatency, Opposes: p.Opposes, Hung: p.Hung, Leaving: p.Leaving,
 		Self: &wire.ServerSelf{ID: s.cfg.NodeID, Cluster: status.ClusterID()},
 	}
-	_, err = fmt.Sscan(own["last_log_term"]+" "+own["last_log_index"], &stats.LastTerm, &stats.LastIndex)
-	return stats, err
+	stats.LastTerm, stats.LastIndex = messages.LastEntry(own)
+	stats.CatchingUp, stats.PeersFile = p.CatchingUp, p.PeersFile
+	return stats, nil
 }
 
 // listen accepts connections, as the serverrpc actor does.

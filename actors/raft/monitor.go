@@ -39,6 +39,7 @@ const (
 type monitoring struct {
 	monitor
 	election  electionTimer
+	file      peersFileWait
 	outranked time.Time // see preVoteGiven
 
 	probing map[string]bool            // by server ID
@@ -80,6 +81,8 @@ func (a *raftActor) handleMonitor(msg any) {
 		a.preVoteReceived(msg)
 	case *preVoteGiven:
 		a.preVoteGiven(msg.candidate)
+	case *listedPolled:
+		a.listedPolled(msg)
 	case *clusterChosen:
 		a.clusterChosen(msg)
 	case *clusterLearned:
@@ -126,6 +129,7 @@ func (a *raftActor) takeSample(msg *sampleDue) {
 		a.compareReach()
 	}
 	a.chooseCluster()
+	a.advancePeersFile()
 	if m.suspicious() || latency >= slowDisk || a.archives.restoring {
 		n.probeDisk()
 	}
@@ -193,7 +197,7 @@ func (a *raftActor) probeDone(msg *probeDone) {
 	case m != a.monitor || msg.term != a.role.term:
 	case msg.id == a.role.leaderID:
 		m.probed(msg.stats)
-	case msg.stats == nil || msg.stats.LastIndex == 0 || msg.stats.Self != nil && msg.stats.Self.ID != msg.id:
+	case !hasWholeLog(msg.stats) || msg.stats.Self != nil && msg.stats.Self.ID != msg.id:
 		delete(m.voters, msg.id)
 	default:
 		m.voters[msg.id] = msg.stats
@@ -287,6 +291,7 @@ func (a *raftActor) publishProgress() {
 	}
 	e := &a.monitor.election
 	p.leaderTimeout, p.electionTimeout, p.responding = e.leaderTimeout(), e.electionTimeout(), slices.Collect(maps.Keys(a.monitor.voters))
+	p.fileObjection = a.monitor.file.objection
 	if e.absence.lost {
 		p.lostAt = e.last.at
 	}
@@ -303,7 +308,7 @@ func (a *raftActor) publishProgress() {
 }
 
 func (a *raftActor) reportConditions() {
-	failing := a.role.leaderID == "" && a.writeErr == nil && votes(a.node.peers(), a.cfg.NodeID) &&
+	failing := a.role.leaderID == "" && a.writeErr == nil && a.node.listed.Load() == nil && votes(a.node.peers(), a.cfg.NodeID) &&
 		a.quorumReports(func(s *wire.RaftStats) bool { return s.Problem != "" && s.Unwritable == "" })
 	all := slices.Concat(a.monitor.conditions(a.writeErr), a.monitor.election.conditions(failing), a.node.foreign.Load().conditions())
 	if !slices.Equal(all, a.conditions) {
@@ -317,6 +322,7 @@ func (n *node) progress(r role) messages.RaftProgress {
 	own := n.assessment.Load()
 	p := own.RaftProgress
 	p.Leaving, p.Hung = n.leaving.Load(), own.hung(time.Now())
+	p.CatchingUp, p.PeersFile = n.catchingUp(), n.listed.Load() != nil
 	if p.Hung {
 		p.Problem = "its raft actor is hung"
 	}

@@ -47,6 +47,9 @@ func (a *raftActor) logNoLeader() {
 
 // noLeaderReason returns why the servers have no leader. Any goroutine may call it.
 func (n *node) noLeaderReason(expect int) string {
+	if objection := n.assessment.Load().fileObjection; objection != "" {
+		return "peers.json is not applied yet: " + objection
+	}
 	c := bootstrapConfig{servers: expect, self: n.cfg.NodeID, datacenter: n.cfg.Datacenter}
 	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.assessment.Load().responding, n.whyNoVote)
 }

@@ -60,13 +60,8 @@ func open(cfg Config, notify func(any)) (n *node, err error) {
 	n.openTransport()
 	lib := cfg.raftConfig()
 	lib.NotifyCh = n.leaderChanges
-	if err := n.applyPeersFile(lib); err != nil {
+	if err := n.recoverAtOpen(); err != nil {
 		return n, err
-	}
-	if len(cfg.forcedPeers) > 0 {
-		if err := n.forcePeers(cfg.forcedPeers); err != nil {
-			return n, err
-		}
 	}
 	if err := n.bootstrapAlone(lib); err != nil {
 		return n, err
@@ -163,6 +158,9 @@ func (n *node) openDirectory() error {
 	n.snapshots = snapshots{files, n.cfg.loading, filepath.Join(n.dir, "snapshots")}
 	if all, err := n.snapshots.List(); err == nil && len(all) > 0 && !existed {
 		return &damaged{dir, fmt.Sprintf("it is missing, but there is a snapshot of index %d", all[0].Index)}
+	}
+	if err := n.loadTarget(); err != nil {
+		return err
 	}
 	return n.checkSnapshots()
 }

@@ -22,7 +22,12 @@ type report struct {
 
 // healthy reports whether a quorum can rely on the server.
 func (r report) healthy() bool {
-	return r.stats != nil && r.stats.Problem == "" && r.stats.Unwritable == "" && r.stats.LastIndex > 0
+	return hasWholeLog(r.stats) && r.stats.Problem == "" && r.stats.Unwritable == ""
+}
+
+// hasWholeLog reports whether a server has every entry that it has acknowledged. stats may be nil.
+func hasWholeLog(stats *wire.RaftStats) bool {
+	return stats != nil && stats.LastIndex > 0 && !stats.CatchingUp
 }
 
 func (r report) leaving() bool { return r.stats != nil && r.stats.Leaving }

@@ -3,7 +3,6 @@ package raft
 import (
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/raft"
@@ -15,7 +14,8 @@ import (
 // Recovery without a restart of the agent, for a peer set that has lost its quorum for
 // good. One of the remaining servers appends a new peer set to its log, as if that had
 // been committed, and restarts raft with it. The other servers of the new peer set
-// follow the new leader and need no change of their own.
+// follow the new leader and need no change of their own. The operator asks for it with
+// a command, or with peers.json (recovery_file.go).
 
 // recoveryTermStep is added to the term. The servers that seem to be lost may still
 // have a majority somewhere and elect leaders, and two leaders must not share a
@@ -28,10 +28,13 @@ var errRecovered = errors.New("this server was recovered without the sender, whi
 // with other lost servers, it could elect a leader for a later one, which would overwrite the recovered log.
 func (n *node) wasLost(rpc raft.RPC, term uint64) bool {
 	req, ok := rpc.Command.(raft.WithRPCHeader)
-	if !ok || term == 0 || term+recoveryTermStep/2 > n.raft.CurrentTerm() {
+	if !ok || term == 0 {
 		return false
 	}
-	return !hasPeer(n.peers(), string(req.GetRPCHeader().ID))
+	if listed := n.listed.Load(); listed != nil {
+		return !hasPeer(*listed, string(req.GetRPCHeader().ID))
+	}
+	return term+recoveryTermStep/2 <= n.raft.CurrentTerm() && !hasPeer(n.peers(), string(req.GetRPCHeader().ID))
 }
 
 // Messages about a recovery.
@@ -66,27 +69,28 @@ func (a *raftActor) recoverPeers(msg *messages.RecoverPeers) {
 		return
 	}
 	a.recoveryReq = msg
-	a.node.collectLogEnds(msg)
+	n := a.node
+	n.running.Go(func() {
+		n.notify(&logEndsCollected{msg, n.collectLogEnds(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))})
+	})
 }
 
-func (n *node) collectLogEnds(msg *messages.RecoverPeers) {
-	n.running.Go(func() {
-		own := n.raft.Stats()
-		term, _ := strconv.ParseUint(own["last_log_term"], 10, 64)
-		index, _ := strconv.ParseUint(own["last_log_index"], 10, 64)
-		logEnds := map[string]logEnd{n.cfg.NodeID: {term: term, index: index}}
-		for id, r := range n.poll(n.stream.ctx, n.withoutSelf(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))) {
-			logEnds[id] = r.logEnd()
-		}
-		n.notify(&logEndsCollected{msg, logEnds})
-	})
+// collectLogEnds blocks.
+func (n *node) collectLogEnds(servers []messages.RaftServer) map[string]logEnd {
+	own := n.lastEntry()
+	own.partial, own.hasFile = n.catchingUp(), n.listed.Load() != nil
+	logEnds := map[string]logEnd{n.cfg.NodeID: own}
+	for id, r := range n.poll(n.stream.ctx, n.withoutSelf(servers)) {
+		logEnds[id] = r.logEnd()
+	}
+	return logEnds
 }
 
 func (r report) logEnd() logEnd {
 	if r.err != nil {
 		return logEnd{err: r.err}
 	}
-	return logEnd{term: r.stats.LastTerm, index: r.stats.LastIndex}
+	return logEnd{term: r.stats.LastTerm, index: r.stats.LastIndex, partial: r.stats.CatchingUp, hasFile: r.stats.PeersFile}
 }
 
 // logEndsCollected makes the plan. It answers with the plan, or starts the recovery if
@@ -125,6 +129,7 @@ func (a *raftActor) recoverySnapshotTaken(msg *recoverySnapshotTaken) {
 	}
 	if err != nil {
 		a.recoveryReq = nil
+		a.log.Warn("the peer set was not recovered", zap.Error(err))
 		msg.req.Refuse(fmt.Errorf("nothing was changed: %w", err))
 		return
 	}

@@ -14,6 +14,8 @@ import (
 type logEnd struct {
 	term, index uint64
 	err         error
+	partial     bool // the server is catching up after a start with an empty log
+	hasFile     bool // it is waiting to apply peers.json
 }
 
 func (e logEnd) compare(o logEnd) int {
@@ -68,7 +70,7 @@ func planRecovery(self string, peers []messages.RaftServer, leader string, pool 
 		}
 		if p.Voter {
 			plan.Voters++
-			if mayVote(s) {
+			if mayVote(s) && !end.partial {
 				plan.Present++
 			}
 		}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -133,10 +132,7 @@ func ownLog(s *messages.RaftStatus) (term, index uint64) {
 	if s == nil || s.Stats == nil {
 		return 0, 0
 	}
-	own := s.Stats()
-	term, _ = strconv.ParseUint(own["last_log_term"], 10, 64)
-	index, _ = strconv.ParseUint(own["last_log_index"], 10, 64)
-	return term, index
+	return messages.LastEntry(s.Stats())
 }
 
 // ownFailure returns why this server cannot write its log or is impaired, or nil.

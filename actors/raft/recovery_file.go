@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/lib/textfile"
 )
@@ -44,28 +45,49 @@ this only if the lost servers will not come back.
    file node-id in the data directory. "non_voter" is optional.
    The older format, a list of addresses ["10.1.0.1:8300", "10.1.0.2:8300"], works too
    if the log contains the IDs of the servers at these addresses.
-3. Start the agents. Each agent applies the file once and renames it to
-   peers.json.applied-TIME.
+3. Start the agents. They compare their logs, and the one with the latest log applies the
+   file. If a listed server does not respond or is empty, they first wait 20 seconds.
+   Once there is a leader, each agent renames its file to peers.json.applied-TIME.
 
 "consul operator raft recover" does the same without a file while the agents run.
 `
 
-// applyPeersFile takes over the peer set that an operator has written to peers.json,
-// see https://developer.hashicorp.com/consul/docs/manage/disaster-recovery.
-func (n *node) applyPeersFile(lib *raft.Config) error {
+// recoverAtOpen applies the peer set that a recovery has chosen, or else reads peers.json. A file that lists other servers has to wait
+// until their logs are known.
+func (n *node) recoverAtOpen() (err error) {
+	peers := peerList(n.cfg.forcedPeers)
+	if peers == nil {
+		peers, err = n.readPeersFile()
+		if err != nil || peers == nil {
+			return err
+		}
+		n.log.Info("found peers.json, recovering the peer set", zap.String("peers", formatServers(peers)))
+		if len(peers) > 1 {
+			n.listed.Store(&peers)
+			return nil
+		}
+	}
+	if err := n.forcePeers(peers); err != nil {
+		return err
+	}
+	return n.retirePeersFile()
+}
+
+// readPeersFile returns nil if there is no file. See https://developer.hashicorp.com/consul/docs/manage/disaster-recovery.
+func (n *node) readPeersFile() (peerList, error) {
 	if n.cfg.DataDir == "" {
-		return nil
+		return nil, nil
 	}
 	info := filepath.Join(n.dir, peersInfo)
 	if _, err := os.Stat(info); errors.Is(err, fs.ErrNotExist) {
 		if err := durable.WriteFile(info, []byte(recoveryHelp), 0o600); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	path := filepath.Join(n.dir, peersFile)
 	data, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return nil, nil
 	}
 	var peers raft.Configuration
 	if err == nil {
@@ -75,18 +97,69 @@ func (n *node) applyPeersFile(lib *raft.Config) error {
 		err = n.checkPeers(peers)
 	}
 	if err != nil {
-		return fmt.Errorf("%s exists but is invalid: %w; correct it as described in %s, or delete it", path, err, info)
+		return nil, fmt.Errorf("%s exists but is invalid: %w; correct it as described in %s, or delete it", path, err, info)
 	}
-	n.log.Info("found peers.json, recovering the peer set", zap.String("path", path), zap.Int("servers", len(peers.Servers)))
-	if err := raft.RecoverCluster(lib, n.cfg.FSM, n.journal, n.journal, n.snapshots, n.transport, peers); err != nil {
-		return fmt.Errorf("recover the peer set from %s: %w", path, err)
+	if len(n.storedPeers().Servers) == 0 {
+		return nil, fmt.Errorf("%s exists, but this server has no data to recover; delete the file here, and keep it on the surviving servers", path)
 	}
+	return serversOf(peers), nil
+}
+
+// retirePeersFile renames peers.json if it exists.
+func (n *node) retirePeersFile() error {
+	path := filepath.Join(n.dir, peersFile)
 	applied := path + ".applied-" + time.Now().UTC().Format("20060102T150405Z")
-	if err := durable.Rename(path, applied); err != nil {
+	err := durable.Rename(path, applied)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("the peer set was recovered, but its file cannot be renamed: %w; delete it, or it will be applied again", err)
 	}
-	n.log.Info("recovered the peer set and renamed peers.json", zap.String("path", applied))
+	n.log.Info("renamed peers.json", zap.String("path", applied))
 	return nil
+}
+
+// listedPolled holds the log ends of the servers in peers.json and in the old peer set.
+type listedPolled struct {
+	of      *monitoring
+	logEnds map[string]logEnd
+}
+
+// advancePeersFile polls the servers while peers.json waits to be applied, and retires the file once one of them leads.
+func (a *raftActor) advancePeersFile() {
+	m, n, listed := a.monitor, a.node, a.node.listed.Load()
+	switch {
+	case listed == nil:
+	case a.role.leaderID != "":
+		n.listed.Store(nil)
+		m.file.objection = ""
+		a.log.Warn("a server in peers.json is the leader, so its peer set applies; check it with `consul operator raft list-peers`",
+			zap.String("leader", a.role.leaderAddr))
+		n.running.Go(func() {
+			if err := n.retirePeersFile(); err != nil {
+				n.log.Error(err.Error())
+			}
+		})
+	case !m.file.polling:
+		m.file.polling = true
+		n.running.Go(func() { n.notify(&listedPolled{m, n.collectLogEnds(listed.with(n.peers()))}) })
+	}
+}
+
+func (a *raftActor) listedPolled(msg *listedPolled) {
+	wait, listed := &msg.of.file, a.node.listed.Load()
+	wait.polling = false
+	if msg.of != a.monitor || listed == nil || a.recoveryReq != nil {
+		return
+	}
+	r := fileRecovery{self: a.cfg.NodeID, listed: *listed, old: a.node.peers(), pool: a.cfg.poolView(), logEnds: msg.logEnds}
+	plan := r.plan(wait.observe(msg.logEnds, time.Now()))
+	wait.objection = plan.Objection
+	if plan.Objection == "" {
+		a.recoveryReq = &messages.RecoverPeers{Confirm: true} // no caller waits for the reply
+		a.node.takeRecoverySnapshot(a.recoveryReq, plan)
+	}
 }
 
 // checkPeers returns an error if this server is not in the peer set of peers.json.

@@ -1,0 +1,74 @@
+package raft
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// lossyEntry fails requests that contain the entry "acknowledged".
+type lossyEntry struct {
+	net.Conn
+	drops *atomic.Bool
+}
+
+func (c lossyEntry) Write(b []byte) (int, error) {
+	if c.drops.Load() && bytes.Contains(b, []byte("acknowledged")) {
+		return 0, io.ErrClosedPipe
+	}
+	return c.Conn.Write(b)
+}
+
+func newLossyCluster(t *testing.T, drops *atomic.Bool) (leader *testServer, followers []*testServer) {
+	return leaderOf(t, newCluster(t, func(c *Config) {
+		overPipes(c)
+		dial := c.Dial
+		c.DataDir = t.TempDir()
+		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			return lossyEntry{conn, drops}, err
+		}
+	})...)
+}
+
+// TestPartlyRebuiltServer loses one of the two disks that hold a write, and the leader stops before it has sent that write again.
+func TestPartlyRebuiltServer(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, followers := newLossyCluster(t, &drops)
+		outdated, wiped := followers[0], followers[1]
+		leader.leads().mustPut(strings.Repeat("x", maxAppendBytes))
+		time.Sleep(2 * time.Second)
+		outdated.stop()
+		leader.mustPut("acknowledged")
+		wiped.stop()
+		drops.Store(true)
+		wiped.cfg.DataDir, wiped.cfg.BootstrapExpect = t.TempDir(), 0
+		wiped.start()
+		await(t, "the wiped server has the first write", func() bool { return len(wiped.words.get()) == 1 })
+		leader.stop()
+		wiped.stop()
+		drops.Store(false)
+		wiped.start()
+		outdated.start()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if why := outdated.status.Load().WhyNoLeader(); !strings.Contains(why, errCatchingUp.Error()) {
+			t.Fatalf("the leader is %q, with the reason %q", outdated.status.Load().LeaderID, why)
+		}
+
+		outdated.stop()
+		leader.start().leads() // with the wiped server's vote
+		await(t, "the write has survived", func() bool { return slices.Contains(wiped.words.get(), "acknowledged") })
+		leader.stop()
+		outdated.start()
+		wiped.leads()
+	})
+}

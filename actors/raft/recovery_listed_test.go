@@ -1,0 +1,163 @@
+package raft
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+)
+
+func (s *testServer) peersPath() string { return filepath.Join(s.cfg.DataDir, Name, peersFile) }
+
+func (s *testServer) startWithPeers(listed ...*testServer) {
+	var entries []string
+	for _, p := range listed {
+		entries = append(entries, fmt.Sprintf(`{"id": %q, "address": %q}`, p.cfg.NodeID, p.cfg.Advertise))
+	}
+	if err := os.WriteFile(s.peersPath(), []byte("["+strings.Join(entries, ",")+"]"), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	s.start()
+}
+
+// newOutage returns seven stopped servers, which gossip has forgotten. The first two lack the write "late".
+func newOutage(t *testing.T) []*testServer {
+	leader, followers := leaderOf(t, newClusterOf(t, strings.Split("abcdefg", ""), func(c *Config) {
+		overPipes(c)
+		c.DataDir = t.TempDir()
+	})...)
+	leader.leads().mustPut("early")
+	time.Sleep(2 * time.Second)
+	followers[0].stop()
+	followers[1].stop()
+	leader.mustPut("late")
+	time.Sleep(time.Second)
+	all := slices.Concat(followers, []*testServer{leader})
+	for _, s := range all {
+		s.stop()
+		s.cfg.Pool.Publish(&messages.PoolView{})
+	}
+	return all
+}
+
+func wantRecovered(t *testing.T, listed int, running ...*testServer) {
+	t.Helper()
+	time.Sleep(listedGrace + 10*time.Second)
+	synctest.Wait()
+	for _, s := range running {
+		_, err := os.Stat(s.peersPath())
+		status := s.status.Load()
+		if status.LeaderID == "" || len(status.Peers()) != listed || !slices.Equal(s.words.get(), []string{"early", "late"}) || err == nil {
+			t.Errorf("%s has %q, the leader %q and %d peers; peers.json: %v; %s",
+				s.cfg.NodeID, s.words.get(), status.LeaderID, len(status.Peers()), err, status.WhyNoLeader())
+		}
+	}
+}
+
+func wantObjection(t *testing.T, s *testServer, text string) {
+	t.Helper()
+	time.Sleep(2 * listedGrace)
+	if why := s.status.Load().WhyNoLeader(); !strings.Contains(why, text) {
+		t.Errorf("%s reports %q, want %q", s.cfg.NodeID, why, text)
+	}
+}
+
+func TestPeersFileRecovers(t *testing.T) {
+	for name, test := range map[string]func(*testing.T, []*testServer){
+		"outdated_servers_start_first": func(t *testing.T, all []*testServer) {
+			for _, s := range all[:3] {
+				s.startWithPeers(all[:3]...)
+				time.Sleep(listedGrace * 3 / 4)
+			}
+			wantRecovered(t, 3, all[:3]...)
+		},
+		"file_on_one_server": func(t *testing.T, all []*testServer) {
+			all[2].start()
+			all[3].start()
+			all[4].startWithPeers(all[2:5]...)
+			wantRecovered(t, 3, all[2:5]...)
+		},
+		"empty_replacements": func(t *testing.T, all []*testServer) {
+			for _, s := range all[:2] {
+				s.cfg.DataDir, s.cfg.BootstrapExpect = t.TempDir(), 0
+				s.start()
+			}
+			all[2].startWithPeers(all[:3]...)
+			wantRecovered(t, 3, all[:3]...)
+		},
+		"one_server_starts_much_later": func(t *testing.T, all []*testServer) {
+			all[2].startWithPeers(all[2:5]...)
+			all[3].startWithPeers(all[2:5]...)
+			wantRecovered(t, 3, all[2:4]...)
+			all[4].startWithPeers(all[2:5]...)
+			wantRecovered(t, 3, all[2:5]...)
+		},
+		"lost_majority_returns": func(t *testing.T, all []*testServer) {
+			all[2].startWithPeers(all[2])
+			for _, s := range all[3:] {
+				s.start()
+			}
+			lost, _ := leaderOf(t, all[3:]...)
+			lost.leads().mustPut("theirs")
+			wantRecovered(t, 1, all[2])
+		},
+	} {
+		t.Run(name, func(t *testing.T) { inVirtualTime(t, func(t *testing.T) { test(t, newOutage(t)) }) })
+	}
+}
+
+func TestPeersFileWaits(t *testing.T) {
+	for name, test := range map[string]func(*testing.T, []*testServer){
+		"file_on_the_outdated_server": func(t *testing.T, all []*testServer) {
+			all[2].start()
+			all[1].startWithPeers(all[1:3]...)
+			wantObjection(t, all[1], "has a newer log; copy the file")
+		},
+		"file_lists_lost_servers": func(t *testing.T, all []*testServer) {
+			all[1].start()
+			all[2].startWithPeers(all...)
+			wantObjection(t, all[2], "does not respond")
+			_, err := do(all[2], &messages.RecoverPeers{Confirm: true})
+			noError(t, err)
+			wantRecovered(t, 2, all[1:3]...)
+		},
+		"quorum_exists": func(t *testing.T, all []*testServer) {
+			for _, s := range all[3:] {
+				s.start()
+			}
+			_, followers := leaderOf(t, all[3:]...)
+			all[2].startWithPeers(all[2], followers[0])
+			wantObjection(t, all[2], "the other servers have a quorum")
+		},
+	} {
+		t.Run(name, func(t *testing.T) { inVirtualTime(t, func(t *testing.T) { test(t, newOutage(t)) }) })
+	}
+}
+
+// TestLastEntryCountsTheSnapshot gives a server the latest writes in a snapshot, after which its log is empty.
+func TestLastEntryCountsTheSnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := leaderOf(t, newMachines(t, 3, 0).servers...)
+		leader.leads()
+		latest := followers[0]
+		latest.stop()
+		leader.mustPut("x", "y", "z")
+		_, err := do(leader, &messages.TakeSnapshot{})
+		noError(t, err)
+		latest.start()
+		time.Sleep(5 * time.Second)
+		want, err := probeServer(t.Context(), leader.cfg.Advertise)
+		noError(t, err)
+		got, err := probeServer(t.Context(), latest.cfg.Advertise)
+		noError(t, err)
+		if got.LastIndex != want.LastIndex {
+			t.Errorf("the server reports index %d, want %d", got.LastIndex, want.LastIndex)
+		}
+	})
+}
