@@ -90,3 +90,27 @@ func TestTables(t *testing.T) {
 		}
 	}
 }
+
+// TestLibraryInternals requires a review of the listed places when one of these libraries changes, and that their tests exist.
+func TestLibraryInternals(t *testing.T) {
+	const path = "docs/design/library-internals.md"
+	page := read(t, path)
+	pinned := regexp.MustCompile(`hashicorp/(raft|memberlist|serf) \S+`).FindAllString(read(t, "go.mod"), -1)
+	if len(pinned) != 3 {
+		t.Errorf("go.mod has %q, want one version of each library", pinned)
+	}
+	for _, library := range pinned {
+		if !strings.Contains(page, library) {
+			t.Errorf("check each row of %s against %s, and then update the heading", path, library)
+		}
+	}
+	var tests strings.Builder
+	for _, file := range slices.Concat(glob("actors/raft/*_test.go"), glob("actors/gossip/*_test.go")) {
+		tests.WriteString(read(t, file))
+	}
+	for _, row := range regexp.MustCompile("`(Test\\w+)` \\|").FindAllStringSubmatch(page, -1) {
+		if !strings.Contains(tests.String(), "func "+row[1]+"(") {
+			t.Errorf("%s names %s, which does not exist", path, row[1])
+		}
+	}
+}
