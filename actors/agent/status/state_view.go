@@ -193,7 +193,7 @@ func (v *view) addPeers() {
 	for _, p := range v.raft.peers {
 		m, known := servers[p.ID]
 		name := cmp.Or(m.Name, p.Address)
-		status.Servers = append(status.Servers, statusrpc.Server{Name: name, Address: p.Address, Voter: p.Voter})
+		status.Servers = append(status.Servers, statusrpc.Server{Name: name, Address: p.Address, Voter: p.Voter, Working: v.autopilot == nil || v.replicates(p.ID)})
 		if p.ID == v.raft.leaderID {
 			status.Leader = name
 		}
@@ -226,6 +226,7 @@ func (v *view) addForgotten() {
 }
 
 // addTolerance is stricter than autopilot, which still counts a server whose certificate has expired or whose disk is full.
+// The figure drops after one failed poll. The warning waits for a condition, so that a slow poll raises no alarm.
 func (v *view) addTolerance() {
 	status, disabled := &v.result.Status, map[string]bool{}
 	for _, c := range v.result.Conditions {
@@ -234,16 +235,18 @@ func (v *view) addTolerance() {
 		}
 	}
 	var peers []messages.RaftServer
+	working := map[string]bool{}
 	for i := range status.Servers {
 		s := &status.Servers[i]
-		s.Working = !disabled[s.Name]
+		s.Working = s.Working && !disabled[s.Name]
+		working[s.Name] = s.Working
 		peers = append(peers, messages.RaftServer{ID: s.Name, Voter: s.Voter})
 	}
 	if !v.reports.complete(len(v.members), v.now) {
 		return
 	}
 	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool { return !disabled[p.ID] })
-	status.FailureTolerance = new(q.Tolerance())
+	status.FailureTolerance = new(messages.QuorumOf(peers, func(p messages.RaftServer) bool { return working[p.ID] }).Tolerance())
 	if q.Voters() > 1 && q.Tolerance() == 0 {
 		detail := fmt.Sprintf("%d of %d voters work, and the quorum is %d", len(q.Working), q.Voters(), q.Size())
 		v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: detail})

@@ -261,7 +261,10 @@ func leaderView(names []string) *view {
 
 func TestCompile(t *testing.T) {
 	unhealthy := func(v *view, since time.Duration) {
-		v.autopilot = &wire.AutopilotState{Servers: map[string]*wire.AutopilotServerState{"s3": {Health: wire.AutopilotServerHealth{StableSince: v.now.Add(-since)}}}}
+		v.autopilot = &wire.AutopilotState{Servers: map[string]*wire.AutopilotServerState{
+			"s1": {Health: wire.AutopilotServerHealth{Healthy: true}}, "s2": {Health: wire.AutopilotServerHealth{Healthy: true}},
+			"s3": {Health: wire.AutopilotServerHealth{StableSince: v.now.Add(-since)}},
+		}}
 	}
 	peeringLost := func(v *view, since time.Duration) {
 		v.mesh = []statusrpc.Condition{{Cause: condition.PeeringFailing, Subject: "east", Since: v.now.Add(-since)}}
@@ -285,7 +288,8 @@ func TestCompile(t *testing.T) {
 		}, "1 c1:ephemeral-agent-failed"},
 		"a server failed":  {func(v *view) { v.members[5].Status = messages.MemberFailed; unhealthy(v, time.Hour) }, "0 s3:server-failed :no-failure-tolerance"},
 		"a peer left":      {func(v *view) { v.members[5].Status = messages.MemberLeft }, "0 s3:stale-peer :no-failure-tolerance"},
-		"one slow poll":    {func(v *view) { unhealthy(v, time.Second) }, "1 "},
+		"one slow poll":    {func(v *view) { unhealthy(v, time.Second) }, "0 "},
+		"a good poll":      {func(v *view) { unhealthy(v, 0); v.autopilot.Servers["s3"].Health.Healthy = true }, "1 "},
 		"a lagging server": {func(v *view) { unhealthy(v, time.Minute) }, "0 s3:server-unhealthy :no-failure-tolerance"},
 		"a client accuses": {func(v *view) { v.reports.put("c1", accusation, false, v.now) }, "1 "},
 		"servers accuse":   {func(v *view) { v.own = accusation; v.reports.put("s2", accusation, true, v.now) }, "0 s3:server-unhealthy :no-failure-tolerance"},

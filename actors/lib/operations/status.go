@@ -85,7 +85,18 @@ func ownServerStatus(ctx context.Context, a dispatch.Access, request *statusrpc.
 		}
 		rights = nil
 	}
+	if s.Leads() {
+		refreshServerHealth(ctx, a)
+	}
 	return localStatus(ctx, a, rights, request)
+}
+
+// refreshServerHealth makes autopilot poll the servers, so that the status does not count one that has just exited. It does not wait
+// for a silent server, because the status is needed most during a failure.
+func refreshServerHealth(ctx context.Context, a dispatch.Access) {
+	ctx, cancel := context.WithTimeout(ctx, statusGrace)
+	defer cancel()
+	_, _ = a.CheckServers(ctx, &wire.DCSpecificRequest{}) // the status actor reads the published result
 }
 
 // ownClientStatus does not wait for a token that only a server can resolve.

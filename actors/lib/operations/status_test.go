@@ -167,3 +167,24 @@ func TestLeaderlessServerChecksThePeerSet(t *testing.T) {
 		})
 	}
 }
+
+// TestLeaderPollsForTheStatus also checks that the status does not wait for a poll that never finishes.
+func TestLeaderPollsForTheStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, polled := actortest.System(t), make(chan struct{}, 1)
+		autopilot := actortest.NewProbeFunc(t, sys, "autopilot", func(ctx actor.Context) bool {
+			if _, ok := ctx.Message().(*messages.CheckServers); ok {
+				polled <- struct{}{}
+			}
+			return true
+		})
+		leader := statusClient(t, nil, func(cfg *dispatch.Config) {
+			cfg.Client, cfg.Rights, cfg.AutopilotActor = false, nil, autopilot.Address(sys)
+			cfg.Status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderAddr: "self"})
+		})
+		_, err := operations.Status(t.Context(), leader, "")
+		if err != nil || len(polled) != 1 {
+			t.Errorf("got %v after %d polls", err, len(polled))
+		}
+	})
+}
