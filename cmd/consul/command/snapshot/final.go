@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -18,6 +19,9 @@ import (
 
 // fencePoll and fenceDial together are shorter than the shortest election timeout.
 const fencePoll, fenceDial = 50 * time.Millisecond, 500 * time.Millisecond
+
+// fenceSilence is how long the last server must be silent before the command stops watching it.
+const fenceSilence = 3 * time.Second
 
 // raftStats is the part of /v1/agent/self that Consul and this project both take from the Raft library.
 type raftStats struct {
@@ -34,12 +38,15 @@ type fence struct {
 	agent *api.Client
 	self  string // the server's Raft address
 	term  uint64 // in which the server last led
+
+	probe func(ctx context.Context, address string) portState
+	// silent lists the servers that the result depends on, but that may only be cut off. Only the operator knows that they have stopped.
+	silent []string
 }
 
-// downloadFinal is Download for a cluster's last snapshot. prompt tells the operator when to stop the other servers.
-func downloadFinal(ctx context.Context, agent *api.Client, file *os.File, prompt func(string)) (index uint64, err error) {
-	f := &fence{agent: agent}
-	trial, _, err := agent.Snapshot().Save((&api.QueryOptions{}).WithContext(ctx)) // a denied token must fail before the outage
+// download is Download for a cluster's last snapshot. prompt tells the operator when to stop the other servers.
+func (f *fence) download(ctx context.Context, file *os.File, prompt func(string)) (index uint64, err error) {
+	trial, _, err := f.agent.Snapshot().Save((&api.QueryOptions{}).WithContext(ctx)) // a denied token must fail before the outage
 	if err != nil {
 		return 0, err
 	}
@@ -47,7 +54,7 @@ func downloadFinal(ctx context.Context, agent *api.Client, file *os.File, prompt
 	if err := f.await(ctx, prompt); err != nil {
 		return 0, err
 	}
-	if index, err = Download(ctx, agent, true, file); err != nil {
+	if index, err = Download(ctx, f.agent, true, file); err != nil {
 		return 0, err
 	}
 	if err := f.verify(ctx, index); err != nil {
@@ -59,17 +66,29 @@ func downloadFinal(ctx context.Context, agent *api.Client, file *os.File, prompt
 
 // awaitStop repeats verify until the server has stopped, because one more server that restarts would bring back the quorum.
 func (f *fence) awaitStop(ctx context.Context, index uint64) error {
-	for !isStopped(ctx, f.self) {
-		if stats, err := f.stats(ctx); err == nil { // its HTTP API stops first
-			if err := f.check(stats, index); err != nil {
-				return err
-			}
-		}
-		if !wallclock.Pause(ctx, fencePoll) {
+	for lastSeen := time.Now(); wallclock.Pause(ctx, fencePoll); {
+		port := f.probe(ctx, f.self)
+		switch {
+		case port == portClosed:
+			return nil
+		case port == portOpen:
+			lastSeen = time.Now()
+		case time.Since(lastSeen) >= fenceSilence:
+			f.silent = append(f.silent, f.self)
 			return context.Cause(ctx)
 		}
+		limited, cancel := context.WithTimeout(ctx, fenceSilence)
+		stats, err := f.stats(limited)
+		cancel()
+		if err != nil { // its HTTP API stops first
+			continue
+		}
+		lastSeen = time.Now()
+		if err := f.check(stats, index); err != nil {
+			return err
+		}
 	}
-	return nil
+	return context.Cause(ctx)
 }
 
 func (f *fence) stats(ctx context.Context) (raftStats, error) {
@@ -111,6 +130,10 @@ func (f *fence) await(ctx context.Context, prompt func(string)) error {
 	if err != nil {
 		return err
 	}
+	port := f.probe(ctx, f.self)
+	if port != portOpen {
+		return fmt.Errorf("cannot connect to the leader's server port %s; run this on a machine that reaches the server ports", f.self)
+	}
 	var names []string
 	for _, s := range others {
 		names = append(names, s.Node)
@@ -128,27 +151,47 @@ func (f *fence) await(ctx context.Context, prompt func(string)) error {
 			return err
 		}
 	}
-	return checkStopped(ctx, others)
+	return f.checkStopped(ctx, others)
 }
 
-// isStopped reports whether a server's port refuses connections. A server that does not respond may only be cut off.
-func isStopped(ctx context.Context, address string) bool {
+// portState is the result of connecting to a server's port.
+type portState int
+
+const (
+	portSilent portState = iota // its machine has stopped, or is cut off
+	portOpen
+	portClosed // the server has stopped
+)
+
+func probePort(ctx context.Context, address string) portState {
 	conn, err := (&net.Dialer{Timeout: fenceDial}).DialContext(ctx, "tcp", address)
-	if err == nil {
+	switch {
+	case err == nil:
 		conn.Close()
+		return portOpen
+	case errors.Is(err, platform.ErrConnRefused):
+		return portClosed
 	}
-	return errors.Is(err, platform.ErrConnRefused)
+	return portSilent
 }
 
-// checkStopped returns an error if a quorum may be running.
-func checkStopped(ctx context.Context, others []*api.RaftServer) error {
-	var running []string
-	for _, s := range others {
-		if !isStopped(ctx, s.Address) {
-			running = append(running, s.Address)
-		}
+// checkStopped returns an error if a quorum is running, and records the silent servers if they could complete one.
+func (f *fence) checkStopped(ctx context.Context, others []*api.RaftServer) error {
+	ports := make([]portState, len(others))
+	var probes sync.WaitGroup
+	for i, s := range others {
+		probes.Go(func() { ports[i] = f.probe(ctx, s.Address) })
 	}
-	if voters := len(others) + 1; len(running)+1 > voters/2 {
+	probes.Wait()
+	addresses := map[portState][]string{}
+	for i, s := range others {
+		addresses[ports[i]] = append(addresses[ports[i]], s.Address)
+	}
+	running, needed := addresses[portOpen], (len(others)+1)/2 // for a quorum together with this server
+	if len(running)+len(addresses[portSilent]) >= needed {
+		f.silent = addresses[portSilent]
+	}
+	if len(running) >= needed {
 		return fmt.Errorf("this server is no longer the leader, but %s may be running, so writes may continue; start all servers, and repeat this on the leader",
 			strings.Join(running, ", "))
 	}

@@ -1,7 +1,9 @@
 package snapshot
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -9,23 +11,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/consul/api"
 )
 
 // TestFence gives the server one Raft state for each poll, and then checks a snapshot with index 100.
 func TestFence(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	closed, err := net.Dial("tcp", listener.Addr().String()) // reserves a port on which nothing listens
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closed.Close()
-	running, stopped := listener.Addr().String(), closed.LocalAddr().String()
+	const running, stopped = "running", "stopped"
 	leader, fenced := raftStats{"Leader", 2, 2, 90}, raftStats{"Candidate", 3, 2, 100}
 	tests := []struct {
 		name   string
@@ -67,7 +60,7 @@ func TestFence(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			f := &fence{agent: agent}
+			f := &fence{agent: agent, probe: probeByName}
 			if err = f.await(t.Context(), func(string) {}); err == nil {
 				err = f.verify(t.Context(), 100)
 			}
@@ -83,4 +76,57 @@ func TestFence(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestProbePort(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	closed, err := net.Dial("tcp", listener.Addr().String()) // reserves a port on which nothing listens
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closed.Close()
+	for address, want := range map[string]portState{listener.Addr().String(): portOpen, closed.LocalAddr().String(): portClosed} {
+		if got := probePort(t.Context(), address); got != want {
+			t.Errorf("%s: got %d, want %d", address, got, want)
+		}
+	}
+}
+
+// silentAgent never responds.
+type silentAgent struct{}
+
+func (silentAgent) RoundTrip(r *http.Request) (*http.Response, error) {
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+func TestFenceWithSilentServers(t *testing.T) {
+	for servers, want := range map[string]int{ // the leader comes first
+		"stopped silent silent": 2, "stopped stopped silent": 1, "silent stopped stopped": 1, "silent silent silent": 3,
+		"stopped stopped stopped": 0, "stopped stopped stopped stopped silent": 0, "stopped stopped stopped running silent": 1,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			agent, err := api.NewClient(&api.Config{Address: "agent.invalid:8500", HttpClient: &http.Client{Transport: silentAgent{}}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var peers []*api.RaftServer
+			for address := range strings.FieldsSeq(servers) {
+				peers = append(peers, &api.RaftServer{Address: address})
+			}
+			f := &fence{agent: agent, self: peers[0].Address, probe: probeByName}
+			err = errors.Join(f.checkStopped(t.Context(), peers[1:]), f.awaitStop(t.Context(), 100))
+			if err != nil || len(f.silent) != want {
+				t.Errorf("%s: got %v and %d unconfirmed servers, want %d", servers, err, len(f.silent), want)
+			}
+		})
+	}
+}
+
+func probeByName(_ context.Context, address string) portState {
+	return map[string]portState{"self": portOpen, "running": portOpen, "stopped": portClosed, "silent": portSilent}[address]
 }

@@ -37,9 +37,12 @@ never left incomplete.
 The snapshot contains secrets, so the file is readable only by its owner.
 
 With -final, the snapshot is the last one before the servers are replaced. Run it
-against the leader. It asks you to stop the other servers, and then the leader. It
-writes FILE only if the snapshot has every write that was acknowledged until then.
-It also works with Consul's servers, and must reach their server ports.`,
+against the leader, from a machine that keeps running and reaches the server
+ports. It asks you to stop the other servers, and then the leader, and exits with
+0 if the snapshot has every acknowledged write. It also works with Consul.
+
+A stopped container or machine looks like one that is cut off. If that leaves
+doubt, the command writes FILE, names the servers to check, and exits with 2.`,
 		Example: `
 $ consul snapshot save backup.snap
 Saved and verified snapshot to index 8419
@@ -51,6 +54,14 @@ $ consul snapshot save -stale - | ssh backup.example.com 'cat > consul.snap'`,
 	c.Flags.BoolVar(&c.final, "final", false, "wait until all servers are stopped, and verify that no acknowledged write is missing")
 	return c
 }
+
+// The result of -final if servers went silent.
+const (
+	exitUnconfirmed = 2
+	unconfirmedText = `Saved the snapshot to index %d, but these servers are silent, so they are either stopped or cut off: %s
+If they went silent because you stopped their containers or machines, the snapshot is complete, and you can continue.
+Otherwise it may miss writes: start all servers, and repeat this on the leader.`
+)
 
 // Run implements cli.Command.
 func (c *snapshotSaveCommand) Run(args []string) int {
@@ -76,9 +87,14 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error connecting to Consul agent: %s", c.HTTP.Explain(err))
 	}
-	index, err := c.save(agent, path)
+	final := &fence{agent: agent, probe: probePort}
+	index, err := c.save(agent, path, final)
 	if err != nil {
 		return c.Failed("Error saving snapshot: %s", c.HTTP.Explain(err))
+	}
+	if len(final.silent) > 0 {
+		c.UI.Error(fmt.Sprintf(unconfirmedText, index, cli.Printable(strings.Join(final.silent, ", "))))
+		return exitUnconfirmed
 	}
 	message := fmt.Sprintf("Saved and verified snapshot to index %d", index)
 	if c.final {
@@ -136,7 +152,7 @@ func (c *snapshotSaveCommand) fileName(agent *api.Client, path string, parts []s
 }
 
 // save writes an archive to path and returns the raft index of its state.
-func (c *snapshotSaveCommand) save(agent *api.Client, path string) (index uint64, err error) {
+func (c *snapshotSaveCommand) save(agent *api.Client, path string, final *fence) (index uint64, err error) {
 	ctx, stop := cli.SignalContext()
 	defer stop()
 	write, get := cli.ReplaceFile, Download
@@ -145,7 +161,7 @@ func (c *snapshotSaveCommand) save(agent *api.Client, path string) (index uint64
 	}
 	err = write(path, func(f *os.File) (err error) {
 		if c.final { // after the file is created, so that a wrong path does not fail during the outage
-			index, err = downloadFinal(ctx, agent, f, c.UI.Warn)
+			index, err = final.download(ctx, f, c.UI.Warn)
 		} else {
 			index, err = get(ctx, agent, c.HTTP.Stale, f)
 		}
