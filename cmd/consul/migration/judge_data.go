@@ -42,7 +42,7 @@ func judgeQueries(c *cluster, queries []wire.PreparedQuery) {
 		}
 	}
 	if len(others) > 0 {
-		c.add(Differs, "prepared queries that use a sameness group: "+some(others), "they find no instances in the group's members", "change them to fail over to peers or datacenters")
+		c.addBroken("prepared queries that use a sameness group: "+some(others), "they find no instances in the group's members", "change them to fail over to peers or datacenters")
 	}
 	c.add(Fine, "prepared queries", fmt.Sprintf("%d work as before", len(queries)-len(others)), "")
 }
@@ -62,7 +62,7 @@ func askChecks(ctx context.Context, c *cluster) error {
 		types[check.Type]++
 	}
 	for _, name := range sorted(types) {
-		c.add(Differs, fmt.Sprintf("%s of the type %s", plural.Count(types[name], "check"), name), "actor-consul agents do not run them. Results reported by other programs are kept",
+		c.addBroken(fmt.Sprintf("%s of the type %s", plural.Count(types[name], "check"), name), "actor-consul agents do not run them. Results reported by other programs are kept",
 			"find out what runs them; the supported types are "+strings.Join(supported, ", "))
 	}
 	if len(checks) == 0 {

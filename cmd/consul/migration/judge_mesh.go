@@ -48,6 +48,24 @@ func oldestEnvoy() string {
 	return oldest[:strings.LastIndexByte(oldest, '.')]
 }
 
+var missingVaultLogins = []string{"aws", "azure", "gcp", "alicloud", "oci", "kerberos"}
+
+// checkVaultLogin needs operator:write, so only a rehearsal runs it.
+func checkVaultLogin(ctx context.Context, c *cluster) error {
+	if !c.vault {
+		return nil
+	}
+	ca, _, err := c.agent.Connect().CAGetConfig((&api.QueryOptions{}).WithContext(ctx))
+	if err != nil {
+		return err
+	}
+	login, _ := connectca.Setting(connectca.Setting(ca.Config, "AuthMethod"), "Type").(string)
+	if slices.Contains(missingVaultLogins, login) {
+		c.add(Blocks, "Vault auth method "+login, "not supported: mesh certificates would not be renewed", "switch to another auth method or to a Token")
+	}
+	return nil
+}
+
 // judgeAuthority judges who signs the certificates of services and client agents.
 func judgeAuthority(c *cluster, answer struct{ Roots []wire.CARoot }) {
 	at := slices.IndexFunc(answer.Roots, func(r wire.CARoot) bool { return r.Active })
@@ -59,7 +77,8 @@ func judgeAuthority(c *cluster, answer struct{ Roots []wire.CARoot }) {
 	provider, _, _ := strings.Cut(root.Name, " CA ")
 	switch {
 	case strings.EqualFold(provider, connectca.Vault):
-		c.add(Differs, subject+": signed by Vault", "Vault signs as before, with the same paths and policies. The auth methods aws, azure, gcp, alicloud, oci and kerberos are missing",
+		c.vault = true
+		c.add(Differs, subject+": signed by Vault", "Vault signs as before, with the same paths and policies. These auth methods are missing: "+strings.Join(missingVaultLogins, ", "),
 			"if `consul connect ca get-config` shows one of them, first switch to another auth method or to a Token")
 	case !strings.EqualFold(provider, connectca.Provider):
 		c.add(Blocks, subject+": signed by "+provider, "only the built-in CA and Vault are supported: certificates would not be renewed",
@@ -94,7 +113,7 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 		switch {
 		case len(byKind[kind]) == 0:
 		case kind == api.SamenessGroup:
-			c.add(Differs, subject, "are kept, so that you can roll back, but have no effect", advice)
+			c.addBroken(subject, "are kept, so that you can roll back, but have no effect", advice)
 		case reportIgnored(c, kind, byKind[kind]), affected[kind]:
 		default:
 			c.add(Fine, subject, "in effect as before", advice)

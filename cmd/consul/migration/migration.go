@@ -67,8 +67,7 @@ func Check(ctx context.Context, to *api.Config) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{agent: agent}
-	to.HttpClient.Transport = &reader{next: to.HttpClient.Transport, filtered: &c.filtered}
+	c := newCluster(agent, to)
 	for _, t := range topics {
 		if err := c.look(ctx, t); err != nil {
 			return nil, err
@@ -83,19 +82,37 @@ func Check(ctx context.Context, to *api.Config) (*Report, error) {
 type cluster struct {
 	agent    *api.Client
 	findings []Finding
-	filtered bool // an answer to the last topic lacks what the token may not read
+	broken   []Finding // the findings about something that stops working
+	filtered bool      // an answer to the last topic lacks what the token may not read
 
 	datacenter, version string
 	anonymous           bool   // access control is on, and there is no token: lists are empty and do not say so
 	primary             string // the primary datacenter
 	several             bool   // datacenters
 	certificates        bool   // services or client agents have certificates of the cluster
+	vault               bool   // Vault signs those certificates
 	mayRefuse           bool   // see Report
+}
+
+// newCluster makes the client read-only. to is the client's configuration.
+func newCluster(agent *api.Client, to *api.Config) *cluster {
+	c := &cluster{agent: agent}
+	to.HttpClient.Transport = &reader{next: to.HttpClient.Transport, filtered: &c.filtered}
+	return c
 }
 
 // add adds a finding. advice may be empty.
 func (c *cluster) add(o Outcome, subject, effect, advice string) {
 	c.findings = append(c.findings, Finding{o, subject, effect, advice})
+	if o == Blocks {
+		c.broken = append(c.broken, Finding{o, subject, effect, advice})
+	}
+}
+
+// addBroken adds a finding about something that stops working, but does not block the migration.
+func (c *cluster) addBroken(subject, effect, advice string) {
+	c.add(Differs, subject, effect, advice)
+	c.broken = append(c.broken, Finding{Differs, subject, effect, advice})
 }
 
 // withdrawFine removes the findings from the given one on that say that something is fine: there may be more.

@@ -27,6 +27,9 @@ type Verdict struct {
 	Changed   int            // objects that were created, changed or deleted after the snapshot
 	Losses    []Loss
 	Unchecked []string // what could not be compared, and why
+
+	Broken      []Finding // objects that are restored, but stop working
+	ServerBound []Loss    // objects that survive only if the new servers run on the same machines
 }
 
 // rehearsal compares a running cluster with its restored snapshot.
@@ -34,6 +37,7 @@ type rehearsal struct {
 	Verdict
 	source, restored *server
 	keys             []storedKey
+	locks            []wire.DirEntry // only Key and Session
 	losses           tally
 	progress         func(step string)
 }
@@ -78,6 +82,8 @@ func Rehearse(ctx context.Context, to *api.Config, progress func(step string)) (
 	}
 	r.source, r.restored = &server{to, to.HttpClient.Transport.RoundTrip}, restoredServer(handler)
 	r.compareAll(ctx)
+	r.findServerBound(ctx)
+	r.findBroken(ctx, newCluster(agent, to))
 	r.Losses = append(r.Losses, r.losses.sorted()...)
 	return &r.Verdict, nil
 }
@@ -87,6 +93,9 @@ func (r *rehearsal) addKey(t wire.MessageType, record []byte) error {
 	var entry wire.DirEntry
 	if t == wire.KVSRequestType && wire.Decode(record, MaxRecord, &entry) == nil { // Dropped reports an invalid record
 		r.keys = append(r.keys, storedKey{entry.Key, len(record)})
+	}
+	if entry.Session != "" {
+		r.locks = append(r.locks, wire.DirEntry{Key: entry.Key, Session: entry.Session})
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/mesh/configentry/configentrytest"
 	"github.com/actor-consul/consul/messages/wire"
@@ -156,5 +158,39 @@ func TestDropped(t *testing.T) {
 	}
 	if err != nil || !slices.Equal(losses, want) {
 		t.Errorf("Dropped() = %v, %v, want %v", losses, err, want)
+	}
+}
+
+func TestFindBroken(t *testing.T) {
+	signedBy := func(provider, login string) map[string]string {
+		return map[string]string{
+			"/v1/operator/usage":           `{"Usage":{"dc1":{"ConnectServiceInstances":{"connect-native":1}}}}`,
+			"/v1/connect/ca/roots":         `{"Roots":[{"Name":"` + provider + ` CA Primary Cert","Active":true}]}`,
+			"/v1/connect/ca/configuration": `{"Config":{"AuthMethod":{"type":"` + login + `"}}}`,
+		}
+	}
+	for want, responses := range map[string]map[string]string{
+		"":                                     signedBy("Vault", "approle"),
+		"Vault auth method gcp":                signedBy("Vault", "gcp"),
+		"mesh certificates: signed by Aws-Pca": signedBy("Aws-Pca", ""),
+		"auth method m of the type new":        {"/v1/acl/auth-methods": `[{"Name":"m","Type":"new"}]`},
+		"1 check of the type new":              {"/v1/health/state/any": `[{"Type":"new"}]`},
+
+		"prepared queries that use a sameness group: q": {"/v1/query": `[{"Name":"q","Service":{"SamenessGroup":"g"}}]`},
+	} {
+		to := answering(t, responses)
+		agent, err := api.NewClient(to)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := new(rehearsal)
+		r.findBroken(t.Context(), newCluster(agent, to))
+		got := strings.Join(r.Unchecked, "")
+		for _, f := range r.Broken {
+			got += f.Subject
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -17,6 +17,9 @@ type topic struct {
 	isList   bool     // the answer has only what the token may read
 	optional bool     // versions that do not have it answer 404
 	unused   []string // parts of error texts that say that the cluster does not use it
+
+	isStored  bool // it is part of a snapshot, so a rehearsal reports what stops working
+	isContext bool // the stored topics depend on what it records
 }
 
 // The rules that most topics need.
@@ -27,20 +30,20 @@ const (
 
 // topics are asked in this order. A judge may need what an earlier one has stored.
 var topics = []topic{
-	get("agent", `agent_prefix "" { policy = "read" }`, "/v1/agent/self", judgeAgent),
-	get("auth methods", `acl = "read"`, "/v1/acl/auth-methods", judgeAuthMethods).or("ACL support disabled"),
+	get("agent", `agent_prefix "" { policy = "read" }`, "/v1/agent/self", judgeAgent).asContext(),
+	get("auth methods", `acl = "read"`, "/v1/acl/auth-methods", judgeAuthMethods).or("ACL support disabled", "Token replication is required").stored(),
 	get("members", readCatalog, "/v1/agent/members", judgeMembers).list(),
 	get("health of the servers", readOperator, "/v1/operator/autopilot/state", judgeServers),
 	get("gossip keys", `keyring = "read"`, "/v1/operator/keyring", judgeKeyring).or("encryption not enabled", messages.ErrManagedKeys.Error()),
 	get("datacenters", "", "/v1/catalog/datacenters", judgeDatacenters),
 	get("services", readCatalog, "/v1/catalog/services", judgeServices).list(),
-	get("service mesh", readOperator, "/v1/operator/usage", judgeMesh),
-	get("mesh certificates", "", "/v1/connect/ca/roots", judgeAuthority).or("Connect must be enabled"),
-	{subject: "config entries", right: `operator = "read" service_prefix "" { policy = "read" intentions = "read" }`, ask: askConfigEntries, isList: true},
+	get("service mesh", readOperator, "/v1/operator/usage", judgeMesh).asContext(),
+	get("mesh certificates", "", "/v1/connect/ca/roots", judgeAuthority).or("Connect must be enabled").stored(),
+	{subject: "config entries", right: `operator = "read" service_prefix "" { policy = "read" intentions = "read" }`, ask: askConfigEntries, isList: true, isStored: true},
 	{subject: "intentions", right: `service_prefix "" { policy = "read" intentions = "read" }`, ask: checkIntentions, isList: true},
 	get("peerings", `peering = "read"`, "/v1/peerings", judgePeerings).or("peering must be enabled"),
-	get("prepared queries", `query_prefix "" { policy = "read" }`, "/v1/query", judgeQueries).list(),
-	{subject: "checks", right: readCatalog, ask: askChecks, isList: true},
+	get("prepared queries", `query_prefix "" { policy = "read" }`, "/v1/query", judgeQueries).list().stored(),
+	{subject: "checks", right: readCatalog, ask: askChecks, isList: true, isStored: true},
 	{subject: "keys", right: `key_prefix "" { policy = "list" }`, ask: askKeys, isList: true},
 
 	// Consul Enterprise. Other agents answer 404.
@@ -62,7 +65,9 @@ func get[T any](subject, right, path string, judge func(*cluster, T)) topic {
 	}}
 }
 
-func (t topic) list() topic   { t.isList = true; return t }
-func (t topic) absent() topic { t.optional = true; return t }
+func (t topic) list() topic      { t.isList = true; return t }
+func (t topic) stored() topic    { t.isStored = true; return t }
+func (t topic) asContext() topic { t.isContext = true; return t }
+func (t topic) absent() topic    { t.optional = true; return t }
 
 func (t topic) or(unused ...string) topic { t.unused = unused; return t }

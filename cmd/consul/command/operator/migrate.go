@@ -25,8 +25,9 @@ $ consul operator migrate rehearse 10.0.0.1:8500`,
 // The exit statuses of migrate check and rehearse, beside 0 for a cluster that can move, and 1 for one that
 // could not be asked.
 const (
-	exitBlocked    = 2
-	exitNotAllRead = 3
+	exitBlocked          = 2
+	exitNotAllRead       = 3
+	exitSameMachinesOnly = 4
 )
 
 // migrateCheckCommand says what a cluster of Consul uses that this program lacks or does differently.
@@ -148,12 +149,14 @@ func newMigrateRehearseCommand(ui cli.UI) cli.Command {
 			About: `
 Saves a snapshot of the cluster at ADDR, restores it in this process's memory,
 and compares the two through the HTTP API. It also lists the record types and
-fields in the snapshot that actor-consul does not know. The cluster may keep
-taking writes. The command makes no changes, writes no file, and prints no
-secret or value. With ACLs, use a management token.
+fields in the snapshot that actor-consul does not know, and the objects that
+would be restored but stop working. The cluster may keep taking writes. The
+command makes no changes, writes no file, and prints no secret or value. With
+ACLs, use a management token.
 
 The exit status is 0 if nothing would be lost, 2 if something would, 3 if the
-comparison is incomplete, and 1 if no snapshot could be saved.`,
+comparison is incomplete, 4 if something would be lost only on new machines,
+and 1 if no snapshot could be saved.`,
 			Example: `
 $ consul operator migrate rehearse -token-file=management.token 10.0.0.1:8500`,
 		}),
@@ -194,6 +197,14 @@ func (c *migrateRehearseCommand) Run(args []string) int {
 func verdictText(v *migration.Verdict) (text string, status int) {
 	lines := []string{fmt.Sprintf("Compared %d objects with the snapshot at index %d (%d changed since).", v.Total, v.Index, v.Changed)}
 	summary := "Nothing would be lost."
+	if len(v.ServerBound) > 0 {
+		lines = append(lines, "", "Lost if the servers move to new machines:")
+		summary = "Cut over on the same machines, or first move these services and sessions to client agents."
+		status = exitSameMachinesOnly
+	}
+	for _, loss := range v.ServerBound {
+		lines = append(lines, "  "+cli.Printable(loss.String()))
+	}
 	if len(v.Unchecked) > 0 {
 		lines = append(lines, "", "Not checked:")
 		summary, status = "The comparison is incomplete, so a loss cannot be ruled out.", exitNotAllRead
@@ -201,12 +212,15 @@ func verdictText(v *migration.Verdict) (text string, status int) {
 	for _, reason := range v.Unchecked {
 		lines = append(lines, "  "+cli.Printable(reason))
 	}
-	if len(v.Losses) > 0 {
+	if len(v.Losses)+len(v.Broken) > 0 {
 		lines = append(lines, "", "Losses:")
 		summary, status = "A migration would lose the data above. Stop using it, or make sure that you do not need it.", exitBlocked
 	}
 	for _, loss := range v.Losses {
 		lines = append(lines, "  "+cli.Printable(loss.String()))
+	}
+	for _, f := range v.Broken {
+		lines = append(lines, "  "+cli.Printable(f.Subject+": "+f.Effect))
 	}
 	return strings.Join(append(lines, "", summary), "\n"), status
 }

@@ -156,10 +156,11 @@ func rehearse(t *testing.T, args ...string) (r result) {
 	return r
 }
 
+// expectNoLoss allows losses on new machines, because stateRequests registers a service on a server.
 func expectNoLoss(t *testing.T, r result) {
 	t.Helper()
-	if r.status != 0 || len(r.Losses)+len(r.Unchecked) > 0 {
-		t.Errorf("exit %d, not checked: %q", r.status, r.Unchecked)
+	if r.status != 4*min(len(r.ServerBound), 1) || len(r.Losses)+len(r.Unchecked) > 0 {
+		t.Errorf("exit %d, not checked: %q, broken: %q", r.status, r.Unchecked, r.Broken)
 	}
 	for _, l := range r.Losses {
 		t.Error(l)

@@ -44,6 +44,19 @@ func testWithoutFeatures(t *testing.T, binary string) {
 	if out, status := consul(t, "operator", "migrate", "rehearse", a.HTTPAddr); status != 0 || !strings.HasSuffix(out, "\nNothing would be lost.\n") {
 		t.Errorf("exit %d:\n%s", status, out)
 	}
+	write := writer(t, a)
+	write("PUT", "/v1/agent/service/register", `{"Name":"billing"}`)
+	session, err := send(a, "PUT", "/v1/session/create", `{"Name":"billing"}`)
+	agenttest.Check(t, err)
+	write("PUT", "/v1/kv/lock/"+session+"?acquire="+session, "secret-value")
+	write("POST", "/v1/query", `{"Session":"`+session+`","Service":{"Service":"billing"}}`)
+	a.Await("register the service", func() bool {
+		found, _, _ := a.Client().Catalog().Service("billing", "", nil)
+		return len(found) == 1
+	})
+	if r := rehearse(t, a.HTTPAddr); r.status != 4 || len(r.ServerBound) != 4 {
+		t.Errorf("exit %d and %v, want 4 and the server's service, session, lock and query", r.status, r.ServerBound)
+	}
 }
 
 func TestRehearsalOfSecondary(t *testing.T) {
@@ -246,7 +259,7 @@ func testFaults(t *testing.T, a *agenttest.Agent) {
 		{"redirect", respond("/v1/kv/", 301, "Location", "/v1/kv/none"), management, 3, "key: the response has status 301"},
 		{"filtered", respond("/v1/session/list", 200, "X-Consul-Results-Filtered-By-ACLs", "true"), management, 3, "session: the token cannot read all of it"},
 		{"anonymous", respond("/v1/acl/token/self", 403), management, 3, "permissions: "},
-		{"unix_socket", proxy{socket: filepath.Join(t.TempDir(), "s")}, management, 0, "Nothing would be lost."},
+		{"unix_socket", proxy{socket: filepath.Join(t.TempDir(), "s")}, management, 4, "(2 objects, such as local)"},
 		{"weak_token", proxy{}, snapshotsOnly, 3, "key: the token cannot read all of it"},
 		{"no_snapshot", proxy{}, "5ec4e700-0000-4000-8000-000000000009", 1, ""},
 	}
