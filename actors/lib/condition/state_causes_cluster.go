@@ -26,7 +26,8 @@ var (
 		Remedy: []statusrpc.Step{
 			{Text: "Check the servers for CPU starvation, slow disks and packet loss."},
 			{Text: "If they cannot be faster, set performance.raft_multiplier on all servers to more seconds than the longest stall, up to 10, " +
-				"and restart them one at a time. Replacing a failed leader then takes that long."},
+				"and restart them one at a time. Replacing a failed leader then takes that long. Before each restart, run:",
+				Command: "consul operator ok-to-stop -wait=5m NAME"},
 		},
 	})
 	AwaitingRestore = define(Definition{

@@ -67,7 +67,7 @@ func applyChange(actorCtx, termCtx context.Context, raft ask.Address, c change) 
 func pollServers(ctx context.Context, cfg Config, servers []messages.Server, peers []messages.RaftServer) pollResult {
 	r := pollResult{stats: make(map[string]stats, len(servers)+1), claimed: map[string]netip.AddrPort{}}
 	r.term, r.index = ownLog(cfg.Status.Load())
-	r.stats[cfg.NodeID] = stats{term: r.term, index: r.index, err: ownFailure(cfg.Status.Load())}
+	r.stats[cfg.NodeID] = stats{term: r.term, index: r.index, err: ownFailure(cfg.Status.Load()), leaving: cfg.Status.Load().CurrentProgress().Leaving}
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 

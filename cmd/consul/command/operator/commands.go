@@ -17,6 +17,7 @@ var Commands = cli.Table{
 	"operator migrate":              newOperatorMigrateCommand,
 	"operator migrate check":        newMigrateCheckCommand,
 	"operator migrate rehearse":     newMigrateRehearseCommand,
+	"operator ok-to-stop":           newOKToStopCommand,
 	"operator raft":                 newOperatorRaftCommand,
 	"operator raft list-peers":      newListPeersCommand,
 	"operator raft recover":         newRecoverCommand,
