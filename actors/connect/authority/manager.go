@@ -104,6 +104,9 @@ func (m *caManager) needsSigner(ctx context.Context, ca *connectca.State, v *vau
 	usable := ca.CanSign()
 	if v != nil {
 		cert, err := v.Signer(ctx)
+		if err == nil && cert == "" { // the path may have been unmounted
+			err = v.Prepare(ctx, connectca.IntermediateTTLOf(v.config), connectca.LeafTTLOf(v.config))
+		}
 		if err != nil {
 			return false, err
 		}
@@ -145,7 +148,7 @@ func (m *caManager) newSigner(ctx context.Context, config *wire.CAConfiguration,
 	case err != nil && v != nil:
 		v.Discard(ctx, key)
 	case v != nil:
-		err = v.Install(ctx, key, cert)
+		err = v.Install(ctx, key, cert, endpoint.CAState(m.View()).SignsWith)
 	case err == nil:
 		secret = connectca.IntermediateSecret(config, signed, key)
 	}
@@ -192,7 +195,7 @@ func (m *caManager) configure(ctx context.Context, want *wire.CAConfiguration, p
 	}
 	if err == nil {
 		m.vault.Store(v)
-		m.retireVault(ctx, was, is, v)
+		m.logUnusedPath(was.Config, v)
 	}
 	return err
 }

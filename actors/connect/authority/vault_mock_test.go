@@ -148,7 +148,7 @@ func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) 
 	case path == "config/issuers":
 		return object{"default": e.usual}
 	case kind == "issuer" && method == http.MethodGet:
-		return object{"key_id": e.issuers[id].key}
+		return object{"key_id": e.issuers[id].key, "certificate": pemOf("CERTIFICATE", e.issuers[id].cert.Raw)}
 	case method == http.MethodDelete:
 		delete(e.issuers, id)
 		delete(e.keys, id)

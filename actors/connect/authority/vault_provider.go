@@ -1,7 +1,6 @@
 package authority
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,15 +99,13 @@ func (m *caManager) prepare(ctx context.Context, v *vaultProvider) error {
 	return err
 }
 
-// retireVault removes a replaced configuration's intermediate path from Vault, if it still holds the certificate that this datacenter
-// has signed with. A return to that configuration mounts the path again. The root path stays, because other datacenters may use it.
-func (m *caManager) retireVault(ctx context.Context, was, is *connectca.State, next *vaultProvider) {
-	old, _ := openVault(was.Config) // invalid settings have mounted nothing
-	if old == nil || was.Signer().Equal(is.Signer()) {
-		return
-	}
-	if err := old.Retire(ctx, cmp.Or(next, &vaultProvider{}).Client, was.SignsWith); err != nil {
-		m.log.Warn("cannot unmount the previous IntermediatePKIPath; remove it with `vault secrets disable` if nothing else uses it", zap.Error(err))
+// logUnusedPath names a replaced configuration's intermediate path. Only an operator can know that it is safe to unmount: a cluster and
+// its restored copy have the same path and certificate.
+func (m *caManager) logUnusedPath(replaced *wire.CAConfiguration, next *vaultProvider) {
+	old, _ := openVault(replaced) // invalid settings have mounted nothing
+	if old != nil && (next == nil || next.IntermediatePath() != old.IntermediatePath()) {
+		m.log.Info("the previous IntermediatePKIPath stays mounted; if no other cluster uses it, remove it with `vault secrets disable`",
+			zap.String("path", old.IntermediatePath()))
 	}
 }
 

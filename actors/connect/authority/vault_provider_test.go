@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,7 +91,8 @@ func TestVault(t *testing.T) {
 	})
 }
 
-func TestVaultUnmountsOnlyItsOwnIntermediatePath(t *testing.T) {
+// TestVaultKeepsWhatOthersMayUse changes the paths. A restored copy of the cluster may still use each of them.
+func TestVaultKeepsWhatOthersMayUse(t *testing.T) {
 	v, w := newMockVault(t), newWorld(t, "dc1")
 	dc1 := w.start("dc1", "dc1", nil)
 	dc1.awaitRootOf(dc1)
@@ -101,32 +101,38 @@ func TestVaultUnmountsOnlyItsOwnIntermediatePath(t *testing.T) {
 	}
 	for _, step := range []struct {
 		about  string
-		before func()
 		config *wire.CAConfiguration
-		want   string
+		want   map[string]int // the number of keys in each path
 	}{
-		{"the first paths", func() {}, paths("root", "a"), "a root"},
-		{"a new root path", func() {}, paths("root2", "a"), "a root root2"},
-		{"a new intermediate path", func() {}, paths("root2", "b"), "b root root2"},
-		{"a rollback", func() {}, paths("root2", "a"), "a root root2"},
-		{"an operator's mount", func() { v.engines["a"].description = "mine" }, paths("root2", "c"), "a c root root2"},
-		{"the built-in provider", func() {}, &wire.CAConfiguration{Provider: "consul"}, "a root root2"},
+		{"the first paths", paths("root", "a"), map[string]int{"a": 1, "root": 1}},
+		{"a new root path", paths("root2", "a"), map[string]int{"a": 1, "root": 1, "root2": 1}},
+		{"a new intermediate path", paths("root2", "b"), map[string]int{"a": 1, "b": 1, "root": 1, "root2": 1}},
+		{"a path with a different issuer", paths("root2", "root"), map[string]int{"a": 1, "b": 1, "root": 2, "root2": 1}},
+		{"the built-in provider", &wire.CAConfiguration{Provider: "consul"}, map[string]int{"a": 1, "b": 1, "root": 2, "root2": 1}},
 	} {
-		v.with(step.before)
-		if current := got(openVault(dc1.ca().Config)); current != nil { // a path with a different datacenter's certificate stays
-			w.must(current.Retire(t.Context(), nil, func(string) bool { return false }))
-			if got(current.Signer(t.Context())) == "" {
-				t.Fatalf("before %s, a path that is in use was unmounted", step.about)
-			}
-		}
 		w.must(dc1.configure(step.config))
 		w.sidecars(nil, dc1)
+		keys := map[string]int{}
 		v.with(func() {
-			if got := strings.Join(slices.Sorted(maps.Keys(v.engines)), " "); got != step.want {
-				t.Errorf("after %s, Vault has %q, want %q", step.about, got, step.want)
+			for path, e := range v.engines {
+				keys[path] = len(e.keys)
 			}
 		})
+		if !maps.Equal(keys, step.want) {
+			t.Errorf("after %s, Vault has %v, want %v", step.about, keys, step.want)
+		}
 	}
+}
+
+func TestVaultPathIsMountedAgain(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1")
+	dc1 := w.start("dc1", "dc1", object{"provider": "vault", "address": v.url, "token": "given", "root_pki_path": "root", "intermediate_pki_path": "one"})
+	dc1.awaitRootOf(dc1)
+	signer := dc1.ca().Signer()
+	v.with(func() { delete(v.engines, "one") })
+	w.must(dispatch.Do(t.Context(), dc1.access(), dispatch.ConnectCAStatus, &wire.DCSpecificRequest{Datacenter: "dc1"}, new(wire.CAStatus))) // checks Vault
+	dc1.await("get a new intermediate certificate", func(ca *connectca.State) bool { return !ca.Signer().Equal(signer) })
+	w.sidecars(nil, dc1)
 }
 
 // TestVaultRejectsSettings checks the errors for unusable settings. The CA must stay unchanged.

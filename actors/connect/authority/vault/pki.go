@@ -15,9 +15,6 @@ import (
 // leafRole is the role that signs leaf certificates. It has the same name as in Consul.
 const leafRole = "leaf-cert"
 
-// intermediateDescription marks the intermediate paths that this package has mounted.
-const intermediateDescription = "intermediate of Consul's service mesh"
-
 type fields = map[string]any
 
 // signed is a response that contains a certificate.
@@ -78,7 +75,7 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 	switch {
 	case err != nil:
 	case !mounted:
-		err = c.mount(ctx, e, intermediateDescription, config)
+		err = c.mount(ctx, e, "intermediate of Consul's service mesh", config)
 	default:
 		if _, err = c.call(ctx, http.MethodPost, e.namespace, "sys/mounts/"+e.path+"/tune", config); hasStatus(err, http.StatusForbidden) {
 			err = nil // Vault's operators manage the mount
@@ -92,23 +89,8 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 	}, nil)
 }
 
-// Retire unmounts the intermediate path if this package has mounted it, isOwn accepts its certificate, and next, which may be nil,
-// does not use it. Two addresses may lead to the same Vault, so only the paths are compared.
-func (c *Client) Retire(ctx context.Context, next *Client, isOwn func(certPEM string) bool) error {
-	e := c.intermediate
-	if next != nil && (e.path == next.intermediate.path || e.path == next.root.path) {
-		return nil
-	}
-	if cert, err := c.Signer(ctx); err != nil || !isOwn(cert) {
-		return err
-	}
-	var mount struct{ Description string }
-	err := c.do(ctx, http.MethodGet, engine{e.namespace, "sys/mounts"}, e.path+"/tune", nil, &mount)
-	if err == nil && mount.Description == intermediateDescription {
-		_, err = c.call(ctx, http.MethodDelete, e.namespace, "sys/mounts/"+e.path, nil)
-	}
-	return err
-}
+// IntermediatePath returns the path of the engine that signs leaf certificates.
+func (c *Client) IntermediatePath() string { return c.intermediate.path }
 
 // Signer returns the certificate that signs leaf certificates, or "" if there is none.
 func (c *Client) Signer(ctx context.Context) (string, error) {
@@ -133,8 +115,9 @@ func (c *Client) Discard(ctx context.Context, keyID string) {
 	}
 }
 
-// Install makes a key's certificate the default issuer for leaf certificates. It deletes the previous issuer and its key.
-func (c *Client) Install(ctx context.Context, keyID, certPEM string) error {
+// Install makes a key's certificate the default issuer for leaf certificates. It deletes the previous issuer and its key only if isOwn
+// accepts its certificate.
+func (c *Client) Install(ctx context.Context, keyID, certPEM string, isOwn func(certPEM string) bool) error {
 	e := c.intermediate
 	var before struct {
 		Issuer string `json:"default"`
@@ -156,7 +139,7 @@ func (c *Client) Install(ctx context.Context, keyID, certPEM string) error {
 			return err
 		}
 		if before.Issuer != "" && before.Issuer != issuer {
-			c.discardIssuer(ctx, before.Issuer)
+			c.discardIssuer(ctx, before.Issuer, isOwn)
 		}
 		return nil
 	}
@@ -164,11 +147,17 @@ func (c *Client) Install(ctx context.Context, keyID, certPEM string) error {
 }
 
 // discardIssuer deletes a retired issuer and its key. A failure only leaves them behind.
-func (c *Client) discardIssuer(ctx context.Context, id string) {
+func (c *Client) discardIssuer(ctx context.Context, id string, isOwn func(certPEM string) bool) {
 	var issuer struct {
-		KeyID string `json:"key_id"`
+		Certificate string
+		KeyID       string `json:"key_id"`
 	}
-	if c.do(ctx, http.MethodGet, c.intermediate, "issuer/"+id, nil, &issuer) == nil && c.do(ctx, http.MethodDelete, c.intermediate, "issuer/"+id, nil, nil) == nil {
+	err := c.do(ctx, http.MethodGet, c.intermediate, "issuer/"+id, nil, &issuer)
+	if err != nil || !isOwn(issuer.Certificate) {
+		return
+	}
+	err = c.do(ctx, http.MethodDelete, c.intermediate, "issuer/"+id, nil, nil)
+	if err == nil {
 		c.Discard(ctx, issuer.KeyID)
 	}
 }
