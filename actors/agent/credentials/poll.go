@@ -78,11 +78,11 @@ func (p poll) run(ctx context.Context) (r result) {
 // tokenToPresent returns the token with which an agent enrolls if the leader does not know it, or nil.
 func (p poll) tokenToPresent() *enroll.Token {
 	switch c := p.current; {
-	case !c.Ephemeral():
+	case c.Server:
 		return c.Founding
-	case p.tokenMissing:
+	case p.tokenMissing && c.Ephemeral():
 		return new(enroll.Token) // so that the leader tells it to leave
-	case p.token != nil && cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster:
+	case p.token != nil && (cmp.Or(p.token.Cluster, c.Cluster) == c.Cluster || c.KnowsCA(p.token)): // rebuilt servers have a new cluster ID
 		return p.token
 	}
 	return nil

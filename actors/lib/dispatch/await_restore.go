@@ -1,9 +1,17 @@
 package dispatch
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,6 +27,30 @@ var errRestoreToken = errors.New("the snapshot's tokens do not work before the r
 func (inv *Invoker) AwaitsRestore() bool {
 	view := inv.cfg.View()
 	return view.AwaitsRestore() || view.LastIndex() == 0 && inv.cfg.ExpectsRestore != nil && inv.cfg.ExpectsRestore()
+}
+
+// awaitEnrolledPeers holds the restore that secure servers wait for until all of them have enrolled, because the snapshot may revoke their
+// join token and their CA.
+func (inv *Invoker) awaitEnrolledPeers(ctx context.Context) error {
+	const interval = 50 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, inv.cfg.Hold)
+	defer cancel()
+	for inv.AwaitsRestore() {
+		nodes, err := enroll.Nodes.All(inv.cfg.View())
+		peers := inv.cfg.Status.Load().Peers()
+		i := slices.IndexFunc(peers, func(p messages.RaftServer) bool {
+			return !slices.ContainsFunc(nodes, func(n *enroll.Node) bool { return identity.Equal(n.NodeID, p.ID) })
+		})
+		if err != nil || i < 0 {
+			return err
+		}
+		waited := wallclock.Pause(ctx, interval)
+		if !waited {
+			return fmt.Errorf("the server at %s has not enrolled yet; start it, or run `consul operator raft remove-peer -id=%s`, and repeat the restore",
+				peers[i].Address, peers[i].ID)
+		}
+	}
+	return nil
 }
 
 // needsRestore reports whether the request must be treated as if there were no leader, because the state is not restored yet.

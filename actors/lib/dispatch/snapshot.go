@@ -102,6 +102,9 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 			if err := a.ConfirmLeader(ctx); err != nil {
 				return nil, err
 			}
+			if err := a.awaitEnrolledPeers(ctx); err != nil {
+				return nil, err
+			}
 		}
 		_, err := ask.Do(ctx, a.cfg.Raft, &messages.RestoreSnapshot{Archive: in})
 		return nil, err

@@ -143,7 +143,10 @@ func (a *Agent) Join(ctx context.Context, c *Credentials, t *Token, timeout time
 // Present adds the token to a request, so that the leader enrolls the agent if it does not know it.
 func (t *Token) Present(c *Credentials, r *credentialrpc.SyncRequest) {
 	r.JoinTokenID, r.JoinSecret = t.ID, secret.Text(t.Secret)
+	if !c.Server {
+		r.Cert = c.Cert
+	}
 	if c.Ephemeral() {
-		r.Cert, r.Cluster = c.Cert, c.Cluster
+		r.Cluster = c.Cluster
 	}
 }

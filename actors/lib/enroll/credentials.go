@@ -59,6 +59,11 @@ func (c *Credentials) Joined() bool { return c.Cert != "" }
 // Ephemeral reports whether the agent's enrollment ends when it leaves or fails.
 func (c *Credentials) Ephemeral() bool { return c.FailedTTL > 0 }
 
+// KnowsCA reports whether a join token pins one of the agent's current or recent CAs.
+func (c *Credentials) KnowsCA(t *Token) bool {
+	return chainIndex(c.Roots, t.Pin) >= 0 || chainIndex(c.Chain, t.Pin) >= 0
+}
+
 // Found gives a first server the keys of a new cluster; Agent.SelfSign then completes its credentials. It generates the CA and the gossip
 // key unless they are given. Further certificates in the CA's file are trusted until the first rotation.
 func (c *Credentials) Found(ca *agentca.Pair, gossipKeys []string, now time.Time) (err error) {

@@ -32,12 +32,49 @@ type Cluster struct {
 
 	Rotation credentialrpc.Rotation
 	Next     NewKeys `json:",omitzero"` // during the first step
+	// Restoring means that the rotation returns the servers to a snapshot's keys. Client agents already have those, and take no part.
+	Restoring bool `json:",omitempty"`
+
+	FirstCA   string     `json:",omitempty"` // see firstCA
+	Inherited *Inherited `json:",omitempty"` // nil unless a release after 0.6.0 created the cluster from Initial secrets
 }
 
 // NewKeys are the keys that a rotation introduces. The fields of a key that is not rotated are empty.
 type NewKeys struct {
 	CACert, CrossSigned string
-	CAKey, GossipKey    string `secret:"text"`
+	CAKey, GossipKey    string   `secret:"text"`
+	Chain               []string `json:",omitempty"` // of a CA from a snapshot
+}
+
+// pinOf returns the pin of a CA certificate, or "" if it is invalid.
+func pinOf(pem string) string {
+	ca, err := agentca.Parse(pem)
+	if err != nil {
+		return ""
+	}
+	return agentca.Pin(ca)
+}
+
+// chainIndex returns the position of the CA with a pin, or -1.
+func chainIndex(chain []string, pin string) int {
+	return slices.IndexFunc(chain, func(pem string) bool { return pinOf(pem) == pin })
+}
+
+// firstCA returns the pin of the oldest CA that the cluster is known to have had.
+func (c *Cluster) firstCA() string {
+	if c.FirstCA != "" || len(c.Chain) == 0 {
+		return c.FirstCA
+	}
+	return pinOf(c.Chain[len(c.Chain)-1])
+}
+
+// Settled returns the record as it will be after the running rotation.
+func (c *Cluster) Settled() *Cluster {
+	settled := *c
+	for range 3 { // the steps of a rotation
+		settled.Advance(c.Version, c.Rotation.Since)
+	}
+	return &settled
 }
 
 // ManagementAccessor returns the accessor ID of the management token that the first server created.
@@ -75,13 +112,10 @@ func (c *Cluster) Outdated(t *StoredToken, nodes []*Node, now time.Time) string 
 	if expiring && slices.ContainsFunc(nodes, func(n *Node) bool { return n.JoinTokenID == t.ID }) {
 		return "ephemeral nodes need it to return, and it is valid only until " + t.Expires.UTC().Format(time.RFC3339)
 	}
-	if t.Pin == "" || !now.Before(t.Expires) || t.MaxUses > 0 && t.Uses >= t.MaxUses {
+	if t.Pin == "" || c.Restoring || !now.Before(t.Expires) || t.MaxUses > 0 && t.Uses >= t.MaxUses {
 		return ""
 	}
-	switch slices.IndexFunc(c.Chain, func(pem string) bool {
-		ca, err := agentca.Parse(pem)
-		return err == nil && agentca.Pin(ca) == t.Pin
-	}) {
+	switch chainIndex(c.Chain, t.Pin) {
 	case -1:
 		return "it has missed too many CA rotations, so no machine can join with it"
 	case maxChain - 1:
@@ -90,8 +124,11 @@ func (c *Cluster) Outdated(t *StoredToken, nodes []*Node, now time.Time) string 
 	return ""
 }
 
-// PinnedCA returns the latest CA that is in every server's chain.
+// PinnedCA returns the latest CA that is in every server's chain, unless a restored snapshot has retired it.
 func (c *Cluster) PinnedCA() string {
+	if c.Restoring {
+		return c.Settled().Roots[0]
+	}
 	if c.Rotation.Keys.CA && c.Rotation.Step == credentialrpc.Activate {
 		return c.Roots[1]
 	}
@@ -115,6 +152,10 @@ func (c *Cluster) Unskip(node string) bool {
 func (c *Cluster) Begin(next NewKeys, version string, now time.Time) {
 	c.Next, c.Version = next, version
 	c.Rotation = credentialrpc.Rotation{Step: credentialrpc.Distribute, Keys: c.Rotation.Queued, Since: now, Skip: c.Rotation.Skip}
+	if c.Inherited != nil {
+		r := &c.Inherited.Rotated
+		r.CA, r.GossipKey = r.CA || c.Rotation.Keys.CA, r.GossipKey || c.Rotation.Keys.GossipKey
+	}
 }
 
 // Advance completes the current step of the rotation. Agents that are one step apart still accept each other.
@@ -123,11 +164,18 @@ func (c *Cluster) Advance(version string, now time.Time) {
 	switch r.Step {
 	case credentialrpc.Distribute:
 		if r.Keys.CA {
+			c.FirstCA = c.firstCA()
 			c.Roots, c.CAKey = append([]string{c.Next.CACert}, c.Roots...), c.Next.CAKey
 			c.Chain = append([]string{c.Next.CrossSigned}, c.Chain[:min(len(c.Chain), maxChain-1)]...)
 		}
+		if c.Next.Chain != nil {
+			c.Chain = c.Next.Chain
+		}
 		if r.Keys.GossipKey {
-			c.GossipKeys, c.GossipKeyCreated = append([]string{c.Next.GossipKey}, c.GossipKeys...), now
+			c.GossipKeys = append([]string{c.Next.GossipKey}, c.GossipKeys...)
+		}
+		if r.Keys.GossipKey && !c.Restoring {
+			c.GossipKeyCreated = now
 		}
 		r.Step, r.Since, c.Version, c.Next = credentialrpc.Activate, now, version, NewKeys{}
 	case credentialrpc.Activate:
@@ -142,7 +190,7 @@ func (c *Cluster) Advance(version string, now time.Time) {
 		if r.Queued == (credentialrpc.Keys{}) {
 			r.Skip = nil
 		}
-		*r, c.Adopted = credentialrpc.Rotation{Queued: r.Queued, Skip: r.Skip}, false
+		*r, c.Adopted, c.Restoring = credentialrpc.Rotation{Queued: r.Queued, Skip: r.Skip}, false, false
 	}
 }
 
@@ -157,7 +205,7 @@ func (c *Cluster) Progress(view *state.View, others bool, now time.Time) ([]cred
 	for _, node := range c.Rotation.Skip {
 		skipped[identity.Fold(node)] = true
 	}
-	awaits := func(node string) bool { return c.Rotation.Step != "" && !skipped[identity.Fold(node)] }
+	awaits := func(node string) bool { return c.Rotation.Step != "" && !c.Restoring && !skipped[identity.Fold(node)] }
 	var all []credentialrpc.NodeStatus
 	for _, n := range nodes {
 		s := credentialrpc.NodeStatus{

@@ -28,8 +28,8 @@ func OwnedTokens(key, value string) []string {
 	return nil
 }
 
-// Restore returns the changes to a saved state that keep the running cluster's credentials. If that cluster is not secure, they only
-// drop the saved records.
+// Restore returns the changes to a saved state that keep the running cluster's credentials, merged with the saved ones if it
+// continues the saved cluster. If it is not secure, they only drop the saved records.
 func Restore(running, saved *state.View, now time.Time) (*state.Amendment, error) {
 	cluster, err := Clusters.Get(running, "")
 	if err != nil {
@@ -57,7 +57,7 @@ type restore struct {
 	running, saved *state.View
 	now            time.Time
 	values         map[string]string // the system metadata after the restore
-	seen           map[string]bool   // the accessors that keepTokens has handled
+	seen           map[string]bool   // the accessors of the tokens that are decided
 }
 
 func (r *restore) keep(cluster *Cluster) error {
@@ -66,8 +66,16 @@ func (r *restore) keep(cluster *Cluster) error {
 		return err
 	}
 	foreign := origin == nil || origin.ID != cluster.ID
-	for _, e := range r.running.SystemMetadataWithPrefix(nil, Prefix) {
+	records := r.running.SystemMetadataWithPrefix(nil, Prefix)
+	for _, e := range records {
 		r.values[e.Key] = e.Value
+	}
+	if cluster.Continues(origin) {
+		if err := r.inherit(cluster, origin); err != nil {
+			return err
+		}
+	}
+	for _, e := range records {
 		r.keepTokens(OwnedTokens(e.Key, e.Value)...)
 	}
 	r.keepMembers()
@@ -114,7 +122,7 @@ func (r *restore) settleNodes(cluster *Cluster, foreign bool) error {
 		case holder != nil && holder.Identity == n.Identity, Removed.Has(r.running, n.Identity):
 		case !foreign || n.Server || Removed.Has(r.saved, n.Identity):
 			if n.Removed.IsZero() {
-				n.Removed, n.LastCA, n.Lapsed = r.now, Hash(cluster.Roots[0]), n.Ephemeral()
+				n.Removed, n.LastCA, n.Lapsed = r.now, Hash(cluster.Settled().Roots[0]), n.Ephemeral()
 			}
 			if byID != nil || holder != nil && holder.NodeID == n.NodeID {
 				n.NodeID = "" // a current member has that ID, and must not be purged with the removed node

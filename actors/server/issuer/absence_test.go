@@ -64,7 +64,8 @@ func (w *world) kill(m *machine) {
 func (w *world) accepts(m *machine) bool {
 	w.Helper()
 	c, view := m.current.Load(), w.fsm.View()
-	cert, token := !enroll.IsRevoked(view, chainOf(c)[0]), view.ACLTokenBySecret(nil, c.AgentToken) != nil
+	stored := view.ACLTokenBySecret(nil, c.AgentToken)
+	cert, token := !enroll.IsRevoked(view, chainOf(c)[0]), stored != nil && !stored.Expired(time.Now())
 	if cert != token {
 		w.Errorf("%s: the certificate is accepted: %v; the token: %v", m.name, cert, token)
 	}

@@ -52,7 +52,9 @@ func (w *worker) cluster() (*enroll.Cluster, error) {
 	}
 	var changes []*wire.SystemMetadataRequest
 	if own.Founding != nil {
+		c.Inherited = new(enroll.Inherited)
 		for _, t := range own.Founding.Initial.JoinTokens {
+			c.Inherited.JoinTokens = append(c.Inherited.JoinTokens, t.ID)
 			changes = append(changes, enroll.Tokens.Put(t.ID, t))
 		}
 	}
@@ -94,7 +96,7 @@ func (w *worker) maintainCluster(c *enroll.Cluster, nodes, removed []*enroll.Nod
 		}
 	}
 	for _, node := range nodes {
-		if !node.Ephemeral() {
+		if !node.Ephemeral() || c.Restoring { // it may be unable to reach the servers
 			continue
 		}
 		if _, err := w.lapseIfGone(c, node); err != nil {
@@ -134,6 +136,9 @@ func (w *worker) rotate(c *enroll.Cluster, msg *credentialrpc.Rotate) error {
 	r := &c.Rotation
 	r.Skip = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Skip, msg.Skip))))
 	c.Queue(credentialrpc.Keys{CA: msg.Keys.CA && !r.Keys.CA, GossipKey: msg.Keys.GossipKey && !r.Keys.GossipKey})
+	if c.Restoring { // that rotation creates no new key
+		c.Queue(msg.Keys)
+	}
 	return w.write(enroll.Clusters.Put("", c))
 }
 
@@ -161,11 +166,11 @@ func (w *worker) begin(c *enroll.Cluster) error {
 }
 
 // progress lists the nodes. A CA rotation waits for all Raft peers, even skipped ones: a server that missed it needs a leader to catch
-// up, and electing one may need that server's vote.
+// up, and electing one may need that server's vote. The rotation after a restore waits only for them.
 func (w *worker) progress(c *enroll.Cluster) ([]credentialrpc.NodeStatus, error) {
 	nodes, err := c.Progress(w.View(), w.OtherClients, time.Now())
 	for i, n := range nodes {
-		nodes[i].Awaited = n.Awaited || c.Rotation.Keys.CA && !n.Current && w.isPeer(n.Node)
+		nodes[i].Awaited = n.Awaited || (c.Rotation.Keys.CA || c.Restoring) && !n.Current && w.isPeer(n.Node)
 	}
 	return nodes, err
 }

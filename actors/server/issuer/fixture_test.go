@@ -30,6 +30,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -89,7 +90,10 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T) *world { return newWorldWith(t, nil) }
+
+// newWorldWith creates the cluster from a token's initial secrets, or else from random ones.
+func newWorldWith(t *testing.T, founding *enroll.Token) *world {
 	w := &world{T: t, sys: actortest.System(t), fsm: catalog.NewFSM(), fault: func() fault { return noFault }, changed: func() {}}
 	w.write(wire.ACLPolicySetRequestType, &wire.ACLPolicyBatchSet{Policies: []*wire.ACLPolicy{{ID: acl.GlobalManagement.ID, Name: "global-management"}}})
 	w.first = w.newMachine("first", true)
@@ -107,6 +111,10 @@ func newWorld(t *testing.T) *world {
 			}
 			return w.fsm.View()
 		},
+	}
+	if founding != nil {
+		w.ok(c.FoundWith(founding, time.Now()))
+		w.cfg.ManagementToken = secret.Text(founding.Initial.ManagementToken)
 	}
 	w.cfg.Conditions.Supervisor = actortest.NewProbeFunc(t, w.sys, "supervisor", w.recordConditions).Address(w.sys)
 	w.gossip = actortest.NewProbe(t, w.sys, "gossip")

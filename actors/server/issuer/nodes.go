@@ -19,6 +19,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// errRestoring keeps client agents from trusting the keys that a restored snapshot has retired.
+var errRestoring = errors.New("the servers are switching to the keys of a restored snapshot; `consul credentials list` shows the progress")
+
 // sync authenticates or enrolls an agent, records its progress, and returns its credentials.
 func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply credentialrpc.SyncResponse, err error) {
 	r := &msg.Request
@@ -34,6 +37,9 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 		return reply, err
 	}
 	delete(w.absences, identity)
+	if cluster.Restoring && cluster.Rotation.Step != credentialrpc.Retire && !r.Server {
+		return reply, errRestoring
+	}
 	node, err := enroll.Nodes.Get(w.View(), r.Node)
 	if err == nil && (node == nil || node.Identity != identity) {
 		node, err = w.enroll(cluster, *msg)

@@ -57,7 +57,7 @@ func (w *worker) revoke(cluster *enroll.Cluster, node *enroll.Node, reason strin
 	if _, registered := w.View().Node(nil, node.Name); registered != nil && !node.Server {
 		node.NodeID = registered.ID // which may have changed since it enrolled
 	}
-	node.Removed, node.LastCA = time.Now(), enroll.Hash(cluster.Roots[0])
+	node.Removed, node.LastCA = time.Now(), enroll.Hash(cluster.Settled().Roots[0])
 	if err := w.write(enroll.Removed.Put(node.Identity, node)); err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
@@ -190,10 +189,7 @@ func (in *loaded) readJoinToken() (*enroll.Token, error) {
 // missed a rotation.
 func isForeignToken(path string, c *enroll.Credentials) bool {
 	t := peekToken(path)
-	return t != nil && t.ID != c.SeenToken && !slices.ContainsFunc(slices.Concat(c.Roots, c.Chain), func(pem string) bool {
-		ca, err := agentca.Parse(pem)
-		return err == nil && agentca.Pin(ca) == t.Pin
-	})
+	return t != nil && t.ID != c.SeenToken && !c.KnowsCA(t)
 }
 
 // peekToken returns the join token in a regular file, or nil. Reading a pipe would block, or consume the token.
