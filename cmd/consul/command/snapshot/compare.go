@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -77,7 +78,7 @@ func (s *stateSummary) add(t wire.MessageType, record []byte) error {
 	return err
 }
 
-// addCredentials reports whether a system metadata record holds a secure cluster's credentials, which a restore does not roll back.
+// addCredentials reports whether a system metadata record holds a secure cluster's credentials, which credentialNotes compares.
 func (s *stateSummary) addCredentials(data any) bool {
 	fields, _ := data.(map[string]any)
 	key, _ := fields["Key"].(string)
@@ -153,9 +154,10 @@ func compareStates(now, then *stateSummary) []string {
 
 // A preview is what a restore would do.
 type preview struct {
-	now, then *stateSummary
-	lines     []string // see compareStates
-	warning   string
+	now, then   *stateSummary
+	lines       []string // see compareStates
+	warning     string
+	credentials []string // see credentialNotes
 }
 
 // compareWithServers returns what a restore of an archive would change.
@@ -168,13 +170,26 @@ func compareWithServers(ctx context.Context, agent *api.Client, stale bool, arch
 	if err != nil {
 		return nil, err
 	}
-	before, after, err := predictAccess(now, then)
+	var unread error
+	if now.awaitsRestore && len(then.managed) > 0 {
+		now.access, unread = waitingCredentials(ctx, agent)
+	}
+	before, errNow := stateOf(now.access, now.index)
+	saved, errThen := stateOf(then.access, then.index)
+	if err := errors.Join(errNow, errThen); err != nil {
+		return nil, err
+	}
+	after, err := predictAccess(before, saved, then)
 	if err != nil {
 		return nil, err
 	}
 	now.omitKeptMembers(then, after)
-	err = then.omitRemovedNodes(after)
-	return &preview{now, then, compareStates(now, then), lockoutWarning(before, after)}, err
+	notes, err := credentialNotes(before, saved, after)
+	if unread != nil {
+		notes = []string{"Not compared; use the new servers' management token: " + unread.Error()}
+	}
+	err = errors.Join(err, then.omitRemovedNodes(after))
+	return &preview{now, then, compareStates(now, then), lockoutWarning(before, after), notes}, err
 }
 
 func summarizeServers(ctx context.Context, agent *api.Client, stale bool) (*stateSummary, error) {

@@ -28,9 +28,9 @@ func decidesAccess(t wire.MessageType, data any) bool {
 }
 
 // stateOf restores snapshot records, which have no header.
-func stateOf(records []byte) (*state.View, error) {
+func stateOf(records []byte, index uint64) (*state.View, error) {
 	const emptyHeader = "\x80"
-	restorer := state.NewRestorer(1)
+	restorer := state.NewRestorer(max(index, 1))
 	defer restorer.Abort()
 	err := migration.EachRecord(io.MultiReader(strings.NewReader(emptyHeader), bytes.NewReader(records)), func(t wire.MessageType, record []byte) error {
 		_, err := restorer.Add(t, func(v any) error { return wire.Decode(record, migration.MaxRecord, v) })
@@ -45,23 +45,17 @@ func stateOf(records []byte) (*state.View, error) {
 	return restorer.Commit().View(), nil
 }
 
-// predictAccess returns who has access now and after a restore, which keeps a secure cluster's credentials.
-func predictAccess(now, then *stateSummary) (before, after *state.View, err error) {
-	before, errNow := stateOf(now.access)
-	saved, errThen := stateOf(then.access)
-	if err := errors.Join(errNow, errThen); err != nil {
-		return nil, nil, err
-	}
+// predictAccess returns who has access after a restore, which keeps or merges a secure cluster's credentials.
+func predictAccess(before, saved *state.View, then *stateSummary) (*state.View, error) {
 	amendment, err := enroll.Restore(before, saved, time.Now())
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	kept, err := amendment.Records(1)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	after, err = stateOf(slices.Concat(then.access, kept))
-	return before, after, err
+	return stateOf(slices.Concat(then.access, kept), then.index)
 }
 
 // omitRemovedNodes drops the records that the leader deletes right after a restore, because their nodes stay removed.

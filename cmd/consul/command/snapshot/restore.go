@@ -30,7 +30,8 @@ Replaces the servers' state with the snapshot in FILE, or from standard input
 for -. All writes since the snapshot was saved are lost. The peer set does not
 change, even if the snapshot is from another cluster, and the servers register
 themselves and the current members in the catalog again. A cluster that was
-started with -secure also keeps its credentials.
+started with -secure also keeps its credentials. Servers that were rebuilt from
+the saved cluster's server.token take the snapshot's credentials instead.
 
 Nothing changes if the snapshot is corrupt or incomplete. Restoring is meant
 for disaster recovery, and does not tolerate a server failure while it runs.
@@ -82,10 +83,13 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 		}
 		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(p.lines), p.now.index, p.then.index) +
 			lossesText(p.then.losses))
+		for _, note := range p.credentials {
+			c.UI.Output("Credentials: " + cli.Printable(note))
+		}
 		if p.warning != "" {
 			c.UI.Warn(p.warning)
 		}
-		if p.now.awaitsRestore {
+		if p.now.awaitsRestore && p.now.access == nil {
 			c.UI.Warn("The servers are waiting for a restore, so they have not checked your token. The snapshot's tokens do not work before the restore")
 		}
 	} else {

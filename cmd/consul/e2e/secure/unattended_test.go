@@ -130,7 +130,7 @@ func TestAdditionalServers(t *testing.T) {
 	}
 }
 
-// TestAllServersLost starts new servers with the initial secrets. Client agents return by themselves, unless they have retired that CA.
+// TestAllServersLost starts new servers with the initial secrets. Client agents return by themselves.
 func TestAllServersLost(t *testing.T) {
 	nightly(t)
 	t.Parallel()
@@ -154,12 +154,6 @@ func TestAllServersLost(t *testing.T) {
 			}
 			f.restore(backup)
 			f.consul("snapshot", "activate")
-			if rotation == "rotate-ca" {
-				for _, m := range f.clients {
-					m.AwaitOutput("does not trust its CA; put a new join token")
-					m.setJoinToken(f.joinToken())
-				}
-			}
 			f.awaitSettled()
 			f.rotateKeys() // which waits until the client agents have fetched their credentials
 			for _, m := range f.clients {
@@ -169,6 +163,56 @@ func TestAllServersLost(t *testing.T) {
 			f.awaitSettled()
 		})
 	}
+}
+
+// TestRetiredSecretsStayRetired rebuilds all servers from initial secrets that the lost cluster had made worthless.
+func TestRetiredSecretsStayRetired(t *testing.T) {
+	t.Parallel()
+	f := newFleet(newCluster(t), 3)
+	f.addServers("s1", "s2", "s3")
+	f.awaitSettled()
+	f.rotateKeys()
+	acl := f.servers[0].Manager().ACL()
+	initial, _, err := acl.TokenReadSelf(nil)
+	agenttest.Check(t, err)
+	second, _, err := acl.TokenCreate(&api.ACLToken{Policies: initial.Policies}, nil)
+	agenttest.Check(t, err)
+	f.useToken(second.SecretID)
+	f.consul("acl", "token", "delete", "-accessor-id", initial.AccessorID)
+	f.consul("join-token", "revoke", strings.TrimSpace(f.serverToken))
+	f.consul("join-token", "revoke", strings.TrimSpace(f.clientToken))
+	group, backup := f.joinToken(), f.backUp()
+	newer := f.addClient("newer", group)
+	newer.awaitWorking()
+	saved := newer.credentials()
+
+	for _, s := range f.servers {
+		s.Kill()
+	}
+	for _, s := range f.servers {
+		s.args = append(s.args, "-await-restore")
+		s.rebuild()
+	}
+	f.useToken(initial.SecretID)
+	agenttest.Retry(t, "list the new servers", func() error {
+		_, err := f.servers[0].consul("credentials", "list")
+		return err
+	})
+	expectText(t, "the preview", f.consul("snapshot", "restore", "-dry-run", backup),
+		"management.token would stop working", "Current join tokens that would stop working", "would not work: s1, s2, s3")
+	f.consul("snapshot", "restore", backup)
+	f.useToken(second.SecretID)
+	for _, m := range f.all() {
+		m.Await("have only the saved keys", func() bool {
+			c := m.credentials()
+			return slices.Equal(c.Roots, saved.Roots) && slices.Equal(c.GossipKeys, saved.GossipKeys)
+		})
+	}
+	f.expectTokens(false, initial.SecretID)
+	f.join("stranger", f.clientToken).AwaitOutput("was revoked")
+	f.addClient("latest", group)
+	f.awaitWorking()
+	newer.awaitService("newer")
 }
 
 // TestFirstServerLosesItsDisk also follows the remedy in the error.
