@@ -162,7 +162,7 @@ Revokes a join token, given its ID or the whole token. Use @FILE to read it
 from a file, or - for standard input. It requires acl:write.
 
 Agents that have already joined are not affected. To revoke their credentials,
-use "consul credentials remove".`,
+use "consul credentials remove -keep-join-token".`,
 		Example: `
 $ consul join-token revoke @join.token
 Revoked join token n4kq7xw2bdfe.`,

@@ -27,10 +27,13 @@ Removes a node from the cluster. It revokes the node's certificate, its ACL
 tokens and the join token that it used, and rotates the gossip key. For a
 server, it also rotates the CA. It requires acl:write.
 
+Pass -keep-join-token if other machines share that token, unless the removed
+machine was compromised.
+
 Run it on a different node. To join again, the machine needs a join
 token and an empty data directory.`,
 		Example: `
-$ consul credentials remove web-3`,
+$ consul credentials remove -keep-join-token web-3`,
 	})
 	c.Flags.BoolVar(&c.keepJoinToken, "keep-join-token", false, "do not revoke the join token, although the machine could use it to join again")
 	return c
