@@ -100,7 +100,7 @@ type Check struct {
 	AliasNode         string         `config:"alias_node"`          // mirror the health of this node, or of alias_service on it
 	TTL               time.Duration  `config:"ttl"`                 // the application must report its status at least this often
 
-	Interval                       time.Duration `config:"interval"`                          // interval between runs; required except for TTL and alias checks
+	Interval                       time.Duration `config:"interval"`                          // interval between runs, which may start 0.5 s early or late; required except for TTL and alias checks
 	Timeout                        time.Duration `config:"timeout"`                           // timeout for each run; defaults to 30s for scripts and 10s for other checks
 	OutputMaxSize                  int           `config:"output_max_size"`                   // maximum bytes of output to store; defaults to check_output_max_size
 	SuccessBeforePassing           int           `config:"success_before_passing"`            // consecutive successes before the check becomes passing
