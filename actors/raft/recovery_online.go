@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -71,7 +72,9 @@ func (a *raftActor) recoverPeers(msg *messages.RecoverPeers) {
 	a.recoveryReq = msg
 	n := a.node
 	n.running.Go(func() {
-		n.notify(&logEndsCollected{msg, n.collectLogEnds(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))})
+		logEnds := n.collectLogEnds(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))
+		n.markUnreported(logEnds)
+		n.notify(&logEndsCollected{msg, logEnds})
 	})
 }
 
@@ -84,6 +87,20 @@ func (n *node) collectLogEnds(servers []messages.RaftServer) map[string]logEnd {
 		logEnds[id] = r.logEnd()
 	}
 	return logEnds
+}
+
+// markUnreported finds the peers that claim an empty log but have a peer set. Consul and releases up to 0.6.0 omit their snapshot from
+// the last index. It blocks.
+func (n *node) markUnreported(logEnds map[string]logEnd) {
+	ctx, cancel := context.WithTimeout(n.stream.ctx, pollTimeout)
+	defer cancel()
+	for _, p := range n.otherPeers() {
+		if end := logEnds[p.ID]; end.err == nil && end.index == 0 && n.cfg.AskPeers != nil {
+			peers, err := n.cfg.AskPeers(ctx, n.addresses.suggest(p.ID))
+			end.unreported, end.err = len(peers) > 0, err
+			logEnds[p.ID] = end
+		}
+	}
 }
 
 func (r report) logEnd() logEnd {

@@ -15,6 +15,7 @@ type logEnd struct {
 	term, index uint64
 	err         error
 	partial     bool // the server is catching up after a start with an empty log
+	unreported  bool // it has data, but reports index 0
 	hasFile     bool // it is waiting to apply peers.json
 }
 
@@ -109,6 +110,9 @@ func recoveryObjection(plan messages.RecoveryPlan, self, leader string, logEnds 
 			plan.Present, plan.Voters, strings.Join(aliveVoters(plan), ", ")) + gossipLagHint(plan)
 	}
 	for _, s := range plan.Servers {
+		if logEnds[s.ID].unreported {
+			return describeServer(plan, s.ID) + " may have a newer log, but its release does not report it; upgrade it, or stop it to discard its data"
+		}
 		if s.Problem == "" && logEnds[s.ID].compare(logEnds[self]) > 0 {
 			return fmt.Sprintf("%s has a newer log (term %d, index %d) than this server (term %d, index %d); run it there",
 				describeServer(plan, s.ID), s.LastTerm, s.LastIndex, logEnds[self].term, logEnds[self].index)
