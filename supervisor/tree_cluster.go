@@ -53,6 +53,7 @@ func (b *builder) raftNode() actor.Producer {
 		Advertise:    cfg.ServerRPC.Advertise,
 		DataDir:      cfg.DataDir,
 		RaftConfig:   cfg.Raft,
+		AwaitRestore: cfg.AwaitRestore,
 		SegmentSize:  cfg.Log.SegmentSize,
 		Datacenter:   cfg.Node.Datacenter,
 		Status:       &b.raft,
@@ -146,7 +147,8 @@ func (b *builder) autopilotActor() actor.Producer {
 		Roster:   b.roster(),
 		State:    &b.autopilot,
 
-		Conditions: b.reporter(autopilot.Name),
+		AwaitsRestore: b.invoker.AwaitsRestore,
+		Conditions:    b.reporter(autopilot.Name),
 	})
 }
 

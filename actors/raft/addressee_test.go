@@ -101,6 +101,24 @@ func TestLeaderWithoutAClusterID(t *testing.T) {
 	})
 }
 
+func TestEmptyServerThatAwaitsARestoreRejectsConsul(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		for _, awaits := range []bool{true, false} {
+			to := newServer(t, "a", func(c *Config) {
+				overPipes(c)
+				c.AwaitRestore = awaits
+			}).start().cfg
+			sender := raft.NewNetworkTransportWithLogger(newStream(pipeHost+"0", to.Dial), 1, time.Minute, hclog.NewNullLogger())
+			heartbeat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("consul"), Addr: []byte(pipeHost + "0")}, Term: 1}
+			err := sender.AppendEntries("", raft.ServerAddress(to.NodeID+routeSeparator+to.Advertise), heartbeat, new(raft.AppendEntriesResponse))
+			_ = sender.Close()
+			if counts := to.expecting(3).counts(server("consul", "ft_fs=1")); (err != nil && err.Error() == errStranger.Error()) != awaits || counts == awaits {
+				t.Errorf("await_restore is %t: the heartbeat returns %v; Consul counts for bootstrap_expect: %t", awaits, err, counts)
+			}
+		}
+	})
+}
+
 // TestEarlierRelease adds a server that runs the plain library, as Consul and earlier releases do.
 func TestEarlierRelease(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

@@ -38,8 +38,7 @@ func (a *raftActor) maybeBootstrap() {
 	if a.bootstrapExpect == 0 || a.askingPeers || a.cfg.Pool == nil || a.cfg.AskPeers == nil {
 		return
 	}
-	e := bootstrapConfig{servers: a.bootstrapExpect, self: a.cfg.NodeID, datacenter: a.cfg.Datacenter}
-	v := e.plan(a.cfg.Pool.Load())
+	v := a.cfg.expecting(a.bootstrapExpect).plan(a.cfg.Pool.Load())
 	if v.problem != a.bootstrapProblem {
 		if a.bootstrapProblem = v.problem; v.problem != "" {
 			a.log.Error("bootstrap_expect is waiting: " + v.problem)

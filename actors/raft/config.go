@@ -33,6 +33,8 @@ type Config struct {
 	messages.RaftConfig
 	SegmentSize int // bytes of a log segment; default 64 MiB
 
+	AwaitRestore bool // this server replaces Consul's servers, so it never joins their cluster
+
 	Status *messages.Published[messages.RaftStatus] // required: the status is published here
 	Pool   *messages.Published[messages.PoolView]   // the LAN pool; nil: the addresses in the peer set are used
 	Leader ask.Address                              // gets LeadershipChanged and NewLeader

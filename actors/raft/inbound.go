@@ -56,7 +56,7 @@ func (n *node) accept(rpc raft.RPC) error {
 	if err := cmp.Or(to.Check(self), n.fence.Load().check(rpc)); err != nil {
 		return err
 	}
-	if to.ID == "" && self.Cluster != "" && n.isStranger(rpc) {
+	if to.ID == "" && n.isStranger(rpc) {
 		return errStranger
 	}
 	if n.wasLost(rpc, term) {
@@ -83,17 +83,18 @@ func (n *node) recordContact(rpc raft.RPC) {
 }
 
 var errStranger = errors.New("this server belongs to a different cluster, whose peer set lacks the sender; " +
-	"stop the sender's cluster, or empty this server's data directory if it must join that cluster")
+	"stop the sender's cluster, or start this server with an empty data directory and without -await-restore if it must join that cluster")
 
 // isStranger reports whether a request comes from a server that is neither a peer nor known to run this program. Consul's leader adds
-// every server in its gossip pool, and would overwrite the log of a cluster that has replaced it.
+// every server in its gossip pool, and would overwrite the log of a cluster that has replaced it or is about to.
 func (n *node) isStranger(rpc raft.RPC) bool {
 	req, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok {
 		return false
 	}
 	sender, peers := string(req.GetRPCHeader().ID), n.peers()
-	if sender == "" || len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == sender }) {
+	taken := n.cfg.AwaitRestore || n.clusterID() != "" && len(peers) > 0
+	if sender == "" || !taken || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == sender }) {
 		return false
 	}
 	var members []messages.Member

@@ -50,7 +50,7 @@ func (n *node) noLeaderReason(expect int) string {
 	if objection := n.assessment.Load().fileObjection; objection != "" {
 		return "peers.json is not applied yet: " + objection
 	}
-	c := bootstrapConfig{servers: expect, self: n.cfg.NodeID, datacenter: n.cfg.Datacenter}
+	c := n.cfg.expecting(expect)
 	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.assessment.Load().responding, n.whyNoVote)
 }
 

@@ -12,9 +12,14 @@ import (
 
 // bootstrapConfig is what a server with bootstrap_expect compares the LAN pool with.
 type bootstrapConfig struct {
-	servers    int    // bootstrap_expect
-	self       string // node ID of this server
-	datacenter string // only servers of this datacenter count; empty: all do
+	servers       int    // bootstrap_expect
+	self          string // node ID of this server
+	datacenter    string // only servers of this datacenter count; empty: all do
+	ignoresConsul bool   // see Config.AwaitRestore
+}
+
+func (c Config) expecting(servers int) bootstrapConfig {
+	return bootstrapConfig{servers: servers, self: c.NodeID, datacenter: c.Datacenter, ignoresConsul: c.AwaitRestore}
 }
 
 // A bootstrapPlan is the result of that comparison. If there are neither peers nor a
@@ -59,6 +64,9 @@ func (c bootstrapConfig) plan(pool *messages.PoolView) bootstrapPlan {
 
 // counts reports whether m is a live server of this datacenter.
 func (c bootstrapConfig) counts(m messages.Member) bool {
+	if s, _ := m.Server(); s.Consul && c.ignoresConsul {
+		return false
+	}
 	return m.Status == messages.MemberAlive && isServer(m) &&
 		(c.datacenter == "" || m.Tags["dc"] == c.datacenter)
 }

@@ -3,6 +3,7 @@ package serverrpc
 import (
 	"crypto/rand"
 	"errors"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestStopLeavesNoWriteInDoubt stops a server right after its drain, while clients keep writing.
@@ -108,5 +110,34 @@ func TestCheckReportsDiskLatency(t *testing.T) {
 		if got := s.pool.DiskLatency(); err != nil || got != want {
 			t.Errorf("the latency is %v, %v; want %v", got, err, want)
 		}
+	}
+}
+
+func TestOtherClustersConsulSeesNoHealthyServer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		leader, peer string
+		healthy      bool
+	}{
+		"other_cluster":  {"self", "self", false},
+		"consul_follows": {"self", "consul", true},
+		"consul_leads":   {"consul", "self", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lan := new(messages.Published[messages.PoolView])
+			tags := map[string]string{"role": "consul", "dc": "dc1", "id": "consul", "port": "8300", "ft_fs": "1"}
+			lan.Publish(&messages.PoolView{Members: []messages.Member{{Name: "old", Addr: netip.IPv6Loopback(), Status: messages.MemberAlive, Tags: tags}}})
+			s := startServer(t, func(c *Config) { c.LAN = lan })
+			status := *s.status.Load()
+			status.LeaderID, status.Peers = tt.leader, func() []messages.RaftServer { return []messages.RaftServer{{ID: tt.peer}} }
+			s.status.Publish(&status)
+			var stats wire.RaftStats
+			err := s.pool.Call(t.Context(), s.addr(), "Status.RaftStats", &wire.EmptyReadRequest{}, &stats)
+			if err != nil || (stats.LastContact != noContact) != tt.healthy {
+				t.Errorf("Consul receives %+v, %v", stats, err)
+			}
+			if own, err := s.pool.RaftStats(t.Context(), s.addr()); err != nil || own.LastContact == noContact {
+				t.Errorf("our leader receives %+v, %v", own, err)
+			}
+		})
 	}
 }

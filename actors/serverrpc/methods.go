@@ -161,6 +161,9 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		Padding:     args.ResponsePadding(),
 		Self:        l.self(s),
 	}
+	if !args.WithPeers && args.Padding == "" && l.besideConsul(s) {
+		reply.LastContact = noContact
+	}
 	if args.WithPeers && s.Peers != nil {
 		reply.Peers = &wire.RaftConfigurationResponse{}
 		for _, p := range s.Peers() {
@@ -171,6 +174,29 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		reply.Unwritable = unwritable.Error()
 	}
 	return nil
+}
+
+// noContact makes Consul's autopilot regard a server as unhealthy. It would read "never" as zero, and keep earlier stats after an error.
+const noContact = "24h0m0s"
+
+// besideConsul reports whether the LAN pool has a Consul server of another cluster. Its leader promotes every server whose term and
+// index resemble its own, even one that rejects its entries, and would then lose its quorum.
+func (l *localMethods) besideConsul(s *messages.RaftStatus) (found bool) {
+	if l.cfg.LAN == nil || l.cfg.LAN.Load() == nil || s.Peers == nil {
+		return false
+	}
+	peers := s.Peers()
+	for _, m := range l.cfg.LAN.Load().Members {
+		server, _ := m.Server()
+		switch {
+		case !server.Consul:
+		case server.ID == s.LeaderID:
+			return false
+		case m.Status == messages.MemberAlive && !slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == server.ID }):
+			found = true
+		}
+	}
+	return found && len(peers) > 0
 }
 
 // self describes this server as it advertises itself, or returns nil before it has opened the LAN pool.

@@ -94,7 +94,7 @@ func pollServers(ctx context.Context, cfg Config, servers []messages.Server, pee
 	for i, s := range servers {
 		r.stats[s.ID], r.claimed[s.ID] = chooseReport(atOld[i], reports[i]), s.Addr
 		if cfg.PeersOf != nil && addressOf(peers, s.ID) == "" {
-			r.newcomerPeers[s.ID] = answers[i].explainedBy(s, reports[i], cfg.Status.Load().ClusterID())
+			r.newcomerPeers[s.ID] = answers[i].explainedBy(s, reports[i], cfg.Status.Load().ClusterID(), cfg.AwaitsRestore != nil && cfg.AwaitsRestore())
 		}
 	}
 	return r

@@ -41,6 +41,9 @@ type Config struct {
 	// added.
 	PeersOf func(ctx context.Context, s messages.Server) ([]messages.RaftServer, error)
 
+	// AwaitsRestore reports whether the cluster waits for a snapshot restore. It is called on goroutines. Optional.
+	AwaitsRestore func() bool
+
 	// NodeMeta returns the metadata of a node by its ID, for the state, redundancy zones and
 	// upgrades. It is empty while the catalog does not have the node. Optional.
 	NodeMeta func(nodeID string) map[string]string

@@ -63,6 +63,8 @@ func (s *situation) whyExcluded(m *poolServer, problems []string) string {
 		why = "its credentials are revoked or it has no node ID; stop it"
 	case answer.knowsNoTokens():
 		why = "its release cannot report its peer set without ACL tokens; upgrade it"
+	case answer.led:
+		why = "it follows another cluster's leader"
 	case answer.starting():
 		why = "Raft has not started there; read its log"
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -18,15 +19,28 @@ type peerSetAnswer struct {
 	err   error
 	// needsLeader is set for a Consul server that has restarted with its log. It answers only after it has heard from a leader.
 	needsLeader bool
-	foreign     bool // it has a different cluster ID
+	foreign     bool // its log is known to be another cluster's
+	toReplace   bool // and ours awaits a restore, so no advice may be to discard that log
+	ours        bool // it has our cluster ID
+	led         bool // it has no cluster ID, and hears from a leader, which cannot be ours
 }
 
+// ledWithin is longer than the interval between a leader's messages.
+const ledWithin = time.Second
+
 // explainedBy adds a server's raft stats to its answer. They identify it, and a server with an empty log has no peer set.
-func (a peerSetAnswer) explainedBy(s messages.Server, report stats, cluster string) peerSetAnswer {
+// A cluster that awaits a restore is new, so a server without its ID can share only the first entry with it.
+func (a peerSetAnswer) explainedBy(s messages.Server, report stats, cluster string, awaitsRestore bool) peerSetAnswer {
 	if a.err == nil && !report.confirms() {
 		return peerSetAnswer{err: cmp.Or(networkCause(report.err), errors.New("it advertises a different address"))}
 	}
-	a.foreign = report.self != nil && report.self.Cluster != "" && cluster != "" && report.self.Cluster != cluster
+	if report.self != nil && report.self.Cluster != "" && cluster != "" {
+		a.ours, a.foreign = report.self.Cluster == cluster, report.self.Cluster != cluster
+	} else {
+		a.foreign = awaitsRestore && report.index > 1
+		a.led = report.index > 0 && report.contact >= 0 && report.contact < ledWithin
+	}
+	a.toReplace = a.foreign && awaitsRestore
 	if a.err == nil {
 		return a
 	}
@@ -85,17 +99,19 @@ func (s *situation) mayJoin(id string) bool {
 	if answer.knowsNoTokens() || answer.needsLeader {
 		return s.history.wasVoter(id) && s.reached(id) && !answer.foreign
 	}
-	return asked && answer.err == nil && !s.isSeparate(id, answer)
+	return asked && answer.err == nil && !answer.led && !s.isSeparate(id, answer)
 }
 
 // isSeparate reports whether a newcomer has a different cluster ID, or a peer set without any other current or former server of ours.
-// Its own node ID proves nothing, because it may have started a new log with it.
+// Its own node ID proves nothing, because it may have started a new log with it. Without our cluster ID, only its voters count:
+// Consul's leader adds every server in its gossip pool as a non-voter, without that server's consent.
 func (s *situation) isSeparate(id string, theirs peerSetAnswer) bool {
 	if theirs.foreign {
 		return true
 	}
 	for _, p := range theirs.peers {
-		if addressOf(s.peers, p.ID) != "" || p.ID != id && s.history.wasVoter(p.ID) {
+		shared := addressOf(s.peers, p.ID) != "" || p.ID != id && s.history.wasVoter(p.ID)
+		if shared && (p.Voter || theirs.ours) {
 			return false
 		}
 	}
@@ -126,6 +142,9 @@ func (s *situation) newcomerProblems() (problems []string) {
 		m, answer := s.pool.byID[id], s.newcomerPeers[id]
 		switch {
 		case !s.isNewcomer(m), answer.starting(), s.mayJoin(id):
+			continue
+		case answer.toReplace:
+			problems = append(problems, m.describe()+" has another cluster's data, and is not added to this cluster, which is waiting for a restore")
 			continue
 		case answer.needsLeader:
 			problems = append(problems, m.describe()+" cannot report its peer set without a leader, and is not a recent voter, so it is not added: "+

@@ -102,3 +102,35 @@ func TestSmallerClusterGivesUpOnlyIfAgentsCouldConfuseThem(t *testing.T) {
 		}
 	}
 }
+
+// Consul's leader puts our servers into its peer set, so an overlap does not show that a newcomer is ours.
+func TestNewcomerIsAddedOnItsOwnWord(t *testing.T) {
+	for name, tt := range map[string]struct {
+		peers, cluster, contact string
+		index                   uint64
+		waiting, added          bool
+	}{
+		"lists_us_as_non_voters":   {"a- b- c- d f g", "", "1m", 50, false, false},
+		"follows_another_leader":   {"a b c d f g", "", "20ms", 50, false, false},
+		"returns_without_an_id":    {"a b c d", "", "1m", 50, false, true},
+		"has_data_while_we_wait":   {"a b c d", "", "1m", 50, true, false},
+		"is_empty_while_we_wait":   {"", "", "never", 0, true, true},
+		"has_our_id_while_we_wait": {"a- d", "A", "20ms", 50, true, true},
+	} {
+		s := setup{peers: "a b c", members: live("abcd")}.situation()
+		cfg := Config{
+			Status:        new(messages.Published[messages.RaftStatus]),
+			AwaitsRestore: func() bool { return tt.waiting },
+			PeersOf:       func(context.Context, messages.Server) ([]messages.RaftServer, error) { return peers(tt.peers), nil },
+			Stats: func(_ context.Context, address string) (*wire.RaftStats, error) {
+				self := &wire.ServerSelf{ID: "dd", Address: address, Cluster: tt.cluster}
+				return &wire.RaftStats{LastContact: tt.contact, LastIndex: tt.index, Self: self}, nil
+			},
+		}
+		cfg.Status.Publish(&messages.RaftStatus{Cluster: func() string { return "A" }})
+		s.newcomerPeers = pollServers(t.Context(), cfg, []messages.Server{s.pool.byID["dd"].Server}, s.peers).newcomerPeers
+		if got := formatChanges(s.changes()); (got == "d-") != tt.added {
+			t.Errorf("%s: changes = %q", name, got)
+		}
+	}
+}

@@ -14,10 +14,10 @@ func (p *Pool) AskPeers(ctx context.Context, address string) ([]string, error) {
 	return peers, err
 }
 
-// RaftStats returns the position of the server at address in the raft log.
+// RaftStats returns the position of the server at address in the raft log. WithPeers distinguishes the request from Consul's.
 func (p *Pool) RaftStats(ctx context.Context, address string) (*wire.RaftStats, error) {
 	var stats wire.RaftStats
-	if err := p.Call(ctx, address, "Status.RaftStats", &wire.EmptyReadRequest{}, &stats); err != nil {
+	if err := p.Call(ctx, address, "Status.RaftStats", &wire.ProbeRequest{WithPeers: true}, &stats); err != nil {
 		return nil, err
 	}
 	return &stats, nil
