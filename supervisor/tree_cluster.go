@@ -66,6 +66,7 @@ func (b *builder) raftNode() actor.Producer {
 		AskPeers:     b.pool.AskPeers,
 		Probe:        b.pool.Probe,
 		AliveMembers: b.aliveMembers,
+		IsEmpty:      b.clusterIsEmpty,
 		RemoveSelf:   b.removeSelf,
 		Conditions:   b.reporter(raft.Name),
 	})
@@ -257,6 +258,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		ManagedKeys:      b.managedGossipKeys(),
 		RejoinAfterLeave: cfg.RejoinAfterLeave,
 		RetryJoin:        cfg.Settings.RetryJoin[pool],
+		JoinFirst:        pool == messages.LAN && cfg.Raft.Bootstrap && tags[messages.ClusterTag] == "",
 		Subscribers:      b.subscribers(),
 		Events:           events,
 		Local:            registrations,

@@ -191,6 +191,19 @@ func TestRestartedClientStaysInItsCluster(t *testing.T) {
 	}
 }
 
+func TestJoinFirst(t *testing.T) {
+	for _, first := range []bool{true, false} {
+		inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+			a := start(t, serverOn(at[0], "a", "A"))
+			cfg := serverOn(&slowDials{at[1], a.address()}, "b", "", at[0])
+			cfg.JoinFirst = first
+			if _, known := start(t, cfg).view.Load().Member("a"); known != first {
+				t.Errorf("JoinFirst is %t, and the started agent knows the pool: %t", first, known)
+			}
+		})
+	}
+}
+
 // slowDials delays the connections to one address.
 type slowDials struct {
 	*memTransport

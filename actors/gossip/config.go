@@ -60,6 +60,7 @@ type Config struct {
 
 	RejoinAfterLeave bool
 	RetryJoin        messages.RetryJoin // agents to join at the start, and whenever servers are missing
+	JoinFirst        bool               // the start waits briefly for the first attempt of RetryJoin, so that Raft sees an existing cluster
 
 	Profile Profile // default: the one of Pool
 

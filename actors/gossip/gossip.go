@@ -67,6 +67,9 @@ const (
 	// startJoinWait is how long the start of the agent waits for the first attempt of -join.
 	// An address that does not answer takes 10 s, and -join may have many.
 	startJoinWait = 15 * time.Second
+
+	// joinFirstWait limits the wait of Config.JoinFirst.
+	joinFirstWait = 3 * time.Second
 )
 
 // timerKind says what the actor does when a timer fires.
@@ -76,6 +79,7 @@ const (
 	openTimer         timerKind = iota // open the pool again, after the port was in use
 	publishTimer                       // publish the view
 	startJoinTimer                     // stop waiting for the first attempt of -join
+	joinFirstTimer                     // stop waiting for the first attempt of -retry-join
 	retryJoinTimer                     // join the addresses of -retry-join
 	rejoinTimer                        // join the members from before a restart of the actor
 	snapshotJoinTimer                  // join the peers from Serf's snapshot
@@ -149,6 +153,7 @@ type gossipActor struct {
 	snapshotPeers snapshotPeers  // peers of the previous process
 	snapshotRetry retryPlan      // when to join them again
 	rejoining     time.Time      // see messages.PoolView
+	readyDue      bool           // the parent has not received Ready yet
 	loggedAlone   bool           // it is in the log that none of snapshotPeers is reachable
 	unreached     []string       // addresses of the last JoinPool, if it reached none
 
@@ -354,9 +359,21 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 
 // ready reports to the parent that the actor has started, and begins the retried join.
 func (a *gossipActor) ready(ctx actor.Context) {
+	a.readyDue = true
+	if a.cfg.JoinFirst && !a.shared.wasReady && !a.shared.leaving && !a.shared.retryJoin.Equal(messages.RetryJoin{}) {
+		a.startTimer(joinFirstTimer, joinFirstWait)
+	} else {
+		a.reportReady(ctx)
+	}
 	a.shared.wasReady = true
-	a.notifyParent(ctx, &messages.Ready{})
 	a.joinWithRetries()
+}
+
+func (a *gossipActor) reportReady(ctx actor.Context) {
+	if a.readyDue {
+		a.readyDue = false
+		a.notifyParent(ctx, &messages.Ready{})
+	}
 }
 
 func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
@@ -370,6 +387,8 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		if !a.shared.wasReady {
 			a.ready(ctx)
 		}
+	case joinFirstTimer:
+		a.reportReady(ctx)
 	case retryJoinTimer:
 		a.joinWithRetries()
 	case searchTimer:

@@ -231,6 +231,7 @@ func retryReason(msg *joinAttempt) error {
 
 // scheduleRetryJoin schedules the next attempt of -retry-join, if one is needed.
 func (a *gossipActor) scheduleRetryJoin(ctx actor.Context, msg *joinAttempt) {
+	a.reportReady(ctx)
 	others := othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName)
 	if joinedEnough(msg.reached, len(msg.addrs), len(others)) {
 		a.endFirstJoin()

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -48,8 +49,16 @@ func (e *electorate) call(id raft.ServerID, target raft.ServerAddress, term uint
 		err = serverid.Server{ID: string(id)}.Check(serverid.Server{ID: from})
 	}
 	e.contacts.finish(string(id), address, err)
+	if errors.As(err, new(certificateError)) && e.node.raft.State() == raft.Leader {
+		// The server there must still learn that its address is taken; see yieldTo. A request for term 0 has no other effect.
+		claim := &raft.AppendEntriesRequest{RPCHeader: e.node.header()}
+		claim.Leader = e.node.addressee(id) //nolint:staticcheck // see the top of the file
+		_ = e.NetworkTransport.AppendEntries("", raft.ServerAddress(routeSeparator+address), claim, new(raft.AppendEntriesResponse))
+	}
 	return err
 }
+
+type certificateError struct{ error }
 
 // checkCertificate returns an error if the peer's certificate names a different node ID. Only a secure cluster's certificates name one.
 func checkCertificate(conn net.Conn, id string) error {
@@ -61,8 +70,9 @@ func checkCertificate(conn net.Conn, id string) error {
 	if len(certs) == 0 {
 		return nil
 	}
-	if named := agentca.NodeID(certs[0]); named != "" {
-		return serverid.Server{ID: id}.Check(serverid.Server{ID: named})
+	named := agentca.NodeID(certs[0])
+	if err := (serverid.Server{ID: id}).Check(serverid.Server{ID: named}); named != "" && err != nil {
+		return certificateError{err}
 	}
 	return nil
 }

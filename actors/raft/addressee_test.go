@@ -72,12 +72,27 @@ func TestOtherClusterWithTheSameNodeID(t *testing.T) {
 		stray := followers[0]
 		stray.stop()
 		stray.cfg.DataDir, stray.cfg.BootstrapExpect = t.TempDir(), 1
+		stray.cfg.Pool, stray.cfg.IsEmpty = nil, func() bool { return false }
 		stray.start().leads().mustPut("theirs")
 		leader.leads().mustPut("ours")
 		await(t, "the leader finds it silent", func() bool { return leader.status.Load().SilenceOf(stray.cfg.NodeID) > 3*time.Second })
 		if !stray.status.Load().Leads() || !slices.Equal(stray.words.get(), []string{"theirs"}) || leader.status.Load().SilenceOf(followers[1].cfg.NodeID) > 0 {
 			t.Errorf("the stray server is %s with %q", stray.status.Load().State, stray.words.get())
 		}
+		if err := CheckDataDir(stray.cfg.DataDir); err != nil {
+			t.Errorf("a cluster with data has yielded: %v", err)
+		}
+	})
+}
+
+func TestBootstrapIgnoresDeadServersInThePool(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		for _, s := range append(followers, leader) {
+			s.stop()
+		}
+		leader.cfg.DataDir, leader.cfg.BootstrapExpect = t.TempDir(), 1
+		leader.start().leads()
 	})
 }
 

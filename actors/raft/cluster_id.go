@@ -62,7 +62,7 @@ func (n *node) loadClusterID() error {
 			return err
 		}
 	}
-	if n.cfg.Bootstrap && !n.hadState {
+	if n.founder.Load() {
 		n.learnCluster(newClusterID())
 	}
 	return nil

@@ -61,6 +61,9 @@ type Config struct {
 	// replaced for its gossip.
 	AliveMembers func(ctx context.Context, address string, names []string) (*wire.AliveMembers, error)
 
+	// IsEmpty reports whether the state has no users' data. Any goroutine may call it. nil: it always has some.
+	IsEmpty func() bool
+
 	// RemoveSelf asks the leader to remove this server from the peer set. It may block.
 	// If it is nil, a leaving server stays in the peer set.
 	RemoveSelf func(ctx context.Context) error

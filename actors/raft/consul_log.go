@@ -33,14 +33,14 @@ var (
 	errTwoLogs   = errors.New("the directory contains this agent's log (wal) and a newer log written by Consul (" + consulLog + ", BoltDB), which this agent cannot read")
 )
 
-// CheckDataDir returns an error if a data directory has a log that only Consul can read. An
+// CheckDataDir returns an error if a data directory has a log that only Consul can read, or a superseded one. An
 // agent checks that before other agents hear of it.
 func CheckDataDir(dataDir string) error {
 	dir := filepath.Join(dataDir, "raft")
 	if err := checkConsulLog(dir); err != nil {
 		return explain(dir, 0, err)
 	}
-	return nil
+	return checkSuperseded(dir)
 }
 
 func checkConsulLog(dir string) error {

@@ -36,6 +36,7 @@
 //	reserve     room that the server gives up when the disk is full; may be deleted
 //	probe       synced to measure the disk's latency; may be deleted
 //	cluster-id  the cluster's ID; a server without the file learns it from its leader
+//	superseded  prevents the start of an empty second cluster (founder.go)
 //	peers.json  written by an operator to force a peer set; read at the start, and renamed once applied
 //	peers.info  explains peers.json to the operator
 //

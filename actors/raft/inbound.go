@@ -52,6 +52,9 @@ func (n *node) accept(rpc raft.RPC) error {
 	self := serverid.Server{Cluster: n.clusterID(), ID: n.cfg.NodeID}
 	if to.CrossesClusters(self) {
 		n.foreign.Store(&foreignContact{to.Cluster, time.Now()})
+		if req, fromLeader := rpc.Command.(*raft.AppendEntriesRequest); fromLeader {
+			n.yieldTo(string(req.Addr))
+		}
 	}
 	if err := cmp.Or(to.Check(self), n.fence.Load().check(rpc)); err != nil {
 		return err

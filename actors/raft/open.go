@@ -313,6 +313,11 @@ func (n *node) bootstrapAlone(lib *raft.Config) error {
 	if has || !n.cfg.Bootstrap {
 		return nil
 	}
+	exists := n.findsCluster()
+	if exists {
+		return nil
+	}
+	n.founder.Store(true)
 	n.cfg.loading.begin("creating the peer set", 0)
 	self := raft.Server{ID: lib.LocalID, Address: n.transport.LocalAddr(), Suffrage: raft.Voter}
 	return raft.BootstrapCluster(lib, n.journal, n.journal, n.snapshots, n.transport, raft.Configuration{Servers: []raft.Server{self}})

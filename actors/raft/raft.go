@@ -96,6 +96,8 @@ func (a *raftActor) Receive(ctx actor.Context) {
 		a.openDone(ctx)
 	case *loadingReport:
 		a.reportLoading(ctx, *msg)
+	case *superseded:
+		ctx.Request(ctx.Parent(), &messages.StartFailed{Err: msg.err})
 	case *actor.Stopping, *actor.Restarting:
 		a.stopNode(work.Of(ctx))
 	case *actor.Stopped:

@@ -1,9 +1,10 @@
 package e2e
 
 import (
-	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
@@ -54,39 +55,68 @@ func TestRecover(t *testing.T) {
 	c.verify(c.Servers...)
 }
 
-// TestBootstrapBeside starts a server with -bootstrap that joins the pool of an existing
-// cluster. Neither side adds the other to its peer set, both log that, and neither leader nor
-// the data change.
+// TestBootstrapBeside starts an empty server with -bootstrap that finds an existing cluster, and joins it.
 func TestBootstrapBeside(t *testing.T) {
 	t.Parallel()
 	c := newServers(t, 3, 101, steadyLeader...)
+	c.writeSome(c.Leader())
+	added := agenttest.Start(t, agenttest.Options{Name: "added", Addr: loopback(104), Args: agenttest.Bootstrap(c.Join()...)})
+	added.AwaitOutput("ignores bootstrap mode")
+	added.AwaitLeader()
+	c.writeSome(added)
+	c.verify(c.Servers...)
+}
+
+// TestRebuiltBootstrapServer has no join address, so only the leader's messages show that its cluster exists. It follows the remedy.
+func TestRebuiltBootstrapServer(t *testing.T) {
+	t.Parallel()
+	c := newServers(t, 3, 196, steadyLeader...)
 	leader := c.Leader()
 	agenttest.AwaitVoters(c.Servers...)
 	c.writeSome(leader)
-	stray := agenttest.Start(t, agenttest.Options{Name: "stray", Addr: loopback(104), Args: agenttest.Bootstrap(c.Join()...)})
-	stray.AwaitLeader()
-	for _, a := range append(c.Others(leader), leader) {
-		c.awaitMember("stray", agenttest.Alive, a)
-	}
-	leader.AwaitOutput(`server "stray" \(ID "[^"]+", 127\.0\.0\.104:\d+\) has its own peer set \(127\.0\.0\.104:\d+\) and is not added to this one \(127\.0\.0\.10.* this peer set is larger: stop "stray", move its`)
-	stray.AwaitOutput(`server "s1" .* has its own peer set \(.*127\.0\.0\.102:.*\) and is not added to this one \(127\.0\.0\.104:\d+\): .* the other peer set is larger: stop this server, move its`)
-	if addr := stray.AwaitLeader(); addr != stray.ServerAddr {
-		t.Errorf("the leader of stray's cluster is %s", addr)
-	}
-	if still := c.Leader(); still != leader {
-		t.Errorf("the leader has changed from %s to %s", leader.Name, still.Name)
-	}
-	agenttest.AwaitVoters(c.Servers...)
-	c.writeSome(leader)
-	c.verify(c.Servers...)
+	leader.AwaitOutput("this server belongs to the cluster")
+	lost := c.Others(leader)[0]
+	lost.Kill()
+	leader.AwaitMember(lost.Name, agenttest.Failed)
 
-	// Client agents use the larger cluster, even if they join through stray.
-	for i := range 3 {
-		client := agenttest.Start(t, agenttest.Options{Name: fmt.Sprintf("c%d", i), Addr: loopback(196 + i), Args: agenttest.RetryJoin([]string{stray.LANAddr})})
-		for _, a := range append([]*agenttest.Agent{stray}, c.Servers...) {
-			c.awaitMember(a.Name, agenttest.Alive, client)
+	options := agenttest.Options{Name: lost.Name, Addr: lost.Addr, Ports: lost.Ports, DataDir: t.TempDir(), Args: agenttest.Bootstrap()}
+	for range 2 {
+		rebuilt := agenttest.Launch(t, options)
+		if status := rebuilt.Wait(); status != 1 || !strings.Contains(rebuilt.Output(), "has created an empty cluster") {
+			t.Fatalf("exit status %d:\n%s", status, rebuilt.Output())
 		}
-		c.writeSome(client)
 	}
-	c.verify(c.Servers...)
+	options.DataDir, options.Args = t.TempDir(), agenttest.Bootstrap(c.Join()...)
+	rebuilt := agenttest.Start(t, options)
+	rebuilt.AwaitLeader()
+	c.writeSome(rebuilt)
+	c.verify(leader)
+}
+
+// TestBootstrapServerWithDataStays resumes a cluster after one of its machines has become a new cluster.
+func TestBootstrapServerWithDataStays(t *testing.T) {
+	t.Parallel()
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 3})
+	for _, s := range c.Servers {
+		s.AwaitOutput("this server belongs to the cluster")
+	}
+	lost := c.Servers[0]
+	lost.Kill()
+	for _, s := range c.Others(lost) {
+		s.Pause()
+	}
+	rebuilt := agenttest.Start(t, agenttest.Options{Name: "rebuilt", Addr: lost.Addr, Ports: lost.Ports, Args: agenttest.Bootstrap()})
+	rebuilt.AwaitLeader()
+	_, err := rebuilt.Client().KV().Put(&api.KVPair{Key: "data"}, nil)
+	agenttest.Check(t, err)
+	for _, s := range c.Others(lost) {
+		s.Resume()
+	}
+	agenttest.AwaitLeader(c.Others(lost)...)
+	rebuilt.Await("report the other cluster", func() bool {
+		status, _, _ := rebuilt.Consul("status")
+		return strings.Contains(status, "sends Raft messages")
+	})
+	_, err = rebuilt.Client().KV().Put(&api.KVPair{Key: "more"}, nil)
+	agenttest.Check(t, err)
 }

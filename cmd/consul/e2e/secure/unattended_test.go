@@ -238,3 +238,18 @@ func TestFirstServerLosesItsDisk(t *testing.T) {
 	f.awaitSettled()
 	expectText(t, "the key", c.consul("kv", "get", "before"), "the loss")
 }
+
+// TestRebuiltFirstServerWithoutJoinAddresses creates a second cluster with the same keys, which the other agents would trust.
+func TestRebuiltFirstServerWithoutJoinAddresses(t *testing.T) {
+	nightly(t)
+	t.Parallel()
+	f := newFleet(newCluster(t), 0)
+	first := f.join("s1", f.serverToken, "-server", "-bootstrap")
+	f.servers = append(f.servers, first)
+	for _, name := range []string{"s2", "s3"} {
+		f.servers = append(f.servers, f.join(name, f.serverToken, "-server", "-retry-join", first.Addr))
+	}
+	f.awaitSettled()
+	first.rebuild()
+	first.expectExit("has created an empty cluster")
+}
