@@ -80,9 +80,10 @@ type (
 		reached     int  // how many addresses
 		refused     bool // an agent has answered, and the two cannot be in one pool
 		err         error
-		lookupErr   error // only with searchJoin: why addrs is incomplete
-		switchedKey bool  // the join succeeded only with another key of the keyring
-		merging     bool  // the agent has mergeTag for this attempt
+		lookupErr   error     // only with searchJoin: why addrs is incomplete
+		switchedKey bool      // the join succeeded only with another key of the keyring
+		repeatUntil time.Time // only for an operator's join
+		premature   bool      // it was rejected, but all servers of one cluster are silent
 	}
 
 	// tagsSent reports that Serf has sent the tags to the pool.
@@ -345,8 +346,24 @@ func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
 		}
 		j.bridge, j.reached, j.err = b, n, flatten(err)
 		j.refused = lib.joinDelegate.refusals.Load() > refusals
+		if pools := lib.joinDelegate.disputed.Load(); pools != nil && isForeign(err) {
+			j.premature = time.Now().Before(j.repeatUntil) && slices.ContainsFunc(pools[:], lib.allSilent)
+		}
 		b.send(&j)
 	}()
+}
+
+// allSilent reports whether none of the servers responds. It blocks.
+func (l *library) allSilent(servers []messages.Member) bool {
+	results := make(chan bool, len(servers))
+	for _, m := range servers {
+		go func() { results <- l.isSilent(m) }()
+	}
+	all := true
+	for range servers {
+		all = <-results && all
+	}
+	return all
 }
 
 // rejoinPrevious gives a restarted client agent's previous cluster a head start over -join and -retry-join, which may lead to

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -293,44 +292,34 @@ func TestServersLearnAndChangeTheirID(t *testing.T) {
 	})
 }
 
-func TestOperatorMergesTwoClusters(t *testing.T) {
-	inVirtualTime(t, 8, func(t *testing.T, at []*memTransport) {
-		var all []*agent
-		for i, name := range []string{"a1", "a2", "a3", "b1", "b2", "b3"} {
-			cfg := serverOn(at[i], name, strings.ToUpper(name[:1]), at[i/3*3])
-			if name[1] == '3' {
-				cfg = configOn(at[i], name, "node", at[i/3*3])
-			}
-			all = append(all, start(t, cfg))
-		}
-		time.Sleep(time.Minute)
-		all[2].join(t, all[5])
-		time.Sleep(5 * time.Minute)
-		late, third := start(t, serverOn(at[6], "b4", "B", at[0])), start(t, serverOn(at[7], "c1", "C", at[0]))
-		time.Sleep(time.Minute)
-		for _, a := range append(all, late) {
-			wantPool(t, a, strings.ToUpper(a.view.Load().Local[:1]), "a1 a2 a3 b1 b2 b3 b4")
-		}
-		wantPool(t, third, "C", "c1")
-		if slices.ContainsFunc(late.view.Load().Members, func(m messages.Member) bool { return m.Tags[mergeTag] != "" }) {
-			t.Error("the merge tag has stayed")
-		}
-	})
-}
-
-// A member that never sees the merge tag would reject the other cluster's servers for good. The timing of its syncs is random.
-func TestMergeReachesMemberThatMissesGossip(t *testing.T) {
-	for range 5 {
-		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
-			a, b1 := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b1", "B"))
-			b2 := start(t, serverOn(at[2], "b2", "B", at[1]))
-			time.Sleep(30 * time.Second)
-			at[2].deaf.Store(true)
-			a.join(t, b1)
-			time.Sleep(3 * time.Second)
-			at[2].deaf.Store(false)
-			time.Sleep(90 * time.Second)
-			wantPool(t, b2, "B", "a b1 b2")
+// Gossip still lists the old server as alive when the operator joins the new one.
+func TestOperatorJoinsAnotherCluster(t *testing.T) {
+	for name, tt := range map[string]struct{ stopped, atClient bool }{
+		"running": {false, false}, "running_at_client": {false, true}, "stopped": {true, false}, "stopped_at_client": {true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+				a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+				c := start(t, configOn(at[2], "c", "node", at[0]))
+				time.Sleep(time.Minute)
+				if tt.stopped {
+					a.kill(t)
+				}
+				from, to := b, c
+				if tt.atClient {
+					from, to = c, b
+				}
+				if _, err := do(t, from, &messages.JoinPool{Addresses: []string{to.address()}}); isForeign(err) == tt.stopped {
+					t.Errorf("err = %v", err)
+				}
+				time.Sleep(2 * time.Minute)
+				if tt.stopped {
+					wantPool(t, c, "B", "b c")
+				} else {
+					wantPool(t, c, "A", "a c")
+					wantPool(t, b, "B", "b")
+				}
+			})
 		})
 	}
 }
@@ -345,13 +334,16 @@ func TestClientChoosesAmongAllServersOfAJoin(t *testing.T) {
 
 func TestRestartedClientKeepsTheSmallerClusterOfAMergedPool(t *testing.T) {
 	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
-		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b1", "B"))
-		start(t, serverOn(at[2], "b2", "B", at[1]))
+		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b1", ""))
+		b2 := start(t, serverOn(at[2], "b2", "", at[1]))
 		cfg := configOn(at[3], "c", "node", at[0])
 		cfg.DataDir = t.TempDir()
 		c := start(t, cfg)
 		time.Sleep(time.Minute)
 		a.join(t, b)
+		time.Sleep(time.Minute)
+		setCluster(b, "B")
+		setCluster(b2, "B")
 		time.Sleep(5 * time.Minute)
 		c.kill(t)
 		time.Sleep(time.Minute)
@@ -362,56 +354,15 @@ func TestRestartedClientKeepsTheSmallerClusterOfAMergedPool(t *testing.T) {
 	})
 }
 
-// An outage of its own servers must not move a client agent to a cluster that an operator has joined to its pool.
-func TestClientInMergedPoolWaitsForItsServers(t *testing.T) {
-	for name, retired := range map[string]bool{"restart": false, "retirement": true} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
-				a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
-				c := start(t, configOn(at[2], "c", "node", at[0]))
-				time.Sleep(time.Minute)
-				a.join(t, b) // this raises its incarnation, so it must refute its failure after the restart
-				time.Sleep(2 * time.Minute)
-				a.kill(t)
-				time.Sleep(2 * time.Minute)
-				wantPool(t, c, "A", "b c")
-				if retired {
-					if _, err := do(t, b, &messages.ForceLeave{Node: "a", Prune: true}); err != nil {
-						t.Fatal(err)
-					}
-					time.Sleep(time.Minute)
-					wantPool(t, c, "B", "b c")
-					return
-				}
-				at[0].down.Store(false)
-				a = start(t, serverOn(at[0], "a", "A"))
-				time.Sleep(2 * time.Minute)
-				wantPool(t, c, "A", "a b c")
-				wantPool(t, a, "A", "a b c")
-				if self, _ := a.view.Load().Member("c"); self.Tags[mergeTag] != "" {
-					t.Error("the merge tag has stayed")
-				}
-			})
-		})
-	}
-}
-
-// TestNeighbours lists the pool's servers after each change, as "LIVE / FAILED". The agent's cluster is A.
-func TestNeighbours(t *testing.T) {
-	for _, tt := range []struct{ name, pools, want string }{
-		{"merged", "a:A /, a:A x:B /, x:B / a:A", "B"},
-		{"both_were_down", "a:A x:B /, / a:A x:B, x:B / a:A", "B"},
-		{"retired", "a:A x:B /, x:B /", ""},
-		{"rebuilt_elsewhere", "a:A /, / a:A, x:B / a:A", ""},
-		{"rebuilt_before_gossip_notices", "a:A b:A /, a: b:A /, a:B b:A x:B /, a:B x:B / b:A", ""},
-	} {
-		var n neighbours
-		for pool := range strings.SplitSeq(tt.pools, ",") {
-			live, failed, _ := strings.Cut(pool, "/")
-			n = n.update("A", parseServers(live), parseServers(live+" "+failed))
-		}
-		if got := strings.Join(n.ids, " "); got != tt.want {
-			t.Errorf("%s: the neighbours are %q, want %q", tt.name, got, tt.want)
-		}
-	}
+// The new cluster gets its ID while gossip still lists the old server as alive.
+func TestClientAdoptsRebuiltServers(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[2], "c", "node", at[0]))
+		b := start(t, serverOn(at[1], "b", "", at[2]))
+		time.Sleep(time.Minute)
+		a.kill(t)
+		setCluster(b, "B")
+		time.Sleep(2 * time.Minute)
+		wantPool(t, c, "B", "b c")
+	})
 }

@@ -87,7 +87,6 @@ const (
 	leavingTimer                       // check the members that are leaving
 	searchTimer                        // look for missing servers
 	absenceTimer                       // check whether the pool has dropped this agent
-	mergeTimer                         // remove mergeTag
 )
 
 // sharedState is what an instance of the actor takes over from the one before it, after a
@@ -103,8 +102,6 @@ type sharedState struct {
 	leaving   bool // the agent is leaving the pool or has left it; no instance joins it again
 	announced announcedMembers
 	cluster   string // see messages.PoolView
-
-	neighbours neighbours
 
 	established bool // the agent has been in a pool, or was reloaded; -retry-max no longer stops it
 }
@@ -167,10 +164,6 @@ type gossipActor struct {
 
 	sendingTags bool // Serf is sending this agent's tags to the pool
 	tagsChanged bool // the tags have changed meanwhile: send them again
-
-	merging  int                  // operator's joins that need mergeTag
-	stranded bool                 // only the neighbours' servers are alive, which also needs mergeTag
-	merges   []*messages.JoinPool // the ones that wait until Serf has the tag
 
 	leavingMembers  leavingMembers
 	leavingTimerSet bool
@@ -395,11 +388,6 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		a.searchDue()
 	case absenceTimer:
 		a.checkAbsence()
-	case mergeTimer:
-		a.merging--
-		if !a.shared.leaving {
-			a.sendTags()
-		}
 	case rejoinTimer:
 		a.rejoinAfterRestart()
 	case snapshotJoinTimer:
@@ -424,10 +412,6 @@ func (a *gossipActor) release() {
 	for _, t := range a.timers {
 		t.Stop()
 	}
-	for _, req := range a.merges {
-		req.Refuse(messages.ErrCrashed)
-	}
-	a.merges = nil
 	for key := range a.requestedJoins {
 		a.settleSharedJoins(key, 0, messages.ErrCrashed)
 	}

@@ -46,9 +46,9 @@ type joinDelegate struct {
 
 	refusals atomic.Int64 // pools that this agent cannot be in, and members that cannot be in its pool
 
-	adopted    atomic.Pointer[adoption]
-	mergeUntil atomic.Int64    // Unix time; see mergeTag
-	reject     func(rejection) // reports a server of another cluster
+	adopted  atomic.Pointer[adoption]
+	disputed atomic.Pointer[[2][]messages.Member] // the servers of both pools in the last rejection
+	reject   func(rejection)                      // reports a server of another cluster
 
 	isOtherProcess      func(messages.Member) bool // may block
 	suspected, original atomic.Bool                // see checkOriginal
@@ -141,9 +141,6 @@ func (d *joinDelegate) admit(nodes ...*memberlist.Node) (conflict error) {
 		if conflict == nil {
 			conflict = d.check(m, d.holders.Load(), d.joining.Load() > 0)
 		}
-		if m.Tags[mergeTag] != "" {
-			d.mergeUntil.Store(now.Add(mergeWindow).Unix())
-		}
 		if isServer(m) && m.Tags["dc"] == d.datacenter {
 			theirs = append(theirs, m)
 		}
@@ -151,7 +148,8 @@ func (d *joinDelegate) admit(nodes ...*memberlist.Node) (conflict error) {
 	for len(theirs) > 0 {
 		last := d.adopted.Load()
 		ours := last.extend(d.holders.Load().servers)
-		if foreign, err := checkCluster(ours, theirs); err != nil && now.Unix() >= d.mergeUntil.Load() {
+		if foreign, err := checkCluster(ours, theirs); err != nil {
+			d.disputed.Store(&[2][]messages.Member{ours, theirs})
 			d.reject(rejection{from: foreign.Addr, cause: condition.ForeignCluster, detail: err.Error()})
 			return err // rather than a conflict, because two clusters may use the same node names
 		}

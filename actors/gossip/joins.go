@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -23,6 +24,9 @@ const (
 	snapshotJoin                    // of peers of the previous process
 	searchJoin                      // for -retry-join, while servers are missing
 )
+
+// failureWait is how long an operator's join waits for gossip to notice that a cluster's servers have stopped.
+const failureWait = time.Minute
 
 // join joins the addresses that another actor asks for. Serf does that on a goroutine, and the requester gets the result.
 func (a *gossipActor) join(msg *messages.JoinPool) {
@@ -46,7 +50,11 @@ func (a *gossipActor) join(msg *messages.JoinPool) {
 		level = zap.DebugLevel // the router repeats the request every five seconds while all servers are down
 	}
 	a.log.Log(level, fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), msg.Addresses))
-	a.bridge.join(a.lib, joinAttempt{reason: requestedJoin, req: msg, addrs: msg.Addresses}, msg.Replay)
+	attempt := joinAttempt{reason: requestedJoin, req: msg, addrs: msg.Addresses}
+	if !msg.Automatic {
+		attempt.repeatUntil = time.Now().Add(failureWait)
+	}
+	a.bridge.join(a.lib, attempt, msg.Replay)
 }
 
 // joinKey is the same for requests that can share one attempt.
@@ -154,13 +162,12 @@ func (a *gossipActor) joinSnapshotPeers() {
 func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	a.refresh(ctx, nil)
 	switch foreign := isForeign(msg.err); {
-	case msg.merging:
-		a.startTimer(mergeTimer, mergeTagTime)
-	case foreign && msg.req != nil && !msg.req.Automatic && !a.shared.leaving: // tagsSent repeats the attempt
-		a.log.Warn(a.cfg.logPrefix()+" merging the gossip pools of two clusters, as an operator requested; their data stays separate", zap.Error(msg.err))
-		a.merging, a.merges = a.merging+1, append(a.merges, msg.req)
-		a.sendTags()
+	case msg.premature && foreign && !a.shared.leaving:
+		a.bridge.join(a.lib, *msg, msg.req.Replay)
 		return
+	case msg.premature: // the earlier attempts need no warning
+		a.collectRejections()
+		clear(a.diagnosis.rejections)
 	case foreign:
 		a.shared.established = true
 	}

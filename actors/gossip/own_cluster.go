@@ -18,18 +18,12 @@ func (c Config) storedCluster() string {
 }
 
 // chooseCluster updates this agent's cluster. A server has it in its own tag, and a client agent chooses among the live servers.
-func (a *gossipActor) chooseCluster(self messages.Member, live, members []messages.Member) {
+func (a *gossipActor) chooseCluster(self messages.Member, live []messages.Member) {
 	if isServer(self) {
 		a.shared.cluster = clusterOf(self)
 		return
 	}
-	a.shared.neighbours = a.shared.neighbours.update(a.shared.cluster, live, members)
-	usable := a.shared.neighbours.exclude(live)
-	a.setCluster(ownCluster(a.shared.cluster, usable))
-	if stranded := len(usable) == 0 && len(live) > 0; stranded != a.stranded && !a.shared.leaving {
-		a.stranded = stranded
-		a.sendTags()
-	}
+	a.setCluster(ownCluster(a.shared.cluster, live))
 }
 
 func (a *gossipActor) setCluster(id string) {

@@ -29,7 +29,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	self.Tags = a.shared.tags
 	known := newHolders(self, members)
 	a.lib.joinDelegate.holders.Store(known)
-	a.chooseCluster(self, a.lib.joinDelegate.adopted.Load().extend(known.servers), members)
+	a.chooseCluster(self, a.lib.joinDelegate.adopted.Load().extend(known.servers))
 	a.cfg.View.Publish(a.view(members))
 
 	var changes []*messages.MembersChanged

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"fmt"
-	"maps"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/serf"
@@ -114,11 +113,7 @@ func (a *gossipActor) setTags(msg *messages.SetTags) {
 
 // advertisedTags returns the tags as the pool should see them.
 func (a *gossipActor) advertisedTags() map[string]string {
-	tags := maps.Clone(a.shared.tags)
-	if a.merging > 0 || a.stranded {
-		tags[mergeTag] = "1"
-	}
-	return fitTags(tags)
+	return fitTags(a.shared.tags)
 }
 
 // sendTags sends the tags to the pool, one update at a time.
@@ -141,10 +136,5 @@ func (a *gossipActor) tagsSent(ctx actor.Context, err error) {
 	if a.tagsChanged {
 		a.tagsChanged = false
 		a.sendTags()
-		return
 	}
-	for _, req := range a.merges {
-		a.bridge.join(a.lib, joinAttempt{reason: requestedJoin, req: req, addrs: req.Addresses, merging: true}, req.Replay)
-	}
-	a.merges = nil
 }

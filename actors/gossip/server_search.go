@@ -19,7 +19,7 @@ import (
 // needsSearch reports whether the agent lacks servers and can look for them. The first join has its own retries.
 func (a *gossipActor) needsSearch() bool {
 	return a.firstJoinOver && !a.shared.leaving && !a.shared.retryJoin.Equal(messages.RetryJoin{}) &&
-		lacksServers(a.cfg.Pool, a.lib.self, a.shared.neighbours.exclude(a.cfg.View.Load().Members), a.cfg.RaftPeers())
+		lacksServers(a.cfg.Pool, a.lib.self, a.cfg.View.Load().Members, a.cfg.RaftPeers())
 }
 
 // startSearch returns to retry_join if the agent lacks servers. Serf only retries the addresses that it knows, so it never finds

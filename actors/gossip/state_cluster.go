@@ -4,22 +4,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/actor-consul/consul/messages"
 )
 
-const (
-	// mergeTag marks an agent that an operator has told to join another cluster. It stays for mergeTagTime after the join, and a
-	// member that sees it admits every cluster for mergeWindow. Each of them includes a push/pull sync, because gossip can miss a member.
-	// A client agent also has it while only its neighbours' servers run, because its own would otherwise reject the merged pool.
-	mergeTag     = "merge"
-	mergeTagTime = 40 * time.Second
-	mergeWindow  = time.Minute
-
-	// foreignText identifies a rejected cluster in memberlist's errors and log lines, which do not wrap their cause.
-	foreignText = "belongs to another cluster"
-)
+// foreignText identifies a rejected cluster in memberlist's errors and log lines, which do not wrap their cause.
+const foreignText = "belongs to another cluster"
 
 func isForeign(err error) bool { return err != nil && strings.Contains(err.Error(), foreignText) }
 
@@ -66,40 +56,4 @@ func ownCluster(current string, live []messages.Member) string {
 		return current
 	}
 	return slices.MaxFunc(append([]string{""}, ids...), func(a, b string) int { return counts[a] - counts[b] })
-}
-
-// neighbours holds the other clusters that have run beside a client agent's own in its pool. They are not its successors, so the
-// agent does not move to them while its servers restart.
-type neighbours struct {
-	ids        []string
-	ownServers []string // the names that the agent's cluster has used. A cluster that reuses one has been rebuilt in place
-}
-
-// update returns the neighbours of the cluster own. It forgets them once the pool no longer lists any server of that cluster.
-func (n neighbours) update(own string, live, members []messages.Member) (next neighbours) {
-	running, listed := clustersOf(live), clustersOf(members)
-	if !slices.Contains(listed, own) {
-		return next
-	}
-	var reusing []messages.Member
-	for _, m := range members {
-		if isServer(m) && (clusterOf(m) == own || slices.Contains(n.ownServers, m.Name)) {
-			next.ownServers, reusing = append(next.ownServers, m.Name), append(reusing, m)
-		}
-	}
-	for _, id := range listed {
-		beside := slices.Contains(running, own) && slices.Contains(running, id) && !slices.Contains(clustersOf(reusing), id)
-		if id != own && (beside || slices.Contains(n.ids, id)) {
-			next.ids = append(next.ids, id)
-		}
-	}
-	return next
-}
-
-// exclude returns the members that belong to no neighbour.
-func (n neighbours) exclude(members []messages.Member) []messages.Member {
-	if len(n.ids) == 0 {
-		return members
-	}
-	return slices.DeleteFunc(slices.Clone(members), func(m messages.Member) bool { return slices.Contains(n.ids, clusterOf(m)) })
 }

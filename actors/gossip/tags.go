@@ -155,7 +155,7 @@ func checkTags(tags map[string]string) error {
 
 // lateTags reserves space for the required tags that a running agent may add.
 var lateTags = &messages.SetTags{Set: map[string]string{
-	messages.ClusterTag: "123456789abc", mergeTag: "1", "grpc_port": "65535", "grpc_tls_port": "65535",
+	messages.ClusterTag: "123456789abc", "grpc_port": "65535", "grpc_tls_port": "65535",
 }}
 
 // fitTags shortens the optional tags to the space that the others leave. The health tag goes last, because it affects traffic.

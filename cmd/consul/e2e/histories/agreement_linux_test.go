@@ -141,7 +141,7 @@ func (r *run) seesAllServices(p *process) (err error) {
 	return err
 }
 
-// isClean checks the status, and that no rotation is running. After a merge, the status rightly reports the second cluster. It may
+// isClean checks the status, and that no rotation is running. After a rejected merge, the status rightly reports the second cluster. It may
 // also report slow disks.
 func (r *run) isClean(p *process) error {
 	slow := r.story.Shape.SlowDisks && r.slowness.Err() == nil

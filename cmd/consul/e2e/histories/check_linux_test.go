@@ -64,7 +64,7 @@ func (r *run) checkApart() *violation {
 	switch {
 	case len(keys) > 0:
 		err = fmt.Errorf("the second cluster has %d of the first one's keys, such as %s", len(keys), keys[0])
-	case len(members) > 1 && !r.model.Merged:
+	case len(members) > 1:
 		err = fmt.Errorf("the second cluster's gossip pool has %d members instead of 1", len(members))
 	}
 	return violated(staysApart, err)

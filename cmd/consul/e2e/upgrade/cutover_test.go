@@ -194,13 +194,6 @@ func (c *cutover) toNewMachines() {
 	next[0].AwaitHealthy(3)
 	c.traffic.read(next[0])
 	c.fence()
-	if c.binary == "" { // a client agent does not move to a cluster that it has seen running beside its own
-		for _, client := range c.clients {
-			for _, s := range c.servers {
-				client.AwaitMember(s.Name, agenttest.Failed)
-			}
-		}
-	}
 	c.join(next[0])
 	c.restore(next[0])
 	c.ownCommand("snapshot", "activate", "-http-addr", next[0].HTTPAddr)

@@ -9,8 +9,8 @@ import (
 // Allows reports whether an event from Step.Split is possible now, and whether the product promises to survive it.
 func (c *Cluster) Allows(e story.Event) bool {
 	switch {
-	case c.Merged && !allowedAfterMerge(e):
-		return false
+	case len(c.step) > 0 && (e.Verb == story.Merge || c.step[0].Verb == story.Merge):
+		return false // a client agent whose servers stop during the join may move
 	case len(c.step) > 0 && (e.Verb == story.Clone || c.step[0].Verb == story.Clone):
 		return false // a copy may take the place of an original that the cluster cannot reach
 	case e.Verb.IsBlock():
@@ -90,9 +90,4 @@ func (c *Cluster) tokensSurviveRotation() bool {
 func (c *Cluster) survivesWipe(n *Node) bool {
 	intact := c.Count(func(o *Node) bool { return o != n && o.Vote == Voter })
 	return n.Vote == NoVoter || intact >= c.lost+1
-}
-
-// allowedAfterMerge omits the events after which an agent could rightly choose the second cluster.
-func allowedAfterMerge(e story.Event) bool {
-	return e.Verb == story.Transfer || e.Verb == story.Save || e.Verb == story.Restore || e.Verb == story.Join
 }

@@ -51,7 +51,7 @@ type Cluster struct {
 	Shape  story.Shape
 	Nodes  []*Node
 	Blocks []story.Event
-	Merged bool // an operator has joined its gossip pool with the second cluster's
+	Merged bool // an operator has tried to join the second cluster
 
 	lost     int           // possible voters whose disk is gone
 	rotated  int           // CA rotations that an operator has requested

@@ -55,7 +55,7 @@ func (c *Cluster) MustServe() []story.Name {
 func (c *Cluster) MustKeepReads(name story.Name) bool {
 	n := c.Node(name)
 	gray := len(c.Blocks) > 0 || c.has(func(o *Node) bool { return o.Fault != "" && o.Fault != story.Pause })
-	return n.established() && !gray && !n.Previous && !c.HasPreviousServer() && !c.Merged
+	return n.established() && !gray && !n.Previous && !c.HasPreviousServer()
 }
 
 // MustResolve reports whether an agent that has found its node in DNS must continue to. A restore can remove the node, and reaches each

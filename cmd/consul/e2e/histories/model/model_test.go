@@ -119,7 +119,7 @@ func TestAllows(t *testing.T) {
 		"servers 3; pause s1; stop s1":            false,
 		"servers 3; rotate-ca":                    false,
 		"servers 3; repoint s1":                   false,
-		"servers 3, neighbour; merge s1; wipe s2": false,
+		"servers 3, neighbour; merge s1; wipe s2": true,
 
 		"servers 3, clients 1, secure; wipe c1":                                       false,
 		"servers 3, clients 1, secure, ephemeral; wipe c1":                            true,

@@ -44,7 +44,7 @@ const (
 	Transfer   Verb = "transfer-to" // transfer leadership
 	Join       Verb = "join"        // "join A to B" within the cluster, which causes a full gossip sync
 	Repoint    Verb = "repoint"     // reload a server with a retry_join that names the second cluster
-	Merge      Verb = "merge"       // tell an agent to join the second cluster
+	Merge      Verb = "merge"       // tell an agent to join the second cluster, which must fail
 )
 
 // Events of the whole cluster.
