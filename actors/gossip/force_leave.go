@@ -18,10 +18,14 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	}
 	s, b := a.lib.serf, a.bridge
 	member, known := a.cfg.View.Load().Member(msg.Node)
+	remove := s.RemoveFailedNode
+	if msg.Prune {
+		remove = s.RemoveFailedNodePrune
+	}
 	if a.beforeRestart.forceLeave(msg.Node, msg.Prune) {
 		a.refresh(ctx, nil)
 	} else if !known {
-		runAsync(b, msg, func() (messages.Unit, error) { return messages.Unit{}, a.cfg.forceLeaveUnknown(msg.Node) })
+		runAsync(b, msg, func() (messages.Unit, error) { return messages.Unit{}, a.cfg.forceLeaveUnknown(msg.Node, remove) })
 		return
 	}
 	a.log.Info(fmt.Sprintf("%s force leaving node %q", a.cfg.logPrefix(), msg.Node), zap.Bool("prune", msg.Prune))
@@ -36,10 +40,6 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 		return
 	}
 	runAsync(b, msg, func() (messages.Unit, error) {
-		remove := s.RemoveFailedNode
-		if msg.Prune {
-			remove = s.RemoveFailedNodePrune
-		}
 		err := remove(msg.Node)
 		if err == nil {
 			a.deregisterLater(msg.Node)
@@ -74,8 +74,9 @@ func (a *gossipActor) deregisterLater(node string) {
 // deregisterTimeout limits how long it takes to deregister a node.
 const deregisterTimeout = 10 * time.Second
 
-// forceLeaveUnknown deregisters a node that the pool does not know.
-func (c Config) forceLeaveUnknown(node string) error {
+// forceLeaveUnknown deregisters a node that this agent's pool does not list, and broadcasts its removal. Members that joined before
+// it failed still list it, and would keep dialling its address.
+func (c Config) forceLeaveUnknown(node string, remove func(string) error) error {
 	found, err := false, error(nil)
 	if c.Deregister != nil {
 		found, err = c.deregisterNode(node)
@@ -83,7 +84,10 @@ func (c Config) forceLeaveUnknown(node string) error {
 	if err == nil && !found {
 		err = fmt.Errorf("agent: No node found with name '%s'", node) // clients match the text
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return remove(node)
 }
 
 func (c Config) deregisterNode(node string) (found bool, err error) {

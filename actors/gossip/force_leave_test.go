@@ -1,8 +1,10 @@
 package gossip
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
@@ -135,6 +137,30 @@ func TestForceLeaveDeregisters(t *testing.T) {
 				t.Fatal(err)
 			}
 			deregistered.await(t, "b")
+		})
+	}
+}
+
+// Memberlist does not tell a new member about failed ones.
+func TestForceLeaveAtAgentThatJoinedLater(t *testing.T) {
+	for prune, want := range map[bool]messages.MemberStatus{false: messages.MemberLeft, true: ""} {
+		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+			old, c := start(t, serverOn(at[0], "old", "A")), start(t, configOn(at[1], "c", "node", at[0]))
+			time.Sleep(time.Minute)
+			old.kill(t)
+			time.Sleep(2 * time.Minute)
+			cfg := serverOn(at[2], "new", "B")
+			cfg.Deregister = func(context.Context, string) (bool, error) { return true, nil }
+			next := start(t, cfg)
+			next.join(t, c)
+			if _, err := do(t, next, &messages.ForceLeave{Node: "old", Prune: prune}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			if got := c.status("old"); got != want {
+				t.Errorf("prune is %t, and the client agent lists the old server as %q", prune, got)
+			}
 		})
 	}
 }
