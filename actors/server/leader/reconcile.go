@@ -86,6 +86,9 @@ func (a *leaderActor) changes(rejoining, restored bool) []*change {
 			have := reported[identity.Fold(m.Name)]
 			all = append(all, a.reconciler.reconcileReport(m, c, have, reportedChecks(m, known, have, catalog.Instances))...)
 		case c != nil:
+			if m.Status == messages.MemberLeft {
+				c.leftID = m.Tags["id"]
+			}
 			all = append(all, c)
 		}
 	}

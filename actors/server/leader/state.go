@@ -25,6 +25,7 @@ type change struct {
 	check      *wire.HealthCheck // of an existing node
 	logLine    string            // logged before the write
 	failed     string            // the member whose failure is the reason for the write, if any
+	leftID     string            // the node ID of the member whose leave is the reason, if any
 	partial    bool              // another reconciliation must follow
 }
 

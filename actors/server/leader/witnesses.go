@@ -33,18 +33,27 @@ func confirmFailures(ctx context.Context, cfg Config, changes []*change) (confir
 			nodes = append(nodes, c.failed)
 		}
 	}
-	if len(nodes) == 0 || cfg.AliveMembers == nil {
-		return changes, nil
+	var votes *failureVotes
+	if len(nodes) > 0 && cfg.AliveMembers != nil {
+		votes = pollVoters(ctx, cfg, nodes)
 	}
-	votes := pollVoters(ctx, cfg, nodes)
 	for _, c := range changes {
-		if c.failed == "" || votes.confirm(c.failed) {
-			confirmed = append(confirmed, c)
-		} else {
+		switch {
+		case c.leftID != "" && replicates(cfg.Status.Load(), c.leftID):
+			disputed = append(disputed, c.deregister.Node)
+		case c.failed != "" && votes != nil && !votes.confirm(c.failed):
 			disputed = append(disputed, c.failed)
+		default:
+			confirmed = append(confirmed, c)
 		}
 	}
 	return confirmed, disputed
+}
+
+// replicates reports whether a follower responds to this leader. Gossip can repeat its leave from before a restart.
+func replicates(status *messages.RaftStatus, id string) bool {
+	return status != nil && status.Peers != nil && id != status.LeaderID && status.SilenceOf(id) == 0 &&
+		slices.ContainsFunc(status.Peers(), func(p messages.RaftServer) bool { return p.ID == id })
 }
 
 // pollVoters collects the voters' views of some members. It does not wait for a voter that Raft does not reach.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -58,5 +59,19 @@ func TestConfirmFailures(t *testing.T) {
 				t.Errorf("%s: %d changes confirmed, %v disputed", tc.name, len(confirmed), disputed)
 			}
 		})
+	}
+}
+
+func TestLeaveOfAServerThatReplicates(t *testing.T) {
+	cfg := Config{Status: new(messages.Published[messages.RaftStatus])}
+	cfg.Status.Publish(&messages.RaftStatus{
+		Peers:   func() []messages.RaftServer { return []messages.RaftServer{{ID: "responds"}, {ID: "silent"}} },
+		Silence: func(id string) time.Duration { return map[string]time.Duration{"silent": time.Second}[id] },
+	})
+	for id, want := range map[string]int{"responds": 0, "silent": 1, "removed": 1} {
+		confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{{deregister: &wire.DeregisterRequest{Node: id}, leftID: id}})
+		if len(confirmed) != want || len(disputed) != 1-want {
+			t.Errorf("%s: %d changes confirmed, %v disputed", id, len(confirmed), disputed)
+		}
 	}
 }
