@@ -423,6 +423,9 @@ func (r *invocation) serve(ctx context.Context) error {
 	var rejected error
 	err := r.hold(ctx, &r.wait, func() error {
 		err := r.explainBlocked(r.serveOnce(ctx))
+		if !r.forAgent && errors.Is(err, messages.ErrNotLeader) && r.leftWithoutLeader() {
+			err = r.forwardAfterLeave(ctx)
+		}
 		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
 			rejected, err = err, nil
 		}

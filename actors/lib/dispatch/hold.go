@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,6 +120,18 @@ func (inv *Invoker) leftWithoutLeader() bool {
 	pool := inv.cfg.LAN.Load()
 	i, found := slices.BinarySearchFunc(pool.Members, pool.Local, func(m messages.Member, name string) int { return strings.Compare(m.Name, name) })
 	return found && pool.Members[i].Status != messages.MemberAlive
+}
+
+// forwardAfterLeave serves this server's own clients through the other servers, until its listeners close.
+func (r *invocation) forwardAfterLeave(ctx context.Context) error {
+	servers := r.servers(r.cfg.Datacenter)
+	if len(servers) == 0 {
+		return errLeft
+	}
+	if err := cmp.Or(r.awaitServerToken(), r.AdmitForwarded(r.args)); err != nil {
+		return err
+	}
+	return r.tryServers(ctx, servers)
 }
 
 // noteServers records since when this agent has known no server that it could ask.

@@ -52,4 +52,10 @@ func TestLeavingServerHoldsNoWrite(t *testing.T) {
 	if err := c.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVApply, &wire.KVSRequest{}, new(bool)); !errors.Is(err, messages.ErrLeaving) {
 		t.Errorf("got %v, want %v", err, messages.ErrLeaving)
 	}
+	const other = "10.0.0.2:8300"
+	c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {{Name: "other", Datacenter: "dc1", Addr: netip.MustParseAddrPort(other)}}}})
+	c.answer = func(context.Context, string, any) error { return nil }
+	if err := c.put(t.Context(), ""); err != nil || !slices.Equal(c.called, []string{other}) {
+		t.Errorf("its own client's write went to %v: %v", c.called, err)
+	}
 }
