@@ -174,6 +174,9 @@ func (w *world) startLeader() {
 		Logger: zap.NewNop(), NodeName: "server", Datacenter: "dc1", Raft: w.raft, Status: status, LAN: &w.lan, ReconnectTimeout: modelNever,
 		Catalog:  func() leader.Catalog { return leader.CatalogOf(w.store.View()) },
 		Register: w.register(nil, &endpoint.Register), Deregister: w.deregister(nil),
+		SetCheck: func(ctx context.Context, c *wire.HealthCheck) error { // the model never removes a node
+			return w.register(nil, &endpoint.Register)(ctx, &wire.RegisterRequest{Node: c.Node, SkipNodeUpdate: true, Check: c})
+		},
 	}), leader.Name)
 	w.locked(func() { w.leader = next })
 }
