@@ -36,13 +36,15 @@ func (r *invocation) callUntilReplaced(attempt *timedCall, dc, address string, g
 }
 
 // deposed is the argument gone of callUntilReplaced for a call to the leader. While there is no
-// leader, the call may go on for as long as other requests are held.
-func (inv *Invoker) deposed(leader string) time.Duration {
-	switch s := inv.cfg.Status.Load(); {
-	case s == nil || s.LeaderAddr == leader:
+// leader, the call may go on for as long as other requests are held. A transfer is meant to
+// depose the leader, which responds only when it has learned of its successor.
+func (r *invocation) deposed(leader string) time.Duration {
+	_, transfers := r.args.(*wire.TransferLeaderRequest)
+	switch s := r.cfg.Status.Load(); {
+	case s == nil || s.LeaderAddr == leader || transfers:
 		return 0
 	case s.LeaderAddr == "":
-		return inv.cfg.Hold
+		return r.cfg.Hold
 	default:
 		return replacedFor
 	}

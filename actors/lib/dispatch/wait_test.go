@@ -206,3 +206,20 @@ func TestStoppingServerSendsQueryElsewhere(t *testing.T) {
 		})
 	}
 }
+
+// TestForwardedTransferOutlastsItsLeader has a deposed leader that needs 20 s to respond.
+func TestForwardedTransferOutlastsItsLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCallingAgent(false)
+		c.status.Publish(&messages.RaftStatus{State: messages.Follower, LeaderID: "old", LeaderAddr: "10.0.0.1:8300"})
+		c.answer = func(ctx context.Context, _ string, _ any) error {
+			c.status.Publish(&messages.RaftStatus{State: messages.Follower, LeaderID: "new", LeaderAddr: "10.0.0.2:8300"})
+			time.Sleep(20 * time.Second)
+			return context.Cause(ctx)
+		}
+		err := dispatch.Do(t.Context(), c.inv.As(anonymous), dispatch.TransferLeader, &wire.TransferLeaderRequest{}, new(struct{}))
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}
