@@ -134,7 +134,7 @@ func (a *raftActor) advancePeersFile() {
 	case a.role.leaderID != "":
 		n.listed.Store(nil)
 		m.file.objection = ""
-		a.log.Warn("a server in peers.json is the leader, so its peer set applies; check it with `consul operator raft list-peers`",
+		a.log.Warn("this server does not apply peers.json, because a listed server already leads; check the peer set with `consul operator raft list-peers`",
 			zap.String("leader", a.role.leaderAddr))
 		n.running.Go(func() {
 			if err := n.retirePeersFile(); err != nil {

@@ -103,7 +103,7 @@ type NodeStatus struct {
 	Ephemeral   bool      `json:",omitempty"`
 	Enrolled    time.Time `json:",omitzero"`
 	JoinTokenID string    `json:",omitempty"`
-	Member      string    // "alive", "failed", or "left" if it is not in the catalog
+	Member      string    // "alive", "failed", "left" if it is not in the catalog, or "unknown" while the servers await a restore
 	Current     bool      // it has applied and saved the latest keys
 	Awaited     bool      // the rotation is waiting for it
 }

@@ -10,7 +10,7 @@ import (
 var (
 	NoLeader = define(Definition{
 		Cause: "no-leader", Severity: statusrpc.Critical, Summary: "There is no leader",
-		Remedy: []statusrpc.Step{{Text: "Start or repair any missing servers. Writes fail until a majority of the voters has elected a leader."}},
+		Remedy: []statusrpc.Step{{Text: "Start or repair any missing servers, or else wait. Writes fail until a majority of the voters has elected a leader."}},
 	})
 	ElectionsFailing = define(Definition{
 		Cause: "elections-failing", Severity: statusrpc.Critical, Summary: "Enough servers respond, but they have not elected a leader",

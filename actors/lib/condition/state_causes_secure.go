@@ -84,7 +84,7 @@ var (
 	checkClocks = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
 	enrollAgain = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
 	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, and no new one has its name, remove it:", Command: removeCommand + "{node}"}
-	afterLoss   = statusrpc.Step{Text: "If all servers were rebuilt from a backup, put a new join token in each client agent's -join-token-file."}
+	afterLoss   = statusrpc.Step{Text: "If all servers were rebuilt with new secrets, put a new join token in each client agent's -join-token-file."}
 	rotateCA    = statusrpc.Step{Text: "Start or resume the rotation of the CA:", Command: "consul credentials rotate-ca"}
 )
 
@@ -94,7 +94,9 @@ var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 		Lookup(NoLeader).Remedy[0], {Text: "If their addresses have changed, restart them with -retry-join and the new addresses."},
 	},
 	ServerFailed: {
-		Lookup(ServerFailed).Remedy[0], {Text: "To rebuild it, start it with an empty data directory and a join token for servers."}, removeNode,
+		Lookup(ServerFailed).Remedy[0],
+		{Text: "To rebuild it, start it with an empty data directory and a join token for servers. Never discard its data while there is no leader."},
+		removeNode,
 	},
 	AgentFailed:       {Lookup(AgentFailed).Remedy[0], removeNode},
 	StalePeer:         {Lookup(StalePeer).Remedy[0], {Text: "Then revoke its credentials with `consul credentials remove -keep-join-token` and its node name."}},

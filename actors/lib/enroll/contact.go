@@ -27,7 +27,7 @@ var errWrongPin = errors.New("its CA does not match the join token, so no secret
 	"Create a token with `consul join-token create`; a new cluster's tokens must all come from one `consul credentials init`")
 
 // ErrNoLeader means that a verified server was reached, but had no response from a leader.
-var ErrNoLeader = errors.New("the servers are reachable, but no leader responds; run `consul status` on a server")
+var ErrNoLeader = errors.New("the servers are reachable, but no leader has responded in time; run `consul status` on a server")
 
 // unreachableError means that no server passed TLS verification and belongs to a cluster.
 type unreachableError struct {

@@ -232,6 +232,8 @@ const alive, failed, left = "alive", "failed", "left"
 // memberStatus reads a node's status from the catalog, which is complete even while a new leader's gossip pool is not.
 func memberStatus(view *state.View, node string) string {
 	switch _, check := view.NodeCheck(nil, node, wire.SerfCheckID); {
+	case check == nil && view.AwaitsRestore(): // the leader registers no members yet
+		return "unknown"
 	case check == nil:
 		return left
 	case check.Status == wire.HealthCritical:

@@ -57,7 +57,7 @@ func (s *situation) whyExcluded(m *poolServer, problems []string) string {
 			return p
 		}
 	}
-	why := "the change has not succeeded; check that a quorum is healthy and that no other peer has its address"
+	why := "the change has not succeeded yet; unless the disks are slow, check that a quorum is healthy and that no other peer has its address"
 	switch answer := s.newcomerPeers[m.ID]; {
 	case s.pool.byID[m.ID] == nil:
 		why = "its credentials are revoked or it has no node ID; stop it"

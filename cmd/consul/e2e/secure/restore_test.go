@@ -76,7 +76,7 @@ func restoreOnNewMachines(t *testing.T, name string) {
 	c.expectTokens(false, oldServer.AgentToken, oldServer.DNSToken)
 	client.Await("name the remedy in its status", func() bool {
 		stdout, _ := client.consul("status")
-		return strings.Contains(stdout, "rebuilt from a backup, put a new join token")
+		return strings.Contains(stdout, "rebuilt with new secrets, put a new join token")
 	})
 	client.setJoinToken(c.joinToken())
 	client.Await("trust only the new CA", func() bool { return slices.Equal(client.credentials().Roots, server.credentials().Roots) })
