@@ -103,7 +103,7 @@ changed: ## The quick tests of the packages that have changed since main, or SIN
 
 check: fmt lint vet race e2e ## Everything a change must pass
 
-# SUITES="chaos fuzz" selects suites, JOBS runs several at once, and CONSUL=PATH is for the suite mixed.
+# SUITES="chaos fuzz" selects suites, JOBS runs several at once, and CONSUL=PATH is for mixed and procedures.
 nightly: ## The long suites, with a result for each (needs root)
 	@.ci/nightly $(SUITES)
 
@@ -237,6 +237,11 @@ histories: $(FROM_BINARY) ## Saved and generated histories of a cluster, compare
 # The nightly suite.
 new-histories:
 	$(MAKE) histories ARGS="-seed 0 -histories 300 $(ARGS)"
+
+# RUN=cutover ARGS="-seed 7 -procedures 1" repeats one run. Five consecutive seeds cover each kind of operator.
+procedures: $(FROM_BINARY) ## The manual's procedures as printed, under the histories' checks (needs root; migrations need CONSUL=PATH)
+	$(GOTEST) -run '^TestProcedures$$/$(RUN)' -count=1 -v -artifacts -timeout 110m ./cmd/consul/e2e/histories \
+		-args -previous $(abspath $<) -consul-binary '$(abspath $(CONSUL))' -clusters 3 -procedures 10 $(ARGS)
 
 sequences: ## 300 orders of stops, kills, leaves and starts in virtual time
 	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 30m ./supervisor -args -sequences 300

@@ -48,7 +48,7 @@ jobs:
           restore-keys: go-${{ hashFiles('go.sum', 'Makefile') }}-
       - run: .ci/prepare
       - name: Download HashiCorp Consul
-        if: matrix.suite == 'mixed'
+        if: matrix.suite == 'mixed' || matrix.suite == 'procedures'
         run: |
           curl -fsSL -o /tmp/consul.zip https://releases.hashicorp.com/consul/1.16.4/consul_1.16.4_linux_amd64.zip
           python3 -m zipfile -e /tmp/consul.zip bin/hashicorp

@@ -81,8 +81,8 @@ func (r *run) configure(m *machine) {
 // retryJoin returns the present addresses of all servers, as a DNS name or a cloud tag would. A repointed server gets the second
 // cluster's address instead, and both if it starts, because it may have no other way to find its own.
 func (r *run) retryJoin(m *machine) (addresses []string) {
-	if m.name == story.Neighbour {
-		return nil
+	if m.name == story.Neighbour || m.seeds != nil {
+		return m.seeds
 	}
 	if m.repointed {
 		addresses = append(addresses, r.ip(story.Neighbour))

@@ -30,4 +30,7 @@
 //
 // A failing history is shrunk by running simpler ones. Timing is not reproducible, so a race may survive fewer simplifications than
 // it needs. Save the printed story in testdata, where it runs with every change.
+//
+// TestProcedures runs the commands of the guides on the same machines, instead of a story. `make procedures` runs it. It makes no
+// repairs: the commands alone must leave a cluster that agrees, with a clean status.
 package histories

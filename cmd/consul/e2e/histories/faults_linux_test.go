@@ -59,12 +59,13 @@ func (r *run) filterPackets() {
 		host := r.machines[n.Name].host
 		names[host], faults[host] = n.Name, n.Fault
 	}
-	blocks := slices.Clone(r.model.Blocks)
+	blocks, off := slices.Clone(r.model.Blocks), slices.Clone(r.off)
 	r.network.Filter(func(p network.Packet) bool {
 		has := func(fault story.Verb) bool { return faults[p.From] == fault || faults[p.To] == fault }
 		blocked := slices.ContainsFunc(blocks, func(e story.Event) bool {
 			return (e.Verb == story.Partition || blockedPorts[e.Verb] == p.Port) && e.Covers(names[p.From], names[p.To])
 		})
+		blocked = blocked || slices.Contains(off, p.From) || slices.Contains(off, p.To)
 		return blocked || has(story.DropLargePackets) && p.Size > 1000 || has(story.LosePackets) && rand.Float64() < 0.2
 	})
 }

@@ -33,6 +33,7 @@ func TestMain(m *testing.M) { agenttest.Main(m) }
 type history struct {
 	name      string
 	story     story.Story
+	script    func(*run) *violation // if set, it runs instead of the story's steps
 	violation *violation
 }
 
@@ -101,7 +102,7 @@ func runAll(t *testing.T, all []*history, done func(*history)) {
 		awaitCapacity(func() bool { return len(slots) <= minClusters })
 		running.Go(func() {
 			defer func() { <-slots }()
-			t.Run(h.name, func(t *testing.T) { h.violation = play(t, withUsablePrevious(h.story)) })
+			t.Run(h.name, func(t *testing.T) { h.violation = play(t, withUsablePrevious(h.story), h.script) })
 			done(h)
 		})
 	}

@@ -24,8 +24,10 @@ type machine struct {
 	disk *network.Machine // nil unless the story delays this node's disk
 
 	bootstrapExpect int
-	founder         bool // it creates the secure cluster
-	repointed       bool // its retry_join names the second cluster
+	founder         bool     // it creates the secure cluster
+	repointed       bool     // its retry_join names the second cluster
+	seeds           []string // if set, its retry_join
+	previous        bool     // a procedure has the previous release installed
 
 	process  *process // the latest one
 	endFault func()   // nil without a fault
@@ -83,7 +85,7 @@ func (r *run) spawn(m *machine) {
 	r.configure(m)
 	o := agenttest.Options{
 		Name: string(m.name), Addr: r.network.Hosts[m.host].IP, Client: "127.0.0.1", DataDir: m.dataDir(), Host: r.network.Hosts[m.host],
-		Ports: agenttest.Ports{RPC: -1, SerfWAN: -1}, Args: []string{"-hcl", timing, "-config-file", m.configFile()},
+		Ports: agenttest.Ports{RPC: -1, SerfWAN: -1}, Args: append([]string{"-hcl", timing, "-config-dir", m.dir}, r.args...),
 		Env: []string{"GOGC=100"}, // otherwise, agents that wait for a CPU grow their heaps, which adds to the overload
 		Launch: func(cmd *exec.Cmd) {
 			output := io.MultiWriter(cmd.Stdout, &lineWriter{journal: r.journal, source: m.name})
@@ -97,8 +99,8 @@ func (r *run) spawn(m *machine) {
 		o.Host = m.disk
 	}
 	node := r.model.Node(m.name)
-	if node != nil && node.Previous {
-		o.Binary = *previous
+	if m.previous || node != nil && node.Previous {
+		o.Binary = r.previous
 	}
 	m.process = newProcess(r.t, agenttest.Launch(r.t, o), r.token)
 }

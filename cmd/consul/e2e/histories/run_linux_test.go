@@ -66,12 +66,16 @@ type run struct {
 	writer  *writer
 
 	network  *network.Network
-	hosts    int // how many are in use
+	hosts    int   // how many are in use
+	off      []int // the hosts that drop all packets
 	machines map[story.Name]*machine
 	copy     *machine // the clone of the current step, or nil
 
 	slowness    context.Context // the shape's slow disks and pauses last until it is done
 	endSlowness context.CancelFunc
+
+	previous string   // the binary of the nodes that the model marks as Previous
+	args     []string // more flags for all agents
 
 	secrets  string // the directory with a secure cluster's join tokens
 	token    string // its management token
@@ -80,14 +84,19 @@ type run struct {
 }
 
 // play runs a story, and returns the first violation or nil. It keeps the log of a history that fails.
-func play(t *testing.T, s story.Story) *violation {
+func play(t *testing.T, s story.Story, script func(*run) *violation) *violation {
 	r := &run{t: t, story: s, model: model.New(s.Shape), journal: &journal{began: time.Now()}, machines: map[story.Name]*machine{}, lastStep: "the start"}
+	hosts := procedureHosts
+	if script == nil {
+		script, hosts = (*run).steps, hostsFor(s)
+	}
 	var err error
-	r.network, err = network.New(t, hostsFor(s))
+	r.network, err = network.New(t, hosts)
 	agenttest.Check(t, err)
 	r.writer, r.secrets = newWriter(t), t.TempDir()
 	r.slowness, r.endSlowness = context.WithCancel(t.Context())
-	v := r.steps()
+	r.previous = *previous
+	v := script(r)
 	if v != nil {
 		v.after = r.lastStep
 	}

@@ -1,0 +1,112 @@
+package histories
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+)
+
+// passage is the first code block that contains a phrase in a section of a guide, or else the first such code span.
+type passage struct{ guide, heading, phrase string }
+
+var passages []passage
+
+func cite(guide, heading, phrase string) passage {
+	passages = append(passages, passage{guide, heading, phrase})
+	return passages[len(passages)-1]
+}
+
+var (
+	restartServer  = cite("operations", "Restart the servers", "systemctl")
+	addServer      = cite("operations", "Replace a server", "start")
+	retireServer   = cite("operations", "Replace a server", "leave")
+	pruneFailed    = cite("operations", "Replace a server", "force-leave")
+	previewRecover = cite("operations", "Recover from quorum loss", "recover")
+	confirmRecover = cite("operations", "Recover from quorum loss", "-confirm")
+	pruneLost      = cite("operations", "Recover from quorum loss", "force-leave")
+	removeLost     = cite("operations", "Recover from quorum loss", "credentials")
+	writePeers     = cite("operations", "Recover with peers.json", "peers.json")
+	restoreOpen    = cite("operations", "Recover from the loss of all servers", "restore")
+	joinClient     = cite("operations", "Recover from the loss of all servers", "consul join")
+	dismissLost    = cite("operations", "Recover from the loss of all servers", "force-leave")
+
+	saveBackup      = cite("backup", "Save a snapshot", "save")
+	startWaiting    = cite("backup", "Wait for a restore", "systemctl")
+	awaitWaiting    = cite("backup", "Wait for a restore", "status")
+	restoreInitial  = cite("backup", "Recover with the initial secrets", "restore")
+	activateInitial = cite("backup", "Recover with the initial secrets", "activate")
+	restoreNew      = cite("backup", "Recover with new secrets", "restore")
+
+	stopForRebuild = cite("hardening", "Rebuild a server", "systemctl")
+	rotateKeys     = cite("hardening", "Rotate credentials", "rotate")
+	removeNode     = cite("hardening", "Remove a node", "remove")
+
+	transferLeader = cite("upgrade", "1. Servers", "transfer-leader")
+	upgradeServer  = cite("upgrade", "1. Servers", "apt")
+	upgradeClient  = cite("upgrade", "2. Client agents", "apt")
+	rollBackServer = cite("upgrade", "Roll back", "apt")
+
+	rehearse      = cite("migration", "Rehearse the migration", "rehearse")
+	saveFinal     = cite("migration", "3. Fence the old servers", "-final")
+	stopOld       = cite("migration", "3. Fence the old servers", "systemctl")
+	moveLog       = cite("migration", "4. Keep them from returning", "mv")
+	joinClients   = cite("migration", "5. Join the client agents", "join")
+	restoreFinal  = cite("migration", "6. Restore", "restore")
+	activateFinal = cite("migration", "7. Activate", "activate")
+	pruneOld      = cite("migration", "7. Activate", "force-leave")
+	discardNew    = cite("migration", "Go back", "stop")
+	resumeOld     = cite("migration", "Go back", "raft.before")
+	restoreConsul = cite("migration", "Go back after the restore", "restore")
+	awaitKey      = cite("migration", "Go back after the restore", "-stale")
+	migrateServer = cite("migration", "Migrate servers", "install")
+)
+
+var (
+	codeBlock = regexp.MustCompile("(?s)```\\w+\n(.*?)```")
+	codeSpan  = regexp.MustCompile("`((?:consul|systemctl) [^`\n]+)`")
+	prompted  = regexp.MustCompile(`(?m)^\$ (.+)`)
+	// shellCommand matches a line with its here-document or its indented continuation lines.
+	shellCommand = regexp.MustCompile(`(.*<<'EOF'\n(?s:.*?)\nEOF|.+(?:\n .+)*)`)
+	// The commands run as root, so they may name only the absolute paths that have a stand-in.
+	absolutePath = regexp.MustCompile(`[\s<>='"](/[\w./-]*)`)
+	mappedPath   = regexp.MustCompile(`^(/opt/consul|/etc/consul\.d|/usr/bin/consul)(/|$)`)
+)
+
+// commands reads the passage from the manual.
+func (p passage) commands(t *testing.T) []string {
+	page, err := os.ReadFile("../../../../docs/guides/" + p.guide + ".md")
+	agenttest.Check(t, err)
+	_, section, _ := strings.Cut(string(page), "# "+p.heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	code := append(captures(codeBlock, section), captures(codeSpan, section)...)
+	i := slices.IndexFunc(code, func(text string) bool { return strings.Contains(text, p.phrase) })
+	if i < 0 {
+		t.Fatalf("%s.md has no command with %q under %q", p.guide, p.phrase, p.heading)
+	}
+	for _, path := range captures(absolutePath, code[i]) {
+		if !mappedPath.MatchString(path) {
+			t.Fatalf("%s.md uses %s under %q, which has no stand-in", p.guide, path, p.heading)
+		}
+	}
+	if prompted.MatchString(code[i]) {
+		return captures(prompted, code[i])
+	}
+	return captures(shellCommand, code[i])
+}
+
+func captures(pattern *regexp.Regexp, text string) (all []string) {
+	for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+		all = append(all, match[1])
+	}
+	return all
+}
+
+func TestManualHasTheProcedures(t *testing.T) {
+	for _, p := range passages {
+		t.Logf("%s: %q", p.heading, p.commands(t))
+	}
+}

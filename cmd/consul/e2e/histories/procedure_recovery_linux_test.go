@@ -1,0 +1,233 @@
+package histories
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
+)
+
+// loseQuorum destroys a majority. Of two survivors, the first is outdated. Every write that the last one has must survive.
+func (o *operator) loseQuorum() (survivors, lost []*machine) {
+	all := o.shuffledServers()
+	survivors, lost = all[:len(all)/2], all[len(all)/2:]
+	outdated, latest := survivors[0], survivors[len(survivors)-1]
+	o.dropApplications(true)
+	if outdated != latest {
+		o.stopUnit(outdated)
+	}
+	o.writeSome()
+	if o.Aged {
+		o.compact(latest)
+	}
+	keys := o.writer.acknowledged()
+	o.must(keepsWrites, eventually(agenttest.Patience, func() error { return hasKeys(latest.process, keys) }))
+	o.lose(lost...)
+	o.model.Recovering()
+	o.must(reports, eventually(agenttest.Patience, func() error {
+		if sameLeader(latest.process, latest.process) == nil {
+			return errors.New("a minority still has a leader")
+		}
+		return nil
+	}))
+	o.keepOnly(keys)
+	o.standIn(outdated, "systemctl start consul")
+	return survivors, lost
+}
+
+// keepOnly excuses the loss of all other writes so far.
+func (o *operator) keepOnly(keys model.Keys) {
+	o.writer.withLedger(func(l *model.Ledger) {
+		l.BeginRestore(keys)
+		l.EndRestore()
+	})
+}
+
+func (o *operator) recoverByCommand() {
+	o.tooEarly(o.shuffledServers()[0], confirmRecover)
+	survivors, lost := o.loseQuorum()
+	latest := survivors[len(survivors)-1]
+	recovered := o.tooEarly(survivors[0], confirmRecover)
+	if !recovered {
+		o.awaitFailed(latest, lost)
+		o.do(latest, previewRecover)
+		o.do(latest, confirmRecover)
+	}
+	o.replaceLost(latest, lost, pruneLost)
+}
+
+func (o *operator) awaitFailed(via *machine, lost []*machine) {
+	o.must(reports, eventually(agenttest.Patience, func() error {
+		members, err := get[[]api.AgentMember](via.process, "agent/members")
+		for _, member := range members {
+			if member.Status == agenttest.Alive && slices.Contains(lost, o.machines[story.Name(member.Name)]) {
+				return fmt.Errorf("%s lists %s as alive", via.name, member.Name)
+			}
+		}
+		return err
+	}))
+}
+
+func (o *operator) recoverByFile() {
+	survivors, lost := o.loseQuorum()
+	a, b := survivors[0], survivors[1]
+	if o.coin() {
+		a, b = b, a
+	}
+	turns := []*machine{a, b}
+	if o.Habit == wavering {
+		turns = []*machine{a, a, b}
+	}
+	for _, m := range turns {
+		o.do(m, writePeers, "adf4238a-882b-9ddc-4a9d-5b6758e4159e", o.nodeID(a), "10.0.0.1", o.ip(a.name),
+			"8b6dda82-3103-11e7-93ae-92361f002671", o.nodeID(b), "10.0.0.2", o.ip(b.name))
+	}
+	o.replaceLost(a, lost, pruneLost)
+}
+
+// loseAll saves a backup, and destroys all servers. An aged cluster first gets a client agent that is newer than the backup.
+func (o *operator) loseAll() (lost, next []*machine) {
+	lost, o.snapshot.keys = o.servers(), o.writer.acknowledged()
+	o.do(lost[0], saveBackup)
+	if o.Aged {
+		o.model.Nodes = append(o.model.Nodes, &model.Node{Name: "c2", Disturbed: true})
+		o.standIn(o.newMachine("c2"), "systemctl start consul")
+		o.must(forms, o.registerServices())
+		o.require(o.checkAgreement)
+	}
+	o.dropApplications(true)
+	o.lose(lost...)
+	o.keepOnly(o.snapshot.keys)
+	for _, m := range lost {
+		next = append(next, o.successor(m))
+	}
+	return lost, next
+}
+
+// startAllWaiting starts servers that wait for a restore.
+func (o *operator) startAllWaiting(servers []*machine) {
+	for _, m := range servers {
+		o.do(m, startWaiting)
+	}
+	for _, m := range servers {
+		o.must(works, m.process.awaitReady(agenttest.Patience))
+	}
+	o.do(servers[0], awaitWaiting)
+}
+
+// restoreBackup runs a passage with a restore. As the manual warns, a repeated restore discards the writes since the first.
+func (o *operator) restoreBackup(m *machine, p passage) {
+	o.tooEarly(m, activateFinal)
+	o.do(m, p)
+	if o.Habit == repeats {
+		o.keepOnly(o.snapshot.keys)
+	}
+}
+
+// startForRestore is startAllWaiting, but a wavering operator empties the servers and starts them again.
+func (o *operator) startForRestore(servers []*machine) {
+	o.startAllWaiting(servers)
+	if o.Habit != wavering {
+		return
+	}
+	for _, m := range servers {
+		o.stopUnit(m)
+		agenttest.Check(o.t, os.RemoveAll(m.dataDir()))
+	}
+	o.startAllWaiting(servers)
+}
+
+func (o *operator) recoverOpen() {
+	lost, next := o.loseAll()
+	o.startForRestore(next)
+	o.tooEarly(next[0], joinClient, "CLIENT", o.ip("c1"))
+	o.restoreBackup(next[0], restoreOpen)
+	if !o.SameAddress {
+		o.do(next[0], joinClient, "CLIENT", o.ip("c1"))
+	}
+	if !o.SameName {
+		for _, m := range lost {
+			o.do(next[0], dismissLost, "NAME", string(m.name))
+		}
+	}
+}
+
+func (o *operator) recoverWithInitialSecrets() {
+	token := o.token
+	if o.Aged {
+		o.must(forms, createJoinToken(o.contact(), "{}", o.tokenFile(false)))
+	}
+	joinTokens := o.joinTokens()
+	if o.Aged {
+		for _, t := range joinTokens {
+			if t.Server {
+				o.expect(o.shell(o.machines["s1"], "consul join-token revoke "+t.ID), 0)
+			}
+		}
+		joinTokens = o.joinTokens()
+	}
+	_, next := o.loseAll()
+	agenttest.Check(o.t, o.readManagementToken(o.secrets))
+	o.updateClients()
+	o.startForRestore(next)
+	o.restoreBackup(next[0], restoreInitial)
+	o.useToken(token)
+	o.do(next[0], activateInitial)
+	o.checkDeleted()
+	restored := o.joinTokens()
+	if !slices.Equal(restored, joinTokens) {
+		o.must(staysRevoked, fmt.Errorf("the join tokens are %v, and were %v", restored, joinTokens))
+	}
+}
+
+func (o *operator) recoverWithNewSecrets() {
+	_, next := o.loseAll()
+	first := next[0]
+	first.founder, first.seeds = true, []string{}
+	o.do(first, startWaiting)
+	o.must(works, errors.Join(first.process.awaitReady(agenttest.Patience), o.readManagementToken(first.dataDir()+"/secure")))
+	o.useToken(o.token)
+	o.must(works, createJoinToken(first.process, `{"Server": true}`, o.tokenFile(true)))
+	o.startAllWaiting(next[1:])
+	o.restoreBackup(first, restoreNew)
+	agenttest.Check(o.t, os.Rename(o.dir+"/client.token", o.tokenFile(false)))
+	o.checkDeleted()
+}
+
+// updateClients puts the present servers in each client agent's retry_join.
+func (o *operator) updateClients() {
+	for _, name := range o.model.Names(func(n *model.Node) bool { return n.Name.IsClient() }) {
+		o.reload(o.machines[name])
+	}
+}
+
+type joinToken struct {
+	ID     string
+	Server bool
+}
+
+func (o *operator) joinTokens() []joinToken {
+	all, err := get[[]joinToken](o.contact(), "join-tokens")
+	o.must(serves, err)
+	slices.SortFunc(all, func(a, b joinToken) int { return strings.Compare(a.ID, b.ID) })
+	return all
+}
+
+// checkDeleted checks that the recovery has not revived an ACL token.
+func (o *operator) checkDeleted() {
+	o.settle()
+	tokens, err := get[[]api.ACLToken](o.contact(), "acl/tokens")
+	o.must(serves, err)
+	for _, t := range tokens {
+		if slices.Contains(o.deleted, t.SecretID) {
+			o.must(staysRevoked, fmt.Errorf("the deleted token %q is back", t.Description))
+		}
+	}
+}
