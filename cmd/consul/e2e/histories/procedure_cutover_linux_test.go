@@ -29,6 +29,7 @@ func (o *operator) cutOverAndBack() {
 	o.do(next[0], activateFinal)
 	if !o.SameAddress {
 		o.switchTo(next, old)
+		o.forEach(old, next[0], pruneOld)
 	}
 	o.settle()
 	o.returnToConsul(next)
@@ -99,7 +100,7 @@ func (o *operator) goBack(old, next []*machine) {
 	o.settle()
 }
 
-// switchTo makes the restored servers the cluster's servers, and removes the old ones.
+// switchTo makes the restored servers the cluster's servers.
 func (o *operator) switchTo(next, old []*machine) {
 	for _, m := range next {
 		o.record(story.Add, m)
@@ -108,8 +109,12 @@ func (o *operator) switchTo(next, old []*machine) {
 	}
 	o.lose(old...)
 	o.updateClients()
-	for _, m := range old {
-		o.do(next[0], pruneOld, "NAME", string(m.name))
+}
+
+// forEach runs a passage on one machine, with the name of each of the others.
+func (o *operator) forEach(named []*machine, via *machine, p passage) {
+	for _, m := range named {
+		o.do(via, p, "NAME", string(m.name))
 	}
 }
 
@@ -126,4 +131,5 @@ func (o *operator) returnToConsul(old []*machine) {
 	o.onEach(next, awaitKey, "KEY", "locks/"+o.machines["c1"].lock.session)
 	o.do(next[0], joinClients, "CLIENT...", o.ip("c1"))
 	o.switchTo(next, old)
+	o.forEach(old, o.machines["c1"], pruneStopped)
 }

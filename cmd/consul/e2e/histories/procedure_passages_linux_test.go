@@ -62,6 +62,7 @@ var (
 	resumeOld     = cite("migration", "Go back", "raft.before")
 	restoreConsul = cite("migration", "Go back after the restore", "restore")
 	awaitKey      = cite("migration", "Go back after the restore", "-stale")
+	pruneStopped  = cite("migration", "Go back after the restore", "force-leave")
 	migrateServer = cite("migration", "Migrate servers", "install")
 )
 

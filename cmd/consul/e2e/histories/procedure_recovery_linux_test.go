@@ -153,9 +153,7 @@ func (o *operator) recoverOpen() {
 		o.do(next[0], joinClient, "CLIENT", o.ip("c1"))
 	}
 	if !o.SameName {
-		for _, m := range lost {
-			o.do(next[0], dismissLost, "NAME", string(m.name))
-		}
+		o.forEach(lost, next[0], dismissLost)
 	}
 }
 
