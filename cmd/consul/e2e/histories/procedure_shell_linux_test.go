@@ -40,8 +40,12 @@ func (o *operator) shell(m *machine, command string, placeholders ...string) (re
 	})...).Replace(command)
 	o.lastStep = fmt.Sprintf("%s$ %s", m.name, command)
 	o.journal.note("%s", o.lastStep)
-	ctx, cancel := context.WithTimeout(o.t.Context(), commandTimeout)
+	ctx, cancel := context.WithCancel(o.t.Context())
 	defer cancel()
+	go func() {
+		poll(pollInterval, commandTimeout, func() bool { return ctx.Err() != nil })
+		cancel()
+	}()
 	cmd := exec.CommandContext(ctx, "bash", "-c", standIns+command)
 	cmd.Dir, cmd.Env, cmd.SysProcAttr = o.dir, o.environment(m), &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
