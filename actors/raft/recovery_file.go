@@ -129,9 +129,13 @@ type listedPolled struct {
 // advancePeersFile polls the servers while peers.json waits to be applied, and retires the file once one of them leads.
 func (a *raftActor) advancePeersFile() {
 	m, n, listed := a.monitor, a.node, a.node.listed.Load()
+	if listed == nil {
+		return
+	}
+	led := m.file.ledFor(a.role.leaderID != "", time.Now())
+	removesNone := len(listed.with(n.peers())) == len(*listed)
 	switch {
-	case listed == nil:
-	case a.role.leaderID != "":
+	case a.role.leaderID != "" && (removesNone || led > provenLeases*m.election.lease):
 		n.listed.Store(nil)
 		m.file.objection = ""
 		a.log.Warn("this server does not apply peers.json, because a listed server already leads; check the peer set with `consul operator raft list-peers`",
@@ -141,7 +145,7 @@ func (a *raftActor) advancePeersFile() {
 				n.log.Error(err.Error())
 			}
 		})
-	case !m.file.polling:
+	case a.role.leaderID == "" && !m.file.polling:
 		m.file.polling = true
 		n.running.Go(func() { n.notify(&listedPolled{m, n.collectLogEnds(listed.with(n.peers()))}) })
 	}
@@ -150,7 +154,7 @@ func (a *raftActor) advancePeersFile() {
 func (a *raftActor) listedPolled(msg *listedPolled) {
 	wait, listed := &msg.of.file, a.node.listed.Load()
 	wait.polling = false
-	if msg.of != a.monitor || listed == nil || a.recoveryReq != nil {
+	if msg.of != a.monitor || listed == nil || a.recoveryReq != nil || a.role.leaderID != "" {
 		return
 	}
 	r := fileRecovery{self: a.cfg.NodeID, listed: *listed, old: a.node.peers(), pool: a.cfg.poolView(), logEnds: msg.logEnds}

@@ -83,6 +83,18 @@ func TestPeersFileRecovers(t *testing.T) {
 			all[4].startWithPeers(all[2:5]...)
 			wantRecovered(t, 3, all[2:5]...)
 		},
+		"listed_leader_has_just_lost_its_quorum": func(t *testing.T, all []*testServer) {
+			for _, s := range all[3:] {
+				s.start()
+			}
+			leader, followers := leaderOf(t, all[3:]...)
+			leader.leads()
+			for _, s := range followers {
+				s.stop()
+			}
+			followers[0].startWithPeers(leader, followers[0])
+			wantRecovered(t, 2, leader, followers[0])
+		},
 		"empty_replacements": func(t *testing.T, all []*testServer) {
 			for _, s := range all[:2] {
 				s.cfg.DataDir, s.cfg.BootstrapExpect = t.TempDir(), 0
@@ -126,6 +138,14 @@ func TestPeersFileWaits(t *testing.T) {
 			_, err := do(all[2], &messages.RecoverPeers{Confirm: true})
 			noError(t, err)
 			wantRecovered(t, 2, all[1:3]...)
+		},
+		"listed_leader_has_a_quorum": func(t *testing.T, all []*testServer) {
+			for _, s := range all[3:] {
+				s.start()
+			}
+			leader, _ := leaderOf(t, all[3:]...)
+			all[2].startWithPeers(all[2], leader)
+			wantRecovered(t, len(all), all[2:]...)
 		},
 		"quorum_exists": func(t *testing.T, all []*testServer) {
 			for _, s := range all[3:] {

@@ -13,6 +13,10 @@ import (
 // releases up to 0.6.0 report an empty log after they have applied the file, and show a later one only by winning an election.
 const listedGrace = 20 * time.Second
 
+// provenLeases is how many leases a leader must outlast to prove that it has a quorum. One that has lost it steps down after the first,
+// and its followers notice that within the second.
+const provenLeases = 3
+
 // peerList is the content of peers.json.
 type peerList []messages.RaftServer
 
@@ -27,6 +31,15 @@ type peersFileWait struct {
 	objection  string
 	responding int
 	changed    time.Time // responding
+	ledSince   time.Time
+}
+
+// ledFor returns for how long there has been a leader.
+func (w *peersFileWait) ledFor(hasLeader bool, now time.Time) time.Duration {
+	if !hasLeader || w.ledSince.IsZero() {
+		w.ledSince = now
+	}
+	return now.Sub(w.ledSince)
 }
 
 // observe returns for how long no server has started or stopped responding.
