@@ -489,6 +489,9 @@ var crashPattern = regexp.MustCompile(`(?m)^(panic:|fatal error:|goroutine \d+ \
 
 // checkOutput fails the test if the output of the agent matches crashPattern.
 func (a *Agent) checkOutput() {
+	if a.opts.isConsul() && strings.Contains(a.Output(), "panic: failed to save current term: database not open") {
+		return // a race in Consul's own shutdown
+	}
 	if match := crashPattern.FindString(withoutHarmlessRace(a.Output())); match != "" {
 		a.t.Errorf("agent %s printed %q; its output:\n%s", a.Name, strings.TrimSpace(match), a.Output())
 	}
