@@ -164,7 +164,7 @@ func (n *node) lastEntry() logEnd {
 }
 
 // endCandidacy prepares the loser of a split vote for a leadership transfer. The library keeps it a candidate until its election times out,
-// and would not start another one. A vote request for the next term makes it a follower, and gets no vote because its log is empty.
+// and would not start a new one. A vote request for the next term makes it a follower, and gets no vote because its log is empty.
 func (e *electorate) endCandidacy(leader raft.RPCHeader) {
 	n := e.node
 	if term := n.raft.CurrentTerm(); n.raft.State() == raft.Candidate && n.heard.Load().term == term {
