@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func (s *testServer) peersPath() string { return filepath.Join(s.cfg.DataDir, Name, peersFile) }
@@ -24,6 +26,22 @@ func (s *testServer) startWithPeers(listed ...*testServer) {
 		s.t.Fatal(err)
 	}
 	s.start()
+}
+
+// seesOldRelease makes a server respond to s as Consul does when it has only a snapshot.
+func (s *testServer) seesOldRelease(old *testServer, itsPeers ...*testServer) {
+	s.cfg.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+		if address == old.cfg.Advertise {
+			return &wire.RaftStats{LastContact: "never"}, nil
+		}
+		return probeServer(ctx, address)
+	}
+	s.cfg.AskPeers = func(context.Context, string) (addresses []string, err error) {
+		for _, p := range itsPeers {
+			addresses = append(addresses, p.cfg.Advertise)
+		}
+		return addresses, nil
+	}
 }
 
 // newOutage returns seven stopped servers, which gossip has forgotten. The first two lack the write "late".
@@ -95,6 +113,11 @@ func TestPeersFileRecovers(t *testing.T) {
 			followers[0].startWithPeers(leader, followers[0])
 			wantRecovered(t, 2, leader, followers[0])
 		},
+		"old_release_has_applied_the_file": func(t *testing.T, all []*testServer) {
+			all[2].seesOldRelease(all[1], all[1:3]...)
+			all[2].startWithPeers(all[1:3]...)
+			wantRecovered(t, 2, all[2])
+		},
 		"empty_replacements": func(t *testing.T, all []*testServer) {
 			for _, s := range all[:2] {
 				s.cfg.DataDir, s.cfg.BootstrapExpect = t.TempDir(), 0
@@ -130,6 +153,15 @@ func TestPeersFileWaits(t *testing.T) {
 			all[2].start()
 			all[1].startWithPeers(all[1:3]...)
 			wantObjection(t, all[1], "has a newer log; copy the file")
+		},
+		"old_release_hides_its_snapshot": func(t *testing.T, all []*testServer) {
+			all[1].seesOldRelease(all[2], all...)
+			all[1].startWithPeers(all[1:3]...)
+			wantObjection(t, all[1], "its release does not report it")
+			plan, err := do(all[1], &messages.RecoverPeers{})
+			if err != nil || !strings.Contains(plan.Objection, "its release does not report it") {
+				t.Errorf("the command's objection is %q: %v", plan.Objection, err)
+			}
 		},
 		"file_lists_lost_servers": func(t *testing.T, all []*testServer) {
 			all[1].start()

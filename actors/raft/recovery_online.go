@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,9 +73,7 @@ func (a *raftActor) recoverPeers(msg *messages.RecoverPeers) {
 	a.recoveryReq = msg
 	n := a.node
 	n.running.Go(func() {
-		logEnds := n.collectLogEnds(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))
-		n.markUnreported(logEnds)
-		n.notify(&logEndsCollected{msg, logEnds})
+		n.notify(&logEndsCollected{msg, n.collectLogEnds(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))})
 	})
 }
 
@@ -86,6 +85,7 @@ func (n *node) collectLogEnds(servers []messages.RaftServer) map[string]logEnd {
 	for id, r := range n.poll(n.stream.ctx, n.withoutSelf(servers)) {
 		logEnds[id] = r.logEnd()
 	}
+	n.markUnreported(logEnds)
 	return logEnds
 }
 
@@ -96,8 +96,7 @@ func (n *node) markUnreported(logEnds map[string]logEnd) {
 	defer cancel()
 	for _, p := range n.otherPeers() {
 		if end := logEnds[p.ID]; end.err == nil && end.index == 0 && n.cfg.AskPeers != nil {
-			peers, err := n.cfg.AskPeers(ctx, n.addresses.suggest(p.ID))
-			end.unreported, end.err = len(peers) > 0, err
+			end.unreportedPeers, end.err = n.cfg.AskPeers(ctx, cmp.Or(n.addresses.suggest(p.ID), p.Address))
 			logEnds[p.ID] = end
 		}
 	}

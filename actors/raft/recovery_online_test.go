@@ -43,7 +43,7 @@ func TestPlanRecovery(t *testing.T) {
 		{"a_quorum_answers", "a", peers, "", pool("a"), map[string]logEnd{"a": {index: 1}, "b": {index: 1}, "c": gone}, "2 of 3 voters are alive (node-a, node-b), which is a quorum"},
 		{"a_quorum_is_alive", "a", peers, "", pool("ab"), map[string]logEnd{"a": {index: 1}, "b": gone, "c": gone}, "check that they can reach each other on port 8300"},
 		{"another_has_lost_its_log", "a", peers, "", pool("ab"), map[string]logEnd{"a": {index: 1}, "b": {}, "c": gone}, "a b-"},
-		{"another_omits_its_snapshot", "a", peers, "", pool("ad"), map[string]logEnd{"a": {index: 1}, "d": {unreported: true}}, "may have a newer log"},
+		{"another_omits_its_snapshot", "a", peers, "", pool("ad"), map[string]logEnd{"a": {index: 1}, "d": {unreportedPeers: []string{"a"}}}, "may have a newer log"},
 		{"gossip_lags", "a", peers, "", pool("abc"), map[string]logEnd{"a": {}, "b": gone, "c": gone}, "No response from node-b, node-c: gossip may not have detected"},
 		{"another_has_more", "a", peers, "", pool("ad"), map[string]logEnd{"a": {term: 2, index: 9}, "b": gone, "c": gone, "d": {term: 2, index: 10}},
 			`server "node-d" (ID d, d:1) has a newer log (term 2, index 10) than this server (term 2, index 9); run it there`},

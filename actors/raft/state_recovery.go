@@ -15,8 +15,9 @@ type logEnd struct {
 	term, index uint64
 	err         error
 	partial     bool // the server is catching up after a start with an empty log
-	unreported  bool // it has data, but reports index 0
 	hasFile     bool // it is waiting to apply peers.json
+
+	unreportedPeers []string // the addresses in its peer set, if it has one but reports index 0
 }
 
 func (e logEnd) compare(o logEnd) int {
@@ -110,7 +111,7 @@ func recoveryObjection(plan messages.RecoveryPlan, self, leader string, logEnds 
 			plan.Present, plan.Voters, strings.Join(aliveVoters(plan), ", ")) + gossipLagHint(plan)
 	}
 	for _, s := range plan.Servers {
-		if logEnds[s.ID].unreported {
+		if len(logEnds[s.ID].unreportedPeers) > 0 {
 			return describeServer(plan, s.ID) + " may have a newer log, but its release does not report it; upgrade it, or stop it to discard its data"
 		}
 		if s.Problem == "" && logEnds[s.ID].compare(logEnds[self]) > 0 {

@@ -25,6 +25,10 @@ func (l peerList) with(peers []messages.RaftServer) []messages.RaftServer {
 	return slices.Concat(l, slices.DeleteFunc(peers, func(p messages.RaftServer) bool { return hasPeer(l, p.ID) }))
 }
 
+func (l peerList) lacks(address string) bool {
+	return !slices.ContainsFunc(l, func(p messages.RaftServer) bool { return p.Address == address })
+}
+
 // peersFileWait is the state of a server that cannot apply peers.json yet.
 type peersFileWait struct {
 	polling    bool
@@ -112,6 +116,9 @@ func (r fileRecovery) betterServer(plan messages.RecoveryPlan) string {
 func (r fileRecovery) unknownLog(plan messages.RecoveryPlan, unchanged time.Duration) string {
 	majority := messages.QuorumOf(r.listed, func(p messages.RaftServer) bool { return r.logEnds[p.ID].err == nil }).Holds()
 	for _, s := range plan.Servers {
+		if slices.ContainsFunc(r.logEnds[s.ID].unreportedPeers, r.listed.lacks) { // with the old peer set, it cannot win an election
+			return describeServer(plan, s.ID) + " may have a newer log, but its release does not report it; copy the file to that server, and restart it"
+		}
 		if s.Problem != "" && (mayVote(s) || !majority) {
 			return describeServer(plan, s.ID) + " does not respond; start it, or correct the file and restart this server"
 		}
