@@ -1,12 +1,14 @@
 package raft
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The library's timeouts cannot be shorter than its lease, which is fixed at the start and must outlast a stall. So a follower turns
@@ -29,7 +31,14 @@ type (
 		of    *campaign
 		voter string
 	}
-	preVoteGiven struct{ candidate string }
+	preVoteGiven struct {
+		candidate string
+		term      uint64
+	}
+	voteRequested struct {
+		term uint64
+		last logEnd // of the candidate
+	}
 )
 
 // watchLeader advances the election timer.
@@ -65,7 +74,7 @@ func (a *raftActor) maybeCampaign() {
 	if !a.wantsElection() {
 		return
 	}
-	ourTurn := a.monitor.election.takeTurn()
+	ourTurn := a.monitor.election.takeTurn(a.candidateIsOutdated())
 	if !ourTurn {
 		return
 	}
@@ -89,6 +98,22 @@ func (a *raftActor) maybeCampaign() {
 	}
 }
 
+// voteRequested remembers the best candidate of the latest term.
+func (m *monitoring) voteRequested(c voteRequested) {
+	if cmp.Or(cmp.Compare(c.term, m.candidate.term), c.last.compare(m.candidate.last)) > 0 {
+		m.candidate = c
+	}
+}
+
+// candidateIsOutdated reports whether a quorum has newer logs than the latest candidate. A leader's successor needs no pre-votes, and
+// falls behind if the transfer times out while it saves its term.
+func (a *raftActor) candidateIsOutdated() bool {
+	c := a.monitor.candidate
+	latest := c.term == a.monitor.election.last.role.term && c.term >= a.monitor.preVoted
+	return latest && a.node.lastEntry().compare(c.last) > 0 &&
+		a.quorumReports(func(s *wire.RaftStats) bool { return report{stats: s}.logEnd().compare(c.last) > 0 })
+}
+
 func (a *raftActor) preVoteReceived(msg *preVoteReceived) {
 	c, n := msg.of, a.node
 	c.granted[msg.voter] = true
@@ -99,9 +124,10 @@ func (a *raftActor) preVoteReceived(msg *preVoteReceived) {
 }
 
 // preVoteGiven avoids a split vote. If two servers have asked each other, the one with the lower ID continues.
-func (a *raftActor) preVoteGiven(candidate string) {
-	a.monitor.election.yield(candidate, time.Now())
-	if candidate < a.cfg.NodeID {
+func (a *raftActor) preVoteGiven(msg *preVoteGiven) {
+	a.monitor.election.yield(msg.candidate, time.Now())
+	a.monitor.preVoted = max(a.monitor.preVoted, msg.term)
+	if msg.candidate < a.cfg.NodeID {
 		a.monitor.outranked = time.Now()
 	}
 }

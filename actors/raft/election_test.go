@@ -158,6 +158,34 @@ func TestTransferOutlastsTheLibrarysTimeout(t *testing.T) {
 	})
 }
 
+// TestOutdatedSuccessor writes while the successor saves its term, so that it loses. The others must not wait for its election to time out.
+func TestOutdatedSuccessor(t *testing.T) {
+	const syncTime = 2 * time.Second
+	for range 5 { // the order of the vote requests depends on which server leads
+		inVirtualTime(t, func(t *testing.T) {
+			m := newMachines(t, 3, 0)
+			leader, followers := leaderOf(t, m.servers...)
+			leader.leads()
+			time.Sleep(time.Second)
+			m.syncTime.Store(int64(syncTime))
+			leader.startElections(t, followers[0])
+			leader.mustPut("missed")
+			await(t, "the leader steps down", func() bool { return !leader.status.Load().Leads() })
+			m.leader(followers[0], 20*syncTime)
+		})
+	}
+}
+
+// startElections sends the request with which a leader transfers its leadership.
+func (s *testServer) startElections(t *testing.T, candidates ...*testServer) {
+	transport := raft.NewNetworkTransport(newStream(s.cfg.Advertise, s.cfg.Dial), 1, time.Second, io.Discard)
+	defer func() { _ = transport.Close() }()
+	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.cfg.NodeID)}}
+	for _, c := range candidates {
+		noError(t, transport.TimeoutNow("", raft.ServerAddress(c.cfg.NodeID+routeSeparator+c.cfg.Advertise), req, &raft.TimeoutNowResponse{}))
+	}
+}
+
 func TestSnapshotIsSentOnceToASlowDisk(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		m := newMachines(t, 3, time.Second)
@@ -303,12 +331,7 @@ func TestTransferAfterASplitVote(t *testing.T) {
 		first, followers := leaderOf(t, m.servers...)
 		first.leads()
 		time.Sleep(10 * time.Second)
-		transport := raft.NewNetworkTransport(newStream(first.cfg.Advertise, first.cfg.Dial), 1, time.Second, io.Discard)
-		defer func() { _ = transport.Close() }()
-		req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(first.cfg.NodeID)}}
-		for _, f := range followers {
-			noError(t, transport.TimeoutNow("", raft.ServerAddress(f.cfg.NodeID+routeSeparator+f.cfg.Advertise), req, &raft.TimeoutNowResponse{}))
-		}
+		first.startElections(t, followers...)
 		winner := m.leader(first, time.Second).leads()
 		loser := followers[1-slices.Index(followers, winner)]
 		_, err := do(winner, &messages.TransferLeadership{ID: loser.cfg.NodeID})

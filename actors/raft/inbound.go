@@ -174,8 +174,11 @@ func (e *electorate) pass() {
 			case *raft.TimeoutNowRequest:
 				e.endCandidacy(req.RPCHeader)
 				e.deliver(rpc)
-			default:
+			case *raft.RequestVoteRequest:
+				e.node.notify(&voteRequested{req.Term, logEnd{term: req.LastLogTerm, index: req.LastLogIndex}})
 				e.admit(req)
+				e.deliver(rpc)
+			default:
 				e.deliver(rpc)
 			}
 		case <-e.node.stream.ctx.Done():
@@ -192,7 +195,7 @@ func (e *electorate) passPreVote(rpc raft.RPC, req *raft.RequestPreVoteRequest) 
 		return
 	}
 	if resp, ok := result.Response.(*raft.RequestPreVoteResponse); ok && resp.Granted {
-		e.node.notify(&preVoteGiven{candidate})
+		e.node.notify(&preVoteGiven{candidate, req.Term})
 	}
 	rpc.Respond(result.Response, result.Error)
 }

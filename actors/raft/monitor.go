@@ -41,6 +41,8 @@ type monitoring struct {
 	election  electionTimer
 	file      peersFileWait
 	outranked time.Time // see preVoteGiven
+	preVoted  uint64    // the latest term for which this server has granted a pre-vote
+	candidate voteRequested
 
 	probing map[string]bool            // by server ID
 	voters  map[string]*wire.RaftStats // by ID: the voters that respond, while this server has a complaint or no leader
@@ -80,7 +82,9 @@ func (a *raftActor) handleMonitor(msg any) {
 	case *preVoteReceived:
 		a.preVoteReceived(msg)
 	case *preVoteGiven:
-		a.preVoteGiven(msg.candidate)
+		a.preVoteGiven(msg)
+	case *voteRequested:
+		a.monitor.voteRequested(*msg)
 	case *listedPolled:
 		a.listedPolled(msg)
 	case *clusterChosen:

@@ -151,9 +151,9 @@ func (e *electionTimer) yield(candidate string, now time.Time) {
 	}
 }
 
-// takeTurn reports whether this server may ask for an election now.
-func (e *electionTimer) takeTurn() bool {
-	if e.last.at.Sub(e.yielded) < e.electionTimeout() {
+// takeTurn reports whether this server may ask for an election now. It does not wait for another server's election if that has failed.
+func (e *electionTimer) takeTurn(failed bool) bool {
+	if !failed && e.last.at.Sub(e.yielded) < e.electionTimeout() {
 		return false
 	}
 	e.yielded, e.candidates = time.Time{}, nil
