@@ -316,8 +316,8 @@ func (a *autopilotActor) evaluate(ctx actor.Context, s *situation, ready bool) {
 		a.wakeWithin(ctx, fastCheckInterval)
 		return
 	}
-	a.reportProblems(s)
 	due := s.changes()
+	a.reportProblems(s, due)
 	if len(due) == 0 {
 		a.wakeWithin(ctx, s.nextCheck())
 		return
@@ -338,7 +338,12 @@ func (a *autopilotActor) publish(state *wire.AutopilotState) {
 }
 
 // reportProblems logs the problems, and reports the servers that stay outside the peer set.
-func (a *autopilotActor) reportProblems(s *situation) {
+func (a *autopilotActor) reportProblems(s *situation, due []change) {
+	for _, c := range due {
+		if m := s.pool.byID[c.peer.ID]; m != nil && a.leadership.failures[m.ID] == 0 {
+			delete(a.leadership.outside, m.Name) // it only waits for its turn, which takes long on slow disks
+		}
+	}
 	problems := slices.Concat(s.pool.problems, s.newcomerProblems(), s.moveProblems())
 	excluded, outside := s.excluded(a.cfg.LAN.Load(), a.cfg.Datacenter, a.leadership.outside, problems)
 	a.leadership.outside = outside

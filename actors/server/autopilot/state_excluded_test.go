@@ -44,6 +44,22 @@ func TestExcludedServerIsLogged(t *testing.T) {
 	})
 }
 
+func TestServerThatWaitsForItsTurnIsNotExcluded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, hang := newHarness(t, "a b", live("abxyz")), make(chan struct{})
+		s.set(func() { s.hang = hang })
+		s.lead()
+		for range 3 {
+			advance(excludedAfter * 3 / 5)
+			hang <- struct{}{}
+		}
+		close(hang)
+		if n := s.logged("is not added to the peer set"); n != 0 {
+			t.Errorf("logged %d times, want never", n)
+		}
+	})
+}
+
 func TestRosterIsUnknownBeforeTheLogIsApplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := state.NewStore()
