@@ -1,10 +1,15 @@
 package histories
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
+
+// exitTimedOut is the exit status of timeout(1).
+const exitTimedOut = 124
 
 // cutOverAndBack moves from Consul to new machines or, with SameAddress, to the same ones. It then returns to Consul.
 func (o *operator) cutOverAndBack() {
@@ -16,6 +21,7 @@ func (o *operator) cutOverAndBack() {
 	}
 	steps := o.stepsBeforeRestore(old, next)
 	if o.Habit == wavering {
+		o.interruptFence()
 		for _, step := range steps[:1+o.random.IntN(len(steps))] {
 			step()
 		}
@@ -35,22 +41,27 @@ func (o *operator) cutOverAndBack() {
 	o.returnToConsul(next)
 }
 
+// stepsBeforeRestore has a step for each machine, so that the operator can give up between any two.
 func (o *operator) stepsBeforeRestore(old, next []*machine) []func() {
-	moveLogs := func() { o.onEach(old, moveLog) }
-	start := func() {
-		for _, m := range next {
-			m.previous = false
-		}
-		o.startAllWaiting(next)
+	var moveLogs, start []func()
+	for i := range old {
+		moveLogs = append(moveLogs, func() { o.do(old[i], moveLog) })
+		start = append(start, func() {
+			next[i].previous = false
+			o.do(next[i], startWaiting)
+			o.must(works, next[i].process.awaitReady(agenttest.Patience))
+		})
 	}
+	start = append(start, func() { o.do(next[0], awaitWaiting) })
 	if o.SameAddress {
-		return []func(){o.fence, moveLogs, start}
+		return slices.Concat([]func(){o.fence}, moveLogs, start)
 	}
 	fence := func() {
 		o.tooEarly(next[0], joinClients, "CLIENT...", o.ip("c1"))
 		o.fence()
 	}
-	return []func(){start, fence, moveLogs, func() { o.do(next[0], joinClients, "CLIENT...", o.ip("c1")) }}
+	join := func() { o.do(next[0], joinClients, "CLIENT...", o.ip("c1")) }
+	return slices.Concat(start, []func(){fence}, moveLogs, []func(){join})
 }
 
 func (o *operator) onEach(machines []*machine, p passage, placeholders ...string) {
@@ -87,9 +98,26 @@ func (o *operator) fence() {
 	}
 }
 
+// interruptFence stops one or two servers, interrupts the final snapshot, and goes back.
+func (o *operator) interruptFence() {
+	all := o.servers()
+	o.dropApplications(true)
+	o.model.Recovering()
+	o.onOutput = func(line string) {
+		if strings.Contains(line, "Now stop") {
+			o.onOutput = nil
+			o.onEach(all[:1+o.random.IntN(2)], stopOld)
+		}
+	}
+	o.expect(o.try(o.machines["c1"], saveFinal, "LEADER", o.ip(all[2].name), "consul ", "timeout -s INT 10 consul "), exitTimedOut)
+	o.onOutput = nil
+	o.onEach(all, resumeOld)
+	o.settle()
+}
+
 func (o *operator) goBack(old, next []*machine) {
 	for _, m := range next {
-		if !m.previous {
+		if !m.previous && m.process != nil {
 			o.do(m, discardNew)
 		}
 	}

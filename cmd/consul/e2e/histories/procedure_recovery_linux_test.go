@@ -14,6 +14,8 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
 
+var finishRecovery = cite("backup", "Finish a recovery", "remove")
+
 // loseQuorum destroys a majority. Of two survivors, the first is outdated. Every write that the last one has must survive.
 func (o *operator) loseQuorum() (survivors, lost []*machine) {
 	all := o.shuffledServers()
@@ -50,7 +52,38 @@ func (o *operator) keepOnly(keys model.Keys) {
 	})
 }
 
+// abandonRecovery previews a recovery, and then finds that the missing servers still start. No write may be lost.
+func (o *operator) abandonRecovery() {
+	all := o.shuffledServers()
+	down := all[len(all)/2:]
+	o.dropApplications(true)
+	for _, m := range down {
+		o.stopUnit(m)
+	}
+	o.awaitFailed(all[0], down)
+	o.try(all[0], previewRecover)
+	for _, m := range down {
+		o.startUnit(m)
+	}
+	o.settle()
+}
+
+// regrow replaces the lost servers after a recovery. Against the manual's warning, one of them may return with its data.
+func (o *operator) regrow(via *machine, lost []*machine) {
+	if o.Habit != careful && o.Habit != hurried && o.coin() {
+		o.writeSome()
+		o.record(story.Add, lost[0])
+		o.record(story.Kill, lost[0])
+		o.do(lost[0], addServer)
+		lost = lost[1:]
+	}
+	o.replaceLost(via, lost, pruneLost)
+}
+
 func (o *operator) recoverByCommand() {
+	if o.Habit == wavering {
+		o.abandonRecovery()
+	}
 	o.tooEarly(o.shuffledServers()[0], confirmRecover)
 	survivors, lost := o.loseQuorum()
 	latest := survivors[len(survivors)-1]
@@ -60,7 +93,7 @@ func (o *operator) recoverByCommand() {
 		o.do(latest, previewRecover)
 		o.do(latest, confirmRecover)
 	}
-	o.replaceLost(latest, lost, pruneLost)
+	o.regrow(latest, lost)
 }
 
 func (o *operator) awaitFailed(via *machine, lost []*machine) {
@@ -89,7 +122,7 @@ func (o *operator) recoverByFile() {
 		o.do(m, writePeers, "adf4238a-882b-9ddc-4a9d-5b6758e4159e", o.nodeID(a), "10.0.0.1", o.ip(a.name),
 			"8b6dda82-3103-11e7-93ae-92361f002671", o.nodeID(b), "10.0.0.2", o.ip(b.name))
 	}
-	o.replaceLost(a, lost, pruneLost)
+	o.regrow(a, lost)
 }
 
 // loseAll saves a backup, and destroys all servers. An aged cluster first gets a client agent that is newer than the backup.
@@ -97,10 +130,7 @@ func (o *operator) loseAll() (lost, next []*machine) {
 	lost, o.snapshot.keys = o.servers(), o.writer.acknowledged()
 	o.do(lost[0], saveBackup)
 	if o.Aged {
-		o.model.Nodes = append(o.model.Nodes, &model.Node{Name: "c2", Disturbed: true})
-		o.standIn(o.newMachine("c2"), "systemctl start consul")
-		o.must(forms, o.registerServices())
-		o.require(o.checkAgreement)
+		o.growClients("c2")
 	}
 	o.dropApplications(true)
 	o.lose(lost...)
@@ -109,6 +139,15 @@ func (o *operator) loseAll() (lost, next []*machine) {
 		next = append(next, o.successor(m))
 	}
 	return lost, next
+}
+
+func (o *operator) growClients(name story.Name) *machine {
+	m := o.newMachine(name)
+	o.model.Nodes = append(o.model.Nodes, &model.Node{Name: name, Disturbed: true})
+	o.standIn(m, "systemctl start consul")
+	o.must(forms, o.registerServices())
+	o.require(o.checkAgreement)
+	return m
 }
 
 // startAllWaiting starts servers that wait for a restore.
@@ -131,17 +170,28 @@ func (o *operator) restoreBackup(m *machine, p passage) {
 	}
 }
 
-// startForRestore is startAllWaiting, but a wavering operator empties the servers and starts them again.
+// startForRestore is startAllWaiting, after a wavering operator's first attempt.
 func (o *operator) startForRestore(servers []*machine) {
-	o.startAllWaiting(servers)
-	if o.Habit != wavering {
-		return
+	if o.Habit == wavering {
+		o.startAndDiscard(servers)
 	}
-	for _, m := range servers {
+	o.startAllWaiting(servers)
+}
+
+// startAndDiscard gives up after it has started some or all of the servers, and empties them.
+func (o *operator) startAndDiscard(servers []*machine) {
+	started := servers[:1+o.random.IntN(len(servers))]
+	for _, m := range started {
+		o.do(m, startWaiting)
+		o.must(works, m.process.awaitReady(agenttest.Patience))
+	}
+	if len(started) == len(servers) {
+		o.do(servers[0], awaitWaiting)
+	}
+	for _, m := range started {
 		o.stopUnit(m)
 		agenttest.Check(o.t, os.RemoveAll(m.dataDir()))
 	}
-	o.startAllWaiting(servers)
 }
 
 func (o *operator) recoverOpen() {
@@ -171,13 +221,17 @@ func (o *operator) recoverWithInitialSecrets() {
 		}
 		joinTokens = o.joinTokens()
 	}
-	_, next := o.loseAll()
+	gone := o.growClients("c3")
+	lost, next := o.loseAll()
+	o.lose(gone)
 	agenttest.Check(o.t, o.readManagementToken(o.secrets))
 	o.updateClients()
 	o.startForRestore(next)
 	o.restoreBackup(next[0], restoreInitial)
 	o.useToken(token)
 	o.do(next[0], activateInitial)
+	o.do(next[0], finishRecovery, "NODE", string(gone.name))
+	o.checkTrust(lost[0], next)
 	o.checkDeleted()
 	restored := o.joinTokens()
 	if !slices.Equal(restored, joinTokens) {
@@ -189,14 +243,38 @@ func (o *operator) recoverWithNewSecrets() {
 	_, next := o.loseAll()
 	first := next[0]
 	first.founder, first.seeds = true, []string{}
-	o.do(first, startWaiting)
-	o.must(works, errors.Join(first.process.awaitReady(agenttest.Patience), o.readManagementToken(first.dataDir()+"/secure")))
-	o.useToken(o.token)
-	o.must(works, createJoinToken(first.process, `{"Server": true}`, o.tokenFile(true)))
+	if o.Habit == wavering {
+		o.foundWaiting(first)
+		o.startAndDiscard(next)
+	}
+	o.foundWaiting(first)
 	o.startAllWaiting(next[1:])
 	o.restoreBackup(first, restoreNew)
 	agenttest.Check(o.t, os.Rename(o.dir+"/client.token", o.tokenFile(false)))
 	o.checkDeleted()
+}
+
+// foundWaiting starts a secure cluster with new secrets.
+func (o *operator) foundWaiting(first *machine) {
+	o.do(first, startWaiting)
+	o.must(works, errors.Join(first.process.awaitReady(agenttest.Patience), o.readManagementToken(first.dataDir()+"/secure")))
+	o.useToken(o.token)
+	o.must(works, createJoinToken(first.process, `{"Server": true}`, o.tokenFile(true)))
+}
+
+// checkTrust checks that the new servers end up trusting the same CAs as a lost one, and so not a retired CA.
+func (o *operator) checkTrust(lost *machine, next []*machine) {
+	want, err := os.ReadFile(lost.dataDir() + "/secure/ca.pem")
+	agenttest.Check(o.t, err)
+	for _, m := range next {
+		o.must(staysRevoked, eventually(commandTimeout, func() error {
+			got, err := os.ReadFile(m.dataDir() + "/secure/ca.pem")
+			if !slices.Equal(got, want) {
+				return errors.Join(fmt.Errorf("%s trusts other CAs than the lost servers did", m.name), err)
+			}
+			return nil
+		}))
+	}
 }
 
 // updateClients puts the present servers in each client agent's retry_join.

@@ -32,7 +32,7 @@ func (o *operator) someServers() []*machine {
 	if o.Habit != wavering {
 		return nil
 	}
-	return o.servers()[:1+o.random.IntN(2)]
+	return o.servers()[:1+o.random.IntN(3)]
 }
 
 func (o *operator) restartServers() {
@@ -72,18 +72,25 @@ func (o *operator) retire(m *machine) {
 func (o *operator) replaceFailedServer() {
 	all := o.shuffledServers()
 	o.lose(all[0])
-	o.replaceLost(all[1], all[:1], pruneFailed)
+	next := o.replaceLost(all[1], all[:1], pruneFailed)
+	if o.Habit == wavering {
+		o.roll(next, stopForRebuild)
+		o.lose(next...)
+		o.replaceLost(all[1], next, pruneFailed)
+	}
 }
 
 // replaceLost adds a server for each lost one, and removes the names that are no longer in use.
-func (o *operator) replaceLost(via *machine, lost []*machine, remove passage) {
+func (o *operator) replaceLost(via *machine, lost []*machine, remove passage) (next []*machine) {
 	if o.story.Shape.Secure {
 		remove = removeLost
 	}
 	var names []string
 	for _, m := range lost {
 		removed := o.tooEarly(via, remove, "NAME", string(m.name))
-		o.do(o.successor(m), addServer)
+		successor := o.successor(m)
+		o.do(successor, addServer)
+		next = append(next, successor)
 		if !removed && !o.SameName {
 			names = append(names, string(m.name))
 		}
@@ -91,12 +98,17 @@ func (o *operator) replaceLost(via *machine, lost []*machine, remove passage) {
 	for _, name := range names {
 		o.do(via, remove, "NAME", name)
 	}
+	return next
 }
 
 func (o *operator) rebuildServers() {
 	o.SameName = true
 	for _, m := range o.shuffledServers() {
 		o.roll([]*machine{m}, stopForRebuild)
+		if o.Habit == wavering && o.coin() {
+			o.standIn(m, "systemctl start consul")
+			o.roll([]*machine{m}, stopForRebuild)
+		}
 		o.lose(m)
 		o.standIn(o.successor(m), "systemctl start consul")
 		if o.Habit == careful {
