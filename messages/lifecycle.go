@@ -1,6 +1,10 @@
 package messages
 
-import "time"
+import (
+	"time"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // Ready reports that an actor has started and accepts messages. The supervisor then
 // starts the next actor.
@@ -96,7 +100,7 @@ type ReloadReport struct {
 // uses those that it needs. The agent starts with such settings, too.
 //
 // From:  supervisor
-// To:    logs, gossip, dns, http, local, tokens, handler, files
+// To:    logs, gossip, raft, dns, http, local, tokens, handler, files
 // Reply: none
 type Reconfigure struct {
 	LogLevel  string
@@ -116,4 +120,17 @@ type Reconfigure struct {
 	SkippedFiles []string
 
 	Watches []*Watch
+
+	// Overrides is ignored at the start. If it is nil in a reload, these settings keep their values.
+	Overrides *Overrides
+}
+
+// Overrides holds the reloadable settings whose initial values are in other fields of supervisor.Config, or in the metrics registry.
+type Overrides struct {
+	Raft                 RaftConfig // only SnapshotThreshold, SnapshotInterval and TrailingLogs apply
+	RPCMaxConnsPerClient int        // 0 means the default
+	DiscardCheckOutput   bool
+	ConfigEntries        []wire.ConfigEntry // the leader creates the missing ones
+
+	AllowedMetrics, BlockedMetrics []string // name prefixes
 }

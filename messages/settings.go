@@ -13,6 +13,7 @@ type HTTPConfig struct {
 	ResponseHeaders   map[string]string // sent with every response
 	MaxConnsPerClient int               // connections of one IP address; 0: no limit
 	MetricsProxy      MetricsProxy
+	EnableDebug       bool // serve /debug/pprof/ even without ACLs
 
 	// What /v1/agent/self shows: the metadata of the node, and the configuration in force without secrets.
 	NodeMeta    map[string]string

@@ -10,8 +10,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 // loadConfiguration reads the configuration on a goroutine, because reading files takes
@@ -89,4 +91,29 @@ func logReload(log *zap.Logger, report messages.ReloadReport) {
 		log.Warn("reload: " + file)
 	}
 	log.Info("reloaded the configuration", zap.Int("unchanged", report.Unchanged))
+}
+
+// override applies the reloaded settings that no actor owns.
+func (b *builder) override(ctx context.Context, o *messages.Overrides) {
+	if o == nil {
+		return
+	}
+	b.overrides.Publish(o)
+	metric.SetFilter(o.AllowedMetrics, o.BlockedMetrics)
+	if b.cfg.Server && b.raft.Load().Leads() {
+		b.createReloadedEntries(ctx)
+	}
+}
+
+// createReloadedEntries makes the leader create the missing bootstrap entries of the latest reload. It only logs a failure: an entry
+// that conflicts with stored ones must not block a certificate reload, or the next leader's work.
+func (b *builder) createReloadedEntries(ctx context.Context) {
+	o, view := b.overrides.Load(), b.fsm.View()
+	if o == nil || !b.primary() || view.AwaitsRestore() {
+		return
+	}
+	err := leader.InitializeEntries(ctx, b.access(leader.Name), view, leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: o.ConfigEntries})
+	if err != nil {
+		b.cfg.Logger.Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err))
+	}
 }

@@ -123,6 +123,7 @@ type builder struct {
 	events   messages.Published[messages.EventView]
 
 	credentials messages.Published[enroll.Credentials] // empty unless the agent is secure
+	overrides   messages.Published[messages.Overrides] // empty before the first reload
 	responder   messages.Published[messages.DNSResponder]
 
 	autopilot  messages.Published[wire.AutopilotState]
@@ -318,7 +319,7 @@ func (b *builder) tree() []child {
 		{name: wanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.WAN) }, reconfigure: true},
 		{name: lanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.LAN) }, reconfigure: true, onHang: handOverOnHang},
 		{name: event.Name, policy: oneForOne, build: b.event},
-		{name: raft.Name, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget},
+		{name: raft.Name, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget, reconfigure: true},
 		{name: leader.Name, policy: oneForOne, build: b.leader, onHang: handOverOnHang},
 		{name: session.Name, policy: oneForOne, build: b.sessions, onHang: handOverOnHang},
 		{name: autopilot.Name, policy: oneForOne, build: b.autopilotActor, onHang: handOverOnHang},
@@ -416,7 +417,9 @@ func (b *builder) leader() actor.Producer {
 		Initialize: func(ctx context.Context, term *leading.Term) error {
 			logOverrides()
 			leader.LogForeignTenants(b.cfg.Logger, b.fsm.View())
-			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
+			err := leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
+			b.createReloadedEntries(ctx)
+			return err
 		},
 		AliveMembers:  b.aliveMembers,
 		AwaitsRestore: b.invoker.AwaitsRestore,
@@ -487,7 +490,7 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 			Policies: a.FirstPolicies, Tokens: a.FirstTokens, Logger: b.cfg.Logger.Named("consul"),
 		}
 	}
-	if b.primary() {
+	if b.primary() && b.overrides.Load() == nil { // see createReloadedEntries
 		d.ConfigEntries = b.cfg.ConfigEntries
 	}
 	return d

@@ -188,6 +188,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Revoked:           b.revoked(),
 		Gossip:            b.address(wanName),
 		MaxConnsPerClient: b.cfg.ServerRPC.MaxConnsPerClient,
+		Overrides:         &b.overrides,
 		MaxRequest:        b.maxRequest(),
 		Conditions:        b.reporter(serverrpc.Name),
 		MaxRequests:       b.waiting(2*serverrpc.DefaultMaxRequests) / 2, // one client agent leaves room for others

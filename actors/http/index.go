@@ -44,7 +44,7 @@ func pprofRoutes(enabled bool) []route {
 // profile serves a profile. Without enable_debug it answers with status 404.
 func profile(enabled bool, h http.HandlerFunc) handler {
 	return func(r *request) (*answer, error) {
-		if !enabled {
+		if !enabled && !r.api.settings.Load().EnableDebug {
 			return &answer{status: http.StatusNotFound}, nil
 		}
 		return &answer{stream: func(w http.ResponseWriter) { h(w, r.Request) }}, nil

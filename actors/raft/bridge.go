@@ -69,7 +69,8 @@ type node struct {
 	inFlight atomic.Int64
 	bytes    atomic.Int64
 
-	configuring sync.Mutex // the library can only replace all its settings at once
+	configuring sync.Mutex    // the library can only replace all its settings at once
+	trailing    atomic.Uint64 // raft_trailing_logs, as last reloaded
 
 	observations  chan raft.Observation
 	leaderChanges chan bool
@@ -93,6 +94,7 @@ func newNode(cfg Config, notify func(any)) *node {
 		done:          make(chan struct{}),
 	}
 	n.addresses.n = n
+	n.trailing.Store(cfg.TrailingLogs)
 	silence := timingFor(cfg.RaftMultiplier).silence
 	n.assessment.Store(&assessment{leaderTimeout: silence, electionTimeout: silence})
 	if cfg.DataDir != "" {

@@ -33,7 +33,8 @@ type raftActor struct {
 	log    *zap.Logger
 	notify func(any) // sends a message to this actor; any goroutine may call it
 
-	limits *limits.Refusals
+	limits    *limits.Refusals
+	overrides *messages.Overrides // of the latest reload; nil before the first
 
 	opening chan *openResult // receives the opened node once; nil when no log is being opened
 	node    *node            // nil while the log is being opened
@@ -96,6 +97,8 @@ func (a *raftActor) Receive(ctx actor.Context) {
 		a.openDone(ctx)
 	case *loadingReport:
 		a.reportLoading(ctx, *msg)
+	case *messages.Reconfigure:
+		a.reload(msg.Overrides)
 	case *superseded:
 		ctx.Request(ctx.Parent(), &messages.StartFailed{Err: msg.err})
 	case *actor.Stopping, *actor.Restarting:
@@ -257,6 +260,7 @@ func (a *raftActor) openDone(ctx actor.Context) {
 // handleEarly handles the messages that the node sent before the actor had received it.
 // This server may already be the leader by now.
 func (a *raftActor) handleEarly(ctx actor.Context) {
+	a.applyOverrides()
 	early := a.early
 	a.early = nil
 	for _, msg := range early {

@@ -106,9 +106,8 @@ func (n *node) keepReserve() {
 // shortenLog takes a snapshot, and keeps at most so many entries; see maxAppend. A follower
 // that needs older ones gets the snapshot.
 func (n *node) shortenLog(trailing uint64) error {
-	keep := func(entries uint64) { n.reconfigure(func(c *raft.ReloadableConfig) { c.TrailingLogs = entries }) }
-	keep(min(trailing, n.cfg.TrailingLogs))
-	defer keep(n.cfg.TrailingLogs)
+	n.reconfigure(func(c *raft.ReloadableConfig) { c.TrailingLogs = min(trailing, n.trailing.Load()) })
+	defer n.reconfigure(func(c *raft.ReloadableConfig) { c.TrailingLogs = n.trailing.Load() })
 	taken := make(chan error, 1)
 	go func() { taken <- n.raft.Snapshot().Error() }() // it may wait for a write that waits for room
 	select {

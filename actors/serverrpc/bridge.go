@@ -119,6 +119,7 @@ func (s *server) admit(nc net.Conn) {
 	metric.RPCConnection.Add(1)
 	client := clientAddr(nc)
 	s.mu.Lock()
+	s.connCounts.max = s.cfg.maxConns()
 	ok := s.connCounts.add(client)
 	s.mu.Unlock()
 	if !ok {

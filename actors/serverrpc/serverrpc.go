@@ -99,6 +99,9 @@ type Config struct {
 	HandshakeTimeout  time.Duration // for the first byte, and for the TLS handshake
 	StallTimeout      time.Duration // for each read and write of a snapshot, and for 64 KiB of events
 
+	// Overrides replaces MaxConnsPerClient after a reload. Optional.
+	Overrides *messages.Published[messages.Overrides]
+
 	// Bound, if not nil, receives the address of the socket before the actor reports that it is
 	// ready.
 	Bound *messages.Published[net.Addr]
@@ -236,4 +239,12 @@ func (a *serverrpcActor) release() {
 	if a.srv != nil {
 		a.srv.close()
 	}
+}
+
+// maxConns returns the current limit of connections per client.
+func (c *Config) maxConns() int {
+	if c.Overrides == nil || c.Overrides.Load() == nil {
+		return c.MaxConnsPerClient
+	}
+	return cmp.Or(c.Overrides.Load().RPCMaxConnsPerClient, DefaultMaxConnsPerClient)
 }

@@ -236,7 +236,7 @@ func (a *localActor) saved(ctx actor.Context, msg *saved) {
 // persisted, see ttlResults. Other results are not: after a restart of the
 // agent, the checks run again.
 func (a *localActor) setCheckStatus(ctx actor.Context, msg *messages.SetCheckStatus) {
-	if a.cfg.DiscardCheckOutput {
+	if a.shared.discardOutput {
 		msg.Output = ""
 	}
 	if msg.Expires.IsZero() {

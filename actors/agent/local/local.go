@@ -128,6 +128,8 @@ func newShared(cfg *Config) *shared {
 		writer:       newCatalogWriter(cfg),
 		node:         cfg.Node,
 		skippedFiles: cfg.SkippedFiles,
+
+		discardOutput: cfg.DiscardCheckOutput,
 	}
 	s.persister.skipsFiles = len(cfg.SkippedFiles) > 0
 	return s
@@ -154,7 +156,8 @@ type shared struct {
 	node      *wire.Node // with the newest metadata
 	delivery  *delivery  // nil until the registrations are loaded
 
-	skippedFiles []string
+	skippedFiles  []string
+	discardOutput bool // discard_check_output, as last reloaded
 
 	viewChanged chan struct{} // closed when a newer view is published
 }

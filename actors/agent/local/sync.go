@@ -23,8 +23,11 @@ func (a *localActor) newLeader(ctx actor.Context, msg *messages.NewLeader) {
 	}
 }
 
-// reconfigure replaces the metadata of the node.
+// reconfigure applies the node metadata and discard_check_output.
 func (a *localActor) reconfigure(ctx actor.Context, msg *messages.Reconfigure) {
+	if msg.Overrides != nil {
+		a.shared.discardOutput = msg.Overrides.DiscardCheckOutput
+	}
 	a.state.setMeta(msg.NodeMeta)
 	a.shared.node = a.state.node
 	a.sync(ctx)

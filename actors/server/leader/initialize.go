@@ -47,7 +47,7 @@ func Initialize(ctx context.Context, a dispatch.Access, view *state.View, d Defa
 		running.Go(func() { failed[i] = step(ctx, a, view, d) })
 	}
 	running.Wait()
-	return errors.Join(errors.Join(failed...), initializeEntries(ctx, a, view, d), initializeACL(ctx, view, d.ACL))
+	return errors.Join(errors.Join(failed...), InitializeEntries(ctx, a, view, d), initializeACL(ctx, view, d.ACL))
 }
 
 func initializeAutopilot(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
@@ -58,7 +58,8 @@ func initializeAutopilot(ctx context.Context, a dispatch.Access, view *state.Vie
 	return dispatch.Write(ctx, a, endpoint.AutopilotSetConfiguration, args, new(bool))
 }
 
-func initializeEntries(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
+// InitializeEntries creates the config entries that the state in view lacks.
+func InitializeEntries(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
 	var errs []error
 	for _, e := range d.ConfigEntries {
 		if _, there := view.ConfigEntry(nil, e.GetKind(), e.GetName()); there != nil {

@@ -37,7 +37,7 @@ func newMetrics(rt *config.Runtime, log *zap.Logger) (*metricsStore, error) {
 	store := &metricsStore{recentMetrics: newRecentMetrics(metricsInterval)}
 	sinks := []metrics.MetricSink{metric.ValuesOnly(store.recentMetrics)}
 	if retention := rt.Telemetry.PrometheusRetentionTime; retention > 0 {
-		sink, handler, err := newPrometheus(*cfg, retention)
+		sink, handler, err := newPrometheus(metric.InstalledConfig, retention)
 		if err != nil {
 			return nil, err
 		}

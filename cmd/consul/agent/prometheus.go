@@ -21,7 +21,7 @@ import (
 
 // newPrometheus returns a sink, and the handler that shows its metrics in the format of Prometheus, with
 // those of the process and of the Go runtime.
-func newPrometheus(cfg metrics.Config, retention time.Duration) (metrics.MetricSink, http.Handler, error) {
+func newPrometheus(cfg func() metrics.Config, retention time.Duration) (metrics.MetricSink, http.Handler, error) {
 	registry := prometheus.NewRegistry() // not the default one: any linked package may add metrics there
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	sink, err := promsink.NewPrometheusSinkFrom(promsink.PrometheusOpts{Expiration: retention, Registerer: registry})
@@ -35,27 +35,21 @@ func newPrometheus(cfg metrics.Config, retention time.Duration) (metrics.MetricS
 
 // completed adds what the declarations say: the meanings of metrics as their help texts, and counters and summaries of
 // what has not happened yet, with 0. An alert about their growth would miss the first event otherwise.
-func completed(from prometheus.Gatherer, cfg metrics.Config) prometheus.Gatherer {
-	unused, meanings := unusedMetrics(cfg), map[string]string{}
-	for _, d := range metric.All() {
-		meanings[prometheusName(cfg.ServiceName, d.Name)] = d.Meaning
-	}
-	explain := func(family *dto.MetricFamily) {
-		if meaning, ok := meanings[family.GetName()]; ok {
-			family.Help = &meaning
-		}
-	}
-	for _, family := range unused {
-		explain(family)
-	}
+func completed(from prometheus.Gatherer, current func() metrics.Config) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		all, err := from.Gather()
-		missing := maps.Clone(unused)
-		for _, family := range all {
-			explain(family)
-			delete(missing, family.GetName())
+		cfg := current() // a reload can change the filter
+		families := map[string]*dto.MetricFamily{}
+		maps.Copy(families, unusedMetrics(cfg))
+		reported, err := from.Gather()
+		for _, family := range reported {
+			families[family.GetName()] = family
 		}
-		all = slices.AppendSeq(all, maps.Values(missing))
+		for _, d := range metric.All() {
+			if family := families[prometheusName(cfg.ServiceName, d.Name)]; family != nil {
+				family.Help = &d.Meaning
+			}
+		}
+		all := slices.Collect(maps.Values(families))
 		slices.SortFunc(all, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })
 		return all, err
 	})

@@ -14,7 +14,7 @@ import (
 func TestPrometheus(t *testing.T) {
 	cfg := metrics.DefaultConfig("my-consul")
 	cfg.EnableHostname, cfg.EnableRuntimeMetrics, cfg.BlockedPrefixes = false, false, []string{"my-consul.serf"}
-	sink, handler, err := newPrometheus(*cfg, time.Hour)
+	sink, handler, err := newPrometheus(func() metrics.Config { return *cfg }, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

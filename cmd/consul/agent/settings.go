@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"cmp"
+	"math"
 	"os"
 
 	"github.com/actor-consul/consul/actors/agent/certs"
@@ -28,7 +30,7 @@ func reloadable(rt *config.Runtime, nodeID string) (messages.Reconfigure, error)
 		DNS: rt.DNS,
 		HTTP: messages.HTTPConfig{
 			ResponseHeaders: rt.HTTP.ResponseHeaders, MaxConnsPerClient: rt.Limits.HTTPMaxConnsPerClient, MetricsProxy: rt.MetricsProxy.MetricsProxy,
-			NodeMeta: meta, DebugConfig: debugConfig(rt, nodeID),
+			NodeMeta: meta, DebugConfig: debugConfig(rt, nodeID), EnableDebug: rt.EnableDebug,
 		},
 		TLS:      rt.TLSInForce(),
 		Requests: requestLimits(rt),
@@ -39,8 +41,20 @@ func reloadable(rt *config.Runtime, nodeID string) (messages.Reconfigure, error)
 		Watches:  rt.Handlers,
 
 		SkippedFiles: rt.SkippedFiles,
+		Overrides:    overrides(rt),
 	}, err
 }
+
+func overrides(rt *config.Runtime) *messages.Overrides {
+	o := &messages.Overrides{
+		Raft: rt.RaftConfig, RPCMaxConnsPerClient: rpcMaxConns(rt), DiscardCheckOutput: rt.DiscardCheckOutput, ConfigEntries: rt.BootstrapEntries,
+	}
+	o.AllowedMetrics, o.BlockedMetrics = filters(rt.Telemetry.PrefixFilter)
+	return o
+}
+
+// rpcMaxConns converts limits.rpc_max_conns_per_client. In the configuration 0 means no limit, but for the supervisor it means the default.
+func rpcMaxConns(rt *config.Runtime) int { return cmp.Or(rt.Limits.RPCMaxConnsPerClient, math.MaxInt) }
 
 // settings converts the rest of the configuration for the supervisor. Run adds the logger, the metrics and the reload
 // function.
@@ -59,7 +73,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		Sockets:       rt.UnixSockets,
 		ServerRPC: supervisor.ServerRPC{
 			Bind: rt.ServerBind, Advertise: rt.ServerAdvertise,
-			MaxConnsPerClient: rt.Limits.RPCMaxConnsPerClient, HandshakeTimeout: rt.Limits.RPCHandshakeTimeout,
+			MaxConnsPerClient: rpcMaxConns(rt), HandshakeTimeout: rt.Limits.RPCHandshakeTimeout,
 			NoSubscriptions: !rt.RPC.EnableStreaming,
 		},
 		Raft:      raft,
@@ -133,7 +147,6 @@ func httpSettings(rt *config.Runtime) supervisor.HTTP {
 		UnprintablePaths:  rt.DisableHTTPUnprintableCharFilter,
 		DenyIntentions:    rt.DeniesIntentions(),
 		UI:                rt.UI,
-		EnableDebug:       rt.EnableDebug,
 	}
 }
 

@@ -88,7 +88,7 @@ func InForce(started, newest *Runtime) *Runtime {
 			to.FieldByIndex(f.index).Set(from.FieldByIndex(f.index))
 		}
 	}
-	r.Handlers, r.MetricsProxy = newest.Handlers, newest.MetricsProxy
+	r.Handlers, r.MetricsProxy, r.BootstrapEntries = newest.Handlers, newest.MetricsProxy, newest.BootstrapEntries
 	return &r
 }
 

@@ -56,6 +56,7 @@ func TestReload(t *testing.T) {
 	r := &reloadTest{t: t, covered: map[string]bool{}}
 	r.start()
 	r.check(r.general())
+	r.overrides()
 	r.check(r.tokens())
 	r.tokenFiles()
 	r.check(r.quotas())

@@ -1,6 +1,7 @@
 package metric
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,26 @@ func Install(cfg *metrics.Config, period time.Duration, sinks ...metrics.MetricS
 	naming.EnableRuntimeMetrics = false // the global registry reports them
 	installed.Store(&installation{naming: naming, bounded: bounded, sinks: sinks})
 	return nil
+}
+
+// SetFilter replaces the prefix filter that Install has set. Calls must not overlap.
+func SetFilter(allowed, blocked []string) {
+	in := installed.Load()
+	if in == nil || slices.Equal(in.naming.AllowedPrefixes, allowed) && slices.Equal(in.naming.BlockedPrefixes, blocked) {
+		return
+	}
+	metrics.UpdateFilter(allowed, blocked)
+	next := *in // a new installation makes each series look up its sinks again
+	next.naming.AllowedPrefixes, next.naming.BlockedPrefixes = allowed, blocked
+	installed.Store(&next)
+}
+
+// InstalledConfig returns the configuration in effect, which includes the latest filter. It is zero before Install.
+func InstalledConfig() metrics.Config {
+	if in := installed.Load(); in != nil {
+		return in.naming
+	}
+	return metrics.Config{}
 }
 
 // installation is what a metric needs to find its way to the sinks by itself.
