@@ -119,7 +119,8 @@ func matches(e *messages.UserEvent, node string, local *messages.LocalView) (boo
 		return false, nil
 	}
 	for _, s := range local.Services {
-		if f.service.MatchString(s.Service) && (f.tag == nil || slices.ContainsFunc(s.Tags, f.tag.MatchString)) {
+		named := f.service.MatchString(s.Service) || f.service.MatchString(s.ID) // Consul documents the name, but matches the ID
+		if named && (f.tag == nil || slices.ContainsFunc(s.Tags, f.tag.MatchString)) {
 			return true, nil
 		}
 	}

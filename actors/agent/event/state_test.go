@@ -16,7 +16,7 @@ const anID = "00000000-0000-4000-8000-000000000001"
 func TestMatches(t *testing.T) {
 	local := &messages.LocalView{Services: map[string]*wire.NodeService{
 		"w": {Service: "web", Tags: []string{"blue", "v1"}},
-		"d": {Service: "db"},
+		"d": {ID: "pg-1", Service: "db"},
 	}}
 	tests := []struct {
 		name  string
@@ -29,6 +29,8 @@ func TestMatches(t *testing.T) {
 		{name: "this_node", event: messages.UserEvent{NodeFilter: "^n[0-9]$"}, want: true},
 		{name: "another_node", event: messages.UserEvent{NodeFilter: "^x"}},
 		{name: "a_service_here", event: messages.UserEvent{ServiceFilter: "^we"}, local: local, want: true},
+		{name: "an_instance_id", event: messages.UserEvent{ServiceFilter: "^pg-1$"}, local: local, want: true},
+		{name: "an_id_with_another_tag", event: messages.UserEvent{ServiceFilter: "pg-1", TagFilter: "v1"}, local: local},
 		{name: "a_service_elsewhere", event: messages.UserEvent{ServiceFilter: "cache"}, local: local},
 		{name: "services_not_published_yet", event: messages.UserEvent{ServiceFilter: "web"}},
 		{name: "a_tag_of_the_service", event: messages.UserEvent{ServiceFilter: "web", TagFilter: "v."}, local: local, want: true},

@@ -33,7 +33,7 @@ $ consul event -name=restart -service=web -tag=v1`,
 	c.DatacenterFlag()
 	c.Flags.StringVar(&c.name, "name", "", "`NAME` of the event (required)")
 	c.Flags.Var(&c.node, "node", "send only to nodes whose name matches `REGEXP`")
-	c.Flags.Var(&c.service, "service", "send only to nodes with a service whose name matches `REGEXP`")
+	c.Flags.Var(&c.service, "service", "send only to nodes with a service whose name or ID matches `REGEXP`")
 	c.Flags.Var(&c.tag, "tag", "send only to nodes where that service has a tag that matches `REGEXP`; requires -service")
 	return c
 }

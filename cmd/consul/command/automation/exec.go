@@ -58,7 +58,7 @@ $ consul exec -node='^db' - < check-disks.sh`,
 	c.FlagsFirst = true // COMMAND has flags of its own
 	c.ServerFlags()
 	c.Flags.Var(&c.node, "node", "run only on nodes whose name matches `REGEXP`")
-	c.Flags.Var(&c.service, "service", "run only on nodes with a service whose name matches `REGEXP`")
+	c.Flags.Var(&c.service, "service", "run only on nodes with a service whose name or ID matches `REGEXP`")
 	c.Flags.Var(&c.tag, "tag", "run only on nodes where that service has a tag that matches `REGEXP`; requires -service")
 	c.Flags.StringVar(&c.prefix, "prefix", execEvent, "KV `PREFIX` for the command and its output; the agents need access to it")
 	c.Flags.BoolVar(&c.shell, "shell", true, "run COMMAND in a shell")
