@@ -13,6 +13,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"html"
 	"html/template"
 	"net/http"
 	"net/url"
@@ -75,6 +76,10 @@ func newUI(cfg Config, pages []page) *ui {
 	}
 	home := func(w http.ResponseWriter, hr *http.Request) {
 		to := u.link(cmp.Or(hr.PathValue("dc"), cfg.Datacenter), u.pages[0].path)
+		if hr.URL.Path == cfg.Path && !strings.Contains(hr.Header.Get("Accept"), "application/xhtml+xml") { // not a browser's navigation
+			serveLanding(w, to)
+			return
+		}
 		http.Redirect(w, hr, to, http.StatusFound)
 	}
 	u.mux.HandleFunc("GET "+cfg.Path+"{$}", home)
@@ -82,6 +87,15 @@ func newUI(cfg Config, pages []page) *ui {
 	u.mux.HandleFunc("GET "+cfg.Path+"settings", home) // Consul's page; there is nothing to set here
 	u.mux.HandleFunc("/", func(w http.ResponseWriter, hr *http.Request) { u.serve(w, hr, &page{view: noPage, template: "empty"}) })
 	return u
+}
+
+// serveLanding responds with a page that immediately opens another one. Load balancer probes expect status 200, even without a leader or
+// a token, and do not follow redirects.
+func serveLanding(w http.ResponseWriter, to string) {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Refresh", "0; url="+to)
+	const page = `<!doctype html><html lang="en"><title>Consul</title><a href="%s">Continue</a></html>`
+	_, _ = fmt.Fprintf(w, page, html.EscapeString(to)) // the client may have gone
 }
 
 // policy is the Content-Security-Policy: only the files of the interface itself, nothing inline.

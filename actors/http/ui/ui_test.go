@@ -136,8 +136,17 @@ func TestRedirects(t *testing.T) {
 	for from, to := range map[string]string{
 		"/ui/": "/ui/dc1/overview", "/ui/dc2/": "/ui/dc2/overview", "/ui/dc1/services/a%2Fb": "/ui/dc1/services/a%2Fb/instances",
 	} {
-		if got := get(h, from); got.Code != http.StatusFound || got.Header().Get("Location") != to {
+		if got := get(h, from, "Accept", "text/html,application/xhtml+xml"); got.Code != http.StatusFound || got.Header().Get("Location") != to {
 			t.Errorf("%s: %d to %q, want %q", from, got.Code, got.Header().Get("Location"), to)
+		}
+	}
+}
+
+func TestProbeIsNotRedirected(t *testing.T) {
+	for _, method := range []string{http.MethodGet, http.MethodHead} {
+		got := send(handler(cluster("web")), httptest.NewRequest(method, "/ui/", nil), "Accept", "text/html, */*")
+		if got.Code != http.StatusOK || got.Header().Get("Refresh") != "0; url=/ui/dc1/overview" {
+			t.Errorf("%s: status %d, headers %v", method, got.Code, got.Header())
 		}
 	}
 }
