@@ -19,6 +19,7 @@ func TestWarningsAboutIgnoredFields(t *testing.T) {
 		{"/v1/catalog/register", `{` + node + `,"Service":{"Service":"s","Prot":80}}`, "ignored a part of a registration"},
 		{"/v1/agent/service/register", `{"Name":"web","Port":80,"Connect":{"SidecarService":{"Proxy":{"Upstreams":[{"DestinationName":"db","LocalBindPort":80}]}}}}`,
 			`the upstream "db" has LocalBindPort 80`},
+		{"/v1/session/create", `{"Node":"n","NodeChecks":[],"Datacenter":"dc1"}`, "ignored a part of a session"},
 		{"/v1/txn", `[{"Service":{"Verb":"set","Node":"n","Service":{"ID":"s","Service":"s","Kind":"proxy"}}}]`, "Service.Kind has the unknown value"},
 	} {
 		for range 2 {

@@ -305,7 +305,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/config", put(withWarnings(configApply))),
 		at("/v1/config/", get(configRead), del(configDelete)),
 
-		at("/v1/session/create", put(sessionCreate)),
+		at("/v1/session/create", put(withWarnings(sessionCreate))),
 		at("/v1/session/destroy/", put(sessionDestroy)),
 		at("/v1/session/renew/", put(sessionRenew)),
 		at("/v1/session/info/", get(sessionInfo)),

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -107,7 +108,7 @@ func createSessionArgs(r *request, args *wire.SessionRequest) error {
 		Checks:     []string{wire.SerfCheckID},
 	}
 	if len(r.body) > 0 {
-		if err := r.decode(&args.Session); err != nil {
+		if err := r.decodeSession(&args.Session); err != nil {
 			return err
 		}
 	}
@@ -117,6 +118,19 @@ func createSessionArgs(r *request, args *wire.SessionRequest) error {
 		return errors.New("cross datacenter lock must be created at server agent")
 	}
 	return nil
+}
+
+// decodeSession reads the body. Unknown fields only cause a warning, because Consul ignores them.
+func (r *request) decodeSession(into *wire.Session) error {
+	const prefix = "Request decode failed"
+	if err := r.unmarshal(prefix, into); err != nil {
+		return err
+	}
+	unknown := unknownFields(r.body, reflect.TypeFor[wire.Session]())
+	for _, f := range unknown[:min(len(unknown), maxFieldWarnings)] {
+		r.warnings = append(r.warnings, fieldWarning{"session", "ignored a part of a session: " + f.Error()})
+	}
+	return refuseTenants(prefix, unknown)
 }
 
 // mergeSessionChecks removes the default from one of the two lists of checks if the other list says what is wanted. Checks

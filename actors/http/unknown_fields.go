@@ -17,7 +17,7 @@ import (
 )
 
 // An ignored field can change what a request means: without ServiceID, /v1/catalog/deregister
-// removes the whole node. So unknown fields are refused, as in Consul. Only registrations are
+// removes the whole node. So unknown fields are refused, as in Consul. Only sessions and registrations are
 // accepted with them, because programs newer than this agent send more; the log names the fields.
 
 // unknownField is a field of a body that the type of the body does not have.
