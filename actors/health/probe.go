@@ -24,9 +24,23 @@ var probes = map[string]func(*Config, *wire.CheckType) probe{
 	"udp":        udpDatagram,
 }
 
+// probeType returns the type of probe to run. For a check with several targets, Consul does not always run the type that it reports:
+// HTTP, TCP and UDP take precedence over gRPC, and an OS service over a script or an HTTP/2 ping.
+func probeType(run *wire.CheckType) string {
+	rest := *run
+	if run.HTTP != "" || run.TCP != "" || run.UDP != "" {
+		rest.GRPC = ""
+	}
+	kind := rest.Type()
+	if run.OSService != "" && (kind == "script" || kind == "h2ping") {
+		return "os_service"
+	}
+	return kind
+}
+
 // newProbe returns the probe of a check.
 func newProbe(cfg *Config, run *wire.CheckType) probe {
-	if construct := probes[run.Type()]; construct != nil {
+	if construct := probes[probeType(run)]; construct != nil {
 		return construct(cfg, run)
 	}
 	return func(context.Context) result {

@@ -504,3 +504,20 @@ func TestEveryTypeHasAProbe(t *testing.T) {
 func TestNoProbe(t *testing.T) {
 	wantResult(t, runProbe(t, wire.CheckType{}, longTimeout), "critical", "Check type is not valid")
 }
+
+func TestProbeOfAmbiguousCheck(t *testing.T) {
+	for fields, want := range map[string]string{
+		`"GRPC": "a"`:                     "grpc",
+		`"GRPC": "a", "HTTP": "b"`:        "http",
+		`"GRPC": "a", "TCP": "b"`:         "tcp",
+		`"GRPC": "a", "OSService": "b"`:   "grpc",
+		`"Args": ["a"], "OSService": "b"`: "os_service",
+		`"Args": ["a"], "ScriptArgs": []`: "script",
+	} {
+		var run wire.CheckType
+		err := json.Unmarshal([]byte(`{"Interval": "1s", `+fields+`}`), &run)
+		if got := probeType(&run); err != nil || got != want {
+			t.Errorf("%s: probe %q, error %v; want %q", fields, got, err, want)
+		}
+	}
+}

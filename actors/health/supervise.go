@@ -89,6 +89,9 @@ func (a *healthActor) produce(id string, run *wire.CheckType, together int) acto
 	if run.Interval > 0 && run.Interval < minInterval {
 		log.Warn("check has interval below minimum", zap.Duration("minimum_interval", minInterval))
 	}
+	if probed := probeType(run); probed != run.Type() {
+		log.Warn("check has several targets, but only one is probed; define a check for each", zap.String("probed", probed))
+	}
 	return func() actor.Actor {
 		c := runner{cfg: cfg, log: log, id: id, run: run}
 		switch run.Type() {

@@ -120,7 +120,7 @@ func (c *CheckType) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	switch {
-	case c.ScriptArgs != nil:
+	case len(c.ScriptArgs) > 0:
 	case aux.Args != nil:
 		c.ScriptArgs = *aux.Args
 	case aux.Script != "":
