@@ -91,6 +91,17 @@ func predictor(v flag.Value) complete.Predictor {
 	return complete.PredictAnything
 }
 
+// ignoreOperands lists the commands that ignore stray operands, as in Consul. Consul's commands that write do so as well, but that is not
+// safe: `consul maint -enable web` would put the whole node into maintenance.
+var ignoreOperands = []string{
+	"info", "keygen", "members", "monitor", "reload", "version",
+	"acl auth-method list", "acl binding-rule list", "acl policy list", "acl role list", "acl token list",
+	"acl auth-method read", "acl binding-rule read", "acl policy read", "acl role read", "acl token read",
+	"config list", "config read", "connect ca get-config", "intention list", "peering list", "peering read",
+	"operator autopilot get-config", "operator autopilot state", "operator raft list-peers",
+	"troubleshoot ports", "troubleshoot proxy", "troubleshoot upstreams",
+}
+
 // Parse reads the command line and returns the operands. Flags may stand before, between
 // and after the operands, unless FlagsFirst is set. The number of operands must be from
 // least to most; a negative most means no limit. If ok is false, parse has printed the
@@ -101,6 +112,9 @@ func (c *Base) Parse(args []string, least, most int) (operands []string, ok bool
 	case err != nil:
 	case len(operands) < least:
 		err = fmt.Errorf("needs %s", c.Operands)
+	case most == 0 && len(operands) > 0 && slices.Contains(ignoreOperands, c.Name):
+		c.UI.Warn(fmt.Sprintf("consul %s: takes no arguments; ignoring %q", c.Name, strings.Join(operands, " ")))
+		return nil, true
 	case most == 0 && len(operands) > 0:
 		err = fmt.Errorf("takes no arguments, but was given %q", operands[0])
 	case most > 0 && len(operands) > most && c.FlagsFirst && strings.HasPrefix(operands[most], "-"):

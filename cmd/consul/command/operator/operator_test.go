@@ -257,7 +257,7 @@ func TestOperatorErrors(t *testing.T) {
 		{name: "set", line: "operator autopilot set-config -min-quorum=3", answers: map[string]string{getRoute: fakeConfig, setRoute: refused}, err: "Error setting Autopilot configuration: Unexpected response code: 500 (no)"},
 		{name: "set_after_another_change", line: "operator autopilot set-config -min-quorum=3", answers: map[string]string{getRoute: fakeConfig, setRoute: "false"}, err: "Configuration could not be atomically updated, please try again"},
 		{name: "state", line: "operator autopilot state", answers: map[string]string{stateRoute: "!No cluster leader"}, err: "Error querying Autopilot state: Unexpected response code: 500 (No cluster leader)"},
-		{name: "operands", line: "operator autopilot state -- x", err: `consul operator autopilot state: takes no arguments, but was given "x"`},
+		{name: "operands", line: "operator autopilot set-config -- x", err: `consul operator autopilot set-config: takes no arguments, but was given "x"`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
