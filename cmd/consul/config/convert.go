@@ -256,12 +256,9 @@ func parseFloat(s string) (float64, error) {
 // oneText parses one occurrence of a flag that may repeat.
 func oneText(s string) ([]string, error) { return []string{s}, nil }
 
-// keyValue parses one occurrence of -node-meta.
+// keyValue parses one occurrence of -node-meta. Without a colon, the value is empty.
 func keyValue(s string) (map[string]string, error) {
-	key, value, ok := strings.Cut(s, ":")
-	if !ok {
-		return nil, errMismatch
-	}
+	key, value, _ := strings.Cut(s, ":")
 	return map[string]string{key: value}, nil
 }
 

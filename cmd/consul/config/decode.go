@@ -13,11 +13,12 @@ const enterpriseText = "%q is a Consul Enterprise configuration and will have no
 
 // setting is the value of a key, and where it was set.
 type setting struct {
-	key    *Key
-	value  any // of the Go type for the key's kind
-	origin origin
-	ids    []usedID // of the definitions in value, from all sources
-	own    bool     // value and ids were merged here, and no other setting shares them
+	key     *Key
+	value   any // of the Go type for the key's kind
+	origin  origin
+	ids     []usedID // of the definitions in value, from all sources
+	own     bool     // value and ids were merged here, and no other setting shares them
+	aliased bool     // the source uses another name for the key
 }
 
 // settings has the values of keys by their full name. Keys that were not set are missing.
@@ -92,7 +93,7 @@ func (d *decoder) object(s *section, n *node, path string, into settings) {
 		d.mismatch(n, path, "an object", false)
 		return
 	}
-	for _, m := range list {
+	for _, m := range d.checkLast(s, list, path) {
 		if m.value.value == nil {
 			d.null(s, m, path)
 			continue
@@ -134,6 +135,12 @@ func (d *decoder) value(key *Key, m member, path string, into settings) {
 	}
 	info := key.info()
 	v, err := info.node(d, m.value, path)
+	if item := soleItem(m.value); item != nil && errors.Is(err, errMismatch) {
+		if single, itemErr := info.node(d, item, path); itemErr == nil {
+			d.warn(m.line, "%s takes a single value, not a list; using the list's only item", path)
+			v, err = single, nil
+		}
+	}
 	if errors.Is(err, errMismatch) {
 		d.mismatch(m.value, path, info.want, key.sensitive())
 		return
@@ -165,9 +172,11 @@ func (d *decoder) alias(a *alias, key *Key, m member, path string, into settings
 	if _, one := m.value.value.(string); one && key.Kind == Texts { // recursor = "…" became recursors = ["…"]
 		m.value = &node{line: m.value.line, value: []*node{m.value}}
 	}
+	earlier := into[key.Path]
 	d.value(key, m, path, into)
+	d.preferCurrent(earlier, key, path, into)
 	if a.turnsOn != "" && into[a.turnsOn].key == nil {
-		into.put(setting{key: byPath[a.turnsOn], value: true, origin: origin{d.source, m.line}})
+		into.put(setting{key: byPath[a.turnsOn], value: true, aliased: true, origin: origin{d.source, m.line}})
 	}
 	if a.spares != "" && into[a.spares].key == nil {
 		into.put(setting{key: byPath[a.spares], value: false, origin: origin{d.source, m.line}})

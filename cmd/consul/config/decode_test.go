@@ -74,7 +74,6 @@ a.hcl:5: invalid config key "port"; did you mean "ports"?`},
 			`a.json:1: service.checks[1]: a check needs a type: set http, tcp, args or another check type`},
 		"check_with_both": {"a.hcl", `service { name = "a" check { args = ["/bin/true"] interval = "5s" ttl = "20s" } }`,
 			`a.hcl:1: service.check: Invalid check: Interval and TTL cannot both be specified`},
-		"check_status":     {"a.hcl", `check { name = "a" ttl = "20s" status = "fine" }`, `a.hcl:1: check: Bad check status`},
 		"check_without":    {"a.hcl", `check { name = "a" http = "http://x" }`, `a.hcl:1: check: a check needs an interval or a ttl`},
 		"text_for_service": {"a.hcl", `service = "web"`, `a.hcl:1: service: found the text "web", want a service definition or a list of them`},
 

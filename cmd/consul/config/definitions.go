@@ -36,7 +36,7 @@ type Service struct {
 	Locality          Locality            `config:"locality"`            // where it runs
 }
 
-// Weights are the weights of an instance in DNS responses while its checks are passing, and while one is warning. Zero means 1.
+// Weights are the weights of an instance in DNS responses while its checks are passing, and while one is warning.
 type Weights struct {
 	Passing int `config:"passing"` // DNS weight while all checks are passing; defaults to 1
 	Warning int `config:"warning"` // DNS weight while a check is in the warning state; defaults to 1
@@ -142,7 +142,7 @@ type schema struct {
 // schemas has the schemas of the definition types, made from their fields.
 var schemas = map[reflect.Type]schema{
 	reflect.TypeFor[Service]():     newSchema(Service{}, alias{name: "check", key: "checks", current: true}),
-	reflect.TypeFor[Check]():       newSchema(Check{H2PingUseTLS: true}, alias{name: "check_id", key: "id", current: true}),
+	reflect.TypeFor[Check]():       newSchema(Check{H2PingUseTLS: true}, alias{name: "check_id", key: "id", current: true}, alias{name: "script_args", key: "args"}),
 	reflect.TypeFor[Endpoint]():    newSchema(Endpoint{}),
 	reflect.TypeFor[ServicePort](): newSchema(ServicePort{}),
 	reflect.TypeFor[Policy]():      newSchema(Policy{}),
@@ -177,6 +177,7 @@ func decodeDefinition[T any](d *decoder, n *node, path string) T {
 	schema := schemas[reflect.TypeFor[T]()]
 	from := settings{}
 	d.object(schema.section, n, path, from)
+	d.completeDefinition(from, path)
 	v := schema.defaults.(T)
 	fill(&v, schema.fields, from)
 	return v

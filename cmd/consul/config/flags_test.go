@@ -43,7 +43,6 @@ func TestFlagMistakes(t *testing.T) {
 		"port":     {"-http-port=70000", `invalid value "70000" for flag -http-port: cannot be 70000. Must be a port from 1 to 65535, or -1 to disable it`},
 		"bool":     {"-server=perhaps", `invalid boolean value "perhaps" for -server: want true or false`},
 		"duration": {"-retry-interval=1", `invalid value "1" for flag -retry-interval: want a duration such as "10s"`},
-		"pair":     {"-node-meta=x", `invalid value "x" for flag -node-meta: want an object whose values are strings (as a flag: key:value)`},
 		"format":   {"-config-format=yaml", `invalid value "yaml" for flag -config-format: must be json or hcl`},
 		"rpc_addr": {"-rpc-addr=a:b", `invalid value "a:b" for flag -rpc-addr: "b" is not a port`},
 		"rpc_port": {"-rpc-addr=127.0.0.1:0", `invalid value "127.0.0.1:0" for flag -rpc-addr: cannot be 0. Must be a port from 1 to 65535, or -1 to disable it`},

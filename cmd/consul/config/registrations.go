@@ -72,7 +72,7 @@ func (s *Service) Definition() (*wire.ServiceDefinition, error) {
 		}
 	}
 	if s.Weights != (Weights{}) {
-		d.Weights = &wire.Weights{Passing: cmp.Or(s.Weights.Passing, 1), Warning: cmp.Or(s.Weights.Warning, 1)}
+		d.Weights = &wire.Weights{Passing: cmp.Or(s.Weights.Passing, 1), Warning: s.Weights.Warning}
 	}
 	if s.Locality != (Locality{}) {
 		d.Locality = &wire.Locality{Region: s.Locality.Region, Zone: s.Locality.Zone}

@@ -1,0 +1,81 @@
+package config
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// This file gives sloppy or ambiguous input the meaning that it has in Consul.
+
+// soleItem returns the item of a list that has only one, or nil.
+func soleItem(n *node) *node {
+	if items, _ := n.value.([]*node); len(items) == 1 {
+		return items[0]
+	}
+	return nil
+}
+
+// preferCurrent runs after an alias has set a key. If the same source set the key earlier under its current name, that value wins,
+// unless the alias restricts access.
+func (d *decoder) preferCurrent(earlier setting, key *Key, alias string, into settings) {
+	later, ok := into[key.Path]
+	if !ok || key.Kind.info().merge != nil {
+		return
+	}
+	later.aliased = true
+	into[key.Path] = later
+	if earlier.key == nil || earlier.aliased || equal(earlier.value, later.value) {
+		return
+	}
+	used := alias
+	if !later.restrictsAccess() {
+		used, into[key.Path] = key.Path, earlier
+	}
+	d.warn(later.origin.line, "%q and %q have different values; using %q", alias, key.Path, used)
+}
+
+func (s setting) restrictsAccess() bool {
+	if on, ok := s.value.(bool); ok {
+		return on && (strings.Contains(s.key.Path, ".verify_") || s.key.Path == "acl.enable_key_list_policy")
+	}
+	return s.value == "deny"
+}
+
+// checkLast moves a service's check behind its checks. The position determines a check's default ID, which TTL updates use.
+func (d *decoder) checkLast(s *section, list []member, path string) []member {
+	if d.nested == 0 {
+		return list
+	}
+	isCheck := func(m member) bool { return s.fold(m.name) == "check" }
+	i := slices.IndexFunc(list, isCheck)
+	if i < 0 {
+		return list
+	}
+	rest := list[i+1:]
+	hasChecks := slices.ContainsFunc(rest, func(m member) bool { return s.fold(m.name) == "checks" })
+	if !hasChecks || slices.ContainsFunc(rest, isCheck) { // Consul rejects repeated check blocks
+		return list
+	}
+	d.warn(list[i].line, "%s has both check and checks; check is numbered last in default check IDs", path)
+	return slices.Concat(list[:i], rest, list[i:i+1])
+}
+
+// completeDefinition adjusts the decoded keys of a service or a check.
+func (d *decoder) completeDefinition(keys settings, path string) {
+	passing, hasPassing := keys["weights.passing"]
+	_, hasWarning := keys["weights.warning"]
+	if hasWarning && (!hasPassing || passing.value == 0) { // an explicit warning weight of 0 must differ from no weights
+		keys["weights.passing"] = setting{value: 1}
+	}
+	if hasPassing && !hasWarning {
+		keys["weights.warning"] = setting{value: 1}
+	}
+	s := keys["status"]
+	if status, _ := s.value.(string); status != "" && !wire.ValidStatus(status) { // in Consul, it is neither passing nor critical
+		d.warn(s.origin.line, "%s: status %q is not passing, warning or critical; the check starts as warning", path, status)
+		s.value = wire.HealthWarning
+		keys["status"] = s
+	}
+}
