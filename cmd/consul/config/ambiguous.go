@@ -43,23 +43,15 @@ func (s setting) restrictsAccess() bool {
 	return s.value == "deny"
 }
 
-// checkLast moves a service's check behind its checks. The position determines a check's default ID, which TTL updates use.
-func (d *decoder) checkLast(s *section, list []member, path string) []member {
-	if d.nested == 0 {
-		return list
+// warnCheckOrder warns if Consul would give a service's checks other default IDs. TTL updates use these IDs, so they must stay as in
+// earlier releases.
+func (d *decoder) warnCheckOrder(s *section, list []member, path string) {
+	index := func(name string) int {
+		return slices.IndexFunc(list, func(m member) bool { return s.fold(m.name) == name })
 	}
-	isCheck := func(m member) bool { return s.fold(m.name) == "check" }
-	i := slices.IndexFunc(list, isCheck)
-	if i < 0 {
-		return list
+	if i := index("check"); d.nested > 0 && i >= 0 && i < index("checks") {
+		d.warn(list[i].line, "%s has check before checks, so its default ID is numbered first, but last in Consul; put all of them in checks", path)
 	}
-	rest := list[i+1:]
-	hasChecks := slices.ContainsFunc(rest, func(m member) bool { return s.fold(m.name) == "checks" })
-	if !hasChecks || slices.ContainsFunc(rest, isCheck) { // Consul rejects repeated check blocks
-		return list
-	}
-	d.warn(list[i].line, "%s has both check and checks; check is numbered last in default check IDs", path)
-	return slices.Concat(list[:i], rest, list[i:i+1])
 }
 
 // completeDefinition adjusts the decoded keys of a service or a check.

@@ -13,7 +13,7 @@ func TestAmbiguousInput(t *testing.T) {
 		{`check { name = "a" interval = "1m" ScriptArgs = ["true"] }`, `check { name = "a" interval = "1m" args = ["true"] }`, `use "args"`},
 		{`datacenter = ["east"]`, `datacenter = "east"`, "takes a single value"},
 		{`service { name = "a" port = [80] }`, `service { name = "a" port = 80 }`, "takes a single value"},
-		{`service { name = "a" check { ttl = "2m" } checks = [{ ttl = "1m" }] }`, `service { name = "a" checks = [{ ttl = "1m" }, { ttl = "2m" }] }`, "numbered last"},
+		{`service { name = "a" check { ttl = "2m" } checks = [{ ttl = "1m" }] }`, `service { name = "a" checks = [{ ttl = "2m" }, { ttl = "1m" }] }`, "last in Consul"},
 		{`acl { default_policy = "deny" } acl_default_policy = "allow"`, `acl { default_policy = "deny" }`, `using "acl.default_policy"`},
 		{`acl { default_policy = "allow" } acl_default_policy = "deny"`, `acl { default_policy = "deny" }`, `using "acl_default_policy"`},
 		{`acl { tokens { agent = "new" } } acl_agent_token = "old"`, `acl { tokens { agent = "new" } }`, `using "acl.tokens.agent"`},

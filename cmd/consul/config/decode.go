@@ -93,7 +93,8 @@ func (d *decoder) object(s *section, n *node, path string, into settings) {
 		d.mismatch(n, path, "an object", false)
 		return
 	}
-	for _, m := range d.checkLast(s, list, path) {
+	d.warnCheckOrder(s, list, path)
+	for _, m := range list {
 		if m.value.value == nil {
 			d.null(s, m, path)
 			continue
