@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // loadConfiguration reads the configuration on a goroutine, because reading files takes
@@ -100,20 +101,22 @@ func (b *builder) override(ctx context.Context, o *messages.Overrides) {
 	}
 	b.overrides.Publish(o)
 	metric.SetFilter(o.AllowedMetrics, o.BlockedMetrics)
-	if b.cfg.Server && b.raft.Load().Leads() {
-		b.createReloadedEntries(ctx)
+	if !b.cfg.Server || !b.raft.Load().Leads() || b.fsm.View().AwaitsRestore() {
+		return
+	}
+	d := leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: b.bootstrapEntries(), Logger: b.cfg.Logger.Named("agent")}
+	if err := leader.InitializeEntries(ctx, b.access(leader.Name), b.fsm.View(), d); err != nil {
+		d.Logger.Error("cannot create the bootstrap config entries now; reload again", zap.Error(err))
 	}
 }
 
-// createReloadedEntries makes the leader create the missing bootstrap entries of the latest reload. It only logs a failure: an entry
-// that conflicts with stored ones must not block a certificate reload, or the next leader's work.
-func (b *builder) createReloadedEntries(ctx context.Context) {
-	o, view := b.overrides.Load(), b.fsm.View()
-	if o == nil || !b.primary() || view.AwaitsRestore() {
-		return
+// bootstrapEntries returns config_entries.bootstrap as last loaded. Other datacenters replicate the primary's entries.
+func (b *builder) bootstrapEntries() []wire.ConfigEntry {
+	if !b.primary() {
+		return nil
 	}
-	err := leader.InitializeEntries(ctx, b.access(leader.Name), view, leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: o.ConfigEntries})
-	if err != nil {
-		b.cfg.Logger.Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err))
+	if o := b.overrides.Load(); o != nil {
+		return o.ConfigEntries
 	}
+	return b.cfg.ConfigEntries
 }

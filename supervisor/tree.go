@@ -417,9 +417,7 @@ func (b *builder) leader() actor.Producer {
 		Initialize: func(ctx context.Context, term *leading.Term) error {
 			logOverrides()
 			leader.LogForeignTenants(b.cfg.Logger, b.fsm.View())
-			err := leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
-			b.createReloadedEntries(ctx)
-			return err
+			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
 		},
 		AliveMembers:  b.aliveMembers,
 		AwaitsRestore: b.invoker.AwaitsRestore,
@@ -490,9 +488,7 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 			Policies: a.FirstPolicies, Tokens: a.FirstTokens, Logger: b.cfg.Logger.Named("consul"),
 		}
 	}
-	if b.primary() && b.overrides.Load() == nil { // see createReloadedEntries
-		d.ConfigEntries = b.cfg.ConfigEntries
-	}
+	d.ConfigEntries, d.Logger = b.bootstrapEntries(), b.cfg.Logger.Named("agent")
 	return d
 }
 

@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,6 +28,7 @@ type Defaults struct {
 	// ConfigEntries are written by each new leader, unless there is an entry of the same kind
 	// and name.
 	ConfigEntries []wire.ConfigEntry
+	Logger        *zap.Logger // for rejected entries
 }
 
 // CA is the configuration of the certificate authority of the service mesh.
@@ -58,19 +63,40 @@ func initializeAutopilot(ctx context.Context, a dispatch.Access, view *state.Vie
 	return dispatch.Write(ctx, a, endpoint.AutopilotSetConfiguration, args, new(bool))
 }
 
-// InitializeEntries creates the config entries that the state in view lacks.
+// outages are the errors of a write that do not depend on its content.
+var outages = []error{
+	messages.ErrNotLeader, messages.ErrNoLeader, messages.ErrLeadershipLost, messages.ErrUnavailable, messages.ErrCrashed, messages.ErrOverloaded,
+	messages.ErrLogUnwritable, messages.ErrImpaired, dispatch.ErrNoMemory, dispatch.ErrUnavailable,
+}
+
+// InitializeEntries creates the config entries that the state in view lacks, in any order that works. It only logs an entry that is
+// rejected, because a conflict with stored entries must not block the leader's other work.
 func InitializeEntries(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
-	var errs []error
+	var rejected []wire.ConfigEntry
+	var causes error
 	for _, e := range d.ConfigEntries {
 		if _, there := view.ConfigEntry(nil, e.GetKind(), e.GetName()); there != nil {
 			continue
 		}
 		args := &wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsertCAS, Datacenter: d.Datacenter, Entry: e} // with index 0: only if there is none
-		if err := dispatch.Write(ctx, a, endpoint.ConfigEntryApply, args, new(bool)); err != nil {
-			errs = append(errs, fmt.Errorf("write config_entries.bootstrap %s/%s: %w", e.GetKind(), e.GetName(), err))
+		err := dispatch.Write(ctx, a, endpoint.ConfigEntryApply, args, new(bool))
+		if err == nil {
+			continue
 		}
+		err = fmt.Errorf("write config_entries.bootstrap %s/%s: %w", e.GetKind(), e.GetName(), err)
+		if ctx.Err() != nil || slices.ContainsFunc(outages, func(outage error) bool { return errors.Is(err, outage) }) {
+			return err
+		}
+		rejected, causes = append(rejected, e), errors.Join(causes, err)
 	}
-	return errors.Join(errs...)
+	if len(rejected) < len(d.ConfigEntries) {
+		d.ConfigEntries = rejected
+		return InitializeEntries(ctx, a, view, d)
+	}
+	if causes != nil {
+		d.Logger.Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(causes))
+	}
+	return nil
 }
 
 // errCAInterrupted is returned when another leader has made the authority meanwhile.
