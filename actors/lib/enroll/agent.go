@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ type Agent struct {
 	NodeID    string
 	Address   string // the advertise address
 	Names     Names
+	IPs       []net.IP // more addresses for a server's certificate; optional
 	CertTTL   time.Duration
 	TokenFile string      // holds the join token; optional
 	ACLToken  secret.Text // acl.tokens.agent, for a node that is already in the catalog; optional
@@ -39,11 +41,22 @@ type Agent struct {
 	Dial func(address string, conf *tls.Config) Call
 }
 
+// names returns the names that the agent wants in its certificate.
+func (a *Agent) names(c *Credentials) Names {
+	names := a.Names
+	if c.Server {
+		for _, ip := range a.IPs {
+			names.Detected = append(slices.Clip(names.Detected), ip.String())
+		}
+	}
+	return names
+}
+
 // Due reports whether the agent needs a new certificate.
 func (a *Agent) Due(c *Credentials, now time.Time) bool {
 	leaf := c.Leaf(now)
 	return !now.Before(c.RenewAt) || c.RenewAt.Sub(now) > a.CertTTL || leaf == nil || c.Server && agentca.NodeID(leaf) != a.NodeID ||
-		a.Names.outdated(leaf, c.Names)
+		a.names(c).outdated(leaf, c.Names)
 }
 
 // SelfSign gives a server a new key and certificate.
@@ -52,7 +65,7 @@ func (a *Agent) SelfSign(c *Credentials, now time.Time) (*Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	dns, ips := SplitNames(permitted(slices.Concat(c.Roots, c.Chain), a.Names.all()))
+	dns, ips := SplitNames(permitted(slices.Concat(c.Roots, c.Chain), a.names(c).all()))
 	cert, err := Sign(c.Bundle, csr, agentca.Template{
 		Role: agentca.Server, Datacenter: c.Datacenter, Domain: c.Domain, Identity: Identity(c.Node, c.Secret), NodeID: a.NodeID,
 		DNSNames: dns, IPAddresses: ips,
@@ -80,7 +93,7 @@ func (a *Agent) Sync(ctx context.Context, c *Credentials, applied bool, call Cal
 	now, key := time.Now(), ""
 	r := &credentialrpc.SyncRequest{
 		Node: c.Node, NodeID: a.NodeID, Address: a.Address, Server: c.Server, Secret: secret.Text(c.Secret), Now: now, CertTTL: a.CertTTL,
-		Names: a.Names.request(c.Server), CanReturn: true, BundleDigest: BundleDigest(c.Bundle),
+		Names: a.names(c).request(c.Server), CanReturn: true, BundleDigest: BundleDigest(c.Bundle),
 	}
 	if applied && c.Leaf(now) != nil {
 		r.Applied = c.Version

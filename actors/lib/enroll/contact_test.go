@@ -145,3 +145,11 @@ func TestFiveMissedRotations(t *testing.T) {
 		t.Errorf("the agent: %v", err)
 	}
 }
+
+func TestServerCertificateHasIPs(t *testing.T) {
+	agent, now := enroll.Agent{CertTTL: time.Hour, IPs: []net.IP{net.IPv4(192, 0, 2, 1)}}, time.Now()
+	c := must(agent.SelfSign(found(nil), now))
+	if err := c.Leaf(now).VerifyHostname("192.0.2.1"); err != nil || agent.Due(c, now) {
+		t.Errorf("err = %v, due = %t", err, agent.Due(c, now))
+	}
+}

@@ -30,10 +30,15 @@ func CredentialFrom(f *os.File) ([]byte, error) {
 	case len(data) > MaxCredential:
 		return nil, fmt.Errorf("%s is larger than %d bytes", f.Name(), MaxCredential)
 	}
+	return PEM(data), nil
+}
+
+// PEM decodes the content of a PEM file as [Decode] does, and returns it unchanged if that fails.
+func PEM(data []byte) []byte {
 	if text, err := Decode(data); err == nil {
-		return text, nil
+		return text
 	}
-	return data, nil
+	return data
 }
 
 // ReadToken is [ReadCredential] for a credential that must be text. It removes the surrounding whitespace.
