@@ -101,7 +101,7 @@ changed: ## The quick tests of the packages that have changed since main, or SIN
 	packages=$$(printf '%s\n' $(OTHERS) | grep -Fx "$$changed") || { echo 'no package with quick tests has changed since $(SINCE)'; exit 0; }; \
 	$(QUICKTEST) $$packages $(ARGS)
 
-check: fmt lint vet race e2e ## Everything a change must pass
+check: fmt lint vet apidiff race e2e ## Everything a change must pass
 
 # SUITES="chaos fuzz" selects suites, JOBS runs several at once, and CONSUL=PATH is for mixed and procedures.
 nightly: ## The long suites, with a result for each (needs root)
@@ -219,9 +219,16 @@ growth: ## An agent's bulk operations with 100 and 1,000 services; the CPU time 
 FROM ?= $(LAST_RELEASE)
 FROM_BINARY = $(or $(wildcard $(FROM)),bin/releases/$(FROM)/consul)
 
+have_revision = git rev-parse -q --verify '$(call revision,$(1))^{commit}' || \
+	{ echo "$(1) is not a file, a release or a revision in this clone; a shallow clone needs git fetch --unshallow" >&2; exit 1; }
+
+apidiff: ## Fail if a Go program written against the previous release would no longer compile
+	@$(call have_revision,$(FROM))
+	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $(call revision,$(FROM)) | tar -x -C "$$source" && \
+		GOGC=400 $(GOTEST) -run '^TestGoAPI$$' -count=1 . -args -previous-source "$$source"
+
 bin/releases/%/consul:
-	@git rev-parse -q --verify '$(call revision,$*)^{commit}' || \
-		{ echo "$* is not a file, a release or a revision in this clone; a shallow clone needs git fetch --unshallow" >&2; exit 1; }
+	@$(call have_revision,$*)
 	rm -rf $(@D) && mkdir -p $(@D)/source
 	git archive $(call revision,$*) | tar -x -C $(@D)/source
 	go -C $(@D)/source build -buildvcs=false -ldflags '-s -w' -o ../consul ./cmd/consul; status=$$?; rm -rf $(@D)/source; exit $$status
