@@ -119,9 +119,13 @@ func (a *localActor) prepareLeaf(r record) {
 	}
 }
 
-// logOddNames logs a warning for service names and tags that cause trouble in DNS.
+// logOddNames logs a warning for service names and tags that cause trouble in DNS, and for renamed checks.
 func (a *localActor) logOddNames(records []record) {
 	for _, r := range records {
+		if r.movedFrom != "" {
+			a.log.Warn("renamed a check whose ID belongs to a different service; register it with another ID",
+				zap.String("service", r.check.ServiceID), zap.String("from", r.movedFrom), zap.String("to", r.id))
+		}
 		if r.service == nil {
 			continue
 		}

@@ -282,3 +282,46 @@ func TestDeniedChangeKeepsHealthCurrent(t *testing.T) {
 		}
 	})
 }
+
+func TestInstanceReclaimsItsCheckID(t *testing.T) {
+	db := wire.ServiceDefinition{Name: "db", ID: "db-1", Check: ttlWithID("")}
+	for id, tt := range map[string]struct {
+		def   wire.ServiceDefinition
+		owner string
+	}{
+		"service:db-1":                 {db, "db-1"},
+		"service:DB-1":                 {db, "db-1"},
+		"service:db-1:2":               {db, "db-1"},
+		"service:db-1-sidecar-proxy:1": {withSidecarDefinition(db, wire.ServiceDefinition{Port: 21000}), "db-1-sidecar-proxy"},
+	} {
+		dir := t.TempDir()
+		onDisk := func(c *Config) { c.DataDir = dir }
+		synctest.Test(t, func(t *testing.T) {
+			c := newCatalog()
+			s := newStageOn(t, c, onDisk)
+			first, second := defined(t, wire.ServiceDefinition{Name: "web", Check: ttlWithID(id)}), defined(t, tt.def)
+			first.Authorizer, second.Authorizer = owning("web"), owning("db", "db-sidecar-proxy")
+			if second.Sidecar != nil {
+				second.Sidecar.Authorizer = second.Authorizer
+			}
+			must(t, s, first)
+			must(t, s, &messages.SetCheckStatus{ID: id, Status: wire.HealthPassing, Expires: time.Now().Add(time.Hour)})
+			synctest.Wait()
+			must(t, s, second)
+			must(t, s, &messages.RegisterCheck{CheckDefinition: ttlCheck("service:db-1:2", "db-1"), Authorizer: second.Authorizer})
+			time.Sleep(time.Second)
+			verify := func(where string, own, moved *wire.HealthCheck) {
+				if own == nil || own.ServiceID != tt.owner || own.Status != wire.HealthCritical || moved == nil || moved.ServiceID != "web" {
+					t.Errorf("%s %s: the checks are %+v and %+v", id, where, own, moved)
+				}
+			}
+			verify("in the catalog", c.check(strings.ToLower(id)), c.check(id+movedSuffix))
+			if !s.logged("renamed a check") {
+				t.Errorf("%s: no warning", id)
+			}
+			s.stop()
+			checks := newStage(t, onDisk).view.Load().Checks
+			verify("after a restart", checks[strings.ToLower(id)], checks[id+movedSuffix])
+		})
+	}
+}

@@ -123,18 +123,24 @@ func newState(node *wire.Node, server bool, r rules) *state {
 // registerService returns the records of a service with its checks and its sidecar
 // proxy, or an error if it cannot be registered.
 func (s *state) registerService(r *messages.RegisterService) ([]record, error) {
-	all, err := s.serviceRecords(r)
+	draft, moves := s.reclaimIDs(r.Authorizer, r.Service, r.Checks...)
+	all, err := draft.serviceRecords(r)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.authorize(r.Authorizer, all); err != nil || r.Sidecar == nil {
-		return all, err
+	if err := draft.authorize(r.Authorizer, all); err != nil || r.Sidecar == nil {
+		return append(moves, all...), err
 	}
-	side, err := s.registerSidecar(r.Sidecar)
+	checks := r.Sidecar.Checks
+	if len(checks) == 0 {
+		checks = definition.SidecarChecks(r.Sidecar.Service)
+	}
+	draft, sideMoves := draft.reclaimIDs(r.Sidecar.Authorizer, r.Sidecar.Service, checks...)
+	side, err := draft.registerSidecar(r.Sidecar)
 	if err != nil {
 		return nil, err
 	}
-	return append(all, side...), s.authorize(r.Sidecar.Authorizer, side)
+	return slices.Concat(moves, all, sideMoves, side), draft.authorize(r.Sidecar.Authorizer, side)
 }
 
 func (s *state) serviceRecords(r *messages.RegisterService) ([]record, error) {
@@ -216,12 +222,13 @@ func (s *state) registerCheck(r *messages.RegisterCheck) ([]record, error) {
 		}
 		def = svc.def
 	}
-	one, err := s.checkRecord(r.CheckDefinition, def, r.FromConfig)
+	draft, moves := s.reclaimIDs(r.Authorizer, def, r.CheckDefinition)
+	one, err := draft.checkRecord(r.CheckDefinition, def, r.FromConfig)
 	if err != nil {
 		return nil, err
 	}
 	one.token, one.fromConfig = r.Token, r.FromConfig
-	return []record{one}, s.authorize(r.Authorizer, []record{one})
+	return append(moves, one), draft.authorize(r.Authorizer, []record{one})
 }
 
 // deregisterCheck returns the record that deletes a check.

@@ -1,29 +1,26 @@
 package local
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// The agent generates the IDs of an instance's checks and sidecar from the instance's ID. A different service must not take them,
-// or the instance could not register.
+// The agent generates the IDs of an instance's checks and sidecar from the instance's ID. A different service may use such a check ID
+// until the instance needs it. Any token can choose any instance ID, so only an instance that is named after its service can reclaim one.
+// The IDs that an instance could not reclaim are reserved while it is registered.
 
 // The generated IDs, in folded form. The first group is the instance's ID; see package definition.
 var (
 	generatedCheckID   = regexp.MustCompile(`(?s)^service:(.+?)(-sidecar-proxy)?(:[1-9]\d{0,2})?$`)
 	generatedSidecarID = regexp.MustCompile(`(?s)^(.+)-sidecar-proxy$`)
-)
-
-var (
-	// plainName matches the usual service names, unlike an address or a path.
-	plainName = regexp.MustCompile(`^[\w-]+$`)
-	// idWords replaces the characters that commonly join the words of an ID with a colon.
-	idWords = strings.NewReplacer("-", ":", "_", ":", ".", ":", "/", ":", " ", ":")
 )
 
 // authorizeID returns an error if a record takes an ID that is generated for a service that the client may not write. An ID that is
@@ -45,23 +42,76 @@ func (s *state) authorizeID(client messages.LocalAuthorizer, r record) error {
 	return nil
 }
 
-// checkIDOwner returns the name of the service that a check's ID is reserved for, or "". An ID for an instance that is not registered
-// is reserved for the service with that name, unless it mentions the check's own instance ID or service name, as in service:ttl-web.
+// checkIDOwner returns the name of the service that a check's ID is reserved for, or "".
 func (s *state) checkIDOwner(c *wire.HealthCheck) string {
-	instance := instanceIn(generatedCheckID, c.CheckID)
-	mentions := func(own string) bool {
-		return strings.Contains(idWords.Replace(":"+instance+":"), idWords.Replace(":"+identity.Fold(own)+":"))
-	}
-	switch name := s.serviceNameOf(instance); {
-	case strings.HasPrefix(identity.Fold(c.CheckID)+":", identity.Fold("service:"+c.ServiceID+":")): // generated for its own instance
+	name := s.serviceNameOf(instanceIn(generatedCheckID, c.CheckID))
+	if isGeneratedFor(c.CheckID, c.ServiceID) || mayReclaim(name, c) {
 		return ""
-	case name != "":
-		return name
-	case mentions(c.ServiceID), mentions(c.ServiceName), !plainName.MatchString(instance):
-		return ""
-	default:
-		return instance
 	}
+	return name
+}
+
+func isGeneratedFor(checkID, instance string) bool {
+	return strings.HasPrefix(identity.Fold(checkID)+":", identity.Fold("service:"+instance+":"))
+}
+
+// isNamedAfter reports whether a check ID is "service:" and a service's name, followed by anything but a letter. A sidecar counts as its
+// service.
+func isNamedAfter(checkID, service string) bool {
+	name := strings.TrimSuffix(identity.Fold(service), definition.SidecarID(""))
+	rest, ok := strings.CutPrefix(identity.Fold(checkID), "service:"+name)
+	return ok && name != "" && strings.IndexFunc(rest, unicode.IsLetter) != 0
+}
+
+// mayReclaim reports whether a service has a better claim to a check's ID than the check's own service.
+func mayReclaim(service string, c *wire.HealthCheck) bool {
+	keeps := c.ServiceID == "" || isNamedAfter(c.CheckID, c.ServiceName) || isGeneratedFor(c.CheckID, c.ServiceID) ||
+		strings.HasSuffix(c.CheckID, movedSuffix)
+	return !keeps && isNamedAfter(c.CheckID, service)
+}
+
+// movedSuffix is appended to the ID of a check that has to give way. Deleting the check would make its service look healthy.
+const movedSuffix = ":moved"
+
+// reclaimIDs returns the records that rename other services' checks to free an instance's generated IDs, and a draft of the resulting
+// state. A client that may write such a check replaces it instead, as in Consul.
+func (s *state) reclaimIDs(client messages.LocalAuthorizer, svc *wire.NodeService, checks ...messages.CheckDefinition) (draft *state, moves []record) {
+	draft = s
+	for _, c := range checks {
+		if svc == nil || c.Check == nil || !isGeneratedFor(checkIDOf(c.Check), cmp.Or(svc.ID, svc.Service)) {
+			continue
+		}
+		id := checkIDOf(c.Check)
+		holder := draft.checks[draft.foldedChecks[identity.Fold(id)]]
+		if holder == nil || holder.fromConfig || !mayReclaim(svc.Service, holder.def) {
+			continue
+		}
+		old := holder.def.CheckID
+		if old == id && client.WriteCheck(holder.def) == nil {
+			continue
+		}
+		if draft == s {
+			draft = s.clone()
+		}
+		moved := draft.movedCheck(holder)
+		draft.removeCheck(old)
+		draft.applyCheck(moved)
+		moves = append(moves, moved, record{recordKey: recordKey{kindResult, old}})
+		if old != id {
+			moves = append(moves, record{recordKey: recordKey{kindCheck, old}})
+		}
+	}
+	return draft, moves
+}
+
+// movedCheck returns the record of a check under a free ID.
+func (s *state) movedCheck(c *check) record {
+	def := *c.def
+	def.Notes = strings.TrimSpace(fmt.Sprintf("Renamed, because the ID %q belongs to a different service; choose another. %s", def.CheckID, def.Notes))
+	for s.foldedChecks[identity.Fold(def.CheckID)] != "" {
+		def.CheckID += movedSuffix
+	}
+	return record{recordKey: recordKey{kindCheck, def.CheckID}, check: &def, run: c.run, token: c.token, movedFrom: c.def.CheckID}
 }
 
 // explainDenial adds the ID to the denial of a record that would replace a different service's instance or check.

@@ -91,10 +91,10 @@ func TestChangesNeedPermissionForExistingObjects(t *testing.T) {
 		"ID_from_address":      {service(wire.ServiceDefinition{Name: "web", ID: "i1", Check: ttlWithID("service:10.0.0.1:80")}), nil},
 		"instance_with_port":   {service(wire.ServiceDefinition{Name: "web", ID: "db:80", Check: ttlWithID("")}), nil},
 		"free_sidecar_ID":      {service(wire.ServiceDefinition{Name: "web", ID: "i1-sidecar-proxy", Check: ttlWithID("")}), nil},
-		"generated_ID":         {check(ttlWithID("service:db")), []string{"db"}},
-		"numbered_ID":          {check(ttlWithID("SERVICE:DB:2")), []string{"db"}},
-		"generated_for_later":  {check(ttlWithID("service:webshop")), []string{"webshop"}},
-		"later_sidecar_check":  {check(ttlWithID("service:queue-sidecar-proxy:1")), []string{"queue"}},
+		"generated_ID":         {check(ttlWithID("service:db")), nil},
+		"numbered_ID":          {check(ttlWithID("SERVICE:DB:2")), nil},
+		"generated_for_later":  {check(ttlWithID("service:webshop")), nil},
+		"later_sidecar_check":  {check(ttlWithID("service:queue-sidecar-proxy:1")), nil},
 		"service_ID":           {service(wire.ServiceDefinition{Name: "web", ID: "db"}), []string{"db"}},
 		"proxy_ID":             {service(wire.ServiceDefinition{Name: "web", ID: "db-sidecar-proxy"}), []string{"db", "db-sidecar-proxy"}},
 		"server_ID":            {service(wire.ServiceDefinition{Name: "web", ID: "CONSUL"}), []string{"consul"}},
@@ -137,6 +137,7 @@ func TestChangesNeedPermissionForExistingObjects(t *testing.T) {
 func TestGeneratedIDsAreReserved(t *testing.T) {
 	s := newStateWith(t,
 		defined(t, wire.ServiceDefinition{Name: "db", ID: "web-db"}),
+		defined(t, wire.ServiceDefinition{Name: "shop-api", ID: "i1", Check: ttlWithID("service:shop-api")}),
 		defined(t, wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:queue")}))
 	for _, tt := range []struct {
 		def    wire.ServiceDefinition
@@ -145,7 +146,13 @@ func TestGeneratedIDsAreReserved(t *testing.T) {
 		{wire.ServiceDefinition{Name: "web", ID: "Web-DB-sidecar-proxy"}, "Web-DB-sidecar-proxy"},
 		{wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:web-db")}, "service:web-db"},
 		{wire.ServiceDefinition{Name: "web", ID: "web-db"}, "web-db"},
-		{wire.ServiceDefinition{Name: "queue", Check: ttlWithID("")}, "service:queue"},
+		{wire.ServiceDefinition{Name: "queue", Check: ttlWithID("")}, ""},
+		{wire.ServiceDefinition{Name: "other", ID: "queue", Check: ttlWithID("")}, "service:queue"},
+		{wire.ServiceDefinition{Name: "q", ID: "queue", Check: ttlWithID("")}, "service:queue"},
+		{wire.ServiceDefinition{Name: "queue", Checks: []*wire.CheckType{new(ttlWithID("service:queue")), new(ttlWithID("service:queue:moved"))}}, "service:queue:moved"},
+		{wire.ServiceDefinition{Name: "shop", ID: "shop-api", Check: ttlWithID("")}, "service:shop-api"},
+		{wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:http")}, ""},
+		{wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:web1")}, ""},
 		{wire.ServiceDefinition{Name: "web", Check: ttlWithID("service:queue")}, ""}, // it has the ID already
 	} {
 		r := defined(t, tt.def)

@@ -52,8 +52,9 @@ type record struct {
 	token         string
 	fromConfig    bool
 	parked        parking
-	defaultChecks bool // a sidecar proxy from a configuration file without checks: it gets the default ones
-	setsTags      bool // the tags replace any that were overridden in the catalog
+	movedFrom     string // the previous ID of a renamed check; only for the log
+	defaultChecks bool   // a sidecar proxy from a configuration file without checks: it gets the default ones
+	setsTags      bool   // the tags replace any that were overridden in the catalog
 }
 
 // reportedResult is the last report of a service, with its deadline.
