@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/authmethod"
@@ -55,6 +56,30 @@ func LoginMethod(env *Env, args *wire.ACLLoginRequest) (*wire.ACLAuthMethod, err
 	return method, nil
 }
 
+// UnboundError denies a login to which the binding rules give nothing. It holds the bound names, none of which exists.
+type UnboundError struct{ Policies, Roles []string }
+
+// Error returns Consul's text, which reveals no rule to the caller.
+func (*UnboundError) Error() string { return wire.ErrPermissionDenied.Error() }
+
+// Unwrap returns wire.ErrPermissionDenied.
+func (*UnboundError) Unwrap() error { return wire.ErrPermissionDenied }
+
+// Reason explains the denial to an operator.
+func (e *UnboundError) Reason() string {
+	var missing []string
+	for _, name := range e.Policies {
+		missing = append(missing, "the policy "+name)
+	}
+	for _, name := range e.Roles {
+		missing = append(missing, "the role "+name)
+	}
+	if len(missing) == 0 {
+		return "no binding rule matches; compare `consul acl binding-rule list` with the login's claims"
+	}
+	return "the matching binding rules name nothing that exists; create " + strings.Join(missing, " or ")
+}
+
 func loginToken(env *Env, method *wire.ACLAuthMethod, meta map[string]string, id *authmethod.Identity) (*wire.ACLToken, error) {
 	_, rules := env.View.ACLBindingRules(nil, method.Name)
 	b, err := bind(env, rules, id)
@@ -77,7 +102,7 @@ func loginToken(env *Env, method *wire.ACLAuthMethod, meta map[string]string, id
 		}
 	}
 	if len(t.Roles)+len(t.Policies)+len(t.ServiceIdentities)+len(t.NodeIdentities)+len(t.TemplatedPolicies) == 0 {
-		return nil, wire.ErrPermissionDenied
+		return nil, &UnboundError{Policies: b.policies, Roles: b.roles}
 	}
 	skipped, err := checkUndecidedRules(env, rules, id, t)
 	if err != nil {

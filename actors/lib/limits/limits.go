@@ -52,6 +52,11 @@ func (r *Refusals) Log(limit, text string, fields ...zap.Field) {
 	r.write(limit, limit, text, fields...)
 }
 
+// Warn is Log for a rejection that no limit has caused. Clients must not be able to invent keys.
+func (r *Refusals) Warn(key, text string, fields ...zap.Field) {
+	r.write(key, "", text, fields...)
+}
+
 // write logs a line, unless it has recently logged one with the same key. It reports whether it did.
 func (r *Refusals) write(key, limit, text string, fields ...zap.Field) bool {
 	if r == nil {
@@ -64,6 +69,9 @@ func (r *Refusals) write(key, limit, text string, fields ...zap.Field) bool {
 	if suppressed > 0 {
 		fields = append(fields, zap.Int("others_before", suppressed))
 	}
-	r.log.Warn(text, append(fields, zap.String("limit", limit))...)
+	if limit != "" {
+		fields = append(fields, zap.String("limit", limit))
+	}
+	r.log.Warn(text, fields...)
 	return true
 }

@@ -7,10 +7,13 @@ import (
 	"sync"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/actors/lib/authmethod"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,6 +33,9 @@ var errLoginTimeout = errors.New("timed out verifying the login")
 
 func login(ctx context.Context, a dispatch.Access, args *wire.ACLLoginRequest, reply *wire.ACLToken) error {
 	method, err := endpoint.LoginMethod(a.Env(ctx), args)
+	if errors.Is(err, wire.ErrACLNotFound) {
+		logFailedLogin(a, "lookup", "", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -38,9 +44,30 @@ func login(ctx context.Context, a dispatch.Access, args *wire.ACLLoginRequest, r
 	}
 	id, err := dispatch.Feature[issuers](a).proven(ctx, method, args.Auth.BearerToken)
 	if err != nil {
+		logFailedLogin(a, "verification", method.Name, err)
 		return err
 	}
-	return a.Commit(ctx, endpoint.ACLLogin(id), args, reply)
+	return commitLogin(ctx, a, id, args, reply)
+}
+
+// commitLogin creates the token for a verified identity.
+func commitLogin(ctx context.Context, a dispatch.Access, id *authmethod.Identity, args *wire.ACLLoginRequest, reply *wire.ACLToken) error {
+	err := a.Commit(ctx, endpoint.ACLLogin(id), args, reply)
+	if err != nil && !errors.Is(err, messages.ErrNotLeader) {
+		logFailedLogin(a, "binding", args.Auth.AuthMethod, err)
+	}
+	return err
+}
+
+// logFailedLogin throttles each step and auth method separately, so that anonymous requests cannot hide a verified login's failure.
+// method is empty if it does not exist.
+func logFailedLogin(a dispatch.Access, step, method string, err error) {
+	reason := err.Error()
+	if unbound, ok := errors.AsType[*endpoint.UnboundError](err); ok {
+		reason = unbound.Reason()
+	}
+	a.Agent().Refusals.Warn("login "+step+" "+identity.Fold(method), "login failed",
+		zap.String("auth_method", method), zap.String("reason", fmt.Sprintf("%.500s", reason)))
 }
 
 // proven returns the identity that a token proves to an auth method.

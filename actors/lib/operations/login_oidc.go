@@ -92,7 +92,7 @@ func finishOIDCLogin(ctx context.Context, a dispatch.Access, args *wire.ACLOIDCC
 		return err
 	}
 	login := &wire.ACLLoginRequest{Auth: &wire.ACLLoginParams{AuthMethod: args.Auth.AuthMethod, Meta: p.Meta}}
-	return a.Commit(ctx, endpoint.ACLLogin(id), login, reply)
+	return commitLogin(ctx, a, id, login, reply)
 }
 
 // newOIDCClient returns the client for an auth method, if this server is the leader.
