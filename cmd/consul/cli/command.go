@@ -174,7 +174,7 @@ func (c *Base) isSpaced(args, rest []string) bool {
 func (c *Base) explainFlag(err error) error {
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	if !unknown {
-		return err
+		return explainDuration(c.Flags, err)
 	}
 	if c.FlagHint != nil {
 		if why := c.FlagHint(name); why != "" {

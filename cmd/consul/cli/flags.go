@@ -7,7 +7,9 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
 )
@@ -117,4 +119,30 @@ func (o onlyDefault) Set(word string) error {
 		return fmt.Errorf("%ss are a Consul Enterprise feature", string(o))
 	}
 	return nil
+}
+
+// unparsedFlag matches the flag package's error for a malformed number or duration. The groups are a number of days, and the flag's name.
+var unparsedFlag = regexp.MustCompile(`^invalid value "(?:(\d{1,5})d|.*)" for flag -(\S+): parse error$`)
+
+// explainDuration adds the expected format to the error of a duration flag. It returns other errors unchanged.
+func explainDuration(flags *flag.FlagSet, err error) error {
+	match := unparsedFlag.FindStringSubmatch(err.Error())
+	if match == nil || !isDuration(flags.Lookup(match[2])) {
+		return err
+	}
+	if days, notDays := strconv.Atoi(match[1]); notDays == nil {
+		return fmt.Errorf("%w; the largest unit is hours, so use %dh", err, 24*days)
+	}
+	return fmt.Errorf("%w; use a duration such as 30s, 15m or 24h", err)
+}
+
+func isDuration(f *flag.Flag) bool {
+	if f == nil {
+		return false
+	}
+	value, ok := f.Value.(flag.Getter)
+	if ok {
+		_, ok = value.Get().(time.Duration)
+	}
+	return ok
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -30,6 +31,8 @@ import (
 type HTTPCommand struct {
 	Base
 	HTTP *HTTPFlags
+
+	sendsJoinToken bool // in place of an ACL token
 }
 
 // HTTPFlags has the values of the flags that each HTTPCommand has, and of those that
@@ -86,6 +89,7 @@ func (c *HTTPCommand) Client() (agent *api.Client, ok bool) {
 // client uses in cfg.HttpClient.
 func (c *HTTPCommand) Connect(cfg *api.Config) (agent *api.Client, ok bool) {
 	agent, err := NewClient(cfg)
+	c.sendsJoinToken = enroll.ContainsToken(cfg.Token)
 	if err != nil {
 		c.Failed("Error connecting to Consul agent: %s", err)
 		return nil, false
@@ -134,7 +138,11 @@ func (c *HTTPCommand) Failed(format string, args ...any) int {
 	for _, arg := range args {
 		var refused api.StatusError
 		if err, ok := arg.(error); ok && errors.As(err, &refused) {
-			if advice := refusalAdvice(refused); advice != "" {
+			advice := refusalAdvice(refused)
+			if c.sendsJoinToken && refused.Code == http.StatusForbidden {
+				advice = "This is a join token, which is only for `consul agent -join-token-file`. Pass an ACL token, such as the one in management.token."
+			}
+			if advice != "" {
 				c.UI.Error(Printable(advice))
 			}
 		}

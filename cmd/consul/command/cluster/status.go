@@ -3,12 +3,14 @@ package cluster
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"net/http"
 	"time"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -69,6 +71,10 @@ func (c *statusCommand) Run(args []string) int {
 			c.Failed("The agent runs HashiCorp Consul or an earlier release: point -http-addr at an upgraded agent")
 		} else {
 			c.RequestFailed("reading the status", err)
+		}
+		if errors.Is(err, platform.ErrConnRefused) || errors.Is(err, fs.ErrNotExist) {
+			c.UI.Error("An agent with a join token opens its ports only after it has enrolled. " +
+				"If it is running, look for \"Cannot join yet\" in its output, or in `journalctl -u consul`.")
 		}
 		return exitUnknown
 	}
