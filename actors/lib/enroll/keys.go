@@ -48,7 +48,7 @@ func newGossipKey() string {
 // NewToken gives a token a new ID and secret, and returns the record that the servers store for it.
 func NewToken(t Token, about credentialrpc.JoinToken) (*Token, *StoredToken) {
 	t.ID, t.Secret = strings.ToLower(rand.Text()[:credentialrpc.TokenIDLength]), rand.Text()
-	about.ID = t.ID
+	about.ID, t.Ephemeral = t.ID, about.FailedTTL > 0
 	return &t, &StoredToken{JoinToken: about, Hash: Hash(t.Secret), Pin: t.Pin}
 }
 

@@ -19,6 +19,7 @@ type Token struct {
 	Servers    []string `json:"rpc"`
 	Datacenter string   `json:"dc"`
 	Domain     string   `json:"domain"`
+	Ephemeral  bool     `json:"ephemeral,omitempty"` // false in all tokens of 0.6.0
 
 	Initial *Initial `json:"initial,omitempty"` // lets servers create the cluster
 }

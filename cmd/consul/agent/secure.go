@@ -89,6 +89,10 @@ func (in *loaded) enroll(c *enroll.Credentials, w waiter) (err error) {
 		}
 		in.warnings = append(in.warnings, config.Warning{Text: "this agent already belongs to a cluster, and does not know the join token's CA; " +
 			"to join a different cluster, empty the data directory " + in.rt.DataDir})
+	} else if staysPermanent(in.secure.Agent.TokenFile, c) {
+		in.warnings = append(in.warnings, config.Warning{Text: "the join token is for ephemeral nodes, but this node has already enrolled " +
+			"and stays permanent; to change that, run `consul credentials remove -keep-join-token " + c.Node + "`, " +
+			"and empty the data directory " + in.rt.DataDir})
 	}
 	if c.Server {
 		c, err = in.prepareServer(c)
@@ -190,6 +194,12 @@ func (in *loaded) readJoinToken() (*enroll.Token, error) {
 func isForeignToken(path string, c *enroll.Credentials) bool {
 	t := peekToken(path)
 	return t != nil && t.ID != c.SeenToken && !c.KnowsCA(t)
+}
+
+// staysPermanent reports whether a permanent client agent has a join token for ephemeral nodes.
+func staysPermanent(path string, c *enroll.Credentials) bool {
+	t := peekToken(path)
+	return t != nil && t.Ephemeral && !c.Ephemeral() && !c.Server
 }
 
 // peekToken returns the join token in a regular file, or nil. Reading a pipe would block, or consume the token.

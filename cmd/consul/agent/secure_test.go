@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/credentialrpc"
 )
 
 const (
@@ -112,6 +113,25 @@ func TestSecureStartErrors(t *testing.T) {
 		inDataDir(t, tt.files...)
 		if _, err := prepare(t, tt.line); err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v, want %q", tt.line, err, tt.want)
+		}
+	}
+}
+
+func TestPermanentNodeReportsEphemeralToken(t *testing.T) {
+	saved := format1(t)
+	for _, tt := range []struct {
+		node, token time.Duration // FailedTTL
+		warns       bool
+	}{{0, time.Minute, true}, {0, 0, false}, {time.Minute, time.Minute, false}} {
+		token, _ := enroll.NewToken(enroll.Token{Pin: "p", Datacenter: "dc1"}, credentialrpc.JoinToken{FailedTTL: tt.token})
+		inDataDir(t, enroll.CredentialsFile, saved, "t", token.Encode())
+		c, err := enroll.Load(".")
+		must(t, err)
+		c.Server, c.FailedTTL, c.SeenToken = false, tt.node, token.ID
+		must(t, c.Save("."))
+		warnings := mustPrepare(t, "-node=n2 -join-token-file=t").warnings
+		if slices.ContainsFunc(warnings, func(w config.Warning) bool { return strings.Contains(w.Text, "stays permanent") }) != tt.warns {
+			t.Errorf("%+v: the warnings are %v", tt, warnings)
 		}
 	}
 }
