@@ -2,6 +2,9 @@ package ui
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -113,7 +116,22 @@ func tokenName(t *wire.ACLToken) string {
 	if t.AccessorID == wire.ACLTokenAnonymousID {
 		return cmp.Or(t.Label(), "Anonymous Token")
 	}
-	return cmp.Or(t.Label(), t.AccessorID)
+	return cmp.Or(loginName(t), t.Label(), t.AccessorID)
+}
+
+// loginName returns a short name for a token whose description ends in a login's metadata as JSON, or "". Nomad names the workload in
+// requested_by.
+func loginName(t *wire.ACLToken) string {
+	if t.AuthMethod == "" {
+		return ""
+	}
+	var meta map[string]string
+	text, encoded, _ := strings.Cut(t.Description, ": ")
+	if err := json.Unmarshal([]byte(encoded), &meta); err != nil {
+		return ""
+	}
+	values := strings.Join(slices.Sorted(maps.Values(meta)), ", ")
+	return fmt.Sprintf("%s (%.60s)", cmp.Or(t.Name, text), cmp.Or(meta["requested_by"], values))
 }
 
 // builtIn reports that an object belongs to Consul and cannot be deleted.

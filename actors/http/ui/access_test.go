@@ -248,3 +248,16 @@ func TestPointAt(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginTokenNames(t *testing.T) {
+	for want, token := range map[string]*wire.ACLToken{
+		"jwt (nomad_task_web)":        {AuthMethod: "m", Name: "jwt", Description: `token created via login: {"node_id":"1","requested_by":"nomad_task_web"}`},
+		"token created via login (a)": {AuthMethod: "m", Description: `token created via login: {"pod":"a"}`},
+		"edited: by hand":             {AuthMethod: "m", Description: "edited: by hand"},
+		`own: {"pod":"a"}`:            {Description: `own: {"pod":"a"}`},
+	} {
+		if got := tokenName(token); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

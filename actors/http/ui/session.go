@@ -137,6 +137,12 @@ func login(r *pageRequest) (string, error) {
 	if strings.ContainsFunc(secret, unicode.IsControl) {
 		return "", wrongToken
 	}
+	if strings.HasPrefix(secret, "consul-join-1.") {
+		return "", &Problem{
+			Status: http.StatusForbidden, Title: "Invalid token", Text: "This is a join token, which only enrolls agents.",
+			Remedy: "Paste an ACL token, such as the one in management.token.",
+		}
+	}
 	before := r.secret
 	r.secret = secret
 	s, err := r.self()

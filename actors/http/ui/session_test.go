@@ -60,6 +60,10 @@ func TestLogin(t *testing.T) {
 	if got.Code != http.StatusForbidden || len(got.Result().Cookies()) > 0 || !strings.Contains(got.Body.String(), "Invalid token") || strings.Contains(got.Body.String(), "s3cret") {
 		t.Errorf("a wrong token: %d %s", got.Code, got.Body)
 	}
+	got = post(h, "/ui/~/login", url.Values{"token": {"consul-join-1.s3cret"}})
+	if !strings.Contains(got.Body.String(), "This is a join token") || strings.Contains(got.Body.String(), "s3cret") {
+		t.Errorf("a join token: %d %s", got.Code, got.Body)
+	}
 	if c := post(h, "https://agent.example:8501/ui/~/logout", nil).Result().Cookies()[0]; !strings.HasPrefix(c.Name, "consul-login-8501-") || c.MaxAge >= 0 {
 		t.Errorf("logging out sets %s", c)
 	}

@@ -49,7 +49,7 @@ func tokens(r *pageRequest) (any, error) {
 	}
 	words := r.search()
 	found := slices.DeleteFunc(all, func(t tokenRow) bool {
-		return !words.matches(append(t.Sources(), t.Name(), t.AccessorID, t.AuthMethod)...)
+		return !words.matches(append(t.Sources(), t.Name(), t.Description, t.AccessorID, t.AuthMethod)...)
 	})
 	view := tokensView{}
 	if r.Secure() && len(words) == 0 && r.Param("all") == "" {
