@@ -54,7 +54,7 @@ func fixedID(name story.Name) string {
 func (r *run) configure(m *machine) {
 	shape := r.story.Shape
 	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m)}
-	c.ReadReplica = c.Server && !m.name.MayVote() && m.name != story.Neighbour
+	c.ReadReplica = shape.Replicas > 0 && c.Server && !m.name.MayVote() && m.name != story.Neighbour
 	if m.founder {
 		c.Secure, c.Bootstrap = true, true
 	} else if shape.Secure {

@@ -28,6 +28,7 @@ type machine struct {
 	repointed       bool     // its retry_join names the second cluster
 	seeds           []string // if set, its retry_join
 	previous        bool     // a procedure has the previous release installed
+	omitted         []string // the flags that a procedure has replaced with settings
 
 	process  *process // the latest one
 	endFault func()   // nil without a fault
@@ -54,6 +55,9 @@ func (r *run) newMachine(name story.Name) *machine {
 	m := &machine{name: name, dir: r.t.TempDir()}
 	r.machines[name] = m
 	r.assignHost(m)
+	if r.provision != nil {
+		r.provision(m)
+	}
 	return m
 }
 
@@ -90,6 +94,12 @@ func (r *run) spawn(m *machine) {
 		Launch: func(cmd *exec.Cmd) {
 			output := io.MultiWriter(cmd.Stdout, &lineWriter{journal: r.journal, source: m.name})
 			cmd.Stdout, cmd.Stderr = output, output
+			for _, flag := range m.omitted {
+				i := slices.Index(cmd.Args, flag)
+				if i >= 0 {
+					cmd.Args = slices.Delete(cmd.Args, i, i+2)
+				}
+			}
 		},
 	}
 	if !r.story.Shape.Slow() {

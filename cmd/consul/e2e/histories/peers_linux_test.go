@@ -137,7 +137,7 @@ func (r *run) incomplete(peers model.Peers) error {
 		return fmt.Errorf("%v are not in the peer set at their addresses, or lack the log", absent)
 	}
 	want := r.model.Count(func(n *model.Node) bool { return n.Up && n.Name.MayVote() })
-	if r.story.Shape.Zones {
+	if r.model.Shape.Zones {
 		want = min(want, 3)
 	}
 	voting := r.model.Count(func(n *model.Node) bool { return n.Up && slices.Contains(peers.Voters, n.Name) })

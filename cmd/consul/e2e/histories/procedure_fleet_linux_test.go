@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
@@ -68,6 +70,17 @@ func (o *operator) lose(lost ...*machine) {
 		m.kill()
 		o.model.Nodes = slices.DeleteFunc(o.model.Nodes, func(n *model.Node) bool { return n.Name == m.name })
 	}
+}
+
+// copyFile copies a file from the working directory.
+func (o *operator) copyFile(name, to string) {
+	content, err := os.ReadFile(filepath.Join(o.dir, name))
+	agenttest.Check(o.t, err)
+	o.writeFile(to, string(content))
+}
+
+func (o *operator) writeFile(path, content string) {
+	agenttest.Check(o.t, os.WriteFile(path, []byte(content), 0o600))
 }
 
 // age compacts the logs. In a secure cluster, it first rotates both keys, and replaces the management token.

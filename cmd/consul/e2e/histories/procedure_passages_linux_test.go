@@ -11,13 +11,23 @@ import (
 )
 
 // passage is the first code block that contains a phrase in a section of a guide, or else the first such code span.
-type passage struct{ guide, heading, phrase string }
+type passage struct {
+	guide, heading, phrase string
+	single                 bool // only the block's command with the phrase
+}
 
 var passages []passage
 
 func cite(guide, heading, phrase string) passage {
-	passages = append(passages, passage{guide, heading, phrase})
+	passages = append(passages, passage{guide, heading, phrase, false})
 	return passages[len(passages)-1]
+}
+
+// citeCommand cites one command of an example.
+func citeCommand(guide, heading, phrase string) passage {
+	p := cite(guide, heading, phrase)
+	p.single = true
+	return p
 }
 
 var (
@@ -69,16 +79,16 @@ var (
 var (
 	codeBlock = regexp.MustCompile("(?s)```\\w+\n(.*?)```")
 	codeSpan  = regexp.MustCompile("`((?:consul|systemctl) [^`\n]+)`")
-	prompted  = regexp.MustCompile(`(?m)^\$ (.+)`)
+	prompted  = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.+)`)
 	// shellCommand matches a line with its here-document or its indented continuation lines.
 	shellCommand = regexp.MustCompile(`(.*<<'EOF'\n(?s:.*?)\nEOF|.+(?:\n .+)*)`)
 	// The commands run as root, so they may name only the absolute paths that have a stand-in.
-	absolutePath = regexp.MustCompile(`[\s<>='"](/[\w./-]*)`)
-	mappedPath   = regexp.MustCompile(`^(/opt/consul|/etc/consul\.d|/usr/bin/consul)(/|$)`)
+	absolutePath = regexp.MustCompile(`[\s<>='"](/[\w./^-]*)`)
+	mappedPath   = regexp.MustCompile(`^(/opt/consul|/etc/consul\.d|/usr/bin/consul)(/|$)|^/\^`) // or an anchored pattern for sed
 )
 
-// commands reads the passage from the manual.
-func (p passage) commands(t *testing.T) []string {
+// text reads the passage from the manual.
+func (p passage) text(t *testing.T) string {
 	page, err := os.ReadFile("../../../../docs/guides/" + p.guide + ".md")
 	agenttest.Check(t, err)
 	_, section, _ := strings.Cut(string(page), "# "+p.heading+"\n")
@@ -88,15 +98,20 @@ func (p passage) commands(t *testing.T) []string {
 	if i < 0 {
 		t.Fatalf("%s.md has no command with %q under %q", p.guide, p.phrase, p.heading)
 	}
-	for _, path := range captures(absolutePath, code[i]) {
+	return code[i]
+}
+
+func (p passage) commands(t *testing.T) []string {
+	text := p.text(t)
+	for _, path := range captures(absolutePath, text) {
 		if !mappedPath.MatchString(path) {
 			t.Fatalf("%s.md uses %s under %q, which has no stand-in", p.guide, path, p.heading)
 		}
 	}
-	if prompted.MatchString(code[i]) {
-		return captures(prompted, code[i])
+	if !prompted.MatchString(text) {
+		return captures(shellCommand, text)
 	}
-	return captures(shellCommand, code[i])
+	return slices.DeleteFunc(captures(prompted, text), func(command string) bool { return p.single && !strings.Contains(command, p.phrase) })
 }
 
 func captures(pattern *regexp.Regexp, text string) (all []string) {

@@ -72,7 +72,7 @@ func (o *operator) shell(m *machine, command string, placeholders ...string) (re
 }
 
 func (o *operator) environment(m *machine) []string {
-	env := []string{"PATH=" + os.Getenv("PATH"), "CHECKPOINT_DISABLE=1", "INSTALLED=consul"}
+	env := []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + o.dir, "CHECKPOINT_DISABLE=1", "INSTALLED=consul"}
 	if m.previous {
 		env = append(env, "INSTALLED="+o.previous)
 	}
@@ -122,8 +122,9 @@ func (o *operator) startUnit(m *machine) {
 
 func (o *operator) stopUnit(m *machine) {
 	o.record(story.Stop, m)
+	killed := m.process.Ended() && m.process.Wait() < 0 // the test has killed it
 	m.process.Signal(syscall.SIGTERM)
-	if m.previous && o.previous == *agenttest.ConsulBinary {
+	if killed || m.previous && o.previous == *agenttest.ConsulBinary {
 		m.process.Wait() // Consul exits with 1 unless it leaves
 	} else {
 		o.must(keepsAlive, m.process.awaitExit())

@@ -55,7 +55,22 @@ var (
 		{"upgrade", (*operator).upgradeAndRollBack, []story.Shape{open3, founded3}, previous},
 		{"cutover", (*operator).cutOverAndBack, []story.Shape{open3}, agenttest.ConsulBinary},
 		{"migrate", (*operator).migrateAndRollBack, []story.Shape{open3}, agenttest.ConsulBinary},
+		{"read-replica", (*operator).addReadReplica, []story.Shape{open3, init3}, nil},
+		{"zones", (*operator).useZones, []story.Shape{open5, init5}, nil},
+		{"rename", (*operator).renameNodes, []story.Shape{open3}, nil},
+		{"addresses", (*operator).changeAddresses, []story.Shape{open3, init3}, nil},
+		{"maintenance", (*operator).maintainClient, []story.Shape{open3, init3}, nil},
+		{"restore-running", (*operator).rehearseAndRestore, []story.Shape{open3, founded3, init3}, nil},
+		{"credentials", (*operator).rotateAndRemove, []story.Shape{founded3, init3}, nil},
+		{"outage", (*operator).returnFromOutage, []story.Shape{init3}, nil},
+		{"adopt", (*operator).adopt, []story.Shape{open3}, nil},
+		{"new-servers", (*operator).upgradeWithNewServers, []story.Shape{open3, founded3}, previous},
+		{"migrate-clients", (*operator).migrateClient, []story.Shape{open3}, agenttest.ConsulBinary},
+		{"own-cutover", (*operator).cutOverOwnCluster, []story.Shape{open3}, nil},
 	}
+
+	// setups run before the cluster forms, for the procedures whose cluster no shape describes.
+	setups = map[string]func(*operator){"adopt": (*operator).secureByHand, "migrate-clients": (*operator).useConsulClient}
 )
 
 // habit is how an operator follows the manual.
@@ -134,13 +149,13 @@ func (o *operator) perform(r *run, p procedure) (v *violation) {
 	}()
 	o.run, o.dir, o.named = r, r.t.TempDir(), r.story.Shape.Servers
 	o.t.Logf("%s; %+v", strings.TrimSpace(o.story.String()), o.variation)
-	o.prepare(p.from)
+	o.prepare(p.from, setups[p.name])
 	p.follow(o)
 	o.require(o.checkAgreement, o.check, o.checkWatches)
 	return nil
 }
 
-func (o *operator) prepare(from *string) {
+func (o *operator) prepare(from *string, setup func(*operator)) {
 	if from != nil && *from == "" {
 		o.t.Skip("needs the previous release and HashiCorp Consul: make procedures CONSUL=PATH")
 	}
@@ -155,6 +170,9 @@ func (o *operator) prepare(from *string) {
 	o.args = []string{"-hcl", "raft_trailing_logs = 5"}
 	if !o.story.Shape.Secure {
 		o.args = append(o.args, "-hcl", `addresses { http = "0.0.0.0" }`)
+	}
+	if setup != nil {
+		setup(o)
 	}
 	o.must(forms, o.form())
 	for _, n := range o.model.Nodes {
@@ -178,6 +196,26 @@ func (o *operator) require(checks ...func() *violation) {
 
 // settle waits until the cluster is whole, and checks it.
 func (o *operator) settle() { o.require(o.checkAgreement, o.check) }
+
+// settleIfCareful is the pause that only a careful operator makes.
+func (o *operator) settleIfCareful() {
+	if o.Habit == careful {
+		o.settle()
+	}
+}
+
+// await waits for an effect that the manual promises.
+func (o *operator) await(effect func() error) { o.must(works, eventually(agenttest.Patience, effect)) }
+
+// withWayBack runs the steps. A wavering operator first gives up after one of them, and goes back.
+func (o *operator) withWayBack(back func(), steps ...func()) {
+	if o.Habit == wavering {
+		steps = slices.Concat(steps[:1+o.random.IntN(len(steps))], []func(){back, o.settle}, steps)
+	}
+	for _, step := range steps {
+		step()
+	}
+}
 
 // do runs a passage that must succeed.
 func (o *operator) do(m *machine, p passage, placeholders ...string) {

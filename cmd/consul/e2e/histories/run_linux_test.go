@@ -74,8 +74,9 @@ type run struct {
 	slowness    context.Context // the shape's slow disks and pauses last until it is done
 	endSlowness context.CancelFunc
 
-	previous string   // the binary of the nodes that the model marks as Previous
-	args     []string // more flags for all agents
+	previous  string         // the binary of the nodes that the model marks as Previous
+	args      []string       // more flags for all agents
+	provision func(*machine) // installs more files on a new machine; optional
 
 	secrets  string // the directory with a secure cluster's join tokens
 	token    string // its management token
