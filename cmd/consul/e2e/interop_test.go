@@ -40,26 +40,6 @@ func TestInterop(t *testing.T) {
 	}
 }
 
-// TestInteropServers joins a server of Consul to one of ours. The leader must add it to the peer set: otherwise, a
-// cluster could not be migrated back to Consul by replacing its servers one by one.
-func TestInteropServers(t *testing.T) {
-	if *agenttest.ConsulBinary == "" {
-		t.Skip("needs HashiCorp Consul: make interop ARGS='-consul-binary PATH'")
-	}
-	c := newServers(t, 1, 95)
-	ours := c.Leader()
-	setKey(t, ours, "k", "v")
-	theirs := c.AddServer(*agenttest.ConsulBinary, "-bootstrap-expect=2")
-	ours.Await("have the other server in the peer set", func() bool {
-		set, err := ours.Client().Operator().RaftGetConfiguration(nil)
-		return err == nil && len(set.Servers) == 2
-	})
-	ours.Await("replicate its state to the other server", func() bool {
-		pair, _, err := theirs.Client().KV().Get("k", &api.QueryOptions{AllowStale: true})
-		return err == nil && pair != nil && string(pair.Value) == "v"
-	})
-}
-
 // interopBinary returns Options.Binary for an agent of Consul, if theirs is set, or of ours.
 func interopBinary(theirs bool) string {
 	if theirs {

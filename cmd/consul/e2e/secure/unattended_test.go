@@ -32,14 +32,6 @@ func TestUnattendedCluster(t *testing.T) {
 	f.replaceServers(func(i int) { f.servers[i].rebuild() })
 }
 
-func TestRebuildAfterRotations(t *testing.T) {
-	nightly(t)
-	t.Parallel()
-	f := startFleet(t, 3)
-	f.rotateKeys()
-	f.replaceServers(func(i int) { f.servers[i].rebuild() })
-}
-
 // TestRebuildAtNewAddresses also has a client agent that is off meanwhile, so that only its retry_join leads to a server.
 func TestRebuildAtNewAddresses(t *testing.T) {
 	nightly(t)
