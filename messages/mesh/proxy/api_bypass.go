@@ -20,7 +20,8 @@ import (
 //
 // The targets of a protected service's chain, such as its canary, are also protected. If two chains lead to one target, either owner may
 // have added the other's service, so only facts that neither controls can decide: the target's name and its intentions. If they do not,
-// the target may be a shared backend or fallback. The gateway then keeps the rule, reports the risk, and only skips routes.
+// the target may be a shared backend or fallback. The gateway then keeps the rule, reports the risk, and only keeps routes from
+// sending other requests there.
 
 // protection indexes a gateway's rules that restrict access.
 type protection struct {
@@ -119,22 +120,27 @@ func (b *apiBuilder) selectServices(r *apiRule) {
 	}
 }
 
-// chainBypass returns an error if a service's splitter or resolver leads a rule's requests to a protected service.
+// chainBypass returns an error if a service's splitter or resolver leads all of a rule's requests to protected services.
 func (b *apiBuilder) chainBypass(r apiRule, service string) error {
 	u := b.UpstreamTo(service)
 	if u == nil {
 		return nil
 	}
+	var closed closedServices
 	for _, target := range u.Chain.usualServices() {
 		shared, err := b.protected.bypass(r, service, target, false)
 		if err == nil {
 			continue
 		}
 		err = fmt.Errorf("the discovery chain of %s leads to %s, which %w, or remove that split, redirect or failover", service, target, err)
-		if !shared {
-			return err
+		if shared {
+			b.report(fmt.Errorf("%s still serves, but %w", r.name, err))
+		} else {
+			closed.add(target, err)
 		}
-		b.report(fmt.Errorf("%s still serves, but %w", r.name, err))
+	}
+	if b.narrow(u, u.Chain.usualNode(), closed) == "" {
+		return closed.why
 	}
 	return nil
 }
@@ -175,29 +181,58 @@ func namedAfter(target, service string) int {
 	return 0
 }
 
-// usableRoutes is routesTo without the router's routes that could bypass a JWT requirement.
-func (b *apiBuilder) usableRoutes(r apiRule, s api.HTTPService) []apiRoute {
+// usableRoutes is routesTo without the routes, splits and failover targets that could bypass a JWT requirement.
+func (b *apiBuilder) usableRoutes(r apiRule, s api.HTTPService) (usable []apiRoute) {
 	u := b.UpstreamTo(s.Name)
-	budget := b.budgetOf(u)
-	all := slices.DeleteFunc(b.routesTo(r, s), func(route apiRoute) bool {
-		if route.inner == nil || budget.exceeded() {
-			return false
+	budget, all := b.budgetOf(u), b.routesTo(r, s)
+	for _, route := range all[:len(all)-1] {
+		if budget.exceeded() {
+			break
 		}
-		err := b.protected.routeBypass(route, budget)
+		err := b.guardRoute(route, budget)
 		if err != nil {
-			b.skip(route, fmt.Errorf("it %w, or route these requests in the http-route", err))
+			b.skip(route, refusal{fmt.Errorf("it %w, or route these requests in the http-route", err)})
+		} else {
+			usable = append(usable, route)
 		}
-		return err != nil
-	})
+	}
 	if budget.exceeded() {
 		b.reportBudget(r, u)
-		return all[len(all)-1:]
+		usable = nil
 	}
-	return all
+	rest := all[len(all)-1]
+	_ = b.guardRoute(rest, &routerBudget{}) // chainBypass has found a destination, and this is not the router's cost
+	return append(usable, rest)
 }
 
-// routeBypass returns an error if a router's route could bypass a JWT requirement.
-func (p *protection) routeBypass(r apiRoute, budget *routerBudget) error {
+// guardRoute removes the destinations through which a route could bypass a JWT requirement. It returns an error if none remains.
+func (b *apiBuilder) guardRoute(r apiRoute, budget *routerBudget) error {
+	if rule := b.protected.bypassedPath(r, budget); rule != "" {
+		return errBypass(rule)
+	}
+	closed := b.protected.closedTo(r, budget)
+	if closed.why == nil {
+		return nil
+	}
+	budget.steps += len(r.to.Chain.Nodes[r.NextNode].Splits)
+	r.NextNode = b.narrow(r.to, r.NextNode, closed)
+	if r.NextNode == "" {
+		return closed.why
+	}
+	what := r.rule.name
+	if r.inner != nil {
+		what = "a router's route in " + what
+	}
+	err := fmt.Errorf("%s omits the split or failover from %s to %s, which %w", what, r.to.ID, closed.names[0], closed.why)
+	if b.narrowed[r.NextNode].failing {
+		err = refusal{err}
+	}
+	b.report(err)
+	return nil
+}
+
+// closedTo returns the services through which a route could bypass a JWT requirement.
+func (p *protection) closedTo(r apiRoute, budget *routerBudget) (closed closedServices) {
 	for _, target := range r.services() {
 		if target == r.to.ID {
 			continue
@@ -209,13 +244,10 @@ func (p *protection) routeBypass(r apiRoute, budget *routerBudget) error {
 		shared, err := p.bypass(r.rule, r.to.ID, target, r.rewrites())
 		_, usual := slices.BinarySearch(r.to.Chain.usualServices(), target)
 		if addsNothing := shared && usual && !r.rewrites(); err != nil && !addsNothing {
-			return err
+			closed.add(target, err)
 		}
 	}
-	if rule := p.bypassedPath(r, budget); rule != "" {
-		return errBypass(rule)
-	}
-	return nil
+	return closed
 }
 
 // bypassedPath returns the name of a rule of the same service whose paths a router's rewrite could lead to, or "".
@@ -290,11 +322,13 @@ func (p paths) inAnySpelling() paths {
 }
 
 // usualServices returns the services that can receive the requests which match no route of the router, sorted.
-func (c *Chain) usualServices() []string {
+func (c *Chain) usualServices() []string { return c.servicesFrom(c.usualNode()) }
+
+func (c *Chain) usualNode() string {
 	if start := c.Nodes[c.StartNode]; start != nil && len(start.Routes) > 0 {
-		return c.servicesFrom(start.Routes[len(start.Routes)-1].NextNode)
+		return start.Routes[len(start.Routes)-1].NextNode
 	}
-	return c.servicesFrom(c.StartNode)
+	return c.StartNode
 }
 
 // services returns the services that can receive a route's requests.

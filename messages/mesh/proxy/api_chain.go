@@ -18,6 +18,7 @@ import (
 func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
 	router := &wire.DiscoveryNode{Type: "router"}
 	h := VirtualHost{Chain: &wire.DiscoveryChain{StartNode: "router", Nodes: map[string]*wire.DiscoveryNode{"router": router}}, Shares: map[*wire.DiscoveryRoute]int{}}
+	h.Narrowed = map[*wire.DiscoveryResolver]int{}
 	for _, u := range b.Upstreams {
 		maps.Copy(h.Chain.Nodes, u.Chain.Nodes)
 	}
@@ -36,6 +37,7 @@ func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
 		var routes []*wire.DiscoveryRoute
 		for i, share := range sharesOf(r.usable) {
 			for _, route := range b.usableRoutes(r, r.usable[i]) {
+				b.addNarrowed(&h, route.NextNode)
 				if route.rewrites() {
 					add(guard, rewriteGuards(route.Definition)...)
 				}

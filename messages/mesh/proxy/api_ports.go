@@ -92,10 +92,11 @@ type apiBuilder struct {
 	reported  map[string]bool // the texts of the problems
 	budgets   map[*Upstream]*routerBudget
 	protected *protection
+	narrowed  map[string]narrowedNode // by their new names
 }
 
 func newAPIBuilder(snap *Snapshot) *apiBuilder {
-	return &apiBuilder{Snapshot: snap, reported: map[string]bool{}, budgets: map[*Upstream]*routerBudget{}}
+	return &apiBuilder{Snapshot: snap, reported: map[string]bool{}, budgets: map[*Upstream]*routerBudget{}, narrowed: map[string]narrowedNode{}}
 }
 
 func (b *apiBuilder) report(err error) {

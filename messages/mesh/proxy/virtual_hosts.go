@@ -24,6 +24,9 @@ type VirtualHost struct {
 	// Shares divides a rule's requests among its services. A proxy draws one number below WholeShare for each request, and a route
 	// that is listed here matches only if the number is below its share. Unlike splits, such routes have their own settings.
 	Shares map[*wire.DiscoveryRoute]int
+	// Narrowed lists the chain's resolvers that omit some failover targets. Each value is the position, in the full failover order,
+	// of the remaining target that should get the requests now. The primary target is at 0.
+	Narrowed map[*wire.DiscoveryResolver]int
 }
 
 // WholeShare is the share that includes every request.

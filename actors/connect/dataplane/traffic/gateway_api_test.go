@@ -3,6 +3,7 @@ package traffic
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -248,9 +249,9 @@ func TestChainsDoNotBypassJWTs(t *testing.T) {
 		shared := func(to string) []wire.ConfigEntry { return []wire.ConfigEntry{link("shop", to), link("checkout", to)} }
 		const both = `"Services":[{"Name":"shop"},{"Name":"checkout"}]}`
 		for name, c := range map[string]struct {
-			rules             string
-			entries           []wire.ConfigEntry
-			refused, reported bool
+			rules            string
+			entries          []wire.ConfigEntry
+			closed, reported bool
 		}{
 			"protected neighbor":    {open + protected, toCheckout, true, true},
 			"same JWT":              {jwtRule("/", "shop") + "," + protected, toCheckout, false, false},
@@ -267,10 +268,13 @@ func TestChainsDoNotBypassJWTs(t *testing.T) {
 		} {
 			e, h := newEdge(t, c.rules, "", c.entries...), hop{Path: "/"}
 			_, err := e.policies.Allow(e.host, h.request(), nil)
-			if (err != nil) != c.refused || strings.Contains(e.problems, "JWT requirement of rule 1") != c.reported {
+			if refused := c.closed && kind == "redirect"; (err != nil) != refused || strings.Contains(e.problems, "JWT requirement of rule 1") != c.reported {
 				t.Errorf("%s, %s: got the error %v and the problems %s", kind, name, err, e.problems)
 			}
-			if name == "one service of two" && h.through(e.host, 0).Service != "checkout" {
+			if got := e.reached(h); c.closed && err == nil && got != "shop /" {
+				t.Errorf("%s, %s: the request can reach %s", kind, name, got)
+			}
+			if name == "one service of two" && kind == "redirect" && h.through(e.host, 0).Service != "checkout" {
 				t.Errorf("%s, %s: shop keeps its share", kind, name)
 			}
 		}
@@ -286,7 +290,7 @@ func TestRoutesToTargetsOfProtectedChains(t *testing.T) {
 		more         []wire.ConfigEntry
 	}{
 		"neighbor's canary":     {"canary", "shop", nil},
-		"behind an idle link":   {"checkout-v2", "", []wire.ConfigEntry{failover("shop", "checkout-v2")}},
+		"behind an idle link":   {"checkout-v2", "shop", []wire.ConfigEntry{failover("shop", "checkout-v2")}},
 		"shared fallback":       {"spare", "shop", []wire.ConfigEntry{failover("shop", "spare")}},
 		"claimed by a neighbor": {"shop-search", "shop-search", nil},
 	} {
@@ -298,6 +302,54 @@ func TestRoutesToTargetsOfProtectedChains(t *testing.T) {
 		}
 		if got != c.want || strings.Contains(e.problems, "JWT requirement of rule 1") == (got == c.target) {
 			t.Errorf("%s: the request reaches %q, want %q; the problems are %s", name, got, c.want, e.problems)
+		}
+	}
+}
+
+// reached lists the services that can receive a request through any split or failover, followed by its path.
+func (e *edge) reached(h hop) string {
+	var services []string
+	for percentile := range 100 {
+		if route, ok := e.host.Route(h.request(), func(n int) int { return n * percentile / 100 }); ok {
+			for _, id := range append([]string{route.Target}, route.Failover...) {
+				services = append(services, e.host.targets[id].Service)
+			}
+		}
+	}
+	slices.Sort(services)
+	return strings.Join(append(slices.Compact(services), h.through(e.host, 0).Path), " ")
+}
+
+func TestRewriteLosesOnlySharedTargets(t *testing.T) {
+	failover := func(from string, to ...api.ServiceResolverFailoverTarget) wire.ConfigEntry {
+		return &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: from, Failover: map[string]api.ServiceResolverFailover{"*": {Targets: to}}}
+	}
+	split := func(own float32) wire.ConfigEntry {
+		return &api.ServiceSplitterConfigEntry{Kind: api.ServiceSplitter, Name: "shop", Splits: []api.ServiceSplit{{Weight: own}, {Weight: 100 - own, Service: "spare"}}}
+	}
+	spare, backup := api.ServiceResolverFailoverTarget{Service: "spare"}, api.ServiceResolverFailoverTarget{Service: "backup"}
+	for name, c := range map[string]struct {
+		entry                     wire.ConfigEntry
+		healthy, rewritten, other string
+		fails                     bool
+	}{
+		"nothing shared":  {failover("shop", backup), "backup", "backup shop /admin", "backup shop /", false},
+		"idle failover":   {failover("shop", spare, backup), "backup spare", "backup shop /admin", "backup shop spare /", false},
+		"needed failover": {failover("shop", spare), "spare", "shop /admin", "shop spare /", true},
+		"split":           {split(10), "shop spare", "shop /admin", "shop spare /", false},
+		"whole split":     {split(0), "shop spare", "spare /x/admin", "spare /", true},
+	} {
+		e := newEdge(t, prefixRule("/", "", "shop")+","+jwtRule("/admin", "checkout"),
+			`{"Match":{"HTTP":{"PathPrefix":"/x/"}},"Destination":{"PrefixRewrite":"/"}}`, c.entry, failover("checkout", spare))
+		if rewritten, other := e.reached(hop{Path: "/x/admin"}), e.reached(hop{Path: "/"}); rewritten != c.rewritten || other != c.other {
+			t.Errorf("%s: rewritten requests reach %q, and others %q", name, rewritten, other)
+		}
+		for service := range strings.FieldsSeq(c.healthy) {
+			e.UpstreamTo("shop").Targets[service+".default.default.dc1"].Instances = &proxy.Instances{Nodes: wire.CheckServiceNodes{{Service: &wire.NodeService{}}}}
+		}
+		_, problems := e.APIPorts()
+		if status := proxy.Refusals(errors.Join(problems...)); (status != nil) != c.fails {
+			t.Errorf("%s: the status reports %q", name, status)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (g *gateway) exports() (chains []*listenerv3.FilterChain, routes []string) 
 			continue
 		}
 		g.add(Route, u.ID, &routev3.RouteConfiguration{Name: u.ID, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{
-			{Name: u.ID, Domains: []string{"*"}, Routes: chainRoutes(u.Chain.DiscoveryChain, cluster)},
+			{Name: u.ID, Domains: []string{"*"}, Routes: chainRoutes(u.Chain.DiscoveryChain, byTarget(cluster))},
 		}})
 		routes = append(routes, u.ID)
 		m := g.manager(u.Chain.Protocol, prefix)

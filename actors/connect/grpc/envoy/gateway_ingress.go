@@ -118,7 +118,7 @@ func (g *gateway) virtualHosts(name string, hosts []proxy.VirtualHost) *routev3.
 	}
 	c := &routev3.RouteConfiguration{Name: name, ValidateClusters: boolean(true)}
 	for _, h := range hosts {
-		routes := chainRoutes(h.Chain, func(target string) string { return clusters[target] })
+		routes := chainRoutes(h.Chain, g.hostClusters(h, clusters))
 		applyShares(routes, h)
 		for _, route := range routes {
 			rewriteHost(route.GetRoute(), h.RequestHeaders)
@@ -129,4 +129,19 @@ func (g *gateway) virtualHosts(name string, hosts []proxy.VirtualHost) *routev3.
 		c.VirtualHosts = append(c.VirtualHosts, host)
 	}
 	return c
+}
+
+// hostClusters selects a virtual host's clusters, given their names by target ID. An aggregate cluster includes all failover targets,
+// so a narrowed resolver uses one member directly.
+func (g *gateway) hostClusters(h proxy.VirtualHost, names map[string]string) resolverCluster {
+	return func(r *wire.DiscoveryResolver) string {
+		position, narrowed := h.Narrowed[r]
+		if !narrowed {
+			return names[r.Target]
+		}
+		if member := failoverName(position, names[r.Target]); g.resources.Of[Cluster][member] != nil {
+			return member
+		}
+		return "" // a different target has taken the cluster's name
+	}
 }

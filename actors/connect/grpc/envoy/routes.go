@@ -14,9 +14,17 @@ import (
 // fullWeight is the sum of a splitter's weights. Consul's weights have two decimals, and Envoy's are integers.
 const fullWeight = 10000
 
-// chainRoutes translates a discovery chain into a virtual host's routes. clusterOf maps a target ID to its cluster name. Each
-// route of a router is kept: one without a cluster responds with 503, so that its requests do not reach a later route.
-func chainRoutes(chain *wire.DiscoveryChain, clusterOf func(target string) string) []*routev3.Route {
+// resolverCluster returns the name of a resolver's cluster, or "" if it has none.
+type resolverCluster func(*wire.DiscoveryResolver) string
+
+// byTarget names a resolver's cluster after its primary target.
+func byTarget(nameOf func(target string) string) resolverCluster {
+	return func(r *wire.DiscoveryResolver) string { return nameOf(r.Target) }
+}
+
+// chainRoutes translates a discovery chain into a virtual host's routes. Each route of a router is kept: one without a cluster
+// responds with 503, so that its requests do not reach a later route.
+func chainRoutes(chain *wire.DiscoveryChain, clusterOf resolverCluster) []*routev3.Route {
 	start := chain.Nodes[chain.StartNode]
 	if start == nil {
 		return nil
@@ -47,13 +55,13 @@ func chainRoutes(chain *wire.DiscoveryChain, clusterOf func(target string) strin
 }
 
 // chainAction returns the route action for a splitter or resolver, or nil if no target has a cluster.
-func chainAction(chain *wire.DiscoveryChain, node *wire.DiscoveryNode, clusterOf func(string) string) *routev3.RouteAction {
+func chainAction(chain *wire.DiscoveryChain, node *wire.DiscoveryNode, clusterOf resolverCluster) *routev3.RouteAction {
 	action := &routev3.RouteAction{}
 	switch {
 	case node == nil:
 		return nil
 	case node.Resolver != nil:
-		cluster := clusterOf(node.Resolver.Target)
+		cluster := clusterOf(node.Resolver)
 		if cluster == "" {
 			return nil
 		}
@@ -72,7 +80,7 @@ func chainAction(chain *wire.DiscoveryChain, node *wire.DiscoveryNode, clusterOf
 	return action
 }
 
-func splitClusters(chain *wire.DiscoveryChain, splits []*wire.DiscoverySplit, clusterOf func(string) string) []*routev3.WeightedCluster_ClusterWeight {
+func splitClusters(chain *wire.DiscoveryChain, splits []*wire.DiscoverySplit, clusterOf resolverCluster) []*routev3.WeightedCluster_ClusterWeight {
 	var clusters []*routev3.WeightedCluster_ClusterWeight
 	missing := fullWeight
 	for _, s := range splits {
@@ -80,7 +88,7 @@ func splitClusters(chain *wire.DiscoveryChain, splits []*wire.DiscoverySplit, cl
 		if next == nil || next.Resolver == nil {
 			continue
 		}
-		name := clusterOf(next.Resolver.Target)
+		name := clusterOf(next.Resolver)
 		if name == "" {
 			continue
 		}

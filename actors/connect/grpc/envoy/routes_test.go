@@ -92,11 +92,11 @@ func TestChainRoutes(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			nodes["router"] = &wire.DiscoveryNode{Type: "router", Routes: tt.routes}
-			got := chainRoutes(&wire.DiscoveryChain{StartNode: tt.start, Nodes: nodes}, func(target string) string {
-				if target == "gone" {
+			got := chainRoutes(&wire.DiscoveryChain{StartNode: tt.start, Nodes: nodes}, func(r *wire.DiscoveryResolver) string {
+				if r.Target == "gone" {
 					return ""
 				}
-				return "to " + target
+				return "to " + r.Target
 			})
 			if len(got) != len(tt.want) {
 				t.Fatalf("%d routes, want %d: %v", len(got), len(tt.want), got)

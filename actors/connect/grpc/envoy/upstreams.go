@@ -123,7 +123,7 @@ func (c *draft) chainRoute(u *proxy.Upstream) {
 	}
 	c.addShared(&u.Chain.Derived, Route, u.ID, peerDomains(u), func() proto.Message {
 		return &routev3.RouteConfiguration{Name: u.ID, ValidateClusters: boolean(true), VirtualHosts: []*routev3.VirtualHost{
-			{Name: u.ID, Domains: []string{"*"}, Routes: chainRoutes(u.Chain.DiscoveryChain, clusterOf(u))},
+			{Name: u.ID, Domains: []string{"*"}, Routes: chainRoutes(u.Chain.DiscoveryChain, byTarget(clusterOf(u)))},
 		}}
 	})
 }

@@ -163,8 +163,10 @@ func (f flush) requests(name string, h *history, now time.Time) (telemetry.Sampl
 		}
 	}
 	s := sampleFor(cmp.Or(f.callees[h.target], f.callees[name]), all.HTTP(h.abandoned.Next(all, now)))
-	if c := f.clusters[name]; c != nil {
-		s.Latency = histogramOf(c.latency)
+	for _, measured := range []string{name, h.target} { // an API gateway's route can bypass the aggregate
+		if c := f.clusters[measured]; c != nil && len(s.Latency) == 0 {
+			s.Latency = histogramOf(c.latency)
+		}
 	}
 	return s, s.Requests > 0 || len(s.Latency) > 0
 }
