@@ -127,12 +127,3 @@ func (a *activePlan) minTLSVersion(t *traffic.ServerTLS) uint16 {
 	version, _ := messages.TLSVersion(t.MinVersion)
 	return version
 }
-
-// keepWhileHealthy ties an HTTP connection through a mesh gateway to its instance's health, because the caller's proxy would keep
-// sending new requests on it. While no other instance could take them, the connection stays open.
-func (p *sidecar) keepWhileHealthy(c net.Conn, gateway, server, instance string) {
-	p.keepWhile(c, func(now *activePlan) bool {
-		route := now.sniRoute(gateway, server)
-		return !route.Local || !route.Target.Pool.Replaces(instance)
-	})
-}

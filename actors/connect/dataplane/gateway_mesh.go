@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -18,12 +17,14 @@ import (
 
 // A mesh gateway reads the SNI from the ClientHello and forwards the connection, including that message, without decrypting it.
 // It terminates TLS only for HTTP requests from cluster peers to an exported service.
+//
+// It cannot see where a request ends, so it keeps the connections to an instance that has left. The caller's proxy stops using them;
+// see proxy.Target.Generation.
 
 // routeBySNI forwards a mesh gateway's connection by its SNI. If the gateway must terminate TLS itself, it returns the connection
 // instead.
 func (p *sidecar) routeBySNI(listener string, gateway *traffic.GatewayListener, c net.Conn) net.Conn {
-	c, hello, err := p.readHello(c)
-	name := hello.server
+	c, name, err := p.readHello(c)
 	switch route := gateway.SNIRoutes.For(name); {
 	case errors.Is(err, io.EOF): // the gateway's health check sends nothing
 	case err != nil:
@@ -34,11 +35,7 @@ func (p *sidecar) routeBySNI(listener string, gateway *traffic.GatewayListener, 
 		metrics := p.stats.tcp.with("mesh_gateway_local", "", "", "", "")
 		p.proxyTCP(c, metrics, meter.Key{}, route.Target.SNI, func() (net.Conn, func(), error) {
 			// The source address is not hashed: it may be another gateway's, for a whole datacenter.
-			conn, instance, end, err := p.connectToInstance(route.Route, route.Target, 0)
-			if err == nil && hello.http {
-				p.keepWhileHealthy(c, listener, name, instance.Address)
-			}
-			return conn, end, err
+			return p.connectByHash(route.Route, route.Target, 0)
 		})
 	case gateway.Match(name) != nil:
 		return c
@@ -73,38 +70,32 @@ var (
 	errNameRead       = errors.New("handshake stopped after reading the server name")
 )
 
-// clientHello holds the parts of a ClientHello that routing depends on.
-type clientHello struct {
-	server string // the SNI
-	http   bool   // it offers HTTP through ALPN
-}
-
-// readHello returns the client's ClientHello, and a connection that replays the bytes already read.
-func (p *sidecar) readHello(c net.Conn) (net.Conn, clientHello, error) {
+// readHello returns the SNI in a client's ClientHello, and a connection that replays the bytes already read.
+func (p *sidecar) readHello(c net.Conn) (net.Conn, string, error) {
 	done, ok := p.beginHandshake(c)
 	if !ok {
-		return c, clientHello{}, errManyHandshakes
+		return c, "", errManyHandshakes
 	}
 	defer done()
 	return peekHello(c)
 }
 
 // peekHello is readHello without the handshake limit.
-func peekHello(c net.Conn) (_ net.Conn, hello clientHello, err error) {
+func peekHello(c net.Conn) (_ net.Conn, server string, err error) {
 	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout))
 	defer c.SetReadDeadline(time.Time{}) //nolint:errcheck // fails only on a broken connection
 	var read bytes.Buffer
 	err = tls.Server(readOnlyConn{c, io.TeeReader(io.LimitReader(c, maxHelloBytes), &read)}, &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(info *tls.ClientHelloInfo) (*tls.Config, error) {
-			hello = clientHello{info.ServerName, slices.Contains(info.SupportedProtos, "h2") || slices.Contains(info.SupportedProtos, "http/1.1")}
+			server = info.ServerName
 			return nil, errNameRead
 		},
 	}).Handshake()
 	if errors.Is(err, errNameRead) {
 		err = nil
 	}
-	return &replayConn{c, io.MultiReader(&read, c)}, hello, err
+	return &replayConn{c, io.MultiReader(&read, c)}, server, err
 }
 
 // maxHelloBytes limits the size of a ClientHello, as in Envoy.

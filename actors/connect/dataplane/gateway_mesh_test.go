@@ -3,6 +3,7 @@ package dataplane_test
 import (
 	"crypto/tls"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,6 +20,9 @@ type gatewayMesh struct {
 	a, b int // the sidecars' ports
 }
 
+// absent is the status of an instance that is not in the target.
+const absent = "absent"
+
 // withHealth gives a proxy the health of a and b.
 func (m *gatewayMesh) withHealth(protocol, a, b string) drainChange {
 	return func(_ *drainMesh, snap *proxy.Snapshot) {
@@ -27,6 +31,7 @@ func (m *gatewayMesh) withHealth(protocol, a, b string) drainChange {
 		for i, status := range []string{a, b} {
 			target.Instances.Nodes[i].Service.ID, target.Instances.Nodes[i].Checks = fmt.Sprint(i), wire.HealthChecks{{Status: status}}
 		}
+		target.Instances.Nodes = slices.DeleteFunc(target.Instances.Nodes, func(n wire.CheckServiceNode) bool { return n.Checks[0].Status == absent })
 		if snap.Service.Kind == wire.ServiceKindMeshGateway {
 			snap.Mesher = &proxy.MeshGateway{Services: []*proxy.MeshService{{Name: "api", Backend: proxy.Backend{Instances: target.Instances}}}}
 			return
@@ -36,7 +41,7 @@ func (m *gatewayMesh) withHealth(protocol, a, b string) drainChange {
 	}
 }
 
-// startGatewayMesh starts with only a healthy.
+// startGatewayMesh starts with only the instance a.
 func startGatewayMesh(t *testing.T, protocol string, drain time.Duration, appA, appB int) *gatewayMesh {
 	free := ports(t, 6)
 	m := &gatewayMesh{&drainMesh{meshKit: newMesh(t), upstream: free[0], ingress: free[1], marker: free[2], spare: free[3]}, free[4], free[5]}
@@ -46,44 +51,57 @@ func startGatewayMesh(t *testing.T, protocol string, drain time.Duration, appA, 
 	m.add("web", protocol, 0, 1)
 	m.gateway("gateway", wire.ServiceKindMeshGateway, m.ingress)
 	for _, name := range []string{"web", "gateway"} {
-		m.withHealth(protocol, api.HealthPassing, api.HealthCritical)(nil, m.proxies[name])
+		m.withHealth(protocol, api.HealthPassing, absent)(nil, m.proxies[name])
 	}
 	m.run()
 	awaitListening(t, m.a, m.b, m.upstream, m.ingress)
 	return m
 }
 
-func TestMeshGatewayClosesConnectionsToUnhealthyInstances(t *testing.T) {
-	for name, tt := range map[string]struct{ protocol, a, b, want string }{
-		"http":              {"http", api.HealthCritical, api.HealthPassing, "closed"},
-		"tcp":               {"tcp", api.HealthCritical, api.HealthPassing, "open"},
-		"warning":           {"http", api.HealthWarning, api.HealthPassing, "open"},
-		"no other instance": {"http", api.HealthCritical, api.HealthCritical, "open"},
-	} {
-		t.Run(name, func(t *testing.T) {
+func TestStreamThroughMeshGatewayOutlastsItsInstance(t *testing.T) {
+	for _, protocol := range []string{"http", "tcp"} {
+		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
 			app := serve(t, echoLines, false)
-			m := startGatewayMesh(t, tt.protocol, time.Millisecond, app, app)
+			m := startGatewayMesh(t, protocol, time.Millisecond, app, app)
 			state := openStream(t, m.upstream, "/", true)
 			until(t, "open", state)
-			if m.apply("gateway", m.withHealth(tt.protocol, tt.a, tt.b)); tt.want == "open" {
-				realtime.Sleep(50 * m.drain) // for a wrong drain to end
-			}
-			until(t, tt.want, state)
+			m.applyToBoth(m.withHealth(protocol, api.HealthCritical, api.HealthPassing))
+			realtime.Sleep(50 * m.drain) // for a wrong drain to end
+			until(t, "open", state)
 		})
 	}
 }
 
-// TestCallerLeavesUnhealthyInstanceBehindMeshGateway uses a drain time in which the gateway closes nothing.
-func TestCallerLeavesUnhealthyInstanceBehindMeshGateway(t *testing.T) {
-	m := startGatewayMesh(t, "http", time.Hour, echo(t, "a"), echo(t, "b"))
-	until(t, "a/[]", func() string { return bodyAt(m.upstream) })
-	failed := m.withHealth("http", api.HealthCritical, api.HealthPassing)
-	m.apply("gateway", failed)
+func (m *gatewayMesh) applyToBoth(change drainChange) {
+	m.apply("gateway", change)
 	m.marker = m.spare
-	m.apply("web", failed)
-	if got := bodyAt(m.upstream); got != "b/[]" {
-		t.Errorf("the first request after the failure got %q", got)
+	m.apply("web", change)
+}
+
+func TestCallerLeavesInstanceBehindMeshGateway(t *testing.T) {
+	for _, status := range []string{api.HealthCritical, absent} {
+		m := startGatewayMesh(t, "http", time.Hour, echo(t, "a"), echo(t, "b"))
+		until(t, "a/[]", func() string { return bodyAt(m.upstream) })
+		m.applyToBoth(m.withHealth("http", status, api.HealthPassing))
+		if got := bodyAt(m.upstream); got != "b/[]" {
+			t.Errorf("the first request after a became %s got %q", status, got)
+		}
+	}
+}
+
+func TestCriticalMeshGatewayIsTheLastChoice(t *testing.T) {
+	for other, reached := range map[string]bool{api.HealthCritical: true, api.HealthPassing: false} {
+		m := startGatewayMesh(t, "tcp", time.Hour, echo(t, "a"), 1)
+		m.apply("web", func(_ *drainMesh, snap *proxy.Snapshot) {
+			m.withHealth("tcp", api.HealthPassing, absent)(nil, snap)
+			gateways := to(m.domain, "gateway", "tcp", 0, m.ingress, m.spare).Targets["t"].Instances // only the first one listens
+			gateways.Nodes[0].Checks, gateways.Nodes[1].Checks = wire.HealthChecks{{Status: api.HealthCritical}}, wire.HealthChecks{{Status: other}}
+			snap.Upstreams[0].Targets["t"].Gateways = gateways
+		})
+		if got := bodyAt(m.upstream); (got == "a/[]") != reached {
+			t.Errorf("beside a %s gateway, the request got %q", other, got)
+		}
 	}
 }
 

@@ -253,18 +253,17 @@ func (e notConnected) Unwrap() error { return e.error }
 // connectTo connects a client to one of a target's instances, trying others on failure. end must be called when the connection has closed.
 func (p *sidecar) connectTo(client net.Conn, route traffic.Route, target *traffic.Target) (conn net.Conn, end func(), err error) {
 	source, _, _ := net.SplitHostPort(client.RemoteAddr().String())
-	conn, _, end, err = p.connectToInstance(route, target, traffic.ConnectionHash(route.Balancer, source))
-	return conn, end, err
+	return p.connectByHash(route, target, traffic.ConnectionHash(route.Balancer, source))
 }
 
-// connectToInstance is connectTo with a given hash, and also returns the instance.
-func (p *sidecar) connectToInstance(route traffic.Route, target *traffic.Target, hash uint64) (conn net.Conn, _ *traffic.Instance, end func(), err error) {
+// connectByHash is connectTo with a given hash.
+func (p *sidecar) connectByHash(route traffic.Route, target *traffic.Target, hash uint64) (conn net.Conn, end func(), err error) {
 	if target == nil {
-		return nil, nil, nil, errNoRoute
+		return nil, nil, errNoRoute
 	}
 	leave, ok := target.Breaker.Acquire(p.ctx.Done())
 	if !ok {
-		return nil, nil, nil, errOverloaded
+		return nil, nil, errOverloaded
 	}
 	defer func() {
 		if err != nil {
@@ -275,7 +274,7 @@ func (p *sidecar) connectToInstance(route traffic.Route, target *traffic.Target,
 	for choice := choiceOf(route, target, hash); len(choice.Exclude) < maxTries; {
 		instance := target.Pool.Pick(choice)
 		if instance == nil {
-			return nil, nil, nil, err
+			return nil, nil, err
 		}
 		begun := time.Now()
 		conn, err = p.dial(p.ctx, target, instance.Address)
@@ -285,11 +284,11 @@ func (p *sidecar) connectToInstance(route traffic.Route, target *traffic.Target,
 		}
 		if err == nil {
 			gone := instance.Begin()
-			return conn, instance, func() { gone(); leave() }, nil
+			return conn, func() { gone(); leave() }, nil
 		}
 		choice.Exclude = append(choice.Exclude, instance)
 	}
-	return nil, nil, nil, err
+	return nil, nil, err
 }
 
 // choiceOf returns the load balancing inputs for a target.

@@ -30,9 +30,8 @@ func (p *sidecar) redirected(c net.Conn, web *httpServer) {
 	if to := redirects.Find(from.original); to.Names != nil || to.Hosts != nil {
 		opened := peek(c)
 		if c = opened; speaksTLS(opened, p.cfg.headerTimeout()) {
-			var hello clientHello
-			c, hello, _ = peekHello(opened)
-			dialed.server, dialed.tls = hello.server, true
+			c, dialed.server, _ = peekHello(opened)
+			dialed.tls = true
 		}
 	}
 	to := dialed.redirect(p.active.Load())

@@ -214,19 +214,22 @@ func (dep leaderOf) watch(ctx context.Context, s *source, deliver func(any, erro
 	s.Watches.Leaderless(ctx, dep.datacenter, func(leaderless bool) { deliver(&leaderless, nil) })
 }
 
-// gatewayLag is how much later than a caller's proxy a mesh gateway may learn of an instance's failure.
-const gatewayLag = 10 * time.Second
+// firstRenewal is how long after a change of instances the connections through mesh gateways are replaced again.
+const firstRenewal = 10 * time.Second
 
-// gatewaysInformedOf is true once a value of proxy.Target.Failures has lasted for gatewayLag.
-type gatewaysInformedOf struct{ failures string }
+// renewalsOf counts the renewals of a proxy.Target.Generation. A caller cannot know how far a gateway lags behind, so they never
+// stop, but each interval is twice as long as the last.
+type renewalsOf struct{ generation string }
 
-func (gatewaysInformedOf) watch(ctx context.Context, _ *source, deliver func(any, error)) {
+func (renewalsOf) watch(ctx context.Context, _ *source, deliver func(any, error)) {
 	go func() {
-		deliver(new(false), nil)
-		select {
-		case <-time.After(gatewayLag):
-			deliver(new(true), nil)
-		case <-ctx.Done():
+		for renewals := 0; ; renewals++ {
+			deliver(new(renewals), nil)
+			select {
+			case <-time.After(firstRenewal << renewals):
+			case <-ctx.Done():
+				return
+			}
 		}
 	}()
 }

@@ -13,7 +13,7 @@ func TestImplicitImports(t *testing.T) {
 	of := func(service, peer string) wire.PeeredServiceName {
 		return wire.PeeredServiceName{ServiceName: wire.ServiceName{Name: service}, Peer: peer}
 	}
-	theirs := &proxy.Instances{Nodes: wire.CheckServiceNodes{{Service: &wire.NodeService{PeerName: "p", TaggedAddresses: map[string]wire.ServiceAddress{
+	theirs := &proxy.Instances{Nodes: wire.CheckServiceNodes{{Node: &wire.Node{}, Service: &wire.NodeService{PeerName: "p", TaggedAddresses: map[string]wire.ServiceAddress{
 		wire.TaggedAddressVirtualIP: {Address: "240.0.0.1"}, "virtual": {Address: "10.96.0.1"},
 	}}}}}
 	ours := &proxy.Instances{}

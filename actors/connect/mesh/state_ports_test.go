@@ -16,7 +16,7 @@ func TestNamedPortTargets(t *testing.T) {
 	sidecars := &proxy.Instances{}
 	for _, other := range []wire.ServicePorts{{{Name: "metrics", Port: 2}, {Name: "new", Port: 3}}, {{Name: "metrics", Port: 4}}} {
 		ports := append(wire.ServicePorts{{Name: "sql", Port: 1, Default: true}}, other...)
-		sidecars.Nodes = append(sidecars.Nodes, wire.CheckServiceNode{Service: &wire.NodeService{Proxy: wire.ConnectProxyConfig{LocalServicePorts: ports}}})
+		sidecars.Nodes = append(sidecars.Nodes, wire.CheckServiceNode{Node: &wire.Node{}, Service: &wire.NodeService{Proxy: wire.ConnectProxyConfig{LocalServicePorts: ports}}})
 	}
 	for _, c := range []struct {
 		port, datacenter, id string

@@ -81,13 +81,18 @@ func TestRestartWithLostDatacenter(t *testing.T) {
 	}
 }
 
-// TestConnectionsThroughGatewaysAreReplacedTwice follows Target.Failures, each of whose values gets its own connections.
-func TestConnectionsThroughGatewaysAreReplacedTwice(t *testing.T) {
+// TestConnectionsThroughGatewaysAreReplaced follows Target.Generation, each of whose values gets its own connections.
+func TestConnectionsThroughGatewaysAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, true)
 		f.connectWAN()
-		f.register("n1", inMesh("db-1"))
-		f.register("n1", inMesh("db-2"))
+		register := func(id string, port int, tags ...string) {
+			s := inMesh(id)
+			s.Port, s.Tags = port, tags
+			f.register("n1", s)
+		}
+		register("db-1", 1)
+		register("db-2", 2)
 		web := sidecar("db@dc2")
 		web.Proxy.Upstreams[0].MeshGateway.Mode = string(api.MeshGatewayModeLocal)
 		f.publish("web", web)
@@ -98,7 +103,7 @@ func TestConnectionsThroughGatewaysAreReplacedTwice(t *testing.T) {
 			synctest.Wait()
 			changes := 0
 			for len(w.updates) > 0 {
-				if now := (<-w.updates).Snapshot.Upstreams[0].Targets["db.default.default.dc2"].Failures(false); now != last {
+				if now := (<-w.updates).Snapshot.Upstreams[0].Targets["db.default.default.dc2"].Generation(false); now != last {
 					changes, last = changes+1, now
 				}
 			}
@@ -112,15 +117,22 @@ func TestConnectionsThroughGatewaysAreReplacedTwice(t *testing.T) {
 				return tx.EnsureRegistration(&wire.RegisterRequest{Datacenter: "dc1", Node: "n1", Address: "10.0.0.1", Check: check})
 			})
 		}
-		expect("while all instances are healthy", time.Hour, 0)
-		for range 2 {
-			setStatus(api.HealthCritical)
-			expect("after a failure", gatewayLag-time.Second, 1)
-			expect("when the gateways are informed", 2*time.Second, 1)
-			f.register("n1", inMesh("db-3"))
-			expect("while the failure lasts", time.Hour, 0)
-			setStatus(api.HealthPassing)
-			expect("after the recovery", time.Hour, 1)
+		expect("at the start", time.Second, 1)
+		for _, event := range []struct {
+			name  string
+			apply func()
+		}{
+			{"a failure", func() { setStatus(api.HealthCritical) }},
+			{"a recovery", func() { setStatus(api.HealthPassing) }},
+			{"a move", func() { register("db-1", 3) }},
+			{"a deregistration", func() { f.update(func(tx *state.Tx) error { tx.DeleteService("n1", "db-1"); return nil }) }},
+		} {
+			event.apply()
+			expect("after "+event.name, firstRenewal-time.Second, 1)
+			expect("at the first renewal after "+event.name, 2*time.Second, 1)
+			expect("in the hour after "+event.name, time.Hour, 7)
+			register("db-2", 2, event.name)
+			expect("after a change of tags", time.Minute, 0)
 		}
 	})
 }

@@ -135,12 +135,9 @@ func (res *watchResults) target(snap *proxy.Snapshot, t *wire.DiscoveryTarget) *
 	switch t.MeshGateway.Mode {
 	case api.MeshGatewayModeLocal:
 		found.LastResort = res.isTrue(gatewayHealthOf{there}) || found.LastResort
-		res.throughGateways(found, snap.Datacenter)
+		res.throughGateways(found, snap.Datacenter, t.Subset.OnlyPassing)
 	case api.MeshGatewayModeRemote:
-		res.throughGateways(found, there)
-	}
-	if failures := found.Failures(t.Subset.OnlyPassing); failures != "" {
-		found.GatewaysInformed = res.isTrue(gatewaysInformedOf{failures})
+		res.throughGateways(found, there, t.Subset.OnlyPassing)
 	}
 	return found
 }

@@ -1,8 +1,9 @@
 package proxy
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
-	"hash/fnv"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
@@ -13,27 +14,34 @@ func HashesSource(lb *api.LoadBalancer) bool {
 	return lb != nil && slices.ContainsFunc(lb.HashPolicies, func(p api.HashPolicy) bool { return p.SourceIP })
 }
 
-// Failures identifies the set of unhealthy instances behind a target's mesh gateways, and is "" if there are none. A gateway picks
-// an instance for each connection, so a proxy must not reuse the HTTP connections that it opened under a different value. The value
-// changes once more when the gateways are informed, because a slow one may have sent new connections to a failed instance.
-func (t *Target) Failures(onlyPassing bool) string {
+// Generation changes whenever a proxy must stop reusing its HTTP connections through the target's mesh gateways, and is "" without
+// gateways. A gateway picks an instance once for each connection, so the value depends on the healthy instances. It also changes with
+// each renewal, because a gateway that lags behind the proxy sends new connections to the previous instances.
+func (t *Target) Generation(onlyPassing bool) string { return t.fingerprint(true, onlyPassing) }
+
+// Failures identifies the set of unhealthy instances behind a target's mesh gateways, and is "" if there are none.
+//
+// Deprecated: Use Generation, which also changes when an instance leaves the target.
+func (t *Target) Failures(onlyPassing bool) string { return t.fingerprint(false, onlyPassing) }
+
+// fingerprint identifies the renewal and the healthy or unhealthy instances behind the gateways. It is "" if there are none.
+func (t *Target) fingerprint(healthy, onlyPassing bool) string {
 	if t.Gateways == nil || t.Instances == nil {
 		return ""
 	}
-	type key struct{ onlyPassing, informed bool }
-	return Derive(&t.Instances.Derived, key{onlyPassing, t.GatewaysInformed}, func() string {
-		var sum uint64 // independent of the order
+	type key struct{ healthy, onlyPassing bool }
+	sum := Derive(&t.Instances.Derived, key{healthy, onlyPassing}, func() (sum uint64) {
 		for i := range t.Instances.Nodes {
 			n := &t.Instances.Nodes[i]
-			if healthy, _ := HealthOf(n, onlyPassing); !healthy {
-				h := fnv.New64a()
-				_, _ = h.Write([]byte(n.Node.Node + "/" + n.Service.ID + "/"))
-				sum += h.Sum64()
+			if is, _ := HealthOf(n, onlyPassing); is == healthy {
+				hash := sha256.Sum256([]byte(HostPort(AddressOf(n, n.Node.Datacenter))))
+				sum += binary.BigEndian.Uint64(hash[:]) // independent of the order
 			}
 		}
-		if sum == 0 {
-			return ""
-		}
-		return fmt.Sprintf("%x-%t", sum, t.GatewaysInformed)
+		return sum
 	})
+	if sum == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%x-%d-%t", sum, t.Renewals, t.GatewaysInformed)
 }

@@ -53,6 +53,19 @@ func newPool(nodes wire.CheckServiceNodes, datacenter string, onlyPassing bool, 
 	return newTargetPool(&proxy.Target{Instances: &proxy.Instances{Nodes: nodes}}, datacenter, onlyPassing, checks, known)
 }
 
+// newGatewayPool returns the healthy mesh gateways, or all of them if none is healthy. A gateway keeps forwarding while its agent is
+// down, and the health update that reports a recovery may have to pass through it.
+func newGatewayPool(nodes wire.CheckServiceNodes, datacenter string, checks proxy.PassiveHealthCheck, known func(address string) *Instance) *Pool {
+	p := newPool(nodes, datacenter, false, checks, known)
+	if p.Empty() {
+		p.unhealthy = 0
+		for i := range nodes {
+			p.all = append(p.all, weighted{Instance: known(proxy.HostPort(proxy.AddressOf(&nodes[i], datacenter))), weight: 1})
+		}
+	}
+	return p
+}
+
 // newTargetPool is newPool for a target that may prefer the closest instances.
 func newTargetPool(t *proxy.Target, datacenter string, onlyPassing bool, checks proxy.PassiveHealthCheck, known func(address string) *Instance) *Pool {
 	p, nodes := &Pool{checks: checks, ejected: defaultPercent, prioritized: t.Prioritized()}, nodesOf(t.Instances)
@@ -76,11 +89,6 @@ func newTargetPool(t *proxy.Target, datacenter string, onlyPassing bool, checks 
 
 // Empty reports whether there is no healthy instance.
 func (p *Pool) Empty() bool { return len(p.all) == 0 }
-
-// Replaces reports whether the pool has healthy instances, and none of them has an address.
-func (p *Pool) Replaces(address string) bool {
-	return !p.Empty() && !slices.ContainsFunc(p.all, func(w weighted) bool { return w.Address == address })
-}
 
 // Addresses returns the healthy instances' addresses.
 func (p *Pool) Addresses() (all []string) {

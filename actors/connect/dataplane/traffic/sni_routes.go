@@ -21,7 +21,6 @@ type SNIRoutes map[string]*SNIRoute
 type SNIRoute struct {
 	Route  Route
 	Target *Target
-	Local  bool // the target holds the instances of a service in this datacenter
 
 	Export *Upstream // replaces the other fields if the route leads to an exported service
 }
@@ -49,8 +48,7 @@ func (p *Plan) addMeshGateway(settings proxy.Gateway) {
 	}
 	for _, s := range p.Mesher.Services {
 		for _, pool := range p.Pools(s.Name, &s.Backend) {
-			route := p.newSNIRoute(proxy.SNIRoute{Pool: pool}, s.Resolver, settings)
-			gl.SNIRoutes[identity.Fold(pool.SNI)], route.Local = route, true
+			gl.SNIRoutes[identity.Fold(pool.SNI)] = p.newSNIRoute(proxy.SNIRoute{Pool: pool}, s.Resolver, settings)
 		}
 	}
 	for _, to := range p.SNIRoutes() {
@@ -123,22 +121,16 @@ func (p *Plan) newSNIRoute(to proxy.SNIRoute, resolver *api.ServiceResolverConfi
 	return route
 }
 
-// poolOf returns an SNI route's hosts or healthy instances. If no remote gateway is healthy, it returns all of them, because the
-// health update that reports a recovery may have to pass through one.
+// poolOf returns an SNI route's remote gateways, healthy instances or hosts.
 func (p *Plan) poolOf(to proxy.SNIRoute) *Pool {
-	hosts := to.Hosts
-	if to.Instances != nil {
-		healthy := newPool(to.Instances.Nodes, p.Datacenter, to.OnlyPassing, proxy.PassiveHealthCheck{}, p.known)
-		if !healthy.Empty() || !to.Remote {
-			return healthy
-		}
-		for i := range to.Instances.Nodes {
-			address, port := proxy.AddressOf(&to.Instances.Nodes[i], p.Datacenter)
-			hosts = append(hosts, proxy.Host{Address: address, Port: port})
-		}
+	switch {
+	case to.Instances != nil && to.Remote:
+		return newGatewayPool(to.Instances.Nodes, p.Datacenter, proxy.PassiveHealthCheck{}, p.known)
+	case to.Instances != nil:
+		return newPool(to.Instances.Nodes, p.Datacenter, to.OnlyPassing, proxy.PassiveHealthCheck{}, p.known)
 	}
 	pool := &Pool{ejected: defaultPercent}
-	for _, h := range hosts {
+	for _, h := range to.Hosts {
 		pool.all = append(pool.all, weighted{Instance: p.known(proxy.HostPort(h.Address, h.Port)), weight: 1})
 	}
 	return pool

@@ -50,7 +50,7 @@ type Target struct {
 
 	turn       *atomic.Uint64 // shared across plans
 	lastResort bool           // see proxy.Target
-	failures   string         // likewise
+	generation string         // likewise
 }
 
 func newTurn() *atomic.Uint64 { return new(atomic.Uint64) }
@@ -78,7 +78,7 @@ func newUpstream(snap *proxy.Snapshot, u *proxy.Upstream, last *Upstream, known 
 		target.identify(snap, u, id, nodesOf(t.Instances))
 		target.Callee = targetCallee(snap, u, id, target, before.Callee)
 		target.PortALPN = u.PortALPN(id)
-		target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities, target.PortALPN, target.failures)
+		target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities, target.PortALPN, target.generation)
 		target.turn, target.Breaker, target.HTTP2 = before.turn, newCircuitBreaker(own.Limits, up.Protocol, before.Breaker), proxy.UsesHTTP2(up.Protocol)
 		up.targets[id] = target
 	}
@@ -113,14 +113,14 @@ func newTarget(snap *proxy.Snapshot, u *proxy.Upstream, id string, own proxy.ToU
 		to := u.Chain.Targets[id]
 		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
 	}
-	target.failures = t.Failures(onlyPassing)
+	target.generation = t.Generation(onlyPassing)
 	target.Native = slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool { return n.Service.Connect.Native })
 	if t.Peer != nil {
 		target.Peer = t.Peer.Name
 	}
 	target.ConnectTimeout, target.Pool = cmp.Or(timeout, DefaultConnectTimeout), newTargetPool(t, snap.Datacenter, onlyPassing, own.PassiveHealthCheck, known)
 	if t.Gateways != nil && !target.Pool.Empty() { // the gateways route by SNI, but the instances' health decides
-		target.Pool = newPool(t.Gateways.Nodes, snap.Datacenter, false, own.PassiveHealthCheck, known)
+		target.Pool = newGatewayPool(t.Gateways.Nodes, snap.Datacenter, own.PassiveHealthCheck, known)
 	}
 	if t.Peer != nil {
 		target.Pool.ejected = 100 // as for Envoy: the health of a gateway says little about the instances behind it

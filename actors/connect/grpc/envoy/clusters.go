@@ -127,7 +127,7 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name strin
 		}
 		if withTLS {
 			common := c.meshTLS(leafSecret, rootsSecret, spiffeID(c.Roots.TrustDomain, to.Datacenter, to.Service))
-			if port := u.PortALPN(id); port != nil { // it replaces Envoy's default, by which mesh gateways recognize HTTP
+			if port := u.PortALPN(id); port != nil { // it replaces Envoy's default, which offers the HTTP version
 				common.AlpnProtocols = append(port, httpALPN(s.protocolOf(u.Chain))...)
 			}
 			cluster.TransportSocket = c.outgoingTLS(to.SNI, common)

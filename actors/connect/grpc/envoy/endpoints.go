@@ -24,7 +24,7 @@ func (c *draft) endpoints(cluster string, t *proxy.Target, onlyPassing bool) {
 		health      corev3.HealthStatus
 		near        wire.Locality
 		gateways    *proxy.Instances
-		failures    string
+		generation  string
 	}
 	switch {
 	case t == nil || t.Instances == nil: // without a response, Envoy would keep waiting
@@ -46,19 +46,14 @@ func (c *draft) endpoints(cluster string, t *proxy.Target, onlyPassing bool) {
 			health = corev3.HealthStatus_HEALTHY
 		}
 		c.warn(cluster, unreachable(t.Gateways, c.Datacenter))
-		failures := t.Failures(onlyPassing)
-		produce := func() proto.Message {
+		generation := t.Generation(onlyPassing) // in the gateways' shared cache, its past values would accumulate
+		c.addCached(Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health, gateways: t.Gateways, generation: generation}, func() proto.Message {
 			gateways := instances(t.Gateways, c.Datacenter, false, health)
-			if failures != "" { // Envoy drains the connection pools of hosts whose locality changes
-				gateways.Locality = &corev3.Locality{SubZone: failures}
+			if generation != "" { // Envoy drains the connection pools of hosts whose locality changes
+				gateways.Locality = &corev3.Locality{SubZone: generation}
 			}
 			return withoutSpillover(assignment(cluster, gateways))
-		}
-		if failures == "" {
-			c.addShared(&t.Gateways.Derived, Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health}, produce)
-		} else { // in the gateways' cache, the past values would accumulate
-			c.addCached(Endpoint, cluster, inputs{datacenter: c.Datacenter, health: health, gateways: t.Gateways, failures: failures}, produce)
-		}
+		})
 	}
 }
 

@@ -96,7 +96,8 @@ func TestUpstreamWithFailoverThroughGateways(t *testing.T) {
 	want := map[string]string{
 		"failover-target~0~db.default.dc1.internal.td": `{"clusterName":"failover-target~0~db.default.dc1.internal.td","endpoints":[{"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.2","portValue":21000}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}],"policy":{"overprovisioningFactor":1000000}}`,
 		// No gateway is healthy, so the instances' health counts.
-		"failover-target~2~db.default.dc1.internal.td": `{"clusterName":"failover-target~2~db.default.dc1.internal.td","endpoints":[{"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.5","portValue":8443}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}],"policy":{"overprovisioningFactor":1000000}}`,
+		"failover-target~2~db.default.dc1.internal.td": `{"clusterName":"failover-target~2~db.default.dc1.internal.td","endpoints":[{"locality":{"subZone":"` +
+			u.Targets[there].Generation(false) + `"},"lbEndpoints":[{"endpoint":{"address":{"socketAddress":{"address":"10.0.0.5","portValue":8443}}},"healthStatus":"HEALTHY","loadBalancingWeight":1}]}],"policy":{"overprovisioningFactor":1000000}}`,
 	}
 	if !maps.Equal(endpoints, want) {
 		t.Errorf("endpoints\n got %v\nwant %v", endpoints, want)
@@ -242,7 +243,7 @@ func TestConnectionsAreHashedOnlyBySource(t *testing.T) {
 	}
 }
 
-// TestFailuresBehindGatewaysDrainPools checks that the gateways' endpoints change with the set of unhealthy instances, and only then.
+// TestFailuresBehindGatewaysDrainPools checks that the gateways' endpoints change with the set of healthy instances, and only then.
 func TestFailuresBehindGatewaysDrainPools(t *testing.T) {
 	gateways := instancesOf(instanceOf("gateway", "dc1", "10.0.0.5", 8443, "passing"))
 	endpoints := func(a, b string) string {
