@@ -159,6 +159,7 @@ func TestTags(t *testing.T) {
 		plain       = "cluster.v2.db.default.dc2.internal.e5b08d03.consul.bind_errors"
 		passthrough = "cluster.passthrough~db.default.dc2.internal.e5b08d03.consul.bind_errors"
 		peer        = "cluster.db.default.cloud.external.e5b08d03.consul.bind_errors"
+		longest     = "cluster.ab12~v2.db.default.team.dc2.internal-v1.e5b08d03.consul.ssl.handshake"
 		upstream    = "tcp.upstream.db.default.default.dc1.downstream_cx_total"
 	)
 	tests := []struct{ metric, tag, value string }{
@@ -171,6 +172,17 @@ func TestTags(t *testing.T) {
 		{plain, "consul.service", "db"},
 		{passthrough, "consul.destination.service", "db"},
 		{passthrough, "consul.destination.routing_type", "internal"},
+		{passthrough, "consul.destination.service_subset", ""},
+		{passthrough, "consul.destination.namespace", "default"},
+		{plain, "consul.destination.namespace", "default"},
+		{plain, "consul.destination.partition", ""},
+		{longest, "consul.destination.custom_hash", "ab12"},
+		{longest, "consul.destination.service_subset", "v2"},
+		{longest, "consul.destination.service", "db"},
+		{longest, "consul.destination.namespace", "default"},
+		{longest, "consul.destination.partition", "team"},
+		{longest, "consul.destination.datacenter", "dc2"},
+		{longest, "consul.destination.target", "ab12~v2.db.default.team.dc2"},
 		{peer, "consul.destination.peer", "cloud"},
 		{upstream, "consul.upstream.service", "db"},
 		{upstream, "consul.upstream.datacenter", "dc1"},

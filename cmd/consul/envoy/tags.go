@@ -15,18 +15,21 @@ type tagRule struct {
 // destinationRules applies to clusters, which are named
 // HASH~SUBSET.SERVICE.NAMESPACE.PARTITION.DATACENTER.ROUTING.TRUSTDOMAIN.consul. Hash, subset and partition are optional. A
 // peer's clusters are named SERVICE.NAMESPACE.PEER.external.TRUSTDOMAIN.consul.
+//
+// Envoy matches every rule against every stat of a new cluster, with a backtracking engine. Wherever it does not change the value,
+// the optional segments are therefore lazy, so that the usual name matches at the first attempt.
 var destinationRules = []tagRule{
-	{"custom_hash", `(?:(X)~)?(?:X\.)?X\.X\.(?:X\.)?X\.X\.X\.consul\.`, true},
-	{"service_subset", `(?:X~)?(?:(X)\.)?X\.X\.(?:X\.)?X\.X\.X\.consul\.`, true},
-	{"service", `(?:X~)?(?:X\.)?(X)\.X\.(?:X\.)?X\.X\.X\.consul\.`, true},
-	{"namespace", `(?:X~)?(?:X\.)?X\.(X)\.(?:X\.)?X\.X\.X\.consul\.`, true},
-	{"partition", `(?:X~)?(?:X\.)?X\.X\.(?:(X)\.)?X\.internal[^.]*\.X\.consul\.`, false},
-	{"datacenter", `(?:X~)?(?:X\.)?X\.X\.(?:X\.)?(X)\.internal[^.]*\.X\.consul\.`, true},
-	{"peer", `X\.(?:X\.)?(X)\.external\.X\.consul\.`, false},
-	{"routing_type", `(?:X~)?(?:X\.)?X\.X\.(?:X\.)?X\.(X)\.X\.consul\.`, true},
-	{"trust_domain", `(?:X~)?(?:X\.)?X\.X\.(?:X\.)?X\.X\.(X)\.consul\.`, true},
-	{"target", `((?:X~)?(?:X\.)?X\.X\.(?:X\.)?X)\.X\.X\.consul\.`, true},
-	{"full_target", `((?:X~)?(?:X\.)?X\.X\.(?:X\.)?X\.X\.X)\.consul\.`, true},
+	{"custom_hash", `(?:(X)~)?(?:X\.){5,7}?consul\.`, true},
+	{"service_subset", `(?:X~)?(?:(X)\.)?(?:X\.){5,6}?consul\.`, true},
+	{"service", `(?:X~)?(?:X\.)?(X)\.(?:X\.){4,5}?consul\.`, true},
+	{"namespace", `X\.(?:X\.)?(X)\.(?:X\.){3,4}?consul\.`, true},
+	{"partition", `X\.X\.(?:X\.(?:(X)\.)??)??X\.internal[^.]*\.X\.consul\.`, false},
+	{"datacenter", `(?:X\.){2,4}?(X)\.internal[^.]*\.X\.consul\.`, true},
+	{"peer", `(?:X\.){1,2}(X)\.external\.X\.consul\.`, false},
+	{"routing_type", `(?:X\.){3,5}?(X)\.X\.consul\.`, true},
+	{"trust_domain", `(?:X\.){4,6}?(X)\.consul\.`, true},
+	{"target", `((?:X\.){2,4}?X)\.X\.X\.consul\.`, true},
+	{"full_target", `((?:X\.){4,6}?X)\.consul\.`, true},
 }
 
 // upstreamRules applies to listeners, whose metrics are named upstream.SERVICE.NAMESPACE.PARTITION.DATACENTER or
