@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"sync"
 	"testing"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
@@ -54,13 +53,14 @@ func TestRoutingAgrees(t *testing.T) {
 			checkCoverage(t, combinations)
 			cases := selectCases(t, combinations)
 			report.count(cases)
-			var all sync.WaitGroup // unlike t.Parallel, it is not limited to the number of cores
 			for name, entryPoints := range meshes {
 				if own := filter(cases, func(c *testCase) bool { return c.enters(entryPoints...) }); len(own) > 0 {
-					all.Go(func() { t.Run(name, func(t *testing.T) { newRound(startMesh(t, planes, own), seed, report).run() }) })
+					t.Run(name, func(t *testing.T) {
+						t.Parallel() // one mesh per core: on a busy machine, more would starve each other into timeouts
+						newRound(startMesh(t, planes, own), seed, report).run()
+					})
 				}
 			}
-			all.Wait()
 		})
 	}
 }
