@@ -49,6 +49,7 @@ var (
 	awaitWaiting    = cite("backup", "Wait for a restore", "status")
 	restoreInitial  = cite("backup", "Recover with the initial secrets", "restore")
 	activateInitial = cite("backup", "Recover with the initial secrets", "activate")
+	finishRecovery  = cite("backup", "Finish a recovery", "remove")
 	restoreNew      = cite("backup", "Recover with new secrets", "restore")
 
 	stopForRebuild = cite("hardening", "Rebuild a server", "systemctl")

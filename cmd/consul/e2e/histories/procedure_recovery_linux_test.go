@@ -14,8 +14,6 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
 
-var finishRecovery = cite("backup", "Finish a recovery", "remove")
-
 // loseQuorum destroys a majority. Of two survivors, the first is outdated. Every write that the last one has must survive.
 func (o *operator) loseQuorum() (survivors, lost []*machine) {
 	all := o.shuffledServers()

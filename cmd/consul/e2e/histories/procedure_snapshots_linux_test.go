@@ -30,9 +30,7 @@ func (o *operator) rehearseAndRestore() {
 	o.do(via, saveBackup)
 	o.await(func() error { return via.process.operate(http.MethodPut, "kv/newer", "") })
 	if o.Aged {
-		o.model.Nodes = append(o.model.Nodes, &model.Node{Name: "c2", Disturbed: true})
-		o.standIn(o.newMachine("c2"), "systemctl start consul")
-		o.must(forms, o.registerServices())
+		o.growClients("c2")
 	}
 	if o.Aged && o.story.Shape.Secure {
 		o.do(via, rotateKeys)
