@@ -267,6 +267,12 @@ func (b *builder) dnsRights() acl.Rights {
 	return rights
 }
 
+// hidesServices reports whether the servers may filter services from this agent's own reads. They check its token, whereas the caller
+// acl.Agent has every permission locally.
+func (b *builder) hidesServices() bool {
+	return !b.cfg.Server && !b.invoker.As(acl.Token(b.resolver.AgentSecret())).Rights().Allows(acl.ServiceReadAll)
+}
+
 // registerLocal writes a registration of this agent to the catalog. The node itself is the
 // agent's own; services and checks have their own tokens.
 func (b *builder) registerLocal(ctx context.Context, r *wire.RegisterRequest) error {

@@ -50,7 +50,7 @@ func (b *builder) localState() actor.Producer {
 		Read: func(ctx context.Context) (*wire.NodeServices, wire.HealthChecks, error) {
 			return local.ReadNode(ctx, b.access(local.Name), n.Datacenter, n.Name)
 		},
-		HidesServices:   func() bool { return !b.access(local.Name).Rights().Allows(acl.ServiceReadAll) },
+		HidesServices:   b.hidesServices,
 		Register:        b.registerLocal,
 		DefinitionToken: func() string { return b.tokens.Load().Secret(messages.TokenForDefinitions) },
 		Deregister:      b.deregisterLocal,
