@@ -115,15 +115,30 @@ func rereadable(body io.ReadCloser, broken string) (io.ReadCloser, error) {
 	return errorBody{bytes.NewReader(text)}, errors.Join(err, body.Close())
 }
 
-// leftOut returns what to tell a user whose list lacks items, or "". Agents do not tell clients without a
-// token that they left something out, but an empty list where the default policy denies says it, too.
+// MayBeFiltered reports whether ACLs may have removed items from a response. Agents tell only the clients that have a token.
+func MayBeFiltered(r *http.Request, answer *http.Response) bool {
+	return isFiltered(answer) || r.Header.Get("X-Consul-Token") == "" && answer.Header.Get("X-Consul-Default-ACL-Policy") == "deny"
+}
+
+func isFiltered(answer *http.Response) bool {
+	return answer.Header.Get("X-Consul-Results-Filtered-By-ACLs") == "true"
+}
+
+// isEmptyList reports whether a read has no results. The KV store reports that with status 404.
+func isEmptyList(r *http.Request, answer *http.Response) bool {
+	if answer.StatusCode == http.StatusNotFound {
+		return r.URL.Query().Has("recurse") || r.URL.Query().Has("keys")
+	}
+	indented := answer.ContentLength == int64(len("[]\n")) && answer.Header.Get("Content-Type") == "application/json" // by a -dev agent
+	return r.Method == http.MethodGet && answer.StatusCode == http.StatusOK && (answer.ContentLength == int64(len("[]")) || indented)
+}
+
+// leftOut returns the warning for a list that lacks items, or "".
 func leftOut(r *http.Request, answer *http.Response) string {
-	const emptyList = int64(len("[]"))
 	switch {
-	case answer.Header.Get("X-Consul-Results-Filtered-By-ACLs") == "true":
+	case isFiltered(answer):
 		return "The list is incomplete: some results were filtered by ACLs."
-	case r.Header.Get("X-Consul-Token") == "" && answer.StatusCode == http.StatusOK &&
-		answer.Header.Get("X-Consul-Default-ACL-Policy") == "deny" && answer.ContentLength == emptyList:
+	case MayBeFiltered(r, answer) && isEmptyList(r, answer):
 		return "The list is empty, possibly because a token is required: pass one with -token, -token-file or " + api.HTTPTokenEnvName + "."
 	default:
 		return ""

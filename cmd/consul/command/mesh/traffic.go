@@ -29,8 +29,8 @@ var errNoTraffic = errors.New("the agent or the leader does not collect traffic 
 // trafficClient reads the traffic figures and related data. Instead of printing a warning when ACLs filter a response, it records that.
 type trafficClient struct {
 	*api.Client
-	anonymous bool
-	filtered  bool // ACLs have filtered a response, or may have
+	next     http.RoundTripper
+	filtered bool // ACLs have filtered a response, or may have
 }
 
 // newTrafficClient returns a client that adds parameters to its requests for the traffic figures.
@@ -40,24 +40,31 @@ func newTrafficClient(flags *cli.HTTPFlags, parameters url.Values) (*trafficClie
 	if err != nil {
 		return nil, err
 	}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: func(r *http.Request) {
+	c := &trafficClient{Client: agent, next: cfg.HttpClient.Transport}
+	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: c, Change: func(r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, trafficPath) {
 			query := r.URL.Query()
 			maps.Copy(query, parameters)
 			r.URL.RawQuery = query.Encode()
 		}
 	}}
-	return &trafficClient{Client: agent, anonymous: cfg.Token == ""}, nil
+	return c, nil
+}
+
+// RoundTrip implements http.RoundTripper. Consul's client reports filtering only for responses with consistency headers.
+func (c *trafficClient) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := c.next.RoundTrip(r)
+	if err == nil && response.StatusCode == http.StatusOK && cli.MayBeFiltered(r, response) {
+		c.filtered = true
+	}
+	return response, err
 }
 
 // read decodes the response to a GET request.
 func (c *trafficClient) read(ctx context.Context, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, trafficTimeout)
 	defer cancel()
-	meta, err := c.Raw().Query(path, into, new(api.QueryOptions).WithContext(ctx))
-	if err == nil { // agents do not tell anonymous callers about filtering
-		c.filtered = c.filtered || meta.ResultsFilteredByACLs || c.anonymous && meta.DefaultACLPolicy == "deny"
-	}
+	_, err := c.Raw().Query(path, into, new(api.QueryOptions).WithContext(ctx))
 	return err
 }
 
