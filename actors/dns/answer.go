@@ -123,6 +123,17 @@ func (z *zone) answer(q *query, labels []string) *response {
 	return z.complete(q, z.find(q, q.set.parse(labels)))
 }
 
+// fromName responds to a query for an addr name, which needs neither the catalog nor a token. It returns nil for other queries.
+func (z *zone) fromName(q *query, labels []string) *response {
+	if !slices.Contains(labels, "addr") || isTransfer(q.qtype) {
+		return nil
+	}
+	if l := q.set.parse(labels); l.kind == kindAddr {
+		return z.complete(q, z.addr(q, l))
+	}
+	return nil
+}
+
 // complete makes a response one that resolvers accept. Its answer section has only
 // records that the question asks for, and the CNAMEs that lead to them; for all others,
 // BIND answers SERVFAIL. The others become additional records, which are left out if they

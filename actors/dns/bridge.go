@@ -298,17 +298,20 @@ func (q *query) callBeforeWait(fn func()) {
 // The response is nil if the query is for recursors. The metric is nil if there is none
 // for such queries.
 func (s *server) answer(q *query) (*response, *metric.Timer) {
-	u, unresolved := q.rights.(*acl.Unresolved)
 	if labels, domain, ok := s.zone.domains.find(q.name); ok {
 		q.domain = domain
-		if unresolved {
-			s.refusedToken(u.Err)
+		if r := s.zone.fromName(q, labels); r != nil {
+			return r, &s.durations.domain
+		}
+		if err := s.authorize(q); err != nil {
+			s.refusedToken(err)
 			return &response{rcode: dns.RcodeServerFailure}, &s.durations.domain
 		}
 		return s.zone.answer(q, labels), &s.durations.domain
 	}
 	if dns.IsSubDomain("arpa.", q.name) {
-		if unresolved && len(q.set.Recursors) == 0 {
+		err := s.authorize(q)
+		if err != nil && len(q.set.Recursors) == 0 {
 			return &response{rcode: dns.RcodeServerFailure}, &s.durations.ptr
 		}
 		return s.zone.arpa(q, len(q.set.Recursors) > 0), &s.durations.ptr
@@ -316,14 +319,23 @@ func (s *server) answer(q *query) (*response, *metric.Timer) {
 	return nil, nil
 }
 
-// newQuery collects everything that the answer to a query depends on. The name of the
+// authorize gives q the permissions of the DNS token, or returns why it has none. It may wait for a server.
+func (s *server) authorize(q *query) error {
+	q.rights = s.cfg.Rights()
+	q.deps.on(q.rights)
+	if u, ok := q.rights.(*acl.Unresolved); ok {
+		return u.Err
+	}
+	return nil
+}
+
+// newQuery collects everything that the answer to a query depends on, except permissions. The name of the
 // query is in lower case.
 func (s *server) newQuery(lower *dns.Msg, client netip.Addr, set *settings) *query {
 	q := &query{
 		name: lower.Question[0].Name, qtype: lower.Question[0].Qtype, domain: s.zone.domain,
-		view: s.cfg.View(), rights: s.cfg.Rights(), set: set, now: time.Now(), intn: rand.IntN, deps: newDependencies(),
+		view: s.cfg.View(), set: set, now: time.Now(), intn: rand.IntN, deps: newDependencies(),
 	}
-	q.deps.on(q.rights)
 	if s.cfg.Remote != nil {
 		q.askRemote = s.askRemoteFunc(client, set)
 		q.asksServers = s.cfg.Client && q.view != nil && !q.hasState()
@@ -361,6 +373,7 @@ func (s *server) finishInside(answer, lower *dns.Msg, client netip.Addr, set *se
 		return
 	}
 	q := s.newQuery(lower, client, set)
+	_ = s.authorize(q) // without permissions, the zone adds no records from the catalog
 	q.tooOld = set.tooOld(s.age(set, q.now))
 	s.addPreparedQueries(q, lower, client)
 	if records := s.zone.followCNAME(q, end, math.MaxInt32); len(records) > 0 {

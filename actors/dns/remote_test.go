@@ -279,6 +279,9 @@ func TestClientWithoutState(t *testing.T) {
 		{"3.0.2.10.in-addr.arpa.", dns.TypePTR, "NXDOMAIN"},
 	} {
 		for client, want := range map[bool]string{true: tt.want, false: "SERVFAIL"} {
+			if strings.Contains(tt.question, ".addr.") { // it needs no state
+				want = tt.want
+			}
 			h := newFixture(t, func(cfg *Config) {
 				cfg.Client, cfg.Datacenter, cfg.Remote = client, "dc2", near.catalog()
 				cfg.Limits = cfg.Limits.orDefaults()

@@ -77,3 +77,20 @@ func TestServersNeedRights(t *testing.T) {
 		}
 	}
 }
+
+// During an outage, resolving the token takes seconds and then fails.
+func TestQueriesThatNeedNoToken(t *testing.T) {
+	recursor := newFakeRecursor(t, answerAddress("192.0.2.2"))
+	s := newFixture(t, func(cfg *Config) {
+		cfg.DNS.Recursors = []string{recursor.addr}
+		cfg.Rights = func() acl.Rights {
+			t.Error("the query waits for the token")
+			return &acl.Unresolved{Err: wire.ErrPermissionDenied}
+		}
+	}).open(t)
+	for _, name := range []string{"example.com", "c0000202.addr.dc1.consul"} {
+		if reply := s.ask(t, askOptions{}, name, "A"); len(reply.Answer) != 1 {
+			t.Errorf("%s: %q", name, formatAnswer(reply))
+		}
+	}
+}
