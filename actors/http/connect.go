@@ -127,7 +127,7 @@ var agentConnectLeaf = requireConnect(func(r *request) (*answer, error) {
 	defer cancel()
 	defer context.AfterFunc(r.api.draining, cancel)()
 	seen := args.MinQueryIndex
-	args.MinQueryIndex = 0
+	args.MinQueryIndex, args.UseCache = 0, true // a certificate that the agent already has must outlast an outage
 	// A client that has just replaced the root certificate gets a certificate from the new one.
 	roots, err := query[wire.DCSpecificRequest, wire.IndexedCARoots]{read: endpoint.ConnectCARoots}.execute(r, args, &args.QueryOptions)
 	if err != nil {

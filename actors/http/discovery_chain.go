@@ -3,6 +3,7 @@ package http
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	consul "github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/keyname"
@@ -20,7 +22,16 @@ import (
 type chainResponse struct{ Chain *wire.DiscoveryChain }
 
 // discoveryChain returns a service's compiled discovery chain. A POST body holds the proxy's overrides.
-var discoveryChain = query[wire.DiscoveryChainRequest, wire.DiscoveryChainResponse]{
+func discoveryChain(r *request) (*answer, error) {
+	ans, err := readDiscoveryChain(r)
+	facts := &r.api.cfg.Facts
+	if errors.Is(err, connectca.ErrNotReady) && !facts.Connect && r.datacenter() == facts.Datacenter {
+		return nil, errNoConnect // there will be no CA
+	}
+	return ans, err
+}
+
+var readDiscoveryChain = query[wire.DiscoveryChainRequest, wire.DiscoveryChainResponse]{
 	read: endpoint.DiscoveryChainGet, agentCache: true,
 	args: func(r *request, args *wire.DiscoveryChainRequest) error {
 		if r.pathSuffix == "" {

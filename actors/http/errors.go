@@ -83,6 +83,8 @@ func asHTTPError(err error) *httpError {
 	switch {
 	case errors.Is(err, messages.ErrInvalidUpdate):
 		e.status = http.StatusBadRequest
+	case errors.Is(err, endpoint.ErrTokenUnchecked):
+		e.status, e.retry, e.text = http.StatusServiceUnavailable, true, wire.TextFrom(err, endpoint.ErrTokenUnchecked)
 	case wire.IsDenied(err):
 		e.status = http.StatusForbidden
 	case quota.Rejection(err) != "":

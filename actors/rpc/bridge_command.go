@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
 	"github.com/actor-consul/consul/messages"
@@ -33,8 +35,10 @@ func (c *conn) serveRequest(h agentrpc.RequestHeader) error {
 	if err := c.srv.cfg.HTTPRules.check(h.Command, listener.ClientOf(c.nc)); err != nil {
 		return c.refuse(h, err.Error())
 	}
-	if right, ok := needs(h.Command, c.srv.cfg.NodeName); ok && c.srv.cfg.Invoker.As(c.srv.cfg.caller()).May(right) != nil {
-		return c.refuse(h, wire.ErrPermissionDenied.Error())
+	if right, ok := needs(h.Command, c.srv.cfg.NodeName); ok {
+		if err := c.srv.cfg.Invoker.As(c.srv.cfg.caller()).May(right); err != nil {
+			return c.refuse(h, cmp.Or(wire.TextFrom(err, endpoint.ErrTokenUnchecked), wire.ErrPermissionDenied.Error()))
+		}
 	}
 	return c.execute(h)
 }

@@ -3,6 +3,7 @@ package grpc
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -29,6 +30,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -122,7 +124,9 @@ func (s *services) access(ctx context.Context) dispatch.Access {
 
 // needsToken returns an error unless the client has a valid token other than the anonymous one.
 func needsToken(a dispatch.Access) error {
-	if err := a.May(acl.AnyToken); err != nil {
+	if err := a.May(acl.AnyToken); errors.Is(err, endpoint.ErrTokenUnchecked) {
+		return statusOf(err)
+	} else if err != nil {
 		return status.Error(codes.Unauthenticated, err.Error())
 	}
 	if g, ok := a.Rights().(*acl.Grant); ok && g.Anonymous {

@@ -29,6 +29,7 @@ var causes = []struct {
 	{messages.ErrUnavailable, codes.Unavailable},
 	{messages.ErrLeaving, codes.Unavailable},
 	{wire.ErrNoACLsYet, codes.Unavailable},
+	{endpoint.ErrTokenUnchecked, codes.Unavailable},
 	{wire.ErrPermissionDenied, codes.PermissionDenied},
 	{wire.ErrACLNotFound, codes.Unauthenticated},
 	{wire.ErrACLDisabled, codes.FailedPrecondition},
@@ -54,8 +55,8 @@ func statusOf(err error) error {
 	return status.Error(codeOf(err, codes.Internal), err.Error())
 }
 
-// isTransient reports whether the same request may succeed later.
+// isTransient reports whether the same request may succeed later, so that its stream can stay open. acl.down_policy closes streams.
 func isTransient(err error) bool {
 	code := codeOf(err, codes.Internal)
-	return code == codes.Unavailable || code == codes.ResourceExhausted
+	return code == codes.Unavailable && !errors.Is(err, endpoint.ErrTokenUnchecked) || code == codes.ResourceExhausted
 }

@@ -46,7 +46,10 @@ func leavePage(r *pageRequest) (any, error) {
 		return nil, redirect(r.Link("overview"))
 	}
 	var self struct {
-		Config struct{ NodeName, NodeID string }
+		Config struct {
+			NodeName, NodeID string
+			Server           bool
+		}
 	}
 	if err := r.read(&self, "/v1/agent/self", ""); err != nil {
 		return nil, err
@@ -59,11 +62,14 @@ func leavePage(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := r.peers(members)
-	if err != nil {
-		return nil, err
-	}
 	view := &leaveView{Name: self.Config.NodeName, Services: len(services)}
+	p, err := r.peers(members)
+	switch {
+	case err != nil && self.Config.Server:
+		return nil, err
+	case err != nil: // a client agent can leave without servers
+		return view, nil
+	}
 	if i := slices.IndexFunc(p.List, func(p *peer) bool { return p.ID == self.Config.NodeID }); i >= 0 {
 		view.Self = p.List[i]
 	}

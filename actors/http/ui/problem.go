@@ -63,7 +63,10 @@ var accessOff = Problem{
 var (
 	errRestricted = wire.NewError("Access is restricted") // by http_config.allow_write_http_from
 	errNoTraffic  = wire.NewError("the leader does not collect traffic figures")
+	errNoUsage    = wire.NewError("no server reported its usage")
 	errCutOff     = wire.NewError("Cannot reach the ")
+	errNoServers  = wire.NewError(wire.ErrNoServers.Error())
+	errUnchecked  = wire.NewError("token with AccessorID 'primary-dc-down'")
 	errDiagnosed  = wire.NewErrorAfter(`(?s).*`, "`consul status`")
 	errStaleIndex = wire.NewErrorAfter(`failed to [\w -]+ "", `, "index is stale")
 )
@@ -117,7 +120,7 @@ func explain(err error) *Problem {
 	if !errors.As(err, &e) {
 		return &Problem{Status: http.StatusInternalServerError, Title: "The request failed", Text: err.Error()}
 	}
-	if errors.Is(e, errCutOff) || errors.Is(e, errDiagnosed) {
+	if errors.Is(e, errCutOff) || errors.Is(e, errNoServers) || errors.Is(e, errUnchecked) || errors.Is(e, errDiagnosed) {
 		return &Problem{
 			Status: e.status, Title: "This agent cannot reach the servers", Text: e.text, Remedy: "Show the cause and the remedy on its machine:", Code: "consul status",
 		}
@@ -131,6 +134,9 @@ func explain(err error) *Problem {
 			p.Status = e.status
 			return &p
 		}
+	}
+	if errors.Is(e, errNoUsage) {
+		return &Problem{Status: e.status, Title: "The servers' usage is unavailable", Text: e.text, Remedy: "Check the servers:", Code: "consul status"}
 	}
 	p = &Problem{Status: e.status, Title: "The agent rejected the request", Text: e.text, unknown: true}
 	switch {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
@@ -131,24 +132,18 @@ func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
 	}
 }
 
-// downAccessor is Consul's name for a token that no server could resolve.
-const downAccessor = "primary-dc-down"
-
 // down returns the rights of all tokens while no server can be asked about them. A denial is an error for every request, because
 // a filtered list would look like an empty catalog.
 func (r *Resolver) down(allow bool) acl.Rights {
-	var blocked error
+	cause := errors.New("no server responds")
 	if r.cfg.Remote.Blocked != nil {
-		blocked = r.cfg.Remote.Blocked()
+		cause = cmp.Or(r.cfg.Remote.Blocked(), cause)
 	}
+	err := fmt.Errorf("%w: %w cannot be checked, because %s", wire.ErrPermissionDenied, endpoint.ErrTokenUnchecked, cause.Error())
 	if allow {
-		return &acl.Grant{Rights: r.compileAll(nil, r.cfg.Options).Rights(), Accessor: downAccessor, Unchecked: blocked}
+		return &acl.Grant{Rights: r.compileAll(nil, r.cfg.Options).Rights(), Accessor: endpoint.DownAccessor, Unchecked: err}
 	}
-	cause := "no server responds"
-	if blocked != nil {
-		cause = blocked.Error()
-	}
-	return &acl.Unresolved{Err: fmt.Errorf("%w: token with AccessorID '%s' cannot be checked, because %s", wire.ErrPermissionDenied, downAccessor, cause)}
+	return &acl.Unresolved{Err: err}
 }
 
 // readRemote asks the servers about a token, and wakes all requests that wait for the answer.

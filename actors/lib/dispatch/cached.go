@@ -70,7 +70,7 @@ func (r *invocation) forwardCached(ctx context.Context, dc string) error {
 	switch rights := r.Rights().(type) {
 	case *acl.Unresolved:
 		err := r.forward(ctx, dc) // a server explains the error, if one responds
-		if err != nil && !r.lastReplies.Final(err) {
+		if err != nil && !r.lastReplies.Final(err) && !errors.Is(rights.Err, endpoint.ErrTokenUnchecked) {
 			return rights.Err
 		}
 		return err

@@ -22,6 +22,9 @@ func May(rights acl.Rights, right acl.Right) error {
 	case *acl.Unresolved:
 		return r.Err
 	case *acl.Grant:
+		if r.Unchecked != nil {
+			return r.Unchecked
+		}
 		return &refusal{grant: r, right: right}
 	default:
 		return wire.ErrPermissionDenied
@@ -41,12 +44,15 @@ func (r *refusal) Error() string {
 		return text + "anonymous token lacks permission " + r.right.Permission() +
 			". The anonymous token is used implicitly when a request does not specify a token."
 	}
-	text += "token with AccessorID '" + r.grant.Accessor + "' lacks permission " + r.right.Permission()
-	if r.grant.Unchecked != nil {
-		text += ". The token cannot be checked, because " + r.grant.Unchecked.Error()
-	}
-	return text
+	return text + "token with AccessorID '" + r.grant.Accessor + "' lacks permission " + r.right.Permission()
 }
+
+// DownAccessor is Consul's name for a token that no server could resolve.
+const DownAccessor = "primary-dc-down"
+
+// ErrTokenUnchecked matches a rejection by acl.down_policy. Between agents it is a denial, as in Consul. The APIs report it as an outage,
+// because the token may be valid.
+var ErrTokenUnchecked = wire.NewErrorAfter(`Permission denied: `, "token with AccessorID '"+DownAccessor+"'")
 
 // ErrLacksMeshWrite matches the denial of a token that lacks mesh:write.
 var ErrLacksMeshWrite = wire.NewErrorAfter(`Permission denied: [^"]*`, "lacks permission 'mesh:write'")
