@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/archive"
 )
@@ -34,7 +35,7 @@ func Rehearsal(ctx context.Context, archived []byte) (nethttp.Handler, error) {
 	alone := func() (messages.ReadIndex, bool) { return messages.ReadIndex{}, true }
 	status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, LocalReadIndex: alone})
 	invoker := dispatch.New(dispatch.Config{
-		Datacenter: datacenter, View: fsm.View, Status: status, ACL: endpoint.ACLSettings{Enabled: true},
+		Datacenter: datacenter, View: fsm.View, Status: status, ACL: endpoint.ACLSettings{Enabled: true}, Features: operations.WithoutActors(),
 		QueryConfig: messages.QueryConfig{Hold: time.Nanosecond}, // a missing CA will not appear later
 	})
 	return http.Handler(ctx, http.Config{

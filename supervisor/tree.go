@@ -220,6 +220,7 @@ func (b *builder) features() []any {
 		b.introductions(),
 		operations.NewCredentials(b.address(issuer.Name), b.address(raft.Name)),
 		&operations.Conditions{Actor: b.address(status.Name)},
+		new(operations.Logins),
 		&operations.Mesh{Actor: b.address(mesh.Name)},
 		&operations.Orders{Events: b.address(event.Name)},
 		&operations.Peering{Actor: b.address(peering.Name), Streams: &b.peerStreams},

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -48,6 +49,7 @@ func TestCredentialsRoutes(t *testing.T) {
 	} {
 		var sent string
 		s.cfg.Invoker = dispatch.New(dispatch.Config{
+			Features:   operations.WithoutActors(),
 			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: &routes,
 			Call: func(_ context.Context, _, method string, args wire.Request, _ any) error {
 				if sent = fmt.Sprintf("%s %+v", method, args); tt.fails != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -105,6 +106,7 @@ func TestEntryHash(t *testing.T) {
 func TestErrorsHaveMeta(t *testing.T) {
 	s := newTestAgent(t)
 	s.cfg.Invoker = dispatch.New(dispatch.Config{
+		Features:   operations.WithoutActors(),
 		Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: s.cfg.Raft,
 		Rights: func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: wire.ErrACLNotFound} },
 	})

@@ -29,6 +29,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
@@ -79,6 +80,7 @@ func newTestAgent(t testing.TB) *testAgent {
 	s.cfg = Config{
 		Logger: zap.New(core),
 		Invoker: dispatch.New(dispatch.Config{
+			Features:   operations.WithoutActors(),
 			Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: raft, WAN: &s.wan, QueryConfig: messages.QueryConfig{Hold: 50 * time.Millisecond},
 			ACL: endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName}, // the routes need Facts.ACLs, too
 			Authority: actortest.Spawn(t, s.sys, authority.New(authority.Config{

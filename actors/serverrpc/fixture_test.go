@@ -21,6 +21,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
@@ -117,6 +118,7 @@ func (s *testServer) config(datacenter string) Config {
 
 func (s *testServer) invokeConfig(datacenter string) dispatch.Config {
 	return dispatch.Config{
+		Features:   operations.WithoutActors(),
 		Datacenter: datacenter, View: s.store.View, Status: &s.status, Raft: s.raft.Address(s.sys),
 		Routes: &s.routes, Call: s.pool.Call, Snapshot: s.pool.Snapshot, Failed: s.raft.Address(s.sys),
 	}

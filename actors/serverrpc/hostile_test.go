@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
@@ -223,7 +224,7 @@ func FuzzConn(f *testing.F) {
 	status := new(messages.Published[messages.RaftStatus])
 	s := newServer(Config{
 		Logger: zap.NewNop(), Status: status, Datacenter: "dc1", MaxConnsPerClient: 10, MaxRequest: 1 << 16, MaxRequests: 100, MaxAllRequests: 100, HandshakeTimeout: patience, Security: insecure{},
-		Invoker: dispatch.New(dispatch.Config{Datacenter: "dc1", View: store.View, Status: status, QueryConfig: messages.QueryConfig{Hold: time.Millisecond}}),
+		Invoker: dispatch.New(dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: store.View, Status: status, QueryConfig: messages.QueryConfig{Hold: time.Millisecond}}),
 	}, zap.NewNop())
 	f.Cleanup(s.close)
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -260,7 +261,7 @@ func FuzzMethods(f *testing.F) {
 	}).Address(sys)
 	cfg := Config{
 		Logger: zap.NewNop(), Status: status, Datacenter: "dc1", Raft: raft,
-		Invoker: dispatch.New(dispatch.Config{Datacenter: "dc1", View: store.View, Status: status, Raft: raft, QueryConfig: messages.QueryConfig{Hold: time.Millisecond}}),
+		Invoker: dispatch.New(dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: store.View, Status: status, Raft: raft, QueryConfig: messages.QueryConfig{Hold: time.Millisecond}}),
 	}
 	err := store.Update(2, time.Now(), func(tx *state.Tx) error {
 		tx.KVSSet(&wire.DirEntry{Key: "a/b", Value: []byte("v")})

@@ -25,6 +25,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/watch"
@@ -58,7 +59,7 @@ func newFixture(t *testing.T) *fixture {
 	raft.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, LeaderID: "a"})
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	inv := dispatch.New(dispatch.Config{Datacenter: "dc1", View: f.store.View, Status: raft, Follow: func(q *querycache.Query) { go q.Follow(ctx) }})
+	inv := dispatch.New(dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: f.store.View, Status: raft, Follow: func(q *querycache.Query) { go q.Follow(ctx) }})
 	f.cfg = Config{
 		Logger: zap.NewNop(), Plain: Port{Listeners: []messages.Listener{{Network: "tcp", Address: "127.0.0.1:0"}}},
 		Server: true, NodeName: "a", NodeID: idOf("a"), Datacenter: "dc1", Connect: true,

@@ -66,6 +66,7 @@ func newACLServerOf(t *testing.T, primary string, copies endpoint.ACLCopies) *ac
 		return true
 	})
 	s.inv = dispatch.New(dispatch.Config{
+		Features:   operations.WithoutActors(),
 		Datacenter: "dc1", View: s.View, Status: &status, Raft: log.Address(sys), DataDir: s.dir,
 		ACL: endpoint.ACLSettings{
 			Enabled: true, DefaultPolicy: "deny", PrimaryDatacenter: primary, Copies: func() endpoint.ACLCopies { return copies },

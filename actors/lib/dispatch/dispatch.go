@@ -53,7 +53,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -113,7 +112,7 @@ type Config struct {
 	// such requests fail.
 	Authority ask.Address
 
-	// Features holds the settings of the operations that other packages declare: at most one pointer of each type. See Feature.
+	// Features holds the settings of the operations that other packages declare: one pointer of each type. See Feature.
 	Features []any
 	// Secure is true on the servers of a secure cluster, and Peering on the servers that allow peering.
 	Secure, Peering bool
@@ -192,7 +191,7 @@ type Invoker struct {
 	rates     atomic.Pointer[rates]
 	meter     *fair.Meter
 	scheduler *fair.Scheduler
-	features  sync.Map // see Feature
+	features  map[reflect.Type]any // see Feature
 
 	confirmations *confirmations
 	lastReplies   *lastgood.Cache[replyKey, []byte]
@@ -221,8 +220,9 @@ func New(cfg Config) *Invoker {
 	}
 	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)
+	inv.features = map[reflect.Type]any{}
 	for _, f := range cfg.Features {
-		inv.features.Store(reflect.TypeOf(f), f)
+		inv.features[reflect.TypeOf(f)] = f
 	}
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
 	inv.answers = querycache.New(querycache.Config{View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})
@@ -356,6 +356,7 @@ type invocation struct {
 
 	redirected bool // the client has not asked for the primary datacenter, which owns what the request is about
 	forAgent   bool // another agent has forwarded it, and can ask other servers itself
+	leaderOnly bool // the operation has failed with ErrNotLeader, so its retry goes to the leader even if it may be stale
 
 	// shares says that the requester accepts a reply that other requesters use, too. If there is one, shared is set
 	// instead of reply.
@@ -474,6 +475,7 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 	case operation:
 		replaying := r.cfg.Status.Load().IsReplaying()
 		err := m.runAny(ctx, r.Access, r.args, r.reply)
+		r.leaderOnly = errors.Is(err, messages.ErrNotLeader)
 		if replaying && !r.args.AllowStaleRead() && errors.Is(err, wire.ErrACLNotFound) {
 			return messages.ErrNotLeader // the token may be in the part of the log that is not applied yet
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
@@ -69,7 +70,7 @@ func newConfiguredServer(t *testing.T, configure func(*dispatch.Config)) *server
 		}
 		return true
 	})
-	cfg := dispatch.Config{Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address(sys), Autopilot: &s.autopilot}
+	cfg := dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address(sys), Autopilot: &s.autopilot}
 	configure(&cfg)
 	s.inv = dispatch.New(cfg)
 	return s

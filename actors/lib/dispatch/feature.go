@@ -14,11 +14,12 @@ import (
 
 // This file is the interface for the operations that other packages declare.
 
-// Feature returns the value of type F in Config.Features. If there is none, it creates a zero value, which the Invoker then keeps.
+// Feature returns the value of type F in Config.Features. It panics if there is none, because a wiring error must not look like a
+// disabled feature.
 func Feature[F any](a Access) *F {
-	f, ok := a.features.Load(reflect.TypeFor[*F]())
+	f, ok := a.features[reflect.TypeFor[*F]()]
 	if !ok {
-		f, _ = a.features.LoadOrStore(reflect.TypeFor[*F](), new(F))
+		panic("dispatch.Config.Features lacks a " + reflect.TypeFor[*F]().String())
 	}
 	return f.(*F)
 }

@@ -38,13 +38,13 @@ func DatacenterUnreachable(err error) bool {
 
 // otherLeader returns the address of the leader, if the leader has to answer and is
 // another server. This server answers a stale read itself, unless it has no state yet, lags, or does
-// not know the caller's token: the token may be newer than its state.
+// not know the caller's token: the token may be newer than its state. An operation may also turn out to need the leader.
 func (r *invocation) otherLeader() string {
 	s := r.cfg.Status.Load()
 	if r.cfg.Call == nil || s == nil || s.Leads() {
 		return ""
 	}
-	if r.args.AllowStaleRead() && r.HasState() && !s.IsLagging() && !r.TokenUnknown() {
+	if r.args.AllowStaleRead() && !r.leaderOnly && r.HasState() && !s.IsLagging() && !r.TokenUnknown() {
 		return ""
 	}
 	return s.LeaderAddr

@@ -19,7 +19,7 @@ var Operations = []endpoint.Method{
 }
 
 // Operation is a method that is neither a Read nor a Write, usually because it calls an actor. Do executes it on the leader, unless it
-// is a stale read or has the trait AnyServer.
+// is a stale read or has the trait AnyServer. If Run returns messages.ErrNotLeader, a stale read also goes to the leader.
 type Operation[A, R any] struct {
 	Method string
 	endpoint.Traits

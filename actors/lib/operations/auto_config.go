@@ -12,7 +12,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// AutoConfig defines how this server authorizes auto-config requests, and which settings it returns. Without it, they fail.
+// AutoConfig defines how this server authorizes auto-config requests, and which settings it returns. With the zero value, they fail.
 type AutoConfig struct {
 	Method     *wire.ACLAuthMethod // validates the clients' JWTs
 	Assertions []string            // conditions on the JWT's claims; see endpoint.CheckIntroduction

@@ -19,7 +19,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Credentials configures the operations on a secure cluster's credentials. Without it, they fail.
+// Credentials configures the operations on a secure cluster's credentials. With the zero value, they fail.
 type Credentials struct {
 	issuer ask.Address // manages the credentials while this server leads
 	raft   ask.Address // removes servers

@@ -23,7 +23,7 @@ func TestMaintenanceSeesRestore(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		a := dispatch.New(dispatch.Config{View: func() *state.View { return store.Load().View() }}).As(acl.Token(""))
+		a := dispatch.New(dispatch.Config{Features: WithoutActors(), View: func() *state.View { return store.Load().View() }}).As(acl.Token(""))
 		result := make(chan bool, 1)
 		go func() { result <- orderTaken(t.Context(), a, &wire.MaintenanceRequest{Node: "n"}) }()
 		synctest.Wait()

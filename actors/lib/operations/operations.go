@@ -19,3 +19,11 @@ var All = slices.Concat(dispatch.Operations, []endpoint.Method{
 	Maintenance, PeeringEstablish, PeeringDescribe, ReportProxyErrors, ProxyErrors, catalogProxies, ReportTraffic, Traffic,
 	operatorStatus, reportStatus, SnapshotStored, operatorTop,
 })
+
+// Logins holds the state of the login operations. The zero value is ready for use.
+type Logins = issuers
+
+// WithoutActors returns the dispatch.Config.Features of an Invoker that runs outside an agent.
+func WithoutActors() []any {
+	return []any{new(AutoConfig), new(Conditions), new(Credentials), new(Logins), new(Mesh), new(Orders), new(Peering), new(Telemetry)}
+}

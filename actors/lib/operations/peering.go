@@ -12,7 +12,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Peering configures the operations on peerings. Without it, they fail.
+// Peering configures the operations on peerings. With the zero value, they fail.
 type Peering struct {
 	Actor   ask.Address // connects to other clusters while this server leads
 	Streams *messages.Published[map[string]wire.PeerStream]

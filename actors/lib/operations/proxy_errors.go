@@ -13,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Mesh configures the operations on proxies. Without it, they fail.
+// Mesh configures the operations on proxies. With the zero value, they fail.
 type Mesh struct {
 	Actor ask.Address // configures this agent's proxies, and keeps the errors that agents report
 }

@@ -27,7 +27,7 @@ const (
 	remoteStatusTimeout = 15 * time.Second
 )
 
-// Conditions configures the operations on the status. Without it, they fail.
+// Conditions configures the operations on the status. With the zero value, they fail.
 type Conditions struct {
 	Actor ask.Address // the status actor
 

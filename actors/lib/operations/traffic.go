@@ -25,7 +25,7 @@ const (
 	maxRejected = 5
 )
 
-// Telemetry configures the operations on traffic figures. Without it, they fail.
+// Telemetry configures the operations on traffic figures. With the zero value, they fail.
 type Telemetry struct {
 	Actor ask.Address // keeps the figures while this server leads
 
