@@ -46,6 +46,7 @@ const neighbourRules = `
 // matrixCluster is a server and a client agent in dc1, and a server in dc2. ACLs deny by default, and the victim's data is in dc1.
 type matrixCluster struct {
 	server, client, remote *site
+	follower               *site // optional
 
 	http    *http.Client
 	pool    *client.Pool
@@ -207,6 +208,7 @@ type matrixResponse struct {
 	failed bool
 	denied bool
 	header http.Header // nil for other protocols than HTTP
+	status int         // 0 for other protocols
 }
 
 func responseOf(text string, err error) matrixResponse {
@@ -256,6 +258,7 @@ func (c *matrixCluster) sendHTTP(ctx context.Context, s *site, request, body, to
 	if strings.Contains(request, " /ui/") {
 		r.denied = false // help texts have these words
 	}
+	r.status = resp.StatusCode
 	r.header, r.failed, r.denied = resp.Header, r.failed || resp.StatusCode >= http.StatusBadRequest, r.denied || resp.StatusCode == http.StatusForbidden
 	return r
 }

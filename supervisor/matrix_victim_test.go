@@ -161,6 +161,9 @@ func (c *matrixCluster) createVictim(t *testing.T) {
 }
 
 func (c *matrixCluster) agentsOf(o victimObject) []*site {
+	if o.local && c.follower != nil {
+		return []*site{c.server, c.follower, c.client}
+	}
 	if o.local {
 		return []*site{c.server, c.client}
 	}

@@ -1,0 +1,127 @@
+package supervisor
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+)
+
+// anyOf returns an expression that matches a text which begins with one of the expressions.
+func anyOf(prefixes ...string) *regexp.Regexp {
+	return regexp.MustCompile(`^(` + strings.Join(prefixes, "|") + `)`)
+}
+
+// These expressions classify reads. A new route that matches none must work wherever a server responds.
+var (
+	// needsNoServer must work on every agent during an outage.
+	needsNoServer = anyOf(
+		`/$`, `/robots.txt`, `/debug/`, `/v1/openapi.json`, `/v1/event/list`, `/v1/operator/status`, `/v1/agent/`,
+		`/ui/~/login`, `/ui/dc1/agent($|/members|/log|/leave)`, `consul (actors|info|maint|members|status)`,
+	)
+	// inReplica must work on a client agent without servers, if the read may be stale.
+	inReplica = anyOf(`/v1/catalog/(node|service)`, `/v1/health/(node|checks|service|state)/`, `consul catalog (nodes|services)`)
+	// needsLeader may fail on a server without a leader, even if the read may be stale.
+	needsLeader = anyOf(
+		`/v1/connect/(ca/status|traffic)`, `/v1/join-tokens`, `/v1/operator/(credentials|autopilot/(health|state))`, `/ui/dc1/acls/enrollment`,
+		`consul operator autopilot state`,
+	)
+	// changesByItself shows recent requests or conditions, so only its status is compared.
+	changesByItself = anyOf(`/v1/operator/(status|top)`, `/ui/dc1/agent/(top|log)`, `consul (status|operator top)`)
+	// onlyOnServers is rejected by a client agent.
+	onlyOnServers = anyOf(`/v1/operator/raft/recovery`)
+	// failsInFixture has an error status in this cluster, which must be the same on every agent.
+	failsInFixture = anyOf(`/v1/agent/health/`, `/v1/coordinate/node/`, `/v1/internal/ui/metrics-proxy/`, `/v1/operator/keyring`, `consul keyring`)
+
+	// notListing matches the commands that change something, run until they are stopped, or need more than an agent.
+	notListing = anyOf(
+		`.* (create|delete|update|clone|write|put|import|revoke|remove|rotate|set|init|register|deregister)\b`,
+		`(agent|debug|event|exec|force-leave|join|keygen|leave|lock|login|logout|monitor|reload|rtt|validate|version|watch|services export)$`,
+		`acl bootstrap`, `connect (envoy|expose|proxy|redirect-traffic)$`, `operator (migrate|ok-to-stop|raft recover|raft transfer-leader)`,
+		`peering (establish|generate-token)`, `snapshot `, `troubleshoot `,
+	)
+)
+
+// commandArguments holds the arguments of the listing commands that need any. Each string is one run.
+var commandArguments = map[string][]string{
+	"acl auth-method read":         {"-name=victim"},
+	"acl binding-rule read":        {"-id={victim-rule}"},
+	"acl explain":                  {"-accessor={victim-token} service:read victim"},
+	"acl policy read":              {"-name=victim"},
+	"acl role read":                {"-name=victim"},
+	"acl templated-policy preview": {"-name=builtin/dns"},
+	"acl templated-policy read":    {"-name=builtin/dns"},
+	"acl token read":               {"-accessor-id={victim-token}"},
+	"catalog nodes":                {"", "-service=victim"},
+	"catalog services":             {"", "-node=victim-node"},
+	"config list":                  {"-kind=service-defaults"},
+	"config read":                  {"-kind=service-defaults -name=victim"},
+	"intention check":              {"victim-client victim"},
+	"intention get":                {"victim-client victim"},
+	"intention match":              {"victim"},
+	"keyring":                      {"-list"},
+	"kv get":                       {"victim/key", "-keys", "-recurse"},
+	"operator feature get":         {"localized-dns"},
+	"peering exported-services":    {"-name=victim-peer"},
+	"peering read":                 {"-name=victim-peer"},
+}
+
+// readGrants are the rules from which each read's token is built. The widest ones come first, so that they are dropped first.
+var readGrants = []string{
+	`acl = "write"`, `operator = "write"`, `service "victim" { policy = "write" }`, `key "victim/key" { policy = "write" }`,
+	`acl = "read"`, `operator = "read"`, `mesh = "read"`, `peering = "read"`, `keyring = "read"`, `agent_prefix "" { policy = "read" }`,
+	`query_prefix "" { policy = "read" }`, `event_prefix "" { policy = "read" }`, `session_prefix "" { policy = "read" }`,
+	`key_prefix "" { policy = "read" }`, `node_prefix "" { policy = "read" }`, `service_prefix "" { policy = "read" }`,
+}
+
+// readRow is a GET request or a command.
+type readRow struct {
+	path          string
+	command, args string
+
+	token   string // has only the grants that the read needs
+	healthy readSummary
+}
+
+func (r *readRow) String() string {
+	if r.command == "" {
+		return r.path
+	}
+	return strings.TrimSpace("consul " + r.command + " " + r.args)
+}
+
+func (r *readRow) is(class *regexp.Regexp) bool { return class.MatchString(r.String()) }
+
+func (r *readRow) isPage() bool { return strings.HasPrefix(r.path, "/ui/") }
+
+// readRows takes the routes and pages from the permission matrix, and the commands from their reference. Other tests keep both complete.
+func readRows(t *testing.T) (rows []*readRow) {
+	for _, row := range matrixRows(t) {
+		switch path, isRoute := strings.CutPrefix(row.entry, "GET "); {
+		case isRoute && row.expect != "fatal":
+			rows = append(rows, &readRow{path: path + row.rest})
+		case strings.HasPrefix(row.entry, "UI GET "):
+			rows = append(rows, &readRow{path: uiPath(row.rest)})
+		}
+	}
+	reference, err := os.ReadFile("../docs/reference/commands.md")
+	agenttest.Check(t, err)
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z][a-z -]*)`").FindAllStringSubmatch(string(reference), -1) {
+		runs := commandArguments[m[1]]
+		if runs == nil && !notListing.MatchString(m[1]) {
+			runs = []string{""}
+		}
+		for _, args := range runs {
+			rows = append(rows, &readRow{command: m[1], args: args})
+		}
+	}
+	for command := range commandArguments {
+		if !slices.ContainsFunc(rows, func(r *readRow) bool { return r.command == command }) {
+			t.Errorf("the reference has no command %q", command)
+		}
+	}
+	return rows
+}
