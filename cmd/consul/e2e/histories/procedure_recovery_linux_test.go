@@ -75,6 +75,9 @@ func (o *operator) regrow(via *machine, lost []*machine) {
 		o.do(lost[0], addServer)
 		lost = lost[1:]
 	}
+	if !o.story.Shape.Secure {
+		via = o.machines["c1"]
+	}
 	o.replaceLost(via, lost, pruneLost)
 }
 
