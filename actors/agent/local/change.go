@@ -123,7 +123,7 @@ func (a *localActor) prepareLeaf(r record) {
 func (a *localActor) logOddNames(records []record) {
 	for _, r := range records {
 		if r.movedFrom != "" {
-			a.log.Warn("renamed a check whose ID belongs to a different service; register it with another ID",
+			a.log.Warn("renamed a check whose ID belongs to a different service; deregister it, and register it with another ID",
 				zap.String("service", r.check.ServiceID), zap.String("from", r.movedFrom), zap.String("to", r.id))
 		}
 		if r.service == nil {

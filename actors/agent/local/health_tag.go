@@ -60,7 +60,7 @@ func (a *localActor) checkUpdateDenied(ctx actor.Context, msg *messages.CheckUpd
 	h := heartbeats{c.heartbeats.Sender, msg.Status, time.Now().Add(c.run.TTL)}
 	a.state.setHeartbeats(msg.ID, h)
 	a.nextResultBatch(ctx).records[msg.ID] = record{
-		recordKey: recordKey{kindResult, msg.ID}, result: &reportedResult{c.def.Status, c.def.Output, c.expires, h},
+		recordKey: recordKey{kindResult, msg.ID}, result: &reportedResult{c.def.Status, c.def.Output, c.expires, h, &c.def.ServiceID},
 	}
 	a.startNextChange(ctx)
 }

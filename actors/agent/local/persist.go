@@ -68,7 +68,8 @@ type (
 		Expires int64     // in seconds since 1970, rounded up
 		Until   time.Time // the same time, exactly; only this agent writes it
 
-		Heartbeats heartbeats `json:",omitzero"` // likewise
+		Heartbeats heartbeats `json:",omitzero"`  // likewise
+		ServiceID  *string    `json:",omitempty"` // likewise
 	}
 )
 
@@ -251,7 +252,7 @@ func encode(r record) ([]byte, error) {
 	case r.result != nil:
 		// Rounded up, so that the result does not expire too early in Consul.
 		seconds := r.result.expires.Add(time.Second - 1).Unix()
-		return json.Marshal(resultFile{r.id, r.result.status, r.result.output, seconds, r.result.expires.Round(0), r.result.heartbeats})
+		return json.Marshal(resultFile{r.id, r.result.status, r.result.output, seconds, r.result.expires.Round(0), r.result.heartbeats, r.result.serviceID})
 	case r.claims != nil:
 		return json.Marshal(r.claims)
 	case r.update != nil:
@@ -334,7 +335,7 @@ func decodeResult(text []byte) (record, error) {
 	}
 	return record{
 		recordKey: recordKey{kindResult, file.CheckID},
-		result:    &reportedResult{status: file.Status, output: file.Output, expires: expires, heartbeats: file.Heartbeats},
+		result:    &reportedResult{status: file.Status, output: file.Output, expires: expires, heartbeats: file.Heartbeats, serviceID: file.ServiceID},
 	}, nil
 }
 

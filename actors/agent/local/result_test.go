@@ -78,6 +78,22 @@ func TestResultsAfterAClockChange(t *testing.T) {
 	})
 }
 
+func TestResultStaysWithItsService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, c := t.TempDir(), newCatalog()
+		inDir := func(cfg *Config) { cfg.DataDir = dir }
+		s := newStageOn(t, c, inDir)
+		must(t, s, web("w", ttlCheck("a", "")))
+		must(t, s, resultUntil("a", "passing", "ok", time.Minute))
+		must(t, s, web("other", ttlCheck("a", "")))
+		s.stop()
+		s = newStageOn(t, c, inDir)
+		if status, output, _ := s.resultOfA(); status != "critical" || output != "" {
+			t.Errorf("a service that has never reported is %s %q", status, output)
+		}
+	})
+}
+
 func TestResultsGoWithTheirChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

@@ -62,6 +62,7 @@ type reportedResult struct {
 	status, output string
 	expires        time.Time
 	heartbeats     heartbeats
+	serviceID      *string // of the check that it was reported for; nil if unknown
 }
 
 func (r record) deleted() bool {

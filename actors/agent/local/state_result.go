@@ -20,7 +20,7 @@ func (s *state) resultRecord(r *messages.SetCheckStatus) ([]record, error) {
 	if err := r.Authorizer.WriteCheck(c.def); err != nil {
 		return nil, err
 	}
-	last := reportedResult{r.Status, r.Output, r.Expires, c.heartbeats}
+	last := reportedResult{r.Status, r.Output, r.Expires, c.heartbeats, &c.def.ServiceID}
 	if r.Sender != "" {
 		last.heartbeats = heartbeats{Sender: r.Sender}
 	}
@@ -53,6 +53,9 @@ func (s *state) restoreTTLResults(records []record, at time.Time) {
 	for _, r := range records {
 		c := s.checks[r.id]
 		if r.result == nil || c == nil || c.run == nil || c.run.TTL <= 0 {
+			continue
+		}
+		if owner := r.result.serviceID; owner != nil && *owner != c.def.ServiceID { // a different service has taken the check's ID
 			continue
 		}
 		status := r.result.status
