@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -94,19 +95,23 @@ func logReload(log *zap.Logger, report messages.ReloadReport) {
 	log.Info("reloaded the configuration", zap.Int("unchanged", report.Unchanged))
 }
 
-// override applies the reloaded settings that no actor owns.
-func (b *builder) override(ctx context.Context, o *messages.Overrides) {
+// override applies the reloaded settings that no actor owns, and reports what takes no effect.
+func (b *builder) override(ctx context.Context, o *messages.Overrides, report *messages.ReloadReport) {
 	if o == nil {
 		return
 	}
 	b.overrides.Publish(o)
 	metric.SetFilter(o.AllowedMetrics, o.BlockedMetrics)
+	if b.cfg.Server && raft.TrailingNeedsRestart(b.cfg.Raft, o.Raft) {
+		report.NeedsRestart = append(report.NeedsRestart, "raft_trailing_logs")
+	}
 	if !b.cfg.Server || !b.raft.Load().Leads() || b.fsm.View().AwaitsRestore() {
 		return
 	}
-	d := leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: b.bootstrapEntries(), Logger: b.cfg.Logger.Named("agent")}
+	skip := func(err error) { report.LeftOut = append(report.LeftOut, err.Error()) }
+	d := leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: b.bootstrapEntries(), Rejected: skip}
 	if err := leader.InitializeEntries(ctx, b.access(leader.Name), b.fsm.View(), d); err != nil {
-		d.Logger.Error("cannot create the bootstrap config entries now; reload again", zap.Error(err))
+		skip(err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/audit"
 	"github.com/actor-consul/consul/actors/agent/certs"
@@ -489,7 +490,10 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 			Policies: a.FirstPolicies, Tokens: a.FirstTokens, Logger: b.cfg.Logger.Named("consul"),
 		}
 	}
-	d.ConfigEntries, d.Logger = b.bootstrapEntries(), b.cfg.Logger.Named("agent")
+	d.ConfigEntries = b.bootstrapEntries()
+	d.Rejected = func(err error) {
+		b.cfg.Logger.Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err))
+	}
 	return d
 }
 

@@ -193,7 +193,7 @@ func (b *builder) reload() func() (*messages.Reconfigure, messages.ReloadReport,
 			return nil, messages.ReloadReport{}, err
 		}
 		b.invoker.Limit(settings.Requests)
-		b.override(ctx, settings.Overrides)
+		b.override(ctx, settings.Overrides, &report)
 		return settings, report, nil
 	}
 }

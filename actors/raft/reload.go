@@ -12,6 +12,12 @@ import (
 // minSnapshotInterval is the shortest interval that the library accepts.
 const minSnapshotInterval = 5 * time.Millisecond
 
+// TrailingNeedsRestart reports whether a reload lowers raft_trailing_logs below the batch size, which the running library cannot reduce.
+func TrailingNeedsRestart(started, reloaded messages.RaftConfig) bool {
+	before, after := Config{RaftConfig: started}.withDefaults(), Config{RaftConfig: reloaded}.withDefaults()
+	return after.maxAppend() < before.maxAppend()
+}
+
 func (a *raftActor) reload(o *messages.Overrides) {
 	if o != nil {
 		a.overrides = o
@@ -25,7 +31,7 @@ func (a *raftActor) applyOverrides() {
 		return
 	}
 	want := Config{RaftConfig: a.overrides.Raft}.withDefaults()
-	if want.maxAppend() < a.cfg.maxAppend() { // the running library cannot reduce its batch size
+	if TrailingNeedsRestart(a.cfg.RaftConfig, a.overrides.Raft) {
 		want.TrailingLogs = uint64(a.cfg.maxAppend()) + 1
 		a.log.Warn("lowering raft_trailing_logs this far needs a restart", zap.Uint64("in_effect", want.TrailingLogs))
 	}

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -28,7 +26,7 @@ type Defaults struct {
 	// ConfigEntries are written by each new leader, unless there is an entry of the same kind
 	// and name.
 	ConfigEntries []wire.ConfigEntry
-	Logger        *zap.Logger // for rejected entries
+	Rejected      func(error) // called for each entry that the state rejects
 }
 
 // CA is the configuration of the certificate authority of the service mesh.
@@ -69,11 +67,11 @@ var outages = []error{
 	messages.ErrLogUnwritable, messages.ErrImpaired, dispatch.ErrNoMemory, dispatch.ErrUnavailable,
 }
 
-// InitializeEntries creates the config entries that the state in view lacks, in any order that works. It only logs an entry that is
+// InitializeEntries creates the config entries that the state in view lacks, in any order that works. It only reports an entry that is
 // rejected, because a conflict with stored entries must not block the leader's other work.
 func InitializeEntries(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
 	var rejected []wire.ConfigEntry
-	var causes error
+	var causes []error
 	for _, e := range d.ConfigEntries {
 		if _, there := view.ConfigEntry(nil, e.GetKind(), e.GetName()); there != nil {
 			continue
@@ -87,14 +85,14 @@ func InitializeEntries(ctx context.Context, a dispatch.Access, view *state.View,
 		if ctx.Err() != nil || slices.ContainsFunc(outages, func(outage error) bool { return errors.Is(err, outage) }) {
 			return err
 		}
-		rejected, causes = append(rejected, e), errors.Join(causes, err)
+		rejected, causes = append(rejected, e), append(causes, err)
 	}
 	if len(rejected) < len(d.ConfigEntries) {
 		d.ConfigEntries = rejected
 		return InitializeEntries(ctx, a, view, d)
 	}
-	if causes != nil {
-		d.Logger.Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(causes))
+	for _, err := range causes {
+		d.Rejected(err)
 	}
 	return nil
 }

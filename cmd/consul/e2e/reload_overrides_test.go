@@ -35,7 +35,7 @@ func (r *reloadTest) overrides() {
 		}},
 		{on: s, change: values{"limits.rpc_max_conns_per_client": 2}, seen: func() bool { return s.limitsRPC(101) }},
 	})
-	s.AwaitOutput("cannot create a bootstrap config entry")
+	s.AwaitOutput("reload: write config_entries.bootstrap service-router/tcp")
 	r.snapshots(s)
 }
 
@@ -60,6 +60,7 @@ func (r *reloadTest) snapshots(s *reloadedAgent) {
 		{on: s, with: values{"raft_snapshot_threshold": 1}, change: values{"raft_trailing_logs": 1}, seen: logs("compacting logs")},
 	})
 	s.AwaitOutput(restart)
+	s.AwaitOutput("reload: needs a restart: raft_trailing_logs")
 }
 
 // limitsRPC opens connections to the server port, and reports whether the agent has ever logged that there are too many.
