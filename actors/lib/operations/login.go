@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,7 +68,7 @@ func logFailedLogin(a dispatch.Access, step, method string, err error) {
 		reason = unbound.Reason()
 	}
 	a.Agent().Refusals.Warn("login "+step+" "+identity.Fold(method), "login failed",
-		zap.String("auth_method", method), zap.String("reason", fmt.Sprintf("%.500s", reason)))
+		zap.String("auth_method", cmp.Or(method, "unknown")), zap.String("reason", fmt.Sprintf("%.500s", reason)))
 }
 
 // proven returns the identity that a token proves to an auth method.

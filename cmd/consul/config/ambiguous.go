@@ -66,8 +66,11 @@ func (d *decoder) completeDefinition(keys settings, path string) {
 	}
 	s := keys["status"]
 	if status, _ := s.value.(string); status != "" && !wire.ValidStatus(status) { // in Consul, it is neither passing nor critical
-		d.warn(s.origin.line, "%s: status %q is not passing, warning or critical; the check starts as warning", path, status)
 		s.value = wire.HealthWarning
+		if strings.EqualFold(status, wire.HealthCritical) {
+			s.value = wire.HealthCritical
+		}
+		d.warn(s.origin.line, "%s: status %q is not passing, warning or critical; the check starts as %s", path, status, s.value)
 		keys["status"] = s
 	}
 }

@@ -372,7 +372,7 @@ func (r *resolver) telemetry() {
 		if strings.HasPrefix(rule, "+") || strings.HasPrefix(rule, "-") {
 			return false
 		}
-		r.warn("telemetry.prefix_filter", "telemetry.prefix_filter has rule %q, which has no effect: a rule begins with + for metrics to keep or - for metrics to drop, as in \"-consul.runtime\"", rule)
+		r.warn("telemetry.prefix_filter", "telemetry.prefix_filter has rule %q, which has no effect: a rule begins with + for metrics to keep or - for metrics to drop, as in \"-consul.raft\"", rule)
 		return true
 	})
 }

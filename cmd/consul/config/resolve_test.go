@@ -353,8 +353,8 @@ func TestWarnings(t *testing.T) {
 		"no_locality": {client("-hcl", `dns_config { locality_aware_lookup = true }`),
 			`-hcl:1: dns_config.locality_aware_lookup has no effect: this agent has no locality; set locality.region and locality.zone, and restart the agent`},
 		"prefix_filter": {client("-hcl", `telemetry { prefix_filter = ["consul.raft", "", "+a"] }`),
-			"-hcl:1: telemetry.prefix_filter has rule \"consul.raft\", which has no effect: a rule begins with + for metrics to keep or - for metrics to drop, as in \"-consul.runtime\"\n" +
-				"-hcl:1: telemetry.prefix_filter has rule \"\", which has no effect: a rule begins with + for metrics to keep or - for metrics to drop, as in \"-consul.runtime\""},
+			"-hcl:1: telemetry.prefix_filter has rule \"consul.raft\", which has no effect: a rule begins with + for metrics to keep or - for metrics to drop, as in \"-consul.raft\"\n" +
+				"-hcl:1: telemetry.prefix_filter has rule \"\", which has no effect: a rule begins with + for metrics to keep or - for metrics to drop, as in \"-consul.raft\""},
 		"rpc_steps": {client("-client", "127.0.0.1 ::1", "-http-port", "8400"), `-http-port: ports.http is 8400, the default of ports.rpc: the RPC listener is off`},
 	}
 	for name, tt := range tests {
