@@ -28,6 +28,8 @@ func (t JoinToken) State(now time.Time) string {
 		return "expired"
 	case t.MaxUses > 0 && t.Uses >= t.MaxUses:
 		return "used up"
+	case t.Outdated:
+		return "outdated"
 	default:
 		return "valid"
 	}

@@ -42,6 +42,8 @@ type JoinToken struct {
 	Uses, MaxUses    int
 	// FailedTTL is positive if the token enrolls ephemeral nodes. Their enrollment ends when they leave, or have been failed for this long.
 	FailedTTL time.Duration `json:",omitempty"`
+	// Outdated means that it has missed too many CA rotations. Only lists set it.
+	Outdated bool `json:",omitempty"`
 }
 
 // Keys selects what a rotation replaces.

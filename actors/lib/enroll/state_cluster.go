@@ -106,6 +106,13 @@ func (c *Cluster) Issued(cert, identity string) bool {
 	})
 }
 
+// Listed returns a join token as users see it. c may be nil.
+func (c *Cluster) Listed(t *StoredToken) credentialrpc.JoinToken {
+	listed := t.JoinToken
+	listed.Outdated = c != nil && !c.Restoring && t.Pin != "" && chainIndex(c.Chain, t.Pin) < 0
+	return listed
+}
+
 // Outdated returns why machines that depend on a join token will soon be unable to join, or "".
 func (c *Cluster) Outdated(t *StoredToken, nodes []*Node, now time.Time) string {
 	expiring := t.FailedTTL > 0 && t.Expires.Sub(now) < t.Expires.Sub(t.Created)/10

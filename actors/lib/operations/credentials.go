@@ -150,9 +150,14 @@ func joinTokenList(ctx context.Context, a dispatch.Access, _ *wire.DCSpecificReq
 	if err := mayIssue(ctx, a); err != nil {
 		return err
 	}
-	stored, err := enroll.Tokens.All(a.Agent().View())
+	view := a.Agent().View()
+	cluster, err := enroll.Clusters.Get(view, "")
+	if err != nil {
+		return err
+	}
+	stored, err := enroll.Tokens.All(view)
 	for _, t := range stored {
-		*reply = append(*reply, t.JoinToken)
+		*reply = append(*reply, cluster.Listed(t))
 	}
 	slices.SortFunc(*reply, func(a, b credentialrpc.JoinToken) int { return a.Created.Compare(b.Created) })
 	return err

@@ -402,6 +402,13 @@ func TestOutdatedJoinTokens(t *testing.T) {
 		}
 		expect("join-token-outdated", "4 rotations")
 		w.joinWith("the-warning-is-in-time", lasting)
+		for _, want := range []bool{false, true} {
+			if got := w.cluster().Listed(&enroll.StoredToken{Pin: lasting.Pin}).Outdated; got != want {
+				w.Errorf("the token is listed as outdated: %v, want %v", got, want)
+			}
+			w.ok(w.rotate(theCA))
+			w.settles()
+		}
 		w.write(wire.SystemMetadataRequestType, enroll.Tokens.Delete(lasting.ID))
 
 		w.joinWith("web", w.createToken(credentialrpc.CreateTokenRequest{TTL: 10 * time.Minute, FailedTTL: failedTTL}))
