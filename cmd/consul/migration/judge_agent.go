@@ -30,8 +30,8 @@ func judgeAgent(c *cluster, self selfAnswer) {
 		c.add(Fine, "agent", "the queried agent already runs "+version.Program+" "+own, "")
 	} else {
 		judgeLog(c, self.DebugConfig)
+		judgeRPCPort(c)
 	}
-	judgeRPCPort(c)
 	judgeKeys(c, self.DebugConfig)
 	judgeJoin(c, self.DebugConfig)
 	if experiments, _ := self.DebugConfig["Experiments"].([]any); slices.Contains(experiments, any("resource-apis")) {
