@@ -138,7 +138,7 @@ func (f *fence) await(ctx context.Context, prompt func(string)) error {
 	for _, s := range others {
 		names = append(names, s.Node)
 	}
-	prompt("This server is the leader. Now stop " + strings.Join(names, ", ") + ", without `consul leave`")
+	prompt("This server is the leader. Now stop " + strings.Join(names, ", ") + ", without `consul leave`. Keep this server running")
 	for stats.leads() {
 		f.term = stats.Term
 		if !wallclock.Pause(ctx, fencePoll) {

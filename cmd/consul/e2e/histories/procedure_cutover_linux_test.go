@@ -35,7 +35,7 @@ func (o *operator) cutOverAndBack() {
 	o.do(next[0], activateFinal)
 	if !o.SameAddress {
 		o.switchTo(next, old)
-		o.forEach(old, next[0], pruneOld)
+		o.forEach(old, o.machines["c1"], pruneOld)
 	}
 	o.settle()
 	o.returnToConsul(next)
@@ -125,6 +125,7 @@ func (o *operator) goBack(old, next []*machine) {
 		m.previous = true
 		o.do(m, resumeOld)
 	}
+	o.do(o.machines["c1"], discardFinal)
 	o.settle()
 }
 

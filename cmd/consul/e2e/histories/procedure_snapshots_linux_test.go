@@ -105,6 +105,6 @@ func (o *operator) cutOverOwnCluster() {
 	o.do(next[0], activateFinal)
 	if !o.SameAddress {
 		o.switchTo(next, old)
-		o.forEach(old, next[0], pruneOld)
+		o.forEach(old, o.machines["c1"], pruneOld)
 	}
 }
