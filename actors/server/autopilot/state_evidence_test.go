@@ -143,3 +143,13 @@ func TestResponseFromOldAddressDoesNotConfirmNewOne(t *testing.T) {
 		s.wantChanges("with a certificate", "b@x")
 	})
 }
+
+// TestUnknownNamesDoNotMatch has a new leader that knows neither d nor e by name, and has only noticed e's silence.
+func TestUnknownNamesDoNotMatch(t *testing.T) {
+	s := setup{peers: "a b c d e", members: live("abc")}.situation()
+	s.silence = func(id string) time.Duration { return map[string]time.Duration{"ee": time.Second}[id] }
+	s.verify()
+	if due := s.removalsOfReplaced(); len(due) > 0 {
+		t.Error(due[0].logLine)
+	}
+}

@@ -41,8 +41,9 @@ func (s *situation) successorOf(p messages.RaftServer) *poolServer {
 	return nil
 }
 
-// hasNameOf reports whether a live server has the name of one that is silent and no longer in the pool.
+// hasNameOf reports whether a live server has the name of one that is silent and no longer in the pool. After a restart, the leader
+// may know neither name.
 func (s *situation) hasNameOf(m *poolServer, p messages.RaftServer) bool {
 	_, known := s.pool.byID[p.ID]
-	return !known && m.Name == s.history.names[p.ID]
+	return !known && m.Name != "" && m.Name == s.history.names[p.ID]
 }
