@@ -147,6 +147,7 @@ func TestResponseFromOldAddressDoesNotConfirmNewOne(t *testing.T) {
 // TestUnknownNamesDoNotMatch has a new leader that knows neither d nor e by name, and has only noticed e's silence.
 func TestUnknownNamesDoNotMatch(t *testing.T) {
 	s := setup{peers: "a b c d e", members: live("abc")}.situation()
+	clear(s.history.names)
 	s.silence = func(id string) time.Duration { return map[string]time.Duration{"ee": time.Second}[id] }
 	s.verify()
 	if due := s.removalsOfReplaced(); len(due) > 0 {
