@@ -1,11 +1,13 @@
 package gossip
 
 import (
+	"slices"
 	"context"
 	"fmt"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/serf/serf"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
@@ -21,6 +23,9 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	remove := s.RemoveFailedNode
 	if msg.Prune {
 		remove = s.RemoveFailedNodePrune
+	}
+	if msg.Prune && msg.Expected() { // otherwise, the name may already be in use again
+		remove = func(node string) error { return pruneRepeatedly(s, node) }
 	}
 	if a.beforeRestart.forceLeave(msg.Node, msg.Prune) {
 		a.refresh(ctx, nil)
@@ -46,6 +51,24 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 		}
 		return messages.Unit{}, err
 	})
+}
+
+// pruneRepetitions makes up for broadcasts that miss a member, as is likely in a small pool with failed members. A full sync repairs a
+// missed leave, but not a missed prune.
+const pruneRepetitions = 2
+
+// pruneRepeatedly blocks. It stops repeating if the member returns.
+func pruneRepeatedly(s *serf.Serf, node string) error {
+	if err := s.RemoveFailedNodePrune(node); err != nil {
+		return err
+	}
+	for range pruneRepetitions {
+		if slices.ContainsFunc(s.Members(), func(m serf.Member) bool { return m.Name == node }) {
+			break
+		}
+		_ = s.RemoveFailedNodePrune(node) // the first broadcast has succeeded
+	}
+	return nil
 }
 
 // leaderGrace is how long to wait for the leader to deregister the node of a member

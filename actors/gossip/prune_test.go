@@ -44,3 +44,26 @@ func TestLatePrune(t *testing.T) {
 		})
 	}
 }
+
+// TestPruneOutlastsLostPackets drops the whole first broadcast.
+func TestPruneOutlastsLostPackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last ping has timed out
+		transports := memTransports(3)
+		a, b, c := startAt(t, "a", transports[0]), startAt(t, "b", transports[1]), startAt(t, "c", transports[2])
+		b.join(t, a)
+		c.join(t, a)
+		time.Sleep(5 * time.Second)
+		transports[2].down.Store(true)
+		time.Sleep(10 * time.Second)
+		transports[1].deaf.Store(true)
+		time.AfterFunc(90*time.Millisecond, func() { transports[1].deaf.Store(false) })
+		if _, err := do(t, a, &messages.ForceLeave{Node: "c", Prune: true}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		if got := b.status("c"); got != "" {
+			t.Errorf("b still lists c as %q", got)
+		}
+	})
+}
