@@ -33,6 +33,7 @@ type application struct {
 	mu       sync.Mutex
 	served   time.Time // when a probe last succeeded
 	failures error
+	pending  error  // see failUnlessOutage
 	value    string // the last one that the watch returned
 }
 
@@ -60,13 +61,13 @@ func startApplication(p *process, usesDNS bool) (*application, error) {
 	}
 	a.served = time.Now()
 	go a.probe(usesDNS)
-	go func() { a.fail(fmt.Errorf("a blocking read failed: %w", a.watch(client.KV()))) }()
+	go func() { a.failUnlessOutage(fmt.Errorf("a blocking read failed: %w", a.watch(client.KV()))) }()
 	go func() {
 		a.fail(client.Session().RenewPeriodic(api.DefaultLockSessionTTL, session.ID, nil, a.ctx.Done()))
 	}()
 	go func() {
 		<-lost
-		a.fail(errors.New("the Go client gave up its lock"))
+		a.failUnlessOutage(errors.New("the Go client gave up its lock"))
 	}()
 	return a, nil
 }
@@ -92,6 +93,12 @@ func (a *application) fail(err error) {
 	a.record(func() { a.failures = errors.Join(a.failures, err) })
 }
 
+// failUnlessOutage counts a blocking read's error once a probe succeeds. Such a read retries only about once a second, so it can miss a
+// brief return of the servers, and fail early in an outage that would have ended it anyway.
+func (a *application) failUnlessOutage(err error) {
+	a.record(func() { a.pending = errors.Join(a.pending, err) })
+}
+
 func (a *application) result() (value string, failures error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -106,7 +113,7 @@ func (a *application) probe(usesDNS bool) {
 		_, err := get[[]api.KVPair](a.agent, "kv/"+a.key+"?consistent")
 		a.record(func() {
 			if err == nil {
-				a.served = time.Now()
+				a.served, a.failures, a.pending = time.Now(), errors.Join(a.failures, a.pending), nil
 			}
 		})
 		if usesDNS {
