@@ -89,7 +89,7 @@ func newUI(cfg Config, pages []page) *ui {
 	return u
 }
 
-// serveLanding responds with a page that immediately opens another one. Load balancer probes expect status 200, even without a leader or
+// serveLanding responds with a page that redirects immediately. Load balancer probes expect status 200, even without a leader or
 // a token, and do not follow redirects.
 func serveLanding(w http.ResponseWriter, to string) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
