@@ -57,8 +57,8 @@ type world struct {
 	first  *machine
 	other  *world // a second cluster on the same network
 
-	leaderless, down, panics atomic.Bool
-	tokenConditions          atomic.Pointer[statusrpc.SetConditions]
+	leaderless, down, panics, slowDisk atomic.Bool
+	tokenConditions                    atomic.Pointer[statusrpc.SetConditions]
 
 	mu       sync.Mutex // protects the fields below, and the machines' unsynchronized fields
 	index    uint64
@@ -169,6 +169,9 @@ func (w *world) write(t wire.MessageType, body any) {
 }
 
 func (w *world) raft(ctx actor.Context) bool {
+	if w.slowDisk.Load() {
+		time.Sleep(100 * time.Millisecond)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.late != nil {

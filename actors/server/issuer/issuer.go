@@ -3,8 +3,8 @@
 //
 //	dispatch ──Sync, CreateToken, RevokeToken, Rotate, Remove, GetStatus──▶ issuer ──▶ raft, gossip, audit
 //
-// One worker per term handles requests in order, so two agents cannot take one name, or a token's last use. All state is in the log, and
-// a new leader continues wherever the last one stopped. The caller checks ACLs. The rules are in actors/lib/enroll.
+// One worker per term handles one request at a time, so two agents cannot take one name, or a token's last use. All state is in the
+// log, and a new leader continues wherever the last one stopped. The caller checks ACLs. The rules are in actors/lib/enroll.
 package issuer
 
 import (
@@ -69,6 +69,7 @@ type issuerActor struct {
 	leading leading.Tracker
 	turn    chan struct{}         // held by the running worker, which may belong to an earlier term or instance
 	queue   chan messages.Refuser // to the worker; nil unless this server leads
+	joins   chan messages.Refuser // the same for agents without working credentials, so that a scale-up does not delay the others
 }
 
 // Receive implements actor.Actor.
@@ -80,9 +81,14 @@ func (a *issuerActor) Receive(ctx actor.Context) {
 	case *messages.LeadershipChanged:
 		a.leading.Sync()
 	case *messages.NewLeader:
-	case *credentialrpc.Sync, *credentialrpc.CreateToken, *credentialrpc.RevokeToken, *credentialrpc.Rotate, *credentialrpc.Remove,
-		*credentialrpc.GetStatus:
-		a.enqueue(msg.(messages.Refuser))
+	case *credentialrpc.Sync:
+		if msg.Request.Applied == "" {
+			enqueue(a.joins, msg)
+		} else {
+			enqueue(a.queue, msg)
+		}
+	case *credentialrpc.CreateToken, *credentialrpc.RevokeToken, *credentialrpc.Rotate, *credentialrpc.Remove, *credentialrpc.GetStatus:
+		enqueue(a.queue, msg.(messages.Refuser))
 	case *actor.Stopping, *actor.Restarting:
 		a.leading.Stop()
 	default:
@@ -90,21 +96,21 @@ func (a *issuerActor) Receive(ctx actor.Context) {
 	}
 }
 
-func (a *issuerActor) enqueue(request messages.Refuser) {
-	if a.queue == nil {
+func enqueue(queue chan<- messages.Refuser, request messages.Refuser) {
+	if queue == nil {
 		request.Refuse(messages.ErrNotLeader)
 		return
 	}
 	select {
-	case a.queue <- request:
+	case queue <- request:
 	default:
 		request.Refuse(messages.ErrUnavailable)
 	}
 }
 
 func (a *issuerActor) begin(term *leading.Term) {
-	a.queue = make(chan messages.Refuser, maxQueue)
-	w := &worker{Config: a.cfg, log: a.log, term: term, queue: a.queue, absences: enroll.Absences{}}
+	a.queue, a.joins = make(chan messages.Refuser, maxQueue), make(chan messages.Refuser, maxQueue)
+	w := &worker{Config: a.cfg, log: a.log, term: term, queue: a.queue, joins: a.joins, absences: enroll.Absences{}}
 	term.Go(func(context.Context) {
 		a.turn <- struct{}{}
 		defer func() { <-a.turn }()
@@ -113,11 +119,13 @@ func (a *issuerActor) begin(term *leading.Term) {
 }
 
 func (a *issuerActor) end() {
-	close(a.queue)
-	for request := range a.queue {
-		request.Refuse(messages.ErrNotLeader)
+	for _, queue := range []chan messages.Refuser{a.queue, a.joins} {
+		close(queue)
+		for request := range queue {
+			request.Refuse(messages.ErrNotLeader)
+		}
 	}
-	a.queue = nil
+	a.queue, a.joins = nil, nil
 }
 
 // worker does the work of one term.
@@ -126,6 +134,7 @@ type worker struct {
 	log     *zap.Logger
 	term    *leading.Term
 	queue   <-chan messages.Refuser
+	joins   <-chan messages.Refuser
 	failure string // the last error that maintain logged
 	settled bool   // no proposal with an unknown outcome is in flight
 
@@ -142,24 +151,28 @@ func (w *worker) run() {
 	due, hurried := time.NewTimer(0), true
 	defer due.Stop()
 	for {
+		var request messages.Refuser
 		select {
-		case request, ok := <-w.queue:
-			if !ok {
-				return
-			}
-			err := w.withCluster(func(c *enroll.Cluster) error {
-				if w.handle(c, request) && !hurried { // a series of changes shares one run, which reads all records
-					hurried = true
-					due.Reset(busyInterval)
-				}
-				return nil
-			})
-			if err != nil {
-				request.Refuse(err)
-			}
+		case request = <-w.queue:
+		case request = <-w.joins:
 		case <-due.C:
 			hurried = false
 			due.Reset(w.maintain())
+			continue
+		}
+		if request == nil { // the term has ended
+			return
+		}
+		err := w.withCluster(func(c *enroll.Cluster) error {
+			leftWork := w.handle(c, request)
+			if leftWork && !hurried { // a series of changes shares one run, which reads all records
+				hurried = true
+				due.Reset(busyInterval)
+			}
+			return nil
+		})
+		if err != nil {
+			request.Refuse(err)
 		}
 	}
 }

@@ -44,6 +44,35 @@ func TestEntryInFlightCounts(t *testing.T) {
 	}
 }
 
+func TestWaitingJoinsDoNotDelayEnrolledAgents(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const joins = 100
+		enrolled, token := w.join("enrolled", false), w.createToken(credentialrpc.CreateTokenRequest{MaxUses: joins})
+		w.slowDisk.Store(true)
+		joined := make(chan error, joins)
+		for i := range joins {
+			m := w.newMachine(fmt.Sprint("new", i), false)
+			go func() {
+				_, err := m.agent.Join(w.Context(), m.saved, token, time.Minute)
+				joined <- err
+			}()
+		}
+		w.wait(time.Second)
+		poll := func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
+			return w.call(ctx, enrolled, r, reply)
+		}
+		must(enrolled.agent.Sync(w.Context(), enrolled.current.Load(), true, poll))
+		w.ok(w.rotate(theGossipKey))
+		if len(joined) > joins/2 {
+			w.Errorf("a poll and an operator's request waited for %d of %d joins", len(joined), joins)
+		}
+		w.slowDisk.Store(false)
+		for range joins {
+			w.ok(<-joined)
+		}
+	})
+}
+
 func TestPanicFailsOnlyItsRequest(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.panics.Store(true)
