@@ -67,3 +67,29 @@ func TestPruneOutlastsLostPackets(t *testing.T) {
 		}
 	})
 }
+
+func TestMemberReturnsWhileItsPruneIsRepeated(t *testing.T) {
+	for delay := 10 * time.Millisecond; delay < 300*time.Millisecond; delay += 80 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last ping has timed out
+			transports := memTransports(3)
+			a, b, c := startAt(t, "a", transports[0]), startAt(t, "b", transports[1]), startAt(t, "c", transports[2])
+			b.join(t, a)
+			c.join(t, a)
+			time.Sleep(5 * time.Second)
+			transports[2].down.Store(true)
+			time.Sleep(10 * time.Second)
+			time.AfterFunc(delay, func() {
+				transports[2].down.Store(false)
+				c.join(t, a)
+			})
+			if _, err := do(t, a, &messages.ForceLeave{Node: "c", Prune: true}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Minute) // includes a full sync
+			if a.status("c") != messages.MemberAlive || b.status("c") != messages.MemberAlive {
+				t.Errorf("after returning %v into the prune, c is %q at a and %q at b", delay, a.status("c"), b.status("c"))
+			}
+		})
+	}
+}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The library's timeouts cannot be shorter than its lease, which is fixed at the start and must outlast a stall. So a follower turns
@@ -105,13 +104,9 @@ func (m *monitoring) voteRequested(c voteRequested) {
 	}
 }
 
-// candidateIsOutdated reports whether a quorum has newer logs than the latest candidate. A leader's successor needs no pre-votes, and
-// falls behind if the transfer times out while it saves its term.
 func (a *raftActor) candidateIsOutdated() bool {
-	c := a.monitor.candidate
-	latest := c.term == a.monitor.election.last.role.term && c.term >= a.monitor.preVoted
-	return latest && a.node.lastEntry().compare(c.last) > 0 &&
-		a.quorumReports(func(s *wire.RaftStats) bool { return report{stats: s}.logEnd().compare(c.last) > 0 })
+	m := a.monitor
+	return m.candidate.hasLost(m.election.last.role.term, m.preVoted, a.node.lastEntry(), a.quorumReports)
 }
 
 func (a *raftActor) preVoteReceived(msg *preVoteReceived) {

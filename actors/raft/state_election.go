@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/messages/wire"
+
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -158,6 +160,14 @@ func (e *electionTimer) takeTurn(failed bool) bool {
 	}
 	e.yielded, e.candidates = time.Time{}, nil
 	return true
+}
+
+// hasLost reports whether this is the latest candidate, and this server and a quorum have newer logs. A leader's successor needs no
+// pre-votes, and falls behind if the transfer times out while it saves its term.
+func (c voteRequested) hasLost(term, preVoted uint64, own logEnd, quorumReports func(func(*wire.RaftStats) bool) bool) bool {
+	latest := c.term == term && c.term >= preVoted
+	return latest && own.compare(c.last) > 0 &&
+		quorumReports(func(s *wire.RaftStats) bool { return report{stats: s}.logEnd().compare(c.last) > 0 })
 }
 
 // conditions reports frequent elections, or that they are failing: a quorum responds, but has no leader.

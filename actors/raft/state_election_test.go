@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/messages/wire"
+
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 )
@@ -84,6 +86,27 @@ func TestElectionTimeoutGrowsAndShrinks(t *testing.T) {
 	l.hear()
 	if got := l.electionTimeout(); got != defaultSilence {
 		t.Errorf("after the recovery: %v, want %v", got, defaultSilence)
+	}
+}
+
+func TestOnlyACandidateThatHasLostIsInterrupted(t *testing.T) {
+	candidate := voteRequested{term: 5, last: logEnd{term: 4, index: 10}}
+	for name, tt := range map[string]struct {
+		term, preVoted, ownIndex, quorumIndex uint64
+		want                                  bool
+	}{
+		"a quorum is ahead":          {5, 0, 11, 11, true},
+		"only this server is ahead":  {5, 0, 11, 10, false},
+		"this server is not ahead":   {5, 0, 10, 11, false},
+		"a later term has begun":     {6, 0, 11, 11, false},
+		"a later campaign has begun": {5, 6, 11, 11, false},
+	} {
+		quorumReports := func(matches func(*wire.RaftStats) bool) bool {
+			return matches(&wire.RaftStats{LastTerm: 4, LastIndex: tt.quorumIndex})
+		}
+		if got := candidate.hasLost(tt.term, tt.preVoted, logEnd{term: 4, index: tt.ownIndex}, quorumReports); got != tt.want {
+			t.Errorf("%s: hasLost is %v", name, got)
+		}
 	}
 }
 
