@@ -44,6 +44,29 @@ func TestFilteredList(t *testing.T) {
 	}
 }
 
+func TestExportThatMayBeIncomplete(t *testing.T) {
+	for _, tt := range []struct {
+		command, policy, token string
+		warns                  bool
+	}{
+		{"kv export", "deny", "", true},
+		{"kv export", "deny", "some", false},
+		{"kv export", "allow", "", false},
+		{"kv get", "deny", "", false},
+	} {
+		agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Consul-Default-ACL-Policy", tt.policy)
+			w.Write([]byte(`[{"Key": "a", "Value": "YjE="}]`)) //nolint:errcheck // the client reports a failure
+		}))
+		ui := hcli.NewMockUi()
+		status := commands[tt.command](ui).Run([]string{"-http-addr=" + agent.URL, "-token=" + tt.token, "a"})
+		agent.Close()
+		if got := ui.ErrorWriter.String(); status != 0 || (got != "") != tt.warns {
+			t.Errorf("%+v: exit status %d, stderr %q", tt, status, got)
+		}
+	}
+}
+
 func TestHTTPOverUnixSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "http.sock")
 	ln, err := net.Listen("unix", path)

@@ -135,11 +135,14 @@ func isEmptyList(r *http.Request, answer *http.Response) bool {
 
 // leftOut returns the warning for a list that lacks items, or "".
 func leftOut(r *http.Request, answer *http.Response) string {
+	const passToken = "pass one with -token, -token-file or " + api.HTTPTokenEnvName + "."
 	switch {
 	case isFiltered(answer):
 		return "The list is incomplete: some results were filtered by ACLs."
 	case MayBeFiltered(r, answer) && isEmptyList(r, answer):
-		return "The list is empty, possibly because a token is required: pass one with -token, -token-file or " + api.HTTPTokenEnvName + "."
+		return "The list is empty, possibly because a token is required: " + passToken
+	case MayBeFiltered(r, answer) && r.Method == http.MethodGet && r.URL.Query().Has("recurse") && answer.StatusCode == http.StatusOK:
+		return "The list omits any keys that require a token: " + passToken // it may be meant as a backup
 	default:
 		return ""
 	}
