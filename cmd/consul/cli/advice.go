@@ -68,9 +68,10 @@ func RuleFor(resource, access, name string) string {
 // see. Without it, a list of a token with few rights looks like that of an empty cluster. It also prints the agent's
 // warnings about fields without effect.
 type NoticingTransport struct {
-	Next    http.RoundTripper
-	UI      UI
-	noticed atomic.Bool // the warning is printed once, and not after a refusal, whose error says more
+	Next       http.RoundTripper
+	UI         UI
+	PrintsKeys bool        // the output may be meant as a backup, so even a list with keys gets a warning without a token
+	noticed    atomic.Bool // the warning is printed once, and not after a refusal, whose error says more
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -90,7 +91,7 @@ func (t *NoticingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if answer.StatusCode == http.StatusForbidden {
 		t.noticed.Store(true)
 	}
-	if warning := leftOut(r, answer); warning != "" && !t.noticed.Swap(true) {
+	if warning := t.leftOut(r, answer); warning != "" && !t.noticed.Swap(true) {
 		t.UI.Warn(warning)
 	}
 	return answer, nil
@@ -124,25 +125,29 @@ func isFiltered(answer *http.Response) bool {
 	return answer.Header.Get("X-Consul-Results-Filtered-By-ACLs") == "true"
 }
 
+func listsKeys(r *http.Request) bool {
+	return r.Method == http.MethodGet && (r.URL.Query().Has("recurse") || r.URL.Query().Has("keys"))
+}
+
 // isEmptyList reports whether a read has no results. The KV store reports that with status 404.
 func isEmptyList(r *http.Request, answer *http.Response) bool {
 	if answer.StatusCode == http.StatusNotFound {
-		return r.URL.Query().Has("recurse") || r.URL.Query().Has("keys")
+		return listsKeys(r)
 	}
 	indented := answer.ContentLength == int64(len("[]\n")) && answer.Header.Get("Content-Type") == "application/json" // by a -dev agent
 	return r.Method == http.MethodGet && answer.StatusCode == http.StatusOK && (answer.ContentLength == int64(len("[]")) || indented)
 }
 
 // leftOut returns the warning for a list that lacks items, or "".
-func leftOut(r *http.Request, answer *http.Response) string {
+func (t *NoticingTransport) leftOut(r *http.Request, answer *http.Response) string {
 	const passToken = "pass one with -token, -token-file or " + api.HTTPTokenEnvName + "."
 	switch {
 	case isFiltered(answer):
 		return "The list is incomplete: some results were filtered by ACLs."
 	case MayBeFiltered(r, answer) && isEmptyList(r, answer):
 		return "The list is empty, possibly because a token is required: " + passToken
-	case MayBeFiltered(r, answer) && r.Method == http.MethodGet && r.URL.Query().Has("recurse") && answer.StatusCode == http.StatusOK:
-		return "The list omits any keys that require a token: " + passToken // it may be meant as a backup
+	case MayBeFiltered(r, answer) && t.PrintsKeys && listsKeys(r) && answer.StatusCode == http.StatusOK:
+		return "The list may omit keys that require a token: " + passToken
 	default:
 		return ""
 	}
