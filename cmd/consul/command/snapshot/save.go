@@ -90,7 +90,11 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 	final := &fence{agent: agent, probe: probePort}
 	index, err := c.save(agent, path, final)
 	if err != nil {
-		return c.Failed("Error saving snapshot: %s", c.HTTP.Explain(err))
+		status := c.Failed("Error saving snapshot: %s", c.HTTP.Explain(err))
+		if c.final {
+			c.UI.Error("This attempt saved nothing. Do not continue with an earlier snapshot if the servers have run since then.")
+		}
+		return status
 	}
 	if len(final.silent) > 0 {
 		c.UI.Error(fmt.Sprintf(unconfirmedText, index, cli.Printable(strings.Join(final.silent, ", "))))

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -45,9 +46,12 @@ func (o *operator) cutOverAndBack() {
 func (o *operator) stepsBeforeRestore(old, next []*machine) []func() {
 	var moveLogs, start []func()
 	for i := range old {
-		moveLogs = append(moveLogs, func() { o.do(old[i], moveLog) })
+		moveLogs = append(moveLogs, func() { o.moveDataAside(old[i]) })
 		start = append(start, func() {
 			next[i].previous = false
+			if o.SameAddress {
+				o.do(next[i], allowStart)
+			}
 			o.do(next[i], startWaiting)
 			o.must(works, next[i].process.awaitReady(agenttest.Patience))
 		})
@@ -62,6 +66,16 @@ func (o *operator) stepsBeforeRestore(old, next []*machine) []func() {
 	}
 	join := func() { o.do(next[0], joinClients, "CLIENT...", o.ip("c1")) }
 	return slices.Concat(start, []func(){fence}, moveLogs, []func(){join})
+}
+
+// moveDataAside also checks that a mistaken start fails.
+func (o *operator) moveDataAside(m *machine, placeholders ...string) {
+	o.do(m, moveLog, placeholders...)
+	o.spawn(m)
+	err := m.process.awaitReady(agenttest.Patience)
+	if err == nil || !strings.Contains(m.process.Output(), "not a directory") {
+		o.must(works, fmt.Errorf("%s did not refuse to start without its data: %s", m.name, m.process.lastLines()))
+	}
 }
 
 func (o *operator) onEach(machines []*machine, p passage, placeholders ...string) {
@@ -155,7 +169,9 @@ func (o *operator) returnToConsul(old []*machine) {
 	}
 	o.onEach(next, addServer)
 	o.fence()
-	o.onEach(old, moveLog, "raft.before", "raft.after")
+	for _, m := range old {
+		o.moveDataAside(m, "raft.before", "raft.after")
+	}
 	o.do(next[0], restoreConsul)
 	o.onEach(next, awaitKey, "KEY", "locks/"+o.machines["c1"].lock.session)
 	o.do(next[0], joinClients, "CLIENT...", o.ip("c1"))

@@ -70,6 +70,7 @@ var (
 	activateFinal = cite("migration", "7. Activate", "activate")
 	pruneOld      = cite("migration", "7. Activate", "force-leave")
 	discardNew    = cite("migration", "Go back", "disable")
+	allowStart    = cite("migration", "Other setups", "rm ")
 	discardFinal  = cite("migration", "Go back", "final.snap")
 	resumeOld     = cite("migration", "Go back", "raft.before")
 	restoreConsul = cite("migration", "Go back after the restore", "restore")
