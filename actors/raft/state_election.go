@@ -5,10 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/messages/wire"
-
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (

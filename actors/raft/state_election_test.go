@@ -5,10 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/messages/wire"
-
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // timeline feeds samples to a follower's election timer.
