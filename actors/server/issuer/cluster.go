@@ -34,15 +34,15 @@ const (
 	clusterIDLength = 16
 )
 
-// cluster returns the cluster's record. If there is none, it creates one from this server's keys.
+// cluster returns the cluster's record. If there is none, or only an abandoned one, it creates one from this server's keys.
 func (w *worker) cluster() (*enroll.Cluster, error) {
-	if c, err := enroll.Clusters.Get(w.View(), ""); c != nil || err != nil {
+	own := w.Own.Load()
+	if c, err := enroll.Clusters.Get(w.View(), ""); err != nil || c != nil && !c.Abandoned(own) {
 		return c, err
 	}
 	if w.View().ACLPolicy(nil, acl.GlobalManagement.ID) == nil {
 		return nil, messages.ErrNotLeader // the leader actor creates the policy in a moment
 	}
-	own := w.Own.Load()
 	c := &enroll.Cluster{
 		ID: cmp.Or(own.Cluster, enroll.Identity(own.Node, own.Secret)[:clusterIDLength]), Version: rand.Text(), Adopted: own.Adopted,
 		Roots: own.Roots, Chain: own.Chain, CAKey: own.CAKey, GossipKeys: own.GossipKeys, GossipKeyCreated: time.Now(),

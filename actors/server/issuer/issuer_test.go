@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -239,6 +240,24 @@ func TestServersOutlastAnIncompletePool(t *testing.T) {
 		w.cfg.LAN.Publish(&messages.PoolView{})
 		if w.wait(5 * time.Second); len(before) != 2 || !slices.Equal(before, m.current.Load().Servers) {
 			w.Errorf("the servers %v became %v", before, m.current.Load().Servers)
+		}
+	})
+}
+
+func TestMovedLeaderGivesItsNewAddress(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const moved = "127.2.0.1:8300" // the peer set still has the old address
+		client := w.join("c", false)
+		w.cfg.LAN.Publish(&messages.PoolView{Local: w.first.name, Members: []messages.Member{{
+			Name: w.first.name, Addr: netip.MustParseAddrPort(moved).Addr(),
+			Tags: map[string]string{"role": "consul", "port": "8300", "id": w.first.agent.NodeID},
+		}}})
+		w.wait(10 * time.Second)
+		if got := w.token(false).Servers; !slices.Equal(got, []string{moved}) {
+			w.Errorf("the join token has the servers %v", got)
+		}
+		if got := client.current.Load().Servers; len(got) != 1 || got[0].RPC != moved {
+			w.Errorf("the client agent has the servers %v", got)
 		}
 	})
 }

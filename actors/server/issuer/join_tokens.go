@@ -43,10 +43,7 @@ func (w *worker) createToken(cluster *enroll.Cluster, msg *credentialrpc.CreateT
 		return created, err
 	}
 	own, now := w.Own.Load(), time.Now()
-	content := enroll.Token{Cluster: cluster.ID, Pin: agentca.Pin(ca), Datacenter: own.Datacenter, Domain: own.Domain}
-	for _, peer := range w.Status.Load().Peers() {
-		content.Servers = append(content.Servers, peer.Address)
-	}
+	content := enroll.Token{Cluster: cluster.ID, Pin: agentca.Pin(ca), Servers: w.peerAddresses(), Datacenter: own.Datacenter, Domain: own.Domain}
 	token, stored := enroll.NewToken(content, credentialrpc.JoinToken{
 		Server: r.Server, Description: r.Description, CreatedBy: msg.Accessor,
 		Created: now, Expires: now.Add(ttl), MaxUses: r.MaxUses, FailedTTL: r.FailedTTL,

@@ -42,7 +42,7 @@ func (w *worker) sync(cluster *enroll.Cluster, msg *credentialrpc.Sync) (reply c
 	}
 	node, err := enroll.Nodes.Get(w.View(), r.Node)
 	if err == nil && (node == nil || node.Identity != identity) {
-		node, err = w.enroll(cluster, *msg)
+		node, err = w.enroll(cluster, node, *msg)
 		w.audit(r, err)
 	}
 	switch {
@@ -92,7 +92,13 @@ func (w *worker) confirm(cluster *enroll.Cluster, node *enroll.Node) error {
 	return w.write(enroll.Nodes.Put(node.Name, node))
 }
 
-func (w *worker) enroll(cluster *enroll.Cluster, msg credentialrpc.Sync) (*enroll.Node, error) {
+// enroll admits an agent. holder is the node that has its name, or nil.
+func (w *worker) enroll(cluster *enroll.Cluster, holder *enroll.Node, msg credentialrpc.Sync) (*enroll.Node, error) {
+	if cluster.AdoptsAgain(holder, &msg) {
+		if err := w.forget(holder); err != nil {
+			return nil, err
+		}
+	}
 	r := &msg.Request
 	closed, returning := !cluster.Adopted && !w.OtherClients, cluster.Issued(r.Cert, enroll.Identity(r.Node, r.Secret.Reveal()))
 	msg.OwnsNode = msg.OwnsNode || enroll.OwnsEntry(w.View(), r.Node, r.NodeID, closed, returning)
@@ -146,6 +152,21 @@ func (w *worker) audit(r *credentialrpc.SyncRequest, err error) {
 	})
 }
 
+// peerAddresses returns the RPC addresses of the peer set. After all servers have moved, autopilot needs a moment to update it, so the
+// leader supplies its own current address.
+func (w *worker) peerAddresses() (all []string) {
+	pool := w.LAN.Load()
+	member, _ := pool.Member(pool.Local)
+	self, known := member.Server()
+	for _, peer := range w.Status.Load().Peers() {
+		if known && peer.ID == self.ID {
+			peer.Address = self.Addr.String()
+		}
+		all = append(all, peer.Address)
+	}
+	return all
+}
+
 // servers lists the peer set's members. Gossip alone would let any agent pose as a server.
 func (w *worker) servers() (all []credentialrpc.ServerAddress) {
 	if pool := w.LAN.Load(); pool != w.pool {
@@ -158,8 +179,8 @@ func (w *worker) servers() (all []credentialrpc.ServerAddress) {
 		}
 	}
 	known := slices.Concat(w.poolServers, w.Own.Load().Servers) // a new leader's pool may be incomplete
-	for _, peer := range w.Status.Load().Peers() {
-		if i := slices.IndexFunc(known, func(s credentialrpc.ServerAddress) bool { return s.RPC == peer.Address }); i >= 0 {
+	for _, address := range w.peerAddresses() {
+		if i := slices.IndexFunc(known, func(s credentialrpc.ServerAddress) bool { return s.RPC == address }); i >= 0 {
 			all = append(all, known[i])
 		}
 	}

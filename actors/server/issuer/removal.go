@@ -65,6 +65,14 @@ func (w *worker) revoke(cluster *enroll.Cluster, node *enroll.Node, reason strin
 	return w.purge(cluster, node)
 }
 
+// forget deletes an adopted server's enrollment without revoking it, so that the server stays in the peer set.
+func (w *worker) forget(node *enroll.Node) error {
+	if err := w.deleteACLTokens(node); err != nil {
+		return err
+	}
+	return w.write(enroll.Nodes.Delete(node.Name))
+}
+
 // purgeIdentity is purge for the removal record of an identity, if there is one.
 func (w *worker) purgeIdentity(cluster *enroll.Cluster, identity string) error {
 	removed, err := enroll.Removed.Get(w.View(), identity)
