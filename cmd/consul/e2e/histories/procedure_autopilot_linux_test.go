@@ -21,7 +21,7 @@ var (
 	setVersionTag   = cite("upgrade", "Upgrade with new servers", "tag=release")
 	startLabelled   = cite("upgrade", "Upgrade with new servers", "systemctl start")
 	awaitDemotion   = cite("upgrade", "Upgrade with new servers", "await-server-removal")
-	retireLabelled  = cite("upgrade", "Upgrade with new servers", "leave")
+	retireLabelled  = cite("upgrade", "Upgrade with new servers", "disable")
 	clearVersionTag = cite("upgrade", "Upgrade with new servers", `tag=""`)
 )
 
