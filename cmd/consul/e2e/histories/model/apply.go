@@ -145,9 +145,7 @@ func (c *Cluster) Observe(p Peers) {
 
 // doubtVoters marks the voters that autopilot may remove or demote from now on.
 func (c *Cluster) doubtVoters() {
-	certain := c.Count(func(n *Node) bool { return n.Vote == Voter })
-	possible := c.Count(func(n *Node) bool { return n.Vote != NoVoter }) + c.lost
-	if possible <= 3 || possible == certain && possible%2 == 1 && !c.Shape.Zones {
+	if !c.mayHaveSpareVoter() {
 		return // a failed voter stays until it has a replacement
 	}
 	doubted := c.Names(func(n *Node) bool {
@@ -157,6 +155,13 @@ func (c *Cluster) doubtVoters() {
 	for _, name := range doubted {
 		c.Node(name).Vote = MaybeVoter
 	}
+}
+
+// mayHaveSpareVoter reports whether removing a voter might keep the failure tolerance.
+func (c *Cluster) mayHaveSpareVoter() bool {
+	certain := c.Count(func(n *Node) bool { return n.Vote == Voter })
+	possible := c.Count(func(n *Node) bool { return n.Vote != NoVoter }) + c.lost
+	return possible > 3 && (possible != certain || possible%2 == 0 || c.Shape.Zones)
 }
 
 // markDisturbed marks the client agents that the leader may rightly consider failed.

@@ -69,6 +69,9 @@ func (n *Node) established() bool {
 
 // MustKeepVote reports whether it is wrong to remove or demote a server.
 func (c *Cluster) MustKeepVote(name story.Name) bool {
+	if c.Shape.Pauses && c.mayHaveSpareVoter() { // gossip can declare a server failed during a short pause
+		return false
+	}
 	n := c.Node(name)
 	return n.Vote == Voter && !n.Moved && !c.Shape.Zones && !c.HasPreviousServer()
 }

@@ -193,6 +193,19 @@ func TestBroken(t *testing.T) {
 	}
 }
 
+func TestMustKeepVote(t *testing.T) {
+	for text, want := range map[string]bool{
+		"servers 3, pauses":         true,
+		"servers 5, pauses":         true,
+		"servers 3; add s4":         true,
+		"servers 3, pauses; add s4": false,
+	} {
+		if got := after(t, text).MustKeepVote("s1"); got != want {
+			t.Errorf("%s: MustKeepVote = %t", text, got)
+		}
+	}
+}
+
 func TestMustForget(t *testing.T) {
 	for text, want := range map[string]string{
 		"secure; kill c1":                       "[]",
