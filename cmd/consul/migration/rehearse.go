@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/archive"
 	"github.com/actor-consul/consul/messages/wire"
 	"github.com/actor-consul/consul/supervisor"
@@ -50,7 +51,7 @@ func Rehearse(ctx context.Context, to *api.Config, progress func(step string)) (
 	}
 	r := &rehearsal{Verdict: Verdict{Compared: map[string]int{}}, losses: tally{}, progress: progress}
 	progress("saving a snapshot")
-	saved, _, err := agent.Snapshot().Save((&api.QueryOptions{}).WithContext(ctx))
+	saved, _, err := cli.RequestSnapshot(ctx, agent, false)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
@@ -46,7 +47,7 @@ type fence struct {
 
 // download is Download for a cluster's last snapshot. prompt tells the operator when to stop the other servers.
 func (f *fence) download(ctx context.Context, file *os.File, prompt func(string)) (index uint64, err error) {
-	trial, _, err := f.agent.Snapshot().Save((&api.QueryOptions{}).WithContext(ctx)) // a denied token must fail before the outage
+	trial, _, err := cli.RequestSnapshot(ctx, f.agent, false) // a denied token must fail before the outage
 	if err != nil {
 		return 0, err
 	}

@@ -195,8 +195,7 @@ func Download(ctx context.Context, agent *api.Client, stale bool, f *os.File) (i
 
 // download writes an archive from the agent to f, reads it back to verify it, and returns the raft index of its state.
 func download(ctx context.Context, agent *api.Client, stale bool, f *os.File) (index uint64, err error) {
-	options := &api.QueryOptions{AllowStale: stale}
-	saved, meta, err := agent.Snapshot().Save(options.WithContext(ctx))
+	saved, meta, err := cli.RequestSnapshot(ctx, agent, stale)
 	if err != nil {
 		return 0, err
 	}
