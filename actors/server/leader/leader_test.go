@@ -299,6 +299,23 @@ func TestRejoinAfterRestore(t *testing.T) {
 	})
 }
 
+func TestFailedRejoinAfterRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFixture(t)
+		s.waitEnded = time.Now()
+		s.catalog.entries["early"] = stored(client("early", messages.MemberAlive), wire.HealthPassing)
+		s.catalog.entries["s2"] = stored(server("s2", messages.MemberAlive), wire.HealthPassing)
+		s.members(client("early", messages.MemberFailed), server("s1", messages.MemberAlive), server("s2", messages.MemberFailed))
+		s.lead()
+		time.Sleep(rejoinAfterRestore - time.Second)
+		synctest.Wait()
+		s.want(t, "while client agents may rejoin", "s1 passing", "s2 critical")
+		time.Sleep(time.Second)
+		synctest.Wait()
+		s.want(t, "afterwards", "early critical")
+	})
+}
+
 func TestFailedWriteIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFixture(t)

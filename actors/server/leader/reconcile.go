@@ -70,6 +70,9 @@ func (a *leaderActor) changes(rejoining, restored bool) []*change {
 			continue
 		}
 		known := stored(m.Name)
+		if restored && m.Status == messages.MemberFailed && known.consul == nil {
+			continue // a client agent can reach the new servers before it accepts their key and cluster ID, and then fails their probes
+		}
 		if s, ok := m.Server(); ok && m.Status == messages.MemberAlive && pool.Foreign(s) {
 			all = append(all, a.reconciler.foreign(m, known)...)
 			continue
