@@ -1,11 +1,13 @@
 package snapshot
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 
@@ -73,6 +75,7 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	defer f.Close()
 	ctx, stop := cli.SignalContext()
 	defer stop()
+	serversWait := false
 	if c.dryRun {
 		p, err := compareWithServers(ctx, agent, c.HTTP.Stale, f)
 		if err != nil {
@@ -89,7 +92,8 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 		if p.warning != "" {
 			c.UI.Warn(p.warning)
 		}
-		if p.now.awaitsRestore && p.now.access == nil {
+		serversWait = p.now.awaitsRestore
+		if serversWait && p.now.access == nil {
 			c.UI.Warn("The servers are waiting for a restore, so they have not checked your token. The snapshot's tokens do not work before the restore")
 		}
 	} else {
@@ -101,21 +105,33 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 			c.UI.Warn(warning)
 		}
 	}
-	c.warnAbout(agent, summary)
+	c.warnAbout(ctx, agent, summary, serversWait)
 	return 0
 }
 
 // warnAbout prints what the archive has that these servers treat in another way than those that have saved it.
-func (c *snapshotRestoreCommand) warnAbout(agent *api.Client, summary *archive.Summary) {
+func (c *snapshotRestoreCommand) warnAbout(ctx context.Context, agent *api.Client, summary *archive.Summary, serversWait bool) {
 	if kept := consulRecords(summary); kept != "" {
 		c.UI.Warn("Only Consul servers use these records; actor-consul keeps them for later snapshots: " + kept)
 	}
 	if hasTokens(summary) {
-		if _, _, err := agent.ACL().Replication(nil); wire.Matches(err, wire.ErrACLDisabled) {
+		disabled := aclsDisabled(ctx, agent, serversWait)
+		if disabled {
 			c.UI.Warn("The snapshot has ACL tokens, but ACLs are disabled here: anyone can read and write the restored data. " +
 				"Set acl.enabled = true and the acl.default_policy of the original cluster")
 		}
 	}
+}
+
+// aclsDisabled asks the agent, which responds itself if it has no ACLs. Servers that wait for a restore would only hold the request.
+func aclsDisabled(ctx context.Context, agent *api.Client, serversWait bool) bool {
+	if serversWait {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Second)
+		defer cancel()
+	}
+	_, _, err := agent.ACL().Replication((&api.QueryOptions{}).WithContext(ctx))
+	return wire.Matches(err, wire.ErrACLDisabled)
 }
 
 func hasTokens(summary *archive.Summary) bool {
