@@ -45,17 +45,23 @@ func TestLatePrune(t *testing.T) {
 	}
 }
 
+// startWithFailedMember returns a pool of three in which c has gone silent. It needs virtual time.
+func startWithFailedMember(t *testing.T) (a, b, c *agent, transports []*memTransport) {
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last ping has timed out
+	transports = memTransports(3)
+	a, b, c = startAt(t, "a", transports[0]), startAt(t, "b", transports[1]), startAt(t, "c", transports[2])
+	b.join(t, a)
+	c.join(t, a)
+	time.Sleep(5 * time.Second)
+	transports[2].down.Store(true)
+	time.Sleep(10 * time.Second)
+	return a, b, c, transports
+}
+
 // TestPruneOutlastsLostPackets drops the whole first broadcast.
 func TestPruneOutlastsLostPackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last ping has timed out
-		transports := memTransports(3)
-		a, b, c := startAt(t, "a", transports[0]), startAt(t, "b", transports[1]), startAt(t, "c", transports[2])
-		b.join(t, a)
-		c.join(t, a)
-		time.Sleep(5 * time.Second)
-		transports[2].down.Store(true)
-		time.Sleep(10 * time.Second)
+		a, b, _, transports := startWithFailedMember(t)
 		transports[1].deaf.Store(true)
 		time.AfterFunc(90*time.Millisecond, func() { transports[1].deaf.Store(false) })
 		if _, err := do(t, a, &messages.ForceLeave{Node: "c", Prune: true}); err != nil {
@@ -71,14 +77,7 @@ func TestPruneOutlastsLostPackets(t *testing.T) {
 func TestMemberReturnsWhileItsPruneIsRepeated(t *testing.T) {
 	for delay := 10 * time.Millisecond; delay < 300*time.Millisecond; delay += 80 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
-			t.Cleanup(func() { time.Sleep(time.Minute) }) // until the last ping has timed out
-			transports := memTransports(3)
-			a, b, c := startAt(t, "a", transports[0]), startAt(t, "b", transports[1]), startAt(t, "c", transports[2])
-			b.join(t, a)
-			c.join(t, a)
-			time.Sleep(5 * time.Second)
-			transports[2].down.Store(true)
-			time.Sleep(10 * time.Second)
+			a, b, c, transports := startWithFailedMember(t)
 			time.AfterFunc(delay, func() {
 				transports[2].down.Store(false)
 				c.join(t, a)

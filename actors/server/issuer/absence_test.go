@@ -189,9 +189,7 @@ func TestPermanentClientKeepsItsName(t *testing.T) {
 func TestEphemeralNodeReturns(t *testing.T) {
 	for _, adopted := range []bool{false, true} {
 		inWorld(t, func(w *world) {
-			c := w.cluster()
-			c.Adopted = adopted
-			w.write(wire.SystemMetadataRequestType, enroll.Clusters.Put("", c))
+			w.setAdopted(adopted)
 			token := w.ephemeralToken()
 			m := w.joinWith("web", token)
 			w.kill(m)

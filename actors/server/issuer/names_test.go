@@ -67,9 +67,7 @@ func TestRemovedServerReservesNoNames(t *testing.T) {
 
 func TestAdoptedClusterKeepsItsDNSTokens(t *testing.T) {
 	inWorld(t, func(w *world) {
-		cluster := w.cluster()
-		cluster.Adopted = true
-		w.write(wire.SystemMetadataRequestType, enroll.Clusters.Put("", cluster))
+		w.setAdopted(true)
 		w.write(wire.ACLPolicyDeleteRequestType, &wire.ACLPolicyBatchDelete{PolicyIDs: []string{enroll.DNSPolicy.ID}})
 		c := w.join("c", false)
 		if got := c.current.Load(); got.DNSToken != "" || got.AgentToken == "" {
