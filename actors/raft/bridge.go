@@ -167,10 +167,10 @@ func (n *node) checkRole() {
 	}
 }
 
-// role returns the library's role, without a leader that has timed out.
+// role returns the library's role, without a leader that has timed out. The loser of a split vote has a leader while it is a candidate.
 func (n *node) role() role {
 	r := n.libraryRole()
-	if r.state == messages.Follower && n.leaderLost() {
+	if (r.state == messages.Follower || r.state == messages.Candidate) && n.leaderLost() {
 		r.leaderID, r.leaderAddr = "", ""
 		if votes(n.peers(), n.cfg.NodeID) {
 			r.state = messages.Candidate

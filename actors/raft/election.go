@@ -45,7 +45,9 @@ func (a *raftActor) watchLeader(due time.Time) {
 	e, n := &a.monitor.election, a.node
 	s := electionSample{at: time.Now(), role: n.libraryRole(), contact: n.lastContact(), latency: a.monitor.worstLatency()}
 	s.late, s.fenced = s.at.Sub(due), n.fence.Load().excludes(s.role.leaderID)
-	if s.role.leads() || s.role.term > n.raft.CurrentTerm() { // no heartbeat arrives while this server saves a new leader's term
+	// While this server saves a new leader's term, each heartbeat waits until it times out.
+	savingTerm := s.role.term > n.raft.CurrentTerm() && s.at.Sub(s.contact) < 2*transportTimeout
+	if s.role.leads() || savingTerm {
 		s.contact = s.at
 	}
 	wasLost := e.absence.lost

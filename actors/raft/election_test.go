@@ -27,6 +27,7 @@ type machines struct {
 
 	syncTime         atomic.Int64
 	silent           atomic.Pointer[string] // an address
+	hung             atomic.Pointer[string] // the ID of a server whose disk hangs
 	requests, probes atomic.Int64
 }
 
@@ -36,7 +37,7 @@ func newMachines(t *testing.T, servers int, syncTime time.Duration) *machines {
 	m.servers = newClusterOf(t, strings.Split("abcde"[:servers], ""), func(c *Config) {
 		overPipes(c)
 		self, dial := c.Advertise, c.Dial
-		c.memory, c.TrailingLogs = slowStore{memory{raft.NewInmemStore()}, m}, 2
+		c.memory, c.TrailingLogs = slowStore{memory{raft.NewInmemStore()}, m, c.NodeID}, 2
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := dial(ctx, address)
 			if err != nil {
@@ -58,6 +59,7 @@ func newMachines(t *testing.T, servers int, syncTime time.Duration) *machines {
 	})
 	t.Cleanup(func() {
 		m.syncTime.Store(0)
+		m.hung.Store(nil)
 		m.silent.Store(nil)
 	})
 	return m
@@ -107,9 +109,15 @@ func (c pausingConn) Write(b []byte) (int, error) {
 type slowStore struct {
 	memory
 	machines *machines
+	id       string
 }
 
-func (s slowStore) sync(times int64) { time.Sleep(time.Duration(times * s.machines.syncTime.Load())) }
+func (s slowStore) sync(times int64) {
+	for hung := s.machines.hung.Load(); hung != nil && *hung == s.id; hung = s.machines.hung.Load() {
+		time.Sleep(20 * time.Millisecond)
+	}
+	time.Sleep(time.Duration(times * s.machines.syncTime.Load()))
+}
 
 func (s slowStore) append(logs []*raft.Log) error {
 	s.sync(1)
@@ -338,6 +346,52 @@ func TestTransferAfterASplitVote(t *testing.T) {
 		noError(t, err)
 		if got := m.leader(winner, time.Second); got != loser {
 			t.Errorf("%s leads, want %s", got.cfg.NodeID, loser.cfg.NodeID)
+		}
+	})
+}
+
+// TestLoserOfASplitVoteLosesTheLeader stops the other servers while the library still keeps the loser a candidate.
+func TestLoserOfASplitVoteLosesTheLeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 10*time.Millisecond)
+		first, followers := leaderOf(t, m.servers...)
+		first.leads()
+		time.Sleep(10 * time.Second)
+		first.startElections(t, followers...)
+		winner := m.leader(first, time.Second).leads()
+		loser := followers[1-slices.Index(followers, winner)]
+		await(t, "the loser knows the winner", func() bool { return loser.status.Load().LeaderID == winner.cfg.NodeID })
+		first.stop()
+		winner.stop()
+		time.Sleep(time.Minute)
+		if leader := loser.status.Load().LeaderID; leader != "" {
+			t.Errorf("a minute after the other servers stopped, the leader is %s", leader)
+		}
+	})
+}
+
+// TestUnsavedTermLosesItsLeader stops the other servers while a follower's hung disk keeps it from saving their new term.
+func TestUnsavedTermLosesItsLeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, 0)
+		first, followers := leaderOf(t, m.servers...)
+		first.leads()
+		time.Sleep(10 * time.Second)
+		hung := followers[1]
+		m.hung.Store(&hung.cfg.NodeID)
+		first.startElections(t, followers[0])
+		second := m.leader(first, time.Second).leads()
+		for range 60 {
+			time.Sleep(time.Second)
+			if leader := hung.status.Load().LeaderID; leader != second.cfg.NodeID {
+				t.Fatalf("the leader is %q while %s runs", leader, second.cfg.NodeID)
+			}
+		}
+		first.stop()
+		second.stop()
+		time.Sleep(time.Minute)
+		if leader := hung.status.Load().LeaderID; leader != "" {
+			t.Errorf("a minute after the other servers stopped, the leader is %s", leader)
 		}
 	})
 }
