@@ -545,6 +545,7 @@ func methodRequests(t *testing.T, ids map[string]string) map[string]wire.Request
 		"Internal.IntentionUpstreamsDestination": ofService(),
 		"Health.History":                         ofService(),
 		"Internal.Search":                        &wire.SearchRequest{Text: "k"},
+		"KVS.Changes":                            &wire.KeyChangesRequest{Prefix: "k"},
 		"KVS.History":                            &wire.KeyHistoryRequest{Key: "k", Values: true},
 		"Health.NodeChecks":                      onNode(),
 		"Health.ServiceChecks":                   ofService(),

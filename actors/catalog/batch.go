@@ -23,11 +23,11 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 }
 
 // applyTogether applies the longest possible prefix of logs in one batch, and returns its
-// results. The prefix ends before the first entry that is not batchable or fails, and may be
-// empty.
+// results. The prefix ends before the first entry that is not batchable, begins a new term or
+// fails, and may be empty.
 func (f *FSM) applyTogether(logs []*raft.Log) []any {
 	n := 0
-	for n < len(logs) && isBatchable(logs[n]) {
+	for n < len(logs) && isBatchable(logs[n]) && logs[n].Term == logs[0].Term {
 		n++
 	}
 	for n > 0 && f.Err() == nil {
@@ -52,6 +52,7 @@ func isBatchable(log *raft.Log) bool {
 // applyBatch applies batchable entries in one batch. If an entry fails, it writes
 // nothing, and returns only the results of the entries before it.
 func (f *FSM) applyBatch(logs []*raft.Log) []any {
+	f.store.Load().SetTerm(logs[0].Term)
 	batch := f.store.Load().Batch()
 	defer batch.Abort() // no effect after Commit
 	results := make([]any, 0, len(logs))

@@ -81,6 +81,7 @@ func (f *FSM) Apply(log *raft.Log) (result any) {
 	if err := f.Err(); err != nil {
 		return err
 	}
+	f.store.Load().SetTerm(log.Term)
 	data, whole, err := f.assemble(log)
 	switch {
 	case err != nil:

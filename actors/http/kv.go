@@ -71,9 +71,11 @@ var (
 	}.handle
 )
 
-// kvRead answers GET: it lists keys, reads all entries below a prefix, or reads one entry.
+// kvRead answers GET: it lists keys, reads all or the changed entries below a prefix, or reads one entry.
 func kvRead(r *request) (*answer, error) {
 	switch {
+	case r.has("since"):
+		return kvChanges(r)
 	case r.flag("keys"):
 		return kvKeys(r)
 	case r.flag("recurse"):

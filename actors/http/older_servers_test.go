@@ -33,12 +33,29 @@ func TestWritesWithAnOlderServer(t *testing.T) {
 	}
 }
 
+func oneServer() *messages.Published[messages.Routes] {
+	routes := new(messages.Published[messages.Routes])
+	routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {{Datacenter: "dc1", Addr: netip.MustParseAddrPort("10.0.0.1:8300")}}}})
+	return routes
+}
+
+func TestKeyChangesAtAnOlderServer(t *testing.T) {
+	s := newTestAgent(t)
+	s.cfg.Invoker = dispatch.New(dispatch.Config{
+		Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: oneServer(),
+		Call: func(_ context.Context, _, method string, _ wire.Request, _ any) error {
+			return wire.RemoteError("rpc: can't find method " + method)
+		},
+	})
+	if got := call(s.api(t), "GET", "/v1/kv/app/?recurse&since=0", ""); got.Code != http.StatusNotImplemented {
+		t.Errorf("status %d, %q", got.Code, got.Body)
+	}
+}
+
 // TestIntentionsWithIDsAtOtherServers checks which methods a client agent calls. Consul keeps IDs and metadata only in Intention.Apply,
 // which 0.1.0 lacks.
 func TestIntentionsWithIDsAtOtherServers(t *testing.T) {
 	const id = "/aaaaaaaa-0000-4000-8000-000000000000"
-	var routes messages.Published[messages.Routes]
-	routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {{Datacenter: "dc1", Addr: netip.MustParseAddrPort("10.0.0.1:8300")}}}})
 	s := newTestAgent(t)
 	for _, tt := range []struct{ method, path, lacks, want string }{
 		{"POST", "", "", "Intention.Apply"},
@@ -48,7 +65,7 @@ func TestIntentionsWithIDsAtOtherServers(t *testing.T) {
 	} {
 		var last string
 		s.cfg.Invoker = dispatch.New(dispatch.Config{
-			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: &routes,
+			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: oneServer(),
 			Call: func(_ context.Context, _, method string, _ wire.Request, reply any) error {
 				if last = method; method == tt.lacks {
 					return wire.RemoteError("rpc: can't find method " + method)

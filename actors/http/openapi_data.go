@@ -58,9 +58,10 @@ func healthOperations() []openapi.Operation {
 
 func kvOperations() []openapi.Operation {
 	return []openapi.Operation{
-		{Request: "GET /v1/kv/{key}", ID: "getKey", Summary: "Read a key, or list the entries or key names with a prefix",
-			Permission: "key:read", Query: readQuery + "recurse keys raw separator seperator", Response: openapi.JSON[[]wire.DirEntry]().Or(openapi.JSON[[]string]()).Or(openapi.Text()),
-			Other: notFoundEmpty()},
+		{Request: "GET /v1/kv/{key}", ID: "getKey", Summary: "Read a key, or list the entries, key names or changes with a prefix",
+			Permission: "key:read", Query: readQuery + "recurse keys raw separator seperator kv.since kv.limit",
+			Response: openapi.JSON[[]wire.DirEntry]().Or(openapi.JSON[[]string]()).Or(openapi.JSON[wire.KeyChanges]()).Or(openapi.Text()),
+			Other:    notFoundEmpty()},
 		{Request: "PUT /v1/kv/{key}", ID: "putKey", Summary: "Write a key, and return false if cas, acquire or release fails",
 			Permission: "key:write", Query: "dc flags cas acquire release", Body: openapi.Raw(typeBytes), Response: openapi.JSON[bool](), OptionalBody: true},
 		{Request: "DELETE /v1/kv/{key}", ID: "deleteKey", Summary: "Delete a key or all keys with a prefix",

@@ -119,6 +119,8 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"flags":       number("A number to store with the value, for the client's own use."),
 		"acquire":     text("Locks the key with this session ID."),
 		"release":     text("Releases this session's lock on the key."),
+		"kv.since":    text("With `recurse`, returns only the changes since this `Cursor` of the previous response, and blocks if `wait` is set. `0` starts a listing."),
+		"kv.limit":    number("With `since`, the most keys in one response. The default and the maximum are 10,000."),
 		"history.key": text("The key, or with `recurse` the prefix."),
 		"values":      flag("Includes the values."),
 

@@ -240,6 +240,7 @@ func (inv *Invoker) envOf(ctx context.Context, rights acl.Rights) *endpoint.Env 
 		RightsOf:      inv.rightsOf,
 		SessionTTLMin: inv.cfg.SessionTTLMin, ServiceMaxMeta: inv.cfg.ServiceMaxMeta, Datacenter: inv.cfg.Datacenter, ACL: inv.cfg.ACL, Shuffle: rand.Shuffle,
 		DenyIntentions: inv.cfg.DenyIntentions, NoPeering: !inv.cfg.Peering, OlderServer: inv.olderServer, LAN: inv.cfg.LAN,
+		Raft: inv.cfg.Status.Load(),
 	}
 }
 

@@ -15,6 +15,8 @@ func CacheKey(m ReadMethod, args wire.Request) (string, bool) {
 	switch args.(type) {
 	case *wire.ReplicaChangesRequest:
 		return "", false // the answer depends on MinQueryIndex
+	case *wire.KeyChangesRequest:
+		return "", false // the cursor in the response advances with every write
 	case *wire.ACLPolicyBatchGetRequest, *wire.ACLRoleBatchGetRequest:
 		return "", false // the answer depends on the token itself
 	}

@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"math"
 	"time"
 
 	"github.com/hashicorp/go-memdb"
@@ -36,6 +37,8 @@ type Env struct {
 	// LastChange is the index of the last write that has changed the answer. The method sets
 	// it if the index of the reply also moves with other writes; 0: it does not.
 	LastChange uint64
+	// changed ends a blocking query whatever its index is. It is for requests that describe what the client has.
+	changed bool
 	// MissingKeys says that the answer is about keys that do not exist.
 	MissingKeys bool
 	// Now is the time; writes need it.
@@ -54,6 +57,8 @@ type Env struct {
 	OlderServer func(since ConsulRelease) string
 	// LAN is the LAN pool. nil: no server runs Consul.
 	LAN *messages.Published[messages.PoolView]
+	// Raft is this server's Raft status. It may be nil.
+	Raft *messages.RaftStatus
 	// forwarding is set by AdmitForwarded, which runs before the write is authorized.
 	forwarding bool
 	// NoPeering refuses new peerings with other clusters.
@@ -77,9 +82,12 @@ func (env *Env) noKeys(lastDeletion uint64) {
 	env.LastChange, env.MissingKeys = max(lastDeletion, 1), true
 }
 
-// ChangedAt returns the index for [Blocking.Done], given the index of the reply. It is never
-// greater: the client would get the same reply again and again.
+// ChangedAt returns the index for [Blocking.Done], given the index of the reply. Unless changed
+// is set, it is never greater: the client would get the same reply again and again.
 func (env *Env) ChangedAt(index uint64) uint64 {
+	if env.changed {
+		return math.MaxUint64
+	}
 	if env.LastChange == 0 {
 		return index
 	}

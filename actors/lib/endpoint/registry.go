@@ -6,7 +6,7 @@ var Methods = []Method{
 	&ListNodes, &ListServices, &ServiceList, &ServiceNodes, &NodeServices, &NodeServiceList, &GatewayServices, &VirtualIPForService, &Proxy, &ProxyCount,
 	&Register, &Deregister, &ReportCheck,
 	&ChecksInState, &NodeChecks, &ServiceChecks, &HealthServiceNodes, &StatusChanges, &HealthHistory,
-	&KVGet, &KVList, &KVListKeys, &KVApply, &KVHistory,
+	&KVGet, &KVList, &KVListKeys, &KVApply, &KVHistory, &KVChanges,
 	&SessionGet, &SessionList, &NodeSessions, &SessionLocks, &SessionApply,
 	&PreparedQueryGet, &PreparedQueryList, &PreparedQueryApply,
 	&CoordinateListNodes, &CoordinateNode,

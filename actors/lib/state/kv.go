@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -89,12 +90,16 @@ func (tx *Tx) KVSDelete(key string) {
 	}
 	remove(tx.tx, tableKVs, e)
 	tx.keyChanged(e.Key, e, nil)
-	tx.addTombstone(key)
+	var treeIndex uint64
+	if earlier := first[Tombstone](tx.tx, tableTombstones, byID, key); earlier != nil {
+		treeIndex = earlier.treeIndex
+	}
+	tx.addTombstone(key, treeIndex)
 }
 
 // addTombstone records that a key, or all keys with a prefix, were deleted.
-func (tx *Tx) addTombstone(key string) {
-	insert(tx.tx, tableTombstones, &Tombstone{Key: key, Index: tx.idx})
+func (tx *Tx) addTombstone(key string, treeIndex uint64) {
+	insert(tx.tx, tableTombstones, &Tombstone{Key: key, Index: tx.idx, treeIndex: treeIndex})
 	tx.raiseIndexes(tableKVs, tableTombstones)
 }
 
@@ -129,7 +134,7 @@ func (tx *Tx) KVSDeleteTree(prefix string) {
 		tx.changed(deletedKeys, "")
 		tx.changed(clearedKeys, "")
 	default:
-		tx.addTombstone(prefix)
+		tx.addTombstone(prefix, tx.idx)
 	}
 }
 
@@ -308,16 +313,22 @@ func (q *Queries) KVSSize(prefix string, mostKeys, mostBytes int) (keys, bytes i
 // treeDeletion returns the index at which a key, or all keys with one of its prefixes, were
 // last deleted. 0: there is no tombstone for that.
 func (q *Queries) treeDeletion(key string) (idx uint64) {
-	for {
-		tombstone, _ := q.tx.Longest(tableTombstones, byID, key).(*Tombstone)
-		if tombstone == nil {
-			return idx
-		}
+	for tombstone := range q.tombstonesAbove(key) {
 		idx = max(idx, tombstone.Index)
-		if tombstone.Key == "" {
-			return idx
+	}
+	return idx
+}
+
+// tombstonesAbove yields the tombstones of a key and of its prefixes.
+func (q *Queries) tombstonesAbove(key string) iter.Seq[*Tombstone] {
+	return func(yield func(*Tombstone) bool) {
+		for rest := key; ; {
+			tombstone, _ := q.tx.Longest(tableTombstones, byID, rest).(*Tombstone)
+			if tombstone == nil || !yield(tombstone) || tombstone.Key == "" {
+				return
+			}
+			rest = tombstone.Key[:len(tombstone.Key)-1]
 		}
-		key = tombstone.Key[:len(tombstone.Key)-1]
 	}
 }
 

@@ -80,6 +80,14 @@ type sessionCheck struct {
 type Tombstone struct {
 	Key   string
 	Index uint64
+
+	treeIndex uint64 // of the last deletion of all keys that begin with Key; snapshots omit it
+}
+
+// versioned lets readers find the rows that have changed since a Raft index.
+func versioned[T any](ix *tables.Index, version func(*T) uint64) *tables.Index {
+	ix.Version = func(row any) uint64 { return version(row.(*T)) }
+	return ix
 }
 
 // keyOf says which fields of a row make its key in an index.
@@ -172,10 +180,12 @@ func ownTables() []tableSchema {
 			unique(byID, fold(func(r *indexRow) []string { return []string{r.Key} }))),
 		nodesTable(), servicesTable(), checksTable(),
 		table(tableKVs,
-			unique(byID, open(exact(func(r *wire.DirEntry) []string { return []string{r.Key} }))),
+			versioned(unique(byID, open(exact(func(r *wire.DirEntry) []string { return []string{r.Key} }))),
+				func(r *wire.DirEntry) uint64 { return r.ModifyIndex }),
 			nonUnique(bySession, fold(func(r *wire.DirEntry) []string { return optional(r.Session) }))),
 		table(tableTombstones,
-			unique(byID, open(exact(func(r *Tombstone) []string { return []string{r.Key} })))),
+			versioned(unique(byID, open(exact(func(r *Tombstone) []string { return []string{r.Key} }))),
+				func(r *Tombstone) uint64 { return r.Index })),
 		table(tableSessions,
 			unique(byID, fold(func(r *wire.Session) []string { return []string{r.ID} })),
 			nonUnique(byNode, fold(func(r *wire.Session) []string { return []string{r.Node} }))),

@@ -20,8 +20,9 @@ type Store struct {
 
 	chains chains
 
-	history history // belongs to the writer
-	replica bool    // of a client agent, which records no changes
+	history history      // belongs to the writer
+	terms   *[]termStart // oldest first; the writer replaces the list
+	replica bool         // of a client agent, which records no changes
 }
 
 // indexes is a range without its ends.
@@ -29,7 +30,7 @@ type indexes struct{ after, before uint64 }
 
 // NewStore returns an empty store.
 func NewStore() *Store {
-	s := &Store{db: tables.New(schema()), abandon: make(chan struct{})}
+	s := &Store{db: tables.New(schema()), abandon: make(chan struct{}), terms: new([]termStart)}
 	s.publishChanges(0, newChanges(0, digestOf(s.db.Read())))
 	return s
 }
@@ -64,7 +65,7 @@ func (s *Store) Abandon() { close(s.abandon) }
 func (s *Store) publish(idx uint64) { s.publishChanges(idx, s.View().changes) }
 
 func (s *Store) publishChanges(idx uint64, changes *changes) {
-	next := &View{Queries: Queries{tx: s.db.Read()}, index: idx, abandon: s.abandon, replaced: s.replaced, changes: changes, next: make(chan struct{}), chains: &s.chains, history: s.history}
+	next := &View{Queries: Queries{tx: s.db.Read()}, index: idx, abandon: s.abandon, replaced: s.replaced, changes: changes, next: make(chan struct{}), chains: &s.chains, history: s.history, terms: s.terms}
 	next.awaitsRestore = next.SystemMetadata(nil, MetadataAwaitRestore) != ""
 	if before := s.view.Swap(next); before != nil {
 		close(before.next)
@@ -84,6 +85,7 @@ type View struct {
 	abandon <-chan struct{}
 	changes *changes
 	history history
+	terms   *[]termStart
 	next    chan struct{}
 
 	replaced indexes

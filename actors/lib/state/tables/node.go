@@ -7,7 +7,7 @@ import (
 )
 
 // node is a node of a radix tree. It is immutable after the commit of the write that has
-// created it, except for its channels.
+// created it, except for its channels and its mark.
 type node struct {
 	key   string // of its row; without a row, the beginning that all keys below have in common
 	row   any    // nil: the node has no row
@@ -17,9 +17,9 @@ type node struct {
 
 // below has the nodes below a node. The label of each is the byte that follows the key of that node.
 type below struct {
-	writer uint64    // the write that has created it, and may change it
-	labels [4]uint64 // a bit for each label that is there
-	nodes  []*node   // sorted by label
+	mark   atomic.Uint64 // the write that has created it, and may change it; after the commit, see versionMark
+	labels [4]uint64     // a bit for each label that is there
+	nodes  []*node       // sorted by label
 }
 
 // branch is a node with all that it needs to have nodes below it. It is one object, which is cheaper than three to allocate,

@@ -25,6 +25,9 @@ type Index struct {
 
 	// Hash is for the IDs of a table that is copied elsewhere. The table then has a Digest, and a write records its Edits.
 	Hash func(row any) uint64
+
+	// Version is for the IDs of a table that is read with Rows.Since. It must be less than 1<<63.
+	Version func(row any) uint64
 }
 
 // Prefix is added to the name of an index to find all rows whose keys begin with the

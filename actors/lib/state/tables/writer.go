@@ -38,12 +38,13 @@ func (w *writer) shape(n *node, more int) *node {
 	if n.below == nil && more == 0 {
 		return new(node)
 	}
-	var from below
+	from := new(below)
 	if n.below != nil {
-		from = *n.below
+		from = n.below
 	}
 	next := newBranch(len(from.nodes) + more)
-	next.below.writer, next.below.labels = w.id, from.labels
+	next.below.mark.Store(w.id)
+	next.below.labels = from.labels
 	next.below.nodes = append(next.below.nodes, from.nodes...)
 	return next
 }
@@ -66,7 +67,7 @@ func (w *writer) copyOf(n *node, more int) *node {
 
 // own returns n or a copy of it. The writer may change the nodes below the result, and add more of them.
 func (w *writer) own(n *node, more int) *node {
-	if b := n.below; b != nil && b.writer == w.id && len(b.nodes)+more <= cap(b.nodes) {
+	if b := n.below; b != nil && b.mark.Load() == w.id && len(b.nodes)+more <= cap(b.nodes) {
 		return n
 	}
 	return w.copyOf(n, more)
@@ -114,7 +115,8 @@ func (w *writer) fork(n *node, same int, key string, row any) *node {
 		n = w.copyOf(n, 0) // so that readers who watch the keys with a shorter beginning are notified
 	}
 	both := newBranch(2)
-	both.key, both.below.writer = key[:same], w.id
+	both.key = key[:same]
+	both.below.mark.Store(w.id)
 	both.link(n)
 	if same == len(key) {
 		both.row = row

@@ -27,7 +27,7 @@ type watchCommand struct {
 	kind                                      cli.Choice
 	key, prefix, service, state, name, filter string
 	passing                                   *bool // nil unless -passingonly is given
-	notCritical, onCritical                   bool
+	notCritical, onCritical, changes          bool
 	tags                                      cli.List
 	shell                                     bool
 }
@@ -47,6 +47,10 @@ printed once.
 With -oncritical, COMMAND runs only when a check becomes critical, and at
 startup if a check is already critical. Recoveries and changes in check output
 do not trigger it.
+
+With -changes, COMMAND receives all keys once, in pages, and then only the keys
+that were changed or deleted. If the field Reset is true, a complete listing
+begins, and replaces all earlier data.
 
 COMMAND runs in a shell unless -shell=false is set.`,
 			Example: `
@@ -68,6 +72,7 @@ $ consul watch -type=key -key=app/port
 	c.Flags.Var(&c.kind, "type", "`TYPE` of watch: "+strings.Join(watchTypes, ", "))
 	c.Flags.StringVar(&c.key, "key", "", "`KEY` to watch (type key)")
 	c.Flags.StringVar(&c.prefix, "prefix", "", "key `PREFIX` to watch (type keyprefix)")
+	c.Flags.BoolVar(&c.changes, "changes", false, "pass only the changed and deleted keys (type keyprefix)")
 	c.Flags.StringVar(&c.service, "service", "", "`NAME` of the service (types service and checks)")
 	c.Flags.Var(&c.tags, "tag", "include only instances with this `TAG`; can be repeated (type service)")
 	c.Flags.BoolFunc("passingonly", "include only instances whose checks pass (type service)", c.setPassing)
@@ -101,6 +106,12 @@ func (c *watchCommand) Run(args []string) int {
 	plan, err := watchplan.Parse(c.params())
 	if err != nil {
 		return c.UsageError(fmt.Errorf("-type=%s: %w", c.kind.Word, err))
+	}
+	switch {
+	case c.changes && c.kind.Word != "keyprefix":
+		return c.UsageError(fmt.Errorf("-changes needs -type=keyprefix"))
+	case c.changes:
+		return c.watchChanges(child)
 	}
 	if _, err := agent.Status().Leader(); err != nil {
 		return c.RequestFailed("querying Consul agent", err)

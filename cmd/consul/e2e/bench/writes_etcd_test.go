@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -24,9 +25,9 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
-var etcdBinary = flag.String("etcd", "", "also measure this etcd in TestWrites")
+var etcdBinary = flag.String("etcd", "", "also measure this etcd in TestWrites and TestPrefixWatch")
 
-// startEtcd starts an etcd cluster with default settings. The two calls that the test needs are encoded by hand, so that the module
+// startEtcd starts an etcd cluster with default settings. The calls that the tests need are encoded by hand, so that the module
 // does not depend on etcd's client.
 func startEtcd(t *testing.T, servers int) *cluster {
 	var clients, peers, members []string
@@ -53,11 +54,7 @@ func startEtcd(t *testing.T, servers int) *cluster {
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
 	c.put = func(key string, value []byte) error {
-		fields := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), key)
-		fields = protowire.AppendBytes(protowire.AppendTag(fields, 2, protowire.BytesType), value)
-		request := new(emptypb.Empty)
-		request.ProtoReflect().SetUnknown(fields)
-		return conn.Invoke(t.Context(), "/etcdserverpb.KV/Put", request, new(emptypb.Empty))
+		return conn.Invoke(t.Context(), "/etcdserverpb.KV/Put", etcdMessage([]byte(key), value), new(emptypb.Empty))
 	}
 	c.snapshot = func() error {
 		stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, "/etcdserverpb.Maintenance/Snapshot")
@@ -72,7 +69,42 @@ func startEtcd(t *testing.T, servers int) *cluster {
 		}
 		return err
 	}
+	c.watch = watchEtcd(clients[leader])
 	return c
+}
+
+// etcdMessage returns a message whose fields are numbered from 1.
+func etcdMessage(fields ...[]byte) *emptypb.Empty {
+	var encoded []byte
+	for i, field := range fields {
+		encoded = protowire.AppendBytes(protowire.AppendTag(encoded, protowire.Number(i+1), protowire.BytesType), field)
+	}
+	message := new(emptypb.Empty)
+	message.ProtoReflect().SetUnknown(encoded)
+	return message
+}
+
+func watchEtcd(addr string) prefixWatch {
+	return func(ctx context.Context, dial dialFunc, received func()) error {
+		conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial))
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/etcdserverpb.Watch/Watch")
+		if err != nil {
+			return err
+		}
+		keyRange := etcdMessage([]byte(watchedPrefix), []byte(watchedPrefix+"\xff"))
+		err = stream.SendMsg(etcdMessage(keyRange.ProtoReflect().GetUnknown()))
+		for created := false; err == nil; created = true {
+			err = stream.RecvMsg(new(emptypb.Empty))
+			if err == nil && created {
+				received()
+			}
+		}
+		return err
+	}
 }
 
 func isEtcdLeader(addr string) bool {

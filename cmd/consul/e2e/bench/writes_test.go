@@ -42,6 +42,7 @@ type cluster struct {
 	pids     []int
 	put      func(key string, value []byte) error
 	snapshot func() error // downloads a snapshot
+	watch    prefixWatch  // only for etcd
 	agents   []*benchmark // the leader first; none for etcd
 }
 

@@ -70,6 +70,7 @@ type cluster struct {
 	sessions sync.Map           // by slot number, a session that writers share
 	locks    lockHistory
 	streams  []*streamtest.Copy
+	keys     []*keyCopy
 
 	mismatches, rollbacks int // the totals at the last quiet period
 }
@@ -101,6 +102,7 @@ func startCluster(t *testing.T, logs string) *cluster {
 	agenttest.Peer(c.peer.Agent, "other", c.servers[0].Agent, "dc1")
 	c.servers[0].AwaitPeering("other", api.PeeringStateActive)
 	c.streams = []*streamtest.Copy{c.watchHealth(c.client), c.watchHealth(slices.Concat(c.servers, []*member{c.client, c.secondary})...)}
+	c.keys = []*keyCopy{c.watchKeys("", c.client, c.secondary), c.watchKeys("&stale", c.servers...)}
 	c.backUp()
 	return c
 }

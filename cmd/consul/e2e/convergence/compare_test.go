@@ -37,6 +37,8 @@ var copies = map[string]func(c *cluster, source, copied *reader){
 	"client DNS":            func(c *cluster, source, copied *reader) { both(source, copied.at(c.client), (*reader).dns) },
 	"client health stream":  func(c *cluster, source, copied *reader) { source.allInstances(); copied.streamed(c.streams[0]) },
 	"roaming health stream": func(c *cluster, source, copied *reader) { source.allInstances(); copied.streamed(c.streams[1]) },
+	"key changes":           func(c *cluster, source, copied *reader) { compareKeys(source, copied, c.keys[0]) },
+	"stale key changes":     func(c *cluster, source, copied *reader) { compareKeys(source, copied, c.keys[1]) },
 	secondaryConfig: func(c *cluster, source, copied *reader) {
 		both(source, copied.at(c.secondary), func(r *reader) { r.ignore = raftIndexes; r.configEntries() })
 	},

@@ -1,0 +1,76 @@
+package automation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+var errNoChanges = errors.New("the agent does not support -changes, because it runs HashiCorp Consul or a release before 0.7.0; upgrade it, or omit -changes")
+
+// watchChanges passes each page of changes to the child. Like follow, it lets a running child finish after Ctrl-C.
+func (c *watchCommand) watchChanges(child []string) int {
+	cfg, previous := c.HTTP.Config(), wire.KeyChanges{}
+	agent, ok := c.Connect(cfg)
+	if !ok {
+		return 1
+	}
+	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: func(r *http.Request) {
+		query := r.URL.Query()
+		query.Set("recurse", "")
+		query.Set("since", previous.Cursor)
+		r.URL.RawQuery = query.Encode()
+	}}
+	ctx, stop := cli.SignalContext()
+	defer stop()
+	defer context.AfterFunc(ctx, stop)()
+	for failures := 0; ; {
+		changes, index, err := c.readChanges(ctx, agent)
+		switch {
+		case ctx.Err() != nil:
+			return 0
+		case err != nil && (previous.Cursor == "" || len(child) == 0):
+			return c.RequestFailed("querying Consul agent", err)
+		case err != nil:
+			failures++
+			c.UI.Warn(fmt.Sprintf("Error querying Consul agent, retrying: %s", c.HTTP.Explain(err)))
+			_ = wallclock.Pause(ctx, backoff.Random(failures, time.Second, 30*time.Second)) // the next request notices Ctrl-C
+			continue
+		case !changes.Empty() || changes.More != previous.More:
+			err = c.handle(child, index, changes)
+		}
+		if err != nil {
+			return c.Failed("Error executing handler: %s", err)
+		}
+		if len(child) == 0 && !changes.More {
+			return 0
+		}
+		previous, failures = changes, 0
+	}
+}
+
+// readChanges waits for the next page. An agent that ignores ?since responds with a list, or with 404 if there are no keys.
+func (c *watchCommand) readChanges(ctx context.Context, agent *api.Client) (changes wire.KeyChanges, index uint64, err error) {
+	opts := c.Query().WithContext(ctx)
+	opts.WaitTime = 5 * time.Minute
+	meta, err := agent.Raw().Query("/v1/kv/"+strings.TrimPrefix(c.prefix, "/"), &changes, opts)
+	var status api.StatusError
+	if errors.As(err, new(*json.UnmarshalTypeError)) || errors.As(err, &status) && status.Code == http.StatusNotFound || err == nil && changes.Cursor == "" {
+		err = errNoChanges
+	}
+	if err != nil {
+		return changes, 0, err
+	}
+	return changes, meta.LastIndex, nil
+}
