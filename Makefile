@@ -199,8 +199,8 @@ neighbour: build ## One token's latency while another floods the server, and wha
 writes: build ## KV writes on one and three servers, and during snapshots, beside the etcd in ETCD=PATH
 	$(BENCH) -run '^TestWrites$$' -timeout 30m -args $(ETCD:%=-etcd %) $(ARGS)
 
-prefix-watch: build ## One change under a large prefix with 100 watchers, beside CONSUL=PATH and ETCD=PATH
-	$(BENCH) -run '^TestPrefixWatch$$' -timeout 30m -args $(CONSUL:%=-consul-binary %) $(ETCD:%=-etcd %) $(ARGS)
+prefix-watch: build ## One change under a large prefix with 100 watchers, beside CONSUL=PATH and ETCD=PATH (needs root)
+	$(BENCH) -exec $(CURDIR)/.ci/isolate -run '^TestPrefixWatch$$' -timeout 30m -args $(CONSUL:%=-consul-binary %) $(ETCD:%=-etcd %) $(ARGS)
 
 dnsperf: build ## DNS as dnsperf sees it, beside a bare server (installs Debian's package)
 	command -v dnsperf >/dev/null || apt-get install -y -q dnsperf

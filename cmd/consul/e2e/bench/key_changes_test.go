@@ -66,7 +66,7 @@ func (c *cluster) measureWatch(t *testing.T, method string, keys, changes int, w
 	var read atomic.Int64
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-		return meteredConn{conn, &read}, err
+		return countingConn{conn, &read}, err
 	}
 	results := make(chan error, 2*prefixWatchers)
 	for range prefixWatchers {
@@ -99,12 +99,12 @@ func (c *cluster) awaitIdle() time.Duration {
 	}
 }
 
-type meteredConn struct {
+type countingConn struct {
 	net.Conn
 	read *atomic.Int64
 }
 
-func (c meteredConn) Read(b []byte) (int, error) {
+func (c countingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.read.Add(int64(n))
 	return n, err
