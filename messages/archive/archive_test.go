@@ -284,6 +284,7 @@ func TestReadRefusesOtherFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                           "failed to decompress snapshot: EOF (it is empty)",
 		"foo":                        "failed to decompress snapshot: unexpected EOF (this is not a snapshot archive)",
+		"age-encryption.org/v1\n":    "failed to decompress snapshot: gzip: invalid header (this is not a snapshot archive): it is encrypted with age; use `consul snapshot restore -age-identity-file`, or decrypt it first",
 		"this is certainly no gzip ": "failed to decompress snapshot: gzip: invalid header (this is not a snapshot archive)",
 	} {
 		if _, err := Verify(strings.NewReader(text), Limits{}); !errors.Is(err, ErrNotArchive) || err.Error() != want {

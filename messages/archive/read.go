@@ -64,6 +64,13 @@ func Verify(r io.Reader, limits Limits) (*raft.SnapshotMeta, error) {
 // invalid archive may be the cause of that error.
 func unpack(r io.Reader, limits Limits, use func(metaFile []byte, content io.Reader) error) (*raft.SnapshotMeta, error) {
 	source := bufio.NewReaderSize(r, 1<<16)
+	encryption, err := DetectEncryption(source)
+	if err != nil {
+		return nil, notZipped(err)
+	}
+	if encryption != Unencrypted {
+		return nil, fmt.Errorf("%w: it is encrypted with age; use `consul snapshot restore -age-identity-file`, or decrypt it first", notZipped(gzip.ErrHeader))
+	}
 	zip, err := gzip.NewReader(source)
 	if err != nil {
 		return nil, notZipped(err)

@@ -103,10 +103,13 @@ func (d *decoder) object(s *section, n *node, path string, into settings) {
 	}
 }
 
-// null handles a key whose value is null. That is the same as no such key, but the name must be valid.
+// null handles a key whose value is null. Except for a NotNull key, that is the same as no such key, but the name must be valid.
 func (d *decoder) null(s *section, m member, path string) {
-	if s.find(m.name) == nil {
+	switch e := s.find(m.name); {
+	case e == nil:
 		d.unknown(s, m, join(path, m.name))
+	case e.key != nil && e.key.Is(NotNull):
+		d.mismatch(m.value, join(path, m.name), e.key.info().want, false)
 	}
 }
 

@@ -21,6 +21,7 @@ const (
 	Once                       // for a new cluster; a later change has no effect
 	Sensitive                  // may contain credentials, although its kind is not Secret; errors do not quote the value
 	Lenient                    // accepts a negative or empty value, because Consul does; see lenientValues
+	NotNull                    // null is an error, because an unset template variable would disable a protection
 )
 
 // Key is a row of the table: a key of the configuration.

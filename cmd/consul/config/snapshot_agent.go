@@ -46,6 +46,9 @@ type SnapshotAgent struct {
 		LockKey         string        `config:"lock_key"`
 		MaxFailures     int           `config:"max_failures"`
 		ScratchPath     string        `config:"local_scratch_path"`
+
+		AgeRecipients      []string `config:"age_recipients"`
+		AgeRecipientsFiles []string `config:"age_recipients_files"`
 	} `config:"snapshot"`
 
 	LocalStorage struct {
@@ -100,6 +103,8 @@ var snapshotAgentTable = []Key{
 	{"snapshot.lock_key", Text, "consul-snapshot/lock", Supported, "KV key used to elect the active snapshot agent"},
 	{"snapshot.max_failures", Count, "3", Supported, "number of failures before another snapshot agent can take over"},
 	{"snapshot.local_scratch_path", Text, "", Supported, "directory for snapshots awaiting upload to S3; defaults to the system's temporary directory"},
+	{"snapshot.age_recipients", Texts, "", Supported | NotNull, "age public keys to encrypt snapshots to"},
+	{"snapshot.age_recipients_files", Texts, "", Supported | NotNull, "files of age public keys to encrypt snapshots to, read at startup"},
 	{"local_storage.path", Text, ".", Supported, "directory to store snapshots in, unless `s3_bucket` is set"},
 	{"aws_storage.s3_bucket", Text, "", Supported, "S3 or S3-compatible bucket to store snapshots in"},
 	{"aws_storage.s3_region", Text, "", Supported, "region of the bucket; required unless `s3_endpoint` is set"},

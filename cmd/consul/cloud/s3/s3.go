@@ -39,15 +39,17 @@ type Config struct {
 	KMS       bool   // the storage encrypts with a key of its key management
 	KMSKey    string // the ID of that key; empty: the default one
 
-	Stall time.Duration // default DefaultStall
+	ContentType string        // of the objects; default application/octet-stream
+	Stall       time.Duration // default DefaultStall
 }
 
 // Bucket is a client for one bucket. Its errors name the cause and a remedy, and no secret.
 type Bucket struct {
-	client     *minio.Client
-	keys       *credentials.Credentials
-	name       string
-	encryption encrypt.ServerSide
+	client      *minio.Client
+	keys        *credentials.Credentials
+	name        string
+	contentType string
+	encryption  encrypt.ServerSide
 }
 
 // Open returns a client for a bucket. It sends no request.
@@ -68,7 +70,7 @@ func Open(cfg Config) (*Bucket, error) {
 	if cfg.PathStyle {
 		lookup = minio.BucketLookupPath
 	}
-	b := &Bucket{keys: keys, name: cfg.Bucket}
+	b := &Bucket{keys: keys, name: cfg.Bucket, contentType: cfg.ContentType}
 	b.client, err = minio.New(host, &minio.Options{
 		Creds: keys, Secure: secure, Transport: transport, Region: cfg.Region, BucketLookup: lookup, MaxRetries: retries,
 	})
@@ -116,7 +118,7 @@ func (b *Bucket) Put(ctx context.Context, key string, f *os.File) error {
 		return err
 	}
 	_, err = b.client.PutObject(ctx, b.name, key, io.NewSectionReader(f, 0, info.Size()), info.Size(), minio.PutObjectOptions{
-		ContentType: "application/gzip", ServerSideEncryption: b.encryption,
+		ContentType: b.contentType, ServerSideEncryption: b.encryption,
 		SendContentMd5: true, // buckets with Object Lock refuse objects and parts without a sum
 	})
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -193,20 +193,14 @@ func compareWithServers(ctx context.Context, agent *api.Client, stale bool, arch
 }
 
 func summarizeServers(ctx context.Context, agent *api.Client, stale bool) (*stateSummary, error) {
-	current, err := os.CreateTemp("", "consul-snapshot-*")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { current.Close(); os.Remove(current.Name()) }()
-	_, err = Download(ctx, agent, stale, current)
+	requireConfirmation(agent)
+	current, _, err := cli.RequestSnapshot(ctx, agent, stale)
 	if wire.Matches(err, dispatch.ErrAwaitsRestore) {
 		return &stateSummary{records: map[recordID][sha256.Size]byte{}, awaitsRestore: true}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if _, err := current.Seek(0, io.SeekStart); err != nil {
-		return nil, err
-	}
+	defer current.Close()
 	return summarize(current)
 }

@@ -16,10 +16,13 @@ import (
 )
 
 // snapshotDecodeCommand prints the records of a snapshot as JSON.
-type snapshotDecodeCommand struct{ cli.Base }
+type snapshotDecodeCommand struct {
+	cli.Base
+	opener *opener
+}
 
 func newSnapshotDecodeCommand(ui cli.UI) cli.Command {
-	return &snapshotDecodeCommand{cli.NewBase(ui, cli.Usage{
+	c := &snapshotDecodeCommand{Base: cli.NewBase(ui, cli.Usage{
 		Name:     "snapshot decode",
 		Operands: "FILE",
 		Summary:  "Print a snapshot's records as JSON",
@@ -37,6 +40,8 @@ $ consul snapshot decode backup.snap
 {"Data":{"LockIndex":0,"Key":"app/port","Flags":0,"Value":"ODA4MA==",...},"Type":"KVS"}
 ...`,
 	})}
+	c.opener = newOpener(&c.Base)
+	return c
 }
 
 // Run implements cli.Command.
@@ -52,7 +57,7 @@ func (c *snapshotDecodeCommand) Run(args []string) int {
 }
 
 func (c *snapshotDecodeCommand) decode(path string) error {
-	f, err := openInput(path)
+	f, err := c.opener.open(path)
 	if err != nil {
 		return err
 	}
@@ -70,18 +75,12 @@ func (c *snapshotDecodeCommand) decode(path string) error {
 // unpack calls use with the description and the state.bin of an archive, after the whole archive was checked. A pipe can be
 // read only once, so the archive is stored meanwhile.
 func unpack(archived io.Reader, use func(meta *raft.SnapshotMeta, state io.Reader) error) error {
-	file, err := archive.NewScratch("")
+	var meta *raft.SnapshotMeta
+	file, err := spool(archived, func(r io.Reader) (err error) { meta, err = archive.Verify(r, archive.Limits{}); return err })
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	meta, err := archive.Verify(io.TeeReader(archived, file), archive.Limits{})
-	if err != nil {
-		return err
-	}
-	if _, err := file.Rewind(); err != nil {
-		return err
-	}
 	state, err := archive.State(file)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"filippo.io/age"
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
@@ -46,7 +47,7 @@ type fence struct {
 }
 
 // download is Download for a cluster's last snapshot. prompt tells the operator when to stop the other servers.
-func (f *fence) download(ctx context.Context, file *os.File, prompt func(string)) (index uint64, err error) {
+func (f *fence) download(ctx context.Context, file *os.File, recipients []age.Recipient, prompt func(string)) (index uint64, err error) {
 	trial, _, err := cli.RequestSnapshot(ctx, f.agent, false) // a denied token must fail before the outage
 	if err != nil {
 		return 0, err
@@ -55,7 +56,7 @@ func (f *fence) download(ctx context.Context, file *os.File, prompt func(string)
 	if err := f.await(ctx, prompt); err != nil {
 		return 0, err
 	}
-	if index, err = Download(ctx, f.agent, true, file); err != nil {
+	if index, err = Download(ctx, f.agent, true, file, recipients); err != nil {
 		return 0, err
 	}
 	if err := f.verify(ctx, index); err != nil {

@@ -23,6 +23,7 @@ import (
 // snapshotInspectCommand summarizes the content of a snapshot archive.
 type snapshotInspectCommand struct {
 	cli.Base
+	opener     *opener
 	keyDetails bool
 	keys       archive.KeyOptions
 	format     cli.Choice
@@ -57,6 +58,7 @@ $ consul snapshot inspect -kvdetails -kvdepth=3 -kvfilter=vault/ backup.snap`,
 		}),
 		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
 	}
+	c.opener = newOpener(&c.Base)
 	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
 	c.Flags.BoolVar(&c.keyDetails, "kvdetails", false, "show the space used by each KV prefix")
 	c.Flags.IntVar(&c.keys.Depth, "kvdepth", 2, "with -kvdetails, group keys by their first `N` path segments")
@@ -74,7 +76,7 @@ func (c *snapshotInspectCommand) Run(args []string) int {
 	if err != nil {
 		return c.UsageError(err)
 	}
-	report, err := inspect(operands[0], keys)
+	report, err := c.inspect(operands[0], keys)
 	if err != nil {
 		return c.Failed("Error reading snapshot: %s", err)
 	}
@@ -104,8 +106,8 @@ func (c *snapshotInspectCommand) keyOptions() (*archive.KeyOptions, error) {
 }
 
 // inspect reads an archive, or the state.bin of a snapshot in raft's directory.
-func inspect(path string, keys *archive.KeyOptions) (*snapshotReport, error) {
-	f, err := openInput(path)
+func (c *snapshotInspectCommand) inspect(path string, keys *archive.KeyOptions) (*snapshotReport, error) {
+	f, err := c.opener.open(path)
 	if err != nil {
 		return nil, err
 	}

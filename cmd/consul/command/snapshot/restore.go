@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ import (
 // snapshotRestoreCommand replaces the state of the servers with that of an archive.
 type snapshotRestoreCommand struct {
 	cli.HTTPCommand
+	opener *opener
 	dryRun bool
 }
 
@@ -54,6 +54,7 @@ $ consul snapshot restore backup.snap
 Restored snapshot`,
 	})}
 	c.ServerFlags()
+	c.opener = newOpener(&c.Base)
 	c.Flags.BoolVar(&c.dryRun, "dry-run", false, "show what would change, without writing anything")
 	return c
 }
@@ -68,7 +69,7 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	f, summary, err := openVerified(operands[0])
+	f, summary, err := c.openVerified(operands[0])
 	if err != nil {
 		return c.Failed("Error opening snapshot file: %s", err)
 	}
@@ -151,29 +152,29 @@ func consulRecords(summary *archive.Summary) string {
 }
 
 // openVerified opens an archive after checking that it is complete and undamaged, and returns
-// what it contains. It does not check a pipe, which can be read only once: there the server
-// does.
-func openVerified(path string) (*os.File, *archive.Summary, error) {
-	f, err := openInput(path)
+// what it contains. It does not check an unencrypted pipe, which the server does.
+func (c *snapshotRestoreCommand) openVerified(path string) (*input, *archive.Summary, error) {
+	in, err := c.opener.open(path)
 	if err != nil {
 		return nil, nil, err
 	}
 	summary := &archive.Summary{}
-	info, err := f.Stat()
+	verify := func(r io.Reader) (err error) { _, summary, err = archive.Inspect(r, nil, archive.Limits{}); return err }
+	info, err := in.file.Stat()
 	switch {
 	case err != nil:
-	case info.IsDir():
-		err = fmt.Errorf("%s is a directory", path)
 	case info.Mode().IsRegular():
-		if _, summary, err = archive.Inspect(f, nil, archive.Limits{}); err == nil {
-			_, err = f.Seek(0, io.SeekStart)
-		} else {
-			err = fmt.Errorf("%s: %w", path, err)
+		if err = verify(in); err == nil {
+			err = in.rewind()
 		}
+	case in.encrypted:
+		defer in.Close()
+		copied, err := spool(in, verify)
+		return copied, summary, err
 	}
 	if err != nil {
-		f.Close()
-		return nil, nil, err
+		in.Close()
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return f, summary, nil
+	return in, summary, nil
 }

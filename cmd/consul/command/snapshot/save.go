@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"filippo.io/age"
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
@@ -20,8 +21,9 @@ import (
 // snapshotSaveCommand writes the state of the servers to a file.
 type snapshotSaveCommand struct {
 	cli.HTTPCommand
-	append string
-	final  bool
+	append     string
+	final      bool
+	recipients RecipientSettings
 }
 
 func newSnapshotSaveCommand(ui cli.UI) cli.Command {
@@ -34,7 +36,8 @@ Saves a point-in-time snapshot of the servers' state to FILE, or to standard
 output for -. The checksums are verified before FILE is replaced, so FILE is
 never left incomplete.
 
-The snapshot contains secrets, so the file is readable only by its owner.
+The snapshot contains secrets, so the file is readable only by its owner. With
+-age-recipient or -age-recipients-file, it is encrypted before it is written.
 
 With -final, the snapshot is the last one before the servers are replaced. Run it
 against the leader, from a machine that keeps running and reaches the server
@@ -50,6 +53,7 @@ Saved and verified snapshot to index 8419
 $ consul snapshot save -stale - | ssh backup.example.com 'cat > consul.snap'`,
 	})}
 	c.ServerFlags()
+	c.recipients.AddFlags(c.Flags)
 	c.Flags.StringVar(&c.append, "append-filename", "", "insert `FIELDS` before the file's extension: version, dc, or version,dc")
 	c.Flags.BoolVar(&c.final, "final", false, "wait until all servers are stopped, and verify that no acknowledged write is missing")
 	return c
@@ -79,6 +83,13 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 	if c.final && c.HTTP.Datacenter != "" {
 		return c.UsageError(errors.New("-final cannot be combined with -datacenter; point -http-addr at the leader"))
 	}
+	recipients, err := c.recipients.Load()
+	if err != nil {
+		return c.UsageError(err)
+	}
+	if len(recipients) == 0 && filepath.Ext(operands[0]) == EncryptedExtension {
+		c.UI.Warn("Despite its name, the file will not be encrypted; add -age-recipient or -age-recipients-file")
+	}
 	agent, ok := c.Client()
 	if !ok {
 		return 1
@@ -88,7 +99,7 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 		return c.Failed("Error connecting to Consul agent: %s", c.HTTP.Explain(err))
 	}
 	final := &fence{agent: agent, probe: probePort}
-	index, err := c.save(agent, path, final)
+	index, err := c.save(agent, path, recipients, final)
 	if err != nil {
 		status := c.Failed("Error saving snapshot: %s", c.HTTP.Explain(err))
 		if c.final {
@@ -142,6 +153,9 @@ func (c *snapshotSaveCommand) fileName(agent *api.Client, path string, parts []s
 	}
 	values["version"], _ = self["Config"]["Version"].(string)
 	ext := filepath.Ext(path)
+	if ext == EncryptedExtension && c.recipients.IsSet() {
+		ext = filepath.Ext(strings.TrimSuffix(path, ext)) + ext
+	}
 	name := strings.TrimSuffix(path, ext)
 	for _, p := range []string{"version", "dc"} { // always in Consul's order
 		if !slices.Contains(parts, p) {
@@ -156,7 +170,7 @@ func (c *snapshotSaveCommand) fileName(agent *api.Client, path string, parts []s
 }
 
 // save writes an archive to path and returns the raft index of its state.
-func (c *snapshotSaveCommand) save(agent *api.Client, path string, final *fence) (index uint64, err error) {
+func (c *snapshotSaveCommand) save(agent *api.Client, path string, recipients []age.Recipient, final *fence) (index uint64, err error) {
 	ctx, stop := cli.SignalContext()
 	defer stop()
 	write, get := cli.ReplaceFile, Download
@@ -165,9 +179,9 @@ func (c *snapshotSaveCommand) save(agent *api.Client, path string, final *fence)
 	}
 	err = write(path, func(f *os.File) (err error) {
 		if c.final { // after the file is created, so that a wrong path does not fail during the outage
-			index, err = final.download(ctx, f, c.UI.Warn)
+			index, err = final.download(ctx, f, recipients, c.UI.Warn)
 		} else {
-			index, err = get(ctx, agent, c.HTTP.Stale, f)
+			index, err = get(ctx, agent, c.HTTP.Stale, f, recipients)
 		}
 		return err
 	})
@@ -186,30 +200,52 @@ func ConfirmStored(ctx context.Context, agent *api.Client) {
 }
 
 // Download is download for a snapshot that counts as a backup only after ConfirmStored.
-func Download(ctx context.Context, agent *api.Client, stale bool, f *os.File) (index uint64, err error) {
+func Download(ctx context.Context, agent *api.Client, stale bool, f *os.File, recipients []age.Recipient) (index uint64, err error) {
+	requireConfirmation(agent)
+	return download(ctx, agent, stale, f, recipients)
+}
+
+// requireConfirmation keeps the client's downloads from counting as backups without ConfirmStored.
+func requireConfirmation(agent *api.Client) {
 	if agent.Headers().Get(wire.SnapshotConfirmsHeader) == "" {
 		agent.AddHeader(wire.SnapshotConfirmsHeader, "true")
 	}
-	return download(ctx, agent, stale, f)
 }
 
-// download writes an archive from the agent to f, reads it back to verify it, and returns the raft index of its state.
-func download(ctx context.Context, agent *api.Client, stale bool, f *os.File) (index uint64, err error) {
+// download writes an archive from the agent to f, encrypted if there are recipients, and returns the raft index of its state.
+// It verifies the archive as it arrives, because reading it back would need a private key.
+func download(ctx context.Context, agent *api.Client, stale bool, f *os.File, recipients []age.Recipient) (index uint64, err error) {
 	saved, meta, err := cli.RequestSnapshot(ctx, agent, stale)
 	if err != nil {
 		return 0, err
 	}
 	defer saved.Close()
-	if _, err := io.Copy(f, saved); err != nil {
-		return 0, fmt.Errorf("the archive download is incomplete: %w", err)
+	return meta.LastIndex, encrypt(f, recipients, func(w io.Writer) error {
+		copied := &transfer{source: io.TeeReader(saved, w)}
+		_, err := archive.Verify(copied, archive.Limits{})
+		switch {
+		case copied.err != nil:
+			return fmt.Errorf("the archive download is incomplete: %w", copied.err)
+		case err != nil:
+			return fmt.Errorf("the archive from the agent is invalid and was not saved: %w", err)
+		}
+		return nil
+	})
+}
+
+// transfer records a network or disk error, to distinguish it from an invalid archive.
+type transfer struct {
+	source io.Reader
+	err    error
+}
+
+// Read implements io.Reader.
+func (t *transfer) Read(p []byte) (int, error) {
+	n, err := t.source.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		t.err = err
 	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return 0, err
-	}
-	if _, err := archive.Verify(f, archive.Limits{}); err != nil {
-		return 0, fmt.Errorf("the archive from the agent is invalid and was not saved: %w", err)
-	}
-	return meta.LastIndex, nil
+	return n, err
 }
 
 // writeToOutput calls write with a new temporary file, and copies that to standard output. On an

@@ -1,18 +1,6 @@
 package snapshot
 
-import (
-	"os"
-
-	"github.com/actor-consul/consul/cmd/consul/cli"
-)
-
-// openInput opens a file for reading. The caller must close it.
-func openInput(path string) (*os.File, error) {
-	if path == cli.StandardStream {
-		return os.Stdin, nil
-	}
-	return os.Open(path)
-}
+import "github.com/actor-consul/consul/cmd/consul/cli"
 
 func newSnapshotCommand(ui cli.UI) cli.Command {
 	return cli.NewGroup(ui, cli.Usage{

@@ -23,7 +23,7 @@ const stepTimeout = 45 * time.Second
 var quickPages = []string{"README.md", "docs/getting-started.md"}
 
 // otherPrograms matches the programs that examples use besides consul and the basic Unix tools.
-var otherPrograms = regexp.MustCompile(`\b(curl|dig|jq|make|openssl|python3)\b`)
+var otherPrograms = regexp.MustCompile(`\b(age-keygen|curl|dig|jq|make|openssl|python3)\b`)
 
 func TestMain(m *testing.M) {
 	if slices.Contains(os.Args, shellArg) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -16,13 +17,15 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/cloud/s3"
+	"github.com/actor-consul/consul/cmd/consul/command/snapshot"
 	"github.com/actor-consul/consul/cmd/consul/config"
 )
 
 // snapshotAgentCommand saves the state of the servers again and again.
 type snapshotAgentCommand struct {
 	cli.HTTPCommand
-	files cli.List
+	files      cli.List
+	recipients snapshot.RecipientSettings
 	config.SnapshotAgent
 }
 
@@ -34,7 +37,8 @@ func newSnapshotAgentCommand(ui cli.UI) cli.Command {
 Saves and verifies a snapshot every -interval, and deletes the oldest ones.
 Snapshots are written to -local-path as consul-ID.snap or, with
 -aws-s3-bucket, to S3 or compatible storage. With -interval=0, it saves one
-snapshot and exits, which suits cron.
+snapshot and exits, which suits cron. With -age-recipient or
+-age-recipients-file, snapshots are encrypted, and named consul-ID.snap.age.
 
 For high availability, run it on several machines. The instance that holds the
 lock saves snapshots; another takes over if that one exits or fails
@@ -75,6 +79,7 @@ $ consul snapshot agent -aws-s3-bucket=backups -aws-s3-endpoint=https://s3.examp
 	c.Flags.BoolVar(&c.Log.EnableSyslog, "syslog", false, "also log to syslog")
 	c.Flags.StringVar(&c.Log.SyslogFacility, "syslog-facility", c.Log.SyslogFacility, "syslog `FACILITY`")
 	c.Flags.StringVar(&c.MetricsFile, "metrics-file", "", "write metrics to `FILE` in Prometheus format")
+	c.recipients.AddFlags(c.Flags)
 	c.loginFlags()
 	c.storageFlags()
 	return c
@@ -169,22 +174,31 @@ func (c *snapshotAgentCommand) Run(args []string) int {
 
 // openStore returns the store for the archives.
 func (c *snapshotAgentCommand) openStore() (snapshotStore, error) {
+	recipients, err := c.recipients.Load()
+	if err != nil {
+		return nil, err
+	}
 	a := &c.AWSStorage
 	if a.Bucket == "" {
-		return archiveStore{dir: c.LocalStorage.Path, retain: c.Snapshot.Retain}, existingDir("-local-path", c.LocalStorage.Path)
+		return archiveStore{dir: c.LocalStorage.Path, retain: c.Snapshot.Retain, recipients: recipients}, existingDir("-local-path", c.LocalStorage.Path)
 	}
 	if c.Snapshot.ScratchPath != "" {
 		if err := existingDir("-local-scratch-path", c.Snapshot.ScratchPath); err != nil {
 			return nil, err
 		}
 	}
+	contentType := "application/gzip"
+	if len(recipients) > 0 {
+		contentType = "application/octet-stream"
+	}
 	bucket, err := s3.Open(s3.Config{
 		Bucket: a.Bucket, Region: a.Region, Endpoint: cmp.Or(a.Endpoint, os.Getenv(s3EndpointEnv)), PathStyle: a.ForcePathStyle,
 		AccessKeyID: a.AccessKeyID, SecretAccessKey: a.SecretAccessKey.Reveal(), SessionToken: a.SessionToken.Reveal(),
-		Encrypt: a.Encryption, KMS: a.EnableKMS, KMSKey: a.KMSKey,
+		Encrypt: a.Encryption, KMS: a.EnableKMS, KMSKey: a.KMSKey, ContentType: contentType,
 	})
 	return &remoteStore{
 		bucket: bucket, folder: folderOf(a.KeyPrefix), static: a.StaticName, scratch: c.Snapshot.ScratchPath, retain: c.Snapshot.Retain,
+		recipients: recipients,
 	}, err
 }
 
@@ -256,8 +270,12 @@ func (c *snapshotAgentCommand) load() error {
 	if len(meta) > 0 {
 		c.Login.Meta = meta
 	}
+	if !c.recipients.IsSet() {
+		c.recipients = snapshot.RecipientSettings{Keys: loaded.Snapshot.AgeRecipients, Files: loaded.Snapshot.AgeRecipientsFiles}
+	}
+	repeatable := []string{"config-file", "config-dir", "login-meta", "age-recipient", "age-recipients-file"}
 	for name, value := range given {
-		if name != "config-file" && name != "config-dir" && name != "login-meta" {
+		if !slices.Contains(repeatable, name) {
 			if err := c.Flags.Set(name, value); err != nil {
 				return err
 			}

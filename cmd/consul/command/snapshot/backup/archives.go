@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"filippo.io/age"
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
@@ -20,14 +21,20 @@ import (
 // archiveNames matches the archives of the snapshot agent, and the temporary files of archives that it has not finished.
 // The number is the ID: the time in nanoseconds since 1970.
 var (
-	archiveNames   = regexp.MustCompile(`^consul-([1-9][0-9]{18})\.snap$`)
-	unfinishedName = regexp.MustCompile(`^\.consul-([1-9][0-9]{18})\.snap\.[0-9]+\.unverified$`)
+	archiveNames   = regexp.MustCompile(`^consul-([1-9][0-9]{18})\.snap(?:\.age)?$`)
+	unfinishedName = regexp.MustCompile(`^\.consul-([1-9][0-9]{18})\.snap(?:\.age)?\.[0-9]+\.unverified$`)
 )
 
 // unfinishedAge is the age at which the temporary file of an archive counts as left behind.
 const unfinishedAge = 24 * time.Hour
 
-func archiveName(id int64) string { return "consul-" + strconv.FormatInt(id, 10) + ".snap" }
+func archiveName(id int64, recipients []age.Recipient) string {
+	name := "consul-" + strconv.FormatInt(id, 10) + ".snap"
+	if len(recipients) > 0 {
+		name += snapshot.EncryptedExtension
+	}
+	return name
+}
 
 // idOf returns the ID in a name, or 0 if the pattern does not match.
 func idOf(pattern *regexp.Regexp, name string) int64 {
@@ -92,8 +99,9 @@ type snapshotStore interface {
 
 // archiveStore is a local directory for archives.
 type archiveStore struct {
-	dir    string
-	retain int
+	dir        string
+	retain     int
+	recipients []age.Recipient
 }
 
 // savedArchive describes an archive in the store.
@@ -128,8 +136,8 @@ func (s archiveStore) save(ctx context.Context, agent *api.Client, stale bool) (
 		return savedArchive{}, err
 	}
 	a := savedArchive{id: nextID(time.Now(), newestID(names))}
-	err = cli.ReplaceFile(filepath.Join(s.dir, archiveName(a.id)), func(f *os.File) (err error) {
-		if a.index, err = snapshot.Download(ctx, agent, stale, f); err != nil {
+	err = cli.ReplaceFile(filepath.Join(s.dir, archiveName(a.id, s.recipients)), func(f *os.File) (err error) {
+		if a.index, err = snapshot.Download(ctx, agent, stale, f, s.recipients); err != nil {
 			return err
 		}
 		info, err := f.Stat()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"filippo.io/age"
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
@@ -22,6 +23,8 @@ type remoteStore struct {
 	static  string // the key of the only archive; empty: each archive has its own
 	scratch string // the directory for an archive that is not uploaded yet; empty: the system's temporary one
 	retain  int
+
+	recipients []age.Recipient
 }
 
 // archiveStart is how the names of all archives begin.
@@ -55,7 +58,7 @@ func (s *remoteStore) save(ctx context.Context, agent *api.Client, stale bool) (
 		return a, err
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
-	if a.index, err = snapshot.Download(ctx, agent, stale, f); err != nil {
+	if a.index, err = snapshot.Download(ctx, agent, stale, f, s.recipients); err != nil {
 		return a, err
 	}
 	info, err := f.Stat()
@@ -84,7 +87,7 @@ func (s *remoteStore) next(ctx context.Context, a *savedArchive) (key string, er
 	if s.static != "" {
 		return s.static, nil
 	}
-	return s.folder + archiveName(a.id), nil
+	return s.folder + archiveName(a.id, s.recipients), nil
 }
 
 // discard deletes an archive that cannot be read back, and returns why it cannot. An archive with a static name stays: it has

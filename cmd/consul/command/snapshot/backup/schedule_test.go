@@ -35,7 +35,7 @@ func TestExpired(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
 		}
 	}
-	if got := newestID(append(foreign, two, three, one)); archiveName(got) != three {
+	if got := newestID(append(foreign, two, three, one)); archiveName(got, nil) != three {
 		t.Errorf("the newest is %d", got)
 	}
 	if got := nextID(now, 0); got != now.UnixNano() {
