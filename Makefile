@@ -250,6 +250,7 @@ new-histories:
 
 # RUN=cutover ARGS="-seed 7 -procedures 1" repeats one run. Five consecutive seeds cover each kind of operator.
 procedures: $(FROM_BINARY) ## The manual's procedures as printed, under the histories' checks (needs root; migrations need CONSUL=PATH)
+	command -v age-keygen >/dev/null || apt-get install -y -q age
 	$(GOTEST) -run '^TestProcedures$$/$(RUN)' -count=1 -v -artifacts -timeout 110m ./cmd/consul/e2e/histories \
 		-args -previous $(abspath $<) -consul-binary '$(abspath $(CONSUL))' -clusters 3 -procedures 5 $(ARGS)
 

@@ -52,6 +52,10 @@ var (
 	finishRecovery  = cite("backup", "Finish a recovery", "remove")
 	restoreNew      = cite("backup", "Recover with new secrets", "restore")
 
+	createBackupKey  = cite("backup", "Encrypt backups", "age-keygen")
+	saveEncrypted    = citeCommand("backup", "Encrypt backups", "snapshot save")
+	restoreEncrypted = cite("backup", "Recover with the initial secrets", "-age-identity-file")
+
 	stopForRebuild = cite("hardening", "Rebuild a server", "systemctl")
 	rotateKeys     = cite("hardening", "Rotate credentials", "rotate")
 	removeNode     = cite("hardening", "Remove a node", "remove")

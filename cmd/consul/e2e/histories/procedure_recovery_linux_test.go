@@ -127,9 +127,9 @@ func (o *operator) recoverByFile() {
 }
 
 // loseAll saves a backup, and destroys all servers. An aged cluster first gets a client agent that is newer than the backup.
-func (o *operator) loseAll() (lost, next []*machine) {
+func (o *operator) loseAll(save passage) (lost, next []*machine) {
 	lost, o.snapshot.keys = o.servers(), o.writer.acknowledged()
-	o.do(lost[0], saveBackup)
+	o.do(lost[0], save)
 	if o.Aged {
 		o.growClients("c2")
 	}
@@ -196,7 +196,7 @@ func (o *operator) startAndDiscard(servers []*machine) {
 }
 
 func (o *operator) recoverOpen() {
-	lost, next := o.loseAll()
+	lost, next := o.loseAll(saveBackup)
 	o.startForRestore(next)
 	o.tooEarly(next[0], joinClient, "CLIENT", o.ip("c1"))
 	o.restoreBackup(next[0], restoreOpen)
@@ -209,6 +209,35 @@ func (o *operator) recoverOpen() {
 }
 
 func (o *operator) recoverWithInitialSecrets() {
+	o.rebuildFromBackup(saveBackup, func(m *machine) { o.restoreBackup(m, restoreInitial) })
+}
+
+// recoverFromEncrypted has no private key while it saves. Its failed restores must leave the servers waiting.
+func (o *operator) recoverFromEncrypted() {
+	o.do(o.machines["c1"], createBackupKey)
+	offline := o.t.TempDir() + "/backup.key"
+	agenttest.Check(o.t, os.Rename(o.dir+"/backup.key", offline))
+	o.rebuildFromBackup(saveEncrypted, func(m *machine) {
+		agenttest.Check(o.t, os.Rename(offline, o.dir+"/backup.key"))
+		o.expect(o.shell(m, "age-keygen -o wrong.key && head -c -1 backup.snap.age >truncated"), 0)
+		for _, mistake := range []struct{ printed, typed, want string }{
+			{"-age-identity-file=backup.key", "", "is encrypted"},
+			{"backup.key", "wrong.key", "no key in"},
+			{"backup.snap.age", "truncated", "truncated or damaged"},
+		} {
+			res := o.try(m, restoreEncrypted, "-dry-run", "", mistake.printed, mistake.typed)
+			o.expect(res, 1)
+			if !strings.Contains(res.output, mistake.want) {
+				o.must(explains, fmt.Errorf("got %q, want %q", res.output, mistake.want))
+			}
+		}
+		o.do(m, awaitWaiting)
+		o.restoreBackup(m, restoreEncrypted)
+	})
+}
+
+// rebuildFromBackup loses all servers, and recovers with the initial secrets.
+func (o *operator) rebuildFromBackup(save passage, restore func(*machine)) {
 	token := o.token
 	if o.Aged {
 		o.must(forms, createJoinToken(o.contact(), "{}", o.tokenFile(false)))
@@ -223,12 +252,12 @@ func (o *operator) recoverWithInitialSecrets() {
 		joinTokens = o.joinTokens()
 	}
 	gone := o.growClients("c3")
-	lost, next := o.loseAll()
+	lost, next := o.loseAll(save)
 	o.lose(gone)
 	agenttest.Check(o.t, o.readManagementToken(o.secrets))
 	o.updateClients()
 	o.startForRestore(next)
-	o.restoreBackup(next[0], restoreInitial)
+	restore(next[0])
 	o.useToken(token)
 	o.do(next[0], activateInitial)
 	o.do(next[0], finishRecovery, "NODE", string(gone.name))
@@ -241,7 +270,7 @@ func (o *operator) recoverWithInitialSecrets() {
 }
 
 func (o *operator) recoverWithNewSecrets() {
-	_, next := o.loseAll()
+	_, next := o.loseAll(saveBackup)
 	first := next[0]
 	first.founder, first.seeds = true, []string{}
 	if o.Habit == wavering {

@@ -51,6 +51,7 @@ var (
 		{"peers-json", (*operator).recoverByFile, []story.Shape{open5, init5}, nil},
 		{"restore-open", (*operator).recoverOpen, []story.Shape{open3}, nil},
 		{"restore-initial-secrets", (*operator).recoverWithInitialSecrets, []story.Shape{init3}, nil},
+		{"restore-encrypted", (*operator).recoverFromEncrypted, []story.Shape{init3}, nil},
 		{"restore-new-secrets", (*operator).recoverWithNewSecrets, []story.Shape{founded3}, nil},
 		{"upgrade", (*operator).upgradeAndRollBack, []story.Shape{open3, founded3}, previous},
 		{"cutover", (*operator).cutOverAndBack, []story.Shape{open3}, agenttest.ConsulBinary},
