@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 
 	conditions "github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -179,7 +180,7 @@ func statusOf(cause statusrpc.Cause, detail string, nodes ...string) statusrpc.S
 }
 
 func TestFindings(t *testing.T) {
-	dead := newFailing(wire.HealthChecks{{Node: "n", CheckID: wire.SerfCheckID, Status: wire.HealthCritical}})
+	dead := servicehealth.NewFailing(wire.HealthChecks{{Node: "n", CheckID: wire.SerfCheckID, Status: wire.HealthCritical}})
 	for name, tt := range map[string]struct {
 		health health
 		count  int
@@ -192,7 +193,7 @@ func TestFindings(t *testing.T) {
 		"hidden":                {health{status: statusrpc.Status{Hidden: 2}}, 1, "2 problems hidden by ACLs"},
 		"unknown":               {health{statusErr: wire.ErrNoServers}, 1, "The cluster's status cannot be read"},
 	} {
-		tt.health.failing = cmp.Or(tt.health.failing, newFailing(nil))
+		tt.health.failing = cmp.Or(tt.health.failing, servicehealth.NewFailing(nil))
 		if got := tt.health.findings(); len(got) != tt.count || got[tt.count-1].Title != tt.last {
 			t.Errorf("%s: %+v", name, got)
 		}

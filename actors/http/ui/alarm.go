@@ -42,7 +42,7 @@ func (r *pageRequest) Alarm() *alarm { return r.alarm }
 func alarmText(r *pageRequest) (any, error) {
 	var all []*wire.ServiceSummary
 	var services []serviceRow
-	if f, err := r.failing(); err == nil && len(f.all) > 0 && r.glance(&all, summariesPath) == nil {
+	if f, err := r.failing(); err == nil && len(f.All) > 0 && r.glance(&all, summariesPath) == nil {
 		services = serviceRows(all, r.withProxies(f, all))
 	}
 	faults := r.currentFaults(all, faultRefresh)

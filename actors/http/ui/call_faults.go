@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
@@ -129,7 +130,7 @@ func (t *trafficFigures) faults(readOnset func() *trafficFigures) (all callFault
 		}
 	}
 	slices.SortStableFunc(all, func(a, b callFault) int {
-		return cmp.Or(cmp.Compare(badness(a.Status), badness(b.Status)), cmp.Compare(b.share, a.share))
+		return cmp.Or(cmp.Compare(servicehealth.Badness(a.Status), servicehealth.Badness(b.Status)), cmp.Compare(b.share, a.share))
 	})
 	return all
 }
@@ -261,7 +262,7 @@ func (all callFaults) markServices(rows []serviceRow) {
 		rows[i].Faults = affected[rows[i].Name]
 	}
 	slices.SortStableFunc(rows[countDown(rows):], func(a, b serviceRow) int {
-		return cmp.Or(cmp.Compare(b.Faults.critical(), a.Faults.critical()), cmp.Compare(badness(a.Status()), badness(b.Status())))
+		return cmp.Or(cmp.Compare(b.Faults.critical(), a.Faults.critical()), cmp.Compare(servicehealth.Badness(a.Status()), servicehealth.Badness(b.Status())))
 	})
 }
 

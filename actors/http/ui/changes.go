@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -21,9 +22,9 @@ func (r *pageRequest) changes() (all []wire.StatusChange) {
 
 // stillCurrent removes the changes of checks whose status differs from their latest change. Such a check has been deleted or registered
 // again, which the servers do not list as a change. changes must be sorted newest first.
-func stillCurrent(changes []wire.StatusChange, f *failing) []wire.StatusChange {
+func stillCurrent(changes []wire.StatusChange, f *servicehealth.Failing) []wire.StatusChange {
 	now, last := map[[2]string]string{}, map[[2]string]string{}
-	for _, c := range f.all {
+	for _, c := range f.All {
 		now[[2]string{c.Node, c.CheckID}] = c.Status
 	}
 	for _, c := range slices.Backward(changes) {

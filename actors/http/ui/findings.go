@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -50,7 +51,7 @@ func (f finding) place() int {
 type health struct {
 	peers    *peers
 	members  []*member
-	failing  *failing
+	failing  *servicehealth.Failing
 	services []serviceRow // the worst first
 	calls    callFaults
 
@@ -95,17 +96,17 @@ func (h *health) ofServices() []finding {
 // nodes judges the checks of the nodes that the status does not cover.
 func (h *health) nodes() []finding {
 	var critical, resting []finding
-	for _, name := range slices.Sorted(maps.Keys(h.failing.ofNode)) {
-		checks := h.failing.ofNode[name]
+	for _, name := range slices.Sorted(maps.Keys(h.failing.OfNode)) {
+		checks := h.failing.OfNode[name]
 		c := worstOf(checks)
-		f := finding{Status: stateOf(checks), Page: []string{"nodes", name}}
+		f := finding{Status: servicehealth.StateOf(checks), Page: []string{"nodes", name}}
 		switch {
 		case slices.ContainsFunc(checks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID }) && h.statusExplains(name):
 		case f.Status == wire.HealthCritical:
-			f.Title, f.Text = "Node "+name+" is down", cmp.Or(c.Name, c.CheckID)+": "+gist(c)
+			f.Title, f.Text = "Node "+name+" is down", cmp.Or(c.Name, c.CheckID)+": "+servicehealth.Gist(c)
 			critical = append(critical, f)
 		case f.Status == inMaintenance:
-			f.Title, f.Text = "Node "+name+" is in maintenance", firstLine(c.Notes)
+			f.Title, f.Text = "Node "+name+" is in maintenance", servicehealth.FirstLine(c.Notes)
 			f.Remedy, f.Code = endOfMaintenance(c)
 			resting = append(resting, f)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -81,7 +82,7 @@ func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, save func(
 	}
 	p.Name = freePolicyName(cmp.Or(owner, r.Grants()[0].Name), all)
 	if owner != "" {
-		p.Description = "Created for " + firstLine(owner)
+		p.Description = "Created for " + servicehealth.FirstLine(owner)
 	}
 	if err := r.write(http.MethodPut, p, p, "/v1/acl/policy", ""); err != nil {
 		return refused(err, "The new permissions were not saved").showPlace(p.Rules)

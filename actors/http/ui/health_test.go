@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -46,7 +47,7 @@ func judged(instances wire.CheckServiceNodes, ofNodes ...*wire.HealthCheck) *hea
 	for _, s := range wire.ListServices(instances, nil) {
 		summaries = append(summaries, &s.ServiceSummary)
 	}
-	h := &health{peers: &peers{Refused: &Problem{}}, failing: newFailing(checks)}
+	h := &health{peers: &peers{Refused: &Problem{}}, failing: servicehealth.NewFailing(checks)}
 	h.services = serviceRows(summaries, h.failing)
 	return h
 }
@@ -99,7 +100,7 @@ func TestGist(t *testing.T) {
 		"\n  replication lags by 94 s\n":                                       "replication lags by 94 s",
 		"":                                                                     "disk: no output",
 	} {
-		if got := gist(&wire.HealthCheck{CheckID: "disk", Output: output}); got != want {
+		if got := servicehealth.Gist(&wire.HealthCheck{CheckID: "disk", Output: output}); got != want {
 			t.Errorf("%q: %q, want %q", output, got, want)
 		}
 	}
@@ -130,7 +131,7 @@ func TestTroubles(t *testing.T) {
 		for _, trouble := range troubles(rows) {
 			why := "-"
 			if trouble.Check != nil {
-				why = gist(trouble.Check)
+				why = servicehealth.Gist(trouble.Check)
 			}
 			got = append(got, fmt.Sprint(trouble.Count, " ", why, " ", trouble.Suspect))
 		}
@@ -142,10 +143,10 @@ func TestTroubles(t *testing.T) {
 
 func TestBar(t *testing.T) {
 	for s, want := range map[share]string{
-		{}:                          `"true"></svg>`,
-		{Passing: 1}:                `"true"><path class="p" d="M0 0h72"/></svg>`,
-		{Passing: 3, Critical: 1}:   `stroke-dasharray="17.25 1"><path class="p" d="M0 0h53.75"/><path class="c" d="M54.75 0h17.25"/></svg>`,
-		{Passing: 999, Critical: 1}: `<path class="c" d="M68.93 0h3.066"/></svg>`,
+		{}:                                 `"true"></svg>`,
+		{servicehealth.Counts{Passing: 1}}: `"true"><path class="p" d="M0 0h72"/></svg>`,
+		{servicehealth.Counts{Passing: 3, Critical: 1}}:   `stroke-dasharray="17.25 1"><path class="p" d="M0 0h53.75"/><path class="c" d="M54.75 0h17.25"/></svg>`,
+		{servicehealth.Counts{Passing: 999, Critical: 1}}: `<path class="c" d="M68.93 0h3.066"/></svg>`,
 	} {
 		if got := string(s.Bar()); !strings.HasSuffix(got, want) {
 			t.Errorf("%+v: %s, want %s", s, got, want)
@@ -158,7 +159,7 @@ func TestLatest(t *testing.T) {
 	now := time.Now()
 	change := func(service, node string, to int) {
 		now = now.Add(-10 * time.Second)
-		changes = append(changes, wire.StatusChange{Time: now, Node: node, CheckID: service, ServiceName: service, From: statuses[2-to], To: statuses[to]})
+		changes = append(changes, wire.StatusChange{Time: now, Node: node, CheckID: service, ServiceName: service, From: servicehealth.Statuses[2-to], To: servicehealth.Statuses[to]})
 	}
 	for i := range 20 {
 		change("flaps", "n", i%2*2)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -104,7 +105,7 @@ func (r *pageRequest) Hours() *hours {
 // Of returns the hour of a service and its sidecars.
 func (h *hours) Of(row serviceRow) hour {
 	minutes, ok := h.changed[row.Name]
-	sidecars, sidecarsChanged := h.changed[row.Name+sidecarSuffix]
+	sidecars, sidecarsChanged := h.changed[row.Name+servicehealth.SidecarSuffix]
 	now := row.Share
 	if sidecarsChanged {
 		now = row.Direct
@@ -147,7 +148,7 @@ func (r *pageRequest) addProxyHistory(h *wire.HealthHistory, head serviceHead) {
 		}
 	}
 	own := h.Services[0].Minutes
-	for _, name := range slices.Sorted(maps.Keys(counts))[:min(len(counts), maxProxyLookups)] {
+	for _, name := range slices.Sorted(maps.Keys(counts))[:min(len(counts), servicehealth.MaxProxyLookups)] {
 		var of wire.HealthHistory
 		if r.read(&of, "/v1/health/history", "", "service", name) != nil || !of.Start.Equal(h.Start) {
 			continue

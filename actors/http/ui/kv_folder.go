@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -142,9 +143,9 @@ func matchingLine(value []byte, words search) string {
 func around(line string, at int) string {
 	const before = 40
 	if at <= before || at > len(line) {
-		return firstLine(line)
+		return servicehealth.FirstLine(line)
 	}
-	return "…" + firstLine(strings.ToValidUTF8(line[at-before:], ""))
+	return "…" + servicehealth.FirstLine(strings.ToValidUTF8(line[at-before:], ""))
 }
 
 // maxPreview is how many bytes of values a list reads to show how they begin.
@@ -181,5 +182,5 @@ func beginning(e *wire.DirEntry) string {
 	if strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") || strings.HasPrefix(text, "---") {
 		text = strings.Join(strings.Fields(text), " ")
 	}
-	return firstLine(text)
+	return servicehealth.FirstLine(text)
 }

@@ -1,11 +1,11 @@
 package ui
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -57,43 +57,14 @@ func metaTexts(meta map[string]string) []string {
 	return all
 }
 
-// statuses are the states of health, the worst first.
-var statuses = []string{wire.HealthCritical, wire.HealthWarning, wire.HealthPassing}
-
-// badness returns the place of a status in statuses. Maintenance is critical.
-func badness(status string) int {
-	for i, s := range statuses {
-		if s == status {
-			return i
-		}
-	}
-	return 0
-}
-
-// isMaintenance reports that a check is critical because somebody has taken its service or node out of use.
-func isMaintenance(c *wire.HealthCheck) bool {
-	return c.CheckID == wire.NodeMaint || strings.HasPrefix(c.CheckID, wire.ServiceMaintPrefix)
-}
-
-// harm orders checks, the worst first: critical ones, maintenance, warnings, and those that pass.
-func harm(c *wire.HealthCheck) int {
-	place := 2 * badness(c.Status)
-	if place == 0 && isMaintenance(c) {
-		place++
-	}
-	return place
-}
-
-func byHarm(a, b *wire.HealthCheck) int { return cmp.Compare(harm(a), harm(b)) }
-
-func worstFirst(checks wire.HealthChecks) { slices.SortStableFunc(checks, byHarm) }
+func worstFirst(checks wire.HealthChecks) { slices.SortStableFunc(checks, servicehealth.ByHarm) }
 
 // tally counts the checks of something by their status.
 type tally struct{ Critical, Warning, Passing int }
 
 func tallyOf(checks []*wire.HealthCheck) (t tally) {
 	for _, c := range checks {
-		switch badness(c.Status) {
+		switch servicehealth.Badness(c.Status) {
 		case 0:
 			t.Critical++
 		case 1:
@@ -153,7 +124,7 @@ func byStatus[T any](r *pageRequest, all []T, state func(T) string) (chosen []T,
 // worded gives choices the words for whole services and nodes.
 func worded(choices []tab) []tab {
 	for i, t := range choices {
-		choices[i].Word = word(t.Name)
+		choices[i].Word = servicehealth.Word(t.Name)
 	}
 	return choices
 }

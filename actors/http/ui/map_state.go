@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
@@ -154,7 +155,7 @@ func (n *mapNode) count(e *mapEdge) {
 func (n *mapNode) Status() string {
 	status := n.Health.Status()
 	worsen := func(other string) {
-		if other != "" && (status == "" || badness(other) < badness(status)) {
+		if other != "" && (status == "" || servicehealth.Badness(other) < servicehealth.Badness(status)) {
 			status = other
 		}
 	}

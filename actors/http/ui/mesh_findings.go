@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 )
 
 // meshFindings returns the problems with proxies, gateway routes and peerings, merged with others. It omits objects that the user may not
@@ -15,7 +17,9 @@ func (r *pageRequest) meshFindings(others ...finding) []finding {
 		all = append(all, peeringFindings(peerings)...)
 		return err
 	})
-	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(badness(a.Status), badness(b.Status)) })
+	slices.SortStableFunc(all, func(a, b finding) int {
+		return cmp.Compare(servicehealth.Badness(a.Status), servicehealth.Badness(b.Status))
+	})
 	return all
 }
 

@@ -3,6 +3,7 @@ package ui
 import (
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -18,7 +19,7 @@ func healthOfInstances(name string, all wire.CheckServiceNodes, strict bool) *me
 	s := &wire.MeshService{Name: name, Instances: len(all)}
 	var down proxiesDown
 	for _, n := range all {
-		if c := worstOf(n.Checks); c != nil && isProxyDown(proxyChecks(n.Service, wire.HealthChecks{c})) {
+		if c := worstOf(n.Checks); c != nil && isProxyDown(servicehealth.ProxyChecks(n.Service, wire.HealthChecks{c})) {
 			down++
 		}
 		switch status := tallyOf(n.Checks).Status(); {
@@ -50,7 +51,7 @@ func (h *meshHealth) Status() string {
 
 // Share returns the instances by their state.
 func (h *meshHealth) Share() share {
-	return share{Passing: h.Good() - h.Warning, Warning: h.Warning, Critical: h.Critical}
+	return share{servicehealth.Counts{Passing: h.Good() - h.Warning, Warning: h.Warning, Critical: h.Critical}}
 }
 
 // IsGateway reports whether the service is a gateway of any kind.
@@ -69,9 +70,9 @@ func (h *meshHealth) down() bool { return h.Status() == wire.HealthCritical }
 // harm returns the service's sort key. Lower is worse.
 func (h *meshHealth) harm() int {
 	if h.Status() == "" {
-		return len(statuses)
+		return len(servicehealth.Statuses)
 	}
-	return badness(h.Status())
+	return servicehealth.Badness(h.Status())
 }
 
 // class returns the CSS class of the service's box.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/serf/coordinate"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -35,7 +36,7 @@ type nodeInstance struct {
 }
 
 // State returns one of states.
-func (n nodeInstance) State() string { return stateOf(n.Checks) }
+func (n nodeInstance) State() string { return servicehealth.StateOf(n.Checks) }
 
 // Reason returns the worst check, or nil if all pass.
 func (n nodeInstance) Reason() *wire.HealthCheck { return worstOf(n.Checks) }
@@ -90,7 +91,7 @@ func node(r *pageRequest) (any, error) {
 	view.Own, view.Problems, view.StatusErr = of[""], problems[view.Node], statusErr
 	view.State = nodeState(view.Own, slices.Concat(view.Checks, view.Problems))
 	for _, s := range view.Services {
-		for _, c := range proxyChecks(s, of[s.ID]) {
+		for _, c := range servicehealth.ProxyChecks(s, of[s.ID]) {
 			of[c.ServiceID] = append(of[c.ServiceID], c)
 		}
 	}

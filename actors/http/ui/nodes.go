@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,7 +34,7 @@ func (n *nodeRow) State() string { return nodeState(n.Own, n.Failing) }
 // nodeState returns the state of a node. It is critical only by a check of its own: a failing instance or a problem in the
 // cluster's status gives it a warning.
 func nodeState(own, others wire.HealthChecks) string {
-	if state := stateOf(own); state != wire.HealthPassing || worstOf(others) == nil {
+	if state := servicehealth.StateOf(own); state != wire.HealthPassing || worstOf(others) == nil {
 		return state
 	}
 	return wire.HealthWarning
@@ -57,7 +58,7 @@ func (n *nodeRow) Reason() *wire.HealthCheck { return cmp.Or(worstOf(n.Own), wor
 
 // add adds an instance with its failing checks.
 func (n *nodeRow) add(service string, checks wire.HealthChecks) {
-	n.Share.add(stateOf(checks))
+	n.Share.Add(servicehealth.StateOf(checks))
 	n.Failing = append(n.Failing, checks...)
 	if !slices.Contains(n.Services, service) {
 		n.Services = append(n.Services, service)
@@ -104,17 +105,17 @@ func nodes(r *pageRequest) (any, error) {
 }
 
 // nodeRows returns the nodes, those with the worst instances first.
-func nodeRows(all wire.Nodes, summaries []*wire.ServiceSummary, f *failing) []*nodeRow {
+func nodeRows(all wire.Nodes, summaries []*wire.ServiceSummary, f *servicehealth.Failing) []*nodeRow {
 	rows, byName := make([]*nodeRow, len(all)), map[string]*nodeRow{}
 	for i, n := range all {
-		rows[i] = &nodeRow{Node: n, Own: f.ofNode[n.Node]}
+		rows[i] = &nodeRow{Node: n, Own: f.OfNode[n.Node]}
 		byName[n.Node] = rows[i]
 	}
 	for _, s := range summaries {
-		if !f.listed(s) {
+		if !f.Listed(s) {
 			continue
 		}
-		for node, checks := range f.instances(s) {
+		for node, checks := range f.Instances(s) {
 			if row := byName[node]; row != nil {
 				row.add(s.Name, checks)
 			}

@@ -3,6 +3,7 @@ package ui
 import (
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -70,8 +71,8 @@ func (v *overviewView) count(h *health) {
 			v.Impaired++
 		}
 	}
-	for _, checks := range h.failing.ofNode {
-		if stateOf(checks) == wire.HealthCritical {
+	for _, checks := range h.failing.OfNode {
+		if servicehealth.StateOf(checks) == wire.HealthCritical {
 			v.NodesDown++
 		}
 	}

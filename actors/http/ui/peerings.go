@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -58,7 +59,7 @@ func (r *pageRequest) peerings() (all []*peering, err error) {
 		r.refresh(meshRefresh)
 	}
 	slices.SortFunc(all, func(a, b *peering) int {
-		return cmp.Or(cmp.Compare(badness(a.Status()), badness(b.Status())), strings.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(servicehealth.Badness(a.Status()), servicehealth.Badness(b.Status())), strings.Compare(a.Name, b.Name))
 	})
 	return all, err
 }

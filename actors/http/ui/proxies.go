@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -80,7 +81,9 @@ func (r *pageRequest) proxies() (all []proxyRow, own, others error) {
 	if r.every == 0 {
 		r.refresh(meshRefresh)
 	}
-	slices.SortStableFunc(all, func(a, b proxyRow) int { return cmp.Compare(badness(a.Status()), badness(b.Status())) })
+	slices.SortStableFunc(all, func(a, b proxyRow) int {
+		return cmp.Compare(servicehealth.Badness(a.Status()), servicehealth.Badness(b.Status()))
+	})
 	return all, own, others
 }
 
@@ -104,15 +107,15 @@ func (r *pageRequest) downProxies(summaries []*wire.ServiceSummary) (down []prox
 			isProxy[s.Name] = true
 		}
 	}
-	for _, c := range r.withProxies(f, summaries).all {
-		serviceOf[[2]string{c.Node, strings.TrimPrefix(c.CheckID, proxyCheckType+":")}] = c.ServiceName
+	for _, c := range r.withProxies(f, summaries).All {
+		serviceOf[[2]string{c.Node, strings.TrimPrefix(c.CheckID, servicehealth.ProxyCheckType+":")}] = c.ServiceName
 	}
 	listed := map[[2]string]bool{}
-	for _, c := range f.all {
+	for _, c := range f.All {
 		id := [2]string{c.Node, c.ServiceID}
-		if isProxy[c.ServiceName] && isProxyFault(c) && c.Status == wire.HealthCritical && !isMaintenance(c) && !listed[id] {
+		if isProxy[c.ServiceName] && servicehealth.IsProxyFault(c) && c.Status == wire.HealthCritical && !servicehealth.IsMaintenance(c) && !listed[id] {
 			listed[id] = true
-			p := proxyRow{ID: c.ServiceID, Agent: c.Node, Down: gist(c)}
+			p := proxyRow{ID: c.ServiceID, Agent: c.Node, Down: servicehealth.Gist(c)}
 			p.Service = serviceOf[[2]string{c.Node, c.CheckID}]
 			down = append(down, p)
 		}
@@ -176,19 +179,19 @@ func (r *pageRequest) proxyFindings(service string) (all []finding) {
 		if node := cmp.Or(p.Node, p.Agent); node != "" {
 			name += " on " + node
 		}
-		f := finding{Status: wire.HealthWarning, Title: "The settings of " + name + " cannot be fully applied", Page: page, Text: firstLine(p.Problem)}
+		f := finding{Status: wire.HealthWarning, Title: "The settings of " + name + " cannot be fully applied", Page: page, Text: servicehealth.FirstLine(p.Problem)}
 		f.Remedy = "Correct its registration or the config entries."
 		if refusal := p.LastRefusal; p.Refusing && refusal != nil {
 			f.Status, f.Title = wire.HealthCritical, "Envoy "+name+" rejected its configuration"
-			f.Text = firstLine(refusal.Reason)
+			f.Text = servicehealth.FirstLine(refusal.Reason)
 			f.Remedy = "Envoy keeps its previous configuration. " + f.Remedy
 			if resources := strings.Join(refusal.Resources, ", "); !strings.Contains(f.Text, resources) {
-				f.Text = firstLine(resources) + ": " + f.Text
+				f.Text = servicehealth.FirstLine(resources) + ": " + f.Text
 			}
 		}
 		for line := range strings.Lines(p.Problem) {
 			if strings.Contains(line, proxy.RefusalMark) {
-				f.Status, f.Title, f.Text = wire.HealthCritical, "The proxy "+name+" rejects traffic", firstLine(line)
+				f.Status, f.Title, f.Text = wire.HealthCritical, "The proxy "+name+" rejects traffic", servicehealth.FirstLine(line)
 				f.Remedy = "It cannot enforce the settings that protect this traffic. Correct its registration or the config entries."
 				break
 			}

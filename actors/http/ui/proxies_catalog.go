@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -45,9 +46,9 @@ func (r *pageRequest) withCatalog(reported []proxyRow) (all []proxyRow, unread i
 // harm orders proxies, the worst first.
 func (p proxyRow) harm() int {
 	if p.Checks == noChecks {
-		return len(statuses)
+		return len(servicehealth.Statuses)
 	}
-	return badness(p.Status())
+	return servicehealth.Badness(p.Status())
 }
 
 // registeredProxies reads proxies and gateways from the catalog. total also counts the unread proxies. If there are too many

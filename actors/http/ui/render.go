@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -119,14 +120,14 @@ var functions = template.FuncMap{
 	"count": count,
 	"day":   day, "within": within, "policyTitle": policyTitle, "join": func(texts []string) string { return strings.Join(texts, ", ") },
 	"list":  func(items ...any) []any { return items },
-	"first": firstLine, "ago": ago, "span": span,
+	"first": servicehealth.FirstLine, "ago": ago, "span": span,
 	"time": func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"name": visibleName, "size": size, "crumbs": crumbs,
 	"add":  func(a, b int) int { return a + b },
 	"rows": func(text string) int { return min(strings.Count(text, "\n")+1, 18) },
 	"rest": func(some []kvRow, all int) int { return all - len(some) },
 	"last": func(name string) string { _, last := splitKey(name); return last },
-	"gist": gist, "word": word, "endpoint": endpoint, "kind": kindWord, "prose": prose,
+	"gist": servicehealth.Gist, "word": servicehealth.Word, "endpoint": endpoint, "kind": kindWord, "prose": prose,
 	"since":   func(t time.Time) string { return lasted(time.Since(t)) },
 	"ignored": ignoredInService, "isAccessor": isAccessor,
 	"percent": display.Percent, "latency": display.Latency,
@@ -173,14 +174,4 @@ func ago(t time.Time) string {
 	default:
 		return t.UTC().Format(time.DateOnly)
 	}
-}
-
-// firstLine returns the first line of a text that is not empty, shortened.
-func firstLine(text string) string {
-	const most = 160
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	if runes := []rune(line); len(runes) > most {
-		return string(runes[:most]) + "…"
-	}
-	return line
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -25,7 +26,7 @@ func (r *pageRequest) routeFindings() (all []finding) {
 		}
 		f := finding{
 			Status: wire.HealthWarning, Title: "The " + route.Kind + " " + route.Name + " is not fully in effect", Page: []string{"config", route.Kind, route.Name},
-			Text: firstLine(strings.Join(reasons, "; ")), Remedy: "Correct the route, or the gateway that it names.",
+			Text: servicehealth.FirstLine(strings.Join(reasons, "; ")), Remedy: "Correct the route, or the gateway that it names.",
 		}
 		if gateways, some := route.unbound(); some {
 			f.Status, f.Title = wire.HealthCritical, "The "+route.Kind+" "+route.Name+" is not bound to "+cmp.Or(gateways, "a gateway")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
@@ -260,6 +261,8 @@ func (v *routingView) findings() (all []finding) {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(badness(a.Status), badness(b.Status)) })
+	slices.SortStableFunc(all, func(a, b finding) int {
+		return cmp.Compare(servicehealth.Badness(a.Status), servicehealth.Badness(b.Status))
+	})
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -83,7 +84,7 @@ func (r *pageRequest) foundGroup(g wire.SearchGroup, offerAll bool) foundGroup {
 }
 
 func (r *pageRequest) foundThing(kind wire.SearchKind, m wire.SearchMatch) foundThing {
-	thing, id := foundThing{Name: m.Name, Detail: firstLine(m.Detail)}, m.Path[0]
+	thing, id := foundThing{Name: m.Name, Detail: servicehealth.FirstLine(m.Detail)}, m.Path[0]
 	switch kind {
 	case wire.SearchServices:
 		thing.Link = r.Link("services", id, "instances")

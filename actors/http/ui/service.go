@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -56,7 +57,7 @@ func endpoint(host string, port int) string {
 // newInstanceRow returns the row of an instance, with its worst checks first. changes are the last ones of
 // all checks.
 func newInstanceRow(n *wire.CheckServiceNode, changes []wire.StatusChange) InstanceRow {
-	row := InstanceRow{CheckServiceNode: n, State: stateOf(n.Checks), Tally: tallyOf(n.Checks)}
+	row := InstanceRow{CheckServiceNode: n, State: servicehealth.StateOf(n.Checks), Tally: tallyOf(n.Checks)}
 	row.Address, row.Port = n.BestAddress(false)
 	worstFirst(n.Checks)
 	i := slices.IndexFunc(changes, func(c wire.StatusChange) bool {

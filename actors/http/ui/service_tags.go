@@ -3,6 +3,8 @@ package ui
 import (
 	"maps"
 	"slices"
+
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 )
 
 // serviceTagsView lists a service's tags and metadata.
@@ -26,10 +28,10 @@ func serviceTags(r *pageRequest) (any, error) {
 	}
 	shares := map[trait]share{}
 	for _, n := range head.Instances {
-		state := stateOf(n.Checks)
+		state := servicehealth.StateOf(n.Checks)
 		for _, t := range traitsOf(n) {
 			s := shares[t]
-			s.add(state)
+			s.Add(state)
 			shares[t] = s
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
 )
@@ -210,7 +211,7 @@ func (d trafficDirection) complete(s *trafficSection) {
 	}
 	// Sorting by rate would reorder similar rows on every update, so the rate only selects the rows to show.
 	failingFirst := func(a, b *trafficRow) int {
-		return cmp.Compare(badness(flowStatus(a.Current)), badness(flowStatus(b.Current)))
+		return cmp.Compare(servicehealth.Badness(flowStatus(a.Current)), servicehealth.Badness(flowStatus(b.Current)))
 	}
 	slices.SortStableFunc(s.Rows, func(a, b *trafficRow) int {
 		return cmp.Or(failingFirst(a, b), cmp.Compare(b.Period.Attempts(), a.Period.Attempts()))

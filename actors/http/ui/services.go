@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,28 +31,28 @@ type serviceRow struct {
 }
 
 // serviceRows returns the services that lists have, the worst first.
-func serviceRows(all []*wire.ServiceSummary, f *failing) (rows []serviceRow) {
+func serviceRows(all []*wire.ServiceSummary, f *servicehealth.Failing) (rows []serviceRow) {
 	sidecars := map[string]int{}
 	for _, s := range all {
-		if service, usual := strings.CutSuffix(s.Name, sidecarSuffix); usual && s.PeerName == "" {
+		if service, usual := strings.CutSuffix(s.Name, servicehealth.SidecarSuffix); usual && s.PeerName == "" {
 			sidecars[service] = len(s.Nodes)
 		}
 	}
 	for _, s := range all {
-		if !f.listed(s) {
+		if !f.Listed(s) {
 			continue
 		}
 		row := serviceRow{ServiceSummary: s, Sidecars: sidecars[s.Name]}
 		var instances []wire.HealthChecks
-		for _, checks := range f.instances(s) {
-			row.Share.add(stateOf(checks))
-			row.Direct.add(stateOf(slices.DeleteFunc(slices.Clone(checks), func(c *wire.HealthCheck) bool { return c.Type == proxyCheckType })))
+		for _, checks := range f.Instances(s) {
+			row.Share.Add(servicehealth.StateOf(checks))
+			row.Direct.Add(servicehealth.StateOf(slices.DeleteFunc(slices.Clone(checks), func(c *wire.HealthCheck) bool { return c.Type == servicehealth.ProxyCheckType })))
 			instances = append(instances, checks)
 		}
 		row.Reasons = reasonsOf(instances, func(checks wire.HealthChecks) wire.HealthChecks { return checks })
 		rows = append(rows, row)
 	}
-	slices.SortStableFunc(rows, func(a, b serviceRow) int { return a.Share.compare(b.Share) })
+	slices.SortStableFunc(rows, func(a, b serviceRow) int { return a.Share.Compare(b.Share.Counts) })
 	return rows
 }
 

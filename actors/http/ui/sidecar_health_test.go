@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -31,7 +32,7 @@ func deadSidecar(name, id string) *fakeAPI {
 	api.answers["/v1/session/node/elm"], api.answers["/v1/coordinate/nodes"] = wire.Sessions{}, wire.Coordinates{}
 	api.answers["/v1/operator/autopilot/state"], api.answers["/v1/operator/raft/configuration"] = "403 Permission denied", "403 Permission denied"
 	api.answers["/v1/operator/usage"] = "403 Permission denied"
-	if name != "web"+sidecarSuffix {
+	if name != "web"+servicehealth.SidecarSuffix {
 		api.answers["/v1/catalog/service/"+name] = []*wire.ServiceNode{{Node: "elm", ServiceID: id, ServiceProxy: all[2].Service.Proxy}}
 	}
 	return api
@@ -115,12 +116,12 @@ func TestServiceWithOnlyAProxyIsNotMissing(t *testing.T) {
 }
 
 func TestDeadSidecarInLastHour(t *testing.T) {
-	const sidecar = "web" + sidecarSuffix
-	api, passing := deadSidecar(sidecar, "a"+sidecarSuffix), strings.Repeat("p", wire.HourMinutes)
+	const sidecar = "web" + servicehealth.SidecarSuffix
+	api, passing := deadSidecar(sidecar, "a"+servicehealth.SidecarSuffix), strings.Repeat("p", wire.HourMinutes)
 	dead := wire.HealthHistory{
 		Services:  []wire.HealthHour{{Service: sidecar, Minutes: passing[3:] + "wcc"}},
-		Instances: []wire.HealthHour{{Service: sidecar, Node: "elm", ServiceID: "a" + sidecarSuffix, Minutes: passing[3:] + "ccc"}},
-		Changes:   []wire.InstanceChange{{Node: "elm", ServiceID: "a" + sidecarSuffix, From: "passing", To: "critical", Output: "no listener"}},
+		Instances: []wire.HealthHour{{Service: sidecar, Node: "elm", ServiceID: "a" + servicehealth.SidecarSuffix, Minutes: passing[3:] + "ccc"}},
+		Changes:   []wire.InstanceChange{{Node: "elm", ServiceID: "a" + servicehealth.SidecarSuffix, From: "passing", To: "critical", Output: "no listener"}},
 	}
 	h := handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if api.answers["/v1/health/history"] = dead; r.FormValue("service") == "web" {

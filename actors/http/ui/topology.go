@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -112,7 +113,7 @@ func (h serviceHead) errorStatus() string {
 
 // classWithErrors returns the class of a service's box: its health, or the status of its failed calls if that is worse.
 func classWithErrors(h *meshHealth, status string) string {
-	if status != "" && badness(status) < h.harm() {
+	if status != "" && servicehealth.Badness(status) < h.harm() {
 		return "is-" + status
 	}
 	return h.class()
@@ -141,7 +142,7 @@ func (l *link) otherHarm() int {
 		return -1
 	}
 	if len(l.Faults) > 0 {
-		return min(badness(l.Faults[0].Status), l.Other.harm())
+		return min(servicehealth.Badness(l.Faults[0].Status), l.Other.harm())
 	}
 	return l.Other.harm()
 }
