@@ -290,6 +290,7 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"PUT /v1/agent/check/warn/":           {rest: "n", or: []routeRequest{{rest: "c"}}},
 		"PUT /v1/agent/check/fail/":           {rest: "n", or: []routeRequest{{rest: "c"}}},
 		"PUT /v1/agent/check/update/":         {rest: "n", body: `{"Status": "passing"}`, or: []routeRequest{{rest: "c", body: `{"Status": "passing"}`}}},
+		"GET /v1/agent/health/node":           {},
 		"GET /v1/agent/health/service/id/":    {rest: "web"},
 		"GET /v1/agent/health/service/name/":  {rest: "web"},
 		"PUT /v1/agent/token/":                {rest: "default", body: `{}`},

@@ -14,8 +14,33 @@ import (
 )
 
 // The routes below /v1/agent/health, for load balancers. The HTTP status of the answer is the
-// health of a service of this agent:
+// health of this agent's node, or of one of its services:
 // https://developer.hashicorp.com/consul/api-docs/agent/service#get-local-service-health.
+
+// nodeHealth is the response of /v1/agent/health/node.
+type nodeHealth struct {
+	Node             string
+	AggregatedStatus string
+	Checks           consul.HealthChecks
+}
+
+// agentHealthNode responds with the health of the node's own checks. It needs no server, so that an outage of the servers does not take
+// every node out of a load balancer.
+func agentHealthNode(r *request) (*answer, error) {
+	if err := r.checkTenancy(refuseTenancy); err != nil {
+		return nil, err
+	}
+	health := &nodeHealth{Node: r.api.cfg.Facts.NodeName, AggregatedStatus: consul.HealthCritical, Checks: consul.HealthChecks{}}
+	view := load(r.api.cfg.LocalView)
+	if view == nil || r.api.draining.Err() != nil {
+		return r.healthAnswer(http.StatusServiceUnavailable, "the agent is starting or stopping", health), nil
+	}
+	for _, id := range view.ChecksOf[""] {
+		health.Checks = append(health.Checks, agentCheckOf(withRefusal(view, view.Checks[id])))
+	}
+	health.AggregatedStatus = health.Checks.AggregatedStatus()
+	return r.healthAnswer(healthCode(health.AggregatedStatus), health.AggregatedStatus, health), nil
+}
 
 // agentHealthID answers with the health of the service with an ID.
 func agentHealthID(r *request) (*answer, error) {

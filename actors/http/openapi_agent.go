@@ -49,6 +49,7 @@ func agentOperations() []openapi.Operation {
 
 func localOperations() []openapi.Operation {
 	one := openapi.JSON[consul.AgentServiceChecksInfo]().Or(openapi.Text())
+	node := openapi.JSON[nodeHealth]().Or(openapi.Text())
 	all := openapi.JSON[[]consul.AgentServiceChecksInfo]().Or(openapi.Text())
 	return []openapi.Operation{
 		{Request: "GET /v1/agent/services", ID: "listAgentServices", Summary: "List the agent's services by ID",
@@ -80,6 +81,11 @@ func localOperations() []openapi.Operation {
 			Permission: "node:write or service:write", Query: "note", Other: notFoundText()},
 		{Request: "PUT /v1/agent/check/update/{check_id}", ID: "updateCheck", Summary: "Set a TTL check's status and output",
 			Permission: "node:write or service:write", Body: openapi.JSON[checkUpdate](), Other: notFoundText()},
+		{Request: "GET /v1/agent/health/node", ID: "getAgentNodeHealth", Summary: "Get the health of the agent's node, also as the HTTP status",
+			Permission: "node:read", Query: "health.format", Response: node, Headers: "X-Consul-Reason", Other: map[int]openapi.Reply{
+				429: {Description: "A node check has a warning.", Content: node},
+				503: {Description: "A node check is critical, the node is in maintenance, or the agent is starting or stopping.", Content: node},
+			}},
 		{Request: "GET /v1/agent/health/service/id/{service_id}", ID: "getAgentServiceHealth", Summary: "Get the health of one local instance, also as the HTTP status",
 			Permission: "service:read", Query: "health.format", Response: one, Headers: "X-Consul-Reason", Other: healthStatuses(one)},
 		{Request: "GET /v1/agent/health/service/name/{service}", ID: "listAgentServiceHealth", Summary: "Get the health of a service's local instances, with the worst as the HTTP status",

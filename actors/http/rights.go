@@ -134,6 +134,7 @@ var anyone = fixedRight(acl.Anyone)
 func agentRead(r *request) acl.Right  { return acl.AgentRead(r.api.cfg.Facts.NodeName) }
 func agentWrite(r *request) acl.Right { return acl.AgentWrite(r.api.cfg.Facts.NodeName) }
 func nodeWrite(r *request) acl.Right  { return acl.NodeWrite(r.api.cfg.Facts.NodeName) }
+func nodeRead(r *request) acl.Right   { return acl.NodeRead(r.api.cfg.Facts.NodeName) }
 
 // serviceRight returns the requiredRight of a route whose path ends in the ID of a service of
 // this agent. If there is no such service, anyone may call the handler, which then answers that

@@ -256,6 +256,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/agent/check/warn/", checkResultVerb(wire.HealthWarning)),
 		at("/v1/agent/check/fail/", checkResultVerb(wire.HealthCritical)),
 		at("/v1/agent/check/update/", checkUpdateVerb()),
+		at("/v1/agent/health/node", get(agentHealthNode).needing(nodeRead)),
 		at("/v1/agent/health/service/id/", get(agentHealthID).needing(serviceRight(acl.ServiceRead))),
 		at("/v1/agent/health/service/name/", get(agentHealthName).needing(func(r *request) acl.Right { return acl.ServiceRead(r.pathSuffix) })),
 		at("/v1/agent/token/", put(setAgentToken).needing(anyone)),
