@@ -27,14 +27,14 @@ var (
 	// needsLeader may fail on a server without a leader, even if the read may be stale.
 	needsLeader = anyOf(
 		`/v1/connect/(ca/status|traffic)`, `/v1/join-tokens`, `/v1/operator/(credentials|autopilot/(health|state))`, `/ui/dc1/acls/enrollment`,
-		`consul operator autopilot state`,
+		`consul operator autopilot state`, `consul health`,
 	)
 	// changesByItself shows recent requests or conditions, so only its status is compared.
 	changesByItself = anyOf(`/v1/operator/(status|top)`, `/ui/dc1/agent/(top|log)`, `consul (status|operator top)`)
 	// onlyOnServers is rejected by a client agent.
 	onlyOnServers = anyOf(`/v1/operator/raft/recovery`)
 	// failsInFixture has an error status in this cluster, which must be the same on every agent.
-	failsInFixture = anyOf(`/v1/agent/health/`, `/v1/coordinate/node/`, `/v1/internal/ui/metrics-proxy/`, `/v1/operator/keyring`, `consul keyring`)
+	failsInFixture = anyOf(`/v1/agent/health/service/`, `/v1/coordinate/node/`, `/v1/internal/ui/metrics-proxy/`, `/v1/operator/keyring`, `consul keyring`)
 
 	// notListing matches the commands that change something, run until they are stopped, or need more than an agent.
 	notListing = anyOf(
@@ -59,6 +59,7 @@ var commandArguments = map[string][]string{
 	"catalog services":             {"", "-node=victim-node"},
 	"config list":                  {"-kind=service-defaults"},
 	"config read":                  {"-kind=service-defaults -name=victim"},
+	"health":                       {"consul"},
 	"intention check":              {"victim-client victim"},
 	"intention get":                {"victim-client victim"},
 	"intention match":              {"victim"},

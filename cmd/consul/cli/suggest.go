@@ -20,7 +20,7 @@ var synonyms = [][]string{
 // guesses maps commands that users expect to the command that does the job.
 var guesses = map[string]string{
 	"kv list": "kv get -keys", "kv keys": "kv get -keys", "services list": "catalog services", "catalog list": "catalog services",
-	"nodes": "catalog nodes", "node": "catalog nodes", "datacenters": "catalog datacenters", "health": "status", "logs": "monitor", "log": "monitor",
+	"nodes": "catalog nodes", "node": "catalog nodes", "datacenters": "catalog datacenters", "logs": "monitor", "log": "monitor",
 	"start": "agent", "run": "agent", "server": "agent -server", "stop": "leave", "backup": "snapshot save", "restore": "snapshot restore",
 	"token": "acl token", "policy": "acl policy", "raft": "operator raft", "register": "services register", "deregister": "services deregister",
 }

@@ -9,6 +9,7 @@ import "github.com/actor-consul/consul/cmd/consul/cli"
 var Commands = cli.Table{
 	"actors":      newActorsCommand,
 	"force-leave": newForceLeaveCommand,
+	"health":      newHealthCommand,
 	"info":        newInfoCommand,
 	"join":        newJoinCommand,
 	"keygen":      newKeygenCommand,

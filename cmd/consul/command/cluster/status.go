@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"time"
@@ -25,6 +26,9 @@ const (
 // statusTimeout keeps a monitoring system from waiting for a hung agent.
 const statusTimeout = 20 * time.Second
 
+// servicesTimeout limits how long the count of services can delay the status.
+const servicesTimeout = 3 * time.Second
+
 // statusCommand shows what is wrong with a datacenter.
 type statusCommand struct {
 	cli.HTTPCommand
@@ -43,7 +47,8 @@ problems of all agents, grouped by cause with the worst first. Requires
 operator:read. Without a leader, it shows what the queried agent can find out.
 
 Exits with 0 if there are no problems, 1 for warnings, 2 for critical problems,
-and 3 if the status cannot be read.`,
+and 3 if the status cannot be read. It also counts the services that are down,
+which do not affect the exit code: see "consul health".`,
 			Example: `
 $ consul status
 
@@ -81,7 +86,7 @@ func (c *statusCommand) Run(args []string) int {
 	if c.format.Word == "json" {
 		c.UI.Output(cli.ToJSON(status))
 	} else {
-		c.UI.Output(statusText(status, c.detailed, time.Now()))
+		c.UI.Output(statusText(status, c.services(status), c.detailed, time.Now()))
 	}
 	switch status.Health {
 	case statusrpc.Passing:
@@ -93,4 +98,29 @@ func (c *statusCommand) Run(args []string) int {
 	default:
 		return exitUnknown
 	}
+}
+
+// servicesLine is the status header's line about services.
+type servicesLine struct {
+	text string // empty: unknown
+	down int
+}
+
+// services counts the services that are down.
+func (c *statusCommand) services(status *statusrpc.Status) servicesLine {
+	if status.Leader == "" {
+		return servicesLine{}
+	}
+	report, err := readHealth(c.HTTP, "", servicesTimeout)
+	switch {
+	case err != nil:
+		return servicesLine{text: "unknown; run `consul health`"}
+	case report.empty() && report.partial():
+		return servicesLine{text: "unknown; the token needs service:read and node:read"}
+	}
+	text := fmt.Sprintf("%d of %d down", report.down(), len(report.services))
+	if report.partial() {
+		text += ", as far as the token can read"
+	}
+	return servicesLine{text, report.down()}
 }

@@ -24,6 +24,7 @@ Servers:            s1, s2 (not working)
 Failure tolerance:  0
 Versions:           1.0 (5 of 5 agents)
 Last backup:        unknown
+Services:           unknown; run ` + "`consul health`" + `
 
 CRITICAL: Broken [x]
   c\n1, web: why\x1b[2J
@@ -49,5 +50,17 @@ Hidden by ACLs: 2.`, 2},
 		if exit != tt.exit || !strings.Contains(stdout+stderr, tt.want) {
 			t.Errorf("%s exits with %d, want %d and %q:\n%s%s", tt.line, exit, tt.exit, tt.want, stdout, stderr)
 		}
+	}
+}
+
+func TestStatusKeepsItsExitCodeIfAServiceIsDown(t *testing.T) {
+	exit, stdout, _, _ := clitest.Run(t, Commands, "status", map[string]string{
+		"GET /v1/operator/status":       `{"Health":"passing","Leader":"a"}`,
+		"GET /v1/internal/ui/services":  `[{"Name":"web","InstanceCount":1,"Nodes":["a"]}]`,
+		"GET /v1/health/state/warning":  "[]",
+		"GET /v1/health/state/critical": `[{"Node":"a","Status":"critical"}]`,
+	})
+	if exit != 0 || !strings.Contains(stdout, "1 of 1 down\n\nRun `consul health`") {
+		t.Errorf("exit code %d:\n%s", exit, stdout)
 	}
 }

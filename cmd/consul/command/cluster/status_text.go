@@ -14,8 +14,8 @@ import (
 // shownEntries limits the entries for each cause without -detailed.
 const shownEntries = 10
 
-func statusText(s *statusrpc.Status, detailed bool, now time.Time) string {
-	parts := []string{statusHeader(s, now)}
+func statusText(s *statusrpc.Status, services servicesLine, detailed bool, now time.Time) string {
+	parts := []string{statusHeader(s, services.text, now)}
 	for _, p := range s.Problems {
 		parts = append(parts, problemText(p, detailed, now))
 	}
@@ -24,13 +24,16 @@ func statusText(s *statusrpc.Status, detailed bool, now time.Time) string {
 		parts = append(parts, "The agent cannot check your token now, so it shows only the causes of the outage.")
 	case s.Hidden > 0:
 		parts = append(parts, fmt.Sprintf("Hidden by ACLs: %d. To see all problems, use a token that can read all nodes and services.", s.Hidden))
-	case s.Health == statusrpc.Passing:
+	case s.Health == statusrpc.Passing && services.down == 0:
 		parts = append(parts, "No problems.")
+	}
+	if services.down > 0 {
+		parts = append(parts, "Run `consul health` to see which services are down, and why.")
 	}
 	return cli.PrintableLines(strings.Join(parts, "\n\n"))
 }
 
-func statusHeader(s *statusrpc.Status, now time.Time) string {
+func statusHeader(s *statusrpc.Status, services string, now time.Time) string {
 	var servers, versions []string
 	for _, server := range s.Servers {
 		if !server.Working {
@@ -53,6 +56,7 @@ func statusHeader(s *statusrpc.Status, now time.Time) string {
 	rows := [][]string{
 		{"Datacenter:", s.Datacenter}, {"Health:", health}, {"Leader:", s.Leader}, {"Servers:", strings.Join(servers, ", ")},
 		{"Failure tolerance:", tolerance}, {"Versions:", strings.Join(versions, ", ")}, {"Last backup:", backupText(s, now)},
+		{"Services:", services},
 	}
 	for _, row := range rows {
 		row[1] = cli.Printable(cmp.Or(row[1], "unknown"))

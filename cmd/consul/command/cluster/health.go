@@ -1,0 +1,200 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/plural"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// healthPollInterval is the delay between two reads with -wait. Polling needs no index that an election or a restore could invalidate.
+const healthPollInterval = time.Second
+
+// healthCommand shows the health of services.
+type healthCommand struct {
+	cli.HTTPCommand
+	format  cli.Choice
+	passing int
+	wait    time.Duration
+}
+
+func newHealthCommand(ui cli.UI) cli.Command {
+	c := &healthCommand{
+		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+			Name:     "health",
+			Operands: "[SERVICE]",
+			Summary:  "Show the health of services, or wait until they are healthy",
+			About: `
+Lists the services with the worst first, or one service with the output of its
+failing checks. The checks of an instance's node and sidecar proxy also count.
+Requires service:read on the services and their proxies, and node:read.
+
+Exits with 0 if all instances pass, 1 if a service is degraded or in
+maintenance, 2 if one is down or not registered, and 3 if the health cannot be
+read. If ACLs hide a part of a healthy result, it also exits with 3.`,
+			Example: `
+$ consul health
+
+$ consul health -passing=3 -wait=5m web`,
+		}),
+		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
+	}
+	c.DatacenterFlag()
+	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.Flags.IntVar(&c.passing, "passing", 0, "exit with 0 if at least `N` instances of SERVICE pass, and with 2 if fewer do")
+	c.Flags.DurationVar(&c.wait, "wait", 0, "retry for up to `DURATION` until the exit code is 0, also after errors")
+	return c
+}
+
+// Run implements cli.Command.
+func (c *healthCommand) Run(args []string) int {
+	_, operands, ok := c.ParseAndConnect(args, 0, 1)
+	if !ok {
+		return exitUnknown
+	}
+	if err := c.validate(operands); err != nil {
+		c.UsageError(err)
+		return exitUnknown
+	}
+	service := cmp.Or(operands...)
+	report, err := c.await(service)
+	if err != nil {
+		c.RequestFailed("reading the health", err)
+		return exitUnknown
+	}
+	if c.format.Word == "json" {
+		c.UI.Output(report.json())
+	} else if !report.empty() {
+		c.UI.Output(report.text(service != ""))
+	}
+	exit, reason := report.evaluate(c.passing)
+	if exit != exitPassing {
+		c.UI.Error(cli.Printable(reason))
+	}
+	if report.partial() {
+		c.UI.Warn("ACLs may hide results. Use a token with service:read on the services and their proxies, and node:read on their nodes.")
+	}
+	return exit
+}
+
+func (c *healthCommand) validate(operands []string) error {
+	switch {
+	case slices.Contains(operands, ""):
+		return errors.New("the service name is empty")
+	case cli.IsGiven(c.Flags, "passing") && (c.passing < 1 || len(operands) == 0):
+		return errors.New("-passing needs a number above 0 and a SERVICE")
+	case c.wait < 0:
+		return errors.New("-wait must not be negative")
+	default:
+		return nil
+	}
+}
+
+// await reads the health until the exit code would be 0 or -wait has expired, and returns the last result.
+func (c *healthCommand) await(service string) (healthReport, error) {
+	deadline, printed := time.Now().Add(c.wait), ""
+	for {
+		report, err := readHealth(c.HTTP, service, statusTimeout)
+		exit, reason := report.evaluate(c.passing)
+		if err != nil {
+			exit, reason = exitUnknown, c.HTTP.Explain(err).Error()
+		}
+		if exit == exitPassing || !time.Now().Before(deadline) {
+			return report, err
+		}
+		if reason != printed {
+			c.UI.Warn("Waiting: " + cli.Printable(reason))
+			printed = reason
+		}
+		time.Sleep(min(healthPollInterval, time.Until(deadline)))
+	}
+}
+
+// evaluate returns the exit code, and the reason unless that is 0. required is the value of -passing.
+func (h healthReport) evaluate(required int) (exit int, reason string) {
+	switch {
+	case h.empty() && h.partial():
+		return exitUnknown, "No instances are visible to the token."
+	case h.empty():
+		return exitCritical, "No instances are registered. `consul catalog services` lists the known services."
+	}
+	switch worst := h.services[0]; {
+	case worst.Passing < required:
+		return exitCritical, fmt.Sprintf("%s has %s, but needs %d.", worst.Name, plural.Count(worst.Passing, "passing instance"), required)
+	case h.down() > 1:
+		return exitCritical, fmt.Sprintf("%d services are down.", h.down())
+	case h.down() == 1:
+		return exitCritical, worst.Name + " is down."
+	case required == 0 && worst.Status() != wire.HealthPassing:
+		return exitWarning, worst.Name + " is degraded."
+	case h.filtered:
+		return exitUnknown, "The health is unknown, because the result is incomplete."
+	default:
+		return exitPassing, ""
+	}
+}
+
+// text returns a table of the services, optionally followed by their failing checks.
+func (h healthReport) text(withChecks bool) string {
+	rows := [][]string{{"Service", "Health", "Passing", "Reason"}}
+	var checks strings.Builder
+	for _, s := range h.services {
+		row := []string{cli.Printable(s.Name), s.Word(), fmt.Sprintf("%d/%d", s.Passing, s.All())}
+		if len(s.Checks) > 0 {
+			row = append(row, cli.Printable(s.Checks[0].Node+": "+servicehealth.Gist(s.Checks[0])))
+		}
+		rows = append(rows, row)
+		if withChecks {
+			for _, c := range s.Checks {
+				checks.WriteString("\n\n" + failingCheckOf(c).text())
+			}
+		}
+	}
+	return cli.Align(rows) + checks.String()
+}
+
+// failingCheck is a check in the command's output. It omits the definition, which can contain secrets.
+type failingCheck struct{ Node, ServiceID, CheckID, Status, Output string }
+
+func failingCheckOf(c *wire.HealthCheck) failingCheck {
+	output := c.Output
+	if servicehealth.IsMaintenance(c) {
+		output = c.Notes
+	}
+	return failingCheck{c.Node, c.ServiceID, c.CheckID, servicehealth.StateOf(wire.HealthChecks{c}), output}
+}
+
+func (c failingCheck) text() string {
+	lines := []string{cli.Printable(fmt.Sprintf("%s: %s on %s [%s]", strings.ToUpper(c.Status), cmp.Or(c.ServiceID, "all instances"), c.Node, c.CheckID))}
+	for line := range strings.Lines(strings.TrimSpace(c.Output)) {
+		lines = append(lines, "  "+cli.Printable(strings.TrimRight(line, "\r\n")))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (h healthReport) json() string {
+	type service struct {
+		Name, Health string
+		servicehealth.Counts
+		FailingChecks []failingCheck
+	}
+	services := []service{}
+	for _, s := range h.services {
+		checks := []failingCheck{}
+		for _, c := range s.Checks {
+			checks = append(checks, failingCheckOf(c))
+		}
+		services = append(services, service{s.Name, s.Word(), s.Counts, checks})
+	}
+	return cli.ToJSON(struct {
+		Services      []service
+		MayBeFiltered bool
+	}{services, h.partial()})
+}

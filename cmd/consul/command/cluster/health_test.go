@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
+)
+
+const passingInstance = `{"Node":{"Node":"a"},"Service":{"ID":"web1"}}`
+
+func TestHealthOfService(t *testing.T) {
+	with := func(check string) string {
+		return `{"Node":{"Node":"b"},"Service":{"ID":"web2"},"Checks":[{"Node":"b",` + check + `}]}`
+	}
+	critical := with(`"CheckID":"c\n","ServiceID":"web2","Status":"critical","Output":"no\u001b[2J\r\nsecond"`)
+	warning, maintenance := with(`"CheckID":"disk","Status":"warning"`), with(`"CheckID":"_node_maintenance","Status":"critical","Notes":"kernel"`)
+	for _, tt := range []struct {
+		args, instances, want string
+		exit                  int
+	}{
+		{"web", passingInstance, "web      healthy  1/1\n", 0},
+		{"web", critical, "web      down    0/1      b: no\\x1b[2J\n\nCRITICAL: web2 on b [c\\n]\n  no\\x1b[2J\n  second\nweb is down.", 2},
+		{"web", passingInstance + "," + critical, "degraded  1/2", 1},
+		{"web", warning, "WARNING: all instances on b [disk]", 1},
+		{"web", maintenance, "MAINTENANCE: all instances on b [_node_maintenance]\n  kernel", 1},
+		{"web", "", "No instances are registered", 2},
+		{"-passing=1 web", passingInstance + "," + critical, "degraded", 0},
+		{"-passing=1 web", warning, "web has 0 passing instances, but needs 1.", 2},
+		{"-passing=2 -wait=1ms web", passingInstance, "web has 1 passing instance, but needs 2.", 2},
+		{"-format=json web", critical, `"Output": "no\u001b[2J\r\nsecond"`, 2},
+		{"-format=json web", "", `"Health": "down"`, 2},
+		{"web", "not JSON", "Error reading the health", 3},
+		{"-passing=1", "", "-passing needs", 3},
+		{"-passing=0 web", "", "-passing needs", 3},
+		{"-wait=-1s", "", "must not be negative", 3},
+	} {
+		exit, stdout, stderr, _ := clitest.Run(t, Commands, "health "+tt.args, map[string]string{
+			"GET /v1/health/service/web": "[" + tt.instances + "]", "GET /v1/health/connect/web": "[]",
+		})
+		if exit != tt.exit || !strings.Contains(stdout+stderr, tt.want) {
+			t.Errorf("%s exits with %d, want %d and %q:\n%s%s", tt.args, exit, tt.exit, tt.want, stdout, stderr)
+		}
+	}
+}
+
+func TestHealthRequestsDoNotGrow(t *testing.T) {
+	for _, tt := range []struct {
+		nodes    string
+		requests int
+	}{{`"a","a"`, 3}, {`"a"`, 4}} { // Consul names each node once
+		var summaries, instances []string
+		for i := range 500 {
+			summaries = append(summaries, fmt.Sprintf(`{"Name":"s%d","InstanceCount":2,"Nodes":[%s]}`, i, tt.nodes))
+			instances = append(instances, fmt.Sprintf(`{"Service":"s%d"},{"Service":"s%[1]d"}`, i))
+		}
+		exit, stdout, _, requests := clitest.Run(t, Commands, "health", map[string]string{
+			"GET /v1/internal/ui/services":  "[" + strings.Join(summaries, ",") + "]",
+			"GET /v1/internal/ui/nodes":     `[{"Node":"a","Services":[` + strings.Join(instances, ",") + "]}]",
+			"GET /v1/health/state/warning":  "[]",
+			"GET /v1/health/state/critical": `[{"Node":"a","ServiceName":"s7","ServiceID":"x","Status":"critical","Output":"full"}]`,
+		})
+		if exit != 1 || len(requests) != tt.requests || !strings.Contains(stdout, "Reason\ns7       degraded  1/2      a: full\ns0 ") {
+			t.Errorf("exit code %d after %q:\n%.200s", exit, requests, stdout)
+		}
+	}
+}
+
+func TestHealthWaitsThroughErrors(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) == 1 {
+			http.Error(w, "No cluster leader", http.StatusInternalServerError)
+			return
+		}
+		fmt.Fprint(w, "["+passingInstance+"]")
+	}))
+	defer server.Close()
+	exit, _, stderr, _ := clitest.Run(t, Commands, "health -wait=1h -http-addr="+server.URL+" web", nil)
+	if exit != 0 || stderr != "Waiting: Unexpected response code: 500 (No cluster leader)\n" {
+		t.Errorf("exit code %d: %s", exit, stderr)
+	}
+}
