@@ -74,6 +74,7 @@ type Config struct {
 	RemoteExec    bool            // run the programs of consul exec
 	Peering       bool            // exchange services with other clusters
 	HostMetrics   bool            // report the memory, the processors and the disk
+	HealthMetrics bool            // as the leader, report each service's instances by status
 	CertTelemetry certs.Telemetry // metrics and log lines about expiring certificates
 
 	TranslateWANAddrs bool // answer with WAN addresses for other datacenters

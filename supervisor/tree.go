@@ -63,6 +63,7 @@ import (
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -403,6 +404,9 @@ func (b *builder) router() actor.Producer {
 }
 
 func (b *builder) leader() actor.Producer {
+	if b.cfg.HealthMetrics {
+		metric.ServiceInstances.Provide(b.serviceMetrics())
+	}
 	logOverrides := sync.OnceFunc(func() { leader.LogOverrides(b.cfg.Logger, b.fsm.View(), b.cfg.HTTP.DenyIntentions) })
 	cfg := leader.Config{
 		Logger:     b.cfg.Logger,

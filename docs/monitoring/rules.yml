@@ -38,6 +38,18 @@ groups:
           description: "`consul status` names the affected agents and the remedy."
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/status.md
 
+      - alert: ConsulServiceDown
+        # Requires telemetry.enable_service_health_metrics. Instances with a warning still receive traffic, and maintenance alone is not an outage.
+        expr: >-
+          max by (job, dc, service) (consul_health_service_instances{job="consul",status="critical"}) > 0
+          unless max by (job, dc, service) (consul_health_service_instances{job="consul",status=~"passing|warning"}) > 0
+        for: 2m # longer than the restart of a single instance
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.dc }}: {{ $labels.service }} is down"
+          description: "No instance can receive traffic. Run `consul health` to see the failing checks."
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/services.md#check-a-services-health
+
       - alert: ConsulServerGone
         expr: max by (job, dc) (consul_members_failed{job="consul",role="server"}) > 0
         for: 1m # longer than a normal restart

@@ -40,6 +40,24 @@ tests:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 24h, exp_samples: [] }
 
+  - name: a service is down while the leader changes, and is then deregistered
+    interval: 1m
+    input_series:
+      - { series: 'consul_health_service_instances{job="consul",instance="s1",dc="dc1",service="down",status="critical"}', values: 2 2 stale }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="down",status="critical"}', values: _ _ 2x3 stale }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="down",status="passing"}', values: _ _ 0x3 stale }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="degraded",status="critical"}', values: 1x9 }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="degraded",status="passing"}', values: 1x9 }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="slow",status="critical"}', values: 1x9 }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="slow",status="warning"}', values: 1x9 }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="planned",status="critical"}', values: 0x9 }
+      - { series: 'consul_health_service_instances{job="consul",instance="s2",dc="dc1",service="planned",status="maintenance"}', values: 1x9 }
+    promql_expr_test:
+      - expr: 'count by (alertname, service) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: [{ labels: '{alertname="ConsulServiceDown",service="down"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 7m, exp_samples: [] }
+
   - name: a peering fails, and recovers
     interval: 1m
     input_series:

@@ -39,7 +39,7 @@ func completed(from prometheus.Gatherer, current func() metrics.Config) promethe
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		cfg := current() // a reload can change the filter
 		families := map[string]*dto.MetricFamily{}
-		maps.Copy(families, unusedMetrics(cfg))
+		maps.Copy(families, computedMetrics(cfg))
 		reported, err := from.Gather()
 		for _, family := range reported {
 			families[family.GetName()] = family
@@ -59,11 +59,11 @@ func prometheusName(parts ...string) string {
 	return metric.Declaration{Name: strings.Join(parts, ".")}.Prometheus()
 }
 
-// unusedMetrics returns all counters and summaries with the value 0, by name.
-func unusedMetrics(cfg metrics.Config) map[string]*dto.MetricFamily {
-	unused := &unusedSink{families: map[string]*dto.MetricFamily{}}
+// computedMetrics returns all counters and summaries with the value 0, and the gauges that are computed for each scrape, by name.
+func computedMetrics(cfg metrics.Config) map[string]*dto.MetricFamily {
+	sink := &familySink{families: map[string]*dto.MetricFamily{}}
 	cfg.EnableRuntimeMetrics = false
-	named, err := metrics.New(&cfg, unused) // it adds the prefix, and drops what the configuration excludes
+	named, err := metrics.New(&cfg, sink) // it adds the prefix, and drops what the configuration excludes
 	if err != nil {
 		return nil
 	}
@@ -80,29 +80,39 @@ func unusedMetrics(cfg metrics.Config) map[string]*dto.MetricFamily {
 			named.AddSampleWithLabels(name, 0, labels)
 		}
 	}
-	return unused.families
+	metric.ServiceInstances.Collect(named)
+	return sink.families
 }
 
-// unusedSink makes a metric of each name that it gets.
-type unusedSink struct {
+// familySink makes a metric of each name that it gets.
+type familySink struct {
 	metrics.BlackholeSink
 	families map[string]*dto.MetricFamily
 }
 
-func (s *unusedSink) add(key []string, labels []metrics.Label, kind dto.MetricType, m *dto.Metric) {
+func (s *familySink) add(key []string, labels []metrics.Label, kind dto.MetricType, m *dto.Metric) {
 	for _, l := range labels {
 		m.Label = append(m.Label, &dto.LabelPair{Name: &l.Name, Value: &l.Value})
 	}
 	name := prometheusName(key...)
+	if family := s.families[name]; family != nil && kind == dto.MetricType_GAUGE {
+		family.Metric = append(family.Metric, m)
+		return
+	}
 	s.families[name] = &dto.MetricFamily{Name: &name, Type: &kind, Metric: []*dto.Metric{m}}
 }
 
 // IncrCounterWithLabels implements metrics.MetricSink.
-func (s *unusedSink) IncrCounterWithLabels(key []string, _ float32, labels []metrics.Label) {
+func (s *familySink) IncrCounterWithLabels(key []string, _ float32, labels []metrics.Label) {
 	s.add(key, labels, dto.MetricType_COUNTER, &dto.Metric{Counter: &dto.Counter{Value: new(float64)}})
 }
 
 // AddSampleWithLabels implements metrics.MetricSink.
-func (s *unusedSink) AddSampleWithLabels(key []string, _ float32, labels []metrics.Label) {
+func (s *familySink) AddSampleWithLabels(key []string, _ float32, labels []metrics.Label) {
 	s.add(key, labels, dto.MetricType_SUMMARY, &dto.Metric{Summary: &dto.Summary{SampleCount: new(uint64), SampleSum: new(float64)}})
+}
+
+// SetGaugeWithLabels implements metrics.MetricSink.
+func (s *familySink) SetGaugeWithLabels(key []string, value float32, labels []metrics.Label) {
+	s.add(key, labels, dto.MetricType_GAUGE, &dto.Metric{Gauge: &dto.Gauge{Value: new(float64(value))}})
 }

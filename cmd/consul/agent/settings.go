@@ -107,6 +107,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		RemoteExec:        !rt.DisableRemoteExec,
 		Peering:           rt.Peering,
 		HostMetrics:       rt.Telemetry.EnableHostMetrics,
+		HealthMetrics:     rt.Telemetry.ServiceHealthMetrics,
 		CertTelemetry:     certTelemetry(rt.Telemetry.Certificate),
 		TranslateWANAddrs: rt.TranslateWANAddrs,
 		AwaitRestore:      rt.AwaitRestore,

@@ -366,8 +366,12 @@ func (r *resolver) access() {
 	}
 }
 
-// telemetry removes filter rules for metrics that have no sign, as Consul does.
+// telemetry removes filter rules for metrics that have no sign, as Consul does, and warns of settings without effect.
 func (r *resolver) telemetry() {
+	if r.Telemetry.ServiceHealthMetrics && (!r.Server || r.Telemetry.PrometheusRetentionTime <= 0) {
+		const key = "telemetry.enable_service_health_metrics"
+		r.warn(key, "%s has no effect without server = true and telemetry.prometheus_retention_time", key)
+	}
 	r.Telemetry.PrefixFilter = slices.DeleteFunc(slices.Clone(r.Telemetry.PrefixFilter), func(rule string) bool {
 		if strings.HasPrefix(rule, "+") || strings.HasPrefix(rule, "-") {
 			return false

@@ -340,6 +340,8 @@ func TestWarnings(t *testing.T) {
 		"unsupported": {client("-hcl", `ports { proxy_min_port = 1, proxy_max_port = 2 }`), `-hcl:1: ports.proxy_max_port, ports.proxy_min_port have no effect: managed proxies no longer exist in Consul`},
 		"ui_metrics": {client("-hcl", `ui_config { metrics_provider = "x" }`),
 			`-hcl:1: ui_config.metrics_provider has no effect: the only supported provider is "prometheus"`},
+		"health_metrics": {client("-hcl", `telemetry { enable_service_health_metrics = true }`),
+			`-hcl:1: telemetry.enable_service_health_metrics has no effect without server = true and telemetry.prometheus_retention_time`},
 		"ui_prometheus": {client("-hcl", `ui_config { metrics_provider = "prometheus" }`),
 			`-hcl:1: ui_config.metrics_provider has no effect without ui_config.metrics_proxy.base_url`},
 		"ui_placeholder": {client("-hcl", `ui_config { dashboard_url_templates { service = "https://g.example/{{Service.Name}}/{{Service.ID}}" } }`),

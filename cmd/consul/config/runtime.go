@@ -283,6 +283,7 @@ type Telemetry struct {
 	DogstatsdAddr           string        `config:"dogstatsd_addr"` // host:port, or unix:// and a path
 	DogstatsdTags           []string      `config:"dogstatsd_tags"`
 	EnableHostMetrics       bool          `config:"enable_host_metrics"`
+	ServiceHealthMetrics    bool          `config:"enable_service_health_metrics"`
 	RetryFailedConnection   bool          `config:"retry_failed_connection"` // start while such a server cannot be reached
 
 	Certificate CertificateTelemetry `config:"certificate"`

@@ -253,6 +253,7 @@ var table = []Key{
 	{"telemetry.disable_hostname", Bool, "false", Supported, "omit the hostname from gauge names"},
 	{"telemetry.prometheus_retention_time", Duration, "0s", Supported | Lenient, "how long to retain metrics for Prometheus; 0s disables the Prometheus format"},
 	{"telemetry.enable_host_metrics", Bool, "false", Supported, "report host memory, CPU and `data_dir` disk usage (Linux only)"},
+	{"telemetry.enable_service_health_metrics", Bool, "false", Supported, "on the leader, report each service's instances by status to Prometheus; shows all service names to tokens with `agent:read`"},
 	{"telemetry.filter_default", Bool, "true", Supported, "keep metrics that match no `prefix_filter` rule"},
 	{"telemetry.prefix_filter", Texts, "", Supported | Reloadable, "filter rules: `+prefix` keeps metrics and `-prefix` drops them"},
 	{"telemetry.disable_per_tenancy_usage_metrics", Bool, "false", Ignored, "usage metrics have no tenancy labels"},

@@ -69,6 +69,11 @@ func TestMonitoring(t *testing.T) {
 	check(t, err)
 	m.awaitAlerts()
 	m.breakMesh()
+	services := m.client.Client().Agent()
+	check(t, services.ServiceRegister(&api.AgentServiceRegistration{Name: "down", Check: &api.AgentServiceCheck{TTL: "1h"}}))
+	m.awaitAlerts("ConsulServiceDown")
+	check(t, services.ServiceDeregister("down"))
+	m.awaitAlerts()
 
 	leader := m.Leader()
 	first := m.Others(leader)[0]
@@ -95,7 +100,7 @@ func newMonitoredCluster(t *testing.T) *monitoredCluster {
 	catest.Copy(t, filepath.Join(m.dir, "consul-ca.pem"), ca.File)
 	files, telemetry := ca.Server(), filepath.Join(t.TempDir(), "metrics.hcl")
 	check(t, os.WriteFile(telemetry, []byte(fenced(m.page, "hcl")[1]), 0o600))
-	args := append(agenttest.ACLs(management, "agent", "default"), "-config-file", telemetry, "-hcl", fmt.Sprintf(`
+	args := append(agenttest.ACLs(management, "agent", "default"), "-config-file", telemetry, "-hcl", fenced(m.page, "hcl")[3], "-hcl", fmt.Sprintf(`
 		ports { https = %d }
 		performance { raft_multiplier = 5 } # so that the leader stays, however busy the machine is
 		tls {

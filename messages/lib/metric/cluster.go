@@ -24,6 +24,10 @@ var (
 	StateConfig    = gauge("state.config_entries", "", "config entries, by kind", "", "datacenter", "kind")
 	StateConnect   = gauge("state.connect_instances", "", "service mesh instances, by kind", "", "datacenter", "kind")
 
+	ServiceInstances = &Scraped{gauge: gauge("health.service_instances", "",
+		"instances by service and status (leader only, for Prometheus, with `telemetry.enable_service_health_metrics`)",
+		"a service has no `passing` or `warning` instance: run `consul health`", "datacenter", "service", "status")}
+
 	SessionsActive    = gauge("session_ttl.active", "", "active sessions with a TTL (leader only)", "")
 	SessionInvalidate = timer("session_ttl.invalidate", "time to invalidate an expired session", "")
 

@@ -280,6 +280,7 @@ telemetry {
   disable_hostname = false
   prometheus_retention_time = "0s"
   enable_host_metrics = false
+  enable_service_health_metrics = false
   filter_default = true
   prefix_filter = ["+x", "-y"]
   disable_per_tenancy_usage_metrics = false

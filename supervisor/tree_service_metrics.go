@@ -1,0 +1,74 @@
+package supervisor
+
+import (
+	"slices"
+	"sync/atomic"
+	"unicode/utf8"
+
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// These limits bound the size of a scrape.
+const (
+	maxMetricServices    = 10_000 // the healthiest services are omitted
+	maxMetricServiceName = 256    // bytes
+)
+
+// serviceMetrics returns the source of metric.ServiceInstances. It reads the catalog only on the leader, and only after a change.
+func (b *builder) serviceMetrics() func() []metric.Point {
+	type result struct {
+		store  <-chan struct{} // changes with a restore
+		index  uint64
+		points []metric.Point
+	}
+	var cached atomic.Pointer[result]
+	return func() []metric.Point {
+		if !b.raft.Load().Leads() {
+			cached.Store(nil)
+			return nil
+		}
+		view, r := b.fsm.View(), cached.Load()
+		if r == nil || r.store != view.Abandoned() || r.index != view.CatalogIndex() {
+			r = &result{view.Abandoned(), view.CatalogIndex(), servicePoints(b.cfg.Node.Datacenter, serviceHealth(view))}
+			cached.Store(r)
+		}
+		return r.points
+	}
+}
+
+func serviceHealth(view *state.View) []servicehealth.Service {
+	_, instances := view.ServiceDump(nil, nil)
+	_, critical := view.ChecksInState(nil, wire.HealthCritical, nil)
+	_, warning := view.ChecksInState(nil, wire.HealthWarning, nil)
+	var summaries []*wire.ServiceSummary
+	for _, s := range wire.ListServices(instances, nil) {
+		summaries = append(summaries, &s.ServiceSummary)
+	}
+	return servicehealth.List(summaries, slices.Concat(critical, warning), func(name string) (proxies []servicehealth.Proxy) {
+		for _, n := range instances {
+			if s := n.Service; s.Service == name {
+				proxies = append(proxies, servicehealth.Proxy{Node: n.Node.Node, ServiceID: s.ID, ServiceProxy: servicehealth.ProxyTarget{
+					DestinationServiceName: s.Proxy.DestinationServiceName, DestinationServiceID: s.Proxy.DestinationServiceID,
+				}})
+			}
+		}
+		return proxies
+	})
+}
+
+func servicePoints(datacenter string, services []servicehealth.Service) (points []metric.Point) {
+	for _, s := range services[:min(len(services), maxMetricServices)] {
+		if len(s.Name) > maxMetricServiceName || !utf8.ValidString(s.Name) { // invalid UTF-8 would fail the whole scrape
+			continue
+		}
+		point := func(status string, n int) metric.Point {
+			return metric.Point{Labels: []string{datacenter, s.Name, status}, Value: n}
+		}
+		points = append(points, point(wire.HealthPassing, s.Passing), point(wire.HealthWarning, s.Warning),
+			point(wire.HealthCritical, s.Critical), point(wire.HealthMaint, s.Maintenance))
+	}
+	return points
+}
