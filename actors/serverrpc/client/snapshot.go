@@ -2,6 +2,9 @@ package client
 
 import (
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +31,8 @@ const (
 // Archive is a snapshot that was received from a server and verified. It is in a temporary
 // file, which Close removes.
 type Archive struct {
-	*archive.Scratch
+	io.Reader
+	io.Closer
 	size int64
 }
 
@@ -155,8 +159,16 @@ func (t *transfer) send(to frame.TimeoutConn) error {
 type writerOnly struct{ io.Writer }
 
 // receive stores the archive in a file and verifies it. This is needed because a broken
-// connection can look like the end of the archive.
+// connection can look like the end of the archive. The file is encrypted with a single-use key,
+// so that the cluster's secrets do not reach a client agent's disk.
 func (t *transfer) receive(from io.Reader) (_ io.ReadCloser, err error) {
+	key := make([]byte, 32)
+	rand.Read(key)
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	keystream := func() cipher.Stream { return cipher.NewCTR(block, make([]byte, aes.BlockSize)) }
 	file, err := archive.NewScratch(t.pool.cfg.Dir)
 	if err != nil {
 		return nil, err
@@ -166,18 +178,18 @@ func (t *transfer) receive(from io.Reader) (_ io.ReadCloser, err error) {
 			_ = file.Close()
 		}
 	}()
-	if _, err := io.Copy(writerOnly{file}, from); err != nil {
+	if _, err := io.Copy(writerOnly{file}, cipher.StreamReader{S: keystream(), R: from}); err != nil {
 		return nil, fmt.Errorf("receive the archive: %w", err)
 	}
 	size, err := file.Rewind()
 	if err != nil {
 		return nil, err
 	}
-	if _, err := archive.Verify(file, archive.Limits{}); err != nil {
+	if _, err := archive.Verify(cipher.StreamReader{S: keystream(), R: file}, archive.Limits{}); err != nil {
 		return nil, fmt.Errorf("verify the received archive: %w", err)
 	}
 	if _, err := file.Rewind(); err != nil {
 		return nil, err
 	}
-	return &Archive{file, size}, nil
+	return &Archive{cipher.StreamReader{S: keystream(), R: file}, file, size}, nil
 }
