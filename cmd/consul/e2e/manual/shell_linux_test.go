@@ -90,7 +90,7 @@ func (s *shell) run(t *testing.T, command string, background bool) (output strin
 		return s.interrupt(t), true
 	}
 	name := filepath.Join(s.logs, fmt.Sprint(len(s.jobs)))
-	if background && strings.HasPrefix(command, "consul monitor") {
+	if background && (strings.HasPrefix(command, "consul monitor") || strings.HasPrefix(command, "consul watch")) {
 		command = "(trap - INT; exec " + command + ")" // bash makes its jobs ignore SIGINT, which only an agent overrides
 	}
 	if background {
