@@ -104,6 +104,7 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 		status := c.Failed("Error saving snapshot: %s", c.HTTP.Explain(err))
 		if c.final {
 			c.UI.Error("This attempt saved nothing. Do not continue with an earlier snapshot if the servers have run since then.")
+			c.moveAside(path)
 		}
 		return status
 	}
@@ -135,6 +136,21 @@ func parseAppend(text string) ([]string, error) {
 		}
 	}
 	return parts, nil
+}
+
+// moveAside renames an earlier attempt's file, so that the next step of a cutover cannot restore it by mistake.
+func (c *snapshotSaveCommand) moveAside(path string) {
+	info, err := os.Lstat(path)
+	if path == cli.StandardStream || err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	earlier := path + "." + info.ModTime().UTC().Format("20060102T150405Z")
+	err = os.Rename(path, earlier)
+	if err != nil {
+		c.UI.Error(fmt.Sprintf("%s is such an earlier snapshot: %s", path, err))
+		return
+	}
+	c.UI.Error(fmt.Sprintf("The earlier %s was renamed to %s", path, earlier))
 }
 
 // fileName inserts the version and the datacenter into the name of a file, if parts has
