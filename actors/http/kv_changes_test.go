@@ -49,6 +49,18 @@ func TestKeyChangesLimitTheBytesInAPage(t *testing.T) {
 	}
 }
 
+func TestKeyChangesAfterDeletingHalfACharacter(t *testing.T) {
+	a := newTestAgent(t).api(t)
+	for prefix, reset := range map[string]bool{"%C3": true, "%C3%A9": false} {
+		call(a, "PUT", "/v1/kv/app/%C3%A9", "1")
+		before := readKeyChanges(t, a, "0")
+		call(a, "DELETE", "/v1/kv/app/"+prefix+"?recurse", "")
+		if got := readKeyChanges(t, a, before.Cursor); got.Reset != reset || got.Empty() {
+			t.Errorf("deleting %s returns %+v", prefix, got)
+		}
+	}
+}
+
 func TestKeyChangesErrors(t *testing.T) {
 	a := newTestAgent(t).api(t)
 	for query, want := range map[string]string{

@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"unicode/utf8"
+
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
@@ -49,7 +51,7 @@ type keyPage struct {
 	lastKey             string // "" if no page follows in this pass
 }
 
-// readKeyPage returns nil if readable keys may have been deleted with a prefix that the caller must not see.
+// readKeyPage returns nil if it cannot name a deletion that affects the copy, because the caller must not see the name, or JSON would alter it.
 func readKeyPage(env *Env, args *wire.KeyChangesRequest, cursor KeyCursor) *keyPage {
 	page, limit := new(keyPage), maxPageKeys
 	if args.Limit > 0 {
@@ -62,6 +64,8 @@ func readKeyPage(env *Env, args *wire.KeyChangesRequest, cursor KeyCursor) *keyP
 			return nil
 		case !readable:
 			page.hidden++
+		case (update.TreeDeleted || update.Entry == nil) && !utf8.ValidString(update.Key):
+			return nil
 		case page.keys == limit || page.bytes >= maxPageBytes:
 			return page
 		default:
