@@ -222,6 +222,9 @@ type LocalView struct {
 	// ID. The checks of a refused service are not in the catalog either.
 	RefusedServices, RefusedChecks map[string]string
 
+	// Leaving is set once the agent has begun to remove its node from the catalog.
+	Leaving bool
+
 	// Changed is closed when a newer view is published.
 	Changed <-chan struct{}
 }

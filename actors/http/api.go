@@ -113,7 +113,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	case err != nil:
 		a.respondError(out, r, err)
 		return
-	case r.Method == http.MethodOptions:
+	case v == nil:
 		a.respond(out, r, &answer{header: http.Header{"Allow": {rt.allow()}}})
 		return
 	case v.streams && transport.HandToNetHTTP(out):
@@ -262,7 +262,7 @@ func (a *api) setAPIHeaders(h http.Header) {
 }
 
 // admit returns the verb for a request, or an error if the request is malformed, not allowed, or
-// has a method that the route does not accept. For OPTIONS it returns no verb.
+// has a method that the route does not accept. For OPTIONS it returns no verb, unless the route is probed.
 func (a *api) admit(r *request, rt *route) (*verb, error) {
 	if err := r.parse(); err != nil {
 		return nil, err

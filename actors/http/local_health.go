@@ -32,7 +32,7 @@ func agentHealthNode(r *request) (*answer, error) {
 	}
 	health := &nodeHealth{Node: r.api.cfg.Facts.NodeName, AggregatedStatus: consul.HealthCritical, Checks: consul.HealthChecks{}}
 	view := load(r.api.cfg.LocalView)
-	if view == nil || r.api.draining.Err() != nil {
+	if view == nil || view.Leaving || r.api.draining.Err() != nil {
 		return r.healthAnswer(http.StatusServiceUnavailable, "the agent is starting or stopping", health), nil
 	}
 	for _, id := range view.ChecksOf[""] {

@@ -38,12 +38,12 @@ func newFakeLocal() *fakeLocal {
 
 func (r *fakeLocal) publish() {
 	before := r.next
-	v := &messages.LocalView{Services: map[string]*wire.NodeService{}, Checks: map[string]*wire.HealthCheck{}}
+	v := &messages.LocalView{Services: map[string]*wire.NodeService{}, Checks: map[string]*wire.HealthCheck{}, ChecksOf: map[string][]string{}}
 	for id, s := range r.services {
 		v.Services[id] = s
 	}
 	for id, c := range r.checks {
-		v.Checks[id] = c
+		v.Checks[id], v.ChecksOf[c.ServiceID] = c, append(v.ChecksOf[c.ServiceID], id)
 	}
 	r.next = make(chan struct{})
 	v.Changed, v.RefusedServices = r.next, r.refused
@@ -162,6 +162,7 @@ var agentSteps = []exchange{
 	{name: "pass_unknown", request: "PUT /v1/agent/check/pass/nope", status: 404, want: `Unknown check ID "nope". Ensure that the check ID is passed, not the check name.`},
 	{name: "check_register", request: "PUT /v1/agent/check/register", body: `{"ID":"disk","Name":"disk","TTL":"30s","Notes":"d"}`},
 	{name: "check_of_the_node", request: "GET /v1/agent/checks?filter=CheckID==disk", want: `{"disk":{"CheckID":"disk","Name":"disk","Node":"n1","Notes":"d","Output":"","ServiceID":"","ServiceName":"","ServiceTags":[],"Status":"critical","Type":"ttl","Definition":{},"ExposedPort":0,"Interval":"0s","Timeout":"0s"}}`},
+	{name: "node_health_OPTIONS", request: "OPTIONS /v1/agent/health/node?format=text", status: 503, want: "critical", headers: "x-consul-reason=critical"},
 	{name: "node_health_critical", request: "GET /v1/agent/health/node?format=text", status: 503, want: "critical", headers: "x-consul-reason=critical"},
 	{name: "warn_node", request: "PUT /v1/agent/check/warn/disk"},
 	{name: "node_health_warning", request: "GET /v1/agent/health/node?format=text", status: 429, want: "warning", headers: "x-consul-reason=warning"},
@@ -400,5 +401,13 @@ func TestUpdateThatDoesNotReachTheCatalog(t *testing.T) {
 		if got := call(a, "PUT", "/v1/agent/service/update/"+id, `{"AddTags": ["a"]}`); got.Code != want {
 			t.Errorf("%s: got %d %s, want %d", id, got.Code, got.Body, want)
 		}
+	}
+}
+
+func TestNodeHealthWhileLeaving(t *testing.T) {
+	s := newTestAgent(t)
+	s.local.view.Publish(&messages.LocalView{Leaving: true})
+	if got := call(s.api(t), "GET", "/v1/agent/health/node", ""); got.Code != 503 {
+		t.Errorf("status %d, %q", got.Code, got.Body)
 	}
 }

@@ -18,6 +18,7 @@ type route struct {
 	verbs        []verb // in the order of the Allow header
 	noAPIHeaders bool   // send no X-Consul headers, because the path is not part of Consul's API
 	ownWrites    bool   // the handler passes its writes to the API, which then checks allow_write_http_from
+	probed       bool   // HEAD and OPTIONS work like GET, because load balancers probe with them
 	urgent       bool   // see urgentPaths; set by newRouteTable
 }
 
@@ -81,6 +82,9 @@ func (b bodyKind) key() string {
 func (v *verb) writes() bool { return v.method != http.MethodGet && v.method != http.MethodHead }
 
 func (r *route) verb(method string) (*verb, bool) {
+	if r.probed && (method == http.MethodHead || method == http.MethodOptions) {
+		method = http.MethodGet
+	}
 	for i := range r.verbs {
 		if r.verbs[i].method == method {
 			return &r.verbs[i], true
@@ -219,6 +223,11 @@ func withBody(v verb, kind bodyKind) verb {
 // at makes a route.
 func at(path string, verbs ...verb) route { return route{path: path, verbs: verbs} }
 
+func (r route) forProbes() route {
+	r.probed = true
+	return r
+}
+
 // routes returns all routes of the listener.
 func routes(cfg Config) []route { //nolint:funlen // a table
 	all := []route{
@@ -256,7 +265,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/agent/check/warn/", checkResultVerb(wire.HealthWarning)),
 		at("/v1/agent/check/fail/", checkResultVerb(wire.HealthCritical)),
 		at("/v1/agent/check/update/", checkUpdateVerb()),
-		at("/v1/agent/health/node", get(agentHealthNode).needing(nodeRead)),
+		at("/v1/agent/health/node", get(agentHealthNode).needing(nodeRead)).forProbes(),
 		at("/v1/agent/health/service/id/", get(agentHealthID).needing(serviceRight(acl.ServiceRead))),
 		at("/v1/agent/health/service/name/", get(agentHealthName).needing(func(r *request) acl.Right { return acl.ServiceRead(r.pathSuffix) })),
 		at("/v1/agent/token/", put(setAgentToken).needing(anyone)),

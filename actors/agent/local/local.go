@@ -439,7 +439,7 @@ func (a *localActor) publish() {
 	a.publishDue = false
 	next, before := make(chan struct{}), a.shared.viewChanged
 	v := a.state.view()
-	v.Changed = next
+	v.Changed, v.Leaving = next, a.shared.writer.withdrawn.Load()
 	a.cfg.View.Publish(v)
 	a.shared.viewChanged = next
 	if before != nil {

@@ -353,6 +353,7 @@ func (a *localActor) members() int {
 func (a *localActor) withdraw(ctx actor.Context, msg *messages.Withdraw) {
 	writer, node := a.shared.writer, a.state.node
 	writer.withdrawn.Store(true)
+	a.publish()
 	a.stopTimer()
 	done := &messages.StepDone{
 		Step: msg.Step,

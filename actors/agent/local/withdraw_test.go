@@ -204,7 +204,11 @@ func TestWithdrawWithoutSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t)
 		s.want(t, "at the start", "node")
+		before := s.view.Load()
 		s.local.Tell(&messages.Withdraw{Budget: time.Second})
 		s.want(t, "withdrawn", "-node")
+		if after := s.view.Load(); before.Leaving || !after.Leaving {
+			t.Errorf("Leaving is %t before and %t after", before.Leaving, after.Leaving)
+		}
 	})
 }
