@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	healthTelemetry = `telemetry { prometheus_retention_time = "1h", disable_hostname = true, enable_service_health_metrics = true }`
+	healthTelemetry = `telemetry { prometheus_retention_time = "1h", enable_service_health_metrics = true }`
 	healthMetric    = "consul_health_service_instances"
 	scrapePath      = "/v1/agent/metrics?format=prometheus"
 )
@@ -124,7 +124,7 @@ func TestServiceHealthWithACLs(t *testing.T) {
 	wantExit(t, a, 3, "No instances are visible", "health", "unchecked")
 	wantExit(t, a, 3, "No instances are visible", "health", "-token", team, "db")
 	wantExit(t, a, 3, "incomplete", "health", "-token", team)
-	wantExit(t, a, 3, "incomplete", "health", "-token", team, "web") // its failing proxy is hidden
+	wantExit(t, a, 3, "web +unknown", "health", "-token", team, "web") // its failing proxy is hidden
 	wantExit(t, a, 0, "1/1\n$", "health", "-token", team, "unchecked")
 	for secret, want := range map[string]string{nodes: "unknown; the token needs", team: "0 of 2 down, as far as the token can read"} {
 		stdout, stderr, _ := a.Consul("status", "-token", secret)

@@ -63,8 +63,7 @@ func (c *healthCommand) Run(args []string) int {
 		c.UsageError(err)
 		return exitUnknown
 	}
-	service := cmp.Or(operands...)
-	report, err := c.await(service)
+	report, err := c.await(cmp.Or(operands...))
 	if err != nil {
 		c.RequestFailed("reading the health", err)
 		return exitUnknown
@@ -72,7 +71,7 @@ func (c *healthCommand) Run(args []string) int {
 	if c.format.Word == "json" {
 		c.UI.Output(report.json())
 	} else if !report.empty() {
-		c.UI.Output(report.text(service != ""))
+		c.UI.Output(report.text())
 	}
 	exit, reason := report.evaluate(c.passing)
 	if exit != exitPassing {
@@ -141,17 +140,25 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 	}
 }
 
-// text returns a table of the services, optionally followed by their failing checks.
-func (h healthReport) text(withChecks bool) string {
+// word returns a service's health. If it was requested by name, any hidden result is one of its instances or proxies.
+func (h healthReport) word(s servicehealth.Service) string {
+	if h.named && h.filtered && s.Status() == wire.HealthPassing {
+		return "unknown"
+	}
+	return s.Word()
+}
+
+// text returns a table of the services. A service that was requested by name is followed by its failing checks.
+func (h healthReport) text() string {
 	rows := [][]string{{"Service", "Health", "Passing", "Reason"}}
 	var checks strings.Builder
 	for _, s := range h.services {
-		row := []string{cli.Printable(s.Name), s.Word(), fmt.Sprintf("%d/%d", s.Passing, s.All())}
+		row := []string{cli.Printable(s.Name), h.word(s), fmt.Sprintf("%d/%d", s.Passing, s.All())}
 		if len(s.Checks) > 0 {
 			row = append(row, cli.Printable(s.Checks[0].Node+": "+servicehealth.Gist(s.Checks[0])))
 		}
 		rows = append(rows, row)
-		if withChecks {
+		if h.named {
 			for _, c := range s.Checks {
 				checks.WriteString("\n\n" + failingCheckOf(c).text())
 			}
@@ -191,7 +198,7 @@ func (h healthReport) json() string {
 		for _, c := range s.Checks {
 			checks = append(checks, failingCheckOf(c))
 		}
-		services = append(services, service{s.Name, s.Word(), s.Counts, checks})
+		services = append(services, service{s.Name, h.word(s), s.Counts, checks})
 	}
 	return cli.ToJSON(struct {
 		Services      []service

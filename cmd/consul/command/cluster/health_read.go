@@ -15,6 +15,7 @@ import (
 // healthReport is the health of the services that a token can read.
 type healthReport struct {
 	services  []servicehealth.Service // the worst first
+	named     bool                    // one service was requested
 	filtered  bool                    // ACLs hid a service, an instance or a proxy
 	anonymous bool                    // ACLs may have hidden some: agents report that only to callers with a token
 }
@@ -71,7 +72,7 @@ func (r *healthReader) readService(name string) {
 	for _, n := range instances {
 		checks = append(checks, n.Checks)
 	}
-	r.services = []servicehealth.Service{servicehealth.NewService(name, checks)}
+	r.named, r.services = true, []servicehealth.Service{servicehealth.NewService(name, checks)}
 }
 
 // readAll reads the critical checks last, so that it does not miss a check that is added or gets worse between the requests.

@@ -36,7 +36,7 @@ func (s RecipientSettings) Load() (all []age.Recipient, err error) {
 	for _, key := range s.Keys {
 		parsed, err := parseRecipients(key)
 		if err != nil {
-			return nil, fmt.Errorf("invalid age recipient: %w", err)
+			return nil, fmt.Errorf("invalid age recipient: %w; for a file of keys, use -age-recipients-file", err)
 		}
 		all = append(all, parsed...)
 	}
