@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/archive"
+	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -145,7 +146,7 @@ func (c *snapshotSaveCommand) moveAside(path string) {
 		return
 	}
 	earlier := path + "." + info.ModTime().UTC().Format("20060102T150405Z")
-	err = os.Rename(path, earlier)
+	err = durable.Rename(path, earlier)
 	if err != nil {
 		c.UI.Error(fmt.Sprintf("%s is such an earlier snapshot: %s", path, err))
 		return
