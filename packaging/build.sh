@@ -1,10 +1,14 @@
 #!/usr/bin/env bash
 # build.sh [OS/ARCH…]: builds the packages of this commit in bin/package: archives for all
-# platforms, and for Linux also .deb, .rpm and a container image. The same commit and Go version
+# platforms, and for Linux also .deb, .rpm and two container images. The same commit and Go version
 # always give the same files. release.sh sets RELEASE to the version, and the files go to bin/release.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ -z "$(git status --porcelain)" ] || echo "The packages are those of the last commit, without your changes since." >&2
+
+for program in curl dpkg-deb zip; do
+    command -v $program >/dev/null || { echo "cannot build the packages: $program is missing; install curl, dpkg and zip" >&2 && exit 1; }
+done
 
 NFPM=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2
 MAN=github.com/cpuguy83/go-md2man/v2@v2.0.7
@@ -26,9 +30,10 @@ fi
 OUT=$PWD/bin/package
 [ -z "${RELEASE:-}" ] || OUT=$PWD/bin/release
 LICENSE=MPL-2.0
-export SOURCE_DATE_EPOCH DATE VERSION CGO_ENABLED=0 LC_ALL=C TZ=UTC
-# The builder's settings must not reach the files.
-export GOFLAGS=-mod=readonly GOWORK=off GOAMD64=v1 GOARM64=v8.0 GO386=sse2
+export SOURCE_DATE_EPOCH DATE VERSION DEBS=$PWD/bin/debs CGO_ENABLED=0 LC_ALL=C TZ=UTC
+# The builder's settings must not reach the files. Without debug information, the Makefile's compiled packages are reused.
+unset GZIP TAR_OPTIONS ZIP ZIPOPT
+export GOFLAGS='-mod=readonly -gcflags=all=-dwarf=false' GOWORK=off GOAMD64=v1 GOARM64=v8.0 GO386=sse2
 umask 022
 rm -rf "$OUT"
 mkdir -p "$OUT/share"
@@ -56,6 +61,7 @@ rm "$OUT/native"
 go run "$MAN" -in "$OUT/share/consul.md" -out "$OUT/share/consul.1"
 gzip -9nk "$OUT/share/consul.1"
 
+zips=consul_${VERSION//\~/-}
 for platform in "${platforms[@]}"; do
     os=${platform%/*} arch=${platform#*/}
     name=actor-consul_${VERSION}_${os}_${arch}
@@ -72,6 +78,10 @@ for platform in "${platforms[@]}"; do
     esac
     chmod -R u=rwX,go=rX "$folder"
     tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -C "$OUT" -cf - "$name" | gzip -9n >"$OUT/$name.tar.gz"
+    # HashiCorp's layout, which installers expect.
+    mv "$folder/LICENSE" "$folder/LICENSE.txt"
+    touch -d "@$SOURCE_DATE_EPOCH" "$BIN" "$folder/LICENSE.txt"
+    zip -qjX "$OUT/${zips}_${os}_$arch.zip" "$BIN" "$folder/LICENSE.txt"
     if [ "$os" = linux ]; then
         ARCH=$arch
         [ "$arch" = arm ] && ARCH=arm7
@@ -79,7 +89,8 @@ for platform in "${platforms[@]}"; do
         for packager in deb rpm; do
             go run "$NFPM" package --config "$OUT/share/nfpm.yaml" --packager $packager --target "$OUT/"
         done
-        packaging/image.sh "$BIN" "$arch" "$OUT/$name.image.tar"
+        packaging/image.sh default "$BIN" "$arch" "$OUT/$name.image.tar"
+        packaging/image.sh minimal "$BIN" "$arch" "$OUT/$name.minimal-image.tar"
     fi
     echo "built $name"
     rm -rf "$folder"
@@ -94,5 +105,5 @@ if [ -n "${RELEASE:-}" ]; then # download hosts rename files with a tilde, which
         [ ! -e "$file" ] || mv "$file" "$OUT/${name//\~/-}"
     done
 fi
-(cd "$OUT" && sha256sum -- * >SHA256SUMS)
+(cd "$OUT" && sha256sum -- *.zip >"${zips}_SHA256SUMS" && sha256sum -- * >SHA256SUMS)
 ls -l "$OUT"

@@ -1,13 +1,20 @@
 #!/usr/bin/env bash
-# image.sh BIN ARCH FILE: writes an OCI image as a tar archive. It has the program and the folders of
-# Consul's image, and nothing else; the program is also the entry point by its name there. `docker load` of versions before 25 reads its manifest.json.
+# image.sh default|minimal BIN ARCH FILE: writes an OCI image as a tar archive. The minimal image contains only the binary and the
+# directories of Consul's image. The default image adds the files of base/unpack.sh. The binary also serves as Consul's
+# docker-entrypoint.sh. `docker load` before version 25 reads manifest.json.
 set -euo pipefail
-bin=$1 arch=$2 file=$3
+kind=$1 bin=$2 arch=$3 file=$4
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-stable=(--sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner)
+stable=(--format=gnu --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner)
 blobs=blobs/sha256
 mkdir -p "$work/image/$blobs"
+tag=${VERSION//\~/-}
+if [ "$kind" = minimal ]; then
+    tag+=-minimal
+else
+    "$(dirname "$0")/base/unpack.sh" "$arch" "$work/root"
+fi
 cd "$work"
 
 # blob FILE moves a file to the blobs of the image, and sets $digest and $size.
@@ -16,12 +23,16 @@ blob() {
     mv "$1" "image/$blobs/$digest"
 }
 
-mkdir -p root/bin root/usr/local/bin root/consul/config root/consul/data root/tmp
+mkdir -p root/bin root/usr/local/bin root/tmp root/var/tmp
 cp "$bin" root/bin/consul
 ln -s /bin/consul root/usr/local/bin/docker-entrypoint.sh
-chmod -R u=rwX,go=rX root
-chmod 1777 root/tmp
+chmod -R u=rwX,go=rX,a-st root
+chmod 1777 root/tmp root/var/tmp
 tar "${stable[@]}" -C root -cf layer .
+# The consul user writes through its group. If it owned the data directory, an agent started as root would switch to that user,
+# and lose access to the root-owned files that existing command lines mount.
+mkdir -p consul/config consul/data
+tar "${stable[@]}" --group=1000 --mode=ug=rwx,o=rx,a-s -rf layer ./consul
 content=$(sha256sum layer | cut -d' ' -f1)
 gzip -n layer
 blob layer.gz
@@ -32,7 +43,7 @@ variant=
 cat >config <<END
 {"architecture": "$arch", $variant"os": "linux", "created": "$DATE",
  "config": {"Entrypoint": ["/bin/consul"], "Cmd": ["agent", "-dev", "-client", "0.0.0.0"],
-  "Env": ["PATH=/usr/local/bin:/bin", "CONSUL_CONTAINER=1"], "Volumes": {"/consul/data": {}}, "WorkingDir": "/consul",
+  "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "CONSUL_CONTAINER=1"], "Volumes": {"/consul/data": {}}, "WorkingDir": "/consul",
   "ExposedPorts": {"8300/tcp": {}, "8301/tcp": {}, "8301/udp": {}, "8302/tcp": {}, "8302/udp": {}, "8500/tcp": {}, "8600/tcp": {}, "8600/udp": {}},
   "Labels": {"org.opencontainers.image.title": "actor-consul", "org.opencontainers.image.version": "$VERSION"}},
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$content"]}}
@@ -46,7 +57,6 @@ cat >manifest <<END
 END
 blob manifest
 
-tag=${VERSION//\~/-}
 cat >image/index.json <<END
 {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": [
  {"mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": "sha256:$digest", "size": $size,
