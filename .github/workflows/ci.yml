@@ -38,13 +38,16 @@ jobs:
       - name: Drop the build results that this run did not use # Go updates an entry's time at most once an hour
         run: find "$GOCACHE" -type f -mmin +180 -delete
 
-  release:
+  # Two machines build the release, without permission to publish or sign.
+  build:
     if: startsWith(github.ref, 'refs/tags/v')
-    needs: check
+    strategy:
+      matrix:
+        include:
+          - { name: release, files: bin/release }
+          - { name: rebuilt, files: bin/release/SHA256SUMS }
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    permissions:
-      contents: write
     steps:
       - uses: actions/checkout@v4
         with:
@@ -55,6 +58,55 @@ jobs:
           go-version-file: go.mod
           cache: false
       - run: make release VERSION="$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.name }}
+          path: ${{ matrix.files }}
+          compression-level: 0
+          if-no-files-found: error
+
+  release:
+    needs: [check, build]
+    runs-on: ubuntu-24.04 # includes skopeo and jq
+    timeout-minutes: 30
+    permissions:
+      contents: write
+      packages: write
+      id-token: write # cosign signs with the workflow's identity, so there is no key to keep
+    defaults:
+      run:
+        shell: bash # sets pipefail
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          path: bin
+      - name: Compare the two builds
+        working-directory: bin/release
+        run: |
+          diff SHA256SUMS ../rebuilt/SHA256SUMS
+          sha256sum --check --quiet SHA256SUMS
+      - uses: sigstore/cosign-installer@v4.0.0
+      - name: Sign the checksums
+        run: for sums in bin/release/*SHA256SUMS; do cosign sign-blob --yes --bundle "$sums.sigstore.json" "$sums"; done
+      - uses: docker/login-action@v3
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - name: Push and sign the images
+        run: |
+          repository=ghcr.io/${GITHUB_REPOSITORY,,}
+          highest=$(git tag --list 'v*' --sort=version:refname | sed '/-/d' | tail -n 1)
+          for variant in '' minimal; do
+            archives=(bin/release/*."${variant:+$variant-}image.tar") suffix=${variant:+-$variant}
+            pushed=$(packaging/push.sh "$repository:${GITHUB_REF_NAME#v}$suffix" "${archives[@]}")
+            cosign sign --yes "$pushed"
+            if [ "$GITHUB_REF_NAME" = "$highest" ]; then packaging/push.sh "$repository:latest$suffix" "${archives[@]}"; fi
+          done
       - name: Create a draft release
         run: |
           case $GITHUB_REF_NAME in *-*) prerelease=true ;; *) prerelease=false ;; esac
