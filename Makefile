@@ -55,12 +55,14 @@ release: ## Packages, images, checksums, SBOM and notes of VERSION=X.Y.Z, in bin
 	$(WITH_RELEASE_GO) packaging/release.sh "$(VERSION)" $(PLATFORM)
 
 # CASES="upgrade systemd" runs only those files of packaging/test; PREVIOUS is the revision or .deb to upgrade.
-package-test: ## Install, upgrade and remove the package of `make package` in a fresh Debian (needs root)
-	for p in debootstrap rpmbuild systemd-nspawn; do command -v $$p >/dev/null || apt-get install -y -q debootstrap rpm systemd-container || exit 1; done
+package-test: ## Install and use the files of `make package` in a fresh Debian, and run its images (needs root)
+	for p in debootstrap rpmbuild systemd-nspawn skopeo umoci runc jq dig; do command -v $$p >/dev/null || \
+		apt-get install -y -q debootstrap rpm systemd-container skopeo umoci runc jq dnsutils || exit 1; done
 	PREVIOUS="$(or $(PREVIOUS),$(call revision,$(LAST_RELEASE)))" packaging/test/run.sh
 
 # The nightly suite: this machine's packages, built and tested.
 packages:
+	command -v zip >/dev/null || { apt-get update -q && apt-get install -y -q zip; }
 	$(MAKE) package PLATFORM=linux/$(shell go env GOARCH)
 	$(MAKE) package-test
 

@@ -22,7 +22,7 @@ contains() { grep "$@" >/dev/null; } # grep -q would exit early, and fail the pi
 said() { grep -q "$*" "$work/log" || fail "the last command has not said: $*"; }
 absent() { for path; do [ ! -e "$root$path" ] || fail "$path is still there"; done; }
 
-unmount() { umount "$root/dev/pts" "$root/proc" "$root" "$work/changes" 2>/dev/null || true; }
+unmount() { umount --lazy "$root" "$work/changes" 2>/dev/null || true; }
 
 # fresh: a new Debian. What changes in it is in memory. Small images of Debian install no
 # documentation; neither does this one.
@@ -68,14 +68,45 @@ agent() {
     chroot "$root" setpriv --reuid "$(sed -n 's/^User=//p' "$unit")" --regid "$(sed -n 's/^Group=//p' "$unit")" --clear-groups \
         $(sed -n 's/^ExecStart=//p' "$unit") >"$work/log" 2>&1 &
     pid=$!
-    until inside consul kv get -keys >/dev/null 2>&1; do
-        kill -0 $pid 2>/dev/null || fail "the agent has ended"
+    await inside consul kv get -keys
+}
+await() { # await COMMAND…: repeats it until it succeeds, while the process $pid runs
+    for _ in {1..600}; do
+        ! "$@" >/dev/null 2>&1 || return 0
+        kill -0 "$pid" 2>/dev/null || fail "the process exited before this succeeded: $*"
         sleep 0.1
     done
+    fail "this does not succeed: $*"
 }
 halt() {
     kill "$pid"
     wait "$pid" || fail "the agent ended with status $?"
+}
+
+# Consul's page "Run the Agent". `with_address COMMAND…` gives the machine the page's address, and runs a command that starts
+# $page_agent. `page WRAPPER` follows the rest of the page, runs consul through the wrapper, and removes the address.
+page_agent=(agent -server -bootstrap -data-dir /tmp/consul)
+with_address() {
+    ip link add eth0 up type veth peer eth1
+    ip link set eth1 up
+    ip address add 10.1.10.38/24 dev eth0
+    : >"$work/log"
+    "$@"
+}
+page() {
+    await grep "member '$HOSTNAME' joined, marking health alive" "$work/log"
+    said '==> Consul agent running!'
+    said 'Server: true (bootstrap: true)'
+    said "New leader elected: $HOSTNAME"
+    (unset CONSUL_HTTP_TOKEN && "$1" consul members) |
+        contains "^$HOSTNAME  10.1.10.38:8301  alive  role=consul,dc=dc1,.*,port=8300,bootstrap=1$" || fail "consul members"
+    in_catalog() { curl -fs localhost:8500/v1/catalog/nodes | contains "\"Node\":\"$HOSTNAME\",\"Address\":\"10.1.10.38\""; }
+    await in_catalog
+    [ "$(dig @127.0.0.1 -p 8600 +short "$HOSTNAME.node.consul")" = 10.1.10.38 ] || fail "DNS does not have the node"
+    kill -INT "$pid"
+    wait "$pid" || fail "the agent exited with status $? after Ctrl-C"
+    said "EventMemberLeave: $HOSTNAME 10.1.10.38"
+    ip link delete eth0
 }
 
 # booted runs a command in the container; eventually repeats one until it succeeds.

@@ -9,18 +9,22 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 here=packaging/test
 deb=$(realpath "${1:-$(echo bin/package/actor-consul_*_"$(dpkg --print-architecture)".deb)}")
-cases=${CASES:-install upgrade replace rpm image systemd proxy shells}
+cases=${CASES:-install page upgrade replace rpm image systemd proxy shells}
 base=$PWD/bin/debian
 # shellcheck source=packaging/test/kit.sh
 . $here/kit.sh
 start=${EPOCHREALTIME//[.,]/}
 if [ -z "${SEPARATE:-}" ]; then # what needs the network comes first
-    if [ ! -e "$base/complete" ]; then
+    include=systemd-sysv,dbus,sudo,iproute2,iputils-ping,man-db,bash-completion,zsh,fish,unzip,git,make
+    if ! grep -qsx $include "$base/complete"; then
         rm -rf "$base"
-        debootstrap --variant=minbase --include=systemd-sysv,dbus,sudo,iproute2,iputils-ping,man-db,bash-completion,zsh,fish \
-            bookworm "$base" "${MIRROR:-http://deb.debian.org/debian}"
-        touch "$base/complete"
+        debootstrap --variant=minbase --include=$include bookworm "$base" "${MIRROR:-http://deb.debian.org/debian}"
+        echo $include >"$base/complete"
         step "made a Debian"
+    fi
+    if [[ " $cases " = *" image "* && ! -x bin/registry/usr/bin/docker-registry ]]; then # installing it would start a service
+        mkdir -p bin/registry
+        (cd bin/registry && apt-get download -qq docker-registry && dpkg-deb --extract docker-registry_*.deb .)
     fi
     if [[ " $cases " = *" upgrade "* ]]; then
         PREVIOUS=$($here/previous.sh "${PREVIOUS:-}")
