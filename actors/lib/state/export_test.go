@@ -29,6 +29,8 @@ func comparableRow(row any) any {
 		return []any{r.PreparedQuery, r.template == nil, r.templateErr == nil}
 	case *indexRow: // its key ignores case
 		return &indexRow{identity.Fold(r.Key), r.Value}
+	case *Tombstone: // treeIndex matters only for deletions after the snapshot; see KeyUpdatesStart
+		return &Tombstone{Key: r.Key, Index: r.Index}
 	case *lockDelay:
 		return []any{r.Key, r.Until.UnixMilli()}
 	case *peerRow:

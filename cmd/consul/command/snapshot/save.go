@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -145,7 +146,7 @@ func (c *snapshotSaveCommand) moveAside(path string) {
 	if path == cli.StandardStream || err != nil || !info.Mode().IsRegular() {
 		return
 	}
-	earlier := path + "." + info.ModTime().UTC().Format("20060102T150405Z")
+	earlier := path + "." + info.ModTime().UTC().Format("20060102T150405Z") + "-" + rand.Text()[:6] // must not replace another one
 	err = durable.Rename(path, earlier)
 	if err != nil {
 		c.UI.Error(fmt.Sprintf("%s is such an earlier snapshot: %s", path, err))
