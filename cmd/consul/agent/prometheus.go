@@ -63,7 +63,7 @@ func prometheusName(parts ...string) string {
 func computedMetrics(cfg metrics.Config) map[string]*dto.MetricFamily {
 	sink := &familySink{families: map[string]*dto.MetricFamily{}}
 	cfg.EnableRuntimeMetrics = false
-	cfg.EnableHostname = false // the gauges describe the datacenter, so their names must not change with the leader
+	cfg.EnableHostname = false            // the gauges describe the datacenter, so their names must not change with the leader
 	named, err := metrics.New(&cfg, sink) // it adds the prefix, and drops what the configuration excludes
 	if err != nil {
 		return nil
