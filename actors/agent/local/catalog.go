@@ -6,6 +6,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -16,6 +17,9 @@ func ReadNode(ctx context.Context, a dispatch.Access, datacenter, node string) (
 	var services wire.IndexedNodeServices
 	if err := dispatch.Read(ctx, a, endpoint.NodeServices, args, &services); err != nil {
 		return nil, nil, fmt.Errorf("read this node's services: %w", err)
+	}
+	if found := services.NodeServices; found != nil && found.Node != nil && !identity.Equal(found.Node.Node, node) {
+		services.NodeServices = nil // an unregistered name such as "db" also matches the start of another node's ID
 	}
 	var checks wire.IndexedHealthChecks
 	if err := dispatch.Read(ctx, a, endpoint.NodeChecks, args, &checks); err != nil {

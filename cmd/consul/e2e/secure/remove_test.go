@@ -60,7 +60,7 @@ func (c *cluster) removeAndReplace(m *machine) {
 		}
 		s.Await("deregister "+m.Name, func() bool {
 			node, _, err := s.Manager().Catalog().Node(m.Name, nil)
-			return err == nil && node == nil
+			return err == nil && (node == nil || node.Node.Node != m.Name) // "c1" can also be the start of a node ID
 		})
 	}
 	m.Relaunch()
