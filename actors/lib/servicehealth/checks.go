@@ -29,7 +29,7 @@ func IsMaintenance(c *wire.HealthCheck) bool {
 	return c.CheckID == wire.NodeMaint || strings.HasPrefix(c.CheckID, wire.ServiceMaintPrefix)
 }
 
-// Harm orders checks, the worst first: critical ones, maintenance, warnings, and those that pass.
+// Harm orders checks, the worst first: critical ones, maintenance, warnings, and passing ones.
 func Harm(c *wire.HealthCheck) int {
 	place := 2 * Badness(c.Status)
 	if place == 0 && IsMaintenance(c) {

@@ -9,7 +9,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// The mesh cannot reach an instance whose proxy is down. Every list therefore adds the proxy's failing checks to those of the
+// The mesh cannot reach an instance whose proxy is down. Every list therefore adds the proxy's failing checks to the
 // instance, in the form that checkOfProxy gives them.
 
 const (
@@ -17,7 +17,7 @@ const (
 	ProxyDown = "the proxy is down"
 	// ProxyCheckType is the Type of the checks that checkOfProxy returns.
 	ProxyCheckType = "proxy"
-	// SidecarSuffix turns an instance's name and ID into those of its sidecar, unless the registration sets others.
+	// SidecarSuffix turns an instance's name and ID into its sidecar's name and ID, unless the registration sets others.
 	SidecarSuffix = "-sidecar-proxy"
 	// MaxProxyLookups limits the reads with which a list finds the instances behind failing proxies with other names.
 	MaxProxyLookups = 24

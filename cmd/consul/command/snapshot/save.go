@@ -146,7 +146,7 @@ func (c *snapshotSaveCommand) moveAside(path string) {
 	if path == cli.StandardStream || err != nil || !info.Mode().IsRegular() {
 		return
 	}
-	earlier := path + "." + info.ModTime().UTC().Format("20060102T150405Z") + "-" + rand.Text()[:6] // must not replace another one
+	earlier := path + "." + info.ModTime().UTC().Format("20060102T150405Z") + "-" + rand.Text()[:6] // unique, so that no snapshot is overwritten
 	err = durable.Rename(path, earlier)
 	if err != nil {
 		c.UI.Error(fmt.Sprintf("%s is such an earlier snapshot: %s", path, err))
