@@ -17,10 +17,10 @@ type Routes struct {
 	Impaired map[netip.AddrPort]bool
 }
 
-// ServerFailed reports that a server could not be reached. The router then prefers
-// other servers.
+// ServerFailed reports that a server could not be reached, or is stopping. The router then
+// prefers other servers.
 //
-// From:  invoke
+// From:  invoke, the connection pool
 // To:    router
 // Reply: none
 type ServerFailed struct {

@@ -165,6 +165,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	pool.Foreign = func(address, cluster string) {
 		b.address(lanName).Tell(&messages.ForeignServerFound{Address: address, Cluster: cluster})
 	}
+	pool.Retired = b.serverStopping
 	b.pool = client.NewPool(pool)
 	b.invoker = b.newInvoker()
 	b.follower = watch.New(b.invoker)
@@ -234,6 +235,22 @@ func (b *builder) features() []any {
 func (b *builder) connectionLost(address string) {
 	for _, pool := range []string{lanName, wanName} {
 		b.address(pool).Tell(&messages.ConnectionLost{Address: address})
+	}
+}
+
+// serverStopping tells the router to prefer other servers. Otherwise the next request would dial this one, and wait for the dial
+// timeout if its address has gone silent, as a deleted container's does.
+func (b *builder) serverStopping(address string) {
+	routes := b.routes.Load()
+	if routes == nil {
+		return
+	}
+	for dc, servers := range routes.Servers {
+		for _, s := range servers {
+			if b.locate(dc, s.Addr.String()) == address {
+				b.address(router.Name).Tell(&messages.ServerFailed{Datacenter: dc, Address: s.Addr.String()})
+			}
+		}
 	}
 }
 

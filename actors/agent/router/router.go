@@ -6,7 +6,7 @@
 //	       ──ServerSlow──────▶
 //	       ──FindServer──────▶
 //
-// A server that could not be reached moves to the end of the order. The first server of
+// A server that could not be reached, or is stopping, moves to the end of the order. The first server of
 // each datacenter moves to the end at regular intervals, so that the agents spread over
 // all servers again after one of them was down.
 //

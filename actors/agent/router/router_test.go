@@ -62,6 +62,18 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
+// TestNewServerIsNotFirst: a server that has just started may know no leader yet. It can take any other position.
+func TestNewServerIsNotFirst(t *testing.T) {
+	for want, random := range map[string]func(int) int{"b c a": first, "b a c": func(n int) int { return n - 1 }} {
+		s := newState("dc1")
+		s.update(pool("a.dc1", "b.dc1"), nil, first)
+		s.update(pool("a.dc1", "b.dc1", "c.dc1"), nil, random)
+		if got := strings.Join(names(s.routes().Servers["dc1"]), " "); got != want {
+			t.Errorf("the order is %s, want %s", got, want)
+		}
+	}
+}
+
 // TestFailedDatacenter: if all servers of a datacenter have failed, they are still
 // published as failed.
 func TestFailedDatacenter(t *testing.T) {

@@ -26,7 +26,9 @@ func newState(local string) *state {
 
 // update takes over the members of the pools and reports whether anything changed. Known
 // servers keep their positions. New ones are inserted at random positions, so that not
-// all agents use the same server. randomIndex returns a number below n.
+// all agents use the same server. They never displace the server in use, because a server
+// that has just started holds requests until the leader contacts it. randomIndex returns a
+// number below n.
 func (s *state) update(lan, wan *messages.PoolView, randomIndex func(n int) int) bool {
 	alive := map[string]map[string]messages.Server{}
 	near, far := func(dc string) bool { return dc == s.local }, func(dc string) bool { return dc != s.local }
@@ -54,12 +56,13 @@ func (s *state) update(lan, wan *messages.PoolView, randomIndex func(n int) int)
 		}
 	}
 	for dc, servers := range alive {
+		inUse := min(1, len(s.order[dc]))
 		for _, server := range sorted(servers) {
 			if slices.ContainsFunc(s.order[dc], func(o messages.Server) bool { return key(o) == key(server) }) {
 				continue
 			}
 			changed = true
-			s.order[dc] = slices.Insert(slices.Clone(s.order[dc]), randomIndex(len(s.order[dc])+1), server)
+			s.order[dc] = slices.Insert(slices.Clone(s.order[dc]), inUse+randomIndex(len(s.order[dc])+1-inUse), server)
 		}
 	}
 	return changed

@@ -66,6 +66,9 @@ const exitDelay = 500 * time.Millisecond
 func (c *serverConn) reportLoss() {
 	select {
 	case <-c.mux.Retired():
+		if retired := c.pool.cfg.Retired; retired != nil {
+			retired(c.address)
+		}
 		c.pool.remove(c)
 		if !wallclock.Pause(c.pool.ctx, exitDelay) {
 			return

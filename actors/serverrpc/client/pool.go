@@ -49,6 +49,9 @@ type Config struct {
 	// of the pool. Optional.
 	Lost func(address string)
 
+	// Retired is called as soon as a server announces that it is stopping, on a goroutine of the pool. Optional.
+	Retired func(address string)
+
 	// Cluster returns the ID of this agent's cluster, or "". Requests do not go to another cluster's servers in Datacenter. Optional.
 	Cluster    func() string
 	Datacenter string

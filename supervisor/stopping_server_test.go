@@ -1,0 +1,55 @@
+package supervisor
+
+import (
+	"crypto/tls"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/agent/router"
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/messages"
+)
+
+// TestStoppingServerIsAvoided checks that the router learns of an orderly stop without a failed call, which would take the whole dial
+// timeout at a silent address.
+func TestStoppingServerIsAvoided(t *testing.T) {
+	t.Parallel()
+	for _, dc := range []string{"dc1", "dc2"} {
+		server := newSite(t)
+		server.start()
+
+		cfg, sys := newSite(t).cfg, actortest.System(t)
+		cfg.Logger = zap.NewNop()
+		b := newBuilder(cfg, sys)
+		t.Cleanup(b.end)
+		t.Cleanup(b.pool.Close)
+		b.dialer.TLS = func(string) (*tls.Config, error) { return nil, nil } // the certs actor does not run
+		b.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{
+			dc: {{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, {Addr: server.addr["serverrpc"]}},
+		}})
+		failed := make(chan messages.ServerFailed, 2)
+		_, err := sys.Root.SpawnNamed(actor.PropsFromFunc(func(ctx actor.Context) {
+			if msg, ok := ctx.Message().(*messages.ServerFailed); ok {
+				failed <- *msg
+			}
+		}), path(router.Name))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, err = b.pool.RaftStats(t.Context(), server.at("serverrpc"))
+		if err != nil || len(failed) > 0 {
+			t.Fatalf("a call to the running server: %v, with %d reports", err, len(failed))
+		}
+		server.tell("serverrpc", &messages.Drain{Budget: time.Minute})
+		server.await("the report to the router", func() bool { return len(failed) > 0 })
+		got, want := <-failed, messages.ServerFailed{Datacenter: dc, Address: server.at("serverrpc")}
+		if got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
