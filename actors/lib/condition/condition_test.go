@@ -88,6 +88,17 @@ func TestSecureRemediesNeedNoManualCredentials(t *testing.T) {
 	}
 }
 
+// TestRemediesNeedNoSystemd: the agent may run in a container.
+func TestRemediesNeedNoSystemd(t *testing.T) {
+	for _, d := range All() {
+		c := statusrpc.Condition{Cause: d.Cause, Service: "s", Subject: "s"}
+		advice := Advice(c, "n", "dc1", false) + Advice(c, "n", "dc1", true)
+		if strings.Contains(advice, "systemctl") || strings.Contains(advice, "journalctl") {
+			t.Errorf("%s: %s", d.Cause, advice)
+		}
+	}
+}
+
 func TestRemedyWithoutParameters(t *testing.T) {
 	steps := Remedy(statusrpc.NodeCondition{Node: "n", Condition: statusrpc.Condition{Cause: ServiceTokenRejected}}, "dc1", false)
 	if len(steps) != 1 || steps[0].Command != "" || !strings.Contains(steps[0].Text, "log of n") {

@@ -11,7 +11,7 @@ const tokenDelay = 2 * time.Second
 
 // thenReload completes a step. `consul reload` would not work, because an agent without valid credentials cannot check its token.
 func thenReload(text string) statusrpc.Step {
-	return statusrpc.Step{Text: text + " Then send the agent SIGHUP:", Command: "systemctl reload consul"}
+	return statusrpc.Step{Text: text + " Then send the agent SIGHUP, for example by reloading its service."}
 }
 
 // The causes that concern an agent's own ACL tokens.

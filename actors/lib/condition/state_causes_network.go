@@ -9,7 +9,7 @@ import (
 )
 
 func restartAfter(text string) statusrpc.Step {
-	return statusrpc.Step{Text: text + " Then restart the agent:", Command: "systemctl restart consul"}
+	return statusrpc.Step{Text: text + " Then restart the agent."}
 }
 
 var openGossipPort = statusrpc.Step{Text: "Allow UDP and TCP on the gossip port (8301 by default) between {node} and all other agents, in both directions."}

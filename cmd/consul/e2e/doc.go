@@ -30,8 +30,8 @@
 //
 // # Status
 //
-// TestStatusOfMistakes builds its cluster with the hardening guide's commands, and runs each remedy in a shell, with signals in place
-// of systemctl. No token or key may appear in the output or the gossip tags, and a lasting condition must cause no Raft write.
+// TestStatusOfMistakes builds its cluster with the hardening guide's commands, and runs each remedy in a shell, with signals to reload
+// and restart. No token or key may appear in the output or the gossip tags, and a lasting condition must cause no Raft write.
 //
 // # Intentions
 //

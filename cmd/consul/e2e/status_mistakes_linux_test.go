@@ -147,7 +147,7 @@ func (m *mistake) make() {
 	}
 }
 
-// remedy follows the printed steps. Only systemctl is simulated, with the signals of the package's unit.
+// remedy follows the printed steps. It reloads and restarts the agent with signals.
 func (m *mistake) remedy(steps []statusrpc.Step) {
 	n, h, secret := m.node, m.node.cluster, ""
 	if !slices.ContainsFunc(steps, func(s statusrpc.Step) bool { return strings.Contains(s.Text, m.instruction) }) {
@@ -161,15 +161,14 @@ func (m *mistake) remedy(steps []statusrpc.Step) {
 				m.repair(n)
 			}
 		}
-		switch step.Command {
-		case "":
-		case "systemctl reload consul":
+		switch {
+		case strings.Contains(step.Text, "Then send the agent SIGHUP"):
 			n.Signal(syscall.SIGHUP)
-		case "systemctl restart consul":
+		case strings.HasSuffix(step.Text, "Then restart the agent."):
 			n.Terminate()
 			n.Wait()
 			n.Relaunch()
-		default:
+		case step.Command != "":
 			var at *hardenedNode
 			if strings.HasPrefix(step.Text, "On "+n.name) {
 				at = n

@@ -79,7 +79,7 @@ func (c *statusCommand) Run(args []string) int {
 		}
 		if errors.Is(err, platform.ErrConnRefused) || errors.Is(err, fs.ErrNotExist) {
 			c.UI.Error("An agent with a join token opens its ports only after it has enrolled. " +
-				"If it is running, look for \"Cannot join yet\" in its output, or in `journalctl -u consul`.")
+				"If it is running, look for \"Cannot join yet\" in its log.")
 		}
 		return exitUnknown
 	}
