@@ -94,6 +94,14 @@ func (all *contacts) silence(id string, term uint64) (time.Duration, error) {
 	return time.Since(c.waiting), cmp.Or(c.err, errSilent)
 }
 
+// movedFrom reports whether a server has responded at a different address since a time.
+func (all *contacts) movedFrom(id, address string, since time.Time) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c := all.byID[id]
+	return c.address != address && !c.heard.Before(since)
+}
+
 func (all *contacts) down(id string) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -297,6 +297,7 @@ func (n *node) openTransport() {
 	n.transport.contacts = &contacts{
 		timeout: max(time.Second, timingFor(n.cfg.RaftMultiplier).silence), suggest: n.addresses.suggest, byID: map[string]contact{},
 	}
+	n.stream.contacts = n.transport.contacts
 	n.transport.early = newEarlySender(n.transport.appendInParts, n.running.Go)
 	n.journal.storing = n.sendEarly
 	n.running.Go(n.transport.pass)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // firstByte is the first byte of a connection to port 8300 that is for raft.
@@ -27,6 +29,7 @@ type stream struct {
 	addr     net.Addr
 	dial     func(context.Context, string) (net.Conn, error)
 	accepted chan net.Conn
+	contacts *contacts    // optional
 	activity activity     // of the incoming connections
 	diskTime atomic.Int64 // a time.Duration that is added to the timeout for each response
 
@@ -79,6 +82,9 @@ func (s *stream) Dial(route raft.ServerAddress, timeout time.Duration) (net.Conn
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	id, address, _ := strings.Cut(string(route), routeSeparator)
+	if s.contacts != nil {
+		go s.cancelAfterMove(ctx, cancel, id, address)
+	}
 	conn, err := s.dial(ctx, address)
 	if err != nil {
 		return nil, err
@@ -92,6 +98,16 @@ func (s *stream) Dial(route raft.ServerAddress, timeout time.Duration) (net.Conn
 		return nil, err
 	}
 	return &dialled{Conn: conn, diskTime: &s.diskTime}, nil
+}
+
+// cancelAfterMove cancels a dial when the server responds at a different address. If the old one is silent, the server would
+// otherwise get heartbeats but no entries until the timeout, and look ready without counting towards the quorum.
+func (s *stream) cancelAfterMove(dial context.Context, cancel context.CancelFunc, id, address string) {
+	for began := time.Now(); wallclock.Pause(dial, contactInterval); {
+		if s.contacts.movedFrom(id, address, began) {
+			cancel()
+		}
+	}
 }
 
 // Close implements net.Listener.
