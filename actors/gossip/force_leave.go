@@ -53,22 +53,35 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	})
 }
 
-// pruneRepetitions makes up for broadcasts that miss a member, as is likely in a small pool with failed members. A full sync repairs a
-// missed leave, but not a missed prune.
-const pruneRepetitions = 2
+// A full sync repairs a missed leave, but not a missed prune.
+const (
+	// pruneRepetitions also reach a member whose Lamport clock is slightly ahead, and which therefore ignores the first broadcast.
+	pruneRepetitions = 2
+	// pruneRecipients is how many members also get a prune over TCP. In a small pool with failed members, every broadcast can miss one.
+	pruneRecipients = 16
+)
 
-// pruneRepeatedly blocks. It stops repeating if the member returns.
+// pruneRepeatedly blocks. It stops if the member returns.
 func pruneRepeatedly(s *serf.Serf, node string) error {
 	if err := s.RemoveFailedNodePrune(node); err != nil {
 		return err
 	}
-	for range pruneRepetitions {
-		if slices.ContainsFunc(s.Members(), func(m serf.Member) bool { return m.Name == node }) {
-			break
-		}
+	for i := 0; i < pruneRepetitions && !listed(s, node); i++ {
 		_ = s.RemoveFailedNodePrune(node) // the first broadcast has succeeded
 	}
+	if listed(s, node) {
+		return nil
+	}
+	self := s.LocalMember().Name
+	others := slices.DeleteFunc(membersOf(s.Members()), func(m messages.Member) bool { return m.Name == self || m.Status != messages.MemberAlive })
+	for _, m := range others[:min(len(others), pruneRecipients)] {
+		go sendLeaveIntent(s, m, leaveIntent{Node: node, Prune: true})
+	}
 	return nil
+}
+
+func listed(s *serf.Serf, node string) bool {
+	return slices.ContainsFunc(s.Members(), func(m serf.Member) bool { return m.Name == node })
 }
 
 // leaderGrace is how long to wait for the leader to deregister the node of a member

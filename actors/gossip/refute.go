@@ -45,20 +45,24 @@ func (a *gossipActor) checkLeaving(members []messages.Member) {
 // answer an intent that is older than its own clock.
 func (b *bridge) requestRefutation(s *serf.Serf, m messages.Member, forceLeave *messages.ForceLeave) {
 	go func() {
-		list := s.Memberlist()
-		_, err := list.Join([]string{m.Name + "/" + address(m)})
+		_, err := s.Memberlist().Join([]string{m.Name + "/" + address(m)})
 		b.send(&refutationRequested{b, m, forceLeave, err})
 		if err != nil {
 			return
 		}
-		clock, err := strconv.ParseUint(s.Stats()["member_time"], 10, 64)
-		if err != nil {
-			return
-		}
-		to := &memberlist.Node{Name: m.Name, Addr: m.Addr.AsSlice(), Port: m.Port}
-		_ = list.SendReliable(to, encode(serfLeave, leaveIntent{LTime: clock, Node: m.Name})) // after a failure it is asked again
-		b.startTimer(refuteTime, leavingTimer)                                                // Serf has no event for a refutation, so look again then
+		sendLeaveIntent(s, m, leaveIntent{Node: m.Name}) // after a failure it is asked again
+		b.startTimer(refuteTime, leavingTimer)           // Serf has no event for a refutation, so look again then
 	}()
+}
+
+// sendLeaveIntent gives an intent the current Lamport time, and tries to send it over TCP. It blocks.
+func sendLeaveIntent(s *serf.Serf, to messages.Member, intent leaveIntent) {
+	clock, err := strconv.ParseUint(s.Stats()["member_time"], 10, 64)
+	if err != nil {
+		return
+	}
+	intent.LTime = clock
+	_ = s.Memberlist().SendReliable(&memberlist.Node{Name: to.Name, Addr: to.Addr.AsSlice(), Port: to.Port}, encode(serfLeave, intent))
 }
 
 // serfLeave is the type byte of a leaveIntent.
