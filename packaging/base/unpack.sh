@@ -13,6 +13,7 @@ fail() {
 
 grep -q "^$arch " "$lock" || fail "packages.lock has no packages for $arch; add it to packaging/base/update.sh, and run that"
 snapshot=$(sed -n 's/^snapshot //p' "$lock")
+sources=()
 mkdir -p "$DEBS" "$root/var/lib/dpkg/status.d"
 while read -r _ sum archive path; do
     deb=$DEBS/$sum.deb
@@ -24,6 +25,8 @@ while read -r _ sum archive path; do
     intact || fail "no server has $path with the pinned checksum; set MIRROR, or run packaging/base/update.sh and commit the result"
     dpkg-deb --extract "$deb" "$root"
     dpkg-deb --field "$deb" >"$root/var/lib/dpkg/status.d/$(dpkg-deb --field "$deb" Package)" # for vulnerability scanners
+    # shellcheck disable=SC2016 # dpkg-deb expands these
+    sources+=("$(dpkg-deb --show --showformat '${source:Package}/${source:Version}' "$deb")")
 done < <(grep "^$arch " "$lock")
 cd "$root"
 
@@ -43,5 +46,11 @@ nobody:x:65534:65534:nobody:/:/bin/false
 END
 printf '%s\n' root:x:0: consul:x:1000: nogroup:x:65534: >etc/group
 
+# Several licences require directions to the source code.
+{
+    echo "This image has files from unmodified Debian packages. Their licences are in /usr/share/doc/*/copyright. Their source code is at:"
+    printf 'https://snapshot.debian.org/package/%s/\n' "${sources[@]}" | sort -u
+} >usr/share/doc/SOURCES
+
 rm -rf usr/share/{bash-completion,info,lintian,locale,man,zsh} usr/lib/*/gconv
-find usr/share/doc -type f ! -name copyright -delete
+find usr/share/doc -type f ! -name copyright ! -name SOURCES -delete

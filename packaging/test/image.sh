@@ -89,5 +89,6 @@ run "$as_consul"
 checked() { contained wget -qO- http://127.0.0.1:8500/v1/agent/checks | contains -F 'consul 127.0.0.1:8300\n'; }
 await checked
 contained openssl verify /usr/share/ca-certificates/mozilla/ISRG_Root_X1.crt >/dev/null || fail "the image does not trust the public CAs"
+contained grep -q /busybox/1: /usr/share/doc/SOURCES || fail "the image does not say where the source code of BusyBox is"
 halt
 step "image: ran a script check with sh, curl and jq; the public CAs are trusted"
