@@ -24,7 +24,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, secure bool) error 
 			return err
 		}
 		c := &Conn{Conn: nc, server: s}
-		c.ctx = s.clients.connOpened(ctx, c)
+		c.ctx = s.clients.connOpened(ctx, nc)
 		serve := c.serve
 		if secure {
 			c.useTLS(s.tlsConfig)

@@ -5,8 +5,10 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -18,19 +20,26 @@ import (
 // limit is answered with status 429, also over TLS. Closing the connection at once would not
 // tell the client the reason.
 //
+// A connection counts towards the limit from its first request. Until then it is unused, and a new connection can evict it.
+//
 // It has a lock because net/http calls it on the goroutines of the connections.
 type clients struct {
 	limit    func() int
 	refusals *limits.Refusals
 
-	mu    sync.Mutex
-	open  map[netip.Addr]int
-	conns map[connID]*countedConn
-	owned map[owner]int
+	mu     sync.Mutex
+	open   map[netip.Addr]int
+	used   map[netip.Addr]int
+	unused map[netip.Addr][]*countedConn // oldest first
+	conns  map[connID]*countedConn
+	owned  map[owner]int
 }
 
 func newClients(log *zap.Logger, limit func() int) *clients {
-	return &clients{limit: limit, refusals: limits.New(log), open: map[netip.Addr]int{}, conns: map[connID]*countedConn{}, owned: map[owner]int{}}
+	return &clients{
+		limit: limit, refusals: limits.New(log), conns: map[connID]*countedConn{}, owned: map[owner]int{},
+		open: map[netip.Addr]int{}, used: map[netip.Addr]int{}, unused: map[netip.Addr][]*countedConn{},
+	}
 }
 
 // connID identifies a connection, whichever wrapper it has.
@@ -48,15 +57,19 @@ type owner struct {
 	accessor string
 }
 
-// countedConn is a connection that counts towards the limit. It belongs to the first valid token that is used on it.
+// countedConn is a client's TCP connection. It belongs to the first valid token that is used on it.
 type countedConn struct {
 	clients *clients
-	excess  bool        // its address had reached the limit
+	socket  net.Conn
+	used    atomic.Bool // a request has arrived
+	excess  bool        // its address had reached the limit by then
 	claimed atomic.Bool // it has an owner
 
 	// These are protected by the mutex of clients.
-	owner  owner
-	closed bool
+	owner     owner
+	closed    bool
+	evicted   bool
+	keepUntil time.Time // see protectHandshake
 }
 
 // countedKey is the context key of the countedConn.
@@ -89,26 +102,93 @@ func (conn *countedConn) claim(accessor string) bool {
 	return true
 }
 
-// connOpened counts a new connection, and returns the context of its requests.
-func (c *clients) connOpened(ctx context.Context, conn net.Conn) context.Context {
-	client, ok := clientOf(conn)
+// connOpened counts a new connection, and returns the context of its requests. If the client has too many, it closes an unused
+// connection, or else the new one.
+func (c *clients) connOpened(ctx context.Context, socket net.Conn) context.Context {
+	client, ok := clientOf(socket)
 	if !ok {
 		return ctx
 	}
 	limit := c.limit()
+	conn := &countedConn{clients: c, socket: socket, owner: owner{address: client}}
 	c.mu.Lock()
+	c.forget(idOf(socket)) // an earlier connection with these ports may not have been reported as closed yet
+	c.conns[idOf(socket)] = conn
 	c.open[client]++
-	decision := decide(c.open[client], limit)
-	counted := &countedConn{clients: c, excess: decision != serve, owner: owner{address: client}}
-	c.forget(idOf(conn)) // an earlier connection with these ports may not have been reported as closed yet
-	c.conns[idOf(conn)] = counted
+	c.unused[client] = append(c.unused[client], conn)
+	var evicted *countedConn
+	if decide(c.open[client], limit) == drop {
+		evicted = c.evict(client)
+	}
 	c.mu.Unlock()
 
-	if decision == drop {
-		conn.Close()
+	if evicted != nil {
+		_ = evicted.socket.Close()
 		c.logRefusal(client, limit)
 	}
-	return context.WithValue(ctx, countedKey{}, counted)
+	return context.WithValue(ctx, countedKey{}, conn)
+}
+
+// evict removes the client's oldest unused connection that is not protected. The caller holds the lock, and has just added one.
+func (c *clients) evict(client netip.Addr) *countedConn {
+	unused, now := c.unused[client], time.Now()
+	oldest := unused[slices.IndexFunc(unused, func(conn *countedConn) bool { return now.After(conn.keepUntil) })]
+	oldest.evicted = true
+	c.removeUnused(oldest)
+	return oldest
+}
+
+// removeUnused requires the lock.
+func (c *clients) removeUnused(conn *countedConn) {
+	client := conn.owner.address
+	c.unused[client] = slices.DeleteFunc(c.unused[client], func(other *countedConn) bool { return other == conn })
+	if len(c.unused[client]) == 0 {
+		delete(c.unused, client)
+	}
+}
+
+// handshakeGrace is how long a connection cannot be evicted after it has begun its TLS handshake.
+const handshakeGrace = 2 * time.Second
+
+// protectHandshake starts the grace period. Without it, reconnecting clients could keep evicting each other's handshakes.
+func protectHandshake(ctx context.Context) {
+	if conn, ok := ctx.Value(countedKey{}).(*countedConn); ok {
+		conn.clients.mu.Lock()
+		defer conn.clients.mu.Unlock()
+		conn.keepUntil = time.Now().Add(handshakeGrace)
+	}
+}
+
+// markUsed counts a request's connection towards the limit. It returns false if the connection has been evicted.
+func markUsed(ctx context.Context) bool {
+	conn, ok := ctx.Value(countedKey{}).(*countedConn)
+	if !ok || conn.used.Load() {
+		return true
+	}
+	c, client := conn.clients, conn.owner.address
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if conn.evicted || conn.used.Load() {
+		return !conn.evicted
+	}
+	conn.excess = decide(c.used[client]+1, c.limit()) != serve
+	conn.used.Store(true)
+	if !conn.closed {
+		c.used[client]++
+		c.removeUnused(conn)
+	}
+	return true
+}
+
+// counting calls markUsed before each request.
+func counting(h http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		open := markUsed(r.Context())
+		if !open {
+			panic(http.ErrAbortHandler) // the client gets no response, so the request must not be executed
+		}
+		h.ServeHTTP(w, r)
+	}
 }
 
 // connStateChanged removes a connection from the count when net/http closes it. It is the
@@ -145,6 +225,14 @@ func (c *clients) forget(id connID) {
 	conn.closed = true
 	if c.owned[conn.owner]--; c.owned[conn.owner] <= 0 {
 		delete(c.owned, conn.owner)
+	}
+	if !conn.used.Load() {
+		c.removeUnused(conn)
+		return
+	}
+	c.used[conn.owner.address]--
+	if c.used[conn.owner.address] == 0 {
+		delete(c.used, conn.owner.address)
 	}
 }
 

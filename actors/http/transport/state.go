@@ -6,7 +6,7 @@ type decision int
 const (
 	serve  decision = iota // serve its requests
 	refuse                 // answer its first request with status 429 and the reason, then close it
-	drop                   // close it at once, because the client has too many refused connections already
+	drop                   // close it or an unused connection, because the client is too far beyond the limit
 )
 
 // maxRefused is how many connections beyond the limit a client may have open that still get

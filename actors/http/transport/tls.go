@@ -2,6 +2,7 @@ package transport
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"runtime"
 	"sync/atomic"
@@ -19,6 +20,17 @@ type tlsSocket struct {
 	writeUntil writeDeadline // tls.Conn serializes its writes
 
 	http2 bool // set after the handshake
+	begun bool // the client has sent data; tls.Conn serializes its reads
+}
+
+// Read implements net.Conn.
+func (s *tlsSocket) Read(b []byte) (int, error) {
+	n, err := s.lingeringConn.Read(b)
+	if n > 0 && !s.begun {
+		s.begun = true
+		protectHandshake(s.conn.ctx)
+	}
+	return n, err
 }
 
 // http2Buffer is how many bytes of frames net/http collects for one write, unless it has no more to send.
@@ -51,7 +63,7 @@ func (c *Conn) serveTLS() {
 		_ = c.SetDeadline(time.Now().Add(limit)) // if this fails, the handshake also fails
 	}
 	var err error
-	if !c.handle(new(requestContext), func() { err = c.whileIdle(secure.Handshake) }) || c.state.Load() == closed {
+	if !c.handle(new(requestContext), func() { err = c.whileIdle(secure.Handshake) }) || c.state.Load() == closed || errors.Is(err, net.ErrClosed) {
 		c.end()
 		return
 	}

@@ -31,6 +31,7 @@ func TestOverTLS(t *testing.T) {
 		"RefusedBeforeTheEnd": TestRefusedBeforeTheEnd, "HalfClose": TestHalfClose, "IdleTimeout": TestIdleTimeout, "Keep": TestKeep,
 		"Wait": TestWait, "SleepEnds": TestSleepEnds, "ClientGone": TestClientGone, "Shutdown": TestShutdown, "CloseWhileWaiting": TestCloseWhileWaiting,
 		"WriteTimeout": testWriteTimeout, "PipelinedInOneRecord": testPipelinedInOneRecord, "ConnectionLimit": testConnectionLimit,
+		"UnusedConnections": TestUnusedConnections, "HandshakeIsProtected": testHandshakeIsProtected,
 	} {
 		t.Run(name, test)
 	}
@@ -139,7 +140,7 @@ func testPipelinedInOneRecord(t *testing.T) {
 // testConnectionLimit checks that a connection counts once in each protocol, even before its handshake, and that a drain closes it then.
 func testConnectionLimit(t *testing.T) {
 	for _, protocol := range []string{"HTTP/1.1", "HTTP/2.0"} {
-		s, logs := startServer(t, 2, func(w http.ResponseWriter, r *http.Request) {
+		s, logs := startServer(t, 1, func(w http.ResponseWriter, r *http.Request) {
 			if !HandToNetHTTP(w) {
 				answerWith(w, fmt.Sprint(r.Proto, Refused(r, ""), r.TLS != nil))
 			}

@@ -131,6 +131,7 @@ func (s *Server) Addrs() []net.Addr {
 // requests end with ctx. If a socket fails, failed is called, on any goroutine. It is not
 // called for StopAccepting and Close.
 func (s *Server) Serve(ctx context.Context, h http.Handler, failed func(error)) {
+	h = counting(h)
 	s.handler, s.http.Handler = h, h
 	serve := func(l net.Listener, serve func() error) {
 		if err := serve(); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
