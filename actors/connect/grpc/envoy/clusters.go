@@ -110,9 +110,7 @@ func clusterOf(u *proxy.Upstream) func(target string) string {
 func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string, withTLS bool) {
 	to := u.Chain.Targets[id]
 	if to.Peer != "" {
-		failover := node.Resolver.Failover
-		hasNext := failover != nil && slices.Index(failover.Targets, id) < len(failover.Targets)-1
-		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain), hasNext)
+		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain), canFailOver(u, node.Resolver.Failover, id))
 		return
 	}
 	type inputs struct {
@@ -139,6 +137,24 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name strin
 		return cluster
 	}, name)
 	c.endpoints(name, u.Targets[id], to.Subset.OnlyPassing)
+}
+
+// canFailOver reports whether a target is followed by a failover target that may have a healthy endpoint. failover may be nil.
+func canFailOver(u *proxy.Upstream, failover *wire.DiscoveryFailover, from string) bool {
+	if failover == nil {
+		return false
+	}
+	later := failover.Targets[slices.Index(failover.Targets, from)+1:] // the list omits the primary target
+	return slices.ContainsFunc(later, func(id string) bool {
+		t := u.Targets[id]
+		switch {
+		case clusterOf(u)(id) == "":
+			return false
+		case t == nil || t.Instances == nil: // Envoy keeps the endpoints that it has
+			return true
+		}
+		return t.Instances.AnyHealthy(u.Chain.Targets[id].Subset.OnlyPassing) && (t.Gateways == nil || len(t.Gateways.Nodes) > 0)
+	})
 }
 
 // httpALPN returns the one ALPN value that a cluster with a protocol speaks, or nil for TCP.

@@ -46,8 +46,8 @@ func (c *draft) peerUpstream(u *upstream) {
 func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamSettings, timeout time.Duration, protocol string, failsOver bool) {
 	cluster := c.instanceCluster(name, timeout, s.ToUpstream)
 	cluster.AltStatName, cluster.CommonLbConfig, cluster.TransportSocket = statName, noPanicMode(), c.toPeer(t)
-	// A gateway's health says little about the instances behind it, so ejections start a failover. Without a next target, the last
-	// gateway stays, or the errors of one route would block all others.
+	// A gateway's health says little about the instances behind it, so ejections start a failover. Without a usable next target, the
+	// last gateway stays, or the errors of one route would block all others.
 	cluster.OutlierDetection.MaxEjectionPercent = number(99)
 	if failsOver {
 		cluster.OutlierDetection.MaxEjectionPercent = number(100)

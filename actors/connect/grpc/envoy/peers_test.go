@@ -101,3 +101,35 @@ func TestExportedServiceFailsOver(t *testing.T) {
 	}
 	expect(t, built, Cluster, map[string][]string{name: {"envoy.clusters.aggregate"}, failoverName(0, name): nil, failoverName(1, name): nil})
 }
+
+func TestLastGatewayOfPeerStaysWithoutUsableFailover(t *testing.T) {
+	with := func(status string) *proxy.Instances {
+		return instancesOf(instanceOf("standby", "dc1", "10.0.0.3", 1, status))
+	}
+	for name, tt := range map[string]struct {
+		standby     proxy.Target
+		peer        string
+		onlyPassing bool
+		percent     string
+	}{
+		"healthy":           {standby: proxy.Target{Instances: with("warning")}, percent: "100"},
+		"unknown":           {percent: "100"},
+		"critical gateways": {standby: proxy.Target{Instances: with("passing"), Gateways: with("critical"), LastResort: true}, percent: "100"},
+		"empty":             {standby: proxy.Target{Instances: instancesOf()}, percent: "99"},
+		"critical":          {standby: proxy.Target{Instances: with("critical")}, percent: "99"},
+		"not passing":       {standby: proxy.Target{Instances: with("warning")}, onlyPassing: true, percent: "99"},
+		"no gateways":       {standby: proxy.Target{Instances: with("passing"), Gateways: instancesOf()}, percent: "99"},
+		"deleted peer":      {peer: "gone", percent: "99"},
+	} {
+		u := upstreamTo("db", 9191)
+		u.Chain.Targets["west"], u.Targets["west"] = &wire.DiscoveryTarget{Service: "db", Peer: "west"}, importedFrom("203.0.113.5")
+		u.Chain.Targets["empty"], u.Targets["empty"] = &wire.DiscoveryTarget{Service: "empty", Name: "empty.td"}, &proxy.Target{Instances: instancesOf()}
+		u.Chain.Targets["standby"], u.Targets["standby"] = &wire.DiscoveryTarget{Service: "standby", Name: "standby.td", Peer: tt.peer}, &tt.standby
+		u.Chain.Targets["standby"].Subset.OnlyPassing = tt.onlyPassing
+		u.Chain.Nodes[u.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: []string{"west", "empty", "standby"}}
+		got := outgoing(t, sidecarOf(u), Cluster)[failoverName(1, "db.default.dc1.internal.td")]
+		if !strings.Contains(got, `"maxEjectionPercent":`+tt.percent) {
+			t.Errorf("%s: want an ejection limit of %s%%: %s", name, tt.percent, got)
+		}
+	}
+}
