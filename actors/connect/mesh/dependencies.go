@@ -207,6 +207,29 @@ func (dep gatewayHealthOf) watch(ctx context.Context, s *source, deliver func(an
 	}()
 }
 
+// hiddenGatewaysOf watches another datacenter's federation state. The result is true if it lists a healthy mesh gateway that
+// gatewayHealthOf misses because the proxy's token is local, and therefore anonymous in that datacenter.
+type hiddenGatewaysOf struct{ datacenter string }
+
+func (dep hiddenGatewaysOf) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	args := &wire.DCSpecificRequest{Datacenter: s.Datacenter}
+	go func() { // resolving the tokens may block
+		token, resolved := s.Invoker.As(s.caller).Rights().(*acl.Grant)
+		if !resolved || !token.Local {
+			deliver(new(false), nil)
+			return
+		}
+		anonymous := s.Invoker.As(acl.Token(wire.ACLTokenAnonymousSecret)).Rights()
+		watch.Read(ctx, s.Watches, s.caller, endpoint.FederationGateways, args, func(u watch.Update[wire.DatacenterIndexedCheckServiceNodes]) {
+			if u.Err != nil {
+				deliver(nil, u.Err)
+				return
+			}
+			deliver(new(hidesHealthyGateway(u.Reply.DatacenterNodes[dep.datacenter], anonymous)), nil)
+		})
+	}()
+}
+
 // leaderOf watches another datacenter's leader. The result is true if it has had none for longer than an election takes.
 type leaderOf struct{ datacenter string }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -40,6 +41,8 @@ type fixture struct {
 	leaderPolls atomic.Int32
 	overloaded  atomic.Pointer[string] // the method that the server rejects
 	queryReply  atomic.Pointer[wire.PreparedQueryExecuteResponse]
+
+	noRemoteGateways atomic.Bool // dc2 responds with an empty list of mesh gateways
 
 	local   messages.Published[messages.LocalView]
 	tokens  messages.Published[messages.AgentTokens]
@@ -152,6 +155,13 @@ func (f *fixture) serve(ctx context.Context, server *dispatch.Invoker, m endpoin
 	case *wire.PreparedQueryExecuteResponse:
 		*reply = *f.queryReply.Load()
 		return nil
+	}
+	if dump, ok := args.(*wire.ServiceDumpRequest); ok && f.noRemoteGateways.Load() && dump.Datacenter == "dc2" {
+		local := *dump
+		local.Datacenter = "dc1"
+		err := access.Invoke(ctx, m, &local, reply)
+		reply.(*wire.IndexedNodesWithGateways).Nodes = nil
+		return err
 	}
 	remote, ok := args.(*wire.ServiceSpecificRequest)
 	if !ok || wan == nil || remote.Datacenter != "dc2" {
@@ -301,6 +311,20 @@ func (w *subscriber) want(when string, after time.Duration, want string) {
 	if got != want {
 		w.f.Errorf("%s: got %s\nwant %s", when, got, want)
 	}
+}
+
+// snapshotAfter waits, and then returns the latest snapshot.
+func (w *subscriber) snapshotAfter(delay time.Duration) (snap *proxy.Snapshot) {
+	w.f.Helper()
+	time.Sleep(delay)
+	synctest.Wait()
+	for len(w.updates) > 0 {
+		snap = (<-w.updates).Snapshot
+	}
+	if snap == nil {
+		w.f.Fatal("no new snapshot")
+	}
+	return snap
 }
 
 // textOfUpdate formats an update: its upstreams with their instance counts, the unknown dependencies, or the error.

@@ -95,7 +95,7 @@ func (res *watchResults) awaits(dep dependency) bool {
 // select clusters by SNI, so a cluster that they keep stays reachable.
 func hidesClusters(snap *proxy.Snapshot, dep dependency, err error) bool {
 	switch dep.(type) {
-	case gatewaysOf, gatewayHealthOf, renewalsOf, leaderOf, gatewaysTo, queryOf:
+	case gatewaysOf, gatewayHealthOf, hiddenGatewaysOf, renewalsOf, leaderOf, gatewaysTo, queryOf:
 		return false
 	case instancesOf, importedInstancesOf, imports, entryOf:
 		if i, ok := dep.(instancesOf); ok && i.datacenter != snap.Datacenter {
@@ -139,6 +139,15 @@ func gatewaysDown(reply *wire.IndexedNodesWithGateways, reader acl.Rights) bool 
 	token, resolved := reader.(*acl.Grant)
 	reliable := resolved && !token.Anonymous || reader.Allows(acl.ServiceReadAll) && reader.Allows(acl.NodeReadAll)
 	return reliable && !reply.ResultsFilteredByACLs && !(&proxy.Instances{Nodes: reply.Nodes}).AnyHealthy(false)
+}
+
+// hidesHealthyGateway reports whether ACLs hide one of the healthy gateways from a reader.
+func hidesHealthyGateway(gateways wire.CheckServiceNodes, reader acl.Rights) bool {
+	return slices.ContainsFunc(gateways, func(n wire.CheckServiceNode) bool {
+		healthy, _ := proxy.HealthOf(&n, false)
+		visible := reader.Allows(acl.NodeRead(n.Node.Node)) && reader.Allows(acl.ServiceRead(n.Service.Service))
+		return healthy && !visible
+	})
 }
 
 // gatewayLeaf returns a gateway's certificate, or its previous one until the CA has signed the new names. Otherwise an unavailable CA

@@ -279,6 +279,47 @@ func TestRemoteGatewaysInLocalMode(t *testing.T) {
 	}
 }
 
+// In TestGatewaysHiddenFromLocalToken, dc2 lists no gateways, although its federation state has one.
+func TestGatewaysHiddenFromLocalToken(t *testing.T) {
+	const hideService, hideNode = `service "gateway" { policy = "deny" }`, `node "far" { policy = "deny" }`
+	for name, tt := range map[string]struct {
+		anonymous, status  string
+		global, lastResort bool
+	}{
+		"hidden service":                {anonymous: hideService, status: api.HealthPassing},
+		"hidden node":                   {anonymous: hideNode, status: api.HealthPassing},
+		"hidden and critical":           {anonymous: hideService, status: api.HealthCritical, lastResort: true},
+		"outdated report":               {status: api.HealthPassing, lastResort: true},
+		"outdated report, global token": {anonymous: hideService, status: api.HealthPassing, global: true, lastResort: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, true)
+			f.connectWAN()
+			f.noRemoteGateways.Store(true)
+			own := &wire.ACLToken{AccessorID: "own", SecretID: "own-secret", Local: !tt.global}
+			own.ServiceIdentities = []*wire.ACLServiceIdentity{{ServiceName: "web"}}
+			anonymous := &wire.ACLToken{AccessorID: wire.ACLTokenAnonymousID, SecretID: wire.ACLTokenAnonymousSecret, Policies: []wire.ACLLink{{ID: "agent"}, {ID: "hide"}}}
+			gateway := &wire.NodeService{Kind: wire.ServiceKindMeshGateway, ID: "gateway", Service: "gateway", Port: 8443}
+			reported := wire.CheckServiceNodes{{Node: &wire.Node{Node: "far"}, Service: gateway, Checks: []*wire.HealthCheck{{Status: tt.status}}}}
+			f.update(func(tx *state.Tx) error {
+				return cmp.Or(
+					tx.ACLPolicySet(&wire.ACLPolicyBatchSet{Policies: []*wire.ACLPolicy{{ID: "hide", Name: "hide", Rules: tt.anonymous}}}),
+					tx.ACLTokenSet(&wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{own, anonymous}}),
+					tx.FederationStateApply(&wire.FederationStateRequest{Op: wire.FederationStateUpsert, State: &wire.FederationState{Datacenter: "dc2", MeshGateways: reported}}),
+				)
+			})
+			f.register("n1", gateway)
+			web := sidecar("db@dc2")
+			web.Proxy.Upstreams[0].MeshGateway.Mode = string(api.MeshGatewayModeLocal)
+			f.publish(own.SecretID, web)
+			snap := f.watch("", "").snapshotAfter(time.Second)
+			if got := snap.Upstreams[0].Targets["db.default.default.dc2"].LastResort; got != tt.lastResort {
+				t.Errorf("%s: LastResort is %v", name, got)
+			}
+		})
+	}
+}
+
 func TestMissingData(t *testing.T) {
 	snap := sidecarWith(
 		wire.Upstream{DestinationName: "slow", LocalBindPort: 1}, wire.Upstream{DestinationName: "denied", LocalBindPort: 2},

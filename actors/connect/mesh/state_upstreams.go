@@ -134,7 +134,8 @@ func (res *watchResults) target(snap *proxy.Snapshot, t *wire.DiscoveryTarget) *
 	found.LastResort = res.isTrue(leaderOf{there}) || res.results[instances].lost
 	switch t.MeshGateway.Mode {
 	case api.MeshGatewayModeLocal:
-		found.LastResort = res.isTrue(gatewayHealthOf{there}) || found.LastResort
+		down := res.isTrue(gatewayHealthOf{there}) && !res.isTrue(hiddenGatewaysOf{there})
+		found.LastResort = down || found.LastResort
 		res.throughGateways(found, snap.Datacenter, t.Subset.OnlyPassing)
 	case api.MeshGatewayModeRemote:
 		res.throughGateways(found, there, t.Subset.OnlyPassing)

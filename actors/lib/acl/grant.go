@@ -5,6 +5,7 @@ type Grant struct {
 	Rights           // what the rules of the token allow
 	Accessor  string // identifies the token in errors and in the log
 	Anonymous bool   // the token of requests that have none
+	Local     bool   // other datacenters treat the token as anonymous
 
 	// Unchecked says why the rights come from acl.down_policy instead of the token. Optional.
 	Unchecked error

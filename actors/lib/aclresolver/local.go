@@ -65,6 +65,7 @@ func (r *Resolver) resolve(secret string, now time.Time) (*entry, error) {
 		Rights:    r.rightsOf(rules, token.AccessorID),
 		Explain:   rules.Explain,
 		Accessor:  token.AccessorID,
+		Local:     token.Local,
 		Anonymous: secret == wire.ACLTokenAnonymousSecret,
 	}, watch)
 	if token.ExpirationTime != nil {

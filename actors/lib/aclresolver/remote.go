@@ -210,6 +210,7 @@ func (r *Resolver) remoteGrant(secret string, reply *wire.ACLTokenResponse) *acl
 	return &acl.Grant{
 		Rights:    r.rightsOf(r.compileAll(rules, r.cfg.Options), reply.Token.AccessorID),
 		Accessor:  reply.Token.AccessorID,
+		Local:     reply.Token.Local,
 		Anonymous: secret == wire.ACLTokenAnonymousSecret,
 	}
 }
