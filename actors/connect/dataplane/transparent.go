@@ -55,6 +55,9 @@ func (p *sidecar) redirected(c net.Conn, web *httpServer) {
 			conn, err := (&net.Dialer{Timeout: traffic.DefaultConnectTimeout}).DialContext(p.ctx, "tcp", address)
 			return conn, func() {}, err
 		}))
+	case to.Pending:
+		p.log.Info("rejected a connection: its destination's discovery chain is invalid or not yet known; check that service's config entries", zap.String("to", address))
+		p.active.Load().logAccess(&accessEntry{begun: time.Now(), conn: c, err: errNoRoute})
 	default:
 		p.log.Info("rejected a connection: its destination is outside the mesh, and MeshDestinationsOnly is set", zap.String("to", address))
 		p.active.Load().logAccess(&accessEntry{begun: time.Now(), conn: c, err: errNoRoute})

@@ -37,6 +37,8 @@ func (res *watchResults) implicitUpstreams(snap *proxy.Snapshot) (all []*proxy.U
 			if u := res.upstream(snap, s.Name, settings); u != nil {
 				u.Implicit, u.Addressed = true, instances
 				all = append(all, u)
+			} else if i := slices.IndexFunc(snap.Pending, func(u *proxy.Upstream) bool { return u.Settings == settings }); i >= 0 {
+				snap.Pending[i].Addressed = instances
 			}
 		}
 	}

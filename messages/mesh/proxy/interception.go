@@ -22,6 +22,9 @@ type Interception struct {
 	Addresses map[*Upstream][]string
 	Direct    []*Direct // sorted by SNI
 	Problems  []error   // the claims that are ignored
+	// Pending holds the known addresses of the upstreams that have no discovery chain. Unless an address has an owner, the proxy closes
+	// connections to it, because passing them through would bypass mTLS.
+	Pending []string
 }
 
 // claim is a service's request for the connections to an address.
@@ -76,8 +79,26 @@ func (snap *Snapshot) Interception() *Interception {
 			in.Addresses[u] = append(in.Addresses[u], interceptedIPs(key, ipv6)...)
 		}
 	}
-	in.Direct = snap.groupDirect(direct)
+	in.Direct, in.Pending = snap.groupDirect(direct), snap.pendingAddresses(ipv6)
 	return in
+}
+
+// pendingAddresses returns the addresses that the registrations of the pending upstreams claim.
+func (snap *Snapshot) pendingAddresses(ipv6 bool) (all []string) {
+	for _, u := range snap.Pending {
+		if u.Addressed == nil {
+			continue
+		}
+		for _, c := range u.claims() {
+			all = append(all, interceptedIPs(wire.CanonicalAddress(c.address), ipv6)...)
+		}
+		for _, n := range directly(u.Addressed, false) {
+			if address, _ := AddressOf(n, snap.Datacenter); IsIP(address) {
+				all = append(all, wire.CanonicalAddress(address))
+			}
+		}
+	}
+	return all
 }
 
 // conflict returns why a claim cannot be granted, or "". earlier holds the granted claims to the same address.

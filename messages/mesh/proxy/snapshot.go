@@ -34,8 +34,8 @@ type Snapshot struct {
 
 	Inbound   []*Inbound  // the services that the proxy accepts connections for
 	Upstreams []*Upstream // sorted by ID
-	// Pending lists the upstreams that are omitted because their chain or peer is unknown, each with only its ID and settings. A
-	// proxy that already has one keeps it.
+	// Pending lists the upstreams that are omitted because their chain or peer is unknown, each with only its ID, Settings and
+	// Addressed. A proxy that already has one keeps it.
 	Pending []*Upstream
 
 	// At most one of these is set, depending on the kind of gateway.

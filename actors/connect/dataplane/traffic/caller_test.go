@@ -73,10 +73,12 @@ func TestRedirects(t *testing.T) {
 		Chain: &proxy.Chain{DiscoveryChain: &wire.DiscoveryChain{AutoVirtualIPs: []string{"240.0.0.1"}, Targets: map[string]*wire.DiscoveryTarget{"t": {Service: "db", Datacenter: "dc1"}}}},
 	})
 	snap.Service.Proxy.Mode = "transparent"
+	broken := &wire.NodeService{TaggedAddresses: map[string]wire.ServiceAddress{"virtual": {Address: "10.0.0.5"}, "consul-virtual": {Address: "240.0.0.2"}}}
+	snap.Pending = []*proxy.Upstream{{ID: "broken", Settings: &wire.Upstream{}, Addressed: &proxy.Instances{Nodes: wire.CheckServiceNodes{{Service: broken}}}}}
 	r := New(snap, nil).Redirects
 	for address, want := range map[string]string{
 		"240.0.0.1:443": "db", "[::ffff:240.0.0.1]:80": "db", "10.0.0.5:1": "db.default.dc1.internal.x.consul", "10.1.0.1:443": "bank", "10.1.0.1:444": "outside",
-		"10.2.0.1:443": "destination.Bank-example.bank.default.dc1.internal.x.consul", "10.2.0.1:80": "news",
+		"10.2.0.1:443": "destination.Bank-example.bank.default.dc1.internal.x.consul", "10.2.0.1:80": "news", "240.0.0.2:1": "closed", "240.0.0.2:80": "closed",
 	} {
 		got := ""
 		switch to := r.Find(netip.MustParseAddrPort(address)); {
@@ -90,6 +92,8 @@ func TestRedirects(t *testing.T) {
 			got = to.Hosts.Find("news.example:80").ID
 		case to.Passthrough:
 			got = "outside"
+		case to.Pending:
+			got = "closed"
 		}
 		if got != want {
 			t.Errorf("%s leads to %q, want %q", address, got, want)

@@ -14,6 +14,7 @@ import (
 type Redirects struct {
 	upstreams   map[netip.AddrPort]*Upstream // port 0 matches all ports
 	direct      map[netip.Addr]*Target
+	pending     map[netip.Addr]bool // see proxy.Interception
 	names       map[uint16]map[string]*Upstream
 	hosts       map[uint16]*Hosts
 	passthrough bool
@@ -23,6 +24,7 @@ type Redirects struct {
 type Redirect struct {
 	To          *Upstream
 	Direct      *Target              // the address belongs to an instance that is dialed directly
+	Pending     bool                 // the address belongs to a service without a discovery chain, so the connection is closed
 	Names       map[string]*Upstream // by lower-case SNI
 	Hosts       *Hosts               // by Host header
 	Passthrough bool                 // to the original address, without TLS
@@ -36,6 +38,9 @@ func (r *Redirects) Find(address netip.AddrPort) Redirect {
 	}
 	if to := r.direct[ip]; to != nil {
 		return Redirect{Direct: to}
+	}
+	if r.pending[ip] {
+		return Redirect{Pending: true}
 	}
 	return Redirect{Names: r.names[port], Hosts: r.hosts[port], Passthrough: r.passthrough}
 }
@@ -55,7 +60,7 @@ func (p *Plan) addRedirects() {
 	}
 	p.Redirects = &Redirects{
 		upstreams: map[netip.AddrPort]*Upstream{}, direct: map[netip.Addr]*Target{}, names: map[uint16]map[string]*Upstream{}, hosts: map[uint16]*Hosts{},
-		passthrough: p.Mesh == nil || !p.Mesh.TransparentProxy.MeshDestinationsOnly,
+		pending: map[netip.Addr]bool{}, passthrough: p.Mesh == nil || !p.Mesh.TransparentProxy.MeshDestinationsOnly,
 	}
 	intercepted := p.Interception()
 	for _, u := range p.Snapshot.Upstreams {
@@ -74,6 +79,11 @@ func (p *Plan) addRedirects() {
 					p.Redirects.add(address, uint16(port), to)
 				}
 			}
+		}
+	}
+	for _, address := range intercepted.Pending {
+		if ip, err := netip.ParseAddr(address); err == nil {
+			p.Redirects.pending[ip] = true
 		}
 	}
 	for _, s := range intercepted.Direct {

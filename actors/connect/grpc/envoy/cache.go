@@ -81,10 +81,11 @@ type outboundInputs struct {
 	mesh       *api.MeshConfigEntry
 	tracing    *httpv3.HttpConnectionManager_Tracing
 	upstreams  list[*proxy.Upstream]
+	pending    list[*proxy.Upstream]
 }
 
 func (c *draft) outboundInputsOf() outboundInputs {
-	return outboundInputs{c.variant, c.Datacenter, c.Node, c.Service, c.Roots, c.Mesh, c.tracing, listOf(c.Upstreams)}
+	return outboundInputs{c.variant, c.Datacenter, c.Node, c.Service, c.Roots, c.Mesh, c.tracing, listOf(c.Upstreams), listOf(c.Pending)}
 }
 
 // ownSettings returns a sidecar's parsed Proxy.Config.

@@ -40,6 +40,7 @@ func (c *draft) transparent(upstreams []*upstream) {
 		}
 	}
 	c.passThrough(r)
+	r.addEverywhere(r.Pending) // a chain without filters closes connections
 
 	hosts, port := c.OutboundHosts(), c.OutboundPort()
 	name := listenerName(outboundListenerID, hosts[0], port)
@@ -73,15 +74,15 @@ type redirected struct {
 
 // addEverywhere adds a filter for some IP addresses on any port. For a port that has its own filter chains, Envoy considers no
 // others, so the filter is repeated for each such port.
-func (r *redirected) addEverywhere(addresses []string, filter *listenerv3.Filter) {
-	r.add(addresses, 0, filter)
+func (r *redirected) addEverywhere(addresses []string, filters ...*listenerv3.Filter) {
+	r.add(addresses, 0, filters...)
 	for _, port := range r.ports {
-		r.add(addresses, port, filter)
+		r.add(addresses, port, filters...)
 	}
 }
 
-// add adds a filter for connections to a port at some IP addresses or host names. The address "" and port 0 match all.
-func (r *redirected) add(addresses []string, port int, filter *listenerv3.Filter) {
+// add adds a filter chain for connections to a port at some IP addresses or host names. The address "" and port 0 match all.
+func (r *redirected) add(addresses []string, port int, filters ...*listenerv3.Filter) {
 	match, first := &listenerv3.FilterChainMatch{}, ""
 	if port != 0 {
 		match.DestinationPort = number(port)
@@ -100,7 +101,7 @@ func (r *redirected) add(addresses []string, port int, filter *listenerv3.Filter
 		}
 	}
 	if first != "" {
-		r.chains[first] = &listenerv3.FilterChain{FilterChainMatch: match, Filters: []*listenerv3.Filter{filter}}
+		r.chains[first] = &listenerv3.FilterChain{FilterChainMatch: match, Filters: filters}
 	}
 }
 

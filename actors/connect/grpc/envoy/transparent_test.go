@@ -55,6 +55,10 @@ func redirects(t *testing.T, snap *proxy.Snapshot) []string {
 		if chain == nil {
 			continue
 		}
+		if len(chain.GetFilters()) == 0 {
+			lines = append(lines, text(t, chain.GetFilterChainMatch())+" closed")
+			continue
+		}
 		to, filter := "routes", chain.GetFilters()[0].GetTypedConfig()
 		if tcp := new(tcpv3.TcpProxy); filter.MessageIs(tcp) {
 			if err := filter.UnmarshalTo(tcp); err != nil {
@@ -84,6 +88,9 @@ func TestTransparentProxy(t *testing.T) {
 	successor.Service.ModifyIndex, successor.Service.Proxy.TransparentProxy.DialedDirectly = 7, true
 	later.Targets["new.default.default.dc1"].Instances = instancesOf(successor)
 
+	pending := transparentOf(implicitTo("owner", "10.96.0.1"))
+	pending.Pending = []*proxy.Upstream{{ID: "db", Settings: tagged.Settings, Addressed: tagged.Addressed}}
+
 	only := transparentOf()
 	only.Mesh = &api.MeshConfigEntry{TransparentProxy: api.TransparentProxyMeshConfig{MeshDestinationsOnly: true}}
 	const passOn = "else original-destination"
@@ -93,6 +100,10 @@ func TestTransparentProxy(t *testing.T) {
 		want []string
 	}{
 		{"nothing to send", only, nil},
+		{
+			"a service without a chain, which also claims an address that has an owner", pending,
+			[]string{`{"prefixRanges":[{"addressPrefix":"10.96.0.1","prefixLen":32}]} owner`, `{"prefixRanges":[{"addressPrefix":"240.0.0.2","prefixLen":32}]} closed`, passOn},
+		},
 		{"only what is not in the mesh", transparentOf(), []string{passOn}},
 		{"each address of a service", transparentOf(tagged), []string{`{"prefixRanges":[{"addressPrefix":"10.96.0.1","prefixLen":32},{"addressPrefix":"240.0.0.2","prefixLen":32}]} db`, passOn}},
 		{
@@ -122,6 +133,24 @@ func TestTransparentProxy(t *testing.T) {
 				t.Errorf("the listener redirects\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(tt.want, "\n"))
 			}
 		})
+	}
+}
+
+func TestFirstPendingUpstreamChangesTheListener(t *testing.T) {
+	node := instanceOf("db", "dc1", "10.0.0.2", 1, "passing")
+	node.Service.TaggedAddresses = map[string]wire.ServiceAddress{"virtual": {Address: "10.96.0.1"}}
+	var b Builder
+	base := transparentOf()
+	for _, pending := range [][]*proxy.Upstream{nil, {{ID: "db", Settings: &wire.Upstream{}, Addressed: instancesOf(node)}}, nil} {
+		snap := *base
+		snap.Pending = pending
+		built, err := b.Build(&snap)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := string(built.Of[Listener]["outbound_listener:127.0.0.1:15001"].Body.GetValue()); strings.Count(got, "10.96.0.1") != len(pending) {
+			t.Errorf("with %d pending upstreams: %q", len(pending), got)
+		}
 	}
 }
 
