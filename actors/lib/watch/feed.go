@@ -31,17 +31,20 @@ type feedKey struct {
 	read   string // see endpoint.CacheKey
 	class  acl.Class
 	agent  bool       // the agent may do everything here, but the servers see only its token
+	local  bool       // other datacenters treat the token as anonymous
 	caller acl.Caller // set only if the results cannot be shared with other callers
 }
 
 func feedKeyOf(w *watcher) feedKey {
 	read, shared := endpoint.CacheKey(w.read, w.args())
-	class, known := acl.ClassOf(w.access.Rights())
+	rights := w.access.Rights()
+	class, known := acl.ClassOf(rights)
 	if !shared || !known {
 		return feedKey{read: read, caller: w.caller}
 	}
 	_, isToken := w.caller.Secret()
-	return feedKey{read: read, class: class, agent: !isToken}
+	grant, resolved := rights.(*acl.Grant)
+	return feedKey{read: read, class: class, agent: !isToken, local: resolved && grant.Local}
 }
 
 // feed is a Loop for one read, shared by all of its watchers.

@@ -75,7 +75,9 @@ type client struct {
 	calls  atomic.Int64
 }
 
-func newClient(s *server) *client {
+func newClient(s *server) *client { return newClientWithACLs(s, nil) }
+
+func newClientWithACLs(s *server, rights func(acl.Caller) acl.Rights) *client {
 	c := &client{}
 	c.server.Store(s)
 	routes := &messages.Published[messages.Routes]{}
@@ -83,6 +85,7 @@ func newClient(s *server) *client {
 	empty := state.NewStore()
 	c.Manager = watch.New(dispatch.New(dispatch.Config{
 		Datacenter: "dc1", Client: true, View: empty.View, Status: &messages.Published[messages.RaftStatus]{}, Routes: routes, QueryConfig: messages.QueryConfig{Hold: time.Millisecond},
+		Rights: rights,
 		Call: func(ctx context.Context, _, method string, args wire.Request, reply any) error {
 			if c.calls.Add(1); c.down.Load() {
 				return &dispatch.Unsent{Err: io.ErrClosedPipe}
@@ -258,6 +261,26 @@ func TestAgentSharesNoQueryWithTokens(t *testing.T) {
 		}
 		if calls[1] != 2*calls[0] {
 			t.Errorf("two parts of the agent sent %d requests, and the agent and a token %d; want twice as many", calls[0], calls[1])
+		}
+	})
+}
+
+// TestLocalTokenSharesNoQueryWithGlobalTokens uses tokens with equal rules, to which another datacenter responds differently.
+func TestLocalTokenSharesNoQueryWithGlobalTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, nil)
+		s.put("k", "0")
+		rules := acl.Compile([]acl.NamedPolicy{{Name: "p", Policy: acl.ParseStored(`key "k" { policy = "read" }`)}}, acl.Options{}).Rights()
+		var calls []int64
+		for _, second := range []string{"also global", "local"} {
+			c := newClientWithACLs(s, func(caller acl.Caller) acl.Rights {
+				return &acl.Grant{Rights: rules, Local: caller == acl.Token("local")}
+			})
+			startWatch(t.Context(), c.Manager, 2, acl.Token("global"), acl.Token(second)).want(t, "at first", map[string]int{"0 at 2": 2})
+			calls = append(calls, c.calls.Load())
+		}
+		if calls[1] != 2*calls[0] {
+			t.Errorf("two global tokens sent %d requests, and a global and a local one %d; want twice as many", calls[0], calls[1])
 		}
 	})
 }
