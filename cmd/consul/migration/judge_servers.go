@@ -45,7 +45,7 @@ func judgeMembers(c *cluster, members []*api.AgentMember) {
 		}
 	}
 	if len(failed) > 0 {
-		c.add(Differs, "failed agents: "+some(failed), "they stay in the catalog, as critical", "bring them back, or remove them with `consul force-leave`")
+		c.add(Differs, "failed agents: "+some(failed), "they stay in the catalog, as critical", "bring them back, or remove them with `consul force-leave` (in a secure cluster, `consul credentials remove`)")
 	}
 	rolling := judgeVersions(c, builds)
 	for _, release := range sorted(own) {

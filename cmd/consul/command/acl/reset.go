@@ -11,7 +11,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // usedBootstrap matches the text of a server that was bootstrapped before.
@@ -108,6 +110,9 @@ func (c *aclCommand) oldManagementTokens(agent *api.Client, token *api.ACLToken,
 	var roles []*api.ACLRole
 	if err == nil {
 		roles, _, err = agent.ACL().RoleList(read)
+	}
+	if !revoke && wire.Matches(err, dispatch.ErrAwaitsRestore) { // the restore replaces all tokens
+		return nil
 	}
 	if err != nil {
 		err = c.requestError("The new token is valid. Failed to list the old ones", err)

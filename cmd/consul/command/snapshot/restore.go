@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/archive"
+	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -85,7 +86,7 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 		for _, line := range p.lines {
 			c.UI.Output(cli.Printable(line))
 		}
-		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %d records, from index %d to %d", len(p.lines), p.now.index, p.then.index) +
+		c.UI.Output(fmt.Sprintf("Nothing was written. A restore would change %s, from index %d to %d", plural.Count(len(p.lines), "record"), p.now.index, p.then.index) +
 			lossesText(p.then.losses))
 		for _, note := range p.credentials {
 			c.UI.Output("Credentials: " + cli.Printable(note))
