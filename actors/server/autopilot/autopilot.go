@@ -18,7 +18,8 @@
 //     port 8300 gives its name, address and role (state_evidence.go).
 //   - A server that has left is removed at once. A voter that has failed is removed only from
 //     an even number of voters, so that no server of three or five loses its vote by a restart. Promotions
-//     wait for such a removal. With cleanup_dead_servers = false failed servers are not removed.
+//     wait for such a removal. If an even min_quorum prevents it, it follows the next promotion.
+//     With cleanup_dead_servers = false failed servers are not removed.
 //   - A server that comes back without its data, and so with another ID, replaces its old self
 //     at once.
 //   - A secure cluster adds only enrolled servers, and removes servers with revoked credentials.

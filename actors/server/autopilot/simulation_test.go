@@ -231,7 +231,7 @@ func (sim *simulation) applyChange(c change) {
 		sim.fail("a leaving server is added again: %s", c.logLine)
 	case nextUp <= nextVoters/2:
 		sim.fail("the quorum is lost: %d of %d voters are up after: %s", nextUp, nextVoters, c.logLine)
-	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(minVoters, int(sim.conf.MinQuorum)) || voters%2 != 0):
+	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(minVoters, int(sim.conf.MinQuorum)) || voters%2 != 0 && nextVoters != int(sim.conf.MinQuorum)):
 		sim.fail("one of %d voters is removed without a replacement: %s", voters, c.logLine)
 	case c.remove && nextUp-nextVoters/2 < up-voters/2:
 		sim.fail("a removal makes the peer set weaker: %s", c.logLine)
@@ -406,7 +406,7 @@ func (sim *simulation) checkFinalState() {
 			sim.fail("%s is at %s, the peer set has it at %s", srv.name, srv.addr, p.Address)
 		case !srv.up() && !p.Voter:
 			sim.fail("%s is not alive and was not removed", srv.id)
-		case srv.wiped && up >= max(minVoters, int(sim.conf.MinQuorum)|1) && sim.voter(srv.successor):
+		case srv.wiped && up >= max(minVoters, int(sim.conf.MinQuorum)) && sim.voter(srv.successor):
 			sim.fail("%s has lost its data and still votes, beside its successor %s", srv.id, srv.successor)
 		}
 	}

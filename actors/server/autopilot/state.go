@@ -165,8 +165,8 @@ func (s *situation) removalsOfFailed() (all []change) {
 			all = append(all, change{peer: p, remove: true, logLine: s.describe(p) + " has failed, removing it from the peer set"})
 		}
 	}
-	if len(voters) > 0 && s.isSurplus(voters[0]) {
-		p := voters[0]
+	if i := slices.IndexFunc(voters, s.isSurplus); i >= 0 {
+		p := voters[i]
 		all = append(all, change{peer: p, remove: true, logLine: s.describe(p) + " has failed and is not needed for the failure tolerance, removing it from the peer set"})
 	}
 	return all
@@ -178,7 +178,14 @@ func (s *situation) removalsOfFailed() (all []change) {
 // one of three voters restarts, there are still three, however long the restart takes, and the server is still a voter when it comes
 // back (consul#8118). The healthy voters alone must be a quorum of those that remain. At least minVoters and min_quorum voters must remain.
 func (s *situation) isSurplus(p messages.RaftServer) bool {
-	return s.quorum().Voters()%2 == 0 && s.canDoWithout(p, false)
+	return (s.quorum().Voters()%2 == 0 || s.keptForMinQuorum(p)) && s.canDoWithout(p, false)
+}
+
+// keptForMinQuorum reports whether an even min_quorum has postponed the removal of an absent voter. Its replacement makes the number of
+// voters odd, so it would otherwise stay forever.
+func (s *situation) keptForMinQuorum(p messages.RaftServer) bool {
+	fewest, absent := s.history.fewestVoters[p.ID]
+	return absent && s.leastVoters()%2 == 0 && fewest <= s.leastVoters()
 }
 
 // quorum counts the healthy voters as working.
