@@ -21,7 +21,7 @@
 //     wait for such a removal. If an even min_quorum prevents it, it follows the next promotion.
 //     With cleanup_dead_servers = false failed servers are not removed.
 //   - A server that comes back without its data, and so with another ID, replaces its old self
-//     at once.
+//     at once. A former server that returns at a failed voter's address does not replace it.
 //   - A secure cluster adds only enrolled servers, and removes servers with revoked credentials.
 //   - No other live server is removed. A live voter loses its vote only if it is a read
 //     replica, or if another server votes in its place: one of the same redundancy zone, or

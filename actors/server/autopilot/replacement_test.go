@@ -52,3 +52,37 @@ func TestReplacementAtMinQuorum(t *testing.T) {
 		t.Run(name, func(t *testing.T) { playSteps(t, tt.peers, tt.minQuorum, tt.steps) })
 	}
 }
+
+func TestFormerVoterAtAnotherAddress(t *testing.T) {
+	d, e := server("d", failed), server("e", alive, atAddressOf("d"))
+	playSteps(t, "a b c d e", 5, []poolStep{
+		{with("abcd", server("e", left)), "!e"},
+		{with("abc", e, d), "d@? e@d- e@d"},
+		{with("abc", e, server("d", alive, atAddressOf("x"))), "d@x"},
+	})
+}
+
+func TestNewcomerAtAFailedServersAddress(t *testing.T) {
+	e := server("e", alive, atAddressOf("d"))
+	ourLog := peerSetAnswer{ours: true, peers: peers("a b d")}
+	for name, tt := range map[string]struct {
+		setup
+		answer peerSetAnswer
+		want   string
+	}{
+		"with_our_log":                {setup{peers: "a b d", members: with("ab", e)}, ourLog, "d@?"},
+		"empty":                       {setup{peers: "a b d", members: with("ab", e)}, peerSetAnswer{ours: true}, "!d"},
+		"consul_with_the_old_ids_log": {setup{peers: "a b d", members: with("ab", e)}, peerSetAnswer{peers: ourLog.peers}, "!d"},
+		"restored_under_the_old_name": {setup{peers: "a b d", members: with("ab", server("e", alive, atAddressOf("d"), named("d")))}, ourLog, "!d"},
+		"non_voter":                   {setup{peers: "a b c d-", members: with("abc", e)}, ourLog, "!d"},
+		"quorum_needs_the_removal":    {setup{peers: "a d", members: with("a", e)}, ourLog, "!d"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := tt.situation()
+			s.newcomerPeers = map[string]peerSetAnswer{"ee": tt.answer}
+			if got := formatChanges(s.changes()); got != tt.want {
+				t.Errorf("changes = %q, want %q", got, tt.want)
+			}
+		})
+	}
+}

@@ -12,11 +12,18 @@ import (
 // removalsOfReplaced removes servers whose place another server has taken. A voter is removed only if the live
 // voters are a quorum without it. They need not be healthy, because the removal makes no quorum harder to reach. One change is made
 // at a time, so several servers can lose their data one after the other.
+//
+// A returning server at a voter's address replaces nothing, so the voter loses only its address.
 func (s *situation) removalsOfReplaced() (all []change) {
 	live := messages.QuorumOf(s.peers, func(p messages.RaftServer) bool { return s.conditionOf(p.ID) == peerAlive })
 	for _, p := range s.peers {
 		by := s.successorOf(p)
 		if by == nil || p.Voter && !live.Without(p.ID).Holds() {
+			continue
+		}
+		// Without a live quorum, only the removal can be committed.
+		if p.Voter && s.isReturning(by) && !s.hasNameOf(by, p) && live.Holds() {
+			all = append(all, s.clearAddress(p, by))
 			continue
 		}
 		all = append(all, change{peer: p, remove: true, successor: by.ID, logLine: fmt.Sprintf(
@@ -39,6 +46,12 @@ func (s *situation) successorOf(p messages.RaftServer) *poolServer {
 		}
 	}
 	return nil
+}
+
+// isReturning reports whether a newcomer has been in the peer set before. Its log shows that even to a leader that has restarted since.
+func (s *situation) isReturning(m *poolServer) bool {
+	theirs := s.newcomerPeers[m.ID]
+	return s.history.wasVoter(m.ID) || theirs.ours && len(theirs.peers) > 0
 }
 
 // hasNameOf reports whether a live server has the name of one that is silent and no longer in the pool. After a restart, the leader
