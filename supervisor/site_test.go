@@ -34,8 +34,8 @@ func TestMain(m *testing.M) {
 	code := m.Run()
 	const thread = "github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network.onThread" // of a network.Machine, which never exits
 	var left error
-	for range 10 {
-		if left = goleak.Find(goleak.IgnoreAnyFunction(thread), goleak.IgnoreAnyFunction(thread+".func1")); left == nil { // each call waits for about a second
+	for range 30 {
+		if left = goleak.Find(goleak.IgnoreAnyFunction(thread), goleak.IgnoreAnyFunction(thread+".func1")); left == nil { // each call waits for about 0.4 s
 			os.Exit(code)
 		}
 	}
