@@ -2,11 +2,15 @@ package supervisor
 
 import (
 	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/consul/api"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/router"
@@ -52,4 +56,40 @@ func TestStoppingServerIsAvoided(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
+}
+
+// TestStoppingServerIsReported holds each server in the first step of its plan. `consul operator ok-to-stop` relies on the node status.
+func TestStoppingServerIsReported(t *testing.T) {
+	shortenSteps(t, "grpc", time.Hour)
+	first, second := newSite(t), newSite(t)
+	second.cfg.Node.Name, second.cfg.Node.ID = "second", "6f6c1ae0-52b0-4b5e-8c8e-5a4e1d0f0a02"
+	second.cfg.Raft.Bootstrap, second.follows = false, true
+	second.cfg.Settings.RetryJoin = map[messages.Pool]messages.RetryJoin{messages.LAN: {Addresses: []string{first.at("lan")}}}
+	first.start(intercept("grpc", receives[*messages.Drain]))
+	second.start(intercept("grpc", receives[*messages.Drain]))
+	awaitVoters := func(want map[string]string) {
+		t.Helper()
+		first.await(fmt.Sprint("the voters ", want), func() bool {
+			var state api.AutopilotState
+			err := json.Unmarshal([]byte(first.get("/v1/operator/autopilot/state")), &state)
+			got := map[string]string{}
+			for _, id := range state.Voters {
+				got[state.Servers[id].Name] = state.Servers[id].NodeStatus
+			}
+			return err == nil && maps.Equal(got, want)
+		})
+	}
+	awaitVoters(map[string]string{"site": "alive", "second": "alive"})
+
+	_, err := second.agent.Drain(t.Context(), "a test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitVoters(map[string]string{"site": "alive", "second": "leaving"})
+
+	_, err = first.agent.Leave(t.Context(), "a test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitVoters(map[string]string{"site": "leaving", "second": "leaving"})
 }

@@ -123,6 +123,7 @@ type builder struct {
 	local    messages.Published[messages.LocalView]
 	tokens   messages.Published[messages.AgentTokens]
 	events   messages.Published[messages.EventView]
+	stopping messages.Published[messages.LeaveStarted] // empty until the agent begins to leave or stop
 
 	credentials messages.Published[enroll.Credentials] // empty unless the agent is secure
 	overrides   messages.Published[messages.Overrides] // empty before the first reload
@@ -519,7 +520,7 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 }
 
 func (b *builder) leave() actor.Producer {
-	cfg := leave.Config{Logger: b.cfg.Logger, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection}
+	cfg := leave.Config{Logger: b.cfg.Logger, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
 	for _, s := range leavePlan {
 		if b.has(s.Owner) {
 			cfg.Plan = append(cfg.Plan, s)

@@ -43,6 +43,8 @@ type Config struct {
 
 	DiskLatency func() time.Duration // of the servers; optional
 
+	Started *messages.Published[messages.LeaveStarted] // published before the first step of a leave or a stop; optional
+
 	// Objection returns the reason why this agent should not leave, or nil. A leave that
 	// is neither forced nor caused by a signal is refused with that error. Objection may
 	// block; its context ends with the actor. Optional.
@@ -155,6 +157,9 @@ func (a *leaveActor) leave(ctx actor.Context, msg *messages.BeginLeave) {
 		}
 		a.progress = newProgress(a.plan)
 		a.force = msg.Force
+		if a.cfg.Started != nil {
+			a.cfg.Started.Publish(&messages.LeaveStarted{Begin: *msg.Repeat()})
+		}
 	}
 	if msg.Expected() {
 		msg.Answer(messages.LeaveBegun{Progress: a.watch(), Delivered: a.onDelivered(ctx)})

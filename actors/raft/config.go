@@ -64,6 +64,9 @@ type Config struct {
 	// IsEmpty reports whether the state has no users' data. Any goroutine may call it. nil: it always has some.
 	IsEmpty func() bool
 
+	// Stopping reports whether the agent has begun to leave or stop. Any goroutine may call it. Optional.
+	Stopping func() bool
+
 	// RemoveSelf asks the leader to remove this server from the peer set. It may block.
 	// If it is nil, a leaving server stays in the peer set.
 	RemoveSelf func(ctx context.Context) error

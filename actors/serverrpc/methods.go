@@ -156,6 +156,7 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		Opposes:     progress.Opposes,
 		Hung:        progress.Hung,
 		Leaving:     progress.Leaving,
+		Stopping:    progress.Stopping,
 		CatchingUp:  progress.CatchingUp,
 		PeersFile:   progress.PeersFile,
 		Padding:     args.ResponsePadding(),

@@ -73,6 +73,7 @@ type RaftStats struct {
 	Opposes     uint64        `codec:",omitempty"`
 	Hung        bool          `codec:",omitempty"`
 	Leaving     bool          `codec:",omitempty"`
+	Stopping    bool          `codec:",omitempty"`
 	CatchingUp  bool          `codec:",omitempty"`
 	PeersFile   bool          `codec:",omitempty"`
 	Padding     string        `codec:",omitempty"`

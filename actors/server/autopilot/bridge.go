@@ -67,7 +67,8 @@ func applyChange(actorCtx, termCtx context.Context, raft ask.Address, c change) 
 func pollServers(ctx context.Context, cfg Config, servers []messages.Server, peers []messages.RaftServer) pollResult {
 	r := pollResult{stats: make(map[string]stats, len(servers)+1), claimed: map[string]netip.AddrPort{}}
 	r.term, r.index = ownLog(cfg.Status.Load())
-	r.stats[cfg.NodeID] = stats{term: r.term, index: r.index, err: ownFailure(cfg.Status.Load()), leaving: cfg.Status.Load().CurrentProgress().Leaving}
+	own := cfg.Status.Load().CurrentProgress()
+	r.stats[cfg.NodeID] = stats{term: r.term, index: r.index, err: ownFailure(cfg.Status.Load()), leaving: own.Leaving || own.Stopping}
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 
@@ -106,7 +107,7 @@ func askServer(ctx context.Context, cfg Config, id string, addr netip.AddrPort) 
 	if err != nil {
 		return stats{addr: addr, err: err}
 	}
-	r := stats{addr: addr, self: reply.Self, leaving: reply.Leaving, term: reply.LastTerm, index: reply.LastIndex, contact: -1}
+	r := stats{addr: addr, self: reply.Self, leaving: reply.Leaving || reply.Stopping, term: reply.LastTerm, index: reply.LastIndex, contact: -1}
 	if d, err := time.ParseDuration(reply.LastContact); err == nil {
 		r.contact = d
 	}

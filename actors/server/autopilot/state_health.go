@@ -19,7 +19,7 @@ type stats struct {
 
 	addr    netip.AddrPort   // where the server was polled
 	self    *wire.ServerSelf // nil if it does not describe itself
-	leaving bool
+	leaving bool             // or stopping without a leave
 }
 
 // A pollResult is the result of asking all servers once.

@@ -43,7 +43,7 @@ func (s *situation) serverReport(p messages.RaftServer) *wire.AutopilotServerSta
 		server.Server.Name, server.Server.Version = m.Name, m.Version
 		server.Server.NodeStatus, server.Server.RaftVersion = string(cmp.Or(m.inGossip, messages.MemberNone)), m.RaftVsn
 	}
-	if h.leaving && h.healthy { // gossip learns of it only after the server has left the peer set
+	if h.leaving && h.healthy { // gossip learns of it only after the server has left the peer set, or has stopped
 		server.Server.NodeStatus = string(messages.MemberLeaving)
 	}
 	return server

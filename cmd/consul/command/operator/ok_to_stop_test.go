@@ -69,7 +69,7 @@ func TestOKToStop(t *testing.T) {
 		"poll_was_in_flight": {with(func(c *sampledServer, n int) { c.LastContact = fmt.Sprint(min(n, 1)) }), "b", 0, "it has not responded"},
 		"behind":             {with(func(c *sampledServer, _ int) { c.LastIndex = 99 }), "b", 0, "it has not caught up"},
 		"slow_disk":          {with(func(c *sampledServer, n int) { c.LastIndex = uint64(95 + n) }), "b", 0, "b may stop"},
-		"leaving":            {with(func(c *sampledServer, _ int) { c.NodeStatus = messages.MemberLeaving }), "b", 0, "it is leaving"},
+		"leaving":            {with(func(c *sampledServer, _ int) { c.NodeStatus = messages.MemberLeaving }), "b", 0, "it is leaving or stopping"},
 		"not_promoted":       {with(func(c *sampledServer, _ int) { c.Status = wire.RaftNonVoter }), "b", 0, "must not stop: 1 of 2"},
 		"read_replica":       {with(func(c *sampledServer, _ int) { c.Status = wire.RaftNonVoter }), "c", 0, "c may stop: 2 of 2"},
 		"full_disk":          {pollingLeader{status: `{"Servers":[{"Name":"c"}]}`}, "b", 0, "reports it as not working"},

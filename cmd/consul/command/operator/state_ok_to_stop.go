@@ -63,7 +63,7 @@ func (e *stopEvidence) problem(id string) (reason string, pending bool) {
 	case !s.Healthy:
 		return cmp.Or(s.UnhealthyReason, "autopilot reports it as unhealthy"), false
 	case s.NodeStatus == messages.MemberLeaving, s.NodeStatus == messages.MemberLeft:
-		return "it is leaving", false
+		return "it is leaving or stopping", false
 	case slices.Contains(e.disabled, s.Name):
 		return "`consul status` reports it as not working", false
 	case id == e.Leader: // it has sent the sample
