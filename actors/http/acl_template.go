@@ -74,7 +74,7 @@ func aclAuthorize(r *request) (*answer, error) {
 	if err := r.may(acl.Anyone); err != nil {
 		return nil, err
 	}
-	decided, err := endpoint.Authorize(r.rights(), args.Requests)
+	decided, err := endpoint.Authorize(r.access().Rights(), args.Requests)
 	switch {
 	case errors.Is(err, wire.ErrACLNotFound):
 		return nil, err

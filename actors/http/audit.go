@@ -75,7 +75,7 @@ func (a *auditor) identify(r *request) {
 	if a == nil {
 		return
 	}
-	if grant, ok := r.rights().(*acl.Grant); ok {
+	if grant, ok := r.access().Rights().(*acl.Grant); ok {
 		r.accessor = grant.Accessor
 	}
 }

@@ -38,6 +38,8 @@ type request struct {
 	owner      string         // the accessor ID for fair shares, which may be out of date; set by identify
 	share      *fair.Request  // set by beginShare
 	warnings   []fieldWarning // about the body; see withWarnings
+
+	tokenChecked, tokenDeleted bool // set by confirmed
 }
 
 // Context returns the context of the request, with its memory.Account.

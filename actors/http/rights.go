@@ -38,7 +38,22 @@ func (a *api) secretFor(token string) string {
 
 // rights returns what the client may do. Handlers use it to leave out the items of a list that
 // the client may not see.
-func (r *request) rights() acl.Rights { return r.access().Rights() }
+func (r *request) rights() acl.Rights { return r.confirmed(r.access().Rights()) }
+
+// confirmed corrects permissions that a follower has resolved from an outdated state. It asks the leader at most once per request.
+func (r *request) confirmed(rights acl.Rights) acl.Rights {
+	if !r.tokenChecked {
+		r.tokenChecked = true
+		rights, r.tokenDeleted = r.access().ConfirmToken(r.Request.Context(), rights)
+		if g, ok := rights.(*acl.Grant); ok && r.accessor == "" { // the token may have been unknown to the auditor
+			r.accessor = g.Accessor
+		}
+	}
+	if r.tokenDeleted {
+		return &acl.Unresolved{Err: wire.ErrACLNotFound}
+	}
+	return rights
+}
 
 // filter decides which items of a list the client may see.
 type filter struct {
@@ -73,7 +88,12 @@ func (f *filter) showsIf(allowed bool) bool {
 }
 
 // may returns an error unless the client has the right at this agent.
-func (r *request) may(right acl.Right) error { return r.access().May(right) }
+func (r *request) may(right acl.Right) error {
+	if right == acl.Anyone { // the leader's response would not matter
+		return r.access().May(right)
+	}
+	return endpoint.May(r.rights(), right)
+}
 
 // mayThere returns an error unless the client has the right in the datacenter that the request is for. The
 // servers of another datacenter decide: a policy may be in force in some datacenters only.
@@ -89,7 +109,14 @@ func (r *request) mayThere(right acl.Right) error {
 
 // mayWithNewToken is may for a token that can be newer than this server's state. As for a read, the leader then decides.
 func (r *request) mayWithNewToken(right acl.Right) error {
-	err := r.may(right)
+	rights := r.access().Rights()
+	err := endpoint.May(rights, right)
+	if err == nil {
+		rights = r.confirmed(rights)
+		if u, deleted := rights.(*acl.Unresolved); deleted {
+			return u.Err
+		}
+	}
 	if !r.api.cfg.Facts.Server || !errors.Is(err, wire.ErrACLNotFound) { // a client agent's lookup has already reached the leader
 		return err
 	}

@@ -61,6 +61,19 @@ func policyOf(method string) policy {
 	}
 }
 
+// checkConfirmedToken is checkToken for a server whose state may be older than the token's creation or deletion.
+func (p policy) checkConfirmedToken(ctx context.Context, a dispatch.Access) error {
+	err := p.checkToken(a)
+	if agent := a.Agent(); agent.Client || err == nil && !agent.Raft.Load().IsLagging() {
+		return err
+	}
+	_, deleted := a.ConfirmToken(ctx, a.Rights())
+	if deleted {
+		return status.Error(codes.Unauthenticated, wire.ErrACLNotFound.Error())
+	}
+	return p.checkToken(a)
+}
+
 // checkSize returns an error if the caller may not send a request of this size.
 func (p policy) checkSize(size int64, a dispatch.Access) error {
 	switch {
@@ -131,7 +144,7 @@ func (s *services) guard(method string, d grpc.StreamDesc) grpc.StreamHandler {
 // authenticate checks the token of a call, and the connection limit of callers without one.
 func (s *services) authenticate(c *call, p policy, access dispatch.Access) error {
 	if p.checkToken != nil {
-		if err := p.checkToken(access); err != nil {
+		if err := p.checkConfirmedToken(c.ctx, access); err != nil {
 			return s.slowDown(c, err)
 		}
 	}

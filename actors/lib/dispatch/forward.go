@@ -51,8 +51,10 @@ func (r *invocation) otherLeader() string {
 }
 
 // TokenUnknown reports whether the token of the caller does not exist.
-func (a Access) TokenUnknown() bool {
-	u, ok := a.Rights().(*acl.Unresolved)
+func (a Access) TokenUnknown() bool { return isUnknownToken(a.Rights()) }
+
+func isUnknownToken(rights acl.Rights) bool {
+	u, ok := rights.(*acl.Unresolved)
 	return ok && errors.Is(u.Err, wire.ErrACLNotFound)
 }
 
