@@ -112,6 +112,10 @@ func (b *builder) remoteTokens() *aclresolver.Remote {
 			reply := new(wire.ACLTokenResponse)
 			return reply, dispatch.Read(ctx, b.invoker.As(acl.Token(args.TokenID)), endpoint.ACLTokenRead, args, reply)
 		},
+		ReadAsAgent: func(ctx context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
+			reply := new(wire.ACLTokenResponse)
+			return reply, dispatch.Read(ctx, b.invoker.As(acl.Agent("acl")), endpoint.ACLTokenRead, args, reply)
+		},
 		Blocked:    func() error { return b.invoker.Blocked() }, // the invoker is created later
 		Protected:  b.protected(),
 		DownPolicy: b.cfg.ACL.DownPolicy,

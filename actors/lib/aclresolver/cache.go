@@ -10,10 +10,12 @@ const (
 	maxCached = 16 << 10
 	// minSwept is the size up to which a cache is not swept.
 	minSwept = 128
+	// maxGrowth is the most that a cache grows between two sweeps, so that a large one is swept before it is full.
+	maxGrowth = maxCached / 4
 )
 
-// cache is a map for any number of goroutines. Whenever it has doubled, it removes its obsolete values in the background, which costs two
-// checks for each new key. When it is full, it is emptied: what is in use comes back with the next requests.
+// cache is a map for any number of goroutines. Whenever it has doubled or grown by maxGrowth, it removes its obsolete values in the
+// background. When it is full, it is emptied: what is in use comes back with the next requests.
 type cache[K, V comparable] struct {
 	obsolete func(K, V) bool
 
@@ -37,12 +39,13 @@ func (c *cache[K, V]) put(key K, value V) {
 		return
 	}
 	c.added.Add(1)
-	switch n := c.count.Add(1); {
+	n, kept := c.count.Add(1), c.kept.Load()
+	switch {
 	case n > maxCached:
 		c.values.Clear()
 		c.count.Store(0)
 		c.kept.Store(0)
-	case n > max(minSwept, 2*c.kept.Load()) && !c.sweeping.Swap(true):
+	case n > max(minSwept, kept+min(kept, maxGrowth)) && !c.sweeping.Swap(true):
 		go c.sweep()
 	}
 }

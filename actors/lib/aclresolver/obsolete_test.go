@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,39 +52,92 @@ func TestServerForgetsDeletedTokens(t *testing.T) {
 	})
 }
 
-func TestClientAgentForgetsSupersededTokens(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var outage error
-		r := New(Config{
-			Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]),
-			Remote: &Remote{DownPolicy: "extend-cache", Read: func(_ context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
-				return &wire.ACLTokenResponse{Token: new(serviceToken(args.TokenID, "web"))}, outage
-			}},
-		})
-		use := func(from, to int, pause time.Duration) {
-			t.Helper()
-			for i := from; i < to; i++ {
-				if !r.Rights(acl.Token(fmt.Sprint(i))).Allows(acl.ServiceWrite("web")) {
-					t.Fatalf("token %d has no permissions", i)
-				}
-				time.Sleep(pause)
+// churn is a client agent whose tokens are numbers. All of them may write the service web when they are first used.
+type churn struct {
+	*Resolver
+	down atomic.Bool
+}
+
+// newChurn returns an agent whose DNS token is 0. later returns the service of a token that has become idle.
+func newChurn(later func(secret string) (string, error)) *churn {
+	c := new(churn)
+	c.Resolver = New(Config{Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]), Remote: &Remote{
+		DownPolicy: "extend-cache",
+		Read: func(_ context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
+			if c.down.Load() {
+				return nil, wire.ErrNoLeader
 			}
+			return &wire.ACLTokenResponse{Token: new(serviceToken(args.TokenID, "web"))}, nil
+		},
+		ReadAsAgent: func(_ context.Context, args *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
+			service, err := later(args.TokenID)
+			return &wire.ACLTokenResponse{Token: new(serviceToken(args.TokenID, service))}, err
+		},
+	}})
+	c.cfg.Tokens.Publish(messages.NewAgentTokens(map[messages.TokenUse]string{messages.TokenForDNS: "0"}))
+	return c
+}
+
+// use returns how many of the tokens may write the service web.
+func (c *churn) use(from, to int, delay time.Duration) (allowed int) {
+	for i := from; i < to; i++ {
+		if c.Rights(acl.Token(fmt.Sprint(i))).Allows(acl.ServiceWrite("web")) {
+			allowed++
 		}
-		useInOutage := func(from, to int) {
-			t.Helper()
-			outage = wire.RemoteError("No cluster leader")
-			use(from, to, 0)
-			outage = nil
-		}
+		time.Sleep(delay)
+	}
+	return allowed
+}
+
+func (c *churn) wantInOutage(t *testing.T, from, to, want int) {
+	t.Helper()
+	c.down.Store(true)
+	defer c.down.Store(false)
+	if got := c.use(from, to, 0); got != want {
+		t.Errorf("%d of the tokens %d to %d work, want %d", got, from, to-1, want)
+	}
+}
+
+// TestClientAgentForgetsOnlyDeletedTokens runs in virtual time.
+func TestClientAgentForgetsOnlyDeletedTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newChurn(func(secret string) (string, error) {
+			switch secret {
+			case "1":
+				return "web", nil
+			case "2":
+				return "", wire.ErrNoLeader
+			case "3": // it has lost the permission
+				return "db", nil
+			default:
+				return "", wire.ErrACLNotFound
+			}
+		})
 		const n = minRemembered
-		r.cfg.Tokens.Publish(messages.NewAgentTokens(map[messages.TokenUse]string{messages.TokenForDNS: "0"}))
-		use(0, 3*n, time.Millisecond)
-		useInOutage(0, 3*n)
-		use(3*n, 6*n, time.Hour)
-		useInOutage(5*n, 6*n)
-		useInOutage(0, 1)
-		if known, unknown := r.remoteTokens.count.Load(), r.newTokens.count.Load(); known > 2*n+2 || unknown > minSwept {
+		c.use(0, 3*n, time.Millisecond)
+		c.wantInOutage(t, 0, 3*n, 3*n)
+		c.use(3*n, 6*n, time.Hour)
+		if known, unknown := c.remoteTokens.count.Load(), c.newTokens.count.Load(); known > 2*(n+5) || unknown > minSwept {
 			t.Errorf("%d known and %d new tokens are cached", known, unknown)
 		}
+		c.wantInOutage(t, 5*n, 6*n, n)
+		c.wantInOutage(t, 0, 3, 3)
+		c.wantInOutage(t, 3, 10, 0)
+	})
+}
+
+// TestClientAgentLimitsIdleTokens never deletes a token. It runs in virtual time.
+func TestClientAgentLimitsIdleTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newChurn(func(string) (string, error) { return "web", nil })
+		c.use(0, maxRemembered, time.Hour)
+		c.wantInOutage(t, 0, maxRemembered, maxRemembered)
+		const n = maxCached + 2
+		c.use(maxRemembered, n, time.Hour)
+		if known := c.remoteTokens.count.Load(); known > maxRemembered+maxGrowth {
+			t.Errorf("%d tokens are cached", known)
+		}
+		c.wantInOutage(t, n-minRemembered, n, minRemembered)
+		c.wantInOutage(t, 0, 1, 1)
 	})
 }

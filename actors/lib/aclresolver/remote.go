@@ -21,6 +21,9 @@ import (
 type Remote struct {
 	// Read asks a server for a token with its policies and roles (ACL.TokenRead). Required.
 	Read func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error)
+	// ReadAsAgent is Read with the agent's own token, for idle tokens. It does not count towards limits.rpc_rate, and a server does not
+	// log a deleted token as a client's attempt to use it. Required on client agents.
+	ReadAsAgent func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error)
 
 	// Protected reports whether some of the servers deny by default. Another server that says that access control is
 	// off is then not believed. Optional.
@@ -54,7 +57,7 @@ type remoteToken struct {
 	at      time.Time     // of the last answer
 	asked   time.Time     // when a request last started a question
 	expires *time.Time    // the token's ExpirationTime in the last answer; nil: never
-	added   int64         // remoteTokens.added when a server last confirmed the token
+	added   int64         // remoteTokens.added when a server last confirmed the token for a request
 	reading chan struct{} // closed when the question that is under way ends; nil: there is none
 }
 
