@@ -124,6 +124,7 @@ func TestServiceHealthWithACLs(t *testing.T) {
 	wantExit(t, a, 3, "No instances are visible", "health", "unchecked")
 	wantExit(t, a, 3, "No instances are visible", "health", "-token", team, "db")
 	wantExit(t, a, 3, "incomplete", "health", "-token", team)
+	wantExit(t, a, 3, "unchecked +healthy.*\nweb +unknown", "health", "-token", team)
 	wantExit(t, a, 3, "web +unknown", "health", "-token", team, "web") // its failing proxy is hidden
 	wantExit(t, a, 0, "1/1\n$", "health", "-token", team, "unchecked")
 	for secret, want := range map[string]string{nodes: "unknown; the token needs", team: "0 of 2 down, as far as the token can read"} {

@@ -68,6 +68,7 @@ func (c *healthCommand) Run(args []string) int {
 		c.RequestFailed("reading the health", err)
 		return exitUnknown
 	}
+	report.confirmHealthy(c.HTTP, statusTimeout)
 	if c.format.Word == "json" {
 		c.UI.Output(report.json())
 	} else if !report.empty() {
@@ -142,7 +143,8 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 
 // word returns a service's health. If it was requested by name, any hidden result is one of its instances or proxies.
 func (h healthReport) word(s servicehealth.Service) string {
-	if h.named && h.filtered && s.Status() == wire.HealthPassing {
+	incomplete := h.named && h.filtered || h.hiddenFailure && !h.complete[s.Name]
+	if incomplete && s.Status() == wire.HealthPassing {
 		return "unknown"
 	}
 	return s.Word()

@@ -18,6 +18,9 @@ type healthReport struct {
 	named     bool                    // one service was requested
 	filtered  bool                    // ACLs hid a service, an instance or a proxy
 	anonymous bool                    // ACLs may have hidden some: agents report that only to callers with a token
+
+	hiddenFailure bool            // ACLs hid a failing check from the list, which may belong to any service
+	complete      map[string]bool // the services that are known to be healthy in spite of that
 }
 
 // healthReader reads one healthReport, through routes that Consul also has.
@@ -81,8 +84,11 @@ func (r *healthReader) readAll() {
 	if slices.ContainsFunc(summaries, func(s *wire.ServiceSummary) bool { return len(s.Nodes) != s.InstanceCount }) {
 		r.locateInstances(summaries)
 	}
+	filtered := r.filtered
+	r.filtered = false
 	warning := readList[*wire.HealthCheck](r, "/v1/health/state/warning")
 	critical := readList[*wire.HealthCheck](r, "/v1/health/state/critical")
+	r.hiddenFailure, r.filtered = r.filtered, r.filtered || filtered
 	r.services = servicehealth.List(summaries, append(critical, warning...), func(name string) []servicehealth.Proxy {
 		return readList[servicehealth.Proxy](r, "/v1/catalog/service/"+name)
 	})
@@ -103,6 +109,22 @@ func (r *healthReader) locateInstances(summaries []*wire.ServiceSummary) {
 	}
 	for _, s := range summaries {
 		s.Nodes = nodes[[2]string{s.PeerName, s.Name}]
+	}
+}
+
+// maxHealthLookups limits the services that confirmHealthy reads.
+const maxHealthLookups = 24
+
+// confirmHealthy reads services that seem healthy by name, if ACLs hid a failing check. Only that shows whose instances or proxies are hidden.
+func (h *healthReport) confirmHealthy(flags *cli.HTTPFlags, timeout time.Duration) {
+	h.complete = map[string]bool{}
+	deadline := time.Now().Add(timeout)
+	for _, s := range h.services {
+		if h.hiddenFailure && s.Status() == wire.HealthPassing && len(h.complete) < maxHealthLookups {
+			one, err := readHealth(flags, s.Name, time.Until(deadline))
+			exit, _ := one.evaluate(0)
+			h.complete[s.Name] = err == nil && exit == exitPassing
+		}
 	}
 }
 

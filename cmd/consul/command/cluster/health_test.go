@@ -85,3 +85,37 @@ func TestHealthWaitsThroughErrors(t *testing.T) {
 		t.Errorf("exit code %d: %s", exit, stderr)
 	}
 }
+
+func TestHealthListWithHiddenProxy(t *testing.T) {
+	var summaries []string
+	for i := range 30 {
+		summaries = append(summaries, fmt.Sprintf(`{"Name":"s%02d","InstanceCount":1,"Nodes":["a"]}`, i))
+	}
+	for _, tt := range []struct {
+		hiddenState, first string
+		unknown, requests  int
+	}{{"critical", "unknown", 7, 51}, {"warning", "unknown", 7, 51}, {"passing", "healthy", 0, 3}} {
+		var requests atomic.Int32
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			requests.Add(1)
+			w.Header().Set("X-Consul-LastContact", "0") // the client parses no other header without it
+			switch path := r.URL.Path; {
+			case path == "/v1/internal/ui/services":
+				w.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
+				fmt.Fprint(w, "["+strings.Join(summaries, ",")+"]")
+			case path == "/v1/health/state/"+tt.hiddenState, path == "/v1/health/connect/s00":
+				w.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
+				fmt.Fprint(w, "[]")
+			case strings.HasPrefix(path, "/v1/health/service/"):
+				fmt.Fprint(w, "["+passingInstance+"]")
+			default:
+				fmt.Fprint(w, "[]")
+			}
+		}))
+		exit, stdout, _, _ := clitest.Run(t, Commands, "health -http-addr="+server.URL, nil)
+		server.Close()
+		if exit != 3 || !strings.Contains(stdout, "s00      "+tt.first) || strings.Count(stdout, "unknown") != tt.unknown || int(requests.Load()) != tt.requests {
+			t.Errorf("%+v: exit code %d after %d requests:\n%s", tt, exit, requests.Load(), stdout)
+		}
+	}
+}
