@@ -119,7 +119,8 @@ type RaftProgress struct {
 	Leaving     bool          // it is about to leave the peer set
 	CatchingUp  bool          // it started with an empty log, and may still lack entries that it had acknowledged
 	PeersFile   bool          // it is waiting to apply peers.json
-	Stopping    bool          // its agent is about to exit; unless it is also Leaving, it may stay in the peer set
+	Stopping    bool          // its agent is about to exit
+	KeepsVote   bool          // it is stopping without a leave, so the quorum will not shrink
 }
 
 // ProblemStarting is the RaftProgress.Problem of a server that has not opened its log yet.

@@ -67,7 +67,7 @@ func (b *builder) raftNode() actor.Producer {
 		Probe:        b.pool.Probe,
 		AliveMembers: b.aliveMembers,
 		IsEmpty:      b.clusterIsEmpty,
-		Stopping:     func() bool { return b.stopping.Load() != nil },
+		Stopping:     &b.stopping,
 		RemoveSelf:   b.removeSelf,
 		Conditions:   b.reporter(raft.Name),
 	})

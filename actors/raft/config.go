@@ -64,8 +64,8 @@ type Config struct {
 	// IsEmpty reports whether the state has no users' data. Any goroutine may call it. nil: it always has some.
 	IsEmpty func() bool
 
-	// Stopping reports whether the agent has begun to leave or stop. Any goroutine may call it. Optional.
-	Stopping func() bool
+	// Stopping is empty until the agent begins to leave or stop. Optional.
+	Stopping *messages.Published[messages.LeaveStarted]
 
 	// RemoveSelf asks the leader to remove this server from the peer set. It may block.
 	// If it is nil, a leaving server stays in the peer set.

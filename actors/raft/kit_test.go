@@ -172,6 +172,7 @@ func probeServer(_ context.Context, address string) (*wire.RaftStats, error) {
 	}
 	stats.LastTerm, stats.LastIndex = messages.LastEntry(own)
 	stats.CatchingUp, stats.PeersFile = p.CatchingUp, p.PeersFile
+	stats.Stopping, stats.KeepsVote = p.Stopping, p.KeepsVote
 	return stats, nil
 }
 

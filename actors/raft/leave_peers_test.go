@@ -104,6 +104,25 @@ func TestLeaveThatWouldCostTheQuorum(t *testing.T) {
 	})
 }
 
+// TestLeaveBesideStoppingServer has a second server that still responds. If that one is also about to leave, the quorum will shrink.
+func TestLeaveBesideStoppingServer(t *testing.T) {
+	for _, stay := range []bool{true, false} {
+		inVirtualTime(t, func(t *testing.T) {
+			leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+				removeThroughLeader(c)
+				c.Stopping = new(messages.Published[messages.LeaveStarted])
+			})...)
+			await(t, "all servers have the log", func() bool { return leader.status.Load().ClusterID() != "" })
+			time.Sleep(5 * time.Second) // until the followers have caught up
+			followers[1].cfg.Stopping.Publish(&messages.LeaveStarted{Begin: messages.BeginLeave{Stay: stay}})
+			_, err := do(followers[0], &messages.PrepareLeave{})
+			if rejected := err != nil; rejected != stay {
+				t.Errorf("the other server keeps its vote: %t; PrepareLeave = %v", stay, err)
+			}
+		})
+	}
+}
+
 func TestLeaveWithoutRemoval(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		refusals := map[string]error{"a": errors.New("no route"), "b": messages.ErrRemovedLater}

@@ -326,7 +326,9 @@ func (n *node) progress(r role) messages.RaftProgress {
 	own := n.assessment.Load()
 	p := own.RaftProgress
 	p.Leaving, p.Hung = n.leaving.Load(), own.hung(time.Now())
-	p.Stopping = n.cfg.Stopping != nil && n.cfg.Stopping()
+	if stop := n.cfg.Stopping; stop != nil && stop.Load() != nil {
+		p.Stopping, p.KeepsVote = true, stop.Load().Begin.Stay
+	}
 	p.CatchingUp, p.PeersFile = n.catchingUp(), n.listed.Load() != nil
 	if p.Hung {
 		p.Problem = "its raft actor is hung"

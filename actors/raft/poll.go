@@ -22,7 +22,7 @@ type report struct {
 
 // healthy reports whether a quorum can rely on the server.
 func (r report) healthy() bool {
-	return hasWholeLog(r.stats) && r.stats.Problem == "" && r.stats.Unwritable == ""
+	return hasWholeLog(r.stats) && r.stats.Problem == "" && r.stats.Unwritable == "" && !r.stats.KeepsVote
 }
 
 // hasWholeLog reports whether a server has every entry that it has acknowledged. stats may be nil.

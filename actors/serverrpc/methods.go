@@ -157,6 +157,7 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		Hung:        progress.Hung,
 		Leaving:     progress.Leaving,
 		Stopping:    progress.Stopping,
+		KeepsVote:   progress.KeepsVote,
 		CatchingUp:  progress.CatchingUp,
 		PeersFile:   progress.PeersFile,
 		Padding:     args.ResponsePadding(),

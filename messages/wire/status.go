@@ -74,6 +74,7 @@ type RaftStats struct {
 	Hung        bool          `codec:",omitempty"`
 	Leaving     bool          `codec:",omitempty"`
 	Stopping    bool          `codec:",omitempty"`
+	KeepsVote   bool          `codec:",omitempty"`
 	CatchingUp  bool          `codec:",omitempty"`
 	PeersFile   bool          `codec:",omitempty"`
 	Padding     string        `codec:",omitempty"`
