@@ -11,9 +11,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/wire"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // usedBootstrap matches the text of a server that was bootstrapped before.
@@ -102,17 +102,24 @@ func managementTokens(tokens []*api.ACLTokenListEntry, roles []*api.ACLRole, exc
 // globalManagementID is the ID of the policy that allows everything.
 const globalManagementID = "00000000-0000-0000-0000-000000000001"
 
+// awaitsRestore reports whether the servers are known to wait for a restore.
+func awaitsRestore(agent *api.Client, read *api.QueryOptions) bool {
+	var status statusrpc.Status
+	_, err := agent.Raw().Query("/v1/operator/status", &status, read)
+	return err == nil && slices.ContainsFunc(status.Problems, func(p statusrpc.Problem) bool { return p.Cause == condition.AwaitingRestore })
+}
+
 // oldManagementTokens lists the management tokens beside a new one, and deletes them if revoke is set. Only
 // then it returns an error: the new token is valid in any case.
 func (c *aclCommand) oldManagementTokens(agent *api.Client, token *api.ACLToken, revoke bool) error {
 	read := &api.QueryOptions{Token: token.SecretID}
+	if !revoke && awaitsRestore(agent, read) { // the servers would hold the request, and the restore replaces all tokens
+		return nil
+	}
 	tokens, _, err := agent.ACL().TokenList(read)
 	var roles []*api.ACLRole
 	if err == nil {
 		roles, _, err = agent.ACL().RoleList(read)
-	}
-	if !revoke && wire.Matches(err, dispatch.ErrAwaitsRestore) { // the restore replaces all tokens
-		return nil
 	}
 	if err != nil {
 		err = c.requestError("The new token is valid. Failed to list the old ones", err)

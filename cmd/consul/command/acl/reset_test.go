@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	hcli "github.com/hashicorp/cli"
-
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 )
 
 const everything = `"Policies":[{"ID":"00000000-0000-0000-0000-000000000001","Name":"global-management"}]`
@@ -60,7 +58,7 @@ Failed to revoke by-role: Unexpected response code: 403 (Permission denied)
 	if status, stdout, _, _ := runACL(t, "acl bootstrap", answers); status != 0 || !strings.Contains(stdout, "s3cr3t") {
 		t.Errorf("without a list of tokens: exit status %d, stdout %q", status, stdout)
 	}
-	answers["GET /v1/acl/tokens"] = "!500 No cluster leader: " + dispatch.ErrAwaitsRestore.Error()
+	answers["GET /v1/operator/status"] = `{"Problems": [{"Cause": "awaiting-restore"}]}`
 	if status, _, stderr, _ := runACL(t, "acl bootstrap", answers); status != 0 || stderr != "" {
 		t.Errorf("before a restore: exit status %d, stderr %q", status, stderr)
 	}
