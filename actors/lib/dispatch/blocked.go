@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
@@ -44,6 +45,22 @@ func (inv *Invoker) Blocked() error {
 	return fmt.Errorf("this agent reports %s (%s); run `consul status` for the remedy", c.Cause, text)
 }
 
+// conditionDelay is how long a condition can outlast its cause.
+const conditionDelay = 3 * time.Second
+
+// noteResponse records that a server has completed a call although it reports being blocked. Its condition is then probably outdated.
+// Client agents probe instead; see tryUnlessBlocked.
+func (inv *Invoker) noteResponse(dc string) {
+	if !inv.cfg.Client && dc == inv.cfg.Datacenter && inv.Blocked() != nil {
+		inv.unblocked.Store(new(time.Now()))
+	}
+}
+
+func (inv *Invoker) recentlyUnblocked() bool {
+	at := inv.unblocked.Load()
+	return at != nil && time.Since(*at) < conditionDelay
+}
+
 // explainBlocked replaces a transient error with a final one if a known condition explains it.
 func (inv *Invoker) explainBlocked(err error) error {
 	if !Transient(err) {
@@ -51,7 +68,7 @@ func (inv *Invoker) explainBlocked(err error) error {
 	}
 	var none *unreached
 	switch why := inv.Blocked(); {
-	case why == nil, errors.As(err, &none) && none.anyResponded():
+	case why == nil, inv.recentlyUnblocked(), errors.As(err, &none) && none.anyResponded():
 		return err
 	case errors.Is(err, ErrNoServers):
 		return fmt.Errorf("%w: %w", ErrNoServers, why)

@@ -61,3 +61,30 @@ func TestRequestsNameTheirBlocker(t *testing.T) {
 		})
 	}
 }
+
+// TestOutdatedBlockerDoesNotFailRequests loses the leader just after a partition has healed, while the server still reports the partition.
+func TestOutdatedBlockerDoesNotFailRequests(t *testing.T) {
+	for outage, want := range map[time.Duration]string{time.Second: "<nil>", time.Hour: "servers-unreachable"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCallingAgent(false, func(cfg *dispatch.Config) {
+				cfg.Conditions = new(messages.Published[[]statusrpc.Condition])
+				cfg.Conditions.Publish(&[]statusrpc.Condition{{Cause: condition.ServersUnreachable}})
+			})
+			c.status.Publish(&messages.RaftStatus{LeaderAddr: "10.0.0.1:8300"})
+			var until time.Time
+			c.answer = func(context.Context, string, any) error {
+				if time.Now().Before(until) {
+					return &dispatch.Unsent{Err: errors.New("refused")}
+				}
+				return nil
+			}
+			if err := c.put(t.Context(), "dc1"); err != nil {
+				t.Fatal(err)
+			}
+			until = time.Now().Add(outage)
+			if got := fmt.Sprint(c.put(t.Context(), "dc1")); !strings.Contains(got, want) {
+				t.Errorf("without a leader for %v: %s, want %s", outage, got, want)
+			}
+		})
+	}
+}

@@ -92,6 +92,7 @@ func (inv *Invoker) call(ctx context.Context, dc, address, method string, args w
 func (inv *Invoker) send(attempt *timedCall, dc, address, method string, args wire.Request, reply any) error {
 	err := inv.cfg.Call(attempt, inv.locate(dc, address), method, args, reply)
 	if err == nil {
+		inv.noteResponse(dc)
 		return nil
 	}
 	var unsent *Unsent

@@ -197,6 +197,7 @@ type Invoker struct {
 	lastReplies   *lastgood.Cache[replyKey, []byte]
 
 	aloneSince atomic.Pointer[time.Time] // since when requests find no server to ask; nil: they find one
+	unblocked  atomic.Pointer[time.Time] // see noteResponse
 }
 
 // New returns an Invoker.
