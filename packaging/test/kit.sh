@@ -125,7 +125,7 @@ boot() {
     umount "$root/proc"
     systemd-nspawn --quiet --boot --private-network --register=no --keep-unit --console=pipe --directory "$root" </dev/null >"$work/boot" 2>&1 &
     container=$!
-    init() { init=$(pgrep --parent $container); }
+    init() { init=$(pgrep --parent $container --exact systemd); } # nspawn first forks a short-lived child
     eventually init
     eventually booted systemctl is-system-running
 }
