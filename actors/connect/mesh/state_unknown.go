@@ -145,8 +145,7 @@ func gatewaysDown(reply *wire.IndexedNodesWithGateways, reader acl.Rights) bool 
 func hidesHealthyGateway(gateways wire.CheckServiceNodes, reader acl.Rights) bool {
 	return slices.ContainsFunc(gateways, func(n wire.CheckServiceNode) bool {
 		healthy, _ := proxy.HealthOf(&n, false)
-		visible := reader.Allows(acl.NodeRead(n.Node.Node)) && reader.Allows(acl.ServiceRead(n.Service.Service))
-		return healthy && !visible
+		return healthy && !endpoint.CanReadInstance(reader, n)
 	})
 }
 
