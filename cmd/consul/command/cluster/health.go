@@ -141,11 +141,13 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 	}
 }
 
+const healthUnknown = "unknown"
+
 // word returns a service's health. If it was requested by name, any hidden result is one of its instances or proxies.
 func (h healthReport) word(s servicehealth.Service) string {
 	incomplete := h.named && h.filtered || h.hiddenFailure && !h.complete[s.Name]
 	if incomplete && s.Status() == wire.HealthPassing {
-		return "unknown"
+		return healthUnknown
 	}
 	return s.Word()
 }
@@ -158,6 +160,8 @@ func (h healthReport) text() string {
 		row := []string{cli.Printable(s.Name), h.word(s), fmt.Sprintf("%d/%d", s.Passing, s.All())}
 		if len(s.Checks) > 0 {
 			row = append(row, cli.Printable(s.Checks[0].Node+": "+servicehealth.Gist(s.Checks[0])))
+		} else if h.word(s) == healthUnknown {
+			row = append(row, "ACLs may hide a failing instance")
 		}
 		rows = append(rows, row)
 		if h.named {

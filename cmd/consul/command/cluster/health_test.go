@@ -117,5 +117,8 @@ func TestHealthListWithHiddenProxy(t *testing.T) {
 		if exit != 3 || !strings.Contains(stdout, "s00      "+tt.first) || strings.Count(stdout, "unknown") != tt.unknown || int(requests.Load()) != tt.requests {
 			t.Errorf("%+v: exit code %d after %d requests:\n%s", tt, exit, requests.Load(), stdout)
 		}
+		if got := strings.Count(stdout, "ACLs may hide a failing instance"); got != tt.unknown {
+			t.Errorf("%+v: %d rows give the reason:\n%s", tt, got, stdout)
+		}
 	}
 }
