@@ -17,7 +17,7 @@ var All = slices.Concat(dispatch.Operations, []endpoint.Method{
 	ACLLogin, ACLOIDCAuthURL, ACLOIDCCallback, AutoConfigure,
 	CredentialsSync, CredentialsStatus, CredentialsRotate, CredentialsRemove, JoinTokenCreate, JoinTokenList, JoinTokenRevoke,
 	Maintenance, PeeringEstablish, PeeringDescribe, ReportProxyErrors, ProxyErrors, catalogProxies, ReportTraffic, Traffic,
-	operatorStatus, reportStatus, SnapshotStored, operatorTop,
+	operatorStatus, reportStatus, SnapshotStored, recordBackup, operatorTop,
 })
 
 // Logins holds the state of the login operations. The zero value is ready for use.

@@ -12,7 +12,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -55,16 +54,6 @@ var reportStatus = &dispatch.Operation[statusrpc.Report, statusrpc.Receipt]{
 			}
 		}
 		return err
-	},
-}
-
-// SnapshotStored records a client's confirmation that it has stored a snapshot. The servers' reports spread its time.
-var SnapshotStored = &dispatch.Operation[wire.DCSpecificRequest, struct{}]{
-	Method: "Snapshot.Stored", Traits: endpoint.AnyServer, Needs: dispatch.Needs[wire.DCSpecificRequest](acl.ACLWrite),
-	Run: func(_ context.Context, a dispatch.Access, _ *wire.DCSpecificRequest, _ *struct{}) error {
-		metric.SnapshotSaved.Add(1)
-		dispatch.Feature[Conditions](a).Actor.Tell(&statusrpc.BackupSaved{Stored: true})
-		return nil
 	},
 }
 
