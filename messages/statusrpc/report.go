@@ -57,6 +57,19 @@ type StoreReport struct {
 //	Reply: none
 type BackupSaved struct{ Stored bool }
 
+// BackupRequest is the request of Snapshot.RecordBackup.
+type BackupRequest struct {
+	wire.DCSpecificRequest
+	StoredAt time.Time
+}
+
+// BackupShared reports when a client confirmed a stored snapshot at another server. It can arrive late, as after a pause.
+//
+//	From:  dispatch
+//	To:    status
+//	Reply: none
+type BackupShared struct{ StoredAt time.Time }
+
 // TakeSnapshot requests everything that this agent knows.
 //
 //	From:  dispatch

@@ -14,3 +14,11 @@ func (b *backups) merge(latest, stored, now time.Time) {
 		b.stored = stored.UTC()
 	}
 }
+
+// mergeShared applies the time of a backup that another server has just recorded. That server's clock can be ahead.
+func (b *backups) mergeShared(stored, now time.Time) {
+	if stored.After(now) {
+		stored = now
+	}
+	b.merge(stored, stored, now)
+}

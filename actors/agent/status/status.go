@@ -125,6 +125,8 @@ func (a *statusActor) Receive(ctx actor.Context) {
 		if msg.Stored {
 			a.backups.stored = now.UTC()
 		}
+	case *statusrpc.BackupShared:
+		a.backups.mergeShared(msg.StoredAt, now)
 	case *messages.MembersChanged:
 		a.membersChanged(msg, now)
 	case *actor.Stopping, *actor.Restarting:

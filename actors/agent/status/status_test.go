@@ -251,6 +251,25 @@ func TestOutage(t *testing.T) {
 	})
 }
 
+func TestSharedBackupKeepsItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, now := newDatacenter(t).agents["s2"], time.Now()
+		for _, tt := range []struct {
+			name      string
+			age, want time.Duration
+		}{
+			{"delayed", time.Minute, time.Minute},
+			{"older than the known backup", time.Hour, time.Minute},
+			{"from a clock that is ahead", -time.Hour, 0},
+		} {
+			server.address.Tell(&statusrpc.BackupShared{StoredAt: now.Add(-tt.age)})
+			if got := server.snapshot(t).Status.LastStored; got == nil || now.Sub(*got) != tt.want {
+				t.Errorf("%s: got %v, want %v before %v", tt.name, got, tt.want, now)
+			}
+		}
+	})
+}
+
 func leaderView(names []string) *view {
 	now := time.Unix(1e9, 0)
 	return &view{
