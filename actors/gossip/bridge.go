@@ -357,13 +357,26 @@ func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
 func (l *library) allSilent(servers []messages.Member) bool {
 	results := make(chan bool, len(servers))
 	for _, m := range servers {
-		go func() { results <- l.isSilent(m) }()
+		go func() { results <- l.isSilentOverTCP(m) }()
 	}
 	all := true
 	for range servers {
 		all = <-results && all
 	}
 	return all
+}
+
+// isSilentOverTCP is isSilent for a server that may be in another cluster. A UDP ping and its response carry gossip, which would mix
+// the clusters' members.
+func (l *library) isSilentOverTCP(m messages.Member) bool {
+	for range goneRounds {
+		roundEnd := time.After(l.config.ProbeTimeout)
+		if l.pingStream(m, l.isAck) {
+			return false
+		}
+		<-roundEnd // a refusal is immediate, and the join repeats without a delay of its own
+	}
+	return true
 }
 
 // rejoinPrevious gives a restarted client agent's previous cluster a head start over -join and -retry-join, which may lead to

@@ -324,6 +324,23 @@ func TestOperatorJoinsAnotherCluster(t *testing.T) {
 	}
 }
 
+// Both servers still have their client's join to broadcast, which any UDP packet between them would carry.
+func TestRejectedJoinSpreadsNoMembers(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+		c, d := start(t, configOn(at[2], "c", "node")), start(t, configOn(at[3], "d", "node"))
+		c.join(t, a)
+		d.join(t, b)
+		synctest.Wait()
+		if _, err := do(t, a, &messages.JoinPool{Addresses: []string{b.address()}}); !isForeign(err) {
+			t.Errorf("err = %v", err)
+		}
+		time.Sleep(time.Minute)
+		wantPool(t, a, "A", "a c")
+		wantPool(t, b, "B", "b d")
+	})
+}
+
 // Memberlist adds a pool's members one by one, so the actor may see the smaller cluster first.
 func TestClientChoosesAmongAllServersOfAJoin(t *testing.T) {
 	joined := &adoption{parseServers("a:A b:B c:B"), time.Now().Add(time.Hour)}
