@@ -164,6 +164,10 @@ func TestClusterAuthority(t *testing.T) {
 		_, _, err := p.secondary.client.Client().Agent().ConnectCALeaf("late", nil)
 		p.secondary.mesh.must(err)
 	})
+	p.primary.client.Await("reach the resumed servers", func() bool { // gossip may have marked all of them as failed
+		_, _, err := p.primary.client.Client().KV().Get("absent", &api.QueryOptions{RequireConsistent: true})
+		return err == nil
+	})
 	for i, s := range p.sites {
 		archive, _, err := s.client.Client().Snapshot().Save(nil)
 		s.mesh.must(err)
