@@ -77,6 +77,8 @@ var (
 	allowStart    = cite("migration", "Other setups", "rm ")
 	discardFinal  = cite("migration", "Go back", "final.snap")
 	resumeOld     = cite("migration", "Go back", "raft.before")
+	pruneNew      = cite("migration", "Go back", "force-leave")
+	forgetClients = cite("migration", "Go back", "local.snapshot")
 	restoreConsul = cite("migration", "Go back after the restore", "restore")
 	awaitKey      = cite("migration", "Go back after the restore", "-stale")
 	pruneStopped  = cite("migration", "Go back after the restore", "force-leave")

@@ -99,6 +99,9 @@ func (o *operator) cutOverOwnCluster() {
 			}
 		}
 		o.onEach(old, resumeOld)
+		if !o.SameAddress {
+			o.separateAgain(next)
+		}
 	}, o.stepsBeforeRestore(old, next)...)
 	o.tooEarly(next[0], activateFinal)
 	o.do(next[0], restoreFinal)
@@ -107,4 +110,17 @@ func (o *operator) cutOverOwnCluster() {
 		o.switchTo(next, old)
 		o.forEach(old, o.machines["c1"], pruneOld)
 	}
+}
+
+// separateAgain makes the client agent and the stopped new servers forget each other.
+func (o *operator) separateAgain(next []*machine) {
+	o.settle()
+	members := o.shell(o.machines["c1"], "consul members")
+	o.expect(members, 0)
+	for _, m := range next {
+		if strings.Contains(members.output, o.ip(m.name)+":") {
+			o.do(o.machines["c1"], pruneNew, "NAME", string(m.name))
+		}
+	}
+	o.onEach(next, forgetClients)
 }
