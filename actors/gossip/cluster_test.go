@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
 )
 
 // serverOn returns the configuration of a server with a cluster ID, which may be empty.
@@ -322,6 +324,24 @@ func TestOperatorJoinsAnotherCluster(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The server looks stopped to the join's TCP pings, but gossip still reaches it.
+func TestClientStaysWithServerWhoseTCPIsBlocked(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+		start(t, serverOn(at[0], "a", "A"))
+		b, c := start(t, serverOn(at[1], "b", "B")), start(t, configOn(at[2], "c", "node", at[0]))
+		time.Sleep(time.Minute)
+		at[0].noTCP.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*failureWait)
+		defer cancel()
+		if _, err := ask.Do(ctx, c.actor, &messages.JoinPool{Addresses: []string{b.address()}}); !isForeign(err) {
+			t.Errorf("err = %v", err)
+		}
+		time.Sleep(time.Minute)
+		wantPool(t, c, "A", "a c")
+		wantPool(t, b, "B", "b")
+	})
 }
 
 // Both servers still have their client's join to broadcast, which any UDP packet between them would carry.

@@ -46,6 +46,7 @@ type memTransport struct {
 	alias   string // a second address that leads to it
 	down    atomic.Bool
 	deaf    atomic.Bool // it receives streams, but no packets
+	noTCP   atomic.Bool // it receives packets, but no streams
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 }
@@ -104,7 +105,7 @@ func (t *memTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time
 
 func (t *memTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to := t.peer(addr)
-	if to == nil {
+	if to == nil || to.noTCP.Load() {
 		return nil, syscall.ECONNREFUSED
 	}
 	near, far := net.Pipe()
