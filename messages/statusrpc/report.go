@@ -57,18 +57,24 @@ type StoreReport struct {
 //	Reply: none
 type BackupSaved struct{ Stored bool }
 
-// BackupRequest is the request of Snapshot.RecordBackup.
+// RecordBackupMethod tells another server about a backup.
+const RecordBackupMethod = "Snapshot.RecordBackup"
+
+// BackupRequest is the request of RecordBackupMethod.
 type BackupRequest struct {
 	wire.DCSpecificRequest
-	StoredAt time.Time
+	Backup BackupShared
 }
 
-// BackupShared reports when a client confirmed a stored snapshot at another server. It can arrive late, as after a pause.
+// BackupShared is another server's BackupSaved. It can arrive late, as after a pause.
 //
 //	From:  dispatch
 //	To:    status
 //	Reply: none
-type BackupShared struct{ StoredAt time.Time }
+type BackupShared struct {
+	At     time.Time
+	Stored bool
+}
 
 // TakeSnapshot requests everything that this agent knows.
 //

@@ -1,6 +1,10 @@
 package status
 
-import "time"
+import (
+	"time"
+
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
 
 // backups holds the times of statusrpc.Status.LastBackup and LastStored.
 type backups struct{ latest, stored time.Time }
@@ -16,9 +20,13 @@ func (b *backups) merge(latest, stored, now time.Time) {
 }
 
 // mergeShared applies the time of a backup that another server has just recorded. That server's clock can be ahead.
-func (b *backups) mergeShared(stored, now time.Time) {
-	if stored.After(now) {
-		stored = now
+func (b *backups) mergeShared(backup statusrpc.BackupShared, now time.Time) {
+	if backup.At.After(now) {
+		backup.At = now
 	}
-	b.merge(stored, stored, now)
+	var stored time.Time
+	if backup.Stored {
+		stored = backup.At
+	}
+	b.merge(backup.At, stored, now)
 }

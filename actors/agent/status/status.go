@@ -126,7 +126,7 @@ func (a *statusActor) Receive(ctx actor.Context) {
 			a.backups.stored = now.UTC()
 		}
 	case *statusrpc.BackupShared:
-		a.backups.mergeShared(msg.StoredAt, now)
+		a.backups.mergeShared(*msg, now)
 	case *messages.MembersChanged:
 		a.membersChanged(msg, now)
 	case *actor.Stopping, *actor.Restarting:

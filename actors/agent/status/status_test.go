@@ -262,7 +262,7 @@ func TestSharedBackupKeepsItsTime(t *testing.T) {
 			{"older than the known backup", time.Hour, time.Minute},
 			{"from a clock that is ahead", -time.Hour, 0},
 		} {
-			server.address.Tell(&statusrpc.BackupShared{StoredAt: now.Add(-tt.age)})
+			server.address.Tell(&statusrpc.BackupShared{At: now.Add(-tt.age), Stored: true})
 			if got := server.snapshot(t).Status.LastStored; got == nil || now.Sub(*got) != tt.want {
 				t.Errorf("%s: got %v, want %v before %v", tt.name, got, tt.want, now)
 			}

@@ -103,7 +103,7 @@ type Config struct {
 
 	// Coordinates collects the coordinates of nodes. The zero Address: updates fail.
 	Coordinates ask.Address
-	// Backups is notified of each snapshot that a client has read to its end. Optional.
+	// Backups is notified of each snapshot that a client has read to its end or stored. Optional.
 	Backups ask.Address
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:
 	// renewals fail.

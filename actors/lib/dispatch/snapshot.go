@@ -9,7 +9,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -117,37 +116,20 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 
 // save gets an archive from the raft actor of this server. It fills in the QueryMeta first, so
 // that this does not claim a newer state than the archive has.
-func (inv *Invoker) save(ctx context.Context, args *wire.SnapshotRequest) (*SavedSnapshot, error) {
+func (a Access) save(ctx context.Context, args *wire.SnapshotRequest) (*SavedSnapshot, error) {
 	var reply wire.SnapshotResponse
-	inv.fillIn(&reply.QueryMeta, &wire.QueryOptions{})
-	saved, err := ask.Do(ctx, inv.cfg.Raft, &messages.SaveSnapshot{})
+	a.fillIn(&reply.QueryMeta, &wire.QueryOptions{})
+	saved, err := ask.Do(ctx, a.cfg.Raft, &messages.SaveSnapshot{})
 	if err != nil {
 		return nil, err
 	}
 	reply.Index, reply.ConsistencyLevel = saved.Index, ""
 	result := &SavedSnapshot{QueryMeta: reply.QueryMeta, Archive: saved.Archive, Size: saved.Size}
 	if !args.Confirms {
-		result.Archive = &countedArchive{ReadCloser: saved.Archive, status: inv.cfg.Backups}
+		record := func() { a.RecordBackup(context.WithoutCancel(ctx), statusrpc.BackupSaved{}) } // the archive can outlive ctx
+		result.Archive = &countedArchive{ReadCloser: saved.Archive, unread: saved.Size, atEnd: record}
 	}
 	return result, nil
-}
-
-// countedArchive counts an archive when its reader has reached the end.
-type countedArchive struct {
-	io.ReadCloser
-	status  ask.Address
-	counted bool
-}
-
-// Read implements io.Reader.
-func (a *countedArchive) Read(p []byte) (int, error) {
-	n, err := a.ReadCloser.Read(p)
-	if err == io.EOF && !a.counted {
-		a.counted = true
-		metric.SnapshotSaved.Add(1)
-		a.status.Tell(&statusrpc.BackupSaved{})
-	}
-	return n, err
 }
 
 // snapshotOfOne asks one server after the other until one has accepted the request.
