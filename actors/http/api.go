@@ -94,9 +94,6 @@ func Handler(ctx context.Context, cfg Config) http.Handler {
 
 // ServeHTTP implements http.Handler. A blocking query may wait after ServeHTTP has returned.
 func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
-	if hr.ProtoMajor == 2 { // each request has a new goroutine
-		listener.GrowStack[listener.Stack16KiB]()
-	}
 	out := &writer{ResponseWriter: w}
 	r := &request{Request: hr, api: a, out: out, start: time.Now()}
 	defer a.finish(out, r)

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/limits"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
@@ -183,6 +184,9 @@ func markUsed(ctx context.Context) bool {
 // counting calls markUsed before each request.
 func counting(h http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor == 2 { // each request has a new goroutine, and this is its first handler
+			listener.GrowStack[listener.Stack16KiB]()
+		}
 		open := markUsed(r.Context())
 		if !open {
 			panic(http.ErrAbortHandler) // the client gets no response, so the request must not be executed
