@@ -110,6 +110,14 @@ func (o *operator) fence() {
 	if !o.Silent || res.status != 2 {
 		o.expect(res, 0)
 	}
+	saved := o.shell(o.machines["c1"], "test -e final.snap")
+	if o.Habit == repeats && saved.status != 0 { // the repetition has failed and renamed the file, so the guide starts over
+		for _, m := range all {
+			o.startUnit(m)
+		}
+		o.settle()
+		o.fence()
+	}
 }
 
 // interruptFence stops one or two servers, interrupts the final snapshot, and goes back.
