@@ -195,6 +195,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		Coordinates:    b.address(coordinate.Name),
 		Features:       b.features(),
 		Secure:         b.has(issuer.Name),
+		FirstTokens:    b.firstTokens(),
 		Peering:        b.has(peering.Name),
 		Routes:         &b.routes,
 		WAN:            b.wanView(),

@@ -142,3 +142,15 @@ func (b *builder) managedGossipKeys() func() []secret.Text {
 		return keys
 	}
 }
+
+// firstTokens returns the management tokens of a new cluster. Either may be empty.
+func (b *builder) firstTokens() []secret.Text {
+	if !b.primary() {
+		return nil
+	}
+	tokens := []secret.Text{secret.Text(b.cfg.ACL.InitialManagement)}
+	if b.cfg.Secure != nil {
+		tokens = append(tokens, b.cfg.Secure.ManagementToken)
+	}
+	return tokens
+}

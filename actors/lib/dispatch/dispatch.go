@@ -66,6 +66,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -116,6 +117,8 @@ type Config struct {
 	Features []any
 	// Secure is true on the servers of a secure cluster, and Peering on the servers that allow peering.
 	Secure, Peering bool
+	// FirstTokens are the management tokens that this server stores when it leads a new cluster. Their requests are held until then.
+	FirstTokens []secret.Text
 
 	// Routes and Call reach other servers: Routes lists them, Call sends a method to the
 	// one at an address. Both nil: there is only this server.
@@ -464,6 +467,9 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 		if r.args.AllowStaleRead() {
 			return r.noLeader() // not held, so that a client agent falls back on its replica or cache
 		}
+		return messages.ErrNotLeader
+	}
+	if r.awaitsFirstToken() {
 		return messages.ErrNotLeader
 	}
 	if duration, ok := timed[r.method.Name()]; ok {
