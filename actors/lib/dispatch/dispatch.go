@@ -228,6 +228,7 @@ func New(cfg Config) *Invoker {
 	for _, f := range cfg.Features {
 		inv.features[reflect.TypeOf(f)] = f
 	}
+	inv.cfg.Rights = inv.holdFirstTokens(cfg.Rights)
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
 	inv.answers = querycache.New(querycache.Config{View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})
 	return inv
@@ -467,9 +468,6 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 		if r.args.AllowStaleRead() {
 			return r.noLeader() // not held, so that a client agent falls back on its replica or cache
 		}
-		return messages.ErrNotLeader
-	}
-	if r.awaitsFirstToken() {
 		return messages.ErrNotLeader
 	}
 	if duration, ok := timed[r.method.Name()]; ok {

@@ -1,20 +1,59 @@
 package dispatch
 
 import (
+	"context"
 	"crypto/subtle"
 	"slices"
+	"time"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
-// awaitsFirstToken reports whether this server leads a new cluster, and is about to store the caller's token.
-func (a Access) awaitsFirstToken() bool {
-	given, _ := a.caller.Secret()
-	isGiven := func(token secret.Text) bool {
-		return subtle.ConstantTimeCompare([]byte(token.Reveal()), []byte(given)) == 1
+const firstTokenPoll = 20 * time.Millisecond
+
+// holdFirstTokens makes resolve wait for a token that this server is about to store as the leader of a new cluster.
+func (inv *Invoker) holdFirstTokens(resolve func(acl.Caller) acl.Rights) func(acl.Caller) acl.Rights {
+	return func(caller acl.Caller) acl.Rights {
+		rights := resolve(caller)
+		if !isUnknownToken(rights) || !inv.isFirstToken(caller) {
+			return rights
+		}
+		inv.awaitInitialization()
+		return resolve(caller)
 	}
-	if given == "" || !slices.ContainsFunc(a.cfg.FirstTokens, isGiven) {
+}
+
+func (inv *Invoker) isFirstToken(caller acl.Caller) bool {
+	given, isToken := caller.Secret()
+	return isToken && given != "" && slices.ContainsFunc(inv.cfg.FirstTokens, func(token secret.Text) bool {
+		return subtle.ConstantTimeCompare([]byte(token.Reveal()), []byte(given)) == 1
+	})
+}
+
+// awaitInitialization waits while this server initializes a new cluster, for at most Config.Hold.
+func (inv *Invoker) awaitInitialization() {
+	ctx, cancel := context.WithTimeout(context.Background(), inv.cfg.Hold)
+	defer cancel()
+	for ctx.Err() == nil && leadsSoon(inv.cfg.Status.Load()) && inv.isNewCluster() {
+		wallclock.Pause(ctx, firstTokenPoll)
+	}
+}
+
+// leadsSoon reports whether this server leads, or is the only server and can elect itself.
+func leadsSoon(s *messages.RaftStatus) bool {
+	if s == nil || s.WhyUnwritable() != nil {
 		return false
 	}
-	return a.cfg.Status.Load().Leads() && a.cfg.View().ACLBootstrapIndex() == 0 && a.TokenUnknown()
+	return s.Leads() || s.LeaderID == "" && s.Peers != nil && len(s.Peers()) == 1
+}
+
+// isNewCluster reports whether a first token may still be missing. A secure cluster writes its own record after its token.
+func (inv *Invoker) isNewCluster() bool {
+	view := inv.cfg.View()
+	cluster, err := enroll.Clusters.Get(view, "")
+	return view.ACLBootstrapIndex() == 0 || inv.cfg.Secure && cluster == nil && err == nil
 }

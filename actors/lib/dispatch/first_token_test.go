@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -18,26 +17,28 @@ import (
 
 // The leader stores its first token a second after the request has arrived.
 func TestRequestWaitsForFirstToken(t *testing.T) {
-	needsToken := &Operation[wire.DCSpecificRequest, struct{}]{
-		Method: "Test.NeedsToken",
-		Run: func(_ context.Context, a Access, _ *wire.DCSpecificRequest, _ *struct{}) error {
-			if u, ok := a.Rights().(*acl.Unresolved); ok {
-				return u.Err
-			}
-			return nil
-		},
+	peers := func(n int) func() []messages.RaftServer {
+		return func() []messages.RaftServer { return make([]messages.RaftServer, n) }
 	}
+	leader := &messages.RaftStatus{State: messages.Leader, Ready: true}
+	full := func() error { return errors.New("the disk is full") }
 	for name, tt := range map[string]struct {
+		status        *messages.RaftStatus
 		token, stored string
-		want          error
+		want          error // ErrNoACLsYet shows that the request did not wait
 	}{
-		"first":   {"first", "first", nil},
-		"other":   {"other", "first", wire.ErrNoACLsYet},
-		"deleted": {"first", "other", wire.ErrACLNotFound},
+		"leader":        {leader, "first", "first", nil},
+		"only server":   {&messages.RaftStatus{Peers: peers(1)}, "first", "first", nil},
+		"deleted token": {leader, "first", "other", wire.ErrACLNotFound},
+		"other token":   {leader, "other", "first", wire.ErrNoACLsYet},
+		"not joined":    {&messages.RaftStatus{Peers: peers(0)}, "first", "first", wire.ErrNoACLsYet},
+		"no quorum":     {&messages.RaftStatus{Peers: peers(3)}, "first", "first", wire.ErrNoACLsYet},
+		"follower":      {&messages.RaftStatus{Peers: peers(1), LeaderID: "a"}, "first", "first", wire.ErrNoACLsYet},
+		"full disk":     {&messages.RaftStatus{Peers: peers(1), Unwritable: full}, "first", "first", wire.ErrNoACLsYet},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store, status := state.NewStore(), new(messages.Published[messages.RaftStatus])
-			status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true})
+			status.Publish(tt.status)
 			defer time.AfterFunc(time.Second, func() {
 				bootstrap := &wire.ACLTokenBootstrap{Token: wire.ACLToken{AccessorID: "accessor", SecretID: tt.stored}}
 				if err := store.Update(1, time.Time{}, func(tx *state.Tx) error { return tx.ACLBootstrap(bootstrap) }); err != nil {
@@ -50,8 +51,7 @@ func TestRequestWaitsForFirstToken(t *testing.T) {
 				View: store.View, Status: status, ACL: endpoint.ACLSettings{Enabled: true}, FirstTokens: []secret.Text{"first"},
 				Rights: aclresolver.New(aclresolver.Config{Enabled: true, Server: true, Tokens: tokens, View: store.View}).Rights,
 			}).As(acl.Token(tt.token))
-			r := &invocation{Access: a, method: needsToken, args: new(wire.DCSpecificRequest), reply: new(struct{})}
-			if err := r.dispatch(t.Context()); !errors.Is(err, tt.want) {
+			if err := a.May(acl.AnyToken); !errors.Is(err, tt.want) {
 				t.Errorf("%s: got %v, want %v", name, err, tt.want)
 			}
 		})

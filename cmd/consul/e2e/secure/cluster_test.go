@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,8 +58,9 @@ type machine struct {
 	*agenttest.Agent
 	c         *cluster
 	host      *network.Host
-	dir       string   // the working directory of the agent and of commands
-	args      []string // after `consul agent`; each start reads them
+	launcher  agenttest.Host // starts the agent instead of host; optional
+	dir       string         // the working directory of the agent and of commands
+	args      []string       // after `consul agent`; each start reads them
 	tokenFile string
 }
 
@@ -194,7 +196,8 @@ func (m *machine) startWithArgs(name, dataDir string) {
 func (m *machine) start(name, dataDir string, prepare func(*exec.Cmd)) {
 	m.c.Helper()
 	m.Agent = agenttest.Launch(m.c, agenttest.Options{
-		Name: name, DataDir: dataDir, Host: m.host, Addr: m.host.IP, Client: "127.0.0.1", Token: m.c.token, Launch: prepare,
+		Name: name, DataDir: dataDir, Token: m.c.token, Launch: prepare,
+		Host: cmp.Or[agenttest.Host](m.launcher, m.host), Addr: m.host.IP, Client: "127.0.0.1",
 	})
 }
 
