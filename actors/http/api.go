@@ -128,6 +128,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 			release()
 		}
 	}()
+	a.auditor.identify(r) // it can wait for the leader, so a drain must already count the request
 	ans, err := a.handle(r, v)
 	switch {
 	case err != nil:
@@ -264,7 +265,7 @@ func (a *api) admit(r *request, rt *route) (*verb, error) {
 	if err := r.parse(); err != nil {
 		return nil, err
 	}
-	a.auditor.identify(r)
+	r.needsAccessor = true
 	if err := a.checkAccess(r, rt); err != nil {
 		return nil, err
 	}

@@ -72,9 +72,10 @@ func newAuditor(draining context.Context, cfg *Config) *auditor {
 
 // identify notes who makes a request. It does that before the request is carried out, which may delete the token.
 func (a *auditor) identify(r *request) {
-	if a == nil {
+	if a == nil || !r.needsAccessor {
 		return
 	}
+	r.needsAccessor = false
 	if grant, ok := r.access().Rights().(*acl.Grant); ok {
 		r.accessor = grant.Accessor
 	}
@@ -85,6 +86,7 @@ func (a *auditor) record(r *request) {
 	if a == nil {
 		return
 	}
+	a.identify(r) // for a request that was rejected before it got a slot
 	line := messages.RecordRequest{
 		Received: r.start, Accessor: r.accessor, Method: r.Method, URL: r.loggable(), From: r.RemoteAddr,
 		UserAgent: r.header("User-Agent"), Host: r.Host, Status: r.out.status,

@@ -18,8 +18,11 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/agent/audit"
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -68,6 +71,35 @@ func TestAudit(t *testing.T) {
 	}
 	for a.auditor.report(nil); got.For != 0; { // Next fails unless the success clears the condition
 		got = actortest.Next[*statusrpc.ObserveCondition](t, supervisor)
+	}
+}
+
+// A drain must wait for a request whose token is being resolved. A rejected request still gets its accessor.
+func TestAuditResolvesTokenInFlight(t *testing.T) {
+	s := newTestAgent(t)
+	var accessor string
+	s.handlers["audit"] = func(ctx actor.Context) bool {
+		msg, ok := ctx.Message().(*messages.RecordRequests)
+		if ok {
+			accessor = msg.Requests[0].Accessor
+			msg.Refuse(messages.ErrUnavailable)
+		}
+		return ok
+	}
+	s.cfg.Audit = s.probe(t, "audit")
+	a := s.api(t)
+	var inFlight []int
+	a.cfg.Invoker = dispatch.New(dispatch.Config{View: state.NewStore().View, Rights: func(acl.Caller) acl.Rights {
+		inFlight = append(inFlight, a.inFlight.Count())
+		return &acl.Grant{Rights: acl.Everything, Accessor: "operator"}
+	}})
+	for method, want := range map[string]int{"GET": 1, "PUT": 0} {
+		accessor, inFlight = "", nil
+		call(a, method, "/v1/agent/version", "")
+		a.auditor.flush(t.Context())
+		if accessor != "operator" || inFlight[0] != want {
+			t.Errorf("%s: accessor %q and %v requests in flight, want operator and %d", method, accessor, inFlight, want)
+		}
 	}
 }
 

@@ -24,20 +24,21 @@ import (
 // request is an HTTP request with its parsed parts.
 type request struct {
 	*http.Request
-	api        *api
-	out        *writer
-	pathSuffix string     // the path after that of the route: a/b for /v1/kv/a/b
-	query      url.Values // set by parse
-	body       []byte     // set by readBody
-	route      *route     // set by setPath
-	start      time.Time
-	accessor   string // of the client's token, for the audit log
-	deferred   bool   // it is answered after ServeHTTP has returned
-	memory     memory.Account
-	address    netip.Addr     // set by identify
-	owner      string         // the accessor ID for fair shares, which may be out of date; set by identify
-	share      *fair.Request  // set by beginShare
-	warnings   []fieldWarning // about the body; see withWarnings
+	api           *api
+	out           *writer
+	pathSuffix    string     // the path after that of the route: a/b for /v1/kv/a/b
+	query         url.Values // set by parse
+	body          []byte     // set by readBody
+	route         *route     // set by setPath
+	start         time.Time
+	accessor      string // of the client's token, for the audit log
+	needsAccessor bool   // the request is parsed, and the auditor has not resolved its token yet
+	deferred      bool   // it is answered after ServeHTTP has returned
+	memory        memory.Account
+	address       netip.Addr     // set by identify
+	owner         string         // the accessor ID for fair shares, which may be out of date; set by identify
+	share         *fair.Request  // set by beginShare
+	warnings      []fieldWarning // about the body; see withWarnings
 
 	tokenChecked, tokenDeleted bool // set by confirmed
 }
