@@ -229,7 +229,9 @@ func (f *HTTPFlags) Explain(err error) error {
 		return fmt.Errorf("timed out connecting to %s%s (%w)", f.Address(), elsewhere, reason)
 	case strings.Contains(reason.Error(), "server gave HTTP response to HTTPS client"):
 		return fmt.Errorf("the agent at %s serves HTTP, not HTTPS: remove https:// from the address and unset %s (%w)", f.Address(), api.HTTPSSLEnvName, reason)
-	case strings.Contains(reason.Error(), "malformed HTTP"), errors.Is(reason, io.EOF):
+	case errors.Is(reason, io.EOF):
+		return fmt.Errorf(`the agent has stopped, or %s is not an HTTP port; check that it runs, and use its "HTTP addr" (%w)`, f.Address(), reason)
+	case strings.Contains(reason.Error(), "malformed HTTP"):
 		return fmt.Errorf(`%s is not an HTTP port; use the port that the agent shows as "HTTP addr", not its RPC port (%w)`, f.Address(), reason)
 	default:
 		return fmt.Errorf("request to the agent at %s: %w%s", f.Address(), reason, tlsAdvice(reason))

@@ -100,6 +100,8 @@ func TestHTTPExplain(t *testing.T) {
 	}()
 	plain := httptest.NewServer(http.NotFoundHandler())
 	defer plain.Close()
+	stopping := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer stopping.Close()
 	overTLS := func(clients tls.ClientAuthType) *httptest.Server {
 		s := httptest.NewUnstartedServer(http.NotFoundHandler())
 		s.TLS = &tls.Config{ClientAuth: clients}
@@ -122,6 +124,7 @@ func TestHTTPExplain(t *testing.T) {
 		{name: "no_socket", addr: "unix:///no/such/socket", want: "nothing listens at unix:///no/such/socket"},
 		{name: "no_host", addr: "no.such.host.invalid:1", want: `no such host in "no.such.host.invalid:1"`},
 		{name: "no_http", addr: noHTTP.Addr().String(), want: noHTTP.Addr().String() + " is not an HTTP port"},
+		{name: "no_response", addr: stopping.URL, want: "the agent has stopped, or "},
 		{name: "no_https", addr: strings.Replace(plain.URL, "http:", "https:", 1), want: "serves HTTP, not HTTPS"},
 		{name: "unknown_authority", addr: secure.URL, want: "; trust its CA with -ca-file or CONSUL_CACERT"},
 		{name: "wrong_server_name", addr: secure.URL, args: []string{"-ca-file=" + ca, "-tls-server-name=server.dc1.consul"}, want: "; set the expected server name with -tls-server-name or CONSUL_TLS_SERVER_NAME"},
