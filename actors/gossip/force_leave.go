@@ -93,16 +93,30 @@ const leaderGrace = time.Second
 // all servers were down: the servers then do not know the member, but this agent does.
 // Any goroutine may call it.
 func (a *gossipActor) deregisterLater(node string) {
-	cfg, log := a.cfg, a.log
-	if cfg.Deregister == nil {
-		return
+	if a.cfg.Deregister != nil {
+		a.cfg.deregisterAfter(leaderGrace, node, a.log)
 	}
-	time.AfterFunc(leaderGrace, func() {
-		switch found, err := cfg.deregisterNode(node); {
-		case err != nil:
-			log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader", cfg.logPrefix(), node), zap.Error(err))
+}
+
+// lastDeregisterDelay outlasts the minute after a restore, in which the leader keeps missing nodes healthy.
+const lastDeregisterDelay = time.Minute
+
+// deregisterAfter retries with a growing delay, because only a node that the leader has marked as failed is deregistered.
+// It stops if the member returns.
+func (c Config) deregisterAfter(delay time.Duration, node string, log *zap.Logger) {
+	time.AfterFunc(delay, func() {
+		first := delay == leaderGrace
+		if m, known := c.View.Load().Member(node); !first && known && m.Status != messages.MemberLeft {
+			return
+		}
+		found, err := c.deregisterNode(node)
+		switch {
+		case err != nil && (first || found):
+			log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader", c.logPrefix(), node), zap.Error(err))
 		case found:
-			log.Info(fmt.Sprintf("%s node %q was still in the catalog, deregistered it", cfg.logPrefix(), node))
+			log.Info(fmt.Sprintf("%s node %q was still in the catalog, deregistered it", c.logPrefix(), node))
+		case delay < lastDeregisterDelay:
+			c.deregisterAfter(2*delay, node, log)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -160,6 +161,43 @@ func TestForceLeaveAtAgentThatJoinedLater(t *testing.T) {
 			synctest.Wait()
 			if got := c.status("old"); got != want {
 				t.Errorf("prune is %t, and the client agent lists the old server as %q", prune, got)
+			}
+		})
+	}
+}
+
+// After a restore, the leader marks a missing node as failed only after a while. A node that has returned by then must stay.
+func TestForceLeaveBeforeNodeIsCritical(t *testing.T) {
+	for returns, want := range map[bool]int64{false: 1, true: 0} {
+		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+			var critical atomic.Bool
+			var deregistered atomic.Int64
+			cfg := configOn(at[0], "c", "node")
+			cfg.Deregister = func(context.Context, string) (bool, error) {
+				found := critical.Load()
+				if found {
+					deregistered.Add(1)
+				}
+				return found, nil
+			}
+			c, old := start(t, cfg), start(t, configOn(at[1], "old", "node", at[0]))
+			time.Sleep(time.Minute)
+			old.kill(t)
+			time.Sleep(2 * time.Minute)
+			if _, err := do(t, c, &messages.ForceLeave{Node: "old", Prune: true}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+			if returns {
+				again := start(t, configOn(at[2], "old", "node"))
+				again.join(t, c)
+				again.kill(t)
+			}
+			time.Sleep(time.Minute)
+			critical.Store(true)
+			time.Sleep(5 * time.Minute)
+			if got := deregistered.Load(); got != want {
+				t.Errorf("returns is %t: %d deregistrations, want %d", returns, got, want)
 			}
 		})
 	}
