@@ -18,13 +18,29 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// loadConfiguration reads the configuration on a goroutine, because reading files takes
-// time.
-func (r *root) loadConfiguration(ctx actor.Context, msg *messages.Reload) {
+// queueReload runs one reload at a time. Otherwise a slow one could overwrite the settings of a later one.
+func (r *root) queueReload(ctx actor.Context, msg *messages.Reload) {
 	if r.reload == nil {
 		msg.Refuse(errors.New("this agent has no configuration to reload"))
 		return
 	}
+	r.reloads = append(r.reloads, msg)
+	if len(r.reloads) == 1 {
+		r.loadConfiguration(ctx, msg)
+	}
+}
+
+// nextReload removes the finished reload from the queue, and starts the next.
+func (r *root) nextReload(ctx actor.Context) {
+	r.reloads = r.reloads[1:]
+	if len(r.reloads) > 0 {
+		r.loadConfiguration(ctx, r.reloads[0])
+	}
+}
+
+// loadConfiguration reads the configuration on a goroutine, because reading files takes
+// time.
+func (r *root) loadConfiguration(ctx actor.Context, msg *messages.Reload) {
 	r.log.Info("reloading the configuration")
 	read, self := r.reload, mailbox.Self(ctx)
 	go func() {

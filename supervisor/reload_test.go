@@ -59,3 +59,49 @@ func TestReloadWaitsForActors(t *testing.T) {
 		})
 	}
 }
+
+// A slow reload must not overwrite the settings of a later one, and a failed one must not block it.
+func TestOverlappingReloads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var reads atomic.Int64
+		var latest, applied atomic.Pointer[messages.Reconfigure]
+		receiver := actor.ReceiveFunc(func(ctx actor.Context) {
+			switch msg := ctx.Message().(type) {
+			case *actor.Started:
+				ctx.Request(ctx.Parent(), &messages.Ready{})
+			case *messages.Reconfigure:
+				applied.Store(msg)
+			}
+		})
+		read := func() (*messages.Reconfigure, messages.ReloadReport, error) {
+			settings := new(messages.Reconfigure)
+			latest.Store(settings)
+			switch reads.Add(1) {
+			case 1:
+				time.Sleep(time.Second)
+			case 2:
+				return nil, messages.ReloadReport{}, messages.ErrUnavailable
+			}
+			return settings, messages.ReloadReport{}, nil
+		}
+		children := []child{{name: "receiver", policy: oneForOne, reconfigure: true, produce: func() actor.Actor { return receiver }}}
+		a, err := startTree(t.Context(), actortest.System(t), children, treeOptions{log: zap.NewNop(), reload: read})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range 3 {
+			go func() {
+				if _, err := a.Reload(t.Context()); (err != nil) != (i == 1) {
+					t.Errorf("reload %d returned %v", i, err)
+				}
+			}()
+			synctest.Wait()
+		}
+		time.Sleep(2 * time.Second)
+		if reads.Load() != 3 || applied.Load() != latest.Load() {
+			t.Errorf("after %d reads, the last one is not in effect", reads.Load())
+		}
+		a.Stop()
+		<-a.done
+	})
+}

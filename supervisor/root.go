@@ -47,6 +47,7 @@ type root struct {
 	log      *zap.Logger
 	children []child
 	reload   func() (*messages.Reconfigure, messages.ReloadReport, error)
+	reloads  []*messages.Reload // the first is running
 	trace    func(Event)
 	server   serverRole // nil unless the agent is a server
 
@@ -154,9 +155,10 @@ func (r *root) Receive(ctx actor.Context) {
 	case *messages.ListActors:
 		msg.Answer(r.describe(msg))
 	case *messages.Reload:
-		r.loadConfiguration(ctx, msg)
+		r.queueReload(ctx, msg)
 	case *configurationLoaded:
 		r.reconfigure(ctx, msg)
+		r.nextReload(ctx)
 	default:
 		mailbox.Unhandled(r.log, msg)
 	}
