@@ -156,6 +156,8 @@ type gossipActor struct {
 
 	requestedJoins map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
 	firstJoinOver  bool                            // the join at the start, or after a reload, needs no more retries
+	retryRunning   bool                            // an attempt of -retry-join has no result yet
+	retryOutdated  bool                            // its addresses have changed, so the next attempt follows without a delay
 	search         *serverSearch                   // nil unless servers are missing
 	absence        absence
 	diagnosis      diagnosis
@@ -402,8 +404,16 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 	}
 }
 
+// startTimer replaces a pending timer of the same kind.
 func (a *gossipActor) startTimer(timer timerKind, after time.Duration) {
+	a.stopTimer(timer)
 	a.timers[timer] = a.bridge.startTimer(after, timer)
+}
+
+// stopTimer reports whether the timer was pending.
+func (a *gossipActor) stopTimer(timer timerKind) bool {
+	t := a.timers[timer]
+	return t != nil && t.Stop()
 }
 
 // release closes the pool without sending a leave message. The goroutine of the bridge

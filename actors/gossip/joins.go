@@ -84,13 +84,29 @@ func (a *gossipActor) joinWithRetries() {
 	if a.shared.leaving {
 		return
 	}
+	a.stopTimer(retryJoinTimer)
+	a.retryOutdated = a.retryRunning
+	if a.retryRunning {
+		return
+	}
 	if sources := a.shared.retryJoin.Sources; len(sources) > 0 {
+		a.retryRunning = true
 		a.bridge.findAgents(retryJoin, sources)
 		return
 	}
 	if addrs := slices.Concat(a.shared.retryJoin.Addresses, a.shared.unjoined); len(addrs) > 0 {
+		a.retryRunning = true
 		a.contact(retryJoin, addrs)
 	}
+}
+
+func (a *gossipActor) retryJoinFinished(ctx actor.Context, msg *joinAttempt) {
+	a.retryRunning = false
+	if a.retryOutdated {
+		a.joinWithRetries()
+		return
+	}
+	a.scheduleRetryJoin(ctx, msg)
 }
 
 // reconfigure joins the agents of -retry-join if a reload has changed them.
@@ -192,7 +208,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	case startJoin:
 		a.startJoinFinished(ctx, msg)
 	case retryJoin:
-		a.scheduleRetryJoin(ctx, msg)
+		a.retryJoinFinished(ctx, msg)
 	case restartJoin:
 		a.rejoined(ctx, msg)
 	case snapshotJoin:

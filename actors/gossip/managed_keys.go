@@ -73,7 +73,8 @@ func (a *gossipActor) syncKeys(msg *messages.SyncGossipKeys) {
 func (a *gossipActor) retryJoinsNow() {
 	a.joinRetry, a.snapshotRetry = newRetryPlan(a.cfg.RetryInterval, a.cfg.RetryMax), newRetryPlan(rejoinInterval, 0)
 	for _, kind := range []timerKind{retryJoinTimer, rejoinTimer, snapshotJoinTimer, searchTimer} {
-		if t := a.timers[kind]; t != nil && t.Stop() {
+		pending := a.stopTimer(kind)
+		if pending {
 			a.startTimer(kind, 0)
 		}
 	}

@@ -71,7 +71,7 @@ func (a *gossipActor) joinFound(ctx actor.Context, msg *agentsFound) {
 	problems := strings.Join(msg.problems, "; ")
 	addrs := slices.Concat(a.shared.retryJoin.Addresses, a.shared.unjoined, msg.addrs)
 	if len(addrs) == 0 {
-		a.scheduleRetryJoin(ctx, &joinAttempt{reason: retryJoin, err: errors.New(problems)})
+		a.retryJoinFinished(ctx, &joinAttempt{reason: retryJoin, err: errors.New(problems)})
 		return
 	}
 	if problems != "" {
