@@ -158,6 +158,7 @@ type gossipActor struct {
 	firstJoinOver  bool                            // the join at the start, or after a reload, needs no more retries
 	retryRunning   bool                            // an attempt of -retry-join has no result yet
 	retryOutdated  bool                            // its addresses have changed, so the next attempt follows without a delay
+	syncedClients  bool                            // see syncWithClients
 	search         *serverSearch                   // nil unless servers are missing
 	absence        absence
 	diagnosis      diagnosis

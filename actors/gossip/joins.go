@@ -195,6 +195,9 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	if msg.reached > 0 && msg.reason != searchJoin {
 		a.log.Info(fmt.Sprintf("%s joined: %d", a.cfg.logPrefix(), msg.reached))
 	}
+	if msg.reached > 0 {
+		a.syncWithClients()
+	}
 	switch msg.reason {
 	case requestedJoin:
 		a.unreached = msg.addrs

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -36,6 +37,20 @@ func (a *gossipActor) checkLeaving(members []messages.Member) {
 	if more && !a.leavingTimerSet {
 		a.leavingTimerSet = true
 		a.startTimer(leavingTimer, leavingPoll)
+	}
+}
+
+// syncWithClients lets a server refute its previous process's leave, once after it has joined. If the other servers have restarted
+// since, only client agents remember that leave. They would ignore the new process, and spread the leave with their next full sync.
+func (a *gossipActor) syncWithClients() {
+	if a.syncedClients || a.shared.leaving || !isServer(messages.Member{Tags: a.shared.tags}) {
+		return
+	}
+	clients := slices.DeleteFunc(othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName), isServer)
+	a.syncedClients = len(clients) > 0
+	list := a.lib.serf.Memberlist()
+	for _, addr := range sampleAddresses(clients) {
+		go func() { _, _ = list.Join([]string{addr}) }() // the periodic full sync is the fallback
 	}
 }
 
