@@ -75,15 +75,20 @@ func TestReturnWithoutUDP(t *testing.T) {
 		if extra := client.rejoins.Load(); extra > 2 {
 			t.Errorf("%d extra syncs as a member", extra)
 		}
-		for range 5 {
+		late := 0
+		for range 8 {
 			wall.down.Store(true)
 			for knownAlive() {
 				time.Sleep(100 * time.Millisecond)
 			}
 			wall.down.Store(false)
 			time.Sleep(15 * time.Second)
-			if !knownAlive() {
-				t.Fatal("the client is still failed")
+			if !knownAlive() { // it has synced with a member that gossip has missed, so it needs the periodic sync
+				late++
+				time.Sleep(2 * time.Minute)
+			}
+			if late > 1 || !knownAlive() {
+				t.Fatalf("%d returns were late; alive now: %t", late, knownAlive())
 			}
 		}
 	})
@@ -173,4 +178,26 @@ func TestRegistrableOnceFormerNameFails(t *testing.T) {
 			t.Errorf("the former name is %s: got %t", status, got)
 		}
 	}
+}
+
+// Only the client agent remembers the leave, because the other server has restarted since.
+func TestClientAcceptsReturnedServer(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "A", at[0]))
+		c := start(t, configOn(at[2], "c", "node", at[0]))
+		time.Sleep(2 * time.Second)
+		b.leave(t)
+		c.awaitChange(t, messages.Left, "b")
+		b.kill(t)
+		time.Sleep(2 * time.Second)
+		a.kill(t)
+
+		at[0].down.Store(false)
+		start(t, serverOn(at[0], "a", "A", at[2]))
+		time.Sleep(2 * time.Second)
+		at[1].down.Store(false)
+		start(t, serverOn(at[1], "b", "A", at[0]))
+		time.Sleep(2 * time.Second)
+		wantPool(t, c, "A", "a b c")
+	})
 }

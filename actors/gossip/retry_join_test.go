@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -41,8 +42,10 @@ func TestReloadsKeepTheRetryInterval(t *testing.T) {
 					time.Sleep(2100 * time.Millisecond)
 				}
 				time.Sleep(time.Minute)
+				synctest.Wait()
 				attempts.Store(0)
 				time.Sleep(10 * (takes + cfg.RetryInterval))
+				synctest.Wait()
 				if got := attempts.Load(); got != 10 {
 					t.Errorf("%d attempts, want 10", got)
 				}
