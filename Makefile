@@ -123,7 +123,8 @@ OVERLAP ?= -parallel 4
 RACE ?= -race
 
 # With Go 1.26, the race detector crashes when two synctest timers fire at once (golang/go#78156). Go downloads the newer toolchain.
-GORACETEST = $(if $(RACE),CGO_ENABLED=1 $(if $(filter go1.26%,$(GO_VERSION)),$(WITH_GO_127))) $(GOTEST) $(RACE)
+AT_LEAST_GO_127 = $(if $(filter go1.26%,$(GO_VERSION)),$(WITH_GO_127))
+GORACETEST = $(if $(RACE),CGO_ENABLED=1 $(AT_LEAST_GO_127)) $(GOTEST) $(RACE)
 
 # OMIT=%/NAME skips a package.
 e2e: ## The tests with agents in separate processes, with the race detector
@@ -393,9 +394,10 @@ monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed
 TIME ?= 1m
 FUZZ ?= Fuzz
 
+# Go 1.26 sometimes reports the end of TIME as a failure (golang/go#75804).
 fuzz: ## Every decoder with hostile input, for TIME (1m) each, on one core
 	@failed=; for at in $$(grep -rno --include='*_test.go' '^func $(FUZZ)[A-Za-z0-9]*' ./actors ./cmd ./messages ./supervisor | sed -E 's/\/[^/]*:[0-9]*:func /:/'); do \
-		echo "$$at"; $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
+		echo "$$at"; $(AT_LEAST_GO_127) $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
 	done; test -z "$$failed" || { echo "found something:$$failed"; exit 1; }
 
 flaky: ## The actor tests 20 times over
