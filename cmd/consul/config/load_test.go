@@ -192,6 +192,23 @@ func TestDirectory(t *testing.T) {
 	}
 }
 
+// A dangling link stands for a file that disappears while its directory is read.
+func TestVanishedFile(t *testing.T) {
+	for _, tt := range []struct {
+		name, format string
+		fails        bool
+	}{{"web.tmp", "", false}, {"web.hcl", "", true}, {"web.tmp", formatHCL, true}} {
+		dir := t.TempDir()
+		if err := os.Symlink("missing", filepath.Join(dir, tt.name)); err != nil {
+			t.Fatal(err)
+		}
+		flags := FlagValues{Paths: []string{dir}, Format: tt.format}
+		if files, err := flags.Files(); len(files) > 0 || (err != nil) != tt.fails {
+			t.Errorf("%+v: found %q, %v", tt, files, err)
+		}
+	}
+}
+
 // TestNamedFile reads files that -config-file names. Their names say nothing about the format, or something else.
 func TestNamedFile(t *testing.T) {
 	dir := write(t, map[string]string{

@@ -35,7 +35,7 @@ func find(paths []string, format string) ([]file, []Warning, error) {
 			files = append(files, f) // parse also accepts JSON where the format is HCL
 			continue
 		}
-		names, err := listDir(path)
+		names, err := listDir(path, format)
 		if err != nil {
 			return nil, warnings, err
 		}
@@ -66,7 +66,7 @@ func (v *FlagValues) Files() (paths []string, err error) {
 }
 
 // listDir returns the files of a directory, sorted by name. It follows links: orchestrators mount files as links.
-func listDir(dir string) ([]string, error) {
+func listDir(dir, format string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, unreadable(dir, err)
@@ -75,6 +75,9 @@ func listDir(dir string) ([]string, error) {
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		info, err := os.Stat(path)
+		if errors.Is(err, os.ErrNotExist) && cmp.Or(format, formatOf(path)) == "" {
+			continue // a temporary file that has just been renamed
+		}
 		if err != nil {
 			return nil, unreadable(path, err)
 		}
