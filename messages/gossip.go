@@ -338,6 +338,8 @@ type ForceLeave struct {
 	Asked[Unit]
 	Node  string
 	Prune bool // and remove the member from the pool at once
+
+	Token secret.Text // the requester's; deregisters the node if the agent's own token cannot
 }
 
 // ForceLeaveNames returns the names to use in a ForceLeave for the LAN pool and for

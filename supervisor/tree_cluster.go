@@ -23,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/peering"
 	"github.com/actor-consul/consul/actors/connect/telemetry"
 	"github.com/actor-consul/consul/actors/gossip"
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/enroll"
@@ -37,6 +38,7 @@ import (
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -285,9 +287,14 @@ func (b *builder) expectsRestore() bool {
 	}))
 }
 
-// deregisterNode deregisters a node that the LAN pool has removed.
-func (b *builder) deregisterNode(ctx context.Context, node string) (found bool, err error) {
-	return leader.Forget(ctx, b.access(lanName), b.cfg.Node.Datacenter, node)
+// deregisterNode deregisters a node that the LAN pool has removed. A client agent's own token usually covers no other node, so the
+// requester's token is the fallback.
+func (b *builder) deregisterNode(ctx context.Context, node string, token secret.Text) (found bool, err error) {
+	found, err = leader.Forget(ctx, b.access(lanName), b.cfg.Node.Datacenter, node)
+	if token == "" || found && err == nil {
+		return found, err
+	}
+	return leader.Forget(ctx, b.invoker.As(acl.Token(token.Reveal())), b.cfg.Node.Datacenter, node)
 }
 
 func (b *builder) subscribers() []ask.Address {

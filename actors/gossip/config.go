@@ -79,7 +79,8 @@ type Config struct {
 	// Deregister deregisters a node that the catalog has as failed, and reports whether
 	// there was one. The actor calls it from a goroutine for a node that has left, or
 	// is forced to leave, if the pool does not know it as alive. It may block. Optional.
-	Deregister func(ctx context.Context, node string) (found bool, err error)
+	// For token, which may be empty, see messages.ForceLeave.
+	Deregister func(ctx context.Context, node string, token secret.Text) (found bool, err error)
 
 	// Gateways is set if the members of other datacenters are reached through mesh gateways. WAN pool only.
 	Gateways messages.GatewayDial

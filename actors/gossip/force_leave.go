@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // forceLeave makes the pool treat a member as left.
@@ -30,7 +31,9 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	if a.beforeRestart.forceLeave(msg.Node, msg.Prune) {
 		a.refresh(ctx, nil)
 	} else if !known {
-		runAsync(b, msg, func() (messages.Unit, error) { return messages.Unit{}, a.cfg.forceLeaveUnknown(msg.Node, remove) })
+		runAsync(b, msg, func() (messages.Unit, error) {
+			return messages.Unit{}, a.cfg.forceLeaveUnknown(msg.Node, msg.Token, remove)
+		})
 		return
 	}
 	a.log.Info(fmt.Sprintf("%s force leaving node %q", a.cfg.logPrefix(), msg.Node), zap.Bool("prune", msg.Prune))
@@ -47,7 +50,7 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	runAsync(b, msg, func() (messages.Unit, error) {
 		err := remove(msg.Node)
 		if err == nil {
-			a.deregisterLater(msg.Node)
+			a.deregisterLater(msg.Node, msg.Token)
 		}
 		return messages.Unit{}, err
 	})
@@ -92,9 +95,9 @@ const leaderGrace = time.Second
 // leader has done so by then. The leader does not if the member failed or left while
 // all servers were down: the servers then do not know the member, but this agent does.
 // Any goroutine may call it.
-func (a *gossipActor) deregisterLater(node string) {
+func (a *gossipActor) deregisterLater(node string, token secret.Text) {
 	if a.cfg.Deregister != nil {
-		a.cfg.deregisterAfter(leaderGrace, node, a.log)
+		a.cfg.deregisterAfter(leaderGrace, node, token, a.log)
 	}
 }
 
@@ -103,20 +106,20 @@ const lastDeregisterDelay = time.Minute
 
 // deregisterAfter retries with a growing delay, because only a node that the leader has marked as failed is deregistered.
 // It stops if the member returns.
-func (c Config) deregisterAfter(delay time.Duration, node string, log *zap.Logger) {
+func (c Config) deregisterAfter(delay time.Duration, node string, token secret.Text, log *zap.Logger) {
 	time.AfterFunc(delay, func() {
 		first := delay == leaderGrace
 		if m, known := c.View.Load().Member(node); !first && known && m.Status != messages.MemberLeft {
 			return
 		}
-		found, err := c.deregisterNode(node)
+		found, err := c.deregisterNode(node, token)
 		switch {
 		case err != nil && (first || found):
-			log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader", c.logPrefix(), node), zap.Error(err))
+			log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader, with a token that has node:write", c.logPrefix(), node), zap.Error(err))
 		case found:
 			log.Info(fmt.Sprintf("%s node %q was still in the catalog, deregistered it", c.logPrefix(), node))
 		case delay < lastDeregisterDelay:
-			c.deregisterAfter(2*delay, node, log)
+			c.deregisterAfter(2*delay, node, token, log)
 		}
 	})
 }
@@ -126,10 +129,10 @@ const deregisterTimeout = 10 * time.Second
 
 // forceLeaveUnknown deregisters a node that this agent's pool does not list, and broadcasts its removal. Members that joined before
 // it failed still list it, and would keep dialling its address.
-func (c Config) forceLeaveUnknown(node string, remove func(string) error) error {
+func (c Config) forceLeaveUnknown(node string, token secret.Text, remove func(string) error) error {
 	found, err := false, error(nil)
 	if c.Deregister != nil {
-		found, err = c.deregisterNode(node)
+		found, err = c.deregisterNode(node, token)
 	}
 	if err == nil && !found {
 		err = fmt.Errorf("agent: No node found with name '%s'", node) // clients match the text
@@ -140,10 +143,10 @@ func (c Config) forceLeaveUnknown(node string, remove func(string) error) error 
 	return remove(node)
 }
 
-func (c Config) deregisterNode(node string) (found bool, err error) {
+func (c Config) deregisterNode(node string, token secret.Text) (found bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), deregisterTimeout)
 	defer cancel()
-	return c.Deregister(ctx, node)
+	return c.Deregister(ctx, node, token)
 }
 
 // forceLeaveAlive forces a member to leave that seems to be up. If it is up, it refutes

@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 func TestForcedLeaves(t *testing.T) {
@@ -151,7 +152,7 @@ func TestForceLeaveAtAgentThatJoinedLater(t *testing.T) {
 			old.kill(t)
 			time.Sleep(2 * time.Minute)
 			cfg := serverOn(at[2], "new", "B")
-			cfg.Deregister = func(context.Context, string) (bool, error) { return true, nil }
+			cfg.Deregister = func(context.Context, string, secret.Text) (bool, error) { return true, nil }
 			next := start(t, cfg)
 			next.join(t, c)
 			if _, err := do(t, next, &messages.ForceLeave{Node: "old", Prune: prune}); err != nil {
@@ -173,7 +174,7 @@ func TestForceLeaveBeforeNodeIsCritical(t *testing.T) {
 			var critical atomic.Bool
 			var deregistered atomic.Int64
 			cfg := configOn(at[0], "c", "node")
-			cfg.Deregister = func(context.Context, string) (bool, error) {
+			cfg.Deregister = func(context.Context, string, secret.Text) (bool, error) {
 				found := critical.Load()
 				if found {
 					deregistered.Add(1)

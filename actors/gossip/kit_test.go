@@ -21,6 +21,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // TestMain fails when a goroutine is left over. A call to Serf that waits for a broadcast
@@ -231,7 +232,7 @@ type deregistered chan string
 // recordDeregistered gives an agent a catalog that records them.
 func recordDeregistered(cfg *Config) deregistered {
 	d := make(deregistered, 1)
-	cfg.Deregister = func(_ context.Context, node string) (bool, error) {
+	cfg.Deregister = func(_ context.Context, node string, _ secret.Text) (bool, error) {
 		d <- node
 		return true, nil
 	}

@@ -59,7 +59,7 @@ func (a *gossipActor) leavesReported(names []string) {
 	cfg, log := a.cfg, a.log
 	time.AfterFunc(leaderGrace, func() {
 		for _, node := range nodes {
-			switch found, err := cfg.deregisterNode(node); {
+			switch found, err := cfg.deregisterNode(node, ""); {
 			case err != nil:
 				return // tried again with a later report
 			case found:

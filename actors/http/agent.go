@@ -8,6 +8,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/secret"
 )
 
 // The routes below /v1/agent: https://developer.hashicorp.com/consul/api-docs/agent.
@@ -93,7 +94,7 @@ func (r *request) forceLeave(wan bool, node string) error {
 	if err != nil {
 		return err
 	}
-	_, err = ask.Do(r.Context(), pool, &messages.ForceLeave{Node: node, Prune: r.flag("prune")})
+	_, err = ask.Do(r.Context(), pool, &messages.ForceLeave{Node: node, Prune: r.flag("prune"), Token: secret.Text(r.secret())})
 	return err
 }
 
