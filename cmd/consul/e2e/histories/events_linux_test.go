@@ -75,10 +75,24 @@ func (r *run) add(name story.Name) finisher {
 // to form a new cluster, which is what that setting asks for.
 func (r *run) safeBootstrapExpect() int {
 	empty := 1 + r.model.Count(func(n *model.Node) bool { return n.Empty && n.Name.MayVote() })
-	if empty >= r.story.Shape.Servers {
+	if empty >= r.story.Shape.Servers || addsEnoughForCluster(r.story) {
 		return 0
 	}
 	return r.story.Shape.Servers
+}
+
+// addsEnoughForCluster looks ahead, because a server with bootstrap_expect also counts later servers that lack the setting. The model
+// allows too few wipes to form a cluster without an added server.
+func addsEnoughForCluster(s story.Story) bool {
+	events := map[story.Verb]int{}
+	for _, step := range s.Steps {
+		for _, e := range step.Split() {
+			if len(e.Nodes) > 0 && e.Nodes[0].MayVote() {
+				events[e.Verb]++
+			}
+		}
+	}
+	return events[story.Add] > 0 && events[story.Add]+events[story.Wipe] >= s.Shape.Servers
 }
 
 // startTimeout is how long a start waits for the agent. An agent with a join token needs a leader, so the history goes on without it.
