@@ -226,7 +226,7 @@ func TestClientMovesAndOldServerStaysOut(t *testing.T) {
 			a, b := start(t, serverOn(old, "a", "A")), start(t, serverOn(at[1], "b", "B"))
 			c := start(t, configOn(at[2], "c", "node", at[0]))
 			c.awaitChange(t, messages.Joined, "a")
-			c.actor.Tell(&messages.Reconfigure{RetryJoin: map[messages.Pool]messages.RetryJoin{messages.LAN: {Addresses: []string{b.address()}}}})
+			reloadRetryJoin(c, messages.RetryJoin{Addresses: []string{b.address()}})
 			time.Sleep(time.Minute)
 			wantPool(t, c, "A", "a c")
 			if at[0].down.Store(true); paused {

@@ -149,7 +149,7 @@ func TestRetryJoinSources(t *testing.T) {
 // TestReloadedRetryJoin gives a running agent the address of another one.
 func TestReloadedRetryJoin(t *testing.T) {
 	a, b := start(t, config("a")), start(t, config("b"))
-	a.actor.Tell(&messages.Reconfigure{RetryJoin: map[messages.Pool]messages.RetryJoin{messages.LAN: {Addresses: []string{b.address()}}}})
+	reloadRetryJoin(a, messages.RetryJoin{Addresses: []string{b.address()}})
 	a.awaitChange(t, messages.Joined, "b")
 }
 
