@@ -57,7 +57,7 @@ func (a *raftActor) peersAnswered(msg *peersAnswered) {
 	case a.bootstrapExpect == 0:
 	case msg.err != nil:
 		a.log.Info("bootstrap_expect is waiting for a response", zap.Error(msg.err))
-		a.bootstrapTimer = a.sendAfter(bootstrapRetryInterval, &retryBootstrap{})
+		a.timers.set(bootstrapTimer, a.sendAfter(bootstrapRetryInterval, &retryBootstrap{}))
 	case msg.hasPeers != "":
 		a.log.Info("server " + msg.hasPeers + " already has a peer set, waiting to be added to it")
 		a.bootstrapExpect = 0

@@ -62,14 +62,14 @@ func (r loadingReport) String() string {
 }
 
 func (a *raftActor) reportLoading(ctx actor.Context, last loadingReport) {
-	if a.opening == nil {
+	if a.phase != opening {
 		return
 	}
 	now := a.cfg.loading.report()
 	if now != last {
 		ctx.Request(ctx.Parent(), &messages.StartAdvanced{Doing: now.String()})
 	}
-	a.loadingTimer = a.sendAfter(a.cfg.reportInterval, &now)
+	a.timers.set(loadingTimer, a.sendAfter(a.cfg.reportInterval, &now))
 }
 
 // preread reads the state of a snapshot once, to record the progress. The library reads it again

@@ -111,7 +111,7 @@ func (a *raftActor) startMonitor() {
 // scheduleSample adds jitter, because followers that start their elections together split the vote.
 func (a *raftActor) scheduleSample(interval time.Duration) {
 	interval += rand.N(interval/5 + 1)
-	a.monitorTimer = a.sendAfter(interval, &sampleDue{a.monitor, interval, time.Now().Add(interval)})
+	a.timers.set(monitorTimer, a.sendAfter(interval, &sampleDue{a.monitor, interval, time.Now().Add(interval)}))
 }
 
 func (a *raftActor) takeSample(msg *sampleDue) {

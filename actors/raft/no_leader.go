@@ -20,16 +20,16 @@ type noLeaderCheck struct{}
 // there is one.
 func (a *raftActor) scheduleNoLeaderCheck() {
 	if a.role.leaderID != "" {
-		stopTimers(a.noLeaderTimer)
-		a.noLeaderTimer, a.noLeaderReason = nil, ""
-	} else if a.noLeaderTimer == nil {
-		a.noLeaderTimer = a.sendAfter(noLeaderInterval, &noLeaderCheck{})
+		a.timers.set(noLeaderTimer, nil)
+		a.noLeaderReason = ""
+	} else if a.timers[noLeaderTimer] == nil {
+		a.timers.set(noLeaderTimer, a.sendAfter(noLeaderInterval, &noLeaderCheck{}))
 	}
 }
 
 // logNoLeader logs why there is no leader. It logs each reason once.
 func (a *raftActor) logNoLeader() {
-	a.noLeaderTimer = nil
+	a.timers.set(noLeaderTimer, nil)
 	if a.role.leaderID != "" {
 		return
 	}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/limits"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -23,7 +21,7 @@ func New(cfg Config) actor.Producer {
 	cfg = cfg.withDefaults()
 	return func() actor.Actor {
 		log := cfg.Logger.Named(Name)
-		return &raftActor{cfg: cfg, log: log, limits: limits.New(log), bootstrapExpect: cfg.BootstrapExpect}
+		return &raftActor{cfg: cfg, log: log, phase: opening, limits: limits.New(log), bootstrapExpect: cfg.BootstrapExpect}
 	}
 }
 
@@ -36,9 +34,12 @@ type raftActor struct {
 	limits    *limits.Refusals
 	overrides *messages.Overrides // of the latest reload; nil before the first
 
-	opening chan *openResult // receives the opened node once; nil when no log is being opened
-	node    *node            // nil while the log is being opened
-	early   []any            // messages that the node sent before the actor had received it
+	phase    phase
+	node     *node            // nil unless the phase has one
+	opened   chan *openResult // receives the node that is being opened
+	early    []any            // messages that the node sent before the actor had received it
+	recovery recovery         // from planning until reopening
+	timers   timers
 
 	role         role // as last published
 	ready        bool // the leader actor has applied everything from earlier terms
@@ -58,23 +59,13 @@ type raftActor struct {
 
 	choosingCluster bool // a clusterChosen will arrive
 
-	recoveryReq *messages.RecoverPeers // a recovery that an operator has requested
-	recovery    *recovery              // not nil while the node is reopened with a new peer set
-
 	noLeaderReason string // the last reason that was logged
-
-	loadingTimer, writeCheckTimer, bootstrapTimer, noLeaderTimer, seenTimer, checkpointTimer, monitorTimer *time.Timer
 }
 
 var _ actor.Actor = (*raftActor)(nil)
 
 // Messages that the actor gets from the goroutines of bridge.go and from its timers.
 type (
-	openDone   struct{}
-	openResult struct {
-		node *node
-		err  error
-	}
 	roleChanged   struct{ now role }
 	voterAnswered struct {
 		id       string
@@ -112,7 +103,7 @@ func (a *raftActor) Receive(ctx actor.Context) {
 // handle dispatches a message. Before the actor is ready it normally receives only
 // connections. Senders that already know its address may send other messages too.
 func (a *raftActor) handle(ctx actor.Context, msg any) {
-	if a.node == nil {
+	if !a.phase.hasNode() {
 		a.handleBeforeOpen(msg)
 		return
 	}
@@ -208,120 +199,6 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 	}
 }
 
-func (a *raftActor) started(ctx actor.Context) {
-	a.notify = mailbox.Self(ctx).Tell
-	result := make(chan *openResult, 1)
-	a.opening = result
-	cfg, notify := a.cfg, a.notify
-	go func() {
-		n, err := open(cfg, notify)
-		if err == nil {
-			noteSeen(cfg)
-		}
-		result <- &openResult{n, err}
-		notify(&openDone{})
-	}()
-	a.loadingTimer = a.sendAfter(cfg.reportInterval, &loadingReport{})
-}
-
-// openDone takes over the opened node. stopNode may have taken it already.
-func (a *raftActor) openDone(ctx actor.Context) {
-	var msg *openResult
-	select {
-	case msg = <-a.opening: // a nil channel is never ready
-		a.opening = nil
-	default:
-		return
-	}
-	if a.recovery != nil {
-		a.recoveryDone(ctx, msg)
-		return
-	}
-	if msg.err != nil {
-		ctx.Request(ctx.Parent(), &messages.StartFailed{Err: msg.err})
-		return
-	}
-	a.node = msg.node
-	if a.bootstrapExpect > 0 && a.node.hadState {
-		a.log.Info("found a raft log, so bootstrap_expect is ignored")
-		a.bootstrapExpect = 0
-	}
-	a.publish()
-	a.advertiseCluster()
-	a.scheduleNoLeaderCheck()
-	a.armSeen()
-	a.armCheckpoint()
-	a.startMonitor()
-	ctx.Request(ctx.Parent(), &messages.Ready{})
-	a.maybeBootstrap()
-	a.handleEarly(ctx)
-}
-
-// handleEarly handles the messages that the node sent before the actor had received it.
-// This server may already be the leader by now.
-func (a *raftActor) handleEarly(ctx actor.Context) {
-	a.applyOverrides()
-	early := a.early
-	a.early = nil
-	for _, msg := range early {
-		a.handleOwn(ctx, msg)
-	}
-}
-
-// stopNode stops the node. It waits a limited time, and leaves the rest to a background task.
-func (a *raftActor) stopNode(tasks *work.Group) {
-	stopTimers(a.seenTimer, a.checkpointTimer)
-	a.refusePending()
-	a.endLeaderCtx()
-	if a.recoveryReq != nil {
-		a.recoveryReq.Refuse(messages.ErrLeaving)
-		a.recoveryReq = nil
-	}
-	if a.opening != nil {
-		select {
-		case o := <-a.opening:
-			a.node = o.node
-		case <-time.After(shutdownBudget):
-			opening := a.opening
-			tasks.Go("opening the Raft log", func() { (<-opening).discard() })
-		}
-		a.opening = nil
-	}
-	if a.node != nil {
-		n, stopped := a.node, make(chan struct{})
-		tasks.Go("closing the Raft log", func() { // started first, so that the supervisor can also name a hang in stop
-			<-stopped
-			n.closeLate()
-		})
-		defer close(stopped)
-		n.stop()
-		a.role = role{state: messages.Shutdown, term: a.role.term}
-		a.ready = false
-		a.publish()
-		a.node = nil
-	}
-}
-
-// discard closes a node that was opened after the actor had stopped.
-func (o *openResult) discard() {
-	if o.node != nil {
-		o.node.stop()
-		o.node.closeLate()
-	}
-}
-
-// refusePending refuses all requests that wait for the node.
-func (a *raftActor) refusePending() {
-	stopTimers(a.loadingTimer, a.writeCheckTimer, a.bootstrapTimer, a.noLeaderTimer, a.monitorTimer)
-	a.noLeaderTimer = nil
-	for _, h := range slices.Clone(a.handovers) {
-		a.endHandover(h, "", messages.ErrLeaving)
-	}
-	a.refuseArchives()
-	a.confirms.refuse(messages.ErrLeaving)
-	a.resetLeadership()
-}
-
 // handleBeforeOpen handles a message that arrives while the log is being opened. It
 // refuses requests, and keeps messages from the node for handleEarly.
 func (a *raftActor) handleBeforeOpen(msg any) {
@@ -341,14 +218,6 @@ func (a *raftActor) handleBeforeOpen(msg any) {
 // sendAfter sends the actor a message after a delay.
 func (a *raftActor) sendAfter(d time.Duration, msg any) *time.Timer {
 	return time.AfterFunc(d, func() { a.notify(msg) })
-}
-
-func stopTimers(timers ...*time.Timer) {
-	for _, t := range timers {
-		if t != nil {
-			t.Stop()
-		}
-	}
 }
 
 func (a *raftActor) publish() {

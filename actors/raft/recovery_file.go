@@ -49,28 +49,27 @@ this only if the lost servers will not come back.
    file. If a listed server does not respond or is empty, they first wait 20 seconds.
    Once there is a leader, each agent renames its file to peers.json.applied-TIME.
 
+The file is not applied while a running server that it omits has a later log. If the
+other servers have a working leader, this server rejoins them, and renames the file.
+
 "consul operator raft recover" does the same without a file while the agents run.
 `
 
-// recoverAtOpen applies the peer set that a recovery has chosen, or else reads peers.json. A file that lists other servers has to wait
-// until their logs are known.
-func (n *node) recoverAtOpen() (err error) {
-	peers := peerList(n.cfg.forcedPeers)
-	if peers == nil {
-		peers, err = n.readPeersFile()
-		if err != nil || peers == nil {
+// recoverAtOpen applies the peer set that a recovery has chosen, or else reads peers.json. The file has to wait until the other servers'
+// logs are known.
+func (n *node) recoverAtOpen() error {
+	if n.cfg.forcedPeers != nil {
+		if err := n.forcePeers(n.cfg.forcedPeers); err != nil {
 			return err
 		}
+		return n.retirePeersFile("applied")
+	}
+	peers, err := n.readPeersFile()
+	if peers != nil {
 		n.log.Info("found peers.json, recovering the peer set", zap.String("peers", formatServers(peers)))
-		if len(peers) > 1 {
-			n.listed.Store(&peers)
-			return nil
-		}
+		n.listed.Store(&peers)
 	}
-	if err := n.forcePeers(peers); err != nil {
-		return err
-	}
-	return n.retirePeersFile()
+	return err
 }
 
 // readPeersFile returns nil if there is no file. See https://developer.hashicorp.com/consul/docs/manage/disaster-recovery.
@@ -106,64 +105,75 @@ func (n *node) readPeersFile() (peerList, error) {
 }
 
 // retirePeersFile renames peers.json if it exists.
-func (n *node) retirePeersFile() error {
+func (n *node) retirePeersFile(outcome string) error {
 	path := filepath.Join(n.dir, peersFile)
-	applied := path + ".applied-" + time.Now().UTC().Format("20060102T150405Z")
-	err := durable.Rename(path, applied)
+	retired := path + "." + outcome + "-" + time.Now().UTC().Format("20060102T150405Z")
+	err := durable.Rename(path, retired)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("the peer set was recovered, but its file cannot be renamed: %w; delete it, or it will be applied again", err)
+		return fmt.Errorf("peers.json was %s, but cannot be renamed: %w; delete it, or the next start may apply it", outcome, err)
 	}
-	n.log.Info("renamed peers.json", zap.String("path", applied))
+	n.log.Info("renamed peers.json", zap.String("path", retired))
 	return nil
 }
 
-// listedPolled holds the log ends of the servers in peers.json and in the old peer set.
-type listedPolled struct {
-	of      *monitoring
-	logEnds map[string]logEnd
-}
+// listedPolled holds the log ends for a decision about peers.json.
+type listedPolled struct{ logEnds map[string]logEnd }
 
-// advancePeersFile polls the servers while peers.json waits to be applied, and retires the file once one of them leads.
+// advancePeersFile polls the servers while peers.json waits to be applied.
 func (a *raftActor) advancePeersFile() {
-	m, n, listed := a.monitor, a.node, a.node.listed.Load()
-	if listed == nil {
+	n, wait := a.node, &a.monitor.file
+	if a.phase != awaitingFile {
 		return
 	}
-	led := m.file.ledFor(a.role.leaderID != "", time.Now())
-	removesNone := len(listed.with(n.peers())) == len(*listed)
+	s := a.survey(*n.listed.Load(), nil)
 	switch {
-	case a.role.leaderID != "" && (removesNone || led > provenLeases*m.election.lease):
-		n.listed.Store(nil)
-		m.file.objection = ""
-		a.log.Warn("this server does not apply peers.json, because a listed server already leads; check the peer set with `consul operator raft list-peers`",
-			zap.String("leader", a.role.leaderAddr))
-		n.running.Go(func() {
-			if err := n.retirePeersFile(); err != nil {
-				n.log.Error(err.Error())
-			}
-		})
-	case a.role.leaderID == "" && !m.file.polling:
-		m.file.polling = true
-		n.running.Go(func() { n.notify(&listedPolled{m, n.collectLogEnds(listed.with(n.peers()))}) })
+	case s.leader != "":
+		a.decidePeersFile(s)
+	case !wait.polling:
+		wait.polling = true
+		n.running.Go(func() { n.notify(&listedPolled{n.collectLogEnds(s.servers())}) })
 	}
 }
 
 func (a *raftActor) listedPolled(msg *listedPolled) {
-	wait, listed := &msg.of.file, a.node.listed.Load()
-	wait.polling = false
-	if msg.of != a.monitor || listed == nil || a.recoveryReq != nil || a.role.leaderID != "" {
-		return
+	a.monitor.file.polling = false
+	if a.phase == awaitingFile {
+		a.decidePeersFile(a.survey(*a.node.listed.Load(), msg.logEnds))
 	}
-	r := fileRecovery{self: a.cfg.NodeID, listed: *listed, old: a.node.peers(), pool: a.cfg.poolView(), logEnds: msg.logEnds}
-	plan := r.plan(wait.observe(msg.logEnds, time.Now()))
+}
+
+// decidePeersFile applies the file, discards it, or records why it must wait.
+func (a *raftActor) decidePeersFile(s survey) {
+	wait, now, leader := &a.monitor.file, time.Now(), s.anyLeader()
+	proven := wait.ledFor(leader.ID != "", now) > provenLeases*a.monitor.election.lease
+	plan := s.filePlan(wait.observe(s.logEnds, now))
 	wait.objection = plan.Objection
-	if plan.Objection == "" {
-		a.recoveryReq = &messages.RecoverPeers{Confirm: true} // no caller waits for the reply
-		a.node.takeRecoverySnapshot(a.recoveryReq, plan)
+	switch {
+	case proven && !hasPeer(s.listed, leader.ID):
+		a.discardPeersFile("ignored", "the other servers have a quorum and a leader", leader.Address)
+	case proven, s.leader != "" && s.removesNone():
+		a.discardPeersFile("applied", "a listed server already leads", leader.Address)
+	case plan.Objection == "":
+		a.startRecovery(&messages.RecoverPeers{Confirm: true}, plan) // no caller waits for the reply
 	}
+}
+
+// discardPeersFile makes this server an ordinary follower. A file that stayed would be applied in the cluster's next outage.
+func (a *raftActor) discardPeersFile(outcome, reason, leader string) {
+	n := a.node
+	n.listed.Store(nil)
+	a.monitor.file.objection = ""
+	a.resume()
+	a.log.Warn("this server does not apply peers.json, because "+reason+"; check the peer set with `consul operator raft list-peers`",
+		zap.String("leader", leader))
+	n.running.Go(func() {
+		if err := n.retirePeersFile(outcome); err != nil {
+			n.log.Error(err.Error())
+		}
+	})
 }
 
 // checkPeers returns an error if this server is not in the peer set of peers.json.

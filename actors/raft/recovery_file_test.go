@@ -35,6 +35,7 @@ func TestPeersJSON(t *testing.T) {
 		for _, s := range all {
 			s.stop()
 		}
+		leader.cfg.Pool.Publish(&messages.PoolView{})
 		dir := filepath.Join(survivor.cfg.DataDir, "raft")
 		if _, err := os.Stat(filepath.Join(dir, "peers.info")); err != nil {
 			t.Errorf("peers.info: %v", err)
@@ -84,6 +85,7 @@ func TestPeersJSONOfAddresses(t *testing.T) {
 		for _, s := range all {
 			s.stop()
 		}
+		leader.cfg.Pool.Publish(&messages.PoolView{})
 		peers := fmt.Sprintf("[%q]", leader.cfg.Advertise)
 		if err := os.WriteFile(filepath.Join(leader.cfg.DataDir, "raft", "peers.json"), []byte(peers), 0o600); err != nil {
 			t.Fatal(err)

@@ -101,6 +101,18 @@ func TestPeersFileRecovers(t *testing.T) {
 			all[4].startWithPeers(all[2:5]...)
 			wantRecovered(t, 3, all[2:5]...)
 		},
+		"unlisted_survivors_have_no_newer_log": func(t *testing.T, all []*testServer) {
+			all[1].start()
+			all[2].start()
+			all[3].startWithPeers(all[3])
+			wantRecovered(t, 1, all[3])
+		},
+		"majority_has_the_file": func(t *testing.T, all []*testServer) {
+			for _, s := range all[2:] {
+				s.startWithPeers(all[2:]...)
+			}
+			wantRecovered(t, 5, all[2:]...)
+		},
 		"listed_leader_has_just_lost_its_quorum": func(t *testing.T, all []*testServer) {
 			for _, s := range all[3:] {
 				s.start()
@@ -135,6 +147,7 @@ func TestPeersFileRecovers(t *testing.T) {
 		},
 		"lost_majority_returns": func(t *testing.T, all []*testServer) {
 			all[2].startWithPeers(all[2])
+			all[2].awaitLeader()
 			for _, s := range all[3:] {
 				s.start()
 			}
@@ -152,7 +165,7 @@ func TestPeersFileWaits(t *testing.T) {
 		"file_on_the_outdated_server": func(t *testing.T, all []*testServer) {
 			all[2].start()
 			all[1].startWithPeers(all[1:3]...)
-			wantObjection(t, all[1], "has a newer log; copy the file")
+			wantObjection(t, all[1], "); copy the file")
 		},
 		"old_release_hides_its_snapshot": func(t *testing.T, all []*testServer) {
 			all[1].seesOldRelease(all[2], all...)
@@ -185,7 +198,40 @@ func TestPeersFileWaits(t *testing.T) {
 			}
 			_, followers := leaderOf(t, all[3:]...)
 			all[2].startWithPeers(all[2], followers[0])
-			wantObjection(t, all[2], "the other servers have a quorum")
+			wantRecovered(t, len(all), all[2:]...)
+		},
+		"single_entry_beside_a_quorum": func(t *testing.T, all []*testServer) {
+			for _, s := range all[3:] {
+				s.start()
+			}
+			all[0].startWithPeers(all[0])
+			wantRecovered(t, len(all), append(all[3:], all[0])...)
+			if ignored, _ := filepath.Glob(all[0].peersPath() + ".ignored-*"); len(ignored) != 1 {
+				t.Errorf("the file is kept as %q", ignored)
+			}
+		},
+		"minority_beside_a_quorum": func(t *testing.T, all []*testServer) {
+			for _, s := range all[2:] {
+				s.start()
+			}
+			all[0].startWithPeers(all[:2]...)
+			all[1].startWithPeers(all[:2]...)
+			wantRecovered(t, len(all), all...)
+		},
+		"unlisted_survivor_has_a_newer_log": func(t *testing.T, all []*testServer) {
+			all[2].start()
+			all[1].startWithPeers(all[1])
+			wantObjection(t, all[1], "add it to the file")
+			all[2].stop()
+			all[1].awaitLeader()
+		},
+		"each_server_lists_only_itself": func(t *testing.T, all []*testServer) {
+			all[2].startWithPeers(all[2])
+			all[3].startWithPeers(all[3])
+			wantRecovered(t, 1, all[2])
+			if all[3].status.Load().Leads() {
+				t.Error("both servers lead")
+			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) { inVirtualTime(t, func(t *testing.T) { test(t, newOutage(t)) }) })

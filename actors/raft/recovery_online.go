@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
@@ -41,40 +40,43 @@ func (n *node) wasLost(rpc raft.RPC, term uint64) bool {
 
 // Messages about a recovery.
 type (
-	logEndsCollected struct {
-		req     *messages.RecoverPeers
-		logEnds map[string]logEnd
-	}
-	recoverySnapshotTaken struct {
-		req  *messages.RecoverPeers
-		plan messages.RecoveryPlan
-		err  error
-	}
-	// nodeStopped follows the last message of the node that was closed.
-	nodeStopped struct{}
+	logEndsCollected      struct{ logEnds map[string]logEnd }
+	recoverySnapshotTaken struct{ err error }
 )
 
-// recovery is a recovery in progress: the node is being reopened with a new peer set.
+// recovery is a recovery in progress, or the zero value.
 type recovery struct {
 	req  *messages.RecoverPeers
 	plan messages.RecoveryPlan
 }
 
+// fail rejects the request, if there is one.
+func (r *recovery) fail(err error) {
+	if r.req != nil {
+		r.req.Refuse(err)
+	}
+	*r = recovery{}
+}
+
 // recoverPeers asks all other servers where their logs end.
 func (a *raftActor) recoverPeers(msg *messages.RecoverPeers) {
 	switch {
-	case a.recoveryReq != nil:
+	case a.phase.after(recoveryRequested) == "":
 		msg.Refuse(errors.New("a recovery is already in progress"))
 		return
 	case a.cfg.DataDir == "":
 		msg.Refuse(errors.New("this server keeps its log in memory only, so there is nothing to recover from"))
 		return
 	}
-	a.recoveryReq = msg
-	n := a.node
-	n.running.Go(func() {
-		n.notify(&logEndsCollected{msg, n.collectLogEnds(recoveryServers(n.cfg.NodeID, n.peers(), n.cfg.poolView()))})
-	})
+	a.advance(recoveryRequested)
+	a.recovery.req = msg
+	n, servers := a.node, a.survey(nil, nil).servers()
+	n.running.Go(func() { n.notify(&logEndsCollected{n.collectLogEnds(servers)}) })
+}
+
+// survey combines the servers' responses with this server's current view.
+func (a *raftActor) survey(listed peerList, logEnds map[string]logEnd) survey {
+	return survey{self: a.cfg.NodeID, leader: a.role.leaderID, peers: a.node.peers(), listed: listed, pool: a.cfg.poolView(), logEnds: logEnds}
 }
 
 // collectLogEnds blocks.
@@ -106,85 +108,62 @@ func (r report) logEnd() logEnd {
 	if r.err != nil {
 		return logEnd{err: r.err}
 	}
-	return logEnd{term: r.stats.LastTerm, index: r.stats.LastIndex, partial: r.stats.CatchingUp, hasFile: r.stats.PeersFile}
+	s := r.stats
+	return logEnd{term: s.LastTerm, index: s.LastIndex, partial: s.CatchingUp, hasFile: s.PeersFile, leads: s.LastContact == "0"}
 }
 
 // logEndsCollected makes the plan. It answers with the plan, or starts the recovery if
 // the operator has confirmed it.
 func (a *raftActor) logEndsCollected(msg *logEndsCollected) {
-	plan := planRecovery(a.cfg.NodeID, a.node.peers(), a.role.leaderID, a.cfg.poolView(), msg.logEnds)
+	plan, req := a.survey(nil, msg.logEnds).commandPlan(), a.recovery.req
 	switch {
-	case !msg.req.Confirm:
-		a.recoveryReq = nil
-		msg.req.Answer(plan)
+	case !req.Confirm:
+		a.resume()
+		req.Answer(plan)
 	case plan.Objection != "":
-		a.recoveryReq = nil
-		msg.req.Refuse(errors.New(plan.Objection))
+		a.resume()
+		req.Refuse(errors.New(plan.Objection))
 	default:
-		a.node.takeRecoverySnapshot(msg.req, plan)
+		a.startRecovery(req, plan)
 	}
 }
 
-// takeRecoverySnapshot takes a snapshot of the state. When the node is reopened, the
+// startRecovery takes a snapshot of the state. When the node is reopened, the
 // state machine restores this snapshot and applies the entries after it again.
-func (n *node) takeRecoverySnapshot(req *messages.RecoverPeers, plan messages.RecoveryPlan) {
+func (a *raftActor) startRecovery(req *messages.RecoverPeers, plan messages.RecoveryPlan) {
+	a.advance(recoveryApproved)
+	a.recovery = recovery{req, plan}
+	n := a.node
 	n.running.Go(func() {
 		err := n.raft.Snapshot().Error()
 		if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			err = nil
 		}
-		n.notify(&recoverySnapshotTaken{req, plan, err})
+		n.notify(&recoverySnapshotTaken{err})
 	})
 }
 
 // recoverySnapshotTaken closes the node and opens it again with the new peer set.
 func (a *raftActor) recoverySnapshotTaken(msg *recoverySnapshotTaken) {
-	err := msg.err
+	plan, err := a.recovery.plan, msg.err
 	if err == nil && a.role.leaderID != "" {
-		err = fmt.Errorf("%s has become the leader", describeServer(msg.plan, a.role.leaderID))
+		err = fmt.Errorf("%s has become the leader", describeServer(plan, a.role.leaderID))
 	}
 	if err != nil {
-		a.recoveryReq = nil
 		a.log.Warn("the peer set was not recovered", zap.Error(err))
-		msg.req.Refuse(fmt.Errorf("nothing was changed: %w", err))
+		a.recovery.fail(fmt.Errorf("nothing was changed: %w", err))
+		a.resume()
 		return
 	}
-	peers := newPeers(msg.plan)
+	cfg := a.cfg
+	cfg.forcedPeers = newPeers(plan)
 	a.log.Warn("recovering the peer set at an operator's request: the lost servers are removed, and writes that only they had are lost",
-		zap.String("peers", formatServers(peers)), zap.Int("voters_before", msg.plan.Voters))
-	n, cfg, notify := a.node, a.cfg, a.notify
-	cfg.forcedPeers = peers
-	a.refusePending()
+		zap.String("peers", formatServers(cfg.forcedPeers)), zap.Int("voters_before", plan.Voters))
+	a.suspend()
 	a.role = role{state: messages.Follower, term: a.role.term}
 	a.publish()
-	a.node, a.writeErr, a.recovery = nil, nil, &recovery{msg.req, msg.plan}
-	result := make(chan *openResult, 1)
-	a.opening = result
-	go func() {
-		n.stop()
-		notify(&nodeStopped{})
-		next, err := open(cfg, notify)
-		result <- &openResult{next, err}
-		notify(&openDone{})
-	}()
-}
-
-// recoveryDone takes over the node with the new peer set.
-func (a *raftActor) recoveryDone(ctx actor.Context, msg *openResult) {
-	r := a.recovery
-	a.recovery, a.recoveryReq = nil, nil
-	if msg.err != nil {
-		err := fmt.Errorf("the peer set was not recovered, so the agent is exiting: %w", msg.err)
-		r.req.Refuse(err)
-		ctx.Request(ctx.Parent(), &messages.StartFailed{Err: err})
-		return
-	}
-	a.node = msg.node
-	a.publish()
-	a.startMonitor()
-	a.handleEarly(ctx)
-	r.plan.Done = true
-	r.req.Answer(r.plan)
+	a.advance(stateSaved)
+	a.openNode(cfg)
 }
 
 // forcePeers appends the peer set to the log. Raft uses the newest peer set in the log,

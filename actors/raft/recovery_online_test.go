@@ -58,7 +58,7 @@ func TestPlanRecovery(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			plan := planRecovery(tt.self, tt.peers, tt.leader, tt.pool, tt.tails)
+			plan := survey{self: tt.self, peers: tt.peers, leader: tt.leader, pool: tt.pool, logEnds: tt.tails}.commandPlan()
 			var remain []string
 			for _, p := range newPeers(plan) {
 				if !p.Voter {

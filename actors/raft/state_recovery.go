@@ -16,6 +16,7 @@ type logEnd struct {
 	err         error
 	partial     bool // the server is catching up after a start with an empty log
 	hasFile     bool // it is waiting to apply peers.json
+	leads       bool
 
 	unreportedPeers []string // the addresses in its peer set, if it has one but reports index 0
 }
@@ -24,19 +25,29 @@ func (e logEnd) compare(o logEnd) int {
 	return cmp.Or(cmp.Compare(e.term, o.term), cmp.Compare(e.index, o.index))
 }
 
-// recoveryServers returns the servers that a recovery has to consider: those of the
-// peer set. If this server has left the peer set, and the servers in it have been lost
-// since, the live servers outside of the peer set count as well. This server is one of
-// them, and another one may have left later and have a newer log.
-func recoveryServers(self string, peers []messages.RaftServer, pool *messages.PoolView) []messages.RaftServer {
-	all := slices.Clone(peers)
-	if len(peers) == 0 || pool == nil || hasPeer(peers, self) {
+// survey is what a server knows when it decides about a recovery, for the command and for peers.json.
+type survey struct {
+	self    string
+	leader  string // the ID of the leader that this server knows, or ""
+	peers   []messages.RaftServer
+	listed  peerList // nil for the command
+	pool    *messages.PoolView
+	logEnds map[string]logEnd // by ID
+}
+
+// servers returns every server that may have the cluster's latest log. This server's peer set may be outdated, so the cluster's other live
+// servers also count. If this server has left the peer set, it is one of them, and another may have left later.
+func (s survey) servers() []messages.RaftServer {
+	all := s.listed.with(s.peers)
+	if len(s.peers) == 0 || s.pool == nil {
 		return all
 	}
-	for _, m := range pool.Members {
-		if s, err := serverOf(m); isServer(m) && m.Status == messages.MemberAlive && err == nil && !hasPeer(all, s.ID) {
-			s.Voter = false
-			all = append(all, s)
+	for _, m := range s.pool.Members {
+		server, err := serverOf(m)
+		ours := !hasPeer(s.peers, s.self) || s.pool.Cluster != "" && m.Tags[messages.ClusterTag] == s.pool.Cluster
+		if ours && isServer(m) && m.Status == messages.MemberAlive && err == nil && !hasPeer(all, server.ID) {
+			server.Voter = false
+			all = append(all, server)
 		}
 	}
 	return all
@@ -46,44 +57,60 @@ func hasPeer(peers []messages.RaftServer, id string) bool {
 	return slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == id })
 }
 
-// planRecovery plans how this server can continue without the lost servers. peers is
-// the peer set, leader the ID of the leader or "", and logEnds what each server has
-// answered.
-func planRecovery(self string, peers []messages.RaftServer, leader string, pool *messages.PoolView, logEnds map[string]logEnd) messages.RecoveryPlan {
+// anyLeader returns the leader that this server knows, or a server that reports that it leads, or the zero value.
+func (s survey) anyLeader() messages.RaftServer {
+	for _, p := range s.servers() {
+		if p.ID == s.leader || s.logEnds[p.ID].leads {
+			return p
+		}
+	}
+	return messages.RaftServer{ID: s.leader}
+}
+
+// draft returns a plan without an objection. It keeps the listed servers, or for the command the peers that respond.
+func (s survey) draft() messages.RecoveryPlan {
 	var plan messages.RecoveryPlan
-	for _, p := range recoveryServers(self, peers, pool) {
-		end, asked := logEnds[p.ID]
-		if !asked {
-			end.err = fmt.Errorf("the server was not queried")
-		}
-		s := messages.RecoveryServer{
-			ID: p.ID, Address: p.Address, Voter: p.Voter, Self: p.ID == self, Status: messages.MemberNone,
-			LastTerm: end.term, LastIndex: end.index, Keep: end.err == nil && (p.ID == self || hasPeer(peers, p.ID)),
-		}
-		if end.err != nil {
-			s.Problem = end.err.Error()
-		}
-		if pool != nil {
-			for _, m := range pool.Members {
-				if isServer(m) && m.Tags["id"] == p.ID && s.Status != messages.MemberAlive {
-					s.Node, s.Status = m.Name, m.Status
-				}
-			}
-		}
-		if p.Voter {
+	for _, p := range s.servers() {
+		server := s.describe(p)
+		server.Keep = hasPeer(s.listed, p.ID) || s.listed == nil && server.Problem == "" && (server.Self || hasPeer(s.peers, p.ID))
+		if votes(s.peers, p.ID) {
 			plan.Voters++
-			if mayVote(s) && !end.partial {
-				plan.Present++
-			}
 		}
-		plan.Servers = append(plan.Servers, s)
+		if s.isPresent(server) {
+			plan.Present++
+		}
+		plan.Servers = append(plan.Servers, server)
 	}
 	plan.Quorum = plan.Voters/2 + 1
 	slices.SortFunc(plan.Servers, func(a, b messages.RecoveryServer) int {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
 	})
-	plan.Objection = recoveryObjection(plan, self, leader, logEnds)
 	return plan
+}
+
+func (s survey) describe(p messages.RaftServer) messages.RecoveryServer {
+	end, asked := s.logEnds[p.ID]
+	server := messages.RecoveryServer{
+		ID: p.ID, Address: p.Address, Voter: p.Voter, Self: p.ID == s.self, Status: messages.MemberNone, LastTerm: end.term, LastIndex: end.index,
+	}
+	if !asked {
+		server.Problem = "the server was not queried"
+	} else if end.err != nil {
+		server.Problem = end.err.Error()
+	}
+	if s.pool != nil {
+		for _, m := range s.pool.Members {
+			if isServer(m) && m.Tags["id"] == p.ID && server.Status != messages.MemberAlive {
+				server.Node, server.Status = m.Name, m.Status
+			}
+		}
+	}
+	return server
+}
+
+// isPresent reports whether a server counts towards the old peer set's quorum.
+func (s survey) isPresent(server messages.RecoveryServer) bool {
+	return votes(s.peers, server.ID) && mayVote(server) && !s.logEnds[server.ID].partial && !s.waitsForFile(server.ID)
 }
 
 // mayVote reports whether a server could take part in an election. One that is silent may, as long as gossip lists it as alive.
@@ -94,30 +121,36 @@ func mayVote(s messages.RecoveryServer) bool {
 	return s.LastIndex > 0
 }
 
-// recoveryObjection returns why the plan must not be executed, for the operator; "" if
-// it can be.
-func recoveryObjection(plan messages.RecoveryPlan, self, leader string, logEnds map[string]logEnd) string {
-	if leader != "" {
-		return fmt.Sprintf("%s is the leader, so no recovery is needed; remove a lost server with consul operator raft remove-peer", describeServer(plan, leader))
-	}
-	if plan.Voters == 0 {
+// commandPlan plans `consul operator raft recover`.
+func (s survey) commandPlan() messages.RecoveryPlan {
+	plan := s.draft()
+	plan.Objection = s.objection(plan)
+	return plan
+}
+
+// objection returns why a recovery on this server could discard acknowledged writes, or "". Every recovery must pass it.
+func (s survey) objection(plan messages.RecoveryPlan) string {
+	switch leader := s.anyLeader().ID; {
+	case leader != "":
+		return describeServer(plan, leader) + " is the leader, so no recovery is needed; remove a lost server with consul operator raft remove-peer"
+	case plan.Voters == 0:
 		return "this server has no peer set yet: it is waiting to be added to one, or for bootstrap_expect"
-	}
-	if !slices.ContainsFunc(plan.Servers, func(s messages.RecoveryServer) bool { return s.Self }) {
+	case !hasPeer(s.servers(), s.self):
 		return "this server is not in its own peer set; run the command on one that is"
-	}
-	if plan.Present >= plan.Quorum {
+	case plan.Present >= plan.Quorum:
 		return fmt.Sprintf("%d of %d voters are alive (%s), which is a quorum; wait for them to elect a leader, and check that they can reach each other on port 8300",
-			plan.Present, plan.Voters, strings.Join(aliveVoters(plan), ", ")) + gossipLagHint(plan)
+			plan.Present, plan.Voters, strings.Join(s.presentVoters(plan), ", ")) + gossipLagHint(plan)
 	}
-	for _, s := range plan.Servers {
-		if len(logEnds[s.ID].unreportedPeers) > 0 {
-			return describeServer(plan, s.ID) + " may have a newer log, but its release does not report it; upgrade it, or stop it to discard its data"
+	for _, server := range plan.Servers {
+		if slices.ContainsFunc(s.logEnds[server.ID].unreportedPeers, s.listed.lacks) { // if it has applied the file, it can win an election
+			return describeServer(plan, server.ID) + " may have a newer log, but its release does not report it; " +
+				cmp.Or(s.fileRemedy(server.ID), "upgrade it, or stop it to discard its data")
 		}
-		if s.Problem == "" && logEnds[s.ID].compare(logEnds[self]) > 0 {
-			return fmt.Sprintf("%s has a newer log (term %d, index %d) than this server (term %d, index %d); run it there",
-				describeServer(plan, s.ID), s.LastTerm, s.LastIndex, logEnds[self].term, logEnds[self].index)
-		}
+	}
+	latest := slices.MaxFunc(plan.Servers, func(a, b messages.RecoveryServer) int { return s.logEnds[a.ID].compare(s.logEnds[b.ID]) })
+	if own := s.logEnds[s.self]; s.logEnds[latest.ID].compare(own) > 0 {
+		return fmt.Sprintf("%s has a newer log (term %d, index %d) than this server (term %d, index %d); %s",
+			describeServer(plan, latest.ID), latest.LastTerm, latest.LastIndex, own.term, own.index, cmp.Or(s.fileRemedy(latest.ID), "run it there"))
 	}
 	return ""
 }
@@ -146,11 +179,11 @@ func describeServer(plan messages.RecoveryPlan, id string) string {
 	return fmt.Sprintf("server %s", id)
 }
 
-// aliveVoters returns the names of the voters that are alive.
-func aliveVoters(plan messages.RecoveryPlan) (all []string) {
-	for _, s := range plan.Servers {
-		if s.Voter && mayVote(s) {
-			all = append(all, cmp.Or(s.Node, s.ID))
+// presentVoters returns the names of the voters that count towards the quorum.
+func (s survey) presentVoters(plan messages.RecoveryPlan) (all []string) {
+	for _, server := range plan.Servers {
+		if s.isPresent(server) {
+			all = append(all, cmp.Or(server.Node, server.ID))
 		}
 	}
 	return all

@@ -22,7 +22,7 @@ type peerList []messages.RaftServer
 
 // with returns the listed servers, and the other servers of a peer set.
 func (l peerList) with(peers []messages.RaftServer) []messages.RaftServer {
-	return slices.Concat(l, slices.DeleteFunc(peers, func(p messages.RaftServer) bool { return hasPeer(l, p.ID) }))
+	return slices.Concat(l, slices.DeleteFunc(slices.Clone(peers), func(p messages.RaftServer) bool { return hasPeer(l, p.ID) }))
 }
 
 func (l peerList) lacks(address string) bool {
@@ -60,72 +60,61 @@ func (w *peersFileWait) observe(logEnds map[string]logEnd, now time.Time) time.D
 	return now.Sub(w.changed)
 }
 
-// fileRecovery is what a server knows when it decides about peers.json. The other servers decide independently, and only one may apply it.
-type fileRecovery struct {
-	self    string
-	listed  peerList
-	old     []messages.RaftServer
-	pool    *messages.PoolView
-	logEnds map[string]logEnd
-}
-
-// plan keeps all listed servers. As in any recovery, a server without a known log becomes a voter only when it has caught up.
-func (r fileRecovery) plan(unchanged time.Duration) messages.RecoveryPlan {
-	plan := planRecovery(r.self, r.listed, "", r.pool, r.logEnds)
-	for i := range plan.Servers {
-		plan.Servers[i].Keep = true
-	}
-	plan.Objection = cmp.Or(r.oldQuorum(), r.betterServer(plan), r.unknownLog(plan, unchanged))
+// filePlan plans the recovery from peers.json. As in any recovery, a server without a known log becomes a voter only when it has caught up.
+func (s survey) filePlan(unchanged time.Duration) messages.RecoveryPlan {
+	plan := s.draft()
+	plan.Objection = cmp.Or(s.objection(plan), s.preferredServer(plan), s.unknownLog(plan, unchanged))
 	return plan
 }
 
-// oldQuorum objects if the old peer set can commit writes on a listed server without this one. The recovery would discard them.
-func (r fileRecovery) oldQuorum() string {
-	running := func(p messages.RaftServer) bool { return p.ID != r.self && r.logEnds[p.ID].index > 0 }
-	lacksFile := func(p messages.RaftServer) bool { return running(p) && !r.logEnds[p.ID].hasFile }
-	if slices.ContainsFunc(r.listed, lacksFile) && messages.QuorumOf(r.old, running).Holds() {
-		return "the other servers have a quorum, so no recovery is needed; delete the file, and restart this server"
+// removesNone reports whether the file lists the whole peer set.
+func (s survey) removesNone() bool { return len(s.listed.with(s.peers)) == len(s.listed) }
+
+// waitsForFile reports whether a server commits no writes with the old peer set. A server with the file does not stand for election, but
+// follows a listed server that lacks it. This server abandons its recovery in that case.
+func (s survey) waitsForFile(id string) bool {
+	mayLead := func(p messages.RaftServer) bool { return s.logEnds[p.ID].index > 0 && !s.logEnds[p.ID].hasFile }
+	return s.listed != nil && s.logEnds[id].hasFile && (id == s.self || !slices.ContainsFunc(s.listed, mayLead))
+}
+
+// fileRemedy says how a recovery can use another server's log. It returns "" for the command.
+func (s survey) fileRemedy(id string) string {
+	switch {
+	case s.listed == nil:
+		return ""
+	case !hasPeer(s.listed, id):
+		return "add it to the file, copy the file to that server, and restart both; or stop it to discard its data"
+	case s.logEnds[id].hasFile:
+		return "it will apply the file, so see its log"
+	}
+	return "copy the file to that server, and restart it"
+}
+
+// preferredServer objects if another server with an equal log should apply its file. The servers decide independently, so all prefer the
+// voter with the lowest ID.
+func (s survey) preferredServer(plan messages.RecoveryPlan) string {
+	self := votes(s.listed, s.self)
+	for _, other := range plan.Servers {
+		end, voter := s.logEnds[other.ID], other.Voter || !other.Keep // an unlisted server has a different file
+		preferred := voter && !self || voter == self && other.ID < s.self
+		if preferred && end.hasFile && end.compare(s.logEnds[s.self]) == 0 {
+			return describeServer(plan, other.ID) + " has the latest log, and will apply it; see that server's log"
+		}
 	}
 	return ""
 }
 
-// betterServer objects if another server should apply the file. Among equal logs, it prefers the voter with the lowest ID.
-func (r fileRecovery) betterServer(plan messages.RecoveryPlan) string {
-	rank := func(p messages.RaftServer) int {
-		switch {
-		case !r.logEnds[p.ID].hasFile:
-			return 0
-		case !p.Voter:
-			return 1
-		}
-		return 2
-	}
-	best := slices.MaxFunc(r.listed, func(a, b messages.RaftServer) int {
-		return cmp.Or(r.logEnds[a.ID].compare(r.logEnds[b.ID]), cmp.Compare(rank(a), rank(b)), cmp.Compare(b.ID, a.ID))
-	})
-	switch {
-	case best.ID == r.self:
-		return ""
-	case r.logEnds[best.ID].hasFile:
-		return describeServer(plan, best.ID) + " has the latest log, and will apply it; see that server's log"
-	}
-	return describeServer(plan, best.ID) + " has a newer log; copy the file to that server, and restart it"
-}
-
 // unknownLog objects while a listed server may still turn out to have a later log.
-func (r fileRecovery) unknownLog(plan messages.RecoveryPlan, unchanged time.Duration) string {
-	majority := messages.QuorumOf(r.listed, func(p messages.RaftServer) bool { return r.logEnds[p.ID].err == nil }).Holds()
-	for _, s := range plan.Servers {
-		if slices.ContainsFunc(r.logEnds[s.ID].unreportedPeers, r.listed.lacks) { // with the old peer set, it cannot win an election
-			return describeServer(plan, s.ID) + " may have a newer log, but its release does not report it; copy the file to that server, and restart it"
-		}
-		if s.Problem != "" && (mayVote(s) || !majority) {
-			return describeServer(plan, s.ID) + " does not respond; start it, or correct the file and restart this server"
+func (s survey) unknownLog(plan messages.RecoveryPlan, unchanged time.Duration) string {
+	majority := messages.QuorumOf(s.listed, func(p messages.RaftServer) bool { return s.logEnds[p.ID].err == nil }).Holds()
+	for _, server := range plan.Servers {
+		if server.Keep && server.Problem != "" && (mayVote(server) || !majority) {
+			return describeServer(plan, server.ID) + " does not respond; start it, or correct the file and restart this server"
 		}
 	}
-	for _, s := range plan.Servers {
-		if s.LastIndex == 0 && unchanged < listedGrace {
-			return fmt.Sprintf("waiting %v for %s, which has not reported a log", listedGrace, describeServer(plan, s.ID))
+	for _, server := range plan.Servers {
+		if server.Keep && server.LastIndex == 0 && unchanged < listedGrace {
+			return fmt.Sprintf("waiting %v for %s, which has not reported a log", listedGrace, describeServer(plan, server.ID))
 		}
 	}
 	return ""

@@ -96,7 +96,7 @@ type checkpointDue struct{}
 
 func (a *raftActor) armCheckpoint() {
 	if a.cfg.Verify {
-		a.checkpointTimer = a.sendAfter(a.cfg.VerifyInterval, &checkpointDue{})
+		a.timers.set(checkpointTimer, a.sendAfter(a.cfg.VerifyInterval, &checkpointDue{}))
 	}
 }
 
