@@ -73,7 +73,11 @@ func TestOtherClusterWithTheSameNodeID(t *testing.T) {
 		stray.stop()
 		stray.cfg.DataDir, stray.cfg.BootstrapExpect = t.TempDir(), 1
 		stray.cfg.Pool, stray.cfg.IsEmpty = nil, func() bool { return false }
+		listening.Delete(stray.cfg.Advertise)
 		stray.start().leads().mustPut("theirs")
+		time.Sleep(youngCluster + time.Second)
+		listening.Store(stray.cfg.Advertise, stray)
+		time.Sleep(foreignExpiry)
 		leader.leads().mustPut("ours")
 		await(t, "the leader finds it silent", func() bool { return leader.status.Load().SilenceOf(stray.cfg.NodeID) > 3*time.Second })
 		if !stray.status.Load().Leads() || !slices.Equal(stray.words.get(), []string{"theirs"}) || leader.status.Load().SilenceOf(followers[1].cfg.NodeID) > 0 {
@@ -81,6 +85,21 @@ func TestOtherClusterWithTheSameNodeID(t *testing.T) {
 		}
 		if err := CheckDataDir(stray.cfg.DataDir); err != nil {
 			t.Errorf("a cluster with data has yielded: %v", err)
+		}
+	})
+}
+
+func TestYoungClusterYieldsDespiteWrites(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		_, followers := newDurableCluster(t)
+		rebuilt := followers[0]
+		rebuilt.stop()
+		rebuilt.cfg.DataDir, rebuilt.cfg.BootstrapExpect = t.TempDir(), 1
+		rebuilt.cfg.Pool, rebuilt.cfg.IsEmpty = nil, func() bool { return false }
+		rebuilt.start()
+		time.Sleep(foreignExpiry)
+		if err := CheckDataDir(rebuilt.cfg.DataDir); err == nil || !strings.Contains(err.Error(), "has since accepted writes") {
+			t.Errorf("its next start: %v", err)
 		}
 	})
 }

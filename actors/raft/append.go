@@ -1,10 +1,13 @@
 package raft
 
 import (
+	"context"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
@@ -33,12 +36,31 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		}
 	}
 	e.contacts.setStored(string(id), stored, committed)
-	if err != nil {
+	switch {
+	case err != nil:
 		e.awaitReturn(id, target, args.Term)
-	} else if rejectsFirstEntry(args, resp) {
+	case rejectsFirstEntry(args, resp):
 		e.node.snapshotFor(id)
+	case !resp.Success && resp.LastLog == 0 && resp.Term <= args.Term:
+		return e.node.preventReplay(messages.RaftServer{ID: string(id), Address: string(target)})
 	}
 	return err
+}
+
+// preventReplay makes an empty follower that may run Consul start from a current snapshot. If it replayed the log, it would drop the config
+// entries that only our rules accept. The library sends the snapshot once the log's first entry is gone. It blocks.
+func (n *node) preventReplay(follower messages.RaftServer) error {
+	r := n.ask(n.stream.ctx, follower) // gossip may still describe its predecessor
+	if r.err == nil && r.stats.Self != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(n.stream.ctx, pollTimeout)
+	defer cancel()
+	_ = n.fsm.progress.await(ctx, n.raft.LastIndex(), n.applied) // times out if the quorum needs this follower
+	if err := n.shortenLog(n.raft.LastIndex() - 1); err != nil {
+		return fmt.Errorf("take a snapshot for a Consul server: %w", err)
+	}
+	return nil
 }
 
 // awaitReturn suspends replication to a server that is down, until it responds to a heartbeat. The library would double its pause after

@@ -166,7 +166,9 @@ func TestLostMajorityReturns(t *testing.T) {
 				survivor.leads().mustPut(numbered("recovered", 5)...)
 				want := append([]string{"shared"}, numbered("recovered", 5)...)
 
+				listening.Delete(survivor.cfg.Advertise) // it would veto their election
 				rival, _ := leaderOf(t, lost[0].start(), lost[1].start())
+				listening.Store(survivor.cfg.Advertise, survivor)
 				rival.leads().mustPut(numbered("lost", lostWrites)...)
 				time.Sleep(10 * time.Second) // several election timeouts
 				synctest.Wait()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
@@ -17,18 +18,12 @@ import (
 // unwritableDelay is how long a server that cannot write its log leaves elections to the others.
 const unwritableDelay = 10 * time.Second
 
-// campaign is one round of pre-votes. It has no deadline, so slow voters also count.
-type campaign struct {
-	term    uint64
-	began   time.Time
-	granted map[string]bool // by server ID
-}
-
 // Messages about elections.
 type (
 	preVoteReceived struct {
-		of    *campaign
+		of    *monitoring
 		voter string
+		preVote
 	}
 	preVoteGiven struct {
 		candidate string
@@ -52,6 +47,9 @@ func (a *raftActor) watchLeader(due time.Time) {
 	}
 	wasLost := e.absence.lost
 	e.observe(s)
+	if s.role.leaderID != "" && !e.absence.lost {
+		a.monitor.campaign.foundLeader()
+	}
 	if e.absence.lost && !wasLost && s.role.follows() && votes(n.peers(), a.cfg.NodeID) {
 		n.reportTimeout(s.role)
 	}
@@ -79,24 +77,38 @@ func (a *raftActor) maybeCampaign() {
 	if !ourTurn {
 		return
 	}
-	n := a.node
-	c := &campaign{term: n.raft.CurrentTerm(), began: time.Now(), granted: map[string]bool{}}
-	if a.cfg.PreVoteDisabled || n.soleVoter() {
-		n.standForElection(c.term)
+	m, n, term, now := a.monitor, a.node, a.node.raft.CurrentTerm(), time.Now()
+	if a.cfg.PreVoteDisabled || a.wonPreVote(term) {
+		n.standForElection(term)
 		return
 	}
-	c.granted[a.cfg.NodeID] = true
 	last := n.lastEntry()
-	req := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: c.term + 1, LastLogTerm: last.term, LastLogIndex: last.index}
 	for _, voter := range n.otherVoters() {
-		n.running.Go(func() {
-			var resp raft.RequestPreVoteResponse
-			err := n.transport.RequestPreVote(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address), req, &resp)
-			if err == nil && (resp.Granted || resp.Term > req.Term) { // only an election brings this server to the voter's later term
-				n.notify(&preVoteReceived{c, voter.ID})
-			}
-		})
+		allowed := m.campaign.ask(voter.ID, now)
+		if allowed {
+			n.running.Go(func() { n.notify(&preVoteReceived{m, voter.ID, n.requestPreVote(voter, term, last, now)}) })
+		}
 	}
+}
+
+// requestPreVote blocks.
+func (n *node) requestPreVote(voter messages.RaftServer, term uint64, last logEnd, now time.Time) preVote {
+	req := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: term + 1, LastLogTerm: last.term, LastLogIndex: last.index}
+	var resp raft.RequestPreVoteResponse
+	err := n.transport.RequestPreVote(raft.ServerID(voter.ID), raft.ServerAddress(voter.Address), req, &resp)
+	return preVote{
+		term: term, asked: now,
+		granted: err == nil && (resp.Granted || resp.Term > req.Term), // only an election brings this server to the voter's later term
+		veto:    err != nil && isRecoveredAt(serverid.Server{Cluster: n.clusterID(), ID: voter.ID}, err),
+	}
+}
+
+func (a *raftActor) wonPreVote(term uint64) bool {
+	m, after := a.monitor, a.node.lastContact()
+	if m.outranked.After(after) {
+		after = m.outranked
+	}
+	return m.campaign.won(a.cfg.NodeID, a.node.peers(), term, after, time.Now())
 }
 
 // voteRequested remembers the best candidate of the latest term.
@@ -112,11 +124,9 @@ func (a *raftActor) candidateIsOutdated() bool {
 }
 
 func (a *raftActor) preVoteReceived(msg *preVoteReceived) {
-	c, n := msg.of, a.node
-	c.granted[msg.voter] = true
-	current := c.began.After(a.monitor.outranked) && c.began.After(n.lastContact())
-	if current && a.wantsElection() && messages.QuorumOf(n.peers(), func(p messages.RaftServer) bool { return c.granted[p.ID] }).Holds() {
-		n.standForElection(c.term)
+	msg.of.campaign.record(msg.voter, msg.preVote)
+	if term := a.node.raft.CurrentTerm(); a.wantsElection() && a.wonPreVote(term) {
+		a.node.standForElection(term)
 	}
 }
 

@@ -39,9 +39,8 @@ func (e *electorate) Consumer() <-chan raft.RPC { return e.requests }
 
 // RequestPreVote implements raft.WithPreVote. The raft library of Consul's servers, up to
 // version 1.6, knows no pre-votes and closes the connection on which one arrives. That counts
-// as a granted vote, as the library counts an answer that says so: a pre-vote only keeps a
-// candidate that cannot win from disturbing the leader. Counted as refused, it would keep two
-// servers of three without a leader.
+// as a granted vote unless the server reports a leader. If it never counted, two servers of
+// three would stay without a leader.
 func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if own := e.node.assessment.Load(); own.abstains || own.hung(time.Now()) {
 		resp.Term, resp.Granted = args.Term, false
@@ -59,8 +58,9 @@ func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 			if err != nil {
 				return err
 			}
-			e.node.log.Debug("a server does not support pre-vote; counting its vote as granted", zap.String("id", string(id)))
-			resp.Term, resp.Granted = args.Term, true
+			stats := e.node.ask(e.node.stream.ctx, messages.RaftServer{ID: string(id), Address: string(target)}).stats
+			resp.Term, resp.Granted = args.Term, !hearsLeader(stats, timingFor(e.node.cfg.RaftMultiplier).silence)
+			e.node.log.Debug("a server does not support pre-vote", zap.String("id", string(id)), zap.Bool("granted", resp.Granted))
 			return nil
 		}
 		if !errors.Is(err, io.EOF) {

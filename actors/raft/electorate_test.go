@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
@@ -66,7 +67,7 @@ func (c withoutPreVotes) Write(b []byte) (int, error) {
 // Read returns what a read from a connection returns that the other side has closed.
 func (c withoutPreVotes) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if errors.Is(err, net.ErrClosed) {
+	if errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe) {
 		err = io.EOF
 	}
 	return n, err
@@ -129,4 +130,24 @@ func TestClosedConnectionIsNotAPreVote(t *testing.T) {
 	if got := alone.status.Load().Stats()["term"]; got != term {
 		t.Errorf("its term has advanced from %s to %s", term, got)
 	}
+}
+
+// TestPeersWithoutPreVotesKeepTheirLeader: a follower that gets no heartbeats can still reach the other servers.
+func TestPeersWithoutPreVotesKeepTheirLeader(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := newDurableCluster(t)
+		deaf, dial, term := followers[0], followers[0].cfg.Dial, leader.status.Load().Term
+		deaf.stop()
+		deaf.cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(ctx, address)
+			return withoutPreVotes{conn}, err
+		}
+		listening.Delete(deaf.cfg.Advertise)
+		deaf.start()
+		time.Sleep(10 * time.Second)
+		asked := deaf.logs.FilterMessageSnippet("does not support pre-vote").Len()
+		if now := leader.status.Load(); asked == 0 || !now.Leads() || now.Term != term {
+			t.Errorf("after %d pre-votes, the leader of term %d is %s in term %d", asked, term, now.State, now.Term)
+		}
+	})
 }

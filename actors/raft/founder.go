@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
@@ -54,33 +56,52 @@ func (n *node) hasLog(address string, advertisesID bool) bool {
 	return err == nil && (stats.LastIndex > 0 || stats.LastContact == "" && advertisesID)
 }
 
-// yieldTo stops the agent if it has created a cluster that is still empty, because another cluster's leader has this server's address
-// in its peer set. It deletes nothing. Any goroutine may call it.
+// youngCluster is the age up to which a new cluster yields even if it has data. The old leader's message races with the first writes. An
+// older cluster with data never yields, because a reused address would cause an outage.
+const youngCluster = 30 * time.Second
+
+// writesMark follows the leader's address in supersededFile if the new cluster has data.
+const writesMark = " with writes"
+
+// yieldTo stops the agent if it has created a cluster that is still young or empty, because another cluster's leader has this server's
+// address in its peer set. It deletes nothing. Any goroutine may call it.
 func (n *node) yieldTo(leader string) {
-	first := n.founder.Swap(false) // a cluster that has had data is never stopped
-	if !first || n.cfg.IsEmpty == nil || !n.cfg.IsEmpty() {
+	first := n.founder.Swap(false)
+	if !first {
 		return
 	}
-	err := supersededError(n.dir, leader)
+	record := leader
+	if n.cfg.IsEmpty == nil || !n.cfg.IsEmpty() {
+		if time.Since(n.replay.start) > youngCluster {
+			return
+		}
+		record += writesMark
+	}
+	err := supersededError(n.dir, record)
 	if n.dir != "" {
-		err = errors.Join(err, durable.WriteFile(filepath.Join(n.dir, supersededFile), []byte(leader), 0o600))
+		err = errors.Join(err, durable.WriteFile(filepath.Join(n.dir, supersededFile), []byte(record), 0o600))
 	}
 	n.notify(&superseded{err})
 }
 
 func checkSuperseded(dir string) error {
-	if leader, err := os.ReadFile(filepath.Join(dir, supersededFile)); err == nil {
-		return supersededError(dir, string(leader))
+	if record, err := os.ReadFile(filepath.Join(dir, supersededFile)); err == nil {
+		return supersededError(dir, string(record))
 	}
 	return nil
 }
 
-func supersededError(dir, leader string) error {
+func supersededError(dir, record string) error {
 	join, keep := "start it", "start it again"
 	if dir != "" {
 		join, keep = "move "+filepath.Dir(dir)+" aside, and start it", "delete "+filepath.Join(dir, supersededFile)
 	}
+	leader, hasWrites := strings.CutSuffix(record, writesMark)
+	var writes string
+	if hasWrites {
+		writes = "This server has since accepted writes that the running cluster lacks; repeat them there. "
+	}
 	return fmt.Errorf("raft: this server has created an empty cluster in bootstrap mode, but its address belongs to a server of the running cluster "+
-		"whose leader is %q. To join that cluster, %s with -retry-join and the other servers' addresses. "+
-		"To run a separate cluster, remove this address there with `consul operator raft remove-peer`, and %s", leader, join, keep)
+		"whose leader is %q. %sTo join that cluster, %s with -retry-join and the other servers' addresses. "+
+		"To run a separate cluster, remove this address there with `consul operator raft remove-peer`, and %s", leader, writes, join, keep)
 }

@@ -56,14 +56,11 @@ func (n *node) accept(rpc raft.RPC) error {
 			n.yieldTo(string(req.Addr))
 		}
 	}
-	if err := cmp.Or(to.Check(self), n.fence.Load().check(rpc)); err != nil {
+	if err := cmp.Or(to.Check(self), n.fence.Load().check(rpc), n.rejectLost(rpc, term)); err != nil {
 		return err
 	}
 	if to.ID == "" && n.isStranger(rpc) {
 		return errStranger
-	}
-	if n.wasLost(rpc, term) {
-		return errRecovered
 	}
 	if err := n.guardLostLog(rpc, to); err != nil {
 		return err

@@ -39,6 +39,7 @@ const (
 type monitoring struct {
 	monitor
 	election  electionTimer
+	campaign  campaign
 	file      peersFileWait
 	outranked time.Time // see preVoteGiven
 	preVoted  uint64    // the latest term for which this server has granted a pre-vote
@@ -101,7 +102,7 @@ func (a *raftActor) handleMonitor(msg any) {
 func (a *raftActor) startMonitor() {
 	t := timingFor(a.cfg.RaftMultiplier)
 	a.monitor = &monitoring{
-		monitor: newMonitor(t), election: electionTimer{timing: t},
+		monitor: newMonitor(t), election: electionTimer{timing: t}, campaign: campaign{ballots: map[string]ballot{}},
 		probing: map[string]bool{}, voters: map[string]*wire.RaftStats{},
 	}
 	a.publishProgress()
@@ -295,7 +296,7 @@ func (a *raftActor) publishProgress() {
 	}
 	e := &a.monitor.election
 	p.leaderTimeout, p.electionTimeout, p.responding = e.leaderTimeout(), e.electionTimeout(), slices.Collect(maps.Keys(a.monitor.voters))
-	p.fileObjection = a.monitor.file.objection
+	p.obstacle = a.electionObstacle()
 	if e.absence.lost {
 		p.lostAt = e.last.at
 	}
@@ -312,7 +313,7 @@ func (a *raftActor) publishProgress() {
 }
 
 func (a *raftActor) reportConditions() {
-	failing := a.role.leaderID == "" && a.writeErr == nil && a.node.listed.Load() == nil && votes(a.node.peers(), a.cfg.NodeID) &&
+	failing := a.role.leaderID == "" && a.writeErr == nil && a.electionObstacle() == "" && votes(a.node.peers(), a.cfg.NodeID) &&
 		a.quorumReports(func(s *wire.RaftStats) bool { return s.Problem != "" && s.Unwritable == "" })
 	all := slices.Concat(a.monitor.conditions(a.writeErr), a.monitor.election.conditions(failing), a.node.foreign.Load().conditions())
 	if !slices.Equal(all, a.conditions) {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -45,10 +46,22 @@ func (a *raftActor) logNoLeader() {
 	a.scheduleNoLeaderCheck()
 }
 
+// electionObstacle returns why a recovery keeps this server from standing for election, or "".
+func (a *raftActor) electionObstacle() string {
+	if a.node.listed.Load() != nil {
+		return "peers.json is not applied yet: " + cmp.Or(a.monitor.file.objection, "the recovery is in progress")
+	}
+	if address := a.monitor.campaign.vetoedBy(a.node.peers()); address != "" {
+		return "the server at " + address + " was recovered without this one, and adds it again once both are in one gossip pool; " +
+			"run `consul join` with that server's address"
+	}
+	return ""
+}
+
 // noLeaderReason returns why the servers have no leader. Any goroutine may call it.
 func (n *node) noLeaderReason(expect int) string {
-	if objection := n.assessment.Load().fileObjection; objection != "" {
-		return "peers.json is not applied yet: " + objection
+	if obstacle := n.assessment.Load().obstacle; obstacle != "" {
+		return obstacle
 	}
 	c := n.cfg.expecting(expect)
 	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.assessment.Load().responding, n.whyNoVote)

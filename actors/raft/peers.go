@@ -2,8 +2,6 @@ package raft
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,10 +20,6 @@ func (n *node) putPeer(msg *messages.PutPeer) {
 		id, addr := raft.ServerID(msg.Server.ID), raft.ServerAddress(msg.Server.Address)
 		if !hasPeer(n.peers(), msg.Server.ID) {
 			n.transport.contacts.forget(msg.Server.ID)
-			if err := n.prepareLogFor(msg.Server.ID); err != nil {
-				msg.Refuse(err)
-				return
-			}
 		}
 		var f raft.IndexFuture
 		switch {
@@ -37,28 +31,6 @@ func (n *node) putPeer(msg *messages.PutPeer) {
 			f = n.raft.AddNonvoter(id, addr, 0, changeBudget)
 		}
 		msg.Settle(messages.Unit{}, writeError(f.Error()))
-	})
-}
-
-// prepareLogFor makes a new server that runs Consul start from a current snapshot. If it replayed the log, it would drop the config
-// entries that only our rules accept. The library sends the snapshot once the log's first entry is gone.
-func (n *node) prepareLogFor(id string) error {
-	if n.cfg.Pool == nil || !runsConsul(n.cfg.Pool.Load(), id) {
-		return nil
-	}
-	if err := n.raft.Barrier(changeBudget).Error(); err != nil {
-		return writeError(err)
-	}
-	if err := n.shortenLog(n.raft.LastIndex() - 1); err != nil {
-		return fmt.Errorf("take a snapshot for a new Consul server: %w", err)
-	}
-	return nil
-}
-
-func runsConsul(pool *messages.PoolView, id string) bool {
-	return pool != nil && slices.ContainsFunc(pool.Members, func(m messages.Member) bool {
-		s, ok := m.Server()
-		return ok && s.Consul && s.ID == id
 	})
 }
 

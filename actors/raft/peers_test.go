@@ -1,8 +1,7 @@
 package raft
 
 import (
-	"fmt"
-	"net/netip"
+	"context"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // replayCounter counts the entries that it applies instead of restoring them from a snapshot.
@@ -23,21 +23,36 @@ func (c *replayCounter) Apply(log *raft.Log) any {
 	return c.words.Apply(log)
 }
 
-func TestNewConsulServerDoesNotReplayTheLog(t *testing.T) {
-	for tag, replayed := range map[string]int32{"other": 0, messages.OwnTag: 2} {
-		pool, fsm := new(messages.Published[messages.PoolView]), new(replayCounter)
-		leader := newServer(t, "a", func(c *Config) { c.Bootstrap, c.DataDir, c.Pool = true, t.TempDir(), pool }).start().leads()
-		leader.mustPut("x", "y")
-		added := newServer(t, "b", func(c *Config) { c.FSM = fsm }).start()
-		addr := netip.MustParseAddrPort(added.cfg.Advertise)
-		tags := map[string]string{"role": "consul", "id": "b", "port": fmt.Sprint(addr.Port()), "ft_fs": "1", tag: "1"}
-		pool.Publish(&messages.PoolView{Members: []messages.Member{{Name: "b", Addr: addr.Addr(), Status: messages.MemberAlive, Tags: tags}}})
-		if _, err := do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: added.cfg.Advertise}}); err != nil {
-			t.Fatal(err)
-		}
-		await(t, "the new server has the state", func() bool { return slices.Equal(fsm.get(), []string{"x", "y"}) })
-		if got := fsm.applied.Load(); got != replayed {
-			t.Errorf("a server with the tag %q has replayed %d entries, want %d", tag, got, replayed)
-		}
+// TestEmptyConsulServerDoesNotReplayTheLog adds a server, and then replaces it without a change of the peer set.
+func TestEmptyConsulServerDoesNotReplayTheLog(t *testing.T) {
+	for consul, replayed := range map[bool]int32{true: 0, false: 2} {
+		inVirtualTime(t, func(t *testing.T) {
+			leader := newServer(t, "a", overPipes)
+			leader.cfg.Bootstrap, leader.cfg.DataDir = true, t.TempDir()
+			leader.cfg.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+				stats, err := probeServer(ctx, address)
+				if consul && err == nil {
+					stats.Self = nil
+				}
+				return stats, err
+			}
+			leader.start().leads()
+			added := newServer(t, "b", overPipes)
+			for round := range int32(2) {
+				leader.mustPut("x", "y")
+				fsm := new(replayCounter)
+				added.cfg.FSM = fsm
+				added.start()
+				if round == 0 {
+					_, err := do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: added.cfg.Advertise}})
+					noError(t, err)
+				}
+				await(t, "the new server has the state", func() bool { return slices.Equal(fsm.get(), leader.words.get()) })
+				if got, want := fsm.applied.Load(), replayed*(round+1); got != want {
+					t.Errorf("Consul: %t, round %d: it has replayed %d entries, want %d", consul, round, got, want)
+				}
+				added.stop()
+			}
+		})
 	}
 }

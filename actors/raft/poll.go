@@ -30,6 +30,15 @@ func hasWholeLog(stats *wire.RaftStats) bool {
 	return stats != nil && stats.LastIndex > 0 && !stats.CatchingUp
 }
 
+// hearsLeader reports whether a server leads, or has heard from its leader within a timeout. stats may be nil.
+func hearsLeader(stats *wire.RaftStats, timeout time.Duration) bool {
+	if stats == nil {
+		return false
+	}
+	silence, err := time.ParseDuration(stats.LastContact)
+	return err == nil && silence < timeout
+}
+
 func (r report) leaving() bool { return r.stats != nil && r.stats.Leaving }
 
 func (n *node) withoutSelf(servers []messages.RaftServer) []messages.RaftServer {

@@ -151,8 +151,17 @@ func TestPeersFileRecovers(t *testing.T) {
 			for _, s := range all[3:] {
 				s.start()
 			}
+			wantRecovered(t, 1, all[2])
+			for _, s := range all[3:] {
+				wantObjection(t, s, "was recovered without this one")
+				if s.logs.FilterMessageSnippet("no leader: the server at").Len() != 1 {
+					t.Errorf("%s has not logged the reason once", s.cfg.NodeID)
+				}
+			}
+			all[2].stop() // an operator's way back
 			lost, _ := leaderOf(t, all[3:]...)
 			lost.leads().mustPut("theirs")
+			all[2].start()
 			wantRecovered(t, 1, all[2])
 		},
 	} {

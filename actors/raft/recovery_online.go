@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -23,19 +25,34 @@ import (
 // term.
 const recoveryTermStep = 1000
 
-var errRecovered = errors.New("this server was recovered without the sender, which is not in its peer set")
+// recoveredText begins the error for a lost server, which then does not stand for election. The responder's IDs follow, because a pre-vote
+// names no addressee, and may reach another cluster's server.
+const recoveredText = "a recovery has removed the sender from the peer set of server "
 
-// wasLost reports whether a request comes from a server that a recovery has removed. It must not learn the new term from the response:
+var errNotListed = errors.New("this server has a peers.json that does not list the sender")
+
+// rejectLost returns an error for a request from a server that a recovery has removed. It must not learn the new term from the response:
 // with other lost servers, it could elect a leader for a later one, which would overwrite the recovered log.
-func (n *node) wasLost(rpc raft.RPC, term uint64) bool {
+func (n *node) rejectLost(rpc raft.RPC, term uint64) error {
 	req, ok := rpc.Command.(raft.WithRPCHeader)
 	if !ok || term == 0 {
-		return false
+		return nil
 	}
-	if listed := n.listed.Load(); listed != nil {
-		return !hasPeer(*listed, string(req.GetRPCHeader().ID))
+	sender, listed := req.GetRPCHeader().ID, n.listed.Load()
+	switch {
+	case listed != nil && !hasPeer(*listed, string(sender)):
+		return errNotListed
+	case listed == nil && term+recoveryTermStep/2 <= n.raft.CurrentTerm() && !hasPeer(n.peers(), string(sender)):
+		return errors.New(recoveredText + n.clusterID() + "/" + n.cfg.NodeID)
 	}
-	return term+recoveryTermStep/2 <= n.raft.CurrentTerm() && !hasPeer(n.peers(), string(req.GetRPCHeader().ID))
+	return nil
+}
+
+// isRecoveredAt reports whether err is a voter's own response to a lost server.
+func isRecoveredAt(voter serverid.Server, err error) bool {
+	ids, recovered := strings.CutPrefix(err.Error(), recoveredText)
+	cluster, id, _ := strings.Cut(ids, "/")
+	return recovered && voter.Check(serverid.Server{Cluster: cluster, ID: id}) == nil
 }
 
 // Messages about a recovery.

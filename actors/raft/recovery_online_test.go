@@ -3,11 +3,14 @@ package raft
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -164,4 +167,44 @@ func TestRecovery(t *testing.T) {
 			await(t, "all words are there after a restart", func() bool { return slices.Equal(s.words.get(), []string{"x", "y", "z"}) })
 		}
 	})
+}
+
+// delayedRestore is a state machine that takes several verification intervals to load.
+type delayedRestore struct{ words }
+
+func (d *delayedRestore) Restore(r io.ReadCloser) error {
+	time.Sleep(3 * time.Second)
+	return d.words.Restore(r)
+}
+
+func TestPeriodicWorkContinuesAfterARecovery(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+			overPipes(c)
+			c.DataDir, c.FSM, c.Verify, c.VerifyInterval = t.TempDir(), new(delayedRestore), true, time.Second
+		})...)
+		leader.leads().mustPut("x")
+		for _, s := range followers {
+			s.stop()
+		}
+		leader.cfg.Pool.Publish(poolOf(leader))
+		await(t, "there is no leader", func() bool { return leader.status.Load().LeaderID == "" })
+		_, err := do(leader, &messages.RecoverPeers{Confirm: true})
+		noError(t, err)
+		before := leader.leads().status.Load().AppliedIndex()
+		await(t, "it writes checkpoints", func() bool { return leader.status.Load().AppliedIndex() > before+2 })
+	})
+}
+
+func TestOnlyTheVoterItselfCanVeto(t *testing.T) {
+	voter := serverid.Server{Cluster: "ours", ID: "a"}
+	for text, want := range map[string]bool{
+		recoveredText + "ours/a": true, recoveredText + "/a": true,
+		recoveredText + "ours/b": false, recoveredText + "theirs/a": false, errNotListed.Error(): false,
+		"this server was recovered without the sender, which is not in its peer set": false, // 0.7.0 also says that for a stray file
+	} {
+		if got := isRecoveredAt(voter, errors.New(text)); got != want {
+			t.Errorf("%q: %t", text, got)
+		}
+	}
 }

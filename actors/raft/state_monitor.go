@@ -201,7 +201,7 @@ type assessment struct {
 	lostAt                         time.Time     // the sample at which the election timer had expired; zero if it had not
 	leaderTimeout, electionTimeout time.Duration // see electionTimer
 	responding                     []string      // the IDs in monitoring.voters
-	fileObjection                  string        // why peers.json cannot be applied yet
+	obstacle                       string        // see electionObstacle
 }
 
 func (p *assessment) hung(now time.Time) bool { return !p.expires.IsZero() && now.After(p.expires) }
