@@ -85,7 +85,6 @@ const (
 	snapshotJoinTimer                  // join the peers from Serf's snapshot
 	forgetTimer                        // forget the members that the two timers above look for
 	leavingTimer                       // check the members that are leaving
-	searchTimer                        // look for missing servers
 	absenceTimer                       // check whether the pool has dropped this agent
 )
 
@@ -93,8 +92,7 @@ const (
 // restart. Only the running instance uses it, so it needs no lock.
 type sharedState struct {
 	starts    int
-	wasReady  bool     // an instance has been ready
-	unjoined  []string // the addresses of -join, after the first attempt has reached none of them
+	join      joinRetry
 	retryJoin messages.RetryJoin
 	tags      map[string]string
 	keys      *memberlist.Keyring
@@ -102,21 +100,19 @@ type sharedState struct {
 	leaving   bool // the agent is leaving the pool or has left it; no instance joins it again
 	announced announcedMembers
 	cluster   string // see messages.PoolView
-
-	established bool // the agent has been in a pool, or was reloaded; -retry-max no longer stops it
 }
 
 // New returns the producer of a gossip actor.
 func New(cfg Config) actor.Producer {
 	cfg = cfg.withDefaults()
 	s := &sharedState{tags: cfg.Tags, announced: announcedMembers{}, retryJoin: cfg.RetryJoin}
+	s.join.configured = newRetryPlan(cfg.RetryInterval, cfg.RetryMax)
 	return func() actor.Actor {
 		return &gossipActor{
 			cfg:            cfg,
 			log:            cfg.Logger.Named("agent"),
 			shared:         s,
 			timers:         map[timerKind]*time.Timer{},
-			joinRetry:      newRetryPlan(cfg.RetryInterval, cfg.RetryMax),
 			restartRetry:   newRetryPlan(rejoinInterval, 0),
 			snapshotRetry:  newRetryPlan(rejoinInterval, 0),
 			leavingMembers: leavingMembers{},
@@ -144,22 +140,17 @@ type gossipActor struct {
 	bindTries int
 	timers    map[timerKind]*time.Timer
 
-	joinRetry     retryPlan      // when to join the addresses of -retry-join again
 	beforeRestart restartMembers // members from before a restart of the actor
 	restartRetry  retryPlan      // when to join them again
 	snapshotPeers snapshotPeers  // peers of the previous process
 	snapshotRetry retryPlan      // when to join them again
 	rejoining     time.Time      // see messages.PoolView
-	readyDue      bool           // the parent has not received Ready yet
 	loggedAlone   bool           // it is in the log that none of snapshotPeers is reachable
 	unreached     []string       // addresses of the last JoinPool, if it reached none
 
 	requestedJoins map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
-	firstJoinOver  bool                            // the join at the start, or after a reload, needs no more retries
-	retryRunning   bool                            // an attempt of -retry-join has no result yet
-	retryOutdated  bool                            // its addresses have changed, so the next attempt follows without a delay
 	syncedClients  bool                            // see syncWithClients
-	search         *serverSearch                   // nil unless servers are missing
+	searchError    string                          // of the search for missing servers; logged once
 	absence        absence
 	diagnosis      diagnosis
 	reconnecting   bool // a reconnectTried will arrive
@@ -216,7 +207,7 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 	case *messages.ChangeKeyring:
 		a.changeKeyring(msg)
 	case *messages.SyncGossipKeys:
-		a.syncKeys(msg)
+		a.syncKeys(ctx, msg)
 	case *messages.FireUserEvent:
 		a.fireUserEvent(msg)
 	case *messages.SetTags:
@@ -232,7 +223,7 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 	case *messages.LeavePool:
 		a.leave(ctx, msg)
 	case *messages.Reconfigure:
-		a.reconfigure(msg)
+		a.reconfigure(ctx, msg)
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -282,8 +273,9 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 func (a *gossipActor) start(ctx actor.Context) {
 	a.work = work.Of(ctx)
 	a.shared.starts++
+	a.advanceJoin(ctx, actorStarted)
 	if a.shared.leaving { // the actor failed while the agent was leaving: do not join again
-		a.ready(ctx)
+		a.advanceJoin(ctx, poolOpened)
 		return
 	}
 	if err := a.cfg.check(); err != nil {
@@ -325,8 +317,7 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	if !maps.Equal(lib.self.Tags, a.advertisedTags()) { // SetTags arrived while the pool was opening
 		a.sendTags()
 	}
-	restarted := a.shared.wasReady
-	if restarted {
+	if a.shared.join.phase == joinReopening {
 		a.beforeRestart = membersBeforeRestart(a.cfg.View.Load(), a.cfg.NodeName)
 	}
 	a.snapshotPeers, a.shared.cluster = lib.snapshotPeers, cmp.Or(a.shared.cluster, lib.storedCluster)
@@ -341,35 +332,8 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 		a.absence.since = time.Now()
 		a.startTimer(absenceTimer, lib.config.ProbeInterval)
 	}
-	switch {
-	case restarted:
-		a.ready(ctx)
-		a.rejoinAfterRestart()
-	case len(a.cfg.Join) > 0:
-		a.contact(startJoin, a.cfg.Join)
-		a.startTimer(startJoinTimer, startJoinWait)
-	default:
-		a.ready(ctx)
-	}
-}
-
-// ready reports to the parent that the actor has started, and begins the retried join.
-func (a *gossipActor) ready(ctx actor.Context) {
-	a.readyDue = true
-	if a.cfg.JoinFirst && !a.shared.wasReady && !a.shared.leaving && !a.shared.retryJoin.Equal(messages.RetryJoin{}) {
-		a.startTimer(joinFirstTimer, joinFirstWait)
-	} else {
-		a.reportReady(ctx)
-	}
-	a.shared.wasReady = true
-	a.joinWithRetries()
-}
-
-func (a *gossipActor) reportReady(ctx actor.Context) {
-	if a.readyDue {
-		a.readyDue = false
-		a.notifyParent(ctx, &messages.Ready{})
-	}
+	a.advanceJoin(ctx, poolOpened)
+	a.rejoinAfterRestart()
 }
 
 func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
@@ -380,15 +344,11 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		a.refresh(ctx, nil)
 		a.startTimer(publishTimer, tick.Align(refreshInterval))
 	case startJoinTimer:
-		if !a.shared.wasReady {
-			a.ready(ctx)
-		}
+		a.advanceJoin(ctx, startJoinSlow)
 	case joinFirstTimer:
-		a.reportReady(ctx)
+		a.advanceJoin(ctx, joinFirstSlow)
 	case retryJoinTimer:
-		a.joinWithRetries()
-	case searchTimer:
-		a.searchDue()
+		a.advanceJoin(ctx, attemptDue)
 	case absenceTimer:
 		a.checkAbsence()
 	case rejoinTimer:

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -78,49 +77,6 @@ func (a *gossipActor) contact(reason joinReason, addrs []string) {
 	a.bridge.join(a.lib, joinAttempt{reason: reason, addrs: addrs}, false)
 }
 
-// joinWithRetries joins the addresses of -retry-join, and those of -join if the first attempt has
-// reached none of them. Sources of addresses are asked first; joinFound goes on with their answer.
-func (a *gossipActor) joinWithRetries() {
-	if a.shared.leaving {
-		return
-	}
-	a.stopTimer(retryJoinTimer)
-	a.retryOutdated = a.retryRunning
-	if a.retryRunning {
-		return
-	}
-	if sources := a.shared.retryJoin.Sources; len(sources) > 0 {
-		a.retryRunning = true
-		a.bridge.findAgents(retryJoin, sources)
-		return
-	}
-	if addrs := slices.Concat(a.shared.retryJoin.Addresses, a.shared.unjoined); len(addrs) > 0 {
-		a.retryRunning = true
-		a.contact(retryJoin, addrs)
-	}
-}
-
-func (a *gossipActor) retryJoinFinished(ctx actor.Context, msg *joinAttempt) {
-	a.retryRunning = false
-	if a.retryOutdated {
-		a.joinWithRetries()
-		return
-	}
-	a.scheduleRetryJoin(ctx, msg)
-}
-
-// reconfigure joins the agents of -retry-join if a reload has changed them.
-func (a *gossipActor) reconfigure(msg *messages.Reconfigure) {
-	now, was := msg.RetryJoin[a.cfg.Pool], a.shared.retryJoin
-	a.shared.retryJoin = now
-	if a.lib == nil || now.Equal(was) {
-		return
-	}
-	a.shared.established, a.firstJoinOver = true, false
-	a.joinRetry = newRetryPlan(a.cfg.RetryInterval, a.cfg.RetryMax)
-	a.joinWithRetries()
-}
-
 // rejoinAfterRestart joins members from before a restart that Serf does not know yet.
 // It is retried until Serf knows them or forgetTimer fires. Serf also joins the peers
 // of its snapshot, but only once and without a result.
@@ -185,7 +141,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 		a.collectRejections()
 		clear(a.diagnosis.rejections)
 	case foreign:
-		a.shared.established = true
+		a.advanceJoin(ctx, foreignMet)
 	}
 	msg.err = a.cfg.explainJoinError(msg.err, a.shared.keys != nil)
 	a.recordJoin(msg)
@@ -207,11 +163,11 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 		msg.req.Settle(msg.reached, msg.err)
 		a.settleSharedJoins(joinKey(msg.req), msg.reached, msg.err)
 	case searchJoin:
-		a.searchJoined(msg)
+		a.searchJoined(ctx, msg)
 	case startJoin:
 		a.startJoinFinished(ctx, msg)
 	case retryJoin:
-		a.retryJoinFinished(ctx, msg)
+		a.advanceJoinAfter(ctx, attemptEnded, msg)
 	case restartJoin:
 		a.rejoined(ctx, msg)
 	case snapshotJoin:
@@ -219,70 +175,4 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 			a.snapshotPeers.removeAddress(msg.addrs[0])
 		}
 	}
-}
-
-// startJoinFinished handles the result of the first attempt of -join. If no agent has answered,
-// the agent starts nevertheless and repeats the attempt: after a power failure, all agents of a
-// site start at once. The start fails if an agent has answered and the two do not match, since
-// that takes another configuration. Outdated managed keys do not: the agent fetches the current ones.
-func (a *gossipActor) startJoinFinished(ctx actor.Context, msg *joinAttempt) {
-	if msg.reached == 0 && !a.shared.wasReady && (msg.refused || a.cfg.ManagedKeys == nil && errors.As(msg.err, new(*keyMismatch))) {
-		err := a.cfg.errorf("%s %v cannot join: %w", a.cfg.joinFlag("-join"), msg.addrs, msg.err)
-		a.notifyParent(ctx, &messages.StartFailed{Err: err})
-		return
-	}
-	if msg.reached == 0 {
-		a.shared.unjoined = msg.addrs
-	}
-	if !a.shared.wasReady {
-		a.ready(ctx)
-	} else if msg.reached == 0 {
-		a.scheduleRetryJoin(ctx, msg)
-	}
-}
-
-// retryReason returns why an attempt is repeated, with what to do about it.
-func retryReason(msg *joinAttempt) error {
-	switch {
-	case msg.err == nil: // the library drops the errors of the others
-		return fmt.Errorf("no agent other than this one responded at %v; start the other agents, and open their gossip port for TCP and UDP", msg.addrs)
-	case len(msg.addrs) == 0: // there is no agent yet that could be joined
-		return msg.err
-	case msg.reached == 0 && !msg.refused && !isForeign(msg.err) && !errors.As(msg.err, new(*keyMismatch)):
-		return fmt.Errorf("%w; start an agent there, and open its port for TCP and UDP", msg.err)
-	default:
-		return msg.err
-	}
-}
-
-// scheduleRetryJoin schedules the next attempt of -retry-join, if one is needed.
-func (a *gossipActor) scheduleRetryJoin(ctx actor.Context, msg *joinAttempt) {
-	a.reportReady(ctx)
-	others := othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName)
-	if joinedEnough(msg.reached, len(msg.addrs), len(others)) {
-		a.endFirstJoin()
-		return
-	}
-	wait, more := a.joinRetry.next()
-	switch {
-	case more:
-		a.log.Warn(fmt.Sprintf("%s join failed, retrying in %s", a.cfg.logPrefix(), wait), zap.Error(retryReason(msg)))
-		a.startTimer(retryJoinTimer, wait)
-		return
-	case len(others) > 0: // the agent got into the pool in another way
-		a.log.Warn(fmt.Sprintf("%s %s %v reached no agent in %d attempts, giving up; the agent stays in its current pool of %d",
-			a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs, a.cfg.RetryMax, len(others)+1), zap.Error(msg.err))
-	case msg.reached == 0 && !a.shared.established:
-		err := a.cfg.errorf("%s %v reached no agent in %d attempts: %w%s", a.cfg.joinFlag("-retry-join"), msg.addrs, a.cfg.RetryMax, msg.err,
-			unlessKeyMismatch(msg.err, "start an agent there, or set "+a.cfg.joinFlag("-retry-max")+" to 0 to keep trying"))
-		a.notifyParent(ctx, &messages.StartFailed{Err: err})
-		return
-	}
-	a.endFirstJoin()
-}
-
-// endFirstJoin leaves further attempts to the search for missing servers.
-func (a *gossipActor) endFirstJoin() {
-	a.shared.established, a.firstJoinOver = true, true
-	a.startSearch()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
@@ -52,7 +53,7 @@ func hideKeys(conf *serf.Config) {
 	conf.MemberlistConfig = &keyless
 }
 
-func (a *gossipActor) syncKeys(msg *messages.SyncGossipKeys) {
+func (a *gossipActor) syncKeys(ctx actor.Context, msg *messages.SyncGossipKeys) {
 	if a.cfg.ManagedKeys == nil {
 		msg.Refuse(a.cfg.errorf("the servers do not manage this agent's keys; change them with `consul keyring`"))
 		return
@@ -63,6 +64,7 @@ func (a *gossipActor) syncKeys(msg *messages.SyncGossipKeys) {
 	before := a.lib.keys.GetKeys()
 	err := a.cfg.loadManagedKeys(a.lib.keys)
 	if !slices.EqualFunc(before, a.lib.keys.GetKeys(), bytes.Equal) {
+		a.advanceJoin(ctx, keysChanged)
 		a.retryJoinsNow()
 	}
 	msg.Settle(messages.Unit{}, err)
@@ -71,8 +73,8 @@ func (a *gossipActor) syncKeys(msg *messages.SyncGossipKeys) {
 // retryJoinsNow cancels the backoff of joins that may have failed because of outdated keys. An agent that was cut off while it was
 // running reconnects through checkAbsence.
 func (a *gossipActor) retryJoinsNow() {
-	a.joinRetry, a.snapshotRetry = newRetryPlan(a.cfg.RetryInterval, a.cfg.RetryMax), newRetryPlan(rejoinInterval, 0)
-	for _, kind := range []timerKind{retryJoinTimer, rejoinTimer, snapshotJoinTimer, searchTimer} {
+	a.snapshotRetry = newRetryPlan(rejoinInterval, 0)
+	for _, kind := range []timerKind{retryJoinTimer, rejoinTimer, snapshotJoinTimer} {
 		pending := a.stopTimer(kind)
 		if pending {
 			a.startTimer(kind, 0)

@@ -49,9 +49,8 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 		a.forgetRejections(change)
 		a.notifySubscribers(ctx, change)
 	}
-	a.shared.established = a.shared.established || len(members) > 1
 	a.checkRegistrable(members)
-	a.startSearch()
+	a.advanceJoin(ctx, viewPublished)
 }
 
 func (a *gossipActor) view(members []messages.Member) *messages.PoolView {

@@ -11,47 +11,30 @@ import (
 	"strings"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
 )
 
-// needsSearch reports whether the agent lacks servers and can look for them. The first join has its own retries.
-func (a *gossipActor) needsSearch() bool {
-	return a.firstJoinOver && !a.shared.leaving && !a.shared.retryJoin.Equal(messages.RetryJoin{}) &&
-		lacksServers(a.cfg.Pool, a.lib.self, a.cfg.View.Load().Members, a.cfg.RaftPeers())
-}
-
-// startSearch returns to retry_join if the agent lacks servers. Serf only retries the addresses that it knows, so it never finds
-// servers that were rebuilt elsewhere.
-func (a *gossipActor) startSearch() {
-	if a.search == nil && a.needsSearch() {
-		a.search = &serverSearch{plan: newRetryPlan(a.cfg.RetryInterval, 0)}
-		a.scheduleSearch(nil)
-	}
+// lacksServers reports whether the agent needs more servers than the pool has.
+func (a *gossipActor) lacksServers() bool {
+	return !a.shared.leaving && lacksServers(a.cfg.Pool, a.lib.self, a.cfg.View.Load().Members, a.cfg.RaftPeers())
 }
 
 // scheduleSearch logs why the last attempt failed, and schedules the next one.
-func (a *gossipActor) scheduleSearch(err error) {
-	if !a.needsSearch() {
-		a.search = nil
-		return
-	}
-	if err != nil && err.Error() != a.search.lastError {
-		a.search.lastError = err.Error()
+func (a *gossipActor) scheduleSearch(wait time.Duration, err error) {
+	if err != nil && err.Error() != a.searchError {
+		a.searchError = err.Error()
 		a.log.Warn(fmt.Sprintf("%s servers are missing; trying %s until they are found", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join")), zap.Error(err))
 	}
-	wait, _ := a.search.plan.next()
 	spread := min(time.Duration(len(a.cfg.View.Load().Members))*searchSpread, a.cfg.RetryInterval)
-	a.startTimer(searchTimer, wait+rand.N(spread+1))
+	a.startTimer(retryJoinTimer, wait+rand.N(spread+1))
 }
 
-// searchDue starts an attempt by looking up the addresses.
-func (a *gossipActor) searchDue() {
-	if !a.needsSearch() {
-		a.search = nil
-		return
-	}
+// search starts an attempt by looking up the addresses of retry_join. Serf only retries the addresses that it knows, so it never
+// finds servers that were rebuilt elsewhere.
+func (a *gossipActor) search() {
 	configured := messages.AgentSource{Name: a.cfg.joinFlag("-retry-join")}
 	var sources []messages.AgentSource
 	for _, addr := range a.shared.retryJoin.Addresses {
@@ -64,15 +47,15 @@ func (a *gossipActor) searchDue() {
 	a.bridge.findAgents(searchJoin, sources)
 }
 
-// searchFound joins the addresses that searchDue has looked up.
-func (a *gossipActor) searchFound(msg *agentsFound) {
+// searchFound joins the addresses that search has looked up.
+func (a *gossipActor) searchFound(ctx actor.Context, msg *agentsFound) {
 	var err error
 	if len(msg.problems) > 0 {
 		err = errors.New(strings.Join(msg.problems, "; "))
 	}
 	addrs := worthJoining(msg.addrs, a.cfg.View.Load().Members)
-	if len(addrs) == 0 || !a.needsSearch() {
-		a.scheduleSearch(err)
+	if len(addrs) == 0 || a.shared.join.phase != joinSearching || !a.lacksServers() {
+		a.advanceJoinAfter(ctx, searchEnded, &joinAttempt{err: err})
 		return
 	}
 	slices.Sort(addrs) // the same failure then has the same error
@@ -80,16 +63,16 @@ func (a *gossipActor) searchFound(msg *agentsFound) {
 }
 
 // searchJoined ends an attempt.
-func (a *gossipActor) searchJoined(msg *joinAttempt) {
+func (a *gossipActor) searchJoined(ctx actor.Context, msg *joinAttempt) {
 	switch {
-	case msg.reached > 0 && !a.needsSearch():
+	case msg.reached > 0 && !a.lacksServers():
 		a.log.Info(fmt.Sprintf("%s found the missing servers through %s %v", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs))
 	case msg.err == nil:
 		msg.err = msg.lookupErr
 	case msg.lookupErr != nil:
 		msg.err = fmt.Errorf("%w; %w", msg.lookupErr, msg.err)
 	}
-	a.scheduleSearch(msg.err)
+	a.advanceJoinAfter(ctx, searchEnded, msg)
 }
 
 // resolving wraps a source so that it returns IP addresses with ports, which can be compared with the members' addresses. It fails

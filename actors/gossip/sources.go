@@ -65,13 +65,13 @@ func find(ctx context.Context, source messages.AgentSource) ([]string, error) {
 // asked again later.
 func (a *gossipActor) joinFound(ctx actor.Context, msg *agentsFound) {
 	if msg.reason == searchJoin {
-		a.searchFound(msg)
+		a.searchFound(ctx, msg)
 		return
 	}
 	problems := strings.Join(msg.problems, "; ")
-	addrs := slices.Concat(a.shared.retryJoin.Addresses, a.shared.unjoined, msg.addrs)
+	addrs := slices.Concat(a.retryAddresses(), msg.addrs)
 	if len(addrs) == 0 {
-		a.retryJoinFinished(ctx, &joinAttempt{reason: retryJoin, err: errors.New(problems)})
+		a.advanceJoinAfter(ctx, attemptEnded, &joinAttempt{err: errors.New(problems)})
 		return
 	}
 	if problems != "" {

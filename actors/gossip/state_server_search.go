@@ -13,12 +13,6 @@ import (
 // and would otherwise flood DNS, the cloud provider's API and the new servers.
 const searchSpread = 10 * time.Millisecond
 
-// serverSearch is the state of the attempts to find missing servers through retry_join.
-type serverSearch struct {
-	plan      retryPlan
-	lastError string // logged once
-}
-
 func isServer(m messages.Member) bool { return m.Tags["role"] == "consul" }
 
 // lacksServers reports whether the agent self needs more servers than the pool has. peers is the result of Config.RaftPeers.
