@@ -19,7 +19,7 @@ import (
 
 func (b *builder) status() actor.Producer {
 	return status.New(status.Config{
-		Roster: b.roster(), MeshConditions: b.meshConditions,
+		Roster: b.roster(), MeshConditions: b.meshConditions, HasServices: b.hasServices,
 		Logger: b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
 		Conditions: b.reporter(status.Name), Gossip: b.address(lanName),
@@ -46,6 +46,12 @@ func (b *builder) failedNodes() (nodes []*wire.Node) {
 		}
 	}
 	return nodes
+}
+
+// hasServices reports whether the catalog has a service other than consul on a node.
+func (b *builder) hasServices(node string) bool {
+	_, list := b.fsm.View().NodeServiceList(nil, node)
+	return list != nil && slices.ContainsFunc(list.Services, func(s *wire.NodeService) bool { return s.Service != "consul" })
 }
 
 func (b *builder) meshConditions() []statusrpc.Condition {

@@ -33,6 +33,7 @@ type view struct {
 	autopilot   *wire.AutopilotState  // nil except on the leader
 	failedNodes []*wire.Node          // according to the catalog; nil except on the leader
 	mesh        []statusrpc.Condition // of peerings and gateway routes; nil except on the leader
+	hasServices func(string) bool     // reports whether a node has any service but consul; nil except on the leader
 	unenrolled  func(string) bool     // nil except on a secure server
 
 	result statusrpc.Snapshot
@@ -91,6 +92,8 @@ func (v *view) add(node string, conditions ...statusrpc.Condition) {
 		}
 		if m, known := (&messages.PoolView{Members: v.members}).Member(n.Node); known {
 			n.Address, n.Unenrolled = m.Addr, v.unenrolled != nil && n.Node != v.self && v.unenrolled(n.Node)
+		} else if peer, err := netip.ParseAddrPort(n.Node); err == nil { // see addPeers
+			n.Address = peer.Addr()
 		}
 		v.result.Conditions = append(v.result.Conditions, n)
 	}
@@ -142,6 +145,9 @@ func (v *view) addMember(m messages.Member) {
 		}
 		cause := condition.AgentFailed
 		if s, server := m.Server(); server {
+			if v.isReplaced(s) {
+				return
+			}
 			cause = condition.ServerFailed
 			if v.replicates(s.ID) && v.now.Sub(v.failedSince[m.Name]) >= condition.Lookup(condition.GossipBlocked).After {
 				cause = condition.GossipBlocked
@@ -156,6 +162,20 @@ func (v *view) addMember(m messages.Member) {
 		if !slices.ContainsFunc(reported, func(r statusrpc.Condition) bool { return r.Cause == c.Cause && r.Peer == "" }) {
 			v.add(m.Name, c)
 		}
+	}
+}
+
+// isReplaced reports whether the cluster is complete without a failed server: it runs under a new name, or the leader has removed it and
+// has enough voters. A secure cluster must still revoke its credentials. Servers without a vote are removed even without a replacement.
+func (v *view) isReplaced(s messages.Server) bool {
+	const tolerant = 3 // the fewest voters that tolerate a failure
+	switch pilot := v.autopilot; {
+	case pilot == nil || v.unenrolled != nil || v.hasServices == nil || v.hasServices(s.Name):
+		return false
+	case pilot.Servers[s.ID] != nil:
+		return serversByID(v.members)[s.ID].Status == messages.MemberAlive
+	default:
+		return !s.NonVoter && len(pilot.RedundancyZones) == 0 && pilot.Upgrade == nil && len(pilot.Voters) >= max(tolerant, s.Expect)
 	}
 }
 

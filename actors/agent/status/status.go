@@ -52,6 +52,8 @@ type Config struct {
 
 	// FailedNodes returns the catalog's nodes whose serfHealth check is critical. Required on a server.
 	FailedNodes func() []*wire.Node
+	// HasServices reports whether the catalog has a service other than consul on a node. Optional.
+	HasServices func(node string) bool
 	// MeshConditions returns the conditions of peerings and gateway routes. Required on a server.
 	MeshConditions func() []statusrpc.Condition
 	// Roster is nil unless the cluster is secure, which changes some remedies.
@@ -254,6 +256,7 @@ func (a *statusActor) view(now time.Time) *view {
 	if a.reports != nil {
 		a.reports.expire(len(v.members), now)
 		v.autopilot, v.failedNodes, v.mesh = a.cfg.Autopilot.Load(), a.cfg.FailedNodes(), a.cfg.MeshConditions()
+		v.hasServices = a.cfg.HasServices
 	}
 	return v
 }

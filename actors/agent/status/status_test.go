@@ -480,3 +480,33 @@ func TestFailingElectionsEndWithALeader(t *testing.T) {
 		t.Errorf("without a leader: %v", got)
 	}
 }
+
+func TestReplacedServer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change   func(*view, map[string]string)
+		reported bool
+	}{
+		"replaced":       {func(*view, map[string]string) {}, false},
+		"renamed":        {func(_ *view, tags map[string]string) { tags["id"] = "s3" }, false},
+		"still a peer":   {func(v *view, _ map[string]string) { v.autopilot.Servers["s4"] = new(wire.AutopilotServerState) }, true},
+		"too few voters": {func(_ *view, tags map[string]string) { tags["expect"] = "4" }, true},
+		"a read replica": {func(_ *view, tags map[string]string) { tags["read_replica"] = "1" }, true},
+		"a standby": {func(v *view, _ map[string]string) {
+			v.autopilot.RedundancyZones = map[string]*wire.AutopilotZone{"a": nil}
+		}, true},
+		"it has services": {func(v *view, _ map[string]string) { v.hasServices = func(string) bool { return true } }, true},
+		"it is enrolled":  {func(v *view, _ map[string]string) { v.unenrolled = func(string) bool { return false } }, true},
+	} {
+		v, healthy := leaderView(names), &wire.AutopilotServerState{Health: wire.AutopilotServerHealth{Healthy: true}}
+		v.autopilot = &wire.AutopilotState{
+			Voters: []string{"s1", "s2", "s3"}, Servers: map[string]*wire.AutopilotServerState{"s1": healthy, "s2": healthy, "s3": healthy},
+		}
+		v.hasServices = func(string) bool { return false }
+		tags := map[string]string{"role": "consul", "port": "8300", "id": "s4"}
+		v.members = append(v.members, messages.Member{Name: "s4", Addr: netip.IPv6Loopback(), Status: messages.MemberFailed, Tags: tags})
+		tt.change(v, tags)
+		if got := summary(v.compile()); tt.reported && got != "s4:server-failed" || !tt.reported && got != "" {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}

@@ -71,8 +71,12 @@ func PreventsReports(cause statusrpc.Cause) bool {
 
 // Remedy returns the steps that resolve a condition of a node. secure means that the cluster manages its credentials.
 func Remedy(c statusrpc.NodeCondition, datacenter string, secure bool) []statusrpc.Step {
+	address := "ADDRESS"
+	if c.Address.IsValid() {
+		address = c.Address.String()
+	}
 	replacer := func(quote func(string) string) *strings.Replacer {
-		return strings.NewReplacer("{node}", quote(c.Node), "{address}", quote(c.Address.String()), "{datacenter}", quote(datacenter),
+		return strings.NewReplacer("{node}", quote(c.Node), "{address}", quote(address), "{datacenter}", quote(datacenter),
 			"{service}", quote(c.Service), "{subject}", quote(c.Subject))
 	}
 	text, command := replacer(strings.Clone), replacer(statusrpc.ShellWord)

@@ -6,11 +6,16 @@ import (
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
+var joinServer = statusrpc.Step{Text: "If `consul members` does not list a running server as alive, join that server:", Command: "consul join ADDRESS"}
+
 // The causes that the status actor derives from the gossip pools, Raft and autopilot.
 var (
 	NoLeader = define(Definition{
 		Cause: "no-leader", Severity: statusrpc.Critical, Summary: "There is no leader",
-		Remedy: []statusrpc.Step{{Text: "Start or repair any missing servers, or else wait. Writes fail until a majority of the voters has elected a leader."}},
+		Remedy: []statusrpc.Step{
+			{Text: "Start or repair any missing servers, or else wait. Writes fail until a majority of the voters has elected a leader."},
+			joinServer,
+		},
 	})
 	ElectionsFailing = define(Definition{
 		Cause: "elections-failing", Severity: statusrpc.Critical, Summary: "Enough servers respond, but they have not elected a leader",
@@ -48,9 +53,10 @@ var (
 	StalePeer = define(Definition{
 		Cause: "stale-peer", Severity: statusrpc.Warning, Summary: "A Raft peer is not in the gossip pool", DisablesServer: true,
 		Explains: []statusrpc.Cause{ServerUnhealthy},
-		Remedy: []statusrpc.Step{{
-			Text: "Start the server. If it is permanently gone, remove it while there is a leader:", Command: "consul operator raft remove-peer -id={subject}",
-		}},
+		Remedy: []statusrpc.Step{
+			{Text: "Start the server. If it is running, join it at its current address:", Command: "consul join {address}"},
+			{Text: "Only if it is permanently gone, remove it while there is a leader:", Command: "consul operator raft remove-peer -id={subject}"},
+		},
 	})
 	ServerExcluded = define(Definition{
 		Cause: "server-excluded", Severity: statusrpc.Warning, Summary: "A running server is not in the peer set",
@@ -61,7 +67,7 @@ var (
 	})
 	NoServers = define(Definition{
 		Cause: "no-servers", Severity: statusrpc.Critical, Summary: "No server responds to this agent",
-		Remedy: []statusrpc.Step{{Text: "Check that the servers are running and reachable, and that this agent's retry_join lists them."}},
+		Remedy: []statusrpc.Step{{Text: "Check that the servers are running and reachable, and that this agent's retry_join lists them."}, joinServer},
 	})
 	AgentFailed = define(Definition{
 		Cause: "agent-failed", Severity: statusrpc.Critical, Summary: "An agent is not responding, so its services count as critical",

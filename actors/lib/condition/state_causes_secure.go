@@ -81,17 +81,18 @@ var (
 )
 
 var (
-	checkClocks = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
-	enrollAgain = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
-	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, and no new one has its name, remove it:", Command: removeCommand + "{node}"}
-	afterLoss   = statusrpc.Step{Text: "If all servers were rebuilt with new secrets, put a new join token in each client agent's -join-token-file."}
-	rotateCA    = statusrpc.Step{Text: "Start or resume the rotation of the CA:", Command: "consul credentials rotate-ca"}
+	checkClocks  = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
+	enrollAgain  = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
+	removeNode   = statusrpc.Step{Text: "If the machine is permanently gone, and no new one has its name, remove it:", Command: removeCommand + "{node}"}
+	afterLoss    = statusrpc.Step{Text: "If all servers were rebuilt with new secrets, put a new join token in each client agent's -join-token-file."}
+	revokeServer = statusrpc.Step{Text: "After a removal, revoke its credentials with `consul credentials remove -keep-join-token` and its node name."}
+	rotateCA     = statusrpc.Step{Text: "Start or resume the rotation of the CA:", Command: "consul credentials rotate-ca"}
 )
 
 // secureRemedies replace the remedies that name files or settings which a secure agent does not have, or that leave credentials valid.
 var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 	NoLeader: {
-		Lookup(NoLeader).Remedy[0], {Text: "If their addresses have changed, restart them with -retry-join and the new addresses."},
+		Lookup(NoLeader).Remedy[0], {Text: "If their addresses have changed, restart them with -retry-join and the new addresses."}, joinServer,
 	},
 	ServerFailed: {
 		Lookup(ServerFailed).Remedy[0],
@@ -99,7 +100,7 @@ var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 		removeNode,
 	},
 	AgentFailed:       {Lookup(AgentFailed).Remedy[0], removeNode},
-	StalePeer:         {Lookup(StalePeer).Remedy[0], {Text: "Then revoke its credentials with `consul credentials remove -keep-join-token` and its node name."}},
+	StalePeer:         slices.Concat(Lookup(StalePeer).Remedy, []statusrpc.Step{revokeServer}),
 	ServerUnreachable: {Lookup(ServerUnreachable).Remedy[0], {Text: "After a TLS error, check the clock and the log of {subject} instead."}},
 	NoServers:         slices.Concat([]statusrpc.Step{afterLoss}, Lookup(NoServers).Remedy),
 	ForeignCluster:    slices.Concat([]statusrpc.Step{afterLoss}, Lookup(ForeignCluster).Remedy),
