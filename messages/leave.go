@@ -21,6 +21,9 @@ type BeginLeave struct {
 	// Stay is true if the agent only stops, and remains a member of the cluster: after a
 	// restart it goes on. Only the steps of the plan that protect clients are executed.
 	Stay bool
+
+	// Returns is true if a server leaves only until its next start, and then rejoins its peers.
+	Returns bool
 }
 
 // LeaveBegun is the answer to BeginLeave.
@@ -69,7 +72,7 @@ type LeaveStarted struct {
 
 // Repeat returns a copy of the request that expects no answer.
 func (b *BeginLeave) Repeat() *BeginLeave {
-	return &BeginLeave{Why: b.Why, Force: b.Force, Signal: b.Signal, Stay: b.Stay}
+	return &BeginLeave{Why: b.Why, Force: b.Force, Signal: b.Signal, Stay: b.Stay, Returns: b.Returns}
 }
 
 // StepID identifies a step of a running leave, so that a late answer is not mistaken

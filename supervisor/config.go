@@ -80,6 +80,7 @@ type Config struct {
 	TranslateWANAddrs bool // answer with WAN addresses for other datacenters
 
 	RejoinAfterLeave bool
+	BootstrapIgnored bool // bootstrap mode is configured, but Raft.Bootstrap is off because this secure server knows others
 	AwaitRestore     bool // a new cluster waits for a snapshot restore; only for servers
 
 	// Rights returns what a caller may do. Optional: every known caller may do everything.

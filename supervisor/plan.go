@@ -1,9 +1,11 @@
 package supervisor
 
 import (
+	"path/filepath"
 	"time"
 
 	"github.com/actor-consul/consul/actors/leave"
+	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -57,4 +59,27 @@ func (b *builder) diskLatency() time.Duration {
 		return b.raft.Load().CurrentProgress().DiskLatency
 	}
 	return b.pool.DiskLatency()
+}
+
+// replacement returns the name of the server that replaces this single server, or "".
+func (b *builder) replacement() string {
+	status := b.raft.Load()
+	if status == nil || status.LeaderID == "" {
+		return ""
+	}
+	return raft.Replacement(b.cfg.Node.ID, status.Peers(), b.lan.Load())
+}
+
+// returns reports whether this server is leaving only until its next start.
+func (b *builder) returns() bool {
+	stop := b.stopping.Load()
+	return b.cfg.Server && stop != nil && stop.Begin.Returns
+}
+
+// returnFile is beside the Raft log, so that a server without the log does not return.
+func (b *builder) returnFile(pool messages.Pool) string {
+	if !b.cfg.Server || b.cfg.DataDir == "" {
+		return ""
+	}
+	return filepath.Join(b.cfg.DataDir, raft.Name, "return-"+string(pool))
 }

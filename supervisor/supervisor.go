@@ -130,8 +130,13 @@ func (a *Agent) Leave(ctx context.Context, why string) (messages.LeaveBegun, err
 	return ask.Do(ctx, a.leave, &messages.BeginLeave{Why: why, Signal: true})
 }
 
+// Interrupt is Leave for Ctrl-C: a server rejoins its peers at its next start.
+func (a *Agent) Interrupt(ctx context.Context, why string) (messages.LeaveBegun, error) {
+	return ask.Do(ctx, a.leave, &messages.BeginLeave{Why: why, Signal: true, Returns: true})
+}
+
 // Drain starts the steps of the leave plan that protect clients, and then stops the actors. The
-// agent stays a member of the cluster.
+// agent stays a member of the cluster, unless it is a single server whose replacement is running.
 func (a *Agent) Drain(ctx context.Context, why string) (messages.LeaveBegun, error) {
 	return ask.Do(ctx, a.leave, &messages.BeginLeave{Why: why, Signal: true, Stay: true})
 }

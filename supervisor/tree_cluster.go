@@ -261,6 +261,8 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		EncryptConfig:    cfg.Encrypt,
 		ManagedKeys:      b.managedGossipKeys(),
 		RejoinAfterLeave: cfg.RejoinAfterLeave,
+		Returns:          b.returns,
+		ReturnFile:       b.returnFile(pool),
 		RetryJoin:        cfg.Settings.RetryJoin[pool],
 		JoinFirst:        pool == messages.LAN && cfg.Raft.Bootstrap && tags[messages.ClusterTag] == "",
 		Subscribers:      b.subscribers(),
@@ -321,7 +323,7 @@ func (b *builder) tags() map[string]string {
 		return tags
 	}
 	id.RPCPort = b.cfg.ServerRPC.port()
-	id.Bootstrap = b.cfg.Raft.Bootstrap
+	id.Bootstrap = b.cfg.Raft.Bootstrap || b.cfg.BootstrapIgnored
 	id.Expect = b.cfg.Raft.BootstrapExpect
 	id.ReadReplica = b.cfg.Raft.ReadReplica
 	id.Primary = b.cfg.Node.PrimaryDatacenter

@@ -62,6 +62,10 @@ type Config struct {
 	RetryJoin        messages.RetryJoin // agents to join at the start, and whenever servers are missing
 	JoinFirst        bool               // the start waits briefly for the first attempt of RetryJoin, so that Raft sees an existing cluster
 
+	// Returns reports whether the agent's leave is temporary. It then keeps its peers in ReturnFile. Both are optional.
+	Returns    func() bool
+	ReturnFile string
+
 	Profile Profile // default: the one of Pool
 
 	Subscribers []ask.Address // receive MembersChanged

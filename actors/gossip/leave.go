@@ -30,10 +30,11 @@ func (a *gossipActor) leave(ctx actor.Context, msg *messages.LeavePool) {
 	if a.shared.leaving {
 		return
 	}
+	delay := a.prepareReturn()
 	a.shared.leaving = true
 	others := othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName)
 	stay := propagationTime(len(others), a.lib.config.GossipInterval, a.lib.config.RetransmitMult)
-	a.bridge.leavePool(a.lib, others, stay, msg.Budget)
+	a.bridge.leavePool(a.lib, others, delay, stay, msg.Budget)
 }
 
 func (a *gossipActor) leaveFinished(ctx actor.Context, msg *leaveFinished) {
@@ -51,13 +52,13 @@ func (req leaveRequest) reply(ctx actor.Context, note string, err error) {
 	}
 }
 
-// leavePool leaves the pool and then stays up until other members know of it, for budget
+// leavePool leaves the pool after a delay, and then stays up until other members know of it, for budget
 // at most.
-func (b *bridge) leavePool(lib *library, others []messages.Member, stay, budget time.Duration) {
+func (b *bridge) leavePool(lib *library, others []messages.Member, delay, stay, budget time.Duration) {
 	go func() {
 		deadline := time.After(budget)
 		done := make(chan error, 1)
-		go func() { done <- lib.leave() }()
+		time.AfterFunc(delay, func() { done <- lib.leave() })
 		select {
 		case err := <-done:
 			if err != nil {

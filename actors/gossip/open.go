@@ -49,6 +49,7 @@ type library struct {
 	warnings     []string // for the operator
 
 	snapshotPeers snapshotPeers // peers of the previous process
+	returning     bool          // Config.ReturnFile exists
 	storedCluster string
 	ranBefore     bool     // its former peers may return to it, even if it left them
 	previous      []string // a client agent's sample of them; see rejoinPrevious
@@ -153,6 +154,7 @@ func openFiles(p openOptions, lib *library) (stored keyring, err error) {
 		}
 		lib.warn(warning)
 		if data, err := os.ReadFile(snapshot); err == nil { // an error is fine here: there may be no snapshot yet
+			data = append(data, lib.loadReturnPeers(p.cfg)...)
 			lib.snapshotPeers = parseSnapshotPeers(data, p.cfg.NodeName, p.cfg.RejoinAfterLeave)
 			lib.ranBefore, lib.storedCluster = true, p.cfg.storedCluster()
 			for name, address := range lib.snapshotPeers {

@@ -19,6 +19,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	}
 	members := a.beforeRestart.merge(membersOf(a.lib.serf.Members()))
 	a.snapshotPeers.removeKnown(members)
+	a.finishReturn(members)
 	a.checkLeaving(members)
 	members, prune := a.forcedLeaves.apply(members)
 	if len(prune) > 0 {

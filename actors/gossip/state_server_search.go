@@ -15,6 +15,28 @@ const searchSpread = 10 * time.Millisecond
 
 func isServer(m messages.Member) bool { return m.Tags["role"] == "consul" }
 
+// returnsTag marks a server that leaves because it was interrupted, not retired. It may come back without its disk.
+const returnsTag = "returns"
+
+// mayReturn reports whether a member is down, and has not been retired.
+func mayReturn(m messages.Member) bool {
+	return m.Status == messages.MemberFailed || m.Status != messages.MemberAlive && m.Tags[returnsTag] != ""
+}
+
+// awaitsReturn reports whether a server was interrupted, and the peer set is too small without it.
+func awaitsReturn(self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
+	const tolerant = 3 // the fewest voters that tolerate a failure
+	own, _ := self.Server()
+	voters := messages.QuorumOf(peers, func(messages.RaftServer) bool { return true }).Voters()
+	return voters < max(tolerant, own.Expect) && slices.ContainsFunc(members, func(m messages.Member) bool {
+		if m.Status != messages.MemberLeft || !mayReturn(m) {
+			return false
+		}
+		other, _ := m.Server()
+		return !own.Bootstrap || !other.Bootstrap // a single server does not wait for its predecessor
+	})
+}
+
 // lacksServers reports whether the agent self needs more servers than the pool has. peers is the result of Config.RaftPeers.
 func lacksServers(pool messages.Pool, self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
 	served, alive := map[string]bool{}, map[string]bool{} // by datacenter, and by node ID
@@ -28,18 +50,19 @@ func lacksServers(pool messages.Pool, self messages.Member, members []messages.M
 	case pool == messages.WAN:
 		return len(served) < 2 || slices.Contains(slices.Collect(maps.Values(served)), false)
 	case isServer(self):
-		return len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return !alive[p.ID] })
+		return len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return !alive[p.ID] }) ||
+			awaitsReturn(self, members, peers)
 	default:
 		return !served[self.Tags["dc"]]
 	}
 }
 
-// worthJoining filters resolved addresses. A live member has nothing new to report, and a member that left must not be pulled
+// worthJoining filters resolved addresses. A live member has nothing new to report, and a retired member must not be pulled
 // back into the pool.
 func worthJoining(addrs []string, members []messages.Member) []string {
 	skip := make(map[string]bool, len(members))
 	for _, m := range members {
-		if m.Status != messages.MemberFailed {
+		if !mayReturn(m) {
 			skip[address(m)] = true
 		}
 	}

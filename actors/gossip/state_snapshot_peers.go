@@ -2,6 +2,9 @@ package gossip
 
 import (
 	"bytes"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages"
@@ -35,6 +38,28 @@ func parseSnapshotPeers(snapshot []byte, self string, rejoin bool) snapshotPeers
 		}
 	}
 	return p
+}
+
+// with returns these peers, and the other members that may be running at this agent's next start.
+func (p snapshotPeers) with(members []messages.Member, self string) snapshotPeers {
+	all := snapshotPeers{}
+	for name, at := range p {
+		_, all[name] = cutNodeName(at)
+	}
+	for _, m := range members {
+		if m.Name != self && (m.Status == messages.MemberAlive || isServer(m) && mayReturn(m)) {
+			all[m.Name] = address(m)
+		}
+	}
+	return all
+}
+
+// encode returns the peers as lines of a snapshot.
+func (p snapshotPeers) encode() (lines []byte) {
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		lines = fmt.Appendf(lines, "alive: %s %s\n", name, p[name])
+	}
+	return lines
 }
 
 // removeKnown removes the peers that Serf knows, whatever their status: Serf itself

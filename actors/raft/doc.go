@@ -37,6 +37,7 @@
 //	probe       synced to measure the disk's latency; may be deleted
 //	cluster-id  the cluster's ID; a server without the file learns it from its leader
 //	superseded  prevents the start of an empty second cluster (founder.go)
+//	return-*    the gossip peers of a server that was interrupted; the gossip actor owns them
 //	peers.json  written by an operator to force a peer set; read at the start, and renamed once applied
 //	peers.info  explains peers.json to the operator
 //
@@ -46,6 +47,8 @@
 // disk is full, the server refuses writes and continues to answer reads (journal.go).
 //
 // Followers replace a leader that is silent (election.go), or that sends heartbeats but makes no progress (monitor.go).
+//
+// The phases of the node are in state_phase.go.
 //
 // A server whose peer set has lost its quorum for good can continue with the remaining
 // servers (recovery_online.go). The actor then closes its node and opens it again with

@@ -111,6 +111,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		CertTelemetry:     certTelemetry(rt.Telemetry.Certificate),
 		TranslateWANAddrs: rt.TranslateWANAddrs,
 		AwaitRestore:      rt.AwaitRestore,
+		BootstrapIgnored:  rt.BootstrapIgnored(),
 		RejoinAfterLeave:  rt.RejoinAfterLeave,
 	}
 }

@@ -105,6 +105,17 @@ func (o signalOptions) leaves(sig os.Signal) bool {
 	return o.leaveOnTerminate
 }
 
+// begin returns the agent's method that a signal calls.
+func (o signalOptions) begin(agent *supervisor.Agent, sig os.Signal) func(context.Context, string) (messages.LeaveBegun, error) {
+	switch {
+	case !o.leaves(sig):
+		return agent.Drain
+	case sig == os.Interrupt:
+		return agent.Interrupt
+	}
+	return agent.Leave
+}
+
 // handleSignals reloads, leaves or stops a running agent as signals arrive, and returns when
 // the agent has ended. The error is nil after a normal stop. Otherwise the agent has failed,
 // did not stop in time, or was ended by a second signal.
@@ -118,11 +129,7 @@ func handleSignals(agent *supervisor.Agent, s *signals, o signalOptions) error {
 		case sig := <-s.stop:
 			o.log.Info("caught signal: "+sig.String(), zap.Bool("leave", o.leaves(sig)))
 			o.manager.stopping()
-			begin := agent.Drain
-			if o.leaves(sig) {
-				begin = agent.Leave
-			}
-			go leave(agent, begin, sig, o.log)
+			go leave(agent, o.begin(agent, sig), sig, o.log)
 			return awaitEnd(agent, s)
 		}
 	}

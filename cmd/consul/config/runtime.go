@@ -185,6 +185,8 @@ type Runtime struct {
 
 	enrollment *Enrollment    // see Args
 	chosen     address.Choice // zero if the address is configured
+
+	bootstrapIgnored bool
 }
 
 // Entries has the config entries of the configuration.

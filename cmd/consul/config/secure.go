@@ -237,6 +237,10 @@ func (r *resolver) secureElection() {
 		r.Bootstrap, r.BootstrapExpect = true, 0
 	}
 	if e := r.enrollment; e != nil && !e.MayExpect {
+		r.bootstrapIgnored = r.Bootstrap && e.OtherServers
 		r.Bootstrap, r.BootstrapExpect = r.Bootstrap && !e.OtherServers, 0
 	}
 }
+
+// BootstrapIgnored reports whether secureElection has turned bootstrap mode off.
+func (r *Runtime) BootstrapIgnored() bool { return r.bootstrapIgnored }

@@ -3,10 +3,12 @@ package e2e
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
 // TestRecover kills two of three servers permanently, recovers the third while it is running,
@@ -109,6 +111,7 @@ func TestBootstrapServerWithDataStays(t *testing.T) {
 	rebuilt.AwaitLeader()
 	_, err := rebuilt.Client().KV().Put(&api.KVPair{Key: "data"}, nil)
 	agenttest.Check(t, err)
+	realtime.Sleep(31 * time.Second) // a younger cluster yields
 	for _, s := range c.Others(lost) {
 		s.Resume()
 	}
