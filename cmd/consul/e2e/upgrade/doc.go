@@ -1,5 +1,5 @@
 // Package upgrade follows the upgrade and rollback procedure of docs/guides/upgrade.md between the previous release and this build.
-// It also checks that an older server tolerates a secure leader, and that this build opens the data directories of releases 0.5.0 and 0.6.0.
+// It also checks that an older server tolerates a secure leader, and that this build opens the files of releases 0.5.0 to 0.7.0.
 // It has only tests; `make upgrade` runs them all.
 //
 // The cutover tests follow docs/guides/migration.md. `make mixed` runs them from HashiCorp Consul.

@@ -2,7 +2,9 @@ package upgrade
 
 import (
 	"archive/zip"
+	"encoding/json"
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -102,6 +104,32 @@ func TestInitialSecretsOfRelease060(t *testing.T) {
 		t.Errorf("the cluster ID is no longer %s:\n%s", id, members)
 	}
 	run(t, start("new-server", "new-client"), "kv", "put", "-token", secret, "founded")
+}
+
+// TestBackupAndCursorsOfRelease070 uses an encrypted backup and two key cursors that release 0.7.0 wrote. Never regenerate them.
+//
+// The backup has the keys app/a and app/b. One cursor is from the middle of their listing, and one from its end.
+func TestBackupAndCursorsOfRelease070(t *testing.T) {
+	t.Parallel()
+	dir, server := unzip(t, "testdata/backup-0.7.0.zip"), agenttest.StartServer(t, agenttest.Options{})
+	run(t, server, "snapshot", "restore", "-age-identity-file", filepath.Join(dir, "backup.key"), filepath.Join(dir, "backup.snap.age"))
+	cursors, err := os.ReadFile(filepath.Join(dir, "cursors"))
+	agenttest.Check(t, err)
+	middle, end, _ := strings.Cut(strings.TrimSpace(string(cursors)), "\n")
+	for _, cursor := range []string{middle, end} {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+server.HTTPAddr+"/v1/kv/app/?recurse&since="+cursor, nil)
+		agenttest.Check(t, err)
+		resp, err := server.HTTPClient().Do(req)
+		agenttest.Check(t, err)
+		var page struct {
+			Reset   bool
+			Entries []api.KVPair
+		}
+		agenttest.Check(t, errors.Join(json.NewDecoder(resp.Body).Decode(&page), resp.Body.Close()))
+		if !page.Reset || len(page.Entries) != 2 || string(page.Entries[1].Value) != "2" {
+			t.Errorf("after the restore, the cursor %q returns %+v", cursor, page)
+		}
+	}
 }
 
 func unzip(t *testing.T, file string) (dir string) {
