@@ -73,7 +73,10 @@ var (
 	GossipBlocked = define(Definition{
 		Cause: "gossip-blocked", Severity: statusrpc.Critical, Summary: "A server reaches the other servers by Raft, but not by gossip",
 		After: 3 * time.Second, Explains: []statusrpc.Cause{ServerFailed, UDPBlocked},
-		Remedy: []statusrpc.Step{openGossipPort, {Text: "If the port is open, {node} may be too short of CPU to process gossip. Check its load."}},
+		Remedy: []statusrpc.Step{
+			openGossipPort, joinServer,
+			{Text: "If the port is open, {node} may be too short of CPU to process gossip. Check its load."},
+		},
 	})
 	AdvertiseAddress = define(Definition{
 		Cause: "advertise-address", Severity: statusrpc.Critical, Summary: "An agent is not reachable at the address that it advertises",
