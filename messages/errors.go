@@ -37,6 +37,10 @@ var (
 	ErrManagedKeys = wire.NewError("the servers manage the gossip keys; " +
 		"check them with `consul credentials list`, and replace them with `consul credentials rotate-gossip-key`")
 
+	// ErrNoWANPool is returned for a WAN join or force-leave on a server without that pool.
+	ErrNoWANPool = wire.NewError("this server has no WAN pool: ports.serf_wan is -1, as it always is in a secure cluster; " +
+		"use cluster peering, or set that port if the cluster is not secure")
+
 	// ErrLeaving is returned when the agent is leaving or stopping and accepts no new
 	// requests.
 	ErrLeaving = wire.NewError("the agent is leaving")

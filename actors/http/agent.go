@@ -134,5 +134,8 @@ func (r *request) pool(wan bool) (ask.Address, error) {
 	if !r.api.cfg.Facts.Server {
 		return ask.Address{}, newError(http.StatusInternalServerError, "the WAN pool is for servers only, and this agent is a client")
 	}
+	if r.api.cfg.GossipWAN.PID() == nil {
+		return ask.Address{}, messages.ErrNoWANPool
+	}
 	return r.api.cfg.GossipWAN, nil
 }

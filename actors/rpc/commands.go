@@ -12,11 +12,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Errors of commands that this agent cannot execute. The first two have Consul's texts.
-var (
-	errJoinWANNotServer = errors.New("Must be a server to join WAN cluster")
-	errNoWAN            = errors.New("this server has no WAN pool: ports.serf_wan is -1")
-)
+// errJoinWANNotServer has Consul's text.
+var errJoinWANNotServer = errors.New("Must be a server to join WAN cluster")
 
 // commands executes the commands. Its methods run on the goroutines of connections. They read the
 // published views and send requests to other actors.
@@ -53,7 +50,7 @@ func (c commands) join(ctx context.Context, q agentrpc.JoinRequest) (agentrpc.Jo
 		case !c.cfg.Server:
 			return agentrpc.JoinResponse{}, errJoinWANNotServer
 		case pool.PID() == nil:
-			return agentrpc.JoinResponse{}, errNoWAN
+			return agentrpc.JoinResponse{}, messages.ErrNoWANPool
 		}
 	}
 	n, err := ask.Do(ctx, pool, &messages.JoinPool{Addresses: q.Existing})
