@@ -93,6 +93,11 @@ func identifyBindingRule(env *Env, r *wire.ACLBindingRule) (err error) {
 	return nil
 }
 
+// CheckBindingRule applies a stored rule to a blank identity of its auth method, and returns why logins cannot use it, or nil.
+func CheckBindingRule(r *wire.ACLBindingRule, method authmethod.Method) error {
+	return checkBindingRule(new(Env), r, method.Blank())
+}
+
 // checkBindingRule checks a rule against a blank identity of its auth method.
 func checkBindingRule(env *Env, r *wire.ACLBindingRule, blank *authmethod.Identity) error {
 	if _, err := selects(env, r.Selector, blank); err != nil {

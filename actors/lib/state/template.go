@@ -61,6 +61,9 @@ func newTemplate(q *wire.PreparedQuery) (*template, error) {
 	return t, nil
 }
 
+// CheckTemplate returns the error that executing a stored query would give because of its template, or nil.
+func CheckTemplate(q *wire.PreparedQuery) error { return newPreparedQuery(q).templateErr }
+
 // CheckFailoverTexts parses the texts of a template that older servers do not know. The leader calls it before it writes the
 // log entry: those servers would store a template that the others refuse.
 func CheckFailoverTexts(f *wire.QueryFailoverOptions) error {

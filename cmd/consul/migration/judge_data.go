@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/authmethod"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -35,16 +37,24 @@ func judgeServices(c *cluster, services map[string][]string) {
 }
 
 func judgeQueries(c *cluster, queries []wire.PreparedQuery) {
-	var others []string
+	var invalid, others []string
 	for _, q := range queries {
-		if q.Service.SamenessGroup != "" {
-			others = append(others, q.Name)
+		name := cmp.Or(q.Name, "(unnamed)")
+		switch {
+		case state.CheckTemplate(&q) != nil:
+			invalid = append(invalid, name)
+		case q.Service.SamenessGroup != "":
+			others = append(others, name)
 		}
+	}
+	if len(invalid) > 0 {
+		c.add(Blocks, "prepared query templates with unsupported expressions: "+some(invalid), "every execution fails",
+			"use only ${name.full}, ${name.prefix}, ${name.suffix}, ${agent.segment} and ${match(N)}; replace a conditional with separate queries")
 	}
 	if len(others) > 0 {
 		c.addBroken("prepared queries that use a sameness group: "+some(others), "they find no instances in the group's members", "change them to fail over to peers or datacenters")
 	}
-	c.add(Fine, "prepared queries", fmt.Sprintf("%d work as before", len(queries)-len(others)), "")
+	c.add(Fine, "prepared queries", fmt.Sprintf("%d work as before", len(queries)-len(invalid)-len(others)), "")
 }
 
 // askChecks asks only for checks of types that this program does not run.

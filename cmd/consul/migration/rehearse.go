@@ -85,6 +85,8 @@ func Rehearse(ctx context.Context, to *api.Config, progress func(step string)) (
 	r.compareAll(ctx)
 	r.findServerBound(ctx)
 	r.findBroken(ctx, newCluster(agent, to))
+	r.tryPolicies(ctx)
+	r.tryLogins(ctx)
 	r.Losses = append(r.Losses, r.losses.sorted()...)
 	return &r.Verdict, nil
 }

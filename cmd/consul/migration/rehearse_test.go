@@ -177,6 +177,11 @@ func TestFindBroken(t *testing.T) {
 		"1 check of the type new":              {"/v1/health/state/any": `[{"Type":"new"}]`},
 
 		"prepared queries that use a sameness group: q": {"/v1/query": `[{"Name":"q","Service":{"SamenessGroup":"g"}}]`},
+
+		"prepared query templates with unsupported expressions: sum": {"/v1/query": `[
+			{"Name":"sum","Template":{"Type":"name_prefix_match"},"Service":{"Service":"db${1 + 1}"}},
+			{"Name":"suffix","Template":{"Type":"name_prefix_match"},"Service":{"Service":"${name.suffix}"}},
+			{"Name":"literal","Service":{"Service":"db${1 + 1}"}}]`},
 	} {
 		to := answering(t, responses)
 		agent, err := api.NewClient(to)

@@ -88,6 +88,7 @@ func TestInteropRehearsal(t *testing.T) {
 	}
 	t.Run("without_features", func(t *testing.T) { testWithoutFeatures(t, binary) })
 	t.Run("secondary", func(t *testing.T) { testSecondary(t, binary) })
+	t.Run("conditionals", func(t *testing.T) { testConditionals(t, binary) })
 	ca, https := catest.New(t, "ca"), map[string]int{}
 	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 3, Options: options("source", binary), Customize: func(_ int, o *agenttest.Options) {
 		files := ca.Server()
@@ -102,6 +103,20 @@ func TestInteropRehearsal(t *testing.T) {
 	t.Run("snapshot_commands", func(t *testing.T) { testSnapshotCommands(t, a) })
 	leader := fmt.Sprintf("https://127.0.0.1:%d", https[a.Name]) // Consul can cut off a snapshot that a follower forwards
 	testSource(t, a, *keys, "-ca-file", ca.File, "-client-cert", client.Cert, "-client-key", client.Key, "-tls-server-name", "localhost", leader)
+}
+
+// testConditionals stores expressions that only Consul evaluates.
+func testConditionals(t *testing.T, binary string) {
+	a := agenttest.StartServer(t, options("source", binary))
+	fill(t, a, binary)
+	write := writer(t, a)
+	write("POST", "/v1/query", `{"Name":"tagged","Template":{"Type":"name_prefix_match"},
+		"Service":{"Service":"db","Tags":["${name.suffix == \"\" ? \"primary\" : name.suffix}"]}}`)
+	write("PUT", "/v1/acl/binding-rule", `{"AuthMethod":"ci","BindType":"role","BindName":"${value.name == \"root\" ? \"admin\" : \"user\"}"}`)
+	r := rehearse(t, a.HTTPAddr)
+	if r.status != 2 || len(r.Broken) != 2 || !strings.HasSuffix(r.Broken[0].Subject, ": tagged") || !strings.HasPrefix(r.Broken[1].Subject, "binding rule") {
+		t.Errorf("exit %d and %v, want 2, the query and the binding rule", r.status, r.Broken)
+	}
 }
 
 // testSource checks the verdicts for a filled cluster, which direct reaches without a proxy.
