@@ -21,8 +21,8 @@ import (
 // conflictDelegate wraps Serf's conflict delegate. Memberlist calls it, on its own
 // goroutines and under its lock, when a message gives a member another address than the
 // known one. The delegate sends an addressClaim to the actor if both have the same node
-// ID. It drops the claim when too many are waiting, because the member repeats its
-// message.
+// ID, or in a cutover. It drops the claim when too many are waiting, because the member
+// repeats its message.
 type conflictDelegate struct {
 	memberlist.ConflictDelegate
 	claims chan addressClaim
@@ -50,7 +50,7 @@ func (c *conflictDelegate) NotifyConflict(existing, other *memberlist.Node) {
 		return
 	}
 	claim := addressClaim{known: known, claimed: claimed, meta: bytes.Clone(other.Meta)}
-	if !claim.isMove() {
+	if !claim.isMove() && !claim.isCutover() {
 		return
 	}
 	select {
@@ -212,7 +212,7 @@ func (a *gossipActor) checkAddress(c addressClaim) {
 func (a *gossipActor) addressChecked(msg *addressChecked) {
 	a.addressChecks.end(msg.claim.known.Name, time.Now())
 	member, to := describe(msg.claim.known), address(msg.claim.claimed)
-	if msg.result == duplicate {
+	if msg.result == duplicate && msg.claim.isMove() {
 		a.lib.reject(rejection{from: msg.claim.claimed.Addr, cause: condition.DuplicateNode, detail: member + " also responds at " + to})
 		if _, ok := a.duplicates.Allow(msg.claim.known.Name, time.Now()); ok {
 			a.log.Warn(fmt.Sprintf("%s %s also responds at %s; unless both addresses belong to one agent, two agents have the same node ID, probably from a copied data directory: "+

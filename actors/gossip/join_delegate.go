@@ -50,6 +50,8 @@ type joinDelegate struct {
 	disputed atomic.Pointer[[2][]messages.Member] // the servers of both pools in the last rejection
 	reject   func(rejection)                      // reports a server of another cluster
 
+	allSilent func([]messages.Member) bool // blocks
+
 	isOtherProcess      func(messages.Member) bool // may block
 	suspected, original atomic.Bool                // see checkOriginal
 	proofs              atomic.Int32               // responses from the original
@@ -71,12 +73,38 @@ func newJoinDelegate(cfg Config, self messages.Member, reject func(rejection)) *
 func (d *joinDelegate) NotifyMerge(peers []*memberlist.Node) error {
 	err := d.checkOriginal(peers)
 	if err == nil {
-		err = d.admit(peers...)
+		err = d.admit(d.checkCutover(peers), peers...)
 	}
 	if err != nil && !isForeign(err) {
 		d.refusals.Add(1)
 	}
 	return err
+}
+
+// checkCutover keeps two pools apart whose servers share names, unless those of one pool have stopped. Gossip may not have noticed
+// that yet. It blocks.
+func (d *joinDelegate) checkCutover(peers []*memberlist.Node) error {
+	known, shared := d.holders.Load(), map[string]bool{}
+	var ours, theirs []messages.Member
+	for _, n := range peers {
+		holder := known.names[n.Name]
+		if !isServer(holder) || shared[n.Name] {
+			continue
+		}
+		m, err := nodeMember(n)
+		if err == nil && m.Status == messages.MemberAlive && (addressClaim{known: holder, claimed: m}).isCutover() {
+			ours, theirs, shared[n.Name] = append(ours, holder), append(theirs, m), true
+		}
+	}
+	if len(shared) == 0 {
+		return nil
+	}
+	stopped := d.allSilent(theirs) || !shared[known.self.Name] && d.allSilent(ours)
+	if stopped {
+		return nil
+	}
+	return fmt.Errorf("node name %q is held by %s and claimed by %s, and both sets of servers are running; in a cutover, stop all old servers before the join",
+		ours[0].Name, describe(ours[0]), describe(theirs[0]))
 }
 
 // copyProofs is how often the original must respond before an agent stays outside until it restarts. Otherwise it would take the
@@ -122,12 +150,12 @@ func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
 	if !d.original.Load() && (d.suspected.Load() || d.joining.Load() > 0) && n.Name != d.holders.Load().self.Name {
 		return errUnchecked
 	}
-	return d.admit(n)
+	return d.admit(nil, n)
 }
 
 // admit checks the live nodes; memberlist will not make the others members. It records a new cluster before it returns, so that
-// of two concurrent joins only one can bring in its servers.
-func (d *joinDelegate) admit(nodes ...*memberlist.Node) (conflict error) {
+// of two concurrent joins only one can bring in its servers. conflict is one that the caller has found, or nil.
+func (d *joinDelegate) admit(conflict error, nodes ...*memberlist.Node) error {
 	var theirs []messages.Member
 	now := time.Now()
 	for _, n := range nodes {

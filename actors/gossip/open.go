@@ -94,7 +94,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		return nil, err
 	}
 	lib.joinDelegate = newJoinDelegate(p.cfg, lib.self, lib.reject)
-	lib.joinDelegate.isOtherProcess = lib.isOtherProcess
+	lib.joinDelegate.isOtherProcess, lib.joinDelegate.allSilent = lib.isOtherProcess, lib.allSilent
 	if err := lib.joinDelegate.check(lib.self, lib.joinDelegate.holders.Load(), false); err != nil {
 		tr.discard()
 		return nil, p.cfg.errorf("%w", err)

@@ -26,7 +26,7 @@ const (
 )
 
 // addressClaim is a gossip message that gives a member another address than the known
-// one, with the same node ID.
+// one, with the same node ID or in a cutover.
 //
 // The node ID identifies a node, so a node may come back at another address. Memberlist
 // identifies it by name, and accepts another address only half a minute after it has
@@ -44,6 +44,18 @@ type addressClaim struct {
 func (c addressClaim) isMove() bool {
 	id := c.known.Tags["id"]
 	return id != "" && id == c.claimed.Tags["id"] && !sameAddress(c.known, c.claimed)
+}
+
+// isCutover reports whether a claim is between two servers with one name, of which one was started to replace the other's cluster.
+// The name goes to the server that runs, as in a move, because restored sessions would expire while memberlist reserves it. That also
+// applies if the operator goes back.
+func (c addressClaim) isCutover() bool {
+	replaces := func(next, old messages.Member) bool {
+		empty := clusterOf(old) == "" && old.Tags[messages.OwnTag] != "" // Consul's servers never have a cluster ID
+		return next.Tags[AwaitRestoreTag] != "" && clusterOf(next) != "" && clusterOf(next) != clusterOf(old) && !empty
+	}
+	return isServer(c.known) && isServer(c.claimed) && !sameAddress(c.known, c.claimed) && !c.isMove() &&
+		(replaces(c.claimed, c.known) || replaces(c.known, c.claimed))
 }
 
 // recentChecks has the members that are being checked, with a zero time, and those that
@@ -151,6 +163,9 @@ func (c addressClaim) updates(state nodeState) (updates []nodeState) {
 	switch state.State {
 	case memberlist.StateLeft: // the name is free already
 	case memberlist.StateDead:
+		if c.isCutover() { // the join delegate would reject the old cluster's tags
+			state.Meta = c.meta
+		}
 		state.Incarnation++
 		add(memberlist.StateAlive)
 		fallthrough

@@ -91,7 +91,8 @@ func (r joinRules) check(newcomer messages.Member, known *holders, joining bool)
 	id := newcomer.Tags["id"]
 	holder, taken := known.names[newcomer.Name]
 	if taken && id != "" {
-		if theirs := holder.Tags["id"]; theirs != "" && theirs != id && !sameAddress(holder, newcomer) {
+		cutover := addressClaim{known: holder, claimed: newcomer}.isCutover() // probes decide; see joinDelegate.checkCutover
+		if theirs := holder.Tags["id"]; theirs != "" && theirs != id && !sameAddress(holder, newcomer) && !cutover {
 			held, claimed := known.describeConflict(holder, newcomer, joining)
 			return fmt.Errorf("node name %q is held by %s and claimed by %s; give the latter another name, or wait until the former is seen as failed",
 				newcomer.Name, held, claimed)

@@ -42,6 +42,9 @@ type Identity struct {
 // allowsTag is ours. Consul ignores it. Earlier versions set it only with acl.trial, and read it in the same way.
 const allowsTag = "acl_trial"
 
+// AwaitRestoreTag is the LAN tag of a server with await_restore.
+const AwaitRestoreTag = "await_restore"
+
 // ServerTags returns the tags of a server, with Consul's names. The versions are those
 // of Consul's server protocol; this agent speaks version 2.
 func ServerTags(id Identity) map[string]string {
