@@ -242,7 +242,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 			tags[messages.ClusterTag] = id // before the first join; the raft actor keeps it up to date
 		}
 		if cfg.AwaitRestore {
-			tags[awaitRestoreTag] = "1"
+			tags[gossip.AwaitRestoreTag] = "1"
 		}
 	}
 	if pool == messages.LAN && b.restarted {
@@ -274,18 +274,30 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		Conditions:       b.reporter(lanName),
 		InQuorum:         b.inQuorum,
 		RaftPeers:        b.peersWithLeader,
+		AwaitsRestore:    func() bool { return pool == messages.WAN && b.postponesWAN() },
 	})
 }
 
-// awaitRestoreTag is the LAN tag of a server with await_restore.
-const awaitRestoreTag = "await_restore"
+// postponesWAN reports whether this server must stay out of the WAN pool, where other datacenters would send it requests that it
+// cannot serve before the restore. A secondary's server does join if only the primary can authorize that restore.
+func (b *builder) postponesWAN() bool {
+	needsPrimary := b.cfg.ACL.Enabled && !b.primary() && b.cfg.ACL.InitialManagement == ""
+	if !b.cfg.AwaitRestore || needsPrimary {
+		return false
+	}
+	if b.raft.Load() == nil {
+		return true
+	}
+	view := b.fsm.ACLView() // it includes the stored log, so a server with data needs no quorum
+	return view.AwaitsRestore() || view.LastIndex() == 0
+}
 
 // expectsRestore reports whether any server has await_restore, so that the outcome does not depend on which one is elected first.
 func (b *builder) expectsRestore() bool {
 	pool := b.lan.Load()
 	return b.cfg.Server && (b.cfg.AwaitRestore || pool != nil && slices.ContainsFunc(pool.Members, func(m messages.Member) bool {
 		_, server := m.Server()
-		return server && m.Tags[awaitRestoreTag] != ""
+		return server && m.Tags[gossip.AwaitRestoreTag] != ""
 	}))
 }
 

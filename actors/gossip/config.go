@@ -78,6 +78,9 @@ type Config struct {
 	// RaftPeers returns the peer set while this server knows a leader, and otherwise nothing. The default returns nothing.
 	RaftPeers func() []messages.RaftServer
 
+	// AwaitsRestore keeps the pool closed at the start, until it returns false. It must not block. The default returns false.
+	AwaitsRestore func() bool
+
 	View *messages.Published[messages.PoolView] // required; the actor publishes the members in it
 
 	// Deregister deregisters a node that the catalog has as failed, and reports whether
@@ -115,6 +118,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.RaftPeers == nil {
 		c.RaftPeers = func() []messages.RaftServer { return nil }
+	}
+	if c.AwaitsRestore == nil {
+		c.AwaitsRestore = func() bool { return false }
 	}
 	if c.network == nil {
 		c.network = openSockets

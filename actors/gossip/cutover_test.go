@@ -1,15 +1,20 @@
 package gossip
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -68,10 +73,37 @@ func TestServerNameInCutover(t *testing.T) {
 				}
 				for _, c := range clients {
 					if m, _ := c.view.Load().Member("s"); address(m) != want || m.Status != messages.MemberAlive {
-						t.Errorf("the server is %s at %s, want alive at %s", m.Status, address(m), want)
+						t.Errorf("the server is %s at %s, want alive at %s:\n%s", m.Status, address(m), want, c.log.text())
 					}
 				}
 			})
 		})
+	}
+}
+
+// A pool that opens late must report a busy port at the start, and must not stop the agent after the restore.
+func TestPoolAwaitsRestore(t *testing.T) {
+	remote := start(t, config("remote"))
+	var restored atomic.Bool
+	cfg := config("s")
+	cfg.AwaitsRestore, cfg.Join = func() bool { return !restored.Load() }, []string{remote.address()}
+	a := start(t, cfg)
+	a.crash(t)
+	if _, err := do(t, a, &messages.JoinPool{Addresses: cfg.Join}); !errors.Is(err, errAwaitsRestore) || len(remote.view.Load().Members) > 1 {
+		t.Errorf("join: %v; the pool has %v", err, remote.view.Load().Members)
+	}
+	cfg.Bind = netip.MustParseAddrPort(remote.address())
+	if err := actortest.Next[*messages.StartFailed](t, spawn(t, cfg).parent).Err; !errors.Is(err, errPortInUse) {
+		t.Errorf("a busy port: %v", err)
+	}
+	restored.Store(true)
+	remote.awaitChange(t, messages.Joined, "s")
+
+	r := joinRetry{configured: newRetryPlan(time.Second, 1)}
+	for _, event := range slices.Concat([]joinEvent{actorStarted, poolPostponed, poolOpened}, slices.Repeat([]joinEvent{attemptEnded, attemptDue}, 20)) {
+		r.on(event, joinInput{startList: true, asked: 1})
+	}
+	if r.phase != joinSettled {
+		t.Errorf("the phase after retry_max is %d", r.phase)
 	}
 }

@@ -64,6 +64,9 @@ const (
 	bindInterval = 250 * time.Millisecond
 	bindTries    = 20
 
+	// restorePoll is how often a closed pool checks Config.AwaitsRestore.
+	restorePoll = 250 * time.Millisecond
+
 	// startJoinWait is how long the start of the agent waits for the first attempt of -join.
 	// An address that does not answer takes 10 s, and -join may have many.
 	startJoinWait = 15 * time.Second
@@ -77,6 +80,7 @@ type timerKind int
 
 const (
 	openTimer         timerKind = iota // open the pool again, after the port was in use
+	restoreTimer                       // open the pool if the wait for a restore has ended
 	publishTimer                       // publish the view
 	startJoinTimer                     // stop waiting for the first attempt of -join
 	joinFirstTimer                     // stop waiting for the first attempt of -retry-join
@@ -288,13 +292,18 @@ func (a *gossipActor) start(ctx actor.Context) {
 func (a *gossipActor) open(ctx actor.Context) {
 	b := newBridge(ctx)
 	a.bridge = b
-	p := openOptions{cfg: a.cfg, tags: a.advertisedTags(), keys: a.shared.keys, port: a.shared.port}
+	p := openOptions{cfg: a.cfg, tags: a.advertisedTags(), keys: a.shared.keys, port: a.shared.port, checkOnly: a.cfg.AwaitsRestore()}
 	a.work.Queue("saving the known members and the gossip keys", func() { b.run(p) }) // after the previous instance has released port and files
 }
 
-// openFailed reports that the actor cannot start. If the port is in use after a restart,
+// openFailed reports that the actor cannot start, unless it only waits for a restore. If the port is in use after a restart,
 // the previous instance may not have released it yet, so openFailed retries for a while.
 func (a *gossipActor) openFailed(ctx actor.Context, err error) {
+	if errors.Is(err, errAwaitsRestore) {
+		a.advanceJoin(ctx, poolPostponed)
+		a.startTimer(restoreTimer, restorePoll)
+		return
+	}
 	a.bindTries++
 	if errors.Is(err, errPortInUse) && a.shared.starts > 1 && a.bindTries < bindTries {
 		a.startTimer(openTimer, bindInterval)
@@ -340,6 +349,12 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 	switch timer {
 	case openTimer:
 		a.open(ctx)
+	case restoreTimer:
+		if a.cfg.AwaitsRestore() {
+			a.startTimer(restoreTimer, restorePoll)
+		} else {
+			a.open(ctx)
+		}
 	case publishTimer:
 		a.refresh(ctx, nil)
 		a.startTimer(publishTimer, tick.Align(refreshInterval))

@@ -31,6 +31,8 @@ type openOptions struct {
 	tags map[string]string
 	keys *memberlist.Keyring // of the previous instance; nil: load them
 	port uint16              // of the previous instance; 0: as configured
+
+	checkOnly bool // report a bad port or file now, and otherwise errAwaitsRestore
 }
 
 // library is a running Serf with its memberlist, and what the actor needs to use them.
@@ -70,6 +72,8 @@ type library struct {
 // errPortInUse is in the error of open when the port is in use. A retry may help.
 const errPortInUse = platform.ErrAddrInUse
 
+var errAwaitsRestore = errors.New("this server waits for a snapshot restore, and stays out of the WAN pool until then; run `consul snapshot restore` first")
+
 // open prepares the files, listens, and starts Serf. Serf leaves goroutines behind when
 // its start fails, so everything that is likely to fail comes first.
 func open(p openOptions, events chan<- serf.Event) (*library, error) {
@@ -98,6 +102,10 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	if err := lib.joinDelegate.check(lib.self, lib.joinDelegate.holders.Load(), false); err != nil {
 		tr.discard()
 		return nil, p.cfg.errorf("%w", err)
+	}
+	if p.checkOnly {
+		tr.discard()
+		return nil, errAwaitsRestore
 	}
 
 	lib.config = memberlistConfig(p.cfg, lib.keys, lib.joinDelegate, logger)

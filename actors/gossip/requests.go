@@ -19,6 +19,8 @@ func (a *gossipActor) inPool(req messages.Refuser) bool {
 	switch {
 	case a.shared.leaving:
 		req.Refuse(messages.ErrLeaving)
+	case a.lib == nil && a.cfg.AwaitsRestore():
+		req.Refuse(errAwaitsRestore)
 	case a.lib == nil:
 		req.Refuse(messages.ErrUnavailable)
 	default:

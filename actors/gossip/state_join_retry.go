@@ -8,6 +8,7 @@ import "time"
 //	trying -> waiting -> trying;  trying -> settled | failed;  settled <-> searching
 //	reload:         trying -> outdated -> trying;  waiting, settled, searching, failed -> trying
 //	actor restart:  starting -> opening;  later phases -> reopening -> trying | settled
+//	await_restore:  opening -> reopening
 type joinPhase int
 
 const (
@@ -20,7 +21,7 @@ const (
 	joinSettled                      // no attempt is needed
 	joinSearching                    // servers are missing; retry_max does not apply
 	joinFailed                       // retry_max is reached, and the agent stops
-	joinReopening                    // the actor has restarted, and the pool is not open yet
+	joinReopening                    // the actor has restarted or waits for a restore, and the pool is not open yet
 )
 
 // joinEvent is an input of joinRetry.
@@ -29,6 +30,7 @@ type joinEvent int
 const (
 	actorStarted   joinEvent = iota
 	poolOpened               // or it stays closed, because the agent is leaving
+	poolPostponed            // it stays closed until a restore
 	startJoinEnded           // the attempt of -join has a result
 	startJoinSlow            // startJoinWait has passed
 	joinFirstSlow            // joinFirstWait has passed
@@ -89,6 +91,9 @@ func (r *joinRetry) on(event joinEvent, in joinInput) joinStep {
 		r.plan = r.configured
 	}
 	switch {
+	case event == poolPostponed: // a failed join must not stop the restored server
+		r.phase, r.unjoined, r.established = joinReopening, true, true
+		return joinStep{ready: true}
 	case r.phase == joinOpening, r.phase == joinStarting:
 		return r.whileStarting(event, in)
 	case event == actorStarted:

@@ -40,13 +40,15 @@ func initializeACL(ctx context.Context, view *state.View, d *ACL) error {
 	if d == nil {
 		return nil
 	}
-	if d.Primary {
+	if d.Primary || view.AwaitsRestore() && d.InitialManagement != "" { // a waiting secondary is not in the WAN pool
 		if err := initializePolicies(ctx, view, d); err != nil {
 			return err
 		}
 		if err := initializeTokens(ctx, view, d); err != nil {
 			return err
 		}
+	}
+	if d.Primary {
 		if err := initializeFirstACLs(ctx, view, d); err != nil {
 			return err
 		}
