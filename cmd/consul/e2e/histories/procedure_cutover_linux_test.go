@@ -15,12 +15,18 @@ const exitTimedOut = 124
 // cutOverAndBack moves from Consul to new machines or, with SameAddress, to the same ones. It then returns to Consul.
 func (o *operator) cutOverAndBack() {
 	old := o.servers()
-	o.do(o.machines["c1"], rehearse, "10.0.0.1", o.ip(old[0].name), "-token-file=management.token", "")
 	next := old
 	if !o.SameAddress {
 		next = o.separateServers()
 	}
-	steps := o.stepsBeforeRestore(old, next)
+	o.cutOver(old, next, o.stepsBeforeRestore(old, next))
+	o.finishCutover(old, next)
+	o.returnToConsul(next)
+}
+
+// cutOver rehearses, runs the steps before the restore, restores and activates.
+func (o *operator) cutOver(old, next []*machine, steps []func()) {
+	o.do(o.machines["c1"], rehearse, "10.0.0.1", o.ip(old[0].name), "-token-file=management.token", "")
 	if o.Habit == wavering {
 		o.interruptFence()
 		for _, step := range steps[:1+o.random.IntN(len(steps))] {
@@ -34,12 +40,14 @@ func (o *operator) cutOverAndBack() {
 	o.tooEarly(next[0], activateFinal)
 	o.do(next[0], restoreFinal)
 	o.do(next[0], activateFinal)
+}
+
+func (o *operator) finishCutover(old, next []*machine) {
 	if !o.SameAddress {
 		o.switchTo(next, old)
 		o.forEach(old, o.machines["c1"], pruneOld)
 	}
 	o.settle()
-	o.returnToConsul(next)
 }
 
 // stepsBeforeRestore has a step for each machine, so that the operator can give up between any two.

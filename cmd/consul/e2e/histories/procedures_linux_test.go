@@ -55,6 +55,8 @@ var (
 		{"restore-new-secrets", (*operator).recoverWithNewSecrets, []story.Shape{founded3}, nil},
 		{"upgrade", (*operator).upgradeAndRollBack, []story.Shape{open3, founded3}, previous},
 		{"cutover", (*operator).cutOverAndBack, []story.Shape{open3}, agenttest.ConsulBinary},
+		{"cutover-old-names", (*operator).cutOverWithOldNames, []story.Shape{open3}, agenttest.ConsulBinary},
+		{"cutover-federated", (*operator).cutOverFederated, []story.Shape{open3}, agenttest.ConsulBinary},
 		{"migrate", (*operator).migrateAndRollBack, []story.Shape{open3}, agenttest.ConsulBinary},
 		{"read-replica", (*operator).addReadReplica, []story.Shape{open3, init3}, nil},
 		{"zones", (*operator).useZones, []story.Shape{open5, init5}, nil},
@@ -71,7 +73,9 @@ var (
 	}
 
 	// setups run before the cluster forms, for the procedures whose cluster no shape describes.
-	setups = map[string]func(*operator){"adopt": (*operator).secureByHand, "migrate-clients": (*operator).useConsulClient}
+	setups = map[string]func(*operator){
+		"adopt": (*operator).secureByHand, "migrate-clients": (*operator).useConsulClient, "cutover-federated": (*operator).federate,
+	}
 )
 
 // habit is how an operator follows the manual.

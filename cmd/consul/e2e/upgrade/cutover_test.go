@@ -25,21 +25,21 @@ const appToken = "0d5c1f6e-8a7b-4c1d-9e2f-3a4b5c6d7e8f"
 // TestCutover follows the migration guide from one cluster of this project to another.
 func TestCutover(t *testing.T) {
 	tier.Long(t)
-	t.Run("new_machines", func(t *testing.T) { startCutover(t, "", 100).toNewMachines() })
-	t.Run("same_machines", func(t *testing.T) { startCutover(t, "", 100).inPlace() })
+	t.Run("new_machines", func(t *testing.T) { startCutover(t, "", "", 100).toNewMachines("new-") })
+	t.Run("old_names", func(t *testing.T) { startCutover(t, "", "", 100).toNewMachines("old-") })
+	t.Run("same_machines", func(t *testing.T) { startCutover(t, "", "", 100).inPlace() })
 }
 
 // TestInteropCutover follows the migration guide from Consul, and back.
 func TestInteropCutover(t *testing.T) {
-	if *agenttest.ConsulBinary == "" {
-		t.Skip("needs HashiCorp Consul: make mixed CONSUL=PATH")
-	}
+	binary := consulBinary(t)
 	t.Run("new_machines_and_back", func(t *testing.T) {
-		c := startCutover(t, *agenttest.ConsulBinary, 100_000)
-		c.toNewMachines()
+		c := startCutover(t, binary, binary, 100_000)
+		c.toNewMachines("new-")
 		c.backToConsul()
 	})
-	t.Run("same_machines", func(t *testing.T) { startCutover(t, *agenttest.ConsulBinary, 100_000).inPlace() })
+	t.Run("same_machines", func(t *testing.T) { startCutover(t, binary, binary, 100_000).inPlace() })
+	t.Run("old_names", func(t *testing.T) { startCutover(t, binary, "", 100).toNewMachines("old-") })
 }
 
 // cutover is a datacenter with ACLs, TLS, gossip encryption and a service mesh, whose servers are replaced under load.
@@ -55,7 +55,7 @@ type cutover struct {
 	traffic  *cutoverLoad
 }
 
-func startCutover(t *testing.T, binary string, keys int) *cutover {
+func startCutover(t *testing.T, binary, secondClient string, keys int) *cutover {
 	c := &cutover{deployment: &deployment{T: t, upstreams: map[string]string{}}, dir: t.TempDir(), binary: binary, keys: keys}
 	c.ownCommand("tls", "ca", "create")
 	c.ownCommand("tls", "cert", "create", "-server")
@@ -66,7 +66,7 @@ func startCutover(t *testing.T, binary string, keys int) *cutover {
 	_, _, err := leader.Manager().ACL().TokenCreate(&api.ACLToken{SecretID: appToken, Policies: []*api.ACLLink{{Name: "global-management"}}}, nil)
 	agenttest.Check(t, err)
 	c.fill(leader.Manager())
-	for i, binary := range []string{"", binary} {
+	for i, binary := range []string{"", secondClient} {
 		args := slices.Concat(c.agentArgs("client"), retryJoin(c.servers),
 			[]string{"-hcl", fmt.Sprintf("acl { tokens { default = %q, agent = %[1]q } }", appToken)})
 		c.clients = append(c.clients, agenttest.Start(t, agenttest.Options{Name: fmt.Sprint("client", i), Binary: binary, Token: appToken, GRPC: true, Args: args}))
@@ -189,8 +189,8 @@ func (c *cutover) restore(server *agenttest.Agent) {
 	c.Logf("restored in %v", time.Since(began))
 }
 
-func (c *cutover) toNewMachines() {
-	next := c.startServers("new-", "", "-await-restore")
+func (c *cutover) toNewMachines(namePrefix string) {
+	next := c.startServers(namePrefix, "", "-await-restore")
 	next[0].AwaitHealthy(3)
 	c.traffic.read(next[0])
 	c.fence()
