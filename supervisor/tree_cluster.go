@@ -303,10 +303,10 @@ func (b *builder) expectsRestore() bool {
 
 // deregisterNode deregisters a node that the LAN pool has removed. A client agent's own token usually covers no other node, so the
 // requester's token is the fallback.
-func (b *builder) deregisterNode(ctx context.Context, node string, token secret.Text) (found bool, err error) {
-	found, err = leader.Forget(ctx, b.access(lanName), b.cfg.Node.Datacenter, node)
-	if token == "" || found && err == nil {
-		return found, err
+func (b *builder) deregisterNode(ctx context.Context, node string, token secret.Text) (health string, err error) {
+	health, err = leader.Forget(ctx, b.access(lanName), b.cfg.Node.Datacenter, node)
+	if token == "" || health != "" && err == nil {
+		return health, err
 	}
 	return leader.Forget(ctx, b.invoker.As(acl.Token(token.Reveal())), b.cfg.Node.Datacenter, node)
 }

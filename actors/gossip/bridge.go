@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -189,6 +190,19 @@ func (b *bridge) send(msg any) { b.root.Send(b.actor, msg) }
 // startTimer sends a timerFired to the actor after d.
 func (b *bridge) startTimer(d time.Duration, timer timerKind) *time.Timer {
 	return time.AfterFunc(d, func() { b.send(&timerFired{b, timer}) })
+}
+
+// untilStop returns a context that is also cancelled when the actor stops the bridge.
+func (b *bridge) untilStop() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		defer cancel()
+		select {
+		case <-b.stop:
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }
 
 // run opens the pool, and forwards events until the actor closes stop. Only this goroutine

@@ -83,11 +83,10 @@ type Config struct {
 
 	View *messages.Published[messages.PoolView] // required; the actor publishes the members in it
 
-	// Deregister deregisters a node that the catalog has as failed, and reports whether
-	// there was one. The actor calls it from a goroutine for a node that has left, or
-	// is forced to leave, if the pool does not know it as alive. It may block. Optional.
+	// Deregister returns the status of a node's Serf check, or "" if it finds none, and deregisters the node if that is critical.
+	// The actor calls it from a goroutine for a node that has left, or is forced to leave. It may block. Optional.
 	// For token, which may be empty, see messages.ForceLeave.
-	Deregister func(ctx context.Context, node string, token secret.Text) (found bool, err error)
+	Deregister func(ctx context.Context, node string, token secret.Text) (health string, err error)
 
 	// Gateways is set if the members of other datacenters are reached through mesh gateways. WAN pool only.
 	Gateways messages.GatewayDial

@@ -1,10 +1,8 @@
 package gossip
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/serf"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // forceLeave makes the pool treat a member as left.
@@ -32,7 +31,7 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 		a.refresh(ctx, nil)
 	} else if !known {
 		runAsync(b, msg, func() (messages.Unit, error) {
-			return messages.Unit{}, a.cfg.forceLeaveUnknown(msg.Node, msg.Token, remove)
+			return messages.Unit{}, a.cfg.forceLeaveUnknown(b, msg.Node, msg.Token, remove)
 		})
 		return
 	}
@@ -50,7 +49,7 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	runAsync(b, msg, func() (messages.Unit, error) {
 		err := remove(msg.Node)
 		if err == nil {
-			a.deregisterLater(msg.Node, msg.Token)
+			b.send(&memberRemoved{b, msg})
 		}
 		return messages.Unit{}, err
 	})
@@ -87,66 +86,20 @@ func listed(s *serf.Serf, node string) bool {
 	return slices.ContainsFunc(s.Members(), func(m serf.Member) bool { return m.Name == node })
 }
 
-// leaderGrace is how long to wait for the leader to deregister the node of a member
-// that has left.
-const leaderGrace = time.Second
-
-// deregisterLater deregisters the node of a member that was forced to leave, unless the
-// leader has done so by then. The leader does not if the member failed or left while
-// all servers were down: the servers then do not know the member, but this agent does.
-// Any goroutine may call it.
-func (a *gossipActor) deregisterLater(node string, token secret.Text) {
-	if a.cfg.Deregister != nil {
-		a.cfg.deregisterAfter(leaderGrace, node, token, a.log)
-	}
-}
-
-// lastDeregisterDelay outlasts the minute after a restore, in which the leader keeps missing nodes healthy.
-const lastDeregisterDelay = time.Minute
-
-// deregisterAfter retries with a growing delay, because only a node that the leader has marked as failed is deregistered.
-// It stops if the member returns.
-func (c Config) deregisterAfter(delay time.Duration, node string, token secret.Text, log *zap.Logger) {
-	time.AfterFunc(delay, func() {
-		first := delay == leaderGrace
-		if m, known := c.View.Load().Member(node); !first && known && m.Status != messages.MemberLeft {
-			return
-		}
-		found, err := c.deregisterNode(node, token)
-		switch {
-		case err != nil && (first || found):
-			log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader, with a token that has node:write", c.logPrefix(), node), zap.Error(err))
-		case found:
-			log.Info(fmt.Sprintf("%s node %q was still in the catalog, deregistered it", c.logPrefix(), node))
-		case delay < lastDeregisterDelay:
-			c.deregisterAfter(2*delay, node, token, log)
-		}
-	})
-}
-
-// deregisterTimeout limits how long it takes to deregister a node.
-const deregisterTimeout = 10 * time.Second
-
 // forceLeaveUnknown deregisters a node that this agent's pool does not list, and broadcasts its removal. Members that joined before
 // it failed still list it, and would keep dialling its address.
-func (c Config) forceLeaveUnknown(node string, token secret.Text, remove func(string) error) error {
-	found, err := false, error(nil)
+func (c Config) forceLeaveUnknown(b *bridge, node string, token secret.Text, remove func(string) error) error {
+	health, err := "", error(nil)
 	if c.Deregister != nil {
-		found, err = c.deregisterNode(node, token)
+		health, err = c.deregisterNode(b, node, token)
 	}
-	if err == nil && !found {
+	if err == nil && health != wire.HealthCritical {
 		err = fmt.Errorf("agent: No node found with name '%s'", node) // clients match the text
 	}
 	if err != nil {
 		return err
 	}
 	return remove(node)
-}
-
-func (c Config) deregisterNode(node string, token secret.Text) (found bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), deregisterTimeout)
-	defer cancel()
-	return c.Deregister(ctx, node, token)
 }
 
 // forceLeaveAlive forces a member to leave that seems to be up. If it is up, it refutes

@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestForcedLeaves(t *testing.T) {
@@ -152,7 +153,7 @@ func TestForceLeaveAtAgentThatJoinedLater(t *testing.T) {
 			old.kill(t)
 			time.Sleep(2 * time.Minute)
 			cfg := serverOn(at[2], "new", "B")
-			cfg.Deregister = func(context.Context, string, secret.Text) (bool, error) { return true, nil }
+			cfg.Deregister = func(context.Context, string, secret.Text) (string, error) { return wire.HealthCritical, nil }
 			next := start(t, cfg)
 			next.join(t, c)
 			if _, err := do(t, next, &messages.ForceLeave{Node: "old", Prune: prune}); err != nil {
@@ -174,12 +175,12 @@ func TestForceLeaveBeforeNodeIsCritical(t *testing.T) {
 			var critical atomic.Bool
 			var deregistered atomic.Int64
 			cfg := configOn(at[0], "c", "node")
-			cfg.Deregister = func(context.Context, string, secret.Text) (bool, error) {
-				found := critical.Load()
-				if found {
-					deregistered.Add(1)
+			cfg.Deregister = func(context.Context, string, secret.Text) (string, error) {
+				if !critical.Load() {
+					return wire.HealthPassing, nil
 				}
-				return found, nil
+				deregistered.Add(1)
+				return wire.HealthCritical, nil
 			}
 			c, old := start(t, cfg), start(t, configOn(at[1], "old", "node", at[0]))
 			time.Sleep(time.Minute)

@@ -89,6 +89,7 @@ const (
 	snapshotJoinTimer                  // join the peers from Serf's snapshot
 	forgetTimer                        // forget the members that the two timers above look for
 	leavingTimer                       // check the members that are leaving
+	deregisterTimer                    // deregister the next node that has left
 	absenceTimer                       // check whether the pool has dropped this agent
 )
 
@@ -104,6 +105,8 @@ type sharedState struct {
 	leaving   bool // the agent is leaving the pool or has left it; no instance joins it again
 	announced announcedMembers
 	cluster   string // see messages.PoolView
+
+	deregistrations deregistrations
 }
 
 // New returns the producer of a gossip actor.
@@ -125,7 +128,6 @@ func New(cfg Config) actor.Producer {
 			crashChecks:    recentChecks{},
 			duplicates:     newDuplicateWarnings(),
 			diagnosis:      diagnosis{rejections: rejections{}},
-			missedLeaves:   missedLeaves{},
 			requestedJoins: map[string][]*messages.JoinPool{},
 		}
 	}
@@ -166,7 +168,7 @@ type gossipActor struct {
 	leavingMembers  leavingMembers
 	leavingTimerSet bool
 	forcedLeaves    forcedLeaves
-	missedLeaves    missedLeaves
+	deregistering   bool                   // a deregisterTried will arrive
 	addressChecks   recentChecks           // of members that may have moved
 	crashChecks     recentChecks           // of members that may be down
 	duplicates      throttle.Lines[string] // warnings about members that answer at two addresses
@@ -261,6 +263,10 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 	case *leavesReported:
 		a.leavesReported(msg.names)
 		a.bridge.ack()
+	case *memberRemoved:
+		a.deregisterLater(msg.req)
+	case *deregisterTried:
+		a.deregisterTried(msg)
 	case *addressChecked:
 		a.addressChecked(msg)
 	case *crashChecked:
@@ -337,6 +343,7 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	a.startTimer(publishTimer, tick.Align(refreshInterval))
 	a.startTimer(forgetTimer, a.cfg.ReconnectTimeout)
 	a.scheduleSnapshotJoin()
+	a.deregisterNext()
 	if a.cfg.Pool == messages.LAN {
 		a.absence.since = time.Now()
 		a.startTimer(absenceTimer, lib.config.ProbeInterval)
@@ -364,6 +371,8 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		a.advanceJoin(ctx, joinFirstSlow)
 	case retryJoinTimer:
 		a.advanceJoin(ctx, attemptDue)
+	case deregisterTimer:
+		a.deregisterNext()
 	case absenceTimer:
 		a.checkAbsence()
 	case rejoinTimer:

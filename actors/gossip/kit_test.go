@@ -22,6 +22,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestMain fails when a goroutine is left over. A call to Serf that waits for a broadcast
@@ -232,9 +233,9 @@ type deregistered chan string
 // recordDeregistered gives an agent a catalog that records them.
 func recordDeregistered(cfg *Config) deregistered {
 	d := make(deregistered, 1)
-	cfg.Deregister = func(_ context.Context, node string, _ secret.Text) (bool, error) {
+	cfg.Deregister = func(_ context.Context, node string, _ secret.Text) (string, error) {
 		d <- node
-		return true, nil
+		return wire.HealthCritical, nil
 	}
 	return d
 }

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -51,20 +50,8 @@ func (a *gossipActor) leavesReported(names []string) {
 	for _, name := range names {
 		delete(a.snapshotPeers, name)
 	}
-	view := a.cfg.View.Load()
-	nodes := a.missedLeaves.review(names, func(name string) bool { _, known := view.Member(name); return known }, time.Now())
-	if len(nodes) == 0 || a.shared.leaving || !a.cfg.deregisters() {
-		return
+	if a.cfg.deregisters() && !a.shared.leaving {
+		a.shared.deregistrations.report(names, a.cfg.View.Load(), time.Now())
+		a.deregisterNext()
 	}
-	cfg, log := a.cfg, a.log
-	time.AfterFunc(leaderGrace, func() {
-		for _, node := range nodes {
-			switch found, err := cfg.deregisterNode(node, ""); {
-			case err != nil:
-				return // tried again with a later report
-			case found:
-				log.Info(fmt.Sprintf("%s node %q left while no server was up and was still in the catalog, deregistered it", cfg.logPrefix(), node))
-			}
-		}
-	})
 }

@@ -110,7 +110,7 @@ func (a *gossipActor) refutationRequested(ctx actor.Context, msg *refutationRequ
 	case forced:
 		a.log.Info(fmt.Sprintf("%s %s is unreachable, marking it as left", a.cfg.logPrefix(), member), zap.Bool("prune", msg.forceLeave.Prune))
 		a.forcedLeaves[msg.member.Name] = msg.forceLeave.Prune
-		a.deregisterLater(msg.member.Name, msg.forceLeave.Token)
+		a.deregisterLater(msg.forceLeave)
 	}
 	a.refresh(ctx, nil)
 	if tracked := a.leavingMembers[msg.member.Name]; forced && tracked != nil {

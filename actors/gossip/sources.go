@@ -26,14 +26,7 @@ type agentsFound struct {
 
 // findAgents asks the sources, on a goroutine of its own that ends with the bridge.
 func (b *bridge) findAgents(reason joinReason, sources []messages.AgentSource) {
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		defer cancel()
-		select {
-		case <-b.stop:
-		case <-ctx.Done():
-		}
-	}()
+	ctx, cancel := b.untilStop()
 	go func() {
 		defer cancel()
 		found := &agentsFound{bridge: b, reason: reason}

@@ -80,20 +80,20 @@ func (c catalog) NewestTombstone() uint64 {
 	return newest
 }
 
-// Forget deregisters a node that has left the pool for good, and reports whether there was
-// one. It leaves a node alone whose Serf check is not critical: such a node is a member, or
-// was registered by a program.
-func Forget(ctx context.Context, a dispatch.Access, datacenter, node string) (found bool, err error) {
+// Forget deregisters a node that has left the pool for good. It returns the status of the node's Serf check, or "" if it finds none.
+// It leaves the node alone unless that is critical: such a node is a member, or was registered by a program.
+func Forget(ctx context.Context, a dispatch.Access, datacenter, node string) (health string, err error) {
 	args := &wire.NodeSpecificRequest{Datacenter: datacenter, Node: node}
 	var checks wire.IndexedHealthChecks
 	if err := dispatch.Read(ctx, a, endpoint.NodeChecks, args, &checks); err != nil {
-		return false, err
+		return "", err
 	}
-	if !slices.ContainsFunc(checks.HealthChecks, func(c *wire.HealthCheck) bool {
-		return c.CheckID == wire.SerfCheckID && c.Status == wire.HealthCritical
-	}) {
-		return false, nil
+	if i := slices.IndexFunc(checks.HealthChecks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID }); i >= 0 {
+		health = checks.HealthChecks[i].Status
+	}
+	if health != wire.HealthCritical {
+		return health, nil
 	}
 	gone := &wire.DeregisterRequest{Datacenter: datacenter, Node: node}
-	return true, dispatch.Write(ctx, a, endpoint.Deregister, gone, new(struct{}))
+	return health, dispatch.Write(ctx, a, endpoint.Deregister, gone, new(struct{}))
 }
