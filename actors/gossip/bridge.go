@@ -78,8 +78,9 @@ type (
 		reason      joinReason
 		req         *messages.JoinPool // only with requestedJoin
 		addrs       []string
-		reached     int  // how many addresses
-		refused     bool // an agent has answered, and the two cannot be in one pool
+		prefer      string // see joinStep
+		reached     int    // how many addresses
+		refused     bool   // an agent has answered, and the two cannot be in one pool
 		err         error
 		lookupErr   error     // only with searchJoin: why addrs is incomplete
 		switchedKey bool      // the join succeeded only with another key of the keyring
@@ -349,9 +350,9 @@ func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
 			lib.rejoin.Do(lib.rejoinPrevious)
 		}
 		refusals := lib.joinDelegate.refusals.Load()
-		n, err := lib.serf.Join(j.addrs, !replay)
+		n, err := b.joinPreferring(lib, j.prefer, j.addrs, replay)
 		if n == 0 && lib.isKeyOutdated(err) {
-			n, err = lib.joinWithOtherKeys(err, func() (int, error) { return lib.serf.Join(j.addrs, !replay) })
+			n, err = lib.joinWithOtherKeys(err, func() (int, error) { return b.joinPreferring(lib, j.prefer, j.addrs, replay) })
 			j.switchedKey = n > 0
 		}
 		lib.joinDelegate.joining.Add(-1)

@@ -51,7 +51,7 @@ func (a *gossipActor) join(msg *messages.JoinPool) {
 	a.log.Log(level, fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), msg.Addresses))
 	attempt := joinAttempt{reason: requestedJoin, req: msg, addrs: msg.Addresses}
 	if !msg.Automatic {
-		attempt.repeatUntil = time.Now().Add(failureWait)
+		attempt.repeatUntil, attempt.prefer = time.Now().Add(failureWait), a.preferredCluster()
 	}
 	a.bridge.join(a.lib, attempt, msg.Replay)
 }
@@ -69,12 +69,12 @@ func (a *gossipActor) settleSharedJoins(key string, reached int, err error) {
 }
 
 // contact joins addrs for a reason other than a JoinPool.
-func (a *gossipActor) contact(reason joinReason, addrs []string) {
+func (a *gossipActor) contact(reason joinReason, addrs []string, prefer string) {
 	if a.shared.leaving || a.lib == nil {
 		return
 	}
 	a.log.Info(fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), addrs))
-	a.bridge.join(a.lib, joinAttempt{reason: reason, addrs: addrs}, false)
+	a.bridge.join(a.lib, joinAttempt{reason: reason, addrs: addrs, prefer: prefer}, false)
 }
 
 // rejoinAfterRestart joins members from before a restart that Serf does not know yet.
@@ -87,7 +87,7 @@ func (a *gossipActor) rejoinAfterRestart() {
 		addrs = append(addrs, a.cfg.joinAddress(m.Name, address(m)))
 	}
 	if len(addrs) > 0 {
-		a.contact(restartJoin, addrs)
+		a.contact(restartJoin, addrs, "")
 	}
 }
 

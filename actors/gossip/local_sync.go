@@ -70,7 +70,7 @@ type syncHeader struct {
 }
 
 // parseSync reads the node states of a push/pull sync. The data comes from this agent's
-// memberlist.
+// memberlist, has passed stream.check, or is encrypted.
 func parseSync(keys *memberlist.Keyring, sync []byte) ([]nodeState, error) {
 	plain, err := decryptStream(keys, sync)
 	if err != nil {

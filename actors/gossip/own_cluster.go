@@ -9,12 +9,20 @@ import (
 	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
-// A client agent stores its cluster's ID, so that it chooses the same cluster after a restart if the pool contains two.
+// A client agent stores its cluster's ID, so that it chooses the same cluster after a restart if it can reach two.
 
 // storedCluster returns "" if there is no file. An ID without a live server has no effect, so the content needs no check.
 func (c Config) storedCluster() string {
 	id, _ := os.ReadFile(c.file("cluster"))
 	return string(id)
+}
+
+// preferredCluster returns "" for a server, which rejects other clusters even while it is alone.
+func (a *gossipActor) preferredCluster() string {
+	if isServer(a.lib.self) {
+		return ""
+	}
+	return a.shared.cluster
 }
 
 // chooseCluster updates this agent's cluster. A server has it in its own tag, and a client agent chooses among the live servers.

@@ -26,17 +26,17 @@ func (a *gossipActor) advanceJoinAfter(ctx actor.Context, event joinEvent, last 
 	switch step.action {
 	case joinStartList:
 		a.startTimer(startJoinTimer, startJoinWait)
-		a.contact(startJoin, a.cfg.Join)
+		a.contact(startJoin, a.cfg.Join, step.prefer)
 	case joinFirst:
 		a.startTimer(joinFirstTimer, joinFirstWait)
-		a.startAttempt()
+		a.startAttempt(step.prefer)
 	case joinNow:
-		a.startAttempt()
+		a.startAttempt(step.prefer)
 	case joinLater:
 		a.log.Warn(fmt.Sprintf("%s join failed, retrying in %s", a.cfg.logPrefix(), step.wait), zap.Error(retryReason(last)))
 		a.startTimer(retryJoinTimer, step.wait)
 	case searchNow:
-		a.search()
+		a.search(step.prefer)
 	case searchLater:
 		a.scheduleSearch(step.wait, last.err)
 	case stayInPool:
@@ -62,18 +62,18 @@ func (a *gossipActor) joinInput(last *joinAttempt) joinInput {
 	in.known, in.alive = len(members)-1, len(othersAlive(members, a.cfg.NodeName))
 	if !a.shared.leaving {
 		in.startList, in.retryList = len(a.cfg.Join) > 0, !a.shared.retryJoin.Equal(messages.RetryJoin{})
-		in.lacksServers = a.lacksServers()
+		in.lacksServers, in.cluster = a.lacksServers(), a.preferredCluster()
 	}
 	return in
 }
 
 // startAttempt joins the addresses of retry_join. If it has sources, they are queried first, and joinFound continues.
-func (a *gossipActor) startAttempt() {
+func (a *gossipActor) startAttempt(prefer string) {
 	if sources := a.shared.retryJoin.Sources; len(sources) > 0 {
-		a.bridge.findAgents(retryJoin, sources)
+		a.bridge.findAgents(retryJoin, sources, prefer)
 		return
 	}
-	a.contact(retryJoin, a.retryAddresses())
+	a.contact(retryJoin, a.retryAddresses(), prefer)
 }
 
 // retryAddresses returns the addresses of retry_join, and those of -join if its attempt has reached none of them.

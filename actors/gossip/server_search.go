@@ -34,7 +34,7 @@ func (a *gossipActor) scheduleSearch(wait time.Duration, err error) {
 
 // search starts an attempt by looking up the addresses of retry_join. Serf only retries the addresses that it knows, so it never
 // finds servers that were rebuilt elsewhere.
-func (a *gossipActor) search() {
+func (a *gossipActor) search(prefer string) {
 	configured := messages.AgentSource{Name: a.cfg.joinFlag("-retry-join")}
 	var sources []messages.AgentSource
 	for _, addr := range a.shared.retryJoin.Addresses {
@@ -44,7 +44,7 @@ func (a *gossipActor) search() {
 	for _, source := range a.shared.retryJoin.Sources {
 		sources = append(sources, resolving(source, a.lib.port))
 	}
-	a.bridge.findAgents(searchJoin, sources)
+	a.bridge.findAgents(searchJoin, sources, prefer)
 }
 
 // searchFound joins the addresses that search has looked up.
@@ -59,7 +59,7 @@ func (a *gossipActor) searchFound(ctx actor.Context, msg *agentsFound) {
 		return
 	}
 	slices.Sort(addrs) // the same failure then has the same error
-	a.bridge.join(a.lib, joinAttempt{reason: searchJoin, addrs: slices.Compact(addrs), lookupErr: err}, false)
+	a.bridge.join(a.lib, joinAttempt{reason: searchJoin, addrs: slices.Compact(addrs), prefer: msg.prefer, lookupErr: err}, false)
 }
 
 // searchJoined ends an attempt.

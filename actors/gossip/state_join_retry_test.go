@@ -13,6 +13,8 @@ func TestJoinPhases(t *testing.T) {
 		first   = joinInput{retryList: true, joinFirst: true, asked: 2}
 		itself  = joinInput{retryList: true, asked: 2, reached: 1}
 		joined  = joinInput{startList: true, retryList: true, asked: 2, reached: 1, known: 1, alive: 1}
+		stored  = joinInput{startList: true, retryList: true, lacksServers: true, cluster: "A"}
+		served  = joinInput{retryList: true, cluster: "A"}
 
 		nothing, now = joinStep{}, joinStep{action: joinNow}
 		later        = joinStep{action: joinLater, wait: time.Second}
@@ -71,6 +73,12 @@ func TestJoinPhases(t *testing.T) {
 		"reload while searching":   {joinSearching, listReloaded, alone, joinTrying, now},
 		"search ends after reload": {joinWaiting, searchEnded, alone, joinWaiting, nothing},
 		"reload removes the list":  {joinWaiting, listReloaded, noList, joinSettled, nothing},
+
+		"-join prefers":         {joinOpening, poolOpened, stored, joinStarting, joinStep{action: joinStartList, prefer: "A"}},
+		"retry prefers":         {joinWaiting, attemptDue, stored, joinTrying, joinStep{action: joinNow, prefer: "A"}},
+		"search prefers":        {joinSearching, attemptDue, stored, joinSearching, joinStep{action: searchNow, prefer: "A"}},
+		"restart prefers":       {joinReopening, poolOpened, served, joinTrying, joinStep{ready: true, action: joinNow, prefer: "A"}},
+		"a live server decides": {joinSettled, listReloaded, served, joinTrying, now},
 
 		"restart during -join":  {joinStarting, actorStarted, noList, joinOpening, nothing},
 		"restart":               {joinSearching, actorStarted, noList, joinReopening, nothing},
