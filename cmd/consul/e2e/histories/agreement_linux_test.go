@@ -23,11 +23,12 @@ func (r *run) checkAgreement() *violation {
 	return cmp.Or(r.checkAlive(), r.checkApart(), r.checkVotersKept(), violated(converges, err))
 }
 
-// awaitAgreement waits until the cluster is whole. All nodes must be running or retired.
+// awaitAgreement waits until the cluster is whole. All nodes must be running, retired or destroyed.
 func (r *run) awaitAgreement() error {
 	keys, all := r.writer.acknowledged(), r.working(anyNode)
 	conditions := []func(*process) error{
 		r.forgetRetired,
+		r.removeAsAdvised,
 		r.hasAllPeers,
 		r.seesAllMembers,
 		func(p *process) error { return sameLeader(p, all[0]) },
@@ -107,9 +108,7 @@ func (r *run) seesAllMembers(p *process) error {
 		return err
 	}
 	for _, n := range r.model.Nodes {
-		alive := slices.ContainsFunc(members, func(m api.AgentMember) bool {
-			return m.Name == string(n.Name) && m.Addr == r.ip(n.Name) && m.Status == agenttest.Alive
-		})
+		alive := r.isAlive(members, n.Name)
 		if alive != n.Up {
 			return fmt.Errorf("%s sees %s as alive at %s: %t", p.Name, n.Name, r.ip(n.Name), alive)
 		}

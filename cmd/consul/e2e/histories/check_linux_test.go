@@ -19,8 +19,8 @@ const electionTime = 3 * time.Second
 
 // check compares the cluster with the model, and updates the model's knowledge.
 func (r *run) check() *violation {
-	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkLeader, r.checkServing, r.checkForgotten, r.checkStatus,
-		r.checkDNS, r.checkApplications)
+	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkPool, r.checkLeader, r.checkServing, r.checkForgotten,
+		r.checkStatus, r.checkDNS, r.checkApplications)
 	if v == nil {
 		r.startApplications()
 	}

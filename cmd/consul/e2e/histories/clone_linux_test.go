@@ -20,7 +20,7 @@ func (r *run) clone(m *machine) error {
 	if err != nil {
 		return err
 	}
-	clone := &machine{name: m.name, dir: r.t.TempDir()}
+	clone := &machine{name: m.name, dir: r.t.TempDir(), settings: m.settings}
 	m.process.Signal(syscall.SIGSTOP)
 	output, err := exec.Command("cp", "-a", m.dataDir(), clone.dataDir()).CombinedOutput()
 	m.process.Signal(syscall.SIGCONT)

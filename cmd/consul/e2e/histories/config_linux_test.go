@@ -56,11 +56,16 @@ func (r *run) configure(m *machine) {
 	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m)}
 	c.ReadReplica = shape.Replicas > 0 && c.Server && !m.name.MayVote() && m.name != story.Neighbour
 	if m.founder {
-		c.Secure, c.Bootstrap = true, true
+		c.Secure, c.Bootstrap = true, r.founding || shape.Recipe != story.JoinTokens
 	} else if shape.Secure {
 		c.JoinTokenFile = r.tokenFile(c.Server)
 	}
-	if c.Server && !c.ReadReplica && (!shape.Secure || shape.Init) {
+	switch {
+	case m.settings.Bootstrap && shape.Recipe == story.Single:
+		c.BootstrapExpect = 1
+	case m.settings.Bootstrap:
+		c.Bootstrap = true
+	case c.Server && !c.ReadReplica && shape.Recipe.Expects() && (!shape.Secure || shape.Init):
 		c.BootstrapExpect = m.bootstrapExpect
 	}
 	if shape.Ephemeral && !c.Server { // a replacement must also have the service
@@ -78,11 +83,21 @@ func (r *run) configure(m *machine) {
 	agenttest.Check(r.t, os.Rename(m.configFile()+".new", m.configFile())) // the agent may be reading it
 }
 
-// retryJoin returns the present addresses of all servers, as a DNS name or a cloud tag would. A repointed server gets the second
-// cluster's address instead, and both if it starts, because it may have no other way to find its own.
+// retryJoin returns the present addresses of the recipe's servers, as a DNS name or a cloud tag would. A repointed server gets the
+// second cluster's address instead, and both if it starts, because it may have no other way to find its own.
 func (r *run) retryJoin(m *machine) (addresses []string) {
 	if m.name == story.Neighbour || m.seeds != nil {
 		return m.seeds
+	}
+	recipe := r.story.Shape.Recipe
+	switch {
+	case r.founding:
+		return []string{}
+	case m.settings.ListsAll:
+	case recipe.HasHub() && !m.settings.Bootstrap:
+		return []string{r.ip(story.First)}
+	default:
+		return []string{}
 	}
 	if m.repointed {
 		addresses = append(addresses, r.ip(story.Neighbour))
@@ -90,7 +105,7 @@ func (r *run) retryJoin(m *machine) (addresses []string) {
 			return addresses
 		}
 	}
-	for _, server := range r.model.Names(func(n *model.Node) bool { return !n.Name.IsClient() }) {
+	for _, server := range r.model.Names(func(n *model.Node) bool { return !n.Name.IsClient() && !n.Destroyed }) {
 		addresses = append(addresses, r.ip(server))
 	}
 	return addresses

@@ -10,9 +10,13 @@
 // The shape slow-disks delays each sync of all servers by 200 ms, and the shape pauses stops the servers in turn for 0.3 to 2 s. Both
 // use the default Raft and gossip timing.
 //
+// The shape's recipe sets the bootstrap settings and retry_join. Agents restart with the same settings, except as
+// model.Cluster.SettingsFor describes.
+//
 // After each step:
 //
 //   - no agent has exited by itself, and no agent uses or has joined the second cluster
+//   - the running agents form one gossip pool; only if the recipe cannot ensure that, the test runs the join that the status prints
 //   - a write succeeds if a connected majority works; without a block, it succeeds through each voter and client agent
 //   - no acknowledged write is missing, unless a restore has rolled it back
 //   - a voter has lost its vote only if the history gave a reason
@@ -24,8 +28,8 @@
 //   - the status reports a problem while an agent is down, paused or cut off
 //
 // At the end, the test heals all faults, completes the upgrade, and starts every agent that was not removed. It runs `raft recover` only
-// if lost disks may have cost the quorum, and never joins agents by hand. A secure cluster keeps the two join tokens of its start, and
-// a machine that has lost its disk needs no operator. All agents must then agree on the leader, the members and the keys, and the
+// if lost disks may have cost the quorum, and the status names it. It removes destroyed servers with the status's commands. A secure
+// cluster keeps the two join tokens of its start. All agents must then agree on the leader, the members and the keys, and the
 // status must be clean. DNS must list all services, and each blocking read must notice a write.
 //
 // A failing history is shrunk by running simpler ones. Timing is not reproducible, so a race may survive fewer simplifications than

@@ -42,7 +42,7 @@ func (r *run) begin(e story.Event) (finisher, error) {
 		return r.start(m), nil
 	case story.Clone:
 		return nil, r.clone(m)
-	case story.Kill, story.Upgrade:
+	case story.Kill, story.Destroy, story.Upgrade:
 		m.kill()
 	case story.Wipe:
 		r.wipe(m)
@@ -101,14 +101,23 @@ const startTimeout = 15 * time.Second
 func (r *run) start(m *machine) finisher {
 	node := r.model.Node(m.name)
 	m.repointed = node != nil && node.Repointed // a server without a cluster may join any
+	var failure error
+	if r.model.MustYield(m.name) {
+		failure = r.startSecondCluster(m)
+	}
+	m.settings = r.model.SettingsFor(m.name)
 	p := r.launch(m)
-	return func() outcome { return outcome{rejection: p.awaitReady(startTimeout)} }
+	if m.settings.Bootstrap && (node == nil || node.Empty) { // the next event may hide the cluster from it
+		failure = p.awaitBootstrapDecision()
+	}
+	return func() outcome { return outcome{rejection: p.awaitReady(startTimeout), failure: failure} }
 }
 
 func (r *run) wipe(m *machine) {
 	m.kill()
+	m.formerIDs = append(m.formerIDs, r.nodeID(m))
 	agenttest.Check(r.t, os.RemoveAll(m.dataDir()))
-	m.founder, m.bootstrapExpect = false, r.safeBootstrapExpect()
+	m.founder, m.joined, m.bootstrapExpect = false, false, r.safeBootstrapExpect()
 }
 
 // move also updates retry_join on the running agents, as the manual asks.

@@ -12,13 +12,16 @@ import (
 // form starts the story's shape, and waits until it is healthy, with s1 as the leader.
 func (r *run) form() error {
 	shape := r.story.Shape
+	r.founding = shape.Recipe == story.JoinTokens
 	for _, name := range shape.Names() {
 		r.newMachine(name).bootstrapExpect = shape.Servers
 	}
 	if shape.Neighbour {
 		r.newMachine(story.Neighbour).bootstrapExpect = 1
 	}
-	for _, try := range []func() error{r.launchAll, r.registerServices, r.awaitAgreement, r.makeFirstLeader, r.saveFirstSnapshot} {
+	for _, try := range []func() error{
+		r.launchAll, r.joinNewMachines, r.registerServices, r.awaitAgreement, r.endFounding, r.makeFirstLeader, r.saveFirstSnapshot,
+	} {
 		err := try()
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
 
@@ -23,12 +24,16 @@ type machine struct {
 	host int              // the index in the network
 	disk *network.Machine // nil unless the story delays this node's disk
 
+	settings        model.Settings
 	bootstrapExpect int
 	founder         bool     // it creates the secure cluster
+	joined          bool     // it has had the join of the by-hand recipe
 	repointed       bool     // its retry_join names the second cluster
 	seeds           []string // if set, its retry_join
 	previous        bool     // a procedure has the previous release installed
 	omitted         []string // the flags that a procedure has replaced with settings
+
+	formerIDs []string // the node IDs on its lost disks
 
 	process  *process // the latest one
 	endFault func()   // nil without a fault
@@ -52,7 +57,7 @@ func (r *run) nodeID(m *machine) string {
 func (r *run) ip(name story.Name) string { return r.network.Hosts[r.machines[name].host].IP }
 
 func (r *run) newMachine(name story.Name) *machine {
-	m := &machine{name: name, dir: r.t.TempDir()}
+	m := &machine{name: name, dir: r.t.TempDir(), settings: r.model.SettingsFor(name)}
 	r.machines[name] = m
 	r.assignHost(m)
 	if r.provision != nil {

@@ -3,7 +3,6 @@ package histories
 import (
 	"cmp"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
@@ -23,6 +22,7 @@ func (r *run) repair() *violation {
 		r.restoreRetryJoin,
 		func() *violation { return r.happenTo(story.Upgrade, func(n *model.Node) bool { return n.Previous }) },
 		func() *violation { return r.happenTo(story.Start, stopped) },
+		r.checkPool,
 		r.restoreQuorum,
 		r.check,
 		r.checkAgreement,
@@ -50,7 +50,7 @@ func (r *run) restoreRetryJoin() *violation {
 	return nil
 }
 
-func stopped(n *model.Node) bool { return !n.Up && !n.Retired() }
+func stopped(n *model.Node) bool { return !n.Up && !n.Retired() && !n.Destroyed }
 
 // restoreQuorum recovers the peer set if lost disks have cost the quorum. Only the server with the latest log accepts the request,
 // and none does while a quorum exists.
@@ -71,8 +71,7 @@ func (r *run) restoreQuorum() *violation {
 func (r *run) recoverPeers() (failures error) {
 	r.model.Recovering()
 	for _, p := range r.working(func(n *model.Node) bool { return n.Name.MayVote() && !n.Empty }) {
-		err := p.operate(http.MethodPut, "operator/raft/recovery", "")
-		r.journal.note("raft recover on %s: %v", p.Name, err)
+		err := r.recoverAsAdvised(p)
 		if err == nil {
 			return nil
 		}

@@ -25,6 +25,7 @@ const (
 	forms       rule = "the cluster must form"
 	keepsAlive  rule = "an agent must exit when it is told to, and only then"
 	staysApart  rule = "the two clusters must stay apart"
+	findsPool   rule = "the agents must find each other, or the status must name the join"
 	accepts     rule = "a connected majority must accept writes"
 	serves      rule = "every working agent must accept writes"
 	keepsWrites rule = "an acknowledged write must survive"
@@ -78,6 +79,7 @@ type run struct {
 	args      []string       // more flags for all agents
 	provision func(*machine) // installs more files on a new machine; optional
 
+	founding bool   // the recipe join-tokens still uses bootstrap mode, and no retry_join
 	secrets  string // the directory with a secure cluster's join tokens
 	token    string // its management token
 	snapshot snapshot

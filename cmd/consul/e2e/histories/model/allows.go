@@ -25,7 +25,7 @@ func (c *Cluster) Allows(e story.Event) bool {
 	if n == nil {
 		return e.Verb == story.Add && e.Nodes[0].MayVote()
 	}
-	return c.allowsOn(n, e)
+	return !n.Destroyed && c.allowsOn(n, e)
 }
 
 func (c *Cluster) allowsOnCluster(verb story.Verb) bool {
@@ -51,6 +51,8 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 		return n.Works()
 	case story.Wipe:
 		return (server || c.Shape.Ephemeral) && (n.Up || !n.Empty) && c.survivesWipe(n)
+	case story.Destroy:
+		return server && c.survivesWipe(n) && c.tokensSurviveRotation()
 	case story.Clone:
 		return !server && n.Works() && c.calm && !c.has(func(o *Node) bool { return o.Previous })
 	case story.Pause:
@@ -83,7 +85,7 @@ const maxRotations = 3
 
 // tokensSurviveRotation reports whether the join tokens stay current after one more CA rotation. Retiring a server also causes one.
 func (c *Cluster) tokensSurviveRotation() bool {
-	return !c.Shape.Secure || c.rotated+c.Count(func(n *Node) bool { return n.Removed && !n.Name.IsClient() }) < maxRotations
+	return !c.Shape.Secure || c.rotated+c.Count(func(n *Node) bool { return (n.Removed || n.Destroyed) && !n.Name.IsClient() }) < maxRotations
 }
 
 // survivesWipe reports whether every majority of the voters still includes an intact disk after a server has lost its own.

@@ -8,6 +8,12 @@ import (
 
 // Apply records an event that Allows has accepted. A leave counts as successful until EndStep.
 func (c *Cluster) Apply(e story.Event) {
+	if e.Verb == story.Stop {
+		_, must := c.handsOver(c.Node(e.Nodes[0]))
+		if must {
+			e.Verb = story.Interrupt
+		}
+	}
 	c.step, c.leaves = append(c.step, e), false
 	switch {
 	case e.Verb.IsBlock():
@@ -25,10 +31,14 @@ func (c *Cluster) Apply(e story.Event) {
 	case e.Verb == story.RotateCA:
 		c.rotated++
 	case e.Verb == story.Add:
-		c.Nodes = append(c.Nodes, &Node{Name: e.Nodes[0], Up: true, Empty: true, Vote: MaybeVoter})
+		n := newNode(c.Shape.Recipe, e.Nodes[0])
+		n.Empty, n.Vote, n.Settings = true, MaybeVoter, c.SettingsFor(n.Name)
+		c.Nodes = append(c.Nodes, n)
+		c.readJoinList(n)
 	case e.Verb.HasNodes():
 		c.applyTo(c.Node(e.Nodes[0]), e.Verb)
 	}
+	c.doubtContacts()
 	c.doubtVoters()
 	c.markDisturbed()
 }
@@ -36,7 +46,9 @@ func (c *Cluster) Apply(e story.Event) {
 func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 	switch verb {
 	case story.Start:
+		n.Settings = c.SettingsFor(n.Name)
 		n.Up, n.Left, n.Removed = true, false, false
+		c.readJoinList(n)
 		if n.Name.MayVote() {
 			n.Vote = max(n.Vote, MaybeVoter)
 		}
@@ -44,12 +56,17 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		n.exit()
 	case story.Stop:
 		n.exit()
-		n.Left = n.Name.IsClient()
+		mayLeave, _ := c.handsOver(n)
+		n.Left = n.Name.IsClient() || mayLeave
+		if mayLeave {
+			n.Vote = min(n.Vote, MaybeVoter)
+		}
 	case story.Leave, story.Interrupt:
 		n.exit()
 		n.Left, n.Repointed, n.Vote = true, false, min(n.Vote, MaybeVoter)
-	case story.Wipe:
+	case story.Wipe, story.Destroy:
 		n.exit()
+		n.Destroyed = verb == story.Destroy
 		if n.Vote != NoVoter {
 			c.lost++
 		}
@@ -71,6 +88,9 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		n.Fault = verb
 	}
 	n.Registered = n.Registered && !n.Left && !n.Removed
+	if !n.Up {
+		c.dropContacts(n, verb)
+	}
 }
 
 func (n *Node) exit() { n.Up, n.Fault = false, "" }
@@ -130,7 +150,7 @@ func (c *Cluster) Observe(p Peers) {
 			n.Vote = min(n.Vote, MaybeVoter)
 			c.lost++
 		case votes && !dismissed:
-			n.Vote = Voter
+			n.Vote, n.sought = Voter, n.sought || n.Up
 		case votes:
 			n.Vote = MaybeVoter
 		case dismissed:
@@ -140,7 +160,7 @@ func (c *Cluster) Observe(p Peers) {
 		}
 	}
 	c.doubtVoters()
-	c.calm = c.Faultless() && c.MustLead() && !c.Shape.Slow()
+	c.calm = c.Faultless() && c.MustLead() && !c.Shape.Slow() && !c.Scattered()
 }
 
 // doubtVoters marks the voters that autopilot may remove or demote from now on.
@@ -150,10 +170,13 @@ func (c *Cluster) doubtVoters() {
 	}
 	doubted := c.Names(func(n *Node) bool {
 		sharesZone := c.Shape.Zones && c.has(func(o *Node) bool { return o != n && o.Vote == Voter && o.Name.Zone() == n.Name.Zone() })
-		return n.Vote == Voter && (!n.Works() || len(c.Blocks) > 0 || sharesZone)
+		return n.Vote == Voter && (!n.Works() || len(c.Blocks) > 0 || sharesZone || c.stray(n))
 	})
 	for _, name := range doubted {
 		c.Node(name).Vote = MaybeVoter
+	}
+	for _, n := range c.Nodes {
+		n.sought = n.sought && n.Works() && len(c.Blocks) == 0
 	}
 }
 
@@ -169,7 +192,7 @@ func (c *Cluster) markDisturbed() {
 	// After an outage of all servers, the previous release does not wait for the client agents that its gossip snapshot lacks.
 	forgetful := c.HasPreviousServer() && !c.has(func(s *Node) bool { return s.Name.MayVote() && s.Up })
 	for _, n := range c.Nodes {
-		if n.Name.IsClient() && (!n.Works() || !c.hasWitness(n) || forgetful) {
+		if n.Name.IsClient() && (!n.Works() || !c.hasWitness(n) || forgetful || c.stray(n)) {
 			n.Disturbed = true
 		}
 	}

@@ -27,6 +27,7 @@ type Node struct {
 	Up    bool
 	Fault story.Verb // empty: none
 	Vote  Vote
+	Settings
 
 	Previous  bool // it runs the previous release
 	Empty     bool // it is a new or wiped server, and has not been seen with the log
@@ -34,6 +35,10 @@ type Node struct {
 	Left      bool // it was told to leave, and has not started since
 	Removed   bool // an operator removed it, and it has not started since
 	Repointed bool // its retry_join names the second cluster
+	Destroyed bool // its machine is permanently gone
+
+	contacts map[story.Name]contact
+	sought   bool // the peer set certainly lists it, or its predecessor
 
 	// Only for client agents:
 	Registered bool // it is certainly in the catalog
@@ -65,7 +70,8 @@ type Cluster struct {
 func New(shape story.Shape) *Cluster {
 	c := &Cluster{Shape: shape}
 	for _, name := range shape.Names() {
-		n := &Node{Name: name, Up: true, Previous: slices.Contains(shape.Previous, name), Disturbed: name.IsClient()}
+		n := newNode(shape.Recipe, name)
+		n.Previous, n.Disturbed = slices.Contains(shape.Previous, name), name.IsClient()
 		if name.MayVote() {
 			n.Vote = MaybeVoter
 		}

@@ -10,7 +10,7 @@ import (
 func (c *Cluster) MustLead() bool {
 	var usable []*Node
 	for _, n := range c.Nodes {
-		if n.Vote != NoVoter && n.Works() && (!n.Moved || len(c.Blocks) == 0) { // a new address spreads through gossip
+		if n.Vote != NoVoter && n.Works() && (!n.Moved || len(c.Blocks) == 0 && !c.stray(n)) { // a new address spreads through gossip
 			usable = append(usable, n)
 		}
 	}
@@ -47,7 +47,7 @@ func (c *Cluster) MustServe() []story.Name {
 	if len(c.Blocks) > 0 || !c.MustLead() {
 		return nil
 	}
-	return c.Names(func(n *Node) bool { return n.Works() && (n.Name.IsClient() || n.Vote == Voter) })
+	return c.Names(func(n *Node) bool { return n.Works() && !c.stray(n) && (n.Name.IsClient() || n.Vote == Voter) })
 }
 
 // MustKeepReads reports whether blocking reads through an agent may fail only after an outage. The previous release fails them at the
@@ -55,7 +55,7 @@ func (c *Cluster) MustServe() []story.Name {
 func (c *Cluster) MustKeepReads(name story.Name) bool {
 	n := c.Node(name)
 	gray := len(c.Blocks) > 0 || c.has(func(o *Node) bool { return o.Fault != "" && o.Fault != story.Pause })
-	return n.established() && !gray && !n.Previous && !c.HasPreviousServer()
+	return n.established() && !gray && !c.stray(n) && !n.Previous && !c.HasPreviousServer()
 }
 
 // MustResolve reports whether an agent that has found its node in DNS must continue to. A restore can remove the node, and reaches each

@@ -16,6 +16,7 @@ var themes = [][]story.Verb{
 	{story.Kill, story.Stop}, {story.Leave, story.Interrupt}, {story.Wipe}, {story.Move}, {story.Add},
 	{story.Kill, story.Wipe}, {story.Stop, story.Wipe}, {story.Kill, story.Leave}, {story.Stop, story.Leave}, {story.Stop, story.Interrupt},
 	{story.Kill, story.ForceLeave, story.RemovePeer},
+	{story.Destroy, story.Add}, {story.Interrupt, story.Wipe, story.Move},
 	{story.Pause},
 	{story.HangDisk, story.SlowDisk, story.FillDisk, story.ExhaustFiles, story.LosePackets, story.DropLargePackets},
 	{story.BlockRPC}, {story.BlockGossip}, {story.BlockGossip}, {story.BlockGossip}, {story.Partition},
@@ -64,9 +65,10 @@ func (g *generator) shape() story.Shape {
 	}
 	if g.chance(15) {
 		s.Previous = g.some(s.Names(), 1+g.IntN(len(s.Names())))
-	} else if s.Secure {
-		s.Init, s.Ephemeral = g.chance(60), g.chance(50)
+	} else if s.Secure && g.chance(60) {
+		s.Init, s.Ephemeral = g.chance(75), g.chance(60)
 	}
+	s.Recipe = pick(g, slices.DeleteFunc(slices.Clone(story.Recipes), func(r story.Recipe) bool { return !r.Fits(s) })...)
 	return s
 }
 
@@ -83,6 +85,9 @@ func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
 	if shape.Ephemeral {
 		verbs = append(verbs, story.Wipe, pick(g, story.Kill, story.Stop, story.Move, story.Pause))
 	}
+	if shape.Recipe == story.Single {
+		verbs = append(verbs, story.Add, story.Stop)
+	}
 	if shape.Neighbour {
 		verbs = append(verbs, pick(g, story.Repoint, story.Repoint, story.Repoint, story.Merge))
 	}
@@ -96,7 +101,7 @@ func (g *generator) swarm(shape story.Shape) (verbs []story.Verb) {
 func (g *generator) next(room int) {
 	before := g.events
 	up := g.cluster.Names(func(n *Node) bool { return n.Name.MayVote() && n.Up })
-	down := g.cluster.Names(func(n *Node) bool { return n.Name.MayVote() && !n.Up })
+	down := g.cluster.Names(func(n *Node) bool { return n.Name.MayVote() && !n.Up && !n.Destroyed })
 	if room >= 3 && len(up) > 0 && len(down) > 0 && g.chance(30) {
 		g.takeTurns(up, down)
 	} else {
@@ -180,9 +185,12 @@ func (g *generator) verb() story.Verb {
 	return pick(g, g.verbs...)
 }
 
-// settle assumes that autopilot makes all running servers voters.
+// settle assumes that the agents find each other, and that autopilot makes all running servers voters.
 func (g *generator) settle() {
 	c := g.cluster
+	if c.Faultless() {
+		c.Met(c.Names((*Node).Works))
+	}
 	if !c.MustLead() {
 		return
 	}

@@ -6,9 +6,10 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
 
-// TestGenerate checks that one night's worth of seeds is repeatable, survives the text format, and uses every event.
+// TestGenerate checks that one night's worth of seeds is repeatable, survives the text format, and uses every event and recipe.
 func TestGenerate(t *testing.T) {
 	used := map[story.Verb]bool{}
+	recipes := map[story.Recipe]bool{}
 	type slowShape struct{ secure, slowDisks, pauses bool }
 	shapes := map[slowShape]bool{}
 	for seed := range uint64(300) {
@@ -18,6 +19,7 @@ func TestGenerate(t *testing.T) {
 			t.Fatalf("seed %d: %v; generated:\n%sparsed:\n%s", seed, err, s, parsed)
 		}
 		shapes[slowShape{s.Shape.Secure, s.Shape.SlowDisks, s.Shape.Pauses}] = true
+		recipes[s.Shape.Recipe] = true
 		events := 0
 		for _, step := range s.Steps {
 			events += len(step.Events)
@@ -28,6 +30,9 @@ func TestGenerate(t *testing.T) {
 		if events > maxEvents {
 			t.Errorf("seed %d has %d events", seed, events)
 		}
+	}
+	if len(recipes) != len(story.Recipes) {
+		t.Errorf("only these recipes occur: %v", recipes)
 	}
 	if len(shapes) != 6 {
 		t.Errorf("slow disks, pauses and neither must each occur with and without secure: %+v", shapes)

@@ -15,6 +15,7 @@ func after(t *testing.T, text string) *Cluster {
 	s := parse(t, text)
 	c := New(s.Shape)
 	voters := c.Names(func(n *Node) bool { return n.Name.MayVote() && (!s.Shape.Zones || n.Name <= "s3") })
+	c.Met(s.Shape.Names())
 	c.Observe(Peers{Voters: voters, CaughtUp: s.Shape.Names()})
 	for _, name := range c.Names(func(n *Node) bool { return n.Name.IsClient() }) {
 		c.Node(name).Locked()

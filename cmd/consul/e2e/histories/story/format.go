@@ -28,6 +28,9 @@ func (s Shape) String() string {
 			parts = append(parts, o.word)
 		}
 	}
+	if s.Recipe != ExpectAll {
+		parts = append(parts, "recipe "+string(s.Recipe))
+	}
 	if len(s.Previous) > 0 {
 		parts = append(parts, "previous"+list(s.Previous))
 	}

@@ -47,6 +47,8 @@ func parseShape(line string) (s Shape, err error) {
 			*s.counts()[count].value, err = strconv.Atoi(value)
 		case option >= 0:
 			*s.options()[option].value = true
+		case word == "recipe" && slices.Contains(Recipes, Recipe(value)):
+			s.Recipe = Recipe(value)
 		case word == "previous":
 			s.Previous, err = parseNames(value)
 		default:
@@ -58,6 +60,9 @@ func parseShape(line string) (s Shape, err error) {
 	}
 	if s.Servers < 1 {
 		return s, errors.New("a cluster needs a server")
+	}
+	if !s.Recipe.Fits(s) {
+		return s, fmt.Errorf("the recipe %s does not fit the other options; see Recipe.Fits", s.Recipe)
 	}
 	if !s.valid() {
 		return s, errors.New("init and ephemeral need secure, and exclude previous")

@@ -73,6 +73,7 @@ func (s Story) withSimplerShape() (all []Story) {
 	for i := range s.Shape.options() {
 		try(func(shape *Shape) { *shape.options()[i].value = false })
 	}
+	try(func(shape *Shape) { shape.Recipe = ExpectAll })
 	try(func(shape *Shape) { shape.Previous = nil })
 	try(func(shape *Shape) { shape.Replicas = 0 })
 	try(func(shape *Shape) { shape.Clients = max(shape.Clients-1, 0) })

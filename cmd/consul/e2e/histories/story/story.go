@@ -20,6 +20,9 @@ import (
 // Name is a node name. Servers are s1, s2, …, read replicas r1, …, and client agents c1, …. A history starts with s1 as the leader.
 type Name string
 
+// First is the first server.
+const First Name = "s1"
+
 // Neighbour is the only server of the second cluster.
 const Neighbour Name = "x1"
 
@@ -35,6 +38,7 @@ func (n Name) Zone() string { return string('a' + (n[1]-'1')%3) }
 // Shape describes the cluster at the start.
 type Shape struct {
 	Servers, Replicas, Clients int
+	Recipe                     Recipe
 
 	Zones     bool   // autopilot uses redundancy zones
 	Secure    bool   // the cluster uses -secure and join tokens
@@ -48,7 +52,9 @@ type Shape struct {
 }
 
 // valid reports whether the options fit together. The previous release can use neither kind of token.
-func (s Shape) valid() bool { return !s.Init && !s.Ephemeral || s.Secure && len(s.Previous) == 0 }
+func (s Shape) valid() bool {
+	return s.Recipe.Fits(s) && (!s.Init && !s.Ephemeral || s.Secure && len(s.Previous) == 0)
+}
 
 // Slow reports whether all servers are slow.
 func (s Shape) Slow() bool { return s.SlowDisks || s.Pauses }

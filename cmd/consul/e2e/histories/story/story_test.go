@@ -35,17 +35,19 @@ func TestTextRoundTrip(t *testing.T) {
 func TestInvalidText(t *testing.T) {
 	const shape = "cluster: servers 1\n"
 	for text, want := range map[string]string{
-		"# nothing":                  "empty",
-		"kill s1":                    "must start with",
-		"cluster: clients 1":         "needs a server",
-		"cluster: servers many":      "invalid syntax",
-		"cluster: servers 1, fast":   `unknown option "fast"`,
-		shape + "explode s1":         `line 2: unknown event "explode"`,
-		shape + "kill x1":            `invalid node name "x1"`,
-		shape + "kill":               "node groups",
-		shape + "heal s1":            "node groups",
-		shape + "partition s1":       "node groups",
-		shape + "kill s1, wait long": "invalid duration",
+		"# nothing":                         "empty",
+		"kill s1":                           "must start with",
+		"cluster: clients 1":                "needs a server",
+		"cluster: servers many":             "invalid syntax",
+		"cluster: servers 1, fast":          `unknown option "fast"`,
+		"cluster: servers 3, recipe x":      `unknown option "recipe x"`,
+		"cluster: servers 3, recipe single": "does not fit",
+		shape + "explode s1":                `line 2: unknown event "explode"`,
+		shape + "kill x1":                   `invalid node name "x1"`,
+		shape + "kill":                      "node groups",
+		shape + "heal s1":                   "node groups",
+		shape + "partition s1":              "node groups",
+		shape + "kill s1, wait long":        "invalid duration",
 	} {
 		_, err := Parse(text)
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -14,6 +14,7 @@ const (
 	Leave     Verb = "leave"     // PUT /v1/agent/leave, which a server may reject
 	Interrupt Verb = "interrupt" // SIGINT, which makes any agent leave
 	Wipe      Verb = "wipe"      // kill a server or an ephemeral client agent, and delete its data directory
+	Destroy   Verb = "destroy"   // kill a server that never returns
 	Move      Verb = "move"      // kill an agent, and give it a new address
 	Upgrade   Verb = "upgrade"   // kill an agent of the previous release, and replace its binary
 	Clone     Verb = "clone"     // run a copy of a client agent's data directory at a new address, until the next step
@@ -63,7 +64,7 @@ var (
 
 	// Verbs lists all kinds of events.
 	Verbs = slices.Concat(faults, blocks, clusterVerbs,
-		[]Verb{Start, Add, Stop, Kill, Leave, Interrupt, Wipe, Move, Upgrade, Clone, ForceLeave, RemovePeer, Transfer, Join, Repoint, Merge})
+		[]Verb{Start, Add, Stop, Kill, Leave, Interrupt, Wipe, Destroy, Move, Upgrade, Clone, ForceLeave, RemovePeer, Transfer, Join, Repoint, Merge})
 )
 
 // IsFault reports whether the verb is a fault of one agent.
