@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -51,6 +52,7 @@ func TestReturnAfterLeave(t *testing.T) {
 				at[0].down.Store(false)
 				start(t, cfg)
 				time.Sleep(2 * time.Minute)
+				synctest.Wait()
 				_, err := os.Stat(cfg.ReturnFile)
 				if got := b.status("a"); got != tt.want || err == nil {
 					t.Errorf("the server is %s, want %s; its file: %v", got, tt.want, err)

@@ -38,6 +38,13 @@ func decodeAddressee(field []byte) (to serverid.Server) {
 
 func isWrongServer(err error) bool { return strings.Contains(err.Error(), serverid.WrongNodeText) }
 
+// isRecoveredAt reports whether err is a voter's own response to a lost server; see rejectLost.
+func isRecoveredAt(voter serverid.Server, err error) bool {
+	ids, recovered := strings.CutPrefix(err.Error(), recoveredText)
+	cluster, id, _ := strings.Cut(ids, "/")
+	return recovered && voter.Check(serverid.Server{Cluster: cluster, ID: id}) == nil
+}
+
 // routeSeparator joins a node ID and an address. The library pools connections by that string, so each one belongs to one node ID.
 const routeSeparator = " at "
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
@@ -145,6 +146,7 @@ func TestPeersWithoutPreVotesKeepTheirLeader(t *testing.T) {
 		listening.Delete(deaf.cfg.Advertise)
 		deaf.start()
 		time.Sleep(10 * time.Second)
+		synctest.Wait()
 		asked := deaf.logs.FilterMessageSnippet("does not support pre-vote").Len()
 		if now := leader.status.Load(); asked == 0 || !now.Leads() || now.Term != term {
 			t.Errorf("after %d pre-votes, the leader of term %d is %s in term %d", asked, term, now.State, now.Term)

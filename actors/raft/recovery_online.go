@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -46,13 +44,6 @@ func (n *node) rejectLost(rpc raft.RPC, term uint64) error {
 		return errors.New(recoveredText + n.clusterID() + "/" + n.cfg.NodeID)
 	}
 	return nil
-}
-
-// isRecoveredAt reports whether err is a voter's own response to a lost server.
-func isRecoveredAt(voter serverid.Server, err error) bool {
-	ids, recovered := strings.CutPrefix(err.Error(), recoveredText)
-	cluster, id, _ := strings.Cut(ids, "/")
-	return recovered && voter.Check(serverid.Server{Cluster: cluster, ID: id}) == nil
 }
 
 // Messages about a recovery.

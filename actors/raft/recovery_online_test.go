@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/serverid"
@@ -191,7 +192,9 @@ func TestPeriodicWorkContinuesAfterARecovery(t *testing.T) {
 		await(t, "there is no leader", func() bool { return leader.status.Load().LeaderID == "" })
 		_, err := do(leader, &messages.RecoverPeers{Confirm: true})
 		noError(t, err)
-		before := leader.leads().status.Load().AppliedIndex()
+		leader.leads()
+		synctest.Wait()
+		before := leader.status.Load().AppliedIndex()
 		await(t, "it writes checkpoints", func() bool { return leader.status.Load().AppliedIndex() > before+2 })
 	})
 }
