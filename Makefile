@@ -378,7 +378,7 @@ mixed: $(ENVOY)/envoy/_bin/envoy ## Clusters, federation and peering with the Ha
 	@test -x '$(CONSUL)' || { echo 'pass the path of a Consul binary: make mixed CONSUL=PATH' >&2; exit 1; }
 	go mod download
 	$(ISOLATED) -run '^TestInterop' -timeout 30m ./cmd/consul/e2e -args -envoy $(CURDIR)/$< -consul-binary $(abspath $(CONSUL)) $(ARGS)
-	$(ISOLATED) -run '^TestInterop' ./cmd/consul/config ./cmd/consul/e2e/upgrade -args -consul-binary $(abspath $(CONSUL))
+	$(ISOLATED) -run '^TestInterop' -timeout 30m ./cmd/consul/config ./cmd/consul/e2e/upgrade -args -consul-binary $(abspath $(CONSUL))
 	$(ISOLATED) -run '^TestInterop' -timeout 30m ./cmd/consul/e2e/rehearsal -args -consul-binary $(abspath $(CONSUL))
 
 monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed (installs Debian's package)
