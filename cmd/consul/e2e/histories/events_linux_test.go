@@ -102,7 +102,7 @@ func (r *run) start(m *machine) finisher {
 	node := r.model.Node(m.name)
 	m.repointed = node != nil && node.Repointed // a server without a cluster may join any
 	var failure error
-	if r.model.MustYield(m.name) {
+	if r.model.MustExposeSplit(m.name) {
 		failure = r.startSecondCluster(m)
 	}
 	m.settings = r.model.SettingsFor(m.name)

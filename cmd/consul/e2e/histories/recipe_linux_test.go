@@ -58,19 +58,26 @@ func (p *process) awaitBootstrapDecision() error {
 	})
 }
 
-// startSecondCluster starts a rebuilt first server with its old command, and follows the error with which it must exit. It gets
-// no writes, because it would lose them.
+// startSecondCluster starts a rebuilt first server with its old command, and moves its data directory aside when it is told to. The
+// server must exit with that remedy. If it had left the peer set, the status may print it instead. It gets no writes, which it would lose.
 func (r *run) startSecondCluster(m *machine) error {
 	r.spawn(m)
-	defer m.kill()
-	p := m.process
-	found := func() bool { return strings.Contains(p.Output(), "ignores bootstrap mode") } // another agent has joined it first
-	poll(pollInterval, agenttest.Patience, func() bool { return p.Ended() || found() })
-	if found() {
-		return nil
+	p, left := m.process, r.model.Node(m.name).Left
+	joined := func() bool { return strings.Contains(p.Output(), "ignores bootstrap mode") } // another agent has found it in time
+	err := eventually(agenttest.Patience, func() error {
+		exited := p.Ended() && p.Wait() != 0 && strings.Contains(p.Output(), "move "+m.dataDir()+" aside, and start it with -retry-join")
+		if exited || joined() {
+			return nil
+		}
+		text := r.advice(p)
+		if left && strings.Contains(text, "move its data directory aside and start it without bootstrap") {
+			return nil
+		}
+		return fmt.Errorf("%s has created a second cluster, and names no remedy: %s", m.name, text)
+	})
+	m.kill()
+	if joined() {
+		return err
 	}
-	if !p.Ended() || p.Wait() == 0 || !strings.Contains(p.Output(), "move "+m.dataDir()+" aside, and start it with -retry-join") {
-		return fmt.Errorf("%s has created a second cluster, and did not exit with the remedy: %s", m.name, p.lastLines())
-	}
-	return os.RemoveAll(m.dataDir())
+	return errors.Join(err, os.RemoveAll(m.dataDir()))
 }

@@ -38,7 +38,7 @@ func (c *Cluster) Apply(e story.Event) {
 	case e.Verb.HasNodes():
 		c.applyTo(c.Node(e.Nodes[0]), e.Verb)
 	}
-	c.doubtContacts()
+	c.doubtContacts(e)
 	c.doubtVoters()
 	c.markDisturbed()
 }

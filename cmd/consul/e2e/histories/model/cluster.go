@@ -38,7 +38,7 @@ type Node struct {
 	Destroyed bool // its machine is permanently gone
 
 	contacts map[story.Name]contact
-	sought   bool // the peer set certainly lists it, or its predecessor
+	sought   bool // the voters certainly search for it while it is missing
 
 	// Only for client agents:
 	Registered bool // it is certainly in the catalog

@@ -52,7 +52,8 @@ func (c *Cluster) mayMiss(n *Node, match func(*Node) bool) bool {
 	return c.has(func(o *Node) bool { return o.Works() && match(o) && !slices.Contains(pool, o) })
 }
 
-// seeks reports whether one agent certainly tries another's address. A voter returns to retry_join while a Raft peer is missing.
+// seeks reports whether one agent certainly tries another's address. A voter returns to retry_join while a Raft peer is missing, or
+// an interrupted server has left fewer than three.
 func (c *Cluster) seeks(from, to *Node) bool {
 	return from.contacts[to.Name] != 0 || c.Shape.Recipe.HasHub() && to.Name == story.First && from.Vote == Voter && to.sought
 }
@@ -67,7 +68,9 @@ func (c *Cluster) dropContacts(n *Node, verb story.Verb) {
 			delete(o.contacts, n.Name)
 		}
 	}
-	if n.Left || n.Removed || verb == story.Move && !c.Faultless() { // a faulty agent does not reload its retry_join
+	awaited := verb == story.Interrupt && c.calm && len(c.step) == 1 && c.Count(func(o *Node) bool { return o.Name.MayVote() }) <= 3
+	leaves := verb.IsLeave() && !awaited
+	if leaves || n.Removed || verb == story.Move && !c.Faultless() { // a faulty agent does not reload its retry_join
 		n.sought = false
 	}
 }
@@ -82,9 +85,13 @@ func (c *Cluster) readJoinList(n *Node) {
 	}
 }
 
-// doubtContacts records that a running agent deletes a saved address once it considers that member failed.
-func (c *Cluster) doubtContacts() {
+// doubtContacts records that a running agent deletes a saved address once it considers that member failed. The search for an
+// interrupted server depends on the others' memory, so it is certain only while nothing happens to them.
+func (c *Cluster) doubtContacts(e story.Event) {
 	for _, n := range c.Nodes {
+		if n.Left && !slices.Contains(e.Nodes, n.Name) {
+			n.sought = false
+		}
 		for _, o := range c.Nodes {
 			if n.Up && n.contacts[o.Name] == saved && (!n.Works() || !o.Works() || len(c.Blocks) > 0) {
 				n.contacts[o.Name] = untilExit

@@ -9,6 +9,7 @@ func TestScattered(t *testing.T) {
 
 		hub + "interrupt s1; start s1":              false,
 		hub + "leave s1; start s1":                  true,
+		hub + "interrupt s1; wipe s1; start s1":     false,
 		hub + "leave s2; start s2":                  false,
 		hub + "wipe s1; start s1":                   false,
 		hub + "wipe s1; force-leave s1; start s1":   true,
@@ -34,18 +35,19 @@ func TestScattered(t *testing.T) {
 
 func TestFirstServersSettings(t *testing.T) {
 	const all, hub = "servers 3, recipe bootstrap-all;", "servers 3, recipe bootstrap-hub;"
-	type start struct{ bootstrap, listsAll, yields bool }
+	type start struct{ bootstrap, listsAll, exposed bool }
 	for text, want := range map[string]start{
-		all + "wipe s1":             {bootstrap: true, listsAll: true},
-		all + "wipe s1; kill s2 s3": {listsAll: true},
-		hub + "interrupt s1":        {bootstrap: true},
-		hub + "wipe s1":             {listsAll: true, yields: true},
-		hub + "wipe s1; kill s2":    {listsAll: true},
-		hub + "leave s1; wipe s1":   {listsAll: true},
+		all + "wipe s1":               {bootstrap: true, listsAll: true},
+		all + "wipe s1; kill s2 s3":   {listsAll: true},
+		hub + "interrupt s1":          {bootstrap: true},
+		hub + "wipe s1":               {listsAll: true, exposed: true},
+		hub + "interrupt s1; wipe s1": {listsAll: true, exposed: true},
+		hub + "wipe s1; kill s2":      {listsAll: true},
+		hub + "leave s1; wipe s1":     {listsAll: true},
 	} {
 		c := after(t, text)
 		s := c.SettingsFor("s1")
-		got := start{s.Bootstrap, s.ListsAll, c.MustYield("s1")}
+		got := start{s.Bootstrap, s.ListsAll, c.MustExposeSplit("s1")}
 		if got != want {
 			t.Errorf("%s: got %+v, want %+v", text, got, want)
 		}

@@ -28,9 +28,9 @@ func (c *Cluster) SettingsFor(name story.Name) Settings {
 	return s
 }
 
-// MustYield reports whether a server that started now with its old settings would create a second cluster, and must give it up
-// because the leader still contacts its address.
-func (c *Cluster) MustYield(name story.Name) bool {
+// MustExposeSplit reports whether a server that started now with its old settings would create a second cluster, which the operator
+// must learn of, because the other servers still contact its address.
+func (c *Cluster) MustExposeSplit(name story.Name) bool {
 	n := c.Node(name)
 	return n != nil && n.Empty && n.Bootstrap && !n.ListsAll && n.sought && !n.Moved && len(c.step) == 0 && c.Faultless() && c.MustLead()
 }

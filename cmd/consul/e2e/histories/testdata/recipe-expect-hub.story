@@ -10,4 +10,7 @@ interrupt s3, then
 start s3
 wipe s1, then
 start s1
+interrupt s1
+wipe s1, then
+start s1
 destroy s1
