@@ -21,9 +21,10 @@ var (
 
 const recoverCommand = "consul operator raft recover"
 
-// command runs a command line on an agent's machine.
+// command runs a command line on an agent's machine. The operator interrupts it after a while, because `credentials remove` waits
+// for a rotation, which in turn waits for the removal of any other lost machine.
 func (r *run) command(p *process, line string) (string, error) {
-	ctx, cancel := context.WithTimeout(r.t.Context(), commandTimeout)
+	ctx, cancel := context.WithTimeout(r.t.Context(), operatorTimeout)
 	defer cancel()
 	var output strings.Builder
 	cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+line)
