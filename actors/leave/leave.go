@@ -45,10 +45,6 @@ type Config struct {
 
 	Started *messages.Published[messages.LeaveStarted] // published before the first step of a leave or a stop; optional
 
-	// Replacement returns the name of a server that would lose its quorum if this one only stopped, or "". The stop then becomes a
-	// leave. It must not block. Optional.
-	Replacement func() string
-
 	// Objection returns the reason why this agent should not leave, or nil. A leave that
 	// is neither forced nor caused by a signal is refused with that error. Objection may
 	// block; its context ends with the actor. Optional.
@@ -151,9 +147,9 @@ func (a *leaveActor) objectionChecked(ctx actor.Context, objection error) {
 
 // leave starts the plan, unless it is running already, and lets the requester watch it.
 func (a *leaveActor) leave(ctx actor.Context, msg *messages.BeginLeave) {
-	first, begin := a.progress == nil, a.effective(msg)
+	first := a.progress == nil
 	if first {
-		if a.plan, a.verb, a.done = a.cfg.Plan, "leave", "left"; begin.Stay {
+		if a.plan, a.verb, a.done = a.cfg.Plan, "leave", "left"; msg.Stay {
 			a.plan, a.verb, a.done = stopping(a.cfg.Plan), "stop", "drained"
 		}
 		if a.cfg.DiskLatency != nil {
@@ -162,34 +158,21 @@ func (a *leaveActor) leave(ctx actor.Context, msg *messages.BeginLeave) {
 		a.progress = newProgress(a.plan)
 		a.force = msg.Force
 		if a.cfg.Started != nil {
-			a.cfg.Started.Publish(&messages.LeaveStarted{Begin: *begin.Repeat()})
+			a.cfg.Started.Publish(&messages.LeaveStarted{Begin: *msg.Repeat()})
 		}
 	}
 	if msg.Expected() {
 		msg.Answer(messages.LeaveBegun{Progress: a.watch(), Delivered: a.onDelivered(ctx)})
 	}
 	if first {
-		if begin.Stay {
-			a.log.Info("stopping without leaving: " + begin.Why)
+		if msg.Stay {
+			a.log.Info("stopping without leaving: " + msg.Why)
 		} else {
-			a.log.Info("leaving: " + begin.Why)
+			a.log.Info("leaving: " + msg.Why)
 		}
-		ctx.Request(ctx.Parent(), &messages.LeaveStarted{Begin: *begin.Repeat()})
+		ctx.Request(ctx.Parent(), &messages.LeaveStarted{Begin: *msg.Repeat()})
 		a.step(ctx)
 	}
-}
-
-// effective turns the stop of a replaced server into a temporary leave.
-func (a *leaveActor) effective(msg *messages.BeginLeave) *messages.BeginLeave {
-	begin := msg.Repeat()
-	if !begin.Stay || a.cfg.Replacement == nil {
-		return begin
-	}
-	if name := a.cfg.Replacement(); name != "" {
-		begin.Stay, begin.Returns = false, true
-		begin.Why += fmt.Sprintf("; %q is also in bootstrap mode, and continues as the single server", name)
-	}
-	return begin
 }
 
 // watch returns a channel that receives the progress, including the steps that have ended

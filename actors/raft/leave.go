@@ -64,7 +64,7 @@ func (a *raftActor) handOver(ctx actor.Context, msg *messages.HandOver) {
 	switch {
 	case !a.role.leads():
 		reply("this server does not lead", nil)
-	case len(a.node.otherVoters()) == 0 && !a.node.awaitsReplacement():
+	case len(a.node.otherVoters()) == 0:
 		reply("there is no other voter to transfer leadership to", nil)
 	default:
 		a.startHandover(&handover{retry: true, done: func(leader string, err error) {
@@ -105,7 +105,7 @@ func (a *raftActor) transferDone(msg *transferDone) {
 	msg.h.trying = false
 	switch {
 	case !slices.Contains(a.handovers, msg.h):
-	case msg.h.retry && a.node.aloneAmongVoters() && !a.node.awaitsReplacement():
+	case msg.h.retry && a.node.aloneAmongVoters():
 		a.endHandover(msg.h, "", nil)
 	case msg.h.retry:
 		msg.h.lastErr = msg.err
@@ -116,11 +116,6 @@ func (a *raftActor) transferDone(msg *transferDone) {
 		a.endHandover(msg.h, "", msg.err)
 	}
 	a.completeHandovers()
-}
-
-// awaitsReplacement reports whether this single server's replacement has joined, but is not a voter yet.
-func (n *node) awaitsReplacement() bool {
-	return n.soleVoter() && Replacement(n.cfg.NodeID, n.peers(), n.cfg.poolView()) != ""
 }
 
 // aloneAmongVoters reports whether all other voters are down, as when the whole cluster stops.

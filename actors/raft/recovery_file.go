@@ -46,7 +46,7 @@ this only if the lost servers will not come back.
    The older format, a list of addresses ["10.1.0.1:8300", "10.1.0.2:8300"], works too
    if the log contains the IDs of the servers at these addresses.
 3. Start the agents. They compare their logs, and the one with the latest log applies the
-   file. If a listed server does not respond or is empty, they first wait 20 seconds.
+   file. If servers do not respond or are empty, they first wait up to 20 seconds.
    Once there is a leader, each agent renames its file to peers.json.applied-TIME.
 
 The file is not applied while a running server that it omits has a later log. If the
@@ -148,7 +148,7 @@ func (a *raftActor) listedPolled(msg *listedPolled) {
 // decidePeersFile applies the file, discards it, or records why it must wait.
 func (a *raftActor) decidePeersFile(s survey) {
 	wait, now, leader := &a.monitor.file, time.Now(), s.anyLeader()
-	proven := wait.ledFor(leader.ID != "", now) > provenLeases*a.monitor.election.lease
+	proven := wait.ledFor(leader.ID != "", now) > provenLeases*a.monitor.election.lease && s.mayFollow(leader.ID)
 	plan := s.filePlan(wait.observe(s.logEnds, now))
 	wait.objection = plan.Objection
 	switch {

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -106,6 +108,14 @@ func TestPeersFileRecovers(t *testing.T) {
 			all[2].start()
 			all[3].startWithPeers(all[3])
 			wantRecovered(t, 1, all[3])
+		},
+		"closed_ports_need_no_wait": func(t *testing.T, all []*testServer) {
+			all[2].cfg.Probe = func(context.Context, string) (*wire.RaftStats, error) { return nil, platform.ErrConnRefused }
+			all[2].startWithPeers(all[2])
+			time.Sleep(listedGrace / 2)
+			if status := all[2].status.Load(); !status.Leads() {
+				t.Error(status.WhyNoLeader())
+			}
 		},
 		"majority_has_the_file": func(t *testing.T, all []*testServer) {
 			for _, s := range all[2:] {
@@ -207,13 +217,24 @@ func TestPeersFileWaits(t *testing.T) {
 			}
 			_, followers := leaderOf(t, all[3:]...)
 			all[2].startWithPeers(all[2], followers[0])
+			wantObjection(t, all[2], "To recover a copy of a disk")
+			all[2].cfg.Pool.Publish(poolOf(all[2:]...))
 			wantRecovered(t, len(all), all[2:]...)
 		},
 		"single_entry_beside_a_quorum": func(t *testing.T, all []*testServer) {
 			for _, s := range all[3:] {
 				s.start()
 			}
+			began := time.Now()
+			all[0].cfg.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+				if time.Since(began) < listedGrace/2 {
+					return nil, errors.New("network is unreachable")
+				}
+				return probeServer(ctx, address)
+			}
 			all[0].startWithPeers(all[0])
+			time.Sleep(listedGrace / 2)
+			all[0].cfg.Pool.Publish(poolOf(all[3:]...))
 			wantRecovered(t, len(all), append(all[3:], all[0])...)
 			if ignored, _ := filepath.Glob(all[0].peersPath() + ".ignored-*"); len(ignored) != 1 {
 				t.Errorf("the file is kept as %q", ignored)
@@ -225,6 +246,7 @@ func TestPeersFileWaits(t *testing.T) {
 			}
 			all[0].startWithPeers(all[:2]...)
 			all[1].startWithPeers(all[:2]...)
+			all[0].cfg.Pool.Publish(poolOf(all...))
 			wantRecovered(t, len(all), all...)
 		},
 		"unlisted_survivor_has_a_newer_log": func(t *testing.T, all []*testServer) {

@@ -131,6 +131,9 @@ func (s survey) commandPlan() messages.RecoveryPlan {
 // objection returns why a recovery on this server could discard acknowledged writes, or "". Every recovery must pass it.
 func (s survey) objection(plan messages.RecoveryPlan) string {
 	switch leader := s.anyLeader().ID; {
+	case leader != "" && s.listed != nil:
+		return s.anyLeader().Address + " is the leader; in its gossip pool, this server soon discards the file. " +
+			"To recover a copy of a disk, do not join it, and block its connections to the original servers"
 	case leader != "":
 		return describeServer(plan, leader) + " is the leader, so no recovery is needed; remove a lost server with consul operator raft remove-peer"
 	case plan.Voters == 0:
@@ -172,7 +175,11 @@ func gossipLagHint(plan messages.RecoveryPlan) string {
 
 func describeServer(plan messages.RecoveryPlan, id string) string {
 	for _, s := range plan.Servers {
-		if s.ID == id {
+		switch {
+		case s.ID != id:
+		case s.Node == "":
+			return fmt.Sprintf("server %s (%s)", s.ID, s.Address)
+		default:
 			return fmt.Sprintf("server %q (ID %s, %s)", s.Node, s.ID, s.Address)
 		}
 	}

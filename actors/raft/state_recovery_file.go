@@ -2,11 +2,13 @@ package raft
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // listedGrace is how long a recovery waits for a listed server without a known log. Operators start servers one by one. Also, Consul and
@@ -63,7 +65,7 @@ func (w *peersFileWait) observe(logEnds map[string]logEnd, now time.Time) time.D
 // filePlan plans the recovery from peers.json. As in any recovery, a server without a known log becomes a voter only when it has caught up.
 func (s survey) filePlan(unchanged time.Duration) messages.RecoveryPlan {
 	plan := s.draft()
-	plan.Objection = cmp.Or(s.objection(plan), s.preferredServer(plan), s.unknownLog(plan, unchanged))
+	plan.Objection = cmp.Or(s.objection(plan), s.preferredServer(plan), s.unknownLog(plan, unchanged), s.hiddenQuorum(unchanged))
 	return plan
 }
 
@@ -118,4 +120,25 @@ func (s survey) unknownLog(plan messages.RecoveryPlan, unchanged time.Duration) 
 		}
 	}
 	return ""
+}
+
+// hiddenQuorum objects for a while if the omitted voters may have a quorum. The network of a machine that has just booted may not work yet,
+// and only a closed port shows that a server is down.
+func (s survey) hiddenQuorum(unchanged time.Duration) string {
+	mayRun := func(p messages.RaftServer) bool {
+		end := s.logEnds[p.ID]
+		unreachable := end.err != nil && !errors.Is(end.err, platform.ErrConnRefused) && !isWrongServer(end.err)
+		return !hasPeer(s.listed, p.ID) && (unreachable || end.index > 0 && !end.hasFile)
+	}
+	if unchanged < listedGrace && messages.QuorumOf(s.peers, mayRun).Holds() {
+		return fmt.Sprintf("waiting %v for the servers that it omits, which are unreachable and may still have a quorum", listedGrace)
+	}
+	return ""
+}
+
+// mayFollow reports whether this server should give up its file for a working leader. Outside that leader's gossip pool, it may run on a
+// copy of a member's disk.
+func (s survey) mayFollow(leader string) bool {
+	_, member := addressOf(s.pool, leader)
+	return member || hasPeer(s.listed, leader)
 }
