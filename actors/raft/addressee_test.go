@@ -13,11 +13,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -102,6 +105,40 @@ func TestYoungClusterYieldsDespiteWrites(t *testing.T) {
 			t.Errorf("its next start: %v", err)
 		}
 	})
+}
+
+// TestLeaderJoinsARebuiltServer replaces a follower while gossip still lists it as alive.
+func TestLeaderJoinsARebuiltServer(t *testing.T) {
+	for name, want := range map[string]int32{"same_name": 1, "other_name": 0, "has_a_log": 0} {
+		inVirtualTime(t, func(t *testing.T) {
+			var joins atomic.Int32
+			var lost atomic.Pointer[testServer]
+			sys := actortest.System(t)
+			gossip := sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+				if _, ok := ctx.Message().(*messages.JoinPool); ok {
+					joins.Add(1)
+				}
+			}))
+			_, followers := leaderOf(t, newCluster(t, func(c *Config) {
+				overPipes(c)
+				c.Gossip = ask.At(sys, gossip)
+				c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+					stats, err := probeServer(ctx, address)
+					if err == nil && stats.Self.ID == "new" && name != "other_name" {
+						stats.Self.Name = "node-" + lost.Load().cfg.NodeID
+					}
+					return stats, err
+				}
+			})...)
+			lost.Store(followers[0])
+			followers[0].stop()
+			newServer(t, "new", func(c *Config) { c.Advertise, c.Bootstrap = followers[0].cfg.Advertise, name == "has_a_log" }).start()
+			time.Sleep(time.Minute)
+			if got := joins.Load(); got != want {
+				t.Errorf("%s: %d joins, want %d", name, got, want)
+			}
+		})
+	}
 }
 
 func TestBootstrapIgnoresDeadServersInThePool(t *testing.T) {

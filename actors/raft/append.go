@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -67,12 +68,36 @@ func (n *node) preventReplay(follower messages.RaftServer) error {
 // each failure, up to ten seconds, and a server that has returned would not count towards the quorum for that long.
 func (e *electorate) awaitReturn(id raft.ServerID, target raft.ServerAddress, term uint64) {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: e.node.header(), Term: term}
+	replaced := false
 	for e.contacts.down(string(id)) {
 		running := wallclock.Pause(e.node.stream.ctx, retryInterval)
 		if !running || !e.node.replicatesTo(string(id), term) {
 			return
 		}
-		_ = e.appendInParts(id, target, heartbeat, &raft.AppendEntriesResponse{}) // contacts records the result
+		err := e.appendInParts(id, target, heartbeat, &raft.AppendEntriesResponse{}) // contacts records the result
+		if !replaced && err != nil && isWrongServer(err) {
+			replaced = true
+			e.node.joinRebuilt(string(id))
+		}
+	}
+}
+
+// joinRebuilt makes gossip sync with an empty server at a peer's address. One that was rebuilt within seconds responds to its predecessor's
+// probes, so gossip misses no server, and only a random full sync would reach it. It blocks.
+func (n *node) joinRebuilt(id string) {
+	pool := n.addresses.servers()
+	if pool == nil {
+		return
+	}
+	for _, m := range pool.Members {
+		s, _ := m.Server()
+		if s.ID != id || s.Status != messages.MemberAlive {
+			continue
+		}
+		r := n.ask(n.stream.ctx, messages.RaftServer{Address: s.Addr.String()})
+		if r.err == nil && r.stats.LastIndex == 0 && r.stats.Self != nil && r.stats.Self.Name == m.Name {
+			n.cfg.Gossip.Tell(&messages.JoinPool{Addresses: []string{netip.AddrPortFrom(m.Addr, m.Port).String()}, Automatic: true})
+		}
 	}
 }
 

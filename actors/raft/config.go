@@ -39,7 +39,7 @@ type Config struct {
 	Pool   *messages.Published[messages.PoolView]   // the LAN pool; nil: the addresses in the peer set are used
 	Leader ask.Address                              // gets LeadershipChanged and NewLeader
 	Local  ask.Address                              // gets NewLeader
-	Gossip ask.Address                              // gets SetTags with the cluster ID; optional
+	Gossip ask.Address                              // gets SetTags with the cluster ID, and JoinPool; optional
 	// Watchers get LeadershipChanged and NewLeader, after Leader. Optional.
 	Watchers []ask.Address
 
