@@ -108,6 +108,9 @@ const VersionTag = "actor_consul"
 // peer set lack the tag.
 const ClusterTag = "cluster"
 
+// ReturnsTag marks a server that is leaving the LAN pool, or has left it, only until its next start.
+const ReturnsTag = "returns"
+
 // PrimaryTag holds the primary datacenter, on the servers of a secondary one. Consul and releases before 0.6.0 lack the tag.
 const PrimaryTag = "primary"
 
@@ -319,7 +322,7 @@ func (g *GossipConnAccepted) Refuse(error) { _ = g.Conn.Close() }
 
 // JoinPool asks a pool to contact agents that it may not know yet.
 //
-// From:  http, rpc, router, federation, supervisor
+// From:  http, rpc, raft, router, federation, supervisor
 // To:    gossip
 // Reply: int, the number of agents reached; an error if it is 0
 type JoinPool struct {

@@ -1,12 +1,14 @@
 package supervisor
 
 import (
+	"context"
 	"path/filepath"
 	"time"
 
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // leavePlan is how an agent leaves: the steps in their order, each with its owner and its
@@ -61,13 +63,24 @@ func (b *builder) diskLatency() time.Duration {
 	return b.pool.DiskLatency()
 }
 
-// replacement returns the name of the server that replaces this single server, or "".
-func (b *builder) replacement() string {
-	status := b.raft.Load()
-	if status == nil || status.LeaderID == "" {
-		return ""
+const (
+	// promotionWait is how long a single server's stop waits for its replacement to become a voter.
+	promotionWait = 5 * time.Second
+	promotionPoll = 50 * time.Millisecond
+)
+
+// awaitReplacement returns the name of the voter that replaces this single server, or "". It blocks while that server has no vote yet.
+func (b *builder) awaitReplacement(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, promotionWait)
+	defer cancel()
+	for ctx.Err() == nil {
+		name, voter := raft.Replacement(b.cfg.Node.ID, b.peersWithLeader(), b.lan.Load())
+		if name == "" || voter {
+			return name
+		}
+		wallclock.Pause(ctx, promotionPoll)
 	}
-	return raft.Replacement(b.cfg.Node.ID, status.Peers(), b.lan.Load())
+	return ""
 }
 
 // returns reports whether this server is leaving only until its next start.

@@ -42,7 +42,8 @@ type Agent struct {
 	done   chan struct{}
 	result result // valid after done is closed
 
-	lan *messages.Published[messages.PoolView]
+	lan         *messages.Published[messages.PoolView]
+	replacement func(context.Context) string // see awaitReplacement
 }
 
 // Encrypted reports whether the agent's gossip is encrypted, with a key from the
@@ -83,7 +84,7 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 		indexByPID:  make(map[string]int, len(children)),
 	}
 	ask.DeadLetters(sys) // this stays in place until the process ends, so that requests after the stop get an error, too
-	a := &Agent{sys: sys, done: make(chan struct{})}
+	a := &Agent{sys: sys, done: make(chan struct{}), replacement: func(context.Context) string { return "" }}
 	props := actor.PropsFromProducer(func() actor.Actor { return r },
 		actor.WithGuardian(actor.NewOneForOneStrategy(0, 0, actor.DefaultDecider)))
 	pid, err := sys.Root.SpawnNamed(props, Name)
@@ -138,6 +139,10 @@ func (a *Agent) Interrupt(ctx context.Context, why string) (messages.LeaveBegun,
 // Drain starts the steps of the leave plan that protect clients, and then stops the actors. The
 // agent stays a member of the cluster, unless it is a single server whose replacement is running.
 func (a *Agent) Drain(ctx context.Context, why string) (messages.LeaveBegun, error) {
+	name := a.replacement(ctx)
+	if name != "" {
+		return a.Interrupt(ctx, fmt.Sprintf("%s; %q is also in bootstrap mode, and continues as the single server", why, name))
+	}
 	return ask.Do(ctx, a.leave, &messages.BeginLeave{Why: why, Signal: true, Stay: true})
 }
 

@@ -275,7 +275,7 @@ func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 		conditions: &b.conditions,
 	})
 	if a != nil {
-		a.lan = &b.lan
+		a.lan, a.replacement = &b.lan, b.awaitReplacement
 	}
 	return a, err
 }
@@ -522,7 +522,6 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 
 func (b *builder) leave() actor.Producer {
 	cfg := leave.Config{Logger: b.cfg.Logger, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
-	cfg.Replacement = b.replacement
 	for _, s := range leavePlan {
 		if b.has(s.Owner) {
 			cfg.Plan = append(cfg.Plan, s)

@@ -16,7 +16,7 @@ import (
 // A leave makes Serf discard its saved peers, which keeps a retired agent out of the pool. A server that is only interrupted saves them in
 // Config.ReturnFile instead, until it is back in its cluster.
 
-// prepareReturn runs before the agent leaves the pool. It returns how long the leave must wait for the broadcast of returnsTag, because
+// prepareReturn runs before the agent leaves the pool. It returns how long the leave must wait for the broadcast of ReturnsTag, because
 // members ignore the tags of an agent that has left.
 func (a *gossipActor) prepareReturn() time.Duration {
 	if a.cfg.Returns == nil || !a.cfg.Returns() {
@@ -25,10 +25,11 @@ func (a *gossipActor) prepareReturn() time.Duration {
 	}
 	members := a.cfg.View.Load().Members
 	a.saveReturnPeers(a.snapshotPeers.with(members, a.cfg.NodeName))
-	if a.cfg.Pool == messages.WAN || !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer) {
+	mixed := len(a.cfg.View.Load().ConsulVersions()) > 0 // after any change of the tags, Consul's leader adds the server again
+	if a.cfg.Pool == messages.WAN || mixed || !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer) {
 		return 0
 	}
-	a.setTags(&messages.SetTags{Set: map[string]string{returnsTag: "1"}})
+	a.setTags(&messages.SetTags{Set: map[string]string{messages.ReturnsTag: "1"}})
 	return min(2*a.lib.config.GossipInterval, time.Second)
 }
 

@@ -15,12 +15,9 @@ const searchSpread = 10 * time.Millisecond
 
 func isServer(m messages.Member) bool { return m.Tags["role"] == "consul" }
 
-// returnsTag marks a server that leaves because it was interrupted, not retired. It may come back without its disk.
-const returnsTag = "returns"
-
 // mayReturn reports whether a member is down, and has not been retired.
 func mayReturn(m messages.Member) bool {
-	return m.Status == messages.MemberFailed || m.Status != messages.MemberAlive && m.Tags[returnsTag] != ""
+	return m.Status == messages.MemberFailed || m.Status != messages.MemberAlive && m.Tags[messages.ReturnsTag] != ""
 }
 
 // awaitsReturn reports whether a server was interrupted, and the peer set is too small without it.

@@ -23,9 +23,9 @@ func soleVoter(servers []raft.Server, self string) bool {
 
 // Replacement returns the name of the server that replaces self as its cluster's single server, or "". Both are in bootstrap mode, as in a
 // rolling update, and no third server can vote.
-func Replacement(self string, peers []messages.RaftServer, pool *messages.PoolView) string {
+func Replacement(self string, peers []messages.RaftServer, pool *messages.PoolView) (name string, voter bool) {
 	if pool == nil || !votes(peers, self) {
-		return ""
+		return "", false
 	}
 	var own messages.Server
 	var others []messages.Server
@@ -39,10 +39,10 @@ func Replacement(self string, peers []messages.RaftServer, pool *messages.PoolVi
 		}
 	}
 	if len(others) != 1 || !own.Bootstrap || !others[0].Bootstrap {
-		return ""
+		return "", false
 	}
 	if slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && p.ID != self && p.ID != others[0].ID }) {
-		return ""
+		return "", false
 	}
-	return others[0].Name
+	return others[0].Name, votes(peers, others[0].ID)
 }

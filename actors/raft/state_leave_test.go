@@ -32,8 +32,9 @@ func TestReplacement(t *testing.T) {
 		for id := range strings.FieldsSeq(tt.voters) {
 			peers = append(peers, messages.RaftServer{ID: id, Voter: true})
 		}
-		if got := Replacement("a", peers, &messages.PoolView{Cluster: "ours", Members: tt.members}); got != tt.want {
-			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		got, voter := Replacement("a", peers, &messages.PoolView{Cluster: "ours", Members: tt.members})
+		if got != tt.want || voter != (tt.want != "" && tt.voters == "a b") {
+			t.Errorf("%s: got %q (voter: %t), want %q", name, got, voter, tt.want)
 		}
 	}
 }

@@ -95,6 +95,9 @@ func nameOwner(m messages.Member, stored catalogNode, alive map[string]string) (
 }
 
 func (s reconciler) alive(m messages.Member, stored catalogNode) *change {
+	if stored.node == nil && m.Tags[messages.ReturnsTag] != "" { // it has deregistered itself
+		return nil
+	}
 	service := s.service(m)
 	want := s.registration(m, service)
 	if stored.node != nil &&
