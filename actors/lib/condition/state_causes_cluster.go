@@ -63,6 +63,7 @@ var (
 		Remedy: []statusrpc.Step{
 			{Text: "Check that the leader can reach the server port of {node}, and that both run the same release. The leader's log has the full reason."},
 			{Text: "Do not run a recovery on {node} while another server leads. To find out, run this on the other servers:", Command: "consul status"},
+			{Text: "If {node} was retired or replaced, stop it. To use it again, move its data directory aside, and start it with the current servers in retry_join."},
 		},
 	})
 	NoServers = define(Definition{

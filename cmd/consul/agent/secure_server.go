@@ -57,7 +57,8 @@ func (in *loaded) found(c *enroll.Credentials, w waiter) (err error) {
 		}
 	case !rt.Bootstrap:
 		return errors.New("a new secure server needs -bootstrap or a join token; for -bootstrap-expect, run `consul credentials init DIR` once, " +
-			"and pass DIR/server.token to every server with -join-token-file")
+			"and pass DIR/server.token to every server with -join-token-file. To join a running cluster, get the token from " +
+			"`consul join-token create -server`")
 	}
 	ca, err := readAgentCA(rt.AgentCA)
 	if err == nil {
