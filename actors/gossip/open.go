@@ -107,35 +107,41 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		tr.discard()
 		return nil, errAwaitsRestore
 	}
+	if err := lib.startSerf(p, logger, events); err != nil {
+		tr.discard()
+		return nil, err
+	}
+	return lib, nil
+}
 
-	lib.config = memberlistConfig(p.cfg, lib.keys, lib.joinDelegate, logger)
-	lib.config.Transport = tr
-	lib.config.BindAddr, lib.config.BindPort = p.cfg.Bind.Addr().String(), int(lib.port)
-	lib.config.AdvertiseAddr, lib.config.AdvertisePort = lib.self.Addr.String(), int(lib.self.Port)
+func (l *library) startSerf(p openOptions, logger *log.Logger, events chan<- serf.Event) (err error) {
+	l.config = memberlistConfig(p.cfg, l.keys, l.joinDelegate, logger)
+	l.config.Transport = l.transport
+	l.config.BindAddr, l.config.BindPort = p.cfg.Bind.Addr().String(), int(l.port)
+	l.config.AdvertiseAddr, l.config.AdvertisePort = l.self.Addr.String(), int(l.self.Port)
 	conf := serfConfig(p.cfg, maps.Clone(p.tags), logger, events)
-	tr.beforeStart = func() {
-		if lib.managedKeys {
+	l.transport.beforeStart = func() {
+		if l.managedKeys {
 			hideKeys(conf)
 		}
-		lib.wrapDelegates(p.cfg)
+		l.wrapDelegates(p.cfg)
 	}
 
-	conf.MemberlistConfig = lib.config
-	conf.KeyringFile = file.serfPath()
-	if lib.serf, err = serf.Create(conf); err != nil {
-		tr.discard()
-		return nil, p.cfg.errorf("start serf: %w", err)
+	conf.MemberlistConfig = l.config
+	conf.KeyringFile = l.keyringFile.serfPath()
+	if l.serf, err = serf.Create(conf); err != nil {
+		return p.cfg.errorf("start serf: %w", err)
 	}
 	if p.cfg.Pool == messages.LAN {
 		tick.Start()
 	}
-	lib.prunes.lib.Store(lib)
-	tr.deliver()
-	lib.flusher = newSnapshotFlusher(conf, lib.serf)
-	if !isServer(lib.self) {
-		lib.previous = lib.snapshotPeers.sample()
+	l.prunes.lib.Store(l)
+	l.transport.deliver()
+	l.flusher = newSnapshotFlusher(conf, l.serf)
+	if !isServer(l.self) {
+		l.previous = l.snapshotPeers.sample()
 	}
-	return lib, nil
+	return nil
 }
 
 // wrapDelegates puts this package's delegates in front of Serf's. See watchConflicts for when to call it.
