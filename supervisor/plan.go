@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
@@ -73,10 +75,14 @@ const (
 func (b *builder) awaitReplacement(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, promotionWait)
 	defer cancel()
-	for ctx.Err() == nil {
+	for first := true; ctx.Err() == nil; first = false {
 		name, voter := raft.Replacement(b.cfg.Node.ID, b.peersWithLeader(), b.lan.Load())
 		if name == "" || voter {
 			return name
+		}
+		if first {
+			b.cfg.Logger.Named("agent").Info("waiting for this single server's replacement to become a voter",
+				zap.String("node", name), zap.Duration("timeout", promotionWait))
 		}
 		wallclock.Pause(ctx, promotionPoll)
 	}

@@ -132,7 +132,7 @@ func (s survey) commandPlan() messages.RecoveryPlan {
 func (s survey) objection(plan messages.RecoveryPlan) string {
 	switch leader := s.anyLeader().ID; {
 	case leader != "" && s.listed != nil:
-		return s.anyLeader().Address + " is the leader; in its gossip pool, this server soon discards the file. " +
+		return s.anyLeader().Address + " is the leader; this server discards the file if it joins that gossip pool. " +
 			"To recover a copy of a disk, do not join it, and block its connections to the original servers"
 	case leader != "":
 		return describeServer(plan, leader) + " is the leader, so no recovery is needed; remove a lost server with consul operator raft remove-peer"
