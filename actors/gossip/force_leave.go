@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -31,7 +30,7 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 		a.refresh(ctx, nil)
 	} else if !known {
 		runAsync(b, msg, func() (messages.Unit, error) {
-			return messages.Unit{}, a.cfg.forceLeaveUnknown(b, msg.Node, msg.Token, remove)
+			return messages.Unit{}, a.cfg.forceLeaveUnknown(b, msg, remove)
 		})
 		return
 	}
@@ -88,18 +87,24 @@ func listed(s *serf.Serf, node string) bool {
 
 // forceLeaveUnknown deregisters a node that this agent's pool does not list, and broadcasts its removal. Members that joined before
 // it failed still list it, and would keep dialling its address.
-func (c Config) forceLeaveUnknown(b *bridge, node string, token secret.Text, remove func(string) error) error {
+//
+// After a restore, the leader may not have marked the node as failed yet, so its deregistration is queued. Such a node is not pruned,
+// because it may be running.
+func (c Config) forceLeaveUnknown(b *bridge, req *messages.ForceLeave, remove func(string) error) error {
 	health, err := "", error(nil)
 	if c.Deregister != nil {
-		health, err = c.deregisterNode(b, node, token)
+		health, err = c.deregisterNode(b, req.Node, req.Token)
 	}
-	if err == nil && health != wire.HealthCritical {
-		err = fmt.Errorf("agent: No node found with name '%s'", node) // clients match the text
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case health == wire.HealthCritical:
+	case health == "" || req.Prune:
+		return fmt.Errorf("agent: No node found with name '%s'", req.Node) // clients match the text
+	default:
+		b.send(&memberRemoved{b, req})
 	}
-	return remove(node)
+	return remove(req.Node)
 }
 
 // forceLeaveAlive forces a member to leave that seems to be up. If it is up, it refutes
