@@ -180,7 +180,7 @@ func (a *gossipActor) recordJoin(j *joinAttempt) {
 // isOutside reports whether this agent needs other servers and has joined none. Otherwise a rejected join is the other side's problem.
 func (a *gossipActor) isOutside() bool {
 	members := a.cfg.View.Load().Members
-	return lacksServers(a.cfg.Pool, a.lib.self, members, a.cfg.RaftPeers()) && !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer)
+	return lacksServers(a.cfg.Pool, a.lib.self, members, a.cfg.RaftPeers()) && !hasOtherServer(members, a.cfg.NodeName)
 }
 
 func (a *gossipActor) reportConditions() {

@@ -81,7 +81,7 @@ func (d *joinDelegate) NotifyMerge(peers []*memberlist.Node) error {
 	return err
 }
 
-// checkCutover keeps two pools apart whose servers share names, unless those of one pool have stopped. Gossip may not have noticed
+// checkCutover keeps two pools apart whose servers share names, unless one pool's servers have stopped. Gossip may not have noticed
 // that yet. It blocks.
 func (d *joinDelegate) checkCutover(peers []*memberlist.Node) error {
 	known, shared := d.holders.Load(), map[string]bool{}

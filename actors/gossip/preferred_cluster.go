@@ -24,7 +24,7 @@ const (
 // joinPreferring joins addrs, starting with one that leads to the cluster, which may be empty. It blocks.
 func (b *bridge) joinPreferring(lib *library, cluster string, addrs []string, replay bool) (reached int, err error) {
 	first := ""
-	if cluster != "" && !slices.ContainsFunc(othersAlive(membersOf(lib.serf.Members()), lib.self.Name), isServer) {
+	if cluster != "" && !hasOtherServer(membersOf(lib.serf.Members()), lib.self.Name) {
 		first, err = b.findCluster(lib, cluster, addrs)
 	}
 	if err != nil {

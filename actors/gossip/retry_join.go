@@ -76,7 +76,7 @@ func (a *gossipActor) startAttempt(prefer string) {
 	a.contact(retryJoin, a.retryAddresses(), prefer)
 }
 
-// retryAddresses returns the addresses of retry_join, and those of -join if its attempt has reached none of them.
+// retryAddresses returns the retry_join addresses, and also the -join addresses if that attempt has reached no agent.
 func (a *gossipActor) retryAddresses() []string {
 	if a.shared.join.unjoined {
 		return slices.Concat(a.shared.retryJoin.Addresses, a.cfg.Join)

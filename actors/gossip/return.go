@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -26,7 +25,7 @@ func (a *gossipActor) prepareReturn() time.Duration {
 	members := a.cfg.View.Load().Members
 	a.saveReturnPeers(a.snapshotPeers.with(members, a.cfg.NodeName))
 	mixed := len(a.cfg.View.Load().ConsulVersions()) > 0 // after any change of the tags, Consul's leader adds the server again
-	if a.cfg.Pool == messages.WAN || mixed || !slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer) {
+	if a.cfg.Pool == messages.WAN || mixed || !hasOtherServer(members, a.cfg.NodeName) {
 		return 0
 	}
 	a.setTags(&messages.SetTags{Set: map[string]string{messages.ReturnsTag: "1"}})
@@ -38,7 +37,7 @@ func (a *gossipActor) finishReturn(members []messages.Member) {
 	if !a.lib.returning || a.shared.leaving {
 		return
 	}
-	if len(a.snapshotPeers) == 0 || len(a.cfg.RaftPeers()) > 0 && slices.ContainsFunc(othersAlive(members, a.cfg.NodeName), isServer) {
+	if len(a.snapshotPeers) == 0 || len(a.cfg.RaftPeers()) > 0 && hasOtherServer(members, a.cfg.NodeName) {
 		a.lib.returning = false
 		a.saveReturnPeers(nil)
 	}

@@ -15,6 +15,11 @@ const searchSpread = 10 * time.Millisecond
 
 func isServer(m messages.Member) bool { return m.Tags["role"] == "consul" }
 
+// hasOtherServer reports whether a server other than self is alive.
+func hasOtherServer(members []messages.Member, self string) bool {
+	return slices.ContainsFunc(othersAlive(members, self), isServer)
+}
+
 // mayReturn reports whether a member is down, and has not been retired.
 func mayReturn(m messages.Member) bool {
 	return m.Status == messages.MemberFailed || m.Status != messages.MemberAlive && m.Tags[messages.ReturnsTag] != ""
