@@ -44,7 +44,7 @@ func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done chan struct{}) {
 	defer t.mu.Unlock()
 	if t.rights == nil && t.reading == nil && wallclock.Since(t.at) >= fresh && r.lookups.Load() < maxLookups {
 		done = make(chan struct{})
-		t.reading = done
+		t.reading, t.asked = done, time.Now()
 		r.lookups.Add(1)
 		go func(done chan struct{}) {
 			defer r.lookups.Add(-1)

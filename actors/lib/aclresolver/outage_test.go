@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,15 +20,18 @@ import (
 type outage struct {
 	*Resolver
 	server messages.Published[serverBehavior]
+	pings  atomic.Int32
 }
 
 type serverBehavior struct {
 	delay time.Duration
 	err   error
+	pongs bool // another server responds to pings
 }
 
 var (
 	serverHangs   = &serverBehavior{delay: readTimeout, err: context.DeadlineExceeded}
+	leaderHangs   = &serverBehavior{delay: readTimeout, err: context.DeadlineExceeded, pongs: true}
 	serverRefuses = &serverBehavior{err: errors.New("connection refused")}
 )
 
@@ -46,6 +50,13 @@ func newOutage(downPolicy string, expires *time.Time) *outage {
 	o.Resolver = New(Config{
 		Enabled: true, Tokens: new(messages.Published[messages.AgentTokens]), Remote: &Remote{DownPolicy: downPolicy, TTL: 30 * time.Second, Read: read},
 	})
+	o.cfg.Remote.Responds = func(ctx context.Context, _ string) bool {
+		o.pings.Add(1)
+		if !o.server.Load().pongs {
+			<-ctx.Done()
+		}
+		return ctx.Err() == nil
+	}
 	return o
 }
 
@@ -98,7 +109,7 @@ func TestIdleTokenWaitsBriefly(t *testing.T) {
 		time.Sleep(time.Minute)
 		began := time.Now()
 		first, second := o.accepts(), o.accepts()
-		if !first || !second || time.Since(began) > idleTokenWait+patience {
+		if !first || !second || time.Since(began) > idleTokenWait {
 			t.Errorf("the token is rejected, or waited for the hung server: %v", time.Since(began))
 		}
 		time.Sleep(time.Minute)
@@ -106,6 +117,57 @@ func TestIdleTokenWaitsBriefly(t *testing.T) {
 		if !o.rejects() {
 			t.Error("a deleted token is accepted although a distant server responds")
 		}
+	})
+}
+
+func TestDownPolicyNeedsAnOutage(t *testing.T) {
+	slow := func(err error) *serverBehavior { return &serverBehavior{delay: readTimeout / 2, err: err, pongs: true} }
+	for name, tt := range map[string]struct {
+		policy string
+		idle   time.Duration
+		server *serverBehavior
+		want   error
+		pings  int32
+	}{
+		"healthy":            {"extend-cache", time.Minute, &serverBehavior{pongs: true}, nil, 0},
+		"valid":              {"extend-cache", time.Minute, slow(nil), nil, 1},
+		"deleted":            {"extend-cache", time.Minute, slow(wire.ErrACLNotFound), wire.ErrACLNotFound, 1},
+		"leader_hangs":       {"extend-cache", time.Minute, leaderHangs, endpoint.ErrTokenUnchecked, 1},
+		"leader_hangs_allow": {"allow", time.Minute, leaderHangs, endpoint.ErrTokenUnchecked, 1},
+		"within_ttl":         {"extend-cache", 2 * fresh, leaderHangs, nil, 0},
+		"async":              {"async-cache", time.Minute, leaderHangs, nil, 0},
+		"all_hang":           {"extend-cache", time.Minute, serverHangs, nil, 1},
+		"all_refuse":         {"extend-cache", time.Minute, serverRefuses, nil, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOutage(tt.policy, nil)
+			o.accepts()
+			o.server.Publish(tt.server)
+			time.Sleep(tt.idle)
+			err := endpoint.May(o.Rights(acl.Token("s")), acl.KeyRead("k"))
+			if !errors.Is(err, tt.want) || o.pings.Load() != tt.pings {
+				t.Errorf("%s: %v after %d pings", name, err, o.pings.Load())
+			}
+			time.Sleep(readTimeout)
+		})
+	}
+}
+
+func TestServersThatOnlyRespondToPingsAreAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage("extend-cache", nil)
+		o.accepts()
+		o.server.Publish(leaderHangs)
+		for range 2 { // the first outage does not count for the second
+			time.Sleep(time.Minute)
+			for i, want := range []bool{false, false, false, true, true} {
+				if o.accepts() != want {
+					t.Errorf("request %d: accepted is not %t", i, want)
+				}
+				time.Sleep(fresh)
+			}
+		}
+		time.Sleep(readTimeout)
 	})
 }
 

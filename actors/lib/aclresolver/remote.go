@@ -30,6 +30,8 @@ type Remote struct {
 	Protected func() bool
 	// Blocked returns why this agent cannot call any server, or nil. Optional.
 	Blocked func() error
+	// Responds reports whether any server of a datacenter responds to a ping before the context is done. Optional.
+	Responds func(ctx context.Context, datacenter string) bool
 
 	DownPolicy string        // what to do while no server answers: allow, deny, extend-cache or async-cache
 	TTL        time.Duration // how long a token is believed while no server answers, before DownPolicy decides
@@ -39,10 +41,13 @@ const (
 	// fresh is how long the answer of a server is used without another question, also the answer that a
 	// token does not exist. A token that is deleted works no longer than that at client agents.
 	fresh = time.Second
-	// patience is how long a request waits for a server if there is an older answer.
+	// patience is how long a request waits for a server if there is an older answer. It counts from the start of the lookup.
 	patience = 200 * time.Millisecond
 	// idleTokenWait is the longer wait if the cached response is older than the TTL. It counts from the start of the lookup.
 	idleTokenWait = time.Second
+	// failoverTime is how long a token's lookups must fail before the down policy applies although a server responds to pings. It
+	// covers an election, because a follower asks the leader about a token that it does not have.
+	failoverTime = 15 * time.Second
 	// readTimeout is how long a request waits if there is no answer to fall back on.
 	readTimeout = 5 * time.Second
 	// disabledFor is how long a client agent believes servers which say that access control is off.
@@ -59,6 +64,10 @@ type remoteToken struct {
 	expires *time.Time    // the token's ExpirationTime in the last answer; nil: never
 	added   int64         // remoteTokens.added when a server last confirmed the token for a request
 	reading chan struct{} // closed when the question that is under way ends; nil: there is none
+
+	source   string      // the datacenter that last resolved the token
+	pending  time.Time   // when the current series of unanswered lookups began; zero after an answer
+	responds func() bool // pings the servers of source, at most once per lookup; nil without a request's lookup
 }
 
 // remote returns the rights of a token at a client agent.
@@ -77,26 +86,55 @@ func (r *Resolver) remote(secret string) acl.Rights {
 		return r.remoteRights(t)
 	}
 	if t.reading == nil {
-		t.reading, t.asked = make(chan struct{}), time.Now()
-		go r.readRemote(secret, t, t.reading)
+		r.startLookup(secret, t)
 	}
-	done, wait := t.reading, readTimeout
+	done, responds, answered, elapsed := t.reading, t.responds, t.at, time.Since(t.asked)
+	wait, needsOutage := readTimeout, t.rights != nil && responds != nil && time.Since(t.pending) < failoverTime
 	switch {
 	case t.rights != nil && (age < r.cfg.Remote.TTL || r.cfg.Remote.DownPolicy == "async-cache"):
-		wait = patience
+		wait, needsOutage = patience-elapsed, false
 	case t.rights != nil && r.cfg.Remote.DownPolicy == "extend-cache", t.missing != nil && t.added > 0:
-		wait = max(patience, idleTokenWait-time.Since(t.asked))
+		wait = idleTokenWait - elapsed
 	}
 	t.mu.Unlock()
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
+
+	deadline := time.Now().Add(wait)
+	serverResponds := needsOutage && responds()
+	if serverResponds {
+		deadline = time.Now().Add(readTimeout)
+	}
 	select {
 	case <-done:
-	case <-timer.C:
+	case <-time.After(time.Until(deadline)):
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if serverResponds && t.at.Equal(answered) {
+		return &acl.Unresolved{Err: unchecked("a server that the lookup needs does not respond; try again")}
+	}
 	return r.remoteRights(t)
+}
+
+// startLookup resolves a token in the background. The caller holds the lock of t.
+func (r *Resolver) startLookup(secret string, t *remoteToken) {
+	if t.pending.IsZero() || time.Since(t.asked) > 2*failoverTime { // an old failure says nothing about the servers now
+		t.pending = time.Now()
+	}
+	done, source := make(chan struct{}), t.source
+	t.reading, t.asked = done, time.Now()
+	lookup, finish := context.WithCancel(context.Background())
+	t.responds = sync.OnceValue(func() bool { return r.pingIfSlow(lookup, source) })
+	go func() {
+		defer finish()
+		r.readRemote(secret, t, done)
+	}()
+}
+
+// pingIfSlow tells one hung server from an outage: it reports whether a lookup is slow although a server responds.
+func (r *Resolver) pingIfSlow(lookup context.Context, datacenter string) bool {
+	ctx, cancel := context.WithTimeout(lookup, idleTokenWait)
+	defer cancel()
+	return r.cfg.Remote.Responds != nil && wallclock.Pause(ctx, patience) && r.cfg.Remote.Responds(ctx, datacenter)
 }
 
 // newToken returns the entry of a token that no server has known yet. Anybody can send any number of such
@@ -142,11 +180,15 @@ func (r *Resolver) down(allow bool) acl.Rights {
 	if r.cfg.Remote.Blocked != nil {
 		cause = cmp.Or(r.cfg.Remote.Blocked(), cause)
 	}
-	err := fmt.Errorf("%w: %w cannot be checked, because %s", wire.ErrPermissionDenied, endpoint.ErrTokenUnchecked, cause.Error())
+	err := unchecked(cause.Error())
 	if allow {
 		return &acl.Grant{Rights: r.compileAll(nil, r.cfg.Options).Rights(), Accessor: endpoint.DownAccessor, Unchecked: err}
 	}
 	return &acl.Unresolved{Err: err}
+}
+
+func unchecked(cause string) error {
+	return fmt.Errorf("%w: %w cannot be checked, because %s", wire.ErrPermissionDenied, endpoint.ErrTokenUnchecked, cause)
 }
 
 // readRemote asks the servers about a token, and wakes all requests that wait for the answer.
@@ -161,7 +203,7 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	defer close(done)
-	t.reading = nil
+	t.reading, t.responds = nil, nil
 	var expires *time.Time
 	switch {
 	case err == nil && reply.Token != nil && reply.Token.Local && reply.SourceDatacenter != r.cfg.Datacenter:
@@ -172,7 +214,7 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 		if was, ok := t.rights.(*acl.Grant); ok {
 			r.succeed(grant, was)
 		}
-		t.rights, t.missing, t.at = grant, nil, time.Now()
+		t.rights, t.missing, t.at, t.source = grant, nil, time.Now(), reply.SourceDatacenter
 		if reply.Token.Expires() {
 			expires = reply.Token.ExpirationTime
 		}
@@ -189,7 +231,7 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 	default: // no server answers: the last answer stays, also that the token does not exist
 		return
 	}
-	t.expires = expires
+	t.expires, t.pending = expires, time.Time{}
 }
 
 // notYet reports whether the servers do not know a token because their cluster has none yet. It is like
