@@ -96,34 +96,20 @@ func (r *request) may(right acl.Right) error {
 }
 
 // mayThere returns an error unless the client has the right in the datacenter that the request is for. The
-// servers of another datacenter decide: a policy may be in force in some datacenters only.
+// servers of another datacenter decide: a policy may be in force in some datacenters only. So does the leader for
+// a token that this follower has not applied yet.
 func (r *request) mayThere(right acl.Right) error {
 	if r.datacenter() == r.api.cfg.Facts.Datacenter {
-		return r.mayWithNewToken(right)
+		err := r.may(right)
+		if errors.Is(err, dispatch.ErrTokenNotApplied) {
+			return r.authorizeAtServers(right)
+		}
+		return err
 	}
 	if err := r.authorizeAtServers(right); !errors.Is(err, wire.ErrACLDisabled) {
 		return err
 	}
 	return nil
-}
-
-// mayWithNewToken is may for a token that can be newer than this server's state. As for a read, the leader then decides.
-func (r *request) mayWithNewToken(right acl.Right) error {
-	rights := r.access().Rights()
-	err := endpoint.May(rights, right)
-	if err == nil {
-		rights = r.confirmed(rights)
-		if u, deleted := rights.(*acl.Unresolved); deleted {
-			return u.Err
-		}
-	}
-	if !r.api.cfg.Facts.Server || !errors.Is(err, wire.ErrACLNotFound) { // a client agent's lookup has already reached the leader
-		return err
-	}
-	if decision := r.authorizeAtServers(right); decision == nil || errors.Is(decision, wire.ErrPermissionDenied) {
-		return decision
-	}
-	return err
 }
 
 func (r *request) authorizeAtServers(right acl.Right) error {

@@ -22,10 +22,10 @@ func TestFollowerAsksLeaderAboutNewToken(t *testing.T) {
 	s := newTestAgent(t)
 	s.cfg.Facts.Connect = true
 	var status messages.Published[messages.RaftStatus]
-	status.Publish(&messages.RaftStatus{LeaderAddr: "127.0.0.2:8300"})
+	status.Publish(&messages.RaftStatus{LeaderID: "leader", LeaderAddr: "127.0.0.2:8300"})
 	questions := 0
 	s.cfg.Invoker = dispatch.New(dispatch.Config{
-		Datacenter: "dc1", View: s.fsm.View, Status: &status,
+		Datacenter: "dc1", View: s.fsm.View, Status: &status, ACL: endpoint.ACLSettings{Enabled: true},
 		Rights: func(c acl.Caller) acl.Rights {
 			if c == acl.Token("old") {
 				return &acl.Grant{Rights: acl.OnlyOpen}
@@ -50,8 +50,8 @@ func TestFollowerAsksLeaderAboutNewToken(t *testing.T) {
 	}).Address(s.sys)
 	a := s.api(t)
 	for token, want := range map[string]struct{ status, questions int }{
-		"new": {http.StatusOK, 1}, "old": {http.StatusForbidden, 0},
-		"weak": {http.StatusForbidden, 1}, "invented": {http.StatusForbidden, 1}, "unchecked": {http.StatusForbidden, 1},
+		"new": {http.StatusOK, 2}, "old": {http.StatusForbidden, 0},
+		"weak": {http.StatusForbidden, 2}, "invented": {http.StatusForbidden, 1}, "unchecked": {http.StatusForbidden, 1},
 	} {
 		questions = 0
 		if got := call(a, "GET", "/v1/agent/connect/ca/leaf/web", "", "X-Consul-Token", token); got.Code != want.status || questions != want.questions {
@@ -64,7 +64,7 @@ func TestLaggingFollowerConfirmsTokens(t *testing.T) {
 	s := newTestAgent(t)
 	s.cfg.Facts.Connect = true
 	var raft messages.Published[messages.RaftStatus]
-	raft.Publish(&messages.RaftStatus{LeaderAddr: "leader", Lagging: func() bool { return true }})
+	raft.Publish(&messages.RaftStatus{LeaderID: "leader", LeaderAddr: "leader", Lagging: func() bool { return true }})
 	store, calls := state.NewStore(), 0
 	set := &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{{AccessorID: "a", SecretID: "new"}}}
 	if err := store.Update(1, time.Time{}, func(tx *state.Tx) error { return tx.ACLTokenSet(set) }); err != nil {

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/go-memdb"
@@ -15,11 +16,18 @@ import (
 // confirmTokenTimeout limits how long ConfirmToken delays a request.
 const confirmTokenTimeout = time.Second
 
+// ErrTokenNotApplied is the ErrACLNotFound of a token that the leader has, and that this follower has not applied in time.
+var ErrTokenNotApplied = fmt.Errorf("%w", wire.ErrACLNotFound)
+
 // ConfirmToken corrects the result of Rights for a request that a follower cannot forward. If the token is unknown or the state lags, it
 // asks the leader whether the token exists, and waits for a new one to be applied. Without the leader's response, the local state decides.
 func (a Access) ConfirmToken(ctx context.Context, local acl.Rights) (_ acl.Rights, deleted bool) {
 	if a.cfg.Client || !a.cfg.ACL.Enabled || a.cfg.Call == nil {
 		return local, false
+	}
+	if isUnknownToken(local) && inElection(a.cfg.Status.Load()) {
+		a.awaitElection(ctx) // the token may be among the last leader's final entries
+		local = a.Rights()
 	}
 	s := a.cfg.Status.Load()
 	if s == nil || s.Leads() || s.LeaderAddr == "" {
@@ -39,6 +47,9 @@ func (a Access) ConfirmToken(ctx context.Context, local acl.Rights) (_ acl.Right
 		return &acl.Unresolved{Err: wire.ErrACLNotFound}, true
 	case unknown && err == nil:
 		a.awaitToken(ctx, secret)
+		if a.TokenUnknown() {
+			return &acl.Unresolved{Err: ErrTokenNotApplied}, false
+		}
 	}
 	return a.Rights(), false
 }

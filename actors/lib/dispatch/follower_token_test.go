@@ -25,18 +25,19 @@ func TestConfirmToken(t *testing.T) {
 		calls                      int
 		valid                      bool
 	}{
-		"current":            {token: "old", valid: true},
-		"lagging":            {token: "old", lagging: true, calls: 1, valid: true},
-		"deleted":            {token: "old", lagging: true, response: wire.RemoteError("ACL not found"), calls: 1},
-		"no_leader":          {token: "old", lagging: true, leaderless: true, valid: true},
-		"leader_hangs":       {token: "old", lagging: true, hangs: true, calls: 1, valid: true},
-		"leader_has_no_acls": {token: "old", lagging: true, response: fmt.Errorf("%w: %w", wire.ErrNoACLsYet, wire.ErrACLNotFound), calls: 1, valid: true},
-		"recovery":           {token: "recovery", lagging: true, valid: true},
-		"anonymous":          {lagging: true, valid: true},
-		"new":                {token: "new", calls: 1, valid: true},
-		"new_without_leader": {token: "new", leaderless: true},
-		"never_applied":      {token: "other", calls: 1},
-		"invented":           {token: "other", response: wire.ErrACLNotFound, calls: 1},
+		"current":                {token: "old", valid: true},
+		"lagging":                {token: "old", lagging: true, calls: 1, valid: true},
+		"deleted":                {token: "old", lagging: true, response: wire.RemoteError("ACL not found"), calls: 1},
+		"no_leader":              {token: "old", lagging: true, leaderless: true, valid: true},
+		"leader_hangs":           {token: "old", lagging: true, hangs: true, calls: 1, valid: true},
+		"leader_has_no_acls":     {token: "old", lagging: true, response: fmt.Errorf("%w: %w", wire.ErrNoACLsYet, wire.ErrACLNotFound), calls: 1, valid: true},
+		"recovery":               {token: "recovery", lagging: true, valid: true},
+		"anonymous":              {lagging: true, valid: true},
+		"new":                    {token: "new", calls: 1, valid: true},
+		"new_during_election":    {token: "new", leaderless: true, valid: true},
+		"unknown_without_leader": {token: "other", leaderless: true},
+		"never_applied":          {token: "other", calls: 1},
+		"invented":               {token: "other", response: wire.ErrACLNotFound, calls: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,11 +55,11 @@ func TestConfirmToken(t *testing.T) {
 				tokens.Publish(messages.NewAgentTokens(map[messages.TokenUse]string{messages.TokenForRecovery: "recovery"}))
 				follower := &messages.RaftStatus{State: messages.Follower, Lagging: func() bool { return tt.lagging }}
 				if !tt.leaderless {
-					follower.LeaderAddr = "leader"
+					follower.LeaderID, follower.LeaderAddr = "leader", "leader"
 				}
 				status.Publish(follower)
 				a := dispatch.New(dispatch.Config{
-					View: store.View, Status: status, ACL: endpoint.ACLSettings{Enabled: true},
+					View: store.View, Status: status, QueryConfig: messages.QueryConfig{Hold: 7 * time.Second}, ACL: endpoint.ACLSettings{Enabled: true},
 					Rights: aclresolver.New(aclresolver.Config{Enabled: true, Server: true, Tokens: tokens, View: store.View}).Rights,
 					Call: func(ctx context.Context, _, _ string, _ wire.Request, _ any) error {
 						calls++
