@@ -73,6 +73,13 @@ var (
 
 // kvRead answers GET: it lists keys, reads all or the changed entries below a prefix, or reads one entry.
 func kvRead(r *request) (*answer, error) {
+	if hasExtraSlash(r) && !r.has("since") {
+		return kvReadWithSlash(r)
+	}
+	return kvReadExact(r)
+}
+
+func kvReadExact(r *request) (*answer, error) {
 	switch {
 	case r.has("since"):
 		return kvChanges(r)

@@ -103,3 +103,31 @@ func TestBlockedPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysWithLeadingSlash(t *testing.T) {
+	a := newTestAgent(t).api(t)
+	for _, step := range []struct{ request, want string }{
+		{"GET /?recurse", "404 "},
+		{"PUT app/port plain", "200 true"},
+		{"GET /?recurse", "307 /v1/kv/?recurse"},
+		{"GET //?keys&stale", "307 /v1/kv/?keys&stale"},
+		{"GET /app/?recurse&index=99", "307 /v1/kv/app/?recurse&index=99"},
+		{"GET /app/port?raw", "307 /v1/kv/app/port?raw"},
+		{"GET /app", "404 "},
+		{"GET /", "404 "},
+		{"GET %2Fapp/port", "404 "},
+		{"DELETE /app/port", "200 true"},
+		{"PUT /app/port slash", "200 true"},
+		{"GET /app/port?raw", "200 slash"},
+		{"GET /?keys", `200 ["/app/port"]`},
+		{"DELETE /?recurse", "200 true"},
+		{"DELETE /?recurse", "200 true"},
+		{"GET app/port?raw", "200 plain"},
+	} {
+		words := append(strings.Fields(step.request), "")
+		response := call(a, words[0], "/v1/kv/"+words[1], words[2])
+		if got := statusAndBody(response) + response.Header().Get("Location"); got != step.want {
+			t.Errorf("%s: got %q, want %q", step.request, got, step.want)
+		}
+	}
+}

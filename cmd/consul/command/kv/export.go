@@ -2,11 +2,16 @@ package kv
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // kvEntry is a key in the JSON of export and import. The format is Consul's.
@@ -27,7 +32,8 @@ func newKVExportCommand(ui cli.UI) cli.Command {
 		About: `
 Prints all keys with the prefix, with their flags and values, as JSON for
 "consul kv import". Without a prefix, all keys are exported. Locks are not
-included.`,
+included. The command fails if ACLs hide every key. Without a token, it can
+detect that only if there is no prefix.`,
 		Example: `
 $ consul kv export app/
 [
@@ -44,16 +50,29 @@ $ consul kv export app/
 
 // Run implements cli.Command.
 func (c *kvExportCommand) Run(args []string) int {
-	agent, operands, ok := c.ParseAndConnect(args, 0, 1)
+	operands, ok := c.Parse(args, 0, 1)
 	if !ok {
 		return 1
 	}
-	pairs, meta, err := agent.KV().List(cli.KeyOf(operands), c.Query())
+	cfg, prefix := c.HTTP.Config(), cli.KeyOf(operands)
+	agent, ok := c.Connect(cfg)
+	if !ok {
+		return 1
+	}
+	pairs, meta, err := agent.KV().List(prefix, c.Query())
+	hidden := false
 	if err == nil && len(pairs) == 0 {
-		err = noStore(&c.HTTPCommand, meta)
+		hidden, err = meta.ResultsFilteredByACLs, noStore(&c.HTTPCommand, meta)
+		if err == nil && !hidden && prefix == "" && (cfg.Token == "" || cfg.Token == wire.ACLTokenAnonymousSecret) {
+			hidden, err = c.deniesKeys(agent.KV())
+		}
 	}
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
+	}
+	if hidden {
+		return c.Failed("Error exporting KV data: ACLs hide every key. Pass a token with the rule %s, using -token, -token-file or %s.",
+			cli.RuleFor("key_prefix", "read", prefix), api.HTTPTokenEnvName)
 	}
 	entries := make([]kvEntry, len(pairs))
 	for i, p := range pairs {
@@ -69,4 +88,14 @@ func (c *kvExportCommand) Run(args []string) int {
 	}
 	c.UI.Output(string(text))
 	return 0
+}
+
+// deniesKeys reports whether ACLs deny the read of an arbitrary key. Agents do not tell an anonymous client that a list was filtered,
+// and the default policy does not show what the anonymous token or the agent's default token may read.
+func (c *kvExportCommand) deniesKeys(kv *api.KV) (bool, error) {
+	_, _, err := kv.Get("-kv-export-probe", c.Query())
+	if status, ok := errors.AsType[api.StatusError](err); ok && status.Code == http.StatusForbidden {
+		return true, nil
+	}
+	return false, err
 }

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+)
+
+func TestKeyBackupsWithACLs(t *testing.T) {
+	t.Parallel()
+	const root = "11111111-1111-1111-1111-111111111111"
+	args := append(agenttest.ACLs(root), "-hcl", `http_config { block_endpoints = ["/v1/kv/app/blocked"] }`)
+	a := agenttest.StartServer(t, agenttest.Options{Token: root, Args: args})
+	export := func(token, prefix string, want int) {
+		t.Helper()
+		stdout, stderr, status := a.Consul("kv", "export", "-token="+token, prefix)
+		if status != want || want == 1 && (stdout != "" || !strings.Contains(stderr, "ACLs hide every key")) {
+			t.Errorf("token %q, prefix %q: exit status %d, stdout %q, stderr %q", token, prefix, status, stdout, stderr)
+		}
+	}
+	for token, want := range map[string]int{root: 0, "": 1} { // the store is empty
+		_, err := a.Manager().Agent().UpdateDefaultACLToken(token, nil)
+		agenttest.Check(t, err)
+		export("", "", want)
+	}
+	_, err := a.Manager().Agent().UpdateDefaultACLToken("", nil)
+	agenttest.Check(t, err)
+	for _, key := range []string{"app/port", "app/blocked", "other/port"} {
+		_, _, _, err := a.Manager().KV().Txn(api.KVTxnOps{{Verb: api.KVSet, Key: key}}, nil)
+		agenttest.Check(t, err)
+	}
+	policy, _, err := a.Manager().ACL().PolicyCreate(&api.ACLPolicy{Name: "app", Rules: `key_prefix "app/" { policy = "read" }`}, nil)
+	agenttest.Check(t, err)
+	app, _, err := a.Manager().ACL().TokenCreate(&api.ACLToken{Policies: []*api.ACLLink{{ID: policy.ID}}}, nil)
+	agenttest.Check(t, err)
+
+	export("", "", 1)
+	export("anonymous", "/", 1)
+	export(app.SecretID, "other/", 1)
+	export(app.SecretID, "", 0)
+	export(app.SecretID, "unused/", 0)
+	export("", "unused/", 0)
+
+	for key, want := range map[string]int{"/?recurse": 200, "/app/port": 200, "/other/?keys": 404, "/other/port": 403, "/app/blocked": 403} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.HTTPAddr+"/v1/kv/"+key, nil)
+		agenttest.Check(t, err)
+		request.Header.Set("X-Consul-Token", app.SecretID)
+		response, err := a.HTTPClient().Do(request)
+		agenttest.Check(t, err)
+		body, err := io.ReadAll(response.Body)
+		response.Body.Close()
+		if err != nil || response.StatusCode != want || strings.Contains(string(body), `"app/port"`) != (want == http.StatusOK) {
+			t.Errorf("%s: status %d, body %q, error %v", key, response.StatusCode, body, err)
+		}
+	}
+}
