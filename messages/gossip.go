@@ -458,6 +458,8 @@ type PoolConfig struct {
 	// Bind is the address to listen on, for TCP and UDP. With port 0 the system chooses a port, which stays the same after
 	// restarts of the actor. The zero value means that the agent is not in the pool.
 	Bind netip.AddrPort
+	// AlsoLoopback adds 127.0.0.1 with the same port. Bind must then be a different, specific address.
+	AlsoLoopback bool
 
 	// Advertise is the address at which other members reach this agent. The default is the address it listens on, or its
 	// private address if it listens on all interfaces. Port 0 is the port it listens on.

@@ -121,6 +121,7 @@ type Version struct {
 // ServerRPC has the settings of the listener on port 8300.
 type ServerRPC struct {
 	Bind, Advertise   string // host:port
+	AlsoLoopback      bool   // also listen on 127.0.0.1; Bind must then be a different, specific address
 	MaxConnsPerClient int
 	HandshakeTimeout  time.Duration
 	NoSubscriptions   bool // Consul's client agents may not subscribe to changes

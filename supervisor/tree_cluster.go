@@ -180,6 +180,7 @@ func (b *builder) serverRPC() actor.Producer {
 	return serverrpc.New(serverrpc.Config{
 		Logger:            b.cfg.Logger,
 		Addr:              b.cfg.ServerRPC.Bind,
+		AlsoLoopback:      b.cfg.ServerRPC.AlsoLoopback,
 		Raft:              b.address(raft.Name),
 		Status:            &b.raft,
 		LAN:               &b.lan,

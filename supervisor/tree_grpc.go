@@ -61,12 +61,12 @@ func (b *builder) grpc() actor.Producer {
 func (b *builder) ownListeners() []messages.Listener {
 	cfg := b.cfg
 	all := slices.Concat(cfg.GRPC.Plain.Listeners, cfg.GRPC.Secure.Listeners, cfg.RPC.Listeners)
-	addresses := slices.Concat(cfg.HTTP.Addrs, cfg.HTTP.TLSAddrs, cfg.DNS.Addrs, []string{cfg.LAN.Bind.String()})
+	addresses := slices.Concat(cfg.HTTP.Addrs, cfg.HTTP.TLSAddrs, cfg.DNS.Addrs, listener.WithLoopback(cfg.LAN.Bind.String(), cfg.LAN.AlsoLoopback))
 	if cfg.Server {
-		addresses = append(addresses, cfg.ServerRPC.Bind)
+		addresses = append(addresses, listener.WithLoopback(cfg.ServerRPC.Bind, cfg.ServerRPC.AlsoLoopback)...)
 	}
 	if b.has(wanName) {
-		addresses = append(addresses, cfg.WAN.Bind.String())
+		addresses = append(addresses, listener.WithLoopback(cfg.WAN.Bind.String(), cfg.WAN.AlsoLoopback)...)
 	}
 	for _, address := range addresses {
 		if path, ok := listener.UnixPath(address); ok {

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
@@ -216,10 +217,14 @@ func listen(p openOptions, logger *log.Logger, limiter *streamLimiter) (*transpo
 			tries = listenTries
 		}
 	}
+	addrs := []string{p.cfg.Bind.Addr().String()} // packets are sent from the first
+	if p.cfg.AlsoLoopback {
+		addrs = append(addrs, listener.Loopback)
+	}
 	for {
 		tries--
 		net, err := p.cfg.network(&memberlist.NetTransportConfig{
-			BindAddrs: []string{p.cfg.Bind.Addr().String()},
+			BindAddrs: addrs,
 			BindPort:  int(port),
 			Logger:    logger,
 
@@ -240,7 +245,7 @@ func listen(p openOptions, logger *log.Logger, limiter *streamLimiter) (*transpo
 // listenError adds advice to err. It has to look at the text, because memberlist does
 // not wrap the cause.
 func listenError(cfg Config, port uint16, err error) error {
-	at := netip.AddrPortFrom(cfg.Bind.Addr(), port)
+	at := strings.Join(listener.WithLoopback(netip.AddrPortFrom(cfg.Bind.Addr(), port).String(), cfg.AlsoLoopback), " and ")
 	is := func(e syscall.Errno) bool { return strings.Contains(err.Error(), e.Error()) }
 	switch {
 	case is(platform.ErrAddrInUse):

@@ -48,7 +48,7 @@ type server struct {
 	mu         sync.Mutex // guards connCounts, which the goroutines of connections use
 	connCounts *connCounts
 
-	ln net.Listener // used by the actor only; nil: not bound
+	listeners []net.Listener // used by the actor only
 }
 
 func newServer(cfg Config, log *zap.Logger) *server {
@@ -70,7 +70,7 @@ func (s *server) listen(addr string) (net.Addr, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.ln = ln
+	s.listeners = append(s.listeners, ln)
 	go listener.Accept(s.ctx, ln, s.log, s.admit)
 	return ln.Addr(), nil
 }
@@ -108,10 +108,10 @@ func (s *server) close() {
 }
 
 func (s *server) unbind() {
-	if s.ln != nil {
-		_ = s.ln.Close()
-		s.ln = nil
+	for _, ln := range s.listeners {
+		_ = ln.Close()
 	}
+	s.listeners = nil
 }
 
 // admit serves a connection, or closes it if its client has too many.

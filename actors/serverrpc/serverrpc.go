@@ -65,6 +65,8 @@ type Config struct {
 	Logger *zap.Logger // required
 	Addr   string      // required: host:port to listen at
 
+	AlsoLoopback bool // also listen on 127.0.0.1, with the same port
+
 	Raft       ask.Address                              // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	Invoker    *dispatch.Invoker                        // required
@@ -208,9 +210,15 @@ var bindCauses = listener.Causes{
 // listen binds the address. While the address is taken, it tries again, for about a second: a process, or this actor before a
 // restart, may still be closing it.
 func (a *serverrpcActor) listen(ctx actor.Context) {
-	bound, err := a.srv.listen(a.cfg.Addr)
+	addr := a.cfg.Addr
+	bound, err := a.srv.listen(addr)
+	if err == nil && a.cfg.AlsoLoopback {
+		addr = listener.OnLoopback(bound.String())
+		_, err = a.srv.listen(addr)
+	}
 	if err != nil {
-		a.retry.Failed(ctx, a.log, true, listener.CannotListen("the server RPC", a.cfg.Addr, err, bindCauses), &retryListen{})
+		a.srv.unbind()
+		a.retry.Failed(ctx, a.log, true, listener.CannotListen("the server RPC", addr, err, bindCauses), &retryListen{})
 		return
 	}
 	if a.cfg.Bound != nil {

@@ -45,16 +45,23 @@ const (
 type Choice struct {
 	Local
 	Reason    Reason
-	Exclusive bool // the agent must bind only this address
+	Exclusive bool // the agent must bind only this address; see AlsoLoopback
 	Exposed   bool // the agent is not secure, and also listens on a public address by default
 	Final     bool // Inputs.Routes and Inputs.Defaults cannot change the choice
 }
+
+// AlsoLoopback reports whether the agent binds loopback beside its exclusive address. A cluster on a bridge is confined to this host,
+// where agents join through loopback.
+func (c Choice) AlsoLoopback() bool { return c.Exclusive && c.IsBridge() }
 
 // String tells the operator what was chosen, and how to change it.
 func (c Choice) String() string {
 	verb, caveat := "Advertising", ""
 	if c.Exclusive {
 		verb = "Binding only"
+	}
+	if c.AlsoLoopback() {
+		verb += " loopback and"
 	}
 	if c.IsBridge() {
 		caveat = ", but it belongs to a container bridge that other machines probably cannot reach"
@@ -79,7 +86,8 @@ func Choose(in Inputs) (Choice, error) {
 	avoidsBridge := keepsLast || in.Alone && exposed && in.Last.IsLoopback()
 	switch usual := filter(in.Locals, in.isUsual); {
 	case len(usual) == 1 && (!usual[0].IsBridge() || !avoidsBridge):
-		return Choice{Local: usual[0], Reason: OnlyAddress, Exposed: exposed, Final: true}, nil
+		exclusive = exclusive && usual[0].IsBridge() // a host with a real private network listens everywhere, as in Consul
+		return Choice{Local: usual[0], Reason: OnlyAddress, Exclusive: exclusive, Exposed: exposed && !exclusive, Final: true}, nil
 	case in.Tagged.IsValid():
 		return Choice{Local: Local{Addr: in.Tagged}, Reason: Configured, Final: true}, nil
 	case in.Gossip.IsValid():

@@ -63,13 +63,18 @@ func (s secondAgent) advice(args []string) string {
 
 func (s secondAgent) ports() []portUse {
 	rt := s.rt
-	tcp := func(addr string) []messages.Listener { return []messages.Listener{{Network: "tcp", Address: addr}} }
-	all := []portUse{{"serf_lan", rt.Ports.SerfLAN, tcp(rt.LAN.Bind.String())}}
+	tcp := func(bind string, alsoLoopback bool) (listeners []messages.Listener) {
+		for _, addr := range listener.WithLoopback(bind, alsoLoopback) {
+			listeners = append(listeners, messages.Listener{Network: "tcp", Address: addr})
+		}
+		return listeners
+	}
+	all := []portUse{{"serf_lan", rt.Ports.SerfLAN, tcp(rt.LAN.Bind.String(), rt.LAN.AlsoLoopback)}}
 	if rt.WAN.Bind.IsValid() {
-		all = append(all, portUse{"serf_wan", rt.Ports.SerfWAN, tcp(rt.WAN.Bind.String())})
+		all = append(all, portUse{"serf_wan", rt.Ports.SerfWAN, tcp(rt.WAN.Bind.String(), rt.WAN.AlsoLoopback)})
 	}
 	if rt.Server {
-		all = append(all, portUse{"server", rt.Ports.Server, tcp(rt.ServerBind)})
+		all = append(all, portUse{"server", rt.Ports.Server, tcp(rt.ServerBind, rt.ServerLoopback)})
 	}
 	if rt.RPCRestricted == "" { // setting the port would lift the restriction, and the agent starts without it
 		all = append(all, portUse{"rpc", rt.Ports.RPC, rt.RPCListeners})

@@ -72,7 +72,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		Encrypt:       rt.EncryptConfig,
 		Sockets:       rt.UnixSockets,
 		ServerRPC: supervisor.ServerRPC{
-			Bind: rt.ServerBind, Advertise: rt.ServerAdvertise,
+			Bind: rt.ServerBind, Advertise: rt.ServerAdvertise, AlsoLoopback: rt.ServerLoopback,
 			MaxConnsPerClient: rpcMaxConns(rt), HandshakeTimeout: rt.Limits.RPCHandshakeTimeout,
 			NoSubscriptions: !rt.RPC.EnableStreaming,
 		},

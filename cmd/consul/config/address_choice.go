@@ -69,9 +69,9 @@ func (r *resolver) addressInputs(bind netip.Addr, locals []address.Local) addres
 
 // bindOnly replaces the wildcard addresses for gossip and server RPC.
 func (r *resolver) bindOnly(addr string) {
-	for _, field := range []*string{&r.BindAddr, &r.SerfLAN, &r.SerfWAN} {
+	for field, loopback := range map[*string]*bool{&r.BindAddr: &r.ServerLoopback, &r.SerfLAN: &r.LAN.AlsoLoopback, &r.SerfWAN: &r.WAN.AlsoLoopback} {
 		if a, _ := parseIP(*field); a.IsUnspecified() {
-			*field = addr
+			*field, *loopback = addr, r.chosen.AlsoLoopback()
 		}
 	}
 }

@@ -74,6 +74,7 @@ type Runtime struct {
 
 	// The addresses for server RPC, as ip:port: where the agent listens, and what it announces to other agents.
 	ServerBind, ServerAdvertise string
+	ServerLoopback              bool // server RPC also listens on 127.0.0.1
 
 	// WAN has no addresses on clients, and if WAN gossip is disabled.
 	LAN messages.PoolConfig `config:"."`

@@ -94,7 +94,7 @@ func TestFirstAgent(t *testing.T) {
 		"sandbox":           {[]string{"eth0=192.0.2.20/24"}, "Advertising", "192.0.2.20"},
 		"link_local":        {[]string{"eth0=169.254.3.4/16"}, "Binding only", "127.0.0.1"},
 		"public":            {[]string{publicLink}, "Binding only", "127.0.0.1"},
-		"public_docker":     {[]string{publicLink, dockerLink}, "WARNING: Advertising", "172.17.0.1"},
+		"public_docker":     {[]string{publicLink, dockerLink}, "WARNING: Binding only loopback and", "172.17.0.1"},
 		"public_lan_docker": {[]string{publicLink, lanLink, dockerLink}, "Binding only", "192.168.1.20"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -107,12 +107,25 @@ func TestFirstAgent(t *testing.T) {
 				dig += " AAAA"
 			}
 			h.await(dig, "… ANSWER SECTION: alder.node.consul. 0 IN A… "+tt.addr+" …")
-			if tt.line == "Binding only" {
+			if strings.Contains(tt.line, "Binding only") {
 				h.run("! ss -Hlntu | grep -vF -e 127.0.0.1: -e "+tt.addr+":", "")
 			}
 			h.interrupt()
 		})
 	}
+}
+
+func TestBridgeOnPublicHost(t *testing.T) {
+	h := newHost(t, publicLink, dockerLink)
+	h.start(firstCommand, "Consul agent running!")
+	for _, addr := range []string{"127.0.0.1", "172.17.0.1"} {
+		h.run("ss -Hlntu | grep -c '"+addr+":830[012] '", "5")
+	}
+	h.start("consul agent -retry-join 127.0.0.1:8301"+otherPorts, "Consul agent running!")
+	h.await("consul catalog nodes -http-addr 127.0.0.1:9500", "… birch …")
+	h.interrupt()
+	h.interrupt()
+	h.start(firstCommand+" -bind 0.0.0.0", "… also listens on this host's public address…")
 }
 
 // TestReadmeOnOtherHosts runs the README where the agent does not choose loopback, as it does in TestExamples.
