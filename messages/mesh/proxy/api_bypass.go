@@ -74,6 +74,18 @@ func (snap *Snapshot) SharedTargets() map[string]bool {
 	return shared
 }
 
+// ProtectedServices returns the services that an API gateway may have to keep some rules from reaching.
+func (snap *Snapshot) ProtectedServices() map[string]bool {
+	p, all := newProtection(snap), map[string]bool{}
+	for service := range p.named {
+		all[service] = true
+	}
+	for service := range p.reached {
+		all[service] = true
+	}
+	return all
+}
+
 // lacks reports whether a protected rule has a requirement that this rule does not.
 func (r apiRule) lacks(p apiRule) bool {
 	return p.policy.Err != nil || slices.ContainsFunc(p.policy.JWT, func(required *api.IntentionJWTRequirement) bool {
@@ -126,23 +138,28 @@ func (b *apiBuilder) chainBypass(r apiRule, service string) error {
 	if u == nil {
 		return nil
 	}
-	var closed closedServices
+	closed := b.closedInChain(r, u)
+	if b.narrow(u, u.Chain.usualNode(), closed) == "" {
+		return closed.why
+	}
+	return nil
+}
+
+// closedInChain returns the protected services that a service's splitter or resolver leads a rule's requests to.
+func (b *apiBuilder) closedInChain(r apiRule, u *Upstream) (closed closedServices) {
 	for _, target := range u.Chain.usualServices() {
-		shared, err := b.protected.bypass(r, service, target, false)
+		shared, err := b.protected.bypass(r, u.ID, target, false)
 		if err == nil {
 			continue
 		}
-		err = fmt.Errorf("the discovery chain of %s leads to %s, which %w, or remove that split, redirect or failover", service, target, err)
+		err = fmt.Errorf("the discovery chain of %s leads to %s, which %w, or remove that split, redirect or failover", u.ID, target, err)
 		if shared {
 			b.report(fmt.Errorf("%s still serves, but %w", r.name, err))
 		} else {
 			closed.add(target, err)
 		}
 	}
-	if b.narrow(u, u.Chain.usualNode(), closed) == "" {
-		return closed.why
-	}
-	return nil
+	return closed
 }
 
 // bypass returns an error if the chain of a rule's service could bypass a JWT requirement through a target, and whether the target may

@@ -3,7 +3,7 @@ package proxy
 import (
 	"cmp"
 	"fmt"
-	"maps"
+	"strconv"
 
 	"github.com/hashicorp/consul/api"
 
@@ -19,9 +19,6 @@ func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
 	router := &wire.DiscoveryNode{Type: "router"}
 	h := VirtualHost{Chain: &wire.DiscoveryChain{StartNode: "router", Nodes: map[string]*wire.DiscoveryNode{"router": router}}, Shares: map[*wire.DiscoveryRoute]int{}}
 	h.Narrowed = map[*wire.DiscoveryResolver]int{}
-	for _, u := range b.Upstreams {
-		maps.Copy(h.Chain.Nodes, u.Chain.Nodes)
-	}
 	add := func(policy apigateway.Policy, routes ...*wire.DiscoveryRoute) {
 		for _, route := range routes {
 			router.Routes, h.Policies = append(router.Routes, route), append(h.Policies, policy)
@@ -37,7 +34,7 @@ func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
 		var routes []*wire.DiscoveryRoute
 		for i, share := range sharesOf(r.usable) {
 			for _, route := range b.usableRoutes(r, r.usable[i]) {
-				b.addNarrowed(&h, route.NextNode)
+				route.NextNode = b.addNode(&h, route.to, route.NextNode)
 				if route.rewrites() {
 					add(guard, rewriteGuards(route.Definition)...)
 				}
@@ -49,6 +46,50 @@ func (b *apiBuilder) apiHost(rules []apiRule) VirtualHost {
 		add(r.policy, routes...)
 	}
 	return h
+}
+
+// ScopedID returns the ID that one of the upstream's nodes or targets has in an API gateway's virtual hosts. An ID can mean different
+// things in two chains: they are updated separately, and the service v1.db has the same ID as db's subset v1.
+func (u *Upstream) ScopedID(id string) string { return strconv.Quote(u.ID) + id }
+
+// addNode copies an upstream's splitter or resolver, which may be narrowed, into a virtual host. It returns the copy's name, or "" if
+// there is no such node. A route therefore leads to exactly the nodes that guardRoute has checked.
+func (b *apiBuilder) addNode(h *VirtualHost, u *Upstream, name string) string {
+	narrowed, scoped := b.narrowed[name], u.ScopedID(name)
+	original := cmp.Or(narrowed.node, u.Chain.Nodes[name])
+	if original == nil {
+		return ""
+	}
+	if h.Chain.Nodes[scoped] != nil {
+		return scoped
+	}
+	node := *original
+	h.Chain.Nodes[scoped], node.Splits = &node, nil
+	for _, s := range original.Splits {
+		split := *s
+		split.NextNode = b.addNode(h, u, s.NextNode)
+		node.Splits = append(node.Splits, &split)
+	}
+	if node.Resolver != nil {
+		node.Resolver = u.scopedResolver(*node.Resolver)
+		if narrowed.node != nil {
+			h.Narrowed[node.Resolver] = narrowed.position
+		}
+	}
+	return scoped
+}
+
+func (u *Upstream) scopedResolver(r wire.DiscoveryResolver) *wire.DiscoveryResolver {
+	r.Target = u.ScopedID(r.Target)
+	if r.Failover != nil {
+		failover := *r.Failover
+		failover.Targets = nil
+		for _, id := range r.Failover.Targets {
+			failover.Targets = append(failover.Targets, u.ScopedID(id))
+		}
+		r.Failover = &failover
+	}
+	return &r
 }
 
 // sharesOf returns the cumulative weights of a rule's services. The last one is WholeShare.

@@ -94,18 +94,3 @@ func (u *Upstream) isHealthy(id string) bool {
 	t, to := u.Targets[id], u.Chain.Targets[id]
 	return t != nil && to != nil && t.Instances != nil && t.Instances.AnyHealthy(to.Subset.OnlyPassing)
 }
-
-// addNarrowed adds the narrowed nodes that a route leads to.
-func (b *apiBuilder) addNarrowed(h *VirtualHost, name string) {
-	n := b.narrowed[name]
-	if n.node == nil || h.Chain.Nodes[name] != nil {
-		return
-	}
-	h.Chain.Nodes[name] = n.node
-	if n.node.Resolver != nil {
-		h.Narrowed[n.node.Resolver] = n.position
-	}
-	for _, s := range n.node.Splits {
-		b.addNarrowed(h, s.NextNode)
-	}
-}

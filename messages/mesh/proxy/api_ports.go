@@ -154,11 +154,16 @@ func (b *apiBuilder) tcpTarget(listeners []*APIListener) *Upstream {
 		b.report(Refusal("tcp-route/"+only.Name, err))
 		return nil
 	}
-	if err := b.chainBypass(apiRule{HTTPRouteRule: &api.HTTPRouteRule{}}, only.Services[0].Name); err != nil {
-		b.report(Refusal("tcp-route/"+only.Name, err))
+	u := b.UpstreamTo(only.Services[0].Name)
+	if u == nil {
 		return nil
 	}
-	return b.UpstreamTo(only.Services[0].Name)
+	closed := b.closedInChain(apiRule{HTTPRouteRule: &api.HTTPRouteRule{}}, u)
+	if closed.why != nil { // connections use the whole chain, so no target can be omitted
+		b.report(Refusal("tcp-route/"+only.Name, closed.why))
+		return nil
+	}
+	return u
 }
 
 // MissingCertificate returns an error if a certificate entry of the listener does not exist.

@@ -16,7 +16,7 @@ import (
 type VirtualHost struct {
 	Name    string
 	Domains []string             // may begin or end with the wildcard *
-	Chain   *wire.DiscoveryChain // its targets belong to the snapshot's upstreams
+	Chain   *wire.DiscoveryChain // its targets belong to the snapshot's upstreams; an API gateway names them by Upstream.ScopedID
 	// Header changes for all requests and responses, applied after the chain's.
 	RequestHeaders, ResponseHeaders *api.HTTPHeaderModifiers
 	// Policies holds the policy of each route of the chain's router, in order. nil: all routes are open.

@@ -206,7 +206,7 @@ func TestAPIGatewayServicesKeepWeightsAndLimits(t *testing.T) {
 		}
 	}
 	for id, own := range e.Upstreams["checkout"].targets {
-		if e.host.targets[id] != own {
+		if e.host.targets[e.UpstreamTo("shop").ScopedID(id)] != own || e.host.targets[e.UpstreamTo("checkout").ScopedID(id)] != own {
 			t.Error("checkout has the limits of shop, whose router also leads to it")
 		}
 	}
@@ -395,5 +395,14 @@ func TestWorkOnRoutersIsBounded(t *testing.T) {
 				t.Errorf("the problems are %.300s", e.problems)
 			}
 		})
+	}
+}
+
+func TestServiceNamedLikeAnotherChainsSubset(t *testing.T) {
+	e := newEdge(t, `{"Services": [{"Name": "shop"}]}`, "",
+		&api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: "checkout", DefaultSubset: "v1", Subsets: map[string]api.ServiceResolverSubset{"v1": {}}},
+		&api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: "shop", Redirect: &api.ServiceResolverRedirect{Service: "v1.checkout"}})
+	if got := e.reached(hop{Path: "/"}); got != "v1.checkout /" {
+		t.Errorf("the request reaches %q", got)
 	}
 }

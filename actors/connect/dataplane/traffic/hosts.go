@@ -32,6 +32,19 @@ func (p *Plan) shareTargets() {
 			}
 		}
 	}
+	if p.API == nil {
+		return
+	}
+	scoped := map[string]*Target{}
+	for _, u := range p.Snapshot.Upstreams {
+		for id, t := range p.Upstreams[u.ID].targets {
+			if shared := p.targets[id]; shared.Service == t.Service {
+				t = shared
+			}
+			scoped[u.ScopedID(id)] = t
+		}
+	}
+	p.targets = scoped
 }
 
 // hosts compiles virtual hosts.

@@ -46,7 +46,8 @@ type draft struct {
 
 	previous, needed map[any]any // the cache entries of the previous build, and of this one
 	variant          variant
-	clusterRanks     map[string]int // see takeCluster
+	clusterRanks     map[string]int  // see takeCluster
+	protected        map[string]bool // an API gateway's protected services; see pinned
 
 	ofService
 	logs           accessLogs

@@ -29,12 +29,13 @@ func (c *draft) resolverClusters(u *proxy.Upstream, s *upstreamSettings, nameOf 
 		if node.Resolver == nil {
 			continue
 		}
-		name := nameOf(node.Resolver.Target)
-		if name == "" || !c.takeCluster(name, clusterRank(u, node.Resolver.Target)) {
+		stat := nameOf(node.Resolver.Target)
+		cluster := clusterID{c.pinned(u, node.Resolver, stat), stat}
+		if cluster.name == "" || !c.takeCluster(cluster.name, clusterRank(u, node.Resolver.Target)) {
 			continue
 		}
 		if node.Resolver.Failover == nil {
-			c.targetCluster(u, s, name, node, node.Resolver.Target, withTLS)
+			c.targetCluster(u, s, cluster, node, node.Resolver.Target, withTLS)
 			continue
 		}
 		var clusters, lastResorts []string
@@ -42,17 +43,17 @@ func (c *draft) resolverClusters(u *proxy.Upstream, s *upstreamSettings, nameOf 
 			if nameOf(id) == "" {
 				continue
 			}
-			cluster := failoverName(i, name)
+			member := cluster.member(i)
 			if t := u.Targets[id]; t != nil && t.LastResort {
-				lastResorts = append(lastResorts, cluster)
+				lastResorts = append(lastResorts, member.name)
 			} else {
-				clusters = append(clusters, cluster)
+				clusters = append(clusters, member.name)
 			}
-			c.targetCluster(u, s, cluster, node, id, withTLS)
+			c.targetCluster(u, s, member, node, id, withTLS)
 		}
 		clusters = append(clusters, lastResorts...)
-		c.addShared(&u.Chain.Derived, Cluster, name, strings.Join(clusters, " "), func() proto.Message {
-			return aggregate(name, clusters, node.Resolver.ConnectTimeout)
+		c.addShared(&u.Chain.Derived, Cluster, cluster.name, strings.Join(clusters, " "), func() proto.Message {
+			return aggregate(cluster, clusters, node.Resolver.ConnectTimeout)
 		})
 	}
 }
@@ -107,10 +108,10 @@ func clusterOf(u *proxy.Upstream) func(target string) string {
 }
 
 // targetCluster adds a target's cluster and endpoints.
-func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name string, node *wire.DiscoveryNode, id string, withTLS bool) {
-	to := u.Chain.Targets[id]
+func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, as clusterID, node *wire.DiscoveryNode, id string, withTLS bool) {
+	name, to := as.name, u.Chain.Targets[id]
 	if to.Peer != "" {
-		c.peerCluster(name, name, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain), canFailOver(u, node.Resolver.Failover, id))
+		c.peerCluster(name, as.stat, u.Targets[id], s, node.Resolver.ConnectTimeout, s.protocolOf(u.Chain), canFailOver(u, node.Resolver.Failover, id))
 		return
 	}
 	type inputs struct {
@@ -119,7 +120,7 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, name strin
 	}
 	c.addShared(&u.Chain.Derived, Cluster, name, inputs{s.text, c.variant}, func() proto.Message {
 		cluster := c.instanceCluster(name, node.Resolver.ConnectTimeout, s.ToUpstream)
-		cluster.AltStatName, cluster.CommonLbConfig = name, noPanicMode()
+		cluster.AltStatName, cluster.CommonLbConfig = as.stat, noPanicMode()
 		if p := to.PrioritizeByLocality; p != nil && p.Mode == wire.LocalityFailover {
 			cluster.CommonLbConfig.UpdateMergeWindow = durationpb.New(0) // by default, Envoy would keep using a dead zone for up to a second
 		}
@@ -206,9 +207,9 @@ func outlierDetection(p proxy.PassiveHealthCheck) *clusterv3.OutlierDetection {
 }
 
 // aggregate returns a cluster that uses the first of several clusters that has a healthy instance.
-func aggregate(name string, clusters []string, connectTimeout time.Duration) *clusterv3.Cluster {
+func aggregate(id clusterID, clusters []string, connectTimeout time.Duration) *clusterv3.Cluster {
 	return &clusterv3.Cluster{
-		Name: name, AltStatName: name, ConnectTimeout: duration(connectTimeout), LbPolicy: clusterv3.Cluster_CLUSTER_PROVIDED,
+		Name: id.name, AltStatName: id.stat, ConnectTimeout: duration(connectTimeout), LbPolicy: clusterv3.Cluster_CLUSTER_PROVIDED,
 		ClusterDiscoveryType: &clusterv3.Cluster_ClusterType{ClusterType: &clusterv3.Cluster_CustomClusterType{
 			Name: "envoy.clusters.aggregate", TypedConfig: typed(&aggregatev3.ClusterConfig{Clusters: clusters}),
 		}},

@@ -46,11 +46,12 @@ func (x *extended) own(all []*proxy.Extension, protocol string) error {
 func (x *extended) clusterOf(service string) (string, error) {
 	for _, u := range x.Upstreams {
 		if u.Chain != nil && u.Chain.ServiceName == service {
-			if cluster := startCluster(u); cluster != "" {
+			if cluster := x.pinnedStart(u); cluster != "" {
 				return cluster, nil
 			}
-			for _, id := range slices.Sorted(maps.Keys(u.Chain.Targets)) {
-				return clusterOf(u)(id), nil
+			clusters := x.pinnedClusters(u)
+			for _, id := range slices.Sorted(maps.Keys(clusters)) {
+				return clusters[id], nil
 			}
 		}
 	}

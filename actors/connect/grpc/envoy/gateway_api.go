@@ -21,6 +21,7 @@ func (g *gateway) api() {
 		return
 	}
 	g.secrets(map[string]*wire.IssuedCert{leafSecret: g.API.Leaf})
+	g.protected = g.ProtectedServices()
 	for _, u := range g.Upstreams {
 		g.chainClusters(u, g.settingsOf(u))
 	}
@@ -56,7 +57,7 @@ func (g *gateway) apiConnections(p *proxy.APIPort) {
 		if certificate == "" {
 			prefix = "upstream." + labelOf(p.To)
 		}
-		return g.toChain(p.To.Chain, startCluster(p.To), prefix)
+		return g.toChain(p.To.Chain, g.pinnedStart(p.To), prefix)
 	})
 	g.connections(p.Port, p.To, p.TLS.Enabled, chains)
 }

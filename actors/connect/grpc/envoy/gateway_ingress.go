@@ -112,8 +112,11 @@ func (g *gateway) requests(protocol string, port int, bySNI bool, chains []*list
 func (g *gateway) virtualHosts(name string, hosts []proxy.VirtualHost) *routev3.RouteConfiguration {
 	clusters := map[string]string{}
 	for _, u := range g.Upstreams {
-		for target := range u.Chain.Targets {
-			clusters[target] = clusterOf(u)(target)
+		for target, cluster := range g.pinnedClusters(u) {
+			if g.API != nil {
+				target = u.ScopedID(target)
+			}
+			clusters[target] = cluster
 		}
 	}
 	c := &routev3.RouteConfiguration{Name: name, ValidateClusters: boolean(true)}

@@ -40,7 +40,7 @@ func (g *gateway) terminating() {
 		}
 		refused := g.RefusesLinked(in) != nil
 		for _, cluster := range g.linkedClusters(in, protocol) {
-			if refused { // without a chain of its own, the default chain would forward the connection by its SNI
+			if refused {
 				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(cluster)})
 				continue
 			}
@@ -68,7 +68,9 @@ func (g *gateway) terminatingListeners(chains []*listenerv3.FilterChain, routes 
 	refusals, skipped := g.SkippedExtensions()
 	g.problems = slices.Concat(g.problems, refusals, skipped)
 	for _, at := range g.Bindings(g.Gateway) {
-		rest := &listenerv3.FilterChain{Filters: g.toNamedCluster("terminating_gateway." + at.Name)} // accepts health checks
+		// The default chain accepts health checks. It must not forward by SNI: Envoy has a service's cluster before and after the chain that
+		// checks its intentions.
+		rest := &listenerv3.FilterChain{Filters: []*listenerv3.Filter{g.toCluster("", "terminating_gateway."+at.Name)}}
 		l := g.bySNI(at, corev3.TrafficDirection_INBOUND, append(slices.Clip(chains), rest)...)
 		if len(refusals) > 0 {
 			l.Metadata = refusalMetadata(errors.Join(refusals...))
@@ -124,8 +126,7 @@ func linkedBalancer(in *proxy.Inbound) *api.LoadBalancer {
 // secretOf returns the name of the SDS secret with a service's leaf certificate.
 func secretOf(service string) string { return leafSecret + ":" + service }
 
-// linkedClusters adds a linked service's clusters and returns their names. A cluster without a filter chain is omitted, because the
-// default chain would forward connections to it unchecked.
+// linkedClusters adds a linked service's clusters and returns their names. A cluster without a filter chain is omitted.
 func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []string) {
 	b := in.Behind
 	complete := func(c *clusterv3.Cluster) {

@@ -115,3 +115,15 @@ func TestGatewayReportsItsOwnSidecarExtension(t *testing.T) {
 		}
 	}
 }
+
+func TestTerminatingGatewayForwardsNothingBySNI(t *testing.T) {
+	built, err := new(Builder).Build(gatewayOf(wire.ServiceKindTerminatingGateway, nil))
+	if err != nil || len(built.Of[Listener]) == 0 {
+		t.Fatalf("the listeners are %v: %v", built.Of[Listener], err)
+	}
+	for _, l := range built.Of[Listener] {
+		if got := plain(t, l); strings.Contains(got, "sni_cluster") {
+			t.Errorf("a connection could reach the next linked service before its intentions apply: %s", got)
+		}
+	}
+}
