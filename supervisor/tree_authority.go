@@ -29,6 +29,7 @@ func (b *builder) meshAuthority() actor.Producer {
 
 		ThroughGateways: b.cfg.Federation.ThroughGateways,
 		VaultSecretDirs: b.cfg.Connect.VaultSecretDirs,
+		Initial:         wire.CAConfiguration{Provider: b.cfg.Connect.Provider, Config: b.cfg.Connect.Config},
 		Invoke: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
 			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
 		},

@@ -62,6 +62,9 @@ type Config struct {
 
 	ThroughGateways bool // servers reach other datacenters through mesh gateways; default: directly
 
+	// Initial is the CA configuration in this server's files, which only a new datacenter uses. Optional.
+	Initial wire.CAConfiguration
+
 	// VaultSecretDirs lists the directories that a Vault login may read, in addition to the usual secret directories.
 	VaultSecretDirs []string
 
@@ -120,11 +123,8 @@ type (
 		again      time.Time
 		err        error
 	}
-	// configured carries the result of a configuration change.
-	configured struct {
-		leadership *leadership
-		err        error
-	}
+	// configured reports that a configuration change has finished.
+	configured struct{ leadership *leadership }
 )
 
 // Receive implements actor.Actor.
@@ -152,9 +152,7 @@ func (a *authorityActor) Receive(ctx actor.Context) {
 	case *reconciled:
 		a.reconciled(msg)
 	case *configured:
-		if msg.leadership.busy = false; msg.err == nil { // the provider may be a different one now
-			msg.leadership.health.signErr, msg.leadership.due = nil, true
-		}
+		msg.leadership.busy, msg.leadership.due = false, true
 	case *actor.Stopping, *actor.Restarting:
 		a.terms.Stop()
 	default:
@@ -241,14 +239,19 @@ func (a *authorityActor) work() {
 			} else {
 				err = l.manager.configure(l.ctx, request.Config, primary)
 			}
-			a.self.Tell(&configured{l, err})
+			a.self.Tell(&configured{l})
 			request.Settle(messages.Unit{}, err)
 		}()
 	case l.due:
 		l.busy, l.due = true, false
 		l.health.awaitResult, l.health.awaitCheck = l.health.awaitCheck, nil
+		probe := l.health.suspect || l.health.checkErr != nil || len(l.health.awaitResult) > 0
+		l.health.suspect = false
 		go func() {
 			again, err := l.manager.reconcile(l.ctx, primary)
+			if err == nil {
+				err = l.manager.checkVault(l.ctx, probe)
+			}
 			a.self.Tell(&reconciled{l, again, err})
 		}()
 	}

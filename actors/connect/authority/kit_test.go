@@ -95,8 +95,10 @@ func (w *world) start(name, primary string, settings map[string]any) *datacenter
 	w.Helper()
 	d := w.all[name]
 	d.stop()
+	provider, _ := settings["provider"].(string)
+	settings = maps.Clone(settings)
+	delete(settings, "provider")
 	if d.ca().Config == nil {
-		provider, _ := settings["provider"].(string)
 		first, err := connectca.First("", provider, settings, primary != name, time.Now())
 		w.must(err)
 		for _, step := range connectca.Steps(new(connectca.State), first) {
@@ -112,6 +114,7 @@ func (w *world) start(name, primary string, settings map[string]any) *datacenter
 	d.actor = actortest.Spawn(w.T, w.sys, New(Config{
 		Logger: zap.New(core), Datacenter: name, Primary: primary, Raft: d.raft, Status: &d.status, View: d.fsm.View, Published: &d.published,
 		Datacenters: func() []string { return slices.Sorted(maps.Keys(w.all)) }, Invoke: d.invokeThere,
+		Initial: wire.CAConfiguration{Provider: provider, Config: settings},
 	}), fmt.Sprint(Name, "-", name, "-", d.term))
 	d.invoker.Store(dispatch.New(dispatch.Config{
 		Datacenter: name, View: d.fsm.View, Status: &d.status, Raft: d.raft, Authority: d.actor, ACL: endpoint.ACLSettings{PrimaryDatacenter: primary},

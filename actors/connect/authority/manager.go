@@ -28,17 +28,22 @@ const (
 )
 
 // caManager changes the CA during one leadership term. Its methods block. The actor runs reconcile and configure on goroutines, one
-// at a time; signInVault runs concurrently with them, and uses only Config and vault.
+// at a time; signInVault runs concurrently with them, and uses only Config, vault and installed.
 type caManager struct {
 	Config
 	log   *zap.Logger
 	term  *leading.Term
 	vault atomic.Pointer[vaultProvider] // for the active configuration
 
+	// installed has the latest signer that this leader gave to Vault, which signs with it before the state is written.
+	installed atomic.Pointer[connectca.State]
+
 	trusted   trustedSince
-	nextCheck time.Time // when the next check is due
-	renewed   time.Time // when this leader last obtained an intermediate certificate
-	waiting   string    // the last log line about a root that is not yet active
+	nextCheck time.Time         // when the next check is due
+	renewed   time.Time         // when this leader last obtained an intermediate certificate
+	waiting   string            // the last log line about a root that is not yet active
+	unmet     []connectca.Unmet // at the last test of Vault
+	compared  bool              // Initial was compared with the stored configuration
 
 	store  <-chan struct{} // the state's Abandoned channel at the last check
 	active string          // the ID of its active root
@@ -58,6 +63,7 @@ func (m *caManager) reconcile(ctx context.Context, primary primaryRoots) (again 
 	if was.Config == nil { // the leader actor writes the first one
 		return m.nextCheck, nil
 	}
+	m.logIgnoredConfig(was)
 	if err := cmp.Or(connectca.CheckProvider(was.Config), checkIsolation(view)); err != nil {
 		return m.nextCheck, err
 	}
@@ -103,14 +109,14 @@ func (m *caManager) checkBy(at time.Time) {
 func (m *caManager) needsSigner(ctx context.Context, ca *connectca.State, v *vaultProvider) (bool, error) {
 	usable := ca.CanSign()
 	if v != nil {
-		cert, err := v.Signer(ctx)
-		if err == nil && cert == "" { // the path may have been unmounted
-			err = v.Prepare(ctx, connectca.IntermediateTTLOf(v.config), connectca.LeafTTLOf(v.config))
+		found, err := v.SelectIssuer(ctx, ca.Signer())
+		if err == nil && !found { // the path may have been unmounted
+			err = v.setUp(ctx)
 		}
 		if err != nil {
 			return false, err
 		}
-		usable = ca.SignsWith(cert)
+		usable = found
 	}
 	due, expires := ca.RenewAt()
 	if !usable || !expires {
@@ -144,12 +150,14 @@ func (m *caManager) newSigner(ctx context.Context, config *wire.CAConfiguration,
 	if err == nil {
 		signed, err = connectca.WithIntermediate(root, csr, cert, time.Now())
 	}
+	if err == nil && v != nil {
+		m.installed.Store(new(connectca.State).Activate(config, signed, nil, time.Now()))
+		err = v.Install(ctx, key, cert, endpoint.CAState(m.View()).Signer())
+	}
 	switch {
 	case err != nil && v != nil:
 		v.Discard(ctx, key)
-	case v != nil:
-		err = v.Install(ctx, key, cert, endpoint.CAState(m.View()).SignsWith)
-	case err == nil:
+	case err == nil && v == nil:
 		secret = connectca.IntermediateSecret(config, signed, key)
 	}
 	if err == nil {
@@ -179,6 +187,9 @@ func (m *caManager) configure(ctx context.Context, want *wire.CAConfiguration, p
 		err = v.CheckLoginFiles(m.VaultSecretDirs, vaultSettings(was.Config))
 	}
 	if err == nil && v != nil {
+		if active := m.vault.Load(); active != nil {
+			active.prepared = false // if the change fails, the next check restores the role
+		}
 		err = m.prepare(ctx, v)
 	}
 	if err != nil {

@@ -147,9 +147,12 @@ func (m *caManager) configurePrimary(ctx context.Context, was *connectca.State, 
 		if is, err = from.Rotate(config, root, nil, now); err != nil { // before the intermediate path gets a new key
 			return nil, err
 		}
-	} else if cert, err := v.Signer(ctx); err != nil || was.SignsWith(cert) {
-		is.Config = config
-		return is, err
+	} else if connectca.SameKeys(was.Config, config) {
+		found, err := v.SelectIssuer(ctx, was.Signer())
+		if err != nil || found {
+			is.Config = config
+			return is, err
+		}
 	}
 	if root, err = m.withVaultIntermediate(ctx, config, v, is.Active()); err != nil {
 		return nil, err

@@ -70,11 +70,11 @@ func (m *caManager) configureSecondary(ctx context.Context, was *connectca.State
 	}
 	keeps := was.Active() == nil || connectca.SameKeys(was.Config, config)
 	if keeps && v != nil && was.Active() != nil {
-		cert, err := v.Signer(ctx)
+		found, err := v.SelectIssuer(ctx, was.Signer())
 		if err != nil {
 			return nil, err
 		}
-		keeps = was.SignsWith(cert)
+		keeps = found
 	}
 	if !keeps {
 		return m.withIntermediate(ctx, was, config, v, primary)

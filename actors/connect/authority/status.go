@@ -2,7 +2,6 @@ package authority
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/authority/vault"
@@ -13,15 +12,10 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// signErrorTTL is how long a failed signature counts against the CA, unless a later one succeeds. It covers what a check cannot
-// see, such as a Vault policy that lacks the signing path.
-const signErrorTTL = time.Minute
-
 // health is what a leader knows about whether its CA works.
 type health struct {
-	checkErr   error // of the last check
-	signErr    error // of the last request to Vault for a signature
-	signFailed time.Time
+	checkErr error // of the last check
+	suspect  bool  // Vault has failed to sign since the last check began
 
 	// CheckCA requests wait for a check to start, and then for its result.
 	awaitCheck, awaitResult []*messages.CheckCA
@@ -34,11 +28,8 @@ type signed struct {
 }
 
 func (h *health) status() wire.CAStatus {
-	switch {
-	case h.checkErr != nil:
+	if h.checkErr != nil {
 		return wire.CAStatus{Error: h.checkErr.Error()}
-	case h.signErr != nil && time.Since(h.signFailed) < signErrorTTL:
-		return wire.CAStatus{Error: fmt.Sprint("the last certificate could not be signed: ", h.signErr)}
 	}
 	return wire.CAStatus{}
 }
@@ -55,15 +46,15 @@ func (a *authorityActor) checkCA(msg *messages.CheckCA) {
 	}
 }
 
-// signed schedules a check if the result changes the status. An invalid CSR says nothing about the CA.
+// signed schedules a check after a failure. Only the check's test certificate can tell a broken CA from an
+// invalid CSR, because Vault responds to both with 400.
 func (a *authorityActor) signed(msg *signed) {
-	if vault.IsBadRequest(msg.err) || errors.Is(msg.err, errNotInVault) || errors.Is(msg.err, endpoint.ErrIsolated) {
+	if msg.err == nil || vault.IsRateLimited(msg.err) || errors.Is(msg.err, errNotInVault) || errors.Is(msg.err, endpoint.ErrIsolated) {
 		return
 	}
 	l := msg.leadership
-	worked := l.health.status().Error == ""
-	l.health.signErr, l.health.signFailed = msg.err, time.Now()
-	l.due = l.due || worked != (l.health.status().Error == "")
+	l.health.suspect = true
+	l.due = l.due || l.health.checkErr == nil // a failed check is retried anyway
 }
 
 // publish records the result of a check, and answers the requests that waited for it.
@@ -82,13 +73,8 @@ func (a *authorityActor) publish(checkErr error) {
 func (a *authorityActor) reportConditions(nextCheck time.Time) time.Time {
 	h := &a.leadership.health
 	all, nextCheck := expiryConditions(endpoint.CAState(a.cfg.View()), time.Now(), nextCheck)
-	if detail := h.status().Error; detail != "" {
-		if forgotten := h.signFailed.Add(signErrorTTL); h.checkErr != nil {
-			detail = causeOf(h.checkErr)
-		} else if forgotten.Before(nextCheck) {
-			nextCheck = forgotten
-		}
-		all = append(all, statusrpc.Condition{Cause: condition.MeshCAFailing, Detail: detail})
+	if h.checkErr != nil {
+		all = append(all, statusrpc.Condition{Cause: condition.MeshCAFailing, Detail: causeOf(h.checkErr)})
 	}
 	a.cfg.Conditions.Set("ca", all...)
 	return nextCheck

@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -27,18 +28,25 @@ type mockVault struct {
 	mu      sync.Mutex
 	engines map[string]*mockEngine
 	tokens  map[string]bool
-	noSign  bool // the policy lacks the path that signs leaf certificates
+	refuse  func(path string, in *mockRequest) (status int) // optional; 0 serves the request
 	logins  int
 	renewed int
 	made    int // keys and issuers
 }
 
 type mockEngine struct {
-	keys        map[string]*ecdsa.PrivateKey
-	issuers     map[string]mockIssuer
-	usual       string // the default issuer
-	role        bool
-	description string
+	keys    map[string]*ecdsa.PrivateKey
+	issuers map[string]mockIssuer
+	usual   string        // the default issuer
+	role    time.Duration // its max_ttl; 0 if it does not exist
+	maxTTL  time.Duration
+}
+
+// mockDefaultTTL is Vault's default and maximum lifetime in a mount that was not tuned.
+const mockDefaultTTL = 768 * time.Hour
+
+func newMockEngine(maxTTL time.Duration) *mockEngine {
+	return &mockEngine{keys: map[string]*ecdsa.PrivateKey{}, issuers: map[string]mockIssuer{}, maxTTL: maxTTL}
 }
 
 type mockIssuer struct {
@@ -48,10 +56,13 @@ type mockIssuer struct {
 
 // mockRequest has the parameters of all paths.
 type mockRequest struct {
-	CSR, Certificate, TTL, Default, Description string
-	CommonName                                  string `json:"common_name"`
-	URI                                         string `json:"uri_sans"`
-	SecretID                                    string `json:"secret_id"`
+	CSR, Certificate, TTL, Default string
+	RoleTTL                        string `json:"max_ttl"`
+	MaxTTL                         string `json:"max_lease_ttl"`
+	Config                         *mockRequest
+	CommonName                     string `json:"common_name"`
+	URI                            string `json:"uri_sans"`
+	SecretID                       string `json:"secret_id"`
 }
 
 type object = map[string]any
@@ -62,6 +73,18 @@ func newMockVault(t *testing.T) *mockVault {
 	t.Cleanup(server.Close)
 	v.url = server.URL
 	return v
+}
+
+// reject makes the mock respond with a status to the paths that contain a string. Status 0 serves all paths again.
+func (v *mockVault) reject(part string, status int) {
+	v.with(func() {
+		v.refuse = func(path string, _ *mockRequest) int {
+			if strings.Contains(path, part) {
+				return status
+			}
+			return 0
+		}
+	})
 }
 
 // with runs f while the mock serves no request.
@@ -84,7 +107,11 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		v.logins++
 		v.tokens[fmt.Sprint("login-", v.logins)] = true
 		out = object{"auth": object{"client_token": fmt.Sprint("login-", v.logins), "lease_duration": 3600}}
-	case !v.tokens[r.Header.Get("X-Vault-Token")], v.noSign && strings.HasPrefix(rest, "sign/"):
+	case v.refuse != nil && v.refuse(path, &in) != 0:
+		w.WriteHeader(v.refuse(path, &in))
+	case path == "sys/health":
+		out = object{"enterprise": false}
+	case !v.tokens[r.Header.Get("X-Vault-Token")]:
 		w.WriteHeader(http.StatusForbidden)
 		out = object{"errors": []string{"permission denied"}}
 	case path == "auth/token/lookup-self":
@@ -93,13 +120,18 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		v.renewed++
 		out = object{"auth": object{"lease_duration": 3600}}
 	case strings.HasSuffix(path, "/tune"):
-		out = object{"data": object{"description": v.engines[strings.Split(path, "/")[2]].description}}
+		v.engines[strings.Split(path, "/")[2]].maxTTL = got(time.ParseDuration(in.MaxTTL))
 	case strings.HasPrefix(path, "sys/mounts/") && r.Method == http.MethodDelete:
 		delete(v.engines, strings.TrimPrefix(path, "sys/mounts/"))
 	case strings.HasPrefix(path, "sys/mounts/"):
-		v.engines[strings.TrimPrefix(path, "sys/mounts/")] = &mockEngine{keys: map[string]*ecdsa.PrivateKey{}, issuers: map[string]mockIssuer{}, description: in.Description}
+		v.engines[strings.TrimPrefix(path, "sys/mounts/")] = newMockEngine(got(time.ParseDuration(in.Config.MaxTTL)))
 	case e == nil:
 		w.WriteHeader(http.StatusNotFound)
+	case strings.HasPrefix(rest, "issuer/") && e.issuers[strings.Split(rest, "/")[1]].cert == nil:
+		w.WriteHeader(http.StatusInternalServerError)
+		out = object{"errors": []string{"unable to find PKI issuer for reference"}}
+	case strings.HasSuffix(rest, "sign/leaf-cert"):
+		out = object{"data": e.signLeaf(w, rest, &in)}
 	case rest == "ca/pem" || rest == "ca_chain":
 		if e.usual != "" {
 			_, _ = io.WriteString(w, pemOf("CERTIFICATE", e.issuers[e.usual].cert.Raw))
@@ -114,13 +146,15 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) object {
 	kind, id, _ := strings.Cut(path, "/")
+	id = strings.TrimSuffix(id, "/json")
 	ttl, _ := time.ParseDuration(in.TTL)
+	ttl = min(cmp.Or(ttl, mockDefaultTTL), e.maxTTL)
 	uri, _ := url.Parse(in.URI)
 	named := &x509.Certificate{Subject: pkix.Name{CommonName: in.CommonName}, URIs: []*url.URL{uri}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	switch {
 	case path == "root/generate/internal":
 		key := v.newKey(e)
-		named.NotBefore, named.NotAfter = time.Now().Add(-time.Minute), time.Now().AddDate(10, 0, 0)
+		named.NotBefore, named.NotAfter = time.Now().Add(-time.Minute), time.Now().Add(ttl)
 		root := pemOf("CERTIFICATE", got(x509.CreateCertificate(rand.Reader, named, named, e.keys[key].Public(), e.keys[key])))
 		e.usual = v.newIssuer(e, root)
 		return object{"certificate": root}
@@ -133,16 +167,19 @@ func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) 
 		return object{"mapping": object{issuer: e.issuers[issuer].key}}
 	case path == "root/sign-intermediate":
 		named.MaxPathLenZero = true
-		return e.sign(named, got(x509.ParseCertificateRequest(derOf(in.CSR))).PublicKey, ttl)
+		return e.sign(e.issuers[e.usual], named, got(x509.ParseCertificateRequest(derOf(in.CSR))).PublicKey, ttl)
 	case path == "root/sign-self-issued":
 		root := got(x509.ParseCertificate(derOf(in.Certificate)))
 		root.SignatureAlgorithm = 0
-		return e.sign(root, root.PublicKey, time.Until(root.NotAfter))
+		return e.sign(e.issuers[e.usual], root, root.PublicKey, time.Until(root.NotAfter))
 	case path == "roles/leaf-cert":
-		e.role = true
-	case path == "sign/leaf-cert" && e.role:
-		csr := got(x509.ParseCertificateRequest(derOf(in.CSR)))
-		return e.sign(&x509.Certificate{URIs: csr.URIs, DNSNames: csr.DNSNames}, csr.PublicKey, ttl)
+		e.role = got(time.ParseDuration(in.RoleTTL))
+	case path == "issuers":
+		list := object{}
+		for id, issuer := range e.issuers {
+			list[id] = object{"serial_number": strings.ReplaceAll(fmt.Sprintf("% x", issuer.cert.SerialNumber.Bytes()), " ", ":")}
+		}
+		return object{"key_info": list}
 	case path == "config/issuers" && method != http.MethodGet:
 		e.usual = in.Default
 	case path == "config/issuers":
@@ -175,8 +212,20 @@ func (v *mockVault) newIssuer(e *mockEngine, certPEM string) string {
 	return fmt.Sprint(v.made)
 }
 
-func (e *mockEngine) sign(template *x509.Certificate, public any, ttl time.Duration) object {
-	by := e.issuers[e.usual]
+func (e *mockEngine) signLeaf(w http.ResponseWriter, path string, in *mockRequest) object {
+	by, ttl := e.issuers[e.usual], min(got(time.ParseDuration(in.TTL)), e.role)
+	if strings.HasPrefix(path, "issuer/") {
+		by = e.issuers[strings.Split(path, "/")[1]]
+	}
+	if e.role == 0 || by.cert == nil || ttl > time.Until(by.cert.NotAfter) {
+		w.WriteHeader(http.StatusBadRequest)
+		return nil
+	}
+	csr := got(x509.ParseCertificateRequest(derOf(in.CSR)))
+	return e.sign(by, &x509.Certificate{URIs: csr.URIs, DNSNames: csr.DNSNames}, csr.PublicKey, ttl)
+}
+
+func (e *mockEngine) sign(by mockIssuer, template *x509.Certificate, public any, ttl time.Duration) object {
 	template.NotBefore, template.NotAfter = time.Now().Add(-30*time.Second), time.Now().Add(ttl)
 	der := got(x509.CreateCertificate(rand.Reader, template, by.cert, public, e.keys[by.key]))
 	return object{"certificate": pemOf("CERTIFICATE", der), "issuing_ca": pemOf("CERTIFICATE", by.cert.Raw)}

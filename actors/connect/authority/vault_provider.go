@@ -20,11 +20,12 @@ import (
 // vaultCheckInterval is the time between checks that Vault is available.
 const vaultCheckInterval = time.Minute
 
-// vaultProvider is the Vault provider for one configuration. Only the manager's tasks use prepared and renewAt.
+// vaultProvider is the Vault provider for one configuration. Only the manager's tasks use prepared, probed and renewAt.
 type vaultProvider struct {
 	*vault.Client
 	config   *wire.CAConfiguration
 	prepared bool      // the intermediate path and its role exist
+	probed   string    // the key ID of the signer whose last test certificate succeeded
 	renewAt  time.Time // when to renew the token
 }
 
@@ -94,6 +95,11 @@ func (m *caManager) prepare(ctx context.Context, v *vaultProvider) error {
 	if v.prepared {
 		return nil
 	}
+	return v.setUp(ctx)
+}
+
+// setUp creates or repairs the intermediate path and its role.
+func (v *vaultProvider) setUp(ctx context.Context) error {
 	err := v.Prepare(ctx, connectca.IntermediateTTLOf(v.config), connectca.LeafTTLOf(v.config))
 	v.prepared = err == nil
 	return err
@@ -122,7 +128,8 @@ var errNotInVault = errors.New("the CA provider just changed; try again")
 
 func (m *caManager) signInVault(ctx context.Context, r *messages.SignInVault) (string, error) {
 	view := m.View()
-	config := endpoint.CAState(view).Config
+	ca := endpoint.CAState(view)
+	config := ca.Config
 	if config == nil || config.Provider != connectca.Vault {
 		return "", errNotInVault
 	}
@@ -136,7 +143,33 @@ func (m *caManager) signInVault(ctx context.Context, r *messages.SignInVault) (s
 	case r.Intermediate:
 		return v.SignIntermediate(ctx, r.CSR, connectca.VaultKey(config, true), connectca.IntermediateTTLOf(config))
 	}
-	return v.SignLeaf(ctx, r.CSR, connectca.LeafTTLOf(config))
+	return m.signLeaf(ctx, ca, v, r.CSR)
+}
+
+// signLeaf returns a leaf certificate from this datacenter's own issuer, followed by the issuer's certificate.
+func (m *caManager) signLeaf(ctx context.Context, ca *connectca.State, v *vaultProvider, csrPEM string) (string, error) {
+	ttl, err := ca.VaultLeafTTL(time.Now())
+	if err != nil {
+		return "", err
+	}
+	for range 2 {
+		cert, issuer, err := v.SignLeaf(ctx, csrPEM, ttl)
+		if err != nil {
+			return "", err
+		}
+		if next := m.installed.Load(); ca.SignsWith(issuer) || next != nil && next.SignsWith(issuer) {
+			return cert + issuer, nil
+		}
+		found, err := v.SelectIssuer(ctx, ca.Signer())
+		if err != nil {
+			return "", err
+		}
+		if !found {
+			break
+		}
+	}
+	return "", fmt.Errorf("Vault's path %s does not sign with this datacenter's intermediate certificate; "+
+		"try again, and use a separate IntermediatePKIPath for each datacenter", v.IntermediatePath())
 }
 
 // crossSignInVault makes the active configuration's Vault cross-sign a new root.

@@ -1,9 +1,11 @@
 package authority
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -183,17 +186,44 @@ func TestVaultStatus(t *testing.T) {
 
 	v.with(func() { v.tokens["given"] = false })
 	expect("with a revoked token", "lookup-self with 403")
-	v.with(func() { v.tokens["given"], v.noSign = true, true })
+	v.with(func() { v.tokens["given"] = true })
 	expect("with a valid token", "")
 
-	if _, err := dc1.sidecar(); err == nil {
-		t.Fatal("Vault has signed")
+	fails := func(names ...string) {
+		t.Helper()
+		if _, err := dc1.sidecar(names...); err == nil {
+			t.Fatal("Vault has signed")
+		}
 	}
-	expect("after a failed signature", "could not be signed")
-	v.with(func() { v.noSign = false })
-	_, err := dc1.sidecar()
-	w.must(err)
-	expect("after a signature", "")
+	for _, status := range []int{http.StatusBadRequest, http.StatusForbidden} {
+		v.reject("sign/", status)
+		fails()
+		if !realtime.Poll(time.Millisecond, vaultCheckInterval/2, func() bool { return dc1.published.Load().Failing }) {
+			t.Errorf("status %d has not started a check", status)
+		}
+		expect("after a failed signature", "could not be signed")
+		v.reject("", 0)
+		expect("once Vault works again", "")
+	}
+
+	v.reject("sign/", http.StatusTooManyRequests)
+	fails()
+	expect("at a rate limit", "")
+
+	v.with(func() {
+		v.refuse = func(_ string, in *mockRequest) int {
+			if in.CSR != "" && len(got(x509.ParseCertificateRequest(derOf(in.CSR))).DNSNames) > 0 {
+				return http.StatusBadRequest
+			}
+			return 0
+		}
+	})
+	fails("web.example.com")
+	expect("after an invalid CSR", "")
+
+	v.with(func() { v.engines["one"].role = 0 })
+	expect("after the role was deleted", "")
+	w.sidecars(nil, dc1)
 }
 
 // TestIsolatedLeaderLeavesVaultAlone starts a leader on a state from other servers, as in the rehearsal of a restore.

@@ -149,7 +149,7 @@ func Normalize(was, want *wire.CAConfiguration) (*wire.CAConfiguration, error) {
 			config.State[key] = fmt.Sprint(value)
 		}
 	}
-	for _, key := range []string{"LeafCertTTL", "IntermediateCertTTL", "RootCertTTL"} {
+	for _, key := range ttlSettings {
 		if ttl, err := ttlIn(&config, key); err != nil {
 			return nil, err
 		} else if _, isText := config.Config[key].(string); ttl > 0 && !isText { // a string is kept verbatim, for tools that compare it

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -30,6 +31,20 @@ func VaultKey(c *wire.CAConfiguration, secondary bool) KeyFor {
 		role = "sec"
 	}
 	return KeyFor{commonName(role, Vault, c.ClusterID), identity.DomainURI(c.TrustDomain()).String(), kind.name, kind.bits}
+}
+
+// VaultLeafTTL returns the lifetime to request for a leaf certificate. Vault rejects one that would outlast the signer.
+func (s *State) VaultLeafTTL(now time.Time) (time.Duration, error) {
+	signer := s.Signer()
+	if signer == nil {
+		return 0, ErrNotReady
+	}
+	left := signer.NotAfter.Sub(now)
+	left -= min(time.Minute, left/2) // Vault's clock may be ahead
+	if left < time.Second {
+		return 0, fmt.Errorf("the intermediate certificate expired at %s; if the root has also expired, set a new RootPKIPath", signer.NotAfter.UTC().Format(time.RFC3339))
+	}
+	return min(LeafTTLOf(s.Config), left.Truncate(time.Second)), nil
 }
 
 // SignWith makes Vault sign the request. Vault copies the common name and the alternative names of a request as they are, so the request

@@ -3,7 +3,6 @@ package vault
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -47,6 +46,15 @@ func (c *Client) mount(ctx context.Context, e engine, description string, config
 	return err
 }
 
+// tune sets an engine's maximum certificate lifetime, unless the policy leaves that to Vault's operators.
+func (c *Client) tune(ctx context.Context, e engine, maxTTL time.Duration) error {
+	_, err := c.call(ctx, http.MethodPost, e.namespace, "sys/mounts/"+e.path+"/tune", fields{"max_lease_ttl": maxTTL.String()})
+	if hasStatus(err, http.StatusForbidden) {
+		return nil
+	}
+	return err
+}
+
 // Root returns the root certificate, followed by its chain. It mounts the root path and generates the certificate if they do not exist.
 func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Duration) (string, error) {
 	root, mounted, err := c.certificate(ctx, c.root)
@@ -54,8 +62,15 @@ func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Durati
 		err = c.mount(ctx, c.root, "root of Consul's service mesh", fields{"max_lease_ttl": ttl.String(), "default_lease_ttl": ttl.String()})
 	}
 	if err == nil && root == "" {
+		if mounted {
+			_ = c.tune(ctx, c.root, ttl) // the leader reports a root that Vault has shortened
+		}
+		request := struct {
+			connectca.KeyFor
+			TTL string `json:"ttl"`
+		}{key, ttl.String()}
 		var generated signed
-		err = c.do(ctx, http.MethodPut, c.root, "root/generate/internal", key, &generated)
+		err = c.do(ctx, http.MethodPut, c.root, "root/generate/internal", request, &generated)
 		root = withLineEnd(generated.Certificate)
 	}
 	if err != nil {
@@ -77,9 +92,7 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 	case !mounted:
 		err = c.mount(ctx, e, "intermediate of Consul's service mesh", config)
 	default:
-		if _, err = c.call(ctx, http.MethodPost, e.namespace, "sys/mounts/"+e.path+"/tune", config); hasStatus(err, http.StatusForbidden) {
-			err = nil // Vault's operators manage the mount
-		}
+		err = c.tune(ctx, e, intermediateTTL)
 	}
 	if err != nil {
 		return err
@@ -92,13 +105,7 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 // IntermediatePath returns the path of the engine that signs leaf certificates.
 func (c *Client) IntermediatePath() string { return c.intermediate.path }
 
-// Signer returns the certificate that signs leaf certificates, or "" if there is none.
-func (c *Client) Signer(ctx context.Context) (string, error) {
-	cert, _, err := c.certificate(ctx, c.intermediate)
-	return cert, err
-}
-
-// Request generates a key in the intermediate path, and returns its ID and a CSR. The caller must then call Install or Discard.
+// Request generates a key in the intermediate path, and returns its ID and a CSR. The caller must Discard it unless Install succeeds.
 func (c *Client) Request(ctx context.Context, key connectca.KeyFor) (keyID, csrPEM string, err error) {
 	var generated struct {
 		CSR   string
@@ -115,53 +122,6 @@ func (c *Client) Discard(ctx context.Context, keyID string) {
 	}
 }
 
-// Install makes a key's certificate the default issuer for leaf certificates. It deletes the previous issuer and its key only if isOwn
-// accepts its certificate.
-func (c *Client) Install(ctx context.Context, keyID, certPEM string, isOwn func(certPEM string) bool) error {
-	e := c.intermediate
-	var before struct {
-		Issuer string `json:"default"`
-	}
-	if keyID != "" {
-		if err := c.do(ctx, http.MethodGet, e, "config/issuers", nil, &before); err != nil {
-			return err
-		}
-	}
-	var imported struct{ Mapping map[string]string } // from issuers to their keys
-	if err := c.do(ctx, http.MethodPut, e, "intermediate/set-signed", fields{"certificate": certPEM}, &imported); err != nil || keyID == "" {
-		return err
-	}
-	for issuer, key := range imported.Mapping {
-		if key != keyID {
-			continue
-		}
-		if err := c.do(ctx, http.MethodPut, e, "config/issuers", fields{"default": issuer}, nil); err != nil {
-			return err
-		}
-		if before.Issuer != "" && before.Issuer != issuer {
-			c.discardIssuer(ctx, before.Issuer, isOwn)
-		}
-		return nil
-	}
-	return fmt.Errorf("Vault did not match the new certificate in %s with its key %s", e.path, keyID)
-}
-
-// discardIssuer deletes a retired issuer and its key. A failure only leaves them behind.
-func (c *Client) discardIssuer(ctx context.Context, id string, isOwn func(certPEM string) bool) {
-	var issuer struct {
-		Certificate string
-		KeyID       string `json:"key_id"`
-	}
-	err := c.do(ctx, http.MethodGet, c.intermediate, "issuer/"+id, nil, &issuer)
-	if err != nil || !isOwn(issuer.Certificate) {
-		return
-	}
-	err = c.do(ctx, http.MethodDelete, c.intermediate, "issuer/"+id, nil, nil)
-	if err == nil {
-		c.Discard(ctx, issuer.KeyID)
-	}
-}
-
 var errNoCertificate = errors.New("Vault's response contains no certificate")
 
 func (c *Client) sign(ctx context.Context, e engine, path string, body fields) (got signed, err error) {
@@ -169,12 +129,6 @@ func (c *Client) sign(ctx context.Context, e engine, path string, body fields) (
 		err = errNoCertificate
 	}
 	return signed{withLineEnd(got.Certificate), withLineEnd(got.Issuer)}, err
-}
-
-// SignLeaf returns a leaf certificate, followed by its issuer's.
-func (c *Client) SignLeaf(ctx context.Context, csrPEM string, ttl time.Duration) (string, error) {
-	got, err := c.sign(ctx, c.intermediate, "sign/"+leafRole, fields{"csr": csrPEM, "ttl": ttl.String()})
-	return got.Certificate + got.Issuer, err
 }
 
 // SignIntermediate makes the root sign an intermediate certificate, which may sign only leaf certificates. It gets the given names,
@@ -190,4 +144,17 @@ func (c *Client) SignIntermediate(ctx context.Context, csrPEM string, names conn
 func (c *Client) CrossSign(ctx context.Context, rootPEM string) (string, error) {
 	got, err := c.sign(ctx, c.root, "root/sign-self-issued", fields{"certificate": rootPEM})
 	return got.Certificate, err
+}
+
+// UnmetNamespaces reports the namespace settings if Vault says that it is the community edition, which ignores them.
+func (c *Client) UnmetNamespaces(ctx context.Context) []connectca.Unmet {
+	if strings.Trim(c.namespace+c.root.namespace+c.intermediate.namespace, "/") == "" {
+		return nil
+	}
+	health := struct{ Enterprise bool }{true} // not every version reports its edition
+	body, err := c.send(ctx, "", http.MethodGet, "", "sys/health?standbyok=true", nil)
+	if err != nil || decode(body, "sys/health", &health) != nil || health.Enterprise {
+		return nil
+	}
+	return []connectca.Unmet{{Setting: "Namespace, RootPKINamespace and IntermediatePKINamespace", Reason: "this edition of Vault has no namespaces; remove them"}}
 }

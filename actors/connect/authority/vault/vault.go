@@ -2,8 +2,8 @@
 // https://developer.hashicorp.com/vault/api-docs/secret/pki. OpenBao has the same API.
 //
 // Like Consul, it uses two PKI engines, so either can take over from the other and the same Vault policies work. The root path
-// holds the root certificate. The intermediate path holds the certificate that signs leaf certificates, and belongs to a single
-// datacenter.
+// holds the root certificate. The intermediate path holds the certificate that signs leaf certificates, and should belong to a
+// single datacenter.
 package vault
 
 import (
@@ -32,8 +32,9 @@ const (
 // Client is a client for one Vault. It is safe for concurrent use.
 type Client struct {
 	settings
-	http  *http.Client
-	token atomic.Pointer[string] // nil before the first login
+	http   *http.Client
+	token  atomic.Pointer[string] // nil before the first login
+	issuer atomic.Pointer[issuer] // never nil
 }
 
 // New returns a client for the CA's settings. It sends no request.
@@ -53,6 +54,7 @@ func New(config map[string]any) (*Client, error) {
 	c := &Client{settings: s, http: &http.Client{Timeout: requestTimeout, CheckRedirect: redirect.KeepTLS, Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig, MaxConnsPerHost: 32, MaxIdleConnsPerHost: 8, IdleConnTimeout: time.Minute,
 	}}}
+	c.issuer.Store(new(issuer))
 	if s.login == nil {
 		c.token.Store(&s.token)
 	}
@@ -80,8 +82,8 @@ func hasStatus(err error, status int) bool {
 	return errors.As(err, &r) && r.status == status
 }
 
-// IsBadRequest reports whether Vault has rejected the content of a request, such as a CSR.
-func IsBadRequest(err error) bool { return hasStatus(err, http.StatusBadRequest) }
+// IsRateLimited reports whether a request has exceeded one of Vault's quotas.
+func IsRateLimited(err error) bool { return hasStatus(err, http.StatusTooManyRequests) }
 
 // send sends one request and returns the response body.
 func (c *Client) send(ctx context.Context, token, method, namespace, path string, body any) ([]byte, error) {
