@@ -151,3 +151,15 @@ func TestRejectedChangeLeavesVaultAsItWas(t *testing.T) {
 		})
 	}
 }
+
+func TestNamespacesOfVaultEnterpriseAreAccepted(t *testing.T) {
+	v := newMockVault(t)
+	v.enterprise = true
+	provider := got(openVault(&wire.CAConfiguration{Provider: "vault", Config: object{
+		"Address": v.url, "Token": "given", "RootPKIPath": "pki", "IntermediatePKIPath": "pki", "RootPKINamespace": "a",
+	}}))
+	err := provider.setUp(t.Context())
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -25,13 +25,14 @@ type mockVault struct {
 	*testing.T
 	url string
 
-	mu      sync.Mutex
-	engines map[string]*mockEngine
-	tokens  map[string]bool
-	refuse  func(path string, in *mockRequest) (status int) // optional; 0 serves the request
-	logins  int
-	renewed int
-	made    int // keys and issuers
+	mu         sync.Mutex
+	engines    map[string]*mockEngine
+	tokens     map[string]bool
+	refuse     func(path string, in *mockRequest) (status int) // optional; 0 serves the request
+	enterprise bool
+	logins     int
+	renewed    int
+	made       int // keys and issuers
 }
 
 type mockEngine struct {
@@ -110,7 +111,7 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case v.refuse != nil && v.refuse(path, &in) != 0:
 		w.WriteHeader(v.refuse(path, &in))
 	case path == "sys/health":
-		out = object{"enterprise": false}
+		out = object{"enterprise": v.enterprise}
 	case !v.tokens[r.Header.Get("X-Vault-Token")]:
 		w.WriteHeader(http.StatusForbidden)
 		out = object{"errors": []string{"permission denied"}}

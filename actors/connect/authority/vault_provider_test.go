@@ -148,6 +148,7 @@ func TestVaultRejectsSettings(t *testing.T) {
 		"but not both":                              {"AuthMethod": object{"Type": "cert"}},
 		"set RootPKIPath":                           {"RootPKIPath": ""},
 		"must differ":                               {"RootPKIPath": "one/"},
+		"has no namespaces":                         {"RootPKIPath": "one", "RootPKINamespace": "a"},
 		"expected a Vault URL":                      {"Address": "127.0.0.1:8200"},
 		"read Vault's CA certificates":              {"CAFile": filepath.Join(t.TempDir(), "none")},
 		`auth method "aws" is not supported`:        {"Token": nil, "AuthMethod": object{"Type": "aws"}},

@@ -85,6 +85,12 @@ func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Durati
 
 // Prepare mounts the intermediate path if it does not exist, and writes the role for leaf certificates.
 func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Duration) error {
+	if c.root.path == c.intermediate.path {
+		ignored := c.UnmetNamespaces(ctx)
+		if len(ignored) > 0 { // the intermediate would become the root path's default issuer
+			return errors.New("RootPKIPath and IntermediatePKIPath must differ, because this edition of Vault has no namespaces")
+		}
+	}
 	e, config := c.intermediate, fields{"max_lease_ttl": intermediateTTL.String()}
 	_, mounted, err := c.certificate(ctx, e)
 	switch {
