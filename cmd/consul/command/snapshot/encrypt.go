@@ -5,12 +5,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // EncryptedExtension follows the usual extension in the name of an encrypted archive.
@@ -77,11 +77,15 @@ func readKeys[Key any](paths []string, parse func(string) ([]Key, error)) (all [
 		case hasPrivateKey(path):
 			return nil, errors.New("found a private key instead of a file name")
 		}
-		text, err := os.ReadFile(path)
+		text, err := textfile.ReadCredential(path)
 		if err != nil {
 			return nil, err
 		}
-		keys, err := parse(string(text))
+		lines := strings.Split(string(text), "\n")
+		for i, line := range lines {
+			lines[i] = strings.TrimSpace(line)
+		}
+		keys, err := parse(strings.Join(lines, "\n"))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}

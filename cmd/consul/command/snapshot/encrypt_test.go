@@ -229,3 +229,19 @@ func TestSpoolStoresNoPlaintext(t *testing.T) {
 		t.Errorf("read %q from a file with %q", read, stored)
 	}
 }
+
+func TestKeyFilesFromEditors(t *testing.T) {
+	(&snapshottest.Agent{}).Serve(t)
+	key := snapshottest.NewKey(t)
+	for name, edit := range map[string]func(string) string{
+		"byte order mark": func(s string) string { return "\ufeff" + s + "\r\n" },
+		"UTF-16":          func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" },
+		"spaces":          func(s string) string { return " # backups\n \n\t" + s + " \n" },
+	} {
+		saved := saveWith(t, "-age-recipients-file", snapshottest.File(t, "key.pub", edit(key.Public)))
+		_, errs, status := runSnapshot("inspect", "-age-identity-file", snapshottest.File(t, "key", edit(key.Private)), snapshottest.File(t, "a", string(saved)))
+		if status != 0 {
+			t.Errorf("%s: %s", name, errs)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-hclog"
@@ -142,6 +143,7 @@ func (c *snapshotAgentCommand) Run(args []string) int {
 	if err != nil {
 		return c.UsageError(err)
 	}
+	c.warnAboutEmptyValues()
 	destinations := logs.NewDestinations(&errorWriter{c.UI}, false)
 	defer destinations.Flush()
 	log, err := newSnapshotLog(destinations, c.Log.Level, c.Log.SyslogFacility, c.Log.EnableSyslog)
@@ -246,6 +248,7 @@ func (c *snapshotAgentCommand) runDaemon(ctx context.Context, r *snapshotRunner)
 		r.service = &snapshotService{
 			agent: r.agent, log: r.log, name: c.Snapshot.Service, id: strings.TrimSuffix(c.Snapshot.Service+":"+host, ":"),
 			deregisterAfter: c.Snapshot.DeregisterAfter, news: make(chan snapshotHealth, 1),
+			age: backupAge{agent: r.agent, store: r.store, lockKey: r.lockKey, interval: c.Snapshot.Interval, started: time.Now()},
 		}
 		done := make(chan struct{})
 		go func() { defer close(done); r.service.run(ctx) }()
@@ -306,9 +309,30 @@ func (c *snapshotAgentCommand) check() error {
 		return errors.New("-lock-key cannot be empty")
 	case s.Interval > 0 && c.HTTP.Datacenter != "":
 		return errors.New("-datacenter needs -interval=0: the lock and the service are always in the local agent's datacenter")
+	case c.lacksBucket() && c.LocalStorage.Path == "." && !cli.IsGiven(c.Flags, "local-path"):
+		return errors.New("the S3 bucket name is empty or missing: set -aws-s3-bucket or aws_storage.s3_bucket, or pass -local-path to save to a directory")
 	case c.Login.AuthMethod != "" && c.Login.BearerToken == "" && c.Login.BearerTokenFile == "":
 		return errors.New("-login-auth-method needs -login-bearer-token-file")
 	default:
 		return nil
 	}
+}
+
+// lacksBucket reports whether there are S3 settings, but no bucket. An empty s3_bucket alone is Consul's documented default.
+func (c *snapshotAgentCommand) lacksBucket() bool {
+	a := c.AWSStorage
+	return a.Bucket == "" && (a != config.AWSStorage{KeyPrefix: a.KeyPrefix} || cli.IsGiven(c.Flags, "aws-s3-bucket"))
+}
+
+// warnAboutEmptyValues reports valid values that change what is saved or where, and may come from an unset variable.
+func (c *snapshotAgentCommand) warnAboutEmptyValues() {
+	if c.lacksBucket() {
+		c.UI.Warn("WARNING: the S3 bucket name is empty or missing, so snapshots are saved to " + c.LocalStorage.Path)
+	}
+	risky := []string{"aws-s3-endpoint", "aws-s3-key-prefix", "aws-s3-kms-key", "aws-s3-static-snapshot-name", "datacenter", "http-addr", "metrics-file"}
+	c.Flags.Visit(func(f *flag.Flag) {
+		if slices.Contains(risky, f.Name) && f.Value.String() == "" {
+			c.UI.Warn("WARNING: -" + f.Name + " is empty; check for an unset variable")
+		}
+	})
 }

@@ -164,3 +164,28 @@ func TestSnapshotAgentStops(t *testing.T) {
 		t.Errorf("exit status %d, log\n%s", status, &stderr)
 	}
 }
+
+func TestSnapshotAgentEmptyValues(t *testing.T) {
+	run := (&snapshottest.Agent{}).Serve(t)
+	for args, want := range map[string]struct {
+		status int
+		first  string // part of the first line
+	}{
+		"":                              {0, "Saved snapshot"},
+		"-service=":                     {0, "Saved snapshot"},
+		"-aws-s3-bucket=":               {1, "bucket name is empty"},
+		"-aws-s3-region=r":              {1, "bucket name is empty"},
+		"-aws-s3-bucket= -local-path=.": {0, "WARNING: the S3 bucket name is empty"},
+		"-datacenter=":                  {0, "WARNING: -datacenter is empty"},
+		"-local-path=":                  {1, "must be an existing directory"},
+		"-config-file=":                 {1, "configuration"},
+		"-config-dir=":                  {1, "configuration"},
+	} {
+		t.Chdir(t.TempDir())
+		_, errs, status := run(newSnapshotAgentCommand, strings.Fields("-interval=0 "+args)...)
+		first, _, _ := strings.Cut(errs, "\n")
+		if files := snapshottest.Files(t, "."); status != want.status || !strings.Contains(first, want.first) || (files == "") != (status == 1) {
+			t.Errorf("%s: %d, %q, files %q; want %v", args, status, errs, files, want)
+		}
+	}
+}

@@ -27,6 +27,7 @@ type snapshotRunner struct {
 	metrics  *snapshotMetrics // nil without a file for them
 	lockKey  string
 	stale    bool
+	lock     lockFailure
 }
 
 // run runs until ctx ends.
@@ -37,6 +38,7 @@ func (r *snapshotRunner) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := r.lead(ctx); err != nil && ctx.Err() == nil {
 			r.log.Error("Failed to obtain leadership; retrying", "pause", r.schedule.retry(), "error", r.explain(err))
+			r.lock = r.lock.next(r.explain(err), time.Now(), r.schedule.retry())
 		}
 		r.report(false)
 		wallclock.Pause(ctx, r.schedule.retry()) // so that another snapshot agent gets the lock
@@ -47,7 +49,7 @@ func (r *snapshotRunner) run(ctx context.Context) {
 // report sends the state of the snapshot agent to its service.
 func (r *snapshotRunner) report(leads bool) {
 	saving := r.schedule.health()
-	h := snapshotHealth{alive: checkState{api.HealthPassing, "waiting for the lock " + r.lockKey}}
+	h := snapshotHealth{alive: checkState{api.HealthPassing, "waiting for the lock " + r.lockKey}, leads: leads, saved: r.schedule.saved, lock: r.lock}
 	switch {
 	case leads:
 		h.alive.output = "holding the lock " + r.lockKey
@@ -106,6 +108,7 @@ func (r *snapshotRunner) lead(ctx context.Context) error {
 		return err
 	}
 	r.log.Info("Obtained leadership")
+	r.lock = lockFailure{}
 	leading, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -115,7 +118,7 @@ func (r *snapshotRunner) lead(ctx context.Context) error {
 		case <-leading.Done():
 		}
 	}()
-	r.saveAll(leading)
+	r.saveAll(leading, session)
 	if leading.Err() != nil && ctx.Err() == nil {
 		r.log.Warn("Lost leadership")
 		return nil
@@ -139,9 +142,10 @@ func (r *snapshotRunner) release(held *api.Lock) {
 }
 
 // saveAll saves snapshots when they are due, until ctx ends or another snapshot agent should take over.
-func (r *snapshotRunner) saveAll(ctx context.Context) {
+func (r *snapshotRunner) saveAll(ctx context.Context, session string) {
 	r.remember(ctx)
 	for {
+		r.announce(ctx, session)
 		r.report(true)
 		pause := r.schedule.pause(time.Now())
 		r.log.Debug("Waiting for the next snapshot", "pause", pause.Round(time.Second))

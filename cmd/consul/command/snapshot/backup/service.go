@@ -29,6 +29,10 @@ type checkState struct{ status, output string }
 type snapshotHealth struct {
 	alive  checkState
 	saving *checkState
+
+	leads bool
+	saved time.Time // of the latest archive in this snapshot agent's storage
+	lock  lockFailure
 }
 
 // snapshotService keeps the snapshot agent registered as a service of its Consul agent, and the checks up to date.
@@ -37,6 +41,7 @@ type snapshotService struct {
 	log             hclog.Logger
 	name, id        string
 	deregisterAfter time.Duration
+	age             backupAge
 	news            chan snapshotHealth // holds at most one; report replaces it
 }
 
@@ -56,17 +61,21 @@ func (s *snapshotService) report(h snapshotHealth) {
 func (s *snapshotService) run(ctx context.Context) {
 	beat := time.NewTicker(snapshotHeartbeat)
 	defer beat.Stop()
-	var health snapshotHealth
+	var reported, health snapshotHealth
 	registered, failing := false, false
 	for {
 		select {
-		case health = <-s.news:
+		case reported = <-s.news:
 			registered = false
 		case <-beat.C:
 		case <-ctx.Done():
 			s.deregister()
 			return
 		}
+		s.age.refresh(ctx, reported.saved, time.Now())
+		hadSaving := health.saving != nil
+		health = s.age.judge(reported, time.Now())
+		registered = registered && hadSaving == (health.saving != nil)
 		if registered && s.update(ctx, health) == nil {
 			continue
 		}

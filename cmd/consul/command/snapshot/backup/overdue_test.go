@@ -1,0 +1,102 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
+)
+
+func TestBackupAge(t *testing.T) {
+	now, denied := time.Unix(1600000000, 0), errors.New("denied")
+	ago := func(hours time.Duration) time.Time { return now.Add(-hours * time.Hour) }
+	twice := func(at time.Time) lockFailure {
+		return lockFailure{}.next(denied, at.Add(-time.Minute), time.Minute).next(denied, at, time.Minute)
+	}
+	for name, tt := range map[string]struct {
+		started time.Time
+		report  snapshotHealth
+		want    string
+	}{
+		"just started":         {now, snapshotHealth{}, "passing"},
+		"never saved":          {ago(3), snapshotHealth{}, "warning"},
+		"one snapshot is late": {ago(9), snapshotHealth{saved: ago(2), leads: true}, "passing"},
+		"saving hangs":         {ago(9), snapshotHealth{saved: ago(3), leads: true}, "passing critical"},
+		"restarted":            {now, snapshotHealth{saved: ago(3)}, "warning"},
+		"time in the future":   {ago(3), snapshotHealth{saved: ago(-99)}, "warning"},
+		"one lock failure":     {now, snapshotHealth{lock: twice(ago(1)).next(denied, now, time.Minute)}, "passing"},
+		"two lock failures":    {now, snapshotHealth{lock: twice(now)}, "warning"},
+		"waiting again":        {ago(1), snapshotHealth{lock: twice(ago(1))}, "passing"},
+	} {
+		age := backupAge{interval: time.Hour, started: tt.started}
+		age.record(tt.report.saved, now)
+		tt.report.alive.status = api.HealthPassing
+		h := age.judge(tt.report, now)
+		got := h.alive.status
+		if h.saving != nil {
+			got += " " + h.saving.status
+		}
+		if got != tt.want {
+			t.Errorf("%s: %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// TestStandbyHealth runs a daemon whose own archive is old, while a different session holds the lock.
+func TestStandbyHealth(t *testing.T) {
+	recent := time.Now().Format(time.RFC3339)
+	for name, tt := range map[string]struct {
+		announced, interval, want string
+		denied                    bool
+	}{
+		"the holder saves":         {recent, "1h", `"passing","Output":"waiting for the lock`, false},
+		"the holder saves nothing": {"", "1h", `"warning","Output":"the backup is overdue`, false},
+		"sessions are denied":      {recent, "10ms", `cannot obtain the lock consul-snapshot/lock: create a session`, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			closed := make(chan struct{})
+			stop := sync.OnceValue(func() error { return clitest.SignalSelf(syscall.SIGTERM) })
+			timeout := time.AfterFunc(time.Minute, func() { _ = stop() })
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				switch {
+				case r.URL.Path == "/v1/session/create" && tt.denied:
+					w.WriteHeader(http.StatusForbidden)
+				case r.URL.Path == "/v1/session/create":
+					_, _ = io.WriteString(w, `{"ID": "s1"}`)
+				case r.URL.Query().Has("index"):
+					<-closed
+				case strings.HasPrefix(r.URL.Path, "/v1/kv/"):
+					w.Header().Set("X-Consul-Index", "5")
+					_ = json.NewEncoder(w).Encode(api.KVPairs{{Flags: api.LockFlagValue, Session: "other", Value: []byte(tt.announced)}})
+				case bytes.Contains(body, []byte(tt.want)):
+					_ = stop()
+				}
+			}))
+			defer server.Close()
+			defer close(closed)
+			dir := t.TempDir()
+			if err := os.WriteFile(filepath.Join(dir, "consul-1600000000000000000.snap"), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var log bytes.Buffer
+			Commands.Run([]string{"snapshot", "agent", "-http-addr=" + server.URL, "-local-path=" + dir, "-interval=" + tt.interval}, io.Discard, &log)
+			if !timeout.Stop() {
+				t.Errorf("no check has reported %s: %.500s", tt.want, &log)
+			}
+		})
+	}
+}
