@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/grpc"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -82,6 +83,9 @@ type Config struct {
 	RejoinAfterLeave bool
 	BootstrapIgnored bool // bootstrap mode is configured, but Raft.Bootstrap is off because this secure server knows others
 	AwaitRestore     bool // a new cluster waits for a snapshot restore; only for servers
+
+	// Risks lists the settings that the status shows as advice. Optional.
+	Risks []statusrpc.Risk
 
 	// Rights returns what a caller may do. Optional: every known caller may do everything.
 	Rights func(acl.Caller) acl.Rights

@@ -42,6 +42,7 @@ import (
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/enroll"
@@ -137,6 +138,8 @@ type builder struct {
 	peerStreams     messages.Published[map[string]wire.PeerStream]
 
 	conditions messages.Published[[]statusrpc.Condition] // of this agent, the worst first; the root publishes them
+
+	jobs condition.Jobs
 }
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
@@ -151,6 +154,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 		b.fsm.KeepChanges(filepath.Join(cfg.DataDir, "raft", "changes"))
 	}
 	b.memory = memory.New(cfg.RequestMemory, cfg.Memory)
+	b.jobs.Explained = b.explainsFailure
 	b.memory.Refusals = limits.New(cfg.Logger.Named("consul").Named("rpc")).ReportTo(b.reporter(Name))
 	if cfg.Secure != nil {
 		b.credentials.Publish(cfg.Secure.Credentials)
@@ -388,7 +392,10 @@ func (b *builder) audit() actor.Producer {
 }
 
 func (b *builder) host() actor.Producer {
-	return host.New(host.Config{Logger: b.cfg.Logger, DataDir: b.cfg.DataDir, Metrics: b.cfg.HostMetrics, Conditions: b.reporter(host.Name)})
+	return host.New(host.Config{
+		Logger: b.cfg.Logger, DataDir: b.cfg.DataDir, Metrics: b.cfg.HostMetrics, Conditions: b.reporter(host.Name),
+		Advertised: b.cfg.LAN.Advertise.Addr(),
+	})
 }
 
 func (b *builder) files() actor.Producer {
@@ -428,6 +435,7 @@ func (b *builder) leader() actor.Producer {
 	}
 	logOverrides := sync.OnceFunc(func() { leader.LogOverrides(b.cfg.Logger, b.fsm.View(), b.cfg.HTTP.DenyIntentions) })
 	cfg := leader.Config{
+		Conditions: b.reporter(leader.Name),
 		Logger:     b.cfg.Logger,
 		NodeName:   b.cfg.Node.Name,
 		Datacenter: b.cfg.Node.Datacenter,
@@ -469,6 +477,7 @@ func (b *builder) leader() actor.Producer {
 
 func (b *builder) sessions() actor.Producer {
 	return session.New(session.Config{
+		Conditions: b.reporter(session.Name),
 		Logger:     b.cfg.Logger,
 		Datacenter: b.cfg.Node.Datacenter,
 		Raft:       b.address(raft.Name),

@@ -212,7 +212,8 @@ func (b *builder) maxRequest() int {
 
 func (b *builder) replica() actor.Producer {
 	return replica.New(replica.Config{
-		Logger: b.cfg.Logger,
+		Conditions: b.reporter(replica.Name),
+		Logger:     b.cfg.Logger,
 		Snapshot: func(ctx context.Context, args *wire.ReplicaSnapshotRequest) (*wire.ReplicaSnapshot, error) {
 			page := new(wire.ReplicaSnapshot)
 			return page, dispatch.Read(ctx, b.replicaAccess(), endpoint.ReplicaSnapshot, args, page)
@@ -232,9 +233,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
 	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
 	var gateways messages.GatewayDial
-	registrations := b.address(local.Name)
+	actorName, registrations := lanName, b.address(local.Name)
 	if pool == messages.WAN {
-		gateways, registrations = b.gatewayDial(), ask.Address{}
+		actorName, gateways, registrations = wanName, b.gatewayDial(), ask.Address{}
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
 	tags := b.tags()
@@ -272,7 +273,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		View:             view,
 		Deregister:       forget,
 		Gateways:         gateways,
-		Conditions:       b.reporter(lanName),
+		Conditions:       b.reporter(actorName),
 		InQuorum:         b.inQuorum,
 		RaftPeers:        b.peersWithLeader,
 		AwaitsRestore:    func() bool { return pool == messages.WAN && b.postponesWAN() },

@@ -9,6 +9,7 @@ import (
 
 func (b *builder) peering() actor.Producer {
 	return peering.New(peering.Config{
+		Conditions: b.reporter(peering.Name),
 		Logger:     b.cfg.Logger,
 		Datacenter: b.cfg.Node.Datacenter,
 		Raft:       b.address(raft.Name),

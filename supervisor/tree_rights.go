@@ -21,6 +21,7 @@ import (
 	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/actors/server/replication"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -301,10 +302,17 @@ func (b *builder) deregisterLocal(ctx context.Context, r *wire.DeregisterRequest
 	return err
 }
 
-// warnOfSharedRouting logs a warning on a server whose ACLs separate services, but let them attract each other's traffic.
-func warnOfSharedRouting(cfg *Config) {
+// sharedRoutingRisks returns a risk on a server whose ACLs separate services, but let them attract each other's traffic.
+func sharedRoutingRisks(cfg *Config) []statusrpc.Risk {
+	const key = "connect.shared_routing_requires_mesh_write"
 	if cfg.Server && cfg.Connect.Enabled && cfg.ACL.Enabled && !cfg.ACL.DefaultAllow() && !cfg.Connect.GuardSharedRouting {
-		cfg.Logger.Named("agent").Warn("any service can register as a mesh gateway, or claim an address in transparent proxies; " +
-			"set connect.shared_routing_requires_mesh_write to prevent that")
+		return []statusrpc.Risk{{Key: key, Text: "any service can register as a mesh gateway, or claim an address in transparent proxies; set " + key + " to prevent that"}}
+	}
+	return nil
+}
+
+func warnOfSharedRouting(cfg *Config) {
+	for _, risk := range sharedRoutingRisks(cfg) {
+		cfg.Logger.Named("agent").Warn(risk.Text)
 	}
 }

@@ -115,6 +115,7 @@ func (b *builder) job() actor.Producer {
 
 func (b *builder) coordinates() actor.Producer {
 	cfg := coordinate.Config{
+		Conditions:       b.reporter(coordinate.Name),
 		Logger:           b.cfg.Logger,
 		NodeName:         b.cfg.Node.Name,
 		Datacenter:       b.cfg.Node.Datacenter,

@@ -72,7 +72,7 @@ type Config struct {
 	Events      ask.Address   // receives UserEventReceived; optional
 	Local       ask.Address   // receives PoolRejoined; optional
 
-	Conditions condition.Reporter // optional; only the LAN pool reports any
+	Conditions condition.Reporter // optional; the WAN pool reports only failing joins
 	InQuorum   func() bool        // reports whether Raft works between this server and others; optional
 
 	// RaftPeers returns the peer set while this server knows a leader, and otherwise nothing. The default returns nothing.

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,6 +21,7 @@ func (a *gossipActor) advanceJoin(ctx actor.Context, event joinEvent) {
 func (a *gossipActor) advanceJoinAfter(ctx actor.Context, event joinEvent, last *joinAttempt) {
 	in := a.joinInput(last)
 	step := a.shared.join.on(event, in)
+	a.reportJoin(step, last)
 	if step.ready {
 		a.notifyParent(ctx, &messages.Ready{})
 	}
@@ -50,6 +52,18 @@ func (a *gossipActor) advanceJoinAfter(ctx actor.Context, event joinEvent, last 
 	if a.shared.join.phase == joinSettled && event != viewPublished { // servers may be missing already
 		a.searchError = ""
 		a.advanceJoin(ctx, viewPublished)
+	}
+}
+
+// reportJoin passes the progress of retry_join_wan to the status. A failure to join the LAN pool has specific causes.
+func (a *gossipActor) reportJoin(step joinStep, last *joinAttempt) {
+	const job = "join the WAN pool"
+	switch {
+	case a.cfg.Pool != messages.WAN:
+	case step.action == joinLater:
+		a.cfg.Conditions.Attempted(context.Background(), job, retryReason(last))
+	case a.shared.join.phase == joinSettled:
+		a.cfg.Conditions.Attempted(context.Background(), job, nil)
 	}
 }
 

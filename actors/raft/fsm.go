@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -202,6 +203,8 @@ type snapshots struct {
 	raft.SnapshotStore
 	loading *loading
 	dir     string // empty: in memory
+
+	conditions condition.Reporter
 }
 
 // Open implements raft.SnapshotStore.

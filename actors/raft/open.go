@@ -88,7 +88,7 @@ func open(cfg Config, notify func(any)) (n *node, err error) {
 func (n *node) openStores() error {
 	if n.cfg.DataDir == "" {
 		n.journal = newJournal(cmp.Or[store](n.cfg.memory, memory{raft.NewInmemStore()}), n.soleVoter, n.logWriteStatus)
-		n.snapshots = snapshots{raft.NewInmemSnapshotStore(), n.cfg.loading, ""}
+		n.snapshots = snapshots{raft.NewInmemSnapshotStore(), n.cfg.loading, "", n.cfg.Conditions}
 	} else {
 		if n.cfg.files == nil {
 			n.cfg.files = systemFiles()
@@ -155,7 +155,7 @@ func (n *node) openDirectory() error {
 	if err != nil {
 		return err
 	}
-	n.snapshots = snapshots{files, n.cfg.loading, filepath.Join(n.dir, "snapshots")}
+	n.snapshots = snapshots{files, n.cfg.loading, filepath.Join(n.dir, "snapshots"), n.cfg.Conditions}
 	if all, err := n.snapshots.List(); err == nil && len(all) > 0 && !existed {
 		return &damaged{dir, fmt.Sprintf("it is missing, but there is a snapshot of index %d", all[0].Index)}
 	}

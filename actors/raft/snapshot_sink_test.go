@@ -19,7 +19,7 @@ func TestSnapshotOnFullDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			all := filepath.Join(dir, "snapshots")
-			sink, err := snapshots{files, &loading{}, all}.Create(raft.SnapshotVersionMax, 1, 1, raft.Configuration{}, 1, nil)
+			sink, err := snapshots{SnapshotStore: files, loading: &loading{}, dir: all}.Create(raft.SnapshotVersionMax, 1, 1, raft.Configuration{}, 1, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,6 +13,7 @@ type Report struct {
 	Datacenter string
 	Node       string
 	Conditions []Condition
+	Risks      []Risk    // separate, because earlier releases count every condition as a problem
 	LastBackup time.Time // see Status.LastBackup; only from servers
 	LastStored time.Time // when a client last confirmed that it has stored one; only from servers
 	Forwarded  bool      // by a follower; it is not forwarded again
@@ -89,9 +90,10 @@ type TakeSnapshot struct {
 
 // Snapshot is a Status before ACL filtering and grouping. It is immutable.
 type Snapshot struct {
-	Status     Status          // without Health and Problems
+	Status     Status          // without Health, Problems and Advice
 	Conditions []NodeCondition // sorted by severity and cause
-	Secure     bool            // the cluster manages its credentials, which changes some remedies
+	Risks      []NodeRisk
+	Secure     bool // the cluster manages its credentials, which changes some remedies
 }
 
 // NodeCondition is a condition with the node that it affects. See Entry for the fields.
@@ -100,4 +102,16 @@ type NodeCondition struct {
 	Address          netip.Addr // invalid unless Node is a member of the LAN pool
 	Unenrolled       bool       // Node is a member of an adopted cluster, and still has manual credentials
 	Condition
+}
+
+// Risk is a setting that works, but can lose data or widen access. No field may contain a secret.
+type Risk struct {
+	Key  string // the configuration key
+	Text string
+}
+
+// NodeRisk is a node's risky setting.
+type NodeRisk struct {
+	Node string
+	Risk
 }

@@ -16,6 +16,7 @@ const (
 	Passing  Severity = wire.HealthPassing
 	Warning  Severity = wire.HealthWarning  // something is at risk, or works less well
 	Critical Severity = wire.HealthCritical // something does not work
+	Advice   Severity = "advice"            // only in Status.Advice
 )
 
 // Query requests a datacenter's Status.
@@ -47,6 +48,9 @@ type Status struct {
 
 	Problems []Problem // the worst first
 	Hidden   int       // entries that the token may not read
+
+	// Advice lists risky settings. It affects neither Health nor Hidden.
+	Advice []Problem `json:",omitempty"`
 
 	// TokenUnchecked means that the token could not be checked during an outage, so only the causes of the outage are shown.
 	TokenUnchecked bool `json:",omitempty"`

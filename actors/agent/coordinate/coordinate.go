@@ -26,6 +26,7 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
@@ -69,6 +70,8 @@ type Config struct {
 	Period     time.Duration // how long the leader collects updates before it writes them
 	BatchSize  int           // updates in a log entry
 	MaxBatches int           // log entries for each period; further updates are dropped
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a coordinate actor.
@@ -197,6 +200,7 @@ func (a *coordinateActor) ownCoordinate() *coordinate.Coordinate {
 }
 
 func (a *coordinateActor) sent(ctx actor.Context, msg *sent) {
+	a.cfg.Conditions.Attempted(a.ctx, "send the network coordinate", msg.err)
 	if msg.err != nil && a.ctx.Err() == nil { // the next update follows soon
 		a.log.Debug("could not send this agent's network coordinate to the leader", zap.Error(msg.err))
 	}
@@ -246,6 +250,7 @@ func (a *coordinateActor) flush(ctx actor.Context) {
 }
 
 func (a *coordinateActor) flushed(ctx actor.Context, msg *flushed) {
+	a.cfg.Conditions.Attempted(a.ctx, "write network coordinates", msg.err)
 	a.writing = false
 	switch {
 	case msg.err == nil || a.ctx.Err() != nil:

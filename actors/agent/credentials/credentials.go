@@ -275,6 +275,9 @@ func apply(ctx context.Context, cfg Config) error {
 // taskEnded records a task's result. The next poll retries a failed task.
 func (a *credentialsActor) taskEnded(msg *taskEnded) {
 	t, c := msg.task, a.cfg.Current.Load()
+	if t == &a.apply { // a failed save has a specific cause
+		a.cfg.Conditions.Attempted(a.ctx, "install new credentials", msg.err)
+	}
 	if msg.err != nil && t.err == nil && !c.Removed && !errors.Is(msg.err, context.Canceled) {
 		a.log.Error("cannot install new credentials; retrying", zap.Error(msg.err))
 	}

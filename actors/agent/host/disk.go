@@ -41,11 +41,12 @@ type (
 
 // checkDisk starts a check unless one is in flight, so a hung file system blocks only one goroutine.
 func (a *hostActor) checkDisk(ctx actor.Context) {
-	self, cfg := mailbox.Self(ctx), a.cfg
+	self, cfg, address := mailbox.Self(ctx), a.cfg, a.address
 	switch a.disk.pending {
 	case 0:
 		go func() {
 			checkDescriptors(cfg.Conditions)
+			address.check(cfg)
 			d, err := cfg.readDisk(cfg.DataDir)
 			self.Tell(&diskRead{a, d, err})
 		}()

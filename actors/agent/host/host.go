@@ -1,15 +1,17 @@
-// Package host watches the file system of the data directory, and reports a condition if it is full or unusable (disk.go).
+// Package host watches the file system of the data directory, and reports a condition if it is full or unusable (disk.go). It does
+// the same if the host loses the advertised address (address.go).
 //
 // It also reports the memory, the processors and the disk of this machine as metrics
 // (telemetry.enable_host_metrics). The names are Consul's: host.memory.…, host.cpu.…, host.disk.… of
 // the data directory, and host.uptime. The values come from /proc, so there are none on other
 // systems than Linux.
 //
-// Nobody talks to the actor. Nothing survives its restart; the first report has no host.cpu.…,
+// Nobody talks to the actor. Only its addressWatch survives a restart; the first report has no host.cpu.…,
 // because those are shares of the time since the report before.
 package host
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -34,8 +36,10 @@ type Config struct {
 	DataDir    string             // whose disk is reported; empty: none
 	Metrics    bool               // report the host metrics
 	Conditions condition.Reporter // optional
+	Advertised netip.Addr         // optional; checked only with a DataDir
 
 	readDisk func(dir string) (*disk, error) // replaced in tests
+	bind     func(netip.Addr) error          // likewise
 }
 
 // New returns the producer of a host actor.
@@ -43,7 +47,11 @@ func New(cfg Config) actor.Producer {
 	if cfg.readDisk == nil {
 		cfg.readDisk = readDisk
 	}
-	return func() actor.Actor { return &hostActor{cfg: cfg, log: cfg.Logger.Named("agent")} }
+	if cfg.bind == nil {
+		cfg.bind = bind
+	}
+	address := new(addressWatch)
+	return func() actor.Actor { return &hostActor{cfg: cfg, address: address, log: cfg.Logger.Named("agent")} }
 }
 
 // hostActor applies the rules in state.go. All fields belong to the mailbox.
@@ -54,6 +62,7 @@ type hostActor struct {
 	timer   *time.Timer // for the next report
 	stopped bool
 	disk    diskWatch
+	address *addressWatch
 }
 
 var _ actor.Actor = (*hostActor)(nil)

@@ -171,6 +171,7 @@ func (a *localActor) planReports(writes []*write) []*write {
 // fetchFailed ends a sync that could not read the catalog. If the agent token is the cause, it first writes the known changes.
 func (a *localActor) fetchFailed(ctx actor.Context, err error) {
 	a.logSyncFailure(err)
+	a.cfg.Conditions.Attempted(a.ctx, syncJob, err)
 	if !wire.IsDenied(err) || !a.serverFound && !a.cfg.Restarted && a.failures < tokensCreated && len(a.currentWaiters) == 0 {
 		a.finishSync(ctx, false)
 		return
@@ -210,6 +211,8 @@ func (a *localActor) followOrders(ctx actor.Context, has remoteState) {
 		}
 	}, func() ([]record, error) { return a.state.takeOrders(has), nil })
 }
+
+const syncJob = "sync services and checks"
 
 // tokensCreated is the number of failed syncs after which a new cluster has its tokens.
 const tokensCreated = 2
@@ -265,6 +268,9 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 			o.write.blocked().Add(1)
 		default:
 			a.log.Warn("could not sync "+o.write.subject, zap.Error(o.err))
+			if _, specific := a.state.rejection(o); !specific {
+				a.cfg.Conditions.Attempted(a.ctx, syncJob, o.err)
+			}
 			succeeded = false
 		}
 	}
@@ -297,6 +303,7 @@ func (a *localActor) finishSync(ctx actor.Context, succeeded bool) {
 	var wait time.Duration
 	if succeeded {
 		a.failures = 0
+		a.cfg.Conditions.Attempted(a.ctx, syncJob, nil)
 		wait = syncIntervalFor(a.members())
 		if len(a.state.refusals) > 0 {
 			a.refused++

@@ -52,7 +52,9 @@ func (r *reader) run(ctx context.Context, delay time.Duration) {
 		if !r.loaded {
 			step = r.load
 		}
-		switch err := step(ctx); {
+		err := step(ctx)
+		r.report(ctx, err)
+		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
@@ -62,6 +64,14 @@ func (r *reader) run(ctx context.Context, delay time.Duration) {
 			failures, delay = 0, 0
 		}
 	}
+}
+
+// report passes a result to the status. An agent may run without a replica, and the servers report a missing leader.
+func (r *reader) report(ctx context.Context, err error) {
+	if err != nil && (wire.IsDenied(err) || errors.Is(err, wire.ErrNoReplicas) || errors.Is(err, errCutOff)) {
+		err = nil
+	}
+	r.Conditions.Attempted(ctx, "replicate the catalog", err)
 }
 
 func (r *reader) fallBehind(since time.Time) {

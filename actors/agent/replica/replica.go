@@ -38,6 +38,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/tick"
@@ -94,6 +95,8 @@ type Config struct {
 	CheckInterval time.Duration
 
 	Local ask.Address // receives StateRestored
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a replica actor.

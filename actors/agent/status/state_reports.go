@@ -20,6 +20,7 @@ type reports struct {
 	began  time.Time
 	byNode map[string]report
 	stored int
+	risks  map[string][]statusrpc.Risk // by node
 }
 
 type report struct {
@@ -28,7 +29,7 @@ type report struct {
 }
 
 func newReports(term uint64, now time.Time) *reports {
-	return &reports{term: term, began: now, byNode: map[string]report{}}
+	return &reports{term: term, began: now, byNode: map[string]report{}, risks: map[string][]statusrpc.Risk{}}
 }
 
 // put replaces a node's report. A client agent may report only about itself.

@@ -60,6 +60,8 @@ type Config struct {
 	Roster func() enroll.Roster
 	// AwaitsRestore reports whether the cluster waits for a snapshot restore. Optional.
 	AwaitsRestore func() bool
+	// Risks lists this agent's risky settings. Optional.
+	Risks []statusrpc.Risk
 
 	Conditions condition.Reporter
 	Gossip     ask.Address
@@ -121,6 +123,7 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	case *statusrpc.TakeSnapshot:
 		v := a.view(now)
 		v.serversSilent, v.excluded = msg.ServersSilent, msg.Excluded
+		v.result.Risks = v.risks(a.cfg.Risks)
 		msg.Answer(v.compile())
 	case *statusrpc.BackupSaved:
 		a.backups.latest = now.UTC()
@@ -158,6 +161,7 @@ func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 		self, send := mailbox.Self(ctx), a.cfg.Send
 		report := &statusrpc.Report{
 			Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.backups.latest, LastStored: a.backups.stored,
+			Risks: a.cfg.Risks,
 		}
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
@@ -218,6 +222,7 @@ func (a *statusActor) store(report *statusrpc.Report, now time.Time) statusrpc.R
 	}
 	if m.Status != messages.MemberLeft {
 		a.reports.put(m.Name, report.Conditions, server, now)
+		a.reports.putRisks(m.Name, report.Risks)
 	}
 	return receipt
 }
@@ -233,8 +238,9 @@ func (a *statusActor) membersChanged(msg *messages.MembersChanged, now time.Time
 		} else {
 			delete(a.failedSince, m.Name)
 		}
-		if msg.Change == messages.Left && a.reports != nil {
+		if (msg.Change == messages.Left || msg.Change == messages.Reaped) && a.reports != nil {
 			a.reports.remove(m.Name)
+			a.reports.putRisks(m.Name, nil)
 		}
 	}
 }

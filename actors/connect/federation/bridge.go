@@ -44,7 +44,12 @@ func (b *bridge) sendOutcome(ctx context.Context, task string, err error) {
 		err = fmt.Errorf("%w; the token in acl.tokens.replication needs operator = \"write\"", err)
 	}
 	_, gateways := b.View().MeshGateways(nil)
-	b.send(&outcome{task: task, err: err, harmless: !b.ThroughGateways && len(gateways) == 0})
+	harmless := !b.ThroughGateways && len(gateways) == 0
+	b.send(&outcome{task: task, err: err, harmless: harmless})
+	if harmless {
+		err = nil
+	}
+	b.Conditions.Attempted(ctx, task, err)
 }
 
 // leaderBridge does the blocking work of one leadership term.

@@ -23,6 +23,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -52,6 +53,8 @@ type Config struct {
 	messages.FederationConfig
 	Pool  ask.Address                   // the WAN pool
 	Seeds *messages.Published[[]string] // the actor publishes the addresses of PrimaryGateways
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a federation actor.

@@ -111,6 +111,7 @@ func (w *worker) current() (*wire.Peering, error) {
 func (w *worker) removeImports(ctx context.Context) {
 	for {
 		err := w.tryToRemoveImports(ctx)
+		w.Conditions.Attempted(ctx, "remove a terminated peering's data", err)
 		if err == nil || ctx.Err() != nil {
 			return
 		}

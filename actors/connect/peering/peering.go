@@ -26,6 +26,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -57,6 +58,8 @@ type Config struct {
 	Streams *messages.Published[map[string]wire.PeerStream]
 	// Dial connects to a server of a peer. Default: gRPC with TLS.
 	Dial func(ctx context.Context, address string, p *wire.Peering) (Conn, error)
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a peering actor.

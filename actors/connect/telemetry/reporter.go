@@ -86,6 +86,7 @@ func (a *telemetryActor) reportSent(msg *reportSent) {
 	}
 	r := &a.reporter
 	r.sending = false
+	a.cfg.Conditions.Attempted(a.until, "report traffic figures", msg.err)
 	if msg.err != nil {
 		r.failures++
 		r.notBefore = time.Now().Add(a.retryDelay(msg.err))

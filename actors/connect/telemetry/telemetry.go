@@ -20,6 +20,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/throttle"
@@ -44,6 +45,8 @@ type Config struct {
 
 	// Send delivers a report to the leader. It runs on its own goroutine and may block. Required.
 	Send func(context.Context, *trafficrpc.Report, *trafficrpc.Receipt) error
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of the actor.

@@ -12,6 +12,7 @@ import (
 type Reporter struct {
 	Supervisor ask.Address
 	Actor      string
+	Jobs       *Jobs // required for Attempted
 }
 
 // Set replaces the actor's conditions on a topic. An actor that has restarted must set them again.

@@ -33,7 +33,7 @@ type Definition struct {
 	DisablesServer bool
 	// BlocksRequests means that the agent cannot call any server, so its failed requests name this cause.
 	BlocksRequests bool
-	// Needs is the permission to read a condition whose subject belongs to no node or service. Optional.
+	// Needs is required to read the condition, in addition to the permissions for its node and service. Optional.
 	Needs acl.Right
 }
 

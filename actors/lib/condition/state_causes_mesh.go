@@ -17,6 +17,11 @@ var (
 			{Text: "If the peer is permanently gone, delete the peering:", Command: "consul peering delete -name={subject}"},
 		},
 	})
+	ChainInvalid = define(Definition{
+		Cause: "discovery-chain-invalid", Severity: statusrpc.Warning, Summary: "Config entries are inconsistent, so new proxies cannot reach some services",
+		After: 10 * time.Second, Needs: acl.ServiceReadAll, // tools write related entries one by one
+		Remedy: []statusrpc.Step{{Text: "Correct the config entries of these services, or undo the last change to proxy-defaults."}},
+	})
 	RouteNotInEffect = define(Definition{
 		Cause: "route-not-in-effect", Severity: statusrpc.Warning, Summary: "An API gateway route is not fully in effect", Needs: acl.MeshRead,
 		Remedy: []statusrpc.Step{{Text: "Correct the config entry {subject}, or the gateway that it names."}},

@@ -6,6 +6,7 @@ import "github.com/actor-consul/consul/messages/statusrpc"
 func Group(snapshot *statusrpc.Snapshot, visible func(statusrpc.NodeCondition) bool) statusrpc.Status {
 	s := snapshot.Status
 	s.Health = statusrpc.Passing
+	s.Advice = groupRisks(snapshot.Risks, visible)
 	if len(snapshot.Conditions) > 0 {
 		s.Health = Lookup(snapshot.Conditions[0].Cause).Severity
 	}

@@ -193,8 +193,8 @@ func localStatus(ctx context.Context, a dispatch.Access, rights acl.Rights, requ
 		return publicStatus(*snapshot), nil
 	}
 	return condition.Group(snapshot, func(c statusrpc.NodeCondition) bool {
-		if needs := condition.Lookup(c.Cause).Needs; needs != (acl.Right{}) {
-			return rights.Allows(needs)
+		if needs := condition.Lookup(c.Cause).Needs; needs != (acl.Right{}) && !rights.Allows(needs) {
+			return false
 		}
 		// operator:read already shows the servers' names and health.
 		server := slices.ContainsFunc(snapshot.Status.Servers, func(s statusrpc.Server) bool { return s.Name == c.Node })

@@ -35,6 +35,7 @@ var reportStatus = &dispatch.Operation[statusrpc.Report, statusrpc.Receipt]{
 		}
 		report := *args
 		report.Conditions, report.Forwarded = condition.Bound(args.Conditions), true
+		report.Risks = condition.BoundRisks(args.Risks)
 		s := a.Agent().Raft.Load()
 		switch leader := statusServers(a, s); {
 		case s.Leads():

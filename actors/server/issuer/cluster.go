@@ -77,6 +77,7 @@ func (w *worker) maintain() time.Duration {
 		interval += time.Duration(len(nodes)+len(removed)) * intervalPerRecord
 		return err
 	})
+	w.Conditions.Attempted(w.term.Context(), "maintain the cluster's credentials", err)
 	switch {
 	case errors.Is(err, messages.ErrNotLeader), errors.Is(err, messages.ErrLeadershipLost):
 		return startInterval

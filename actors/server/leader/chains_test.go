@@ -24,7 +24,7 @@ func TestLogChains(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			logChains(ctx, Config{View: store.View, InvalidChains: func(_ *state.View, ws memdb.WatchSet) (string, error) {
+			reportChains(ctx, Config{View: store.View, InvalidChains: func(_ *state.View, ws memdb.WatchSet) (string, error) {
 				changed := make(chan struct{})
 				ws.Add(changed)
 				changes <- changed

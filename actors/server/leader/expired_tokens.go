@@ -63,6 +63,7 @@ func (a *leaderActor) expireTokens(l *leadership) {
 }
 
 func (a *leaderActor) tokensExpired(msg *tokensExpired) {
+	a.cfg.Conditions.Attempted(msg.leadership.Context(), "delete expired ACL tokens", msg.err)
 	switch {
 	case msg.leadership != a.leadership:
 	case msg.err == nil:

@@ -29,6 +29,7 @@ func reconcileGateways(term *leading.Term, cfg Config, log *zap.Logger) {
 				_, err = term.Propose(ctx, wire.ConfigEntryRequestType, u)
 			}
 		}
+		cfg.Conditions.Attempted(ctx, "write the status of API gateway routes", err)
 		switch {
 		case err != nil:
 			if ctx.Err() == nil && err.Error() != failure {

@@ -28,6 +28,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -131,6 +132,8 @@ type Config struct {
 	// Report emits the gauges that count what is in the state. It is called on a
 	// goroutine every nine seconds, on followers too. Optional.
 	Report func()
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a leader actor.
@@ -353,6 +356,7 @@ func (a *leaderActor) established(msg *established) {
 	if msg.leadership != a.leadership {
 		return
 	}
+	a.cfg.Conditions.Attempted(msg.leadership.Context(), "establish leadership", msg.err)
 	if msg.err != nil {
 		a.log.Warn("could not establish leadership; retrying", zap.Error(msg.err))
 		a.retryEstablish()
@@ -394,7 +398,7 @@ func (a *leaderActor) watchEntries() {
 		go reconcileGateways(a.leadership.Term, a.cfg, a.log)
 	}
 	if a.cfg.InvalidChains != nil {
-		go logChains(a.leadership.Context(), a.cfg, a.log)
+		go reportChains(a.leadership.Context(), a.cfg, a.log)
 	}
 }
 

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -44,20 +45,25 @@ func endMaintenance(ctx context.Context, cfg Config, log *zap.Logger) {
 	watch.State(ctx, cfg.View, maintenancePause, func(view *state.View, ws memdb.WatchSet) watch.Rerun {
 		_, critical := view.ChecksInState(ws, wire.HealthCritical, nil)
 		due, next := dueMaintenance(critical, time.Now())
+		var failure error
 		for some := range slices.Chunk(due, maxEnding) {
 			var ending sync.WaitGroup
-			for _, c := range some {
+			errs := make([]error, len(some))
+			for i, c := range some {
 				ending.Go(func() {
 					log := log.With(zap.String("node", c.Node), zap.String("check", c.CheckID))
-					if err := cfg.Maintain(ctx, &wire.MaintenanceRequest{Datacenter: cfg.Datacenter, Node: c.Node, ServiceID: c.ServiceID}); err == nil {
+					errs[i] = cfg.Maintain(ctx, &wire.MaintenanceRequest{Datacenter: cfg.Datacenter, Node: c.Node, ServiceID: c.ServiceID})
+					if errs[i] == nil {
 						log.Info("a maintenance window expired")
 					} else if ctx.Err() == nil {
-						log.Warn("could not disable expired maintenance; retrying", zap.Error(err))
+						log.Warn("could not disable expired maintenance; retrying", zap.Error(errs[i]))
 					}
 				})
 			}
 			ending.Wait()
+			failure = cmp.Or(failure, cmp.Or(errs...))
 		}
+		cfg.Conditions.Attempted(ctx, "disable expired maintenance", failure)
 		if len(due) > 0 {
 			return watch.After(maintenancePause)
 		}

@@ -15,6 +15,8 @@ import (
 	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
+const reconcileJob = "reconcile the catalog with the members"
+
 // reconcile compares all members with the catalog and writes the differences on a
 // goroutine. It compares all members each time, because that is cheap and no change can
 // be missed. If writes are still running, it reconciles again after them.
@@ -32,6 +34,7 @@ func (a *leaderActor) reconcile() {
 	changes := a.changes(rejoins > 0, grace > 0)
 	a.pending = rejoins > 0 || grace > 0 // the missing nodes are still to be compared
 	if len(changes) == 0 {
+		a.cfg.Conditions.Attempted(a.leadership.Context(), reconcileJob, nil)
 		a.arm(min(cmp.Or(rejoins, grace, reconcileInterval), a.recordDisputes(nil)))
 		return
 	}
@@ -129,6 +132,7 @@ func (a *leaderActor) written(msg *written) {
 		return
 	}
 	a.leadership.busy = false
+	a.cfg.Conditions.Attempted(msg.leadership.Context(), reconcileJob, msg.err)
 	next := a.recordDisputes(msg.disputed)
 	switch {
 	case msg.err != nil && !errors.Is(msg.err, context.Canceled):

@@ -39,6 +39,7 @@ func (a *leaderActor) sweep(l *leadership) {
 }
 
 func (a *leaderActor) reaped(msg *reaped) {
+	a.cfg.Conditions.Attempted(msg.leadership.Context(), "reap KV tombstones", msg.err)
 	switch {
 	case msg.leadership != a.leadership:
 		return

@@ -26,6 +26,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -33,6 +34,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -63,6 +65,8 @@ type Config struct {
 	Raft       ask.Address                              // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	View       func() *state.View                       // required: the newest state
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a session actor.
@@ -194,6 +198,7 @@ func (a *sessionActor) destroyed(msg *destroyed) {
 		a.leadership.leases.remove(id)
 		a.log.Debug("Session TTL expired", zap.String("session", id))
 	}
+	a.cfg.Conditions.Attempted(msg.leadership.Context(), "invalidate expired sessions", cmp.Or(failures...))
 	if len(failures) > 0 && !errors.Is(failures[0], messages.ErrNotLeader) {
 		a.log.Error("could not invalidate expired sessions; retrying", zap.Int("sessions", len(failures)), zap.Error(failures[0]))
 	}

@@ -112,6 +112,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		TranslateWANAddrs: rt.TranslateWANAddrs,
 		AwaitRestore:      rt.AwaitRestore,
 		BootstrapIgnored:  rt.BootstrapIgnored(),
+		Risks:             rt.Risks(),
 		RejoinAfterLeave:  rt.RejoinAfterLeave,
 	}
 }

@@ -51,7 +51,7 @@ func (r *resolver) negativeCount(k *Key, n int) int {
 	case n >= 0:
 		return n
 	case k.Path == "raft_snapshot_threshold" || k.Path == "raft_trailing_logs": // Consul reads these as unsigned numbers
-		r.warn(k.Path, "%s is negative, which means no limit: the Raft log grows until the disk is full", k.Path)
+		r.warnRisk(k.Path, "%s is negative, which means no limit: the Raft log grows until the disk is full", k.Path)
 		return math.MaxInt
 	case k.Is(Positive):
 		r.warn(k.Path, "%s is negative, which means the default: %s", k.Path, k.Default)

@@ -55,7 +55,7 @@ func resolve(all settings, a Args) (*Runtime, []Warning, error) {
 	for _, step := range []func(){
 		r.secretFiles, r.names, r.meta, r.featureGates, r.httpTimeouts, r.election, r.joins, r.bind, r.advertise, r.servers, r.listeners, r.ports,
 		r.leaving, r.encryption, r.security, r.autoEncrypt, r.sockets, r.consensus, r.logging, r.audit, r.domains, r.recursors, r.queries, r.requestLimits, r.checkQuotas, r.acl, r.autoConfig, r.aclBootstrap, r.access, r.telemetry, r.definitions, r.mesh, r.federation, r.watches, r.entries, r.ignoredFields, r.webInterface,
-		r.secure,
+		r.secure, r.exposure,
 	} {
 		step()
 	}
@@ -276,7 +276,7 @@ func (r *resolver) reconnect(key string, after *time.Duration) {
 		*after = defaultOf[time.Duration](key)
 	}
 	if *after < minReconnect {
-		r.warn(key, "%s is %s, less than the recommended %s: failed agents may be removed before an outage is repaired", key, *after, minReconnect)
+		r.warnRisk(key, "%s is %s, less than the recommended %s: failed agents may be removed before an outage is repaired", key, *after, minReconnect)
 	}
 }
 

@@ -22,7 +22,7 @@ func (r *resolver) acl() {
 		r.warn("acl.default_policy", "acl.default_policy is \"deny\" and acl.enabled is not set: ACLs are enabled. Set acl.enabled to true or false")
 	}
 	if a.Enabled && a.DefaultPolicy == "allow" && !r.Secure {
-		r.warn("acl.enabled", "acl.enabled is true and acl.default_policy is \"allow\": requests without a token may do everything that no rule forbids. Set acl.default_policy to \"deny\" to protect the data")
+		r.warnRisk("acl.enabled", "acl.enabled is true and acl.default_policy is \"allow\": requests without a token may do everything that no rule forbids. Set acl.default_policy to \"deny\" to protect the data")
 	}
 	if r.Connect.GuardEnvoyOverrides && !a.Enabled {
 		r.warn("connect.envoy_overrides_require_mesh_write", "connect.envoy_overrides_require_mesh_write has an effect only with acl.enabled = true")

@@ -8,6 +8,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -188,6 +189,7 @@ type Runtime struct {
 	chosen     address.Choice // zero if the address is configured
 
 	bootstrapIgnored bool
+	risks            []statusrpc.Risk
 }
 
 // Entries has the config entries of the configuration.

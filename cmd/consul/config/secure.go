@@ -112,8 +112,10 @@ func (r *resolver) secure() {
 			r.bad("node_name", "cannot be %q on a secure agent. Set up to 128 characters of [A-Za-z0-9._-] with -node", r.NodeName)
 		}
 		if slices.ContainsFunc(tcpAddrs(r.HTTPListeners), func(a netip.AddrPort) bool { return !a.Addr().IsLoopback() }) {
-			r.warnPlain(`plain HTTP listens beyond loopback, so ACL tokens can cross the network unencrypted; ` +
-				`set addresses.http = "127.0.0.1", and use HTTPS from other machines`)
+			const text = `plain HTTP listens beyond loopback, so ACL tokens can cross the network unencrypted; ` +
+				`set addresses.http = "127.0.0.1", and use HTTPS from other machines`
+			r.warnPlain(text)
+			r.risk("addresses.http", text)
 		}
 	}
 }

@@ -90,7 +90,7 @@ func (r *resolver) autoEncrypt() {
 	case a.Allow && !r.Server:
 		r.badAsConsul(errAutoAllowTLSClient)
 	case a.Allow && !r.TLS.RPC.VerifyIncoming:
-		r.warn("auto_encrypt.allow_tls", "auto_encrypt.allow_tls is set without tls.internal_rpc.verify_incoming: this server also accepts agents without a certificate")
+		r.warnRisk("auto_encrypt.allow_tls", "auto_encrypt.allow_tls is set without tls.internal_rpc.verify_incoming: this server also accepts agents without a certificate")
 	}
 	r.certificateAddresses("auto_encrypt.ip_san", a.Addresses)
 	if a.Allow {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +17,7 @@ const shownEntries = 10
 
 func statusText(s *statusrpc.Status, services servicesLine, detailed bool, now time.Time) string {
 	parts := []string{statusHeader(s, services.text, now)}
-	for _, p := range s.Problems {
+	for _, p := range slices.Concat(s.Problems, s.Advice) {
 		parts = append(parts, problemText(p, detailed, now))
 	}
 	switch {
