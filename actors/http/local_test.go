@@ -127,6 +127,8 @@ var agentSteps = []exchange{
 	{name: "register_web", request: "PUT /v1/agent/service/register", body: `{"ID":"web1","Name":"web","Tags":["v1","blue"],"Port":8080,"Address":"127.0.0.5","Meta":{"os":"linux"},"Check":{"TTL":"60s"}}`},
 	{name: "register_web2", request: "PUT /v1/agent/service/register", body: `{"ID":"web2","Name":"web","Tags":["v2"],"Port":8081,"Weights":{"Passing":5,"Warning":2},
 		"Checks":[{"TTL":"60s","Status":"passing"},{"CheckID":"mem","Name":"memory","TTL":"60s","Status":"warning","Notes":"n"}]}`},
+	{name: "register_invalid_check_id", request: "PUT /v1/agent/service/register", body: `{"Name":"x","Check":{"CheckID":"a\nb","TTL":"1s"}}`,
+		status: 400, want: `the check ID "a\nb" contains a control character, such as a line break. Remove it`},
 	{name: "register_no_name", request: "PUT /v1/agent/service/register", body: `{"ID":"x"}`, status: 400, want: "Missing service name"},
 	{name: "register_bad_json", request: "PUT /v1/agent/service/register", body: `{"ID":`, status: 400, want: "Request decode failed: unexpected EOF"},
 	{name: "register_bad_check", request: "PUT /v1/agent/service/register", body: `{"Name":"y","Check":{"HTTP":"http://x"}}`, status: 400, want: "Invalid check: Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"},
