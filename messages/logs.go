@@ -29,6 +29,18 @@ type LogEntry struct {
 	Fields []zapcore.Field // read only
 }
 
+// LogFilter reports whether a subscriber wants an entry. It runs on the subscriber's goroutine, so that a slow filter delays only
+// that subscriber, and is not safe for concurrent use. An error closes the stream.
+type LogFilter func(LogEntry) (bool, error)
+
+// Match calls the filter. A nil filter matches every entry.
+func (f LogFilter) Match(e LogEntry) (bool, error) {
+	if f == nil {
+		return true, nil
+	}
+	return f(e)
+}
+
 // SubscribeLogs asks for the recent log entries and for all that follow, from Level
 // upwards.
 //

@@ -12,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/connect/dataplane"
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -57,7 +58,8 @@ func StartProxies(ctx context.Context, cfg ProxyConfig) (*Agent, error) {
 	agent := &dataplane.Agent{Logger: log, Conn: cfg.Agent, Token: cfg.Token}
 	busy := new(activity)
 	proxies := dataplane.New(dataplane.Config{
-		Logger: cfg.Logger, Drain: cfg.Drain, Admin: cfg.Admin, Certificates: cfg.Certificates, Proxies: cfg.Proxies, WatchSnapshots: agent.WatchSnapshots,
+		Logger: cfg.Logger.With(logfield.Actor(dataplane.Name)),
+		Drain:  cfg.Drain, Admin: cfg.Admin, Certificates: cfg.Certificates, Proxies: cfg.Proxies, WatchSnapshots: agent.WatchSnapshots,
 		Shared: cfg.Shared, Lifecycle: cfg.Lifecycle, Listen: cfg.Listen, Memory: cfg.Memory, Tracing: cfg.Tracing, ReportTraffic: agent.ReportTraffic,
 		Guard: func(produce actor.Producer) actor.Producer { return guarded(produce, log, busy) },
 	})

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/logfield"
 )
 
 // EventKind is what has happened to an actor, or to the agent.
@@ -34,7 +36,8 @@ type Event struct {
 }
 
 func (e Event) log(log *zap.Logger) {
-	name, took := zap.String("actor", e.Actor), zap.Duration("took", e.Took)
+	log = log.With(logfield.Lifecycle(string(e.Kind)))
+	name, took := logfield.Printed(logfield.Actor(e.Actor)), zap.Duration("took", e.Took)
 	switch e.Kind {
 	case Advanced:
 		log.Info("an actor is still starting", name, took, zap.String("doing", e.Doing))
@@ -43,7 +46,7 @@ func (e Event) log(log *zap.Logger) {
 	case Running:
 		log.Debug("all actors are running")
 	case Hung:
-		log.Error("an actor is hung: "+e.Doing, name)
+		log.Error("an actor is hung: "+e.Doing, name, logfield.Reason(e.Doing))
 	case Resumed:
 		log.Info("a hung actor has resumed", name, took)
 	case Restarting:

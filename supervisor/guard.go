@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -84,7 +85,8 @@ type crash struct{ reason string }
 func (g *guard) failed(ctx actor.Context, reason any) {
 	msg := ctx.Message()
 	g.log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
-	g.log.Error(fmt.Sprintf("panicked while handling a message: %v", reason), zap.String("message", fmt.Sprintf("%T", msg)))
+	g.log.Error(fmt.Sprintf("panicked while handling a message: %v", reason), zap.String("message", fmt.Sprintf("%T", msg)),
+		logfield.Reason(fmt.Sprint(reason)))
 
 	err := fmt.Errorf("%w (%v)", messages.ErrCrashed, reason)
 	if r, ok := msg.(messages.Refuser); ok {

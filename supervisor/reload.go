@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/leader"
@@ -94,16 +95,16 @@ func awaitHandled(actors []ask.Address) error {
 // logReload logs what a reload has changed.
 func logReload(log *zap.Logger, report messages.ReloadReport) {
 	for _, key := range report.Applied {
-		log.Info("reload: applied " + key)
+		log.Info("reload: applied "+key, logfield.Setting(key))
 	}
 	for _, key := range report.NeedsRestart {
-		log.Warn("reload: needs a restart: " + key)
+		log.Warn("reload: needs a restart: "+key, logfield.Setting(key))
 	}
 	for _, key := range report.NoEffect {
-		log.Warn("reload: has no effect: " + key)
+		log.Warn("reload: has no effect: "+key, logfield.Setting(key))
 	}
 	for _, file := range report.Certificates {
-		log.Info("reload: loaded the certificates in " + file + " anew")
+		log.Info("reload: loaded the certificates in "+file+" anew", logfield.Path(file))
 	}
 	for _, file := range report.LeftOut {
 		log.Warn("reload: " + file)

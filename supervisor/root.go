@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
@@ -188,7 +189,7 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.status.startedAt = time.Now()
 	s.activity = cmp.Or(c.activity, new(activity))
 	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
-	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name), s.activity),
+	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
 		actor.WithMailbox(deferMessages(func() actor.Mailbox { return &rejectingMailbox{actor.Unbounded(&s.counter)(), c.name, &s.rejecting} })),
 		actor.WithDispatcher(s.dispatcher))
 	r.indexByPID[ctx.Self().Id+"/"+c.name] = i // the child may send messages before SpawnNamed returns
@@ -352,7 +353,7 @@ func (r *root) finish(ctx actor.Context) {
 	}
 	r.report(Event{Kind: Ended})
 	if r.ran { // after a failed start, the line would only distract from the error
-		r.log.Info("actors stopped in this order: " + strings.Join(r.stopOrder, ", "))
+		r.log.Info("actors stopped in this order: "+strings.Join(r.stopOrder, ", "), logfield.StopOrder(r.stopOrder))
 	}
 	select {
 	case r.startResult <- errors.Join(r.err, errStopped):

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -27,7 +28,7 @@ func NewSystem(log *slog.Logger) *actor.ActorSystem {
 	sys := ask.NewSystem(
 		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log }),
 		actor.WithDeadLetterThrottleCount(3),
-		actor.WithDeadLetterThrottleInterval(time.Second),
+		actor.WithDeadLetterThrottleInterval(20*time.Millisecond), // a goroutine waits for this long, even after the agent has stopped
 		actor.WithDeadLetterRequestLogging(false),
 	)
 	work.Enable(sys)
@@ -44,6 +45,8 @@ type Agent struct {
 
 	lan         *messages.Published[messages.PoolView]
 	replacement func(context.Context) string // see awaitReplacement
+	registered  func(context.Context) bool   // nil for proxies
+	gossipCalls *sync.WaitGroup              // nil for proxies
 }
 
 // Encrypted reports whether the agent's gossip is encrypted, with a key from the
@@ -151,6 +154,15 @@ func (a *Agent) Stop() { a.root.Tell(&stopAgent{}) }
 
 // Done is closed when the agent has ended, for whatever reason. It then writes no more files, unless Err names unfinished work.
 func (a *Agent) Done() <-chan struct{} { return a.done }
+
+// AwaitGoroutines waits for Done, and then for the gossip broadcasts that the stop has interrupted, which time out after 5 s.
+// A process that exits with its agent does not need it.
+func (a *Agent) AwaitGoroutines() {
+	<-a.done
+	if a.gossipCalls != nil {
+		a.gossipCalls.Wait()
+	}
+}
 
 // Err returns why the agent has ended. It is valid after Done is closed. It is nil if the
 // agent was told to end and every actor stopped in time.

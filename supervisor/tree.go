@@ -48,6 +48,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/limits"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/memory"
 	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
@@ -114,6 +115,7 @@ type builder struct {
 	ownConns       chan net.Conn // from this agent to its HTTP listener
 	memory         *memory.Budget
 	counted        atomic.Pointer[counted]
+	gossipCalls    sync.WaitGroup
 	restarted      bool // the catalog may have check results from before this start
 
 	healthActivity, meshActivity activity // shared by these actors and their children
@@ -270,7 +272,7 @@ func (b *builder) close() {
 // start starts the actors of the tree.
 func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 	a, err := startTree(ctx, b.sys, tree, treeOptions{
-		log:       b.cfg.Logger.Named("agent"),
+		log:       b.logger(Name).Named("agent"),
 		reload:    b.reload(),
 		trace:     b.cfg.Trace,
 		server:    b.serverRole(),
@@ -279,7 +281,7 @@ func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 		conditions: &b.conditions,
 	})
 	if a != nil {
-		a.lan, a.replacement = &b.lan, b.awaitReplacement
+		a.lan, a.replacement, a.registered, a.gossipCalls = &b.lan, b.awaitReplacement, b.registered, &b.gossipCalls
 	}
 	return a, err
 }
@@ -292,6 +294,9 @@ func (b *builder) address(name string) ask.Address {
 	}
 	return ask.At(b.sys, b.sys.NewLocalPID(path(name)))
 }
+
+// logger returns the logger of an actor.
+func (b *builder) logger(name string) *zap.Logger { return b.cfg.Logger.With(logfield.Actor(name)) }
 
 // has reports whether the tree of this agent has the actor.
 func (b *builder) has(name string) bool {
@@ -384,26 +389,26 @@ func (b *builder) tree() []child {
 }
 
 func (b *builder) logs() actor.Producer {
-	return logs.New(logs.Config{Logger: b.cfg.Logger, Control: b.cfg.LogControl, Conditions: b.reporter(logs.Name)})
+	return logs.New(logs.Config{Logger: b.logger(logs.Name), Control: b.cfg.LogControl, Conditions: b.reporter(logs.Name)})
 }
 
 func (b *builder) audit() actor.Producer {
-	return audit.New(audit.Config{Logger: b.cfg.Logger, Out: b.cfg.Audit})
+	return audit.New(audit.Config{Logger: b.logger(audit.Name), Out: b.cfg.Audit})
 }
 
 func (b *builder) host() actor.Producer {
 	return host.New(host.Config{
-		Logger: b.cfg.Logger, DataDir: b.cfg.DataDir, Metrics: b.cfg.HostMetrics, Conditions: b.reporter(host.Name),
+		Logger: b.logger(host.Name), DataDir: b.cfg.DataDir, Metrics: b.cfg.HostMetrics, Conditions: b.reporter(host.Name),
 		Advertised: b.cfg.LAN.Advertise.Addr(),
 	})
 }
 
 func (b *builder) files() actor.Producer {
-	return files.New(files.Config{Logger: b.cfg.Logger, Supervisor: b.self(), List: b.cfg.WatchFiles, TLS: b.cfg.Settings.TLS})
+	return files.New(files.Config{Logger: b.logger(files.Name), Supervisor: b.self(), List: b.cfg.WatchFiles, TLS: b.cfg.Settings.TLS})
 }
 
 func (b *builder) catalog() actor.Producer {
-	return catalog.New(catalog.Config{Logger: b.cfg.Logger, FSM: b.fsm})
+	return catalog.New(catalog.Config{Logger: b.logger(catalog.Name), FSM: b.fsm})
 }
 
 // access returns the access of an actor of this agent to the endpoints of the servers.
@@ -412,7 +417,7 @@ func (b *builder) access(name string) dispatch.Access { return b.invoker.As(acl.
 func (b *builder) router() actor.Producer {
 	return router.New(router.Config{
 		Secure:       b.cfg.Secure != nil,
-		Logger:       b.cfg.Logger,
+		Logger:       b.logger(router.Name),
 		Datacenter:   b.cfg.Node.Datacenter,
 		LAN:          &b.lan,
 		WAN:          b.wanView(),
@@ -433,10 +438,10 @@ func (b *builder) leader() actor.Producer {
 	if b.cfg.HealthMetrics {
 		metric.ServiceInstances.Provide(b.serviceMetrics())
 	}
-	logOverrides := sync.OnceFunc(func() { leader.LogOverrides(b.cfg.Logger, b.fsm.View(), b.cfg.HTTP.DenyIntentions) })
+	logOverrides := sync.OnceFunc(func() { leader.LogOverrides(b.logger(leader.Name), b.fsm.View(), b.cfg.HTTP.DenyIntentions) })
 	cfg := leader.Config{
 		Conditions: b.reporter(leader.Name),
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(leader.Name),
 		NodeName:   b.cfg.Node.Name,
 		Datacenter: b.cfg.Node.Datacenter,
 		Raft:       b.address(raft.Name),
@@ -449,7 +454,7 @@ func (b *builder) leader() actor.Producer {
 		SetCheck:   b.setNodeCheck,
 		Initialize: func(ctx context.Context, term *leading.Term) error {
 			logOverrides()
-			leader.LogForeignTenants(b.cfg.Logger, b.fsm.View())
+			leader.LogForeignTenants(b.logger(leader.Name), b.fsm.View())
 			return leader.Initialize(ctx, b.access(leader.Name), b.fsm.View(), b.datacenterDefaults(term))
 		},
 		AliveMembers:  b.aliveMembers,
@@ -478,7 +483,7 @@ func (b *builder) leader() actor.Producer {
 func (b *builder) sessions() actor.Producer {
 	return session.New(session.Config{
 		Conditions: b.reporter(session.Name),
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(session.Name),
 		Datacenter: b.cfg.Node.Datacenter,
 		Raft:       b.address(raft.Name),
 		Status:     &b.raft,
@@ -519,18 +524,18 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 	if a := b.cfg.ACL; a.Enabled {
 		d.ACL = &leader.ACL{
 			Term: term, Primary: b.primary(), InitialManagement: a.InitialManagement,
-			Policies: a.FirstPolicies, Tokens: a.FirstTokens, Logger: b.cfg.Logger.Named("consul"),
+			Policies: a.FirstPolicies, Tokens: a.FirstTokens, Logger: b.logger(leader.Name).Named("consul"),
 		}
 	}
 	d.ConfigEntries = b.bootstrapEntries()
 	d.Rejected = func(err error) {
-		b.cfg.Logger.Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err))
+		b.logger(leader.Name).Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err))
 	}
 	return d
 }
 
 func (b *builder) leave() actor.Producer {
-	cfg := leave.Config{Logger: b.cfg.Logger, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
+	cfg := leave.Config{Logger: b.logger(leave.Name), Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
 	for _, s := range leavePlan {
 		if b.has(s.Owner) {
 			cfg.Plan = append(cfg.Plan, s)

@@ -17,7 +17,7 @@ import (
 
 func (b *builder) meshAuthority() actor.Producer {
 	return authority.New(authority.Config{
-		Logger:      b.cfg.Logger,
+		Logger:      b.logger(authority.Name),
 		Datacenter:  b.cfg.Node.Datacenter,
 		Primary:     b.cfg.Node.PrimaryDatacenter,
 		Raft:        b.address(raft.Name),

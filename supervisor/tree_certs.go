@@ -17,7 +17,7 @@ import (
 
 func (b *builder) certs() actor.Producer {
 	cfg := certs.Config{
-		Logger: b.cfg.Logger, TLS: b.cfg.Settings.TLS, Keychain: b.keychain, Server: b.cfg.Server, Telemetry: b.cfg.CertTelemetry,
+		Logger: b.logger(certs.Name), TLS: b.cfg.Settings.TLS, Keychain: b.keychain, Server: b.cfg.Server, Telemetry: b.cfg.CertTelemetry,
 		IssueLeaf: func(ctx context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 			return certs.IssueLeaf(ctx, b.invoker.As(acl.Token(r.Token.Reveal())), r)
 		},

@@ -48,8 +48,8 @@ const raftStopBudget = 10 * time.Second
 func (b *builder) raftNode() actor.Producer {
 	cfg := b.cfg
 	return raft.New(raft.Config{
-		Logger:       cfg.Logger,
-		Library:      logs.Hclog(cfg.Logger.Named("raft")),
+		Logger:       b.logger(raft.Name),
+		Library:      logs.Hclog(b.logger(raft.Name).Named("raft")),
 		FSM:          b.fsm,
 		NodeID:       cfg.Node.ID,
 		Advertise:    cfg.ServerRPC.Advertise,
@@ -134,7 +134,7 @@ func (b *builder) runsConsul(address string) bool {
 
 func (b *builder) autopilotActor() actor.Producer {
 	return autopilot.New(autopilot.Config{
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(autopilot.Name),
 		NodeID:     b.cfg.Node.ID,
 		Datacenter: b.cfg.Node.Datacenter,
 		Raft:       b.address(raft.Name),
@@ -178,7 +178,7 @@ func (b *builder) nodeMeta(id string) map[string]string {
 
 func (b *builder) serverRPC() actor.Producer {
 	return serverrpc.New(serverrpc.Config{
-		Logger:            b.cfg.Logger,
+		Logger:            b.logger(serverrpc.Name),
 		Addr:              b.cfg.ServerRPC.Bind,
 		AlsoLoopback:      b.cfg.ServerRPC.AlsoLoopback,
 		Raft:              b.address(raft.Name),
@@ -213,7 +213,7 @@ func (b *builder) maxRequest() int {
 func (b *builder) replica() actor.Producer {
 	return replica.New(replica.Config{
 		Conditions: b.reporter(replica.Name),
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(replica.Name),
 		Snapshot: func(ctx context.Context, args *wire.ReplicaSnapshotRequest) (*wire.ReplicaSnapshot, error) {
 			page := new(wire.ReplicaSnapshot)
 			return page, dispatch.Read(ctx, b.replicaAccess(), endpoint.ReplicaSnapshot, args, page)
@@ -232,6 +232,7 @@ func (b *builder) replica() actor.Producer {
 func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
 	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
+	log := b.logger(lanName)
 	var gateways messages.GatewayDial
 	actorName, registrations := lanName, b.address(local.Name)
 	if pool == messages.WAN {
@@ -251,8 +252,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		tags[healthtag.Name] = healthtag.Starting // the local actor removes it
 	}
 	return gossip.New(gossip.Config{
-		Logger:           cfg.Logger,
-		LogOutput:        logs.StdWriter(cfg.Logger),
+		Logger:           log,
+		LogOutput:        logs.StdWriter(log),
+		Calls:            &b.gossipCalls,
 		Pool:             pool,
 		NodeName:         name,
 		NodeID:           cfg.Node.ID,

@@ -17,7 +17,7 @@ import (
 func (b *builder) federation() actor.Producer {
 	return federation.New(federation.Config{
 		Conditions: b.reporter(federation.Name),
-		Logger:     b.cfg.Logger, Datacenter: b.cfg.Node.Datacenter, Primary: b.primaryName(),
+		Logger:     b.logger(federation.Name), Datacenter: b.cfg.Node.Datacenter, Primary: b.primaryName(),
 		Raft: b.address(raft.Name), Status: &b.raft, Routes: &b.routes, View: b.fsm.View,
 		Call: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
 			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)

@@ -22,7 +22,7 @@ import (
 func (b *builder) grpc() actor.Producer {
 	cfg := b.cfg
 	conf := grpc.Config{
-		Logger:     cfg.Logger,
+		Logger:     b.logger(grpc.Name),
 		Plain:      cfg.GRPC.Plain,
 		Secure:     cfg.GRPC.Secure,
 		TLS:        b.grpcTLS(),

@@ -20,8 +20,8 @@ import (
 
 func (b *builder) handler() actor.Producer {
 	return handler.New(handler.Config{
-		Logger:  b.cfg.Logger,
-		Library: logs.Hclog(b.cfg.Logger.Named("agent")),
+		Logger:  b.logger(handler.Name),
+		Library: logs.Hclog(b.logger(handler.Name).Named("agent")),
 		Watches: b.cfg.Settings.Watches,
 		Client:  b.apiClient,
 	})

@@ -52,7 +52,7 @@ func (b *builder) wanView() *messages.Published[messages.PoolView] {
 func (b *builder) dns() actor.Producer {
 	began := time.Now()
 	return dns.New(dns.Config{
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(dns.Name),
 		Conditions: b.reporter(dns.Name),
 		Addrs:      b.cfg.DNS.Addrs,
 		Domain:     b.cfg.DNS.Domain,
@@ -138,7 +138,7 @@ func (b *builder) atAddress(ctx context.Context, addr netip.Addr, opts wire.Quer
 func (b *builder) http() actor.Producer {
 	cfg := b.cfg
 	return http.New(http.Config{
-		Logger:         cfg.Logger,
+		Logger:         b.logger(http.Name),
 		Addrs:          cfg.HTTP.Addrs,
 		TLSAddrs:       cfg.HTTP.TLSAddrs,
 		TLS:            b.keychain.HTTPS(),
@@ -186,6 +186,8 @@ func (b *builder) http() actor.Producer {
 		LogJSON:    logs.AppendJSON,
 		ParseLevel: logs.ParseLevel,
 		Metrics:    cfg.HTTP.Metrics,
+
+		ParseLogFilter: logs.ParseFilter,
 	})
 }
 
@@ -231,7 +233,7 @@ func (b *builder) rpc() actor.Producer {
 		rules = rpc.HTTPRules{BlockEndpoints: cfg.HTTP.BlockEndpoints, AllowWriteFrom: cfg.HTTP.AllowWriteFrom}
 	}
 	return rpc.New(rpc.Config{
-		Logger:     cfg.Logger,
+		Logger:     b.logger(rpc.Name),
 		Listeners:  cfg.RPC.Listeners,
 		Socket:     cfg.Sockets,
 		Explicit:   cfg.RPC.Explicit,
@@ -263,6 +265,8 @@ func (b *builder) rpc() actor.Producer {
 		Format:     logs.AppendText,
 		FormatJSON: logs.AppendJSON,
 		ParseLevel: logs.ParseLevel,
+
+		ParseLogFilter: logs.ParseFilter,
 
 		HTTPMaxConnsPerClient: cfg.Settings.HTTP.MaxConnsPerClient,
 	})

@@ -10,7 +10,7 @@ import (
 func (b *builder) peering() actor.Producer {
 	return peering.New(peering.Config{
 		Conditions: b.reporter(peering.Name),
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(peering.Name),
 		Datacenter: b.cfg.Node.Datacenter,
 		Raft:       b.address(raft.Name),
 		Status:     &b.raft,

@@ -28,7 +28,7 @@ import (
 func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
-		Logger: b.cfg.Logger, Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
+		Logger: b.logger(tokens.Name), Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
 		Checks: b.tokenChecks(), Managed: b.managedTokens,
 	})
 }
@@ -204,7 +204,7 @@ func (b *builder) aclCopies() endpoint.ACLCopies {
 func (b *builder) replication() actor.Producer {
 	a := b.cfg.ACL
 	return replication.New(replication.Config{
-		Logger:     b.cfg.Logger,
+		Logger:     b.logger(replication.Name),
 		Datacenter: b.cfg.Node.Datacenter,
 		Primary:    b.cfg.Node.PrimaryDatacenter,
 		Raft:       b.address(raft.Name),

@@ -52,7 +52,7 @@ func unverifiedPool(source netip.Addr, conf *tls.Config) *client.Pool {
 
 func (b *builder) credentialsActor() actor.Producer {
 	return credentials.New(credentials.Config{
-		Logger: b.cfg.Logger, Agent: b.cfg.Secure.Agent, Current: &b.credentials,
+		Logger: b.logger(credentials.Name), Agent: b.cfg.Secure.Agent, Current: &b.credentials,
 		Save: func(c *enroll.Credentials) error { return c.Save(b.cfg.DataDir) },
 		Call: func(ctx context.Context, args *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
 			return dispatch.Do(ctx, b.access(credentials.Name), operations.CredentialsSync, args, reply)
@@ -83,7 +83,7 @@ func (b *builder) otherServers() (addresses []string) {
 
 func (b *builder) issuer() actor.Producer {
 	return issuer.New(issuer.Config{
-		Logger: b.cfg.Logger, Raft: b.address(raft.Name), Gossip: b.address(lanName), Audit: b.address(audit.Name),
+		Logger: b.logger(issuer.Name), Raft: b.address(raft.Name), Gossip: b.address(lanName), Audit: b.address(audit.Name),
 		Status: &b.raft, LAN: &b.lan, View: b.fsm.View, Conditions: b.reporter(issuer.Name),
 		Own: &b.credentials, ManagementToken: b.cfg.Secure.ManagementToken, OtherClients: b.cfg.Settings.TLS.AutoEncrypt.Signs(),
 	})

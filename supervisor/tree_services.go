@@ -27,7 +27,7 @@ import (
 func (b *builder) localState() actor.Producer {
 	n, s := b.cfg.Node, b.cfg.Services
 	cfg := local.Config{
-		Logger:             b.cfg.Logger,
+		Logger:             b.logger(local.Name),
 		Node:               b.node(),
 		Server:             b.cfg.Server,
 		Services:           b.cfg.Settings.Services,
@@ -80,7 +80,7 @@ func (b *builder) node() *wire.Node {
 
 func (b *builder) event() actor.Producer {
 	return event.New(event.Config{
-		Logger:   b.cfg.Logger,
+		Logger:   b.logger(event.Name),
 		NodeName: b.cfg.Node.Name,
 		LAN:      b.address(lanName),
 		Local:    &b.local,
@@ -100,7 +100,7 @@ func (b *builder) job() actor.Producer {
 		return b.invoker.As(b.callerFor(messages.TokenForAgent, messages.TokenForRequests))
 	}
 	return job.New(job.Config{
-		Logger:   b.cfg.Logger,
+		Logger:   b.logger(job.Name),
 		NodeName: b.cfg.Node.Name,
 		Read: func(ctx context.Context, key string, stale bool) ([]byte, error) {
 			return job.ReadKey(ctx, access(), &wire.KeyRequest{Datacenter: b.cfg.Node.Datacenter, Key: key, QueryOptions: wire.QueryOptions{AllowStale: stale}})
@@ -116,7 +116,7 @@ func (b *builder) job() actor.Producer {
 func (b *builder) coordinates() actor.Producer {
 	cfg := coordinate.Config{
 		Conditions:       b.reporter(coordinate.Name),
-		Logger:           b.cfg.Logger,
+		Logger:           b.logger(coordinate.Name),
 		NodeName:         b.cfg.Node.Name,
 		Datacenter:       b.cfg.Node.Datacenter,
 		LAN:              &b.lan,
@@ -145,9 +145,9 @@ func (b *builder) orDefaultToken(c acl.Caller) acl.Caller {
 }
 
 func (b *builder) health() actor.Producer {
-	s, log := b.cfg.Services, b.cfg.Logger.Named("agent").Named(health.Name)
+	s, log := b.cfg.Services, b.logger(health.Name).Named("agent").Named(health.Name)
 	cfg := health.Config{
-		Logger:   b.cfg.Logger,
+		Logger:   b.logger(health.Name),
 		View:     &b.local,
 		Local:    b.address(local.Name),
 		NodeName: b.cfg.Node.Name,
@@ -200,9 +200,9 @@ func (b *builder) reload() func() (*messages.Reconfigure, messages.ReloadReport,
 }
 
 func (b *builder) mesh() actor.Producer {
-	log := b.cfg.Logger.Named("agent").Named(mesh.Name)
+	log := b.logger(mesh.Name).Named("agent").Named(mesh.Name)
 	return mesh.New(mesh.Config{
-		Logger: b.cfg.Logger, Server: b.cfg.Server, Node: b.node(), Datacenter: b.cfg.Node.Datacenter, DefaultDeny: b.cfg.HTTP.DenyIntentions,
+		Logger: b.logger(mesh.Name), Server: b.cfg.Server, Node: b.node(), Datacenter: b.cfg.Node.Datacenter, DefaultDeny: b.cfg.HTTP.DenyIntentions,
 		CentralConfig: b.cfg.Services.CentralConfig, Domains: b.cfg.DNS.Domain + " " + b.cfg.DNS.AltDomain,
 		Local: &b.local, Tokens: &b.tokens, Watches: b.follower, Invoker: b.invoker, Certs: b.address(certs.Name), NoBalancing: b.cfg.GRPC.NoXDSBalancing,
 		Conditions: b.reporter(mesh.Name), DataDir: b.absoluteDataDir(),

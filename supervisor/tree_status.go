@@ -20,7 +20,7 @@ import (
 func (b *builder) status() actor.Producer {
 	return status.New(status.Config{
 		Roster: b.roster(), MeshConditions: b.meshConditions, HasServices: b.hasServices,
-		Logger: b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
+		Logger: b.logger(status.Name), NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
 		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Risks: slices.Concat(b.cfg.Risks, sharedRoutingRisks(&b.cfg)),
 		Send: func(ctx context.Context, report *statusrpc.Report) (statusrpc.Receipt, error) {

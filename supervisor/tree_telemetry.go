@@ -14,7 +14,7 @@ import (
 func (b *builder) telemetry() actor.Producer {
 	return telemetry.New(telemetry.Config{
 		Conditions: b.reporter(telemetry.Name),
-		Logger:     b.cfg.Logger, NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Status: &b.raft,
+		Logger:     b.logger(telemetry.Name), NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Status: &b.raft,
 		Send: func(ctx context.Context, report *trafficrpc.Report, receipt *trafficrpc.Receipt) error {
 			return dispatch.Do(ctx, b.access(telemetry.Name), operations.ReportTraffic, report, receipt)
 		},

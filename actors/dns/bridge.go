@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -178,7 +179,7 @@ func (s *server) recoverPanic(w dns.ResponseWriter, req *dns.Msg) {
 	if p := recover(); p != nil {
 		metric.DNSPanic.Add(1)
 		s.log.Error("the DNS listener panicked on a query", zap.Any("panic", p),
-			zap.Strings("question", questions(req)), zap.ByteString("stack", debug.Stack()))
+			zap.String("question", strings.Join(questions(req), ", ")), zap.ByteString("stack", debug.Stack()))
 		s.sendServerFailure(w, req)
 	}
 }
@@ -192,7 +193,7 @@ func (s *server) sendServerFailure(w dns.ResponseWriter, req *dns.Msg) {
 func (s *server) write(w dns.ResponseWriter, req, m *dns.Msg) {
 	raw, err := m.Pack()
 	if err != nil {
-		s.log.Error("cannot encode a DNS response", zap.Strings("question", questions(req)), zap.Error(err))
+		s.log.Error("cannot encode a DNS response", zap.String("question", strings.Join(questions(req), ", ")), zap.Error(err))
 		s.sendServerFailure(w, req)
 		return
 	}

@@ -215,7 +215,7 @@ func (a *gossipActor) addressChecked(msg *addressChecked) {
 	if msg.result == duplicate && msg.claim.isMove() {
 		a.lib.reject(rejection{from: msg.claim.claimed.Addr, cause: condition.DuplicateNode, detail: member + " also responds at " + to})
 		if _, ok := a.duplicates.Allow(msg.claim.known.Name, time.Now()); ok {
-			a.log.Warn(fmt.Sprintf("%s %s also responds at %s; unless both addresses belong to one agent, two agents have the same node ID, probably from a copied data directory: "+
+			a.logOf(msg.claim.claimed).Warn(fmt.Sprintf("%s %s also responds at %s; unless both addresses belong to one agent, two agents have the same node ID, probably from a copied data directory: "+
 				"stop the copy, and start it with its own name and an empty data directory", a.cfg.logPrefix(), member, to))
 		}
 	}
@@ -223,8 +223,8 @@ func (a *gossipActor) addressChecked(msg *addressChecked) {
 		return
 	}
 	if msg.err != nil {
-		a.log.Warn(fmt.Sprintf("%s %s has moved to %s, but memberlist keeps its old address until the pool has detected that it is gone from there", a.cfg.logPrefix(), member, to), zap.Error(msg.err))
+		a.logOf(msg.claim.claimed).Warn(fmt.Sprintf("%s %s has moved to %s, but memberlist keeps its old address until the pool has detected that it is gone from there", a.cfg.logPrefix(), member, to), zap.Error(msg.err))
 		return
 	}
-	a.log.Info(fmt.Sprintf("%s %s has moved to %s and no longer responds at its old address", a.cfg.logPrefix(), member, to))
+	a.logOf(msg.claim.claimed).Info(fmt.Sprintf("%s %s has moved to %s and no longer responds at its old address", a.cfg.logPrefix(), member, to))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -34,6 +35,7 @@ const (
 type bridge struct {
 	actor *actor.PID
 	root  *actor.RootContext
+	calls *sync.WaitGroup // see Config.Calls
 
 	events chan serf.Event
 	acked  chan struct{} // signals that the actor has handled the last message of forwardEvents
@@ -172,8 +174,9 @@ func (j *joinAttempt) Refuse(err error) {
 	}
 }
 
-func newBridge(ctx actor.Context) *bridge {
+func newBridge(ctx actor.Context, calls *sync.WaitGroup) *bridge {
 	return &bridge{
+		calls:  calls,
 		actor:  ctx.Self(),
 		root:   ctx.ActorSystem().Root,
 		events: make(chan serf.Event, eventBuffer),
@@ -334,10 +337,10 @@ func (b *bridge) shutdown(s *serf.Serf) {
 // runAsync runs work, which may wait for the network, on a goroutine and sends its result
 // to the actor.
 func runAsync[R any](b *bridge, req askedMessage[R], work func() (R, error)) {
-	go func() {
+	b.calls.Go(func() {
 		value, err := work()
 		b.send(&result[R]{req, value, err})
-	}()
+	})
 }
 
 // join joins the pool through addrs. It ignores older user events unless replay is set.
@@ -418,13 +421,13 @@ func (l *library) rejoinPrevious() {
 
 // prune makes Serf forget members that have left.
 func (b *bridge) prune(s *serf.Serf, names []string) {
-	go func() {
+	b.calls.Go(func() {
 		for _, name := range names {
 			s.RemoveFailedNodePrune(name) //nolint:errcheck // retried with each view while Serf still has the member
 		}
-	}()
+	})
 }
 
 func (b *bridge) setTags(s *serf.Serf, tags map[string]string) {
-	go func() { b.send(&tagsSent{b, s.SetTags(tags)}) }()
+	b.calls.Go(func() { b.send(&tagsSent{b, s.SetTags(tags)}) })
 }

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -116,7 +117,7 @@ func (a *gossipActor) pathTested(msg *pathTested) {
 	if d.record(msg.result, isServer(a.lib.self)); d.cause != was && d.cause != "" {
 		c := a.pathCondition()
 		remedy := condition.Advice(c, a.cfg.NodeName, a.cfg.Datacenter, a.cfg.ManagedKeys != nil)
-		a.log.Error(a.cfg.logPrefix()+" "+c.Detail, zap.String("remedy", remedy))
+		a.log.Error(a.cfg.logPrefix()+" "+c.Detail, zap.String("remedy", remedy), logfield.Cause(string(c.Cause)))
 	}
 	a.reportConditions()
 }
@@ -200,7 +201,8 @@ func (a *gossipActor) reportConditions() {
 		}
 		if c.Cause == condition.ForeignCluster && !slices.Contains(d.reported, c) {
 			remedy := condition.Advice(c, c.Peer, a.cfg.Datacenter, a.cfg.ManagedKeys != nil)
-			a.log.Warn(fmt.Sprintf("%s rejected gossip with %s: %s", a.cfg.logPrefix(), c.Peer, c.Detail), zap.String("remedy", remedy))
+			a.log.Warn(fmt.Sprintf("%s rejected gossip with %s: %s", a.cfg.logPrefix(), c.Peer, c.Detail), zap.String("remedy", remedy),
+				logfield.Cause(string(c.Cause)), logfield.Address(c.Peer))
 		}
 	}
 	if !slices.Equal(all, d.reported) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -35,6 +36,9 @@ type Config struct {
 	// LogOutput takes what Serf and memberlist log: one line a write, such as
 	// "[INFO] serf: EventMemberJoin: a 10.0.0.1", without a time. Nil discards it.
 	LogOutput io.Writer
+
+	// Calls counts the goroutines that wait for one of Serf's broadcasts. A stop cannot cancel them. Optional.
+	Calls *sync.WaitGroup
 
 	Pool       messages.Pool // required
 	NodeName   string        // required; in the WAN pool, NAME.DATACENTER
@@ -105,6 +109,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.NodeID != "" {
 		c.Tags["id"] = c.NodeID
+	}
+	if c.Calls == nil {
+		c.Calls = new(sync.WaitGroup)
 	}
 	if c.LogOutput == nil {
 		c.LogOutput = io.Discard

@@ -70,9 +70,9 @@ func (a *gossipActor) crashChecked(msg *crashChecked) {
 	a.crashChecks.end(msg.member.Name, time.Now())
 	switch member := describe(msg.member); {
 	case msg.err != nil:
-		a.log.Warn(fmt.Sprintf("%s %s seems to be down, but memberlist could not be updated; the pool will detect the failure by its probes", a.cfg.logPrefix(), member), zap.Error(msg.err))
+		a.logOf(msg.member).Warn(fmt.Sprintf("%s %s seems to be down, but memberlist could not be updated; the pool will detect the failure by its probes", a.cfg.logPrefix(), member), zap.Error(msg.err))
 	case msg.suspect:
-		a.log.Info(fmt.Sprintf("%s %s seems to be down, suspecting it", a.cfg.logPrefix(), member))
+		a.logOf(msg.member).Info(fmt.Sprintf("%s %s seems to be down, suspecting it", a.cfg.logPrefix(), member))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -63,12 +64,14 @@ func (a *gossipActor) deregisterTried(msg *deregisterTried) {
 	again := a.shared.deregistrations.tried(d, msg.health, msg.err, time.Now())
 	switch {
 	case msg.err != nil && d.forced && !again:
-		a.log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader, with a token that has node:write", prefix, d.node), zap.Error(msg.err))
+		a.log.Warn(fmt.Sprintf("%s node %q may still be in the catalog; run force-leave again once there is a leader, with a token that has node:write", prefix, d.node), zap.Error(msg.err),
+			logfield.Node(d.node))
 	case msg.err != nil, msg.health != wire.HealthCritical:
 	case d.forced:
-		a.log.Info(fmt.Sprintf("%s node %q was still in the catalog, deregistered it", prefix, d.node))
+		a.log.Info(fmt.Sprintf("%s node %q was still in the catalog, deregistered it", prefix, d.node), logfield.Node(d.node))
 	default:
-		a.log.Info(fmt.Sprintf("%s node %q left while no server was up and was still in the catalog, deregistered it", prefix, d.node))
+		a.log.Info(fmt.Sprintf("%s node %q left while no server was up and was still in the catalog, deregistered it", prefix, d.node),
+			logfield.Node(d.node))
 	}
 	a.deregistering = false
 	a.deregisterNext()

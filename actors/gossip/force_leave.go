@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -34,7 +35,7 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 		})
 		return
 	}
-	a.log.Info(fmt.Sprintf("%s force leaving node %q", a.cfg.logPrefix(), msg.Node), zap.Bool("prune", msg.Prune))
+	a.log.Info(fmt.Sprintf("%s force leaving node %q", a.cfg.logPrefix(), msg.Node), zap.Bool("prune", msg.Prune), logfield.Node(msg.Node))
 	if _, pending := a.forcedLeaves[msg.Node]; pending {
 		a.forcedLeaves[msg.Node] = a.forcedLeaves[msg.Node] || msg.Prune
 		a.refresh(ctx, nil)

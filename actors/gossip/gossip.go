@@ -296,7 +296,7 @@ func (a *gossipActor) start(ctx actor.Context) {
 }
 
 func (a *gossipActor) open(ctx actor.Context) {
-	b := newBridge(ctx)
+	b := newBridge(ctx, a.cfg.Calls)
 	a.bridge = b
 	p := openOptions{cfg: a.cfg, tags: a.advertisedTags(), keys: a.shared.keys, port: a.shared.port, checkOnly: a.cfg.AwaitsRestore()}
 	a.work.Queue("saving the known members and the gossip keys", func() { b.run(p) }) // after the previous instance has released port and files

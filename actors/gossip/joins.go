@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -48,7 +49,7 @@ func (a *gossipActor) join(msg *messages.JoinPool) {
 	if slices.Equal(a.unreached, msg.Addresses) {
 		level = zap.DebugLevel // the router repeats the request every five seconds while all servers are down
 	}
-	a.log.Log(level, fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), msg.Addresses))
+	a.log.Log(level, fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), msg.Addresses), logfield.Addresses(msg.Addresses))
 	attempt := joinAttempt{reason: requestedJoin, req: msg, addrs: msg.Addresses}
 	if !msg.Automatic {
 		attempt.repeatUntil, attempt.prefer = time.Now().Add(failureWait), a.preferredCluster()
@@ -73,7 +74,7 @@ func (a *gossipActor) contact(reason joinReason, addrs []string, prefer string) 
 	if a.shared.leaving || a.lib == nil {
 		return
 	}
-	a.log.Info(fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), addrs))
+	a.log.Info(fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), addrs), logfield.Addresses(addrs))
 	a.bridge.join(a.lib, joinAttempt{reason: reason, addrs: addrs, prefer: prefer}, false)
 }
 
@@ -122,7 +123,8 @@ func (a *gossipActor) joinSnapshotPeers() {
 	}
 	if !a.loggedAlone && len(a.snapshotPeers) > 0 && len(othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName)) == 0 {
 		a.loggedAlone = true
-		a.log.Info(fmt.Sprintf("%s none of the %d peers from the last run is reachable yet, retrying", a.cfg.logPrefix(), len(a.snapshotPeers)))
+		a.log.Info(fmt.Sprintf("%s none of the %d peers from the last run is reachable yet, retrying", a.cfg.logPrefix(), len(a.snapshotPeers)),
+			logfield.Count(len(a.snapshotPeers)))
 	}
 	for _, addr := range a.snapshotPeers.sample() {
 		a.bridge.join(a.lib, joinAttempt{reason: snapshotJoin, addrs: []string{addr}}, false)
@@ -149,7 +151,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 		a.log.Warn(a.cfg.logPrefix() + " the pool no longer accepts the key that this agent encrypted with; the agent now uses another key of its keyring, which the pool accepts")
 	}
 	if msg.reached > 0 && msg.reason != searchJoin {
-		a.log.Info(fmt.Sprintf("%s joined: %d", a.cfg.logPrefix(), msg.reached))
+		a.log.Info(fmt.Sprintf("%s joined: %d", a.cfg.logPrefix(), msg.reached), logfield.Count(msg.reached))
 	}
 	if msg.reached > 0 {
 		a.syncWithClients()

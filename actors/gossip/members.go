@@ -7,7 +7,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
+	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -99,4 +101,9 @@ func addrOf(ip net.IP) netip.Addr {
 // address returns the address of a member as host:port.
 func address(m messages.Member) string {
 	return netip.AddrPortFrom(m.Addr, m.Port).String()
+}
+
+// logOf returns a logger for lines about a member.
+func (a *gossipActor) logOf(m messages.Member) *zap.Logger {
+	return a.log.With(logfield.Node(m.Name), logfield.NodeID(m.Tags["id"]), logfield.Address(address(m)))
 }

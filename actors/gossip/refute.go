@@ -30,7 +30,7 @@ func (a *gossipActor) checkLeaving(members []messages.Member) {
 	ask, more := a.leavingMembers.review(members, a.cfg.NodeName, time.Now())
 	for _, m := range ask {
 		if !a.leavingMembers[m.Name].unreachable {
-			a.log.Info(fmt.Sprintf("%s %s is still listed as leaving; checking whether it is up", a.cfg.logPrefix(), describe(m)))
+			a.logOf(m).Info(fmt.Sprintf("%s %s is still listed as leaving; checking whether it is up", a.cfg.logPrefix(), describe(m)))
 		}
 		a.bridge.requestRefutation(a.lib.serf, m, nil)
 	}
@@ -104,11 +104,11 @@ func (a *gossipActor) refutationRequested(ctx actor.Context, msg *refutationRequ
 	switch {
 	case msg.err == nil:
 		if forced && msg.forceLeave.Prune {
-			a.log.Warn(fmt.Sprintf("%s %s was not pruned because it is alive; prune it once it has failed or left", a.cfg.logPrefix(), member))
+			a.logOf(msg.member).Warn(fmt.Sprintf("%s %s was not pruned because it is alive; prune it once it has failed or left", a.cfg.logPrefix(), member))
 		}
 		return
 	case forced:
-		a.log.Info(fmt.Sprintf("%s %s is unreachable, marking it as left", a.cfg.logPrefix(), member), zap.Bool("prune", msg.forceLeave.Prune))
+		a.logOf(msg.member).Info(fmt.Sprintf("%s %s is unreachable, marking it as left", a.cfg.logPrefix(), member), zap.Bool("prune", msg.forceLeave.Prune))
 		a.forcedLeaves[msg.member.Name] = msg.forceLeave.Prune
 		a.deregisterLater(msg.forceLeave)
 	}
@@ -116,6 +116,6 @@ func (a *gossipActor) refutationRequested(ctx actor.Context, msg *refutationRequ
 	if tracked := a.leavingMembers[msg.member.Name]; forced && tracked != nil {
 		tracked.unreachable = true // no backoff yet: the member's services are deregistered, and it may be back in a moment
 	} else if a.leavingMembers.notReached(msg.member.Name) {
-		a.log.Info(fmt.Sprintf("%s %s is unreachable; it will be marked as left once the pool detects its failure", a.cfg.logPrefix(), member))
+		a.logOf(msg.member).Info(fmt.Sprintf("%s %s is unreachable; it will be marked as left once the pool detects its failure", a.cfg.logPrefix(), member))
 	}
 }

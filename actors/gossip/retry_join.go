@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -35,7 +36,8 @@ func (a *gossipActor) advanceJoinAfter(ctx actor.Context, event joinEvent, last 
 	case joinNow:
 		a.startAttempt(step.prefer)
 	case joinLater:
-		a.log.Warn(fmt.Sprintf("%s join failed, retrying in %s", a.cfg.logPrefix(), step.wait), zap.Error(retryReason(last)))
+		a.log.Warn(fmt.Sprintf("%s join failed, retrying in %s", a.cfg.logPrefix(), step.wait), zap.Error(retryReason(last)),
+			logfield.Addresses(last.addrs), logfield.RetryIn(step.wait))
 		a.startTimer(retryJoinTimer, step.wait)
 	case searchNow:
 		a.search(step.prefer)
@@ -43,7 +45,8 @@ func (a *gossipActor) advanceJoinAfter(ctx actor.Context, event joinEvent, last 
 		a.scheduleSearch(step.wait, last.err)
 	case stayInPool:
 		a.log.Warn(fmt.Sprintf("%s %s %v reached no agent in %d attempts, giving up; the agent stays in its current pool of %d",
-			a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), last.addrs, a.cfg.RetryMax, in.alive+1), zap.Error(last.err))
+			a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), last.addrs, a.cfg.RetryMax, in.alive+1), zap.Error(last.err),
+			logfield.Addresses(last.addrs))
 	case stopAgent:
 		err := a.cfg.errorf("%s %v reached no agent in %d attempts: %w%s", a.cfg.joinFlag("-retry-join"), last.addrs, a.cfg.RetryMax, last.err,
 			unlessKeyMismatch(last.err, "start an agent there, or set "+a.cfg.joinFlag("-retry-max")+" to 0 to keep trying"))

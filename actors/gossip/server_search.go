@@ -14,6 +14,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -66,7 +67,8 @@ func (a *gossipActor) searchFound(ctx actor.Context, msg *agentsFound) {
 func (a *gossipActor) searchJoined(ctx actor.Context, msg *joinAttempt) {
 	switch {
 	case msg.reached > 0 && !a.lacksServers():
-		a.log.Info(fmt.Sprintf("%s found the missing servers through %s %v", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs))
+		a.log.Info(fmt.Sprintf("%s found the missing servers through %s %v", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs),
+			logfield.Addresses(msg.addrs))
 	case msg.err == nil:
 		msg.err = msg.lookupErr
 	case msg.lookupErr != nil:

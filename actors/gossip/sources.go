@@ -10,6 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -69,7 +70,7 @@ func (a *gossipActor) joinFound(ctx actor.Context, msg *agentsFound) {
 		return
 	}
 	if problems != "" {
-		a.log.Warn(a.cfg.logPrefix() + " cannot find all agents to join: " + problems)
+		a.log.Warn(a.cfg.logPrefix()+" cannot find all agents to join: "+problems, logfield.Reason(problems))
 	}
 	a.contact(retryJoin, addrs, msg.prefer)
 }

@@ -39,6 +39,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -302,7 +303,8 @@ func (a *healthActor) deregisterOverdue(ctx actor.Context, msg *deregisterDue) {
 	view := a.view()
 	for _, r := range overdueServices(view, a.criticalSince, time.Now()) {
 		a.log.Info("deregistering a service that has been critical for longer than its check allows",
-			zap.String("service", r.service), zap.String("check", r.check), zap.Duration("timeout", r.after))
+			zap.String("service", r.service), zap.String("check", r.check), zap.Duration("timeout", r.after),
+			logfield.ServiceName(view.Checks[r.check].ServiceName))
 		go deregister(a.cfg.Local, r.service, r.check, a.log)
 	}
 	a.scheduleDeregister(ctx)

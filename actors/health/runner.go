@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -19,6 +20,9 @@ type runner struct {
 
 	timer  *runnerTimer // nil: not set
 	logged string       // the failing status that was logged last; empty while the check passes
+
+	serviceLog *zap.Logger // cached by logger, because each result is logged
+	service    [2]string   // its ID and name
 }
 
 // A runnerTimer is one setting of a runner's timer. A timer may fire while it is being
@@ -58,21 +62,34 @@ func (r *runner) fired(msg *timerFired) bool {
 	return true
 }
 
+// logger also adds the check's service, which a registration can change while the runner continues.
+func (r *runner) logger() *zap.Logger {
+	check := viewOf(r.cfg).Checks[r.id]
+	if check == nil {
+		return r.log
+	}
+	service := [2]string{check.ServiceID, check.ServiceName}
+	if r.serviceLog == nil || r.service != service {
+		r.service, r.serviceLog = service, r.log.With(logfield.Service(check.ServiceID), logfield.ServiceName(check.ServiceName))
+	}
+	return r.serviceLog
+}
+
 // logChange logs the start and the end of a failure. It ignores the status that local has, because a new check is already critical.
 func (r *runner) logChange(res result) {
 	switch {
 	case res.status == wire.HealthPassing && r.logged != "":
 		r.logged = ""
-		r.log.Info("Check is now passing")
+		r.logger().Info("Check is now passing", logfield.Status(res.status))
 	case res.status != wire.HealthPassing && res.status != r.logged:
 		r.logged = res.status
-		r.log.Warn("Check is now "+res.status, zap.String("output", firstLine(res.output)))
+		r.logger().Warn("Check is now "+res.status, zap.String("output", firstLine(res.output)), logfield.Status(res.status))
 	}
 }
 
 // report sends a result to local.
 func (r *runner) report(res result) {
-	r.log.Debug("Check status updated", zap.String("status", res.status))
+	r.logger().Debug("Check status updated", zap.String("status", res.status))
 	sendResult(r.cfg.Local, r.id, res)
 }
 

@@ -104,7 +104,7 @@ func (a *probeActor) handleResult(r result) string {
 	before := a.current().status
 	status, counts := a.debouncer.add(r.status)
 	if !counts {
-		a.log.Debug("Check has not reached its threshold", zap.String("status", r.status))
+		a.logger().Debug("Check has not reached its threshold", zap.String("status", r.status))
 		return before
 	}
 	if before == wire.HealthCritical && r.status == wire.HealthCritical {

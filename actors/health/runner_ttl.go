@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -90,7 +91,7 @@ func (a *ttlActor) startDeadline(ctx actor.Context) {
 
 // expire makes the check critical.
 func (a *ttlActor) expire() {
-	a.log.Warn("Check missed TTL, is now critical")
+	a.logger().Warn("Check missed TTL, is now critical", logfield.Status(wire.HealthCritical))
 	a.logged = wire.HealthCritical
 	a.sendResult(result{wire.HealthCritical, expiredOutput(a.current().output)}, &messages.ReportCheck{})
 }
@@ -98,7 +99,7 @@ func (a *ttlActor) expire() {
 // sendResult sends local a result that is valid until the deadline. An empty status
 // keeps the current result. Local answers the client's report, which is empty if there is no client.
 func (a *ttlActor) sendResult(r result, report *messages.ReportCheck) {
-	a.log.Debug("Check status updated", zap.String("status", r.status))
+	a.logger().Debug("Check status updated", zap.String("status", r.status))
 	a.cfg.Local.Tell(&messages.SetCheckStatus{
 		Asked: report.Asked, ID: a.id, Status: r.status, Output: r.output, Expires: a.deadline, Sender: report.Sender, Authorizer: report.Authorizer,
 	})

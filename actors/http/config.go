@@ -104,6 +104,8 @@ type Config struct {
 	LogText, LogJSON func([]byte, messages.LogEntry) []byte
 	// ParseLevel parses the name of a log level. Required.
 	ParseLevel func(string) (zapcore.Level, error)
+	// ParseLogFilter compiles a filter for the log stream. Required.
+	ParseLogFilter func(context.Context, string) (messages.LogFilter, error)
 
 	// Metrics has the metrics for /v1/agent/metrics. Required.
 	Metrics Metrics

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -32,8 +33,17 @@ func agentMonitor(r *request) (*answer, error) {
 	if r.flag("logjson") {
 		m.format = r.api.cfg.LogJSON
 	}
+	header := http.Header{"Content-Type": {typeText}}
+	if expression := r.param("filter"); expression != "" {
+		filter, err := r.api.cfg.ParseLogFilter(r.Context(), expression)
+		if err != nil {
+			return nil, newError(http.StatusBadRequest, err.Error())
+		}
+		m.filter = filter
+		header.Set(agentrpc.FilteredHeader, "true")
+	}
 	return &answer{
-		header: http.Header{"Content-Type": {typeText}},
+		header: header,
 		stream: func(w http.ResponseWriter) { m.run(r.Context(), w) },
 	}, nil
 }
@@ -43,6 +53,7 @@ type monitor struct {
 	api        *api
 	level      messages.LogLevel
 	format     func([]byte, messages.LogEntry) []byte
+	filter     messages.LogFilter
 	reportStop bool
 
 	out     http.ResponseWriter
@@ -150,12 +161,20 @@ func (m *monitor) writeUpdate(u messages.LogUpdate) error {
 	return m.writeEntry(u.Entry)
 }
 
-// writeEntry writes an entry, unless it was written before the logs actor restarted.
+// writeEntry writes an entry, unless the filter excludes it, or it was written before the logs actor restarted.
 func (m *monitor) writeEntry(e messages.LogEntry) error {
 	if e.Seq <= m.seen {
 		return nil
 	}
 	m.seen = e.Seq
+	matches, err := m.filter.Match(e)
+	if err != nil {
+		last := messages.LogEntry{Time: time.Now(), Level: zapcore.ErrorLevel, Logger: Name, Text: "closing this log stream: " + err.Error()}
+		return errors.Join(err, m.writeLine(last), m.flush())
+	}
+	if !matches {
+		return nil
+	}
 	return m.writeLine(e)
 }
 

@@ -3,10 +3,12 @@ package http
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -159,4 +161,19 @@ func TestMonitorLevel(t *testing.T) {
 	if got := call(newTestAgent(t).api(t), "GET", "/v1/agent/monitor?loglevel=odd", ""); got.Code != http.StatusBadRequest || got.Body.String() != "Unknown log level: odd" {
 		t.Errorf("%d %s", got.Code, got.Body)
 	}
+}
+
+func TestMonitorReportsFailedFilter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestAgent(t)
+		s.handlers["logs"] = newFakeLogs(&messages.LogSubscription{ID: 1, Recent: []messages.LogEntry{entry(1), entry(2)}}).handle
+		a := s.api(t)
+		a.cfg.ParseLogFilter = func(context.Context, string) (messages.LogFilter, error) {
+			return func(messages.LogEntry) (bool, error) { return true, errors.New("too slow") }, nil
+		}
+		p := startMonitor(t.Context(), a, "/v1/agent/monitor?filter=x")
+		if first, second := p.next(), p.next(); !strings.Contains(first, "closing this log stream: too slow") || second != "end" {
+			t.Errorf("got %q and %q, want only the error", first, second)
+		}
+	})
 }

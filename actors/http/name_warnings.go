@@ -1,6 +1,8 @@
 package http
 
 import (
+	"cmp"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
@@ -19,15 +21,17 @@ func newNameWarnings() *throttle.Shared[string] {
 // clients accept. The local actor does the same for the services of this agent.
 func (a *api) warnAboutNames(args *wire.RegisterRequest) {
 	var warnings []string
+	var id, name string
 	if w := definition.NodeNameWarning(args.Node); w != "" {
 		warnings = append(warnings, w)
 	}
 	if args.Service != nil {
+		id, name = cmp.Or(args.Service.ID, args.Service.Service), args.Service.Service
 		warnings = append(warnings, definition.NameWarnings(args.Service)...)
 	}
 	for _, w := range warnings {
 		if _, ok := a.nameWarnings.Allow(w); ok {
-			a.log.Warn(w)
+			a.log.Warn(w, logfield.Node(args.Node), logfield.Service(id), logfield.ServiceName(name))
 		}
 	}
 }

@@ -32,7 +32,7 @@ func agentOperations() []openapi.Operation {
 		{Request: "PUT /v1/agent/reload", ID: "reloadAgent", Summary: "Reload the agent's configuration",
 			Permission: "agent:write", Response: openapi.JSON[messages.ReloadReport]()},
 		{Request: "GET /v1/agent/monitor", ID: "streamLogs", Summary: "Stream the agent's log until the client disconnects",
-			Permission: "agent:read", Query: "loglevel logjson reportstop", Response: openapi.Text()},
+			Permission: "agent:read", Query: "loglevel logjson filter reportstop", Response: openapi.Text()},
 		{Request: "GET /v1/agent/metrics", ID: "getMetrics", Summary: "Get the agent's metrics",
 			Permission: "agent:read", Query: "metrics.format", Response: openapi.JSON[metrics.MetricsSummary]().Or(openapi.Text()),
 			Headers: "X-Consul-Reason", Other: map[int]openapi.Reply{415: {Description: "The Prometheus format is not enabled.", Content: openapi.Text()}}},

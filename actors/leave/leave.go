@@ -23,6 +23,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -166,9 +167,9 @@ func (a *leaveActor) leave(ctx actor.Context, msg *messages.BeginLeave) {
 	}
 	if first {
 		if msg.Stay {
-			a.log.Info("stopping without leaving: " + msg.Why)
+			a.log.Info("stopping without leaving: "+msg.Why, logfield.Reason(msg.Why))
 		} else {
-			a.log.Info("leaving: " + msg.Why)
+			a.log.Info("leaving: "+msg.Why, logfield.Reason(msg.Why))
 		}
 		ctx.Request(ctx.Parent(), &messages.LeaveStarted{Begin: *msg.Repeat()})
 		a.step(ctx)
@@ -231,9 +232,11 @@ func (a *leaveActor) stepDone(ctx actor.Context, msg *messages.StepDone) {
 		return
 	}
 	if line.Err != "" {
-		a.log.Warn(a.verb+": could not "+line.Step, zap.String("error", line.Err), zap.Duration("took", line.Took))
+		a.log.Warn(a.verb+": could not "+line.Step, zap.String("error", line.Err), zap.Duration("took", line.Took),
+			logfield.Step(line.Step), logfield.Owner(line.Owner))
 	} else {
-		a.log.Info(a.verb+": "+line.Step, zap.String("done", line.Note), zap.Duration("took", line.Took))
+		a.log.Info(a.verb+": "+line.Step, zap.String("done", line.Note), zap.Duration("took", line.Took),
+			logfield.Step(line.Step), logfield.Owner(line.Owner))
 	}
 	a.report(line)
 	a.step(ctx)

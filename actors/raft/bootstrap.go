@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -41,7 +42,7 @@ func (a *raftActor) maybeBootstrap() {
 	v := a.cfg.expecting(a.bootstrapExpect).plan(a.cfg.Pool.Load())
 	if v.problem != a.bootstrapProblem {
 		if a.bootstrapProblem = v.problem; v.problem != "" {
-			a.log.Error("bootstrap_expect is waiting: " + v.problem)
+			a.log.Error("bootstrap_expect is waiting: "+v.problem, logfield.Reason(v.problem))
 		}
 	}
 	if len(v.peers) == 0 {
@@ -59,7 +60,7 @@ func (a *raftActor) peersAnswered(msg *peersAnswered) {
 		a.log.Info("bootstrap_expect is waiting for a response", zap.Error(msg.err))
 		a.timers.set(bootstrapTimer, a.sendAfter(bootstrapRetryInterval, &retryBootstrap{}))
 	case msg.hasPeers != "":
-		a.log.Info("server " + msg.hasPeers + " already has a peer set, waiting to be added to it")
+		a.log.Info("server "+msg.hasPeers+" already has a peer set, waiting to be added to it", logfield.Address(msg.hasPeers))
 		a.bootstrapExpect = 0
 		a.publish()
 	default:

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -90,7 +91,7 @@ func (n *node) learnCluster(id string) {
 
 func (a *raftActor) clusterLearned() {
 	n := a.node
-	a.log.Info("this server belongs to the cluster " + n.clusterID())
+	a.log.Info("this server belongs to the cluster "+n.clusterID(), logfield.ClusterID(n.clusterID()))
 	a.advertiseCluster()
 	if n.dir == "" {
 		return

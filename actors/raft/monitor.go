@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -270,7 +271,7 @@ func (a *raftActor) maybeFence() {
 	if reason == "" || !a.quorumReports(func(s *wire.RaftStats) bool { return s.Opposes == a.role.term }) {
 		return
 	}
-	a.log.Warn("electing another leader: "+reason, zap.String("leader", a.role.leaderAddr))
+	a.log.Warn("electing another leader: "+reason, zap.String("leader", a.role.leaderAddr), logfield.Reason(reason))
 	a.node.fence.Store(&fence{leader: a.role.leaderID, term: a.role.term, reason: reason})
 	m.fenceEnd = m.now + fenceElections*m.election.electionTimeout()
 	m.nextFence = m.fenceEnd + fenceBackoff
@@ -306,7 +307,8 @@ func (a *raftActor) publishProgress() {
 	switch {
 	case p.Problem == before.Problem, p.Problem == noLeaderProblem:
 	case p.Problem != "":
-		a.log.Warn("this server is impaired: "+p.Problem, zap.Duration("disk_latency", a.monitor.last.diskLatency.Round(time.Millisecond)), zap.String("leader", a.role.leaderAddr))
+		a.log.Warn("this server is impaired: "+p.Problem, zap.Duration("disk_latency", a.monitor.last.diskLatency.Round(time.Millisecond)), zap.String("leader", a.role.leaderAddr),
+			logfield.Reason(p.Problem))
 	case before.Problem != noLeaderProblem:
 		a.log.Info("this server is no longer impaired")
 	}

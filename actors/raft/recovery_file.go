@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/lib/textfile"
@@ -168,10 +169,10 @@ func (a *raftActor) discardPeersFile(outcome, reason, leader string) {
 	a.monitor.file.objection = ""
 	a.resume()
 	a.log.Warn("this server does not apply peers.json, because "+reason+"; check the peer set with `consul operator raft list-peers`",
-		zap.String("leader", leader))
+		zap.String("leader", leader), logfield.Reason(reason))
 	n.running.Go(func() {
 		if err := n.retirePeersFile(outcome); err != nil {
-			n.log.Error(err.Error())
+			n.log.Error(err.Error(), logfield.Error(err))
 		}
 	})
 }

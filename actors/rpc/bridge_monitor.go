@@ -33,6 +33,7 @@ type monitor struct {
 	draining context.Context // never ends unless the client has set ReportStop
 
 	// Only the goroutine of run uses these.
+	filter  messages.LogFilter
 	lastSeq uint64 // of the newest entry that was sent or lost
 	lost    int    // lines that were lost since the last one that was sent
 }
@@ -43,8 +44,9 @@ type line struct {
 	monitor    *monitor
 	lostBefore int // how many lines were lost before this one
 	entry      messages.LogEntry
-	lossOnly   bool // report only the lost lines; there is no entry
-	stopNotice bool // send agentrpc.StopNotice instead
+	lossOnly   bool  // report only the lost lines; there is no entry
+	stopNotice bool  // send agentrpc.StopNotice instead
+	failure    error // send this error instead, and stop the monitor
 }
 
 // startMonitor serves the monitor command.
@@ -53,7 +55,7 @@ func (c *conn) startMonitor(h agentrpc.RequestHeader) error {
 	if err := c.readBody(&q); err != nil {
 		return err
 	}
-	level, err := c.srv.cfg.ParseLevel(q.LogLevel)
+	level, err := c.srv.cfg.ParseLevel(strings.TrimPrefix(q.LogLevel, agentrpc.FilteredLevel))
 	if err != nil {
 		return c.reply(h.Seq, errors.New(agentrpc.UnknownLogLevel+strings.ToUpper(q.LogLevel)))
 	}
@@ -65,7 +67,7 @@ func (c *conn) startMonitor(h agentrpc.RequestHeader) error {
 		m.format = c.srv.cfg.FormatJSON
 	}
 	m.ctx, m.stop = context.WithCancel(c.ctx)
-	sub, err := m.subscribe()
+	sub, err := m.open(q.Filter)
 	if err != nil {
 		m.stop()
 		return c.reply(h.Seq, err)
@@ -93,6 +95,18 @@ func (c *conn) stopMonitor(h agentrpc.RequestHeader) error {
 		c.monitor = nil
 	}
 	return c.reply(h.Seq, nil)
+}
+
+// open compiles the filter, if there is one, and subscribes.
+func (m *monitor) open(expression string) (*messages.LogSubscription, error) {
+	if expression != "" {
+		filter, err := m.conn.srv.cfg.ParseLogFilter(m.ctx, expression)
+		if err != nil {
+			return nil, err
+		}
+		m.filter = filter
+	}
+	return m.subscribe()
 }
 
 func (m *monitor) subscribe() (*messages.LogSubscription, error) {
@@ -142,6 +156,9 @@ func (m *monitor) forward(sub *messages.LogSubscription) (closed bool) {
 	// The logs actor delivers the remaining entries before it closes a subscription.
 	defer context.AfterFunc(m.draining, func() { m.conn.srv.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) })()
 	for _, e := range unseen(sub.Recent, m.lastSeq) {
+		if !m.wants(e) {
+			continue
+		}
 		select {
 		case m.conn.lines <- m.line(e):
 			m.lastSeq, m.lost = e.Seq, 0
@@ -167,7 +184,7 @@ func (m *monitor) forward(sub *messages.LogSubscription) (closed bool) {
 // forwardEntry sends an entry, or counts it as lost if the buffer is full.
 func (m *monitor) forwardEntry(u messages.LogUpdate) {
 	m.lost += u.Lost
-	if u.Entry.Seq <= m.lastSeq {
+	if u.Entry.Seq <= m.lastSeq || !m.wants(u.Entry) {
 		return
 	}
 	m.lastSeq = u.Entry.Seq
@@ -177,6 +194,19 @@ func (m *monitor) forwardEntry(u messages.LogUpdate) {
 	default:
 		m.lost++
 	}
+}
+
+// wants applies the filter. If the filter fails, the client receives the error as the stream's last record.
+func (m *monitor) wants(e messages.LogEntry) bool {
+	matches, err := m.filter.Match(e)
+	if err == nil {
+		return matches
+	}
+	select {
+	case m.conn.lines <- line{monitor: m, failure: err}:
+	case <-m.ctx.Done():
+	}
+	return false
 }
 
 func (m *monitor) line(e messages.LogEntry) line {
@@ -202,6 +232,11 @@ func (l line) encode(enc *agentrpc.Encoder, text []byte) ([]byte, error) {
 		return text, wire.ErrPermissionDenied // closes the connection
 	}
 	h := &agentrpc.ResponseHeader{Seq: l.monitor.seq}
+	if l.failure != nil {
+		l.monitor.stop()
+		h.Error = l.failure.Error()
+		return text, enc.Encode(h, &agentrpc.LogRecord{})
+	}
 	if l.lostBefore > 0 {
 		text = l.monitor.format(text[:0], lostLinesEntry(time.Now(), l.lostBefore))
 		if err := enc.Encode(h, &agentrpc.LogRecord{Log: string(text)}); err != nil || l.lossOnly {

@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -159,4 +161,19 @@ func TestSlowReader(t *testing.T) {
 	if !reported {
 		t.Error("no line was lost: the buffers of this machine are larger than the test expects")
 	}
+}
+
+func TestMonitorReportsFailedFilter(t *testing.T) {
+	s := newFixture(t, func(cfg *Config) {
+		cfg.ParseLogFilter = func(context.Context, string) (messages.LogFilter, error) {
+			return func(messages.LogEntry) (bool, error) { return true, errors.New("too slow") }, nil
+		}
+	})
+	actortest.AwaitReady(t, s.parent)
+	s.subscription(7, entry(1, "recent"), entry(2, "recent"))
+	c := s.connectWithHandshake(t)
+	c.send(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: agentrpc.FilteredLevel + "INFO", Filter: "x"})
+	c.wantHeader("")
+	c.wantHeader("too slow")
+	actortest.Next[*messages.UnsubscribeLogs](t, s.logs)
 }

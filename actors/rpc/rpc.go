@@ -96,6 +96,8 @@ type Config struct {
 	Format     func([]byte, messages.LogEntry) []byte
 	FormatJSON func([]byte, messages.LogEntry) []byte
 	ParseLevel func(string) (messages.LogLevel, error)
+	// ParseLogFilter compiles a filter for the log stream. Required.
+	ParseLogFilter func(context.Context, string) (messages.LogFilter, error)
 
 	// Zero means the default.
 	MaxConns         int           // open connections; further ones are closed

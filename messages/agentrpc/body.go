@@ -67,7 +67,16 @@ type MonitorRequest struct {
 	JSON     bool   // ours: send lines as JSON objects instead of text
 
 	ReportStop bool `codec:",omitempty"` // ours: end the stream with StopNotice if the agent stops gracefully
+
+	// Filter is ours: send only the lines whose fields match this expression. Put FilteredLevel before the LogLevel.
+	Filter string `codec:",omitempty"`
 }
+
+// These let a client detect an agent that would ignore its log filter.
+const (
+	FilteredLevel  = "filtered-"             // over RPC, such an agent rejects a LogLevel with this prefix
+	FilteredHeader = "X-Consul-Log-Filtered" // over HTTP, its response lacks this header
+)
 
 // StopNotice is the last line of a log stream, also over HTTP, if the client has asked for it. No log line equals it.
 const StopNotice = "The agent is stopping gracefully, so the log ends here."

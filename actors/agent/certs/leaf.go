@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
@@ -181,7 +182,7 @@ func (a *certsActor) leafIssued(ctx actor.Context, msg *issued) {
 		have = a.loads.leaves.add(msg.key, msg.cert, msg.root, time.Now(), rand.Float64())
 	} else if have = a.loads.leaves.keep(msg.key, msg.root.index, time.Now()); have != nil {
 		a.log.Warn("cannot renew a service's leaf certificate; keeping the current one",
-			zap.String("service", msg.key.service), zap.Time("valid_until", have.cert.ValidBefore), zap.Error(msg.err))
+			zap.String("service", msg.key.service), logfield.ServiceName(msg.key.service), zap.Time("valid_until", have.cert.ValidBefore), zap.Error(msg.err))
 		if last := len(service.requests) - 1; service.requests[last].GetLeaf == msg.request { // try another token next time
 			service.requests = slices.Insert(service.requests[:last], 0, service.requests[last])
 		}

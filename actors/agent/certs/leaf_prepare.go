@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -46,7 +47,8 @@ func (a *certsActor) prepareNext(ctx actor.Context) {
 		self := mailbox.Self(ctx)
 		go func() {
 			if err := a.requestLeaf(self, request); err != nil {
-				a.log.Debug("cannot prefetch a service's leaf certificate", zap.String("service", next.Service), zap.Error(err))
+				a.log.Debug("cannot prefetch a service's leaf certificate", zap.String("service", next.Service), zap.Error(err),
+					logfield.ServiceName(next.Service))
 			}
 			self.Tell(&leafPrepared{a})
 		}()

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -69,7 +70,7 @@ func handle(ctx context.Context, w *messages.Watch, index uint64, result any, lo
 	}
 	if err != nil && ctx.Err() != nil {
 		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload",
-			zap.Strings("program", w.Args[:min(len(w.Args), 1)]), zap.String("output", output.String()))
+			zap.String("program", strings.Join(w.Args[:min(len(w.Args), 1)], "")), zap.String("output", output.String()))
 		return
 	}
 	if err != nil {

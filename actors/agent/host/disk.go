@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -88,6 +89,6 @@ func (a *hostActor) reportDisk(c statusrpc.Condition) {
 		return
 	}
 	c.Subject = a.cfg.DataDir
-	a.log.Warn("writes to the data directory may fail: "+c.Detail, zap.String("path", a.cfg.DataDir))
+	a.log.Warn("writes to the data directory may fail: "+c.Detail, zap.String("path", a.cfg.DataDir), logfield.Cause(string(c.Cause)))
 	a.cfg.Conditions.Set("disk", c)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh"
@@ -115,9 +116,10 @@ func (a *localActor) centralChanged(ctx actor.Context, msg *centralChanged) {
 		}
 	case wire.IsDenied(msg.err):
 		differs = a.state.resolve(w.id, a.state.central[w.id])
-		a.log.Warn(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err), zap.String("remedy", `its token needs service:read for "`+w.args.Name+`"`))
+		a.log.Warn(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err), zap.String("remedy", `its token needs service:read for "`+w.args.Name+`"`),
+			logfield.ServiceName(w.args.Name))
 	default:
-		a.log.Debug(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err))
+		a.log.Debug(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err), logfield.ServiceName(w.args.Name))
 	}
 	if differs && !w.holds {
 		a.sync(ctx)

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
@@ -124,13 +125,14 @@ func (a *localActor) logOddNames(records []record) {
 	for _, r := range records {
 		if r.movedFrom != "" {
 			a.log.Warn("renamed a check whose ID belongs to a different service; deregister it, and register it with another ID",
-				zap.String("service", r.check.ServiceID), zap.String("from", r.movedFrom), zap.String("to", r.id))
+				zap.String("service", r.check.ServiceID), zap.String("from", r.movedFrom), zap.String("to", r.id),
+				logfield.ServiceName(r.check.ServiceName), logfield.Check(r.id))
 		}
 		if r.service == nil {
 			continue
 		}
 		for _, odd := range definition.NameWarnings(r.service) {
-			a.log.Warn(odd)
+			a.log.Warn(odd, logfield.Service(r.service.ID), logfield.ServiceName(r.service.Service))
 		}
 	}
 }

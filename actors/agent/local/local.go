@@ -47,6 +47,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
@@ -367,7 +368,7 @@ func (a *localActor) loaded(ctx actor.Context, msg *loaded) {
 			err = errors.Join(err, p)
 			continue
 		}
-		a.log.Warn(p.Error())
+		a.log.Warn(p.Error(), logfield.Error(p))
 	}
 	if err != nil {
 		ctx.Request(ctx.Parent(), &messages.StartFailed{Err: err})

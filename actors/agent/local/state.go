@@ -73,6 +73,8 @@ type removal struct {
 	token      string
 	fromConfig bool
 	serviceID  string // of a check
+
+	serviceName string // for the log
 }
 
 // check is a check that is registered here. It is immutable.
@@ -296,7 +298,7 @@ func (s *state) applyService(r record) {
 	before := s.services[r.id]
 	if r.deleted() {
 		if before != nil {
-			s.deregistered[r.recordKey] = removal{token: before.token, fromConfig: before.fromConfig}
+			s.deregistered[r.recordKey] = removal{token: before.token, fromConfig: before.fromConfig, serviceName: before.def.Service}
 		}
 		s.removeService(r.id)
 		return
@@ -325,7 +327,7 @@ func (s *state) applyCheck(r record) {
 	before := s.checks[r.id]
 	if r.deleted() {
 		if before != nil {
-			s.deregistered[r.recordKey] = removal{before.token, before.fromConfig, before.def.ServiceID}
+			s.deregistered[r.recordKey] = removal{before.token, before.fromConfig, before.def.ServiceID, before.def.ServiceName}
 		}
 		s.removeCheck(r.id)
 		return

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -33,6 +34,7 @@ func newRemoteState(name string, node *wire.NodeServices, checks wire.HealthChec
 // Either register or deregister is set.
 type write struct {
 	subject    string // for log lines, such as "service 'web'"
+	about      logNames
 	register   *wire.RegisterRequest
 	deregister *wire.DeregisterRequest
 	removes    recordKey // what deregister is about
@@ -46,6 +48,9 @@ type write struct {
 	followUps []*write // made after this write has succeeded
 	fallbacks []*write // made if the servers reject the new definition; see planFallbacks
 }
+
+// logNames holds the log fields of a write.
+type logNames struct{ service, serviceName, check string }
 
 // blocked returns the metric that counts the write if the token lacks the right.
 func (w *write) blocked() metric.Counter {
@@ -289,8 +294,10 @@ func (s *state) deregistration(key recordKey) *write {
 	if key.kind == kindCheck {
 		r.ServiceID, r.CheckID = "", key.id
 	}
-	r.Token = s.deregistered[key].token
-	return &write{subject: key.String(), deregister: r, removes: key, fromConfig: s.deregistered[key].fromConfig}
+	gone := s.deregistered[key]
+	r.Token = gone.token
+	about := logNames{cmp.Or(r.ServiceID, gone.serviceID), gone.serviceName, r.CheckID}
+	return &write{subject: key.String(), about: about, deregister: r, removes: key, fromConfig: gone.fromConfig}
 }
 
 // serviceWrite returns the write that registers a service together with checks of it.
@@ -299,6 +306,7 @@ func (s *state) serviceWrite(svc *service, checks []*check) *write {
 	r, def := s.registration(svc.token), *s.forCatalog(svc)
 	r.Service = &def // a copy: the endpoints fill in missing fields
 	w := &write{subject: recordKey{kindService, def.ID}.String(), register: r, service: svc, fromConfig: svc.fromConfig}
+	w.about = logNames{service: def.ID, serviceName: def.Service}
 	for _, c := range checks {
 		if c.token != svc.token {
 			w.followUps = append(w.followUps, s.checkWrite(c))
@@ -314,7 +322,8 @@ func (s *state) serviceWrite(svc *service, checks []*check) *write {
 func (s *state) checkWrite(c *check) *write {
 	r, def := s.registration(c.token), *c.def
 	r.Checks = wire.HealthChecks{&def}
-	return &write{subject: recordKey{kindCheck, def.CheckID}.String(), register: r, checks: []*check{c}, fromConfig: c.fromConfig}
+	about := logNames{def.ServiceID, def.ServiceName, def.CheckID}
+	return &write{subject: recordKey{kindCheck, def.CheckID}.String(), about: about, register: r, checks: []*check{c}, fromConfig: c.fromConfig}
 }
 
 // registration returns a register request for this node that does not update the node

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/healthtag"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -226,10 +227,10 @@ func (a *localActor) logSyncFailure(err error) {
 	case unknownToken && !a.serverFound && a.failures < tokensCreated:
 		a.log.Debug("the servers do not know this agent's token yet", zap.Error(err))
 	case unknownToken:
-		a.log.Error("failed to sync remote state: "+err.Error(), zap.String("remedy", agentTokenAdvice(a.cfg.Node)))
+		a.log.Error("failed to sync remote state: "+err.Error(), zap.String("remedy", agentTokenAdvice(a.cfg.Node)), logfield.Error(err))
 	case !errors.Is(err, wire.ErrNoServers) || a.serverFound:
 		// The text is that of the page "Run the Agent".
-		a.log.Error("failed to sync remote state: " + err.Error())
+		a.log.Error("failed to sync remote state: "+err.Error(), logfield.Error(err))
 	case a.failures == 0:
 		a.log.Info("no server is known yet; services and checks will sync once one is found")
 	default:
@@ -254,20 +255,20 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 		case o.write.byAgent && o.err != nil && wire.IsUnknownMethod(o.err):
 			a.reportsFrom = time.Now().Add(reportBackoff)
 		case o.write.byAgent:
-			a.log.Debug("sent "+o.write.subject+" with the agent token", zap.Error(o.err))
+			a.logOf(o.write).Debug("sent "+o.write.subject+" with the agent token", zap.Error(o.err))
 		case o.err == nil:
 			a.state.markSynced(o.write)
 			verb := "Synced "
 			if o.write.deregister != nil {
 				verb = "Deregistered "
 			}
-			a.log.Info(verb + o.write.subject)
+			a.logOf(o.write).Info(verb + o.write.subject)
 		case errors.Is(o.err, messages.ErrLeaving): // expected: the node is withdrawn
 		case overQuota(o.err): // logged by noteRefusals
 		case wire.IsDenied(o.err): // logged below
 			o.write.blocked().Add(1)
 		default:
-			a.log.Warn("could not sync "+o.write.subject, zap.Error(o.err))
+			a.logOf(o.write).Warn("could not sync "+o.write.subject, zap.Error(o.err))
 			if _, specific := a.state.rejection(o); !specific {
 				a.cfg.Conditions.Attempted(a.ctx, syncJob, o.err)
 			}
@@ -275,6 +276,14 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 		}
 	}
 	return succeeded
+}
+
+// logOf returns a logger with the node, service or check that a write is about.
+func (a *localActor) logOf(w *write) *zap.Logger {
+	if w.subject == nodeSubject {
+		return a.log.With(logfield.Node(w.register.Node))
+	}
+	return a.log.With(logfield.Service(w.about.service), logfield.ServiceName(w.about.serviceName), logfield.Check(w.about.check))
 }
 
 // noteRefusals publishes which services and checks the ACLs keep out of the catalog, and logs each
@@ -285,10 +294,10 @@ func (a *localActor) noteRefusals(done []outcome, complete bool) {
 	next, news := a.state.refusals.after(done, complete)
 	for _, o := range news {
 		if overQuota(o.err) {
-			a.log.Warn("the servers have rejected "+o.write.subject, zap.Error(o.err))
+			a.logOf(o.write).Warn("the servers have rejected "+o.write.subject, zap.Error(o.err))
 			continue
 		}
-		a.log.Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node, o.err)))
+		a.logOf(o.write).Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node, o.err)))
 	}
 	changed := !maps.Equal(next, a.state.refusals)
 	if a.state.refusals = next; changed {

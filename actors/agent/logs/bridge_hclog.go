@@ -147,7 +147,7 @@ func (h *hclogger) write(level zapcore.Level, msg string, args []any) {
 	if ce := h.log.Check(level, msg); ce != nil {
 		text, rest := electionLine(msg, args)
 		ce.Message = text
-		ce.Write(hclogFields(rest)...)
+		ce.Write(append(hclogFields(rest), raftFields(msg, args)...)...)
 	}
 }
 
@@ -176,13 +176,10 @@ func stopped(args []any) bool {
 // versions, which Consul's guides show. It removes the fields that only repeat the
 // text. Other lines stay unchanged.
 func electionLine(msg string, args []any) (string, []any) {
+	if change, ok := raftRoles[msg]; ok {
+		return stateLine(change.role, change.key, msg, args)
+	}
 	switch msg {
-	case "entering follower state":
-		return stateLine("Follower", "follower", msg, args)
-	case "entering candidate state":
-		return stateLine("Candidate", "node", msg, args)
-	case "entering leader state":
-		return stateLine("Leader", "leader", msg, args)
 	case "heartbeat timeout reached, starting election":
 		return "Heartbeat timeout reached, starting election", except(args)
 	case "election won":

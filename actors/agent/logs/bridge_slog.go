@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/exp/zapslog"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -63,9 +64,19 @@ func (h *frameworkHandler) Handle(ctx context.Context, r slog.Record) error {
 	out := slog.NewRecord(r.Time, level, text, r.PC)
 	r.Attrs(func(a slog.Attr) bool {
 		out.AddAttrs(redacted(a))
+		if pid, ok := a.Value.Any().(*actor.PID); ok && pid != nil && a.Key == "actor" {
+			name := logfield.Actor(actorName(pid))
+			out.AddAttrs(slog.String(name.Key, name.String))
+		}
 		return true
 	})
 	return to.Handle(ctx, out)
+}
+
+// actorName returns the name that `consul actors` shows for an actor or its ancestor: "health" for "agent/health/check-1".
+func actorName(pid *actor.PID) string {
+	path := strings.Split(pid.Id, "/")
+	return path[min(1, len(path)-1)]
 }
 
 // WithAttrs implements slog.Handler.

@@ -35,7 +35,7 @@ func (w *stdWriter) Write(p []byte) (int, error) {
 	ce := w.log.Check(level, text)
 	if ce != nil {
 		ce.LoggerName = name
-		ce.Write()
+		ce.Write(gossipFields(text)...)
 	}
 	return len(p), nil
 }

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"math"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -34,6 +34,9 @@ func appendMessage(dst []byte, e messages.LogEntry) []byte {
 	}
 	dst = appendPrintable(dst, e.Text)
 	for _, f := range e.Fields {
+		if !logfield.IsPrinted(f) {
+			continue
+		}
 		if !isFrozen(&f) {
 			f = freeze(f)
 		}
@@ -60,12 +63,10 @@ func AppendJSON(dst []byte, e messages.LogEntry) []byte {
 	dst = append(dst, `,"@timestamp":"`...)
 	dst = e.Time.AppendFormat(dst, time.RFC3339Nano)
 	dst = append(dst, '"')
-	for _, f := range e.Fields {
-		if !isFrozen(&f) {
-			f = freeze(f)
-		}
+	var buffer [12]zapcore.Field
+	for _, f := range appendStructured(buffer[:0], e.Fields) {
 		dst = append(dst, ',')
-		dst = appendJSONString(dst, strings.TrimLeft(f.Key, "@")) // a field must not replace one of the keys above
+		dst = appendJSONString(dst, f.Key)
 		dst = append(dst, ':')
 		dst = appendJSONValue(dst, &f)
 	}

@@ -96,7 +96,7 @@ func TestFormats(t *testing.T) {
 			name:  "times",
 			entry: entry(zapcore.InfoLevel, "a", "x", zap.Duration("took", 1500*time.Millisecond), zap.Time("at", epoch), zap.Time("never", time.Time{})),
 			text:  `[INFO] a: x took=1.5s at=2026-11-22T07:31:00.123456789Z never=0001-01-01T00:00:00Z`,
-			json:  `"info","@message":"x","@module":"a"T,"took":"1.5s","at":"2026-11-22T07:31:00.123456789Z","never":"0001-01-01T00:00:00Z"`,
+			json:  `"info","@message":"x","@module":"a"T,"took":"1.5s","at":"2026-11-22T07:31:00.123456789Z","never":"0001-01-01T00:00:00Z","duration":"1.5s"`,
 		},
 		{
 			name: "quotes_only_when_needed",
@@ -128,7 +128,7 @@ func TestFormats(t *testing.T) {
 			name: "hostile_fields",
 			entry: entry(zapcore.InfoLevel, "a", "x", zap.String("v", "a\n[ERR]"), zap.String("k =\n\"", "v"), zap.String("@level", "error"),
 				zap.Strings("l", []string{"a\n", "\u009b"})),
-			text: `[INFO] a: x v="a\n[ERR]" k____=v @level=error l=["a\n","\u009b"]`,
+			text: `[INFO] a: x v="a\n[ERR]" k____=v l=["a\n","\u009b"]`,
 			json: `"info","@message":"x","@module":"a"T,"v":"a\n[ERR]","k =\n\"":"v","level":"error","l":["a\n","\u009b"]`,
 		},
 	}

@@ -19,7 +19,7 @@ type Options struct {
 	JSON  bool          // write JSON objects, one per line, instead of text
 	Sinks []io.Writer   // each receives every line in one call of Write; may be empty
 
-	Syslog EntryWriter // receives every entry of the sinks; optional
+	Syslog EntryWriter // receives every entry of the sinks; optional. An embedded agent passes its caller's logger here.
 
 	Destinations *Destinations // that created the sinks, so that the actor can report dropped lines; optional
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -102,7 +103,8 @@ func (r *row) diagnose(ctx context.Context, cfg *Config) {
 func (a *routerActor) probed(msg *probed) {
 	for _, r := range a.prober.apply(msg.round) {
 		if r.used && (a.cfg.Client || msg.datacenter != a.cfg.Datacenter) {
-			a.log.Warn(fmt.Sprintf("avoiding server %q (%s)", r.server.Name, r.server.Addr), zap.Error(r.err))
+			a.log.Warn(fmt.Sprintf("avoiding server %q (%s)", r.server.Name, r.server.Addr), zap.Error(r.err),
+				logfield.Node(r.server.Name), logfield.Address(r.server.Addr.String()), logfield.Datacenter(r.server.Datacenter))
 		}
 	}
 	if msg.finished {

@@ -29,6 +29,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
@@ -190,7 +191,7 @@ func (a *routerActor) flood(ctx actor.Context) {
 		for _, s := range a.state.datacenterConflicts(lan, a.cfg.WAN.Load()) {
 			a.log.Error(fmt.Sprintf("server %q (%s) is in the WAN pool as a server of datacenter %q, but not in the LAN pool. "+
 				"If there are two datacenters of this name, requests reach either of them: rename one with -datacenter. If there is only one, join its servers with -join",
-				s.Name, s.Addr, s.Datacenter))
+				s.Name, s.Addr, s.Datacenter), logfield.Node(s.Name), logfield.Address(s.Addr.String()), logfield.Datacenter(s.Datacenter))
 		}
 	}
 	if addresses := lastKnownServers(lan); len(addresses) > 0 {

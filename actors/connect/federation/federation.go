@@ -26,6 +26,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
@@ -127,10 +128,10 @@ func (a *federationActor) logOutcome(o *outcome) {
 	switch changed := a.problems.record(o); {
 	case !changed:
 	case o.err == nil:
-		a.log.Info("recovered: can again " + o.task)
+		a.log.Info("recovered: can again "+o.task, logfield.Step(o.task))
 	case o.harmless:
-		a.log.Debug("cannot "+o.task+"; retrying", zap.Error(o.err))
+		a.log.Debug("cannot "+o.task+"; retrying", zap.Error(o.err), logfield.Step(o.task))
 	default:
-		a.log.Warn("cannot "+o.task+"; retrying", zap.Error(o.err))
+		a.log.Warn("cannot "+o.task+"; retrying", zap.Error(o.err), logfield.Step(o.task))
 	}
 }

@@ -2,10 +2,12 @@ package telemetry
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -48,7 +50,8 @@ type reporter struct {
 func (a *telemetryActor) record(msg *messages.RecordTraffic) {
 	if dropped := a.reporter.buffer.record(msg, time.Now()); dropped > 0 {
 		metric.TrafficDropped.With("agent").Add(dropped)
-		a.warn("traffic figures are incomplete: samples were invalid or exceeded this agent's buffer", zap.String("service", msg.Service))
+		a.warn("traffic figures are incomplete: samples were invalid or exceeded this agent's buffer", zap.String("service", msg.Service),
+			logfield.ServiceName(msg.Service))
 	}
 	a.scheduleReport()
 }
@@ -101,7 +104,7 @@ func (a *telemetryActor) reportSent(msg *reportSent) {
 		r.rejections = 0
 	} else if r.rejections++; r.rejections >= rejectionsToWarn {
 		a.warn("the leader rejects the traffic figures of proxies that are not in the catalog on this node: register them here, or give the agent token service:write",
-			zap.Strings("services", msg.receipt.Rejected))
+			zap.String("services", strings.Join(msg.receipt.Rejected, ", ")))
 	}
 	a.scheduleReport()
 }

@@ -27,6 +27,16 @@ func CompileFilter[T any](ended func() error, expression string) (*Filter[T], er
 	return compile[T](&Env{Ended: ended}, expression)
 }
 
+// CompileFieldFilter returns a filter over named values. No comparison with a missing name matches, not even a negated one.
+func CompileFieldFilter(ended func() error, expression string) (*Filter[map[string]string], error) {
+	c := &compiler{effort: &effort{ended: ended}, known: true}
+	test, err := c.compile(expression, reflect.TypeFor[map[string]string]())
+	if err != nil {
+		return nil, fmt.Errorf("invalid filter: %w", err)
+	}
+	return &Filter[map[string]string]{test, c.effort}, nil
+}
+
 // compile returns the filter of an expression, nil for an empty one. If it takes too long, the evaluation
 // fails, see Env.resolved.
 func compile[T any](env *Env, expression string) (*Filter[T], error) {

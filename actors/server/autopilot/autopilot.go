@@ -62,10 +62,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -269,7 +271,7 @@ func (a *autopilotActor) peersRead(ctx actor.Context, msg *peersRead) {
 		a.poll(ctx)
 	default:
 		for _, id := range removed {
-			a.log.Info(fmt.Sprintf("%s was removed from the peer set; unless it leaves, it will be added again in %v", s.pool.byID[id].describe(), readdDelay))
+			a.logOf(s, messages.RaftServer{ID: id}).Info(fmt.Sprintf("%s was removed from the peer set; unless it leaves, it will be added again in %v", s.pool.byID[id].describe(), readdDelay))
 		}
 		a.evaluate(ctx, s, status != nil && status.Ready)
 	}
@@ -303,8 +305,8 @@ func (a *autopilotActor) settings() wire.AutopilotConfig {
 // may not know the current settings and the enrolled servers.
 func (a *autopilotActor) evaluate(ctx actor.Context, s *situation, ready bool) {
 	s.health = assessHealth(a.leadership.health, s.peers, s.pool, a.leadership.lastPoll, s.conf, s.now)
-	for _, line := range s.healthChanges(a.leadership.health) {
-		a.log.Info(line)
+	for _, c := range s.healthChanges(a.leadership.health) {
+		a.logOf(s, c.peer).Info(c.logLine, logfield.Status(c.status), logfield.Reason(s.health[c.peer.ID].why))
 	}
 	a.leadership.health = s.health
 	s.newcomerPeers = a.leadership.lastPoll.newcomerPeers
@@ -325,7 +327,7 @@ func (a *autopilotActor) evaluate(ctx actor.Context, s *situation, ready bool) {
 	}
 	// A change that fails again and again must not delay the others.
 	slices.SortStableFunc(due, func(x, y change) int { return a.leadership.failures[x.peer.ID] - a.leadership.failures[y.peer.ID] })
-	a.startChange(ctx, due[0])
+	a.startChange(ctx, s, due[0])
 }
 
 func (a *autopilotActor) publish(state *wire.AutopilotState) {
@@ -354,23 +356,36 @@ func (a *autopilotActor) reportProblems(s *situation, due []change) {
 			problems = append(problems, c.Detail)
 		}
 	}
-	a.logProblems(problems)
+	a.logProblems(problems, excluded)
+}
+
+// logOf returns a logger for lines about a server.
+func (a *autopilotActor) logOf(s *situation, p messages.RaftServer) *zap.Logger {
+	var name string
+	if m, ok := s.pool.byID[p.ID]; ok {
+		name, p.Address = m.Name, m.Addr.String()
+	}
+	return a.log.With(logfield.Node(name), logfield.NodeID(p.ID), logfield.Address(p.Address))
 }
 
 // logProblems logs each problem once, and again if it comes back.
-func (a *autopilotActor) logProblems(problems []string) {
+func (a *autopilotActor) logProblems(problems []string, excluded []statusrpc.Condition) {
+	nodes := map[string]string{}
+	for _, c := range excluded {
+		nodes[c.Detail] = c.Peer
+	}
 	now := make(map[string]bool, len(problems))
 	for _, p := range problems {
 		if now[p] = true; !a.loggedProblems[p] {
-			a.log.Error(p)
+			a.log.Error(p, logfield.Node(nodes[p]))
 		}
 	}
 	a.loggedProblems = now
 }
 
-func (a *autopilotActor) startChange(ctx actor.Context, c change) {
+func (a *autopilotActor) startChange(ctx actor.Context, s *situation, c change) {
 	a.busy = true
-	a.log.Info(c.logLine)
+	a.logOf(s, c.peer).Info(c.logLine)
 	self, actorCtx, raft, current := mailbox.Self(ctx), a.ctx, a.cfg.Raft, a.leadership
 	go func() {
 		send(actorCtx, self, &changeDone{current, c, applyChange(actorCtx, current.term.Context(), raft, c)})
@@ -388,7 +403,8 @@ func (a *autopilotActor) changeDone(ctx actor.Context, msg *changeDone) {
 	if msg.err != nil {
 		msg.leadership.failures[c.peer.ID]++
 		if !errors.Is(msg.err, messages.ErrNotLeader) {
-			a.log.Error("could not change the peer set; retrying", zap.String("change", c.logLine), zap.Error(msg.err))
+			a.log.Error("could not change the peer set; retrying", zap.String("change", c.logLine), zap.Error(msg.err),
+				logfield.NodeID(c.peer.ID), logfield.Address(c.peer.Address))
 		}
 		a.wakeWithin(ctx, retryInterval)
 		return

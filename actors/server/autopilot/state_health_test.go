@@ -150,7 +150,7 @@ func TestHealthChanges(t *testing.T) {
 		`server "b" (ID "bb", 10.0.0.98:8300) is healthy`,
 		`server "d" (ID "dd", 10.0.0.100:8300) is not healthy: of this, too`,
 	}
-	if got := sit.healthChanges(before); !slices.Equal(got, want) {
-		t.Errorf("healthChanges = %q, want %q", got, want)
+	if got := sit.healthChanges(before); !slices.EqualFunc(got, want, func(c healthChange, line string) bool { return c.logLine == line }) {
+		t.Errorf("healthChanges = %v, want %q", got, want)
 	}
 }

@@ -60,20 +60,26 @@ func suffrage(p messages.RaftServer, leader string) wire.RaftSuffrage {
 	}
 }
 
+// healthChange is a log line about a server's health.
+type healthChange struct {
+	peer            messages.RaftServer
+	status, logLine string
+}
+
 // healthChanges returns a log line for each server whose health has changed, and for each that is not healthy when a new leader
 // has asked it for the first time.
-func (s *situation) healthChanges(before map[string]health) (lines []string) {
+func (s *situation) healthChanges(before map[string]health) (lines []healthChange) {
 	for _, id := range slices.Sorted(maps.Keys(s.health)) {
 		was, known := before[id]
 		is := s.health[id]
 		if !known || was.healthy == is.healthy && (is.healthy || was.why != notAsked || is.why == notAsked) {
 			continue
 		}
-		name := s.describe(messages.RaftServer{ID: id, Address: addressOf(s.peers, id)})
+		peer := messages.RaftServer{ID: id, Address: addressOf(s.peers, id)}
 		if is.healthy {
-			lines = append(lines, name+" is healthy")
+			lines = append(lines, healthChange{peer, "healthy", s.describe(peer) + " is healthy"})
 		} else {
-			lines = append(lines, fmt.Sprintf("%s is not healthy: %s", name, is.why))
+			lines = append(lines, healthChange{peer, "unhealthy", fmt.Sprintf("%s is not healthy: %s", s.describe(peer), is.why)})
 		}
 	}
 	return lines

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -53,7 +54,7 @@ type writer struct {
 func (w writer) write(ctx context.Context, changes []*change) error {
 	var failed error
 	for _, c := range changes {
-		w.log.Info(c.logLine)
+		w.log.Info(c.logLine, logFields(c)...)
 		if err := w.writeOne(ctx, c); err != nil {
 			failed = errors.Join(failed, err)
 		}
@@ -62,6 +63,18 @@ func (w writer) write(ctx context.Context, changes []*change) error {
 		}
 	}
 	return failed
+}
+
+// logFields returns the node, service and check that a change is about.
+func logFields(c *change) []zap.Field {
+	switch {
+	case c.check != nil:
+		return []zap.Field{logfield.Node(c.check.Node)}
+	case c.register != nil:
+		return []zap.Field{logfield.Node(c.register.Node), logfield.Address(c.register.Address)}
+	default:
+		return []zap.Field{logfield.Node(c.deregister.Node), logfield.Service(c.deregister.ServiceID), logfield.Check(c.deregister.CheckID)}
+	}
 }
 
 func (w writer) writeOne(ctx context.Context, c *change) error {

@@ -4,6 +4,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -31,7 +32,8 @@ func fillDefaultPorts(term *leading.Term, cfg Config, log *zap.Logger) {
 				return
 			}
 			op := write.Ops[0].Service
-			log.Warn("could not store an instance's default port; register it again", zap.String("node", op.Node), zap.String("service", op.Service.ID), zap.Error(err))
+			log.Warn("could not store an instance's default port; register it again", zap.String("node", op.Node), zap.String("service", op.Service.ID), zap.Error(err),
+				logfield.ServiceName(op.Service.Service))
 		}
 	}
 }

@@ -30,6 +30,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
@@ -277,8 +278,8 @@ func (a *leaderActor) leadershipChanged(msg *messages.LeadershipChanged) {
 // acquire starts leadership. The order of the log lines is that of the page "Run the
 // Agent".
 func (a *leaderActor) acquire(term uint64) {
-	a.log.Info("cluster leadership acquired")
-	a.log.Info("New leader elected: " + a.cfg.NodeName)
+	a.log.Info("cluster leadership acquired", logfield.Term(term))
+	a.log.Info("New leader elected: "+a.cfg.NodeName, logfield.Node(a.cfg.NodeName), logfield.Term(term))
 	a.terms.Start(term)
 }
 
@@ -288,7 +289,7 @@ func (a *leaderActor) newLeader(msg *messages.NewLeader) {
 	}
 	// The leader itself logs this line in acquire.
 	if name := a.nameOf(msg); name != a.cfg.NodeName {
-		a.log.Info("New leader elected: " + name)
+		a.log.Info("New leader elected: "+name, logfield.Node(name), logfield.NodeID(msg.ID), logfield.Address(msg.Address))
 	}
 }
 
@@ -419,6 +420,7 @@ func (a *leaderActor) logServers(members []messages.Member) {
 		if s.Status == messages.MemberAlive {
 			verb = "adding"
 		}
-		a.log.Info(verb + " server for datacenter: " + s.Datacenter + ", addr: " + s.Addr.String())
+		a.log.Info(verb+" server for datacenter: "+s.Datacenter+", addr: "+s.Addr.String(),
+			logfield.Node(s.Name), logfield.Datacenter(s.Datacenter), logfield.Address(s.Addr.String()))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -124,7 +125,7 @@ func (a *leaderActor) logNameConflict(m messages.Member, other string) {
 	}
 	a.nameConflicts[m.Name] = other
 	a.log.Error(fmt.Sprintf("member '%s' (%s) cannot be registered in the catalog: its name differs only in case from that of member '%s'; rename one of them",
-		m.Name, m.Tags["id"], other))
+		m.Name, m.Tags["id"], other), logfield.Node(m.Name), logfield.NodeID(m.Tags["id"]))
 }
 
 func (a *leaderActor) written(msg *written) {

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/durable"
@@ -54,7 +55,7 @@ func (b *backups) protect(ctx context.Context, s subject, index uint64, lost *lo
 		}
 		b.path, b.covers = path, map[subject]bool{configEntries: true, policies: true, roles: true, tokens: true}
 	}
-	b.log.Warn(line + "; the previous state is in the snapshot " + b.path)
+	b.log.Warn(line+"; the previous state is in the snapshot "+b.path, logfield.Path(b.path))
 	return nil
 }
 
@@ -98,7 +99,7 @@ func (b *backups) writeSnapshot(ctx context.Context) (path string, err error) {
 		return "", err
 	}
 	if err := prune(dir, filepath.Base(path)); err != nil {
-		b.log.Warn("could not remove old snapshots from "+dir, zap.Error(err))
+		b.log.Warn("could not remove old snapshots from "+dir, zap.Error(err), logfield.Path(dir))
 	}
 	return path, nil
 }

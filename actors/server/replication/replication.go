@@ -28,6 +28,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/work"
@@ -147,9 +148,9 @@ func (a *replicationActor) attempted(msg *attempted) {
 	switch {
 	case line == "":
 	case o.err == nil || errors.Is(o.err, errNoToken):
-		a.log.Info(line)
+		a.log.Info(line, logfield.Datacenter(a.cfg.Primary))
 	default:
-		a.log.Warn(line, zap.Error(o.err))
+		a.log.Warn(line, zap.Error(o.err), logfield.Datacenter(a.cfg.Primary))
 	}
 	a.publish()
 	a.cfg.Conditions.Set("progress", a.leadership.progress.conditions(a.cfg.Primary)...)

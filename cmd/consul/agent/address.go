@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/cmd/consul/cloud/discover"
 	"github.com/actor-consul/consul/cmd/consul/config"
@@ -99,8 +100,8 @@ func logAddress(log *zap.Logger, choice address.Choice) {
 	switch {
 	case choice.Reason == address.Configured, choice.IsBridge(): // a bridge has a configuration warning
 	case choice.Reason == address.NoNetwork:
-		log.Warn(choice.String())
+		log.Warn(choice.String(), logfield.Address(choice.Addr.String()))
 	default:
-		log.Info(choice.String())
+		log.Info(choice.String(), logfield.Address(choice.Addr.String()))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/lib/durable"
@@ -92,7 +93,7 @@ func (l *agentLog) reopen() {
 // close writes the remaining lines. After a failed start, they may explain the error.
 func (l *agentLog) close(fatal error) {
 	if fatal != nil {
-		l.offConsole.Named("agent").Error(fatal.Error())
+		l.offConsole.Named("agent").Error(fatal.Error(), logfield.Error(fatal))
 	}
 	l.stream()
 	if l.file != nil {

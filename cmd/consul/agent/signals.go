@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/supervisor"
 )
@@ -127,7 +128,7 @@ func handleSignals(agent *supervisor.Agent, s *signals, o signalOptions) error {
 		case <-s.reload:
 			go reload(agent, o)
 		case sig := <-s.stop:
-			o.log.Info("caught signal: "+sig.String(), zap.Bool("leave", o.leaves(sig)))
+			o.log.Info("caught signal: "+sig.String(), zap.Bool("leave", o.leaves(sig)), logfield.Reason(sig.String()))
 			o.manager.stopping()
 			go leave(agent, o.begin(agent, sig), sig, o.log)
 			return awaitEnd(agent, s)

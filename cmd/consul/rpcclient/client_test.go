@@ -264,7 +264,7 @@ func TestMonitor(t *testing.T) {
 		c := connect(t, agent(t, false, serve(untilClosed)))
 		ctx, stop := context.WithCancel(t.Context())
 		var got []string
-		err := c.Monitor(ctx, "debug", true, func(l string) {
+		err := c.Monitor(ctx, "debug", "", true, func(l string) {
 			if got = append(got, l); len(got) == 2 {
 				stop()
 			}
@@ -273,13 +273,20 @@ func TestMonitor(t *testing.T) {
 	})
 	t.Run("until_the_agent_ends", func(t *testing.T) {
 		c := connect(t, agent(t, false, serve(func(*remote) {})))
-		check(t, "Monitor", nil, c.Monitor(t.Context(), "debug", true, func(string) {}), nil, ErrClosed.Error())
+		check(t, "Monitor", nil, c.Monitor(t.Context(), "debug", "", true, func(string) {}), nil, ErrClosed.Error())
 	})
 	t.Run("refused", func(t *testing.T) {
 		c := connect(t, agent(t, false, func(r *remote) {
 			r.reply(r.expect(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: "loud", ReportStop: true}), "Unknown log level: LOUD")
 		}))
-		check(t, "Monitor", nil, c.Monitor(t.Context(), "loud", false, func(string) {}), nil, "Unknown log level: LOUD")
+		check(t, "Monitor", nil, c.Monitor(t.Context(), "loud", "", false, func(string) {}), nil, "Unknown log level: LOUD")
+	})
+	t.Run("agent_without_filters", func(t *testing.T) {
+		c := connect(t, agent(t, false, func(r *remote) {
+			want := &agentrpc.MonitorRequest{LogLevel: "filtered-info", Filter: "node == a", ReportStop: true}
+			r.reply(r.expect(agentrpc.Monitor, want), "Unknown log level: FILTERED-INFO")
+		}))
+		check(t, "Monitor", nil, c.Monitor(t.Context(), "info", "node == a", false, func(string) {}), nil, ErrNoLogFilter.Error())
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
@@ -32,6 +33,9 @@ func (c *Client) Leave(force bool, progress func(agentrpc.LeaveRecord)) error {
 	}
 }
 
+// ErrNoLogFilter is the error for an agent that would ignore a log filter.
+var ErrNoLogFilter = errors.New("the agent cannot filter its log, because it runs Consul or a release before 0.8.0; upgrade it, or omit -filter")
+
 // Monitor calls line for the recent lines of the agent's log, and then for each new line. It
 // returns nil when ctx ends, and an error when the agent ends. level is the lowest level,
 // such as "debug". With json, the lines are JSON objects; agents of Consul ignore that.
@@ -39,10 +43,16 @@ func (c *Client) Leave(force bool, progress func(agentrpc.LeaveRecord)) error {
 // If line is too slow, the agent drops lines and reports how many. The client cannot be used
 // after ctx has ended, since that closes the connection.
 // If the agent stops gracefully, the last line is agentrpc.StopNotice.
-func (c *Client) Monitor(ctx context.Context, level string, json bool, line func(string)) error {
+func (c *Client) Monitor(ctx context.Context, level, filter string, json bool, line func(string)) error {
 	stop := context.AfterFunc(ctx, func() { _ = c.conn.Close() })
 	defer stop()
-	err := c.call(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: level, JSON: json, ReportStop: true}, nil)
+	if filter != "" {
+		level = agentrpc.FilteredLevel + level
+	}
+	err := c.call(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: level, Filter: filter, JSON: json, ReportStop: true}, nil)
+	if filter != "" && errors.Is(err, RemoteError(agentrpc.UnknownLogLevel+strings.ToUpper(level))) {
+		return ErrNoLogFilter
+	}
 	for err == nil {
 		var r agentrpc.LogRecord
 		if err = c.record(&r); err == nil {

@@ -25,8 +25,8 @@ type agentClient interface {
 	// steps.
 	Leave(force bool, progress func(agentrpc.LeaveRecord)) error
 	Members(membersQuery) ([]agentrpc.Member, error)
-	// Monitor calls line for each line of the log. It returns nil when ctx ends.
-	Monitor(ctx context.Context, level string, json bool, line func(string)) error
+	// Monitor calls line for each log line that matches the filter. It returns nil when ctx ends.
+	Monitor(ctx context.Context, level, filter string, json bool, line func(string)) error
 	// Reload returns nil and no error from an agent of Consul, which sends no report.
 	Reload() (*agentrpc.ReloadResponse, error)
 	Stats() (map[string]map[string]string, error)

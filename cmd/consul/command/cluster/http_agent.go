@@ -177,13 +177,19 @@ func (a httpAgent) Members(q membersQuery) ([]agentrpc.Member, error) {
 }
 
 // Monitor implements agentClient.
-func (a httpAgent) Monitor(ctx context.Context, level string, json bool, line func(string)) error {
+func (a httpAgent) Monitor(ctx context.Context, level, filter string, json bool, line func(string)) error {
 	a.http.Transport = flagTransport{a.http.Transport, "reportstop"}
+	if filter != "" {
+		a.http.Transport = filteredTransport{a.http.Transport}
+	}
 	monitor := a.Agent().Monitor
 	if json {
 		monitor = a.Agent().MonitorJSON
 	}
-	lines, err := monitor(level, ctx.Done(), (&api.QueryOptions{}).WithContext(ctx))
+	lines, err := monitor(level, ctx.Done(), (&api.QueryOptions{Filter: filter}).WithContext(ctx))
+	if errors.Is(err, rpcclient.ErrNoLogFilter) {
+		return rpcclient.ErrNoLogFilter // without the URL
+	}
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -204,6 +210,19 @@ func (a httpAgent) Monitor(ctx context.Context, level string, json bool, line fu
 			return nil
 		}
 	}
+}
+
+// filteredTransport rejects a log stream that the agent has not filtered.
+type filteredTransport struct{ http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (f filteredTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := f.RoundTripper.RoundTrip(r)
+	if err == nil && response.StatusCode == http.StatusOK && response.Header.Get(agentrpc.FilteredHeader) == "" {
+		response.Body.Close()
+		return nil, rpcclient.ErrNoLogFilter
+	}
+	return response, err
 }
 
 // Reload implements agentClient.

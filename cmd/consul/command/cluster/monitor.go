@@ -8,8 +8,9 @@ import (
 // monitorCommand streams the agent's log.
 type monitorCommand struct {
 	rpcOrHTTPCommand
-	level cli.Choice
-	json  bool
+	level  cli.Choice
+	filter string
+	json   bool
 }
 
 func newMonitorCommand(ui cli.UI) cli.Command {
@@ -21,14 +22,18 @@ func newMonitorCommand(ui cli.UI) cli.Command {
 Shows the agent's recent log lines, then streams new ones until you press
 Ctrl-C or the agent stops. The exit status is 1 if that stop was not graceful.
 The level is independent of the agent's own log level. If the command cannot
-keep up, the agent drops lines and reports how many.`,
+keep up, the agent drops lines and reports how many.
+
+-filter selects lines by the fields that -log-json shows, such as actor, node,
+service and check. A line without the field does not match.`,
 			Example: `
-$ consul monitor -log-level=debug
-2026-03-04T05:06:07.890Z [INFO]  serf: EventMemberJoin: web-3 10.0.0.7
+$ consul monitor -filter 'node == "web-3"'
+2026/03/04 05:06:07 [INFO] serf: EventMemberJoin: web-3 10.0.0.7
 ...`,
 		}),
 		level: cli.Choice{Word: "info", Options: []string{"trace", "debug", "info", "warn", "warning", "err", "error"}},
 	}
+	c.Flags.StringVar(&c.filter, "filter", "", "show only the lines whose fields match `EXPRESSION`")
 	c.Flags.BoolVar(&c.json, "log-json", false, "print each line as a JSON object")
 	c.Flags.Var(&c.level, "log-level", "minimum log `LEVEL`: trace, debug, info, warn or err")
 	return c
@@ -54,7 +59,7 @@ func (c *monitorCommand) Run(args []string) int {
 		}
 		c.show(line)
 	}
-	if err := agent.Monitor(ctx, c.level.Word, c.json, receive); err != nil {
+	if err := agent.Monitor(ctx, c.level.Word, c.filter, c.json, receive); err != nil {
 		return c.RequestFailed("monitoring the agent", err)
 	}
 	return 0

@@ -1,0 +1,119 @@
+package logs
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/logfield"
+)
+
+// gossipLines lists the lines of Serf and memberlist that name a member, with the status that they report. These libraries log only
+// text. The first match applies.
+var gossipLines = []struct{ pattern, status string }{
+	{`EventMemberJoin: NODE ADDRESS`, "alive"},
+	{`EventMemberLeave(?: \(forced\))?: NODE ADDRESS`, "left"},
+	{`EventMemberFailed: NODE ADDRESS`, "failed"},
+	{`EventMemberReap \(forced\): NODE ADDRESS`, "reaped"},
+	{`EventMemberReap: NODE`, "reaped"},
+	{`Suspect NODE has failed, no acks received`, "suspect"},
+	{`Marking NODE as failed, suspect timeout reached .*`, "failed"},
+	{`(?:EventMemberUpdate|messageJoinType|messageLeaveType): NODE`, ""},
+	{`(?:attempting reconnect to|Initiating push/pull sync with:) NODE ADDRESS`, ""},
+	{`(?:Attempting re-join|Re-joined) to previously known node: NODE: ADDRESS`, ""},
+	{`Failed UDP ping: NODE \(timeout reached\)`, ""},
+	{`Push/Pull with NODE failed: ERROR`, ""},
+	{`Was able to connect to NODE over TCP .*`, ""},
+	{`Refuting a \w+ message \(from: NODE\)`, ""},
+	{`Updating address for left or failed node NODE from \S+ to ADDRESS`, ""},
+	{`Conflicting address for NODE\. Mine: \S+ Theirs: ADDRESS .*`, ""},
+	{`Rejected node NODE \(ADDRESS\): ERROR`, ""},
+	{`Got ping for unexpected node '?NODE'? from=ADDRESS`, ""},
+	{`ignoring alive message for 'NODE': ERROR`, ""},
+	{`Refuting an alive message for 'NODE' \(ADDRESS\).*`, ""},
+	{`(?:Name conflict|Got conflict resolution query) for 'NODE'(?: .*)?`, ""},
+	{`[Ff]ailed to (?:join|resolve|send gossip to|send UDP compound ping and suspect message to) ADDRESS: ERROR`, ""},
+	{`.* from=ADDRESS(?: \(and .*)?`, ""},
+	{`(?:Failed|failed|Error) [^:]*: ERROR`, ""},
+}
+
+var gossipPatterns = sync.OnceValue(func() (compiled []*regexp.Regexp) {
+	groups := strings.NewReplacer("NODE", `(?P<node>.*?)`, "ADDRESS", `(?P<address>\S+)`, "ERROR", `(?P<error>.*)`)
+	for _, line := range gossipLines {
+		compiled = append(compiled, regexp.MustCompile(`(?s)^`+groups.Replace(line.pattern)+`$`))
+	}
+	return compiled
+})
+
+// gossipFields returns the fields for a line of Serf or memberlist.
+func gossipFields(text string) (fields []zap.Field) {
+	for i, pattern := range gossipPatterns() {
+		values := pattern.FindStringSubmatch(text)
+		if values == nil {
+			continue
+		}
+		for group, name := range pattern.SubexpNames() {
+			switch name {
+			case "node":
+				fields = append(fields, logfield.Node(values[group]))
+			case "address":
+				fields = append(fields, logfield.Address(values[group]))
+			case "error":
+				fields = append(fields, logfield.Error(errors.New(values[group])))
+			}
+		}
+		return append(fields, logfield.Status(gossipLines[i].status))
+	}
+	return nil
+}
+
+// raftRoles maps Raft's lines about a change of role to the new role, and to the key of the argument that describes this server.
+var raftRoles = map[string]struct{ role, key string }{
+	"entering follower state":  {"Follower", "follower"},
+	"entering candidate state": {"Candidate", "node"},
+	"entering leader state":    {"Leader", "leader"},
+}
+
+// raftFields returns the shared fields for a line of Raft, including the values that electionLine moves into the text.
+func raftFields(msg string, args []any) (fields []zap.Field) {
+	if term, ok := typedArgument[uint64](args, "term"); ok {
+		fields = append(fields, logfield.Term(term))
+	}
+	if tally, ok := typedArgument[int](args, "tally"); ok {
+		fields = append(fields, logfield.Tally(tally))
+	}
+	if change, ok := raftRoles[msg]; ok {
+		self, _ := argument(args, change.key)
+		var address string
+		_, _ = fmt.Sscanf(fmt.Sprint(self), "Node at %s", &address) // otherwise the line has no address
+		return append(fields, logfield.Address(address), logfield.Status(strings.ToLower(change.role)))
+	}
+	server := firstServer(args)
+	return append(fields, logfield.NodeID(string(server.ID)), logfield.Address(string(server.Address)))
+}
+
+// firstServer returns the server that a line of Raft is about. A line that names two servers names that one first.
+func firstServer(args []any) (server raft.Server) {
+	for i := len(args) - 1; i > 0; i-- {
+		switch v := args[i].(type) {
+		case raft.Server:
+			server = v
+		case raft.ServerID:
+			server.ID = v
+		case raft.ServerAddress:
+			server.Address = v
+		}
+	}
+	return server
+}
+
+func typedArgument[T uint64 | int](args []any, key string) (T, bool) {
+	value, _ := argument(args, key)
+	typed, ok := value.(T)
+	return typed, ok
+}

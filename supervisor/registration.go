@@ -1,0 +1,52 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const registrationPoll = 5 * time.Millisecond
+
+// AwaitRegistration waits until the leader has added this node to the catalog, which sessions require. A client agent whose token
+// cannot read its node waits only for a leader.
+func (a *Agent) AwaitRegistration(ctx context.Context) error {
+	if a.registered == nil {
+		return errors.New("a tree of proxies has no node to register")
+	}
+	poll := time.NewTicker(registrationPoll)
+	defer poll.Stop()
+	for !a.registered(ctx) {
+		select {
+		case <-poll.C:
+		case <-a.done:
+			return errors.New("the agent stopped before its node was registered")
+		case <-ctx.Done():
+			return fmt.Errorf("the node is not registered yet; check that the cluster has a leader: %w", context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+func (b *builder) registered(ctx context.Context) bool {
+	alive := func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID && c.Status == wire.HealthPassing }
+	if b.cfg.Server {
+		_, checks := b.fsm.View().NodeChecks(nil, b.cfg.Node.Name)
+		return slices.ContainsFunc(checks, alive)
+	}
+	var reply wire.IndexedHealthChecks
+	args := &wire.NodeSpecificRequest{Datacenter: b.cfg.Node.Datacenter, Node: b.cfg.Node.Name}
+	args.RequireConsistent = true
+	err := dispatch.Read(ctx, b.access(Name), endpoint.NodeChecks, args, &reply)
+	if err != nil {
+		return wire.IsDenied(err)
+	}
+	hidden := reply.ResultsFilteredByACLs || b.serversHaveACLs() && b.resolver.AgentSecret() == "" // an anonymous request is not told
+	return hidden || slices.ContainsFunc(reply.HealthChecks, alive)
+}
