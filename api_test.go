@@ -113,6 +113,9 @@ func (f importer) Import(path string) (*types.Package, error) { return f(path), 
 func loadAPI(t *testing.T, dir string) *goAPI {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-json=Dir,ImportPath,GoFiles,ImportMap,DepOnly", "./supervisor", "./messages/...")
+	if _, err := os.Stat(filepath.Join(dir, "cmd/consul/embedded")); err == nil { // releases before 0.8.0 lack it
+		list.Args = append(list.Args, "./cmd/consul/embedded")
+	}
 	list.Dir, list.Stderr = dir, os.Stderr
 	list.Env = append(list.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 	out, err := list.Output()

@@ -43,26 +43,14 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 
 	ui.Output("==> Starting Consul agent...")
 	rememberAddress(log.Named("agent"), rt)
-	sup := settings(rt, files.nodeID)
-	sup.HTTP.UI.Secret = files.uiSecret(rt, log.Named("agent"))
-	sup.Logger, sup.LogControl = log.Logger, log.control
-	sup.Memory = limitMemory(log.Named("agent"), memlimit.FromCgroup)
-	if log.audit != nil {
-		sup.Audit = log.audit
-	}
-	sup.Given, sup.Secure = in.given.forSupervisor(log.Named("agent")), in.secure
-	if sup.Settings, err = reloadable(rt, files.nodeID); err != nil {
+	sup, err := in.supervisorConfig(log)
+	if err != nil {
 		return err
 	}
+	sup.Memory = limitMemory(log.Named("agent"), memlimit.FromCgroup)
 	if sup.HTTP.Metrics, err = newMetrics(rt, log.Named("agent")); err != nil {
 		return err
 	}
-	r := &reloader{nodeID: files.nodeID, args: in.args, started: rt, latest: rt, warnings: in.warnings, log: log, given: in.given, seeds: in.seeds}
-	sup.Reload = r.reload
-	if rt.AutoReloadConfig {
-		sup.WatchFiles = flags.Files
-	}
-
 	sup.Trace = progress(ui, manager)
 	defer func() { files.keepLockedAfter(err) }()
 	agent, err := start(signals, sup)
@@ -85,6 +73,25 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 		manager:          manager,
 		log:              log.Named("agent"),
 	})
+}
+
+// supervisorConfig returns the supervisor's configuration, without the settings that concern the whole process.
+func (in *loaded) supervisorConfig(log *agentLog) (sup supervisor.Config, err error) {
+	rt, nodeID := in.rt, in.files.nodeID
+	sup = settings(rt, nodeID)
+	sup.HTTP.UI.Secret = in.files.uiSecret(rt, log.Named("agent"))
+	sup.Logger, sup.LogControl = log.Logger, log.control
+	if log.audit != nil {
+		sup.Audit = log.audit
+	}
+	sup.Given, sup.Secure = in.given.forSupervisor(log.Named("agent")), in.secure
+	r := &reloader{nodeID: nodeID, args: in.args, started: rt, latest: rt, warnings: in.warnings, log: log, given: in.given, seeds: in.seeds}
+	sup.Reload = r.reload
+	if rt.AutoReloadConfig {
+		sup.WatchFiles = in.args.Flags.Files
+	}
+	sup.Settings, err = reloadable(rt, nodeID)
+	return sup, err
 }
 
 // announce prints the lines between the start and the log.

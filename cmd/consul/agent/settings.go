@@ -56,8 +56,7 @@ func overrides(rt *config.Runtime) *messages.Overrides {
 // rpcMaxConns converts limits.rpc_max_conns_per_client. In the configuration 0 means no limit, but for the supervisor it means the default.
 func rpcMaxConns(rt *config.Runtime) int { return cmp.Or(rt.Limits.RPCMaxConnsPerClient, math.MaxInt) }
 
-// settings converts the rest of the configuration for the supervisor. Run adds the logger, the metrics and the reload
-// function.
+// settings converts the rest of the configuration for the supervisor. supervisorConfig and its callers complete the result.
 func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 	build, raft := version.ReadBuild(), rt.RaftConfig
 	raft.Bootstrap = rt.ElectsItself()

@@ -315,6 +315,9 @@ func (r *Runtime) KnowsServers() bool { return r.enrollment != nil && r.enrollme
 // Origin returns where a key was set: "file:line", the flag, or "" for a default. It panics if the table has no such key.
 func (r *Runtime) Origin(path string) string { return r.origin(path).String() }
 
+// SetByUser reports whether a file or a flag other than -dev has set a key.
+func (r *Runtime) SetByUser(path string) bool { return r.isSet(path) && r.Origin(path) != devSource }
+
 // Value returns the value of a key before resolution, or nil if it has none. It is for keys without a field, such as
 // "ui_config.metrics_provider". The caller must not change the value. It panics if the table has no such key.
 func (r *Runtime) Value(path string) any { return r.settings[mustKey(path).Path].value }
