@@ -232,7 +232,6 @@ func (b *builder) replica() actor.Producer {
 func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
 	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
-	log := b.logger(lanName)
 	var gateways messages.GatewayDial
 	actorName, registrations := lanName, b.address(local.Name)
 	if pool == messages.WAN {
@@ -252,8 +251,8 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		tags[healthtag.Name] = healthtag.Starting // the local actor removes it
 	}
 	return gossip.New(gossip.Config{
-		Logger:           log,
-		LogOutput:        logs.StdWriter(log),
+		Logger:           b.logger(actorName),
+		LogOutput:        logs.StdWriter(b.logger(actorName)),
 		Calls:            &b.gossipCalls,
 		Pool:             pool,
 		NodeName:         name,
