@@ -89,12 +89,6 @@ func (c *Client) matchIssuer(ctx context.Context, id string, signer *x509.Certif
 	return id, nil
 }
 
-// isMissing reports whether Vault has no such issuer or path, or hides it. An unknown issuer has status 500.
-func isMissing(err error) bool {
-	return hasStatus(err, http.StatusNotFound) || hasStatus(err, http.StatusForbidden) || hasStatus(err, http.StatusBadRequest) ||
-		err != nil && strings.Contains(err.Error(), "unable to find PKI issuer")
-}
-
 // SignLeaf returns a leaf certificate and its issuer's. The caller must check the issuer, because the default can change at any time.
 func (c *Client) SignLeaf(ctx context.Context, csrPEM string, ttl time.Duration) (certPEM, issuerPEM string, err error) {
 	request := fields{"csr": csrPEM, "ttl": ttl.String()}

@@ -34,6 +34,12 @@ func (c *Client) certificate(ctx context.Context, e engine) (pem string, mounted
 	return withLineEnd(string(body)), true, err
 }
 
+// isMissing reports whether Vault has no such issuer or path, or hides it. An unknown issuer has status 500.
+func isMissing(err error) bool {
+	return hasStatus(err, http.StatusNotFound) || hasStatus(err, http.StatusForbidden) || hasStatus(err, http.StatusBadRequest) ||
+		err != nil && strings.Contains(err.Error(), "unable to find PKI issuer")
+}
+
 func withLineEnd(pem string) string {
 	if pem = strings.TrimSpace(pem); pem != "" {
 		pem += "\n"
