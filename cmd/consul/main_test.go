@@ -24,7 +24,7 @@ func TestCommandHelp(t *testing.T) {
 			}
 			help := c.Help()
 			for _, want := range []string{"Usage: consul " + name, "Example:\n\n  $ consul " + name} {
-				if !strings.Contains(help, want) {
+				if !strings.Contains(strings.ReplaceAll(help, "$ (umask 077 && ", "$ "), want) {
 					t.Errorf("Help() has no %q:\n%s", want, help)
 				}
 			}

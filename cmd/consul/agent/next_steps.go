@@ -46,8 +46,8 @@ func nextSteps(rt *config.Runtime) string {
 	}
 	return text + `    To add an agent, create a token and pass it with -join-token-file:
 
-      consul join-token create -server >server.token
-      consul join-token create >client.token
+      (umask 077 && consul join-token create -server >server.token)
+      (umask 077 && consul join-token create >client.token)
 `
 }
 

@@ -22,7 +22,7 @@ A join token lets a new agent join a cluster that was started with -secure. It
 contains the servers' addresses, a pin of their CA, and a secret. The agent
 needs it only for its first start, unless it is ephemeral.`,
 		Example: `
-$ consul join-token create > join.token`,
+$ (umask 077 && consul join-token create >join.token)`,
 	})
 }
 
@@ -47,7 +47,7 @@ a management token.
 An ephemeral node needs its token again whenever it returns, so with -ephemeral
 the default -ttl is one year.`,
 		Example: `
-$ consul join-token create -server -uses=2 > join.token`,
+$ (umask 077 && consul join-token create -server -uses=2 >join.token)`,
 	})}
 	c.Flags.BoolVar(&c.body.Server, "server", false, "create a token for servers instead of client agents")
 	c.Flags.DurationVar(&c.ttl, "ttl", time.Hour, "the token expires after this `duration`, such as 30m or 168h")

@@ -50,7 +50,7 @@ $ consul connect envoy -sidecar-for=web -- --log-level warning
 
 $ consul connect envoy -gateway=ingress -register -service=edge -address=10.0.0.7:8443
 
-$ consul connect envoy -sidecar-for=web -bootstrap > envoy.json`,
+$ (umask 077 && consul connect envoy -sidecar-for=web -bootstrap >envoy.json)`,
 	})}
 	f := c.Flags
 	c.FlagsFirst = true

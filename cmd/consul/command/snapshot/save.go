@@ -52,7 +52,7 @@ doubt, the command writes FILE, names the servers to check, and exits with 2.`,
 $ consul snapshot save backup.snap
 Saved and verified snapshot to index 8419
 
-$ consul snapshot save -stale - | ssh backup.example.com 'cat > consul.snap'`,
+$ consul snapshot save -stale - | ssh backups 'umask 077 && cat >consul.snap'`,
 	})}
 	c.ServerFlags()
 	c.recipients.AddFlags(c.Flags)

@@ -87,7 +87,7 @@ var (
 
 var (
 	codeBlock = regexp.MustCompile("(?s)```\\w+\n(.*?)```")
-	codeSpan  = regexp.MustCompile("`((?:consul|systemctl) [^`\n]+)`")
+	codeSpan  = regexp.MustCompile("`((?:consul|systemctl|\\(umask) [^`\n]+)`")
 	prompted  = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.+)`)
 	// shellCommand matches a line with its here-document or its indented continuation lines.
 	shellCommand = regexp.MustCompile(`(.*<<'EOF'\n(?s:.*?)\nEOF|.+(?:\n .+)*)`)

@@ -17,7 +17,7 @@ var (
 	restoreRunning   = citeCommand("backup", "Restore", "restore backup.snap")
 	startRehearsal   = cite("backup", "Rehearse a restore", "consul agent")
 	restoreRehearsal = citeCommand("backup", "Rehearse a restore", "restore")
-	restoreWithACLs  = cite("backup", "Rehearse a restore", "acl bootstrap")
+	prepareRehearsal = cite("backup", "Rehearse a restore", "mkdir")
 	readRehearsal    = citeCommand("backup", "Rehearse a restore", "kv get")
 
 	listedKey = regexp.MustCompile(`(?m)^(\S+):`)
@@ -60,10 +60,8 @@ func (o *operator) rehearseAndRestore() {
 }
 
 func (o *operator) rehearseRestore(saved model.Keys) {
-	m, start, restore := o.newServer(), startRehearsal.commands(o.t)[0], restoreRehearsal
-	if o.story.Shape.Secure {
-		start, restore = start+" -hcl 'acl { enabled = true }'", restoreWithACLs
-	}
+	m, start := o.newServer(), startRehearsal.commands(o.t)[0]
+	o.do(m, prepareRehearsal)
 	var listed string
 	o.onOutput = func(line string) {
 		if !strings.Contains(line, "Consul agent running!") {
@@ -71,11 +69,12 @@ func (o *operator) rehearseRestore(saved model.Keys) {
 		}
 		o.onOutput = nil
 		o.expect(o.shell(m, "until curl -s 127.0.0.1:18500/v1/status/leader | grep 18300; do sleep 1; done"), 0)
-		o.do(m, restore)
+		o.do(m, restoreRehearsal)
 		listed = o.try(m, readRehearsal).output
-		o.expect(o.shell(m, "consul leave -http-addr=127.0.0.1:18500"), 0)
+		o.expect(o.shell(m, "consul leave -http-addr=127.0.0.1:18500 -token-file=rehearsal/token"), 0)
 	}
 	o.expect(o.shell(m, start), 0)
+	o.expect(o.shell(m, "rm -r rehearsal"), 0)
 	missing := saved.Missing(captures(listedKey, listed))
 	if len(missing) > 0 {
 		o.must(keepsWrites, fmt.Errorf("the rehearsal lacks %v", missing))

@@ -69,7 +69,7 @@ type reader struct {
 }
 
 // readmeLine matches one command that edits no file.
-var readmeLine = regexp.MustCompile(`^(\w+)\$ +(consul agent [-\w=. ]+|export \w+=\S+|consul join-token create [-\w= ]*>\w+\.token)$`)
+var readmeLine = regexp.MustCompile(`^(\w+)\$ +(consul agent [-\w=. ]+|export \w+=\S+|\(umask 077 && consul join-token create [-\w= ]*>\w+\.token\))$`)
 
 func (r *reader) enter(line string) {
 	switch match := readmeLine.FindStringSubmatch(line); {
