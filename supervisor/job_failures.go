@@ -7,6 +7,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/federation"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/server/autopilot"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -26,7 +27,10 @@ func (b *builder) explainsFailure(actor string, err error) bool {
 	}
 	own := b.conditions.Load()
 	return own != nil && slices.ContainsFunc(*own, func(c statusrpc.Condition) bool {
-		if c.Cause == condition.DatacenterUnreachable || c.Cause == condition.ReplicationFailing {
+		switch c.Cause {
+		case condition.ServerExcluded:
+			return actor == autopilot.Name
+		case condition.DatacenterUnreachable, condition.ReplicationFailing:
 			return actor == federation.Name || actor == wanName
 		}
 		return c.Peer == "" && (c.Cause == condition.CannotReport || condition.PreventsReports(c.Cause) || condition.Lookup(c.Cause).DisablesServer)

@@ -397,9 +397,7 @@ func (a *autopilotActor) startChange(ctx actor.Context, s *situation, c change) 
 func (a *autopilotActor) changeDone(ctx actor.Context, msg *changeDone) {
 	a.busy = false
 	c := msg.change
-	if c.remove || addressOf(a.cfg.Status.Load().Peers(), c.peer.ID) != "" { // a failed addition is condition.ServerExcluded
-		a.cfg.Conditions.Attempted(msg.leadership.term.Context(), "change the peer set", msg.err)
-	}
+	a.cfg.Conditions.Attempted(msg.leadership.term.Context(), "change the peer set", msg.err)
 	if msg.err != nil {
 		msg.leadership.failures[c.peer.ID]++
 		if !errors.Is(msg.err, messages.ErrNotLeader) {
