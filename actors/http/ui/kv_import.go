@@ -17,7 +17,8 @@ type exported struct {
 	Value []byte `json:"value"` // in base64
 }
 
-// exportFolder sends the keys of a folder as consul kv export writes them.
+// exportFolder sends the keys of a folder as consul kv export writes them. With ACLs, an empty export is an error: the API does not
+// tell an anonymous client that keys are hidden, and only a folder with keys has the link.
 func exportFolder(r *pageRequest) (any, error) {
 	r.newest = true
 	_, name := kvTarget(r.http)
@@ -29,6 +30,13 @@ func exportFolder(r *pageRequest) (any, error) {
 	for _, e := range found {
 		if strings.HasPrefix(e.Key, name) {
 			all = append(all, exported{e.Key, e.Flags, append([]byte{}, e.Value...)})
+		}
+	}
+	if len(all) == 0 && r.ui.cfg.ACLs {
+		return nil, &Problem{
+			Status: http.StatusNotFound, Title: "No keys to export", Login: true,
+			Text:   "This prefix is empty, or ACLs hide every key in it.",
+			Remedy: "Log in with another token, or add this rule to one of your policies:", Code: fmt.Sprintf(`key_prefix %q { policy = "read" }`, name),
 		}
 	}
 	text, err := json.MarshalIndent(all, "", "\t")

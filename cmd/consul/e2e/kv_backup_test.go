@@ -14,7 +14,7 @@ import (
 func TestKeyBackupsWithACLs(t *testing.T) {
 	t.Parallel()
 	const root = "11111111-1111-1111-1111-111111111111"
-	args := append(agenttest.ACLs(root), "-hcl", `http_config { block_endpoints = ["/v1/kv/app/blocked"] }`)
+	args := append(agenttest.ACLs(root), "-ui", "-hcl", `http_config { block_endpoints = ["/v1/kv/app/blocked"] }`)
 	a := agenttest.StartServer(t, agenttest.Options{Token: root, Args: args})
 	export := func(token, prefix string, want int) {
 		t.Helper()
@@ -45,6 +45,22 @@ func TestKeyBackupsWithACLs(t *testing.T) {
 	export(app.SecretID, "", 0)
 	export(app.SecretID, "unused/", 0)
 	export("", "unused/", 0)
+
+	for _, tt := range []struct {
+		token, prefix string
+		downloads     bool
+	}{{"", "", false}, {"", "app/", false}, {app.SecretID, "other/", false}, {app.SecretID, "", true}, {root, "other/", true}} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.HTTPAddr+"/ui/dc1/kv/"+tt.prefix+"?do=export", nil)
+		agenttest.Check(t, err)
+		request.Header.Set("Cookie", "consul-token="+tt.token)
+		response, err := a.HTTPClient().Do(request)
+		agenttest.Check(t, err)
+		body, err := io.ReadAll(response.Body)
+		response.Body.Close()
+		if err != nil || (response.StatusCode == http.StatusOK) != tt.downloads || strings.Contains(string(body), "ACLs hide every key") == tt.downloads {
+			t.Errorf("the Export link, %+v: status %d, body %q, error %v", tt, response.StatusCode, body, err)
+		}
+	}
 
 	for key, want := range map[string]int{"/?recurse": 200, "/app/port": 200, "/other/?keys": 404, "/other/port": 403, "/app/blocked": 403} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.HTTPAddr+"/v1/kv/"+key, nil)
