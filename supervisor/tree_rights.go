@@ -118,7 +118,7 @@ func (b *builder) remoteTokens() *aclresolver.Remote {
 			return reply, dispatch.Read(ctx, b.invoker.As(acl.Agent("acl")), endpoint.ACLTokenRead, args, reply)
 		},
 		Blocked:    func() error { return b.invoker.Blocked() }, // the invoker is created later
-		Responds:   func(ctx context.Context, dc string) bool { return b.invoker.AnyServerResponds(ctx, dc) },
+		Responds:   func(ctx context.Context, dc string) bool { return b.invoker.DatacenterResponds(ctx, dc) },
 		Protected:  b.protected(),
 		DownPolicy: b.cfg.ACL.DownPolicy,
 		TTL:        min(b.cfg.ACL.TokenTTL, b.cfg.ACL.PolicyTTL, b.cfg.ACL.RoleTTL), // one answer has all three

@@ -129,11 +129,14 @@ func (m forwardedMethod) NewArgs() wire.Request { return m.newArgs() }
 func (m forwardedMethod) NewReply() any { return m.newReply() }
 
 // ping shows that the server is alive, and reports whether agents should prefer another one.
-func (l *localMethods) ping(_ context.Context, args *wire.ProbeRequest, reply *wire.PingResponse) error {
+func (l *localMethods) ping(ctx context.Context, args *wire.ProbeRequest, reply *wire.PingResponse) error {
 	progress := l.cfg.Status.Load().CurrentProgress()
 	*reply = wire.PingResponse{Problem: progress.Problem, DiskLatency: progress.DiskLatency.Truncate(100 * time.Millisecond), Padding: args.ResponsePadding()}
 	if id := l.cfg.Status.Load().ClusterID(); id != "" {
 		reply.Datacenter, reply.Cluster = l.cfg.Datacenter, id
+	}
+	if args.RelayTo != "" {
+		reply.Relayed = l.cfg.Invoker.DatacenterResponds(ctx, args.RelayTo)
 	}
 	return nil
 }

@@ -30,6 +30,8 @@ type ProbeRequest struct {
 	Padding string `codec:",omitempty"`
 	// WithPeers asks for RaftStats.Peers.
 	WithPeers bool `codec:",omitempty"`
+	// RelayTo asks the server to ping the servers of that datacenter. Consul's servers ignore it.
+	RelayTo string `codec:",omitempty"`
 }
 
 // probePadding is as long as an Ethernet packet.
@@ -55,6 +57,7 @@ type PingResponse struct {
 	Padding             string `codec:",omitempty"`
 
 	DiskLatency time.Duration `codec:",omitempty"` // rounded down to 100 ms
+	Relayed     bool          `codec:",omitempty"` // at least half of the servers in ProbeRequest.RelayTo have responded
 }
 
 // RaftStats is the reply of Status.RaftStats: the state of a server's raft log.

@@ -35,7 +35,7 @@ func (r *Resolver) Accessor(secret string, timeout time.Duration) string {
 
 // lastKnown returns the permissions that the servers last reported for a token. If there are none, it may start a lookup, which
 // closes done.
-func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done chan struct{}) {
+func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done <-chan struct{}) {
 	t, ok := r.remoteTokens.get(secret)
 	if !ok {
 		t = r.newToken(secret)
@@ -43,13 +43,9 @@ func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.rights == nil && t.reading == nil && wallclock.Since(t.at) >= fresh && r.lookups.Load() < maxLookups {
-		done = make(chan struct{})
-		t.reading, t.asked = done, time.Now()
 		r.lookups.Add(1)
-		go func(done chan struct{}) {
-			defer r.lookups.Add(-1)
-			r.readRemote(secret, t, done)
-		}(done)
+		r.startLookup(secret, t, func() { r.lookups.Add(-1) })
+		done = t.reading.done
 	}
 	return t.rights, done
 }

@@ -153,6 +153,28 @@ func TestDownPolicyNeedsAnOutage(t *testing.T) {
 	}
 }
 
+func TestDownPolicyForUncachedTokenNeedsAnOutage(t *testing.T) {
+	for _, policy := range []string{"allow", "extend-cache", "async-cache"} {
+		for server, want := range map[*serverBehavior]error{leaderHangs: endpoint.ErrTokenUnchecked, serverHangs: nil, serverRefuses: nil} {
+			for _, accounted := range []bool{false, true} {
+				synctest.Test(t, func(t *testing.T) {
+					o := newOutage(policy, nil)
+					o.cfg.Options.DefaultAllow = policy != "allow"
+					o.server.Publish(server)
+					if accounted { // the request joins a lookup that is about to fail
+						o.Accessor("s", readTimeout-patience/2)
+					}
+					err := endpoint.May(o.Rights(acl.Token("s")), acl.KeyRead("k"))
+					if !errors.Is(err, want) {
+						t.Errorf("%s, %+v, accounted %t: %v", policy, server, accounted, err)
+					}
+					time.Sleep(readTimeout)
+				})
+			}
+		}
+	}
+}
+
 func TestServersThatOnlyRespondToPingsAreAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage("extend-cache", nil)

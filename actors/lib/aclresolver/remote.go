@@ -30,7 +30,8 @@ type Remote struct {
 	Protected func() bool
 	// Blocked returns why this agent cannot call any server, or nil. Optional.
 	Blocked func() error
-	// Responds reports whether any server of a datacenter responds to a ping before the context is done. Optional.
+	// Responds reports whether at least half of a datacenter's servers respond to a ping before the context is done. An empty name
+	// means the primary datacenter. Optional.
 	Responds func(ctx context.Context, datacenter string) bool
 
 	DownPolicy string        // what to do while no server answers: allow, deny, extend-cache or async-cache
@@ -45,7 +46,7 @@ const (
 	patience = 200 * time.Millisecond
 	// idleTokenWait is the longer wait if the cached response is older than the TTL. It counts from the start of the lookup.
 	idleTokenWait = time.Second
-	// failoverTime is how long a token's lookups must fail before the down policy applies although a server responds to pings. It
+	// failoverTime is how long a token's lookups must fail before the down policy applies although servers respond to pings. It
 	// covers an election, because a follower asks the leader about a token that it does not have.
 	failoverTime = 15 * time.Second
 	// readTimeout is how long a request waits if there is no answer to fall back on.
@@ -57,17 +58,14 @@ const (
 // remoteToken is what the servers have said about a token.
 type remoteToken struct {
 	mu      sync.Mutex
-	rights  acl.Rights    // nil: nothing, or that the token does not exist
-	missing error         // why the token cannot be resolved
-	at      time.Time     // of the last answer
-	asked   time.Time     // when a request last started a question
-	expires *time.Time    // the token's ExpirationTime in the last answer; nil: never
-	added   int64         // remoteTokens.added when a server last confirmed the token for a request
-	reading chan struct{} // closed when the question that is under way ends; nil: there is none
-
-	source   string      // the datacenter that last resolved the token
-	pending  time.Time   // when the current series of unanswered lookups began; zero after an answer
-	responds func() bool // pings the servers of source, at most once per lookup; nil without a request's lookup
+	rights  acl.Rights // nil: nothing, or that the token does not exist
+	missing error      // why the token cannot be resolved
+	at      time.Time  // of the last answer
+	asked   time.Time  // when a request last started a question
+	expires *time.Time // the token's ExpirationTime in the last answer; nil: never
+	added   int64      // remoteTokens.added when a server last confirmed the token for a request
+	reading *lookup    // the lookup in flight, or nil
+	pending time.Time  // when the current series of unanswered lookups began; zero after an answer
 }
 
 // remote returns the rights of a token at a client agent.
@@ -79,62 +77,13 @@ func (r *Resolver) remote(secret string) acl.Rights {
 	if !ok {
 		t = r.newToken(secret)
 	}
-	t.mu.Lock()
-	age := wallclock.Since(t.at)
-	if (t.rights != nil || t.missing != nil) && age < fresh {
-		defer t.mu.Unlock()
-		return r.remoteRights(t)
-	}
-	if t.reading == nil {
-		r.startLookup(secret, t)
-	}
-	done, responds, answered, elapsed := t.reading, t.responds, t.at, time.Since(t.asked)
-	wait, needsOutage := readTimeout, t.rights != nil && responds != nil && time.Since(t.pending) < failoverTime
-	switch {
-	case t.rights != nil && (age < r.cfg.Remote.TTL || r.cfg.Remote.DownPolicy == "async-cache"):
-		wait, needsOutage = patience-elapsed, false
-	case t.rights != nil && r.cfg.Remote.DownPolicy == "extend-cache", t.missing != nil && t.added > 0:
-		wait = idleTokenWait - elapsed
-	}
-	t.mu.Unlock()
-
-	deadline := time.Now().Add(wait)
-	serverResponds := needsOutage && responds()
-	if serverResponds {
-		deadline = time.Now().Add(readTimeout)
-	}
-	select {
-	case <-done:
-	case <-time.After(time.Until(deadline)):
+	err := r.refresh(secret, t)
+	if err != nil {
+		return &acl.Unresolved{Err: err}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if serverResponds && t.at.Equal(answered) {
-		return &acl.Unresolved{Err: unchecked("a server that the lookup needs does not respond; try again")}
-	}
 	return r.remoteRights(t)
-}
-
-// startLookup resolves a token in the background. The caller holds the lock of t.
-func (r *Resolver) startLookup(secret string, t *remoteToken) {
-	if t.pending.IsZero() || time.Since(t.asked) > 2*failoverTime { // an old failure says nothing about the servers now
-		t.pending = time.Now()
-	}
-	done, source := make(chan struct{}), t.source
-	t.reading, t.asked = done, time.Now()
-	lookup, finish := context.WithCancel(context.Background())
-	t.responds = sync.OnceValue(func() bool { return r.pingIfSlow(lookup, source) })
-	go func() {
-		defer finish()
-		r.readRemote(secret, t, done)
-	}()
-}
-
-// pingIfSlow tells one hung server from an outage: it reports whether a lookup is slow although a server responds.
-func (r *Resolver) pingIfSlow(lookup context.Context, datacenter string) bool {
-	ctx, cancel := context.WithTimeout(lookup, idleTokenWait)
-	defer cancel()
-	return r.cfg.Remote.Responds != nil && wallclock.Pause(ctx, patience) && r.cfg.Remote.Responds(ctx, datacenter)
 }
 
 // newToken returns the entry of a token that no server has known yet. Anybody can send any number of such
@@ -191,8 +140,8 @@ func unchecked(cause string) error {
 	return fmt.Errorf("%w: %w cannot be checked, because %s", wire.ErrPermissionDenied, endpoint.ErrTokenUnchecked, cause)
 }
 
-// readRemote asks the servers about a token, and wakes all requests that wait for the answer.
-func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{}) {
+// readRemote asks the servers about a token, and stores their answer in t.
+func (r *Resolver) readRemote(secret string, t *remoteToken) (answered bool) {
 	defer metric.ACLResolve.Since(time.Now())
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
@@ -202,8 +151,7 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 	})
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	defer close(done)
-	t.reading, t.responds = nil, nil
+	t.reading = nil
 	var expires *time.Time
 	switch {
 	case err == nil && reply.Token != nil && reply.Token.Local && reply.SourceDatacenter != r.cfg.Datacenter:
@@ -214,7 +162,8 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 		if was, ok := t.rights.(*acl.Grant); ok {
 			r.succeed(grant, was)
 		}
-		t.rights, t.missing, t.at, t.source = grant, nil, time.Now(), reply.SourceDatacenter
+		t.rights, t.missing, t.at = grant, nil, time.Now()
+		r.tokenSource.Store(new(reply.SourceDatacenter))
 		if reply.Token.Expires() {
 			expires = reply.Token.ExpirationTime
 		}
@@ -229,9 +178,10 @@ func (r *Resolver) readRemote(secret string, t *remoteToken, done chan struct{})
 		r.disabledUntil.Store(&until)
 		t.rights, t.missing, t.at = acl.Everything, nil, time.Now()
 	default: // no server answers: the last answer stays, also that the token does not exist
-		return
+		return false
 	}
 	t.expires, t.pending = expires, time.Time{}
+	return true
 }
 
 // notYet reports whether the servers do not know a token because their cluster has none yet. It is like

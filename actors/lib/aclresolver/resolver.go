@@ -68,6 +68,7 @@ type Resolver struct {
 	// These are for tokens that other servers know.
 	remoteTokens  cache[string, *remoteToken]            // by the secret of the token
 	newTokens     cache[[sha256.Size]byte, *remoteToken] // those that no server has known yet, by the digest of the secret
+	tokenSource   atomic.Pointer[string]                 // the datacenter that last resolved a token
 	disabledUntil atomic.Pointer[time.Time]              // until when access control is off at the servers
 	lookups       atomic.Int32                           // that Accessor has started, and that are in flight
 }
