@@ -157,7 +157,7 @@ func agentRegister(r *request) (*answer, error) {
 			return nil, newError(http.StatusBadRequest, failed+err.Error())
 		}
 		for _, c := range one.Checks { // otherwise the servers would reject every sync of the service
-			if err := wire.CheckName("check ID", c.Check.CheckID); err != nil {
+			if err := wire.CheckDerivedName("check ID", c.Check.CheckID); err != nil {
 				return nil, newError(http.StatusBadRequest, err.Error())
 			}
 		}

@@ -106,7 +106,7 @@ func checkNewCheck(env *Env, c *wire.HealthCheck) error {
 	if known := env.View.StoredCheck(c.Node, c.CheckID); known != nil {
 		return nil
 	}
-	return wire.CheckName("check ID", c.CheckID)
+	return wire.CheckDerivedName("check ID", c.CheckID)
 }
 
 func checkNode(args *wire.RegisterRequest) error {

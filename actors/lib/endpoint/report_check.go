@@ -38,7 +38,7 @@ func prepareReportCheck(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool
 	if report == nil || report.CheckID == "" || !wire.ValidStatus(report.Status) {
 		return false, errors.New("the report needs a check with an ID and a valid status")
 	}
-	if err := wire.CheckName("check ID", report.CheckID); err != nil {
+	if err := wire.CheckDerivedName("check ID", report.CheckID); err != nil {
 		return false, err
 	}
 	_, node := env.View.Node(nil, args.Node)
