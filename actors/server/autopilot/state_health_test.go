@@ -154,3 +154,11 @@ func TestHealthChanges(t *testing.T) {
 		t.Errorf("healthChanges = %v, want %q", got, want)
 	}
 }
+
+func TestNewcomerWithoutRaftActorIsStarting(t *testing.T) {
+	for text, want := range map[string]bool{"the raft actor is not running; try again in a moment": true, "Permission denied": false} {
+		if got := (peerSetAnswer{err: wire.RemoteError(text)}).starting(); got != want {
+			t.Errorf("%q: starting = %v", text, got)
+		}
+	}
+}

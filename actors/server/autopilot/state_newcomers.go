@@ -58,8 +58,11 @@ func (a peerSetAnswer) explainedBy(s messages.Server, report stats, cluster stri
 // starting reports whether a newcomer gave no answer because its raft does not run yet,
 // or because it does not know our token yet. A server joins the pool a moment before that.
 func (a peerSetAnswer) starting() bool {
-	return a.knowsNoTokens() || errors.Is(a.err, messages.ErrUnavailable)
+	return a.knowsNoTokens() || errors.Is(a.err, messages.ErrUnavailable) || errors.Is(a.err, errRaftNotRunning)
 }
+
+// errRaftNotRunning is how messages.ErrUnavailable arrives from a server whose raft actor has not been spawned.
+var errRaftNotRunning = wire.NewError("the raft actor is not running")
 
 // knowsNoTokens reports whether a newcomer has refused our token because it has no tables yet.
 func (a peerSetAnswer) knowsNoTokens() bool { return errors.Is(a.err, wire.ErrNoACLsYet) }
