@@ -22,13 +22,16 @@ import (
 // Name is the name of the root actor, and the first part of every PID.
 const Name = "agent"
 
+// deadLetterInterval is short, because the framework keeps a goroutine for this long after a message to a stopped actor.
+const deadLetterInterval = 10 * time.Millisecond
+
 // NewSystem returns the actor system for an agent. The framework logs to log. A process
 // has one system.
 func NewSystem(log *slog.Logger) *actor.ActorSystem {
 	sys := ask.NewSystem(
 		actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log }),
 		actor.WithDeadLetterThrottleCount(3),
-		actor.WithDeadLetterThrottleInterval(20*time.Millisecond), // a goroutine waits for this long, even after the agent has stopped
+		actor.WithDeadLetterThrottleInterval(deadLetterInterval),
 		actor.WithDeadLetterRequestLogging(false),
 	)
 	work.Enable(sys)
@@ -44,9 +47,9 @@ type Agent struct {
 	result result // valid after done is closed
 
 	lan         *messages.Published[messages.PoolView]
-	replacement func(context.Context) string // see awaitReplacement
-	registered  func(context.Context) bool   // nil for proxies
-	gossipCalls *sync.WaitGroup              // nil for proxies
+	replacement func(context.Context) string        // see awaitReplacement
+	registered  func(context.Context) (bool, error) // nil for proxies
+	gossipCalls *sync.WaitGroup                     // nil for proxies
 }
 
 // Encrypted reports whether the agent's gossip is encrypted, with a key from the
@@ -162,6 +165,7 @@ func (a *Agent) AwaitGoroutines() {
 	if a.gossipCalls != nil {
 		a.gossipCalls.Wait()
 	}
+	time.Sleep(2 * deadLetterInterval)
 }
 
 // Err returns why the agent has ended. It is valid after Done is closed. It is nil if the

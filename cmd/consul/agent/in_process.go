@@ -64,7 +64,7 @@ func StartInProcess(ctx context.Context, flags *config.FlagValues, logger *zap.L
 		return nil, err
 	}
 	go func() {
-		p.AwaitGoroutines()
+		<-p.Done()
 		release()
 	}()
 	return p, nil
@@ -73,6 +73,7 @@ func StartInProcess(ctx context.Context, flags *config.FlagValues, logger *zap.L
 // Wait waits until the agent has stopped and released its files, and returns Err.
 func (p *InProcess) Wait() error {
 	<-p.released
+	p.AwaitGoroutines()
 	return p.Err()
 }
 

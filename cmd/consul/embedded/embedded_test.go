@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,8 +71,20 @@ func TestStartDoesNotWaitForWhatCannotHappen(t *testing.T) {
 	const acls = `acl { enabled = true, default_policy = "deny" }`
 	server, _ := start(t, nil, "-hcl", acls)
 	start(t, nil, "-server=false")
+	start(t, nil, "-read-replica", "-join", server.LANAddr, "-hcl", acls)
 	start(t, nil, "-server=false", "-join", server.LANAddr, "-hcl", acls)
 	start(t, nil, "-server=false", "-join", server.LANAddr)
+}
+
+func TestThreeServersAreVoters(t *testing.T) {
+	first, _ := start(t, nil)
+	start(t, nil, "-join", first.LANAddr)
+	_, client := start(t, nil, "-join", first.LANAddr)
+	peers, err := client.Operator().RaftGetConfiguration(nil)
+	must(t, err)
+	if len(peers.Servers) != 3 || slices.ContainsFunc(peers.Servers, func(s *api.RaftServer) bool { return !s.Voter }) {
+		t.Errorf("%d servers, or one has no vote", len(peers.Servers))
+	}
 }
 
 func TestLogger(t *testing.T) {
@@ -104,6 +117,7 @@ func TestStartErrors(t *testing.T) {
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
 	for arg, want := range map[string]string{
 		"-nod=a":             "not defined: -nod",
+		"-join=127.0.0.1:1":  "127.0.0.1:1",
 		"extra":              "extra arguments",
 		"-syslog":            "enable_syslog (-syslog) needs an agent in its own process",
 		"-http-port=" + port: port,
