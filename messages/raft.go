@@ -413,6 +413,7 @@ type LeadershipChanged struct {
 // Reply: none
 type NewLeader struct {
 	ID, Address string // empty if no leader is known
+	Term        uint64
 }
 
 // LeaderReady reports that the leader has applied everything that was committed

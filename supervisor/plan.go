@@ -81,7 +81,7 @@ func (b *builder) awaitReplacement(ctx context.Context) string {
 			return name
 		}
 		if first {
-			b.cfg.Logger.Named("agent").Info("waiting for this single server's replacement to become a voter",
+			b.logger(Name).Named("agent").Info("waiting for this single server's replacement to become a voter",
 				zap.String("node", name), zap.Duration("timeout", promotionWait))
 		}
 		wallclock.Pause(ctx, promotionPoll)

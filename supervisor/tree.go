@@ -535,7 +535,8 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 }
 
 func (b *builder) leave() actor.Producer {
-	cfg := leave.Config{Logger: b.logger(leave.Name), Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
+	log := b.logger(leave.Name).With(logfield.Node(b.cfg.Node.Name))
+	cfg := leave.Config{Logger: log, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
 	for _, s := range leavePlan {
 		if b.has(s.Owner) {
 			cfg.Plan = append(cfg.Plan, s)

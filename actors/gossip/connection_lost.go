@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
 )
@@ -72,7 +73,7 @@ func (a *gossipActor) crashChecked(msg *crashChecked) {
 	case msg.err != nil:
 		a.logOf(msg.member).Warn(fmt.Sprintf("%s %s seems to be down, but memberlist could not be updated; the pool will detect the failure by its probes", a.cfg.logPrefix(), member), zap.Error(msg.err))
 	case msg.suspect:
-		a.logOf(msg.member).Info(fmt.Sprintf("%s %s seems to be down, suspecting it", a.cfg.logPrefix(), member))
+		a.logOf(msg.member).Info(fmt.Sprintf("%s %s seems to be down, suspecting it", a.cfg.logPrefix(), member), logfield.Status("suspect"))
 	}
 }
 

@@ -169,13 +169,22 @@ func (m *monitor) writeEntry(e messages.LogEntry) error {
 	m.seen = e.Seq
 	matches, err := m.filter.Match(e)
 	if err != nil {
-		last := messages.LogEntry{Time: time.Now(), Level: zapcore.ErrorLevel, Logger: Name, Text: "closing this log stream: " + err.Error()}
-		return errors.Join(err, m.writeLine(last), m.flush())
+		return errors.Join(err, m.writeFailure(err), m.flush())
 	}
 	if !matches {
 		return nil
 	}
 	return m.writeLine(e)
+}
+
+// writeFailure tells the client why its stream closes.
+func (m *monitor) writeFailure(reason error) error {
+	text := agentrpc.FailureNotice + reason.Error()
+	if !m.reportStop {
+		return m.writeLine(messages.LogEntry{Time: time.Now(), Level: zapcore.ErrorLevel, Logger: Name, Text: text})
+	}
+	_, err := fmt.Fprintln(m.out, text)
+	return err
 }
 
 func (m *monitor) writeLine(e messages.LogEntry) error {

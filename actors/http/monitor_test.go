@@ -172,7 +172,7 @@ func TestMonitorReportsFailedFilter(t *testing.T) {
 			return func(messages.LogEntry) (bool, error) { return true, errors.New("too slow") }, nil
 		}
 		p := startMonitor(t.Context(), a, "/v1/agent/monitor?filter=x")
-		if first, second := p.next(), p.next(); !strings.Contains(first, "closing this log stream: too slow") || second != "end" {
+		if first, second := p.next(), p.next(); !strings.Contains(first, "closed the log stream: too slow") || second != "end" {
 			t.Errorf("got %q and %q, want only the error", first, second)
 		}
 	})

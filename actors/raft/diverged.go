@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -32,9 +33,9 @@ func rejectsFirstEntry(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesR
 
 // snapshotFor takes a snapshot for a follower, and deletes the first entry, so that the library sends it. It blocks.
 func (n *node) snapshotFor(id raft.ServerID) {
-	n.log.Info("taking a snapshot for a follower that cannot continue its log", zap.String("peer", string(id)))
+	n.log.Info("taking a snapshot for a follower that cannot continue its log", zap.String("peer", string(id)), logfield.NodeID(string(id)))
 	if err := n.shortenLog(n.raft.LastIndex() - 1); err != nil {
-		n.log.Warn("could not take a snapshot for a follower", zap.String("peer", string(id)), zap.Error(err))
+		n.log.Warn("could not take a snapshot for a follower", zap.String("peer", string(id)), zap.Error(err), logfield.NodeID(string(id)))
 	}
 }
 

@@ -26,7 +26,7 @@ func (r role) events(next role) []any {
 		events = append(events, &messages.LeadershipChanged{Leading: false, Term: r.term})
 	}
 	if r.leaderID != next.leaderID || r.leaderAddr != next.leaderAddr {
-		events = append(events, &messages.NewLeader{ID: next.leaderID, Address: next.leaderAddr})
+		events = append(events, &messages.NewLeader{ID: next.leaderID, Address: next.leaderAddr, Term: next.term})
 	}
 	if next.leads() && !sameTerm {
 		events = append(events, &messages.LeadershipChanged{Leading: true, Term: next.term})

@@ -53,15 +53,15 @@ func TestRoleEvents(t *testing.T) {
 		wantInText []string
 	}{
 		{"nothing_new", leader, leader, nil},
-		{"gained", follower, leader, []string{"NewLeader{ID:a Address:a:1}", "LeadershipChanged{Leading:true Term:5}"}},
+		{"gained", follower, leader, []string{"NewLeader{ID:a Address:a:1 Term:5}", "LeadershipChanged{Leading:true Term:5}"}},
 		{"lost_to_another", leader, role{state: messages.Follower, term: 6, leaderID: "b", leaderAddr: "b:1"},
-			[]string{"LeadershipChanged{Leading:false Term:5}", "NewLeader{ID:b Address:b:1}"}},
+			[]string{"LeadershipChanged{Leading:false Term:5}", "NewLeader{ID:b Address:b:1 Term:6}"}},
 		{"lost_without_a_new_leader", leader, role{state: messages.Candidate, term: 6},
-			[]string{"LeadershipChanged{Leading:false Term:5}", "NewLeader{ID: Address:}"}},
+			[]string{"LeadershipChanged{Leading:false Term:5}", "NewLeader{ID: Address: Term:6}"}},
 		{"lost_and_regained_unseen", leader, role{state: messages.Leader, term: 7, leaderID: "a", leaderAddr: "a:1"},
 			[]string{"LeadershipChanged{Leading:false Term:5}", "LeadershipChanged{Leading:true Term:7}"}},
 		{"leader_moved", follower, role{state: messages.Follower, term: 4, leaderID: "b", leaderAddr: "b:2"},
-			[]string{"NewLeader{ID:b Address:b:2}"}},
+			[]string{"NewLeader{ID:b Address:b:2 Term:4}"}},
 		{"only_the_term", follower, role{state: messages.Follower, term: 5, leaderID: "b", leaderAddr: "b:1"}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

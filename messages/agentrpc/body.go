@@ -72,6 +72,9 @@ type MonitorRequest struct {
 	Filter string `codec:",omitempty"`
 }
 
+// FailureNotice precedes the error that closes an HTTP log stream, if the client has asked for StopNotice.
+const FailureNotice = "The agent has closed the log stream: "
+
 // These let a client detect an agent that would ignore its log filter.
 const (
 	FilteredLevel  = "filtered-"             // over RPC, such an agent rejects a LogLevel with this prefix

@@ -258,11 +258,11 @@ func (a *localActor) logOutcomes(done []outcome) (succeeded bool) {
 			a.logOf(o.write).Debug("sent "+o.write.subject+" with the agent token", zap.Error(o.err))
 		case o.err == nil:
 			a.state.markSynced(o.write)
-			verb := "Synced "
+			verb, status := "Synced ", "synced"
 			if o.write.deregister != nil {
-				verb = "Deregistered "
+				verb, status = "Deregistered ", "deregistered"
 			}
-			a.logOf(o.write).Info(verb + o.write.subject)
+			a.logOf(o.write).Info(verb+o.write.subject, logfield.Status(status))
 		case errors.Is(o.err, messages.ErrLeaving): // expected: the node is withdrawn
 		case overQuota(o.err): // logged by noteRefusals
 		case wire.IsDenied(o.err): // logged below

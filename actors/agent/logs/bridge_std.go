@@ -35,7 +35,7 @@ func (w *stdWriter) Write(p []byte) (int, error) {
 	ce := w.log.Check(level, text)
 	if ce != nil {
 		ce.LoggerName = name
-		ce.Write(gossipFields(text)...)
+		ce.Write()
 	}
 	return len(p), nil
 }

@@ -26,7 +26,7 @@ func ParseFilter(ctx context.Context, expression string) (messages.LogFilter, er
 		budget.start()
 		defer budget.stop()
 		clear(values)
-		for _, f := range appendStructured(nil, e.Fields) {
+		for _, f := range appendStructured(nil, &e) {
 			values[f.Key] = stringOf(&f)
 		}
 		return filter.Match(values), filter.Err()

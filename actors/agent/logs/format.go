@@ -64,7 +64,7 @@ func AppendJSON(dst []byte, e messages.LogEntry) []byte {
 	dst = e.Time.AppendFormat(dst, time.RFC3339Nano)
 	dst = append(dst, '"')
 	var buffer [12]zapcore.Field
-	for _, f := range appendStructured(buffer[:0], e.Fields) {
+	for _, f := range appendStructured(buffer[:0], &e) {
 		dst = append(dst, ',')
 		dst = appendJSONString(dst, f.Key)
 		dst = append(dst, ':')

@@ -47,7 +47,8 @@ func TestFormats(t *testing.T) {
 			name:  "plain",
 			entry: entry(zapcore.InfoLevel, "serf", "EventMemberJoin: node-1 10.1.10.38"),
 			text:  `[INFO] serf: EventMemberJoin: node-1 10.1.10.38`,
-			json:  `"info","@message":"EventMemberJoin: node-1 10.1.10.38","@module":"serf"T`,
+			json: `"info","@message":"EventMemberJoin: node-1 10.1.10.38","@module":"serf"T` +
+				`,"node":"node-1","address":"10.1.10.38","status":"alive"`,
 		},
 		{
 			name:  "no_logger",
@@ -122,7 +123,8 @@ func TestFormats(t *testing.T) {
 			name:  "hostile_text",
 			entry: entry(zapcore.InfoLevel, "serf", "EventMemberJoin: a\n2026/11/22 07:31:00 [ERR] agent: forged\r\x1b[2J\x00\xff\u2028\u009b\U000e0001 b\\n"),
 			text:  `[INFO] serf: EventMemberJoin: a\n2026/11/22 07:31:00 [ERR] agent: forged\r\x1b[2J\x00\xff\u2028\u009b\U000e0001 b\n`,
-			json:  `"info","@message":"EventMemberJoin: a\n2026/11/22 07:31:00 [ERR] agent: forged\u000d\u001b[2J\u0000�\u2028\u009b\udb40\udc01 b\\n","@module":"serf"T`,
+			json: `"info","@message":"EventMemberJoin: a\n2026/11/22 07:31:00 [ERR] agent: forged\u000d\u001b[2J\u0000�\u2028\u009b\udb40\udc01 b\\n","@module":"serf"T` +
+				`,"node":"a\n2026/11/22 07:31:00 [ERR] agent: forged\u000d\u001b[2J\u0000�\u2028\u009b\udb40\udc01","address":"b\\n","status":"alive"`,
 		},
 		{
 			name: "hostile_fields",

@@ -38,6 +38,8 @@ var gossipLines = []struct{ pattern, status string }{
 	{`Refuting an alive message for 'NODE' \(ADDRESS\).*`, ""},
 	{`(?:Name conflict|Got conflict resolution query) for 'NODE'(?: .*)?`, ""},
 	{`[Ff]ailed to (?:join|resolve|send gossip to|send UDP compound ping and suspect message to) ADDRESS: ERROR`, ""},
+	{`messageUserEventType: consul:event:(?P<event>.*)`, ""},
+	{`.* from=pipe`, ""}, // this agent reads its own state
 	{`.* from=ADDRESS(?: \(and .*)?`, ""},
 	{`(?:Failed|failed|Error) [^:]*: ERROR`, ""},
 }
@@ -63,6 +65,8 @@ func gossipFields(text string) (fields []zap.Field) {
 				fields = append(fields, logfield.Node(values[group]))
 			case "address":
 				fields = append(fields, logfield.Address(values[group]))
+			case "event":
+				fields = append(fields, logfield.Event(values[group]))
 			case "error":
 				fields = append(fields, logfield.Error(errors.New(values[group])))
 			}

@@ -14,16 +14,21 @@ import (
 
 // synonyms maps released keys to the shared key for the same thing. A line has both.
 var synonyms = map[string]string{
-	"took": "duration", "elapsed": "duration", "latency": "duration",
-	"after": "retry_in", "retry": "retry_in", "restart_in": "retry_in",
+	"took": "duration", "elapsed": "duration", "latency": "duration", "time": "duration",
+	"after": "retry_in", "retry": "retry_in", "restart_in": "retry_in", "backoff time": "retry_in",
 	"accessor": "accessor_id", "agent": "node", "err": "error", "event_name": "event", "file": "path",
+	"proxy": "service", "remote-address": "client",
 }
 
 // alwaysStrings lists the keys that hold different types in different lines, some of them written by libraries.
 var alwaysStrings = []string{"first", "from", "id", "limit", "panic", "reason", "to", "type", "version"}
 
 // appendStructured appends an entry's fields as programs see them: each key appears once, with its last value, and has one type.
-func appendStructured(dst, fields []zap.Field) []zap.Field {
+func appendStructured(dst []zap.Field, e *messages.LogEntry) []zap.Field {
+	fields := e.Fields
+	if e.Logger == "serf" || e.Logger == "memberlist" { // only here, so that a line costs no parsing unless a program reads it
+		fields, _ = appendFrozen(slices.Clip(fields), "", gossipFields(e.Text))
+	}
 	index := func(key string) int { return slices.IndexFunc(dst, func(f zap.Field) bool { return f.Key == key }) }
 	for _, f := range fields {
 		if !isFrozen(&f) {
@@ -77,8 +82,19 @@ func stringOf(f *zap.Field) string {
 // Forward writes an entry to another zap logger, with the fields of the JSON format.
 func Forward(to *zap.Logger, e *messages.LogEntry) {
 	checked := to.Named(e.Logger).Check(e.Level, e.Text)
-	if checked != nil {
-		checked.Caller = zapcore.EntryCaller{} // it would always be this function
-		checked.Write(appendStructured(nil, e.Fields)...)
+	if checked == nil {
+		return
 	}
+	fields := appendStructured(nil, e)
+	for i, f := range fields {
+		var list []string
+		if f.Type != zapcore.ReflectType {
+			continue
+		}
+		if err := json.Unmarshal([]byte(stringOf(&f)), &list); err == nil {
+			fields[i] = zap.Strings(f.Key, list)
+		}
+	}
+	checked.Caller = zapcore.EntryCaller{} // it would always be this function
+	checked.Write(fields...)
 }

@@ -127,3 +127,13 @@ func TestFilterBudget(t *testing.T) {
 		}
 	})
 }
+
+func TestUnreadGossipLinesAreNotParsed(t *testing.T) {
+	log, _ := NewLogger(Options{Level: zap.InfoLevel, JSON: true, Sinks: []io.Writer{io.Discard}})
+	w := StdWriter(log.With(logfield.Actor("gossip-lan")))
+	allocations := func(line []byte) float64 { return testing.AllocsPerRun(2000, func() { _, _ = w.Write(line) }) }
+	plain, named := allocations([]byte("[DEBUG] serf: other")), allocations([]byte("[DEBUG] serf: messageJoinType: a"))
+	if named > plain {
+		t.Errorf("%v allocations for a line with a name, and %v without", named, plain)
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -252,9 +253,9 @@ func (m *caManager) logChange(was, is *connectca.State) {
 }
 
 // logWaiting logs why a root is not yet active, once per reason.
-func (m *caManager) logWaiting(line string) {
+func (m *caManager) logWaiting(root, line string, fields ...zap.Field) {
 	if line != m.waiting {
 		m.waiting = line
-		m.log.Info(line)
+		m.log.Info(line, append(fields, logfield.Root(root))...)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -94,12 +95,13 @@ func (m *caManager) settled(ctx context.Context, ca *connectca.State, root *wire
 	if signer := ca.Signer(); signer != nil && now.Before(signer.NotAfter.Add(-connectca.LeafTTLOf(ca.Config))) {
 		if lacking := m.lacking(ctx, ca, root); len(lacking) > 0 {
 			m.trusted[root.ID] = now
-			m.logWaiting(fmt.Sprintf("the new root %s becomes active when these datacenters trust it: %s. Set primary_datacenter = %q on their servers. "+
-				"If they run Consul, proceed with `consul connect ca set-config -force-without-cross-signing`", root.ID, strings.Join(lacking, ", "), m.Datacenter))
+			m.logWaiting(root.ID, fmt.Sprintf("the new root %s becomes active when these datacenters trust it: %s. Set primary_datacenter = %q on their servers. "+
+				"If they run Consul, proceed with `consul connect ca set-config -force-without-cross-signing`", root.ID, strings.Join(lacking, ", "), m.Datacenter),
+				logfield.Datacenter(lacking[0]))
 			return false
 		}
 	}
-	m.logWaiting(fmt.Sprintf("the new root %s is now trusted, and becomes active once the proxies have received it", root.ID))
+	m.logWaiting(root.ID, fmt.Sprintf("the new root %s is now trusted, and becomes active once the proxies have received it", root.ID))
 	return !now.Before(m.trusted.usableAt(ca, root, now))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,7 +29,8 @@ func (m *caManager) reconcileSecondary(ctx context.Context, was *connectca.State
 		return unknown
 	}
 	if at := m.trusted.usableAt(was, root, now); now.Before(at) {
-		m.logWaiting(fmt.Sprintf("root %s of the primary datacenter %s is now trusted, and becomes active once the proxies have received it", root.ID, m.Primary))
+		m.logWaiting(root.ID, fmt.Sprintf("root %s of the primary datacenter %s is now trusted, and becomes active once the proxies have received it", root.ID, m.Primary),
+			logfield.Datacenter(m.Primary))
 		m.checkBy(at)
 		return nil
 	}

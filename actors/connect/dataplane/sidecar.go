@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages"
@@ -160,7 +161,8 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	p.reauthorize(next)
 	p.leftovers.schedule(ctx)
 	if last == nil {
-		p.log.Info("the proxy is configured", zap.String("service", next.Name()), zap.Int("upstreams", len(next.Upstreams)))
+		p.log.Info("the proxy is configured", zap.String("service", next.Name()), zap.Int("upstreams", len(next.Upstreams)),
+			logfield.ServiceName(next.Name()))
 		p.startReporting()
 	}
 	if p.syncListeners(ctx); last == nil {

@@ -128,10 +128,10 @@ func (a *federationActor) logOutcome(o *outcome) {
 	switch changed := a.problems.record(o); {
 	case !changed:
 	case o.err == nil:
-		a.log.Info("recovered: can again "+o.task, logfield.Step(o.task))
+		a.log.Info("recovered: can again "+o.task, logfield.Step(o.task), logfield.Datacenter(a.cfg.Primary))
 	case o.harmless:
-		a.log.Debug("cannot "+o.task+"; retrying", zap.Error(o.err), logfield.Step(o.task))
+		a.log.Debug("cannot "+o.task+"; retrying", zap.Error(o.err), logfield.Step(o.task), logfield.Datacenter(a.cfg.Primary))
 	default:
-		a.log.Warn("cannot "+o.task+"; retrying", zap.Error(o.err), logfield.Step(o.task))
+		a.log.Warn("cannot "+o.task+"; retrying", zap.Error(o.err), logfield.Step(o.task), logfield.Datacenter(a.cfg.Primary))
 	}
 }

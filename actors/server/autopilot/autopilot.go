@@ -356,7 +356,7 @@ func (a *autopilotActor) reportProblems(s *situation, due []change) {
 			problems = append(problems, c.Detail)
 		}
 	}
-	a.logProblems(problems, excluded)
+	a.logProblems(s, problems, excluded)
 }
 
 // logOf returns a logger for lines about a server.
@@ -369,15 +369,11 @@ func (a *autopilotActor) logOf(s *situation, p messages.RaftServer) *zap.Logger 
 }
 
 // logProblems logs each problem once, and again if it comes back.
-func (a *autopilotActor) logProblems(problems []string, excluded []statusrpc.Condition) {
-	nodes := map[string]string{}
-	for _, c := range excluded {
-		nodes[c.Detail] = c.Peer
-	}
+func (a *autopilotActor) logProblems(s *situation, problems []string, excluded []statusrpc.Condition) {
 	now := make(map[string]bool, len(problems))
 	for _, p := range problems {
 		if now[p] = true; !a.loggedProblems[p] {
-			a.log.Error(p, logfield.Node(nodes[p]))
+			a.log.Error(p, logfield.Node(s.subjectOf(p, excluded)))
 		}
 	}
 	a.loggedProblems = now

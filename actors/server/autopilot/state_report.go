@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -83,4 +85,19 @@ func (s *situation) healthChanges(before map[string]health) (lines []healthChang
 		}
 	}
 	return lines
+}
+
+// subjectOf returns the name of the first server that a problem describes, or "".
+func (s *situation) subjectOf(problem string, excluded []statusrpc.Condition) (name string) {
+	for _, c := range excluded {
+		if c.Detail == problem {
+			return c.Peer
+		}
+	}
+	for _, m := range s.pool.byID {
+		if before, _, found := strings.Cut(problem, m.describe()); found {
+			name, problem = m.Name, before
+		}
+	}
+	return name
 }

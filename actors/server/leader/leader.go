@@ -289,7 +289,7 @@ func (a *leaderActor) newLeader(msg *messages.NewLeader) {
 	}
 	// The leader itself logs this line in acquire.
 	if name := a.nameOf(msg); name != a.cfg.NodeName {
-		a.log.Info("New leader elected: "+name, logfield.Node(name), logfield.NodeID(msg.ID), logfield.Address(msg.Address))
+		a.log.Info("New leader elected: "+name, logfield.Node(name), logfield.NodeID(msg.ID), logfield.Address(msg.Address), logfield.Term(msg.Term))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -204,6 +205,9 @@ func (a httpAgent) Monitor(ctx context.Context, level, filter string, json bool,
 			}
 			if text == "" {
 				return errors.New("the agent closed the connection; it has exited, or its HTTP listener was restarted")
+			}
+			if reason, failed := strings.CutPrefix(text, agentrpc.FailureNotice); failed {
+				return errors.New(reason)
 			}
 			line(text)
 		case <-ctx.Done():

@@ -25,7 +25,8 @@ The level is independent of the agent's own log level. If the command cannot
 keep up, the agent drops lines and reports how many.
 
 -filter selects lines by the fields that -log-json shows, such as actor, node,
-service and check. A line without the field does not match.`,
+check, service (an instance's ID) and service_name. A line without the field
+does not match.`,
 			Example: `
 $ consul monitor -filter 'node == "web-3"'
 2026/03/04 05:06:07 [INFO] serf: EventMemberJoin: web-3 10.0.0.7

@@ -57,7 +57,7 @@ func TestLifeOfCluster(t *testing.T) {
 		{"actor": "gossip-lan", "node": "zznode4", "status": "failed"},
 		{"actor": "gossip-wan", "node": "zzfar.zzwest", "status": "alive"},
 		{"actor": "health", "check": oddCheckID, "service": "zzshop-1", "service_name": "zzshop", "status": "critical"},
-		{"actor": "local", "service": "zzshop-1", "service_name": "zzshop", "@message": "Deregistered service 'zzshop-1'"},
+		{"actor": "local", "service": "zzshop-1", "service_name": "zzshop", "status": "deregistered"},
 		{"actor": "raft", "status": "leader"},
 		{"actor": "raft", "tally": "2", "@message": "Election won. Tally: 2"},
 		{"actor": "leave", "step": "leave the LAN pool", "owner": "gossip-lan"},
