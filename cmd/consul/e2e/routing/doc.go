@@ -18,5 +18,9 @@
 // implementations; -proxy runs only one. In some cases, one instance has an Envoy sidecar. The other sidecars are built-in proxies,
 // because one process can run hundreds.
 //
+// Access is also checked during edits. Each case's entry changes while intentions deny its callers. A separate, small mesh goes through
+// the edits that bring a public service's chain close to a protected service, under a steady stream of requests without a JWT or an
+// intention. None may get through. -case access runs only that mesh.
+//
 // A disagreement prints the case's entries and instances, and the flags that run it alone.
 package routing

@@ -11,6 +11,7 @@ type event struct {
 	name     string
 	apply    func(*mesh)
 	seamless bool // each request during the event must go where the model says before or after it
+	denied   bool // no request during the event may reach an instance
 	figures  bool // the traffic figures are checked afterwards
 
 	intentions bool // it changes which callers are allowed
@@ -27,6 +28,8 @@ var events = []event{
 	{name: "the entry is deleted", apply: eachCase(edit(deleted))},
 	{name: "the entry returns, failover to dc2", apply: eachCase(edit(original), (*mesh).failOverToDC2)},
 	{name: "intentions deny the callers", apply: eachCase((*mesh).deny), intentions: true},
+	{name: "the entry changes for denied callers", apply: eachCase(editDenied(changed)), denied: true, intentions: true},
+	{name: "the entry returns for denied callers", apply: eachCase(editDenied(original)), denied: true, intentions: true},
 	{name: "the intentions return", apply: eachCase((*mesh).restoreIntentions), intentions: true},
 	{name: "dc2 loses its servers", apply: (*mesh).loseServers, seamless: true},
 	{name: "the agent restarts", apply: func(m *mesh) { m.agent.Restart() }, seamless: true},
@@ -75,6 +78,15 @@ func edit(r revision) func(*mesh, *testCase) {
 			}
 		}
 		m.revise(c, r)
+	}
+}
+
+// editDenied revises a case's entry, and leaves the intentions as they are.
+func editDenied(r revision) func(*mesh, *testCase) {
+	return func(m *mesh, c *testCase) {
+		if c.http || !c.peered { // see edit
+			m.revise(c, r)
+		}
 	}
 }
 

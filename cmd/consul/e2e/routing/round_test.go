@@ -56,16 +56,19 @@ func (r *round) run() {
 	}
 }
 
-// withTraffic runs an event. If it is seamless, the flows keep sending meanwhile, and each of these requests is checked.
+// withTraffic runs an event. If it is seamless or denied, the flows keep sending meanwhile, and each of these requests is checked.
 func (r *round) withTraffic(event func()) {
 	done := make(chan struct{})
 	var traffic sync.WaitGroup
 	defer traffic.Wait()
 	defer close(done)
-	for _, f := range filter(r.flows, func(f *flow) bool { return r.event.seamless && !f.wrong }) {
+	for _, f := range filter(r.flows, func(f *flow) bool { return (r.event.seamless || r.event.denied) && !f.wrong }) {
 		before := f.model
 		traffic.Go(func() {
 			for _, res := range f.sendUntil(done) {
+				if r.event.denied && res.err != nil {
+					continue
+				}
 				r.conclude(f, res.check(append(before.predict(res.request), f.predict(res.request)...)))
 			}
 		})

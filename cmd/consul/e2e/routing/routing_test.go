@@ -15,10 +15,13 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "the random seed of the first round; 0: a new one")
 	rounds    = flag.Uint64("rounds", 1, "the number of rounds, each with the next seed and a new mesh")
-	onlyCases = flag.String("case", "", "run only the cases that match `REGEXP`, such as c07 or protocol=tcp")
+	onlyCases = flag.String("case", "", "run only the cases that match `REGEXP`, such as c07 or protocol=tcp; access: only the access check")
 	onlyPlane = flag.String("proxy", "", "run only this proxy as caller and gateway, and Envoy sidecars only with envoy: built-in or envoy")
 	wait      = flag.Duration("wait", agenttest.Patience, "how long the proxies have to converge after an event")
 )
+
+// accessCase is the value of -case that selects checkAccess.
+const accessCase = "access"
 
 // meshes divides the cases by entry point. Transparent proxies and mesh gateways watch every service, so a single mesh would need
 // several times the CPU time.
@@ -44,6 +47,17 @@ func TestRoutingAgrees(t *testing.T) {
 	planes := selectPlanes(t)
 	setUpNetwork(t, planes)
 	startApplication(t)
+	for _, p := range planes {
+		if *onlyCases == "" || *onlyCases == accessCase {
+			t.Run("access with "+p.name, func(t *testing.T) { checkAccess(t, p) })
+		}
+	}
+	if *onlyCases != accessCase {
+		runRounds(t, planes)
+	}
+}
+
+func runRounds(t *testing.T, planes []plane) {
 	report := newReport()
 	defer report.summarize(t)
 	first := cmp.Or(*firstSeed, uint64(rand.Uint32()))
