@@ -155,7 +155,7 @@ func TestEnvoyVersionsOfBootstrap(t *testing.T) {
 	audit := newVersionAudit(t)
 	for minor := latestEnvoy; minor >= int(envoyversion.Oldest); minor-- {
 		b := &bootstrap.Bootstrap{
-			ID: "a", Node: "n", Token: "t", Ready: "127.0.0.1:1", Agent: bootstrap.Agent{AcceptsReports: true, TLS: true},
+			ID: "a", Node: "n", Token: "t", Ready: "127.0.0.1:1", Agent: bootstrap.Agent{AcceptsReports: true, TLS: true, CASecretPath: "s"},
 			Prometheus: bootstrap.Prometheus{CertFile: "c", KeyFile: "k", CAPath: "p"},
 			Settings:   bootstrap.Settings{Prometheus: "127.0.0.1:2", Statsd: "udp://127.0.0.1:3", Dogstatsd: "unix:///a", CollectorDir: "/b"},
 		}

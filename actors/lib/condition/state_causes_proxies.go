@@ -7,7 +7,7 @@ var ProxyStale = define(Definition{
 	Cause: "proxy-config-stale", Severity: statusrpc.Critical, Summary: "A proxy serves with an old configuration, so new intentions may have no effect",
 	Remedy: []statusrpc.Step{
 		{Text: "On {node}, list the connected proxies and their errors:", Command: "consul connect proxies"},
-		{Text: "If {subject} is not listed, read its log, and give it a valid token and the agent's current CA file. Envoy must then be restarted."},
+		{Text: "If {subject} is not listed, read its log, and give it a valid token and the agent's current CA file. Restart Envoy for a new token, or if it does not reconnect."},
 		{Text: "If other software has taken over its port, deregister the proxy, and register it again after a few seconds."},
 	},
 })

@@ -43,6 +43,8 @@ type Agent struct {
 	Socket string // the path of a unix socket, instead of an address
 	TLS    bool
 	CAs    string // certificates in PEM, with TLS
+	// CASecretPath is the file with an SDS secret that replaces CAs, or "". See WatchCA.
+	CASecretPath string
 
 	AcceptsReports bool // it serves Envoy's metrics service and access log service
 }
@@ -159,10 +161,23 @@ func (a Agent) cluster(name string, protocol object) object {
 	if a.TLS {
 		c["transport_socket"] = object{"name": "tls", "typed_config": object{
 			"@type":              typeURL + "extensions.transport_sockets.tls.v3.UpstreamTlsContext",
-			"common_tls_context": object{"validation_context": object{"trusted_ca": object{"inline_string": a.CAs}}},
+			"common_tls_context": a.trust(),
 		}}
 	}
 	return c
+}
+
+// caSecret is the name of the SDS secret with the agent's CAs.
+const caSecret = "local_agent_ca"
+
+// trust returns the TLS context that verifies the agent.
+func (a Agent) trust() object {
+	if a.CASecretPath == "" {
+		return object{"validation_context": object{"trusted_ca": object{"inline_string": a.CAs}}}
+	}
+	return object{"validation_context_sds_secret_config": object{"name": caSecret, "sds_config": object{
+		"path_config_source": object{"path": a.CASecretPath}, "resource_api_version": "V3",
+	}}}
 }
 
 // typeURL is the prefix of Envoy's type URLs.

@@ -20,7 +20,7 @@ func Parse(text string) Version { return Version(numbers.FindString(text)) }
 // Minor is a minor version of Envoy 1.x.
 type Minor int
 
-// The oldest version that may connect, as in Consul 1.16, and the oldest one that has no limitations.
+// The oldest version that may connect, as in Consul 1.16, and the oldest one that has no limitations in xDS.
 const (
 	Oldest   Minor = 23
 	Complete Minor = 34
@@ -40,6 +40,7 @@ const (
 	URIPrincipal        Minor = 34
 	IgnoredUpgrades     Minor = 34
 	DNSCluster          Minor = 36 // the oldest tested version; the type is from 1.33, and its predecessors are equivalent
+	CAReload            Minor = 36 // the oldest version that is known to keep verifying the agent if the new file is empty
 )
 
 // IgnoredUpgradePattern matches the Upgrade values that a listener removes, so that it serves the request as an ordinary one. These

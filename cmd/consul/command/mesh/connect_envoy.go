@@ -208,7 +208,22 @@ func (c *connectEnvoyCommand) config(agent *api.Client) ([]byte, error) {
 			return nil, err
 		}
 	}
+	c.watchCA(b)
 	return b.JSON()
+}
+
+// watchCA makes Envoy reload the agent's CA file. A printed bootstrap keeps the certificates, because Envoy may run elsewhere.
+func (c *connectEnvoyCommand) watchCA(b *envoy.Bootstrap) {
+	if c.bootstrap || !b.Agent.TLS || c.grpc.caFile == "" || b.Settings.Template != "" {
+		return
+	}
+	err := b.Version.Require(envoyversion.CAReload, "that")
+	if err == nil {
+		err = b.Agent.WatchCA(c.grpc.caFile)
+	}
+	if err != nil {
+		c.UI.Warn(cli.Printable(fmt.Sprintf("Envoy will not reload %s: %s. Restart Envoy when the agent's CA changes.", c.grpc.caFile, err)))
+	}
 }
 
 // ready returns the address where Envoy answers /ready. An ingress gateway has one in any case, because its check connects to

@@ -103,7 +103,7 @@ func credentialNotes(beforeView, savedView, afterView *state.View) (notes []stri
 	unrelated := other && !before.cluster.Continues(saved.cluster)
 	newCA := !slices.Equal(saved.cluster.Roots, after.cluster.Roots)
 	note(newCA, "The servers would keep their agent CA instead of the snapshot's")
-	note(newCA && unrelated, "They were not created from the same server.token, so each client agent needs a new join token, and each Envoy a restart")
+	note(newCA && unrelated, "They were not created from the same server.token, so each client agent needs a new join token, and each proxy the new CA")
 	note(!slices.Equal(saved.cluster.GossipKeys, after.cluster.GossipKeys), "The servers would keep their gossip key instead of the snapshot's")
 	note(unrelated && after.management, "The servers' own management.token would stay valid")
 	note(!unrelated && saved.management && !after.management, "The token in management.token would stay deleted")

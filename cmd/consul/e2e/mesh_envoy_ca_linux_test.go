@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"net"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
+)
+
+// TestEnvoyReloadsCA replaces the CA file under a running Envoy, whose xDS server closes each connection after the handshake.
+func TestEnvoyReloadsCA(t *testing.T) {
+	if *agenttest.Envoy == "" {
+		t.Skip("needs Envoy: make envoy")
+	}
+	t.Parallel()
+	current, other := catest.New(t, "current"), catest.New(t, "other")
+	server := current.Server()
+	pair, err := tls.LoadX509KeyPair(server.Cert, server.Key)
+	agenttest.Check(t, err)
+	config := &tls.Config{Certificates: []tls.Certificate{pair}}
+	var trusted, rejected atomic.Int64
+	port := meshtest.Serve(t, func(ln net.Listener) {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			failure := tls.Server(conn, config).Handshake()
+			if failure == nil {
+				trusted.Add(1)
+			} else {
+				rejected.Add(1)
+			}
+			conn.Close()
+		}
+	})
+	p, file := meshtest.Proxies{Agent: agenttest.StartServer(t, agenttest.Options{Name: "s1", GRPC: true})}, filepath.Join(t.TempDir(), "ca.pem")
+	replace := func(text []byte) {
+		agenttest.Check(t, os.WriteFile(file+".new", text, 0o600))
+		agenttest.Check(t, os.Rename(file+".new", file))
+	}
+	await := func(what string, handshakes *atomic.Int64) {
+		before := handshakes.Load()
+		p.Agent.Await("see Envoy "+what, func() bool { return handshakes.Load() > before })
+	}
+	replace(other.PEM)
+	p.RegisterWithSidecar(t, "web", agenttest.FreePort(t))
+	p.Start(t, meshtest.Envoy, "-sidecar-for", "web", "-grpc-addr", "https://"+meshtest.At(port), "-grpc-ca-file", file)
+	await("reject an unknown CA", &rejected)
+	replace(nil)
+	for range 2 { // the first attempt may have started before the reload
+		await("ignore an empty file", &rejected)
+	}
+	if trusted.Load() > 0 {
+		t.Fatal("Envoy has trusted an unknown CA")
+	}
+	replace(current.PEM)
+	await("trust the new CA", &trusted)
+	replace(other.PEM)
+	await("reject a removed CA", &rejected)
+}
