@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -165,7 +166,7 @@ func (a *Agent) AwaitGoroutines() {
 	if a.gossipCalls != nil {
 		a.gossipCalls.Wait()
 	}
-	time.Sleep(2 * deadLetterInterval)
+	wallclock.Pause(context.Background(), 2*deadLetterInterval)
 }
 
 // Err returns why the agent has ended. It is valid after Done is closed. It is nil if the

@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages/definition"

@@ -25,14 +25,14 @@ func (w *world) startWithVault(v *mockVault, name string, more object) *datacent
 }
 
 // works makes the leader check its CA, and then requests a certificate.
-func (d *datacenter) works() *sidecar {
+func (d *datacenter) works() {
 	d.Helper()
 	var status wire.CAStatus
 	d.must(dispatch.Do(d.Context(), d.access(), dispatch.ConnectCAStatus, &wire.DCSpecificRequest{Datacenter: d.name}, &status))
 	if status.Error != "" {
 		d.Fatal(status.Error)
 	}
-	return d.sidecars(nil, d)[0]
+	d.sidecars(nil, d)
 }
 
 func (d *datacenter) change(settings object) error {
