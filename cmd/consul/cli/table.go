@@ -66,7 +66,8 @@ func (t Table) Knows(word string) bool {
 // Run runs the command that args name and returns the exit status.
 func (t Table) Run(args []string, stdout, stderr io.Writer) int {
 	args = t.withHelpFlag(args)
-	ui := &hcli.BasicUi{Writer: stdout, ErrorWriter: stderr}
+	output := &checkedWriter{to: stdout}
+	ui := &hcli.BasicUi{Writer: output, ErrorWriter: stderr}
 	app := &hcli.CLI{
 		Name:         "consul",
 		Args:         args,
@@ -90,6 +91,10 @@ func (t Table) Run(args []string, stdout, stderr io.Writer) int {
 	status, err := app.Run()
 	if err != nil {
 		fmt.Fprintln(stderr, "consul:", err)
+	}
+	if failed := output.failed.Load(); failed != nil && slices.Contains(SavedOutput, app.Subcommand()) {
+		fmt.Fprintf(stderr, "consul: the output is incomplete, so do not use it: %v\n", *failed)
+		return max(status, 1)
 	}
 	return status
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
@@ -45,6 +46,9 @@ func TestKeyBackupsWithACLs(t *testing.T) {
 	export(app.SecretID, "", 0)
 	export(app.SecretID, "unused/", 0)
 	export("", "unused/", 0)
+	if _, stderr, status := a.Consul("kv", "export", "-token-file="+os.DevNull, "app/"); status != 1 || !strings.Contains(stderr, "ACLs hide") {
+		t.Errorf("with an empty token file: exit status %d, stderr %q", status, stderr)
+	}
 
 	for _, tt := range []struct {
 		token, prefix string

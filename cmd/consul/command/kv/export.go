@@ -63,15 +63,16 @@ func (c *kvExportCommand) Run(args []string) int {
 	hidden := false
 	if err == nil && len(pairs) == 0 {
 		hidden, err = meta.ResultsFilteredByACLs, noStore(&c.HTTPCommand, meta)
-		if err == nil && !hidden && prefix == "" && (cfg.Token == "" || cfg.Token == wire.ACLTokenAnonymousSecret) {
-			hidden, err = c.deniesKeys(agent.KV())
+		anonymous := cfg.Token == "" || cfg.Token == wire.ACLTokenAnonymousSecret
+		if err == nil && !hidden && anonymous && (prefix == "" || cfg.TokenFile != "") { // a job with a token file expects a token
+			hidden, err = c.deniesKeys(agent.KV(), prefix)
 		}
 	}
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
 	if hidden {
-		return c.Failed("Error exporting KV data: ACLs hide every key. Pass a token with the rule %s, using -token, -token-file or %s.",
+		return c.Failed("Error exporting KV data: ACLs hide every key that may exist. Pass a token with the rule %s, using -token, -token-file or %s.",
 			cli.RuleFor("key_prefix", "read", prefix), api.HTTPTokenEnvName)
 	}
 	entries := make([]kvEntry, len(pairs))
@@ -92,8 +93,8 @@ func (c *kvExportCommand) Run(args []string) int {
 
 // deniesKeys reports whether ACLs deny the read of an arbitrary key. Agents do not tell an anonymous client that a list was filtered,
 // and the default policy does not show what the anonymous token or the agent's default token may read.
-func (c *kvExportCommand) deniesKeys(kv *api.KV) (bool, error) {
-	_, _, err := kv.Get("-kv-export-probe", c.Query())
+func (c *kvExportCommand) deniesKeys(kv *api.KV, prefix string) (bool, error) {
+	_, _, err := kv.Get(prefix+"-kv-export-probe", c.Query())
 	if status, ok := errors.AsType[api.StatusError](err); ok && status.Code == http.StatusForbidden {
 		return true, nil
 	}
