@@ -63,11 +63,18 @@ func (a *gossipActor) reportJoin(step joinStep, last *joinAttempt) {
 	const job = "join the WAN pool"
 	switch {
 	case a.cfg.Pool != messages.WAN:
-	case step.action == joinLater:
+	case step.action == joinLater && !a.knowsOtherDatacenter():
 		a.cfg.Conditions.Attempted(context.Background(), job, retryReason(last))
-	case a.shared.join.phase == joinSettled:
+	case step.action == joinLater, a.shared.join.phase == joinSettled:
 		a.cfg.Conditions.Attempted(context.Background(), job, nil)
 	}
+}
+
+// knowsOtherDatacenter reports whether the WAN pool has been joined in any way. An outdated join list then does no harm.
+func (a *gossipActor) knowsOtherDatacenter() bool {
+	return slices.ContainsFunc(a.cfg.View.Load().Members, func(m messages.Member) bool {
+		return m.Status == messages.MemberAlive && m.Tags["dc"] != a.cfg.Datacenter
+	})
 }
 
 func (a *gossipActor) joinInput(last *joinAttempt) joinInput {

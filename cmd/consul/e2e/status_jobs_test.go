@@ -124,3 +124,17 @@ func TestStatusStaysClean(t *testing.T) {
 		expectOnlyCauses(t, client, jobThreshold/3, busyMachine...)
 	}
 }
+
+func TestOutdatedWANJoinListInFederation(t *testing.T) {
+	t.Parallel()
+	retired := fmt.Sprint("127.0.0.1:", agenttest.FreePort(t))
+	a := agenttest.StartServer(t, agenttest.Options{Args: []string{"-retry-join-wan", retired, "-retry-interval-wan", "1s"}})
+	reported := func() bool {
+		out, _, _ := a.Consul("status")
+		return strings.Contains(out, "join the WAN pool")
+	}
+	realtime.Sleep(25 * time.Second) // a job must fail for 30 s, and each poll starts a process
+	a.Await("report the failing join", reported)
+	agenttest.StartServer(t, agenttest.Options{Name: "far", Args: []string{"-datacenter", "dc2", "-retry-join-wan", a.WANAddr}})
+	a.Await("clear the entry", func() bool { return !reported() })
+}
