@@ -69,11 +69,15 @@ func (r *resolver) addressInputs(bind netip.Addr, locals []address.Local) addres
 
 // bindOnly replaces the wildcard addresses for gossip and server RPC.
 func (r *resolver) bindOnly(addr string) {
-	for field, loopback := range map[*string]*bool{&r.BindAddr: &r.ServerLoopback, &r.SerfLAN: &r.LAN.AlsoLoopback, &r.SerfWAN: &r.WAN.AlsoLoopback} {
-		if a, _ := parseIP(*field); a.IsUnspecified() {
+	narrow := func(key string, field *string, loopback *bool) {
+		requested := r.isSet(key) && r.chosen.Reason == address.OnlyAddress // Consul also starts on such a host, and binds the wildcard
+		if a, _ := parseIP(*field); a.IsUnspecified() && !requested {
 			*field, *loopback = addr, r.chosen.AlsoLoopback()
 		}
 	}
+	narrow("bind_addr", &r.BindAddr, &r.ServerLoopback)
+	narrow("serf_lan", &r.SerfLAN, &r.LAN.AlsoLoopback)
+	narrow("serf_wan", &r.SerfWAN, &r.WAN.AlsoLoopback)
 }
 
 // commonInterface matches names that are more likely another machine's interface than a typo or a host name.

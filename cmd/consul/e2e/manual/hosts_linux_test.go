@@ -125,6 +125,9 @@ func TestBridgeOnPublicHost(t *testing.T) {
 	h.await("consul catalog nodes -http-addr 127.0.0.1:9500", "… birch …")
 	h.interrupt()
 	h.interrupt()
+	h.start(firstCommand+" -serf-wan-bind 0.0.0.0", "Consul agent running!")
+	h.run("ss -Hlnt | grep -cE '(\\*|0.0.0.0):830[012] '", "1")
+	h.interrupt()
 	h.start(firstCommand+" -bind 0.0.0.0", "… also listens on this host's public address…")
 }
 
