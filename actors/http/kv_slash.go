@@ -21,13 +21,17 @@ func hasExtraSlash(r *request) bool {
 }
 
 // kvReadWithSlash serves a read such as /v1/kv//app. Consul redirects it to /v1/kv/app, but here a key can begin with a slash. So the
-// read is redirected only if it finds nothing, and would find something there. Unlike a rewrite, a redirect cannot bypass
+// read is redirected only if its client sees no such key, and it would find something there. Unlike a rewrite, a redirect cannot bypass
 // http_config.block_endpoints.
 func kvReadWithSlash(r *request) (*answer, error) {
 	trimmed, moved := strings.TrimLeft(r.pathSuffix, "/"), false
-	stored, err := findsKeys(r, r.pathSuffix)
+	list := r.flag("keys") || r.flag("recurse")
+	stored, err := findsKeys(r, r.pathSuffix, list) // the client may be denied the list of "/"
 	if err == nil && !stored {
-		moved, err = findsKeys(r, trimmed)
+		stored, err = findsKeys(r, "/", true)
+	}
+	if err == nil && !stored {
+		moved, err = findsKeys(r, trimmed, list)
 	}
 	if err != nil {
 		return nil, err
@@ -44,7 +48,7 @@ func kvReadWithSlash(r *request) (*answer, error) {
 }
 
 // findsKeys reports whether the request would return any key to its client if it asked for this key or prefix. It does not block.
-func findsKeys(r *request, name string) (bool, error) {
+func findsKeys(r *request, name string, prefix bool) (bool, error) {
 	var opts wire.QueryOptions
 	err := r.consistencyParams(&opts)
 	if err != nil {
@@ -52,7 +56,7 @@ func findsKeys(r *request, name string) (bool, error) {
 	}
 	var list wire.IndexedKeyList
 	var single wire.IndexedDirEntries
-	if r.flag("keys") || r.flag("recurse") {
+	if prefix {
 		args := &wire.KeyListRequest{Datacenter: r.datacenter(), Prefix: name, Seperator: "/", QueryOptions: opts}
 		err = dispatch.Read(r.Context(), r.access(), endpoint.KVListKeys, args, &list)
 	} else if name != "" {
