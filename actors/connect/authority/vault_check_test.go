@@ -158,8 +158,90 @@ func TestNamespacesOfVaultEnterpriseAreAccepted(t *testing.T) {
 	provider := got(openVault(&wire.CAConfiguration{Provider: "vault", Config: object{
 		"Address": v.url, "Token": "given", "RootPKIPath": "pki", "IntermediatePKIPath": "pki", "RootPKINamespace": "a",
 	}}))
-	err := provider.setUp(t.Context())
+	err := provider.CheckPaths(t.Context(), nil)
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+func TestStoredEqualPathsAreOnlyLogged(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1")
+	v.enterprise = true // stores the configuration, as earlier releases did with any edition
+	settings := object{"root_pki_path": "one", "root_pki_namespace": "a"}
+	w.startWithVault(v, "dc1", settings)
+	v.with(func() { v.enterprise = false })
+	dc1 := w.startWithVault(v, "dc1", settings)
+	if got := dc1.loggedField("reason"); !strings.Contains(got, "must differ") {
+		t.Errorf("the leader reports %q", got)
+	}
+	err := dc1.change(object{"RootPKIPath": "two", "IntermediatePKIPath": "two"})
+	if !strings.Contains(fmt.Sprint(err), "must differ") {
+		t.Errorf("a change to other equal paths: %v", err)
+	}
+}
+
+func TestClustersCompeteForDefaultIssuer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		root   string
+		losses int // requests that the other cluster's issuer signs
+		want   string
+	}{
+		"same root":             {"dc1", 1000, ""},
+		"different root":        {"dc2", 6, ""},
+		"different root always": {"dc2", 1000, "one/issuer/+/sign/leaf-cert"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v, w := newMockVault(t), newWorld(t, "dc1", "dc2")
+			dc1 := w.startWithVault(v, "dc1", nil)
+			w.startWithVault(v, "dc2", object{"root_pki_path": tt.root})
+			v.with(func() {
+				other := v.engines["one"].usual
+				v.refuse = func(path string, _ *mockRequest) int {
+					if path == "one/sign/leaf-cert" && tt.losses > 0 {
+						v.engines["one"].usual = other
+						tt.losses--
+					}
+					if strings.Contains(path, "/issuer/") && strings.HasSuffix(path, "/sign/leaf-cert") {
+						return http.StatusForbidden
+					}
+					return 0
+				}
+			})
+			if tt.want == "" {
+				w.sidecars(nil, dc1)
+				return
+			}
+			m, ca := &caManager{Config: Config{Datacenter: "dc1"}}, dc1.ca()
+			_, err := m.probe(t.Context(), ca, got(openVault(ca.Config)))
+			if !strings.Contains(fmt.Sprint(err), tt.want) {
+				t.Errorf("got %v, want an error that names %s", err, tt.want)
+			}
+		})
+	}
+}
+
+func TestRootMountIsNeverShortened(t *testing.T) {
+	const long = 2 * connectca.RootTTL
+	for name, tt := range map[string]struct {
+		mountDefault, want time.Duration
+		settings           object
+		status             int // of reading the mount
+	}{
+		"long default":  {long, long, nil, 0},
+		"short default": {mockDefaultTTL, connectca.RootTTL, nil, 0},
+		"own lifetime":  {long, 9000 * time.Hour, object{"root_cert_ttl": "9000h"}, 0},
+		"unreadable":    {mockDefaultTTL, connectca.RootTTL, nil, http.StatusForbidden},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v, w, e := newMockVault(t), newWorld(t, "dc1"), newMockEngine(long)
+			v.engines["dc1"], e.ttl = e, tt.mountDefault
+			v.reject("sys/internal", tt.status)
+			root := w.startWithVault(v, "dc1", tt.settings).ca().Active()
+			v.with(func() {
+				if got := root.NotAfter.Sub(root.NotBefore).Round(time.Hour); got != tt.want || e.maxTTL != long {
+					t.Errorf("the root lasts %s, want %s; the mount allows %s", got, tt.want, e.maxTTL)
+				}
+			})
+		})
 	}
 }

@@ -41,13 +41,14 @@ type mockEngine struct {
 	usual   string        // the default issuer
 	role    time.Duration // its max_ttl; 0 if it does not exist
 	maxTTL  time.Duration
+	ttl     time.Duration // default_lease_ttl
 }
 
 // mockDefaultTTL is Vault's default and maximum lifetime in a mount that was not tuned.
 const mockDefaultTTL = 768 * time.Hour
 
 func newMockEngine(maxTTL time.Duration) *mockEngine {
-	return &mockEngine{keys: map[string]*ecdsa.PrivateKey{}, issuers: map[string]mockIssuer{}, maxTTL: maxTTL}
+	return &mockEngine{keys: map[string]*ecdsa.PrivateKey{}, issuers: map[string]mockIssuer{}, maxTTL: maxTTL, ttl: mockDefaultTTL}
 }
 
 type mockIssuer struct {
@@ -120,6 +121,9 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "auth/token/renew-self":
 		v.renewed++
 		out = object{"auth": object{"lease_duration": 3600}}
+	case strings.HasPrefix(path, "sys/internal/ui/mounts/"):
+		e = v.engines[strings.Split(path, "/")[4]]
+		out = object{"data": object{"config": object{"default_lease_ttl": e.ttl.Seconds(), "max_lease_ttl": e.maxTTL.Seconds()}}}
 	case strings.HasSuffix(path, "/tune"):
 		v.engines[strings.Split(path, "/")[2]].maxTTL = got(time.ParseDuration(in.MaxTTL))
 	case strings.HasPrefix(path, "sys/mounts/") && r.Method == http.MethodDelete:
@@ -149,7 +153,7 @@ func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) 
 	kind, id, _ := strings.Cut(path, "/")
 	id = strings.TrimSuffix(id, "/json")
 	ttl, _ := time.ParseDuration(in.TTL)
-	ttl = min(cmp.Or(ttl, mockDefaultTTL), e.maxTTL)
+	ttl = min(cmp.Or(ttl, e.ttl), e.maxTTL)
 	uri, _ := url.Parse(in.URI)
 	named := &x509.Certificate{Subject: pkix.Name{CommonName: in.CommonName}, URIs: []*url.URL{uri}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	switch {

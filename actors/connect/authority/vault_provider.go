@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"time"
 
@@ -14,11 +15,18 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // vaultCheckInterval is the time between checks that Vault is available.
 const vaultCheckInterval = time.Minute
+
+// Clusters that share an intermediate path compete for its default issuer if their policy allows no other.
+const (
+	signAttempts = 20
+	signJitter   = 20 * time.Millisecond // grows by this much with each attempt
+)
 
 // vaultProvider is the Vault provider for one configuration. Only the manager's tasks use prepared, probed and renewAt.
 type vaultProvider struct {
@@ -95,6 +103,13 @@ func (m *caManager) prepare(ctx context.Context, v *vaultProvider) error {
 	if v.prepared {
 		return nil
 	}
+	var inUse *vault.Client
+	if ca := endpoint.CAState(m.View()); ca.Active() != nil && ca.Config != nil {
+		inUse, _ = vault.New(vaultSettings(ca.Config)) // nil for a different provider
+	}
+	if err := v.CheckPaths(ctx, inUse); err != nil {
+		return err
+	}
 	return v.setUp(ctx)
 }
 
@@ -146,20 +161,22 @@ func (m *caManager) signInVault(ctx context.Context, r *messages.SignInVault) (s
 	return m.signLeaf(ctx, ca, v, r.CSR)
 }
 
-// signLeaf returns a leaf certificate from this datacenter's own issuer, followed by the issuer's certificate.
+// signLeaf returns a leaf certificate followed by its issuer's. That is this datacenter's own issuer or, if another cluster keeps
+// replacing the default, one under the same root.
 func (m *caManager) signLeaf(ctx context.Context, ca *connectca.State, v *vaultProvider, csrPEM string) (string, error) {
 	ttl, err := ca.VaultLeafTTL(time.Now())
 	if err != nil {
 		return "", err
 	}
-	for range 2 {
+	for attempt := range signAttempts {
 		cert, issuer, err := v.SignLeaf(ctx, csrPEM, ttl)
 		if err != nil {
 			return "", err
 		}
-		if next := m.installed.Load(); ca.SignsWith(issuer) || next != nil && next.SignsWith(issuer) {
+		if next := m.installed.Load(); ca.SignsWith(issuer) || next != nil && next.SignsWith(issuer) || attempt > 0 && ca.RootHasSigned(issuer) {
 			return cert + issuer, nil
 		}
+		wallclock.Pause(ctx, time.Duration(attempt)*rand.N(signJitter))
 		found, err := v.SelectIssuer(ctx, ca.Signer())
 		if err != nil {
 			return "", err
@@ -168,8 +185,7 @@ func (m *caManager) signLeaf(ctx context.Context, ca *connectca.State, v *vaultP
 			break
 		}
 	}
-	return "", fmt.Errorf("Vault's path %s does not sign with this datacenter's intermediate certificate; "+
-		"try again, and use a separate IntermediatePKIPath for each datacenter", v.IntermediatePath())
+	return "", fmt.Errorf("Vault's path %s does not sign with this datacenter's intermediate certificate; %s", v.IntermediatePath(), v.SharedPathRemedy())
 }
 
 // crossSignInVault makes the active configuration's Vault cross-sign a new root.

@@ -250,7 +250,7 @@ func TestIsolatedLeaderLeavesVaultAlone(t *testing.T) {
 	}
 	var status wire.CAStatus // it waits for the periodic task
 	w.must(dispatch.Do(t.Context(), dc1.access(), dispatch.ConnectCAStatus, &wire.DCSpecificRequest{Datacenter: "dc1"}, &status))
-	if !strings.Contains(status.Error, "consul snapshot activate") {
+	if !strings.Contains(status.Error, "`consul snapshot activate`, but not in a rehearsal") {
 		t.Errorf("the status is %q, want the remedy", status.Error)
 	}
 	v.with(func() {

@@ -130,7 +130,10 @@ var (
 var (
 	MeshCAFailing = define(Definition{
 		Cause: "mesh-ca-failing", Severity: statusrpc.Warning, Summary: "The service mesh CA is failing", After: 8 * time.Second,
-		Remedy: []statusrpc.Step{{Text: "Restore the servers' access to Vault or to the primary datacenter before certificates expire."}},
+		Remedy: []statusrpc.Step{
+			{Text: "Restore the servers' access to Vault or to the primary datacenter before certificates expire, but not in a rehearsal of a restore."},
+			{Text: "If the Vault token has expired or was revoked, set a new one with `consul connect ca set-config`."},
+		},
 	})
 	MeshCAExpired = define(Definition{
 		Cause: "mesh-ca-expired", Severity: statusrpc.Critical, Summary: "A mesh CA certificate has expired, so proxies cannot connect",

@@ -47,6 +47,16 @@ func (s *State) VaultLeafTTL(now time.Time) (time.Duration, error) {
 	return min(LeafTTLOf(s.Config), left.Truncate(time.Second)), nil
 }
 
+// RootHasSigned reports whether the active root has signed a certificate.
+func (s *State) RootHasSigned(certPEM string) bool {
+	cert, err := agentca.Parse(certPEM)
+	if err != nil || s.Active() == nil {
+		return false
+	}
+	root, err := agentca.Parse(s.Active().RootCert)
+	return err == nil && cert.CheckSignatureFrom(root) == nil
+}
+
 // SignWith makes Vault sign the request. Vault copies the common name and the alternative names of a request as they are, so the request
 // is rejected if it has one that the built-in provider would omit or rewrite. The certificate is checked in the same way.
 func (r *Admitted) SignWith(vault func(csrPEM string) (string, error)) (*wire.IssuedCert, error) {

@@ -21,7 +21,7 @@ var (
 // The cause of an isolation, and its remedy.
 const (
 	isolationCause  = "the state was restored from a snapshot of other servers"
-	isolationRemedy = "these servers replace the ones that saved the snapshot, run `consul snapshot activate`"
+	isolationRemedy = "these servers replace the ones that saved the snapshot, run `consul snapshot activate`, but not in a rehearsal"
 )
 
 // ErrIsolated is returned instead of contacting an external system with the credentials in a restored snapshot.

@@ -98,11 +98,17 @@ func (c *Client) SignLeaf(ctx context.Context, csrPEM string, ttl time.Duration)
 			return got.Certificate, got.Issuer, err
 		}
 		if err := c.setDefault(ctx, own.id); err != nil { // the policy allows only the default issuer
-			return "", "", err
+			return "", "", fmt.Errorf("%w; %s", err, c.SharedPathRemedy())
 		}
 	}
 	got, err := c.sign(ctx, c.intermediate, "sign/"+leafRole, request)
 	return got.Certificate, got.Issuer, err
+}
+
+// SharedPathRemedy says how to sign regardless of the default issuer. Vault ignores issuer_ref in a request to sign/leaf-cert.
+func (c *Client) SharedPathRemedy() string {
+	return fmt.Sprintf("allow update on %s/issuer/+/sign/%s in the token's policy, or use a separate IntermediatePKIPath for each datacenter",
+		c.intermediate.path, leafRole)
 }
 
 func (c *Client) setDefault(ctx context.Context, id string) error {

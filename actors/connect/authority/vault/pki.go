@@ -69,7 +69,7 @@ func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Durati
 	}
 	if err == nil && root == "" {
 		if mounted {
-			_ = c.tune(ctx, c.root, ttl) // the leader reports a root that Vault has shortened
+			ttl = c.fitRootMount(ctx, ttl)
 		}
 		request := struct {
 			connectca.KeyFor
@@ -89,14 +89,48 @@ func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Durati
 	return root, err
 }
 
-// Prepare mounts the intermediate path if it does not exist, and writes the role for leaf certificates.
-func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Duration) error {
-	if c.root.path == c.intermediate.path {
-		ignored := c.UnmetNamespaces(ctx)
-		if len(ignored) > 0 { // the intermediate would become the root path's default issuer
-			return errors.New("RootPKIPath and IntermediatePKIPath must differ, because this edition of Vault has no namespaces")
+// fitRootMount raises an existing root mount's limit if ttl exceeds it, and returns the lifetime to request. A longer default of the mount
+// replaces the default RootCertTTL. Failures are ignored, because the leader reports a root that Vault has shortened.
+func (c *Client) fitRootMount(ctx context.Context, ttl time.Duration) time.Duration {
+	var mount struct {
+		Data struct {
+			Config struct {
+				Default int64 `json:"default_lease_ttl"` // in seconds
+				Max     int64 `json:"max_lease_ttl"`
+			}
 		}
 	}
+	path := "sys/internal/ui/mounts/" + c.root.path // unlike sys/mounts, any permission within the mount allows this
+	body, err := c.call(ctx, http.MethodGet, c.root.namespace, path, nil)
+	if err != nil || decode(body, path, &mount) != nil {
+		return ttl
+	}
+	if limit := time.Duration(mount.Data.Config.Max) * time.Second; limit > 0 && limit < ttl {
+		_ = c.tune(ctx, c.root, ttl)
+	}
+	if ttl == connectca.RootTTL { // defaults are stored as if the operator had set them
+		return max(ttl, time.Duration(mount.Data.Config.Default)*time.Second)
+	}
+	return ttl
+}
+
+var errOneMount = errors.New("RootPKIPath and IntermediatePKIPath must differ, because this edition of Vault has no namespaces")
+
+// CheckPaths rejects paths that differ only by ignored namespaces, because the intermediate would become the root path's default issuer.
+// It accepts the paths that are already in use, so that their token can be replaced. inUse may be nil.
+func (c *Client) CheckPaths(ctx context.Context, inUse *Client) error {
+	if c.root.path != c.intermediate.path || inUse != nil && inUse.address == c.address && inUse.root == c.root && inUse.intermediate == c.intermediate {
+		return nil
+	}
+	ignored := c.UnmetNamespaces(ctx)
+	if len(ignored) > 0 {
+		return errOneMount
+	}
+	return nil
+}
+
+// Prepare mounts the intermediate path if it does not exist, and writes the role for leaf certificates.
+func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Duration) error {
 	e, config := c.intermediate, fields{"max_lease_ttl": intermediateTTL.String()}
 	_, mounted, err := c.certificate(ctx, e)
 	switch {
@@ -168,5 +202,9 @@ func (c *Client) UnmetNamespaces(ctx context.Context) []connectca.Unmet {
 	if err != nil || decode(body, "sys/health", &health) != nil || health.Enterprise {
 		return nil
 	}
-	return []connectca.Unmet{{Setting: "Namespace, RootPKINamespace and IntermediatePKINamespace", Reason: "this edition of Vault has no namespaces; remove them"}}
+	reason := "this edition of Vault has no namespaces; remove them"
+	if c.root.path == c.intermediate.path {
+		reason = errOneMount.Error() + "; set two new paths"
+	}
+	return []connectca.Unmet{{Setting: "Namespace, RootPKINamespace and IntermediatePKINamespace", Reason: reason}}
 }
