@@ -56,6 +56,9 @@ type SnapshotAgent struct {
 	} `config:"local_storage"`
 
 	AWSStorage AWSStorage `config:"aws_storage"`
+
+	// HasBucket and HasLocalPath report whether a file has these keys, even with their default values.
+	HasBucket, HasLocalPath bool
 }
 
 // AWSStorage has the settings for storage in S3, or in one that is compatible with it. A Bucket selects it.
@@ -148,6 +151,7 @@ func LoadSnapshotAgent(paths []string) (*SnapshotAgent, []Warning, error) {
 	}
 	all, found := defaultsOf(snapshotAgentTable), len(paths) == 0
 	var problems Problems
+	s := &SnapshotAgent{}
 	for _, f := range files {
 		data, err := f.read(map[string][]byte{})
 		if err != nil {
@@ -168,6 +172,9 @@ func LoadSnapshotAgent(paths []string) (*SnapshotAgent, []Warning, error) {
 			d.object(snapshotAgentRoot, m.value, snapshotAgentKey, into)
 			problems = append(problems, d.finish()...)
 			all.merge(into)
+			_, bucket := into["aws_storage.s3_bucket"]
+			_, path := into["local_storage.path"]
+			s.HasBucket, s.HasLocalPath = s.HasBucket || bucket, s.HasLocalPath || path
 		}
 	}
 	warnings = append(warnings, checkSnapshotAgent(all, &problems)...)
@@ -177,7 +184,6 @@ func LoadSnapshotAgent(paths []string) (*SnapshotAgent, []Warning, error) {
 	if !found {
 		return nil, warnings, errNoSnapshotAgent
 	}
-	s := &SnapshotAgent{}
 	fill(s, snapshotAgentFields, all)
 	return s, warnings, nil
 }

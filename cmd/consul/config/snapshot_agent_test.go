@@ -40,7 +40,9 @@ func TestLoadSnapshotAgent(t *testing.T) {
 		want     *SnapshotAgent // nil: there is an error
 		messages string         // the warnings and the error, without the directory
 	}{
-		"documented": {map[string]string{"a.json": documented}, with(func(s *SnapshotAgent) { s.HTTPAddr, s.Login.Meta = "127.0.0.1:8500", map[string]string{} }), ""},
+		"documented": {map[string]string{"a.json": documented}, with(func(s *SnapshotAgent) {
+			s.HTTPAddr, s.Login.Meta, s.HasBucket, s.HasLocalPath = "127.0.0.1:8500", map[string]string{}, true, true
+		}), ""},
 		"with_the_keys_of_an_agent": {
 			map[string]string{
 				"a.hcl":  "server = true\nsnapshot_agent {\n  token = \"t\"\n  snapshot { interval = \"5m\" }\n}",

@@ -309,8 +309,8 @@ func (c *snapshotAgentCommand) check() error {
 		return errors.New("-lock-key cannot be empty")
 	case s.Interval > 0 && c.HTTP.Datacenter != "":
 		return errors.New("-datacenter needs -interval=0: the lock and the service are always in the local agent's datacenter")
-	case c.lacksBucket() && c.LocalStorage.Path == "." && !cli.IsGiven(c.Flags, "local-path"):
-		return errors.New("the S3 bucket name is empty or missing: set -aws-s3-bucket or aws_storage.s3_bucket, or pass -local-path to save to a directory")
+	case c.lacksBucket() && (c.HasBucket || cli.IsGiven(c.Flags, "aws-s3-bucket")) && !c.HasLocalPath && !cli.IsGiven(c.Flags, "local-path"):
+		return errors.New("the S3 bucket name is empty: set -aws-s3-bucket or aws_storage.s3_bucket, or pass -local-path to save to a directory")
 	case c.Login.AuthMethod != "" && c.Login.BearerToken == "" && c.Login.BearerTokenFile == "":
 		return errors.New("-login-auth-method needs -login-bearer-token-file")
 	default:
@@ -321,7 +321,9 @@ func (c *snapshotAgentCommand) check() error {
 // lacksBucket reports whether there are S3 settings, but no bucket. An empty s3_bucket alone is Consul's documented default.
 func (c *snapshotAgentCommand) lacksBucket() bool {
 	a := c.AWSStorage
-	return a.Bucket == "" && (a != config.AWSStorage{KeyPrefix: a.KeyPrefix} || cli.IsGiven(c.Flags, "aws-s3-bucket"))
+	defaults := config.AWSStorage{KeyPrefix: c.Flags.Lookup("aws-s3-key-prefix").DefValue}
+	a.KeyPrefix = cmp.Or(a.KeyPrefix, defaults.KeyPrefix)
+	return a.Bucket == "" && (a != defaults || cli.IsGiven(c.Flags, "aws-s3-bucket"))
 }
 
 // warnAboutEmptyValues reports valid values that change what is saved or where, and may come from an unset variable.

@@ -174,7 +174,7 @@ func TestSnapshotAgentEmptyValues(t *testing.T) {
 		"":                              {0, "Saved snapshot"},
 		"-service=":                     {0, "Saved snapshot"},
 		"-aws-s3-bucket=":               {1, "bucket name is empty"},
-		"-aws-s3-region=r":              {1, "bucket name is empty"},
+		"-aws-s3-region=r":              {0, "WARNING: the S3 bucket name is empty"},
 		"-aws-s3-bucket= -local-path=.": {0, "WARNING: the S3 bucket name is empty"},
 		"-datacenter=":                  {0, "WARNING: -datacenter is empty"},
 		"-local-path=":                  {1, "must be an existing directory"},
@@ -186,6 +186,30 @@ func TestSnapshotAgentEmptyValues(t *testing.T) {
 		first, _, _ := strings.Cut(errs, "\n")
 		if files := snapshottest.Files(t, "."); status != want.status || !strings.Contains(first, want.first) || (files == "") != (status == 1) {
 			t.Errorf("%s: %d, %q, files %q; want %v", args, status, errs, files, want)
+		}
+	}
+}
+
+func TestSnapshotAgentFileWithoutBucket(t *testing.T) {
+	run := (&snapshottest.Agent{}).Serve(t)
+	for settings, want := range map[string]struct {
+		status int
+		warns  bool
+	}{
+		`aws_storage{s3_region="r"}`:                                      {0, true},
+		`aws_storage{s3_region="r"} local_storage{path="."}`:              {0, true},
+		`aws_storage{s3_bucket="" s3_key_prefix="consul-snapshot"}`:       {0, false},
+		`aws_storage{s3_bucket="" s3_key_prefix=""}`:                      {0, false},
+		`aws_storage{s3_bucket="" s3_key_prefix="prod"}`:                  {1, false},
+		`aws_storage{s3_bucket="" s3_region="r"} local_storage{path="."}`: {0, true},
+	} {
+		t.Chdir(t.TempDir())
+		if err := os.WriteFile("s.hcl", []byte("snapshot_agent{"+settings+"}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, errs, status := run(newSnapshotAgentCommand, "-interval=0", "-config-file=s.hcl")
+		if status != want.status || strings.Contains(errs, "WARNING: the S3 bucket") != want.warns {
+			t.Errorf("%s: %d, %q; want %v", settings, status, errs, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -18,42 +19,95 @@ type backupAge struct {
 	lockKey  string
 	interval time.Duration
 	started  time.Time
-	latest   time.Time // zero if no archive is known
+	latest   announcement // Saved is zero if no archive is known
+	critical bool         // the last result
+
+	// A lock holder of an earlier release announces nothing, and reports its own failures.
+	silentSession string
+	silentSince   time.Time
+	assumed       time.Time // when such a holder was last assumed to save
 }
 
+// announcement is the lock's value.
+type announcement struct {
+	Saved    time.Time `json:",omitzero"`
+	Interval time.Duration
+}
+
+func (a announcement) encode() []byte {
+	value, _ := json.Marshal(a) // fails only after the year 9999
+	return value
+}
+
+// handoverRetries is the number of retry delays within which a failing holder gives up the lock, by default.
+const handoverRetries = 4
+
 // limit allows for one missed snapshot and its retry.
-func (b *backupAge) limit() time.Duration { return 2*b.interval + snapshotRetry }
+func (b *backupAge) limit() time.Duration {
+	return 2*max(b.interval, b.latest.Interval) + snapshotRetry
+}
+
+// saved returns the time of the latest known or assumed archive.
+func (b *backupAge) saved() time.Time {
+	if b.assumed.After(b.latest.Saved) {
+		return b.assumed
+	}
+	return b.latest.Saved
+}
 
 func (b *backupAge) age(now time.Time) time.Duration {
-	if b.latest.IsZero() {
+	if b.saved().IsZero() {
 		return wallclock.Between(b.started, now)
 	}
-	return wallclock.Between(b.latest, now)
+	return wallclock.Between(b.saved(), now)
 }
 
 // record ignores a time far in the future, which would hide missing backups.
-func (b *backupAge) record(saved, now time.Time) {
-	if saved.After(b.latest) && saved.Before(now.Add(b.limit())) {
-		b.latest = saved
+func (b *backupAge) record(a announcement, now time.Time) {
+	switch {
+	case a.Saved.Equal(b.latest.Saved) && (!b.critical || !a.Saved.IsZero()):
+		b.latest.Interval = max(b.latest.Interval, a.Interval)
+	case a.Saved.After(b.latest.Saved) && a.Saved.Before(now.Add(b.limit())):
+		b.latest = a
 	}
 }
 
+// recordLock records what the lock says. A silent holder clears a critical check only by keeping the lock longer than a failing one would.
+func (b *backupAge) recordLock(lock *api.KVPair, now time.Time) {
+	if len(lock.Value) > 0 || lock.Session == "" || lock.Flags != api.LockFlagValue {
+		var a announcement
+		_ = json.Unmarshal(lock.Value, &a) // any other value counts as no archive
+		b.record(a, now)
+		return
+	}
+	if lock.Session != b.silentSession {
+		b.silentSession, b.silentSince = lock.Session, now
+	}
+	if !b.critical || now.Sub(b.silentSince) > handoverRetries*snapshotRetry {
+		b.assumed = now
+	}
+}
+
+// unresolved reports whether this snapshot agent has reached -max-failures, and none has saved since.
+func (b *backupAge) unresolved(h snapshotHealth) bool { return h.exhausted.After(b.saved()) }
+
 // refresh looks for other snapshot agents' archives once a snapshot is due. A failed lookup counts as no archive.
-func (b *backupAge) refresh(ctx context.Context, saved, now time.Time) {
-	b.record(saved, now)
-	if b.age(now) <= b.interval {
+func (b *backupAge) refresh(ctx context.Context, h snapshotHealth, now time.Time) {
+	b.record(announcement{Saved: h.saved}, now)
+	if b.unresolved(h) {
+		b.critical = true
+	} else if b.age(now) <= b.interval {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, snapshotHeartbeat)
 	defer cancel()
 	lock, _, _ := b.agent.KV().Get(b.lockKey, new(api.QueryOptions).WithContext(ctx))
 	if lock != nil {
-		announced, _ := time.Parse(time.RFC3339, string(lock.Value))
-		b.record(announced, now)
+		b.recordLock(lock, now)
 	}
-	if b.age(now) > b.limit() { // earlier releases announce nothing
+	if b.age(now) > b.limit() || b.unresolved(h) { // cron jobs and earlier releases announce nothing
 		stored, _ := b.store.newest(ctx)
-		b.record(stored, now)
+		b.record(announcement{Saved: stored}, now)
 	}
 }
 
@@ -63,32 +117,36 @@ func (b *backupAge) judge(h snapshotHealth, now time.Time) snapshotHealth {
 	if h.lock.persists(now) {
 		h.alive = checkState{api.HealthWarning, "cannot obtain the lock " + b.lockKey + ": " + h.lock.err.Error()}
 	}
-	if b.age(now) <= b.limit() {
+	overdue := b.age(now) > b.limit()
+	b.critical = overdue || b.unresolved(h)
+	if !b.critical {
 		return h
 	}
-	overdue := "the backup is overdue, and no archive is known; "
-	if !b.latest.IsZero() {
-		overdue = "the backup is overdue, with no archive known after " + b.latest.UTC().Format(time.RFC3339) + "; "
-	}
+	output := "the current attempt has not finished"
 	switch {
 	case !h.leads:
-		h.alive = checkState{api.HealthWarning, overdue + h.alive.output}
+		output = h.alive.output
 	case h.saving != nil && h.saving.status != api.HealthPassing:
-		h.saving = &checkState{api.HealthCritical, overdue + h.saving.output}
-	default:
-		h.saving = &checkState{api.HealthCritical, overdue + "the current attempt has not finished"}
+		output = h.saving.output
 	}
+	switch {
+	case overdue && b.latest.Saved.IsZero():
+		output = "the backup is overdue, and no archive is known; " + output
+	case overdue:
+		output = "the backup is overdue, with no archive known after " + b.latest.Saved.UTC().Format(time.RFC3339) + "; " + output
+	}
+	h.saving = &checkState{api.HealthCritical, output}
 	return h
 }
 
-// announce writes the time of the latest archive into the lock's value, for snapshot agents that do not share the storage.
+// announce writes the time of the latest archive and the interval into the lock's value, for the other snapshot agents.
 func (r *snapshotRunner) announce(ctx context.Context, session string) {
 	if r.schedule.saved.IsZero() || r.schedule.failures > 0 {
 		return
 	}
 	limited, cancel := context.WithTimeout(ctx, cli.CleanupTimeout)
 	defer cancel()
-	lock := &api.KVPair{Key: r.lockKey, Session: session, Flags: api.LockFlagValue, Value: []byte(r.schedule.saved.UTC().Format(time.RFC3339))}
+	lock := &api.KVPair{Key: r.lockKey, Session: session, Flags: api.LockFlagValue, Value: announcement{r.schedule.saved.UTC(), r.schedule.interval}.encode()}
 	_, _, err := r.agent.KV().Acquire(lock, new(api.WriteOptions).WithContext(limited))
 	if err != nil && ctx.Err() == nil {
 		r.log.Warn("Failed to announce the snapshot to the other snapshot agents", "error", err)

@@ -32,17 +32,20 @@ func TestBackupAge(t *testing.T) {
 		want    string
 	}{
 		"just started":         {now, snapshotHealth{}, "passing"},
-		"never saved":          {ago(3), snapshotHealth{}, "warning"},
+		"never saved":          {ago(3), snapshotHealth{}, "passing critical"},
 		"one snapshot is late": {ago(9), snapshotHealth{saved: ago(2), leads: true}, "passing"},
 		"saving hangs":         {ago(9), snapshotHealth{saved: ago(3), leads: true}, "passing critical"},
-		"restarted":            {now, snapshotHealth{saved: ago(3)}, "warning"},
-		"time in the future":   {ago(3), snapshotHealth{saved: ago(-99)}, "warning"},
+		"restarted":            {now, snapshotHealth{saved: ago(3)}, "passing critical"},
+		"time in the future":   {ago(3), snapshotHealth{saved: ago(-99)}, "passing critical"},
+		"gave up the lock":     {now, snapshotHealth{saved: ago(1), exhausted: now}, "passing critical"},
+		"saved since then":     {now, snapshotHealth{saved: now, exhausted: ago(1)}, "passing"},
+		"never gets the lock":  {ago(3), snapshotHealth{lock: twice(now)}, "warning critical"},
 		"one lock failure":     {now, snapshotHealth{lock: twice(ago(1)).next(denied, now, time.Minute)}, "passing"},
 		"two lock failures":    {now, snapshotHealth{lock: twice(now)}, "warning"},
 		"waiting again":        {ago(1), snapshotHealth{lock: twice(ago(1))}, "passing"},
 	} {
 		age := backupAge{interval: time.Hour, started: tt.started}
-		age.record(tt.report.saved, now)
+		age.record(announcement{Saved: tt.report.saved}, now)
 		tt.report.alive.status = api.HealthPassing
 		h := age.judge(tt.report, now)
 		got := h.alive.status
@@ -55,15 +58,30 @@ func TestBackupAge(t *testing.T) {
 	}
 }
 
+func TestSilentHolderClearsFailureOnlyByKeepingLock(t *testing.T) {
+	now := time.Unix(1600000000, 0)
+	age, report := backupAge{interval: time.Hour, started: now}, snapshotHealth{exhausted: now}
+	for i, session := range []string{"", "a", "a", "b", "b", "b"} {
+		now = now.Add(3 * time.Minute)
+		age.recordLock(&api.KVPair{Session: session, Flags: api.LockFlagValue}, now)
+		h := age.judge(report, now)
+		if (h.saving == nil) != (i == 5) {
+			t.Errorf("step %d: the check is %v", i, h.saving)
+		}
+	}
+}
+
 // TestStandbyHealth runs a daemon whose own archive is old, while a different session holds the lock.
 func TestStandbyHealth(t *testing.T) {
-	recent := time.Now().Format(time.RFC3339)
+	recent := string(announcement{time.Now().Add(-time.Hour), time.Hour}.encode())
 	for name, tt := range map[string]struct {
 		announced, interval, want string
 		denied                    bool
 	}{
 		"the holder saves":         {recent, "1h", `"passing","Output":"waiting for the lock`, false},
-		"the holder saves nothing": {"", "1h", `"warning","Output":"the backup is overdue`, false},
+		"the holder saves nothing": {"{}", "1h", `"critical","Output":"the backup is overdue`, false},
+		"the holder is slower":     {recent, "1s", `"passing","Output":"waiting for the lock`, false},
+		"an earlier release":       {"", "1h", `"passing","Output":"waiting for the lock`, false},
 		"sessions are denied":      {recent, "10ms", `cannot obtain the lock consul-snapshot/lock: create a session`, true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -72,6 +90,9 @@ func TestStandbyHealth(t *testing.T) {
 			timeout := time.AfterFunc(time.Minute, func() { _ = stop() })
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
+				if bytes.Contains(body, []byte("critical")) && !strings.Contains(tt.want, "critical") {
+					t.Errorf("a check is critical: %s", body)
+				}
 				switch {
 				case r.URL.Path == "/v1/session/create" && tt.denied:
 					w.WriteHeader(http.StatusForbidden)

@@ -56,8 +56,11 @@ func (r *snapshotRunner) report(leads bool) {
 		if r.schedule.tried() { // the catalog may keep the first output of a check for minutes
 			h.saving = &saving
 		}
-	case r.schedule.exhausted(): // without leadership there is no other check to say this
+	case r.schedule.exhausted(): // also after another snapshot agent has saved
 		h.alive = checkState{api.HealthWarning, saving.output}
+	}
+	if r.schedule.exhausted() {
+		h.exhausted = r.schedule.failed
 	}
 	r.service.report(h)
 	r.measure(leads)
@@ -99,7 +102,10 @@ func (r *snapshotRunner) lead(ctx context.Context) error {
 		return fmt.Errorf("create a session: %w", err)
 	}
 	defer end()
-	held, err := r.agent.LockOpts(&api.LockOptions{Key: r.lockKey, Session: session, MonitorRetries: 3, MonitorRetryTime: cli.MonitorRetryTime})
+	held, err := r.agent.LockOpts(&api.LockOptions{
+		Key: r.lockKey, Session: session, MonitorRetries: 3, MonitorRetryTime: cli.MonitorRetryTime,
+		Value: announcement{Interval: r.schedule.interval}.encode(), // only earlier releases leave it empty
+	})
 	if err != nil {
 		return err
 	}

@@ -24,15 +24,16 @@ const (
 // checkState is the status and the output of a check.
 type checkState struct{ status, output string }
 
-// snapshotHealth has the states of the checks. The second check exists only on the snapshot agent that leads, from its first
-// result on.
+// snapshotHealth has the states of the checks. The second check exists on the snapshot agent that leads, from its first
+// result on, and on the others while it is critical.
 type snapshotHealth struct {
 	alive  checkState
 	saving *checkState
 
-	leads bool
-	saved time.Time // of the latest archive in this snapshot agent's storage
-	lock  lockFailure
+	leads     bool
+	saved     time.Time // of the latest archive in this snapshot agent's storage
+	exhausted time.Time // of the last failure, once -max-failures is reached
+	lock      lockFailure
 }
 
 // snapshotService keeps the snapshot agent registered as a service of its Consul agent, and the checks up to date.
@@ -72,7 +73,7 @@ func (s *snapshotService) run(ctx context.Context) {
 			s.deregister()
 			return
 		}
-		s.age.refresh(ctx, reported.saved, time.Now())
+		s.age.refresh(ctx, reported, time.Now())
 		hadSaving := health.saving != nil
 		health = s.age.judge(reported, time.Now())
 		registered = registered && hadSaving == (health.saving != nil)
