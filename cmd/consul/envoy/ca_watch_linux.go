@@ -1,8 +1,12 @@
 package envoy
 
 import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,7 +16,7 @@ import (
 
 // WatchCA makes the Envoy that Start runs reload the agent's CA file whenever it is replaced. Envoy does that only for an SDS secret, which
 // needs a separate file. After an error, the bootstrap still has the current certificates.
-func (a *Agent) WatchCA(file string) error {
+func (a *Agent) WatchCA(file, binary string) error {
 	path, err := filepath.Abs(file)
 	if err != nil {
 		return err
@@ -20,6 +24,9 @@ func (a *Agent) WatchCA(file string) error {
 	err = checkWatchable(path, a.CAs)
 	if err != nil {
 		return err
+	}
+	if isScript(binary) { // it may close the secret's descriptor, or start Envoy as another user or in a container
+		return fmt.Errorf("%s is a script, so Envoy may be unable to read the file; set -envoy-binary to Envoy itself", binary)
 	}
 	secret, err := encode(object{"resources": []any{object{
 		"@type": typeURL + "extensions.transport_sockets.tls.v3.Secret", "name": caSecret,
@@ -48,6 +55,10 @@ func checkWatchable(path, certificates string) error {
 	if strings.TrimSpace(string(text)) != strings.TrimSpace(certificates) {
 		return errors.New("it must be UTF-8 with Unix line endings and no byte order mark")
 	}
+	err = checkBundle(text)
+	if err != nil {
+		return err
+	}
 	for _, dir := range []string{filepath.Dir(path), inheritedDir} { // Envoy needs an inotify instance for each
 		fd, err := unix.InotifyInit1(unix.IN_CLOEXEC)
 		if err != nil {
@@ -60,4 +71,34 @@ func checkWatchable(path, certificates string) error {
 		}
 	}
 	return nil
+}
+
+// checkBundle returns an error unless every PEM block is a certificate or a CRL. Envoy exits if an inline bundle is invalid, but with an
+// invalid SDS secret it keeps running and never connects.
+func checkBundle(text []byte) error {
+	valid := 0
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		_, err := x509.ParseCertificate(block.Bytes)
+		if block.Type == "X509 CRL" {
+			_, err = x509.ParseRevocationList(block.Bytes)
+		}
+		if err == nil {
+			valid++
+		}
+	}
+	if valid == 0 || valid != bytes.Count(text, []byte("-----BEGIN ")) { // Decode skips malformed blocks
+		return errors.New("it must contain only valid PEM certificates")
+	}
+	return nil
+}
+
+// isScript reports whether a program starts with #!.
+func isScript(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false // only a binary can run without being readable
+	}
+	defer file.Close()
+	start, err := io.ReadAll(io.LimitReader(file, 2))
+	return err == nil && string(start) == "#!"
 }

@@ -5,4 +5,4 @@ package envoy
 import "errors"
 
 // WatchCA fails, so the bootstrap keeps the current certificates.
-func (*Agent) WatchCA(string) error { return errors.New("that needs Linux") }
+func (*Agent) WatchCA(_, _ string) error { return errors.New("that needs Linux") }

@@ -1,9 +1,13 @@
 package envoy
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
+
+// ErrWriteConfig means that a temporary file could not be written, so Envoy cannot be started.
+var ErrWriteConfig = errors.New("write Envoy's configuration")
 
 // restartFlags lists Envoy's hot restart flags.
 var restartFlags = []string{"--restart-epoch", "--hot-restart-version", "--drain-time-s", "--parent-shutdown-time-s"}

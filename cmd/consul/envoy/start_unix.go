@@ -27,7 +27,7 @@ const inheritedDir = "/dev/fd"
 func inheritedFile(content []byte) (string, error) {
 	file, err := os.CreateTemp("", "envoy-*.json")
 	if err != nil {
-		return "", fmt.Errorf("write Envoy's configuration: %w; set TMPDIR to use another directory", err)
+		return "", fmt.Errorf("%w: %w; set TMPDIR to use another directory", ErrWriteConfig, err)
 	}
 	defer file.Close()
 	err = os.Remove(file.Name())
@@ -42,7 +42,7 @@ func inheritedFile(content []byte) (string, error) {
 		fd, err = unix.Dup(int(file.Fd())) // the copy is not closed on exec
 	}
 	if err != nil {
-		return "", fmt.Errorf("write Envoy's configuration: %w", err)
+		return "", fmt.Errorf("%w: %w", ErrWriteConfig, err)
 	}
 	return fmt.Sprintf("%s/%d", inheritedDir, fd), nil
 }

@@ -103,7 +103,7 @@ func (c *connectEnvoyCommand) Run(args []string) int {
 	if !c.bootstrap {
 		binary, unusable = c.findEnvoy()
 	}
-	config, err := c.config(agent)
+	config, err := c.config(agent, binary)
 	if err != nil {
 		return c.Failed("%s", c.HTTP.Explain(err))
 	}
@@ -167,8 +167,8 @@ func (c *connectEnvoyCommand) note(format string, args ...any) {
 	}
 }
 
-// config asks the agent about the proxy, and returns the configuration for Envoy.
-func (c *connectEnvoyCommand) config(agent *api.Client) ([]byte, error) {
+// config asks the agent about the proxy, and returns the configuration for Envoy. binary is "" if none will be started.
+func (c *connectEnvoyCommand) config(agent *api.Client, binary string) ([]byte, error) {
 	client := c.HTTP.Config()
 	if _, err := cli.NewClient(client); err != nil { // it reads the file with the token
 		return nil, err
@@ -208,22 +208,29 @@ func (c *connectEnvoyCommand) config(agent *api.Client) ([]byte, error) {
 			return nil, err
 		}
 	}
-	c.watchCA(b)
+	err = c.watchCA(b, binary)
+	if err != nil {
+		return nil, err
+	}
 	return b.JSON()
 }
 
 // watchCA makes Envoy reload the agent's CA file. A printed bootstrap keeps the certificates, because Envoy may run elsewhere.
-func (c *connectEnvoyCommand) watchCA(b *envoy.Bootstrap) {
-	if c.bootstrap || !b.Agent.TLS || c.grpc.caFile == "" || b.Settings.Template != "" {
-		return
+func (c *connectEnvoyCommand) watchCA(b *envoy.Bootstrap, binary string) error {
+	if binary == "" || !b.Agent.TLS || c.grpc.caFile == "" || b.Settings.Template != "" {
+		return nil
 	}
 	err := b.Version.Require(envoyversion.CAReload, "that")
 	if err == nil {
-		err = b.Agent.WatchCA(c.grpc.caFile)
+		err = b.Agent.WatchCA(c.grpc.caFile, binary)
+	}
+	if errors.Is(err, envoy.ErrWriteConfig) {
+		return err
 	}
 	if err != nil {
 		c.UI.Warn(cli.Printable(fmt.Sprintf("Envoy will not reload %s: %s. Restart Envoy when the agent's CA changes.", c.grpc.caFile, err)))
 	}
+	return nil
 }
 
 // ready returns the address where Envoy answers /ready. An ingress gateway has one in any case, because its check connects to
