@@ -24,14 +24,14 @@ func (id clusterID) member(position int) clusterID {
 
 // pinned returns the name of a resolver's cluster, given Consul's name for it. An empty name stays empty.
 func (c *draft) pinned(u *proxy.Upstream, r *wire.DiscoveryResolver, name string) string {
-	if len(c.protected) == 0 || name == "" {
+	if c.API == nil || name == "" {
 		return name
 	}
 	primary, ids := u.Chain.Targets[r.Target], []string{r.Target}
 	if r.Failover != nil {
 		ids = append(ids, r.Failover.Targets...)
 	}
-	needed := strings.ContainsAny(primary.Service+primary.Datacenter+primary.Peer, ".~") // it can spell a different cluster's name
+	needed := false
 	var targets []byte
 	for position, id := range ids {
 		if to := u.Chain.Targets[id]; to != nil {
@@ -39,11 +39,29 @@ func (c *draft) pinned(u *proxy.Upstream, r *wire.DiscoveryResolver, name string
 			targets = fmt.Appendf(targets, "%d%q%q", position, to.Service, id)
 		}
 	}
-	if !needed {
-		return name
+	switch {
+	case needed:
+		return pin(targets, name)
+	case strings.ContainsAny(primary.Service+primary.Datacenter+primary.Peer, ".~"):
+		// It can spell a different cluster's name. This pin ignores JWT rules and failover, because a new name drains a tcp-route.
+		return pin(fmt.Appendf(nil, "%q%q", primary.Service, r.Target), name)
 	}
-	sum := sha256.Sum256(targets)
+	return name
+}
+
+// pin prefixes a name with a hash of its owner.
+func pin(owner []byte, name string) string {
+	sum := sha256.Sum256(owner)
 	return fmt.Sprintf("%x~%s", sum[:16], name)
+}
+
+// linkedName returns the name of the cluster, endpoints and route for one of a linked service's server names. The service v1.db has the
+// same server name as db's subset v1. Without a pin, connections that were authorized for one could use the other's cluster.
+func linkedName(service, sni string) string {
+	if !strings.Contains(service, ".") {
+		return sni
+	}
+	return pin([]byte(service), sni)
 }
 
 // pinnedClusters returns the names of an upstream's clusters, by the IDs of their primary targets.

@@ -140,3 +140,59 @@ func TestTCPRouteWithProtectedFailover(t *testing.T) {
 		}
 	}
 }
+
+func TestEditsKeepTCPRouteToDottedService(t *testing.T) {
+	listeners := map[string]bool{}
+	for _, jwt := range []bool{false, true} {
+		for _, failover := range []bool{false, true} {
+			redirect := api.ServiceResolverConfigEntry{Redirect: &api.ServiceResolverRedirect{Service: "a.b"}}
+			snap := shopGateway(t, redirect, redirect)
+			l := snap.API.Listeners[0]
+			l.Protocol, l.HTTPRoutes, l.TCPRoutes = "tcp", nil, []*api.TCPRouteConfigEntry{{Name: "r", Services: []api.TCPService{{Name: "shop"}}}}
+			if !jwt {
+				snap.API.Listeners[1].HTTPRoutes[0].Rules[0].Filters.JWT = nil
+			}
+			if failover {
+				shop, spare := snap.Upstreams[2], compiledWith(t, "spare", redirect)
+				maps.Copy(shop.Chain.Targets, spare.Chain.Targets)
+				maps.Copy(shop.Targets, spare.Targets)
+				shop.Chain.Nodes[shop.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{Targets: slices.Collect(maps.Keys(spare.Targets))}
+			}
+			built, _ := new(Builder).Build(snap)
+			listeners[textOf(t, built.Of[Listener]["shop:10.0.0.5:80"])] = true
+		}
+	}
+	if len(listeners) != 1 {
+		t.Errorf("the listener changes, so Envoy drains it: %v", listeners)
+	}
+}
+
+func TestLinkedServicesShareNoNames(t *testing.T) {
+	build := func(in *proxy.Inbound) *Resources {
+		snap := gatewayOf(wire.ServiceKindTerminatingGateway, nil)
+		snap.Inbound = []*proxy.Inbound{in}
+		built, err := new(Builder).Build(snap)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return built
+	}
+	const sni = "v1.db.default.dc1.internal.td"
+	db, dotted := outsider("db", &wire.GatewayService{}, "http"), outsider("v1.db", &wire.GatewayService{}, "http")
+	db.Behind.Resolver = &api.ServiceResolverConfigEntry{Subsets: map[string]api.ServiceResolverSubset{"v1": {}}}
+	db.Behind.Subsets = map[string]*proxy.Instances{"v1": instancesOf()}
+	ofSubset, ofDotted, name := build(db), build(dotted), linkedName("v1.db", sni)
+	for _, kind := range []Kind{Cluster, Endpoint, Route} {
+		if ofSubset.Of[kind][sni] == nil || ofSubset.Of[kind][name] != nil || ofDotted.Of[kind][sni] != nil || ofDotted.Of[kind][name] == nil {
+			t.Errorf("db has %v, and v1.db has %v", ofSubset.Of[kind], ofDotted.Of[kind])
+		}
+	}
+	for id := range ofDotted.Of[Listener] {
+		expect(t, ofDotted, Listener, map[string][]string{id: {`"serverNames":["` + sni, `"routeConfigName":"` + name}})
+	}
+	expect(t, ofDotted, Cluster, map[string][]string{name: {`"altStatName":"` + sni}})
+	dotted.Behind.Settings.EnvoyExtensions = []api.EnvoyExtension{
+		{Name: api.BuiltinAWSLambdaExtension, Arguments: map[string]any{"ARN": "arn:aws:lambda:us-east-1:111111111111:function:db"}},
+	}
+	expect(t, build(dotted), Cluster, map[string][]string{name: {`"altStatName":"` + sni, "lambda.us-east-1"}})
+}

@@ -86,7 +86,7 @@ func (x *extended) callLambda(service string, e *extension.Lambda, isTarget func
 	}
 	prefix := "upstream." + identity.Local(strings.ReplaceAll(service, ":", "_")).Qualified() + "."
 	called := false
-	var named []string
+	serverNames := map[string]string{} // by cluster
 	err = x.editChains(func(chain *listenerv3.FilterChain) (bool, error) {
 		ours := false
 		if _, err := editRequests(chain, func(m *httpv3.HttpConnectionManager) error {
@@ -98,7 +98,9 @@ func (x *extended) callLambda(service string, e *extension.Lambda, isTarget func
 			return false, err
 		}
 		called = true
-		named = append(named, chain.GetFilterChainMatch().GetServerNames()...)
+		for _, sni := range chain.GetFilterChainMatch().GetServerNames() {
+			serverNames[linkedName(service, sni)] = sni
+		}
 		return filter.insertRequests(chain)
 	})
 	if err != nil {
@@ -108,13 +110,13 @@ func (x *extended) callLambda(service string, e *extension.Lambda, isTarget func
 		return fmt.Errorf("the service %s must use the protocol http, http2 or grpc", service)
 	}
 	if isTarget == nil {
-		isTarget = func(cluster string) bool { return slices.Contains(named, cluster) }
+		isTarget = func(cluster string) bool { return serverNames[cluster] != "" }
 	}
 	for name := range x.of[Cluster] {
 		if !isTarget(name) {
 			continue
 		}
-		cluster, err := lambdaCluster(name, region)
+		cluster, err := lambdaCluster(clusterID{name, serverNames[name]}, region)
 		if err != nil {
 			return err
 		}
@@ -142,11 +144,14 @@ func (x *extended) keepHost(isTarget func(cluster string) bool) error {
 }
 
 // lambdaCluster returns a cluster for a region's Lambda endpoint.
-func lambdaCluster(name, region string) (*Resource, error) {
+func lambdaCluster(id clusterID, region string) (*Resource, error) {
+	if id.stat == id.name {
+		id.stat = ""
+	}
 	cluster, err := envoytype.Build("envoy.config.cluster.v3.Cluster", fields{
-		"name": name, "type": "LOGICAL_DNS", "connect_timeout": "5s",
+		"name": id.name, "alt_stat_name": id.stat, "type": "LOGICAL_DNS", "connect_timeout": "5s",
 		"metadata": fields{"filter_metadata": fields{"com.amazonaws.lambda": fields{"egress_gateway": true}}},
-		"load_assignment": fields{"cluster_name": name, "endpoints": []fields{{"lb_endpoints": []fields{{
+		"load_assignment": fields{"cluster_name": id.name, "endpoints": []fields{{"lb_endpoints": []fields{{
 			"endpoint": fields{"address": fields{"socket_address": fields{"address": "lambda." + region + ".amazonaws.com", "port_value": 443}}},
 		}}}}},
 		"transport_socket": fields{"name": "tls", "typed_config": fields{"@type": tlsContext, "sni": "*.amazonaws.com"}},

@@ -1,7 +1,9 @@
 package envoy
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -15,7 +17,7 @@ import (
 func (g *gateway) mesh() {
 	for _, s := range g.Mesher.Services {
 		for _, p := range g.Pools(s.Name, &s.Backend) {
-			g.addPool(p, s.Resolver, func() *clusterv3.Cluster {
+			g.addPool(p.SNI, p, s.Resolver, func() *clusterv3.Cluster {
 				cluster := g.poolCluster(p.SNI, s.Resolver)
 				if s.Resolver != nil && hashPolicies(s.Resolver.LoadBalancer) == nil { // there is nothing to hash
 					setLBPolicy(cluster, s.Resolver.LoadBalancer)
@@ -28,7 +30,9 @@ func (g *gateway) mesh() {
 	for _, p := range sniRoutes {
 		g.addSNIRoute(p)
 	}
+	public := maps.Clone(g.resources.Of[Cluster])
 	exported, routes := g.exports()
+	closed := g.closedChain(public)
 	for _, at := range g.Bindings(g.Gateway) {
 		chains := []*listenerv3.FilterChain{{Filters: g.toNamedCluster("mesh_gateway_local." + at.Name)}}
 		for _, p := range sniRoutes {
@@ -41,8 +45,32 @@ func (g *gateway) mesh() {
 				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(p.Names...), Filters: []*listenerv3.Filter{filter}})
 			}
 		}
-		g.add(Listener, nameOf(at), g.bySNI(at, corev3.TrafficDirection_UNSPECIFIED, append(chains, exported...)...), routes...)
+		chains = append(chains, exported...)
+		g.add(Listener, nameOf(at), g.bySNI(at, corev3.TrafficDirection_UNSPECIFIED, append(chains, closed)...), routes...)
 	}
+}
+
+// bootstrapClusters lists the clusters that consul connect envoy and consul-dataplane define for Envoy's own use.
+var bootstrapClusters = []string{"local_agent", "consul-dataplane", "consul_traffic_reports", "self_admin", "prometheus_backend", "consul_telemetry_collector_loopback"}
+
+// closedChain returns a filter chain that closes connections whose SNI names an internal cluster, which the default chain would forward.
+// When the names change, Envoy drains only this chain.
+func (g *gateway) closedChain(public map[string]*Resource) *listenerv3.FilterChain {
+	names := slices.Clone(bootstrapClusters)
+	for name, cluster := range g.resources.Of[Cluster] {
+		if public[name] != cluster {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	match := forNames()
+	for _, name := range names {
+		err := g.serverNames.Take(name)
+		if err == nil && !strings.Contains(name, "*") { // see claimName
+			match.ServerNames = append(match.ServerNames, name)
+		}
+	}
+	return &listenerv3.FilterChain{FilterChainMatch: match}
 }
 
 // addSNIRoute adds an SNI route's cluster, with its instances or hosts.
@@ -57,7 +85,7 @@ func (g *gateway) addSNIRoute(p proxy.SNIRoute) {
 		return cluster
 	}
 	if p.Instances != nil {
-		g.addPool(p.Pool, nil, produce)
+		g.addPool(p.SNI, p.Pool, nil, produce)
 		return
 	}
 	hosts := &endpointv3.LocalityLbEndpoints{}

@@ -28,7 +28,7 @@ func (g *gateway) poolCluster(name string, resolver *api.ServiceResolverConfigEn
 
 // addPool adds a cluster and its endpoints. If instances have host names, which EDS does not support, it uses a DNS cluster. The
 // cluster is rebuilt only if the gateway or its inputs change.
-func (g *gateway) addPool(p proxy.Pool, of any, produce func() *clusterv3.Cluster) {
+func (g *gateway) addPool(name string, p proxy.Pool, of any, produce func() *clusterv3.Cluster) {
 	type inputs struct {
 		variant
 		own   *wire.NodeService
@@ -41,15 +41,15 @@ func (g *gateway) addPool(p proxy.Pool, of any, produce func() *clusterv3.Cluste
 	}
 	hosts := proxy.Derive(&p.Instances.Derived, key{g.Datacenter, p.OnlyPassing}, func() []*endpointv3.LbEndpoint { return g.namedHosts(p) })
 	if hosts != nil {
-		g.addCached(Cluster, p.SNI, inputs{g.variant, g.Service, of, listOf(hosts)}, func() proto.Message {
+		g.addCached(Cluster, name, inputs{g.variant, g.Service, of, listOf(hosts)}, func() proto.Message {
 			cluster := produce()
 			g.byDNS(cluster, hosts...)
 			return cluster
 		})
 		return
 	}
-	g.addCached(Cluster, p.SNI, inputs{g.variant, g.Service, of, listOf(hosts)}, func() proto.Message { return produce() }, p.SNI)
-	g.endpoints(p.SNI, &proxy.Target{Instances: p.Instances}, p.OnlyPassing)
+	g.addCached(Cluster, name, inputs{g.variant, g.Service, of, listOf(hosts)}, func() proto.Message { return produce() }, name)
+	g.endpoints(name, &proxy.Target{Instances: p.Instances}, p.OnlyPassing)
 }
 
 // namedHosts returns the healthy instances with host names, or else the last unhealthy one. It is nil if all have IP addresses.

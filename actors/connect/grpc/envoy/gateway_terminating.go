@@ -39,14 +39,15 @@ func (g *gateway) terminating() {
 			g.exportedRoots(in.Service, in.Peers) // a cached filter chain does not add its secret again
 		}
 		refused := g.RefusesLinked(in) != nil
-		for _, cluster := range g.linkedClusters(in, protocol) {
+		for _, sni := range g.linkedClusters(in, protocol) {
 			if refused {
-				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(cluster)})
+				chains = append(chains, &listenerv3.FilterChain{FilterChainMatch: forNames(sni)})
 				continue
 			}
+			cluster := linkedName(in.Service, sni)
 			inputs := linkedChainInputs{g.variant, g.Service, g.Mesh, filters, linkedBalancer(in), protocol, cluster, own.MaxRequestHeadersKB}
 			chains = append(chains, cached(g.draft, inputs, func() *listenerv3.FilterChain {
-				return g.bindTrustDomains(g.linkedChain(in, filters, &own, cluster), in.Peers)
+				return g.bindTrustDomains(g.linkedChain(in, filters, &own, sni), in.Peers)
 			}))
 			if proxy.IsHTTP(protocol) {
 				sanitize := len(in.Peers) > 0 && g.sanitizesCaller()
@@ -126,10 +127,13 @@ func linkedBalancer(in *proxy.Inbound) *api.LoadBalancer {
 // secretOf returns the name of the SDS secret with a service's leaf certificate.
 func secretOf(service string) string { return leafSecret + ":" + service }
 
-// linkedClusters adds a linked service's clusters and returns their names. A cluster without a filter chain is omitted.
+// linkedClusters adds a linked service's clusters and returns their server names. A cluster without a filter chain is omitted.
 func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []string) {
 	b := in.Behind
-	complete := func(c *clusterv3.Cluster) {
+	complete := func(c *clusterv3.Cluster, sni string) {
+		if c.GetName() != sni {
+			c.AltStatName = sni
+		}
 		c.TransportSocket = externalTLS(b.Link)
 		g.keepAlive(c)
 		if proxy.UsesHTTP2(protocol) {
@@ -146,10 +150,11 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 			if !g.claimName(p.SNI) {
 				continue
 			}
-			g.addPool(p, inputs{b.Link, b.Resolver, protocol}, func() *clusterv3.Cluster {
-				cluster := g.poolCluster(p.SNI, b.Resolver)
+			name := linkedName(in.Service, p.SNI)
+			g.addPool(name, p, inputs{b.Link, b.Resolver, protocol}, func() *clusterv3.Cluster {
+				cluster := g.poolCluster(name, b.Resolver)
 				setLBPolicy(cluster, linkedBalancer(in))
-				complete(cluster)
+				complete(cluster, p.SNI)
 				return cluster
 			})
 			names = append(names, p.SNI)
@@ -157,10 +162,11 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 		return names
 	}
 	for _, address := range b.Settings.Destination.Addresses {
-		name := g.DestinationSNI(address, in.Service)
-		if !g.claimName(name) {
+		sni := g.DestinationSNI(address, in.Service)
+		if !g.claimName(sni) {
 			continue
 		}
+		name := linkedName(in.Service, sni)
 		cluster := g.poolCluster(name, nil)
 		host := &endpointv3.LbEndpoint{HostIdentifier: &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: tcpAddress(address, b.Settings.Destination.Port)}}}
 		if proxy.IsIP(address) {
@@ -169,9 +175,9 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 		} else {
 			g.byDNS(cluster, host)
 		}
-		complete(cluster)
+		complete(cluster, sni)
 		g.add(Cluster, name, cluster)
-		names = append(names, name)
+		names = append(names, sni)
 	}
 	return names
 }
@@ -196,9 +202,10 @@ func file(path string) *corev3.DataSource {
 	return &corev3.DataSource{Specifier: &corev3.DataSource_Filename{Filename: path}}
 }
 
-// linkedChain returns the filter chain for one of a linked service's clusters.
-func (g *gateway) linkedChain(in *proxy.Inbound, filters *intentionFilters, own *proxy.Sidecar, cluster string) *listenerv3.FilterChain {
-	chain := &listenerv3.FilterChain{FilterChainMatch: forNames(cluster), TransportSocket: g.fromPeers(secretOf(in.Service), in.Service, "", in.Peers)}
+// linkedChain returns the filter chain for one of a linked service's server names.
+func (g *gateway) linkedChain(in *proxy.Inbound, filters *intentionFilters, own *proxy.Sidecar, sni string) *listenerv3.FilterChain {
+	cluster := linkedName(in.Service, sni)
+	chain := &listenerv3.FilterChain{FilterChainMatch: forNames(sni), TransportSocket: g.fromPeers(secretOf(in.Service), in.Service, "", in.Peers)}
 	prefix := "upstream." + identity.Local(in.Service).StatName(g.Datacenter)
 	if !proxy.IsHTTP(own.Protocol) {
 		chain.Filters = []*listenerv3.Filter{filters.connection, g.inboundToCluster(cluster, prefix, in.Service, connectionHash(linkedBalancer(in))...)}

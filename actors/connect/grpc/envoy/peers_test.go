@@ -133,3 +133,22 @@ func TestLastGatewayOfPeerStaysWithoutUsableFailover(t *testing.T) {
 		}
 	}
 }
+
+func TestMeshGatewayClosesInternalClusters(t *testing.T) {
+	snap, u := gatewayOf(wire.ServiceKindMeshGateway, nil), upstreamTo("db", 0)
+	u.Chain.Nodes[u.Chain.StartNode].Resolver.Failover = &wire.DiscoveryFailover{}
+	snap.Upstreams = []*proxy.Upstream{upstreamTo("Web", 0), u, upstreamTo("w*b", 0), upstreamTo("web", 0)} // Envoy would NACK the last two names
+	for i, u := range snap.Upstreams {
+		snap.Mesher.Exports = append(snap.Mesher.Exports, &proxy.Export{Upstream: u.ID, Names: []string{strings.Repeat("x", i+1) + ".external.td"}})
+	}
+	snap.Mesher.Imports = []*proxy.Target{importedFrom("203.0.113.5")} // stays open
+	built, err := new(Builder).Build(snap)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, built, Listener, map[string][]string{"default:10.0.0.5:8443": {"sni_cluster",
+		`{"filterChainMatch":{"serverNames":["consul-dataplane","consul_telemetry_collector_loopback","consul_traffic_reports",` +
+			`"exported~Web.default.dc1.internal.td","exported~db.default.dc1.internal.td","failover-target~0~exported~db.default.dc1.internal.td",` +
+			`"local_agent","prometheus_backend","self_admin"]}}`,
+	}})
+}
