@@ -265,6 +265,7 @@ func TestCheckVersion(t *testing.T) {
 func TestArguments(t *testing.T) {
 	tests := []struct{ args, want string }{
 		{"", "envoy --config-path /c --disable-hot-restart --drain-strategy immediate"},
+		{"--disable-hot-restart", "envoy --config-path /c --drain-strategy immediate --disable-hot-restart"},
 		{"-l debug", "envoy --config-path /c --disable-hot-restart --drain-strategy immediate -l debug"},
 		{"--restart-epoch=1", "envoy --config-path /c --drain-strategy immediate --restart-epoch=1"},
 		{"--drain-time-s 1", "envoy --config-path /c --drain-strategy immediate --drain-time-s 1"},

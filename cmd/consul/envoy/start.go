@@ -10,7 +10,7 @@ import (
 var ErrWriteConfig = errors.New("write Envoy's configuration")
 
 // restartFlags lists Envoy's hot restart flags.
-var restartFlags = []string{"--restart-epoch", "--hot-restart-version", "--drain-time-s", "--parent-shutdown-time-s"}
+var restartFlags = []string{"--disable-hot-restart", "--restart-epoch", "--hot-restart-version", "--drain-time-s", "--parent-shutdown-time-s"}
 
 // arguments returns Envoy's command line. Hot restart is disabled so that several Envoys can run on a host without separate base
 // IDs. Draining is immediate, so that a connection's next request sees the new intentions.
