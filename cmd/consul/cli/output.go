@@ -8,8 +8,8 @@ import (
 // SavedOutput lists the commands whose output users save as a backup, a secret or a configuration. They fail if it cannot be written.
 // The exit status of other commands reports only their work, so a full log disk does not fail a write that has succeeded.
 var SavedOutput = []string{
-	"acl bootstrap", "acl token create", "config read", "connect ca get-config", "connect envoy", "join-token create", "keygen",
-	"kv export", "kv get", "peering generate-token", "snapshot decode",
+	"acl bootstrap", "acl token create", "acl token read", "config read", "connect ca get-config", "connect envoy", "join-token create",
+	"keygen", "kv export", "kv get", "peering generate-token", "snapshot decode",
 }
 
 // checkedWriter records the first error, which the UI ignores.
