@@ -97,12 +97,21 @@ func newLocalMethod[A, R any, P argsPointer[A]](local *localMethods, name string
 		if dc := args.RequestDatacenter(); dc != "" && !strings.EqualFold(dc, local.cfg.Datacenter) {
 			return dispatch.Outcome{}, callerOf(local.cfg, args).Invoke(ctx, m.declared, args, reply)
 		}
-		if err := callerOf(local.cfg, args).May(right); err != nil {
+		if err := local.authorize(args, right); err != nil {
 			return dispatch.Outcome{}, err
 		}
 		return dispatch.Outcome{}, run(ctx, (*A)(args.(P)), reply.(*R))
 	}
 	return m
+}
+
+// authorize checks a local method's permission. A relayed ping is open to every caller, and must not resolve the anonymous token:
+// in a secondary datacenter, that would wait for the same hung server as the lookup that caused the ping.
+func (l *localMethods) authorize(args wire.Request, right acl.Right) error {
+	if probe, ok := args.(*wire.ProbeRequest); ok && probe.RelayTo != "" && right == acl.Anyone {
+		return nil
+	}
+	return callerOf(l.cfg, args).May(right)
 }
 
 func serversOnly(m *method) *method {
