@@ -459,7 +459,7 @@ var (
 	named = regexp.MustCompile("`((?:actors|cmd|docs|messages|supervisor)[/.][^`\\s<]+|(?:Test|Benchmark|Fuzz)[A-Z]\\w*)`")
 )
 
-// TestDocs checks that everything exists that a page links to or names.
+// TestDocs checks that everything exists that a page links to or names, and that an index links to every page of the manual.
 func TestDocs(t *testing.T) {
 	identifiers := map[string]bool{} // "folder.name", and ".name" for any folder
 	eachFile(t, func(path string, f *ast.File) {
@@ -472,6 +472,7 @@ func TestDocs(t *testing.T) {
 		})
 	})
 	for _, page := range slices.Concat(glob("*.md"), glob("docs/*.md"), glob("docs/*/*.md"), glob("docs/*/*/*.md")) {
+		checkIndexed(t, filepath.ToSlash(page))
 		text := read(t, page)
 		for _, l := range link.FindAllStringSubmatch(text, -1) {
 			to := page

@@ -67,6 +67,22 @@ func texts(t *testing.T) string {
 	return all.String()
 }
 
+// checkIndexed checks that the index links to a page. DESIGN.md is the index of the design pages.
+func checkIndexed(t *testing.T, page string) {
+	t.Helper()
+	index := "docs/README.md"
+	if page == index {
+		return
+	}
+	if strings.HasPrefix(page, "docs/design/") {
+		index = "DESIGN.md"
+	}
+	links := link.FindAllStringSubmatch(read(t, index), -1)
+	if !slices.ContainsFunc(links, func(l []string) bool { return filepath.Join(filepath.Dir(index), l[1]) == filepath.Clean(page) }) {
+		t.Errorf("%s does not link to %s: add the page to that index", index, page)
+	}
+}
+
 // TestTables checks that the tables of the pages are whole: after a blank line a row would be shown as text, and a row with
 // too many cells would lose one.
 func TestTables(t *testing.T) {
