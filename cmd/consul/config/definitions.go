@@ -95,7 +95,7 @@ type Check struct {
 	Script            secret.Text    `config:"script"`              // like args, but a single command line that runs in a shell
 	Shell             string         `config:"shell"`               // shell used for script and Docker checks
 	DockerContainerID string         `config:"docker_container_id"` // Docker container to run args in
-	OSService         string         `config:"os_service"`          // a systemd unit that must be active
+	OSService         string         `config:"os_service"`          // a systemd unit or Windows service that must be running
 	AliasService      string         `config:"alias_service"`       // mirror the health of this service
 	AliasNode         string         `config:"alias_node"`          // mirror the health of this node, or of alias_service on it
 	TTL               time.Duration  `config:"ttl"`                 // the application must report its status at least this often

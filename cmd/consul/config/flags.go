@@ -91,6 +91,7 @@ type FlagValues struct {
 	HCL    []string // -hcl, in the order given
 
 	ServiceDirs []string // -service-dir, in the order given
+	Local       Local    // set by the caller, in a container
 
 	fs    *flag.FlagSet
 	set   settings          // the keys that were set by flags

@@ -74,7 +74,7 @@ func Load(a Args) (*Runtime, []Warning, error) {
 		}
 	}
 	m.add(a.Flags.lists())
-	err := m.addFiles(a.Flags.Paths, a.Flags.Format, a.Flags.pipes)
+	err := m.addFiles(a.Flags)
 	m.add(a.Flags.withoutLists()) // also after an error, which -log-json formats
 	if err != nil {
 		return nil, m.warnings, err
@@ -86,6 +86,7 @@ func Load(a Args) (*Runtime, []Warning, error) {
 	if err != nil {
 		return nil, m.warnings, err
 	}
+	m.checkLocal(a.Flags)
 	if err := m.problems.err(); err != nil {
 		return nil, m.warnings, err
 	}
@@ -107,7 +108,8 @@ type merger struct {
 	unsupported map[string]bool // keys without effect that the user has set
 	warnings    []Warning
 	problems    Problems
-	skipped     []string // files in service directories
+	skipped     []string  // files in service directories
+	dataDirs    []setting // each data_dir that the user has set, in order
 }
 
 func newMerger(lowest settings) *merger {
@@ -138,6 +140,9 @@ func (m *merger) add(s settings) {
 		if v.key.withoutEffect() {
 			m.unsupported[path] = true
 		}
+		if path == "data_dir" {
+			m.dataDirs = append(m.dataDirs, v)
+		}
 		m.all.put(v)
 	}
 }
@@ -149,14 +154,14 @@ func (m *merger) addSource(name, format string, data []byte) {
 	m.add(s)
 }
 
-func (m *merger) addFiles(paths []string, format string, pipes map[string][]byte) error {
-	files, warnings, err := find(paths, format)
+func (m *merger) addFiles(flags *FlagValues) error {
+	files, warnings, err := flags.Local.find(flags.Paths, flags.Format)
 	m.warnings = append(m.warnings, warnings...)
 	if err != nil {
 		return err
 	}
 	for _, f := range files {
-		data, err := f.read(pipes)
+		data, err := f.read(flags.pipes)
 		if err != nil {
 			return err
 		}
@@ -174,7 +179,7 @@ func (m *merger) warnAboutIDs() {
 // LoadServices returns only the service definitions in files and directories. It returns the same errors as [Load].
 func LoadServices(paths []string) ([]Service, []Warning, error) {
 	m := newMerger(settings{})
-	if err := m.addFiles(paths, "", map[string][]byte{}); err != nil {
+	if err := m.addFiles(&FlagValues{Paths: paths, pipes: map[string][]byte{}}); err != nil {
 		return nil, m.warnings, err
 	}
 	if err := m.problems.err(); err != nil {
@@ -202,7 +207,7 @@ func CheckDefinitions(flags *FlagValues) (only bool, warnings []Warning, err err
 		}
 	}
 	m := newMerger(settings{})
-	if err := m.addFiles(flags.Paths, flags.Format, flags.pipes); err != nil || len(m.problems) > 0 || len(m.all) == 0 {
+	if err := m.addFiles(flags); err != nil || len(m.problems) > 0 || len(m.all) == 0 {
 		return false, nil, nil //nolint:nilerr // Load reports the error
 	}
 	for path := range m.all {

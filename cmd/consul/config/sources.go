@@ -16,7 +16,8 @@ import (
 type file struct {
 	path   string
 	format string
-	once   bool // a pipe or a device: it can be read only once
+	once   bool   // a pipe or a device: it can be read only once
+	text   string // the content, if it is not on disk
 }
 
 // find lists the files that -config-file and -config-dir name, in the order given. The files of a directory are sorted by
@@ -56,9 +57,9 @@ func find(paths []string, format string) ([]file, []Warning, error) {
 
 // Files returns the configuration files that there are now and that can be read again: not pipes.
 func (v *FlagValues) Files() (paths []string, err error) {
-	files, _, err := find(slices.Concat(v.Paths, v.ServiceDirs, v.serviceDirs), v.Format)
+	files, _, err := v.Local.find(slices.Concat(v.Paths, v.ServiceDirs, v.serviceDirs), v.Format)
 	for _, f := range files {
-		if !f.once {
+		if !f.once && f.text == "" {
 			paths = append(paths, f.path)
 		}
 	}
@@ -106,6 +107,9 @@ func formatOf(name string) string {
 // content of a file that can be read only once in pipes, and takes it from there the next time: a reload reads all files
 // again.
 func (f file) read(pipes map[string][]byte) ([]byte, error) {
+	if f.text != "" {
+		return []byte(f.text), nil
+	}
 	if data, ok := pipes[f.path]; ok {
 		return data, nil
 	}

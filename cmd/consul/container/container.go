@@ -3,10 +3,15 @@ package container
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/cmd/consul/config"
 )
 
 // The folders of our container image, which are those of Consul's.
@@ -36,23 +41,14 @@ func Args(args []string, env func(string) string) []string {
 	if len(args) == 0 || args[0] != "agent" {
 		return args
 	}
-	configDir := cmp.Or(env("CONSUL_CONFIG_DIR"), containerConfigDir)
-	local := env("CONSUL_LOCAL_CONFIG")
 	if named && (given(args, "config-dir") || given(args, "config-file")) {
-		// Consul's image adds no flags to this form, and these files may name a folder for the data. But it writes the
-		// local configuration into its folder, which the agent may read.
-		if local != "" && given(args, "config-dir", configDir) {
-			return slices.Concat([]string{"agent", "-hcl=" + local}, args[1:])
-		}
-		return args
+		return args // Consul's image adds no flags to this form, and these files may set the data directory
 	}
 	added := []string{"agent"}
 	if !given(args, "data-dir") && !given(args, "dev") {
 		added = append(added, "-data-dir="+cmp.Or(env("CONSUL_DATA_DIR"), containerDataDir))
 	}
-	if !given(args, "config-dir") {
-		added = append(added, "-config-dir="+configDir)
-	}
+	added = append(added, configFlags(args, Local(env))...)
 	for _, v := range []struct{ flags, network, template string }{
 		{"CONSUL_BIND", "CONSUL_BIND_INTERFACE", "-bind=" + addressOfInterface},
 		{"CONSUL_CLIENT", "CONSUL_CLIENT_INTERFACE", "-client=" + addressOfInterface},
@@ -63,10 +59,33 @@ func Args(args []string, env func(string) string) []string {
 			added = append(added, fmt.Sprintf(v.template, name))
 		}
 	}
-	if local != "" {
-		added = append(added, "-hcl="+local)
-	}
 	return append(added, args[1:]...)
+}
+
+// Local returns the container's configuration directory and CONSUL_LOCAL_CONFIG. Outside a container, it returns the zero value.
+func Local(env func(string) string) config.Local {
+	if env("CONSUL_CONTAINER") == "" {
+		return config.Local{}
+	}
+	return config.Local{Dir: cmp.Or(env("CONSUL_CONFIG_DIR"), containerConfigDir), Text: env(config.LocalVariable)}
+}
+
+// configFlags returns the flags that make the agent read the image's configuration before the user's.
+func configFlags(args []string, local config.Local) []string {
+	own := flagValues(args, "config-dir")
+	if slices.ContainsFunc(slices.Concat(own, flagValues(args, "config-file")), local.IsDir) {
+		return nil // reading the directory twice would duplicate its watches and other lists
+	}
+	_, err := os.Stat(local.Dir)
+	// An image that only copies the binary lacks the default directory, and names its own.
+	replaced := len(own) > 0 && local.Dir == containerConfigDir && errors.Is(err, fs.ErrNotExist)
+	switch {
+	case !replaced:
+		return []string{"-config-dir=" + local.Dir}
+	case local.Text != "":
+		return []string{"-config-file=" + local.File()}
+	}
+	return nil
 }
 
 // isOtherProgram reports whether the first argument in a container is neither a flag nor a command of this program, so that
@@ -75,8 +94,11 @@ func isOtherProgram(args []string, isCommand func(string) bool) bool {
 	return len(args) > 0 && !strings.HasPrefix(args[0], "-") && !isCommand(args[0])
 }
 
-// given reports whether args have a flag with one of the values. Without values, any value counts.
-func given(args []string, flag string, values ...string) bool {
+// given reports whether args have a flag.
+func given(args []string, flag string) bool { return len(flagValues(args, flag)) > 0 }
+
+// flagValues returns the value of each occurrence of a flag.
+func flagValues(args []string, flag string) (values []string) {
 	for i, arg := range args {
 		name, value, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if !strings.HasPrefix(arg, "-") || name != flag {
@@ -85,9 +107,7 @@ func given(args []string, flag string, values ...string) bool {
 		if !inline && i+1 < len(args) {
 			value = args[i+1]
 		}
-		if len(values) == 0 || slices.Contains(values, path.Clean(value)) {
-			return true
-		}
+		values = append(values, value)
 	}
-	return false
+	return values
 }

@@ -15,7 +15,7 @@ import (
 func TestArgs(t *testing.T) {
 	for name, test := range map[string]struct{ args, env, want string }{
 		"server":           {"agent -server", "CONSUL_CONTAINER=1", "agent -data-dir=/consul/data -config-dir=/consul/config -server"},
-		"own_folders":      {"agent --data-dir /d -config-dir=/c", "CONSUL_CONTAINER=1", "agent --data-dir /d -config-dir=/c"},
+		"own_folders":      {"agent --data-dir /d -config-dir=/c", "CONSUL_CONTAINER=1 CONSUL_CONFIG_DIR=/i", "agent -config-dir=/i --data-dir /d -config-dir=/c"},
 		"development":      {"agent -dev", "CONSUL_CONTAINER=1", "agent -config-dir=/consul/config -dev"},
 		"other_command":    {"members -data-dir", "CONSUL_CONTAINER=1", "members -data-dir"},
 		"no_command":       {"", "CONSUL_CONTAINER=1", ""},
@@ -29,14 +29,10 @@ func TestArgs(t *testing.T) {
 		"folders":          {"agent", "CONSUL_CONTAINER=1 CONSUL_DATA_DIR=/d CONSUL_CONFIG_DIR=/c", "agent -data-dir=/d -config-dir=/c"},
 		"flags_in_variables": {"agent -dev", "CONSUL_CONTAINER=1 CONSUL_BIND=-bind=10.0.0.1 CONSUL_BIND_INTERFACE=eth0 CONSUL_CLIENT=-client=0.0.0.0",
 			"agent -config-dir=/consul/config -bind=10.0.0.1 -client=0.0.0.0 -dev"},
-		"entry_point":           {"docker-entrypoint.sh agent -server", "CONSUL_CONTAINER=1", "agent -data-dir=/consul/data -config-dir=/consul/config -server"},
-		"entry_point_and_name":  {"/usr/local/bin/docker-entrypoint.sh consul members", "CONSUL_CONTAINER=1", "members"},
-		"other_program":         {"sh -c env", "CONSUL_CONTAINER=1", "sh -c env"},
-		"version":               {"version", "CONSUL_CONTAINER=1 CONSUL_LOCAL_CONFIG={}", "version"},
-		"local":                 {"agent -dev", "CONSUL_CONTAINER=1 CONSUL_LOCAL_CONFIG={}", "agent -config-dir=/consul/config -hcl={} -dev"},
-		"named_local":           {"consul agent -config-dir=/consul/config/ -server", "CONSUL_CONTAINER=1 CONSUL_LOCAL_CONFIG={}", "agent -hcl={} -config-dir=/consul/config/ -server"},
-		"named_local_own_files": {"consul agent -config-dir /c", "CONSUL_CONTAINER=1 CONSUL_LOCAL_CONFIG={} CONSUL_CONFIG_DIR=/c", "agent -hcl={} -config-dir /c"},
-		"named_without_local":   {"consul agent -config-dir /c", "CONSUL_CONTAINER=1 CONSUL_LOCAL_CONFIG={}", "agent -config-dir /c"},
+		"entry_point":          {"docker-entrypoint.sh agent -server", "CONSUL_CONTAINER=1", "agent -data-dir=/consul/data -config-dir=/consul/config -server"},
+		"entry_point_and_name": {"/usr/local/bin/docker-entrypoint.sh consul members", "CONSUL_CONTAINER=1", "members"},
+		"other_program":        {"sh -c env", "CONSUL_CONTAINER=1", "sh -c env"},
+		"version":              {"version", "CONSUL_CONTAINER=1 CONSUL_LOCAL_CONFIG={}", "version"},
 		"interfaces": {"agent -dev", "CONSUL_CONTAINER=1 CONSUL_BIND_INTERFACE=eth0 CONSUL_CLIENT_INTERFACE=lo",
 			"agent -config-dir=/consul/config -bind=" + fmt.Sprintf(addressOfInterface, "eth0") + " -client=" + fmt.Sprintf(addressOfInterface, "lo") + " -dev"},
 	} {

@@ -62,6 +62,12 @@ func Open(path string) (*Dir, error) {
 	return d, nil
 }
 
+// HasData reports whether an agent has used a directory.
+func HasData(path string) bool {
+	_, err := os.Stat(filepath.Join(path, nodeIDFile))
+	return path != "" && err == nil
+}
+
 // Close releases the lock.
 func (d *Dir) Close() error { return d.lock.Close() }
 

@@ -1,9 +1,12 @@
 package agent
 
 import (
+	"os"
+
 	"github.com/actor-consul/consul/cmd/consul/agent"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
+	"github.com/actor-consul/consul/cmd/consul/container"
 )
 
 // agentCommand runs an agent until it is told to stop.
@@ -41,6 +44,7 @@ func (c *agentCommand) Run(args []string) int {
 	if _, ok := c.Parse(args, 0, 0); !ok {
 		return 1
 	}
+	c.values.Local = container.Local(os.Getenv)
 	console := cli.NewConsole(c.UI)
 	defer console.Flush()
 	if err := agent.Run(c.values, console); err != nil {
