@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
 	"reflect"
 	"slices"
 	"sync"
@@ -139,12 +140,16 @@ type sequence struct{ rest []byte }
 
 // Decode checks the next value as CheckMaps does, and makes the library decode it into out.
 func (s *sequence) Decode(out any) error {
-	rest, err := targetPlan(out).check(s.rest, 0, nil)
+	rest, err := targetPlan(out).check(s.rest, 0, visitor{})
 	if err != nil {
 		return err
 	}
+	value := s.rest[:len(s.rest)-len(rest)]
+	if bits.UintSize == 32 {
+		value = narrowed(value, targetPlan(out))
+	}
 	d := decoders.Get().(*codec.Decoder)
-	d.ResetBytes(s.rest[:len(s.rest)-len(rest)])
+	d.ResetBytes(value)
 	if err := d.Decode(out); err != nil {
 		return err
 	}

@@ -144,7 +144,7 @@ func CheckDroppedTenancy(buf []byte, out any) error {
 	if !setsField(buf, identity.Namespace) && !setsField(buf, identity.Partition) {
 		return nil
 	}
-	_, err := targetPlan(out).check(buf, 0, checkDroppedField)
+	_, err := targetPlan(out).check(buf, 0, visitor{unknown: checkDroppedField})
 	return err
 }
 
