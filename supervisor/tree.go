@@ -408,7 +408,7 @@ func (b *builder) files() actor.Producer {
 }
 
 func (b *builder) catalog() actor.Producer {
-	return catalog.New(catalog.Config{Logger: b.logger(catalog.Name), FSM: b.fsm})
+	return catalog.New(catalog.Config{Logger: b.logger(catalog.Name), FSM: b.fsm, Conditions: b.reporter(catalog.Name)})
 }
 
 // access returns the access of an actor of this agent to the endpoints of the servers.

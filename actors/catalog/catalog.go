@@ -24,6 +24,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -36,6 +37,8 @@ const Name = "catalog"
 type Config struct {
 	Logger *zap.Logger // required
 	FSM    *FSM        // required; the FSM that raft uses
+
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a catalog actor.
@@ -64,6 +67,7 @@ func (a *catalogActor) Receive(ctx actor.Context) {
 	case *actor.Stopped:
 	case fsmEvent:
 		a.handle(msg)
+		a.reportMissing(msg)
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}

@@ -118,6 +118,7 @@ func (f *FSM) replaceState(by *state.Store, result *restored) {
 		f.waitEnded.Store(new(time.Now()))
 	}
 	f.chunks = result.chunks
+	clear(f.skipped)
 	if f.prepare != nil {
 		f.prepare(by)
 	}
