@@ -95,7 +95,7 @@ func (s *server) serve(sockets []socketSet) {
 		}
 		s.start(&dns.Server{
 			Handler:        dns.HandlerFunc(s.serveTCP),
-			Listener:       &limitedListener{Listener: group.tcp, closed: s.ctx.Done(), conns: s.conns, timeout: s.cfg.Limits.WriteTimeout, evicted: s.connEvicted, refused: s.connRefused},
+			Listener:       &limitedListener{Listener: group.tcp, conns: s.conns, timeout: s.cfg.Limits.WriteTimeout, evicted: s.connEvicted, refused: s.connRefused},
 			DecorateReader: func(base dns.Reader) dns.Reader { return idleReader{base, s.accepting} },
 			ReadTimeout:    s.cfg.Limits.ReadTimeout,
 			IdleTimeout:    func() time.Duration { return s.cfg.Limits.IdleTimeout },

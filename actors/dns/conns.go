@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/listener"
 )
 
 // tcpConns are the TCP connections of all listeners. Any goroutine may use it.
@@ -25,28 +25,16 @@ type tcpConns struct {
 // client may take to read an answer.
 type limitedListener struct {
 	net.Listener
-	closed  <-chan struct{} // closed when the listener is closed
 	conns   *tcpConns
 	timeout time.Duration
 	evicted func()                // called for each connection that was closed for a new one
 	refused func(from netip.Addr) // called for each new connection that was closed because there was no slot
 }
 
-// outOfFilesPause is the pause before the next accept when the process has too many open
-// files.
-const outOfFilesPause = 50 * time.Millisecond
-
 // Accept implements net.Listener.
 func (l *limitedListener) Accept() (net.Conn, error) {
 	for {
-		nc, err := l.Listener.Accept()
-		if errors.Is(err, platform.ErrProcessFiles) || errors.Is(err, platform.ErrSystemFiles) {
-			select { // the shortage passes; miekg/dns would retry without a pause
-			case <-time.After(outOfFilesPause):
-				continue
-			case <-l.closed:
-			}
-		}
+		nc, err := listener.Next(l.Listener)
 		if err != nil {
 			return nil, err
 		}

@@ -572,37 +572,36 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// outOfFilesListener fails to accept for a while, because there are too many open files.
-type outOfFilesListener struct {
+// failingListener returns an error of the system several times, and then a connection.
+type failingListener struct {
 	net.Listener
+	errno syscall.Errno
 	fails int
 	conn  net.Conn
 }
 
-func (l *outOfFilesListener) Accept() (net.Conn, error) {
-	if l.fails--; l.fails >= 0 {
-		return nil, &net.OpError{Op: "accept", Err: os.NewSyscallError("accept4", syscall.EMFILE)}
+func (l *failingListener) Accept() (net.Conn, error) {
+	l.fails--
+	if l.fails >= 0 {
+		return nil, &net.OpError{Op: "accept", Err: os.NewSyscallError("accept4", l.errno)}
 	}
 	return l.conn, nil
 }
 
-func TestOutOfFiles(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		near, far := net.Pipe()
-		defer far.Close()
-		l := &limitedListener{Listener: &outOfFilesListener{fails: 3, conn: near}, conns: &tcpConns{slots: newConnSlots(1, 1)}}
-		begun := time.Now()
-		c, err := l.Accept()
-		if err != nil || time.Since(begun) != 3*outOfFilesPause {
-			t.Errorf("accepted after %s, %v, want three pauses", time.Since(begun), err)
-		}
-		_ = c.Close()
-
-		end := make(chan struct{})
-		close(end)
-		l = &limitedListener{Listener: &outOfFilesListener{fails: 1 << 30}, closed: end}
-		if _, err := l.Accept(); !errors.Is(err, syscall.EMFILE) {
-			t.Errorf("a listener that is closed ends with %v", err)
-		}
-	})
+// TestAcceptErrors checks that only a broken socket ends the listener, and that it does not spin on other errors.
+func TestAcceptErrors(t *testing.T) {
+	for errno, want := range map[syscall.Errno]error{
+		syscall.EMFILE: nil, syscall.ENOBUFS: nil, syscall.EPROTO: nil, syscall.EHOSTUNREACH: nil, syscall.EPERM: nil, syscall.EINVAL: syscall.EINVAL,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			defer far.Close()
+			l := &limitedListener{Listener: &failingListener{errno: errno, fails: 3, conn: near}, conns: &tcpConns{slots: newConnSlots(1, 1)}}
+			begun := time.Now()
+			_, err := l.Accept()
+			if waited := time.Since(begun) > 0; !errors.Is(err, want) || waited != (want == nil) {
+				t.Errorf("%v: Accept returns %v after %s, want %v", errno, err, time.Since(begun), want)
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"errors"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // maxPendingAnswers is the number of answers that can wait until the goroutine that reads
@@ -88,6 +90,9 @@ func (r *reader) cacheLater(req *dns.Msg, to route, response *cachedResponse) {
 func (r *reader) ReadUDP(conn *net.UDPConn, _ time.Duration) ([]byte, *dns.SessionUDP, error) {
 	for {
 		n, from, err := dns.ReadFromSessionUDP(conn, r.in)
+		if errors.Is(err, platform.ErrMessageSize) {
+			continue // no query is that long
+		}
 		if err != nil {
 			return nil, nil, err
 		}

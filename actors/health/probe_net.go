@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/redirect"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -108,13 +109,18 @@ func udpDatagram(_ *Config, run *wire.CheckType) probe {
 			_ = conn.SetDeadline(until.Add(-time.Until(until) / 10))
 		}
 		defer context.AfterFunc(ctx, func() { conn.Close() })()
+		err = platform.ReportClosedPort(conn.(*net.UDPConn))
+		if err != nil {
+			return failing("%s", err)
+		}
 		if _, err := conn.Write(nil); err != nil {
 			return failing("%s", err)
 		}
 		_, err = conn.Read(make([]byte, 1))
 		// On a busy machine, the timeout can close the socket before the read notices its deadline.
 		timedOut := errors.Is(err, net.ErrClosed) && errors.Is(ctx.Err(), context.DeadlineExceeded)
-		if err != nil && !timedOut && !errors.Is(err, os.ErrDeadlineExceeded) {
+		replied := err == nil || errors.Is(err, platform.ErrMessageSize)
+		if !replied && !timedOut && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return failing("%s", err)
 		}
 		return passing("UDP connect %s: Success", run.UDP)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages/definition"
@@ -39,29 +38,6 @@ func exitStatus(err error) string {
 		return wire.HealthWarning
 	}
 	return wire.HealthCritical
-}
-
-// osService returns the probe that asks systemd for the state of a service of the
-// operating system.
-func osService(_ *Config, run *wire.CheckType) probe {
-	name := run.OSService
-	return func(ctx context.Context) result {
-		out := &outputTail{limit: 200}
-		err := runGroup(ctx, []string{"systemctl", "is-active", "--", name}, out)
-		if ctx.Err() != nil {
-			return failing("%s", timeoutOutput(definition.ProbeTimeout(run), ""))
-		}
-		switch state := strings.TrimSpace(out.String()); state {
-		case "active":
-			return passing("Service \"%s\" is healthy", name)
-		case "activating", "deactivating", "reloading", "refreshing", "maintenance":
-			return result{wire.HealthWarning, "service status: " + state}
-		case "":
-			return failing("the state of service %q is not known: %v", name, err)
-		default:
-			return failing("service status: %s - OS Service unhealthy", state)
-		}
-	}
 }
 
 // killGrace is how long to wait after a kill: for the rest of the output, and for the

@@ -16,6 +16,7 @@ import (
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -108,13 +109,13 @@ func (p *persister) readFiles() (problems []error, err error) {
 	merged := mergeRecords(persisted, p.config)
 	merged.all = append(merged.all, parked...)
 	for _, r := range merged.overridden {
-		if err := removeFile(p.path(r.recordKey)); err != nil {
+		if err := platform.Remove(p.path(r.recordKey)); err != nil {
 			problems = append(problems, fmt.Errorf("%s is now defined in a configuration file, but its old file cannot be removed: %w", r.recordKey, err))
 		}
 	}
 	for _, r := range merged.dangling {
 		if r.kind == kindResult {
-			if err := removeFile(p.path(r.recordKey)); err != nil {
+			if err := platform.Remove(p.path(r.recordKey)); err != nil {
 				problems = append(problems, err)
 			}
 			continue
@@ -162,7 +163,7 @@ func (p *persister) save(records []record) error {
 func (p *persister) dropOutdatedResults(unsaved []record) {
 	for _, r := range unsaved {
 		if old := p.records[r.recordKey].result; old != nil && r.result != nil && old.status != r.result.status {
-			_ = removeFile(p.path(r.recordKey)) // the caller reports the failed save
+			_ = platform.Remove(p.path(r.recordKey)) // the caller reports the failed save
 		}
 	}
 }
@@ -193,18 +194,18 @@ func (p *persister) writeFiles(records []record) error {
 		staged = append(staged, tempFile{tmp, path})
 	}
 	for _, f := range staged {
-		if err := os.Rename(f.tmp, f.path); err != nil {
+		if err := platform.Rename(f.tmp, f.path); err != nil {
 			return fmt.Errorf("cannot persist a registration: %w", err)
 		}
 	}
 	for _, r := range records {
 		if r.deleted() || r.fromConfig {
-			if err := removeFile(p.path(r.recordKey)); err != nil {
+			if err := platform.Remove(p.path(r.recordKey)); err != nil {
 				return fmt.Errorf("cannot remove the file for %s, so it stays registered: %w", r.recordKey, err)
 			}
 		}
 		if r.deleted() && r.kind == kindCheck {
-			if err := removeFile(p.path(recordKey{kindResult, r.id})); err != nil {
+			if err := platform.Remove(p.path(recordKey{kindResult, r.id})); err != nil {
 				return err
 			}
 		}
@@ -372,7 +373,7 @@ func (p *persister) readFolder(k kind) (all []record, problems []error, err erro
 		path := filepath.Join(p.folder(k), e.Name())
 		switch filepath.Ext(path) {
 		case tmpExt:
-			if err := removeFile(path); err != nil {
+			if err := platform.Remove(path); err != nil {
 				problems = append(problems, err)
 			}
 			continue
@@ -443,12 +444,4 @@ func setAside(path string, why error) error {
 		return fmt.Errorf("%s cannot be used (%w) and cannot be renamed: %w", path, why, err)
 	}
 	return fmt.Errorf("%s cannot be used (%w) and was renamed to %s; register its contents again", path, why, filepath.Base(aside))
-}
-
-// removeFile removes a file if it exists.
-func removeFile(path string) error {
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

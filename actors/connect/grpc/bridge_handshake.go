@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"google.golang.org/grpc/stats"
+
+	"github.com/actor-consul/consul/actors/lib/listener"
 )
 
 // handshakeTracker tracks the connections that have not completed the gRPC handshake. The library does not, so a stop would wait
@@ -26,7 +28,7 @@ type trackingListener struct {
 // Accept implements net.Listener.
 func (l trackingListener) Accept() (net.Conn, error) {
 	for {
-		nc, err := l.Listener.Accept()
+		nc, err := listener.Next(l.Listener)
 		if err != nil {
 			return nil, err
 		}

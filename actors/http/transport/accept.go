@@ -2,24 +2,15 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"net"
-	"time"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/listener"
 )
-
-// outOfFilesPause is how long to wait before the next connection if there are too many open files.
-const outOfFilesPause = 50 * time.Millisecond
 
 // accept serves the connections of a socket. It returns when the socket fails or is closed.
 func (s *Server) accept(ctx context.Context, l net.Listener, secure bool) error {
 	for {
-		nc, err := l.Accept()
-		if errors.Is(err, platform.ErrProcessFiles) || errors.Is(err, platform.ErrSystemFiles) {
-			<-time.After(outOfFilesPause)
-			continue
-		}
+		nc, err := listener.Next(l)
 		if err != nil {
 			return err
 		}

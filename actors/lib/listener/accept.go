@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
@@ -33,5 +35,21 @@ func Accept(ctx context.Context, ln net.Listener, log *zap.Logger, admit func(ne
 				return
 			}
 		}
+	}
+}
+
+// acceptRetryDelay keeps Next from spinning while the process is out of files or memory.
+const acceptRetryDelay = 50 * time.Millisecond
+
+// Next returns a socket's next connection, for a server that stops at the first error. It fails only if the socket itself is closed
+// or broken, not because of a single connection or a shortage.
+func Next(ln net.Listener) (net.Conn, error) {
+	for {
+		nc, err := ln.Accept()
+		var errno syscall.Errno
+		if !errors.As(err, &errno) || platform.NotListening(errno) {
+			return nc, err
+		}
+		<-time.After(acceptRetryDelay)
 	}
 }

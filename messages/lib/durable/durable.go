@@ -11,12 +11,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // Rename renames a file, and replaces the one that has the new name. The caller has synced the
 // content of the file.
 func Rename(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
+	if err := platform.Rename(from, to); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(to))

@@ -4,6 +4,7 @@ package platform
 
 import (
 	"errors"
+	"net"
 	"os"
 	"os/exec"
 	"syscall"
@@ -20,6 +21,7 @@ const (
 	ErrConnRefused  = syscall.ECONNREFUSED  // no program listens there
 	ErrConnReset    = syscall.ECONNRESET    // the other side has ended the connection
 	ErrBrokenPipe   = syscall.EPIPE         // the same, for a write
+	ErrMessageSize  = syscall.EMSGSIZE      // on Windows, also a received datagram that was truncated
 	ErrProcessFiles = syscall.EMFILE        // this process has too many open files
 	ErrSystemFiles  = syscall.ENFILE        // this machine has too many open files
 	ErrNoSpace      = syscall.ENOSPC        // the disk is full
@@ -27,6 +29,26 @@ const (
 	ErrReadOnly     = syscall.EROFS         // the file system is read-only
 	ErrNotDir       = syscall.ENOTDIR       // a part of the path is no directory
 )
+
+// NotListening reports whether an error of accept means that the listening socket is unusable.
+func NotListening(errno syscall.Errno) bool {
+	return errno == syscall.EINVAL || errno == syscall.EBADF || errno == syscall.ENOTSOCK
+}
+
+// ReportClosedPort makes a read fail after the peer has rejected a datagram. Unix always does that.
+func ReportClosedPort(*net.UDPConn) error { return nil }
+
+// Rename is os.Rename.
+func Rename(from, to string) error { return os.Rename(from, to) }
+
+// Remove removes a file, if it exists.
+func Remove(path string) error {
+	err := os.Remove(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return err
+}
 
 // Lock locks a file until it is closed.
 func Lock(f *os.File) error {

@@ -3,6 +3,7 @@ package platform
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/rogpeppe/go-internal/robustio"
 	"golang.org/x/sys/windows"
 )
 
@@ -23,6 +25,7 @@ const (
 	ErrConnRefused  = windows.WSAECONNREFUSED
 	ErrConnReset    = windows.WSAECONNRESET
 	ErrBrokenPipe   = windows.WSAECONNABORTED
+	ErrMessageSize  = windows.WSAEMSGSIZE
 	ErrProcessFiles = windows.WSAEMFILE
 	ErrSystemFiles  = windows.WSAENOBUFS
 	ErrNoSpace      = windows.ERROR_DISK_FULL
@@ -30,6 +33,30 @@ const (
 	ErrReadOnly     = windows.ERROR_WRITE_PROTECT
 	ErrNotDir       = windows.ERROR_DIRECTORY
 )
+
+// NotListening reports whether an error of accept means that the listening socket is unusable.
+func NotListening(errno syscall.Errno) bool {
+	return errno == windows.WSAEINVAL || errno == windows.WSAEBADF || errno == windows.WSAENOTSOCK
+}
+
+// ReportClosedPort makes a read fail after the peer has rejected a datagram. Go disables that on Windows.
+func ReportClosedPort(conn *net.UDPConn) error {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	on, returned := uint32(1), uint32(0)
+	closed := raw.Control(func(fd uintptr) {
+		err = windows.WSAIoctl(windows.Handle(fd), windows.SIO_UDP_CONNRESET, (*byte)(unsafe.Pointer(&on)), uint32(unsafe.Sizeof(on)), nil, 0, &returned, nil, 0)
+	})
+	return errors.Join(closed, err)
+}
+
+// Rename is os.Rename, but retries for up to two seconds while another program, such as a virus scanner, has a file open.
+func Rename(from, to string) error { return robustio.Rename(from, to) }
+
+// Remove removes a file, if it exists. It retries like Rename.
+func Remove(path string) error { return robustio.RemoveAll(path) }
 
 // Lock locks a file until it is closed. The locked byte is far behind the content, because no
 // other process can read a locked byte.
