@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -40,7 +41,7 @@ func (p *persister) updateCopies(records []record) {
 		}
 		path := p.copyPath(r.kind, p.path(r.recordKey))
 		if r.deleted() || durable.MkdirAll(filepath.Dir(path), 0o700) != nil || r.fromConfig || writeCopy(path, r) != nil {
-			_ = removeFile(path)
+			_ = platform.Remove(path)
 		}
 	}
 }
@@ -66,7 +67,7 @@ func (p *persister) refreshCopies(records []record) {
 	entries, _ := os.ReadDir(filepath.Join(p.dir, copiesDir))
 	for _, e := range entries {
 		if path := filepath.Join(p.dir, copiesDir, e.Name()); !used[path] {
-			_ = removeFile(path)
+			_ = platform.Remove(path)
 		}
 	}
 }

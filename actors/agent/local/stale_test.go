@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -202,7 +203,7 @@ func TestDamageWithoutACopy(t *testing.T) {
 			if key.kind == kindService {
 				mustSave(t, p, record{recordKey: recordKey{kindCheck, maintenance}, check: wire.MaintenanceCheck("w", "")})
 			}
-			if err := errors.Join(os.WriteFile(p.path(key), []byte("{}"), 0o600), removeFile(p.copyPath(key.kind, p.path(key)))); err != nil {
+			if err := errors.Join(os.WriteFile(p.path(key), []byte("{}"), 0o600), platform.Remove(p.copyPath(key.kind, p.path(key)))); err != nil {
 				t.Fatal(err)
 			}
 			o, observed := newObservers(t)
