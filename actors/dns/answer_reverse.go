@@ -14,13 +14,15 @@ import (
 // if the question is for recursors.
 func (z *zone) arpa(q *query, recurse bool) *response {
 	q.apex = reverseZone(q.name)
+	recurse = recurse && !isTransfer(q.qtype)
 	if addr, ok := parseReverse(q.name); ok {
-		if r := z.reverse(q, addr); r != nil {
+		// Most addresses are not in the catalog, and their lookups must also work while it is unavailable.
+		if r := z.reverse(q, addr); r != nil && (!recurse || r.rcode != dns.RcodeServerFailure) {
 			return r
 		}
 	}
 	switch {
-	case recurse && !isTransfer(q.qtype):
+	case recurse:
 		return nil
 	case q.qtype == dns.TypeSOA && q.name == q.apex:
 		return &response{answer: []dns.RR{z.soa(q)}}

@@ -311,6 +311,9 @@ func (s *server) answer(q *query) (*response, *metric.Timer) {
 		return s.zone.answer(q, labels), &s.durations.domain
 	}
 	if dns.IsSubDomain("arpa.", q.name) {
+		if _, isAddress := parseReverse(q.name); !isAddress && len(q.set.Recursors) > 0 { // such as home.arpa, which needs no token
+			return s.zone.arpa(q, true), &s.durations.ptr
+		}
 		err := s.authorize(q)
 		if err != nil && len(q.set.Recursors) == 0 {
 			return &response{rcode: dns.RcodeServerFailure}, &s.durations.ptr

@@ -369,3 +369,23 @@ func dialable(at string) bool {
 	_ = c.Close()
 	return true
 }
+
+// An agent without a catalog forwards reverse lookups, but never the names in its own domain.
+func TestReverseLookupWithoutCatalog(t *testing.T) {
+	recursor := newFakeRecursor(t, func(m *dns.Msg) *dns.Msg {
+		m.Answer = []dns.RR{&dns.PTR{Hdr: header(m.Question[0].Name, dns.TypePTR, 60), Ptr: "outside.example.com."}}
+		return m
+	})
+	s := newFixture(t, func(cfg *Config) { cfg.DNS.Recursors = []string{recursor.addr} })
+	server := s.open(t)
+	expect := func(name, want string) {
+		t.Helper()
+		if got := strings.Join(formatAnswer(server.ask(t, askOptions{}, name, "PTR")), " "); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+	expect("1.0.0.10.in-addr.arpa", "PTR outside.example.com.")
+	expect("a.node.consul", "SERVFAIL")
+	s.put(t, node("a", "10.0.0.1"))
+	expect("1.0.0.10.in-addr.arpa", "PTR a.node.dc1.consul.")
+}

@@ -88,7 +88,7 @@ func TestQueriesThatNeedNoToken(t *testing.T) {
 			return &acl.Unresolved{Err: wire.ErrPermissionDenied}
 		}
 	}).open(t)
-	for _, name := range []string{"example.com", "c0000202.addr.dc1.consul"} {
+	for _, name := range []string{"example.com", "printer.home.arpa", "c0000202.addr.dc1.consul"} {
 		if reply := s.ask(t, askOptions{}, name, "A"); len(reply.Answer) != 1 {
 			t.Errorf("%s: %q", name, formatAnswer(reply))
 		}
