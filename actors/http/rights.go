@@ -21,7 +21,7 @@ import (
 
 // access returns the Access to execute endpoints with the rights of the client's token.
 func (r *request) access() dispatch.Access {
-	return r.api.cfg.Invoker.As(acl.Token(r.secret())).Sharing(r.share)
+	return r.api.cfg.Invoker.As(acl.Token(r.secret())).Sharing(r.share).Until(r.Request.Context())
 }
 
 // secret returns the secret of the client's token. A request without one has the token that the agent

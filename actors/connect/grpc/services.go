@@ -115,7 +115,7 @@ func secretOf(ctx context.Context) string {
 
 // access returns a dispatcher that acts with the client's token.
 func (s *services) access(ctx context.Context) dispatch.Access {
-	access := s.cfg.Invoker.As(acl.Token(secretOf(ctx)))
+	access := s.cfg.Invoker.As(acl.Token(secretOf(ctx))).Until(ctx)
 	if c, ok := ctx.Value(callKey{}).(*call); ok {
 		return access.Sharing(c.share)
 	}

@@ -119,7 +119,7 @@ func (r *invocation) forwardCached(ctx context.Context, dc string) error {
 
 // DoCached is Do for a reply without a QueryMeta. The result says whether the reply came from the cache, and its age.
 func DoCached[A, R any](ctx context.Context, a Access, op *Operation[A, R], args *A, reply *R) (wire.QueryMeta, error) {
-	r := &invocation{Access: a, method: op, args: any(args).(wire.Request), reply: reply}
+	r := &invocation{Access: a.Until(ctx), method: op, args: any(args).(wire.Request), reply: reply}
 	err := r.dispatch(ctx)
 	return r.meta, err
 }

@@ -228,7 +228,6 @@ func New(cfg Config) *Invoker {
 	for _, f := range cfg.Features {
 		inv.features[reflect.TypeOf(f)] = f
 	}
-	inv.cfg.Rights = inv.holdFirstTokens(cfg.Rights)
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
 	inv.answers = querycache.New(querycache.Config{View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})
 	return inv
@@ -251,7 +250,7 @@ func (inv *Invoker) envOf(ctx context.Context, rights acl.Rights) *endpoint.Env 
 
 func (inv *Invoker) envOfReader(ctx context.Context, r querycache.Reader) *endpoint.Env {
 	if r.Caller.Known() {
-		return inv.envOf(ctx, inv.cfg.Rights(r.Caller))
+		return inv.envOf(ctx, inv.resolve(ctx, r.Caller))
 	}
 	return inv.envOf(ctx, r.Class.Rights())
 }
@@ -260,26 +259,35 @@ func (inv *Invoker) envOfReader(ctx context.Context, r querycache.Reader) *endpo
 type Access struct {
 	*Invoker
 	caller acl.Caller
-	share  *fair.Request // see Sharing
+	share  *fair.Request   // see Sharing
+	until  context.Context // see Until
 }
 
 // As returns the access of a caller.
-func (inv *Invoker) As(caller acl.Caller) Access { return Access{Invoker: inv, caller: caller} }
+func (inv *Invoker) As(caller acl.Caller) Access {
+	return Access{Invoker: inv, caller: caller, until: context.Background()}
+}
+
+// Until returns an access that stops waiting for a new cluster's first token when ctx is cancelled.
+func (a Access) Until(ctx context.Context) Access {
+	a.until = ctx
+	return a
+}
 
 // Env returns the latest state with the caller's permissions.
-func (a Access) Env(ctx context.Context) *endpoint.Env { return a.envOf(ctx, a.Rights()) }
+func (a Access) Env(ctx context.Context) *endpoint.Env { return a.envOf(ctx, a.resolve(ctx, a.caller)) }
 
 // May returns an error unless the caller has the right.
 func (a Access) May(right acl.Right) error { return endpoint.May(a.Rights(), right) }
 
 // Rights returns what the caller may do at this moment.
-func (a Access) Rights() acl.Rights { return a.cfg.Rights(a.caller) }
+func (a Access) Rights() acl.Rights { return a.resolve(a.until, a.caller) }
 
 // Read answers args into reply, whose QueryMeta it fills in. With a MinQueryIndex it
 // waits until the answer has changed, the time is up, or ctx ends; the reply is then the
 // last answer.
 func Read[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], args *A, reply *R) error {
-	r := &invocation{Access: a, method: &ep, args: any(args).(wire.Request), reply: reply}
+	r := &invocation{Access: a.Until(ctx), method: &ep, args: any(args).(wire.Request), reply: reply}
 	return r.dispatch(ctx)
 }
 
@@ -287,20 +295,20 @@ func Read[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], args 
 // messages.ErrLeadershipLost, messages.ErrCrashed or ctx's own, it is unknown whether the
 // write was committed.
 func Write[A, R any](ctx context.Context, a Access, ep endpoint.Write[A, R], args *A, reply *R) error {
-	r := &invocation{Access: a, method: &ep, args: any(args).(wire.Request), reply: reply}
+	r := &invocation{Access: a.Until(ctx), method: &ep, args: any(args).(wire.Request), reply: reply}
 	return r.dispatch(ctx)
 }
 
 // Do executes an operation, at the server that can.
 func Do[A, R any](ctx context.Context, a Access, op *Operation[A, R], args *A, reply *R) error {
-	r := &invocation{Access: a, method: op, args: any(args).(wire.Request), reply: reply}
+	r := &invocation{Access: a.Until(ctx), method: op, args: any(args).(wire.Request), reply: reply}
 	return r.dispatch(ctx)
 }
 
 // Invoke executes a method without its types. args and reply come from its NewArgs and
 // NewReply.
 func (a Access) Invoke(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
-	r := &invocation{Access: a, method: m, args: args, reply: reply}
+	r := &invocation{Access: a.Until(ctx), method: m, args: args, reply: reply}
 	return r.dispatch(ctx)
 }
 
@@ -319,13 +327,13 @@ var errStarting = fmt.Errorf("%w: %w and is still loading its state", messages.E
 // larger one: what they wrote to a server of the smaller one would be nowhere else. For them,
 // such a server executes only the methods with the trait AnyServer or AnyPeerSet.
 func (a Access) InvokeForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
-	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true}
+	r := &invocation{Access: a.Until(ctx), method: m, args: args, reply: reply, forAgent: true}
 	return r.dispatchForAgent(ctx)
 }
 
 // AnswerForAgent is InvokeForAgent for a requester that can share encodings, and wait without a goroutine.
 func (a Access) AnswerForAgent(ctx context.Context, m endpoint.Method, args wire.Request, reply any) (Outcome, error) {
-	r := &invocation{Access: a, method: m, args: args, reply: reply, forAgent: true, parks: true}
+	r := &invocation{Access: a.Until(ctx), method: m, args: args, reply: reply, forAgent: true, parks: true}
 	r.cacheable = m.Name() == endpoint.ReplicaSnapshot.Name() // after a restore, all agents ask for the same pages
 	if changes, ok := args.(*wire.ReplicaChangesRequest); ok {
 		endpoint.RouteReplicaChanges(a.cfg.View(), changes)

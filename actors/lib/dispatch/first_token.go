@@ -15,16 +15,14 @@ import (
 
 const firstTokenPoll = 20 * time.Millisecond
 
-// holdFirstTokens makes resolve wait for a token that this server is about to store as the leader of a new cluster.
-func (inv *Invoker) holdFirstTokens(resolve func(acl.Caller) acl.Rights) func(acl.Caller) acl.Rights {
-	return func(caller acl.Caller) acl.Rights {
-		rights := resolve(caller)
-		if !isUnknownToken(rights) || !inv.isFirstToken(caller) {
-			return rights
-		}
-		inv.awaitInitialization()
-		return resolve(caller)
+// resolve returns a caller's permissions. It waits for a token that this server is about to store as the leader of a new cluster.
+func (inv *Invoker) resolve(ctx context.Context, caller acl.Caller) acl.Rights {
+	rights := inv.cfg.Rights(caller)
+	if !isUnknownToken(rights) || !inv.isFirstToken(caller) {
+		return rights
 	}
+	inv.awaitInitialization(ctx)
+	return inv.cfg.Rights(caller)
 }
 
 func (inv *Invoker) isFirstToken(caller acl.Caller) bool {
@@ -34,9 +32,9 @@ func (inv *Invoker) isFirstToken(caller acl.Caller) bool {
 	})
 }
 
-// awaitInitialization waits while this server initializes a new cluster, for at most Config.Hold.
-func (inv *Invoker) awaitInitialization() {
-	ctx, cancel := context.WithTimeout(context.Background(), inv.cfg.Hold)
+// awaitInitialization waits while this server initializes a new cluster, for at most Config.Hold or until ctx is cancelled.
+func (inv *Invoker) awaitInitialization(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, inv.cfg.Hold)
 	defer cancel()
 	for ctx.Err() == nil && leadsSoon(inv.cfg.Status.Load()) && inv.isNewCluster() {
 		wallclock.Pause(ctx, firstTokenPoll)

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -56,4 +57,34 @@ func TestRequestWaitsForFirstToken(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCancelledRequestStopsWaitingForFirstToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		status := new(messages.Published[messages.RaftStatus])
+		status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true})
+		store := state.NewStore()
+		if err := store.Update(1, time.Time{}, func(*state.Tx) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		a := New(Config{
+			View: store.View, Status: status, ACL: endpoint.ACLSettings{Enabled: true}, FirstTokens: []secret.Text{"first"},
+			Rights: func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: wire.ErrACLNotFound} },
+		}).As(acl.Token("first"))
+		ctx, cancel := context.WithCancel(t.Context())
+		result := make(chan error, 1)
+		go func() {
+			args := &wire.ServiceSpecificRequest{ServiceName: "web", QueryOptions: wire.QueryOptions{AllowStale: true}}
+			result <- Read(ctx, a, endpoint.HealthServiceNodes, args, new(wire.IndexedCheckServiceNodes))
+		}()
+		synctest.Wait()
+		before := len(result)
+		cancel()
+		synctest.Wait()
+		after := len(result)
+		err := <-result
+		if before != 0 || after != 1 || err == nil {
+			t.Errorf("%d results before the cancellation and %d after it, with the error %v", before, after, err)
+		}
+	})
 }

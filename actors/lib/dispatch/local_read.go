@@ -83,6 +83,7 @@ func ReadLater[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], 
 		return nil
 	}
 	countCached(&ep, r.args, l.last)
+	r.until = context.Background() // the read outlives its request, and must not keep it in memory
 	return l
 }
 

@@ -66,7 +66,7 @@ func (s *Result[R]) Own() *R {
 // is cacheable, which pays when the evaluation costs more than the search for a cached answer.
 func ReadShared[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], args *A, cacheable bool) (Result[R], error) {
 	read := func() (Result[R], error) {
-		r := &invocation{Access: a, method: &ep, args: any(args).(wire.Request), reply: new(R), shares: true, cacheable: cacheable}
+		r := &invocation{Access: a.Until(ctx), method: &ep, args: any(args).(wire.Request), reply: new(R), shares: true, cacheable: cacheable}
 		err := r.dispatch(ctx)
 		if r.shared != nil {
 			return Latest[R](r.shared), err
@@ -122,6 +122,7 @@ func (r *invocation) read(ctx context.Context, m endpoint.ReadMethod, opts *wire
 		return err
 	case done:
 	case r.parks:
+		r.until = context.Background() // a parked read outlives ctx
 		return (&Parked{read: l}).step(ctx)
 	default:
 		if err := l.block(ctx); err != nil {
@@ -150,7 +151,7 @@ func (r *invocation) takeAnswer(l *LocalRead) {
 
 // Evaluate answers a read at once from the state of this server.
 func (a Access) Evaluate(ctx context.Context, m endpoint.ReadMethod, args wire.Request, reply any) error {
-	r := &invocation{Access: a, method: m, args: args, reply: reply}
+	r := &invocation{Access: a.Until(ctx), method: m, args: args, reply: reply}
 	return r.evaluate(ctx, m, optionsOf(args))
 }
 
