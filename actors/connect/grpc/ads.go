@@ -76,6 +76,7 @@ type envoyStream struct {
 	latest    *proxy.Snapshot  // nil until the first snapshot
 	resources *envoy.Resources // built from latest
 	problem   error            // of that build
+	nacks     nackRetry
 	status    *messages.Published[messages.ProxyStream]
 
 	partial bool // latest may be incomplete
@@ -120,6 +121,8 @@ func (p *envoyStream) serve(ended <-chan error) error {
 			err = p.update(u)
 		case <-p.retry:
 			p.watchProxy()
+		case <-p.nacks.due:
+			err = p.retryRejected()
 		case <-check.C:
 			err = p.checkAccess()
 		case <-p.leaving:
@@ -136,7 +139,6 @@ func (p *envoyStream) serve(ended <-chan error) error {
 		if err != nil {
 			return err
 		}
-		p.reportProblem()
 	}
 }
 
@@ -154,27 +156,30 @@ func (p *envoyStream) request(r *discovery.DeltaDiscoveryRequest) error {
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	if nack != nil {
-		nack.Text += versionHint(p.builder.EnvoyVersion)
-		p.recordNACK(nack)
-		if err := p.failClosed(nack); err != nil {
-			return err
-		}
+	if nack == nil {
+		return nil
 	}
-	if nacked := p.state.HasNACK(); nacked != p.status.Load().Refusing {
-		p.updateStatus(func(s *messages.ProxyStream) { s.Refusing = nacked })
-	}
-	return nil
+	nack.Text += versionHint(p.builder.EnvoyVersion)
+	p.recordNACK(nack)
+	return p.failClosed(nack)
 }
 
-// recordNACK tells operators about a NACK, unless the builder has caused it on purpose.
+// recordNACK tells operators about a NACK, unless the builder has caused it on purpose or a retry has only repeated it.
 func (p *envoyStream) recordNACK(nack *delta.NACK) {
 	if envoy.IsDryRun(nack.Text) {
 		return
 	}
+	repeated := p.nacks.record(nack)
+	if repeated {
+		return
+	}
 	metric.XDSRefused.Add(1)
-	p.log.Error("Envoy rejected xDS resources (NACK) and keeps their previous versions; they are not resent until they change",
+	p.log.Error("Envoy rejected xDS resources (NACK) and keeps their previous versions; the agent retries them with backoff",
 		zap.Strings("resources", nack.Names), zap.String("reason", nack.Text))
+	p.publishNACK(nack)
+}
+
+func (p *envoyStream) publishNACK(nack *delta.NACK) {
 	p.updateStatus(func(s *messages.ProxyStream) {
 		s.LastRefusal = &messages.ProxyNACK{Time: time.Now(), Resources: nack.Names, Reason: nack.Text}
 	})
@@ -250,12 +255,14 @@ func (p *envoyStream) checkAccess() error {
 // servedBy returns the service that a proxy represents. A gateway represents itself.
 func servedBy(s *wire.NodeService) string { return cmp.Or(s.Proxy.DestinationServiceName, s.Service) }
 
-// send sends every response that is ready.
+// send sends every response that is ready, and publishes the resulting status.
 func (p *envoyStream) send() error {
 	for r := p.state.Next(); r != nil; r = p.state.Next() {
 		if err := p.stream.Send(r); err != nil {
 			return err
 		}
 	}
+	p.trackRejections()
+	p.reportProblem()
 	return nil
 }

@@ -82,6 +82,11 @@ func (p *envoyStream) failClosed(r *delta.NACK) error {
 	if !replace {
 		return nil
 	}
+	return p.rebuild()
+}
+
+// rebuild offers the latest snapshot with the builder's current fallbacks.
+func (p *envoyStream) rebuild() error {
 	if err := p.build(p.latest); err != nil {
 		return err
 	}
@@ -96,6 +101,7 @@ func (p *envoyStream) changes(u messages.ProxyUpdate) bool {
 
 // build builds the xDS resources for a snapshot.
 func (p *envoyStream) build(snap *proxy.Snapshot) error {
+	changed := snap != p.latest
 	p.latest = snap
 	if err := p.checkAccess(); err != nil {
 		return err
@@ -113,7 +119,9 @@ func (p *envoyStream) build(snap *proxy.Snapshot) error {
 		metric.XDSStreamStart.Since(p.status.Load().Connected)
 	}
 	p.resources, p.problem = resources, err
-	p.updateStatus(func(s *messages.ProxyStream) { s.Service, s.Described = servedBy(snap.Service), time.Now() })
+	if changed {
+		p.updateStatus(func(s *messages.ProxyStream) { s.Service, s.Described = servedBy(snap.Service), time.Now() })
+	}
 	return nil
 }
 

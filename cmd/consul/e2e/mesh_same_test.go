@@ -78,6 +78,7 @@ func playAll(t *testing.T, script string, runAs *syscall.SysProcAttr) {
 //	run callers|callees ARGS   starts a proxy of one of the two data planes; the last argument of a callee is its ID
 //	virtual NAME               has $virtual_NAME be the virtual address of a service
 //	certificate NAME HOSTS     writes a new certificate to $dir/NAME.crt and $dir/NAME.key
+//	write NAME BASE64          writes the file $dir/NAME; $ca_of_SERVICE is the CA of a tls service
 //	mentions PATH TEXT         waits until a response of the agent contains a text
 //	exec COMMAND               runs a program
 //	REQUEST => ANSWER          see answerTo
@@ -162,6 +163,8 @@ func (s *stage) do(line string) {
 		}
 	case "certificate":
 		s.writeCertificate(name, more)
+	case "write":
+		s.writeFile(name, s.expand(more))
 	case "mentions":
 		s.awaitMention(name, more)
 	case "run":
@@ -169,6 +172,12 @@ func (s *stage) do(line string) {
 	default:
 		s.t.Fatalf("unknown: %s", line)
 	}
+}
+
+func (s *stage) writeFile(name, encoded string) {
+	data, err := base64.StdEncoding.DecodeString(encoded)
+	s.must(err)
+	s.must(os.WriteFile(filepath.Join(s.values["dir"], name), data, 0o600))
 }
 
 // runProxy starts a proxy. Callers begin when the callees listen: they would leave out for a while an instance that refuses them.
@@ -215,6 +224,7 @@ func (s *stage) serveKind(name, kind string) string {
 	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: s.echo(name)}}
 	if s.t.Cleanup(server.Close); kind == "tls" {
 		server.StartTLS()
+		s.values["ca_of_"+name] = base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	} else {
 		server.Start()
 	}

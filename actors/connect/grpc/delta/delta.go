@@ -8,7 +8,7 @@
 //   - Updates are make-before-break. Listeners and routes wait until Envoy has ACKed clusters and endpoints, and a cluster is
 //     removed only when nothing else is left to send. An aggregate cluster replaces a cluster after its members (next.go).
 //   - A warming cluster blocks all cluster updates, so its request for endpoints gets a response even if they are no longer offered.
-//   - A NACKed resource is not resent until it changes. Envoy keeps the previous version, so its clusters are also kept.
+//   - A NACKed resource is resent only if it changes, or after Retry. Envoy keeps the previous version, so its clusters are also kept.
 //   - Unless a NACK lists the resources that it rejects, Envoy may have discarded the whole response. Its resources are resent in
 //     ever smaller responses, until each has been ACKed or NACKed alone.
 //   - After a reconnect, Envoy lists its versions and gets only the differences. Placeholders do not replace those versions.
@@ -172,6 +172,19 @@ func (s *Stream) Sent(kind envoy.Kind, name string) string { return s.kinds[kind
 // HasNACK reports whether the proxy has rejected resources and not yet accepted replacements.
 func (s *Stream) HasNACK() bool {
 	return slices.ContainsFunc(s.kinds[:], func(k subscription) bool { return len(k.rejected) > 0 })
+}
+
+// Retry marks the rejected resources for resending, except for secrets that Envoy would ACK without loading them. The stream must be idle.
+func (s *Stream) Retry() {
+	for kind := range s.kinds {
+		k := &s.kinds[kind]
+		for name := range k.rejected {
+			r := s.offered.Of[kind][name]
+			if r != nil && k.has[name] != "" && (envoy.Kind(kind) != envoy.Secret || envoy.RetriedSecret(r.Body, "") != nil) {
+				k.has[name] = ""
+			}
+		}
+	}
 }
 
 // listedIn returns the resources that a NACK's message lists. Envoy lists rejected listeners and clusters, and has then applied the

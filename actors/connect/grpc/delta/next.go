@@ -1,6 +1,7 @@
 package delta
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -161,6 +162,9 @@ func (s *Stream) send(kind envoy.Kind, r *discovery.DeltaDiscoveryResponse) *dis
 	k.responded = true
 	k.pending = &response{nonce: r.Nonce, updates: len(r.Resources), from: s.offered}
 	for _, resource := range r.Resources {
+		if kind == envoy.Secret && k.rejected[resource.Name] && k.has[resource.Name] == "" {
+			resource.Resource = cmp.Or(envoy.RetriedSecret(resource.Resource, r.Nonce), resource.Resource)
+		}
 		k.pending.names = append(k.pending.names, resource.Name)
 		k.has[resource.Name] = resource.Version
 		delete(k.inherited, resource.Name)

@@ -10,8 +10,10 @@ import (
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -53,10 +55,48 @@ type rejection struct {
 	inUse, next fallback // next is the first one that Envoy has not rejected
 	reason      string   // of the last rejection, apart from dry runs
 	search      *search  // nil until it starts
+
+	serving *rejection // the state before Retry, if its fallback serves traffic
+}
+
+// improves reports whether the current fallback restores something that an earlier one lacks, and loses nothing.
+func (p *rejection) improves(earlier *rejection) bool {
+	if p.inUse != withoutCulprits || earlier.inUse != withoutCulprits {
+		return p.inUse < earlier.inUse
+	}
+	for service := range p.search.culprits {
+		if _, known := earlier.search.culprits[service]; !known {
+			return false
+		}
+	}
+	return len(p.search.culprits) < len(earlier.search.culprits)
+}
+
+// HasRejections reports whether Retry has anything to retry.
+func (b *Builder) HasRejections() bool {
+	for _, p := range b.rejections {
+		if p.next != asConfigured {
+			return true
+		}
+	}
+	return false
+}
+
+// Retry makes Build start over with the configured version of each rejected resource. Unless that leads to a better fallback, one that
+// serves traffic is rebuilt byte for byte, so Envoy ignores the update and drains nothing.
+func (b *Builder) Retry() {
+	for id, p := range b.rejections {
+		if p.inUse == asConfigured || p.inUse >= refusingAll {
+			delete(b.rejections, id)
+			continue
+		}
+		p.serving = nil
+		b.rejections[id] = &rejection{configured: p.configured, serving: p}
+	}
 }
 
 // Rejected records that Envoy has rejected a version of a resource. If it returns true, Build returns the next fallback in its place,
-// until the resource or a cluster changes.
+// until the resource or a cluster changes, or until Retry.
 func (b *Builder) Rejected(kind Kind, name, version, reason string) bool {
 	id := resourceID{kind, name}
 	if r := b.offered.Of[kind][name]; r == nil || r.Version != version || kind != Route && !slices.Contains(b.protective, id) {
@@ -75,6 +115,21 @@ func (b *Builder) Rejected(kind Kind, name, version, reason string) bool {
 	return true
 }
 
+// RetriedSecret returns the body to resend for a rejected certificate, or nil for any other secret. Envoy ACKs a repeated secret without
+// loading it again, so each attempt has a different password, which has no effect on an unencrypted key.
+func RetriedSecret(body *anypb.Any, attempt string) *anypb.Any {
+	secret := new(tlsv3.Secret)
+	if body.UnmarshalTo(secret) != nil || secret.GetTlsCertificate() == nil {
+		return nil
+	}
+	secret.GetTlsCertificate().Password = inline(attempt)
+	changed, err := pack(secret)
+	if err != nil {
+		return nil
+	}
+	return changed
+}
+
 // replaceRejected replaces the resources that Envoy has rejected.
 func (c *draft) replaceRejected(b *Builder) {
 	last := b.rejections
@@ -88,14 +143,26 @@ func (c *draft) replaceRejected(b *Builder) {
 		if r == nil || r.Version != p.configured {
 			continue
 		}
-		b.rejections[id] = p
-		if id.kind == Route {
-			p.inUse = c.replaceRoutes(b, id.name, p)
-		} else {
-			p.inUse = c.replaceListener(b, id.name, p)
+		problems := c.problems
+		p.inUse = c.replaceResource(b, id, p)
+		if p.serving != nil && !p.improves(p.serving) {
+			p, c.problems, c.resources.Of[id.kind][id.name] = p.serving, problems, r
+			p.inUse = c.replaceResource(b, id, p)
 		}
+		b.rejections[id] = p
 	}
 	b.offered = *c.resources
+}
+
+func (c *draft) replaceResource(b *Builder, id resourceID, p *rejection) fallback {
+	switch {
+	case p.next == asConfigured:
+		return asConfigured
+	case id.kind == Route:
+		return c.replaceRoutes(b, id.name, p)
+	default:
+		return c.replaceListener(b, id.name, p)
+	}
 }
 
 func sameVersion(a, b *Resource) bool { return a.Version == b.Version }

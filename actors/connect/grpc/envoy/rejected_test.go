@@ -183,6 +183,10 @@ func TestRejectedTerminatingListener(t *testing.T) {
 	if needs := b.offered.Of[Listener][name].Needs; len(needs) != 1 {
 		t.Errorf("the listener needs the routes %q", needs)
 	}
+	b.Retry()
+	if again, same := settle(t, b, snap, Listener, name); again != accepted || same != problems {
+		t.Errorf("a failed retry changes the listener to %s, and the problems to %.300s", again, same)
+	}
 }
 
 func TestServerNamesAreDistinct(t *testing.T) {
@@ -204,5 +208,25 @@ func TestAddressesThatEnvoyRejects(t *testing.T) {
 	expect(t, built, Listener, map[string][]string{public: nil, toDB: nil})
 	if app := plain(t, built.Of[Cluster][localApp]); strings.Contains(app, "localhost") || strings.Count(fmt.Sprint(err), proxy.RefusalMark) != 2 {
 		t.Errorf("the local cluster is %s, and the problems are %v", app, err)
+	}
+}
+
+// Any change to a listener drains it, even if only the recorded reason differs.
+func TestRetryKeepsServingFallback(t *testing.T) {
+	b, snap := new(Builder), httpSidecar()
+	snap.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{inboundLua("typo", false)}
+	serving, _ := settle(t, b, snap, Listener, public)
+	b.Retry()
+	built, _ := b.Build(snap)
+	if r := built.Of[Listener][public]; !strings.Contains(plain(t, r), "typo") || !b.Rejected(Listener, public, r.Version, "another reason") {
+		t.Fatal("the configured listener is not retried")
+	}
+	built, _ = b.Build(snap)
+	if got := plain(t, built.Of[Listener][public]); got != serving {
+		t.Errorf("the fallback has changed from %s to %s", serving, got)
+	}
+	b.Retry()
+	if _, err := b.Build(snap); err != nil || b.HasRejections() {
+		t.Errorf("an accepted listener still counts as rejected: %v", err)
 	}
 }
