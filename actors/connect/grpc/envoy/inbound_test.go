@@ -79,6 +79,40 @@ func TestPublicListener(t *testing.T) {
 	}
 }
 
+func TestLocalHostNameIsReportedOnlyIfUsed(t *testing.T) {
+	const cluster = `{"@type": "type.googleapis.com/envoy.config.cluster.v3.Cluster", "name": "local_app"}`
+	listenerTo := func(cluster string) string {
+		return `{"@type": "type.googleapis.com/envoy.config.listener.v3.Listener", "name": "mine", "filter_chains": [{"filters": [{"name": "f", "typed_config": {
+			"@type": "type.googleapis.com/envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy", "stat_prefix": "s", "cluster": "` + cluster + `"}}]}]}`
+	}
+	for name, tt := range map[string]struct {
+		cluster, listener string
+		exposedPort       int
+		reported          bool
+	}{
+		"no override":                          {reported: true},
+		"custom cluster":                       {cluster: cluster},
+		"invalid custom cluster":               {cluster: "{}", reported: true},
+		"custom cluster, its port exposed":     {cluster: cluster, exposedPort: 8080},
+		"custom cluster, another port exposed": {cluster: cluster, exposedPort: 8081, reported: true},
+		"custom listener to a static cluster":  {listener: listenerTo("static")},
+		"custom listener to the local cluster": {listener: listenerTo(localApp), reported: true},
+		"custom listener and an exposed path":  {listener: listenerTo("static"), exposedPort: 8080, reported: true},
+	} {
+		snap := sidecarOf()
+		p := &snap.Service.Proxy
+		p.LocalServiceAddress, p.LocalServicePort = "localhost", 8080
+		p.Config = map[string]any{"envoy_local_cluster_json": tt.cluster, "envoy_public_listener_json": tt.listener}
+		if tt.exposedPort != 0 {
+			p.Expose.Paths = []wire.ExposePath{{Path: "/health", ListenerPort: 21500, LocalPathPort: tt.exposedPort}}
+		}
+		_, err := new(Builder).Build(snap)
+		if (err != nil) != tt.reported || err != nil && !strings.Contains(err.Error(), `not "localhost"`) {
+			t.Errorf("%s: got %v, want a report: %t", name, err, tt.reported)
+		}
+	}
+}
+
 func TestOwnPublicListener(t *testing.T) {
 	const manager = `{"name": "m", "typed_config": {"@type": "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager", "stat_prefix": "mine"}}`
 	own := func(chains, protocol string) *proxy.Snapshot {

@@ -3,6 +3,7 @@ package envoy
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -64,17 +65,23 @@ func (c *draft) trace(text string) {
 
 // localCluster adds the local service's cluster and returns its name.
 func (c *draft) localCluster(own proxy.Sidecar) string {
-	cluster := c.appCluster(own, localApp, own.Protocol, c.Service.Proxy.LocalServicePort)
 	if own.LocalCluster != "" {
-		read := new(clusterv3.Cluster)
-		if err := envoytype.Read(own.LocalCluster, read); err != nil {
-			c.warn("envoy_local_cluster_json", err)
-		} else {
-			cluster = read
+		custom := new(clusterv3.Cluster)
+		err := envoytype.Read(own.LocalCluster, custom)
+		if err == nil {
+			c.add(Cluster, custom.GetName(), custom)
+			return custom.GetName()
 		}
+		c.warn("envoy_local_cluster_json", err)
 	}
-	c.add(Cluster, cluster.GetName(), cluster)
-	return cluster.GetName()
+	c.add(Cluster, localApp, c.appCluster(own, localApp, own.Protocol, c.Service.Proxy.LocalServicePort))
+	return localApp
+}
+
+// mayUse reports whether a listener may forward to one of the local service's clusters. A custom public listener names its own.
+func (c *draft) mayUse(own proxy.Sidecar, cluster string) bool {
+	exposed := c.Service.Proxy.Expose
+	return own.PublicListener == "" || strings.Contains(own.PublicListener, cluster) || exposed.Checks || len(exposed.Paths) > 0
 }
 
 // appCluster returns a cluster for one of the local service's ports, or for its Unix socket.
@@ -90,7 +97,10 @@ func (c *draft) appCluster(own proxy.Sidecar, name, protocol string, port int) *
 		}}},
 	}
 	if err := checkAddress(address); err != nil {
-		c.problems, cluster.LoadAssignment.Endpoints = append(c.problems, proxy.Refusal("the cluster "+name, err)), nil
+		cluster.LoadAssignment.Endpoints = nil
+		if c.mayUse(own, name) {
+			c.problems = append(c.problems, proxy.Refusal("the cluster "+name, err))
+		}
 	}
 	if proxy.UsesHTTP2(protocol) {
 		speakHTTP2(cluster)
