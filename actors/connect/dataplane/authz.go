@@ -181,6 +181,8 @@ func endpointOf(plan *activePlan, upstream string, to *extension.Target) (*authz
 // key identifies the connections to the endpoint's service.
 func (e *authzEndpoint) key() string { return "authz " + cmp.Or(e.target, &traffic.Target{}).Key }
 
+func (e *authzEndpoint) maxAge() time.Duration { return cmp.Or(e.target, &traffic.Target{}).MaxAge }
+
 // authzDialer returns the function that connects to an endpoint's service.
 func (p *sidecar) authzDialer(target *traffic.Target) dialer {
 	return func(ctx context.Context, address string, protocols ...string) (net.Conn, error) {

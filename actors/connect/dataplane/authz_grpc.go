@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	authv3 "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
@@ -35,9 +36,48 @@ type authzClients struct{ byKey sync.Map }
 
 type authzClientKey struct{ service, address, authority string }
 
+type authzClient struct {
+	*grpc.ClientConn
+	calls sync.RWMutex // read-locked by each call, and locked forever once the client has expired
+}
+
+// acquire returns a read-locked client. A new one expires after maxAge, unless that is 0.
+func (c *authzClients) acquire(key authzClientKey, maxAge time.Duration, dial dialer) (*authzClient, error) {
+	for {
+		have, ok := c.byKey.Load(key)
+		if ok {
+			locked := have.(*authzClient).calls.TryRLock()
+			if locked {
+				return have.(*authzClient), nil
+			}
+			continue // it has just been removed
+		}
+		conn, err := grpc.NewClient("passthrough:///"+key.address, grpc.WithAuthority(key.authority), grpc.WithNoProxy(),
+			grpc.WithTransportCredentials(insecure.NewCredentials()), // the dialer adds mesh TLS
+			grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, address, "h2") }))
+		if err != nil {
+			return nil, err
+		}
+		created := &authzClient{ClientConn: conn}
+		_, lost := c.byKey.LoadOrStore(key, created)
+		if lost {
+			_ = conn.Close()
+		} else if maxAge > 0 {
+			time.AfterFunc(maxAge, func() { c.expire(key, created) })
+		}
+	}
+}
+
+// expire removes a client, and closes it after its calls have returned.
+func (c *authzClients) expire(key authzClientKey, client *authzClient) {
+	c.byKey.CompareAndDelete(key, client)
+	client.calls.Lock()
+	_ = client.Close()
+}
+
 func (c *authzClients) close() {
 	for _, conn := range c.byKey.Range {
-		_ = conn.(*grpc.ClientConn).Close()
+		_ = conn.(*authzClient).Close()
 	}
 }
 
@@ -50,24 +90,15 @@ func (p *sidecar) callAuthz(ctx context.Context, authz *proxy.Authz, to *authzEn
 // callGRPC calls a method of an extension's gRPC service.
 func (p *sidecar) callGRPC(ctx context.Context, service *extension.AuthzGRPC, to *authzEndpoint, method string, request, response proto.Message) error {
 	key := authzClientKey{to.key(), to.address, cmp.Or(service.Authority, to.address)}
-	have, ok := p.authz.byKey.Load(key)
-	if !ok {
-		dial := p.authzDialer(to.target)
-		conn, err := grpc.NewClient("passthrough:///"+to.address, grpc.WithAuthority(key.authority), grpc.WithNoProxy(),
-			grpc.WithTransportCredentials(insecure.NewCredentials()), // the dialer adds mesh TLS
-			grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, address, "h2") }))
-		if err != nil {
-			return err
-		}
-		if have, ok = p.authz.byKey.LoadOrStore(key, conn); ok {
-			_ = conn.Close()
-		}
+	conn, err := p.authz.acquire(key, to.maxAge(), p.authzDialer(to.target))
+	if err != nil {
+		return err
 	}
+	defer conn.calls.RUnlock()
 	for _, h := range service.InitialMetadata {
 		ctx = metadata.AppendToOutgoingContext(ctx, h.Key, h.Value)
 	}
-	conn := have.(*grpc.ClientConn)
-	err := conn.Invoke(ctx, method, request, response)
+	err = conn.Invoke(ctx, method, request, response)
 	// Dropping the connection makes the next call reconnect immediately instead of after gRPC's backoff.
 	if status.Code(err) == codes.Unavailable && conn.GetState() != connectivity.Ready && p.authz.byKey.CompareAndDelete(key, conn) {
 		_ = conn.Close()

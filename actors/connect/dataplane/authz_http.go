@@ -26,7 +26,7 @@ func (p *sidecar) checkOverHTTP(ctx context.Context, x *exchange, authz *proxy.A
 	if err != nil {
 		return nil, err
 	}
-	connections := p.targets.of(to.key(), p.authzDialer(to.target))
+	connections := p.targets.of(to.key(), to.maxAge(), p.authzDialer(to.target))
 	var transport http.RoundTripper = connections.h1
 	if to.target != nil && to.target.HTTP2 {
 		transport = connections.h2

@@ -31,12 +31,56 @@ var errNoStreams = errors.New("the new HTTP/2 connection accepts no requests")
 // http2Client sends each request to the address in its URL, and opens another connection when all are at their stream limit. It pools
 // the connections itself, because http.Transport dials once for each request of a burst, and passes every request through its HTTP/1 pool.
 type http2Client struct {
-	dial dialer
+	dial   dialer
+	maxAge time.Duration // an older connection gets no new requests; 0: no limit
 
 	mu     sync.Mutex
-	conns  map[string][]*http.ClientConn // by address; a slice is replaced, never modified
-	dials  map[string]*http2Dial         // by address
+	conns  map[string][]*pooledConn // by address; a slice is replaced, never modified
+	dials  map[string]*http2Dial    // by address
 	closed bool
+}
+
+// pooledConn is an HTTP/2 connection. Once it has expired, it is closed when its last stream ends.
+type pooledConn struct {
+	*http.ClientConn
+	expired atomic.Bool
+}
+
+// reserve reserves a stream, unless the connection is full or has expired.
+func (c *pooledConn) reserve() bool {
+	if c.expired.Load() {
+		return false
+	}
+	err := c.Reserve()
+	if err == nil && c.expired.Load() { // closeIfDrained may have missed the reservation
+		c.Release()
+		return false
+	}
+	return err == nil
+}
+
+func (c *pooledConn) expire() {
+	c.expired.Store(true)
+	c.closeIfDrained()
+}
+
+func (c *pooledConn) closeIfDrained() {
+	if c.expired.Load() && c.InFlight() == 0 {
+		go c.Close() // closing TLS can block
+	}
+}
+
+// nextAge returns the maximum age of a connection that joins others. It doubles with each expired one beyond the first few, so that
+// long streams do not each hold a connection.
+func (c *http2Client) nextAge(others []*pooledConn) time.Duration {
+	const tolerated, maxDoublings = 3, 12
+	expired := 0
+	for _, conn := range others {
+		if conn.expired.Load() {
+			expired++
+		}
+	}
+	return c.maxAge << min(max(expired-tolerated, 0), maxDoublings)
 }
 
 // http2Dial is a connection attempt, shared by the requests that wait for it.
@@ -47,8 +91,8 @@ type http2Dial struct {
 	err    error
 }
 
-func newHTTP2Client(dial dialer) *http2Client {
-	return &http2Client{dial: dial, conns: map[string][]*http.ClientConn{}, dials: map[string]*http2Dial{}}
+func newHTTP2Client(dial dialer, maxAge time.Duration) *http2Client {
+	return &http2Client{dial: dial, maxAge: maxAge, conns: map[string][]*pooledConn{}, dials: map[string]*http2Dial{}}
 }
 
 // RoundTrip implements http.RoundTripper. It modifies the request.
@@ -102,8 +146,8 @@ func (c *http2Client) reserve(ctx context.Context, address string) (*http.Client
 		conns := c.conns[address]
 		c.mu.Unlock()
 		for _, conn := range conns {
-			if conn.Reserve() == nil { // not under the lock, because it may run the state hook
-				return conn, nil
+			if conn.reserve() { // not under the lock, because it may run the state hook
+				return conn.ClientConn, nil
 			}
 		}
 		d, started := c.dialUnlessChanged(address, conns)
@@ -125,7 +169,7 @@ func (c *http2Client) reserve(ctx context.Context, address string) (*http.Client
 }
 
 // dialUnlessChanged starts or joins a connection attempt. It returns nil if the address's connections are no longer those in seen.
-func (c *http2Client) dialUnlessChanged(address string, seen []*http.ClientConn) (d *http2Dial, started bool) {
+func (c *http2Client) dialUnlessChanged(address string, seen []*pooledConn) (d *http2Dial, started bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !slices.Equal(c.conns[address], seen) {
@@ -150,21 +194,30 @@ func (c *http2Client) run(ctx context.Context, address string, d *http2Dial) {
 	defer d.cancel()
 	d.conn, d.err = c.connect(ctx, address)
 	c.mu.Lock()
+	conn, maxAge := &pooledConn{ClientConn: d.conn}, c.nextAge(c.conns[address])
 	if delete(c.dials, address); d.err == nil {
-		c.conns[address] = append(slices.Clip(c.conns[address]), d.conn)
+		c.conns[address] = append(slices.Clip(c.conns[address]), conn)
 	}
 	closed := c.closed
 	c.mu.Unlock()
 	if d.err != nil {
 		return
 	}
-	forgetIfClosed := func(conn *http.ClientConn) {
-		if conn.Err() != nil {
-			c.forget(address, conn)
-		}
+	stopExpiry := func() bool { return false }
+	if maxAge > 0 {
+		stopExpiry = time.AfterFunc(maxAge, conn.expire).Stop
 	}
-	d.conn.SetStateHook(forgetIfClosed)
-	if forgetIfClosed(d.conn); closed {
+	changed := func(*http.ClientConn) {
+		if conn.Err() == nil {
+			conn.closeIfDrained()
+			return
+		}
+		stopExpiry()
+		c.forget(address, conn)
+	}
+	d.conn.SetStateHook(changed)
+	changed(d.conn)
+	if closed {
 		_ = d.conn.Close()
 	}
 }
@@ -228,10 +281,10 @@ func (d *http2Dial) release() {
 	}
 }
 
-func (c *http2Client) forget(address string, closed *http.ClientConn) {
+func (c *http2Client) forget(address string, closed *pooledConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.conns[address] = slices.DeleteFunc(slices.Clone(c.conns[address]), func(conn *http.ClientConn) bool { return conn == closed })
+	c.conns[address] = slices.DeleteFunc(slices.Clone(c.conns[address]), func(conn *pooledConn) bool { return conn == closed })
 	if len(c.conns[address]) == 0 {
 		delete(c.conns, address)
 	}
@@ -239,19 +292,19 @@ func (c *http2Client) forget(address string, closed *http.ClientConn) {
 
 // busy reports whether a request is in flight, or is waiting for a connection.
 func (c *http2Client) busy() bool {
-	var all []*http.ClientConn
+	var all []*pooledConn
 	c.mu.Lock()
 	dialing := len(c.dials) > 0
 	for _, conns := range c.conns {
 		all = append(all, conns...)
 	}
 	c.mu.Unlock()
-	return dialing || slices.ContainsFunc(all, func(conn *http.ClientConn) bool { return conn.InFlight() > 0 })
+	return dialing || slices.ContainsFunc(all, func(conn *pooledConn) bool { return conn.InFlight() > 0 })
 }
 
 // Close cancels connection attempts and closes all connections.
 func (c *http2Client) Close() {
-	var all []*http.ClientConn
+	var all []*pooledConn
 	c.mu.Lock()
 	c.closed = true
 	for _, d := range c.dials {

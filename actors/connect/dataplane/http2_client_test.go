@@ -43,7 +43,7 @@ func newFrameServer(t *testing.T, respond func(f *http2.Framer, connection int32
 			}
 		}()
 		return client, nil
-	})
+	}, 0)
 	t.Cleanup(s.Close)
 	return s
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"google.golang.org/grpc"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -81,11 +80,10 @@ func expire[K comparable, V any](s sweeper, table *sync.Map, needed func(K) bool
 // sweep removes the leftovers that have expired, and reports whether others remain.
 func (p *sidecar) sweep(now time.Time) bool {
 	plan := p.active.Load()
-	pools := map[string]bool{localCluster: true, new(authzEndpoint).key(): true}
 	authz, files := map[string][]*traffic.Target{}, map[[3]string]bool{}
 	for _, t := range plan.AllTargets() {
 		key := (&authzEndpoint{target: t}).key()
-		pools[t.Key], pools[key], authz[key] = true, true, append(authz[key], t)
+		authz[key] = append(authz[key], t)
 		if t.External != nil {
 			files[[3]string{t.External.Link.CAFile, t.External.Link.CertFile, t.External.Link.KeyFile}] = true
 		}
@@ -95,8 +93,8 @@ func (p *sidecar) sweep(now time.Time) bool {
 			slices.ContainsFunc(authz[key.service], func(t *traffic.Target) bool { return slices.Contains(t.Pool.Addresses(), key.address) })
 	}
 	s := sweeper{now, p.leftovers.idleSince, map[any]time.Time{}}
-	expire(s, &p.targets.byKey, memberOf(pools), sweepInterval, (*connPool).busy, func(c *connPool) { go c.close() }) // closing TLS can block
-	expire(s, &p.authz.byKey, hasInstance, leftoverRetention, nil, func(c *grpc.ClientConn) { go c.Close() })
+	expire(s, &p.targets.byKey, memberOf(poolKeys(plan.Plan)), sweepInterval, (*connPool).busy, func(c *connPool) { go c.close() }) // closing TLS can block
+	expire(s, &p.authz.byKey, hasInstance, leftoverRetention, nil, func(c *authzClient) { go c.Close() })
 	expire(s, &p.files, memberOf(files), 0, nil, func(*externalTLSFiles) {})
 	expire(s, &p.stats.sets, memberOf(p.stats.keysOf(plan.Plan)), leftoverRetention, (*statSet).busy, (*statSet).unregister)
 	p.leftovers.idleSince = s.next

@@ -158,6 +158,7 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 	}
 	next.roles = listenerRoles(next)
 	p.active.Publish(next)
+	p.targets.drainReplaced(next.Plan)
 	p.reauthorize(next)
 	p.leftovers.schedule(ctx)
 	if last == nil {

@@ -43,31 +43,52 @@ func (c *connPool) close() {
 
 // to returns a target's pool.
 func (t *targets) to(p *sidecar, target *traffic.Target) *connPool {
-	return t.of(target.Key, func(ctx context.Context, address string, protocols ...string) (net.Conn, error) {
+	return t.of(target.Key, target.MaxAge, func(ctx context.Context, address string, protocols ...string) (net.Conn, error) {
 		return p.dial(ctx, target, address, protocols...)
 	})
 }
 
 // local returns the local service's pool.
 func (t *targets) local(p *sidecar) *connPool {
-	return t.of(localCluster, func(ctx context.Context, address string, _ ...string) (net.Conn, error) {
+	return t.of(localCluster, 0, func(ctx context.Context, address string, _ ...string) (net.Conn, error) {
 		return p.dialLocal(ctx, address)
 	})
 }
 
-func (t *targets) of(key string, dial dialer) *connPool {
+func (t *targets) of(key string, maxAge time.Duration, dial dialer) *connPool {
 	if have, ok := t.byKey.Load(key); ok {
 		have.(*connPool).used.mark()
 		return have.(*connPool)
 	}
 	created := &connPool{
 		h1: &http1.Client{
-			MaxIdle: maxIdle, IdleTimeout: poolIdleTimeout, Dial: func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, address, "http/1.1") },
+			MaxIdle: maxIdle, IdleTimeout: poolIdleTimeout, MaxAge: maxAge,
+			Dial: func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, address, "http/1.1") },
 		},
-		h2: newHTTP2Client(dial),
+		h2: newHTTP2Client(dial, maxAge),
 	}
 	kept, _ := t.byKey.LoadOrStore(key, created)
 	return kept.(*connPool)
+}
+
+// drainReplaced drains the HTTP/1 pools through mesh gateways that a plan does not use. Their successors reach the same instances, where
+// the idle connections would count against a limit until the next sweep.
+func (t *targets) drainReplaced(plan *traffic.Plan) {
+	used := sync.OnceValue(func() map[string]bool { return poolKeys(plan) })
+	for key, pool := range t.byKey.Range {
+		if h1 := pool.(*connPool).h1; h1.MaxAge > 0 {
+			h1.SetDraining(!used()[key.(string)])
+		}
+	}
+}
+
+// poolKeys returns the keys of the pools that a plan uses.
+func poolKeys(plan *traffic.Plan) map[string]bool {
+	keys := map[string]bool{localCluster: true, new(authzEndpoint).key(): true}
+	for _, t := range plan.AllTargets() {
+		keys[t.Key], keys[(&authzEndpoint{target: t}).key()] = true, true
+	}
+	return keys
 }
 
 // close closes the connections, once the proxy has stopped.

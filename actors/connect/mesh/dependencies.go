@@ -237,26 +237,6 @@ func (dep leaderOf) watch(ctx context.Context, s *source, deliver func(any, erro
 	s.Watches.Leaderless(ctx, dep.datacenter, func(leaderless bool) { deliver(&leaderless, nil) })
 }
 
-// firstRenewal is how long after a change of instances the connections through mesh gateways are replaced again.
-const firstRenewal = 10 * time.Second
-
-// renewalsOf counts the renewals of a proxy.Target.Generation. A caller cannot know how far a gateway lags behind, so they never
-// stop, but each interval is twice as long as the last.
-type renewalsOf struct{ generation string }
-
-func (renewalsOf) watch(ctx context.Context, _ *source, deliver func(any, error)) {
-	go func() {
-		for renewals := 0; ; renewals++ {
-			deliver(new(renewals), nil)
-			select {
-			case <-time.After(firstRenewal << renewals):
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-}
-
 // queryOf polls a prepared query.
 type queryOf struct{ name, datacenter string }
 

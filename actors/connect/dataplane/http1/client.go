@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -45,6 +46,9 @@ type Client struct {
 	Dial        func(ctx context.Context, address string) (net.Conn, error)
 	MaxIdle     int // per address
 	IdleTimeout time.Duration
+	MaxAge      time.Duration // an older connection is not reused; 0: no limit
+
+	draining atomic.Bool
 
 	mu      sync.Mutex
 	idle    map[string][]*clientConn // most recently used last
@@ -61,6 +65,12 @@ type clientConn struct {
 	out     writer
 	isIdle  func() bool // reports whether the connection is open and has no unread data
 	since   time.Time   // when it became idle
+	opened  time.Time
+}
+
+// expired reports whether the connection must not be used for another request.
+func (cc *clientConn) expired() bool {
+	return cc.client.draining.Load() || cc.client.MaxAge > 0 && time.Since(cc.opened) >= cc.client.MaxAge
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -76,6 +86,7 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	cc := &clientConn{Conn: conn, client: c, address: r.URL.Host, in: bufio.NewReader(conn), out: writer{bufio.NewWriter(conn)}, isIdle: idleCheck(conn)}
+	cc.opened = time.Now()
 	return cc.exchange(r)
 }
 
@@ -96,19 +107,19 @@ func (c *Client) take(address string) *clientConn {
 		cc := all[len(all)-1]
 		c.idle[address] = slices.Delete(all, len(all)-1, len(all))
 		c.mu.Unlock()
-		if cc.isIdle() {
+		if !cc.expired() && cc.isIdle() {
 			return cc
 		}
 		cc.Close()
 	}
 }
 
-// keep returns a connection to the idle pool. It returns false if the pool is full or closed.
+// keep returns a connection to the idle pool. It returns false if the pool is full or closed, or the connection has expired.
 func (c *Client) keep(cc *clientConn) bool {
 	cc.since = time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed || len(c.idle[cc.address]) >= c.MaxIdle {
+	if c.closed || cc.expired() || len(c.idle[cc.address]) >= c.MaxIdle {
 		return false
 	}
 	if c.sweeper == nil {
@@ -124,7 +135,7 @@ func (c *Client) sweep() {
 	c.mu.Lock()
 	for address, all := range c.idle {
 		c.idle[address] = slices.DeleteFunc(all, func(cc *clientConn) bool {
-			over := c.closed || time.Since(cc.since) > c.IdleTimeout-sweepEvery || !cc.isIdle()
+			over := c.closed || cc.expired() || time.Since(cc.since) > c.IdleTimeout-sweepEvery || !cc.isIdle()
 			if over {
 				ended = append(ended, cc)
 			}
@@ -142,6 +153,14 @@ func (c *Client) sweep() {
 	c.mu.Unlock()
 	for _, cc := range ended {
 		cc.Close()
+	}
+}
+
+// SetDraining stops or resumes the reuse of connections. It does not block.
+func (c *Client) SetDraining(draining bool) {
+	was := c.draining.Swap(draining)
+	if draining && !was {
+		go c.sweep() // closing TLS can block
 	}
 }
 

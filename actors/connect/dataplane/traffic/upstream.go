@@ -44,6 +44,7 @@ type Target struct {
 	// Identities lists the acceptable SPIFFE IDs.
 	Identities     []string
 	ConnectTimeout time.Duration
+	MaxAge         time.Duration // see proxy.Target.MaxConnectionAge
 
 	Breaker  *CircuitBreaker
 	External *ExternalOptions // nil if connections use mesh TLS
@@ -113,7 +114,7 @@ func newTarget(snap *proxy.Snapshot, u *proxy.Upstream, id string, own proxy.ToU
 		to := u.Chain.Targets[id]
 		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
 	}
-	target.generation = t.Generation(onlyPassing)
+	target.generation, target.MaxAge = t.Generation(onlyPassing), t.MaxConnectionAge()
 	target.Native = slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool { return n.Service.Connect.Native })
 	if t.Peer != nil {
 		target.Peer = t.Peer.Name

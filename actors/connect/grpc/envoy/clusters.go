@@ -116,9 +116,11 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, as cluster
 	}
 	type inputs struct {
 		settings string
+		maxAge   time.Duration
 		variant
 	}
-	c.addShared(&u.Chain.Derived, Cluster, name, inputs{s.text, c.variant}, func() proto.Message {
+	maxAge := u.Targets[id].MaxConnectionAge()
+	c.addShared(&u.Chain.Derived, Cluster, name, inputs{s.text, maxAge, c.variant}, func() proto.Message {
 		cluster := c.instanceCluster(name, node.Resolver.ConnectTimeout, s.ToUpstream)
 		cluster.AltStatName, cluster.CommonLbConfig = as.stat, noPanicMode()
 		if p := to.PrioritizeByLocality; p != nil && p.Mode == wire.LocalityFailover {
@@ -132,9 +134,7 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, as cluster
 			cluster.TransportSocket = c.outgoingTLS(to.SNI, common)
 		}
 		setLBPolicy(cluster, node.LoadBalancer)
-		if proxy.UsesHTTP2(s.protocolOf(u.Chain)) {
-			speakHTTP2(cluster)
-		}
+		setHTTPOptions(cluster, s.protocolOf(u.Chain), maxAge)
 		return cluster
 	}, name)
 	c.endpoints(name, u.Targets[id], to.Subset.OnlyPassing)

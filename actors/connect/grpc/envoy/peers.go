@@ -52,9 +52,7 @@ func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamS
 	if failsOver {
 		cluster.OutlierDetection.MaxEjectionPercent = number(100)
 	}
-	if proxy.UsesHTTP2(protocol) {
-		speakHTTP2(cluster)
-	}
+	setHTTPOptions(cluster, protocol, t.MaxConnectionAge())
 	c.trustPeer(t.Peer)
 	if t.Gateways == nil && t.Instances != nil {
 		if hosts := c.namedHosts(proxy.Pool{Instances: t.Instances}); hosts != nil {

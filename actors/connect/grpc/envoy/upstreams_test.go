@@ -108,6 +108,24 @@ func TestUpstreamWithFailoverThroughGateways(t *testing.T) {
 	}
 }
 
+func TestOnlyHTTPConnectionsThroughGatewaysExpire(t *testing.T) {
+	for _, protocol := range []string{"tcp", "http", "http2", "grpc"} {
+		u := upstreamTo("db", 9191) // both clusters use its chain's cache
+		u.Chain.Protocol, u.Settings.Config = protocol, map[string]any{"limits": map[string]any{"max_connections": 5}}
+		for _, gateways := range []*proxy.Instances{nil, {}} {
+			u.Targets["db.default.default.dc1"].Gateways = gateways
+			got, expires := outgoing(t, sidecarOf(u), Cluster)["db.default.dc1.internal.td"], gateways != nil && protocol != "tcp"
+			for part, want := range map[string]bool{
+				`"maxConnectionDuration":"20s"`: expires, `"maxConnections":5`: !expires || protocol == "http", "http2ProtocolOptions": proxy.UsesHTTP2(protocol),
+			} {
+				if strings.Contains(got, part) != want {
+					t.Errorf("%s, gateways: %t: got %s, want %s: %t", protocol, gateways != nil, got, part, want)
+				}
+			}
+		}
+	}
+}
+
 func TestUnresolvedUpstreamHasEmptyEndpoints(t *testing.T) {
 	u := upstreamTo("db", 9191)
 	u.Targets = nil
