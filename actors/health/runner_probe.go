@@ -90,6 +90,9 @@ const maxBatch = 4
 // nextDelay returns the time until the next probe. A few checks share the agent's other wakeups, and many stay spread out.
 func (a *probeActor) nextDelay() time.Duration {
 	delay := a.schedule.next(a.status, rand.Float64())
+	if len(a.run.ScriptArgs) > 0 { // scripts compete for the CPU and for locks, and a process costs far more than a wakeup
+		return delay
+	}
 	if delay == a.schedule.interval && delay%time.Second != 0 { // rounding would change the interval
 		return delay
 	}
