@@ -93,6 +93,9 @@ type Config struct {
 	// Reload reads the configuration again. It runs on its own goroutine. Its definitions
 	// are applied completely or not at all. Optional.
 	Reload func() (*messages.Reconfigure, messages.ReloadReport, error)
+	// ReloadContext replaces Reload for a source that can hang. Calls never overlap, so it should return when its context is canceled,
+	// which happens if it keeps a later reload waiting. Optional.
+	ReloadContext func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error)
 
 	// WatchFiles returns the configuration files whose changes lead to a reload. It is called on
 	// goroutines. Optional: a change is not noticed.

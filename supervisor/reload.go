@@ -29,6 +29,18 @@ func (r *root) queueReload(ctx actor.Context, msg *messages.Reload) {
 	if len(r.reloads) == 1 {
 		r.loadConfiguration(ctx, msg)
 	}
+	r.limitReload()
+}
+
+// supersedeTimeout is how long a reload may keep reading while a later one waits. The latest reload has no limit, so it takes effect
+// when a hung disk recovers.
+const supersedeTimeout = 10 * time.Second
+
+// limitReload starts the running reload's timeout, if a later reload is waiting.
+func (r *root) limitReload() {
+	if len(r.reloads) > 1 {
+		time.AfterFunc(supersedeTimeout, r.cancelReload)
+	}
 }
 
 // nextReload removes the finished reload from the queue, and starts the next.
@@ -37,6 +49,7 @@ func (r *root) nextReload(ctx actor.Context) {
 	if len(r.reloads) > 0 {
 		r.loadConfiguration(ctx, r.reloads[0])
 	}
+	r.limitReload()
 }
 
 // loadConfiguration reads the configuration on a goroutine, because reading files takes
@@ -44,8 +57,11 @@ func (r *root) nextReload(ctx actor.Context) {
 func (r *root) loadConfiguration(ctx actor.Context, msg *messages.Reload) {
 	r.log.Info("reloading the configuration")
 	read, self := r.reload, mailbox.Self(ctx)
+	reading, cancel := context.WithCancel(context.Background())
+	r.cancelReload = cancel
 	go func() {
-		settings, report, err := read()
+		defer cancel()
+		settings, report, err := read(reading)
 		self.Tell(&configurationLoaded{msg, settings, report, err})
 	}()
 }

@@ -1,7 +1,9 @@
 package supervisor
 
 import (
+	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -39,7 +41,7 @@ func TestReloadWaitsForActors(t *testing.T) {
 				children := []child{{name: "slow", policy: oneForOne, reconfigure: true, produce: func() actor.Actor { return slow }}}
 				a, err := startTree(t.Context(), actortest.System(t), children, treeOptions{
 					log: zap.NewNop(),
-					reload: func() (*messages.Reconfigure, messages.ReloadReport, error) {
+					reload: func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error) {
 						return &messages.Reconfigure{}, messages.ReloadReport{}, nil
 					},
 				})
@@ -73,7 +75,7 @@ func TestOverlappingReloads(t *testing.T) {
 				applied.Store(msg)
 			}
 		})
-		read := func() (*messages.Reconfigure, messages.ReloadReport, error) {
+		read := func(ctx context.Context) (*messages.Reconfigure, messages.ReloadReport, error) {
 			settings := new(messages.Reconfigure)
 			latest.Store(settings)
 			switch reads.Add(1) {
@@ -82,7 +84,7 @@ func TestOverlappingReloads(t *testing.T) {
 			case 2:
 				return nil, messages.ReloadReport{}, messages.ErrUnavailable
 			}
-			return settings, messages.ReloadReport{}, nil
+			return settings, messages.ReloadReport{}, ctx.Err()
 		}
 		children := []child{{name: "receiver", policy: oneForOne, reconfigure: true, produce: func() actor.Actor { return receiver }}}
 		a, err := startTree(t.Context(), actortest.System(t), children, treeOptions{log: zap.NewNop(), reload: read})
@@ -104,4 +106,35 @@ func TestOverlappingReloads(t *testing.T) {
 		a.Stop()
 		<-a.done
 	})
+}
+
+// A reload is abandoned only in favor of a later one.
+func TestHungReloads(t *testing.T) {
+	for _, reloads := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			read := func(ctx context.Context) (*messages.Reconfigure, messages.ReloadReport, error) {
+				select {
+				case <-ctx.Done():
+				case <-time.After(time.Hour):
+				}
+				return new(messages.Reconfigure), messages.ReloadReport{}, ctx.Err()
+			}
+			a, err := startTree(t.Context(), actortest.System(t), nil, treeOptions{log: zap.NewNop(), reload: read})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var callers sync.WaitGroup
+			for i := range reloads {
+				callers.Go(func() {
+					if _, err := a.Reload(t.Context()); (err == nil) != (i == reloads-1) {
+						t.Errorf("reload %d of %d returned %v", i+1, reloads, err)
+					}
+				})
+				synctest.Wait()
+			}
+			callers.Wait()
+			a.Stop()
+			<-a.done
+		})
+	}
 }

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -47,13 +48,15 @@ const (
 type root struct {
 	log      *zap.Logger
 	children []child
-	reload   func() (*messages.Reconfigure, messages.ReloadReport, error)
-	reloads  []*messages.Reload // the first is running
+	reload   func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error)
 	trace    func(Event)
 	server   serverRole // nil unless the agent is a server
 
 	startResult chan<- error  // gets nil when all children run, or the reason why they do not; buffered
 	result      chan<- result // buffered
+
+	reloads      []*messages.Reload // the first is running
+	cancelReload context.CancelFunc // abandons the running reload, if it is still reading
 
 	conditions conditionTable
 	published  *messages.Published[[]statusrpc.Condition] // optional

@@ -63,7 +63,7 @@ func (a *Agent) Encrypted() bool {
 // treeOptions are the arguments of startTree, except for the children.
 type treeOptions struct {
 	log       *zap.Logger
-	reload    func() (*messages.Reconfigure, messages.ReloadReport, error)
+	reload    func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error)
 	trace     func(Event)
 	server    serverRole // optional
 	onStopped func()     // called after all actors have stopped; optional

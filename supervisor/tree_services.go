@@ -175,16 +175,20 @@ const definitionsBudget = 30 * time.Second
 // certificates and definitions. If one of them cannot be applied, the rest of the
 // configuration is not applied either. It is nil if this agent has no configuration to
 // read.
-func (b *builder) reload() func() (*messages.Reconfigure, messages.ReloadReport, error) {
-	if b.cfg.Reload == nil {
+func (b *builder) reload() func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error) {
+	read := b.cfg.ReloadContext
+	if read == nil && b.cfg.Reload != nil {
+		read = func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error) { return b.cfg.Reload() }
+	}
+	if read == nil {
 		return nil
 	}
-	return func() (*messages.Reconfigure, messages.ReloadReport, error) {
-		settings, report, err := b.cfg.Reload()
+	return func(reading context.Context) (*messages.Reconfigure, messages.ReloadReport, error) {
+		settings, report, err := read(reading)
 		if err != nil {
 			return nil, messages.ReloadReport{}, err
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), definitionsBudget)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(reading), definitionsBudget)
 		defer cancel()
 		if report.Certificates, err = b.reloadCertificates(ctx, settings.TLS); err != nil {
 			return nil, messages.ReloadReport{}, err

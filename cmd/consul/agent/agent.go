@@ -86,7 +86,7 @@ func (in *loaded) supervisorConfig(log *agentLog) (sup supervisor.Config, err er
 	}
 	sup.Given, sup.Secure = in.given.forSupervisor(log.Named("agent")), in.secure
 	r := &reloader{nodeID: nodeID, args: in.args, started: rt, latest: rt, warnings: in.warnings, log: log, given: in.given, seeds: in.seeds}
-	sup.Reload = r.reload
+	sup.ReloadContext = r.reload
 	if rt.AutoReloadConfig {
 		sup.WatchFiles = in.args.Flags.Files
 	}

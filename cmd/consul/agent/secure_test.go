@@ -311,7 +311,7 @@ func TestRestartInGrownCluster(t *testing.T) {
 	c.Servers[0].Gossip = "new:8301"
 	must(t, c.Save("."))
 	r := &reloader{args: in.args, started: in.rt, latest: in.rt, log: &agentLog{Logger: zap.NewNop()}}
-	settings, report, err := r.reload()
+	settings, report, err := r.reload(t.Context())
 	must(t, err)
 	if cmp.Or(len(report.Applied), len(report.NeedsRestart), len(report.NoEffect)) != 0 {
 		t.Errorf("a reload reports %+v", report)

@@ -102,6 +102,13 @@ type FlagValues struct {
 	logJSON     bool                // log_json in the sources that the last Load could read
 }
 
+// Clone returns a copy that [Load] can update without affecting v.
+func (v *FlagValues) Clone() *FlagValues {
+	c := *v
+	c.pipes = maps.Clone(v.pipes) // Load replaces the other fields as a whole
+	return &c
+}
+
 // LogJSON reports whether the last [Load] found log_json set, even if it failed.
 func (v *FlagValues) LogJSON() bool { return v.logJSON }
 
