@@ -130,10 +130,10 @@ type LeavePool struct {
 }
 
 // Drain is the step in which a listener accepts no new requests and finishes those in
-// flight.
+// flight. The handler actor does the same with the runs of watch handlers.
 //
 // From:  leave
-// To:    dns, http, rpc, serverrpc
+// To:    dns, handler, http, rpc, serverrpc
 // Reply: StepDone
 type Drain struct {
 	Step   StepID

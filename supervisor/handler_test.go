@@ -15,6 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -120,5 +123,50 @@ func TestWatchOfLeavingAgent(t *testing.T) {
 				t.Errorf("the watch was told %q, %v; want %q", got, err, refusal)
 			}
 		})
+	}
+}
+
+// A handler that never ends is terminated, but fails neither the leave nor the stop.
+func TestLeaveWithEndlessHandler(t *testing.T) {
+	tier.Long(t)
+	running := make(chan struct{}, 1)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		running <- struct{}{}
+		<-r.Context().Done()
+	}))
+	t.Cleanup(receiver.Close)
+	s := newSite(t)
+	s.cfg.Settings.Watches = []*messages.Watch{{
+		Query:   map[string]any{"type": "nodes"},
+		Request: &messages.WatchRequest{Method: http.MethodPost, URL: receiver.URL, Timeout: time.Hour},
+	}}
+	s.start(intercept("handler", func(ctx actor.Context) bool {
+		switch msg := ctx.Message().(type) {
+		case *messages.Drain:
+			msg.Budget = 2 * time.Second
+			ctx.Send(ctx.Self(), &messages.Reload{})
+		case *messages.Reload:
+			panic("the step must survive a restart")
+		}
+		return false
+	}))
+	<-running
+	begun, err := s.agent.Leave(t.Context(), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var step messages.LeaveProgress
+	for line := range begun.Progress {
+		if line.Owner == "handler" {
+			step = line
+		}
+	}
+	if step.Err != "" || step.Note != "1 still running" {
+		t.Errorf("the step ended with %+v", step)
+	}
+	s.stop()
+	if !strings.Contains(s.log.String(), "terminated a watch handler") {
+		t.Error("the termination was not logged")
 	}
 }

@@ -21,6 +21,9 @@ import (
 // that writes are held for a moment and not refused; it goes from the peer set before it goes
 // from the pool, so that the quorum never counts a server that is gone; the pools are told, so
 // that the peers see it leave and not fail; and only then the listeners close.
+//
+// Watch handlers finish just before that. They and other clients can still use the agent, and a service manager that kills it during the
+// wait does not disrupt the cluster. With their budget, the plan and slowStopBudget just fit into the process's 90 s for a stop.
 var leavePlan = []leave.Step{
 	{Name: "redirect gRPC clients to other servers", Owner: "grpc", Budget: 2 * time.Second, Stops: true, Make: drain},
 	{
@@ -43,6 +46,7 @@ var leavePlan = []leave.Step{
 	},
 	{Name: "leave the LAN pool", Owner: lanName, Budget: 5 * time.Second, Make: leavePool},
 	{Name: "leave the WAN pool", Owner: wanName, Budget: 5 * time.Second, Ahead: true, Make: leavePool}, // the WAN pool takes ten times as long as the LAN pool
+	{Name: "wait for watch handlers", Owner: "handler", Budget: 25 * time.Second, Stops: true, Make: drain},
 	{Name: "drain DNS queries", Owner: "dns", Budget: 2 * time.Second, Stops: true, Make: drain},
 	{Name: "drain HTTP requests", Owner: "http", Budget: 3 * time.Second, Stops: true, Make: drain},
 	{Name: "drain server RPC requests", Owner: "serverrpc", Budget: 2 * time.Second, Stops: true, Make: drain},

@@ -23,6 +23,7 @@ func (b *builder) handler() actor.Producer {
 		Logger:  b.logger(handler.Name),
 		Library: logs.Hclog(b.logger(handler.Name).Named("agent")),
 		Watches: b.cfg.Settings.Watches,
+		Tokens:  &b.tokens,
 		Client:  b.apiClient,
 	})
 }

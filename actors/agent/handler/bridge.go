@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -16,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/consul/api"
+	"github.com/hashicorp/consul/api/watch"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
@@ -49,15 +52,46 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	log = log.With(zap.String("watch", plan.Type))
 	plan.Handle(func(index uint64, result any) {
 		if r.ctx.Err() == nil { // the plan stops a moment later
-			handle(r.handlers, r.watch, index, result, log)
+			r.handle(index, result, log)
 		}
 	})
-	defer context.AfterFunc(r.ctx, plan.Stop)()
+	results := &resultFilter{handler: plan.Handler}
+	for r.ctx.Err() == nil {
+		if err := r.query(client, cfg, results.deliver); err != nil {
+			return err
+		}
+		results.resume()
+	}
+	return nil
+}
+
+// query runs blocking queries until the run is stopped or the agent's tokens are published again. The official client needs a new plan
+// after a repair: it backs off for minutes, and ignores a result that new permissions have changed without advancing its index.
+func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc) error {
+	plan, err := watchplan.Parse(maps.Clone(r.watch.Query))
+	if err != nil {
+		return err
+	}
+	plan.Handler = deliver
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+	replaced := cfg.Tokens.Load().Replaced()
+	go func() {
+		select {
+		case <-ctx.Done():
+		case <-replaced:
+		}
+		plan.Stop()
+	}()
 	return plan.RunWithClientAndHclog(client, cfg.Library)
 }
 
-// handle runs a handler for one result, and terminates it when ctx ends.
-func handle(ctx context.Context, w *messages.Watch, index uint64, result any, log *zap.Logger) {
+// handle runs the handler for one result.
+func (r *run) handle(index uint64, result any, log *zap.Logger) {
+	ctx, w := r.handlers, r.watch
+	program := zap.String("program", strings.Join(w.Args[:min(len(w.Args), 1)], ""))
+	defer context.AfterFunc(r.ctx, func() { log.Info("letting a stopped watch's handler finish", program) })()
+	r.failed.Store(false) // a reload must not replace a running handler, which may have requested it
 	var input, output bytes.Buffer
 	err := json.NewEncoder(&input).Encode(result)
 	if err == nil {
@@ -69,11 +103,11 @@ func handle(ctx context.Context, w *messages.Watch, index uint64, result any, lo
 		}
 	}
 	if err != nil && ctx.Err() != nil {
-		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload",
-			zap.String("program", strings.Join(w.Args[:min(len(w.Args), 1)], "")), zap.String("output", output.String()))
+		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload", program, zap.String("output", output.String()))
 		return
 	}
 	if err != nil {
+		r.failed.Store(!errors.Is(err, exec.ErrWaitDelay)) // that program succeeded, but its daemon holds the output open
 		log.Error("watch handler failed", zap.Error(err), zap.String("output", output.String()))
 		return
 	}

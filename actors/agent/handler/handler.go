@@ -9,10 +9,10 @@
 // The queries go through the HTTP API and the official client, so a handler reads the JSON
 // that handlers of Consul read.
 //
-// A watch whose goroutine has ended is started again. A reload leaves unchanged watches alone.
+// A watch whose goroutine has ended is started again. A reload restarts an unchanged watch only if its handler has failed.
 // After a restart of the actor, all handlers run again for the present results. A watch that
-// replaces another first waits for that watch's handler. When the actor stops, running handlers
-// get stopGrace to finish, and are then terminated.
+// replaces another first waits for that watch's handler. A leave or an orderly stop waits for running
+// handlers (Drain). When the actor stops, they get another stopGrace, and are then terminated.
 package handler
 
 import (
@@ -21,6 +21,7 @@ import (
 	"reflect"
 	"runtime/debug"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -41,6 +42,8 @@ const (
 	restartDelay = 5 * time.Second
 	// stopGrace is how long a handler may continue after the actor has stopped. With killDelay and outputDelay, it fits into the stop timeout.
 	stopGrace = 3 * time.Second
+	// drainMargin ends a drain before its step times out, because a slow handler must not make `consul leave` fail.
+	drainMargin = time.Second
 	// replaceGrace is how long a new watch waits for the handler that it replaces. The reload may be the fix for a handler that hangs.
 	replaceGrace = time.Minute
 )
@@ -51,6 +54,9 @@ type Config struct {
 	Library hclog.Logger // required: for the failed queries of the official client
 
 	Watches []*messages.Watch // until the first Reconfigure
+
+	// Tokens holds the agent's tokens. Whenever they are published, which includes every reload, the watches repeat their queries. Required.
+	Tokens *messages.Published[messages.AgentTokens]
 
 	// Client returns a client of this agent's HTTP API. It is called on goroutines. Required if
 	// there are watches.
@@ -69,6 +75,16 @@ func New(cfg Config) actor.Producer {
 type shared struct {
 	watches []*messages.Watch
 	retired []*run // stopped, but their handlers may still be running
+
+	draining bool   // no watch starts any more
+	drain    *drain // nil unless the leave actor is waiting
+}
+
+// drain is a step of the leave plan that waits for the running handlers.
+type drain struct {
+	step      messages.StepID
+	requester *actor.PID
+	timer     *time.Timer
 }
 
 // handlerActor has one run for each watch. All fields belong to the mailbox.
@@ -92,6 +108,7 @@ type run struct {
 	handlers  context.Context // ends when a running handler must be terminated
 	terminate context.CancelFunc
 	done      chan struct{} // closed when the latest goroutine has ended
+	failed    atomic.Bool   // the handler's latest run has ended with an error
 }
 
 // Messages that the actor sends to itself.
@@ -100,7 +117,8 @@ type (
 		run *run
 		err error
 	}
-	restartDue struct{ run *run }
+	restartDue   struct{ run *run }
+	drainTimeout struct{}
 )
 
 // Receive implements actor.Actor.
@@ -111,6 +129,10 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.Reconfigure:
 		a.reconfigure(ctx, msg.Watches)
+	case *messages.Drain:
+		a.beginDrain(ctx, msg)
+	case *drainTimeout:
+		a.endDrain(ctx)
 	case *runEnded:
 		a.ended(ctx, msg)
 	case *restartDue:
@@ -129,13 +151,39 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 	}
 }
 
-// reconfigure replaces the watches. The handlers of unchanged watches do not run again.
+// beginDrain stops all watches. The step ends when their handlers have finished.
+func (a *handlerActor) beginDrain(ctx actor.Context, msg *messages.Drain) {
+	a.retire(a.runs)
+	a.runs, a.draining = nil, true
+	if a.drain == nil { // a restarted leave actor repeats the step
+		self := mailbox.Self(ctx)
+		a.drain = &drain{msg.Step, ctx.Sender(), time.AfterFunc(msg.Budget-drainMargin, func() { self.Tell(&drainTimeout{}) })}
+	}
+	if len(a.retired) == 0 {
+		a.endDrain(ctx)
+	}
+}
+
+// endDrain lets the leave plan continue. It terminates no handler, because one may be waiting for its own `consul leave`.
+func (a *handlerActor) endDrain(ctx actor.Context) {
+	if a.drain == nil {
+		return
+	}
+	a.drain.timer.Stop()
+	ctx.Send(a.drain.requester, &messages.StepDone{Step: a.drain.step, Note: fmt.Sprintf("%d still running", len(a.retired))})
+	a.drain = nil
+}
+
+// reconfigure replaces the watches. An unchanged watch keeps running, unless its handler has failed.
 func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch) {
+	if a.draining {
+		return
+	}
 	var added []*messages.Watch
 	removed := a.runs
 	a.watches, a.runs = watches, nil
 	for _, w := range watches {
-		i := slices.IndexFunc(removed, func(r *run) bool { return reflect.DeepEqual(r.watch, w) })
+		i := slices.IndexFunc(removed, func(r *run) bool { return reflect.DeepEqual(r.watch, w) && !r.failed.Load() })
 		if i < 0 {
 			added = append(added, w)
 			continue
@@ -211,6 +259,9 @@ func (a *handlerActor) start(ctx actor.Context, r *run) {
 func (a *handlerActor) ended(ctx actor.Context, msg *runEnded) {
 	if msg.run.ctx.Err() != nil {
 		a.retired = slices.DeleteFunc(a.retired, func(r *run) bool { return r == msg.run })
+		if len(a.retired) == 0 {
+			a.endDrain(ctx)
+		}
 		return
 	}
 	a.log.Error("a watch stopped unexpectedly; restarting it", zap.Any("type", msg.run.watch.Query["type"]), zap.Duration("in", restartDelay), zap.Error(msg.err))

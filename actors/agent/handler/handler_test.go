@@ -97,7 +97,7 @@ func start(t *testing.T, a *agent, watches ...*messages.Watch) (ask.Address, *ob
 	core, logs := observer.New(zapcore.DebugLevel)
 	at, parent := actortest.Parent(t, actortest.System(t), func() actor.Actor {
 		return New(Config{
-			Logger: zap.New(core), Library: hclog.NewNullLogger(), Watches: watches,
+			Logger: zap.New(core), Library: hclog.NewNullLogger(), Watches: watches, Tokens: new(messages.Published[messages.AgentTokens]),
 			Client: func(string, string) (*api.Client, error) {
 				return api.NewClient(&api.Config{Address: a.URL, Transport: &http.Transport{DisableKeepAlives: true}})
 			},

@@ -103,3 +103,17 @@ func TestOnlyAReplacedHandlerIsTerminated(t *testing.T) {
 		})
 	}
 }
+
+func TestReloadDoesNotRestartAHandlersDaemon(t *testing.T) {
+	a, j, other := newAgent(t), newJournal(t), newJournal(t)
+	w := keyWatch()
+	w.Args = []string{"sh", "-c", `echo $CONSUL_INDEX >>"$0"; while echo; do sleep 0.1; done &`, string(j)}
+	at, logs := start(t, a, w)
+	if !realtime.Poll(10*time.Millisecond, 30*time.Second, func() bool { return logs.FilterMessageSnippet("watch handler").Len() > 0 }) {
+		t.Fatal("the handler has not ended")
+	}
+	at.Tell(&messages.Reconfigure{Watches: []*messages.Watch{w, other.watch("echo reloaded")}})
+	other.await(t, "reloaded")
+	a.put("two")
+	j.await(t, "7 8")
+}
