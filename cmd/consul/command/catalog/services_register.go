@@ -1,11 +1,14 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
@@ -18,6 +21,7 @@ type servicesRegisterCommand struct {
 	port                            int
 	tags                            cli.List
 	meta, tagged                    cli.Pairs
+	check                           wire.CheckType
 }
 
 func newServicesRegisterCommand(ui cli.UI) cli.Command {
@@ -29,12 +33,18 @@ func newServicesRegisterCommand(ui cli.UI) cli.Command {
 Registers the services defined in the given files, which use the agent's
 configuration format, or a single service described by flags. An existing
 service with the same ID is replaced. A service stays registered until it is
-deregistered.`,
+deregistered.
+
+One of -check-http, -check-tcp and -check-ttl adds a health check with the ID
+service:ID. A new check is critical until it first passes. Use a file for
+several checks or other options.`,
 		Example: `
 $ consul services register web.hcl
 Registered service: web
 
-$ consul services register -name=web -port=80 -tag=v1 -meta=team=shop`,
+$ consul services register -name=web -port=80 -tag=v1 -meta=team=shop
+
+$ consul services register -name=web -port=80 -check-http=http://localhost/health`,
 	})}
 	c.ServerFlags()
 	c.Flags.StringVar(&c.id, "id", "", "`ID` of the service, unique on this agent (default the service name)")
@@ -46,6 +56,11 @@ $ consul services register -name=web -port=80 -tag=v1 -meta=team=shop`,
 	c.Flags.Var(&c.tags, "tag", "add a `TAG`; can be repeated")
 	c.Flags.Var(&c.meta, "meta", "add the metadata `KEY=VALUE`; can be repeated")
 	c.Flags.Var(&c.tagged, "tagged-address", "add a tagged address, as `TAG=ADDR:PORT`, such as wan=198.18.0.1:80; can be repeated")
+	c.Flags.StringVar(&c.check.HTTP, "check-http", "", "check that a GET request to `URL` gets a 2xx response")
+	c.Flags.StringVar(&c.check.TCP, "check-tcp", "", "check that `HOST:PORT` accepts connections")
+	c.Flags.DurationVar(&c.check.TTL, "check-ttl", 0, "check that the service calls /v1/agent/check/pass/service:ID at least once per `DURATION`")
+	c.Flags.DurationVar(&c.check.Interval, "check-interval", 0, "`DURATION` between HTTP or TCP checks (default 10s)")
+	c.Flags.DurationVar(&c.check.Timeout, "check-timeout", 0, "`DURATION` after which an HTTP or TCP check fails (default 10s)")
 	return c
 }
 
@@ -102,15 +117,21 @@ func (c *servicesRegisterCommand) fromFlags(files []string) (*wire.ServiceDefini
 		return nil, errors.New("needs a file with definitions, or -name")
 	case len(files) > 0 && (c.name != "" || c.id != ""):
 		return nil, errors.New("takes a file with definitions or -name and -id, not both")
+	case len(files) > 0 && c.given("check-http", "check-tcp", "check-ttl", "check-interval", "check-timeout") > 0:
+		return nil, errors.New("the -check flags cannot be combined with a file; define the check in the file")
 	case len(files) > 0:
 		if c.address+c.socket+c.kind != "" || c.port != 0 || len(c.tags)+len(c.meta)+len(c.tagged) > 0 {
 			c.UI.Warn("WARNING: flags that describe a service, such as -port and -tag, are ignored when a file is given. Set them in the file.")
 		}
 		return nil, nil
 	}
+	checks, err := c.checks()
+	if err != nil {
+		return nil, err
+	}
 	d := &wire.ServiceDefinition{
 		Kind: wire.ServiceKind(c.kind), ID: c.id, Name: c.name, Address: c.address, Port: c.port,
-		SocketPath: c.socket, Tags: c.tags, Meta: c.meta,
+		SocketPath: c.socket, Tags: c.tags, Meta: c.meta, Checks: checks,
 	}
 	for tag, addr := range c.tagged {
 		parsed, err := serviceAddress(addr)
@@ -123,6 +144,40 @@ func (c *servicesRegisterCommand) fromFlags(files []string) (*wire.ServiceDefini
 		d.TaggedAddresses[tag] = parsed
 	}
 	return d, nil
+}
+
+// checks returns the check that the flags define, if any.
+func (c *servicesRegisterCommand) checks() ([]*wire.CheckType, error) {
+	check, probes, ttl := c.check, c.given("check-http", "check-tcp"), c.given("check-ttl")
+	target, urlErr := url.Parse(check.HTTP)
+	address, _ := serviceAddress(check.TCP) // an invalid address has no port
+	switch {
+	case probes+ttl > 1:
+		return nil, errors.New("takes only one of -check-http, -check-tcp and -check-ttl; use a file for several checks")
+	case probes == 0 && c.given("check-interval", "check-timeout") > 0:
+		return nil, errors.New("-check-interval and -check-timeout need -check-http or -check-tcp")
+	case ttl > 0 && check.TTL <= 0, c.given("check-interval") > 0 && check.Interval <= 0, c.given("check-timeout") > 0 && check.Timeout <= 0:
+		return nil, errors.New("-check-ttl, -check-interval and -check-timeout need a duration above 0, such as 10s")
+	case c.given("check-http") > 0 && (urlErr != nil || target.Host == "" || target.Scheme != "http" && target.Scheme != "https"):
+		return nil, errors.New("-check-http needs an http or https URL, such as http://localhost:8080/health")
+	case c.given("check-tcp") > 0 && address.Port == 0:
+		return nil, errors.New("-check-tcp needs a host and a port, such as localhost:5432")
+	case probes > 0:
+		check.Interval = cmp.Or(check.Interval, 10*time.Second)
+	case ttl == 0:
+		return nil, nil
+	}
+	return []*wire.CheckType{&check}, nil
+}
+
+// given counts the flags that are on the command line.
+func (c *servicesRegisterCommand) given(flags ...string) (n int) {
+	for _, name := range flags {
+		if cli.IsGiven(c.Flags, name) {
+			n++
+		}
+	}
+	return n
 }
 
 // serviceAddress parses a host with an optional port.
