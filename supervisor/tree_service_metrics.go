@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"slices"
 	"sync/atomic"
 	"unicode/utf8"
 
@@ -41,22 +40,7 @@ func (b *builder) serviceMetrics() func() []metric.Point {
 
 func serviceHealth(view *state.View) []servicehealth.Service {
 	_, instances := view.ServiceDump(nil, nil)
-	_, critical := view.ChecksInState(nil, wire.HealthCritical, nil)
-	_, warning := view.ChecksInState(nil, wire.HealthWarning, nil)
-	var summaries []*wire.ServiceSummary
-	for _, s := range wire.ListServices(instances, nil) {
-		summaries = append(summaries, &s.ServiceSummary)
-	}
-	return servicehealth.List(summaries, slices.Concat(critical, warning), func(name string) (proxies []servicehealth.Proxy) {
-		for _, n := range instances {
-			if s := n.Service; s.Service == name {
-				proxies = append(proxies, servicehealth.Proxy{Node: n.Node.Node, ServiceID: s.ID, ServiceProxy: servicehealth.ProxyTarget{
-					DestinationServiceName: s.Proxy.DestinationServiceName, DestinationServiceID: s.Proxy.DestinationServiceID,
-				}})
-			}
-		}
-		return proxies
-	})
+	return servicehealth.List(servicehealth.Summarize(instances, nil))
 }
 
 func servicePoints(datacenter string, services []servicehealth.Service) (points []metric.Point) {

@@ -8,6 +8,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/definition"
@@ -31,7 +32,7 @@ func agentChecks(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := map[string]*wire.HealthCheck{}
+	shown := map[string]*servicehealth.TimedCheck{}
 	view := r.local()
 	for id, c := range view.Checks {
 		right := acl.NodeRead(r.api.cfg.Facts.NodeName)
@@ -39,7 +40,10 @@ func agentChecks(r *request) (*answer, error) {
 			right = acl.ServiceRead(c.ServiceName)
 		}
 		if visible.shows(right) && filter.Match(c) {
-			shown[id] = withRefusal(view, checkWithTags(c))
+			shown[id] = &servicehealth.TimedCheck{HealthCheck: *withRefusal(view, checkWithTags(c))}
+			if run := view.Runs[id]; run != nil && r.flag("timing") {
+				shown[id].DetectionTime = servicehealth.DetectionTime(run)
+			}
 		}
 	}
 	return jsonAnswer(shown), filter.Err()

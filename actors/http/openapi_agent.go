@@ -68,7 +68,7 @@ func localOperations() []openapi.Operation {
 		{Request: "PUT /v1/agent/service/maintenance/{service_id}", ID: "setServiceMaintenance", Summary: "Turn maintenance mode on or off for a service",
 			Permission: "service:write", Query: "enable reason", Other: notFoundText()},
 		{Request: "GET /v1/agent/checks", ID: "listAgentChecks", Summary: "List the agent's checks by ID",
-			Permission: "filtered by node:read and service:read", Query: "filter", Response: openapi.JSON[map[string]wire.HealthCheck]()},
+			Permission: "filtered by node:read and service:read", Query: "filter timing", Response: openapi.JSON[map[string]wire.HealthCheck]()},
 		{Request: "PUT /v1/agent/check/register", ID: "registerCheck", Summary: "Register a check",
 			Permission: "node:write or service:write", Body: openapi.JSON[wire.CheckDefinition](), Headers: "X-Consul-Warning", Other: notFoundText()},
 		{Request: "PUT /v1/agent/check/deregister/{check_id}", ID: "deregisterCheck", Summary: "Deregister a check",

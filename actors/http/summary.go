@@ -5,20 +5,24 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The routes below /v1/internal/ui, which answer with all that a list of services or nodes shows.
 var (
 	uiServices = query[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{
-		read: endpoint.ServiceDump, cacheable: true, encodingName: encodedAs("summaries"), tenancy: refusePartition, noConsistencyHeader: true,
+		read: endpoint.ServiceDump, cacheable: true, encodingName: summariesEncoding, tenancy: refusePartition, noConsistencyHeader: true,
 		args: func(r *request, args *wire.ServiceDumpRequest) error {
 			args.Datacenter, args.PeerName = r.datacenter(), r.param("peer")
 			return nil
 		},
-		show: func(_ *request, reply *wire.IndexedNodesWithGateways) (*answer, error) {
+		show: func(r *request, reply *wire.IndexedNodesWithGateways) (*answer, error) {
 			if len(reply.Nodes) > 0 && reply.Nodes[0].Service.PeerName != "" { // the request names a peer
 				return jsonAnswer(wire.ListImported(reply.Nodes)), nil
+			}
+			if r.flag("health") {
+				return jsonAnswer(orEmpty(servicehealth.Summarize(reply.Nodes, reply.Gateways))), nil
 			}
 			return jsonAnswer(orEmpty(append(wire.ListServices(reply.Nodes, reply.Gateways), wire.ListImported(reply.ImportedNodes)...))), nil
 		},
@@ -49,6 +53,13 @@ var (
 		},
 	}.handle
 )
+
+func summariesEncoding(r *request) string {
+	if r.flag("health") {
+		return "summaries with health"
+	}
+	return "summaries"
+}
 
 // uiOverview answers how many nodes, services and checks are healthy.
 var uiOverview = query[wire.DCSpecificRequest, wire.CatalogSummary]{

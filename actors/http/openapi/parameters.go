@@ -85,6 +85,8 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"peer":                 text("The name of a cluster peer."),
 		"passing":              flag("Selects instances whose checks all pass."),
 		"not-critical":         flag("Selects instances without a critical check, as DNS does."),
+		"health":               flag("Adds `Listed` and the `Failing` instances to each service, and omits imported services."),
+		"timing":               flag("Adds `DetectionTime`: how many nanoseconds a check can keep passing after its target has failed."),
 		"merge-central-config": flag("Merges `proxy-defaults` and `service-defaults` into each proxy's configuration."),
 		"segment":              text("Selects one network segment."),
 		"limit":                number("The maximum number of results."),

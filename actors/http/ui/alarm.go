@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -40,10 +41,10 @@ func (r *pageRequest) Alarm() *alarm { return r.alarm }
 
 // alarmText responds with the alarm's text. It does not count services that the user may not read.
 func alarmText(r *pageRequest) (any, error) {
-	var all []*wire.ServiceSummary
+	var all []*servicehealth.Summary
 	var services []serviceRow
-	if f, err := r.failing(); err == nil && len(f.All) > 0 && r.glance(&all, summariesPath) == nil {
-		services = serviceRows(all, r.withProxies(f, all))
+	if f, err := r.failing(); err == nil && len(f.All) > 0 && r.glance(&all, summariesPath, "health", "") == nil {
+		services = serviceRows(all)
 	}
 	faults := r.currentFaults(all, faultRefresh)
 	r.out.Header().Set("Content-Type", "text/plain; charset=utf-8")

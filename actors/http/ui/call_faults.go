@@ -81,8 +81,8 @@ func (r *pageRequest) currentTraffic(service string, poll time.Duration) (*traff
 }
 
 // currentFaults reads the call faults of the whole mesh. The services tell whether there is a mesh.
-func (r *pageRequest) currentFaults(services []*wire.ServiceSummary, poll time.Duration) callFaults {
-	proxied := slices.ContainsFunc(services, func(s *wire.ServiceSummary) bool { return s.Kind != wire.ServiceKindTypical })
+func (r *pageRequest) currentFaults(services []*servicehealth.Summary, poll time.Duration) callFaults {
+	proxied := slices.ContainsFunc(services, func(s *servicehealth.Summary) bool { return s.Kind != wire.ServiceKindTypical })
 	_, faults := r.readFaults(r.failingTraffic, func(t *trafficFigures) bool { return proxied || len(t.Pairs) > 0 }, poll)
 	return faults
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestOnlyTheMapReadsAllPairs(t *testing.T) {
@@ -32,7 +32,7 @@ func TestOnlyTheMapReadsAllPairs(t *testing.T) {
 func TestHealthyMeshIsPolled(t *testing.T) {
 	u := &ui{cfg: Config{API: measuredAPI{cluster("web"), func(time.Duration) telemetry.Summary { return telemetry.Summary{} }}, Datacenter: "dc1"}}
 	r := &pageRequest{ui: u, http: httptest.NewRequest(http.MethodGet, "/", nil)}
-	if r.currentFaults([]*wire.ServiceSummary{{Kind: wire.ServiceKindConnectProxy}}, faultRefresh); r.every != faultRefresh {
+	if r.currentFaults(servicehealth.Summarize(catalogOf("web-proxy n passing"), nil), faultRefresh); r.every != faultRefresh {
 		t.Errorf("the page polls every %v", r.every)
 	}
 }

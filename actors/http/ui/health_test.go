@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,18 +38,11 @@ func catalogOf(lines ...string) (all wire.CheckServiceNodes) {
 
 // judged returns what the overview judges for some instances, and some failing checks of nodes.
 func judged(instances wire.CheckServiceNodes, ofNodes ...*wire.HealthCheck) *health {
-	checks := wire.HealthChecks(ofNodes)
-	for _, n := range instances {
-		if c := worstOf(n.Checks); c != nil {
-			checks = append(checks, c)
-		}
+	h := &health{peers: &peers{Refused: &Problem{}}, failing: servicehealth.NewFailing(ofNodes)}
+	for i, n := range instances {
+		instances[i].Checks = slices.Concat(h.failing.OfNode[n.Node.Node], n.Checks)
 	}
-	var summaries []*wire.ServiceSummary
-	for _, s := range wire.ListServices(instances, nil) {
-		summaries = append(summaries, &s.ServiceSummary)
-	}
-	h := &health{peers: &peers{Refused: &Problem{}}, failing: servicehealth.NewFailing(checks)}
-	h.services = serviceRows(summaries, h.failing)
+	h.services = serviceRows(servicehealth.Summarize(instances, nil))
 	return h
 }
 
@@ -184,7 +178,7 @@ func TestFew(t *testing.T) {
 	for i := range 40 {
 		tags += fmt.Sprintf(" #tag-%02d", i)
 	}
-	api.answers[summariesPath] = wire.ListServices(catalogOf("web n passing"+tags), nil)
+	api.answers[summariesPath] = servicehealth.Summarize(catalogOf("web n passing"+tags), nil)
 	for query, want := range map[string]string{
 		"":                   `>tag-00, tag-01, tag-02 +38<`,
 		"?filter=we+tag-3":   `instances?filter=tag-3&from=we+tag-3"|>tag-30, tag-31, tag-32 +38<`,
@@ -202,7 +196,7 @@ func TestAlarm(t *testing.T) {
 	if got := get(h, "/ui/dc1/alarm").Body.String(); got != "" {
 		t.Errorf("while an instance works, the alarm is %q", got)
 	}
-	api.answers[summariesPath] = wire.ListServices(catalogOf("web web critical"), nil)
+	api.answers[summariesPath] = servicehealth.Summarize(catalogOf("web web critical"), nil)
 	if got := get(h, "/ui/dc1/alarm").Body.String(); got != "1 down" {
 		t.Errorf("the alarm is %q", got)
 	}

@@ -148,7 +148,7 @@ func (r *pageRequest) addProxyHistory(h *wire.HealthHistory, head serviceHead) {
 		}
 	}
 	own := h.Services[0].Minutes
-	for _, name := range slices.Sorted(maps.Keys(counts))[:min(len(counts), servicehealth.MaxProxyLookups)] {
+	for _, name := range slices.Sorted(maps.Keys(counts))[:min(len(counts), maxProxyLookups)] {
 		var of wire.HealthHistory
 		if r.read(&of, "/v1/health/history", "", "service", name) != nil || !of.Start.Equal(h.Start) {
 			continue
@@ -219,3 +219,6 @@ func (r *pageRequest) choseChange(c wire.InstanceChange) bool {
 	to, _ := strconv.ParseInt(r.Param("to"), 10, 64)
 	return from <= c.Time.Unix() && c.Time.Unix() < to && (r.Param("instance") == "" || r.Param("instance") == c.Node+"/"+c.ServiceID)
 }
+
+// maxProxyLookups limits the proxy services whose history one page reads.
+const maxProxyLookups = 24

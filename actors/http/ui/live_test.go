@@ -9,18 +9,21 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestLive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := cluster("web")
+		api.answers["/v1/health/connect/web"], api.answers["/v1/health/changes"] = wire.CheckServiceNodes{}, []wire.StatusChange{}
 		changed := make(chan struct{})
 		var cancelled atomic.Int32
 		api.waits = func(r *http.Request) {
 			if r.URL.Query().Get("index") != "7" {
 				t.Errorf("%s waits for another index", r.URL)
 			}
-			if r.URL.Path != "/v1/internal/ui/services" {
+			if r.URL.Path != "/v1/health/service/web" {
 				<-r.Context().Done()
 				cancelled.Add(1)
 				return
@@ -31,17 +34,17 @@ func TestLive(t *testing.T) {
 			}
 		}
 		h := handler(api)
-		if got := get(h, "/ui/dc1/services").Body.String(); !strings.Contains(got, `data-live="7.7.7"`) {
+		if got := get(h, "/ui/dc1/services/web/instances").Body.String(); !strings.Contains(got, `data-live="7.7.7"`) {
 			t.Fatalf("the page does not say what it shows:\n%s", got)
 		}
-		if got := get(h, "/ui/dc1/services?live=6.7.7"); !strings.HasPrefix(got.Body.String(), "<main") {
+		if got := get(h, "/ui/dc1/services/web/instances?live=6.7.7"); !strings.HasPrefix(got.Body.String(), "<main") {
 			t.Errorf("an old page gets %s", got.Body)
 		}
 
 		answered := make(chan string)
 		ask := func(ctx context.Context) {
 			w := httptest.NewRecorder()
-			h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/ui/dc1/services?live=7.7.7", nil))
+			h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/ui/dc1/services/web/instances?live=7.7.7", nil))
 			answered <- w.Body.String()
 		}
 		go ask(t.Context())
@@ -51,7 +54,7 @@ func TestLive(t *testing.T) {
 			t.Fatalf("answered before a change: %s", got)
 		default:
 		}
-		api.answers["/v1/health/state/critical"] = nil
+		api.answers["/v1/health/service/web"].(wire.CheckServiceNodes)[1].Checks = nil
 		changed <- struct{}{}
 		if got := <-answered; !strings.HasPrefix(got, "<main") || !strings.Contains(got, "2 of 2") {
 			t.Errorf("after a change: %s", got)
@@ -92,8 +95,8 @@ func TestLiveLeader(t *testing.T) {
 			}
 			api.ServeHTTP(w, r)
 		}))
-		inOrder(t, get(h, "/ui/dc1/services?live=7.7.7").Body.String(), `data-live="7.7.7.leaderless" data-alarm="no leader"|No leader.`)
-		inOrder(t, get(h, "/ui/dc1/services?live=7.7.7.leaderless").Body.String(), `data-live="7.7.7" data-alarm=""`)
+		inOrder(t, get(h, "/ui/dc1/services?live=7").Body.String(), `data-live="7.leaderless" data-alarm="no leader"|No leader.`)
+		inOrder(t, get(h, "/ui/dc1/services?live=7.leaderless").Body.String(), `data-live="7" data-alarm=""`)
 		if took := time.Since(began); took > 15*time.Second+leaderWatch {
 			t.Errorf("the page has noticed both after %v", took)
 		}

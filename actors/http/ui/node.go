@@ -83,20 +83,14 @@ func node(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	worstFirst(view.Checks)
-	of := map[string]wire.HealthChecks{}
-	for _, c := range view.Checks {
-		of[c.ServiceID] = append(of[c.ServiceID], c)
-	}
+	view.Own = slices.DeleteFunc(slices.Clone(view.Checks), func(c *wire.HealthCheck) bool { return c.ServiceID != "" })
 	problems, statusErr := r.nodeProblems()
-	view.Own, view.Problems, view.StatusErr = of[""], problems[view.Node], statusErr
+	view.Problems, view.StatusErr = problems[view.Node], statusErr
 	view.State = nodeState(view.Own, slices.Concat(view.Checks, view.Problems))
-	for _, s := range view.Services {
-		for _, c := range servicehealth.ProxyChecks(s, of[s.ID]) {
-			of[c.ServiceID] = append(of[c.ServiceID], c)
-		}
-	}
-	for _, s := range view.Services {
-		view.Instances = append(view.Instances, nodeInstance{s, slices.Concat(of[s.ID], view.Own)})
+	instances := servicehealth.InstancesOn(view.NodeInfo)
+	servicehealth.LinkProxies(instances)
+	for _, n := range instances {
+		view.Instances = append(view.Instances, nodeInstance{n.Service, n.Checks})
 	}
 	slices.SortStableFunc(view.Instances, func(a, b nodeInstance) int {
 		return cmp.Compare(slices.Index(states, a.State()), slices.Index(states, b.State()))

@@ -54,12 +54,19 @@ func (r *pageRequest) nodeProblems() (map[string]wire.HealthChecks, error) {
 }
 
 // Reason returns the check that explains the state, or nil.
-func (n *nodeRow) Reason() *wire.HealthCheck { return cmp.Or(worstOf(n.Own), worstOf(n.Failing)) }
+func (n *nodeRow) Reason() *wire.HealthCheck {
+	if c := worstOf(n.Own); c != nil || len(n.Failing) == 0 {
+		return c
+	}
+	return slices.MinFunc(n.Failing, servicehealth.ByHarm) // one instance's maintenance does not explain another's failure
+}
 
 // add adds an instance with its failing checks.
 func (n *nodeRow) add(service string, checks wire.HealthChecks) {
 	n.Share.Add(servicehealth.StateOf(checks))
-	n.Failing = append(n.Failing, checks...)
+	if c := worstOf(checks); c != nil {
+		n.Failing = append(n.Failing, c)
+	}
 	if !slices.Contains(n.Services, service) {
 		n.Services = append(n.Services, service)
 	}
@@ -75,11 +82,10 @@ func nodes(r *pageRequest) (any, error) {
 	if err := r.read(new([]byte), "/v1/catalog/services", ""); err != nil {
 		return nil, err
 	}
-	var summaries []*wire.ServiceSummary
-	if err := r.glance(&summaries, summariesPath); err != nil {
+	var summaries []*servicehealth.Summary
+	if err := r.glance(&summaries, summariesPath, "health", ""); err != nil {
 		return nil, err
 	}
-	summaries = slices.DeleteFunc(summaries, func(s *wire.ServiceSummary) bool { return s.PeerName != "" }) // a peer has other nodes
 	f, err := r.failing()
 	if err != nil {
 		return nil, err
@@ -89,7 +95,7 @@ func nodes(r *pageRequest) (any, error) {
 		tags = append(tags, s.Tags...)
 	}
 	words, instances := r.search(), r.instancesWith(tags)
-	rows := slices.DeleteFunc(nodeRows(all, summaries, r.withProxies(f, summaries)), func(n *nodeRow) bool {
+	rows := slices.DeleteFunc(nodeRows(all, summaries, f), func(n *nodeRow) bool {
 		return !words.matches(slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})...)
 	})
 	problems, statusErr := r.nodeProblems()
@@ -105,18 +111,18 @@ func nodes(r *pageRequest) (any, error) {
 }
 
 // nodeRows returns the nodes, those with the worst instances first.
-func nodeRows(all wire.Nodes, summaries []*wire.ServiceSummary, f *servicehealth.Failing) []*nodeRow {
+func nodeRows(all wire.Nodes, summaries []*servicehealth.Summary, f *servicehealth.Failing) []*nodeRow {
 	rows, byName := make([]*nodeRow, len(all)), map[string]*nodeRow{}
 	for i, n := range all {
 		rows[i] = &nodeRow{Node: n, Own: f.OfNode[n.Node]}
 		byName[n.Node] = rows[i]
 	}
 	for _, s := range summaries {
-		if !f.Listed(s) {
+		if !s.Listed {
 			continue
 		}
-		for node, checks := range f.Instances(s) {
-			if row := byName[node]; row != nil {
+		for i, checks := range s.InstanceChecks() {
+			if row := byName[s.Nodes[i]]; row != nil {
 				row.add(s.Name, checks)
 			}
 		}

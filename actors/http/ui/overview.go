@@ -35,12 +35,11 @@ func overview(r *pageRequest) (any, error) {
 	if h.failing, err = r.failing(); err != nil {
 		return nil, err
 	}
-	var summaries []*wire.ServiceSummary
-	if err := r.glance(&summaries, summariesPath); err != nil {
+	var summaries []*servicehealth.Summary
+	if err := r.glance(&summaries, summariesPath, "health", ""); err != nil {
 		return nil, err
 	}
-	h.failing = r.withProxies(h.failing, summaries)
-	h.services = serviceRows(summaries, h.failing)
+	h.services = serviceRows(summaries)
 	h.status, h.statusErr = r.status()
 	h.peers.applyStatus(&h.status)
 	r.refresh(5 * time.Second)

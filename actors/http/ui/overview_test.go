@@ -12,7 +12,7 @@ import (
 // healthyNode has the node web, whose checks all pass.
 func healthyNode() *fakeAPI {
 	api := agents("web")
-	api.answers["/v1/health/state/critical"] = wire.HealthChecks{}
+	api.passAllChecks()
 	api.answers["/v1/internal/ui/node/web"] = &wire.NodeInfo{Node: "web"}
 	api.answers["/v1/agent/members"] = []member{{Name: "web", Status: 1, Tags: map[string]string{"build": "2.0.4:abc", "actor_consul": "0.5.0"}}}
 	api.answers["/v1/operator/status"] = statusOf(conditions.ServerFailed, "")

@@ -96,7 +96,7 @@ type proxiesView struct {
 }
 
 // downProxies returns the proxies and gateways that have a critical check. A dead proxy has no stream, so no agent lists it.
-func (r *pageRequest) downProxies(summaries []*wire.ServiceSummary) (down []proxyRow, err error) {
+func (r *pageRequest) downProxies(summaries []*servicehealth.Summary) (down []proxyRow, err error) {
 	f, err := r.failing()
 	if err != nil {
 		return nil, err
@@ -107,8 +107,13 @@ func (r *pageRequest) downProxies(summaries []*wire.ServiceSummary) (down []prox
 			isProxy[s.Name] = true
 		}
 	}
-	for _, c := range r.withProxies(f, summaries).All {
-		serviceOf[[2]string{c.Node, strings.TrimPrefix(c.CheckID, servicehealth.ProxyCheckType+":")}] = c.ServiceName
+	for _, s := range summaries {
+		for _, c := range slices.Concat(s.InstanceChecks()...) {
+			id := [2]string{c.Node, strings.TrimPrefix(c.CheckID, servicehealth.ProxyCheckType+":")}
+			if c.Type == servicehealth.ProxyCheckType || serviceOf[id] == "" {
+				serviceOf[id] = s.Name
+			}
+		}
 	}
 	listed := map[[2]string]bool{}
 	for _, c := range f.All {

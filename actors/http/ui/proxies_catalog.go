@@ -18,8 +18,8 @@ const (
 // withCatalog merges the registered and the reported proxies, most severe first. It also returns the number of proxies beyond
 // maxProxyServices. After an error, the list is incomplete.
 func (r *pageRequest) withCatalog(reported []proxyRow) (all []proxyRow, unread int, err error) {
-	var summaries []*wire.ServiceSummary
-	if err := r.read(&summaries, summariesPath, ""); err != nil {
+	var summaries []*servicehealth.Summary
+	if err := r.read(&summaries, summariesPath, "", "health", ""); err != nil {
 		return reported, 0, err
 	}
 	down, err := r.downProxies(summaries)
@@ -53,10 +53,10 @@ func (p proxyRow) harm() int {
 
 // registeredProxies reads proxies and gateways from the catalog. total also counts the unread proxies. If there are too many
 // services, the search selects them by name and node.
-func (r *pageRequest) registeredProxies(summaries []*wire.ServiceSummary) (all []proxyRow, total int, err error) {
-	services := slices.DeleteFunc(slices.Clone(summaries), func(s *wire.ServiceSummary) bool { return s.PeerName != "" || s.Kind == wire.ServiceKindTypical })
+func (r *pageRequest) registeredProxies(summaries []*servicehealth.Summary) (all []proxyRow, total int, err error) {
+	services := slices.DeleteFunc(slices.Clone(summaries), func(s *servicehealth.Summary) bool { return s.PeerName != "" || s.Kind == wire.ServiceKindTypical })
 	if words := r.search(); len(services) > maxProxyServices {
-		services = slices.DeleteFunc(services, func(s *wire.ServiceSummary) bool { return !words.matches(append([]string{s.Name}, s.Nodes...)...) })
+		services = slices.DeleteFunc(services, func(s *servicehealth.Summary) bool { return !words.matches(append([]string{s.Name}, s.Nodes...)...) })
 	}
 	for i, s := range services {
 		if r.Param("all") == "" && i >= maxProxyServices {

@@ -10,13 +10,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// worstOf returns the worst of some checks, or nil if all pass.
-func worstOf(checks wire.HealthChecks) *wire.HealthCheck {
-	if servicehealth.StateOf(checks) == wire.HealthPassing {
-		return nil
-	}
-	return slices.MinFunc(checks, servicehealth.ByHarm)
-}
+// worstOf returns the check that decides the state of an instance or a node, or nil if all pass.
+func worstOf(checks wire.HealthChecks) *wire.HealthCheck { return servicehealth.Reason(checks) }
 
 // reason groups the items that fail for the same reason.
 type reason[T any] struct {

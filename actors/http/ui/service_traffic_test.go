@@ -44,7 +44,7 @@ func pairOf(caller, callee string, c telemetry.Counts) telemetry.Pair {
 // healthyShop returns an API in which all checks of a service pass, although its calls to "tax" began to fail ten seconds ago.
 func healthyShop(name string) measuredAPI {
 	api := withMesh(cluster(name), name)
-	api.answers["/v1/health/state/critical"] = wire.HealthChecks{}
+	api.passAllChecks()
 	api.answers["/v1/health/service/"+name] = api.answers["/v1/health/service/"+name].(wire.CheckServiceNodes)[:1]
 	api.answers["/v1/status/leader"] = "403 Permission denied"
 	api.answers["/v1/operator/usage"] = "403 Permission denied"

@@ -22,7 +22,7 @@ type servicesView struct {
 
 // serviceRow is a service with the health of its instances.
 type serviceRow struct {
-	*wire.ServiceSummary
+	*servicehealth.Summary
 	Share    share
 	Direct   share                        // without the checks of proxies
 	Sidecars int                          // instances of NAME-sidecar-proxy
@@ -31,7 +31,7 @@ type serviceRow struct {
 }
 
 // serviceRows returns the services that lists have, the worst first.
-func serviceRows(all []*wire.ServiceSummary, f *servicehealth.Failing) (rows []serviceRow) {
+func serviceRows(all []*servicehealth.Summary) (rows []serviceRow) {
 	sidecars := map[string]int{}
 	for _, s := range all {
 		if service, usual := strings.CutSuffix(s.Name, servicehealth.SidecarSuffix); usual && s.PeerName == "" {
@@ -39,15 +39,13 @@ func serviceRows(all []*wire.ServiceSummary, f *servicehealth.Failing) (rows []s
 		}
 	}
 	for _, s := range all {
-		if !f.Listed(s) {
+		if !s.Listed {
 			continue
 		}
-		row := serviceRow{ServiceSummary: s, Sidecars: sidecars[s.Name]}
-		var instances []wire.HealthChecks
-		for _, checks := range f.Instances(s) {
-			row.Share.Add(servicehealth.StateOf(checks))
+		instances := s.InstanceChecks()
+		row := serviceRow{Summary: s, Sidecars: sidecars[s.Name], Share: share{servicehealth.NewService(s.Name, instances).Counts}}
+		for _, checks := range instances {
 			row.Direct.Add(servicehealth.StateOf(slices.DeleteFunc(slices.Clone(checks), func(c *wire.HealthCheck) bool { return c.Type == servicehealth.ProxyCheckType })))
-			instances = append(instances, checks)
 		}
 		row.Reasons = reasonsOf(instances, func(checks wire.HealthChecks) wire.HealthChecks { return checks })
 		rows = append(rows, row)
@@ -58,15 +56,11 @@ func serviceRows(all []*wire.ServiceSummary, f *servicehealth.Failing) (rows []s
 
 // services shows the services with their health.
 func services(r *pageRequest) (any, error) {
-	var all []*wire.ServiceSummary
-	if err := r.read(&all, summariesPath, ""); err != nil {
+	var all []*servicehealth.Summary
+	if err := r.read(&all, summariesPath, "", "health", ""); err != nil {
 		return nil, err
 	}
-	f, err := r.failing()
-	if err != nil {
-		return nil, err
-	}
-	rows := serviceRows(all, r.withProxies(f, all))
+	rows := serviceRows(all)
 	faults := r.currentFaults(all, faultRefresh)
 	faults.markServices(rows)
 	r.alarm = r.alarmAbout(rows, faults)

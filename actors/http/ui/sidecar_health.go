@@ -32,28 +32,20 @@ func (r *pageRequest) instancesOf(service string) (all []*wire.CheckServiceNode,
 	return all, nil
 }
 
-// withProxies moves the failing checks of proxies to the instances behind them.
-func (r *pageRequest) withProxies(f *servicehealth.Failing, summaries []*wire.ServiceSummary) *servicehealth.Failing {
-	return f.WithProxies(summaries, func(name string) (proxies []servicehealth.Proxy) {
-		_ = r.read(&proxies, "/v1/catalog/service/", name) // without them, the proxies are listed as a service
-		return proxies
-	})
-}
-
 // proxiesDownIn counts the dead proxies of each service on the map, which itself reports only that instances are critical.
 func (r *pageRequest) proxiesDownIn(m *wire.MeshMap) map[string]proxiesDown {
 	if !slices.ContainsFunc(m.Services, func(s *wire.MeshService) bool { return s.Proxied && s.Critical > 0 }) {
 		return nil
 	}
-	var summaries []*wire.ServiceSummary
-	f, err := r.failing()
-	if err != nil || r.glance(&summaries, summariesPath) != nil {
+	var summaries []*servicehealth.Summary
+	err := r.glance(&summaries, summariesPath, "health", "")
+	if err != nil {
 		return nil
 	}
-	f, down := r.withProxies(f, summaries), map[string]proxiesDown{}
+	down := map[string]proxiesDown{}
 	for _, s := range summaries {
-		for _, checks := range f.Instances(s) {
-			if s.PeerName == "" && isProxyDown(checks) {
+		for _, checks := range s.InstanceChecks() {
+			if isProxyDown(checks) {
 				down[s.Name]++
 			}
 		}

@@ -24,7 +24,7 @@ func deadSidecar(name, id string) *fakeAPI {
 		{Node: node, Service: proxy(id, "a"), Checks: wire.HealthChecks{dead}}, {Node: node, Service: proxy("b-sidecar-proxy", "b")},
 	}
 	api := withMesh(cluster("web"), "web")
-	api.answers["/v1/internal/ui/services"], api.answers["/v1/health/state/critical"] = wire.ListServices(all, nil), wire.HealthChecks{dead}
+	api.answers["/v1/internal/ui/services"], api.answers["/v1/health/state/critical"] = servicehealth.Summarize(all, nil), wire.HealthChecks{dead}
 	api.answers["/v1/health/service/web"], api.answers["/v1/health/connect/web"] = all[:2], all[2:]
 	api.answers["/v1/health/service/"+name] = all[2:]
 	api.answers["/v1/internal/ui/mesh"] = &wire.MeshMap{Services: []*wire.MeshService{{Name: "web", Instances: 2, Critical: 1, Proxied: true}}}
@@ -32,9 +32,6 @@ func deadSidecar(name, id string) *fakeAPI {
 	api.answers["/v1/session/node/elm"], api.answers["/v1/coordinate/nodes"] = wire.Sessions{}, wire.Coordinates{}
 	api.answers["/v1/operator/autopilot/state"], api.answers["/v1/operator/raft/configuration"] = "403 Permission denied", "403 Permission denied"
 	api.answers["/v1/operator/usage"] = "403 Permission denied"
-	if name != "web"+servicehealth.SidecarSuffix {
-		api.answers["/v1/catalog/service/"+name] = []*wire.ServiceNode{{Node: "elm", ServiceID: id, ServiceProxy: all[2].Service.Proxy}}
-	}
 	return api
 }
 

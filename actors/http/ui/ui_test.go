@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -60,7 +61,7 @@ func cluster(name string) *fakeAPI {
 		{Node: node, Service: &wire.NodeService{ID: "b", Service: name, Tags: []string{name}, Meta: map[string]string{name: name}, Address: "10.0.0.2"}, Checks: wire.HealthChecks{bad}},
 	}
 	return &fakeAPI{answers: map[string]any{
-		"/v1/internal/ui/services":   wire.ListServices(instances, nil),
+		"/v1/internal/ui/services":   servicehealth.Summarize(instances, nil),
 		"/v1/health/state/critical":  wire.HealthChecks{bad},
 		"/v1/health/service/" + name: instances,
 		"/v1/health/state/warning":   wire.HealthChecks{},
@@ -69,6 +70,14 @@ func cluster(name string) *fakeAPI {
 		"/v1/catalog/datacenters":    []string{"dc1", "dc2"},
 		"/v1/acl/token/self":         map[string]string{"AccessorID": "a1", "Description": name},
 	}}
+}
+
+// passAllChecks removes the failing checks from the lists.
+func (f *fakeAPI) passAllChecks() {
+	f.answers["/v1/health/state/critical"] = wire.HealthChecks{}
+	for _, s := range f.answers[summariesPath].([]*servicehealth.Summary) {
+		s.Failing = nil
+	}
 }
 
 func handler(api http.Handler) http.Handler {

@@ -5,7 +5,6 @@ package servicehealth
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -41,16 +40,30 @@ func Harm(c *wire.HealthCheck) int {
 // ByHarm compares checks by Harm.
 func ByHarm(a, b *wire.HealthCheck) int { return cmp.Compare(Harm(a), Harm(b)) }
 
+// Reason returns the check that decides the state of one instance or node, or nil if all checks pass. Maintenance outranks failures,
+// because stopping a service is what maintenance is for.
+func Reason(checks wire.HealthChecks) (worst *wire.HealthCheck) {
+	for _, c := range checks {
+		switch {
+		case Badness(c.Status) == 0 && IsMaintenance(c):
+			return c
+		case c.Status != wire.HealthPassing && (worst == nil || ByHarm(c, worst) < 0):
+			worst = c
+		}
+	}
+	return worst
+}
+
 // StateOf returns the state of an instance or a node with these checks: a status, or wire.HealthMaint.
 func StateOf(checks wire.HealthChecks) string {
-	if len(checks) == 0 {
+	switch c := Reason(checks); {
+	case c == nil:
 		return wire.HealthPassing
-	}
-	worst := slices.MinFunc(checks, ByHarm)
-	if Badness(worst.Status) == 0 && IsMaintenance(worst) {
+	case Badness(c.Status) == 0 && IsMaintenance(c):
 		return wire.HealthMaint
+	default:
+		return Statuses[Badness(c.Status)]
 	}
-	return Statuses[Badness(worst.Status)]
 }
 
 // checked matches the prefix of a check's output that only names the check's target.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,8 +20,6 @@ const (
 	ProxyCheckType = "proxy"
 	// SidecarSuffix turns an instance's name and ID into its sidecar's name and ID, unless the registration sets others.
 	SidecarSuffix = "-sidecar-proxy"
-	// MaxProxyLookups limits the reads with which a list finds the instances behind failing proxies with other names.
-	MaxProxyLookups = 24
 )
 
 // IsProxyFault reports whether a failing check is about the proxy itself, and not about its node or the service behind it.
@@ -43,74 +42,67 @@ func checkOfProxy(c *wire.HealthCheck, service, id string) *wire.HealthCheck {
 // ProxyChecks returns a proxy's failing checks as checks of the instance behind it. It returns nil for any other kind of service.
 func ProxyChecks(s *wire.NodeService, checks wire.HealthChecks) (all wire.HealthChecks) {
 	for _, c := range checks {
-		if s.Kind == wire.ServiceKindConnectProxy && s.Proxy.DestinationServiceID != "" && IsProxyFault(c) {
-			all = append(all, checkOfProxy(c, s.Proxy.DestinationServiceName, s.Proxy.DestinationServiceID))
+		if IsProxyFault(c) && destinationID(s) != "" {
+			all = append(all, checkOfProxy(c, s.Proxy.DestinationServiceName, destinationID(s)))
 		}
 	}
 	return all
 }
 
-// WithProxies moves the failing checks of proxies to the instances behind them. A proxy whose instance is unknown keeps its checks.
-// lookup returns the instances of a proxy service. It is called only for failing proxies without the usual name and ID.
-func (f *Failing) WithProxies(summaries []*wire.ServiceSummary, lookup func(name string) []Proxy) *Failing {
-	kinds, sites := map[string]wire.ServiceKind{}, map[site]bool{}
-	for _, s := range summaries {
-		if s.PeerName == "" {
-			kinds[s.Name] = s.Kind
-			for _, node := range s.Nodes {
-				sites[site{s.Name, node}] = true
-			}
-		}
+// destinationID returns the ID of the instance behind a proxy, or "". If the registration omits it, a sidecar's usual ID implies it.
+func destinationID(s *wire.NodeService) string {
+	switch id, usual := strings.CutSuffix(s.ID, SidecarSuffix); {
+	case s.Kind != wire.ServiceKindConnectProxy:
+		return ""
+	case s.Proxy.DestinationServiceID == "" && usual:
+		return id
+	default:
+		return s.Proxy.DestinationServiceID
 	}
-	var kept, moved wire.HealthChecks
-	others := map[string]wire.HealthChecks{} // by the name of the proxy
-	for _, c := range f.All {
-		service, usualName := strings.CutSuffix(c.ServiceName, SidecarSuffix)
-		id, usualID := strings.CutSuffix(c.ServiceID, SidecarSuffix)
-		switch {
-		case kinds[c.ServiceName] != wire.ServiceKindConnectProxy || !IsProxyFault(c):
-			kept = append(kept, c)
-		case usualName && usualID && sites[site{service, c.Node}]:
-			moved = append(moved, checkOfProxy(c, service, id))
-		default:
-			others[c.ServiceName] = append(others[c.ServiceName], c)
-		}
-	}
-	for i, name := range slices.Sorted(maps.Keys(others)) {
-		targets := map[[2]string]ProxyTarget{}
-		if i < MaxProxyLookups {
-			for _, p := range lookup(name) {
-				targets[[2]string{p.Node, p.ServiceID}] = p.ServiceProxy
-			}
-		}
-		for _, c := range others[name] {
-			if to := targets[[2]string{c.Node, c.ServiceID}]; to.DestinationServiceID != "" && sites[site{to.DestinationServiceName, c.Node}] {
-				moved = append(moved, checkOfProxy(c, to.DestinationServiceName, to.DestinationServiceID))
-			} else {
-				kept = append(kept, c)
-			}
-		}
-	}
-	return NewFailing(append(kept, moved...)) // an instance's own failure comes first, and so remains its reason
 }
 
-// ProxyTarget names the instance behind a proxy.
-type ProxyTarget struct{ DestinationServiceName, DestinationServiceID string }
+// Key identifies an instance. Like the catalog, it ignores case.
+type Key struct{ node, service, id string }
 
-// Proxy holds the fields of /v1/catalog/service that link a proxy to its instance.
-type Proxy struct {
-	Node, ServiceID string
-	ServiceProxy    ProxyTarget
+// KeyOf returns an instance's key.
+func KeyOf(n *wire.CheckServiceNode) Key {
+	return Key{identity.Fold(n.Node.Node), identity.Fold(n.Service.Service), identity.Fold(n.Service.ID)}
 }
 
-// AddProxyChecks appends the failing checks of a service's proxies to the checks of its instances.
-func AddProxyChecks(all, proxies []*wire.CheckServiceNode) {
-	failing := map[[2]string]wire.HealthChecks{}
+// DestinationOf returns the key of the instance behind a proxy.
+func DestinationOf(p *wire.CheckServiceNode) Key {
+	return Key{identity.Fold(p.Node.Node), identity.Fold(p.Service.Proxy.DestinationServiceName), identity.Fold(destinationID(p.Service))}
+}
+
+// AddProxyChecks adds the failing checks of proxies to the instances behind them, without modifying the previous lists of checks. Both
+// arguments may contain any kind of service. It returns the failing proxies that have no instance.
+func AddProxyChecks(all, proxies []*wire.CheckServiceNode) (orphans []*wire.CheckServiceNode) {
+	failing := map[Key][]*wire.CheckServiceNode{}
 	for _, p := range proxies {
-		id := [2]string{p.Node.Node, p.Service.Proxy.DestinationServiceID}
-		failing[id] = append(failing[id], ProxyChecks(p.Service, p.Checks)...)
+		if p.Service.Kind == wire.ServiceKindConnectProxy && Reason(p.Checks) != nil {
+			failing[DestinationOf(p)] = append(failing[DestinationOf(p)], p)
+		}
 	}
 	for _, n := range all {
-		n.Checks = append(n.Checks, failing[[2]string{n.Node.Node, n.Service.ID}]...)
+		if len(failing) == 0 || n.Service.Kind == wire.ServiceKindConnectProxy {
+			continue
+		}
+		key := KeyOf(n)
+		for _, p := range failing[key] {
+			n.Checks = slices.Concat(n.Checks, ProxyChecks(p.Service, p.Checks)) // an instance's own failure remains its reason
+			addAliases(n, p)
+		}
+		delete(failing, key)
+	}
+	orphans = slices.Concat(slices.Collect(maps.Values(failing))...)
+	return slices.DeleteFunc(orphans, func(p *wire.CheckServiceNode) bool { return !slices.ContainsFunc(p.Checks, IsProxyFault) })
+}
+
+// addAliases adds a proxy's alias checks that are worse than its instance. Usually they only repeat the instance's status.
+func addAliases(n, proxy *wire.CheckServiceNode) {
+	for _, c := range proxy.Checks {
+		if c.Type == "alias" && Badness(c.Status) < Badness(StateOf(n.Checks)) {
+			n.Checks = append(slices.Clip(n.Checks), checkOfProxy(c, n.Service.Service, n.Service.ID))
+		}
 	}
 }

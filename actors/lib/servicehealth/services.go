@@ -11,37 +11,37 @@ import (
 type Service struct {
 	Name string
 	Counts
-	Checks wire.HealthChecks // the failing checks of its instances, their nodes and their proxies, the worst first
+	Checks wire.HealthChecks // the failing checks of its instances, their nodes and their proxies, starting with the worst instance's reason
 }
 
-// NewService evaluates a service from the checks of each of its instances.
+// NewService decides a service's health from the checks of each of its instances, after AddProxyChecks.
 func NewService(name string, instances []wire.HealthChecks) Service {
-	s, seen := Service{Name: name}, map[[2]string]bool{} // instances on one node share its checks
+	s := Service{Name: name}
+	var reasons, others wire.HealthChecks
 	for _, checks := range instances {
 		s.Add(StateOf(checks))
-		for _, c := range checks {
-			if id := [2]string{c.Node, c.CheckID}; c.Status != wire.HealthPassing && !seen[id] {
-				seen[id] = true
-				s.Checks = append(s.Checks, c)
-			}
+		if c := Reason(checks); c != nil {
+			reasons, others = append(reasons, c), append(others, checks...)
 		}
 	}
-	slices.SortStableFunc(s.Checks, ByHarm)
+	slices.SortStableFunc(reasons, ByHarm)
+	slices.SortStableFunc(others, ByHarm)
+	seen := map[[2]string]bool{} // instances on one node share its checks
+	for _, c := range slices.Concat(reasons, others) {
+		if id := [2]string{c.Node, c.CheckID}; c.Status != wire.HealthPassing && !seen[id] {
+			seen[id] = true
+			s.Checks = append(s.Checks, c)
+		}
+	}
 	return s
 }
 
-// List evaluates a datacenter's services, and sorts them worst first. WithProxies describes lookup.
-func List(summaries []*wire.ServiceSummary, failing wire.HealthChecks, lookup func(name string) []Proxy) (all []Service) {
-	f := NewFailing(failing).WithProxies(summaries, lookup)
+// List evaluates the listed services, and sorts them worst first.
+func List(summaries []*Summary) (all []Service) {
 	for _, s := range summaries {
-		if !f.Listed(s) {
-			continue
+		if s.Listed {
+			all = append(all, NewService(s.Name, s.InstanceChecks()))
 		}
-		var instances []wire.HealthChecks
-		for _, checks := range f.Instances(s) {
-			instances = append(instances, checks)
-		}
-		all = append(all, NewService(s.Name, instances))
 	}
 	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(a.Compare(b.Counts), cmp.Compare(a.Name, b.Name)) })
 	return all

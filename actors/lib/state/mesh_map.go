@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -31,7 +32,6 @@ type mapper struct {
 	datacenter string
 	services   map[identity.Key]*mapped
 	targets    map[identity.Key][]*wire.DiscoveryTarget // each service's chain targets
-	unhealthy  []unhealthyProxy                         // proxies whose checks are not passing
 }
 
 // mapped is a service of a map.
@@ -40,12 +40,6 @@ type mapped struct {
 	in    bool // the service is in the mesh
 	calls map[call]*wire.MeshCall
 	mode  *string // cached by defaultMode
-}
-
-// unhealthyProxy is a proxy whose checks are not passing, which also affects its service instance.
-type unhealthyProxy struct {
-	of     nodeService
-	status string
 }
 
 type call struct{ to, datacenter, peer, via string }
@@ -62,10 +56,14 @@ func (m *mapper) service(name string) *mapped {
 
 // addInstances counts the instances of the services and gateways by their health, and adds the upstreams of the proxies.
 func (m *mapper) addInstances() {
+	var all wire.CheckServiceNodes
 	for n := range scan[wire.CheckServiceNode](m.tx, tableInstances, byID+prefixOf) {
-		status := worstStatus(n.Checks)
+		all = append(all, *n)
+	}
+	servicehealth.LinkProxies(all)
+	for _, n := range all {
 		if n.Service.Kind == wire.ServiceKindConnectProxy {
-			m.addProxy(n, status)
+			m.addProxy(&n)
 			continue
 		}
 		if n.Service.Service == wire.ConsulServiceName {
@@ -76,40 +74,28 @@ func (m *mapper) addInstances() {
 		native := n.Service.Connect.Native
 		s.in, s.Proxied, s.Transparent = s.in || native || s.Kind != wire.ServiceKindTypical, s.Proxied || native, s.Transparent || native
 		s.Instances++
-		s.count(status, 1)
-	}
-	for _, p := range m.unhealthy {
-		own := m.instance(&p.of)
-		if was := worstStatus(own.Checks); was != wire.HealthCritical && was != p.status {
-			s := m.service(own.Service.Service)
-			s.count(was, -1)
-			s.count(p.status, 1)
-		}
+		s.count(servicehealth.StateOf(n.Checks))
 	}
 }
 
-func (s *mapped) count(status string, n int) {
-	switch status {
-	case wire.HealthCritical:
-		s.Critical += n
+// count counts an instance that does not pass. Callers cannot reach one in maintenance, so it counts as critical.
+func (s *mapped) count(state string) {
+	switch state {
+	case wire.HealthCritical, wire.HealthMaint:
+		s.Critical++
 	case wire.HealthWarning:
-		s.Warning += n
+		s.Warning++
 	}
 }
 
 // addProxy adds a proxy's upstreams.
-func (m *mapper) addProxy(n *wire.CheckServiceNode, status string) {
+func (m *mapper) addProxy(n *wire.CheckServiceNode) {
 	proxy := &n.Service.Proxy
 	if proxy.DestinationServiceName == "" {
 		return
 	}
 	s := m.service(proxy.DestinationServiceName)
 	s.in, s.Proxied = true, true
-	if status != wire.HealthPassing && proxy.DestinationServiceID != "" {
-		if own := first[nodeService](m.tx, tableServices, byID, n.Node.Node, proxy.DestinationServiceID); own != nil {
-			m.unhealthy = append(m.unhealthy, unhealthyProxy{*own, status})
-		}
-	}
 	if !s.Transparent && cmp.Or(string(proxy.Mode), m.defaultMode(s)) == "transparent" {
 		s.Transparent = true
 		m.addDefaults(s)
@@ -150,20 +136,6 @@ func (m *mapper) addDefaults(s *mapped) {
 			m.connect(s, wire.MeshCall{To: u.Name, Peer: u.Peer, Source: wire.MeshCallDefaults})
 		}
 	}
-}
-
-// worstStatus returns the aggregated status of some checks.
-func worstStatus(checks wire.HealthChecks) string {
-	status := wire.HealthPassing
-	for _, c := range checks {
-		switch c.Status {
-		case wire.HealthCritical:
-			return c.Status
-		case wire.HealthWarning:
-			status = c.Status
-		}
-	}
-	return status
 }
 
 // addGateways adds the services behind gateways.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/servicehealth"
@@ -23,6 +24,8 @@ type healthCommand struct {
 	format  cli.Choice
 	passing int
 	wait    time.Duration
+	stable  time.Duration
+	query   healthQuery
 }
 
 func newHealthCommand(ui cli.UI) cli.Command {
@@ -38,11 +41,17 @@ Requires service:read on the services and their proxies, and node:read.
 
 Exits with 0 if all instances pass, 1 if a service is degraded or in
 maintenance, 2 if one is down or not registered, and 3 if the health cannot be
-read. If ACLs hide a part of a healthy result, it also exits with 3.`,
+read. If ACLs hide a part of a healthy result, it also exits with 3.
+
+To gate a deployment, run the second example on each machine after its restart,
+with -passing set to the number of all instances. Without -stable, a result from
+before the restart can end the wait.`,
 			Example: `
 $ consul health
 
-$ consul health -passing=3 -wait=5m web`,
+$ consul health -passing=3 -stable=10s -wait=5m web
+
+$ consul health -tag=v2 web`,
 		}),
 		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
 	}
@@ -50,6 +59,9 @@ $ consul health -passing=3 -wait=5m web`,
 	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
 	c.Flags.IntVar(&c.passing, "passing", 0, "exit with 0 if at least `N` instances of SERVICE pass, and with 2 if fewer do")
 	c.Flags.DurationVar(&c.wait, "wait", 0, "retry for up to `DURATION` until the exit code is 0, also after errors")
+	c.Flags.DurationVar(&c.stable, "stable", 0, "with -wait, count an instance only after it has passed for `DURATION`, plus the time that its checks need to detect a failure")
+	c.Flags.Var(&c.query.tags, "tag", "select the instances of SERVICE with this `TAG`; can be repeated")
+	c.Flags.StringVar(&c.query.filter, "filter", "", "select the instances of SERVICE that match `EXPRESSION`, such as 'Service.Meta.version == \"2\"'")
 	return c
 }
 
@@ -63,7 +75,10 @@ func (c *healthCommand) Run(args []string) int {
 		c.UsageError(err)
 		return exitUnknown
 	}
-	report, err := c.await(cmp.Or(operands...))
+	c.query.service = cmp.Or(operands...)
+	c.query.changes = c.stable > 0
+	c.query.local = c.stable > 0 && c.HTTP.Datacenter == "" // node names can repeat in another datacenter
+	report, err := c.await()
 	if err != nil {
 		c.RequestFailed("reading the health", err)
 		return exitUnknown
@@ -92,21 +107,39 @@ func (c *healthCommand) validate(operands []string) error {
 		return errors.New("-passing needs a number above 0 and a SERVICE")
 	case c.wait < 0:
 		return errors.New("-wait must not be negative")
+	case slices.Contains(c.query.tags, ""), cli.IsGiven(c.Flags, "filter") && c.query.filter == "":
+		return errors.New("-tag and -filter must not be empty; omit them to select all instances")
+	case len(operands) == 0 && (c.query.selects() || c.stable != 0):
+		return errors.New("-tag, -filter and -stable need a SERVICE")
+	case cli.IsGiven(c.Flags, "stable") && (c.stable <= 0 || c.wait <= c.stable):
+		return errors.New("-stable needs a duration above 0 and a longer -wait, such as -stable=10s -wait=5m")
 	default:
 		return nil
 	}
 }
 
 // await reads the health until the exit code would be 0 or -wait has expired, and returns the last result.
-func (c *healthCommand) await(service string) (healthReport, error) {
+func (c *healthCommand) await() (healthReport, error) {
 	deadline, printed := time.Now().Add(c.wait), ""
+	stable := &stability{period: c.stable, required: c.passing}
+	warnTiming := sync.OnceFunc(func() { c.UI.Warn(unknownTiming) })
 	for {
-		report, err := readHealth(c.HTTP, service, statusTimeout)
+		report, err := readHealth(c.HTTP, c.query, statusTimeout)
+		if err != nil {
+			report = healthReport{} // which restarts every instance's period
+		}
+		if c.stable > 0 {
+			report.unstable = stable.observe(report, time.Now())
+			c.query.changes = c.query.changes && (err != nil || report.changes != nil)
+		}
+		if stable.estimated {
+			warnTiming()
+		}
 		exit, reason := report.evaluate(c.passing)
 		if err != nil {
 			exit, reason = exitUnknown, c.HTTP.Explain(err).Error()
 		}
-		if exit == exitPassing || !time.Now().Before(deadline) {
+		if exit == exitPassing || cli.IsInvalidFilter(err) || !time.Now().Before(deadline) {
 			return report, err
 		}
 		if reason != printed {
@@ -122,6 +155,8 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 	switch {
 	case h.empty() && h.partial():
 		return exitUnknown, "No instances are visible to the token."
+	case h.empty() && h.selected:
+		return exitCritical, "No instances match -tag or -filter."
 	case h.empty():
 		return exitCritical, "No instances are registered. `consul catalog services` lists the known services."
 	}
@@ -136,6 +171,8 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 		return exitWarning, worst.Name + " is degraded."
 	case h.filtered:
 		return exitUnknown, "The health is unknown, because the result is incomplete."
+	case h.unstable != "":
+		return exitCritical, worst.Name + " is not stable: " + h.unstable + "."
 	default:
 		return exitPassing, ""
 	}
@@ -145,8 +182,7 @@ const healthUnknown = "unknown"
 
 // word returns a service's health. If it was requested by name, any hidden result is one of its instances or proxies.
 func (h healthReport) word(s servicehealth.Service) string {
-	incomplete := h.named && h.filtered || h.hiddenFailure && !h.complete[s.Name]
-	if incomplete && s.Status() == wire.HealthPassing {
+	if h.filtered && !h.complete[s.Name] && s.Status() == wire.HealthPassing {
 		return healthUnknown
 	}
 	return s.Word()

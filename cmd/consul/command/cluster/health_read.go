@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -19,8 +21,20 @@ type healthReport struct {
 	filtered  bool                    // ACLs hid a service, an instance or a proxy
 	anonymous bool                    // ACLs may have hidden some: agents report that only to callers with a token
 
-	hiddenFailure bool            // ACLs hid a failing check from the list, which may belong to any service
-	complete      map[string]bool // the services that are known to be healthy in spite of that
+	complete map[string]bool // the listed services that are known to be healthy although the list is filtered
+	selected bool            // -tag or -filter applies
+	unstable string          // why -stable is not satisfied
+
+	instances, proxies []*wire.CheckServiceNode             // of a service that was requested by name
+	local              map[string]*servicehealth.TimedCheck // the agent's checks by ID, for -stable
+	changes            []wire.StatusChange                  // for -stable
+}
+
+// healthQuery selects the instances to read. Its zero value selects all services.
+type healthQuery struct {
+	service, filter string
+	tags            cli.List
+	local, changes  bool // also read the agent's checks, and the recent status changes
 }
 
 // healthReader reads one healthReport, through routes that Consul also has.
@@ -32,22 +46,24 @@ type healthReader struct {
 	err      error // the first failure, after which no request is sent
 }
 
-// readHealth reads the health of one service, or of all services if the name is empty. The reads are consistent, so that neither a cache
-// nor an isolated server can report an old result.
-func readHealth(flags *cli.HTTPFlags, service string, timeout time.Duration) (healthReport, error) {
+// readHealth reads the health of one service or of all. The reads are consistent, so that neither a cache nor an isolated server can
+// report an old result.
+func readHealth(flags *cli.HTTPFlags, q healthQuery, timeout time.Duration) (healthReport, error) {
 	cfg := flags.Config()
 	agent, err := cli.NewClient(cfg)
 	if err != nil {
 		return healthReport{}, err
 	}
-	defer cfg.HttpClient.CloseIdleConnections()
+	direct := *cfg.HttpClient
+	defer direct.CloseIdleConnections()
+	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: direct.Transport, Change: q.addParameters}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	r := &healthReader{agent: agent, options: (&api.QueryOptions{RequireConsistent: true}).WithContext(ctx), hasToken: cfg.Token != ""}
-	if service == "" {
+	if q.service == "" {
 		r.readAll()
 	} else {
-		r.readService(service)
+		r.readService(q)
 	}
 	return r.healthReport, r.err
 }
@@ -66,62 +82,70 @@ func readList[T any](r *healthReader, path string) (list []T) {
 	return list
 }
 
-func (r *healthReader) readService(name string) {
-	instances := readList[*wire.CheckServiceNode](r, "/v1/health/service/"+name)
-	if len(instances) > 0 {
-		servicehealth.AddProxyChecks(instances, readList[*wire.CheckServiceNode](r, "/v1/health/connect/"+name))
+// addParameters adds the parameters that the client's raw queries cannot send. Agents ignore parameters that they do not know.
+func (q healthQuery) addParameters(r *http.Request) {
+	query := r.URL.Query()
+	switch path := r.URL.Path; {
+	case strings.Contains(path, "/v1/health/service/"):
+		query["tag"] = q.tags
+		if q.filter != "" {
+			query.Set("filter", q.filter)
+		}
+	case strings.HasSuffix(path, "/v1/internal/ui/services"):
+		query.Set("health", "")
+	case strings.HasSuffix(path, "/v1/agent/checks"):
+		query.Set("timing", "")
 	}
+	r.URL.RawQuery = query.Encode()
+}
+
+func (q healthQuery) selects() bool { return q.filter != "" || len(q.tags) > 0 }
+
+func (r *healthReader) readService(q healthQuery) {
+	r.instances = readList[*wire.CheckServiceNode](r, "/v1/health/service/"+q.service)
+	if len(r.instances) > 0 {
+		r.proxies = readList[*wire.CheckServiceNode](r, "/v1/health/connect/"+q.service)
+	}
+	servicehealth.AddProxyChecks(r.instances, r.proxies)
 	var checks []wire.HealthChecks
-	for _, n := range instances {
+	for _, n := range r.instances {
 		checks = append(checks, n.Checks)
 	}
-	r.named, r.services = true, []servicehealth.Service{servicehealth.NewService(name, checks)}
+	r.named, r.selected, r.services = true, q.selects(), []servicehealth.Service{servicehealth.NewService(q.service, checks)}
+	if q.changes && r.err == nil {
+		_, _ = r.agent.Raw().Query("/v1/health/changes", &r.changes, r.options) // Consul lacks it, which leaves the checks' indexes
+	}
+	if q.local && r.err == nil {
+		_, r.err = r.agent.Raw().Query("/v1/agent/checks", &r.local, r.options)
+	}
 }
 
-// readAll reads the critical checks last, so that it does not miss a check that is added or gets worse between the requests.
+// readAll reads the summaries. Consul and releases up to 0.7.0 omit their health, which then takes the much larger list of nodes.
 func (r *healthReader) readAll() {
-	summaries := readList[*wire.ServiceSummary](r, "/v1/internal/ui/services")
-	if slices.ContainsFunc(summaries, func(s *wire.ServiceSummary) bool { return len(s.Nodes) != s.InstanceCount }) {
-		r.locateInstances(summaries)
-	}
-	filtered := r.filtered
-	r.filtered = false
-	warning := readList[*wire.HealthCheck](r, "/v1/health/state/warning")
-	critical := readList[*wire.HealthCheck](r, "/v1/health/state/critical")
-	r.hiddenFailure, r.filtered = r.filtered, r.filtered || filtered
-	r.services = servicehealth.List(summaries, append(critical, warning...), func(name string) []servicehealth.Proxy {
-		return readList[servicehealth.Proxy](r, "/v1/catalog/service/"+name)
-	})
-}
-
-// locateInstances gives each summary one node name per instance. Consul names a node only once, however many instances it runs.
-func (r *healthReader) locateInstances(summaries []*wire.ServiceSummary) {
-	type node struct {
-		Node, PeerName string
-		Services       []struct{ Service string }
-	}
-	nodes := map[[2]string][]string{}
-	for _, n := range readList[node](r, "/v1/internal/ui/nodes") {
-		for _, s := range n.Services {
-			id := [2]string{n.PeerName, s.Service}
-			nodes[id] = append(nodes[id], n.Node)
+	summaries := readList[*servicehealth.Summary](r, "/v1/internal/ui/services")
+	if len(summaries) > 0 && !slices.ContainsFunc(summaries, func(s *servicehealth.Summary) bool { return s.Listed }) {
+		var instances wire.CheckServiceNodes
+		filtered := r.filtered
+		for _, n := range readList[*wire.NodeInfo](r, "/v1/internal/ui/nodes") {
+			if n.PeerName == "" {
+				instances = append(instances, servicehealth.InstancesOn(n)...)
+			}
 		}
+		summaries, r.filtered = servicehealth.Summarize(instances, nil), filtered // a hidden node without instances does not matter
 	}
-	for _, s := range summaries {
-		s.Nodes = nodes[[2]string{s.PeerName, s.Name}]
-	}
+	r.services = servicehealth.List(summaries)
 }
 
 // maxHealthLookups limits the services that confirmHealthy reads.
 const maxHealthLookups = 24
 
-// confirmHealthy reads services that seem healthy by name, if ACLs hid a failing check. Only that shows whose instances or proxies are hidden.
+// confirmHealthy reads services that seem healthy by name, if ACLs filtered the list. Only that shows whose instances or proxies are hidden.
 func (h *healthReport) confirmHealthy(flags *cli.HTTPFlags, timeout time.Duration) {
 	h.complete = map[string]bool{}
 	deadline := time.Now().Add(timeout)
 	for _, s := range h.services {
-		if h.hiddenFailure && s.Status() == wire.HealthPassing && len(h.complete) < maxHealthLookups {
-			one, err := readHealth(flags, s.Name, time.Until(deadline))
+		if h.filtered && !h.named && s.Status() == wire.HealthPassing && len(h.complete) < maxHealthLookups {
+			one, err := readHealth(flags, healthQuery{service: s.Name}, time.Until(deadline))
 			exit, _ := one.evaluate(0)
 			h.complete[s.Name] = err == nil && exit == exitPassing
 		}

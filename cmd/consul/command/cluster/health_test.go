@@ -37,6 +37,11 @@ func TestHealthOfService(t *testing.T) {
 		{"web", "not JSON", "Error reading the health", 3},
 		{"-passing=1", "", "-passing needs", 3},
 		{"-passing=0 web", "", "-passing needs", 3},
+		{"-tag=v2", "", "need a SERVICE", 3},
+		{"-tag= web", "", "must not be empty", 3},
+		{"-filter= web", "", "must not be empty", 3},
+		{"-stable=10s web", "", "a longer -wait", 3},
+		{"-stable=0s -wait=1s web", "", "above 0", 3},
 		{"-wait=-1s", "", "must not be negative", 3},
 	} {
 		exit, stdout, stderr, _ := clitest.Run(t, Commands, "health "+tt.args, map[string]string{
@@ -49,20 +54,22 @@ func TestHealthOfService(t *testing.T) {
 }
 
 func TestHealthRequestsDoNotGrow(t *testing.T) {
+	const failing = `{"Node":"a","ServiceID":"x7","Status":"critical","Output":"full"}`
 	for _, tt := range []struct {
-		nodes    string
+		listed   bool // Consul and earlier releases ignore ?health
 		requests int
-	}{{`"a","a"`, 3}, {`"a"`, 4}} { // Consul names each node once
+	}{{true, 1}, {false, 2}} {
 		var summaries, instances []string
 		for i := range 500 {
-			summaries = append(summaries, fmt.Sprintf(`{"Name":"s%d","InstanceCount":2,"Nodes":[%s]}`, i, tt.nodes))
-			instances = append(instances, fmt.Sprintf(`{"Service":"s%d"},{"Service":"s%[1]d"}`, i))
+			summaries = append(summaries, fmt.Sprintf(`{"Name":"s%d","Listed":%t,"Nodes":["a","a"]}`, i, tt.listed))
+			instances = append(instances, fmt.Sprintf(`{"Service":"s%d","ID":"x%[1]d"},{"Service":"s%[1]d","ID":"y%[1]d"}`, i))
+		}
+		if tt.listed {
+			summaries[7] = `{"Failing":{"a":[[` + failing + `]]},` + summaries[7][1:]
 		}
 		exit, stdout, _, requests := clitest.Run(t, Commands, "health", map[string]string{
-			"GET /v1/internal/ui/services":  "[" + strings.Join(summaries, ",") + "]",
-			"GET /v1/internal/ui/nodes":     `[{"Node":"a","Services":[` + strings.Join(instances, ",") + "]}]",
-			"GET /v1/health/state/warning":  "[]",
-			"GET /v1/health/state/critical": `[{"Node":"a","ServiceName":"s7","ServiceID":"x","Status":"critical","Output":"full"}]`,
+			"GET /v1/internal/ui/services": "[" + strings.Join(summaries, ",") + "]",
+			"GET /v1/internal/ui/nodes":    `[{"Node":"a","Checks":[` + failing + `],"Services":[` + strings.Join(instances, ",") + "]}]",
 		})
 		if exit != 1 || len(requests) != tt.requests || !strings.Contains(stdout, "Reason\ns7       degraded  1/2      a: full\ns0 ") {
 			t.Errorf("exit code %d after %q:\n%.200s", exit, requests, stdout)
@@ -89,12 +96,12 @@ func TestHealthWaitsThroughErrors(t *testing.T) {
 func TestHealthListWithHiddenProxy(t *testing.T) {
 	var summaries []string
 	for i := range 30 {
-		summaries = append(summaries, fmt.Sprintf(`{"Name":"s%02d","InstanceCount":1,"Nodes":["a"]}`, i))
+		summaries = append(summaries, fmt.Sprintf(`{"Name":"s%02d","Listed":true,"Nodes":["a"]}`, i))
 	}
 	for _, tt := range []struct {
-		hiddenState, first string
+		hiddenProxy, first string
 		unknown, requests  int
-	}{{"critical", "unknown", 7, 51}, {"warning", "unknown", 7, 51}, {"passing", "healthy", 0, 3}} {
+	}{{"s00", "unknown", 7, 49}, {"other", "healthy", 6, 49}} {
 		var requests atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			requests.Add(1)
@@ -103,7 +110,7 @@ func TestHealthListWithHiddenProxy(t *testing.T) {
 			case path == "/v1/internal/ui/services":
 				w.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
 				fmt.Fprint(w, "["+strings.Join(summaries, ",")+"]")
-			case path == "/v1/health/state/"+tt.hiddenState, path == "/v1/health/connect/s00":
+			case path == "/v1/health/connect/"+tt.hiddenProxy:
 				w.Header().Set("X-Consul-Results-Filtered-By-ACLs", "true")
 				fmt.Fprint(w, "[]")
 			case strings.HasPrefix(path, "/v1/health/service/"):

@@ -112,7 +112,7 @@ func (c *statusCommand) services(status *statusrpc.Status) servicesLine {
 	if status.Leader == "" {
 		return servicesLine{}
 	}
-	report, err := readHealth(c.HTTP, "", servicesTimeout)
+	report, err := readHealth(c.HTTP, healthQuery{}, servicesTimeout)
 	switch {
 	case err != nil:
 		return servicesLine{text: "unknown; run `consul health`"}

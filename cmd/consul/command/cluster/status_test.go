@@ -55,10 +55,8 @@ Hidden by ACLs: 2.`, 2},
 
 func TestStatusKeepsItsExitCodeIfAServiceIsDown(t *testing.T) {
 	exit, stdout, _, _ := clitest.Run(t, Commands, "status", map[string]string{
-		"GET /v1/operator/status":       `{"Health":"passing","Leader":"a"}`,
-		"GET /v1/internal/ui/services":  `[{"Name":"web","InstanceCount":1,"Nodes":["a"]}]`,
-		"GET /v1/health/state/warning":  "[]",
-		"GET /v1/health/state/critical": `[{"Node":"a","Status":"critical"}]`,
+		"GET /v1/operator/status":      `{"Health":"passing","Leader":"a"}`,
+		"GET /v1/internal/ui/services": `[{"Name":"web","Listed":true,"Nodes":["a"],"Failing":{"a":[[{"Status":"critical"}]]}}]`,
 	})
 	if exit != 0 || !strings.Contains(stdout, "1 of 1 down\n\nRun `consul health`") {
 		t.Errorf("exit code %d:\n%s", exit, stdout)

@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+const (
+	// syncAllowance is the time allowed for a probe's scheduling, and for its result to reach the catalog.
+	syncAllowance = 2 * time.Second
+	// maxReadCredit limits how much of the time between two reads counts. A stalled agent may not have run its checks either.
+	maxReadCredit = 2 * healthPollInterval
+
+	unknownTiming = "WARNING: the agent reports no timing for this service's checks, so -stable must also cover any TTL and " +
+		"failures_before_critical. Only the instance's own agent reports it, in releases after 0.7.0 and without -datacenter."
+)
+
+// stability implements -stable. The catalog does not record when a check last ran, so a passing result proves nothing until the check
+// has had time to fail.
+type stability struct {
+	period   time.Duration
+	required int // 0: all instances
+
+	lastRead  time.Time
+	streaks   map[servicehealth.Key]streak
+	estimated bool // all detection times come from the catalog, which lacks TTLs and thresholds
+}
+
+// streak is the time for which an instance has passed without interruption.
+type streak struct {
+	length     time.Duration
+	checks     wire.HealthChecks // of the instance, its node and its proxies, at the last read
+	lastChange time.Time         // of any check's status, by the servers' clock
+}
+
+// observe records a read. It returns why too few instances are stable, or "".
+func (s *stability) observe(h healthReport, now time.Time) (reason string) {
+	previous, credit := s.streaks, min(now.Sub(s.lastRead), maxReadCredit)
+	s.streaks, s.lastRead = map[servicehealth.Key]streak{}, now
+	proxyChecks := map[servicehealth.Key]wire.HealthChecks{}
+	for _, p := range h.proxies {
+		key := servicehealth.DestinationOf(p)
+		proxyChecks[key] = append(proxyChecks[key], p.Checks...)
+	}
+	stable, timed := 0, false
+	for _, n := range h.instances {
+		key, name := servicehealth.KeyOf(n), n.Service.ID+" on "+n.Node.Node
+		checks := slices.Concat(n.Checks, proxyChecks[key])
+		local := h.localChecks(n, checks)
+		timed = timed || slices.ContainsFunc(local, func(c *servicehealth.TimedCheck) bool { return c.ServiceID != "" && c.DetectionTime > 0 })
+		if servicehealth.StateOf(n.Checks) != wire.HealthPassing {
+			continue
+		}
+		if problem := unverified(n, local); problem != "" {
+			reason = name + problem
+			continue
+		}
+		current := streak{checks: checks, lastChange: h.lastChange(checks)}
+		if before, known := previous[key]; known && current.continues(before) {
+			current.length = before.length + credit
+		}
+		s.streaks[key] = current
+		if detection := detectionTime(checks, local) + syncAllowance; current.length-detection < s.period {
+			reason = cmp.Or(reason, fmt.Sprintf("%s must keep passing for %s, plus %s for its checks to detect a failure", name, s.period, detection))
+			continue
+		}
+		stable++
+	}
+	s.estimated = len(s.streaks) > 0 && !timed
+	if stable >= cmp.Or(s.required, len(h.instances)) {
+		return ""
+	}
+	return cmp.Or(reason, "too few instances pass")
+}
+
+// continues reports whether the instance kept passing between two reads. A check that was written again without a new output has either
+// failed and recovered, or belongs to a new registration.
+func (s streak) continues(before streak) bool {
+	return !s.lastChange.After(before.lastChange) && slices.EqualFunc(s.checks, before.checks, func(a, b *wire.HealthCheck) bool {
+		return a.CreateIndex == b.CreateIndex && (a.ModifyIndex == b.ModifyIndex || a.Output != b.Output)
+	})
+}
+
+// unverified returns why an instance's passing status in the catalog cannot be trusted, or "".
+func unverified(n *wire.CheckServiceNode, local []*servicehealth.TimedCheck) string {
+	for _, c := range local {
+		if c.Status != wire.HealthPassing {
+			return " fails on its agent, although the catalog does not show that yet: " + servicehealth.Gist(&c.HealthCheck)
+		}
+	}
+	if n.Service.Service != wire.ConsulServiceName && !slices.ContainsFunc(n.Checks, func(c *wire.HealthCheck) bool { return c.ServiceID != "" }) {
+		return " has no check that could detect a failure; register one"
+	}
+	return ""
+}
+
+// detectionTime returns how long the slowest check of an instance or its proxies needs to detect a failure. Node checks do not test a
+// deployment, so their intervals are ignored.
+func detectionTime(checks wire.HealthChecks, local []*servicehealth.TimedCheck) (longest time.Duration) {
+	for _, c := range checks {
+		interval, _ := time.ParseDuration(c.Interval) // empty for a TTL check, and after a direct catalog write
+		timeout, _ := time.ParseDuration(c.Timeout)
+		run := &wire.CheckType{Interval: cmp.Or(interval, c.Definition.Interval), Timeout: cmp.Or(timeout, c.Definition.Timeout), TTL: c.Definition.TTL}
+		if c.Type == "script" || c.Type == "docker" || c.Type == "os_service" {
+			run.ScriptArgs = []string{""} // selects their longer default timeout
+		}
+		if c.ServiceID != "" {
+			longest = max(longest, servicehealth.DetectionTime(run))
+		}
+	}
+	for _, c := range local {
+		if c.ServiceID != "" {
+			longest = max(longest, c.DetectionTime)
+		}
+	}
+	return longest
+}
+
+// localChecks returns the agent's checks of an instance, its node and its proxies, if the instance runs on that agent's node.
+func (h healthReport) localChecks(n *wire.CheckServiceNode, catalog wire.HealthChecks) (all []*servicehealth.TimedCheck) {
+	for _, c := range h.local {
+		sameService := func(other *wire.HealthCheck) bool { return identity.Equal(other.ServiceID, c.ServiceID) }
+		if identity.Equal(c.Node, n.Node.Node) && (c.ServiceID == "" || slices.ContainsFunc(catalog, sameService)) {
+			all = append(all, c)
+		}
+	}
+	slices.SortFunc(all, func(a, b *servicehealth.TimedCheck) int { return cmp.Compare(a.CheckID, b.CheckID) })
+	return all
+}
+
+// lastChange returns when one of the checks last changed its status, as far as the servers remember.
+func (h healthReport) lastChange(checks wire.HealthChecks) time.Time {
+	for _, change := range h.changes { // the latest first
+		if slices.ContainsFunc(checks, func(c *wire.HealthCheck) bool { return c.Node == change.Node && c.CheckID == change.CheckID }) {
+			return change.Time
+		}
+	}
+	return time.Time{}
+}
