@@ -165,11 +165,12 @@ func TestNobodyWaitsInAnActor(t *testing.T) {
 // directory without syncing it. Tests may use them.
 func TestDirectoriesAreDurable(t *testing.T) {
 	fine := map[string]string{
-		"actors/agent/local/persist.go Rename":       "it renames several files, and then syncs their directories",
-		"actors/agent/logs/file.go Rename":           "after a power failure, the last lines may be in the unrotated file",
-		"cmd/consul/command/debug/debug.go MkdirAll": "a capture can be repeated",
-		"messages/lib/durable/durable.go Rename":     "this is the package that syncs",
-		"messages/lib/durable/durable.go MkdirAll":   "this is the package that syncs",
+		"actors/agent/local/persist.go Rename":          "it renames several files, and then syncs their directories",
+		"actors/agent/logs/file.go Rename":              "after a power failure, the last lines may be in the unrotated file",
+		"cmd/consul/command/debug/debug.go MkdirAll":    "a capture can be repeated",
+		"messages/lib/platform/platform_unix.go Rename": "this test checks its callers",
+		"messages/lib/durable/durable.go Rename":        "this is the package that syncs",
+		"messages/lib/durable/durable.go MkdirAll":      "this is the package that syncs",
 	}
 	used := map[string]bool{}
 	eachFile(t, func(path string, f *ast.File) {
@@ -181,10 +182,10 @@ func TestDirectoriesAreDurable(t *testing.T) {
 			if !ok || s.Sel.Name != "Rename" && s.Sel.Name != "MkdirAll" {
 				return true
 			}
-			if id, ok := s.X.(*ast.Ident); ok && id.Name == "os" {
+			if id, ok := s.X.(*ast.Ident); ok && (id.Name == "os" || id.Name == "platform") {
 				use := path + " " + s.Sel.Name
 				if used[use] = true; fine[use] == "" {
-					t.Errorf("%s uses os.%s, which a power failure may undo: use messages/lib/durable", path, s.Sel.Name)
+					t.Errorf("%s uses %s.%s, which a power failure may undo: use messages/lib/durable", path, id.Name, s.Sel.Name)
 				}
 			}
 			return true
