@@ -329,7 +329,7 @@ routing: $(ENVOY)/envoy/_bin/envoy ## Compare both proxies with a model of the r
 	PATH=$$PATH:/usr/sbin $(GOTEST) -exec 'unshare --net' -count=1 -v -timeout 2h ./cmd/consul/e2e/routing -args -envoy $(CURDIR)/$< $(ARGS)
 
 proxies: ## The long forms of routing and parity
-	$(MAKE) routing ARGS="-seed 0 -rounds 3"
+	$(MAKE) routing ARGS="-seed 0 -rounds 3 -rest 16m"
 	$(MAKE) parity ARGS="-idle 4m"
 
 bench-proxies: $(ENVOY)/envoy/_bin/envoy build ## The built-in proxy's speed and memory beside Envoy's

@@ -22,5 +22,8 @@
 // the edits that bring a public service's chain close to a protected service, under a steady stream of requests without a JWT or an
 // intention. None may get through. -case access runs only that mesh.
 //
+// Another mesh stays at rest under a steady load, while its periodic timers fire. No request or stream may fail, no ejection may be
+// forgotten, and connections, pushes, Raft entries and issuers may grow only for a stated reason. -case rest runs only that mesh.
+//
 // A disagreement prints the case's entries and instances, and the flags that run it alone.
 package routing

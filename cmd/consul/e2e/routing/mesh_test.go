@@ -74,14 +74,14 @@ func (m *mesh) check(err error) {
 	}
 }
 
-func (m *mesh) startAgents() {
+func (m *mesh) startAgents(flags ...string) {
 	start := func(name, dc string, server bool, args ...string) *agenttest.Agent {
 		primary := dc1
 		if m.peered {
 			primary = dc
 		}
 		config := fmt.Sprintf("primary_datacenter = %q\nacl { enable_token_replication = true }%s", primary, agentConfig)
-		args = slices.Concat(args, agenttest.ACLs(managementToken, "agent", "replication", "dns"), []string{"-datacenter", dc, "-hcl", config})
+		args = slices.Concat(args, flags, agenttest.ACLs(managementToken, "agent", "replication", "dns"), []string{"-datacenter", dc, "-hcl", config})
 		return agenttest.Start(m.t, agenttest.Options{Name: name, GRPC: true, Peering: server && m.peered, Token: managementToken, Args: args})
 	}
 	s1 := start("s1", dc1, true, agenttest.Bootstrap()...)

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
@@ -15,13 +16,14 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "the random seed of the first round; 0: a new one")
 	rounds    = flag.Uint64("rounds", 1, "the number of rounds, each with the next seed and a new mesh")
-	onlyCases = flag.String("case", "", "run only the cases that match `REGEXP`, such as c07 or protocol=tcp; access: only the access check")
+	onlyCases = flag.String("case", "", "run only the cases that match `REGEXP`, such as c07 or protocol=tcp; access or rest: only that check")
 	onlyPlane = flag.String("proxy", "", "run only this proxy as caller and gateway, and Envoy sidecars only with envoy: built-in or envoy")
 	wait      = flag.Duration("wait", agenttest.Patience, "how long the proxies have to converge after an event")
+	restFor   = flag.Duration("rest", 200*time.Second, "how long the mesh at rest is observed")
 )
 
-// accessCase is the value of -case that selects checkAccess.
-const accessCase = "access"
+// These values of -case select checkAccess and checkRest.
+const accessCase, restCase = "access", "rest"
 
 // meshes divides the cases by entry point. Transparent proxies and mesh gateways watch every service, so a single mesh would need
 // several times the CPU time.
@@ -52,7 +54,10 @@ func TestRoutingAgrees(t *testing.T) {
 			t.Run("access with "+p.name, func(t *testing.T) { checkAccess(t, p) })
 		}
 	}
-	if *onlyCases != accessCase {
+	if *onlyCases == "" || *onlyCases == restCase {
+		t.Run("at rest", func(t *testing.T) { checkRest(t, planes) })
+	}
+	if *onlyCases != accessCase && *onlyCases != restCase {
 		runRounds(t, planes)
 	}
 }
