@@ -43,7 +43,8 @@ func (r *pageRequest) Alarm() *alarm { return r.alarm }
 func alarmText(r *pageRequest) (any, error) {
 	var all []*servicehealth.Summary
 	var services []serviceRow
-	if f, err := r.failing(); err == nil && len(f.All) > 0 && r.glance(&all, summariesPath, "health", "") == nil {
+	err := r.glance(&all, summariesPath, "health", "")
+	if err == nil {
 		services = serviceRows(all)
 	}
 	faults := r.currentFaults(all, faultRefresh)
