@@ -108,7 +108,7 @@ func (r *run) handle(index uint64, result any, log *zap.Logger) {
 	}
 	if err != nil {
 		r.failed.Store(!errors.Is(err, exec.ErrWaitDelay)) // that program succeeded, but its daemon holds the output open
-		log.Error("watch handler failed", zap.Error(err), zap.String("output", output.String()))
+		log.Error("watch handler failed", zap.Error(err), program, zap.String("output", output.String()))
 		return
 	}
 	log.Debug("watch handler ran", zap.Uint64("index", index), zap.String("output", output.String()))

@@ -89,8 +89,8 @@ func (m *merger) checkAbandonedData() {
 		variableWon := used.origin.source == LocalVariable && !datadir.HasData(dir)
 		if (variableLost || variableWon) && datadir.HasData(old) && !samePath(old, dir) {
 			m.problems = append(m.problems, Problem{other.origin.source, other.origin.line, fmt.Sprintf(
-				"data_dir %[1]s contains an agent's data, but %[2]s overrides it with %[3]s; "+
-					"to keep the data, add -data-dir=%[1]s to the command, or to use %[3]s, remove this data_dir", old, used.origin, dir)})
+				"data_dir %[1]s contains an agent's data, but %[2]s takes precedence; "+
+					"to keep the data, add -data-dir=%[1]s to the command, or to use %[2]s, remove this data_dir", old, dir)})
 		}
 	}
 }

@@ -37,7 +37,10 @@ deregistered.
 
 One of -check-http, -check-tcp and -check-ttl adds a health check with the ID
 service:ID. A new check is critical until it first passes. Use a file for
-several checks or other options.`,
+several checks or other options.
+
+Replacing a service keeps its checks, and a replaced check keeps its status until
+its next result. To start over, deregister the service first.`,
 		Example: `
 $ consul services register web.hcl
 Registered service: web

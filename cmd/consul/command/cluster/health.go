@@ -81,6 +81,9 @@ func (c *healthCommand) Run(args []string) int {
 	report, err := c.await()
 	if err != nil {
 		c.RequestFailed("reading the health", err)
+		if cli.IsInvalidFilter(err) {
+			c.UI.Error(`The fields in -filter begin with Service, Node or Checks, as in 'Service.Meta.version == "2"'.`)
+		}
 		return exitUnknown
 	}
 	report.confirmHealthy(c.HTTP, statusTimeout)
@@ -160,7 +163,11 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 	case h.empty():
 		return exitCritical, "No instances are registered. `consul catalog services` lists the known services."
 	}
-	switch worst := h.services[0]; {
+	worst := h.services[0]
+	if h.selected {
+		worst.Name = "The selection of " + worst.Name
+	}
+	switch {
 	case worst.Passing < required:
 		return exitCritical, fmt.Sprintf("%s has %s, but needs %d.", worst.Name, plural.Count(worst.Passing, "passing instance"), required)
 	case h.down() > 1:
