@@ -33,24 +33,26 @@ func (l Local) IsDir(path string) bool { return samePath(path, l.Dir) }
 // find lists the configuration files, including the variable. An existing local.json is read just before the variable: dropping it
 // could disable ACLs.
 func (l Local) find(paths []string, format string) (files []file, warnings []Warning, err error) {
-	if l.Text == "" {
+	if l.Dir == "" {
 		return find(paths, format)
 	}
 	for _, path := range paths {
 		found, more, err := find([]string{path}, format)
 		warnings = append(warnings, more...)
 		named := filepath.Base(path) == localName && l.IsDir(filepath.Dir(path))
-		onlyVariable := named && errors.Is(err, fs.ErrNotExist)
+		onlyVariable := named && l.Text != "" && errors.Is(err, fs.ErrNotExist)
 		if err != nil && !onlyVariable {
 			return nil, warnings, err
 		}
-		if named || l.IsDir(path) {
+		if l.Text != "" && (named || l.IsDir(path)) {
 			at := slices.IndexFunc(found, func(f file) bool { return filepath.Base(f.path) > localName })
 			if at < 0 {
 				at = len(found)
 			}
 			found = slices.Insert(found, at, file{path: LocalVariable, format: formatHCL, text: l.Text})
 		}
+		// A command can name a file of the image's directory again. Reading it twice would duplicate its watches and other lists.
+		files = slices.DeleteFunc(files, func(f file) bool { return named && f.text != "" || samePath(f.path, path) })
 		files = append(files, found...)
 	}
 	return files, warnings, nil

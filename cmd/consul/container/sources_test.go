@@ -89,6 +89,8 @@ func TestSourcesRead(t *testing.T) {
 		{"agent", "[image variable]", ""},
 		{"agent -config-dir=own", "[image variable own]", ""},
 		{"agent -config-dir=own -config-dir=./config", "[own image variable]", ""},
+		{"agent -config-dir=own -config-file=./config/a.json", "[variable own image]", ""},
+		{"agent -config-dir=own -config-file=config/local.json", "[image own variable]", ""},
 		{"agent -config-format=json", "[image variable]", ""},
 		{"agent -datacenter=local", "[image variable]", ""},
 		{"agent -datacenter=other", "[image variable]", "datacenter is overridden by -datacenter"},
