@@ -1,6 +1,7 @@
 package grpc
 
 import (
+	"crypto/sha256"
 	"errors"
 	"maps"
 	"reflect"
@@ -90,7 +91,8 @@ type snapshotSender struct {
 	host   *Host // nil unless the proxy is registered with this agent
 
 	last        proxy.Snapshot
-	keys        map[string]bool // of the ports that last uses
+	sent        [sha256.Size]byte // the hash of its encoding
+	keys        map[string]bool   // of the ports that last uses
 	viewChanged <-chan struct{}
 }
 
@@ -123,11 +125,14 @@ func (s *snapshotSender) updateHost() {
 	s.last.Host = next
 }
 
+// send skips a snapshot that the proxy already has. A blocking query that times out can repeat its result with a higher index.
 func (s *snapshotSender) send() error {
 	data, err := proxy.Encode(&s.last)
-	if err != nil {
+	hash := sha256.Sum256(data)
+	if err != nil || hash == s.sent {
 		return err
 	}
+	s.sent = hash
 	return s.stream.SendMsg(wrapperspb.Bytes(data))
 }
 
