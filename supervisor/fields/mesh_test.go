@@ -129,7 +129,7 @@ func (w *meshWorld) watchProxies() {
 		if s.Kind != "" && w.proxies[id] == nil {
 			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0"}}
 			w.proxies[id] = p
-			w.mesh.Tell(&messages.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(u.Snapshot) }})
+			w.mesh.Tell(&messages.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(withoutRenewals(u.Snapshot)) }})
 		}
 	}
 }
@@ -291,6 +291,25 @@ func (w *meshWorld) prepareRename(e *example, name string) error {
 		return err
 	}
 	return w.apply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryDelete, Entry: old})
+}
+
+// withoutRenewals copies a snapshot, which may be nil, without the fields that change with time alone.
+func withoutRenewals(snap *proxy.Snapshot) *proxy.Snapshot {
+	if snap == nil {
+		return nil
+	}
+	next := *snap
+	next.Upstreams = nil
+	for _, original := range snap.Upstreams {
+		u := *original
+		u.Targets = map[string]*proxy.Target{}
+		for id, t := range original.Targets {
+			u.Targets[id] = new(*t)
+			u.Targets[id].Renewals, u.Targets[id].GatewaysInformed = 0, false
+		}
+		next.Upstreams = append(next.Upstreams, &u)
+	}
+	return &next
 }
 
 // settle waits until the proxies have the snapshots for all writes.

@@ -89,7 +89,7 @@ func (w *teams) snapshot(id, token string) *proxy.Snapshot {
 	first, agent := make(chan *proxy.Snapshot), builtin.Agent{Logger: zap.NewNop(), Conn: w.conn, Token: func() string { return token }}
 	agent.WatchSnapshots(ctx, proxy.WatchRequest{ID: id}, func(snap *proxy.Snapshot) {
 		select {
-		case first <- snap:
+		case first <- withoutRenewals(snap):
 		case <-ctx.Done():
 		}
 	})

@@ -70,17 +70,23 @@ func (c *pooledConn) closeIfDrained() {
 	}
 }
 
-// nextAge returns the maximum age of a connection that joins others. It doubles with each expired one beyond the first few, so that
-// long streams do not each hold a connection.
-func (c *http2Client) nextAge(others []*pooledConn) time.Duration {
-	const tolerated, maxDoublings = 3, 12
-	expired := 0
-	for _, conn := range others {
-		if conn.expired.Load() {
-			expired++
+// maxExpired limits the expired connections to one address that long streams keep open.
+const maxExpired = 3
+
+// expireLater expires a connection at the maximum age. While too many expired ones are open, it waits for another period.
+func (c *http2Client) expireLater(address string, conn *pooledConn) {
+	time.AfterFunc(c.maxAge, func() {
+		c.mu.Lock()
+		expired := slices.DeleteFunc(slices.Clone(c.conns[address]), func(other *pooledConn) bool { return !other.expired.Load() })
+		c.mu.Unlock()
+		switch {
+		case conn.Err() != nil:
+		case len(expired) >= maxExpired:
+			c.expireLater(address, conn)
+		default:
+			conn.expire()
 		}
-	}
-	return c.maxAge << min(max(expired-tolerated, 0), maxDoublings)
+	})
 }
 
 // http2Dial is a connection attempt, shared by the requests that wait for it.
@@ -194,7 +200,7 @@ func (c *http2Client) run(ctx context.Context, address string, d *http2Dial) {
 	defer d.cancel()
 	d.conn, d.err = c.connect(ctx, address)
 	c.mu.Lock()
-	conn, maxAge := &pooledConn{ClientConn: d.conn}, c.nextAge(c.conns[address])
+	conn := &pooledConn{ClientConn: d.conn}
 	if delete(c.dials, address); d.err == nil {
 		c.conns[address] = append(slices.Clip(c.conns[address]), conn)
 	}
@@ -203,16 +209,14 @@ func (c *http2Client) run(ctx context.Context, address string, d *http2Dial) {
 	if d.err != nil {
 		return
 	}
-	stopExpiry := func() bool { return false }
-	if maxAge > 0 {
-		stopExpiry = time.AfterFunc(maxAge, conn.expire).Stop
+	if c.maxAge > 0 {
+		c.expireLater(address, conn)
 	}
 	changed := func(*http.ClientConn) {
 		if conn.Err() == nil {
 			conn.closeIfDrained()
 			return
 		}
-		stopExpiry()
 		c.forget(address, conn)
 	}
 	d.conn.SetStateHook(changed)

@@ -87,7 +87,7 @@ func TestHTTP2ConnectionsExpire(t *testing.T) {
 		endless     bool
 		dials, open int
 	}{
-		"no limit": {0, false, 1, 1}, "short requests": {time.Minute, false, 20, 0}, "endless streams": {time.Minute, true, 8, 8},
+		"no limit": {0, false, 1, 1}, "short requests": {time.Minute, false, 20, 0}, "endless streams": {time.Minute, true, 4, 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newFrameServer(t, func(f *http2.Framer, _ int32, stream uint32) {

@@ -237,6 +237,28 @@ func (dep leaderOf) watch(ctx context.Context, s *source, deliver func(any, erro
 	s.Watches.Leaderless(ctx, dep.datacenter, func(leaderless bool) { deliver(&leaderless, nil) })
 }
 
+// firstRenewal is how long after a change of instances the connections through mesh gateways are replaced again.
+const firstRenewal = 10 * time.Second
+
+// maxRenewals ends the renewals 70 s after a change, so that nothing happens at rest.
+const maxRenewals = 3
+
+// renewalsOf counts the renewals of a proxy.Target.Generation. Each interval is twice as long as the last.
+type renewalsOf struct{ generation string }
+
+func (renewalsOf) watch(ctx context.Context, _ *source, deliver func(any, error)) {
+	go func() {
+		for renewals := range maxRenewals + 1 {
+			deliver(new(renewals), nil)
+			select {
+			case <-time.After(firstRenewal << renewals):
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+}
+
 // queryOf polls a prepared query.
 type queryOf struct{ name, datacenter string }
 

@@ -36,7 +36,7 @@ func (res *watchResults) imported(snap *proxy.Snapshot, service, peer string, mo
 	}
 	t.Instances = need[proxy.Instances](res, importedInstancesOf{service, peer})
 	if mode == api.MeshGatewayModeLocal {
-		res.throughGateways(t, snap.Datacenter)
+		res.throughGateways(t, snap.Datacenter, false)
 	}
 	return t
 }

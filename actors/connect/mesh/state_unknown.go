@@ -95,7 +95,7 @@ func (res *watchResults) awaits(dep dependency) bool {
 // select clusters by SNI, so a cluster that they keep stays reachable.
 func hidesClusters(snap *proxy.Snapshot, dep dependency, err error) bool {
 	switch dep.(type) {
-	case gatewaysOf, gatewayHealthOf, hiddenGatewaysOf, leaderOf, gatewaysTo, queryOf:
+	case gatewaysOf, gatewayHealthOf, hiddenGatewaysOf, renewalsOf, leaderOf, gatewaysTo, queryOf:
 		return false
 	case instancesOf, importedInstancesOf, imports, entryOf:
 		if i, ok := dep.(instancesOf); ok && i.datacenter != snap.Datacenter {
@@ -114,12 +114,17 @@ func (res *watchResults) omit(snap *proxy.Snapshot, id string, settings *wire.Up
 }
 
 // throughGateways routes a target through a datacenter's mesh gateways.
-func (res *watchResults) throughGateways(t *proxy.Target, datacenter string) {
+func (res *watchResults) throughGateways(t *proxy.Target, datacenter string, onlyPassing bool) {
 	if t.Gateways = need[proxy.Instances](res, gatewaysOf{datacenter}); t.Gateways == nil {
 		t.Instances, t.Gateways = nil, noInstances
 		return
 	}
 	t.LastResort = t.LastResort || !t.Gateways.AnyHealthy(false)
+	if generation := t.Generation(onlyPassing); generation != "" {
+		if renewals := need[int](res, renewalsOf{generation}); renewals != nil {
+			t.Renewals, t.GatewaysInformed = *renewals, *renewals > 0
+		}
+	}
 }
 
 // isTrue returns a dependency's boolean result, or false while it is unknown.

@@ -128,11 +128,9 @@ func TestConnectionsThroughGatewaysAreReplaced(t *testing.T) {
 			{"a deregistration", func() { f.update(func(tx *state.Tx) error { tx.DeleteService("n1", "db-1"); return nil }) }},
 		} {
 			event.apply()
-			expect("after "+event.name, 9*time.Second, 1)
-			time.Sleep(time.Hour)
-			if len(w.updates) > 0 {
-				t.Errorf("in the hour after %s, the proxy gets %d snapshots, want none", event.name, len(w.updates))
-			}
+			expect("after "+event.name, firstRenewal-time.Second, 1)
+			expect("at the first renewal after "+event.name, 2*time.Second, 1)
+			expect("in the hour after "+event.name, time.Hour, maxRenewals-1)
 			register("db-2", 2, event.name)
 			expect("after a change of tags", time.Minute, 0)
 		}

@@ -136,9 +136,9 @@ func (res *watchResults) target(snap *proxy.Snapshot, t *wire.DiscoveryTarget) *
 	case api.MeshGatewayModeLocal:
 		down := res.isTrue(gatewayHealthOf{there}) && !res.isTrue(hiddenGatewaysOf{there})
 		found.LastResort = down || found.LastResort
-		res.throughGateways(found, snap.Datacenter)
+		res.throughGateways(found, snap.Datacenter, t.Subset.OnlyPassing)
 	case api.MeshGatewayModeRemote:
-		res.throughGateways(found, there)
+		res.throughGateways(found, there, t.Subset.OnlyPassing)
 	}
 	return found
 }

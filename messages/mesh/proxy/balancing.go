@@ -3,8 +3,8 @@ package proxy
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -16,14 +16,15 @@ func HashesSource(lb *api.LoadBalancer) bool {
 }
 
 // Generation changes whenever a proxy must stop reusing its HTTP connections through the target's mesh gateways, and is "" without
-// gateways. A gateway picks an instance once for each connection, so the value depends on the healthy instances.
+// gateways. A gateway picks an instance once for each connection, so the value depends on the healthy instances. It also changes with
+// each renewal, because a gateway that lags behind the proxy sends new connections to the previous instances.
 func (t *Target) Generation(onlyPassing bool) string { return t.fingerprint(true, onlyPassing) }
 
 // gatewayConnectionAge trades the time that requests can reach a previous instance against TLS handshakes between datacenters.
 const gatewayConnectionAge = 20 * time.Second
 
-// MaxConnectionAge returns how long an HTTP connection to the target accepts new requests, or 0 for no limit. A mesh gateway that lags
-// behind the proxy sends a new Generation's connections to the previous instances, and the proxy cannot detect that. t may be nil.
+// MaxConnectionAge returns how long an HTTP connection to the target accepts new requests, or 0 for no limit. Like a renewal, it covers a
+// mesh gateway that lags behind the proxy, but it keeps the pool and the ejections. t may be nil.
 func (t *Target) MaxConnectionAge() time.Duration {
 	if t == nil || t.Gateways == nil {
 		return 0
@@ -31,12 +32,22 @@ func (t *Target) MaxConnectionAge() time.Duration {
 	return gatewayConnectionAge
 }
 
+// WithoutRenewals returns the target for a proxy that applies MaxConnectionAge instead. t may be nil.
+func (t *Target) WithoutRenewals() *Target {
+	if t == nil || t.Gateways == nil {
+		return t
+	}
+	steady := *t
+	steady.Renewals, steady.GatewaysInformed = 0, false
+	return &steady
+}
+
 // Failures identifies the set of unhealthy instances behind a target's mesh gateways, and is "" if there are none.
 //
 // Deprecated: Use Generation, which also changes when an instance leaves the target.
 func (t *Target) Failures(onlyPassing bool) string { return t.fingerprint(false, onlyPassing) }
 
-// fingerprint identifies the healthy or unhealthy instances behind the gateways. It is "" if there are none.
+// fingerprint identifies the renewal and the healthy or unhealthy instances behind the gateways. It is "" if there are none.
 func (t *Target) fingerprint(healthy, onlyPassing bool) string {
 	if t.Gateways == nil || t.Instances == nil {
 		return ""
@@ -55,5 +66,5 @@ func (t *Target) fingerprint(healthy, onlyPassing bool) string {
 	if sum == 0 {
 		return ""
 	}
-	return strconv.FormatUint(sum, 16)
+	return fmt.Sprintf("%x-%d-%t", sum, t.Renewals, t.GatewaysInformed)
 }

@@ -114,7 +114,7 @@ func newTarget(snap *proxy.Snapshot, u *proxy.Upstream, id string, own proxy.ToU
 		to := u.Chain.Targets[id]
 		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
 	}
-	target.generation, target.MaxAge = t.Generation(onlyPassing), t.MaxConnectionAge()
+	target.generation, target.MaxAge = t.WithoutRenewals().Generation(onlyPassing), t.MaxConnectionAge()
 	target.Native = slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool { return n.Service.Connect.Native })
 	if t.Peer != nil {
 		target.Peer = t.Peer.Name

@@ -137,7 +137,7 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, as cluster
 		setHTTPOptions(cluster, s.protocolOf(u.Chain), maxAge)
 		return cluster
 	}, name)
-	c.endpoints(name, u.Targets[id], to.Subset.OnlyPassing)
+	c.endpoints(name, renewedIfHTTP2(u.Targets[id], s.protocolOf(u.Chain)), to.Subset.OnlyPassing)
 }
 
 // canFailOver reports whether a target is followed by a failover target that may have a healthy endpoint. failover may be nil.

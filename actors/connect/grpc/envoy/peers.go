@@ -62,7 +62,7 @@ func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamS
 		}
 	}
 	c.add(Cluster, name, cluster, name)
-	c.endpoints(name, t, false)
+	c.endpoints(name, renewedIfHTTP2(t, protocol), false)
 }
 
 // peerSecret returns the name of the SDS secret with a peer's CA roots.

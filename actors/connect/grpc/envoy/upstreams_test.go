@@ -108,15 +108,30 @@ func TestUpstreamWithFailoverThroughGateways(t *testing.T) {
 	}
 }
 
-func TestOnlyHTTPConnectionsThroughGatewaysExpire(t *testing.T) {
+func TestOnlyHTTP2ConnectionsAreRenewed(t *testing.T) {
+	const cluster = "db.default.dc1.internal.td"
+	for protocol, want := range map[string]bool{"tcp": false, "http": false, "http2": true, "grpc": true} {
+		u := upstreamTo("db", 9191)
+		target := u.Targets["db.default.default.dc1"]
+		u.Chain.Protocol, target.Gateways = protocol, target.Instances
+		before := outgoing(t, sidecarOf(u), Endpoint)[cluster]
+		target.Renewals, target.GatewaysInformed = 1, true
+		after := outgoing(t, sidecarOf(u), Endpoint)[cluster]
+		if renewed := before != after; renewed != want {
+			t.Errorf("%s: a renewal changes %s to %s", protocol, before, after)
+		}
+	}
+}
+
+func TestOnlyHTTP1ConnectionsThroughGatewaysExpire(t *testing.T) {
 	for _, protocol := range []string{"tcp", "http", "http2", "grpc"} {
 		u := upstreamTo("db", 9191) // both clusters use its chain's cache
 		u.Chain.Protocol, u.Settings.Config = protocol, map[string]any{"limits": map[string]any{"max_connections": 5}}
 		for _, gateways := range []*proxy.Instances{nil, {}} {
 			u.Targets["db.default.default.dc1"].Gateways = gateways
-			got, expires := outgoing(t, sidecarOf(u), Cluster)["db.default.dc1.internal.td"], gateways != nil && protocol != "tcp"
+			got, expires := outgoing(t, sidecarOf(u), Cluster)["db.default.dc1.internal.td"], gateways != nil && protocol == "http"
 			for part, want := range map[string]bool{
-				`"maxConnectionDuration":"20s"`: expires, `"maxConnections":5`: !expires || protocol == "http", "http2ProtocolOptions": proxy.UsesHTTP2(protocol),
+				`"maxConnectionDuration":"20s"`: expires, `"maxConnections":5`: true, "http2ProtocolOptions": proxy.UsesHTTP2(protocol),
 			} {
 				if strings.Contains(got, part) != want {
 					t.Errorf("%s, gateways: %t: got %s, want %s: %t", protocol, gateways != nil, got, part, want)

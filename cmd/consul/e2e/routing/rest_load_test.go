@@ -76,6 +76,19 @@ func (m *restMesh) streamer(path restPath) func() error {
 	}
 }
 
+// streamOpener returns a function that opens another stream, and leaves it open.
+func (m *restMesh) streamOpener(path restPath) func() error {
+	return func() error {
+		in, out, err := openStream(m.t.Context(), m.clientOf(path))
+		if err != nil {
+			return err
+		}
+		m.t.Cleanup(func() { out.Close(); in.Close() })
+		realtime.Sleep(connectionAge / 2) // each connection gets a stream
+		return nil
+	}
+}
+
 // openStream opens a TCP connection, a WebSocket or a bidirectional HTTP/2 stream.
 func openStream(ctx context.Context, c *client) (io.ReadCloser, io.WriteCloser, error) {
 	if c.protocol == "tcp" {

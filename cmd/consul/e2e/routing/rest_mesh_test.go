@@ -28,7 +28,7 @@ type restPath struct {
 
 var restPaths = []restPath{
 	{protocol: "http", mode: api.MeshGatewayModeRemote, limit: restClients + 1, accepted: restClients + 5},
-	{protocol: "grpc", mode: api.MeshGatewayModeLocal, limit: 1, accepted: 3}, // the stream's, the current one, and one that drains
+	{protocol: "grpc", mode: api.MeshGatewayModeLocal, limit: 1, accepted: 4}, // the current one, and three expired ones with streams
 	{protocol: "tcp", mode: api.MeshGatewayModeRemote, limit: restClients + 5, accepted: restClients + 5},
 	{protocol: "http", mode: api.MeshGatewayModeNone, limit: restClients + 1, accepted: restClients + 5},
 }

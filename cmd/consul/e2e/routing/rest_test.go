@@ -30,12 +30,16 @@ import (
 // connectionAge is the manual's maximum age of an HTTP connection through a mesh gateway.
 const connectionAge = 20 * time.Second
 
+// renewalWindow covers the renewals that follow a change of instances, the last of them after 70 s.
+const renewalWindow = 75 * time.Second
+
 // checkRest keeps two datacenters under a steady load while nothing changes. docs/design/testing.md lists the timers that fire.
 func checkRest(t *testing.T, planes []plane) {
 	m := startRestMesh(t, planes)
 	for _, path := range m.paths {
 		m.warmUp(path)
 	}
+	realtime.Sleep(renewalWindow) // the mesh is not yet at rest
 	m.addBrokenGateway()
 	before := m.settledCounters()
 	ctx, cancel := context.WithTimeout(t.Context(), *restFor)
@@ -45,6 +49,9 @@ func checkRest(t *testing.T, planes []plane) {
 	var served atomic.Int64
 	for _, path := range m.paths {
 		senders := map[string]func() error{"the stream": m.streamer(path)}
+		if path.protocol == "grpc" {
+			senders["new streams"] = m.streamOpener(path)
+		}
 		for i := range restClients {
 			senders[fmt.Sprint("client ", i)] = m.sender(path)
 		}
@@ -65,8 +72,8 @@ func checkRest(t *testing.T, planes []plane) {
 	t.Logf("%d requests in %v", served.Load(), *restFor)
 }
 
-// checkConnections counts the connections that reach each service. Only HTTP connections through gateways are replaced, and they must
-// be. The services' own limits check the number of concurrent connections.
+// checkConnections counts the connections that reach each service. Only HTTP connections through gateways are replaced, and those of
+// HTTP/1 must be. The services' own limits check the number of concurrent connections.
 func (m *restMesh) checkConnections(ctx context.Context) {
 	seen := map[int]map[string]bool{}
 	for _, path := range m.paths {
@@ -86,7 +93,10 @@ func (m *restMesh) checkConnections(ctx context.Context) {
 	}
 	for _, path := range m.paths {
 		least, most := 1, path.limit
-		if path.protocol != "tcp" && path.mode != api.MeshGatewayModeNone {
+		switch {
+		case path.protocol == "grpc":
+			most = path.accepted + 1 // the warm-up's may expire without a stream
+		case path.protocol == "http" && path.mode != api.MeshGatewayModeNone:
 			ages := int(*restFor / connectionAge)
 			least, most = path.limit*ages/2, path.limit*(ages+2)
 		}
