@@ -165,12 +165,13 @@ func TestNobodyWaitsInAnActor(t *testing.T) {
 // directory without syncing it. Tests may use them.
 func TestDirectoriesAreDurable(t *testing.T) {
 	fine := map[string]string{
-		"actors/agent/local/persist.go Rename":          "it renames several files, and then syncs their directories",
-		"actors/agent/logs/file.go Rename":              "after a power failure, the last lines may be in the unrotated file",
-		"cmd/consul/command/debug/debug.go MkdirAll":    "a capture can be repeated",
-		"messages/lib/platform/platform_unix.go Rename": "this test checks its callers",
-		"messages/lib/durable/durable.go Rename":        "this is the package that syncs",
-		"messages/lib/durable/durable.go MkdirAll":      "this is the package that syncs",
+		"actors/agent/local/persist.go Rename":             "it renames several files, and then syncs their directories",
+		"actors/agent/logs/file.go Rename":                 "after a power failure, the last lines may be in the unrotated file",
+		"cmd/consul/command/debug/debug.go MkdirAll":       "a capture can be repeated",
+		"messages/lib/platform/platform_unix.go Rename":    "this test checks its callers",
+		"messages/lib/platform/platform_windows.go Rename": "this test checks its callers",
+		"messages/lib/durable/durable.go Rename":           "this is the package that syncs",
+		"messages/lib/durable/durable.go MkdirAll":         "this is the package that syncs",
 	}
 	used := map[string]bool{}
 	eachFile(t, func(path string, f *ast.File) {

@@ -53,7 +53,13 @@ func ReportClosedPort(conn *net.UDPConn) error {
 }
 
 // Rename is os.Rename, but retries for up to two seconds while another program, such as a virus scanner, has a file open.
-func Rename(from, to string) error { return robustio.Rename(from, to) }
+func Rename(from, to string) error {
+	err := os.Rename(from, to)
+	if err == nil || errors.Is(err, os.ErrNotExist) { // robustio would also wait for a missing file
+		return err
+	}
+	return robustio.Rename(from, to)
+}
 
 // Remove removes a file, if it exists. It retries like Rename.
 func Remove(path string) error { return robustio.RemoveAll(path) }
