@@ -170,6 +170,10 @@ platforms: ## Build the program for the other platforms
 		echo "$$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/consul || exit 1; \
 	done
 
+# PLATFORM="linux/arm …" tests only those.
+emulated: ## Run the program for ARM and 386 under QEMU, and for Windows under Wine (installs Debian's packages)
+	.ci/emulated $(PLATFORM)
+
 BENCH := $(GOTEST) -tags $(TAGS),bench -count=1 -v ./cmd/consul/e2e/bench
 
 bench: build ## Speed and size, each beside a bare ceiling of the same run

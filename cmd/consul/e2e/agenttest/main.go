@@ -68,6 +68,9 @@ func install(path string) error {
 // DependOnSources keeps `go test` from repeating a cached result after the program has changed. Start and Launch call it.
 func DependOnSources(t testing.TB) {
 	t.Helper()
+	if *Binary != "" {
+		return // such a run is never cached, and its machine may lack Go
+	}
 	if err := readSources(); err != nil {
 		t.Fatal(err)
 	}
