@@ -21,13 +21,13 @@ jobs:
         GOCACHE: /root/.cache/go-build
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       # Tests are not cached, because .ci/run passes -count=1. A release is built without a cache.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             /go/pkg/mod
@@ -49,16 +49,16 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
           cache: false
       - run: make release VERSION="$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.name }}
           path: ${{ matrix.files }}
@@ -77,11 +77,11 @@ jobs:
       run:
         shell: bash # sets pipefail
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: bin
       - name: Compare the two builds
@@ -89,10 +89,10 @@ jobs:
         run: |
           diff SHA256SUMS ../rebuilt/SHA256SUMS
           sha256sum --check --quiet SHA256SUMS
-      - uses: sigstore/cosign-installer@v4.0.0
+      - uses: sigstore/cosign-installer@v4.1.2
       - name: Sign the checksums
         run: for sums in bin/release/*SHA256SUMS; do cosign sign-blob --yes --bundle "$sums.sigstore.json" "$sums"; done
-      - uses: docker/login-action@v3
+      - uses: docker/login-action@v4
         with:
           registry: ghcr.io
           username: ${{ github.actor }}

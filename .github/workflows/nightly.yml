@@ -14,7 +14,7 @@ jobs:
     outputs:
       suites: ${{ steps.list.outputs.suites }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -34,12 +34,12 @@ jobs:
         GOCACHE: /root/.cache/go-build
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         with:
           path: |
             /go/pkg/mod
@@ -55,12 +55,12 @@ jobs:
           chmod +x bin/hashicorp/consul
       - name: Install micromamba
         if: matrix.suite == 'integrations'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: make nightly SUITES=${{ matrix.suite }} CONSUL=bin/hashicorp/consul
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: ${{ matrix.suite }}
@@ -68,3 +68,28 @@ jobs:
             bin/nightly
             _artifacts
             **/testdata/fuzz
+
+  # The tests of the suite "emulated", on the real systems.
+  native:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-26, macos-26-intel, windows-2025, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    defaults:
+      run:
+        shell: bash
+    env:
+      CGO_ENABLED: "0"
+      GOFLAGS: -trimpath -tags=disable_pgv
+    steps:
+      - run: git config --global core.autocrlf false # embedded files must be the same as in a release
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+      - run: go build -o bin/ ./cmd/consul
+      - run: go test -vet=off -count=1 -v ./cmd/consul/e2e/platforms -args -binary "$GITHUB_WORKSPACE/bin/consul$(go env GOEXE)"
