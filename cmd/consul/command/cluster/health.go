@@ -82,7 +82,7 @@ func (c *healthCommand) Run(args []string) int {
 	if err != nil {
 		c.RequestFailed("reading the health", err)
 		if cli.IsInvalidFilter(err) {
-			c.UI.Error(`The fields in -filter begin with Service, Node or Checks, as in 'Service.Meta.version == "2"'.`)
+			c.UI.Error(`Examples of -filter: 'Service.Meta.version == "2"' and '"v2" in Service.Tags'.`)
 		}
 		return exitUnknown
 	}

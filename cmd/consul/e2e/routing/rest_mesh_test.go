@@ -28,7 +28,7 @@ type restPath struct {
 
 var restPaths = []restPath{
 	{protocol: "http", mode: api.MeshGatewayModeRemote, limit: restClients + 1, accepted: restClients + 5},
-	{protocol: "grpc", mode: api.MeshGatewayModeLocal, limit: 1, accepted: 4}, // the current one, and three expired ones with streams
+	{protocol: "grpc", mode: api.MeshGatewayModeLocal, limit: 1, accepted: 5}, // the current one, three expired ones, and one that is closing
 	{protocol: "tcp", mode: api.MeshGatewayModeRemote, limit: restClients + 5, accepted: restClients + 5},
 	{protocol: "http", mode: api.MeshGatewayModeNone, limit: restClients + 1, accepted: restClients + 5},
 }

@@ -92,12 +92,11 @@ func (m *restMesh) checkConnections(ctx context.Context) {
 		realtime.Sleep(time.Second) // the sampling rate
 	}
 	for _, path := range m.paths {
-		least, most := 1, path.limit
+		least, most, ages := 1, path.limit, int(*restFor/connectionAge)
 		switch {
 		case path.protocol == "grpc":
-			most = path.accepted + 1 // the warm-up's may expire without a stream
+			most = ages + 2 // idle streams time out, which lets further connections expire
 		case path.protocol == "http" && path.mode != api.MeshGatewayModeNone:
-			ages := int(*restFor / connectionAge)
 			least, most = path.limit*ages/2, path.limit*(ages+2)
 		}
 		report, got := m.t.Logf, len(seen[path.sidecarPort])
