@@ -187,12 +187,11 @@ func eventually(ok func() bool) bool {
 	return true
 }
 
-// takeAddresses reserves an address for each listener. Each test process uses its own loopback address.
+// takeAddresses reserves an address for each listener.
 func (s *site) takeAddresses(listeners ...string) {
 	s.t.Helper()
-	host := netip.AddrFrom4([4]byte{127, 0, 0, byte(2 + os.Getpid()%250)})
 	for _, name := range listeners {
-		s.addr[name] = netip.AddrPortFrom(host, uint16(agenttest.FreePortOn(s.t, host.String())))
+		s.addr[name] = agenttest.FreeAddr(s.t)
 	}
 }
 

@@ -9,12 +9,14 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // TestSourceAddress checks that Raft and RPC connections come from the bind address.
 func TestSourceAddress(t *testing.T) {
+	agenttest.RequireLoopback(t, "127.0.0.2")
 	cfg := newSite(t).cfg
-	cfg.Logger, cfg.ServerRPC.Bind = zap.NewNop(), "127.0.0.7:8300"
+	cfg.Logger, cfg.ServerRPC.Bind = zap.NewNop(), "127.0.0.2:8300"
 	b := newBuilder(cfg, actortest.System(t))
 	defer b.end()
 	defer b.pool.Close()
@@ -38,7 +40,7 @@ func TestSourceAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if host, _, _ := net.SplitHostPort(conn.RemoteAddr().String()); host != "127.0.0.7" {
+		if host, _, _ := net.SplitHostPort(conn.RemoteAddr().String()); host != "127.0.0.2" {
 			t.Errorf("the %s connection comes from %s", name, host)
 		}
 		_ = conn.Close()

@@ -22,6 +22,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -84,13 +85,19 @@ func TestNoAddresses(t *testing.T) {
 }
 
 func TestManyAddresses(t *testing.T) {
-	s := newFixture(t, func(cfg *Config) { cfg.Addrs = []string{"127.0.0.1:0", "127.0.0.2:0", "[::1]:0"} }).put(t, testCatalog()...).open(t)
-	for _, at := range *s.bound.Load() {
-		for _, h := range []askOptions{{}, {tcp: true}} {
-			if m := exchangeWith(t, at.String(), h, "ext.node.consul", "A"); len(m.Answer) != 1 {
-				t.Errorf("%s, tcp %t: %s", at, h.tcp, dns.RcodeToString[m.Rcode])
+	for _, ip := range []string{"127.0.0.1", "::1"} {
+		t.Run(ip, func(t *testing.T) {
+			agenttest.RequireLoopback(t, ip)
+			addrs := []string{agenttest.FreeAddr(t).String(), net.JoinHostPort(ip, "0")}
+			s := newFixture(t, func(cfg *Config) { cfg.Addrs = addrs }).put(t, testCatalog()...).open(t)
+			for _, at := range *s.bound.Load() {
+				for _, h := range []askOptions{{}, {tcp: true}} {
+					if m := exchangeWith(t, at.String(), h, "ext.node.consul", "A"); len(m.Answer) != 1 {
+						t.Errorf("%s, tcp %t: %s", at, h.tcp, dns.RcodeToString[m.Rcode])
+					}
+				}
 			}
-		}
+		})
 	}
 }
 

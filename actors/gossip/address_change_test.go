@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -20,19 +21,20 @@ import (
 // failures in this test, and still has to find it. Subscribers have to see a failure
 // and a join, but no leave, which would deregister the services.
 func TestMoved(t *testing.T) {
-	for _, key := range []string{"", keyHere} {
-		t.Run(fmt.Sprintf("encrypted_%t", key != ""), func(t *testing.T) {
+	for _, tt := range []struct{ key, ip string }{{"", "127.0.0.1"}, {keyHere, "127.0.0.1"}, {"", "127.0.0.2"}, {keyHere, "127.0.0.2"}} {
+		t.Run(fmt.Sprintf("to_%s_encrypted_%t", tt.ip, tt.key != ""), func(t *testing.T) {
+			agenttest.RequireLoopback(t, tt.ip)
 			cfg := func(name, bind string) Config {
 				c := config(name)
-				c.Bind, c.EncryptKey = netip.MustParseAddrPort(bind), key
+				c.Bind, c.EncryptKey = netip.MustParseAddrPort(bind), tt.key
 				c.Gossip.ProbeInterval = time.Hour
 				return c
 			}
-			a, b := start(t, cfg("a", "127.0.0.1:0")), start(t, cfg("b", "127.0.0.2:0"))
+			a, b := start(t, cfg("a", "127.0.0.1:0")), start(t, cfg("b", agenttest.FreeAddr(t).String()))
 			b.join(t, a)
 			a.awaitChange(t, messages.Joined, "b")
 			b.kill(t)
-			b = start(t, cfg("b", "127.0.0.3:0"))
+			b = start(t, cfg("b", tt.ip+":0"))
 			b.join(t, a)
 			a.awaitChanges(t, "b", messages.Failed, messages.Joined)
 			if m, _ := a.view.Load().Member("b"); m.Status != messages.MemberAlive || address(m) != b.address() {
@@ -52,7 +54,8 @@ func TestMembersSwapAddresses(t *testing.T) {
 		c.Gossip.ProbeInterval = time.Hour
 		return c
 	}
-	a, b, c := start(t, cfg("a", "127.0.0.1:0")), start(t, cfg("b", "127.0.0.2:0")), start(t, cfg("c", "127.0.0.3:0"))
+	a := start(t, cfg("a", "127.0.0.1:0"))
+	b, c := start(t, cfg("b", agenttest.FreeAddr(t).String())), start(t, cfg("c", agenttest.FreeAddr(t).String()))
 	b.join(t, a)
 	c.join(t, a)
 	a.awaitChange(t, messages.Joined, "c")

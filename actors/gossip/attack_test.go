@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -82,6 +83,7 @@ func TestJoinWithWrongKey(t *testing.T) {
 // TestInvalidTraffic sends invalid packets and streams to an agent. They must not harm
 // its pool, nor use much memory, nor fill its log.
 func TestInvalidTraffic(t *testing.T) {
+	agenttest.RequireLoopback(t, attacker)
 	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the measured heap includes garbage
 	for _, key := range []string{"", keyHere} {
 		t.Run(fmt.Sprintf("encrypted_%t", key != ""), func(t *testing.T) {
@@ -103,7 +105,7 @@ func TestInvalidTraffic(t *testing.T) {
 }
 
 // attacker is the source address of the invalid traffic.
-const attacker = "127.0.0.66"
+const attacker = "127.0.0.2"
 
 // sendPackets sends packets that are garbage, incomplete, too long, or almost valid.
 func sendPackets(t *testing.T, to string) {

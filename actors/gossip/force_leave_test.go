@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -80,7 +80,7 @@ func TestForceLeaveDeadMember(t *testing.T) {
 			slow := config("a")
 			slow.Gossip.ProbeInterval = time.Hour // a never detects the failure
 			cfg := config("b")
-			cfg.Bind = actortest.FreeAddr(t)
+			cfg.Bind = agenttest.FreeAddr(t)
 			a, b := start(t, slow), start(t, cfg)
 			b.join(t, a)
 			a.awaitChange(t, messages.Joined, "b")

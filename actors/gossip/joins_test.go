@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -80,7 +81,7 @@ func TestStartJoinRetries(t *testing.T) {
 				cfg.Pool, cfg.Tags["role"] = pool, role
 				return cfg
 			}
-			bAt := actortest.FreeAddr(t)
+			bAt := agenttest.FreeAddr(t)
 			cfg := inPool("a")
 			cfg.Join, cfg.RetryInterval = []string{bAt.String()}, 50*time.Millisecond
 			a := start(t, cfg)
@@ -93,9 +94,9 @@ func TestStartJoinRetries(t *testing.T) {
 }
 
 func TestRetryJoin(t *testing.T) {
-	bAt := actortest.FreeAddr(t)
+	bAt := agenttest.FreeAddr(t)
 	cfg := config("a")
-	cfg.Bind = actortest.FreeAddr(t)
+	cfg.Bind = agenttest.FreeAddr(t)
 	cfg.RetryJoin.Addresses = []string{cfg.Bind.String(), bAt.String()} // itself as well
 	cfg.RetryInterval = 50 * time.Millisecond
 	a := start(t, cfg)
@@ -105,7 +106,7 @@ func TestRetryJoin(t *testing.T) {
 	a.awaitChange(t, messages.Joined, "b")
 
 	cfg = config("c")
-	cfg.RetryJoin.Addresses, cfg.RetryInterval, cfg.RetryMax = []string{actortest.FreeAddr(t).String()}, time.Millisecond, 2
+	cfg.RetryJoin.Addresses, cfg.RetryInterval, cfg.RetryMax = []string{agenttest.FreeAddr(t).String()}, time.Millisecond, 2
 	c := start(t, cfg)
 	if err := actortest.Next[*messages.StartFailed](t, c.parent).Err; !strings.Contains(err.Error(), "reached no agent in 2 attempts") {
 		t.Errorf("err = %v", err)
@@ -196,7 +197,7 @@ func TestRepeatedJoinIsLoggedOnce(t *testing.T) {
 	cfg := config("a")
 	cfg.Logger = zap.New(core)
 	a := start(t, cfg)
-	gone, other := actortest.FreeAddr(t).String(), actortest.FreeAddr(t).String()
+	gone, other := agenttest.FreeAddr(t).String(), agenttest.FreeAddr(t).String()
 	for _, to := range []string{gone, gone, gone, other} {
 		if n, err := do(t, a, &messages.JoinPool{Addresses: []string{to}}); n != 0 || err == nil {
 			t.Errorf("joined %d, %v", n, err)

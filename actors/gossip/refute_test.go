@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
@@ -76,7 +76,7 @@ func TestLeavingMembersUnreachable(t *testing.T) {
 func TestStaleLeaveIntent(t *testing.T) {
 	tier.Long(t)
 	cfg := config("b")
-	cfg.Bind = actortest.FreeAddr(t)
+	cfg.Bind = agenttest.FreeAddr(t)
 	third, b := start(t, config("c")), start(t, cfg)
 	b.join(t, third)
 	third.awaitChange(t, messages.Joined, "b")

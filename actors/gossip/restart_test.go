@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
@@ -64,7 +65,7 @@ func TestRestartForgetsInTheEnd(t *testing.T) {
 
 func TestNewProcessRejoins(t *testing.T) {
 	cfg := config("b")
-	cfg.DataDir, cfg.Bind = t.TempDir(), actortest.FreeAddr(t)
+	cfg.DataDir, cfg.Bind = t.TempDir(), agenttest.FreeAddr(t)
 	a, b := start(t, config("a")), start(t, cfg)
 	b.join(t, a)
 	a.awaitChange(t, messages.Joined, "b")
@@ -84,12 +85,12 @@ func TestNewProcessRejoins(t *testing.T) {
 func TestSnapshotPeersAreRetried(t *testing.T) {
 	cfg := config("b")
 	cfg.DataDir = t.TempDir()
-	cfg.Bind = actortest.FreeAddr(t)
-	at := actortest.FreeAddr(t)
+	cfg.Bind = agenttest.FreeAddr(t)
+	at := agenttest.FreeAddr(t)
 	if err := os.MkdirAll(filepath.Dir(cfg.file("snapshot")), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	write(t, cfg.file("snapshot"), "alive: a "+at.String()+"\nalive: gone "+actortest.FreeAddr(t).String()+"\n")
+	write(t, cfg.file("snapshot"), "alive: a "+at.String()+"\nalive: gone "+agenttest.FreeAddr(t).String()+"\n")
 	b := start(t, cfg)
 	b.log.await(t, "[WARN] serf: Failed to re-join any previously known node")
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -144,7 +145,7 @@ func TestServes(t *testing.T) {
 func TestSeveralAddresses(t *testing.T) {
 	s := newTestAgent(t)
 	socks := &sockets{}
-	s.cfg.Addrs, s.cfg.Listen = []string{"127.0.0.1:0", "127.0.0.2:0"}, socks.listen
+	s.cfg.Addrs, s.cfg.Listen = []string{"127.0.0.1:0", agenttest.FreeAddr(t).String()}, socks.listen
 	_, parent := actortest.Parent(t, s.sys, New(s.cfg), Name)
 	actortest.AwaitReady(t, parent)
 	for _, address := range s.cfg.Addrs {
@@ -411,14 +412,17 @@ func TestTooManyConnections(t *testing.T) {
 	if got := request(open[0]); got != `200 false "127.0.0.1:8300"` {
 		t.Errorf("an earlier connection: %s", got)
 	}
-	other, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 3)}}).Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close()
-	if got := request(other); got != `200 false "127.0.0.1:8300"` {
-		t.Errorf("another client: %s", got)
-	}
+	t.Run("another_client", func(t *testing.T) {
+		agenttest.RequireLoopback(t, "127.0.0.2")
+		other, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer other.Close()
+		if got := request(other); got != `200 false "127.0.0.1:8300"` {
+			t.Errorf("another client: %s", got)
+		}
+	})
 }
 
 // TestSlowHeaders checks that the connection is closed if a client does not finish its headers.

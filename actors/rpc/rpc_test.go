@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
@@ -136,7 +137,7 @@ func (s *fixture) drain(step int) {
 // TestRestart restarts the actor after a panic. Its connections are closed, and it listens on the
 // same port again.
 func TestRestart(t *testing.T) {
-	addr := unusedAddr(t)
+	addr := agenttest.FreeAddr(t).String()
 	s := newFixture(t, func(c *Config) { c.Listeners, c.Explicit = []messages.Listener{{Network: "tcp", Address: addr}}, true })
 	actortest.AwaitReady(t, s.parent)
 	before := s.connectWithHandshake(t)
@@ -146,25 +147,14 @@ func TestRestart(t *testing.T) {
 	s.connectWithHandshake(t)
 }
 
-// unusedAddr returns an address with a free port. No other test uses its IP address.
-func unusedAddr(t *testing.T) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.84.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().String()
-}
-
 func TestPortTaken(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.84.0.1:0")
+	taken, err := net.Listen("tcp", agenttest.FreeAddr(t).String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
 	addr := taken.Addr().String()
-	listeners := []messages.Listener{{Network: "tcp", Address: addr}, {Network: "tcp", Address: "127.84.0.1:0"}}
+	listeners := []messages.Listener{{Network: "tcp", Address: addr}, {Network: "tcp", Address: "127.0.0.1:0"}}
 
 	t.Run("explicit", func(t *testing.T) {
 		s := newFixture(t, func(c *Config) { c.Listeners, c.Explicit = listeners, true })

@@ -19,6 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -315,7 +316,7 @@ func TestDrain(t *testing.T) {
 // TestRestart restarts the actor after a panic. It listens at the same address again, and the pool
 // reconnects. The connection that was handed to raft stays open.
 func TestRestart(t *testing.T) {
-	s := startServer(t, func(cfg *Config) { cfg.Addr = actortest.FreeAddr(t).String() })
+	s := startServer(t, func(cfg *Config) { cfg.Addr = agenttest.FreeAddr(t).String() })
 	if err := s.pool.Check(t.Context(), s.addr(), time.Minute, false); err != nil {
 		t.Fatal(err)
 	}

@@ -13,10 +13,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/archive"
 	"github.com/actor-consul/consul/messages/wire"
@@ -139,7 +139,7 @@ func TestSnapshotErrors(t *testing.T) {
 	s := startServer(t, nil)
 	var unsent *dispatch.Unsent
 	in := bytes.NewReader(randomArchive(t, 100))
-	if err := s.restoreSnapshot(t, actortest.FreeAddr(t).String(), in); !errors.As(err, &unsent) || in.Len() != int(in.Size()) {
+	if err := s.restoreSnapshot(t, agenttest.FreeAddr(t).String(), in); !errors.As(err, &unsent) || in.Len() != int(in.Size()) {
 		t.Errorf("no server at the address: %v, and %d of %d bytes are unread", err, in.Len(), in.Size())
 	}
 	readErr := errors.New("the client is gone")

@@ -27,6 +27,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/actors/serverrpc/subscribe"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -233,7 +234,7 @@ func TestDrainEndsSubscriptions(t *testing.T) {
 // TestSubscribeAfterRestart restarts the actor after a panic. Subscriptions end without a status, and
 // the client subscribes again at the same address.
 func TestSubscribeAfterRestart(t *testing.T) {
-	s := startCatalogServer(t, "dc1", func(cfg *Config) { cfg.Addr = actortest.FreeAddr(t).String() })
+	s := startCatalogServer(t, "dc1", func(cfg *Config) { cfg.Addr = agenttest.FreeAddr(t).String() })
 	s.put(t, "a", "web", 80)
 	c := s.grpcClient(t, nil)
 	web := c.subscribe(t, webRequest)

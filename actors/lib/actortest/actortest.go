@@ -7,9 +7,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/netip"
-	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -235,27 +232,6 @@ func AwaitReady(t testing.TB, p *Probe) {
 			}
 		case <-deadline:
 			t.Fatal("the actor was not ready within 30s")
-		}
-	}
-}
-
-// FreeAddr returns an address at which a test can listen later, and again after a restart. It is
-// not on 127.0.0.1, because the system takes the local ports of outgoing connections from there.
-// One of them could use the port before the test does.
-func FreeAddr(t testing.TB) netip.AddrPort {
-	t.Helper()
-	host := fmt.Sprintf("127.0.0.%d:0", 2+os.Getpid()%250)
-	for {
-		l, err := net.Listen("tcp", host)
-		if err != nil {
-			t.Fatal(err)
-		}
-		addr := l.Addr().(*net.TCPAddr).AddrPort()
-		u, err := net.ListenPacket("udp", addr.String())
-		_ = l.Close()
-		if err == nil {
-			_ = u.Close()
-			return addr
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // caFiles rotates the CA six times. It returns the last credentials, and the path of each generation's ca.pem.
@@ -82,9 +83,7 @@ func TestOtherClientsAcceptTheCAFile(t *testing.T) {
 	defer server.Close()
 	for _, args := range [][]string{{"wget", "--no-proxy", "-O-", "--ca-certificate"}, {"curl", "--noproxy", "*", "-sS", "--cacert"}} {
 		t.Run(args[0], func(t *testing.T) {
-			if _, err := exec.LookPath(args[0]); err != nil {
-				t.Skip("install it with: apt-get install " + args[0])
-			}
+			agenttest.RequireProgram(t, args[0])
 			accepted := map[int]bool{0: false, 6: true}
 			if args[0] == "curl" {
 				accepted[2], accepted[5] = true, true

@@ -4,6 +4,8 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 func TestUsable(t *testing.T) {
@@ -38,14 +40,17 @@ func TestDial(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer ln.Close()
-	for source, want := range map[string]string{"127.0.0.2": "127.0.0.2", "::ffff:127.0.0.3": "127.0.0.3", "0.0.0.0": "127.0.0.1", "::1": "127.0.0.1"} {
-		conn, err := Dial(t.Context(), net.Dialer{}, netip.MustParseAddr(source), ln.Addr().String())
-		if err != nil {
-			t.Fatalf("from %s: %v", source, err)
-		}
-		if got, _, _ := net.SplitHostPort(conn.LocalAddr().String()); got != want {
-			t.Errorf("with the source %s the connection is from %s, want %s", source, got, want)
-		}
-		_ = conn.Close()
+	for source, want := range map[string]string{"127.0.0.2": "127.0.0.2", "::ffff:127.0.0.2": "127.0.0.2", "0.0.0.0": "127.0.0.1", "::1": "127.0.0.1"} {
+		t.Run(source, func(t *testing.T) {
+			agenttest.RequireLoopback(t, want)
+			conn, err := Dial(t.Context(), net.Dialer{}, netip.MustParseAddr(source), ln.Addr().String())
+			if err != nil {
+				t.Fatalf("from %s: %v", source, err)
+			}
+			if got, _, _ := net.SplitHostPort(conn.LocalAddr().String()); got != want {
+				t.Errorf("with the source %s the connection is from %s, want %s", source, got, want)
+			}
+			_ = conn.Close()
+		})
 	}
 }

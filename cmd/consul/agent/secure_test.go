@@ -208,10 +208,11 @@ func TestInitialSecrets(t *testing.T) {
 
 func TestFirstServerWaitsForTheNetwork(t *testing.T) {
 	const late = " -retry-join=a..b" // fails without a DNS query
+	const refused = " -bind=127.0.0.1 -advertise=127.0.0.9 -retry-join=127.0.0.9 -retry-join=127.0.0.1 -server-port=1"
 	server, _, err := enroll.Init("dc1", "consul.", 0, time.Now())
 	must(t, err)
 	for line, waits := range map[string]bool{
-		firstServer + late: true, firstServer + " -retry-join=127.0.0.9 -retry-join=127.0.0.10 -server-port=1": false,
+		firstServer + late: true, firstServer + refused: false,
 		"-server -join-token-file=t -bootstrap" + late: true, "-server -join-token-file=t -bootstrap-expect=3" + late: false,
 	} {
 		inDataDir(t, "t", server.Encode())

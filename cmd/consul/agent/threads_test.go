@@ -1,11 +1,14 @@
 package agent
 
 import (
+	"errors"
 	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 func TestThreadsFollowTheLoad(t *testing.T) {
@@ -13,7 +16,7 @@ func TestThreadsFollowTheLoad(t *testing.T) {
 	runtime.SetDefaultGOMAXPROCS()
 	all := runtime.GOMAXPROCS(0)
 	if all == 1 {
-		t.Skip("needs two CPUs: run go test ./cmd/consul/agent on a larger machine")
+		agenttest.Require(t, errors.New("only one CPU is available; use a machine with two"))
 	}
 	for name, tt := range map[string]struct {
 		env   string

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
 
@@ -291,11 +292,7 @@ func TestMonitor(t *testing.T) {
 }
 
 func TestDial(t *testing.T) {
-	closed, err := net.Listen("tcp", "127.84.0.2:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = closed.Close()
+	closed := agenttest.FreeAddr(t).String()
 	silent := func(r *remote) { _, _ = io.Copy(io.Discard, r) }
 	greet := func(text string) func(*remote) {
 		return func(r *remote) {
@@ -309,7 +306,7 @@ func TestDial(t *testing.T) {
 		timeout time.Duration
 		want    string // %s is the address
 	}{
-		{"no_listener", closed.Addr().String(), patience, "nothing listens at %s; check that the agent is running, or set its address with -rpc-addr or CONSUL_RPC_ADDR ("},
+		{"no_listener", closed, patience, "nothing listens at %s; check that the agent is running, or set its address with -rpc-addr or CONSUL_RPC_ADDR ("},
 		{"no_socket", filepath.Join(t.TempDir(), "no.sock"), patience, "nothing listens at %s"},
 		{"no_port", "127.0.0.1", patience, "invalid address \"%s\": use host:port, such as 127.0.0.1:8400 ("},
 		{"http", agent(t, true, greet("HTTP/1.1 400 Bad Request\r\n\r\n")), patience, "%s is not an agent's RPC port"},

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // TestDeregisterAtOwner deregisters services of other nodes.
@@ -78,6 +79,7 @@ func TestDeregisterAtOwner(t *testing.T) {
 // listenAlike serves two agents at 127.0.0.1 and 127.0.0.2, at one port. It returns the address of the first.
 func listenAlike(t *testing.T, first, second http.Handler) string {
 	t.Helper()
+	agenttest.RequireLoopback(t, "127.0.0.2")
 	for range 100 {
 		one, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // TestProxyRereadsCAs changes the CA file after the proxy has read it, and then connects to an agent with gRPC and with HTTPS.
@@ -91,21 +92,24 @@ func TestProxyExpectsTheServerName(t *testing.T) {
 		{"127.0.0.2", "server.dc1.consul", catest.New(t, "other").File, false},
 		{"127.0.0.1", "only-for-https", ca.File, true},
 	} {
-		ln, err := net.Listen("tcp", tt.ip+":0")
-		must(t, err)
-		server := grpc.NewServer(grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
-		grpc_health_v1.RegisterHealthServer(server, health.NewServer())
-		go server.Serve(ln) //nolint:errcheck // it is stopped below
-		flags := &grpcFlags{addr: "https://" + ln.Addr().String(), caFile: tt.ca}
-		at, err := flags.find(nil, &api.Config{TLSConfig: api.TLSConfig{Address: tt.name}}, nil)
-		must(t, err)
-		conn, err := dialAgent(at, flags)
-		must(t, err)
-		if _, err = grpc_health_v1.NewHealthClient(conn).Check(t.Context(), new(grpc_health_v1.HealthCheckRequest)); (err == nil) != tt.connects {
-			t.Errorf("%+v: got %v", tt, err)
-		}
-		conn.Close()
-		server.Stop()
+		t.Run(tt.ip+"_"+tt.name, func(t *testing.T) {
+			agenttest.RequireLoopback(t, tt.ip)
+			ln, err := net.Listen("tcp", tt.ip+":0")
+			must(t, err)
+			server := grpc.NewServer(grpc.Creds(credentials.NewServerTLSFromCert(&cert)))
+			grpc_health_v1.RegisterHealthServer(server, health.NewServer())
+			go server.Serve(ln) //nolint:errcheck // it is stopped below
+			flags := &grpcFlags{addr: "https://" + ln.Addr().String(), caFile: tt.ca}
+			at, err := flags.find(nil, &api.Config{TLSConfig: api.TLSConfig{Address: tt.name}}, nil)
+			must(t, err)
+			conn, err := dialAgent(at, flags)
+			must(t, err)
+			if _, err = grpc_health_v1.NewHealthClient(conn).Check(t.Context(), new(grpc_health_v1.HealthCheckRequest)); (err == nil) != tt.connects {
+				t.Errorf("%+v: got %v", tt, err)
+			}
+			conn.Close()
+			server.Stop()
+		})
 	}
 }
 

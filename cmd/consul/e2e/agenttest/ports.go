@@ -3,6 +3,7 @@ package agenttest
 import (
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"strconv"
 	"testing"
 )
@@ -55,6 +56,12 @@ func (p *Ports) fill(t testing.TB, addr string) {
 func FreePort(t testing.TB) int {
 	t.Helper()
 	return FreePortOn(t, "127.0.0.1")
+}
+
+// FreeAddr returns 127.0.0.1 with a FreePort. The test can listen there later, and again after a restart.
+func FreeAddr(t testing.TB) netip.AddrPort {
+	t.Helper()
+	return netip.MustParseAddrPort(at("127.0.0.1", FreePort(t)))
 }
 
 // FreePorts calls FreePort n times.

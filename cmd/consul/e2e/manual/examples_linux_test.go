@@ -77,9 +77,7 @@ func pagePaths(t *testing.T) (all []string) {
 func play(t *testing.T, steps []step, level isolation) {
 	for _, s := range steps {
 		for _, program := range otherPrograms.FindAllString(s.command, -1) {
-			if _, err := exec.LookPath(program); err != nil {
-				agenttest.Require(t, fmt.Errorf("%s needs %s", s.at, program))
-			}
+			agenttest.RequireProgram(t, program)
 		}
 	}
 	dir := newClone(t)

@@ -63,7 +63,7 @@ func startShell(t *testing.T, dir string, level isolation) *shell {
 	check(t, err)
 	s := &shell{in: in, status: bufio.NewReader(out), dir: dir, logs: t.TempDir()}
 	if err := cmd.Start(); err != nil {
-		agenttest.Require(t, fmt.Errorf("cannot create a network namespace: %w", err))
+		agenttest.Require(t, fmt.Errorf("cannot create a network namespace: %w; run as root, or allow user namespaces", err))
 	}
 	t.Cleanup(func() {
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) //nolint:errcheck // the shell may have exited
@@ -71,7 +71,7 @@ func startShell(t *testing.T, dir string, level isolation) *shell {
 	})
 	// The trap stops the background commands if the test is killed. The binary is already built, so make must not build it.
 	if !s.send(`trap 'kill -9 0' EXIT; make() { command make -o build "$@"; }`) {
-		agenttest.Require(t, errors.New("cannot set up a network namespace"))
+		agenttest.Require(t, errors.New("cannot set up a network namespace; run as root, or allow user namespaces"))
 	}
 	return s
 }
