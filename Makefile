@@ -27,8 +27,25 @@ export GOFLAGS := -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(TOOL) $(sh
 # Without cdproto_jsoncompat, the browser tests' library needs the new implementation on Go 1.27.
 BROWSER_TAGS := $(TAGS),browser,cdproto_jsoncompat
 
-help: ## Show this list
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+# The groups of `make help`. The last one gets all other targets.
+HELP := Daily work: build run changed test check; \
+	Single checks: fmt lint vet apidiff race e2e; \
+	Releases: package package-test release platforms vulnerabilities picture; \
+	Benchmarks: bench bench-proxies sidebyside scale agents neighbour writes prefix-watch dnsperf; \
+	Long suites: nightly
+
+help:
+	@awk -F':.*## ' -v groups='$(HELP)' ' \
+		function show(name) { if (!shown[name]++) printf "  %-15s %s\n", name, text[name] } \
+		/^[a-z0-9-]+:.*## / { all[++targets] = $$1; text[$$1] = $$2 } \
+		END { \
+			count = split(groups, group, "; *"); \
+			for (g = 1; g <= count; g++) { \
+				split(group[g], part, ":"); printf "%s%s:\n", (g > 1 ? "\n" : ""), part[1]; \
+				n = split(part[2], names, " "); for (i = 1; i <= n; i++) show(names[i]); \
+			} \
+			for (i = 1; i <= targets; i++) show(all[i]); \
+		}' $(MAKEFILE_LIST)
 
 run: build ## Build, and run a single server with the web interface and the mesh (ARGS="-flag …" adds flags)
 	./$(BIN) agent -server -bootstrap -ui -bind 127.0.0.1 -grpc-port 8502 -data-dir $(DATA) $(ARGS)
@@ -78,14 +95,20 @@ OTHERS = $(filter-out $(E2E),$(shell go list ./...))
 
 # The tests allocate much and keep little, so fewer garbage collections save CPU time. The commands under test must not see the
 # address, token or certificates that the shell has exported for a real agent.
-QUICKTEST = env $(addprefix -u ,$(filter CONSUL_%,$(.VARIABLES))) GOGC=400 $(GOTEST) -short -p 4 $(OVERLAP)
+QUICKTEST = env $(addprefix -u ,$(filter CONSUL_%,$(.VARIABLES))) GOGC=400 $(GOTEST) -short -p 4 $(OVERLAP) $(if $(SUMMARIZE),-v)
 
 # Linking the test binaries costs more CPU time than running them. Go does not cache them, but it reuses those in the directory of -o
 # that are up to date. They take 2 GB; KEEP= discards them.
 KEEP ?= $(if $(CI),,bin/tests)
 
-# -o names a binary after the last element of its package's path, so round n tests the nth package of each name.
+# Only -v reports skipped tests. .ci/summarize lists them and hides the rest, unless ARGS asks for other output.
+SUMMARIZE = $(if $(filter -v -v=% -json -list% -bench%,$(ARGS)),,.ci/summarize)
+
 test: ## The quick tests (ARGS=-short=false adds the long tests of the same packages)
+	@$(SUMMARIZE) $(MAKE) --no-print-directory test-rounds
+
+# -o names a binary after the last element of its package's path, so round n tests the nth package of each name.
+test-rounds:
 ifeq ($(KEEP),)
 	@$(QUICKTEST) $(OTHERS) $(ARGS)
 else
@@ -101,7 +124,7 @@ SINCE ?= main
 changed: ## The quick tests of the packages that have changed since main, or SINCE=REVISION, without their importers
 	@changed=$$(.ci/changed '$(SINCE)') || exit 1; \
 	packages=$$(printf '%s\n' $(OTHERS) | grep -Fx "$$changed") || { echo 'no package with quick tests has changed since $(SINCE)'; exit 0; }; \
-	$(QUICKTEST) $$packages $(ARGS)
+	$(SUMMARIZE) $(QUICKTEST) $$packages $(ARGS)
 
 check: fmt lint vet apidiff race e2e ## Everything a change must pass
 
