@@ -42,7 +42,7 @@ func tempDir(t *testing.T) string {
 	if !*wine {
 		return t.TempDir()
 	}
-	dir, err := os.MkdirTemp("", "platforms")
+	dir, err := os.MkdirTemp("", "platforms") //nolint:usetesting // see above
 	agenttest.Check(t, err)
 	return dir
 }
