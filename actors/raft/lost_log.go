@@ -57,7 +57,7 @@ func (n *node) recordTarget(target logEnd) error {
 	if err := n.journal.Set(keyCatchUp, fmt.Append(nil, target.term, target.index)); err != nil {
 		return err
 	}
-	n.catchUp.Store(&target)
+	n.setTarget(target)
 	return nil
 }
 
@@ -70,8 +70,13 @@ func (n *node) loadTarget() error {
 	if _, err := fmt.Sscan(string(stored), &target.term, &target.index); err != nil {
 		return &damaged{n.dir, fmt.Sprintf("%s is %q", keyCatchUp, stored)}
 	}
-	n.catchUp.Store(&target)
+	n.setTarget(target)
 	return nil
+}
+
+func (n *node) setTarget(target logEnd) {
+	n.targetIndex.Store(target.index)
+	n.catchUp.Store(&target)
 }
 
 // catchingUp reports whether the log ends before the target. Any goroutine may call it.

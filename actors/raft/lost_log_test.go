@@ -72,3 +72,38 @@ func TestPartlyRebuiltServer(t *testing.T) {
 		wiped.leads()
 	})
 }
+
+// TestNewServerReplays holds up an empty server's log, and then its state machine. Stale reads and DNS depend on IsReplaying.
+func TestNewServerReplays(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, followers := newLossyCluster(t, &drops)
+		wiped := followers[0]
+		leader.leads().mustPut(strings.Repeat("x", maxAppendBytes))
+		leader.mustPut("acknowledged")
+		await(t, "the follower has both writes", func() bool { return len(wiped.words.get()) == 2 })
+		wiped.stop()
+		drops.Store(true)
+		fsm := slowFSM{&words{hold: make(chan struct{}, 1)}}
+		wiped.cfg.DataDir, wiped.cfg.BootstrapExpect, wiped.cfg.FSM = t.TempDir(), 0, fsm
+		wiped.start()
+		expect := func(when string, entries int, replaying bool) {
+			t.Helper()
+			time.Sleep(2 * replayTimeout)
+			synctest.Wait()
+			if got := wiped.status.Load().IsReplaying(); got != replaying || len(fsm.get()) != entries {
+				t.Errorf("%s: replaying is %t with %d entries, want %t with %d", when, got, len(fsm.get()), replaying, entries)
+			}
+		}
+		wiped.status.Load().IsReplaying() // a query before the leader's first request must not end the replay
+		fsm.hold <- struct{}{}
+		expect("with a part of the log", 1, true)
+		drops.Store(false)
+		expect("with the whole log", 1, true)
+		fsm.hold <- struct{}{}
+		expect("with the whole state", 2, false)
+		leader.mustPut("later")
+		expect("behind a later write", 2, false)
+		close(fsm.hold)
+	})
+}

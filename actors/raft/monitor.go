@@ -340,7 +340,7 @@ func (n *node) progress(r role) messages.RaftProgress {
 		p.Problem = ""
 	}
 	if p.Problem == "" && r.follows() && n.replaying() { // heartbeats resume before replication
-		p.Problem = "it is still catching up after a restart"
+		p.Problem = "it is still catching up after its start"
 	}
 	p.DiskLatency, _ = n.journal.latency.current()
 	return p

@@ -109,8 +109,8 @@ func (n *node) applied() uint64 {
 	return n.journal.silent.above(n.fsm.progress.index.Load(), n.raft.AppliedIndex())
 }
 
-// replaying reports whether the state still lacks entries that the log had at the
-// start, and is expected to have them soon.
+// replaying reports whether the state still lacks entries that it is expected to have soon: the log's entries at the start, or for a
+// server that started empty, the leader's entries at its first request.
 func (n *node) replaying() bool {
 	if n.replayDone.Load() {
 		return false
@@ -119,10 +119,11 @@ func (n *node) replaying() bool {
 	if err != nil { // the log is closed
 		return false
 	}
-	if n.replay.done(n.applied(), end) {
-		n.replayDone.Store(true)
+	r := replay{start: n.replay.start, lastIndex: max(n.replay.lastIndex, n.targetIndex.Load())}
+	if !n.catchingUp() && r.done(n.applied(), end) {
+		n.replayDone.Store(end > 0) // an empty server may still get a target
 		return false
 	}
 	_, leader := n.raft.LeaderWithID()
-	return !n.replay.timedOut(leader != "" && !n.leaderLost(), time.Now())
+	return !r.timedOut(leader != "" && !n.leaderLost(), time.Now())
 }
