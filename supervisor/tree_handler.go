@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"time"
@@ -24,17 +25,17 @@ func (b *builder) handler() actor.Producer {
 		Library: logs.Hclog(b.logger(handler.Name).Named("agent")),
 		Watches: b.cfg.Settings.Watches,
 		Tokens:  &b.tokens,
-		Client:  b.apiClient,
+		Client:  b.apiClients(),
 	})
 }
 
-// apiClient returns a client of this agent's own HTTP API. It uses no socket, so it needs no listener that it can
-// reach and no certificate, and does not count as a client of this machine (limits.http_max_conns_per_client).
-func (b *builder) apiClient(datacenter, token string) (*api.Client, error) {
-	return api.NewClient(&api.Config{
-		Address: "localhost", Scheme: "http", Datacenter: datacenter, Token: token,
-		HttpClient: &http.Client{Transport: patient{&http.Transport{DialContext: b.dialHTTP}}},
-	})
+// apiClients returns a constructor for clients of this agent's own HTTP API. They use no socket, so they need no reachable listener and no
+// certificate, and do not count towards limits.http_max_conns_per_client. They share one pool, so a discarded client leaks no connection.
+func (b *builder) apiClients() func(datacenter, token string) (*api.Client, error) {
+	pool := &http.Client{Transport: patient{&http.Transport{DialContext: b.dialHTTP, MaxIdleConnsPerHost: math.MaxInt}}}
+	return func(datacenter, token string) (*api.Client, error) {
+		return api.NewClient(&api.Config{Address: "localhost", Scheme: "http", Datacenter: datacenter, Token: token, HttpClient: pool})
+	}
 }
 
 // patient sends the requests of watches. While the agent leaves, its HTTP listener refuses new requests. A watch then waits for the

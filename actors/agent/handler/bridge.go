@@ -56,13 +56,19 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 		}
 	})
 	results := &resultFilter{handler: plan.Handler}
-	for r.ctx.Err() == nil {
-		if err := r.query(client, cfg, results.deliver); err != nil {
+	for {
+		err := r.query(client, cfg, results.deliver)
+		if err != nil || r.ctx.Err() != nil {
 			return err
 		}
 		results.resume()
+		renewed, err := cfg.Client(plan.Datacenter, plan.Token) // reads CONSUL_HTTP_TOKEN_FILE again
+		if err != nil {
+			log.Warn("a watch keeps its previous token", zap.Error(err))
+			continue
+		}
+		client = renewed
 	}
-	return nil
 }
 
 // query runs blocking queries until the run is stopped or the agent's tokens are published again. The official client needs a new plan

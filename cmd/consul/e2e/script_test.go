@@ -114,8 +114,10 @@ func startAgent(ts *testscript.TestScript, neg bool, args []string) {
 		return
 	}
 	o := agenttest.Options{Name: args[0], Args: args[1:]}
-	if n := ts.Getenv("GOMAXPROCS"); n != "" {
-		o.Env = append(o.Env, "GOMAXPROCS="+n)
+	for _, name := range []string{"GOMAXPROCS", "CONSUL_HTTP_TOKEN_FILE"} {
+		if value := ts.Getenv(name); value != "" {
+			o.Env = append(o.Env, name+"="+value)
+		}
 	}
 	a = agenttest.Start(s.t, o)
 	s.agents[a.Name] = a
