@@ -60,6 +60,9 @@ func (l Local) find(paths []string, format string) (files []file, warnings []War
 
 // checkLocal reports the variable's settings that have no effect. Before 0.8.0, it overrode files and flags.
 func (m *merger) checkLocal(flags *FlagValues) {
+	if flags.Local.Dir != "" && !flags.Dev {
+		m.checkAbandonedData()
+	}
 	if flags.Local.Text == "" {
 		return
 	}
@@ -75,13 +78,11 @@ func (m *merger) checkLocal(flags *FlagValues) {
 			m.warnings = append(m.warnings, warn(set.origin, "%s is overridden by %s", path, used.origin))
 		}
 	}
-	if !flags.Dev {
-		m.checkAbandonedData()
-	}
 }
 
 // checkAbandonedData rejects a start that would ignore data which a release before 0.8.0 stored elsewhere. Those releases let the
-// variable's data_dir override everything except -hcl, but dropped the variable for some spellings of its directory.
+// variable's data_dir override everything except -hcl, but dropped the variable for some spellings of its directory. They also
+// overrode a file's data_dir, so that only gets a warning.
 func (m *merger) checkAbandonedData() {
 	used := m.all["data_dir"]
 	dir, _ := used.value.(string)
@@ -89,10 +90,14 @@ func (m *merger) checkAbandonedData() {
 		old, _ := other.value.(string)
 		variableLost := other.origin.source == LocalVariable && used.origin.source != "-hcl"
 		variableWon := used.origin.source == LocalVariable && !datadir.HasData(dir)
-		if (variableLost || variableWon) && datadir.HasData(old) && !samePath(old, dir) {
-			m.problems = append(m.problems, Problem{other.origin.source, other.origin.line, fmt.Sprintf(
-				"data_dir %[1]s contains an agent's data, but %[2]s takes precedence; "+
-					"to keep the data, add -data-dir=%[1]s to the command, or to use %[2]s, remove this data_dir", old, dir)})
+		text := fmt.Sprintf("data_dir %[1]s contains an agent's data, but %[2]s takes precedence; "+
+			"to keep the data, add -data-dir=%[1]s to the command, or to use %[2]s, remove this data_dir", old, dir)
+		switch {
+		case !datadir.HasData(old) || samePath(old, dir):
+		case variableLost || variableWon:
+			m.problems = append(m.problems, Problem{other.origin.source, other.origin.line, text})
+		default:
+			m.warnings = append(m.warnings, warn(other.origin, "%s", text))
 		}
 	}
 }

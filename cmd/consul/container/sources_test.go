@@ -129,11 +129,11 @@ func TestDataOfEarlierReleases(t *testing.T) {
 		{"consul agent -config-dir=config", "file", refused},
 		{"agent", "", "data"},
 		{"agent", "data", "data"},
-		{"agent", "file", "data"},
+		{"agent", "file", "data with a warning"},
 		{"agent -data-dir=./local/", "local", "local"},
 		{"agent -dev", "local", "."},
-		{`agent -hcl=data_dir="other"`, "local", "other"},
-		{"consul agent -config-dir=config", "local file", "local"},
+		{`agent -hcl=data_dir="other"`, "local", "other with a warning"},
+		{"consul agent -config-dir=config", "local file", "local with a warning"},
 	} {
 		t.Run(test.command+" with "+test.withData, func(t *testing.T) {
 			s := newSetup(t, test.command, `{"data_dir": "local"}`)
@@ -141,10 +141,13 @@ func TestDataOfEarlierReleases(t *testing.T) {
 			for dir := range strings.FieldsSeq(test.withData) {
 				s.write(dir+"/node-id", "")
 			}
-			rt, _, err := s.load()
+			rt, warnings, err := s.load()
 			got := refused
 			if err == nil {
 				got = filepath.Base(rt.DataDir)
+			}
+			if strings.Contains(fmt.Sprint(warnings), "contains an agent's data") {
+				got += " with a warning"
 			}
 			if got != test.want {
 				t.Errorf("the data directory is %q (%v), want %q", got, err, test.want)
