@@ -29,7 +29,7 @@ BROWSER_TAGS := $(TAGS),browser,cdproto_jsoncompat
 
 # The groups of `make help`. The last one gets all other targets.
 HELP := Daily work: build run changed test check; \
-	Single checks: fmt lint vet apidiff race e2e; \
+	Single checks: fmt lint vet apidiff race-core race e2e; \
 	Releases: package package-test release platforms vulnerabilities picture; \
 	Benchmarks: bench bench-proxies sidebyside scale agents neighbour writes prefix-watch dnsperf; \
 	Long suites: nightly
@@ -128,8 +128,8 @@ changed: ## The quick tests of the packages that have changed since main, or SIN
 
 check: fmt lint vet apidiff race e2e ## Everything a change must pass
 
-# SUITES="chaos fuzz" selects suites, JOBS runs several at once, and CONSUL=PATH is for mixed and procedures.
-nightly: ## The long suites, with a result for each (needs root)
+# SUITES="crash fuzz" selects suites, JOBS runs several concurrently, and CONSUL=PATH is for mixed and procedures.
+nightly: ## The long suites that have not yet run at this commit, with a result for each (needs root)
 	@.ci/nightly $(SUITES)
 
 vet: ## go vet, including the tests behind build tags
@@ -155,6 +155,9 @@ e2e: ## The tests with agents in separate processes, with the race detector
 
 race: ## The tests of all other packages, including the long ones, with the race detector
 	@$(GORACETEST) $(OVERLAP) -timeout 30m $(OTHERS) $(ARGS)
+
+race-core: ## The quick tests of the most concurrent packages, with the race detector
+	@$(GORACETEST) -short $(OVERLAP) ./supervisor ./actors/raft ./actors/gossip ./actors/lib/dispatch $(ARGS)
 
 teams: ## All cases of the test that teams do not interfere with each other
 	$(GOTEST) ./supervisor/fields -run '^TestTeams' $(ARGS)

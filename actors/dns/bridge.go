@@ -436,10 +436,10 @@ func (s *server) connEvicted() { metric.DNSShed.Add(1) }
 
 // refusedToken logs why DNS clients get no answers: they have no tokens, and that of the agent for them is unknown.
 func (s *server) refusedToken(err error) {
-	text := "all queries return SERVFAIL because the DNS token is invalid"
+	text := "catalog queries return SERVFAIL because the DNS token is invalid"
 	remedy := "set acl.tokens.dns to a token from `consul acl token create -templated-policy=builtin/dns`"
 	if errors.Is(err, wire.ErrPermissionDenied) {
-		text, remedy = "all queries return SERVFAIL because the DNS token cannot be checked", "run `consul status` for the cause"
+		text, remedy = "catalog queries return SERVFAIL because the DNS token cannot be checked", "run `consul status` for the cause"
 	}
 	if _, ok := s.warnings.Allow(text); ok {
 		s.log.Warn(text, zap.Error(err), zap.String("remedy", remedy))

@@ -159,7 +159,7 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 	case h.empty() && h.partial():
 		return exitUnknown, "No instances are visible to the token."
 	case h.empty() && h.selected:
-		return exitCritical, "No instances match -tag or -filter."
+		return exitCritical, "No instances match the name and -tag or -filter."
 	case h.empty():
 		return exitCritical, "No instances are registered. `consul catalog services` lists the known services."
 	}

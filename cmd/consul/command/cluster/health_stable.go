@@ -48,7 +48,7 @@ func (s *stability) observe(h healthReport, now time.Time) (reason string) {
 		key := servicehealth.DestinationOf(p)
 		proxyChecks[key] = append(proxyChecks[key], p.Checks...)
 	}
-	stable, timed := 0, false
+	stable, timed, slowest := 0, false, time.Duration(0)
 	for _, n := range h.instances {
 		key, name := servicehealth.KeyOf(n), n.Service.ID+" on "+n.Node.Node
 		checks := slices.Concat(n.Checks, proxyChecks[key])
@@ -67,16 +67,20 @@ func (s *stability) observe(h healthReport, now time.Time) (reason string) {
 		}
 		s.streaks[key] = current
 		if detection := detectionTime(checks, local) + syncAllowance; current.length-detection < s.period {
-			reason = cmp.Or(reason, fmt.Sprintf("%s must keep passing for %s, plus %s for its checks to detect a failure", name, s.period, detection))
+			slowest = max(slowest, detection)
 			continue
 		}
 		stable++
 	}
 	s.estimated = len(s.streaks) > 0 && !timed
-	if stable >= cmp.Or(s.required, len(h.instances)) {
+	switch {
+	case stable >= cmp.Or(s.required, len(h.instances)):
 		return ""
+	case reason == "" && slowest > 0:
+		return fmt.Sprintf("its instances must keep passing for %s, plus %s for their checks to detect a failure", s.period, slowest)
+	default:
+		return cmp.Or(reason, "too few instances pass")
 	}
-	return cmp.Or(reason, "too few instances pass")
 }
 
 // continues reports whether the instance kept passing between two reads. A check that was written again without a new output has either
