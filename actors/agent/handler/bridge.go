@@ -97,7 +97,7 @@ func (r *run) handle(index uint64, result any, log *zap.Logger) {
 	ctx, w := r.handlers, r.watch
 	program := zap.String("program", strings.Join(w.Args[:min(len(w.Args), 1)], ""))
 	defer context.AfterFunc(r.ctx, func() { log.Info("letting a stopped watch's handler finish", program) })()
-	r.failed.Store(false) // a reload must not replace a running handler, which may have requested it
+	r.failedAt.Store(nil) // a reload must not replace a running handler, which may have requested it
 	var input, output bytes.Buffer
 	err := json.NewEncoder(&input).Encode(result)
 	if err == nil {
@@ -113,7 +113,9 @@ func (r *run) handle(index uint64, result any, log *zap.Logger) {
 		return
 	}
 	if err != nil {
-		r.failed.Store(!errors.Is(err, exec.ErrWaitDelay)) // that program succeeded, but its daemon holds the output open
+		if !errors.Is(err, exec.ErrWaitDelay) { // that program succeeded, but its daemon holds the output open
+			r.failedAt.Store(new(time.Now()))
+		}
 		log.Error("watch handler failed", zap.Error(err), program, zap.String("output", output.String()))
 		return
 	}

@@ -44,6 +44,8 @@ const (
 	stopGrace = 3 * time.Second
 	// drainMargin ends a drain before its step times out, because a slow handler must not make `consul leave` fail.
 	drainMargin = time.Second
+	// reviveDelay ends the loop of a failing handler that causes a reload, through SIGHUP or auto_reload_config.
+	reviveDelay = 5 * time.Second
 	// replaceGrace is how long a new watch waits for the handler that it replaces. The reload may be the fix for a handler that hangs.
 	replaceGrace = time.Minute
 )
@@ -108,7 +110,15 @@ type run struct {
 	handlers  context.Context // ends when a running handler must be terminated
 	terminate context.CancelFunc
 	done      chan struct{} // closed when the latest goroutine has ended
-	failed    atomic.Bool   // the handler's latest run has ended with an error
+
+	failedAt atomic.Pointer[time.Time] // nil unless the handler's latest run has ended with an error
+	revived  bool                      // a reload has started it because the same watch had failed
+}
+
+// needsRestart reports whether a reload should start an unchanged watch anew.
+func (r *run) needsRestart() bool {
+	at := r.failedAt.Load()
+	return at != nil && (!r.revived || time.Since(*at) >= reviveDelay)
 }
 
 // Messages that the actor sends to itself.
@@ -183,17 +193,20 @@ func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch)
 	removed := a.runs
 	a.watches, a.runs = watches, nil
 	for _, w := range watches {
-		i := slices.IndexFunc(removed, func(r *run) bool { return reflect.DeepEqual(r.watch, w) && !r.failed.Load() })
+		i := slices.IndexFunc(removed, func(r *run) bool { return reflect.DeepEqual(r.watch, w) && !r.needsRestart() })
 		if i < 0 {
 			added = append(added, w)
 			continue
+		}
+		if removed[i].failedAt.Load() != nil {
+			a.log.Warn("a watch's handler has just failed again, so this reload does not rerun it; reload later", zap.Duration("in", reviveDelay))
 		}
 		a.runs = append(a.runs, removed[i])
 		removed = slices.Delete(removed, i, i+1)
 	}
 	a.retire(removed)
 	for _, w := range added {
-		r := &run{watch: w}
+		r := &run{watch: w, revived: slices.ContainsFunc(removed, func(old *run) bool { return reflect.DeepEqual(old.watch, w) })}
 		r.ctx, r.stop = context.WithCancel(context.Background())
 		r.handlers, r.terminate = context.WithCancel(context.Background())
 		a.runs = append(a.runs, r)
