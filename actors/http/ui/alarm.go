@@ -39,12 +39,12 @@ func countDown(services []serviceRow) int {
 // Alarm returns the alarm, or nil if the page has not read the health of all services. assets/alarm.js then asks for alarmText.
 func (r *pageRequest) Alarm() *alarm { return r.alarm }
 
-// alarmText responds with the alarm's text. It does not count services that the user may not read.
+// alarmText responds with the alarm's text. It does not count services that the user may not read. Every open tab polls it, so it reads
+// the whole catalog only while a check fails.
 func alarmText(r *pageRequest) (any, error) {
-	var all []*servicehealth.Summary
+	var all servicehealth.Summaries
 	var services []serviceRow
-	err := r.glance(&all, summariesPath, "health", "")
-	if err == nil {
+	if f, err := r.failing(); err == nil && len(f.All) > 0 && r.glance(&all, summariesPath, "health", "") == nil {
 		services = serviceRows(all)
 	}
 	faults := r.currentFaults(all, faultRefresh)

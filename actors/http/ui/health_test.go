@@ -207,12 +207,7 @@ func TestAlarm(t *testing.T) {
 	if got := send(h, r).Result().Cookies(); len(got) > 0 {
 		t.Errorf("the alarm uses up the text for the next page: %v", got)
 	}
-	api.passAllChecks()
-	api.answers[summariesPath] = servicehealth.Summarize(catalogOf("web web unknown"), nil)
-	if got := get(h, "/ui/dc1/alarm").Body.String(); got != "1 down" {
-		t.Errorf("with a status that is neither critical nor a warning, the alarm is %q", got)
-	}
-	api.answers[summariesPath] = "403 ACL not found"
+	api.answers["/v1/health/state/critical"] = "403 ACL not found"
 	if got := get(h, "/ui/dc1/alarm"); got.Code != http.StatusOK || got.Body.Len() > 0 {
 		t.Errorf("without a right, the alarm is %d %q", got.Code, got.Body)
 	}

@@ -82,7 +82,7 @@ func nodes(r *pageRequest) (any, error) {
 	if err := r.read(new([]byte), "/v1/catalog/services", ""); err != nil {
 		return nil, err
 	}
-	var summaries []*servicehealth.Summary
+	var summaries servicehealth.Summaries
 	if err := r.glance(&summaries, summariesPath, "health", ""); err != nil {
 		return nil, err
 	}

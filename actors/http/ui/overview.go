@@ -35,7 +35,7 @@ func overview(r *pageRequest) (any, error) {
 	if h.failing, err = r.failing(); err != nil {
 		return nil, err
 	}
-	var summaries []*servicehealth.Summary
+	var summaries servicehealth.Summaries
 	if err := r.glance(&summaries, summariesPath, "health", ""); err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ const (
 // withCatalog merges the registered and the reported proxies, most severe first. It also returns the number of proxies beyond
 // maxProxyServices. After an error, the list is incomplete.
 func (r *pageRequest) withCatalog(reported []proxyRow) (all []proxyRow, unread int, err error) {
-	var summaries []*servicehealth.Summary
+	var summaries servicehealth.Summaries
 	if err := r.read(&summaries, summariesPath, "", "health", ""); err != nil {
 		return reported, 0, err
 	}

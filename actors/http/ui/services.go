@@ -56,7 +56,7 @@ func serviceRows(all []*servicehealth.Summary) (rows []serviceRow) {
 
 // services shows the services with their health.
 func services(r *pageRequest) (any, error) {
-	var all []*servicehealth.Summary
+	var all servicehealth.Summaries
 	if err := r.read(&all, summariesPath, "", "health", ""); err != nil {
 		return nil, err
 	}

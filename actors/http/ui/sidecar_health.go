@@ -37,7 +37,7 @@ func (r *pageRequest) proxiesDownIn(m *wire.MeshMap) map[string]proxiesDown {
 	if !slices.ContainsFunc(m.Services, func(s *wire.MeshService) bool { return s.Proxied && s.Critical > 0 }) {
 		return nil
 	}
-	var summaries []*servicehealth.Summary
+	var summaries servicehealth.Summaries
 	err := r.glance(&summaries, summariesPath, "health", "")
 	if err != nil {
 		return nil

@@ -75,8 +75,8 @@ func cluster(name string) *fakeAPI {
 // passAllChecks removes the failing checks from the lists.
 func (f *fakeAPI) passAllChecks() {
 	f.answers["/v1/health/state/critical"] = wire.HealthChecks{}
-	for _, s := range f.answers[summariesPath].([]*servicehealth.Summary) {
-		s.Failing = nil
+	for _, s := range f.answers[summariesPath].(servicehealth.Summaries) {
+		s.Failing, s.NodeChecks = nil, nil
 	}
 }
 

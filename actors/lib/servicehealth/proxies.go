@@ -3,6 +3,7 @@ package servicehealth
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -98,10 +99,14 @@ func AddProxyChecks(all, proxies []*wire.CheckServiceNode) (orphans []*wire.Chec
 	return slices.DeleteFunc(orphans, func(p *wire.CheckServiceNode) bool { return !slices.ContainsFunc(p.Checks, IsProxyFault) })
 }
 
-// addAliases adds a proxy's alias checks that are worse than its instance. Usually they only repeat the instance's status.
+// mirrorsMaintenance matches the output of an alias check whose target is in maintenance.
+var mirrorsMaintenance = regexp.MustCompile(`^Aliased check "(Node|Service) Maintenance Mode"`)
+
+// addAliases adds a proxy's alias checks that are worse than its instance. Usually they only repeat the instance's status, but not at the
+// same moment, so one that mirrors a maintenance must not count as a failure.
 func addAliases(n, proxy *wire.CheckServiceNode) {
 	for _, c := range proxy.Checks {
-		if c.Type == "alias" && Badness(c.Status) < Badness(StateOf(n.Checks)) {
+		if c.Type == "alias" && Badness(c.Status) < Badness(StateOf(n.Checks)) && !mirrorsMaintenance.MatchString(c.Output) {
 			n.Checks = append(slices.Clip(n.Checks), checkOfProxy(c, n.Service.Service, n.Service.ID))
 		}
 	}

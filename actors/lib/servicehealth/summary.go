@@ -2,6 +2,8 @@ package servicehealth
 
 import (
 	"cmp"
+	"encoding/json"
+	"maps"
 	"slices"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -13,16 +15,40 @@ type Summary struct {
 	wire.ListedService
 	// Listed is set if the service appears in lists. As in Consul, mesh proxies do not, unless one fails that has no instance behind it.
 	Listed bool `json:",omitempty"`
-	// Failing maps a node to its instances that do not pass, each represented by its failing checks.
+	// Failing maps a node to the instances whose own checks or proxies do not pass, each represented by those checks.
 	Failing map[string][]wire.HealthChecks `json:",omitempty"`
+	// NodeChecks maps a node to its failing checks. Only one of the node's services has them, because their output can be large.
+	NodeChecks map[string]wire.HealthChecks `json:",omitempty"`
+
+	nodes map[string]wire.HealthChecks // the NodeChecks of all services
+}
+
+// Summaries is the whole response. Its services share their nodes' checks, so they must be decoded through this type.
+type Summaries []*Summary
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (all *Summaries) UnmarshalJSON(data []byte) error {
+	err := json.Unmarshal(data, (*[]*Summary)(all))
+	if err != nil {
+		return err
+	}
+	nodes := map[string]wire.HealthChecks{}
+	for _, s := range *all {
+		maps.Copy(nodes, s.NodeChecks)
+		s.nodes = nodes
+	}
+	return nil
 }
 
 // Summarize returns the services of a datacenter's instances, sorted by name. It does not modify its arguments.
-func Summarize(instances wire.CheckServiceNodes, gateways []*wire.GatewayService) (all []*Summary) {
+func Summarize(instances wire.CheckServiceNodes, gateways []*wire.GatewayService) (all Summaries) {
 	instances = withOneSpelling(instances)
-	byName := map[string]*Summary{}
+	byName, nodes := map[string]*Summary{}, map[string]wire.HealthChecks{}
 	for _, s := range wire.ListServices(instances, gateways) {
-		byName[s.Name] = &Summary{ListedService: *s, Listed: s.InstanceCount == 0, Failing: map[string][]wire.HealthChecks{}}
+		byName[s.Name] = &Summary{
+			ListedService: *s, Listed: s.InstanceCount == 0,
+			Failing: map[string][]wire.HealthChecks{}, NodeChecks: map[string]wire.HealthChecks{}, nodes: nodes,
+		}
 		all = append(all, byName[s.Name])
 	}
 	for _, orphan := range LinkProxies(instances) {
@@ -31,12 +57,29 @@ func Summarize(instances wire.CheckServiceNodes, gateways []*wire.GatewayService
 	for _, n := range instances {
 		s := byName[n.Service.Service]
 		s.Listed = s.Listed || n.Service.Kind != wire.ServiceKindConnectProxy
-		if Reason(n.Checks) != nil {
-			failing := slices.DeleteFunc(slices.Clone(n.Checks), func(c *wire.HealthCheck) bool { return c.Status == wire.HealthPassing })
-			s.Failing[n.Node.Node] = append(s.Failing[n.Node.Node], failing)
-		}
+		s.addFailing(n.Node.Node, n.Checks)
 	}
 	return all
+}
+
+// addFailing records the checks of one instance that do not pass.
+func (s *Summary) addFailing(node string, checks wire.HealthChecks) {
+	var own, ofNode wire.HealthChecks
+	for _, c := range checks {
+		switch {
+		case c.Status == wire.HealthPassing:
+		case c.ServiceID == "":
+			ofNode = append(ofNode, c)
+		default:
+			own = append(own, c)
+		}
+	}
+	if own != nil {
+		s.Failing[node] = append(s.Failing[node], own)
+	}
+	if ofNode != nil && s.nodes[node] == nil {
+		s.nodes[node], s.NodeChecks[node] = ofNode, ofNode
+	}
 }
 
 // LinkProxies is AddProxyChecks for one list that contains both instances and proxies.
@@ -75,6 +118,7 @@ func (s *Summary) InstanceChecks() []wire.HealthChecks {
 		if i == 0 || s.Nodes[i-1] != node { // they are sorted
 			copy(all[i:], s.Failing[node])
 		}
+		all[i] = slices.Concat(s.nodes[node], all[i])
 	}
 	return all
 }

@@ -68,7 +68,7 @@ func readHealth(flags *cli.HTTPFlags, q healthQuery, timeout time.Duration) (hea
 	return r.healthReport, r.err
 }
 
-func readList[T any](r *healthReader, path string) (list []T) {
+func readList[L ~[]T, T any](r *healthReader, path string) (list L) {
 	if r.err != nil {
 		return nil
 	}
@@ -102,9 +102,9 @@ func (q healthQuery) addParameters(r *http.Request) {
 func (q healthQuery) selects() bool { return q.filter != "" || len(q.tags) > 0 }
 
 func (r *healthReader) readService(q healthQuery) {
-	r.instances = readList[*wire.CheckServiceNode](r, "/v1/health/service/"+q.service)
+	r.instances = readList[[]*wire.CheckServiceNode](r, "/v1/health/service/"+q.service)
 	if len(r.instances) > 0 {
-		r.proxies = readList[*wire.CheckServiceNode](r, "/v1/health/connect/"+q.service)
+		r.proxies = readList[[]*wire.CheckServiceNode](r, "/v1/health/connect/"+q.service)
 	}
 	servicehealth.AddProxyChecks(r.instances, r.proxies)
 	var checks []wire.HealthChecks
@@ -122,11 +122,11 @@ func (r *healthReader) readService(q healthQuery) {
 
 // readAll reads the summaries. Consul and releases up to 0.7.0 omit their health, which then takes the much larger list of nodes.
 func (r *healthReader) readAll() {
-	summaries := readList[*servicehealth.Summary](r, "/v1/internal/ui/services")
+	summaries := readList[servicehealth.Summaries](r, "/v1/internal/ui/services")
 	if len(summaries) > 0 && !slices.ContainsFunc(summaries, func(s *servicehealth.Summary) bool { return s.Listed }) {
 		var instances wire.CheckServiceNodes
 		filtered := r.filtered
-		for _, n := range readList[*wire.NodeInfo](r, "/v1/internal/ui/nodes") {
+		for _, n := range readList[[]*wire.NodeInfo](r, "/v1/internal/ui/nodes") {
 			if n.PeerName == "" {
 				instances = append(instances, servicehealth.InstancesOn(n)...)
 			}
