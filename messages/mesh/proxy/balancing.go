@@ -20,8 +20,8 @@ func HashesSource(lb *api.LoadBalancer) bool {
 // each renewal, because a gateway that lags behind the proxy sends new connections to the previous instances.
 func (t *Target) Generation(onlyPassing bool) string { return t.fingerprint(true, onlyPassing) }
 
-// gatewayConnectionAge trades the time that requests can reach a previous instance against TLS handshakes between datacenters.
-const gatewayConnectionAge = 20 * time.Second
+// GatewayConnectionAge trades the time that requests can reach a previous instance against TLS handshakes between datacenters.
+const GatewayConnectionAge = 20 * time.Second
 
 // MaxConnectionAge returns how long an HTTP connection to the target accepts new requests, or 0 for no limit. Like a renewal, it covers a
 // mesh gateway that lags behind the proxy, but it keeps the pool and the ejections. t may be nil.
@@ -29,7 +29,7 @@ func (t *Target) MaxConnectionAge() time.Duration {
 	if t == nil || t.Gateways == nil {
 		return 0
 	}
-	return gatewayConnectionAge
+	return GatewayConnectionAge
 }
 
 // WithoutRenewals returns the target for a proxy that applies MaxConnectionAge instead. t may be nil.

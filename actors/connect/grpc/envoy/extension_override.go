@@ -29,7 +29,9 @@ func (x *extended) override(e *extension.PropertyOverride) error {
 				if !toCluster(name) {
 					return false, nil
 				}
-				return true, p.Apply(m, e.Debug)
+				err := p.Apply(m, e.Debug)
+				keepOverriddenHTTPOptions(m)
+				return true, err
 			})
 		case "cluster-load-assignment":
 			err = edit(x, Endpoint, func(name string, m *endpointv3.ClusterLoadAssignment) (bool, error) {

@@ -1,15 +1,19 @@
 package envoy
 
 import (
+	"cmp"
 	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
+
+const httpOptionsKey = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
 
 // speakHTTP2 makes a cluster use HTTP/2.
 func speakHTTP2(c *clusterv3.Cluster) { setHTTPOptions(c, "http2", 0) }
@@ -27,7 +31,27 @@ func setHTTPOptions(c *clusterv3.Cluster, protocol string, maxAge time.Duration)
 	default:
 		return
 	}
-	c.TypedExtensionProtocolOptions = map[string]*anypb.Any{"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": typed(options)}
+	c.TypedExtensionProtocolOptions = map[string]*anypb.Any{httpOptionsKey: typed(options)}
+}
+
+// keepOverriddenHTTPOptions moves an HTTP/1 cluster's maximum age to the deprecated fields, if an override has set any of them. Envoy would
+// silently ignore those fields beside typed options.
+//
+//nolint:staticcheck // the user has chosen the deprecated fields
+func keepOverriddenHTTPOptions(c *clusterv3.Cluster) {
+	overridden := c.GetCommonHttpProtocolOptions() != nil || c.GetHttpProtocolOptions() != nil || c.GetHttp2ProtocolOptions() != nil ||
+		c.GetUpstreamHttpProtocolOptions() != nil || c.GetProtocolSelection() != clusterv3.Cluster_USE_CONFIGURED_PROTOCOL
+	ours := new(clusterv3.Cluster)
+	setHTTPOptions(ours, "http", proxy.GatewayConnectionAge)
+	if !overridden || !proto.Equal(c.GetTypedExtensionProtocolOptions()[httpOptionsKey], ours.GetTypedExtensionProtocolOptions()[httpOptionsKey]) {
+		return
+	}
+	delete(c.GetTypedExtensionProtocolOptions(), httpOptionsKey)
+	if c.GetHttp2ProtocolOptions() == nil { // see renewedIfHTTP2
+		common := cmp.Or(c.GetCommonHttpProtocolOptions(), new(corev3.HttpProtocolOptions))
+		common.MaxConnectionDuration = cmp.Or(common.GetMaxConnectionDuration(), duration(proxy.GatewayConnectionAge))
+		c.CommonHttpProtocolOptions = common
+	}
 }
 
 // renewedIfHTTP2 keeps a target's renewals only for HTTP/2, which gets no maximum age. Each long stream would keep an expired connection

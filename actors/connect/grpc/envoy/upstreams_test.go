@@ -141,6 +141,34 @@ func TestOnlyHTTP1ConnectionsThroughGatewaysExpire(t *testing.T) {
 	}
 }
 
+// Envoy ignores a cluster's deprecated HTTP fields if it also has typed options.
+func TestOverriddenHTTPOptionsThroughGateways(t *testing.T) {
+	type object = map[string]any
+	for _, tt := range []struct {
+		protocol, path string
+		value          any
+		typed, expires bool
+	}{
+		{"http", "/common_http_protocol_options/max_requests_per_connection", 1, false, true},
+		{"http", "/http_protocol_options/enable_trailers", true, false, true},
+		{"http", "/common_http_protocol_options/max_connection_duration", "5s", false, false},
+		{"http", "/http2_protocol_options/max_concurrent_streams", 9, false, false},
+		{"http", "/lb_policy", "RANDOM", true, true},
+		{"grpc", "/http_protocol_options/enable_trailers", true, true, false},
+	} {
+		u := upstreamTo("db", 9191)
+		u.Chain.Protocol, u.Targets["db.default.default.dc1"].Gateways = tt.protocol, &proxy.Instances{}
+		snap := sidecarOf(u)
+		snap.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{{Name: api.BuiltinPropertyOverrideExtension, Required: true, Arguments: object{"Patches": []any{
+			object{"ResourceFilter": object{"ResourceType": "cluster", "TrafficDirection": "outbound"}, "Op": "add", "Path": tt.path, "Value": tt.value},
+		}}}}
+		got := outgoing(t, snap, Cluster)["db.default.dc1.internal.td"]
+		if got == "" || strings.Contains(got, httpOptionsKey) != tt.typed || strings.Contains(got, `"maxConnectionDuration":"20s"`) != tt.expires {
+			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}
+
 func TestUnresolvedUpstreamHasEmptyEndpoints(t *testing.T) {
 	u := upstreamTo("db", 9191)
 	u.Targets = nil
