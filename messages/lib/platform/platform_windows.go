@@ -62,7 +62,13 @@ func Rename(from, to string) error {
 }
 
 // Remove removes a file, if it exists. It retries like Rename.
-func Remove(path string) error { return robustio.RemoveAll(path) }
+func Remove(path string) error {
+	info, err := os.Lstat(path)
+	if err == nil && info.IsDir() {
+		return os.Remove(path) // robustio would also remove its content
+	}
+	return robustio.RemoveAll(path)
+}
 
 // Lock locks a file until it is closed. The locked byte is far behind the content, because no
 // other process can read a locked byte.
