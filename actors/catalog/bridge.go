@@ -26,9 +26,10 @@ type (
 	restored struct {
 		Index   uint64
 		Records int
-		Skipped map[wire.MessageType]int // records that cannot be decoded
-		Kept    map[wire.MessageType]int // records without a use here, which are in our snapshots again
-		Merged  error                    // names a namespace or partition whose objects are now in the default one
+		Skipped map[wire.MessageType]int   // records that cannot be decoded
+		Reasons map[wire.MessageType]error // for the last skipped record of each type
+		Kept    map[wire.MessageType]int   // records without a use here, which are in our snapshots again
+		Merged  error                      // names a namespace or partition whose objects are now in the default one
 
 		chunks chunks // of entries that were incomplete in the snapshot
 	}

@@ -88,7 +88,7 @@ func (a *catalogActor) handle(msg fsmEvent) {
 			a.log.Error("the snapshot has objects of other namespaces or partitions, which were merged into the default one; restore a snapshot without them", zap.Error(msg.Merged))
 		}
 		for t, n := range msg.Skipped {
-			a.log.Warn("skipped snapshot records of an unknown type", zap.Stringer("type", t), zap.Int("records", n))
+			a.log.Warn("skipped snapshot records of an unknown type", zap.Stringer("type", t), zap.Int("records", n), zap.Error(msg.Reasons[t]))
 		}
 		for t, n := range msg.Kept {
 			a.log.Warn("kept snapshot records that only HashiCorp Consul servers use", zap.Stringer("type", t), zap.Int("records", n))

@@ -150,6 +150,7 @@ func readState(r io.Reader) (store *state.Store, result *restored, err error) {
 		}
 	}()
 	result = &restored{Index: header.LastIndex, Skipped: map[wire.MessageType]int{}, Kept: map[wire.MessageType]int{}}
+	result.Reasons = map[wire.MessageType]error{}
 	batches, stop := decodeBatches(src, restorer)
 	defer stop()
 	var tenancy tenancyCheck
@@ -193,7 +194,7 @@ func (r *restored) add(to *state.Restorer, record record) error {
 	}
 	if errors.Is(err, state.ErrSkipped) {
 		r.Skipped[record.Type]++
-		err = nil
+		r.Reasons[record.Type], err = err, nil
 	}
 	if err == nil {
 		r.Records++
