@@ -29,6 +29,8 @@ func (n *node) guardLostLog(rpc raft.RPC, to serverid.Server) error {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		return n.recordTarget(logEnd{term: req.Term, index: max(req.PrevLogEntry, req.LeaderCommitIndex)})
+	case *raft.InstallSnapshotRequest: // it does not show the leader's position, but the next request does
+		n.seeded.CompareAndSwap(false, n.raft.LastIndex() == 0)
 	case *raft.RequestVoteRequest:
 		return n.checkCandidate(logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, to.Cluster)
 	case *raft.RequestPreVoteRequest:
@@ -51,7 +53,7 @@ func (n *node) checkCandidate(last logEnd, cluster string) error {
 
 // recordTarget syncs an empty server's first target. A heartbeat has index 0, and entry 1 is only the first peer set.
 func (n *node) recordTarget(target logEnd) error {
-	if target.index <= 1 || n.raft.LastIndex() > 0 || n.catchUp.Load() != nil {
+	if target.index <= 1 || n.catchUp.Load() != nil || n.raft.LastIndex() > 0 && !n.awaitsTarget() {
 		return nil
 	}
 	if err := n.journal.Set(keyCatchUp, fmt.Append(nil, target.term, target.index)); err != nil {
@@ -72,6 +74,15 @@ func (n *node) loadTarget() error {
 	}
 	n.setTarget(target)
 	return nil
+}
+
+// awaitsTarget reports whether a server that started empty has received nothing but a snapshot.
+func (n *node) awaitsTarget() bool {
+	if !n.seeded.Load() || n.targetIndex.Load() > 0 {
+		return false
+	}
+	end, err := n.journal.LastIndex()
+	return err == nil && end == 0
 }
 
 func (n *node) setTarget(target logEnd) {

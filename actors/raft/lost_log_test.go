@@ -26,9 +26,12 @@ func (c lossyEntry) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func newLossyCluster(t *testing.T, drops *atomic.Bool) (leader *testServer, followers []*testServer) {
+func newLossyCluster(t *testing.T, drops *atomic.Bool, more ...func(*Config)) (leader *testServer, followers []*testServer) {
 	return leaderOf(t, newCluster(t, func(c *Config) {
 		overPipes(c)
+		for _, configure := range more {
+			configure(c)
+		}
 		dial := c.Dial
 		c.DataDir = t.TempDir()
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
@@ -75,35 +78,48 @@ func TestPartlyRebuiltServer(t *testing.T) {
 
 // TestNewServerReplays holds up an empty server's log, and then its state machine. Stale reads and DNS depend on IsReplaying.
 func TestNewServerReplays(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		var drops atomic.Bool
-		leader, followers := newLossyCluster(t, &drops)
-		wiped := followers[0]
-		leader.leads().mustPut(strings.Repeat("x", maxAppendBytes))
-		leader.mustPut("acknowledged")
-		await(t, "the follower has both writes", func() bool { return len(wiped.words.get()) == 2 })
+	for name, snapshotFirst := range map[string]bool{"entries": false, "snapshot": true} {
+		t.Run(name, func(t *testing.T) { inVirtualTime(t, func(t *testing.T) { testNewServerReplays(t, snapshotFirst) }) })
+	}
+}
+
+func testNewServerReplays(t *testing.T, snapshotFirst bool) {
+	var drops atomic.Bool
+	leader, followers := newLossyCluster(t, &drops, func(c *Config) { c.TrailingLogs = 2 })
+	wiped, fsm := followers[0], slowFSM{&words{hold: make(chan struct{}, 1)}}
+	var before []string
+	if snapshotFirst {
 		wiped.stop()
-		drops.Store(true)
-		fsm := slowFSM{&words{hold: make(chan struct{}, 1)}}
-		wiped.cfg.DataDir, wiped.cfg.BootstrapExpect, wiped.cfg.FSM = t.TempDir(), 0, fsm
-		wiped.start()
-		expect := func(when string, entries int, replaying bool) {
-			t.Helper()
-			time.Sleep(2 * replayTimeout)
-			synctest.Wait()
-			if got := wiped.status.Load().IsReplaying(); got != replaying || len(fsm.get()) != entries {
-				t.Errorf("%s: replaying is %t with %d entries, want %t with %d", when, got, len(fsm.get()), replaying, entries)
-			}
+		before = numbered("word", 10)
+		leader.leads().mustPut(before...)
+		takeSnapshots(t, leader)
+	}
+	leader.leads().mustPut(strings.Repeat("x", maxAppendBytes), "acknowledged")
+	time.Sleep(time.Second)
+	wiped.stop()
+	drops.Store(true)
+	wiped.cfg.DataDir, wiped.cfg.BootstrapExpect, wiped.cfg.FSM = t.TempDir(), 0, fsm
+	wiped.start()
+	expect := func(when string, entries int, replaying bool) {
+		t.Helper()
+		time.Sleep(2 * replayTimeout)
+		synctest.Wait()
+		if got, applied := wiped.status.Load().IsReplaying(), len(fsm.get())-len(before); got != replaying || applied != entries {
+			t.Errorf("%s: replaying is %t with %d entries, want %t with %d", when, got, applied, replaying, entries)
 		}
-		wiped.status.Load().IsReplaying() // a query before the leader's first request must not end the replay
-		fsm.hold <- struct{}{}
-		expect("with a part of the log", 1, true)
-		drops.Store(false)
-		expect("with the whole log", 1, true)
-		fsm.hold <- struct{}{}
-		expect("with the whole state", 2, false)
-		leader.mustPut("later")
-		expect("behind a later write", 2, false)
-		close(fsm.hold)
-	})
+	}
+	wiped.status.Load().IsReplaying() // a query before the leader's first request must not end the replay
+	fsm.hold <- struct{}{}
+	expect("with a part of the log", 1, true)
+	leader.stop()
+	followers[1].stop()
+	expect("without a leader", 1, true)
+	drops.Store(false)
+	leader.start().leads()
+	expect("with the whole log", 1, true)
+	fsm.hold <- struct{}{}
+	expect("with the whole state", 2, false)
+	leader.mustPut("later")
+	expect("behind a later write", 2, false)
+	close(fsm.hold)
 }
