@@ -45,11 +45,15 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	if err != nil {
 		return err
 	}
-	client, err := cfg.Client(plan.Datacenter, plan.Token)
+	log = log.With(zap.String("watch", plan.Type))
+	token, err := tokenOf(plan)
+	if err != nil {
+		log.Warn("a watch has no token from its file, so ACLs may hide its results; repair the file, and reload", zap.Error(err))
+	}
+	client, err := cfg.Client(plan.Datacenter, token)
 	if err != nil {
 		return err
 	}
-	log = log.With(zap.String("watch", plan.Type))
 	plan.Handle(func(index uint64, result any) {
 		if r.ctx.Err() == nil { // the plan stops a moment later
 			r.handle(index, result, log)
@@ -62,13 +66,30 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 			return err
 		}
 		results.resume()
-		renewed, err := cfg.Client(plan.Datacenter, plan.Token) // reads CONSUL_HTTP_TOKEN_FILE again
+		token, err = tokenOf(plan)
 		if err != nil {
 			log.Warn("a watch keeps its previous token", zap.Error(err))
 			continue
 		}
-		client = renewed
+		client, err = cfg.Client(plan.Datacenter, token)
+		if err != nil {
+			return err
+		}
 	}
+}
+
+// tokenOf returns a watch's own token, or else the one in CONSUL_HTTP_TOKEN_FILE. The official client would ignore an empty file.
+func tokenOf(plan *watchplan.Plan) (string, error) {
+	path := os.Getenv(api.HTTPTokenFileEnvName)
+	if plan.Token != "" || path == "" {
+		return plan.Token, nil
+	}
+	data, err := os.ReadFile(path)
+	token := strings.TrimSpace(string(data))
+	if err == nil && token == "" {
+		err = fmt.Errorf("the token file %s is empty", path)
+	}
+	return token, err
 }
 
 // query runs blocking queries until the run is stopped or the agent's tokens are published again. The official client needs a new plan
@@ -92,10 +113,14 @@ func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc) 
 	return plan.RunWithClientAndHclog(client, cfg.Library)
 }
 
+// program returns the log field that names the handler.
+func (r *run) program() zap.Field {
+	return zap.String("program", strings.Join(r.watch.Args[:min(len(r.watch.Args), 1)], ""))
+}
+
 // handle runs the handler for one result.
 func (r *run) handle(index uint64, result any, log *zap.Logger) {
-	ctx, w := r.handlers, r.watch
-	program := zap.String("program", strings.Join(w.Args[:min(len(w.Args), 1)], ""))
+	ctx, w, program := r.handlers, r.watch, r.program()
 	defer context.AfterFunc(r.ctx, func() { log.Info("letting a stopped watch's handler finish", program) })()
 	r.failedAt.Store(nil) // a reload must not replace a running handler, which may have requested it
 	var input, output bytes.Buffer
@@ -119,6 +144,7 @@ func (r *run) handle(index uint64, result any, log *zap.Logger) {
 		log.Error("watch handler failed", zap.Error(err), program, zap.String("output", output.String()))
 		return
 	}
+	r.revived.Store(false)
 	log.Debug("watch handler ran", zap.Uint64("index", index), zap.String("output", output.String()))
 }
 

@@ -112,13 +112,13 @@ type run struct {
 	done      chan struct{} // closed when the latest goroutine has ended
 
 	failedAt atomic.Pointer[time.Time] // nil unless the handler's latest run has ended with an error
-	revived  bool                      // a reload has started it because the same watch had failed
+	revived  atomic.Bool               // a reload has restarted the watch after a failure, and it has not succeeded since
 }
 
 // needsRestart reports whether a reload should start an unchanged watch anew.
 func (r *run) needsRestart() bool {
 	at := r.failedAt.Load()
-	return at != nil && (!r.revived || time.Since(*at) >= reviveDelay)
+	return at != nil && (!r.revived.Load() || time.Since(*at) >= reviveDelay)
 }
 
 // Messages that the actor sends to itself.
@@ -199,14 +199,16 @@ func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch)
 			continue
 		}
 		if removed[i].failedAt.Load() != nil {
-			a.log.Warn("a watch's handler has just failed again, so this reload does not rerun it; reload later", zap.Duration("in", reviveDelay))
+			a.log.Warn("a watch's handler has just failed again, so this reload does not rerun it; reload later",
+				removed[i].program(), zap.Duration("in", reviveDelay))
 		}
 		a.runs = append(a.runs, removed[i])
 		removed = slices.Delete(removed, i, i+1)
 	}
 	a.retire(removed)
 	for _, w := range added {
-		r := &run{watch: w, revived: slices.ContainsFunc(removed, func(old *run) bool { return reflect.DeepEqual(old.watch, w) })}
+		r := &run{watch: w}
+		r.revived.Store(slices.ContainsFunc(removed, func(old *run) bool { return reflect.DeepEqual(old.watch, w) }))
 		r.ctx, r.stop = context.WithCancel(context.Background())
 		r.handlers, r.terminate = context.WithCancel(context.Background())
 		a.runs = append(a.runs, r)
