@@ -29,9 +29,7 @@ func (x *extended) override(e *extension.PropertyOverride) error {
 				if !toCluster(name) {
 					return false, nil
 				}
-				err := p.Apply(m, e.Debug)
-				keepOverriddenHTTPOptions(m)
-				return true, err
+				return true, p.Apply(m, e.Debug)
 			})
 		case "cluster-load-assignment":
 			err = edit(x, Endpoint, func(name string, m *endpointv3.ClusterLoadAssignment) (bool, error) {
@@ -65,7 +63,7 @@ func (x *extended) override(e *extension.PropertyOverride) error {
 			return err
 		}
 	}
-	return nil
+	return edit(x, Cluster, func(_ string, m *clusterv3.Cluster) (bool, error) { return keepOverriddenHTTPOptions(m), nil })
 }
 
 // appliesTo reports whether a patch applies to a resource: it names no upstreams, or one that the resource belongs to.

@@ -38,13 +38,13 @@ func setHTTPOptions(c *clusterv3.Cluster, protocol string, maxAge time.Duration)
 // silently ignore those fields beside typed options.
 //
 //nolint:staticcheck // the user has chosen the deprecated fields
-func keepOverriddenHTTPOptions(c *clusterv3.Cluster) {
+func keepOverriddenHTTPOptions(c *clusterv3.Cluster) (changed bool) {
 	overridden := c.GetCommonHttpProtocolOptions() != nil || c.GetHttpProtocolOptions() != nil || c.GetHttp2ProtocolOptions() != nil ||
 		c.GetUpstreamHttpProtocolOptions() != nil || c.GetProtocolSelection() != clusterv3.Cluster_USE_CONFIGURED_PROTOCOL
 	ours := new(clusterv3.Cluster)
 	setHTTPOptions(ours, "http", proxy.GatewayConnectionAge)
 	if !overridden || !proto.Equal(c.GetTypedExtensionProtocolOptions()[httpOptionsKey], ours.GetTypedExtensionProtocolOptions()[httpOptionsKey]) {
-		return
+		return false
 	}
 	delete(c.GetTypedExtensionProtocolOptions(), httpOptionsKey)
 	if c.GetHttp2ProtocolOptions() == nil { // see renewedIfHTTP2
@@ -52,6 +52,7 @@ func keepOverriddenHTTPOptions(c *clusterv3.Cluster) {
 		common.MaxConnectionDuration = cmp.Or(common.GetMaxConnectionDuration(), duration(proxy.GatewayConnectionAge))
 		c.CommonHttpProtocolOptions = common
 	}
+	return true
 }
 
 // renewedIfHTTP2 keeps a target's renewals only for HTTP/2, which gets no maximum age. Each long stream would keep an expired connection
