@@ -438,7 +438,7 @@ func (s *server) connEvicted() { metric.DNSShed.Add(1) }
 func (s *server) refusedToken(err error) {
 	text := "catalog queries return SERVFAIL because the DNS token is invalid"
 	remedy := "set acl.tokens.dns to a token from `consul acl token create -templated-policy=builtin/dns`"
-	if errors.Is(err, wire.ErrPermissionDenied) {
+	if errors.Is(err, wire.ErrPermissionDenied) || errors.Is(err, wire.ErrNoACLsYet) {
 		text, remedy = "catalog queries return SERVFAIL because the DNS token cannot be checked", "run `consul status` for the cause"
 	}
 	if _, ok := s.warnings.Allow(text); ok {

@@ -103,11 +103,18 @@ func AddProxyChecks(all, proxies []*wire.CheckServiceNode) (orphans []*wire.Chec
 var mirrorsMaintenance = regexp.MustCompile(`^Aliased check "(Node|Service) Maintenance Mode"`)
 
 // addAliases adds a proxy's alias checks that are worse than its instance. Usually they only repeat the instance's status, but not at the
-// same moment, so one that mirrors a maintenance must not count as a failure.
+// same moment, so one that mirrors a maintenance counts only as a warning.
 func addAliases(n, proxy *wire.CheckServiceNode) {
 	for _, c := range proxy.Checks {
-		if c.Type == "alias" && Badness(c.Status) < Badness(StateOf(n.Checks)) && !mirrorsMaintenance.MatchString(c.Output) {
-			n.Checks = append(slices.Clip(n.Checks), checkOfProxy(c, n.Service.Service, n.Service.ID))
+		if c.Type != "alias" {
+			continue
+		}
+		alias := *c
+		if mirrorsMaintenance.MatchString(c.Output) {
+			alias.Status = wire.HealthWarning
+		}
+		if Badness(alias.Status) < Badness(StateOf(n.Checks)) {
+			n.Checks = append(slices.Clip(n.Checks), checkOfProxy(&alias, n.Service.Service, n.Service.ID))
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestNodeChecksAreSentOnce(t *testing.T) {
 
 // TestAliasAheadOfItsInstance links a passing instance with a proxy that was read a moment later.
 func TestAliasAheadOfItsInstance(t *testing.T) {
-	for target, want := range map[string]string{"db check": wire.HealthCritical, "Service Maintenance Mode": wire.HealthPassing} {
+	for target, want := range map[string]string{"db check": wire.HealthCritical, "Service Maintenance Mode": wire.HealthWarning} {
 		node := &wire.Node{Node: "a"}
 		alias := &wire.HealthCheck{ServiceID: "proxy", Type: "alias", Status: wire.HealthCritical, Output: fmt.Sprintf("Aliased check %q failing: ", target)}
 		proxy := &wire.NodeService{ID: "proxy", Kind: wire.ServiceKindConnectProxy}

@@ -96,6 +96,9 @@ func (c *healthCommand) Run(args []string) int {
 	if exit != exitPassing {
 		c.UI.Error(cli.Printable(reason))
 	}
+	if exit == exitCritical && report.unstable != "" {
+		c.UI.Error(fmt.Sprintf("The -wait of %s has expired.", c.wait))
+	}
 	if report.partial() {
 		c.UI.Warn("ACLs may hide results. Use a token with service:read on the services and their proxies, and node:read on their nodes.")
 	}
