@@ -191,10 +191,11 @@ vulnerabilities: ## Fail if a release would call code with a known vulnerability
 # Each other operating system, and one 32-bit processor. The binaries are discarded, so they are not optimized.
 PLATFORMS := windows/amd64 darwin/arm64 freebsd/amd64 linux/arm
 
-platforms: ## Build the program for the other platforms
+platforms: ## Build the program for the other platforms, and the tests for macOS
 	@for p in $(PLATFORMS); do \
 		echo "$$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/consul || exit 1; \
 	done
+	GOOS=darwin GOARCH=arm64 go vet ./...
 
 # PLATFORM="linux/arm …" tests only those.
 emulated: ## Run the program for ARM and 386 under QEMU, and for Windows under Wine (installs Debian's packages)
