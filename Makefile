@@ -198,7 +198,7 @@ platforms: ## Build the program for the other platforms, and the tests for macOS
 	GOOS=darwin GOARCH=arm64 go vet ./...
 
 # PLATFORM="linux/arm …" tests only those.
-emulated: ## Run the program for ARM and 386 under QEMU, and for Windows under Wine (installs Debian's packages)
+emulated: ## Run the program for ARM under QEMU, for 386, and for Windows under Wine (installs Debian's packages)
 	.ci/emulated $(PLATFORM)
 
 BENCH := $(GOTEST) -tags $(TAGS),bench -count=1 -v ./cmd/consul/e2e/bench
