@@ -13,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 )
 
-// TestEnvoyReloadsCA replaces the CA file under a running Envoy, whose xDS server closes each connection after the handshake.
+// TestEnvoyReloadsCA replaces the CA file while Envoy starts and while it runs. Its xDS server closes each connection after the handshake.
 func TestEnvoyReloadsCA(t *testing.T) {
 	if *agenttest.Envoy == "" {
 		t.Skip("needs Envoy: make envoy")
@@ -45,19 +45,23 @@ func TestEnvoyReloadsCA(t *testing.T) {
 		before := handshakes.Load()
 		p.Agent.Await("see Envoy "+what, func() bool { return handshakes.Load() > before })
 	}
+	emptyFile := func(wantTrusted int64) {
+		replace(nil)
+		for range 2 { // the first attempt may have started before the reload
+			await("ignore an empty file", &rejected)
+		}
+		if trusted.Load() > wantTrusted {
+			t.Fatal("Envoy has trusted an unknown CA")
+		}
+	}
 	replace(other.PEM)
 	p.RegisterWithSidecar(t, "web", agenttest.FreePort(t))
 	p.Start(t, meshtest.Envoy, "-sidecar-for", "web", "-grpc-addr", "https://"+meshtest.At(port), "-grpc-ca-file", file)
-	await("reject an unknown CA", &rejected)
-	replace(nil)
-	for range 2 { // the first attempt may have started before the reload
-		await("ignore an empty file", &rejected)
-	}
-	if trusted.Load() > 0 {
-		t.Fatal("Envoy has trusted an unknown CA")
-	}
+	await("start", &rejected) // the command probes the port before it runs Envoy
+	emptyFile(0)
 	replace(current.PEM)
 	await("trust the new CA", &trusted)
 	replace(other.PEM)
 	await("reject a removed CA", &rejected)
+	emptyFile(trusted.Load())
 }

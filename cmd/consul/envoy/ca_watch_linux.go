@@ -9,9 +9,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // WatchCA makes the Envoy that Start runs reload the agent's CA file whenever it is replaced. Envoy does that only for an SDS secret, which
@@ -40,6 +41,7 @@ func (a *Agent) WatchCA(file, binary string) error {
 }
 
 // checkWatchable returns an error if Envoy could not read the certificates from a file, or could not watch it. Envoy would not start.
+// The file may have been replaced since the certificates were read, and Envoy must then still watch it.
 func checkWatchable(path, certificates string) error {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -52,10 +54,10 @@ func checkWatchable(path, certificates string) error {
 	if err != nil {
 		return err
 	}
-	if strings.TrimSpace(string(text)) != strings.TrimSpace(certificates) {
+	if !bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(textfile.PEM(text))) {
 		return errors.New("it must be UTF-8 with Unix line endings and no byte order mark")
 	}
-	err = checkBundle(text)
+	err = checkBundle([]byte(certificates))
 	if err != nil {
 		return err
 	}
