@@ -25,6 +25,7 @@ import (
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/redirect"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -84,8 +85,7 @@ func tokenOf(plan *watchplan.Plan) (string, error) {
 	if plan.Token != "" || path == "" {
 		return plan.Token, nil
 	}
-	data, err := os.ReadFile(path)
-	token := strings.TrimSpace(string(data))
+	token, err := textfile.ReadToken(path)
 	if err == nil && token == "" {
 		err = fmt.Errorf("the token file %s is empty", path)
 	}

@@ -117,3 +117,20 @@ func TestReloadDoesNotRestartAHandlersDaemon(t *testing.T) {
 	a.put("two")
 	j.await(t, "7 8")
 }
+
+func TestFailureAfterASuccessIsNotALoop(t *testing.T) {
+	a, j := newAgent(t), newJournal(t)
+	w := j.watch(`echo $CONSUL_INDEX; [ $(grep -c $CONSUL_INDEX "$0") = 2 ]`) // fails once for each result
+	at, logs := start(t, a, w)
+	reloadAfter := func(failures int) {
+		if !realtime.Poll(10*time.Millisecond, 30*time.Second, func() bool { return logs.FilterMessage("watch handler failed").Len() == failures }) {
+			t.Fatalf("the handler has not failed %d times", failures)
+		}
+		at.Tell(&messages.Reconfigure{Watches: []*messages.Watch{w}})
+	}
+	reloadAfter(1)
+	j.await(t, "7 7")
+	a.put("two")
+	reloadAfter(2)
+	j.await(t, "7 7 8 8")
+}
