@@ -39,17 +39,34 @@ func countDown(services []serviceRow) int {
 // Alarm returns the alarm, or nil if the page has not read the health of all services. assets/alarm.js then asks for alarmText.
 func (r *pageRequest) Alarm() *alarm { return r.alarm }
 
-// alarmText responds with the alarm's text. It does not count services that the user may not read. Every open tab polls it, so it reads
-// the whole catalog only while a check fails.
+// alarmText responds with the alarm's text. It does not count services that the user may not read.
+//
+// Every open tab polls it, so it avoids reading the whole catalog at rest. If nothing is down, it sends the catalog's index, which the next
+// poll returns as ?healthy.
 func alarmText(r *pageRequest) (any, error) {
 	var all servicehealth.Summaries
-	var services []serviceRow
-	if f, err := r.failing(); err == nil && len(f.All) > 0 && r.glance(&all, summariesPath, "health", "") == nil {
-		services = serviceRows(all)
+	index, err := r.passingIndex()
+	if err == nil && (index == "" || index != r.Param("healthy")) {
+		err = r.glance(&all, summariesPath, "health", "")
+	}
+	services := serviceRows(all)
+	if err == nil && countDown(services) == 0 {
+		r.out.Header().Set("X-Healthy-Index", index)
 	}
 	faults := r.currentFaults(all, faultRefresh)
 	r.out.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	r.out.WriteHeader(http.StatusOK)
 	_, _ = r.out.Write([]byte(r.alarmAbout(services, faults).Text)) // the browser may have gone
 	return nil, errAnswered
+}
+
+// passingIndex returns the index of the catalog's services, or "" while a check fails. If all checks pass, only a registration or a
+// deregistration can take a service down, by leaving its proxy without an instance.
+func (r *pageRequest) passingIndex() (string, error) {
+	f, err := r.failing()
+	if err != nil || len(f.All) > 0 {
+		return "", err
+	}
+	err = r.read(new([]byte), "/v1/catalog/services", "")
+	return fmt.Sprint(r.reads[len(r.reads)-1].index), err
 }

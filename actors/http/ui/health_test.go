@@ -190,6 +190,30 @@ func TestFew(t *testing.T) {
 	}
 }
 
+func TestAlarmWithoutAFailingCheck(t *testing.T) {
+	whole := catalogOf("web-proxy n passing", "web n passing")
+	whole[0].Service.Proxy.DestinationServiceName = "web"
+	for _, c := range []struct {
+		name, healthy string
+		summaries     servicehealth.Summaries
+		alarm, index  string
+		readsCatalog  bool
+	}{
+		{"first poll", "", servicehealth.Summarize(whole, nil), "", "7", true},
+		{"at rest", "7", servicehealth.Summarize(whole, nil), "", "7", false},
+		{"only the proxy remains", "6", servicehealth.Summarize(whole[:1], nil), "1 down", "", true},
+	} {
+		api := cluster("web")
+		api.passAllChecks()
+		api.answers[summariesPath] = c.summaries
+		got := get(handler(api), "/ui/dc1/alarm?healthy="+c.healthy)
+		read := slices.ContainsFunc(api.asked, func(r *http.Request) bool { return r.URL.Path == summariesPath })
+		if index := got.Header().Get("X-Healthy-Index"); got.Body.String() != c.alarm || index != c.index || read != c.readsCatalog {
+			t.Errorf("%s: alarm %q, index %q, read the catalog: %t", c.name, got.Body, index, read)
+		}
+	}
+}
+
 func TestAlarm(t *testing.T) {
 	api := cluster("web")
 	h := handler(api)

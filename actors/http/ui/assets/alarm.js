@@ -33,10 +33,12 @@
     timer = setTimeout(ask, Math.max(0, last.time + (document.hidden ? seldom : often) - Date.now()));
   }
 
+  let healthy = ''; // the catalog index at which nothing was down
   async function ask() {
     last.time = Date.now();
     try {
-      const response = await fetch(address, { signal: AbortSignal.timeout(often) });
+      const response = await fetch(`${address}?healthy=${healthy}`, { signal: AbortSignal.timeout(often) });
+      healthy = response.headers.get('X-Healthy-Index') ?? '';
       if (response.headers.get('Content-Type').startsWith('text/plain') && response.ok) learn(await response.text());
     } catch { /* live.js says that the agent does not answer */ }
     watch();
