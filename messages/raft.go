@@ -50,8 +50,8 @@ type RaftStatus struct {
 	// state.
 	AppliedIndex func() uint64
 
-	// Replaying reports whether this server has not yet applied all entries of its own log after a restart, or those that the leader
-	// had when this server joined. Until then, its state may lack things that exist.
+	// Replaying reports whether this server has not yet applied all entries of its own log after a restart, or all entries that the
+	// leader had when this server joined. Until then, its state may lack things that exist.
 	Replaying func() bool
 
 	// AwaitApplied waits until AppliedIndex has reached index, or ctx has ended.

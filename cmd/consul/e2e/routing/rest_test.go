@@ -72,8 +72,8 @@ func checkRest(t *testing.T, planes []plane) {
 	t.Logf("%d requests in %v", served.Load(), *restFor)
 }
 
-// checkConnections counts the connections that reach each service. Only HTTP connections through gateways are replaced, and those of
-// HTTP/1 must be. The services' own limits check the number of concurrent connections.
+// checkConnections counts the connections that reach each service. Only HTTP connections through gateways are replaced, and HTTP/1
+// connections must be. The services' own limits check the number of concurrent connections.
 func (m *restMesh) checkConnections(ctx context.Context) {
 	seen := map[int]map[string]bool{}
 	for _, path := range m.paths {
