@@ -45,23 +45,21 @@ func TestEnvoyReloadsCA(t *testing.T) {
 		before := handshakes.Load()
 		p.Agent.Await("see Envoy "+what, func() bool { return handshakes.Load() > before })
 	}
-	emptyFile := func(wantTrusted int64) {
-		replace(nil)
-		for range 2 { // the first attempt may have started before the reload
-			await("ignore an empty file", &rejected)
-		}
-		if trusted.Load() > wantTrusted {
-			t.Fatal("Envoy has trusted an unknown CA")
-		}
-	}
-	replace(other.PEM)
+	replace(catest.New(t, "first").PEM)
 	p.RegisterWithSidecar(t, "web", agenttest.FreePort(t))
 	p.Start(t, meshtest.Envoy, "-sidecar-for", "web", "-grpc-addr", "https://"+meshtest.At(port), "-grpc-ca-file", file)
-	await("start", &rejected) // the command probes the port before it runs Envoy
-	emptyFile(0)
+	p.Agent.Await("see the command probe the port", func() bool { return rejected.Load() > 0 })
+	replace(other.PEM)
+	await("reject an unknown CA", &rejected)
+	replace(nil)
+	for range 2 { // the first attempt may have started before the reload
+		await("ignore an empty file", &rejected)
+	}
+	if trusted.Load() > 0 {
+		t.Fatal("Envoy has trusted an unknown CA")
+	}
 	replace(current.PEM)
 	await("trust the new CA", &trusted)
 	replace(other.PEM)
 	await("reject a removed CA", &rejected)
-	emptyFile(trusted.Load())
 }

@@ -22,7 +22,7 @@ func (a *Agent) WatchCA(file, binary string) error {
 	if err != nil {
 		return err
 	}
-	err = checkWatchable(path, a.CAs)
+	err = checkWatchable(path)
 	if err != nil {
 		return err
 	}
@@ -41,8 +41,8 @@ func (a *Agent) WatchCA(file, binary string) error {
 }
 
 // checkWatchable returns an error if Envoy could not read the certificates from a file, or could not watch it. Envoy would not start.
-// The file may have been replaced since the certificates were read, and Envoy must then still watch it.
-func checkWatchable(path, certificates string) error {
+// During a rotation, the file can already differ from Agent.CAs.
+func checkWatchable(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func checkWatchable(path, certificates string) error {
 	if !bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(textfile.PEM(text))) {
 		return errors.New("it must be UTF-8 with Unix line endings and no byte order mark")
 	}
-	err = checkBundle([]byte(certificates))
+	err = checkBundle(text)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ func TestCAFileChangesDuringStart(t *testing.T) {
 		"unchanged":            {read, true},
 		"rotated":              {read + next, true},
 		"replaced":             {next, true},
-		"empty":                {"", true},
+		"empty":                {"", false}, // it may be completed in place, which Envoy would miss
 		"byte order mark":      {"\ufeff" + next, false},
 		"Windows line endings": {strings.ReplaceAll(read, "\n", "\r\n"), false},
 	} {
