@@ -16,8 +16,11 @@ import (
 // firstEntries is more entries than a leader appends before any follower has stored one.
 const firstEntries = 32
 
-// keyCatchUp holds the target's term and index, so that they survive a restart.
-var keyCatchUp = []byte("CatchUpTarget")
+// These keys make the guard survive a restart.
+var (
+	keyCatchUp = []byte("CatchUpTarget") // the target's term and index
+	keySeeded  = []byte("Seeded")        // set if the server was empty, and the leader's first request was a snapshot
+)
 
 var (
 	errEmptyLog   = errors.New("its log is empty, so it may have lost writes that it has acknowledged")
@@ -30,7 +33,10 @@ func (n *node) guardLostLog(rpc raft.RPC, to serverid.Server) error {
 	case *raft.AppendEntriesRequest:
 		return n.recordTarget(logEnd{term: req.Term, index: max(req.PrevLogEntry, req.LeaderCommitIndex)})
 	case *raft.InstallSnapshotRequest: // it does not show the leader's position, but the next request does
-		n.seeded.CompareAndSwap(false, n.raft.LastIndex() == 0)
+		if n.raft.LastIndex() == 0 {
+			n.seeded.Store(true)
+			return n.journal.Set(keySeeded, []byte{1})
+		}
 	case *raft.RequestVoteRequest:
 		return n.checkCandidate(logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, to.Cluster)
 	case *raft.RequestPreVoteRequest:
@@ -64,6 +70,11 @@ func (n *node) recordTarget(target logEnd) error {
 }
 
 func (n *node) loadTarget() error {
+	seeded, err := n.journal.Get(keySeeded)
+	if err != nil {
+		return err
+	}
+	n.seeded.Store(len(seeded) > 0)
 	stored, err := n.journal.Get(keyCatchUp)
 	if err != nil || len(stored) == 0 {
 		return err

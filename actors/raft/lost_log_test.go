@@ -123,3 +123,28 @@ func testNewServerReplays(t *testing.T, snapshotFirst bool) {
 	expect("behind a later write", 2, false)
 	close(fsm.hold)
 }
+
+func TestNewServerRestartsAfterItsFirstSnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, followers := newLossyCluster(t, &drops, func(c *Config) { c.TrailingLogs = 2 })
+		wiped := followers[0]
+		wiped.stop()
+		leader.leads().mustPut(numbered("word", 10)...)
+		takeSnapshots(t, leader)
+		leader.mustPut("acknowledged")
+		time.Sleep(time.Second)
+		drops.Store(true)
+		wiped.cfg.DataDir, wiped.cfg.BootstrapExpect = t.TempDir(), 0
+		wiped.start()
+		await(t, "the server has the snapshot", func() bool { return len(wiped.words.get()) == 10 })
+		wiped.stop()
+		wiped.start()
+		time.Sleep(2 * replayTimeout)
+		if !wiped.status.Load().IsReplaying() {
+			t.Error("the restarted server serves its partial state")
+		}
+		drops.Store(false)
+		await(t, "the server has caught up", func() bool { return len(wiped.words.get()) == 11 && !wiped.status.Load().IsReplaying() })
+	})
+}
