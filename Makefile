@@ -403,7 +403,7 @@ integrations: $(PROGRAMS_STAMP) ## The guide to Nomad, Vault, Traefik and others
 # ARGS="-consul-binary PATH" is the same as CONSUL=PATH.
 CONSUL ?= $(patsubst -consul-binary=%,%,$(filter -consul-binary=%,$(subst -consul-binary ,-consul-binary=,$(strip $(ARGS)))))
 
-interop: resolvers $(if $(CONSUL),mixed) ## The target resolvers, and with CONSUL=PATH also mixed
+interop: resolvers $(if $(CONSUL),mixed) ## Run `make resolvers`, and with CONSUL=PATH also `make mixed`
 
 mixed: $(ENVOY)/envoy/_bin/envoy ## Clusters, federation and peering with the HashiCorp Consul 1.16 in CONSUL=PATH
 	@test -x '$(CONSUL)' || { echo 'pass the path of a Consul binary: make mixed CONSUL=PATH' >&2; exit 1; }

@@ -69,7 +69,7 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 		results.resume()
 		token, err = tokenOf(plan)
 		if err != nil {
-			log.Warn("a watch keeps its previous token", zap.Error(err))
+			log.Warn("a watch keeps its previous token, if it had one", zap.Error(err))
 			continue
 		}
 		client, err = cfg.Client(plan.Datacenter, token)

@@ -111,7 +111,7 @@ func addAliases(n, proxy *wire.CheckServiceNode) {
 		}
 		alias := *c
 		if mirrorsMaintenance.MatchString(c.Output) {
-			alias.Status = wire.HealthWarning
+			alias.Status, alias.Output = wire.HealthWarning, "its alias check's target is in maintenance"
 		}
 		if Badness(alias.Status) < Badness(StateOf(n.Checks)) {
 			n.Checks = append(slices.Clip(n.Checks), checkOfProxy(&alias, n.Service.Service, n.Service.ID))

@@ -208,6 +208,8 @@ func (h healthReport) text() string {
 			row = append(row, cli.Printable(s.Checks[0].Node+": "+servicehealth.Gist(s.Checks[0])))
 		} else if h.word(s) == healthUnknown {
 			row = append(row, "ACLs may hide a failing instance")
+		} else if s.All() == 0 && !h.partial() {
+			row = append(row, "only its proxy is registered")
 		}
 		rows = append(rows, row)
 		if h.named {

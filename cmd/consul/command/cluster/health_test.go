@@ -129,3 +129,14 @@ func TestHealthListWithHiddenProxy(t *testing.T) {
 		}
 	}
 }
+
+func TestHealthListWithOnlyAProxy(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `[{"Name":"consul","Listed":true,"Nodes":["a"]},{"Name":"web","Listed":true}]`)
+	}))
+	defer server.Close()
+	exit, stdout, _, _ := clitest.Run(t, Commands, "health -http-addr="+server.URL, nil)
+	if exit != 2 || !strings.Contains(stdout, "only its proxy is registered") {
+		t.Errorf("exit code %d:\n%s", exit, stdout)
+	}
+}
