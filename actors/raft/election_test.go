@@ -31,7 +31,7 @@ type machines struct {
 	requests, probes atomic.Int64
 }
 
-func newMachines(t *testing.T, servers int, syncTime time.Duration) *machines {
+func newMachines(t *testing.T, servers int, syncTime time.Duration, more ...func(*Config)) *machines {
 	m := &machines{t: t}
 	m.syncTime.Store(int64(syncTime))
 	m.servers = newClusterOf(t, strings.Split("abcde"[:servers], ""), func(c *Config) {
@@ -55,6 +55,9 @@ func newMachines(t *testing.T, servers int, syncTime time.Duration) *machines {
 				return nil, platform.ErrConnRefused
 			}
 			return stats, nil
+		}
+		for _, configure := range more {
+			configure(c)
 		}
 	})
 	t.Cleanup(func() {

@@ -52,7 +52,7 @@ type monitoring struct {
 	comparing  bool   // a reachCompared will arrive
 	outreached uint64 // the term whose leader reached fewer members than this server in the last comparison
 
-	fenceEnd, nextFence time.Duration // on the monitor's clock
+	fenceStart, fenceEnd, nextFence time.Duration // on the monitor's clock
 }
 
 // Messages of the monitor.
@@ -273,17 +273,30 @@ func (a *raftActor) maybeFence() {
 	}
 	a.log.Warn("electing another leader: "+reason, zap.String("leader", a.role.leaderAddr), logfield.Reason(reason))
 	a.node.fence.Store(&fence{leader: a.role.leaderID, term: a.role.term, reason: reason})
-	m.fenceEnd = m.now + fenceElections*m.election.electionTimeout()
+	m.fenceStart, m.fenceEnd = m.now, m.now+fenceElections*m.election.electionTimeout()
 	m.nextFence = m.fenceEnd + fenceBackoff
 }
 
-// maintainFence removes the fence when it has served its purpose or has expired.
+// maintainFence removes the fence when it has served its purpose or has expired. The extra time for slow disks applies only while an
+// election is possible.
 func (a *raftActor) maintainFence() {
+	m := a.monitor
 	switch f := a.node.fence.Load(); {
 	case f == nil:
-	case a.monitor.now >= a.monitor.fenceEnd, a.role.leaderID != "" && a.role.leaderID != f.leader, a.writeErr != nil:
+	case m.now >= m.fenceEnd, a.role.leaderID != "" && a.role.leaderID != f.leader, a.writeErr != nil:
 		a.node.fence.Store(nil)
+	case m.now >= m.fenceStart+fenceElections*m.election.silence && !a.quorumMayOppose(f):
+		a.node.fence.Store(nil)
+		m.nextFence = m.now + fenceBackoff
 	}
+}
+
+// quorumMayOppose reports whether a quorum remains without the fenced leader and the voters that say that they do not oppose it.
+func (a *raftActor) quorumMayOppose(f *fence) bool {
+	return messages.QuorumOf(a.node.peers(), func(p messages.RaftServer) bool {
+		stats := a.monitor.voters[p.ID]
+		return p.ID != f.leader && (stats == nil || stats.Opposes == f.term)
+	}).Holds()
 }
 
 // publishProgress publishes the monitor's assessment, and logs when it changes. logNoLeader explains a missing leader.

@@ -147,3 +147,56 @@ func TestGossipSplit(t *testing.T) {
 		})
 	}
 }
+
+// unresponsiveLeader starts three servers with slow disks, and then makes all probes of the leader fail. If only one follower fences, the
+// fault ends before the other one has seen a quorum.
+func unresponsiveLeader(t *testing.T, syncTime time.Duration, bothFence bool) (m *machines, leader, fencing *testServer) {
+	var unresponsive, blind atomic.Value // an address, and the two addresses of a probe that fails
+	m = newMachines(t, 3, syncTime, func(c *Config) {
+		self, probe := c.Advertise, c.Probe
+		c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+			if unresponsive.Load() == address || blind.Load() == self+address {
+				return nil, errSilent
+			}
+			return probe(ctx, address)
+		}
+	})
+	m.leader(nil, 3*time.Minute).leads()
+	leader, followers := leaderOf(t, m.servers...)
+	if !bothFence {
+		blind.Store(followers[1].cfg.Advertise + followers[0].cfg.Advertise)
+		defer unresponsive.Store("")
+	}
+	unresponsive.Store(leader.cfg.Advertise)
+	await(t, "a follower fences the leader off", func() bool { return followers[0].fences() > 0 })
+	return m, leader, followers[0]
+}
+
+func (s *testServer) fences() int {
+	return s.logs.FilterMessageSnippet("electing another leader").Len()
+}
+
+func TestLoneFenceEnds(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		_, leader, fencing := unresponsiveLeader(t, 300*time.Millisecond, false)
+		time.Sleep(fenceElections*defaultSilence + 3*time.Second)
+		progress := fencing.status.Load().CurrentProgress()
+		if progress.Opposes != 0 || progress.Problem != "" || !leader.status.Load().Leads() {
+			t.Errorf("the follower has not returned to its leader: %+v", progress)
+		}
+	})
+}
+
+func TestFenceOutlastsASlowElection(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m, leader, fencing := unresponsiveLeader(t, 1500*time.Millisecond, true)
+		time.Sleep(fenceElections*defaultSilence + time.Second)
+		if fencing.status.Load().CurrentProgress().Opposes == 0 {
+			t.Error("the fence has ended during the election")
+		}
+		m.leader(leader, time.Minute)
+		if n := fencing.fences(); n != 1 {
+			t.Errorf("the election needed %d fences", n)
+		}
+	})
+}
