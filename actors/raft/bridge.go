@@ -59,7 +59,6 @@ type node struct {
 	foreign     atomic.Pointer[foreignContact] // the latest; nil if there was none
 	catchUp     atomic.Pointer[logEnd]         // the target of lost_log.go; nil if there is none
 	targetIndex atomic.Uint64                  // of that target, also once the log has reached it
-	seeded      atomic.Bool                    // see keySeeded
 	listed      atomic.Pointer[peerList]       // by peers.json; nil unless the file waits to be applied
 	diverged    atomic.Bool                    // the state has entries that the leader has replaced, until the next snapshot
 	leaving     atomic.Bool                    // see announceLeave

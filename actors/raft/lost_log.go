@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/hashicorp/raft"
 
@@ -16,11 +17,11 @@ import (
 // firstEntries is more entries than a leader appends before any follower has stored one.
 const firstEntries = 32
 
-// These keys make the guard survive a restart.
-var (
-	keyCatchUp = []byte("CatchUpTarget") // the target's term and index
-	keySeeded  = []byte("Seeded")        // set if the server was empty, and the leader's first request was a snapshot
-)
+// unknownIndex marks a provisional target, which only a later term reaches. A snapshot does not show the leader's position.
+const unknownIndex = math.MaxUint64
+
+// keyCatchUp holds the target's term and index, so that they survive a restart.
+var keyCatchUp = []byte("CatchUpTarget")
 
 var (
 	errEmptyLog   = errors.New("its log is empty, so it may have lost writes that it has acknowledged")
@@ -32,11 +33,8 @@ func (n *node) guardLostLog(rpc raft.RPC, to serverid.Server) error {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		return n.recordTarget(logEnd{term: req.Term, index: max(req.PrevLogEntry, req.LeaderCommitIndex)})
-	case *raft.InstallSnapshotRequest: // it does not show the leader's position, but the next request does
-		if n.raft.LastIndex() == 0 {
-			n.seeded.Store(true)
-			return n.journal.Set(keySeeded, []byte{1})
-		}
+	case *raft.InstallSnapshotRequest:
+		return n.recordTarget(logEnd{term: req.Term, index: unknownIndex})
 	case *raft.RequestVoteRequest:
 		return n.checkCandidate(logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, to.Cluster)
 	case *raft.RequestPreVoteRequest:
@@ -59,7 +57,7 @@ func (n *node) checkCandidate(last logEnd, cluster string) error {
 
 // recordTarget syncs an empty server's first target. A heartbeat has index 0, and entry 1 is only the first peer set.
 func (n *node) recordTarget(target logEnd) error {
-	if target.index <= 1 || n.catchUp.Load() != nil || n.raft.LastIndex() > 0 && !n.awaitsTarget() {
+	if target.index <= 1 || !n.needsTarget() {
 		return nil
 	}
 	if err := n.journal.Set(keyCatchUp, fmt.Append(nil, target.term, target.index)); err != nil {
@@ -70,11 +68,6 @@ func (n *node) recordTarget(target logEnd) error {
 }
 
 func (n *node) loadTarget() error {
-	seeded, err := n.journal.Get(keySeeded)
-	if err != nil {
-		return err
-	}
-	n.seeded.Store(len(seeded) > 0)
 	stored, err := n.journal.Get(keyCatchUp)
 	if err != nil || len(stored) == 0 {
 		return err
@@ -87,17 +80,19 @@ func (n *node) loadTarget() error {
 	return nil
 }
 
-// awaitsTarget reports whether a server that started empty has received nothing but a snapshot.
-func (n *node) awaitsTarget() bool {
-	if !n.seeded.Load() || n.targetIndex.Load() > 0 {
-		return false
+// needsTarget reports whether a server that started empty has no target yet, or only a provisional one.
+func (n *node) needsTarget() bool {
+	target := n.catchUp.Load()
+	if target == nil {
+		return n.raft.LastIndex() == 0
 	}
-	end, err := n.journal.LastIndex()
-	return err == nil && end == 0
+	return target.index == unknownIndex && n.catchingUp()
 }
 
 func (n *node) setTarget(target logEnd) {
-	n.targetIndex.Store(target.index)
+	if target.index != unknownIndex {
+		n.targetIndex.Store(target.index)
+	}
 	n.catchUp.Store(&target)
 }
 

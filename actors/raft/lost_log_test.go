@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/actor-consul/consul/messages"
 )
 
 // lossyEntry fails requests that contain the entry "acknowledged".
@@ -124,27 +126,60 @@ func testNewServerReplays(t *testing.T, snapshotFirst bool) {
 	close(fsm.hold)
 }
 
-func TestNewServerRestartsAfterItsFirstSnapshot(t *testing.T) {
+// withOnlyASnapshot returns a cluster whose wiped server has restarted after its first snapshot, and has received no entry.
+func withOnlyASnapshot(t *testing.T, drops *atomic.Bool) (leader, other, wiped *testServer) {
+	leader, followers := newLossyCluster(t, drops, func(c *Config) { c.TrailingLogs = 2 })
+	other, wiped = followers[0], followers[1]
+	wiped.stop()
+	leader.leads().mustPut(numbered("word", 10)...)
+	takeSnapshots(t, leader)
+	leader.mustPut("acknowledged")
+	time.Sleep(time.Second)
+	drops.Store(true)
+	wiped.cfg.DataDir, wiped.cfg.BootstrapExpect = t.TempDir(), 0
+	wiped.start()
+	await(t, "the server has the snapshot", func() bool { return len(wiped.words.get()) == 10 })
+	wiped.stop()
+	return leader, other, wiped.start()
+}
+
+func TestServerWithOnlyASnapshot(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		var drops atomic.Bool
-		leader, followers := newLossyCluster(t, &drops, func(c *Config) { c.TrailingLogs = 2 })
-		wiped := followers[0]
-		wiped.stop()
-		leader.leads().mustPut(numbered("word", 10)...)
-		takeSnapshots(t, leader)
-		leader.mustPut("acknowledged")
-		time.Sleep(time.Second)
-		drops.Store(true)
-		wiped.cfg.DataDir, wiped.cfg.BootstrapExpect = t.TempDir(), 0
-		wiped.start()
-		await(t, "the server has the snapshot", func() bool { return len(wiped.words.get()) == 10 })
-		wiped.stop()
-		wiped.start()
+		leader, other, wiped := withOnlyASnapshot(t, &drops)
 		time.Sleep(2 * replayTimeout)
 		if !wiped.status.Load().IsReplaying() {
 			t.Error("the restarted server serves its partial state")
 		}
+		leader.stop()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if why := other.status.Load().WhyNoLeader(); !strings.Contains(why, errCatchingUp.Error()) {
+			t.Fatalf("the leader is %q, with the reason %q", other.status.Load().LeaderID, why)
+		}
+
 		drops.Store(false)
+		leader.start()
 		await(t, "the server has caught up", func() bool { return len(wiped.words.get()) == 11 && !wiped.status.Load().IsReplaying() })
+		leader.stop()
+		leaderOf(t, other, wiped)
+	})
+}
+
+func TestRecoveryWithOnlyASnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, other, wiped := withOnlyASnapshot(t, new(atomic.Bool))
+		leader.stop()
+		other.stop()
+		wiped.stop()
+		wiped.cfg.Pool.Publish(&messages.PoolView{})
+		wiped.startWithPeers(wiped)
+		time.Sleep(time.Minute)
+		wiped.leads().mustPut("recovered")
+		wiped.stop()
+		wiped.start().leads().mustPut("restarted")
+		if wiped.status.Load().IsReplaying() {
+			t.Error("the recovered server still waits for its old leader's entries")
+		}
 	})
 }

@@ -119,12 +119,11 @@ func (n *node) replaying() bool {
 	if err != nil { // the log is closed
 		return false
 	}
-	awaitsTarget := n.awaitsTarget()
 	if n.catchingUp() {
 		return true // also without a leader: this state was never complete
 	}
 	r := replay{start: n.replay.start, lastIndex: max(n.replay.lastIndex, n.targetIndex.Load())}
-	if !awaitsTarget && r.done(n.applied(), end) {
+	if r.done(n.applied(), end) {
 		n.replayDone.Store(end > 0) // an empty server may still get a target
 		return false
 	}
