@@ -223,8 +223,11 @@ func (c *connectEnvoyCommand) warnUnreachable(at envoy.Agent) {
 	}
 	conn, err := net.DialTimeout(network, addr, 3*time.Second)
 	if err != nil {
-		c.UI.Warn(fmt.Sprintf("The proxy will wait for its configuration: the agent's gRPC port is unreachable (%s). Check ports.grpc in the agent's configuration. "+
-			"For a port with TLS, pass -grpc-ca-file.", err))
+		remedy := "Check ports.grpc in the agent's configuration. For a port with TLS, pass -grpc-ca-file."
+		if at.TLS {
+			remedy = "Check ports.grpc_tls in the agent's configuration."
+		}
+		c.UI.Warn(fmt.Sprintf("The proxy will wait for its configuration: the agent's gRPC port is unreachable (%s). %s", err, remedy))
 		return
 	}
 	_ = conn.Close() // nothing has been written
