@@ -130,7 +130,7 @@ func TestFailureAfterASuccessIsNotALoop(t *testing.T) {
 	}
 	reloadAfter(1)
 	j.await(t, "7 7")
-	a.put("two")
+	a.put("changed")
 	reloadAfter(2)
 	j.await(t, "7 7 8 8")
 }
