@@ -29,3 +29,14 @@ func narrow(encoded []byte, kind reflect.Kind) {
 	digits := encoded[1:]
 	copy(digits, binary.BigEndian.AppendUint64(nil, n)[8-len(digits):])
 }
+
+// LimitInt is a mapstructure hook that replaces a number too large for an int with the largest int. With 32 bits, the library would turn
+// a limit of 4294967295 into -1.
+func LimitInt(_, to reflect.Type, value any) (any, error) {
+	v := reflect.ValueOf(value)
+	tooLarge := v.CanInt() && v.Int() > math.MaxInt || v.CanUint() && v.Uint() > math.MaxInt || v.CanFloat() && v.Float() >= math.MaxInt
+	if tooLarge && to.Kind() == reflect.Int {
+		return math.MaxInt, nil
+	}
+	return value, nil
+}

@@ -113,7 +113,7 @@ func fieldNames(value any, t reflect.Type, path *keyPath) (any, error) {
 			return structFields(v, t, path)
 		}
 	}
-	return value, nil
+	return wire.LimitInt(nil, t, value) // the client's decoder accepts no hooks
 }
 
 func mapValues(v map[string]any, element reflect.Type, path *keyPath) (any, error) {

@@ -2,6 +2,7 @@ package configentry
 
 import (
 	"encoding/json"
+	"math"
 	"reflect"
 	"regexp"
 	"runtime"
@@ -33,6 +34,21 @@ func TestConfigEntrySpellings(t *testing.T) {
 				t.Errorf("%s, %v", shown, err)
 			}
 		})
+	}
+}
+
+func TestLargeLimitsDoNotWrap(t *testing.T) {
+	for given, want := range map[string]int{
+		"null": 0, "7": 7, `"7"`: 7, "-1": -1, "2147483647": math.MaxInt32,
+		"4294967295": min(4294967295, math.MaxInt), "4294967297": min(4294967297, math.MaxInt), "9223372036854775807": math.MaxInt,
+	} {
+		e, err := DecodeJSON([]byte(`{"Kind": "service-defaults", "Name": "web", "MaxInboundConnections": ` + given + `}`))
+		if err != nil {
+			t.Fatalf("%s: %v", given, err)
+		}
+		if got := e.(*api.ServiceConfigEntry).MaxInboundConnections; got != want {
+			t.Errorf("%s became %d, want %d", given, got, want)
+		}
 	}
 }
 

@@ -64,7 +64,7 @@ func Read(name string, args map[string]any) (any, error) {
 func decode(args map[string]any, into any) error {
 	decoder, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
 		Result: into, WeaklyTypedInput: true,
-		MatchName: keyname.Equal, DecodeHook: keyname.Resolve(keyname.Equal),
+		MatchName: keyname.Equal, DecodeHook: mapstructure.ComposeDecodeHookFunc(keyname.Resolve(keyname.Equal), wire.LimitInt),
 	})
 	if err != nil {
 		return err

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
-	"reflect"
 	"strings"
 	"time"
 
 	"github.com/go-viper/mapstructure/v2"
 
 	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Sidecar holds the Proxy.Config keys that sidecars use.
@@ -151,17 +150,6 @@ func matchKey(key, field string) bool {
 	return keyname.Equal(key, field)
 }
 
-// limitInt is a decode hook that replaces a number too large for an int with the largest int. With 32 bits, the library would turn a
-// limit of 4294967295 into -1, which admits no traffic.
-func limitInt(from, to reflect.Value) (any, error) {
-	tooLarge := from.CanInt() && from.Int() > math.MaxInt || from.CanUint() && from.Uint() > math.MaxInt ||
-		from.CanFloat() && from.Float() >= math.MaxInt
-	if tooLarge && to.Kind() == reflect.Int {
-		return math.MaxInt, nil
-	}
-	return from.Interface(), nil
-}
-
 func settingsOf[S any](config map[string]any) (S, error) {
 	var s S
 	if len(config) == 0 {
@@ -169,7 +157,7 @@ func settingsOf[S any](config map[string]any) (S, error) {
 	}
 	decoder, err := mapstructure.NewDecoder(&mapstructure.DecoderConfig{
 		Result: &s, WeaklyTypedInput: true, MatchName: matchKey,
-		DecodeHook: mapstructure.ComposeDecodeHookFunc(keyname.Resolve(matchKey), mapstructure.StringToTimeDurationHookFunc(), limitInt),
+		DecodeHook: mapstructure.ComposeDecodeHookFunc(keyname.Resolve(matchKey), mapstructure.StringToTimeDurationHookFunc(), wire.LimitInt),
 	})
 	if err != nil {
 		return s, err

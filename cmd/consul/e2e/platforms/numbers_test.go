@@ -2,6 +2,7 @@ package platforms
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,6 +30,15 @@ func TestLargeNumbers(t *testing.T) {
 	t.Run("client", func(t *testing.T) {
 		a := start(t, agenttest.Options{Name: "client", Args: []string{"-retry-join", leader.LANAddr}})
 		wantNumbers(t, a, want)
+	})
+	t.Run("write", func(t *testing.T) {
+		a, file := startServer(t), filepath.Join(tempDir(t), "entry.hcl")
+		put(t, a, "config", `{"Kind": "service-defaults", "Name": "api", "MaxInboundConnections": 4294967295}`)
+		wantContains(t, get(t, a, "config/service-defaults/api"), `"MaxInboundConnections":`+want)
+
+		agenttest.Check(t, os.WriteFile(file, []byte(`Kind = "service-defaults", Name = "db", MaxInboundConnections = 4294967295`), 0o600))
+		consul(t, leader, "config", "write", file)
+		wantContains(t, get(t, leader, "config/service-defaults/db"), `"MaxInboundConnections":`+want)
 	})
 	t.Run("restore", func(t *testing.T) {
 		a, backup := startServer(t), filepath.Join(tempDir(t), "backup")
