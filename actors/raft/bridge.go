@@ -57,7 +57,7 @@ type node struct {
 	cluster     atomic.Pointer[string]         // the cluster ID; nil until it is known
 	founder     atomic.Bool                    // it has created its cluster at this start; see yieldTo
 	foreign     atomic.Pointer[foreignContact] // the latest; nil if there was none
-	catchUp     atomic.Pointer[logEnd]         // the target of lost_log.go; nil if there is none
+	catchUp     atomic.Pointer[catchUpTarget]  // the target of lost_log.go; nil if there is none
 	targetIndex atomic.Uint64                  // of that target, also once the log has reached it
 	listed      atomic.Pointer[peerList]       // by peers.json; nil unless the file waits to be applied
 	diverged    atomic.Bool                    // the state has entries that the leader has replaced, until the next snapshot

@@ -1,9 +1,9 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/hashicorp/raft"
 
@@ -17,10 +17,7 @@ import (
 // firstEntries is more entries than a leader appends before any follower has stored one.
 const firstEntries = 32
 
-// unknownIndex marks a provisional target, which only a later term reaches. A snapshot does not show the leader's position.
-const unknownIndex = math.MaxUint64
-
-// keyCatchUp holds the target's term and index, so that they survive a restart.
+// keyCatchUp holds the target's term, index and sender, so that they survive a restart. Releases before 0.8.0 ignore the sender.
 var keyCatchUp = []byte("CatchUpTarget")
 
 var (
@@ -28,42 +25,57 @@ var (
 	errCatchingUp = errors.New("it started with an empty log, and neither it nor the candidate has caught up with the last leader")
 )
 
+// catchUpTarget is a position in a leader's log.
+type catchUpTarget struct {
+	logEnd
+	// sender is that leader's ID if the position is a snapshot's. Such a target is provisional: any number of entries may follow it.
+	sender string
+}
+
+// reachedBy reports whether a server whose log ends at last has all entries that this one may have acknowledged.
+func (t *catchUpTarget) reachedBy(id string, last logEnd) bool {
+	if t.sender != "" && t.sender != id {
+		return last.term > t.term
+	}
+	return last.compare(t.logEnd) >= 0
+}
+
 // guardLostLog records the target from a leader's request, and returns an error for a vote request that this server must not grant.
 func (n *node) guardLostLog(rpc raft.RPC, to serverid.Server) error {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		return n.recordTarget(logEnd{term: req.Term, index: max(req.PrevLogEntry, req.LeaderCommitIndex)})
+		return n.recordTarget(logEnd{term: req.Term, index: max(req.PrevLogEntry, req.LeaderCommitIndex)}, "")
 	case *raft.InstallSnapshotRequest:
-		return n.recordTarget(logEnd{term: req.Term, index: unknownIndex})
+		return n.recordTarget(logEnd{term: req.Term, index: req.LastLogIndex}, cmp.Or(string(req.ID), "unknown"))
 	case *raft.RequestVoteRequest:
-		return n.checkCandidate(logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, to.Cluster)
+		return n.checkCandidate(string(req.ID), logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, to.Cluster)
 	case *raft.RequestPreVoteRequest:
-		return n.checkCandidate(logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, "")
+		return n.checkCandidate(string(req.ID), logEnd{term: req.LastLogTerm, index: req.LastLogIndex}, "")
 	}
 	return nil
 }
 
 // checkCandidate lets an empty server without a target vote only in a cluster's first election.
-func (n *node) checkCandidate(last logEnd, cluster string) error {
+func (n *node) checkCandidate(id string, last logEnd, cluster string) error {
 	target := n.catchUp.Load()
 	switch {
 	case target == nil && n.raft.LastIndex() == 0 && (cluster != "" || last.index > firstEntries):
 		return errEmptyLog
-	case target != nil && last.compare(*target) < 0 && n.catchingUp():
+	case target != nil && !target.reachedBy(id, last) && n.catchingUp():
 		return errCatchingUp
 	}
 	return nil
 }
 
 // recordTarget syncs an empty server's first target. A heartbeat has index 0, and entry 1 is only the first peer set.
-func (n *node) recordTarget(target logEnd) error {
-	if target.index <= 1 || !n.needsTarget() {
+func (n *node) recordTarget(position logEnd, sender string) error {
+	if position.index <= 1 || !n.needsTarget() {
 		return nil
 	}
-	if err := n.journal.Set(keyCatchUp, fmt.Append(nil, target.term, target.index)); err != nil {
+	if err := n.journal.Set(keyCatchUp, fmt.Appendf(nil, "%d %d %s", position.term, position.index, sender)); err != nil {
 		return err
 	}
-	n.setTarget(target)
+	n.setTarget(catchUpTarget{position, sender})
 	return nil
 }
 
@@ -72,8 +84,9 @@ func (n *node) loadTarget() error {
 	if err != nil || len(stored) == 0 {
 		return err
 	}
-	var target logEnd
-	if _, err := fmt.Sscan(string(stored), &target.term, &target.index); err != nil {
+	var target catchUpTarget
+	fields, _ := fmt.Sscan(string(stored), &target.term, &target.index, &target.sender) // the sender is optional
+	if fields < 2 {
 		return &damaged{n.dir, fmt.Sprintf("%s is %q", keyCatchUp, stored)}
 	}
 	n.setTarget(target)
@@ -86,13 +99,11 @@ func (n *node) needsTarget() bool {
 	if target == nil {
 		return n.raft.LastIndex() == 0
 	}
-	return target.index == unknownIndex && n.catchingUp()
+	return target.sender != "" && n.catchingUp()
 }
 
-func (n *node) setTarget(target logEnd) {
-	if target.index != unknownIndex {
-		n.targetIndex.Store(target.index)
-	}
+func (n *node) setTarget(target catchUpTarget) {
+	n.targetIndex.Store(target.index)
 	n.catchUp.Store(&target)
 }
 
@@ -102,9 +113,9 @@ func (n *node) catchingUp() bool {
 	if target == nil {
 		return false
 	}
-	if n.lastEntry().compare(*target) < 0 {
+	if !target.reachedBy(n.cfg.NodeID, n.lastEntry()) {
 		return true
 	}
-	n.catchUp.Store(nil) // lastEntry is too slow for every call
+	n.catchUp.CompareAndSwap(target, nil) // lastEntry is too slow for every call
 	return false
 }

@@ -3,14 +3,19 @@ package raft
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/actor-consul/consul/messages"
 )
@@ -161,6 +166,51 @@ func TestServerWithOnlyASnapshot(t *testing.T) {
 		drops.Store(false)
 		leader.start()
 		await(t, "the server has caught up", func() bool { return len(wiped.words.get()) == 11 && !wiped.status.Load().IsReplaying() })
+		leader.stop()
+		leaderOf(t, other, wiped)
+	})
+}
+
+func TestVoteForTheSnapshotsSender(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, other, wiped := withOnlyASnapshot(t, &drops)
+		other.stop()
+		leader.stop()
+		drops.Store(false)
+		leader.start().leads()
+		await(t, "the server has caught up", func() bool { return len(wiped.words.get()) == 11 })
+	})
+}
+
+// TestRollbackWithOnlyASnapshot keeps the part of the target that 0.7.0 reads. That release never replaces it.
+func TestRollbackWithOnlyASnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, other, wiped := withOnlyASnapshot(t, &drops)
+		wiped.stop()
+		dir := filepath.Join(wiped.cfg.DataDir, "raft", "wal")
+		d, err := openDisk(dir, Config{Library: hclog.NewNullLogger(), SegmentSize: 4 << 10, files: systemFiles()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored, err := d.Get(keyCatchUp)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var term, index uint64
+		_, err = fmt.Sscan(string(stored), &term, &index)
+		err = errors.Join(err, d.Set(keyCatchUp, fmt.Append(nil, term, index)), d.Close())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, last := messages.LastEntry(leader.status.Load().Stats()); index > last {
+			t.Errorf("the target is %d, but the leader's log ends at %d", index, last)
+		}
+
+		drops.Store(false)
+		wiped.start()
+		await(t, "the server has caught up", func() bool { return len(wiped.words.get()) == 11 })
 		leader.stop()
 		leaderOf(t, other, wiped)
 	})
