@@ -216,7 +216,7 @@ func TestLimits(t *testing.T) {
 		service.Proxy.Config = map[string]any{"protocol": "http", "max_inbound_connections": 1} // web keeps one
 		snap.Service = &service
 	})
-	until(t, "closed", func() string {
+	connect := func() string {
 		c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", free[0]))
 		if err != nil {
 			return err.Error()
@@ -227,8 +227,16 @@ func TestLimits(t *testing.T) {
 			return "closed"
 		}
 		return "open"
-	})
+	}
+	until(t, "closed", connect)
 	if got := get("/"); got != "200 []" {
 		t.Errorf("a client that is connected gets %s", got)
 	}
+
+	m.change("api", func(snap *proxy.Snapshot) {
+		service := *snap.Service
+		service.Proxy.Config = map[string]any{"protocol": "http", "max_inbound_connections": -1} // has no effect, as in Envoy
+		snap.Service = &service
+	})
+	until(t, "open", connect)
 }

@@ -103,6 +103,7 @@ func SidecarOf(config map[string]any) (Sidecar, error) {
 	if s.LocalConnectTimeoutMs < 1 {
 		s.LocalConnectTimeoutMs = defaultConnectTimeoutMs
 	}
+	s.MaxInboundConnections = max(s.MaxInboundConnections, 0)
 	var outOfRange error
 	s.MaxRequestHeadersKB, outOfRange = headerLimit(s.MaxRequestHeadersKB)
 	return s, errors.Join(err, outOfRange)

@@ -39,8 +39,9 @@ var constraints = []constraint{
 	},
 	{
 		"api-gateway http-route tcp-route", "**.MaxConnections **.MaxPendingRequests **.MaxConcurrentRequests",
-		func(v, _ reflect.Value) bool { return as[int](v) < 0 }, "has no effect: it is negative",
+		isNegative, "has no effect: it is negative",
 	},
+	{proxies, "MaxInboundConnections **.Config.max_inbound_connections", isNegative, "has no effect: it is negative"},
 	{"catalog", "Check.Type Checks.Type", lacksSessionName, "is session, but Definition.SessionName is empty, so no session changes the check's status"},
 	{
 		"service catalog", portPaths, func(v, _ reflect.Value) bool { return as[wire.ServicePorts](v).Validate() != nil },
@@ -83,6 +84,8 @@ func invalidSetting(key string) func(v, _ reflect.Value) bool {
 		return err != nil
 	}
 }
+
+func isNegative(v, _ reflect.Value) bool { return as[float64](v) < 0 }
 
 func isTCP(v, listener reflect.Value) bool {
 	return isSet(v) && strings.EqualFold(as[string](fieldOf(listener, "Protocol")), "tcp")

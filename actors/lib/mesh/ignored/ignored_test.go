@@ -25,6 +25,8 @@ func TestFind(t *testing.T) {
 		{"api-gateway", `{"TLS": {"CipherSuites": ["TLS_RSA_WITH_AES_128_CBC_SHA", "AES"]}}`, `TLS.CipherSuites has the unknown value "AES"`},
 		{Service, `{"connect": [{"sidecar_service": {"proxy": {"upstreams": [{"mesh_gateway": {"mode": "near"}}]}}}]}`, "connect.sidecar_service.proxy.upstreams.mesh_gateway.mode has the unknown"},
 		{"service-defaults", `{"MaxRequestHeadersKB": 9000}`, "MaxRequestHeadersKB is not a number from 1 to 8192"},
+		{"service-defaults", `{"MaxInboundConnections": -1}`, "MaxInboundConnections has no effect: it is negative"},
+		{Service, `{"Proxy": {"Config": {"max_inbound_connections": -1}}}`, "Proxy.Config.max_inbound_connections has no effect: it is negative"},
 		{"api-gateway", `{"Defaults": {"MaxConnections": -1}}`, "Defaults.MaxConnections has no effect: it is negative"},
 		{"api-gateway", `{"Listeners": [{"Protocol": "tcp", "MaxRequestHeadersKB": 9}]}`, "Listeners.MaxRequestHeadersKB has no effect"},
 		{"api-gateway", `{"Defaults": {"MaxConnections": 1}, "Listeners": [{"Protocol": "http", "MaxRequestHeadersKB": 9}]}`, ""},
