@@ -77,8 +77,7 @@ package-test: ## Install and use the files of `make package` in a fresh Debian, 
 		apt-get install -y -q debootstrap rpm systemd-container skopeo umoci runc jq dnsutils || exit 1; done
 	PREVIOUS="$(or $(PREVIOUS),$(call revision,$(LAST_RELEASE)))" packaging/test/run.sh
 
-# The nightly suite: this machine's packages, built and tested.
-packages:
+packages: ## Build and test this machine's packages and images (needs root)
 	command -v zip >/dev/null || { apt-get update -q && apt-get install -y -q zip; }
 	$(MAKE) package PLATFORM=linux/$(shell go env GOARCH)
 	$(MAKE) package-test
@@ -278,8 +277,7 @@ histories: $(FROM_BINARY) ## Saved and generated histories of a cluster, compare
 	$(GOTEST) -run '^TestHistories$$' -count=1 -v -artifacts -timeout 110m ./cmd/consul/e2e/histories \
 		-args -previous $(abspath $<) -stories 'testdata/*.story' -seed 1 -histories 4 $(ARGS)
 
-# The nightly suite.
-new-histories:
+new-histories: ## The saved histories, and 300 with new seeds (needs root)
 	$(MAKE) histories ARGS="-seed 0 -histories 300 $(ARGS)"
 
 # RUN=cutover ARGS="-seed 7 -procedures 1" repeats one run. Five consecutive seeds cover each kind of operator.
