@@ -55,11 +55,11 @@ func (n *node) guardLostLog(rpc raft.RPC, to serverid.Server) error {
 	return nil
 }
 
-// checkCandidate lets an empty server without a target vote only in a cluster's first election.
+// checkCandidate lets an empty server without a final target vote only in a cluster's first election.
 func (n *node) checkCandidate(id string, last logEnd, cluster string) error {
 	target := n.catchUp.Load()
 	switch {
-	case target == nil && n.raft.LastIndex() == 0 && (cluster != "" || last.index > firstEntries):
+	case n.raft.LastIndex() == 0 && n.needsTarget() && (cluster != "" || last.index > firstEntries):
 		return errEmptyLog
 	case target != nil && !target.reachedBy(id, last) && n.catchingUp():
 		return errCatchingUp

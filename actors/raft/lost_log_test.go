@@ -183,6 +183,35 @@ func TestVoteForTheSnapshotsSender(t *testing.T) {
 	})
 }
 
+// TestInterruptedFirstSnapshot leaves a server empty. It must not even vote for the sender, which may have been deposed.
+func TestInterruptedFirstSnapshot(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var drops atomic.Bool
+		leader, followers := newLossyCluster(t, &drops, func(c *Config) { c.TrailingLogs = 2 })
+		other, wiped := followers[0], followers[1]
+		wiped.stop()
+		leader.leads().mustPut(strings.Repeat("x", maxAppendBytes), "acknowledged") // the transfer fails at its end
+		leader.mustPut(numbered("word", firstEntries)...)
+		takeSnapshots(t, leader)
+		drops.Store(true)
+		wiped.cfg.DataDir, wiped.cfg.BootstrapExpect = t.TempDir(), 0
+		wiped.start()
+		await(t, "the transfer has begun", func() bool { return wiped.status.Load().CurrentProgress().CatchingUp })
+		other.stop()
+		leader.stop()
+		leader.start()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if why := leader.status.Load().WhyNoLeader(); !strings.Contains(why, errEmptyLog.Error()) {
+			t.Fatalf("the leader is %q, with the reason %q", leader.status.Load().LeaderID, why)
+		}
+
+		drops.Store(false)
+		other.start()
+		await(t, "the server has caught up", func() bool { return slices.Contains(wiped.words.get(), "acknowledged") })
+	})
+}
+
 // TestRollbackWithOnlyASnapshot keeps the part of the target that 0.7.0 reads. That release never replaces it.
 func TestRollbackWithOnlyASnapshot(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
