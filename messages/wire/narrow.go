@@ -30,13 +30,21 @@ func narrow(encoded []byte, kind reflect.Kind) {
 	copy(digits, binary.BigEndian.AppendUint64(nil, n)[8-len(digits):])
 }
 
-// LimitInt is a mapstructure hook that replaces a number too large for an int with the largest int. With 32 bits, the library would turn
-// a limit of 4294967295 into -1.
+// LimitInt is a mapstructure hook that replaces a number too large for an int or uint32 with the nearest one that fits. The library would
+// keep only its low bits, and turn a limit of 4294967297 into 1.
 func LimitInt(_, to reflect.Type, value any) (any, error) {
 	v := reflect.ValueOf(value)
-	tooLarge := v.CanInt() && v.Int() > math.MaxInt || v.CanUint() && v.Uint() > math.MaxInt || v.CanFloat() && v.Float() >= math.MaxInt
-	if tooLarge && to.Kind() == reflect.Int {
+	if !v.CanInt() && !v.CanUint() && !v.CanFloat() {
+		return value, nil
+	}
+	n := v.Convert(reflect.TypeFor[float64]()).Float()
+	switch {
+	case to.Kind() == reflect.Int && n >= math.MaxInt:
 		return math.MaxInt, nil
+	case to.Kind() == reflect.Int && n <= math.MinInt:
+		return math.MinInt, nil
+	case to.Kind() == reflect.Uint32 && n > math.MaxUint32:
+		return uint32(math.MaxUint32), nil
 	}
 	return value, nil
 }

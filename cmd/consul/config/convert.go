@@ -57,7 +57,8 @@ func wholeNumber(n *node) (int, bool) {
 	if !ok {
 		return 0, false
 	}
-	return v.whole()
+	i, ok := v.whole()
+	return int(min(max(i, math.MinInt), math.MaxInt)), ok // a 32-bit agent accepts the same files
 }
 
 func wholeNumbers(n *node) ([]int, bool) {

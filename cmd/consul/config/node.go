@@ -42,17 +42,17 @@ type member struct {
 // number is a number as the file has it. The kind of its key decides whether it must be an integer.
 type number string
 
-// whole returns the number as an int, if it has no fraction and fits.
-func (n number) whole() (int, bool) {
-	if i, err := strconv.ParseInt(string(n), 0, strconv.IntSize); err == nil {
-		return int(i), true
+// whole returns the number as an int64, if it has no fraction and fits.
+func (n number) whole() (int64, bool) {
+	if i, err := strconv.ParseInt(string(n), 0, 64); err == nil {
+		return i, true
 	}
 	const exact = 1 << 53 // a float64 represents each integer up to here exactly
 	f, err := strconv.ParseFloat(string(n), 64)
 	if err != nil || f != math.Trunc(f) || math.Abs(f) > exact {
 		return 0, false
 	}
-	return int(f), true
+	return int64(f), true
 }
 
 // float returns the number as a float64.
@@ -139,8 +139,8 @@ func (n *node) describe(secret bool) string {
 func (n *node) plain() any {
 	switch v := n.value.(type) {
 	case number:
-		if i, ok := v.whole(); ok {
-			return i
+		if i, ok := v.whole(); ok && i >= math.MinInt && i <= math.MaxInt {
+			return int(i)
 		}
 		f, _ := v.float()
 		return f

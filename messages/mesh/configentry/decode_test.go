@@ -39,7 +39,7 @@ func TestConfigEntrySpellings(t *testing.T) {
 
 func TestLargeLimitsDoNotWrap(t *testing.T) {
 	for given, want := range map[string]int{
-		"null": 0, "7": 7, `"7"`: 7, "-1": -1, "2147483647": math.MaxInt32,
+		"null": 0, "7": 7, `"7"`: 7, "-1": -1, "2147483647": math.MaxInt32, "-4294967295": max(-4294967295, math.MinInt),
 		"4294967295": min(4294967295, math.MaxInt), "4294967297": min(4294967297, math.MaxInt), "9223372036854775807": math.MaxInt,
 	} {
 		e, err := DecodeJSON([]byte(`{"Kind": "service-defaults", "Name": "web", "MaxInboundConnections": ` + given + `}`))

@@ -14,7 +14,7 @@ func TestLargeLimitsDoNotWrap(t *testing.T) {
 	} {
 		u, err := ToUpstreamOf(map[string]any{
 			"limits":               map[string]any{"max_connections": given, "max_pending_requests": nil},
-			"passive_health_check": map[string]any{"max_failures": uint64(math.MaxUint32)},
+			"passive_health_check": map[string]any{"max_failures": uint64(math.MaxUint32 + 2)},
 		})
 		if err != nil {
 			t.Fatal(err)

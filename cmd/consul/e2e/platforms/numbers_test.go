@@ -40,6 +40,10 @@ func TestLargeNumbers(t *testing.T) {
 		consul(t, leader, "config", "write", file)
 		wantContains(t, get(t, leader, "config/service-defaults/db"), `"MaxInboundConnections":`+want)
 	})
+	t.Run("configuration", func(t *testing.T) {
+		a := start(t, agenttest.Options{Name: "large", Args: append(agenttest.Bootstrap(), "-hcl", "limits { rpc_max_burst = 4294967295 }")})
+		wantContains(t, get(t, a, "agent/self"), `"RPCMaxBurst":`+want)
+	})
 	t.Run("restore", func(t *testing.T) {
 		a, backup := startServer(t), filepath.Join(tempDir(t), "backup")
 		consul(t, leader, "snapshot", "save", backup)
