@@ -88,12 +88,9 @@ GOTEST := go test -vet=off
 # Other projects' servers may listen on all addresses, so they get a network namespace.
 ISOLATED := $(GOTEST) -count=1 -v -exec $(CURDIR)/.ci/isolate
 
-# Not ./..., because the Debian system that `make packages` leaves in bin contains Go files.
-OWN_PACKAGES := . ./actors/... ./cmd/... ./messages/... ./supervisor/...
-
 # The packages of `make e2e`, and all others. The manual's examples are among the others, so `make test` runs the real binary too.
 E2E    = $(filter-out %/manual,$(shell go list ./cmd/consul/e2e/...))
-OTHERS = $(filter-out $(E2E),$(shell go list $(OWN_PACKAGES)))
+OTHERS = $(filter-out $(E2E),$(shell go list ./...))
 
 # The tests allocate much and keep little, so fewer garbage collections save CPU time. The commands under test must not see the
 # address, token or certificates that the shell has exported for a real agent.
@@ -135,11 +132,11 @@ nightly: ## The long suites that have not yet run at this commit, with a result 
 	@.ci/nightly $(SUITES)
 
 vet: ## go vet, including the tests behind build tags
-	go vet -tags bench,$(BROWSER_TAGS) $(OWN_PACKAGES)
+	go vet -tags bench,$(BROWSER_TAGS) ./...
 
 # Fails if vet cannot load a package with Go 1.27. It compiles nothing.
 imports:
-	$(WITH_GO_127) go list -deps -test -tags bench,$(BROWSER_TAGS) $(OWN_PACKAGES) >/dev/null
+	$(WITH_GO_127) go list -deps -test -tags bench,$(BROWSER_TAGS) ./... >/dev/null
 
 # Tests with whole agents mostly wait, so more of them run in parallel than there are cores.
 OVERLAP ?= -parallel 4
@@ -197,7 +194,7 @@ platforms: ## Build the program for the other platforms, and the tests for macOS
 	@for p in $(PLATFORMS); do \
 		echo "$$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o /dev/null ./cmd/consul || exit 1; \
 	done
-	GOOS=darwin GOARCH=arm64 go vet $(OWN_PACKAGES)
+	GOOS=darwin GOARCH=arm64 go vet ./...
 
 # PLATFORM="linux/arm …" tests only those.
 emulated: ## Run the program for ARM under QEMU, for 386, and for Windows under Wine (installs Debian's packages)
