@@ -18,6 +18,7 @@ type setting struct {
 	origin  origin
 	ids     []usedID // of the definitions in value, from all sources
 	own     bool     // value and ids were merged here, and no other setting shares them
+	several bool     // value has parts from sources before origin
 	aliased bool     // the source uses another name for the key
 }
 
@@ -31,6 +32,7 @@ func (s settings) put(newer setting) {
 		newer.ids = appendLists[usedID](older.ids, newer.ids, older.own).([]usedID)
 		if merge := newer.key.Kind.info().merge; merge != nil && older.value != nil {
 			newer.value, newer.own = merge(older.value, newer.value, older.own), true
+			newer.several = newer.several || older.several || older.origin.source != "" && older.origin.source != newer.origin.source
 		}
 	}
 	s[newer.key.Path] = newer

@@ -427,3 +427,17 @@ func TestThisHost(t *testing.T) {
 		t.Errorf("no loopback interface in %v: %v", all, err)
 	}
 }
+
+func TestMistakeInAMergedList(t *testing.T) {
+	dir := write(t, map[string]string{
+		"a.hcl": `config_entries { bootstrap { kind = "service-defaults" } }`,
+		"b.hcl": `config_entries { bootstrap { kind = "service-defaults" name = "web" } }`,
+	})
+	const hint = "also check the earlier ones"
+	if got := loadError(t, "-dev", "-config-dir", dir); !strings.Contains(got, hint) {
+		t.Errorf("with two files: %s", got)
+	}
+	if got := loadError(t, "-dev", "-config-file", filepath.Join(dir, "a.hcl")); strings.Contains(got, hint) {
+		t.Errorf("with one file: %s", got)
+	}
+}

@@ -105,7 +105,7 @@ func (r *resolver) required() error {
 
 // bad reports a mistake in the value of a key, with its origin.
 func (r *resolver) bad(key, format string, args ...any) {
-	r.problems.add(r.origin(key), key+" "+format, args...)
+	r.problems.add(r.origin(key), key+" "+format+r.mergeHint(key), args...)
 }
 
 // badAsConsul reports a mistake with Consul's exact text.
@@ -114,7 +114,15 @@ func (r *resolver) badAsConsul(err error) {
 }
 
 func (r *resolver) warn(key, format string, args ...any) {
-	r.warnings = append(r.warnings, warn(r.origin(key), format, args...))
+	r.warnings = append(r.warnings, warn(r.origin(key), format+r.mergeHint(key), args...))
+}
+
+// mergeHint qualifies the origin of a merged list or map, which is only its last source.
+func (r *resolver) mergeHint(key string) string {
+	if !r.settings[key].several {
+		return ""
+	}
+	return " (" + key + " is merged from several files or flags; also check the earlier ones)"
 }
 
 // warnPlain adds a warning without an origin.
