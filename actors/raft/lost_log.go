@@ -72,6 +72,9 @@ func (n *node) recordTarget(position logEnd, sender string) error {
 	if position.index <= 1 || !n.needsTarget() {
 		return nil
 	}
+	if known := n.catchUp.Load(); known != nil && position.term < known.term { // a deposed leader's request
+		return nil
+	}
 	if err := n.journal.Set(keyCatchUp, fmt.Appendf(nil, "%d %d %s", position.term, position.index, sender)); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/messages"
 )
@@ -168,6 +169,27 @@ func TestServerWithOnlyASnapshot(t *testing.T) {
 		await(t, "the server has caught up", func() bool { return len(wiped.words.get()) == 11 && !wiped.status.Load().IsReplaying() })
 		leader.stop()
 		leaderOf(t, other, wiped)
+	})
+}
+
+func TestDeposedLeaderDoesNotLowerTheTarget(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, other, wiped := withOnlyASnapshot(t, new(atomic.Bool))
+		to := wiped.cfg
+		sender := raft.NewNetworkTransportWithLogger(newStream(pipeHost+"0", other.cfg.Dial), 1, time.Minute, hclog.NewNullLogger())
+		defer sender.Close()
+		header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(other.cfg.NodeID), Addr: []byte(other.cfg.Advertise)}
+		late := &raft.AppendEntriesRequest{RPCHeader: header, Term: 1, PrevLogEntry: 2}
+		err := sender.AppendEntries("", raft.ServerAddress(to.NodeID+routeSeparator+to.Advertise), late, new(raft.AppendEntriesResponse))
+		if err != nil {
+			t.Fatal(err)
+		}
+		leader.stop()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if why := other.status.Load().WhyNoLeader(); !strings.Contains(why, errCatchingUp.Error()) {
+			t.Errorf("the leader is %q, with the reason %q", other.status.Load().LeaderID, why)
+		}
 	})
 }
 
