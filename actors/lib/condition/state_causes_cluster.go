@@ -21,7 +21,8 @@ var (
 		Cause: "elections-failing", Severity: statusrpc.Critical, Summary: "Enough servers respond, but they have not elected a leader",
 		After: 10 * time.Second,
 		Remedy: []statusrpc.Step{
-			{Text: "Wait, and do not restart a server. An election takes twelve disk syncs in a row, and gets more time after each failure."},
+			{Text: "Start any stopped servers, and wait. Do not restart a running one: an election takes twelve disk syncs in a row, " +
+				"and gets more time after each failure."},
 			Lookup(ElectionsFrequent).Remedy[0],
 			{Text: "If there is still no leader after five minutes, raise performance.raft_multiplier on all servers, up to 10, and restart them."},
 		},
