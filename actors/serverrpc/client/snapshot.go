@@ -106,6 +106,9 @@ func (c *trackedReader) Read(b []byte) (int, error) {
 }
 
 func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.ReadCloser, error) {
+	if err := t.awaitServer(ctx); err != nil {
+		return nil, err
+	}
 	conn, err := t.pool.dialKind(ctx, t.address, frame.Snapshot)
 	if err != nil {
 		return nil, err
@@ -139,6 +142,18 @@ func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.Re
 	}
 	t.answered = true
 	return t.receive(parts)
+}
+
+// awaitServer waits for any response from the server. The kernel of a stalled server still accepts a connection and buffers an archive.
+// The server would restore it when it resumes, long after the caller has given up.
+func (t *transfer) awaitServer(ctx context.Context) error {
+	err := t.pool.callUnlessSilent(ctx, t.address, t.pool.cfg.DialTimeout, func(ctx context.Context) error {
+		return t.pool.Call(ctx, t.address, "Status.Ping", wire.NewProbeRequest(false), new(wire.PingResponse))
+	})
+	if errors.As(err, new(RemoteError)) {
+		return nil
+	}
+	return err
 }
 
 // send sends the request and the archive to be restored, and closes the connection for writing.

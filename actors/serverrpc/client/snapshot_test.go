@@ -2,14 +2,19 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/messages/archive"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestReceivedArchiveIsEncryptedOnDisk(t *testing.T) {
@@ -27,5 +32,24 @@ func TestReceivedArchiveIsEncryptedOnDisk(t *testing.T) {
 	_, err = received.(*Archive).Closer.(*archive.Scratch).ReadAt(stored, 0)
 	if errors.Join(readErr, err) != nil || !bytes.Equal(read, sent.Bytes()) || bytes.Equal(stored, read) {
 		t.Errorf("read %x (%v) from a file with %x (%v)", read, readErr, stored, err)
+	}
+}
+
+func TestStalledServerGetsNoSnapshotRequest(t *testing.T) {
+	stalled, err := net.Listen("tcp", "127.0.0.1:0") // only the kernel accepts its connections
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stalled.Close()
+	pool := NewPool(Config{DialTimeout: 100 * time.Millisecond})
+	defer pool.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for _, op := range []wire.SnapshotOp{wire.SnapshotRestore, wire.SnapshotSave} {
+		in := strings.NewReader("archive")
+		_, err := pool.Snapshot(ctx, stalled.Addr().String(), &wire.SnapshotRequest{Op: op}, in, new(wire.SnapshotResponse))
+		if !errors.As(err, new(*dispatch.Unsent)) || in.Len() != len("archive") {
+			t.Errorf("operation %d: %v, with %d bytes unread; want a request that can go to another server", op, err, in.Len())
+		}
 	}
 }
