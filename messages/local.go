@@ -136,6 +136,13 @@ type AwaitSync struct {
 // Reply: none
 type ReadOrders struct{}
 
+// TokensChanged makes the agent sync now, because its new tokens may be allowed to do what the old ones were not.
+//
+// From:  tokens
+// To:    local
+// Reply: none
+type TokensChanged struct{}
+
 // PoolRejoined reports that this agent is back in the LAN pool after a possible absence, or under a new name. The catalog may have
 // lost its registrations.
 //

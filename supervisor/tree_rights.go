@@ -29,7 +29,7 @@ func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
 		Logger: b.logger(tokens.Name), Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
-		Checks: b.tokenChecks(), Managed: b.managedTokens,
+		Checks: b.tokenChecks(), Managed: b.managedTokens, Local: b.address(local.Name),
 	})
 }
 

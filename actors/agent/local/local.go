@@ -6,6 +6,7 @@
 //	gossip       ──PoolRejoined───────────────────▶
 //	leave        ──Withdraw───────────────────────▶        ──RegistrationsChanged──▶ health
 //	event        ──ReadOrders─────────────────────▶        ──PrepareLeaf────▶ certs
+//	tokens       ──TokensChanged──────────────────▶
 //
 // The agent is authoritative for its own node, the catalog for the cluster. The actor
 // compares the two when a registration changes, when a new leader is known, when a
@@ -333,7 +334,7 @@ func (a *localActor) handle(ctx actor.Context, msg any) {
 	case *messages.StateRestored:
 		a.failures = 0 // the leader may still have to free this node's name
 		a.sync(ctx)
-	case *messages.ReadOrders:
+	case *messages.ReadOrders, *messages.TokensChanged:
 		a.sync(ctx)
 	case *messages.PoolRejoined:
 		a.poolRejoined(ctx)

@@ -3,6 +3,7 @@
 //
 //	http       ──SetAgentToken──▶ tokens ──publishes AgentTokens──▶ http, dns, local, …
 //	supervisor ──Reconfigure────▶        ──writes──▶ DIR/acl-tokens.json
+//	                                     ──TokensChanged──▶ local
 //
 // Tokens come from the configuration and from the HTTP API. With persistence on, those from
 // the API survive a restart of the agent, in a file that Consul can read, too. If the
@@ -14,6 +15,7 @@ package tokens
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -21,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )
 
@@ -35,6 +38,7 @@ type Config struct {
 	DataDir    string                                    // for these tokens; empty: they are in memory only
 	Tokens     *messages.Published[messages.AgentTokens] // required: the actor publishes the tokens here
 	Checks     *Checks                                   // nil: the tokens are not checked
+	Local      ask.Address                               // gets TokensChanged
 
 	// Managed returns the latest tokens from the leader of a secure cluster. Optional.
 	Managed func() map[messages.TokenUse]string
@@ -124,8 +128,15 @@ func (a *tokensActor) readManaged() (changed bool) {
 	return !maps.Equal(before, a.state.managed)
 }
 
+// syncUses are the tokens with which the agent syncs its registrations.
+var syncUses = []messages.TokenUse{messages.TokenForAgent, messages.TokenForRequests, messages.TokenForDefinitions}
+
 func (a *tokensActor) publish(ctx actor.Context) {
-	messages.PublishAgentTokens(a.cfg.Tokens, a.state.tokens())
+	before, next := a.cfg.Tokens.Load(), a.state.tokens()
+	messages.PublishAgentTokens(a.cfg.Tokens, next)
+	if before != nil && slices.ContainsFunc(syncUses, func(use messages.TokenUse) bool { return before.Secret(use) != next.Secret(use) }) {
+		a.cfg.Local.Tell(&messages.TokensChanged{})
+	}
 	a.check.unsettled = 0
 	a.scheduleCheck(ctx, firstRecheck)
 }

@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
 
@@ -105,4 +107,32 @@ func TestUnreadableFile(t *testing.T) {
 	if failed := actortest.Next[*messages.StartFailed](t, parent); !strings.Contains(failed.Err.Error(), "repair or remove the file") {
 		t.Error(failed.Err)
 	}
+}
+
+func TestChangedTokensStartASync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type secrets = map[messages.TokenUse]string
+		sys, published := actortest.System(t), new(messages.Published[messages.AgentTokens])
+		var syncedWith []string
+		local := actortest.NewProbeFunc(t, sys, "local", func(ctx actor.Context) bool {
+			if _, ok := ctx.Message().(*messages.TokensChanged); ok {
+				syncedWith = append(syncedWith, published.Load().Secret(messages.TokenForAgent))
+			}
+			return true
+		})
+		cfg := Config{Logger: zap.NewNop(), Tokens: published, Local: local.Address(sys), Configured: secrets{messages.TokenForAgent: "first"}}
+		address, parent := actortest.Parent(t, sys, New(cfg), Name)
+		actortest.AwaitReady(t, parent)
+		for _, next := range []secrets{
+			cfg.Configured, {messages.TokenForAgent: "first", messages.TokenForDNS: "unrelated"}, {messages.TokenForAgent: "reloaded"},
+		} {
+			address.Tell(&messages.Reconfigure{Tokens: next})
+			synctest.Wait()
+		}
+		(&agent{address: address}).set(t, "over-http")
+		synctest.Wait()
+		if got, want := strings.Join(syncedWith, " "), "reloaded over-http"; got != want {
+			t.Errorf("synced with %q, want %q", got, want)
+		}
+	})
 }

@@ -314,6 +314,22 @@ func (r *reloadTest) tokens() []reloadCase {
 	}
 }
 
+// In TestNewAgentTokenStartsASync, the new token cannot see the node in the catalog, so the sync writes it again.
+func TestNewAgentTokenStartsASync(t *testing.T) {
+	t.Parallel()
+	r := &reloadTest{t: t}
+	r.start()
+	syncs := func() int { return strings.Count(r.client.Output(), "Synced node info") }
+	for range 3 { // more than a periodic sync could explain
+		before := syncs()
+		r.client.request("PUT", "/v1/agent/token/agent", management, `{"Token": ""}`)
+		r.client.request("PUT", "/v1/agent/token/agent", management, fmt.Sprintf(`{"Token": %q}`, r.denied))
+		if !becomes(true, func() bool { return syncs() > before }) {
+			t.Fatal("the agent has not synced")
+		}
+	}
+}
+
 // tokenFiles checks that a reload applies a token whose file has changed. The cases of tokens show each token's effect.
 func (r *reloadTest) tokenFiles() {
 	file := filepath.Join(r.t.TempDir(), "token")
