@@ -106,8 +106,10 @@ func (c *trackedReader) Read(b []byte) (int, error) {
 }
 
 func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.ReadCloser, error) {
-	if err := t.awaitServer(ctx); err != nil {
-		return nil, err
+	if t.args.Op == wire.SnapshotRestore { // a late save is harmless, and this may be the only server
+		if err := t.awaitServer(ctx); err != nil {
+			return nil, err
+		}
 	}
 	conn, err := t.pool.dialKind(ctx, t.address, frame.Snapshot)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/messages/archive"
@@ -35,21 +36,25 @@ func TestReceivedArchiveIsEncryptedOnDisk(t *testing.T) {
 	}
 }
 
-func TestStalledServerGetsNoSnapshotRequest(t *testing.T) {
+func TestSnapshotAtAStalledServer(t *testing.T) {
 	stalled, err := net.Listen("tcp", "127.0.0.1:0") // only the kernel accepts its connections
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stalled.Close()
-	pool := NewPool(Config{DialTimeout: 100 * time.Millisecond})
+	pool := NewPool(Config{Logger: zap.NewNop(), DialTimeout: 100 * time.Millisecond})
 	defer pool.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	for _, op := range []wire.SnapshotOp{wire.SnapshotRestore, wire.SnapshotSave} {
-		in := strings.NewReader("archive")
-		_, err := pool.Snapshot(ctx, stalled.Addr().String(), &wire.SnapshotRequest{Op: op}, in, new(wire.SnapshotResponse))
-		if !errors.As(err, new(*dispatch.Unsent)) || in.Len() != len("archive") {
-			t.Errorf("operation %d: %v, with %d bytes unread; want a request that can go to another server", op, err, in.Len())
-		}
+	address, in := stalled.Addr().String(), strings.NewReader("archive")
+	_, err = pool.Snapshot(ctx, address, &wire.SnapshotRequest{Op: wire.SnapshotRestore}, in, new(wire.SnapshotResponse))
+	if !errors.As(err, new(*dispatch.Unsent)) || in.Len() != len("archive") {
+		t.Errorf("restore: %v, with %d bytes unread; want a request that can go to another server", err, in.Len())
+	}
+	ctx, cancel = context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	_, err = pool.Snapshot(ctx, address, &wire.SnapshotRequest{Op: wire.SnapshotSave}, nil, new(wire.SnapshotResponse))
+	if !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("save: %v; want it to wait as long as its caller", err)
 	}
 }
