@@ -63,10 +63,10 @@ func (s state) conflicts() (lines []string) {
 		if configured := s.configured[use]; !ok || configured == "" || configured == t.secret {
 			continue
 		}
-		line := "the configuration has a newer \"%s\" token than " + fileName + "; using the configured token"
+		line := "the configuration has a newer \"%s\" token than the one set through the HTTP API; using the configured token"
 		if _, overHTTP := s.secret(use); overHTTP {
 			line = "using the \"%s\" token set through the HTTP API instead of the configured one; " +
-				"to use that one, set an empty token with `consul acl set-agent-token`"
+				"to use that one, set an empty token with `consul acl set-agent-token`, and restart the agent"
 		}
 		lines = append(lines, fmt.Sprintf(line, use))
 	}

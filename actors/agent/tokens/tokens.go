@@ -106,6 +106,7 @@ func (a *tokensActor) Receive(ctx actor.Context) {
 		a.saved(ctx, msg)
 	case *messages.Reconfigure:
 		a.state.configured = msg.Tokens
+		a.logConflicts()
 		a.publish(ctx)
 	case *checked:
 		a.checked(ctx, msg)
@@ -161,11 +162,15 @@ func (a *tokensActor) start(ctx actor.Context, msg *loaded) {
 		return
 	}
 	a.state.set, a.read = msg.set, true
+	a.logConflicts()
+	a.publish(ctx)
+	ctx.Request(ctx.Parent(), &messages.Ready{})
+}
+
+func (a *tokensActor) logConflicts() {
 	for _, line := range a.state.conflicts() {
 		a.log.Warn(line)
 	}
-	a.publish(ctx)
-	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
 
 // save writes the first request of the queue to disk. The token is in force after that, so that

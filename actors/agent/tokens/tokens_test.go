@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/messages"
@@ -133,6 +134,27 @@ func TestChangedTokensStartASync(t *testing.T) {
 		synctest.Wait()
 		if got, want := strings.Join(syncedWith, " "), "reloaded over-http"; got != want {
 			t.Errorf("synced with %q, want %q", got, want)
+		}
+	})
+}
+
+func TestReloadReportsAnUnusedToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core, logged := observer.New(zap.WarnLevel)
+		configured := map[messages.TokenUse]string{messages.TokenForAgent: "configured"}
+		cfg := Config{Logger: zap.New(core), Tokens: new(messages.Published[messages.AgentTokens]), Configured: configured}
+		address, parent := actortest.Parent(t, actortest.System(t), New(cfg), Name)
+		actortest.AwaitReady(t, parent)
+		for _, step := range []struct {
+			overHTTP secret.Text
+			warnings int
+		}{{"configured", 0}, {"other", 1}} {
+			(&agent{address: address}).set(t, step.overHTTP)
+			address.Tell(&messages.Reconfigure{Tokens: configured})
+			synctest.Wait()
+			if logged.FilterMessageSnippet("instead of the configured one").Len() != step.warnings {
+				t.Errorf("after setting %q, the log has %v", step.overHTTP, logged.All())
+			}
 		}
 	})
 }
