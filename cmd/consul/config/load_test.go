@@ -440,4 +440,8 @@ func TestMistakeInAMergedList(t *testing.T) {
 	if got := loadError(t, "-dev", "-config-file", filepath.Join(dir, "a.hcl")); strings.Contains(got, hint) {
 		t.Errorf("with one file: %s", got)
 	}
+	dir = write(t, map[string]string{"a.hcl": `retry_join = ["provider=foo"]`, "b.hcl": `retry_join = []`})
+	if got := loadError(t, "-dev", "-config-dir", dir); !strings.Contains(got, hint) {
+		t.Errorf("with a join list: %s", got)
+	}
 }

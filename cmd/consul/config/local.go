@@ -74,8 +74,13 @@ func (m *merger) checkLocal(flags *FlagValues) {
 	local, _, _ := decode(LocalVariable, formatHCL, []byte(flags.Local.Text))
 	for _, path := range sortedKeys(local) {
 		set, used := local[path], m.all[path]
-		if set.key.Kind.info().merge == nil && !reflect.DeepEqual(set.value, used.value) {
+		merge := set.key.Kind.info().merge
+		isMap := reflect.ValueOf(set.value).Kind() == reflect.Map
+		switch {
+		case merge == nil && !reflect.DeepEqual(set.value, used.value):
 			m.warnings = append(m.warnings, warn(set.origin, "%s is overridden by %s", path, used.origin))
+		case merge != nil && isMap && used.value != nil && !reflect.DeepEqual(merge(used.value, set.value, false), used.value):
+			m.warnings = append(m.warnings, warn(set.origin, "a key of %s is overridden by a later file or flag", path))
 		}
 	}
 }

@@ -48,7 +48,8 @@ func (r *resolver) join(key string, field *[]string) {
 	}
 	for _, text := range unusable {
 		if len(all) == 0 {
-			r.problems.add(r.origin(key), "%s, and there is no other address to join. Correct the entry, or add the servers' addresses", text)
+			r.problems.add(r.origin(key), "%s, and there is no other address to join. Correct the entry, or add the servers' addresses%s",
+				text, r.mergeHint(key))
 		} else {
 			r.warn(key, "%s; the entry is skipped", text)
 		}

@@ -94,6 +94,8 @@ func TestSourcesRead(t *testing.T) {
 		{"agent -config-format=json", "[image variable]", ""},
 		{"agent -datacenter=local", "[image variable]", ""},
 		{"agent -datacenter=other", "[image variable]", "datacenter is overridden by -datacenter"},
+		{"agent -node-meta=rack:1 -node-meta=zone:a", "[image variable]", ""},
+		{"agent -node-meta=rack:2", "[image variable]", "a key of node_meta is overridden"},
 		{"consul agent", "[image variable]", ""},
 		{"consul agent -config-dir=config", "[image variable]", ""},
 		{"consul agent -config-file=config", "[image variable]", ""},
@@ -101,7 +103,7 @@ func TestSourcesRead(t *testing.T) {
 		{"consul agent -config-dir=own", "[own]", "not used"},
 	} {
 		t.Run(test.command, func(t *testing.T) {
-			s := newSetup(t, test.command+" -data-dir=data", `retry_join = ["variable"], datacenter = "local"`)
+			s := newSetup(t, test.command+" -data-dir=data", `retry_join = ["variable"], datacenter = "local", node_meta { rack = "1" }`)
 			s.write("config/a.json", `{"retry_join": ["image"]}`)
 			s.write("own/a.json", `{"retry_join": ["own"]}`)
 			rt, warnings, err := s.load()
