@@ -77,7 +77,7 @@ package-test: ## Install and use the files of `make package` in a fresh Debian, 
 		apt-get install -y -q debootstrap rpm systemd-container skopeo umoci runc jq dnsutils || exit 1; done
 	PREVIOUS="$(or $(PREVIOUS),$(call revision,$(LAST_RELEASE)))" packaging/test/run.sh
 
-packages: ## Build and test this machine's packages and images (needs root)
+packages: ## Run `make package` for this machine, and then `make package-test` (needs root)
 	command -v zip >/dev/null || { apt-get update -q && apt-get install -y -q zip; }
 	$(MAKE) package PLATFORM=linux/$(shell go env GOARCH)
 	$(MAKE) package-test
@@ -202,7 +202,7 @@ emulated: ## Run the program for ARM under QEMU, for 386, and for Windows under 
 
 BENCH := $(GOTEST) -tags $(TAGS),bench -count=1 -v ./cmd/consul/e2e/bench
 
-bench: build ## Speed and size, each beside a bare ceiling of the same run
+bench: build ## Speed and size, compared with a minimal server that returns the same bytes
 	$(GOTEST) -run '^$$' -bench . -benchmem ./supervisor ./actors/... ./messages/...
 	$(BENCH) -run '^TestBench' -timeout 30m -args $(ARGS)
 
@@ -210,7 +210,7 @@ bench: build ## Speed and size, each beside a bare ceiling of the same run
 scale: build ## A server with 10,000 nodes, 100,000 instances and a million keys, and one with a tenth
 	$(BENCH) -run '^TestScale$$' -timeout 3h -args $(ARGS)
 
-agents: build ## Servers with 1,000 and 10,000 simulated client agents, and the herds after failures
+agents: build ## Servers with 1,000 and 10,000 simulated client agents, also when all reconnect after a failure
 	$(BENCH) -run '^TestAgents$$' -timeout 1h -args $(ARGS)
 
 # ARGS="-side-binaries PATH,…" adds other builds of this project, and "-side-scale 10" multiplies the data. RUN=Secure/KV_GET selects
@@ -289,7 +289,7 @@ procedures: $(FROM_BINARY) ## The manual's procedures as printed, under the hist
 sequences: ## 300 orders of stops, kills, leaves and starts in virtual time
 	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 30m ./supervisor -args -sequences 300
 
-lifeguard: ## Members that stand still again and again; nobody who is well may be taken for failed
+lifeguard: ## Gossip members that pause repeatedly; no healthy member may be marked as failed
 	$(GOTEST) -run '^TestLifeguard$$' -count=1 -v -timeout 30m ./actors/gossip -args -lifeguard
 
 # SEED repeats a run; 0 picks a seed.
@@ -314,7 +314,7 @@ soak: ## 20 minutes of churn with ever-new names; the agents' heap and goroutine
 	go mod download
 	$(ISOLATED) -run '^TestSoak$$' -artifacts -timeout 60m ./cmd/consul/e2e/soak -args -soak $(ARGS)
 
-chaos: convergence gray linearizable ## The three suites that inject faults into running clusters (needs root)
+chaos: convergence gray linearizable ## Run the fault injection suites convergence, gray and linearizable (needs root)
 
 # ARGS are TestChaos's: -chaos-seed repeats a run, -chaos-servers, -chaos-only and
 # -chaos-time choose what is done and for how long.
