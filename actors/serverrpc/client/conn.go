@@ -46,7 +46,7 @@ func (c *serverConn) dial() {
 	defer close(c.dialed)
 	ctx, cancel := context.WithTimeout(c.pool.ctx, c.pool.cfg.DialTimeout)
 	defer cancel()
-	if c.mux, c.err = c.connect(ctx); c.err != nil {
+	if c.mux, c.err = c.pool.connect(ctx, c.address); c.err != nil {
 		if isRefusal(c.err) {
 			c.pool.refused(c.address, c.err)
 		} else if !errors.As(c.err, new(notDialed)) {
@@ -90,8 +90,8 @@ func (c *serverConn) reportLoss() {
 // connection only after it was accepted, and in TLS 1.3 the handshake ends for the client before
 // the server has checked the client's certificate. Without this wait, a request could be sent
 // before the server closes the connection, and its outcome would be unknown.
-func (c *serverConn) connect(ctx context.Context) (*frame.Mux, error) {
-	conn, err := c.pool.dialKind(ctx, c.address, frame.MultiplexV2)
+func (p *Pool) connect(ctx context.Context, address string) (*frame.Mux, error) {
+	conn, err := p.dialKind(ctx, address, frame.MultiplexV2)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (p *Pool) Diagnose(ctx context.Context, address string, err error, fresh bo
 func (p *Pool) handshake(ctx context.Context, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	mux, err := (&serverConn{pool: p, address: address}).connect(ctx)
+	mux, err := p.connect(ctx, address)
 	if err == nil {
 		mux.Close()
 		p.accepted(address)

@@ -146,16 +146,19 @@ func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.Re
 	return t.receive(parts)
 }
 
-// awaitServer waits for any response from the server. The kernel of a stalled server still accepts a connection and buffers an archive.
-// The server would restore it when it resumes, long after the caller has given up.
+// awaitServer waits until the server responds on a new connection. The kernel of a stalled server still accepts a connection and buffers
+// an archive. The server would restore it when it resumes, long after the caller has given up.
+//
+// It does not call Status.Ping, which resolves the anonymous token, and so may wait for the primary datacenter.
 func (t *transfer) awaitServer(ctx context.Context) error {
-	err := t.pool.callUnlessSilent(ctx, t.address, t.pool.cfg.DialTimeout, func(ctx context.Context) error {
-		return t.pool.Call(ctx, t.address, "Status.Ping", wire.NewProbeRequest(false), new(wire.PingResponse))
-	})
-	if errors.As(err, new(RemoteError)) {
-		return nil
+	ctx, cancel := context.WithTimeout(ctx, t.pool.cfg.DialTimeout)
+	defer cancel()
+	mux, err := t.pool.connect(ctx, t.address)
+	if err != nil {
+		return err
 	}
-	return err
+	mux.Close()
+	return nil
 }
 
 // send sends the request and the archive to be restored, and closes the connection for writing.
