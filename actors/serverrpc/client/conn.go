@@ -109,6 +109,17 @@ func (p *Pool) connect(ctx context.Context, address string) (*frame.Mux, error) 
 	return mux, nil
 }
 
+// connectAndClose tests whether the server at address responds on a new connection.
+func (p *Pool) connectAndClose(ctx context.Context, address string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	mux, err := p.connect(ctx, address)
+	if err == nil {
+		mux.Close()
+	}
+	return err
+}
+
 // broken reports whether the attempt to connect has failed, or the connection has ended.
 func (c *serverConn) broken() bool { return c.hasDialed() && (c.err != nil || c.mux.Broken()) }
 

@@ -47,11 +47,8 @@ func (p *Pool) Diagnose(ctx context.Context, address string, err error, fresh bo
 
 // handshake opens and closes a connection. Success ends the pool's backoff.
 func (p *Pool) handshake(ctx context.Context, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	mux, err := p.connect(ctx, address)
+	err := p.connectAndClose(ctx, address, handshakeTimeout)
 	if err == nil {
-		mux.Close()
 		p.accepted(address)
 	}
 	return err

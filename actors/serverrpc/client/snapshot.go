@@ -151,14 +151,7 @@ func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.Re
 //
 // It does not call Status.Ping, which resolves the anonymous token, and so may wait for the primary datacenter.
 func (t *transfer) awaitServer(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, t.pool.cfg.DialTimeout)
-	defer cancel()
-	mux, err := t.pool.connect(ctx, t.address)
-	if err != nil {
-		return err
-	}
-	mux.Close()
-	return nil
+	return t.pool.connectAndClose(ctx, t.address, t.pool.cfg.DialTimeout)
 }
 
 // send sends the request and the archive to be restored, and closes the connection for writing.
