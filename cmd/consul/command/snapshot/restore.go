@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/archive"
 	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
@@ -100,7 +102,7 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 		}
 	} else {
 		if err := agent.Snapshot().Restore((&api.WriteOptions{}).WithContext(ctx), f); err != nil {
-			return c.Failed("Error restoring snapshot: %s", c.HTTP.Explain(err))
+			return c.Failed("Error restoring snapshot: %s%s", c.HTTP.Explain(err), unknownOutcomeAdvice(ctx, err))
 		}
 		c.UI.Output("Restored snapshot")
 		if warning := isolationWarning(agent, summary); warning != "" {
@@ -109,6 +111,18 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	}
 	c.warnAbout(ctx, agent, summary, serversWait)
 	return 0
+}
+
+// errLeadershipLost matches messages.ErrLeadershipLost in a response.
+var errLeadershipLost = wire.NewError(messages.ErrLeadershipLost.Error())
+
+// unknownOutcomeAdvice returns a line to add to the error of a restore that the servers may still apply, and "" for any other error.
+func unknownOutcomeAdvice(ctx context.Context, err error) string {
+	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !wire.Matches(err, errLeadershipLost) {
+		return ""
+	}
+	return "\nThe restore may have taken effect, or may still do so and discard later writes. If an agent is stalled, kill it instead of " +
+		"letting it resume. Wait a minute, and add -dry-run to compare the data with the snapshot"
 }
 
 // warnAbout prints what the archive has that these servers treat in another way than those that have saved it.
