@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
@@ -67,4 +68,14 @@ func SignalSelf(sig os.Signal) error {
 		return err
 	}
 	return self.Signal(sig)
+}
+
+// SignalSelfOnce returns a function whose first call sends a signal to this process. Use it in a handler that a command may call
+// repeatedly: a second signal would kill the tests if it arrived after the command has returned.
+func SignalSelfOnce(t *testing.T, sig os.Signal) func() {
+	return sync.OnceFunc(func() {
+		if err := SignalSelf(sig); err != nil {
+			t.Error(err)
+		}
+	})
 }

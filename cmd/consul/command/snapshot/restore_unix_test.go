@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 	"github.com/actor-consul/consul/cmd/consul/command/snapshot/snapshottest"
 	"github.com/actor-consul/consul/messages"
 )
@@ -25,7 +26,7 @@ func TestRestoreSaysWhenItMayStillTakeEffect(t *testing.T) {
 		return func(w http.ResponseWriter, _ *http.Request) { http.Error(w, text, status) }
 	}
 	interrupt := func(_ http.ResponseWriter, r *http.Request) {
-		if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
+		if err := clitest.SignalSelf(syscall.SIGTERM); err != nil {
 			t.Error(err)
 			return
 		}

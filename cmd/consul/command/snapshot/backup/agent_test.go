@@ -102,6 +102,7 @@ func TestSnapshotAgentLeads(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			lock := &clitest.LockAgent{Closed: make(chan struct{})}
 			var held atomic.Bool
+			stop := clitest.SignalSelfOnce(t, syscall.SIGTERM)
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				switch {
 				case r.URL.Path == "/v1/snapshot":
@@ -120,7 +121,7 @@ func TestSnapshotAgentLeads(t *testing.T) {
 						t.Error(err)
 					}
 					if bytes.Contains(body, []byte(tt.last)) {
-						clitest.SignalSelf(syscall.SIGTERM) //nolint:errcheck // the test would hang
+						stop()
 					}
 				}
 				lock.ServeHTTP(w, r)
@@ -149,10 +150,11 @@ func TestSnapshotAgentLeads(t *testing.T) {
 
 // TestSnapshotAgentStops ends the daemon while its agent accepts requests and answers none.
 func TestSnapshotAgentStops(t *testing.T) {
+	stop := clitest.SignalSelfOnce(t, syscall.SIGTERM)
 	closed := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/session/create" {
-			clitest.SignalSelf(syscall.SIGTERM) //nolint:errcheck // the test would hang
+			stop()
 		}
 		<-closed
 	}))

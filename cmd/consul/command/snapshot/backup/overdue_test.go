@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -86,8 +85,8 @@ func TestStandbyHealth(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			closed := make(chan struct{})
-			stop := sync.OnceValue(func() error { return clitest.SignalSelf(syscall.SIGTERM) })
-			timeout := time.AfterFunc(time.Minute, func() { _ = stop() })
+			stop := clitest.SignalSelfOnce(t, syscall.SIGTERM)
+			timeout := time.AfterFunc(time.Minute, stop)
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
 				if bytes.Contains(body, []byte("critical")) && !strings.Contains(tt.want, "critical") {
@@ -104,7 +103,7 @@ func TestStandbyHealth(t *testing.T) {
 					w.Header().Set("X-Consul-Index", "5")
 					_ = json.NewEncoder(w).Encode(api.KVPairs{{Flags: api.LockFlagValue, Session: "other", Value: []byte(tt.announced)}})
 				case bytes.Contains(body, []byte(tt.want)):
-					_ = stop()
+					stop()
 				}
 			}))
 			defer server.Close()

@@ -129,6 +129,7 @@ func TestSnapshotAgentLosesLeadership(t *testing.T) {
 	lock := &clitest.LockAgent{Closed: make(chan struct{})}
 	lost := make(chan struct{})
 	var held, again atomic.Bool
+	stop := clitest.SignalSelfOnce(t, syscall.SIGTERM)
 	archive := snapshottest.Archive(t)
 	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		entry := func(session string) {
@@ -140,7 +141,7 @@ func TestSnapshotAgentLosesLeadership(t *testing.T) {
 			w.Write(archive) //nolint:errcheck // the client reports a failure
 			return
 		case r.URL.Path == "/v1/session/create" && again.Swap(true):
-			clitest.SignalSelf(syscall.SIGTERM) //nolint:errcheck // the test would hang
+			stop()
 		case r.URL.Query().Has("acquire"):
 			held.Store(true)
 		case r.Method == http.MethodGet && held.Load() && r.URL.Query().Get("index") == "":
