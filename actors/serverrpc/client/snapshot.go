@@ -28,6 +28,9 @@ const (
 	refusalTimeout = 5 * time.Second
 )
 
+// errNotRestored means that a server accepted the connection for a restore, but did not respond. It got no request.
+var errNotRestored = errors.New("nothing was restored, so try again")
+
 // Archive is a snapshot that was received from a server and verified. It is in a temporary
 // file, which Close removes.
 type Archive struct {
@@ -47,7 +50,7 @@ func (a *Archive) Size() int64 { return a.size }
 // after Snapshot has returned.
 //
 // The errors are those of Call; see the package comment. dispatch.Unsent is returned for a save
-// without an answer, and for a restore if nothing of in was read.
+// without an answer, and for a restore if nothing of in was read, unless the server is stalled.
 func (p *Pool) Snapshot(ctx context.Context, address string, args *wire.SnapshotRequest, in io.Reader, reply *wire.SnapshotResponse) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -71,6 +74,8 @@ func (p *Pool) Snapshot(ctx context.Context, address string, args *wire.Snapshot
 	switch {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%w: %w", err, context.Cause(ctx))
+	case errors.Is(err, errNotRestored): // not Unsent: the caller may have given up, and another server would restore for nobody
+		return nil, err
 	case args.Op == wire.SnapshotSave || !t.in.started:
 		return nil, &dispatch.Unsent{Err: err}
 	default:
@@ -106,17 +111,17 @@ func (c *trackedReader) Read(b []byte) (int, error) {
 }
 
 func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.ReadCloser, error) {
-	if t.args.Op == wire.SnapshotRestore { // a late save is harmless, and this may be the only server
-		if err := t.awaitServer(ctx); err != nil {
-			return nil, err
-		}
-	}
 	conn, err := t.pool.dialKind(ctx, t.address, frame.Snapshot)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if t.args.Op == wire.SnapshotRestore { // a late save is harmless, and this may be the only server
+		if err := t.awaitServer(ctx); err != nil {
+			return nil, fmt.Errorf("%w; %w", err, errNotRestored)
+		}
+	}
 
 	wait := snapshotTimeout
 	parts := frame.TimeoutConn{Conn: conn, Timeout: t.pool.cfg.StallTimeout}
@@ -146,12 +151,12 @@ func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.Re
 	return t.receive(parts)
 }
 
-// awaitServer waits until the server responds on a new connection. The kernel of a stalled server still accepts a connection and buffers
-// an archive. The server would restore it when it resumes, long after the caller has given up.
+// awaitServer waits until the server responds on a second connection. The kernel of a stalled server still accepts a connection and
+// buffers an archive. The server would restore it when it resumes, long after the caller has given up.
 //
 // It does not call Status.Ping, which resolves the anonymous token, and so may wait for the primary datacenter.
 func (t *transfer) awaitServer(ctx context.Context) error {
-	return t.pool.connectAndClose(ctx, t.address, t.pool.cfg.DialTimeout)
+	return t.pool.connectAndClose(ctx, t.address, 2*t.pool.cfg.DialTimeout)
 }
 
 // send sends the request and the archive to be restored, and closes the connection for writing.

@@ -48,13 +48,41 @@ func TestSnapshotAtAStalledServer(t *testing.T) {
 	defer cancel()
 	address, in := stalled.Addr().String(), strings.NewReader("archive")
 	_, err = pool.Snapshot(ctx, address, &wire.SnapshotRequest{Op: wire.SnapshotRestore}, in, new(wire.SnapshotResponse))
-	if !errors.As(err, new(*dispatch.Unsent)) || in.Len() != len("archive") {
-		t.Errorf("restore: %v, with %d bytes unread; want a request that can go to another server", err, in.Len())
+	if !errors.Is(err, errNotRestored) || errors.As(err, new(*dispatch.Unsent)) || in.Len() != len("archive") {
+		t.Errorf("restore: %v, with %d bytes unread; want a failure without effect that is not retried", err, in.Len())
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
 	_, err = pool.Snapshot(ctx, address, &wire.SnapshotRequest{Op: wire.SnapshotSave}, nil, new(wire.SnapshotResponse))
 	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("save: %v; want it to wait as long as its caller", err)
+	}
+}
+
+func TestRestoreAtAServerThatDies(t *testing.T) {
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	go func() {
+		if conn, err := server.Accept(); err == nil {
+			_, _ = conn.Read(make([]byte, 1)) // the kind of connection
+			_ = server.Close()
+			_ = conn.Close()
+		}
+	}()
+	pool := NewPool(Config{Logger: zap.NewNop()})
+	defer pool.Close()
+	restore := func() error {
+		args := &wire.SnapshotRequest{Op: wire.SnapshotRestore}
+		_, err := pool.Snapshot(t.Context(), server.Addr().String(), args, strings.NewReader("archive"), new(wire.SnapshotResponse))
+		return err
+	}
+	if err := restore(); !errors.Is(err, errNotRestored) || errors.As(err, new(*dispatch.Unsent)) {
+		t.Errorf("while it dies: %v; want a failure without effect that is not retried", err)
+	}
+	if err := restore(); !errors.As(err, new(*dispatch.Unsent)) {
+		t.Errorf("once it is down: %v; want a request that can go to another server", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
@@ -106,7 +107,7 @@ func (r *run) restore(via *process) error {
 	r.snapshot.Unlock()
 	r.writer.withLedger(func(l *model.Ledger) { l.BeginRestore(keys) })
 	_, err := via.send(operatorTimeout, http.MethodPut, "snapshot", archive)
-	if err == nil {
+	if err == nil || strings.Contains(err.Error(), "nothing was restored") {
 		r.writer.withLedger((*model.Ledger).EndRestore)
 	}
 	return err

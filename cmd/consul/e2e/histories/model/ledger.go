@@ -37,7 +37,7 @@ func (l *Ledger) BeginRestore(saved Keys) {
 	maps.DeleteFunc(l.keys, func(key string, _ bool) bool { return !saved[key] })
 }
 
-// EndRestore records that a restore has succeeded. A restore that failed may take effect at any later time.
+// EndRestore records that a restore has succeeded, or has failed without effect. After any other failure, it may take effect at any time.
 func (l *Ledger) EndRestore() { l.epoch, l.restoring = l.epoch+1, l.restoring-1 }
 
 // Missing returns the keys that are not among those found, in order.
