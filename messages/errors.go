@@ -29,6 +29,9 @@ var (
 	// a write. Whether the write took effect is unknown.
 	ErrLeadershipLost = errors.New("leadership lost while committing log")
 
+	// ErrOutcomeUnknown is returned when a write was sent to a server, and no valid response came.
+	ErrOutcomeUnknown = errors.New("the server has not answered; whether the request took effect is unknown")
+
 	// ErrOverloaded is returned when an actor has too many requests in flight. The
 	// request had no effect.
 	ErrOverloaded = wire.NewError("too many requests in flight; try again")

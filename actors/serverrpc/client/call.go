@@ -16,7 +16,7 @@ import (
 
 // ErrOutcomeUnknown is returned if a write was sent and no valid answer came. The write may
 // have been executed.
-var ErrOutcomeUnknown = errors.New("the server has not answered; whether the request took effect is unknown")
+var ErrOutcomeUnknown = messages.ErrOutcomeUnknown
 
 // A RemoteError is the error that a server answered with.
 type RemoteError = wire.RemoteError

@@ -29,7 +29,7 @@ const (
 )
 
 // errNotRestored means that a server accepted the connection for a restore, but did not respond. It got no request.
-var errNotRestored = errors.New("nothing was restored, so try again")
+var errNotRestored = errors.New("nothing was restored, because the server is stalled or has closed the connection; try again")
 
 // Archive is a snapshot that was received from a server and verified. It is in a temporary
 // file, which Close removes.
@@ -50,7 +50,7 @@ func (a *Archive) Size() int64 { return a.size }
 // after Snapshot has returned.
 //
 // The errors are those of Call; see the package comment. dispatch.Unsent is returned for a save
-// without an answer, and for a restore if nothing of in was read, unless the server is stalled.
+// without an answer, and for a restore if nothing of in was read, except after awaitServer has failed.
 func (p *Pool) Snapshot(ctx context.Context, address string, args *wire.SnapshotRequest, in io.Reader, reply *wire.SnapshotResponse) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -119,7 +119,7 @@ func (t *transfer) run(ctx context.Context, reply *wire.SnapshotResponse) (io.Re
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	if t.args.Op == wire.SnapshotRestore { // a late save is harmless, and this may be the only server
 		if err := t.awaitServer(ctx); err != nil {
-			return nil, fmt.Errorf("%w; %w", err, errNotRestored)
+			return nil, errNotRestored
 		}
 	}
 

@@ -36,6 +36,11 @@ func TestReceivedArchiveIsEncryptedOnDisk(t *testing.T) {
 	}
 }
 
+// failedWithoutEffect reports whether err is final, and has the words that the backup guide quotes.
+func failedWithoutEffect(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "nothing was restored") && !errors.As(err, new(*dispatch.Unsent))
+}
+
 func TestSnapshotAtAStalledServer(t *testing.T) {
 	stalled, err := net.Listen("tcp", "127.0.0.1:0") // only the kernel accepts its connections
 	if err != nil {
@@ -48,7 +53,7 @@ func TestSnapshotAtAStalledServer(t *testing.T) {
 	defer cancel()
 	address, in := stalled.Addr().String(), strings.NewReader("archive")
 	_, err = pool.Snapshot(ctx, address, &wire.SnapshotRequest{Op: wire.SnapshotRestore}, in, new(wire.SnapshotResponse))
-	if !errors.Is(err, errNotRestored) || errors.As(err, new(*dispatch.Unsent)) || in.Len() != len("archive") {
+	if !failedWithoutEffect(err) || in.Len() != len("archive") {
 		t.Errorf("restore: %v, with %d bytes unread; want a failure without effect that is not retried", err, in.Len())
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 500*time.Millisecond)
@@ -79,7 +84,7 @@ func TestRestoreAtAServerThatDies(t *testing.T) {
 		_, err := pool.Snapshot(t.Context(), server.Addr().String(), args, strings.NewReader("archive"), new(wire.SnapshotResponse))
 		return err
 	}
-	if err := restore(); !errors.Is(err, errNotRestored) || errors.As(err, new(*dispatch.Unsent)) {
+	if err := restore(); !failedWithoutEffect(err) {
 		t.Errorf("while it dies: %v; want a failure without effect that is not retried", err)
 	}
 	if err := restore(); !errors.As(err, new(*dispatch.Unsent)) {

@@ -113,16 +113,19 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	return 0
 }
 
-// errLeadershipLost matches messages.ErrLeadershipLost in a response.
-var errLeadershipLost = wire.NewError(messages.ErrLeadershipLost.Error())
+// These match the agent's errors in a response.
+var (
+	errLeadershipLost = wire.NewError(messages.ErrLeadershipLost.Error())
+	errOutcomeUnknown = wire.NewError(messages.ErrOutcomeUnknown.Error())
+)
 
 // unknownOutcomeAdvice returns a line to add to the error of a restore that the servers may still apply, and "" for any other error.
 func unknownOutcomeAdvice(ctx context.Context, err error) string {
-	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !wire.Matches(err, errLeadershipLost) {
+	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !wire.Matches(err, errLeadershipLost) && !wire.Matches(err, errOutcomeUnknown) {
 		return ""
 	}
-	return "\nThe restore may have taken effect, or may still do so and discard later writes. If an agent is stalled, kill it instead of " +
-		"letting it resume. Wait a minute, and add -dry-run to compare the data with the snapshot"
+	return "\nThe restore may have taken effect, or may still do so and discard later writes. If `consul status` shows a stalled " +
+		"agent, kill it instead of letting it resume. Wait a minute, and add -dry-run to compare the data with the snapshot"
 }
 
 // warnAbout prints what the archive has that these servers treat in another way than those that have saved it.

@@ -40,6 +40,7 @@ func TestRestoreSaysWhenItMayStillTakeEffect(t *testing.T) {
 		{"interrupted", interrupt, true},
 		{"connection closed", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, true},
 		{"leadership lost", fail(messages.ErrLeadershipLost.Error(), http.StatusInternalServerError), true},
+		{"server died", fail(messages.ErrOutcomeUnknown.Error()+": read the response: EOF", http.StatusInternalServerError), true},
 		{"no leader", fail("No cluster leader", http.StatusInternalServerError), false},
 		{"denied", fail("Permission denied", http.StatusForbidden), false},
 	}
