@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -157,7 +159,7 @@ func (inv *Invoker) removePeer(ctx context.Context, missing string, fits func(me
 		return err
 	}
 	if state, err := inv.autopilot(); err == nil {
-		if err := CheckQuorum(state, p); err != nil {
+		if err := inv.CheckQuorum(ctx, state, p); err != nil {
 			return err
 		}
 	}
@@ -180,9 +182,36 @@ func (inv *Invoker) peer(ctx context.Context, missing string, fits func(messages
 	return p, errors.New(missing)
 }
 
-// CheckQuorum refuses to remove a voter that the others need for a quorum. The failed voters
-// can always be removed first.
-func CheckQuorum(state *wire.AutopilotState, p messages.RaftServer) error {
+const (
+	// catchUpWait is how long CheckQuorum keeps polling. It allows for a slow disk, which syncs several times in an election.
+	catchUpWait  = 4 * time.Second
+	pollInterval = 200 * time.Millisecond
+)
+
+// CheckQuorum refuses to remove a voter that the others need for a quorum. Before it refuses, it polls the servers again for a while:
+// after an election, a follower is unhealthy until it has the new leader's first entry.
+func (inv *Invoker) CheckQuorum(ctx context.Context, state *wire.AutopilotState, p messages.RaftServer) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	for {
+		refusal := checkQuorumIn(state, p)
+		if refusal == nil {
+			return nil
+		}
+		wallclock.Pause(ctx, pollInterval)
+		if ctx.Err() != nil {
+			return refusal
+		}
+		var err error
+		state, err = inv.CheckServers(ctx, new(wire.DCSpecificRequest))
+		if err != nil {
+			return refusal
+		}
+	}
+}
+
+// checkQuorumIn is CheckQuorum for one poll. The failed voters can always be removed first.
+func checkQuorumIn(state *wire.AutopilotState, p messages.RaftServer) error {
 	target := state.Servers[p.ID]
 	if !p.Voter || target == nil || !target.Health.Healthy {
 		return nil

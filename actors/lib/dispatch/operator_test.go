@@ -97,6 +97,7 @@ func TestRemovePeer(t *testing.T) {
 	tests := []struct {
 		name    string
 		healthy string // "" is abcd
+		soon    string // healthy two seconds later
 		byID    string
 		byAddr  string
 		refusal error
@@ -112,6 +113,9 @@ func TestRemovePeer(t *testing.T) {
 		{name: "a_failed_voter", healthy: "ab", byID: "c", asked: "remove c"},
 		{name: "a_voter_that_the_quorum_needs", healthy: "ab", byID: "b",
 			err: `without server "sb" (10.0.0.2:8300) only 1 of 2 voters would be healthy, too few to elect a leader; first remove the failed ones: "sc" (10.0.0.3:8300)`},
+		{name: "a_follower_lags_after_an_election", healthy: "ab", soon: "abc", byID: "b", asked: "remove b"},
+		{name: "only_a_non_voter_recovers", healthy: "ab", soon: "abd", byID: "b",
+			err: `without server "sb" (10.0.0.2:8300) only 1 of 2 voters would be healthy, too few to elect a leader; first remove the failed ones: "sc" (10.0.0.3:8300)`},
 		{name: "raft_refuses", byID: "b", refusal: errors.New("no"), asked: "remove b", err: "no"},
 	}
 	for _, tt := range tests {
@@ -122,6 +126,9 @@ func TestRemovePeer(t *testing.T) {
 					tt.healthy = "abcd"
 				}
 				c.lead(tt.healthy)
+				if tt.soon != "" {
+					time.AfterFunc(2*time.Second, func() { c.lead(tt.soon) })
+				}
 				c.refusal = tt.refusal
 				method := dispatch.RaftRemovePeerByID
 				if tt.byAddr != "" {

@@ -208,7 +208,7 @@ func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) err
 	if err != nil {
 		return err
 	}
-	if err := dispatch.CheckQuorum(health, peers[i]); err != nil {
+	if err := a.CheckQuorum(ctx, health, peers[i]); err != nil {
 		return credentialrpc.Rejectf("%v", err) // final, or a client's retry would remove the server whenever the others return
 	}
 	raft := dispatch.Feature[Credentials](a).raft
