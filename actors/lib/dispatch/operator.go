@@ -188,32 +188,42 @@ const (
 	pollInterval = 200 * time.Millisecond
 )
 
-// CheckQuorum refuses to remove a voter that the others need for a quorum. Before it refuses, it polls the servers again for a while:
-// after an election, a follower is unhealthy until it has the new leader's first entry.
+// CheckQuorum refuses to remove a voter that the others need for a quorum. After an election, a follower is unhealthy until it has the
+// new leader's first entry, so CheckQuorum waits for such followers before it refuses.
 func (inv *Invoker) CheckQuorum(ctx context.Context, state *wire.AutopilotState, p messages.RaftServer) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	for {
-		refusal := checkQuorumIn(state, p)
-		if refusal == nil {
-			return nil
-		}
+	refusal := checkQuorumIn(state, p)
+	for refusal != nil && anyVoterInOtherTerm(state) {
 		wallclock.Pause(ctx, pollInterval)
-		if ctx.Err() != nil {
-			return refusal
+		next, err := inv.CheckServers(ctx, new(wire.DCSpecificRequest))
+		if err != nil || ctx.Err() != nil || !isHealthy(next, p) { // if p fails meanwhile, the others still need it
+			break
 		}
-		var err error
-		state, err = inv.CheckServers(ctx, new(wire.DCSpecificRequest))
-		if err != nil {
-			return refusal
+		state, refusal = next, checkQuorumIn(next, p)
+	}
+	return refusal
+}
+
+// anyVoterInOtherTerm reports whether a voter's log ends in another term than the leader's. Term 0 means that it has not responded.
+func anyVoterInOtherTerm(state *wire.AutopilotState) bool {
+	leader := state.Servers[state.Leader]
+	for _, s := range state.Servers {
+		if leader != nil && s.State != wire.RaftNonVoter && s.Stats.LastTerm != 0 && s.Stats.LastTerm != leader.Stats.LastTerm {
+			return true
 		}
 	}
+	return false
+}
+
+func isHealthy(state *wire.AutopilotState, p messages.RaftServer) bool {
+	s := state.Servers[p.ID]
+	return s != nil && s.Health.Healthy
 }
 
 // checkQuorumIn is CheckQuorum for one poll. The failed voters can always be removed first.
 func checkQuorumIn(state *wire.AutopilotState, p messages.RaftServer) error {
-	target := state.Servers[p.ID]
-	if !p.Voter || target == nil || !target.Health.Healthy {
+	if !p.Voter || !isHealthy(state, p) {
 		return nil
 	}
 	var peers []messages.RaftServer
@@ -229,7 +239,7 @@ func checkQuorumIn(state *wire.AutopilotState, p messages.RaftServer) error {
 		failed = append(failed, fmt.Sprintf("%q (%s)", cmp.Or(state.Servers[down.ID].Server.Name, down.ID), down.Address))
 	}
 	return fmt.Errorf("without server %q (%s) only %d of %d voters would be healthy, too few to elect a leader; first remove the failed ones: %s",
-		target.Server.Name, p.Address, len(rest.Working), rest.Voters(), strings.Join(failed, ", "))
+		state.Servers[p.ID].Server.Name, p.Address, len(rest.Working), rest.Voters(), strings.Join(failed, ", "))
 }
 
 func transferLeader(ctx context.Context, a Access, args *wire.TransferLeaderRequest, _ *struct{}) error {
