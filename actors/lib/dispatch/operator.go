@@ -238,7 +238,7 @@ func checkQuorumIn(state *wire.AutopilotState, p messages.RaftServer) error {
 	for _, down := range rest.Down {
 		failed = append(failed, fmt.Sprintf("%q (%s)", cmp.Or(state.Servers[down.ID].Server.Name, down.ID), down.Address))
 	}
-	return fmt.Errorf("without server %q (%s) only %d of %d voters would be healthy, too few to elect a leader; first remove the failed ones: %s",
+	return fmt.Errorf("without server %q (%s) only %d of %d voters would be healthy, too few to elect a leader; first restart or remove the failed ones: %s",
 		state.Servers[p.ID].Server.Name, p.Address, len(rest.Working), rest.Voters(), strings.Join(failed, ", "))
 }
 

@@ -112,7 +112,7 @@ func TestRemovePeer(t *testing.T) {
 		{name: "no_id", err: `id "" was not found in the Raft configuration`},
 		{name: "a_failed_voter", healthy: "ab", byID: "c", asked: "remove c"},
 		{name: "a_voter_that_the_quorum_needs", healthy: "ab", byID: "b",
-			err: `without server "sb" (10.0.0.2:8300) only 1 of 2 voters would be healthy, too few to elect a leader; first remove the failed ones: "sc" (10.0.0.3:8300)`},
+			err: `without server "sb" (10.0.0.2:8300) only 1 of 2 voters would be healthy, too few to elect a leader; first restart or remove the failed ones: "sc" (10.0.0.3:8300)`},
 		{name: "raft_refuses", byID: "b", refusal: errors.New("no"), asked: "remove b", err: "no"},
 	}
 	for _, tt := range tests {

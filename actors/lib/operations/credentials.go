@@ -177,15 +177,22 @@ func credentialsRemove(ctx context.Context, a dispatch.Access, args *credentialr
 	return askIssuer(ctx, a, &credentialrpc.Remove{Node: args.Node, KeepJoinToken: args.KeepJoinToken}, reply)
 }
 
-// rejectOwnRemoval keeps an agent from forwarding its own removal, because the leader would disconnect it before responding.
+// rejectOwnRemoval keeps an agent from forwarding its own removal, because the leader would disconnect it before responding. A leader
+// would forward it after stepping down, so it rejects its own callers first.
 func rejectOwnRemoval(a dispatch.Access, args *credentialrpc.RemoveRequest, hop dispatch.Hop) error {
 	switch {
-	case !hop.Forwards || a.Agent().LAN == nil || a.Agent().LAN.Load() == nil || !identity.Equal(args.Node, a.Agent().LAN.Load().Local):
+	case a.Agent().LAN == nil || a.Agent().LAN.Load() == nil || !identity.Equal(args.Node, a.Agent().LAN.Load().Local):
+		return nil
+	case !hop.Forwards && (hop.FromAgent || !hasOtherServers(a.Agent().Raft.Load())):
 		return nil
 	case hop.FromAgent: // only the text, so that the calling agent retries elsewhere and this server does not
 		return errors.New(messages.ErrNotLeader.Error())
 	}
 	return credentialrpc.Rejectf("an agent cannot remove itself; run this command on a different node")
+}
+
+func hasOtherServers(s *messages.RaftStatus) bool {
+	return s != nil && s.Peers != nil && len(s.Peers()) > 1
 }
 
 // removeServer takes a server out of the peer set. If it is the leader, its successor gets the request.

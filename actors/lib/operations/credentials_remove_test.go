@@ -41,6 +41,26 @@ func TestAgentDoesNotForwardItsOwnRemoval(t *testing.T) {
 	}
 }
 
+func TestLeaderRejectsItsOwnRemovalBeforeSteppingDown(t *testing.T) {
+	for name, tt := range map[string]struct {
+		node      string
+		servers   int
+		fromAgent bool
+		rejected  bool
+	}{
+		"its own caller":                  {"n1", 3, false, true},
+		"another agent":                   {"n1", 3, true, false},
+		"another node":                    {"n2", 3, false, false},
+		"a single server says why, later": {"n1", 1, false, false},
+	} {
+		status := messages.RaftStatus{State: messages.Leader, Peers: func() []messages.RaftServer { return make([]messages.RaftServer, tt.servers) }}
+		err := CredentialsRemove.Admit(accessToNode(false, status), &credentialrpc.RemoveRequest{Node: tt.node}, dispatch.Hop{FromAgent: tt.fromAgent})
+		if (err != nil) != tt.rejected {
+			t.Errorf("%s: %v, want a rejection: %t", name, err, tt.rejected)
+		}
+	}
+}
+
 func TestRemovalFindsServerWithChangedNodeID(t *testing.T) {
 	a := accessToNode(false, messages.RaftStatus{Peers: func() []messages.RaftServer { return []messages.RaftServer{{ID: "current", Voter: true}} }})
 	if err := removeServer(t.Context(), a, &enroll.Node{Name: "n1", NodeID: "enrolled"}); !strings.Contains(fmt.Sprint(err), "only voting server") {

@@ -31,10 +31,16 @@ func TestRemoveServers(t *testing.T) {
 	c := startCluster(t, 3, 1)
 	old := c.currentKeys()
 	c.removeAndReplace(c.follower())
-	c.removeAndReplace(c.leader())
+	leader := c.leader()
+	_, err := leader.consul("credentials", "remove", leader.Name)
+	expectText(t, "the error for a leader's own removal", fmt.Sprint(err), "cannot remove itself")
+	if now := c.leader(); now != leader {
+		t.Errorf("the rejected removal of %s made %s the leader", leader.Name, now.Name)
+	}
+	c.removeAndReplace(leader)
 	dead := c.follower()
 	dead.Kill()
-	_, err := c.clients[0].consul("credentials", "remove", running(c.servers)[0].Name)
+	_, err = c.clients[0].consul("credentials", "remove", running(c.servers)[0].Name)
 	expectText(t, "the error for a removal that would cost the quorum", fmt.Sprint(err), "Request rejected: without server")
 	c.removeAndReplace(dead)
 	c.expectRetired(old)
