@@ -118,6 +118,7 @@ type instance struct {
 	node      ask.Address
 	nodeSet   chan struct{} // closed when node is set
 	autopilot ask.Address
+	health    messages.Published[wire.AutopilotState]
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -440,7 +441,7 @@ func (sim *simulation) stats(_ context.Context, address string) (*wire.RaftStats
 func (inst *instance) autopilotConfig() autopilot.Config {
 	return autopilot.Config{
 		Logger: zap.NewNop(), NodeID: inst.id, Datacenter: "dc1", Expect: sequenceServers,
-		Raft: inst.node, Status: inst.raft, LAN: inst.lan, State: &messages.Published[wire.AutopilotState]{},
+		Raft: inst.node, Status: inst.raft, LAN: inst.lan, State: &inst.health,
 		Settings: func() *wire.AutopilotConfig { return inst.sim.conf },
 		NodeMeta: inst.sim.metaOf,
 		PeersOf: func(_ context.Context, s messages.Server) ([]messages.RaftServer, error) {

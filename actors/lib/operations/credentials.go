@@ -197,6 +197,11 @@ func hasOtherServers(s *messages.RaftStatus) bool {
 
 // removeServer takes a server out of the peer set. If it is the leader, its successor gets the request.
 func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) error {
+	unlock, err := a.LockRemovals(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	status, id := a.Agent().Raft.Load(), node.NodeID
 	isNode := func(p messages.RaftServer) bool { return p.ID == id }
 	if !slices.ContainsFunc(status.Peers(), isNode) { // its node ID may have changed since it enrolled
