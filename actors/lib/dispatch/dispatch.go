@@ -198,7 +198,7 @@ type Invoker struct {
 
 	confirmations *confirmations
 	lastReplies   *lastgood.Cache[replyKey, []byte]
-	removing      chan struct{} // see LockRemovals
+	removing      chan struct{} // see Removal
 
 	aloneSince atomic.Pointer[time.Time] // since when requests find no server to ask; nil: they find one
 	unblocked  atomic.Pointer[time.Time] // see noteResponse

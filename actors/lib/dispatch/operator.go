@@ -150,11 +150,11 @@ func removePeerByID(ctx context.Context, a Access, args *wire.RaftRemovePeerRequ
 
 // removePeer removes the server that fits from the peer set. missing is the error if there is none.
 func (inv *Invoker) removePeer(ctx context.Context, missing string, fits func(messages.RaftServer) bool) error {
-	unlock, err := inv.LockRemovals(ctx)
+	removal, err := inv.BeginRemoval(ctx)
 	if err != nil {
 		return err
 	}
-	defer unlock()
+	defer removal.End()
 	p, err := inv.peer(ctx, missing, fits)
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (inv *Invoker) removePeer(ctx context.Context, missing string, fits func(me
 		if err != nil {
 			return err
 		}
-		if err := inv.CheckQuorum(ctx, state, p); err != nil {
+		if err := removal.CheckQuorum(ctx, state, p); err != nil {
 			return err
 		}
 	}

@@ -165,6 +165,26 @@ func TestRemovePeerAfterAnElection(t *testing.T) {
 	}
 }
 
+func TestQueuedRemovalsShareTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newScriptedServer(t)
+		c.terms = map[string]uint64{"a": 3, "b": 3, "c": 2}
+		c.lead("ab")
+		remove := func(id string) {
+			_ = dispatch.Do(t.Context(), c.inv.As(anonymous), dispatch.RaftRemovePeerByID, &wire.RaftRemovePeerRequest{ID: id}, new(struct{}))
+		}
+		for _, id := range []string{"b", "b", "b", "c"} {
+			go remove(id)
+			synctest.Wait()
+		}
+		time.Sleep(5 * time.Second)
+		synctest.Wait()
+		if !slices.Equal(c.asked, []string{"remove c"}) {
+			t.Errorf("raft was asked to %q, want only the removal of the failed server", c.asked)
+		}
+	})
+}
+
 func text(err error) string {
 	if err == nil {
 		return ""

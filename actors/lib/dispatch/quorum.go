@@ -20,25 +20,35 @@ const (
 	pollInterval = 200 * time.Millisecond
 )
 
-// LockRemovals waits until no other request is removing a server, so that each quorum check sees the removals before it.
-func (inv *Invoker) LockRemovals(ctx context.Context) (unlock func(), err error) {
+// Removal is one request's turn to remove a server. Requests take turns, so that each quorum check sees the removals before it.
+type Removal struct {
+	inv     *Invoker
+	arrived time.Time // catchUpWait counts from here, so the waits of queued requests do not add up
+}
+
+// BeginRemoval waits for the request's turn. Unless it fails, the caller must call End.
+func (inv *Invoker) BeginRemoval(ctx context.Context) (Removal, error) {
+	r := Removal{inv: inv, arrived: time.Now()}
 	select {
 	case inv.removing <- struct{}{}:
-		return func() { <-inv.removing }, nil
+		return r, nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return Removal{}, ctx.Err()
 	}
 }
 
+// End lets the next request begin.
+func (r Removal) End() { <-r.inv.removing }
+
 // CheckQuorum refuses to remove a voter that the others need for a quorum. After an election, a follower is unhealthy until it has the
 // new leader's first entry, so CheckQuorum waits for such followers before it refuses.
-func (inv *Invoker) CheckQuorum(ctx context.Context, state *wire.AutopilotState, p messages.RaftServer) error {
-	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+func (r Removal) CheckQuorum(ctx context.Context, state *wire.AutopilotState, p messages.RaftServer) error {
+	ctx, cancel := context.WithDeadline(ctx, r.arrived.Add(catchUpWait))
 	defer cancel()
 	refusal := checkQuorumIn(state, p)
 	for refusal != nil && anyVoterInOtherTerm(state) {
 		wallclock.Pause(ctx, pollInterval)
-		next, err := inv.CheckServers(ctx, new(wire.DCSpecificRequest))
+		next, err := r.inv.CheckServers(ctx, new(wire.DCSpecificRequest))
 		if err != nil || ctx.Err() != nil || !isHealthy(next, p) { // if p fails meanwhile, the others still need it
 			break
 		}

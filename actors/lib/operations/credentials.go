@@ -183,7 +183,7 @@ func rejectOwnRemoval(a dispatch.Access, args *credentialrpc.RemoveRequest, hop 
 	switch {
 	case a.Agent().LAN == nil || a.Agent().LAN.Load() == nil || !identity.Equal(args.Node, a.Agent().LAN.Load().Local):
 		return nil
-	case !hop.Forwards && (hop.FromAgent || !hasOtherServers(a.Agent().Raft.Load())):
+	case !hop.Forwards && (hop.FromAgent || !hasSuccessor(a.Agent().Raft.Load())):
 		return nil
 	case hop.FromAgent: // only the text, so that the calling agent retries elsewhere and this server does not
 		return errors.New(messages.ErrNotLeader.Error())
@@ -191,17 +191,18 @@ func rejectOwnRemoval(a dispatch.Access, args *credentialrpc.RemoveRequest, hop 
 	return credentialrpc.Rejectf("an agent cannot remove itself; run this command on a different node")
 }
 
-func hasOtherServers(s *messages.RaftStatus) bool {
-	return s != nil && s.Peers != nil && len(s.Peers()) > 1
+// hasSuccessor reports whether this server leads, and another voter could take over.
+func hasSuccessor(s *messages.RaftStatus) bool {
+	return s.Leads() && slices.ContainsFunc(s.Peers(), func(p messages.RaftServer) bool { return p.Voter && p.ID != s.LeaderID })
 }
 
 // removeServer takes a server out of the peer set. If it is the leader, its successor gets the request.
 func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) error {
-	unlock, err := a.LockRemovals(ctx)
+	removal, err := a.BeginRemoval(ctx)
 	if err != nil {
 		return err
 	}
-	defer unlock()
+	defer removal.End()
 	status, id := a.Agent().Raft.Load(), node.NodeID
 	isNode := func(p messages.RaftServer) bool { return p.ID == id }
 	if !slices.ContainsFunc(status.Peers(), isNode) { // its node ID may have changed since it enrolled
@@ -220,7 +221,7 @@ func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) err
 	if err != nil {
 		return err
 	}
-	if err := a.CheckQuorum(ctx, health, peers[i]); err != nil {
+	if err := removal.CheckQuorum(ctx, health, peers[i]); err != nil {
 		return credentialrpc.Rejectf("%v", err) // final, or a client's retry would remove the server whenever the others return
 	}
 	raft := dispatch.Feature[Credentials](a).raft

@@ -43,17 +43,19 @@ func TestAgentDoesNotForwardItsOwnRemoval(t *testing.T) {
 
 func TestLeaderRejectsItsOwnRemovalBeforeSteppingDown(t *testing.T) {
 	for name, tt := range map[string]struct {
-		node      string
-		servers   int
-		fromAgent bool
-		rejected  bool
+		node       string
+		otherVotes bool
+		fromAgent  bool
+		rejected   bool
 	}{
-		"its own caller":                  {"n1", 3, false, true},
-		"another agent":                   {"n1", 3, true, false},
-		"another node":                    {"n2", 3, false, false},
-		"a single server says why, later": {"n1", 1, false, false},
+		"its own caller":                     {"n1", true, false, true},
+		"another agent":                      {"n1", true, true, false},
+		"another node":                       {"n2", true, false, false},
+		"the only voter gets a better error": {"n1", false, false, false},
 	} {
-		status := messages.RaftStatus{State: messages.Leader, Peers: func() []messages.RaftServer { return make([]messages.RaftServer, tt.servers) }}
+		status := messages.RaftStatus{State: messages.Leader, LeaderID: "current", Peers: func() []messages.RaftServer {
+			return []messages.RaftServer{{ID: "current", Voter: true}, {ID: "other", Voter: tt.otherVotes}}
+		}}
 		err := CredentialsRemove.Admit(accessToNode(false, status), &credentialrpc.RemoveRequest{Node: tt.node}, dispatch.Hop{FromAgent: tt.fromAgent})
 		if (err != nil) != tt.rejected {
 			t.Errorf("%s: %v, want a rejection: %t", name, err, tt.rejected)
