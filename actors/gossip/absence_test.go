@@ -125,6 +125,24 @@ func TestRefutationOfReturnedMemberIsAnnounced(t *testing.T) {
 	}
 }
 
+// The router drops a leaving server whenever it reads the view, so it must learn of the refutation.
+func TestRefutationOfKnownMemberIsAnnounced(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		client := start(t, configOn(at[0], "client", "node"))
+		start(t, configOn(at[1], "server", "consul", at[0]))
+		client.awaitChange(t, messages.Joined, "server")
+		time.Sleep(10 * time.Second)
+		if _, err := do(t, client, &messages.ForceLeave{Node: "server"}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		client.awaitChange(t, messages.Updated, "server")
+		if got := client.status("server"); got != messages.MemberAlive {
+			t.Errorf("the server is %s, want alive", got)
+		}
+	})
+}
+
 func TestHealthyPoolRarelyReconnects(t *testing.T) {
 	tier.Long(t)
 	inVirtualTime(t, 20, func(t *testing.T, at []*memTransport) {

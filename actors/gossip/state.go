@@ -60,9 +60,11 @@ func (a announcedMembers) diff(now []messages.Member) []*messages.MembersChanged
 				add(change, m)
 				a[m.Name] = m
 			}
-		// A pruned member returns as "leaving", which subscribers ignore. Serf has no event for its refutation.
+		// Subscribers may have seen "leaving" in the view, and Serf has no event for its refutation.
 		case !sameButStatus(old, m), old.Status == messages.MemberLeaving && m.Status == messages.MemberAlive:
 			add(messages.Updated, m)
+			a[m.Name] = m
+		case m.Status == messages.MemberLeaving:
 			a[m.Name] = m
 		}
 	}
