@@ -193,7 +193,11 @@ func rejectOwnRemoval(a dispatch.Access, args *credentialrpc.RemoveRequest, hop 
 
 // hasSuccessor reports whether this server leads, and another voter could take over.
 func hasSuccessor(s *messages.RaftStatus) bool {
-	return s.Leads() && slices.ContainsFunc(s.Peers(), func(p messages.RaftServer) bool { return p.Voter && p.ID != s.LeaderID })
+	return s.Leads() && hasOtherVoter(s.Peers(), s.LeaderID)
+}
+
+func hasOtherVoter(peers []messages.RaftServer, id string) bool {
+	return slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && p.ID != id })
 }
 
 // removeServer takes a server out of the peer set. If it is the leader, its successor gets the request.
@@ -214,7 +218,7 @@ func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) err
 	if i < 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && !isNode(p) }) {
+	if !hasOtherVoter(peers, id) {
 		return credentialrpc.Rejectf("%s is the only voting server; add a server first", node.Name)
 	}
 	health, err := a.CheckServers(ctx, new(wire.DCSpecificRequest))
