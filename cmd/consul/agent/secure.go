@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/supervisor"
 )
 
@@ -139,6 +140,8 @@ func (in *loaded) join(c *enroll.Credentials, w waiter) (joined *enroll.Credenti
 		first := token == nil
 		if latest, err := in.readJoinToken(); err == nil {
 			token = latest
+		} else if errors.Is(err, platform.ErrProcessFiles) || errors.Is(err, platform.ErrSystemFiles) {
+			return false, err
 		} else if absent := errors.Is(err, enroll.ErrNoToken); !absent || token == nil { // a pipe can be read only once
 			return !absent, err
 		}
