@@ -17,6 +17,7 @@ import (
 // This detects a killed server at once, while it may be seconds until the next probe.
 func (a *gossipActor) connectionLost(msg *messages.ConnectionLost) {
 	a.checkServersAt(msg.Address, (*library).isPortClosed)
+	a.suspectRestart(msg.Address)
 }
 
 // foreignServerFound suspects a member whose process has been replaced by another cluster's. The new process responds to the
@@ -105,11 +106,16 @@ func (l *library) isPortClosed(m messages.Member) bool {
 // isSilent reports whether a member responds to neither UDP nor TCP. A terminated machine refuses no connection.
 func (l *library) isSilent(m messages.Member) bool {
 	for range goneRounds {
-		if l.ping(m.Name, m.Addr, m.Port) || l.pingStream(m, l.isAck) {
+		if l.responds(m) {
 			return false
 		}
 	}
 	return true
+}
+
+// responds pings a member over UDP, and if necessary over TCP.
+func (l *library) responds(m messages.Member) bool {
+	return l.ping(m.Name, m.Addr, m.Port) || l.pingStream(m, l.isAck)
 }
 
 // refusesStream reports whether a TCP connection to a member is refused.

@@ -158,6 +158,7 @@ type gossipActor struct {
 	syncedClients  bool                            // see syncWithClients
 	searchError    string                          // of the search for missing servers; logged once
 	absence        absence
+	serverRejoin   serverRejoin
 	diagnosis      diagnosis
 	reconnecting   bool // a reconnectTried will arrive
 	unregistrable  bool // see registrable
@@ -251,6 +252,8 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 		a.joinFound(ctx, msg)
 	case *reconnectTried:
 		a.reconnectTried(msg)
+	case *serverRejoinTried:
+		a.serverRejoinTried(msg)
 	case *pathTested:
 		a.pathTested(msg)
 	case *tagsSent:
