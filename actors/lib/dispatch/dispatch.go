@@ -442,6 +442,9 @@ func (r *invocation) serve(ctx context.Context) error {
 		if !r.forAgent && errors.Is(err, messages.ErrNotLeader) && r.leftWithoutLeader() {
 			err = r.forwardAfterLeave(ctx)
 		}
+		if r.forAgent && Transient(err) && r.outsidePeerSet() {
+			rejected, err = errNoPeer, nil
+		}
 		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
 			rejected, err = err, nil
 		}

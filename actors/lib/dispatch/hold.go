@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -118,8 +117,22 @@ func (inv *Invoker) leftWithoutLeader() bool {
 		return false
 	}
 	pool := inv.cfg.LAN.Load()
-	i, found := slices.BinarySearchFunc(pool.Members, pool.Local, func(m messages.Member, name string) int { return strings.Compare(m.Name, name) })
-	return found && pool.Members[i].Status != messages.MemberAlive
+	self, found := pool.Member(pool.Local)
+	return found && self.Status != messages.MemberAlive
+}
+
+// errNoPeer sends another agent to the next server; see errStarting.
+var errNoPeer = fmt.Errorf("%w: %w and is not in the peer set", messages.ErrNoLeader, messages.ErrNotLeader)
+
+// outsidePeerSet reports whether this server knows a peer set that lacks it. After its removal, no leader contacts it again.
+func (inv *Invoker) outsidePeerSet() bool {
+	s := inv.cfg.Status.Load()
+	if s == nil || s.Peers == nil || inv.cfg.LAN == nil || inv.cfg.LAN.Load() == nil {
+		return false
+	}
+	pool, peers := inv.cfg.LAN.Load(), s.Peers()
+	self, found := pool.Member(pool.Local)
+	return found && len(peers) > 0 && !slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == self.Tags["id"] })
 }
 
 // forwardAfterLeave serves this server's own clients through the other servers, until its listeners close.

@@ -59,3 +59,30 @@ func TestLeavingServerHoldsNoWrite(t *testing.T) {
 		t.Errorf("its own client's write went to %v: %v", c.called, err)
 	}
 }
+
+// A removed server hears from no leader again, so another agent must not wait there.
+func TestRemovedServerHoldsNoWrite(t *testing.T) {
+	for name, tt := range map[string]struct {
+		peers []messages.RaftServer
+		held  bool
+	}{
+		"removed":      {[]messages.RaftServer{{ID: "other", Voter: true}}, false},
+		"non_voter":    {[]messages.RaftServer{{ID: "other", Voter: true}, {ID: "own"}}, true},
+		"no_peers_yet": {nil, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var lan messages.Published[messages.PoolView]
+				self := messages.Member{Name: "s", Status: messages.MemberAlive, Tags: map[string]string{"id": "own"}}
+				lan.Publish(&messages.PoolView{Local: "s", Members: []messages.Member{self}})
+				c := newCallingAgent(false, func(cfg *dispatch.Config) { cfg.LAN = &lan })
+				c.status.Publish(&messages.RaftStatus{State: messages.Follower, Peers: func() []messages.RaftServer { return tt.peers }})
+				began := time.Now()
+				err := c.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVApply, &wire.KVSRequest{}, new(bool))
+				if held := time.Since(began) > 0; held != tt.held || !errors.Is(err, messages.ErrNoLeader) || dispatch.Transient(err) == held {
+					t.Errorf("held: %t, want %t; error: %v", held, tt.held, err)
+				}
+			})
+		})
+	}
+}
