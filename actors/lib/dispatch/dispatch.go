@@ -443,7 +443,7 @@ func (r *invocation) serve(ctx context.Context) error {
 			err = r.forwardAfterLeave(ctx)
 		}
 		if r.forAgent && Transient(err) && r.outsidePeerSet() {
-			rejected, err = errNoPeer, nil
+			rejected, err = r.rejectAsNoPeer(), nil
 		}
 		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
 			rejected, err = err, nil

@@ -244,6 +244,8 @@ func (r *invocation) tryServers(ctx context.Context, servers []messages.Server) 
 			r.failed(s)
 		case errors.Is(err, wire.ErrRetryElsewhere): // the limit of that server; nothing was done
 			busy = err
+		case errors.Is(err, errNoPeer):
+			r.failed(s)
 		case errors.Is(err, messages.ErrNotLeader): // nothing was done
 		case errors.Is(err, messages.ErrNoLeader) && (leaderless == nil || r.args.AllowStaleRead()) && r.args.RequestDatacenter() == s.Datacenter:
 			r.failed(s)

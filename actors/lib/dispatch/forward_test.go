@@ -488,3 +488,23 @@ func TestNewTokenAtFollower(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedServerIsDemoted(t *testing.T) {
+	const removed, other = "10.0.0.1:8300", "10.0.0.2:8300"
+	sys := actortest.System(t)
+	router := actortest.NewProbe(t, sys, "router")
+	c := newCallingAgent(true, func(cfg *dispatch.Config) { cfg.Failed = router.Address(sys) })
+	c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", removed), serverAt("dc1", other)}}})
+	c.answer = func(_ context.Context, address string, _ any) error {
+		if address == removed {
+			return wire.RemoteError("No cluster leader: node is not the leader and is not in the peer set")
+		}
+		return nil
+	}
+	if err := c.put(t.Context(), ""); err != nil || !slices.Equal(c.called, []string{removed, other}) {
+		t.Errorf("the write went to %v: %v", c.called, err)
+	}
+	if got := actortest.Next[*messages.ServerFailed](t, router); got.Address != removed {
+		t.Errorf("the router is told of %s, want %s", got.Address, removed)
+	}
+}

@@ -121,8 +121,16 @@ func (inv *Invoker) leftWithoutLeader() bool {
 	return found && self.Status != messages.MemberAlive
 }
 
-// errNoPeer sends another agent to the next server; see errStarting.
-var errNoPeer = fmt.Errorf("%w: %w and is not in the peer set", messages.ErrNoLeader, messages.ErrNotLeader)
+// errNoPeer makes another agent prefer the other servers. Its text begins with that of ErrNotLeader, which older agents recognize.
+var errNoPeer = wire.NewError(messages.ErrNotLeader.Error() + " and is not in the peer set")
+
+// rejectAsNoPeer returns errNoPeer in the form of errStarting, and with the reason why there is no leader.
+func (inv *Invoker) rejectAsNoPeer() error {
+	if why := inv.cfg.Status.Load().WhyNoLeader(); why != "" {
+		return fmt.Errorf("%w: %w: %s", messages.ErrNoLeader, errNoPeer, why)
+	}
+	return fmt.Errorf("%w: %w", messages.ErrNoLeader, errNoPeer)
+}
 
 // outsidePeerSet reports whether this server knows a peer set that lacks it. After its removal, no leader contacts it again.
 func (inv *Invoker) outsidePeerSet() bool {

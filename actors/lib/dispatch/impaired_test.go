@@ -3,8 +3,10 @@ package dispatch_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,11 +78,17 @@ func TestRemovedServerHoldsNoWrite(t *testing.T) {
 				self := messages.Member{Name: "s", Status: messages.MemberAlive, Tags: map[string]string{"id": "own"}}
 				lan.Publish(&messages.PoolView{Local: "s", Members: []messages.Member{self}})
 				c := newCallingAgent(false, func(cfg *dispatch.Config) { cfg.LAN = &lan })
-				c.status.Publish(&messages.RaftStatus{State: messages.Follower, Peers: func() []messages.RaftServer { return tt.peers }})
+				c.status.Publish(&messages.RaftStatus{
+					State: messages.Follower, Peers: func() []messages.RaftServer { return tt.peers }, Obstacle: func() string { return "the reason" },
+				})
 				began := time.Now()
 				err := c.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVApply, &wire.KVSRequest{}, new(bool))
-				if held := time.Since(began) > 0; held != tt.held || !errors.Is(err, messages.ErrNoLeader) || dispatch.Transient(err) == held {
-					t.Errorf("held: %t, want %t; error: %v", held, tt.held, err)
+				if held := time.Since(began) > 0; held != tt.held {
+					t.Errorf("held: %t, want %t", held, tt.held)
+				}
+				remote := wire.RemoteError(fmt.Sprint(err))
+				if !errors.Is(remote, messages.ErrNoLeader) || dispatch.Transient(remote) == tt.held || !strings.HasSuffix(remote.Error(), "the reason") {
+					t.Errorf("the other agent gets %q", remote)
 				}
 			})
 		})
