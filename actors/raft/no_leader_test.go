@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +39,8 @@ func TestNoLeaderReason(t *testing.T) {
 			want: "1 of 2 voting servers is up and 2 are needed: b (b:8300) is not in the pool" + advice},
 		{name: "servers_without_a_vote_do_not_count", peers: append(voters("a", "b"), reader), members: []messages.Member{server("a"), server("r")},
 			want: "1 of 2 voting servers is up and 2 are needed: b (b:8300) is not in the pool" + advice},
+		{name: "new_node_id", peers: voters("b"), members: []messages.Member{server("a")},
+			want: "0 of 1 voting server are up and 1 are needed: b (b:8300) is not in the pool" + advice},
 		{name: "too_few_servers", expect: 3, members: []messages.Member{server("a"), server("b"), server("c", "nonvoter=1"), as(server("d"), messages.MemberFailed)},
 			want: "bootstrap_expect is waiting: 2 of 3 servers are here (node-a, node-b); start the others and join them"},
 		{name: "different_bootstrap_expect", expect: 3, members: []messages.Member{server("a"), server("b", "expect=5")},
@@ -52,6 +55,11 @@ func TestNoLeaderReason(t *testing.T) {
 				t.Errorf("noLeaderReason = %q\nwant             %q", got, tt.want)
 			}
 		})
+	}
+	pool := &messages.PoolView{Members: []messages.Member{server("a"), server("b")}}
+	rejected := func(string) error { return errors.New("bad certificate") }
+	if got := (bootstrapConfig{self: "a"}).noLeaderReason(voters("b"), pool, nil, rejected); !strings.Contains(got, "; this server is not in the peer set") {
+		t.Errorf("on a removed server that the voters reject: %q", got)
 	}
 	if got := (bootstrapConfig{}).noLeaderReason(nil, nil, nil, nil); got != "" {
 		t.Errorf("without a pool: %q", got)

@@ -46,6 +46,13 @@ func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messa
 	if messages.QuorumOf(peers, func(p messages.RaftServer) bool { return p.ID == c.self || slices.Contains(responding, p.ID) }).Holds() {
 		return reason
 	}
+	alive := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
+		_, why := voterStatus(p, pool)
+		return why == ""
+	})
+	if alive.Holds() && !slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == c.self }) {
+		return reason + "; this server is not in the peer set, so run `consul status` on one that is"
+	}
 	return reason + "; restart them, or if they are permanently lost see `consul operator raft recover -h`"
 }
 
