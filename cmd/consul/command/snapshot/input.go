@@ -105,6 +105,14 @@ func undecryptable(err error) error {
 	return fmt.Errorf("the encrypted snapshot is truncated or damaged (%s); use another copy", err.Error())
 }
 
+// withRemedy adds the remedy to the error of a truncated or damaged archive.
+func withRemedy(err error) error {
+	if errors.Is(err, archive.ErrTruncated) || errors.Is(err, archive.ErrDamaged) {
+		return fmt.Errorf("%w; use another copy", err)
+	}
+	return err
+}
+
 // spool returns a copy of the data that verify reads from r. Its temporary file is encrypted with a key that exists only in memory.
 func spool(r io.Reader, verify func(io.Reader) error) (*input, error) {
 	key, err := age.GenerateHybridIdentity()

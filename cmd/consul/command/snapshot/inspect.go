@@ -78,7 +78,7 @@ func (c *snapshotInspectCommand) Run(args []string) int {
 	}
 	report, err := c.inspect(operands[0], keys)
 	if err != nil {
-		return c.Failed("Error reading snapshot: %s", err)
+		return c.Failed("Error reading snapshot: %s", withRemedy(err))
 	}
 	if c.format.Word == "json" {
 		c.UI.Output(cli.ToJSON(report))

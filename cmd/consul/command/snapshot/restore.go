@@ -74,7 +74,7 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	}
 	f, summary, err := c.openVerified(operands[0])
 	if err != nil {
-		return c.Failed("Error opening snapshot file: %s", err)
+		return c.Failed("Error opening snapshot file: %s", withRemedy(err))
 	}
 	defer f.Close()
 	ctx, stop := cli.SignalContext()
