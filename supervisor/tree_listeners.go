@@ -257,6 +257,7 @@ func (b *builder) rpc() actor.Producer {
 			Revision:  cfg.Version.Revision,
 			Server:    cfg.Server,
 			Bootstrap: cfg.Raft.Bootstrap,
+			ACLs:      cfg.ACL.Enabled,
 			LAN:       &b.lan,
 			WAN:       b.wanView(),
 			Raft:      b.raftStatus(),

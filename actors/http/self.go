@@ -109,6 +109,9 @@ func stats(cfg *Config) map[string]map[string]string {
 			"version":    runtime.Version(),
 		},
 	}
+	if f.ACLs {
+		all["consul"]["acl"] = "enabled"
+	}
 	for name, published := range map[string]*messages.Published[messages.PoolView]{"serf_lan": cfg.LANView, "serf_wan": cfg.WANView} {
 		if view := load(published); view != nil {
 			all[name] = view.Stats

@@ -14,6 +14,7 @@ type StatsConfig struct {
 
 	Server    bool
 	Bootstrap bool
+	ACLs      bool
 
 	LAN  *messages.Published[messages.PoolView]   // required
 	WAN  *messages.Published[messages.PoolView]   // nil where there is no WAN pool
@@ -66,11 +67,15 @@ func load[T any](c *messages.Published[T]) *T {
 
 // consulStats returns the group about the role of this agent in its cluster.
 func consulStats(cfg StatsConfig, lan, wan *messages.PoolView, raft *messages.RaftStatus) map[string]string {
+	acl := "disabled"
+	if cfg.ACLs {
+		acl = "enabled"
+	}
 	if !cfg.Server {
 		return map[string]string{
 			"server":        "false",
 			"known_servers": strconv.Itoa(len(servers(lan))),
-			"acl":           "disabled",
+			"acl":           acl,
 		}
 	}
 	leader := ""
@@ -87,7 +92,7 @@ func consulStats(cfg StatsConfig, lan, wan *messages.PoolView, raft *messages.Ra
 		"leader_addr":       leader,
 		"bootstrap":         strconv.FormatBool(cfg.Bootstrap),
 		"known_datacenters": strconv.Itoa(max(1, len(datacenters))),
-		"acl":               "disabled",
+		"acl":               acl,
 	}
 	if why := raft.WhyNoLeader(); why != "" {
 		stats["no_leader_because"] = why
