@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -64,6 +65,7 @@ func TestOnlyServerRestartsWithoutPeers(t *testing.T) {
 				at[0].down.Store(false)
 				server := startQuietAgent(t, at[0], 0, true)
 				time.Sleep(3 * time.Second)
+				synctest.Wait()
 				for _, name := range []string{"m1", "m2", "m3"} {
 					if got := server.status(name); got != messages.MemberAlive {
 						t.Errorf("the server lists %s as %q, want alive", name, got)
@@ -89,6 +91,7 @@ func TestLostConnectionCausesFewJoins(t *testing.T) {
 				dials.Store(0)
 				loseConnections(all, at[tt.to])
 				time.Sleep(3 * time.Second)
+				synctest.Wait()
 				if got := dials.Load(); got != tt.want {
 					t.Errorf("%d streams, want %d", got, tt.want)
 				}
