@@ -108,18 +108,25 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 //
 // closed means that all agents must enroll, and returning that this one has had a certificate for the name. One of them is enough for an
 // entry that has only the leader's checks. A returning agent can also have registered services, through a server that lags.
+//
+// In a closed cluster, an agent with another ID may take such an entry once it has failed, because gossip may have forgotten it for good.
 func OwnsEntry(view *state.View, name, id string, closed, returning bool) bool {
 	_, registered := view.NodeServices(nil, name)
 	_, serf := view.NodeCheck(nil, name, wire.SerfCheckID)
-	if registered == nil || serf == nil || !identity.Equal(registered.Node.ID, id) {
+	if registered == nil || serf == nil {
 		return false
 	}
 	_, checks := view.NodeChecks(nil, name)
 	byAgent := func(c *wire.HealthCheck) bool { return c.CheckID != wire.SerfCheckID && !healthtag.IsCheck(c.CheckID) }
-	if len(registered.Services) > 0 || slices.ContainsFunc(checks, byAgent) {
+	bare := len(registered.Services) == 0 && !slices.ContainsFunc(checks, byAgent)
+	switch {
+	case !identity.Equal(registered.Node.ID, id):
+		return closed && bare && serf.Status == wire.HealthCritical
+	case bare:
+		return closed || returning
+	default:
 		return closed && returning
 	}
-	return closed || returning
 }
 
 // HeldError means that the name belongs to a node that loses it once it is gone, so the agent keeps trying.

@@ -34,22 +34,35 @@ func admitState(t *testing.T, now time.Time) *state.View {
 	}
 	write(wire.SystemMetadataRequestType, enroll.Nodes.Put("enrolled", &enroll.Node{Name: "enrolled"}))
 	write(wire.RegisterRequestType, &wire.RegisterRequest{Node: "registered", ID: takenID, Address: "127.0.0.1"})
-	for name, service := range map[string]*wire.NodeService{"c": nil, "d": {ID: "web", Service: "web"}} {
-		write(wire.RegisterRequestType, &wire.RegisterRequest{
-			Node: name, ID: name + takenID[1:], Address: "127.0.0.1", Service: service, Check: &wire.HealthCheck{Node: name, CheckID: wire.SerfCheckID},
-		})
+	register := func(name, status string, service *wire.NodeService) {
+		check := &wire.HealthCheck{Node: name, CheckID: wire.SerfCheckID, Status: status}
+		write(wire.RegisterRequestType, &wire.RegisterRequest{Node: name, ID: name + takenID[1:], Address: "127.0.0.1", Service: service, Check: check})
 	}
+	register("c", wire.HealthPassing, nil)
+	register("d", wire.HealthCritical, &wire.NodeService{ID: "web", Service: "web"})
+	register("e", wire.HealthCritical, nil)
 	return fsm.View()
 }
 
 func TestOwnsEntry(t *testing.T) {
 	view := admitState(t, time.Now())
 	const never = 3
-	for node, needed := range map[[2]string]int{{"c", "c"}: 1, {"d", "d"}: 2, {"c", "b"}: never, {"registered", "a"}: never, {"new", "c"}: never} {
+	for node, needed := range map[[2]string]int{
+		{"c", "c"}: 1, {"d", "d"}: 2, {"c", "b"}: never, {"d", "b"}: never, {"registered", "a"}: never, {"new", "c"}: never,
+	} {
 		for proofs, count := range map[[2]bool]int{{false, false}: 0, {true, false}: 1, {false, true}: 1, {true, true}: 2} {
 			if got := enroll.OwnsEntry(view, node[0], node[1]+takenID[1:], proofs[0], proofs[1]); got != (count >= needed) {
 				t.Errorf("%v, closed and returning %v: got %t", node, proofs, got)
 			}
+		}
+	}
+}
+
+func TestFailedBareEntryIsFreeInClosedCluster(t *testing.T) {
+	view := admitState(t, time.Now())
+	for _, closed := range []bool{false, true} {
+		if got := enroll.OwnsEntry(view, "e", "b"+takenID[1:], closed, true); got != closed {
+			t.Errorf("closed %t: got %t", closed, got)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )
@@ -52,6 +54,21 @@ func TestEphemeralNodeReturns(t *testing.T) {
 	c.awaitLapse(m)
 	c.network.Heal()
 	expectWorking()
+}
+
+// A lapsed node can return to gossip, and so to the catalog, and die before it enrolls. If all servers then restart, nothing reaps it.
+func TestEphemeralNodeReplacesForgottenEntry(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, 0)
+	_, err := c.servers[0].Manager().Catalog().Register(&api.CatalogRegistration{
+		Node: "c1", ID: "5f0c1b7e-3a52-4d19-9c64-8e2f7a41b0d3", Address: "192.0.2.1",
+		Check: &api.AgentCheck{CheckID: "serfHealth", Name: "Serf Health Status", Status: api.HealthCritical},
+	}, nil)
+	agenttest.Check(t, err)
+	m := c.join("c1", c.joinToken("-ephemeral"), c.service("web")...)
+	m.awaitWorking()
+	m.awaitService("web")
+	c.awaitClean()
 }
 
 // clone starts a copy of a running agent's disk on a new machine.
