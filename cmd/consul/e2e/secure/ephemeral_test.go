@@ -56,7 +56,7 @@ func TestEphemeralNodeReturns(t *testing.T) {
 	expectWorking()
 }
 
-// A lapsed node can return to gossip, and so to the catalog, and die before it enrolls. If all servers then restart, nothing reaps it.
+// A lapsed node can return to gossip, and so to the catalog, and die before it enrolls. Without a leader, gossip then forgets it.
 func TestEphemeralNodeReplacesForgottenEntry(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, 0)
