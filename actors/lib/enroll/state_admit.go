@@ -109,7 +109,7 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 // closed means that all agents must enroll, and returning that this one has had a certificate for the name. One of them is enough for an
 // entry that has only the leader's checks. A returning agent can also have registered services, through a server that lags.
 //
-// In a closed cluster, an agent with another ID may take such an entry once it has failed, because gossip may have forgotten it for good.
+// In a closed cluster, an agent with another ID may take an agent's failed entry that holds nothing, because gossip may have forgotten it.
 func OwnsEntry(view *state.View, name, id string, closed, returning bool) bool {
 	_, registered := view.NodeServices(nil, name)
 	_, serf := view.NodeCheck(nil, name, wire.SerfCheckID)
@@ -121,7 +121,8 @@ func OwnsEntry(view *state.View, name, id string, closed, returning bool) bool {
 	bare := len(registered.Services) == 0 && !slices.ContainsFunc(checks, byAgent)
 	switch {
 	case !identity.Equal(registered.Node.ID, id):
-		return closed && bare && serf.Status == wire.HealthCritical
+		_, sessions := view.NodeSessions(nil, name)
+		return closed && bare && serf.Status == wire.HealthCritical && registered.Node.ID != "" && len(sessions) == 0
 	case bare:
 		return closed || returning
 	default:

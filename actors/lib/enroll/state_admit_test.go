@@ -41,6 +41,11 @@ func admitState(t *testing.T, now time.Time) *state.View {
 	register("c", wire.HealthPassing, nil)
 	register("d", wire.HealthCritical, &wire.NodeService{ID: "web", Service: "web"})
 	register("e", wire.HealthCritical, nil)
+	register("f", wire.HealthCritical, nil)
+	write(wire.SessionRequestType, &wire.SessionRequest{Op: wire.SessionCreate, Session: wire.Session{ID: takenID, Node: "f"}})
+	write(wire.RegisterRequestType, &wire.RegisterRequest{
+		Node: "no-id", Address: "127.0.0.1", Check: &wire.HealthCheck{Node: "no-id", CheckID: wire.SerfCheckID, Status: wire.HealthCritical},
+	})
 	return fsm.View()
 }
 
@@ -48,7 +53,8 @@ func TestOwnsEntry(t *testing.T) {
 	view := admitState(t, time.Now())
 	const never = 3
 	for node, needed := range map[[2]string]int{
-		{"c", "c"}: 1, {"d", "d"}: 2, {"c", "b"}: never, {"d", "b"}: never, {"registered", "a"}: never, {"new", "c"}: never,
+		{"c", "c"}: 1, {"d", "d"}: 2, {"c", "b"}: never, {"d", "b"}: never, {"f", "b"}: never, {"no-id", "b"}: never,
+		{"registered", "a"}: never, {"new", "c"}: never,
 	} {
 		for proofs, count := range map[[2]bool]int{{false, false}: 0, {true, false}: 1, {false, true}: 1, {true, true}: 2} {
 			if got := enroll.OwnsEntry(view, node[0], node[1]+takenID[1:], proofs[0], proofs[1]); got != (count >= needed) {
