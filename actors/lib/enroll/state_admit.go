@@ -159,9 +159,12 @@ func checkNode(view *state.View, msg *credentialrpc.Sync, node *Node) error {
 	case holder != nil && (holder.Ephemeral() || holder.Server && trusted):
 		return &HeldError{holder}
 	case holder != nil:
+		advice := "Machines that are replaced automatically need a token from `consul join-token create -ephemeral`"
+		if node.Ephemeral() {
+			advice = "That node is not ephemeral, so it keeps its name even after it has failed"
+		}
 		return credentialrpc.Rejectf("the node name %s is taken; set a different one with -node, "+
-			"or run `consul credentials remove -keep-join-token %[1]s` if this machine replaces that node. "+
-			"Machines that are replaced automatically need a token from `consul join-token create -ephemeral`", r.Node)
+			"or run `consul credentials remove -keep-join-token %[1]s` if this machine replaces that node. %s", r.Node, advice)
 	case foreignEntry && (node.Ephemeral() || trusted): // gossip may have brought back the predecessor's entry for a moment
 		return fmt.Errorf("the node name %s is still in the catalog; if this lasts, set a different one with -node, "+
 			"or run `consul force-leave -prune %[1]s` if that node is gone", r.Node)

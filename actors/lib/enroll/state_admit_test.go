@@ -27,7 +27,7 @@ func admitState(t *testing.T, now time.Time) *state.View {
 	later := now.Add(time.Hour)
 	for _, token := range []credentialrpc.JoinToken{
 		{ID: "client", Expires: later}, {ID: "server", Expires: later, Server: true}, {ID: "expired", Expires: now},
-		{ID: "used", Expires: later, Uses: 1, MaxUses: 1},
+		{ID: "used", Expires: later, Uses: 1, MaxUses: 1}, {ID: "ephemeral", Expires: later, FailedTTL: time.Minute},
 	} {
 		stored := &enroll.StoredToken{JoinToken: token, Hash: enroll.Hash("right"), UsedBy: []string{enroll.Identity("interrupted", nodeSecret)}}
 		write(wire.SystemMetadataRequestType, enroll.Tokens.Put(token.ID, stored))
@@ -96,6 +96,8 @@ func TestAdmit(t *testing.T) {
 		{"new", "", func(s *sync) { s.Request.Server, s.OwnsNode = true, true }, "does not know this agent"},
 		{"new", "", func(s *sync) { s.Privileged = true }, "does not know this agent"},
 		{"ENROLLED", "client", func(s *sync) { s.OwnsNode, s.Privileged = true, true }, "is taken"},
+		{"enrolled", "client", nil, "need a token from `consul join-token create -ephemeral`"},
+		{"enrolled", "ephemeral", func(s *sync) { s.Request.CanReturn = true }, "That node is not ephemeral"},
 		{"REGISTERED", "client", nil, "is in the catalog"},
 		{"registered", "client", func(s *sync) { s.OwnsNode, s.Request.NodeID = true, takenID }, ""},
 		{"new", "client", func(s *sync) { s.Request.NodeID = strings.ToUpper(takenID) }, "belongs to a different node"},
