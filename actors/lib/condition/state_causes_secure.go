@@ -66,7 +66,7 @@ var (
 	JoinTokenOutdated = define(Definition{
 		Cause: "join-token-outdated", Severity: statusrpc.Warning, Summary: "A join token will soon stop working, or has stopped",
 		Remedy: []statusrpc.Step{
-			{Text: "Create a token of the same type, and put it in the -join-token-file of the machines and images that have the old one."},
+			{Text: "Create a token of the same type as {subject}, and put it in the -join-token-file of the machines and images that have the old one."},
 			{Text: "Then revoke the old token:", Command: "consul join-token revoke {subject}"},
 		},
 	})
