@@ -30,6 +30,7 @@ func (b *builder) localState() actor.Producer {
 		Logger:             b.logger(local.Name),
 		Node:               b.node(),
 		Server:             b.cfg.Server,
+		Secure:             b.cfg.Secure != nil,
 		Services:           b.cfg.Settings.Services,
 		Checks:             b.cfg.Settings.Checks,
 		SkippedFiles:       b.cfg.Settings.SkippedFiles,

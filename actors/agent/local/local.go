@@ -68,6 +68,7 @@ type Config struct {
 	// the leader writes that address, and the two would overwrite each other for ever.
 	Node   *wire.Node
 	Server bool // the agent is a server
+	Secure bool // the cluster manages the agent token
 
 	// Services and Checks are the definitions from configuration files.
 	Services []*messages.RegisterService

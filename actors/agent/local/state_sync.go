@@ -69,7 +69,7 @@ func (w *write) blocked() metric.Counter {
 }
 
 // tokenAdvice returns which token the write needs.
-func (w *write) tokenAdvice(node *wire.Node, denial error) string {
+func (w *write) tokenAdvice(node *wire.Node, secure bool, denial error) string {
 	if needsMeshWrite(denial) {
 		return `add a policy with mesh = "write" to the service's token, or remove the setting that the error names`
 	}
@@ -83,12 +83,15 @@ func (w *write) tokenAdvice(node *wire.Node, denial error) string {
 		service = w.service.def.Service
 	}
 	if service == "" {
-		return agentTokenAdvice(node)
+		return agentTokenAdvice(node, secure)
 	}
 	return "set token in the service definition to a token from `consul acl token create -service-identity=" + service + "`"
 }
 
-func agentTokenAdvice(node *wire.Node) string {
+func agentTokenAdvice(node *wire.Node, secure bool) string {
+	if secure {
+		return "the cluster manages this agent's token; if this lasts, run `consul status`"
+	}
 	return "set acl.tokens.agent to a token from `consul acl token create -node-identity=" + node.Node + ":" + node.Datacenter + "`"
 }
 

@@ -227,7 +227,7 @@ func (a *localActor) logSyncFailure(err error) {
 	case unknownToken && !a.serverFound && a.failures < tokensCreated:
 		a.log.Debug("the servers do not know this agent's token yet", zap.Error(err))
 	case unknownToken:
-		a.log.Error("failed to sync remote state: "+err.Error(), zap.String("remedy", agentTokenAdvice(a.cfg.Node)), logfield.Error(err))
+		a.log.Error("failed to sync remote state: "+err.Error(), zap.String("remedy", agentTokenAdvice(a.cfg.Node, a.cfg.Secure)), logfield.Error(err))
 	case !errors.Is(err, wire.ErrNoServers) || a.serverFound:
 		// The text is that of the page "Run the Agent".
 		a.log.Error("failed to sync remote state: "+err.Error(), logfield.Error(err))
@@ -297,7 +297,7 @@ func (a *localActor) noteRefusals(done []outcome, complete bool) {
 			a.logOf(o.write).Warn("the servers have rejected "+o.write.subject, zap.Error(o.err))
 			continue
 		}
-		a.logOf(o.write).Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node, o.err)))
+		a.logOf(o.write).Warn("ACLs prevent this agent from syncing "+o.write.subject, zap.Error(o.err), zap.String("remedy", o.write.tokenAdvice(a.cfg.Node, a.cfg.Secure, o.err)))
 	}
 	changed := !maps.Equal(next, a.state.refusals)
 	if a.state.refusals = next; changed {

@@ -138,6 +138,18 @@ func TestServicesWithoutNodeWrite(t *testing.T) {
 	})
 }
 
+func TestSecureAgentIsNotToldToSetItsToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCatalog()
+		c.rights = allButNodeWrite{}
+		s := newStageOn(t, c, func(cfg *Config) { cfg.Secure = true })
+		s.want(t, "without the right to write the node")
+		if s.logs.FilterField(zap.String("remedy", "the cluster manages this agent's token; if this lasts, run `consul status`")).Len() == 0 {
+			t.Errorf("the log lacks the remedy for a secure cluster: %v", s.logs.All())
+		}
+	})
+}
+
 // TestNameOfAnotherNodeWithoutNodeWrite checks that services are not written to another
 // node that has the same name, whatever the ACLs allow.
 func TestNameOfAnotherNodeWithoutNodeWrite(t *testing.T) {
