@@ -72,11 +72,14 @@ func (t *StoredToken) matches(r *credentialrpc.SyncRequest) bool {
 const clockRemedy = "synchronize the clocks, for example with `timedatectl set-ntp true`"
 
 func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, now time.Time) (*StoredToken, error) {
-	remedy := "create a token with `consul join-token create`"
-	if r.Server {
-		remedy = "create a token with `consul join-token create -server`"
-	}
 	t, err := Tokens.Get(view, r.JoinTokenID)
+	remedy := "create a token with `consul join-token create`"
+	switch {
+	case r.Server:
+		remedy = "create a token with `consul join-token create -server`"
+	case t.matches(r) && t.FailedTTL > 0 && r.CanReturn:
+		remedy = fmt.Sprintf("create a token with `consul join-token create -ephemeral -failed-ttl=%v`", t.FailedTTL)
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -135,7 +138,7 @@ type HeldError struct{ Holder *Node }
 
 // Error implements error.
 func (e *HeldError) Error() string {
-	return fmt.Sprintf("the node name %s is in use, and becomes free when that node has left or failed; "+
+	return fmt.Sprintf("the node name %s is in use, and becomes free when that node has left, or some time after it has failed; "+
 		"if that node should keep running, set a different name with -node", e.Holder.Name)
 }
 

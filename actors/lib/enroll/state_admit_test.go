@@ -28,6 +28,7 @@ func admitState(t *testing.T, now time.Time) *state.View {
 	for _, token := range []credentialrpc.JoinToken{
 		{ID: "client", Expires: later}, {ID: "server", Expires: later, Server: true}, {ID: "expired", Expires: now},
 		{ID: "used", Expires: later, Uses: 1, MaxUses: 1}, {ID: "ephemeral", Expires: later, FailedTTL: time.Minute},
+		{ID: "expired-ephemeral", Expires: now, FailedTTL: 15 * time.Second},
 	} {
 		stored := &enroll.StoredToken{JoinToken: token, Hash: enroll.Hash("right"), UsedBy: []string{enroll.Identity("interrupted", nodeSecret)}}
 		write(wire.SystemMetadataRequestType, enroll.Tokens.Put(token.ID, stored))
@@ -89,6 +90,9 @@ func TestAdmit(t *testing.T) {
 		{"new", "unknown", nil, "is wrong"},
 		{"enrolled", "expired", func(s *sync) { s.Request.JoinSecret = "wrong" }, "is wrong"},
 		{"new", "expired", nil, "expired at"},
+		{"new", "expired-ephemeral", func(s *sync) { s.Request.CanReturn = true }, "`consul join-token create -ephemeral -failed-ttl=15s`"},
+		{"new", "expired-ephemeral", func(s *sync) { s.Request.CanReturn, s.Request.JoinSecret = true, "wrong" }, "`consul join-token create`"},
+		{"new", "ephemeral", nil, "upgrade this agent, or create a token with `consul join-token create`"},
 		{"new", "used", nil, "used up"},
 		{"interrupted", "used", nil, ""},
 		{"interrupted", "used", func(s *sync) { s.Request.Secret += "2" }, "used up"},

@@ -117,7 +117,7 @@ func (c *Cluster) Listed(t *StoredToken) credentialrpc.JoinToken {
 func (c *Cluster) Outdated(t *StoredToken, nodes []*Node, now time.Time) string {
 	expiring := t.FailedTTL > 0 && t.Expires.Sub(now) < t.Expires.Sub(t.Created)/10
 	if expiring && slices.ContainsFunc(nodes, func(n *Node) bool { return n.JoinTokenID == t.ID }) {
-		return "ephemeral nodes need it to return, and it is valid only until " + t.Expires.UTC().Format(time.RFC3339)
+		return "ephemeral nodes need it to return, and its expiry time is " + t.Expires.UTC().Format(time.RFC3339)
 	}
 	if t.Pin == "" || c.Restoring || !now.Before(t.Expires) || t.MaxUses > 0 && t.Uses >= t.MaxUses {
 		return ""
