@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
 
@@ -47,7 +49,7 @@ func (r *run) checkClients(via *process) *violation {
 				n.Disturbed = true
 			}
 		case n.Works() && r.model.Faultless():
-			err := eventually(relockTime, func() error { return lock(m) })
+			err := eventually(relockTime, func() error { return r.relock(m) })
 			if err == nil {
 				n.Locked()
 			}
@@ -72,9 +74,25 @@ func offersService(via *process, name story.Name) error {
 	return err
 }
 
-// lock acquires a new lock through a client agent, once its service is healthy.
-func lock(m *machine) error {
-	err := offersService(m.process, m.name)
+// notFailed returns an error while a server lists a client agent as failed. The leader takes 0.2 s to confirm a failure, so the catalog
+// can still be healthy when a block ends, although the failure is about to destroy the node's sessions.
+func (r *run) notFailed(name story.Name) error {
+	failed := func(m api.AgentMember) bool { return m.Name == string(name) && m.Status == agenttest.Failed }
+	for _, server := range r.working(func(n *model.Node) bool { return n.Name.MayVote() }) {
+		members, err := get[[]api.AgentMember](server, "agent/members")
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(members, failed) {
+			return fmt.Errorf("%s lists %s as failed", server.Name, name)
+		}
+	}
+	return nil
+}
+
+// relock acquires a new lock through a client agent, once it is alive and its service is healthy.
+func (r *run) relock(m *machine) error {
+	err := errors.Join(r.notFailed(m.name), offersService(m.process, m.name))
 	if err != nil {
 		return err
 	}
