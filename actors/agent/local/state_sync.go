@@ -82,17 +82,25 @@ func (w *write) tokenAdvice(node *wire.Node, secure bool, denial error) string {
 	case w.service != nil:
 		service = w.service.def.Service
 	}
-	if service == "" {
+	switch {
+	case service != "":
+		return "set token in the service definition to a token from `consul acl token create -service-identity=" + service + "`"
+	case len(w.checks) > 0:
+		return "set token in the check definition to " + nodeToken(node)
+	default:
 		return agentTokenAdvice(node, secure)
 	}
-	return "set token in the service definition to a token from `consul acl token create -service-identity=" + service + "`"
 }
 
 func agentTokenAdvice(node *wire.Node, secure bool) string {
 	if secure {
 		return "the cluster manages this agent's token; if this lasts, run `consul status`"
 	}
-	return "set acl.tokens.agent to a token from `consul acl token create -node-identity=" + node.Node + ":" + node.Datacenter + "`"
+	return "set acl.tokens.agent to " + nodeToken(node)
+}
+
+func nodeToken(node *wire.Node) string {
+	return "a token from `consul acl token create -node-identity=" + node.Node + ":" + node.Datacenter + "`"
 }
 
 // nodeSubject is the subject of the write that updates the node itself.

@@ -150,6 +150,20 @@ func TestSecureAgentIsNotToldToSetItsToken(t *testing.T) {
 	})
 }
 
+func TestRejectedNodeCheckNeedsItsOwnToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, func(cfg *Config) { cfg.Secure = true })
+		s.want(t, "at the start", "node")
+		s.setWriteError(func(string) error { return wire.RemoteError("rpc error making call: ACL not found") })
+		must(t, s, registerTTLCheck("", "c"))
+		s.want(t, "after the rejection")
+		want := "set token in the check definition to a token from `consul acl token create -node-identity=" + nodeName + ":dc1`"
+		if s.logs.FilterField(zap.String("remedy", want)).Len() == 0 {
+			t.Errorf("the log does not say which token the check needs: %v", s.logs.All())
+		}
+	})
+}
+
 // TestNameOfAnotherNodeWithoutNodeWrite checks that services are not written to another
 // node that has the same name, whatever the ACLs allow.
 func TestNameOfAnotherNodeWithoutNodeWrite(t *testing.T) {
