@@ -79,6 +79,8 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 		remedy = "create a token with `consul join-token create -server`"
 	case t.matches(r) && t.FailedTTL > 0 && r.CanReturn:
 		remedy = fmt.Sprintf("create a token with `consul join-token create -ephemeral -failed-ttl=%v`", t.FailedTTL)
+	case !t.matches(r) && r.CanReturn:
+		remedy += " (with -ephemeral for an ephemeral node)"
 	}
 	switch {
 	case err != nil:

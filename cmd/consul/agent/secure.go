@@ -36,7 +36,7 @@ func loadCredentials(rt *config.Runtime) (c *enroll.Credentials, err error) {
 		return nil, err
 	case c.Removed && !startsAgain(rt, c):
 		return nil, fmt.Errorf("the node %s was removed from its cluster; to join again, empty the data directory %s, "+
-			"and pass a new token from `consul join-token create` (with -server for a server) in -join-token-file", c.Node, rt.DataDir)
+			"and pass a token from `consul join-token create` (with -server or -ephemeral for such a node) in -join-token-file", c.Node, rt.DataDir)
 	case rt.Secure:
 		return c, nil
 	case c.Joined():
