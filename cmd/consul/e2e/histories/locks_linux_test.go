@@ -50,6 +50,7 @@ func (r *run) checkClients(via *process) *violation {
 			}
 		case n.Works() && r.model.Faultless():
 			err := eventually(relockTime, func() error { return r.relock(m) })
+			r.journal.note("new lock at %s: %v", n.Name, err)
 			if err == nil {
 				n.Locked()
 			}

@@ -2,6 +2,7 @@
 cluster: servers 1, clients 1
 block-gossip s1 from c1
 heal
+heal, wait 1s
 block-gossip c1 from s1
 heal
 heal, wait 1s
