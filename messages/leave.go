@@ -115,7 +115,7 @@ type HandOver struct {
 type LeavePeers struct {
 	Step   StepID
 	Budget time.Duration
-	Force  bool // remove it even if the quorum is lost
+	Force  bool // request the removal without polling the other voters
 }
 
 // LeavePool is the step that announces the leave to a gossip pool. Its members then

@@ -253,7 +253,7 @@ type GetRaftConfiguration struct {
 }
 
 // PutPeer adds a server to the peer set, or changes its address or its vote. Only the
-// leader can do this.
+// leader can do this. It changes a vote only if a quorum of the new peer set responds.
 //
 // From:  autopilot
 // To:    raft
@@ -263,7 +263,8 @@ type PutPeer struct {
 	Server RaftServer
 }
 
-// RemovePeer removes a server from the peer set. Only the leader can do this.
+// RemovePeer removes a server from the peer set. Only the leader can do this. It removes
+// a voter only if a quorum of the others responds.
 //
 // From:  autopilot, invoke, serverrpc
 // To:    raft

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -27,10 +28,9 @@ func mayReturn(m messages.Member) bool {
 
 // awaitsReturn reports whether a server was interrupted, and the peer set is too small without it.
 func awaitsReturn(self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
-	const tolerant = 3 // the fewest voters that tolerate a failure
 	own, _ := self.Server()
 	voters := messages.QuorumOf(peers, func(messages.RaftServer) bool { return true }).Voters()
-	return voters < max(tolerant, own.Expect) && slices.ContainsFunc(members, func(m messages.Member) bool {
+	return voters < peerset.Complete(own.Expect) && slices.ContainsFunc(members, func(m messages.Member) bool {
 		if m.Status != messages.MemberLeft || !mayReturn(m) {
 			return false
 		}

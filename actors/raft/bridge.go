@@ -70,6 +70,8 @@ type node struct {
 	inFlight atomic.Int64
 	bytes    atomic.Int64
 
+	changing chan struct{} // full during a change of the peer set
+
 	configuring sync.Mutex    // the library can only replace all its settings at once
 	trailing    atomic.Uint64 // raft_trailing_logs, as last reloaded
 
@@ -90,6 +92,7 @@ func newNode(cfg Config, notify func(any)) *node {
 		notify:        notify,
 		requests:      make(chan any, maxInFlight),
 		pending:       make(chan *pending, maxInFlight),
+		changing:      make(chan struct{}, 1),
 		observations:  make(chan raft.Observation, 1),
 		leaderChanges: make(chan bool, 8),
 		done:          make(chan struct{}),

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -48,35 +48,24 @@ func (n *node) announceLeave(ctx context.Context) error {
 	if n.leaving.Swap(true) || !votes(n.peers(), n.cfg.NodeID) {
 		return nil
 	}
-	rest := n.pollVoters(ctx).Without(n.cfg.NodeID)
-	if rest.Voters() == 0 || rest.Holds() { // the last voter keeps its peer set until it returns
+	staying, healthy := n.pollStaying(ctx)
+	rest, ok := peerset.Allows(staying, messages.RaftServer{ID: n.cfg.NodeID}, healthy)
+	if ok || rest.Voters() == 0 { // the last voter keeps its peer set until it returns
 		return nil
 	}
 	n.leaving.Store(false)
-	var down []string
-	for _, p := range rest.Down {
-		down = append(down, describePeer(p, n.cfg.poolView()))
-	}
 	return fmt.Errorf("leaving would cost the datacenter its quorum: %d of the %d other voters must be alive and healthy, and these are not: %s; "+
 		"bring them back first, or remove those that will not come back with \"consul force-leave NAME\"; or leave with -force",
-		rest.Size(), rest.Voters(), strings.Join(down, ", "))
+		rest.Size(), rest.Voters(), n.describePeers(rest.Down...))
 }
 
-// describePeer includes the node name if the pool knows it, because "consul force-leave" needs it.
-func describePeer(p messages.RaftServer, pool *messages.PoolView) string {
-	if pool != nil {
-		for _, m := range pool.Members {
-			if m.Tags["id"] == p.ID {
-				return fmt.Sprintf("%q (%s)", m.Name, p.Address)
-			}
-		}
-	}
-	return p.Address
-}
+const (
+	onlyVoterNote = "this is the only voter, so the peer set is kept for when it comes back"
+	noQuorumNote  = "the peer set is unchanged because the remaining live servers would not form a quorum"
+)
 
-const onlyVoterNote = "this is the only voter, so the peer set is kept for when it comes back"
-
-// leavePeers removes this server from the peer set, unless it is the only voter. Without Force, the remaining voters must have a quorum.
+// leavePeers removes this server from the peer set, unless it is the only voter or the remaining voters would have no quorum. With
+// Force, only the leader checks that.
 func (a *raftActor) leavePeers(ctx actor.Context, msg *messages.LeavePeers) {
 	n, reply := a.node, replyTo(ctx, msg.Step)
 	switch {
@@ -99,11 +88,14 @@ func (n *node) leave(msg *messages.LeavePeers) (note string, err error) {
 		n.leaving.Store(true)
 	}
 	if n.announceLeave(ctx) != nil {
-		return "the peer set is unchanged because the remaining live servers would not form a quorum", nil
+		return noQuorumNote, nil
 	}
 	for !n.soleVoter() {
 		err := n.removeSelf(ctx)
 		switch {
+		case errors.Is(err, peerset.ErrNoQuorum):
+			n.leaving.Store(false)
+			return noQuorumNote, nil
 		case errors.Is(err, messages.ErrRemovedLater):
 			n.forgetUnsharedCluster()
 			return err.Error(), nil
@@ -126,7 +118,7 @@ func (n *node) removeSelf(ctx context.Context) error {
 	if n.raft.State() == raft.Leader {
 		to, fit := n.successor(ctx)
 		if !fit || n.transferTo(to) != nil {
-			return writeError(n.raft.RemoveServer(raft.ServerID(n.cfg.NodeID), 0, changeBudget).Error())
+			return n.remove(n.cfg.NodeID)
 		}
 	}
 	if n.cfg.RemoveSelf == nil {

@@ -78,9 +78,15 @@ func (n *node) ask(ctx context.Context, p messages.RaftServer) report {
 	return report{stats, err}
 }
 
+// pollStaying polls the other voters. It returns the peer set without the servers that are leaving, and which others are healthy. It blocks.
+func (n *node) pollStaying(ctx context.Context) (staying []messages.RaftServer, healthy func(id string) bool) {
+	reports := n.poll(ctx, n.otherVoters())
+	staying = slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return reports[p.ID].leaving() })
+	return staying, func(id string) bool { return reports[id].healthy() }
+}
+
 // pollVoters implements messages.RaftStatus.PollVoters.
 func (n *node) pollVoters(ctx context.Context) messages.Quorum {
-	reports := n.poll(ctx, n.otherVoters())
-	staying := slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return reports[p.ID].leaving() })
-	return messages.QuorumOf(staying, func(p messages.RaftServer) bool { return reports[p.ID].healthy() })
+	staying, healthy := n.pollStaying(ctx)
+	return messages.QuorumOf(staying, func(p messages.RaftServer) bool { return healthy(p.ID) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/agentversion"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -168,14 +169,13 @@ func (v *view) addMember(m messages.Member) {
 // isReplaced reports whether the cluster is complete without a failed server: it runs under a new name, or the leader has removed it and
 // has enough voters. A secure cluster must still revoke its credentials. Servers without a vote are removed even without a replacement.
 func (v *view) isReplaced(s messages.Server) bool {
-	const tolerant = 3 // the fewest voters that tolerate a failure
 	switch pilot := v.autopilot; {
 	case pilot == nil || v.unenrolled != nil || v.hasServices == nil || v.hasServices(s.Name):
 		return false
 	case pilot.Servers[s.ID] != nil:
 		return serversByID(v.members)[s.ID].Status == messages.MemberAlive
 	default:
-		return !s.NonVoter && len(pilot.RedundancyZones) == 0 && pilot.Upgrade == nil && len(pilot.Voters) >= max(tolerant, s.Expect)
+		return !s.NonVoter && len(pilot.RedundancyZones) == 0 && pilot.Upgrade == nil && len(pilot.Voters) >= peerset.Complete(s.Expect)
 	}
 }
 

@@ -198,7 +198,6 @@ type Invoker struct {
 
 	confirmations *confirmations
 	lastReplies   *lastgood.Cache[replyKey, []byte]
-	removing      chan struct{} // see Removal
 
 	aloneSince atomic.Pointer[time.Time] // since when requests find no server to ask; nil: they find one
 	unblocked  atomic.Pointer[time.Time] // see noteResponse
@@ -217,7 +216,7 @@ func New(cfg Config) *Invoker {
 	if cfg.Rights == nil {
 		cfg.Rights = acl.Unrestricted
 	}
-	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), confirmations: newConfirmations(), lastReplies: newLastReplies(), removing: make(chan struct{}, 1)}
+	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), confirmations: newConfirmations(), lastReplies: newLastReplies()}
 	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
 	inv.agent = Agent{
 		Datacenter: cfg.Datacenter, Client: cfg.Client, ACL: cfg.ACL, View: cfg.View, Raft: cfg.Status, LAN: cfg.LAN,

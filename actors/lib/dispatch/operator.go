@@ -150,23 +150,9 @@ func removePeerByID(ctx context.Context, a Access, args *wire.RaftRemovePeerRequ
 
 // removePeer removes the server that fits from the peer set. missing is the error if there is none.
 func (inv *Invoker) removePeer(ctx context.Context, missing string, fits func(messages.RaftServer) bool) error {
-	removal, err := inv.BeginRemoval(ctx)
-	if err != nil {
-		return err
-	}
-	defer removal.End()
 	p, err := inv.peer(ctx, missing, fits)
 	if err != nil {
 		return err
-	}
-	if p.Voter {
-		state, err := inv.CheckServers(ctx, new(wire.DCSpecificRequest))
-		if err != nil {
-			return err
-		}
-		if err := removal.CheckQuorum(ctx, state, p); err != nil {
-			return err
-		}
 	}
 	_, err = ask.Do(ctx, inv.cfg.Raft, &messages.RemovePeer{ID: p.ID})
 	return err

@@ -31,9 +31,8 @@ type scriptedServer struct {
 	status    messages.Published[messages.RaftStatus]
 	routes    messages.Published[messages.Routes]
 	autopilot messages.Published[wire.AutopilotState]
-	terms     map[string]uint64 // of each server's last entry
-	asked     []string          // the requests to raft, and the calls to other servers
-	refusal   error             // the error of raft
+	asked     []string // the requests to raft, and the calls to other servers
+	refusal   error    // the error of raft
 }
 
 func newScriptedServer(t *testing.T) *scriptedServer {
@@ -74,7 +73,7 @@ func (c *scriptedServer) lead(healthy string) {
 		one := &wire.AutopilotServerState{
 			Server: wire.AutopilotServer{ID: id, Name: "s" + id, Address: "10.0.0." + string(rune('1'+i)) + ":8300", NodeStatus: "alive", Version: "1.19.2", RaftVersion: 3},
 			State:  wire.RaftVoter,
-			Stats:  wire.AutopilotServerStats{LastTerm: c.terms[id], LastIndex: uint64(100 + i)},
+			Stats:  wire.AutopilotServerStats{LastIndex: uint64(100 + i)},
 			Health: wire.AutopilotServerHealth{Healthy: strings.Contains(healthy, id)},
 		}
 		s.Servers[id] = one
@@ -97,7 +96,6 @@ func (c *scriptedServer) follow(call func(method string, args wire.Request, repl
 func TestRemovePeer(t *testing.T) {
 	tests := []struct {
 		name    string
-		healthy string // "" is abcd
 		byID    string
 		byAddr  string
 		refusal error
@@ -106,23 +104,17 @@ func TestRemovePeer(t *testing.T) {
 	}{
 		{name: "by_id", byID: "b", asked: "remove b"},
 		{name: "by_address", byAddr: "10.0.0.3:8300", asked: "remove c"},
-		{name: "without_a_vote", healthy: "ab", byID: "d", asked: "remove d"},
+		{name: "without_a_vote", byID: "d", asked: "remove d"},
 		{name: "unknown_id", byID: "x", err: `id "x" was not found in the Raft configuration`},
 		{name: "unknown_address", byAddr: "10.0.0.9:8300", err: `address "10.0.0.9:8300" was not found in the Raft configuration`},
 		{name: "no_id", err: `id "" was not found in the Raft configuration`},
-		{name: "a_failed_voter", healthy: "ab", byID: "c", asked: "remove c"},
-		{name: "a_voter_that_the_quorum_needs", healthy: "ab", byID: "b",
-			err: `without server "sb" (10.0.0.2:8300) only 1 of 2 voters would be healthy, too few to elect a leader; first restart or remove the failed ones: "sc" (10.0.0.3:8300)`},
 		{name: "raft_refuses", byID: "b", refusal: errors.New("no"), asked: "remove b", err: "no"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newScriptedServer(t)
-				if tt.healthy == "" {
-					tt.healthy = "abcd"
-				}
-				c.lead(tt.healthy)
+				c.lead("abcd")
 				c.refusal = tt.refusal
 				method := dispatch.RaftRemovePeerByID
 				if tt.byAddr != "" {
@@ -135,54 +127,6 @@ func TestRemovePeer(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestRemovePeerAfterAnElection(t *testing.T) {
-	for name, tt := range map[string]struct {
-		termOfC uint64 // the others are in term 3
-		later   string // the servers that are healthy after two seconds
-		removed bool
-	}{
-		"the follower catches up":       {2, "abc", true},
-		"the follower stays behind":     {2, "ab", false},
-		"only a non-voter recovers":     {2, "abd", false},
-		"the server itself fails":       {2, "a", false},
-		"no wait for a silent follower": {0, "abc", false},
-		"no wait without an election":   {3, "abc", false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newScriptedServer(t)
-				c.terms = map[string]uint64{"a": 3, "b": 3, "c": tt.termOfC}
-				c.lead("ab")
-				defer time.AfterFunc(2*time.Second, func() { c.lead(tt.later) }).Stop()
-				err := dispatch.Do(t.Context(), c.inv.As(anonymous), dispatch.RaftRemovePeerByID, &wire.RaftRemovePeerRequest{ID: "b"}, new(struct{}))
-				if refused := strings.Contains(text(err), "too few to elect"); refused == tt.removed || slices.Contains(c.asked, "remove b") != tt.removed {
-					t.Errorf("err = %v, raft was asked to %q; want a removal: %t", err, c.asked, tt.removed)
-				}
-			})
-		})
-	}
-}
-
-func TestQueuedRemovalsShareTheWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newScriptedServer(t)
-		c.terms = map[string]uint64{"a": 3, "b": 3, "c": 2}
-		c.lead("ab")
-		remove := func(id string) {
-			_ = dispatch.Do(t.Context(), c.inv.As(anonymous), dispatch.RaftRemovePeerByID, &wire.RaftRemovePeerRequest{ID: id}, new(struct{}))
-		}
-		for _, id := range []string{"b", "b", "b", "c"} {
-			go remove(id)
-			synctest.Wait()
-		}
-		time.Sleep(5 * time.Second)
-		synctest.Wait()
-		if !slices.Equal(c.asked, []string{"remove c"}) {
-			t.Errorf("raft was asked to %q, want only the removal of the failed server", c.asked)
-		}
-	})
 }
 
 func text(err error) string {

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
@@ -202,11 +204,6 @@ func hasOtherVoter(peers []messages.RaftServer, id string) bool {
 
 // removeServer takes a server out of the peer set. If it is the leader, its successor gets the request.
 func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) error {
-	removal, err := a.BeginRemoval(ctx)
-	if err != nil {
-		return err
-	}
-	defer removal.End()
 	status, id := a.Agent().Raft.Load(), node.NodeID
 	isNode := func(p messages.RaftServer) bool { return p.ID == id }
 	if !slices.ContainsFunc(status.Peers(), isNode) { // its node ID may have changed since it enrolled
@@ -214,27 +211,20 @@ func removeServer(ctx context.Context, a dispatch.Access, node *enroll.Node) err
 		id = member.Tags["id"]
 	}
 	peers := status.Peers()
-	i := slices.IndexFunc(peers, isNode)
-	if i < 0 {
+	if !slices.ContainsFunc(peers, isNode) {
 		return nil
 	}
 	if !hasOtherVoter(peers, id) {
 		return credentialrpc.Rejectf("%s is the only voting server; add a server first", node.Name)
 	}
-	health, err := a.CheckServers(ctx, new(wire.DCSpecificRequest))
-	if err != nil {
-		return err
+	raft := dispatch.Feature[Credentials](a).raft
+	if status.LeaderID == id && status.PollVoters(ctx).Without(id).Holds() { // it does not step down for a removal that would be rejected
+		_, err := ask.Do(ctx, raft, &messages.TransferLeadership{})
+		return cmp.Or(err, messages.ErrNotLeader)
 	}
-	if err := removal.CheckQuorum(ctx, health, peers[i]); err != nil {
+	_, err := ask.Do(ctx, raft, &messages.RemovePeer{ID: id})
+	if errors.Is(err, peerset.ErrNoQuorum) {
 		return credentialrpc.Rejectf("%v", err) // final, or a client's retry would remove the server whenever the others return
 	}
-	raft := dispatch.Feature[Credentials](a).raft
-	if status.LeaderID != id {
-		_, err := ask.Do(ctx, raft, &messages.RemovePeer{ID: id})
-		return err
-	}
-	if _, err := ask.Do(ctx, raft, &messages.TransferLeadership{}); err != nil {
-		return err
-	}
-	return messages.ErrNotLeader
+	return err
 }

@@ -81,10 +81,6 @@ const (
 	// formerVoterTTL is how long a former voter is remembered. The pool remembers
 	// failed members for as long.
 	formerVoterTTL = 72 * time.Hour
-	// minVoters is the least number of voters of a complete datacenter, because three
-	// survive the loss of one. With fewer, the datacenter is still forming. A failed
-	// voter is removed only if as many remain.
-	minVoters = 3
 )
 
 // defaults are the settings that apply until the replicated state has some.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -225,13 +226,13 @@ func (sim *simulation) applyChange(c change) {
 	switch {
 	case c.remove && target.up():
 		sim.fail("a live server is removed: %s", c.logLine)
-	case !c.remove && sim.voter(c.peer.ID) && !c.peer.Voter && (sim.conf.RedundancyZoneTag == "" || nextVoters < minVoters || c.peer.ID == sim.leader):
+	case !c.remove && sim.voter(c.peer.ID) && !c.peer.Voter && (sim.conf.RedundancyZoneTag == "" || nextVoters < peerset.MinVoters || c.peer.ID == sim.leader):
 		sim.fail("a voter loses its vote: %s", c.logLine)
 	case !c.remove && target.leavesNow:
 		sim.fail("a leaving server is added again: %s", c.logLine)
 	case nextUp <= nextVoters/2:
 		sim.fail("the quorum is lost: %d of %d voters are up after: %s", nextUp, nextVoters, c.logLine)
-	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(minVoters, int(sim.conf.MinQuorum)) || voters%2 != 0 && nextVoters != int(sim.conf.MinQuorum)):
+	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(peerset.MinVoters, int(sim.conf.MinQuorum)) || voters%2 != 0 && nextVoters != int(sim.conf.MinQuorum)):
 		sim.fail("one of %d voters is removed without a replacement: %s", voters, c.logLine)
 	case c.remove && nextUp-nextVoters/2 < up-voters/2:
 		sim.fail("a removal makes the peer set weaker: %s", c.logLine)
@@ -406,7 +407,7 @@ func (sim *simulation) checkFinalState() {
 			sim.fail("%s is at %s, the peer set has it at %s", srv.name, srv.addr, p.Address)
 		case !srv.up() && !p.Voter:
 			sim.fail("%s is not alive and was not removed", srv.id)
-		case srv.wiped && up >= max(minVoters, int(sim.conf.MinQuorum)) && sim.voter(srv.successor):
+		case srv.wiped && up >= max(peerset.MinVoters, int(sim.conf.MinQuorum)) && sim.voter(srv.successor):
 			sim.fail("%s has lost its data and still votes, beside its successor %s", srv.id, srv.successor)
 		}
 	}
@@ -415,7 +416,7 @@ func (sim *simulation) checkFinalState() {
 			sim.fail("%s is alive and not in the peer set", srv.name)
 		}
 	}
-	if dead := voters - up; dead > 0 && voters%2 == 0 && voters > max(minVoters, int(sim.conf.MinQuorum)) {
+	if dead := voters - up; dead > 0 && voters%2 == 0 && voters > max(peerset.MinVoters, int(sim.conf.MinQuorum)) {
 		sim.fail("%d of %d voters are dead and were not removed", dead, voters)
 	}
 	if sim.leader == "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -40,8 +41,16 @@ type change struct {
 // changes returns the changes that are due, the most urgent first. All are based on the
 // current peer set, so after one was made, the others must be computed again.
 func (s *situation) changes() []change {
-	return slices.Concat(s.removalsOfRevoked(), s.removalsOfLeft(), s.removalsOfReplaced(), s.addressChanges(), s.removalsOfFailed(),
-		s.additions(), s.promotions(), s.demotions())
+	return slices.DeleteFunc(slices.Concat(s.removalsOfRevoked(), s.removalsOfLeft(), s.removalsOfReplaced(), s.addressChanges(),
+		s.removalsOfFailed(), s.additions(), s.promotions(), s.demotions()), s.costsQuorum)
+}
+
+// costsQuorum reports whether a change must wait for voters that are silent or about to stop. The raft actor checks again when it appends
+// the change, because a server may have failed since.
+func (s *situation) costsQuorum(c change) bool {
+	c.peer.Voter = c.peer.Voter && !c.remove
+	_, ok := peerset.Allows(s.peers, c.peer, func(id string) bool { return s.silence(id) == 0 && !s.reports[id].leaving })
+	return !ok
 }
 
 // peerCondition says whether a server of the peer set is alive.
@@ -176,9 +185,9 @@ func (s *situation) removalsOfFailed() (all []change) {
 //
 // If the number of voters is even, as after a replacement has joined, the peer set survives as many failures with one voter less. If
 // one of three voters restarts, there are still three, however long the restart takes, and the server is still a voter when it comes
-// back (consul#8118). The healthy voters alone must be a quorum of those that remain. At least minVoters and min_quorum voters must remain.
+// back (consul#8118). At least three and min_quorum voters must remain.
 func (s *situation) isSurplus(p messages.RaftServer) bool {
-	return (s.quorum().Voters()%2 == 0 || s.keptForMinQuorum(p)) && s.canDoWithout(p, false)
+	return (s.quorum().Voters()%2 == 0 || s.keptForMinQuorum(p)) && s.quorum().Voters() > s.leastVoters()
 }
 
 // keptForMinQuorum reports whether an even min_quorum has postponed the removal of an absent voter. Its replacement makes the number of
@@ -267,7 +276,7 @@ func (s *situation) fastPromotionReason(id string) string {
 		return "it was a voter before"
 	case s.history.successors[id]:
 		return "it replaces a voter"
-	case s.quorum().Voters() < max(minVoters, s.expect):
+	case s.quorum().Voters() < peerset.Complete(s.expect):
 		return "the datacenter is forming"
 	case s.conf.RedundancyZoneTag != "" && slices.ContainsFunc(s.peers, s.isFailedVoter):
 		return "it replaces a failed voter"

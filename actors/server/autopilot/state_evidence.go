@@ -58,8 +58,7 @@ func (s *situation) verified(m poolServer) *poolServer {
 // consulIsLeaving reports whether a Consul server waits for its removal. It announces a leave only through gossip, and replicates until
 // it is removed.
 func (s *situation) consulIsLeaving(m poolServer) bool {
-	responds := func(p messages.RaftServer) bool { return s.silence(p.ID) == 0 }
-	return m.Consul && m.Status == messages.MemberLeft && s.reached(m.ID) && messages.QuorumOf(s.peers, responds).Without(m.ID).Holds()
+	return m.Consul && m.Status == messages.MemberLeft && s.reached(m.ID) && !s.costsQuorum(change{peer: messages.RaftServer{ID: m.ID}})
 }
 
 // silenceFunc is messages.RaftStatus.Silence.

@@ -9,16 +9,15 @@ import (
 // This file replaces servers that have lost their data directory. Such a server comes back with another node ID, at the old
 // address or under the old name. Its old ID never votes again, but it counts for the quorum until it is removed.
 
-// removalsOfReplaced removes servers whose place another server has taken. A voter is removed only if the live
-// voters are a quorum without it. They need not be healthy, because the removal makes no quorum harder to reach. One change is made
-// at a time, so several servers can lose their data one after the other.
+// removalsOfReplaced removes servers whose place another server has taken. One change is made at a time, so several
+// servers can lose their data one after the other.
 //
 // A returning server at a voter's address replaces nothing, so the voter loses only its address.
 func (s *situation) removalsOfReplaced() (all []change) {
 	live := messages.QuorumOf(s.peers, func(p messages.RaftServer) bool { return s.conditionOf(p.ID) == peerAlive })
 	for _, p := range s.peers {
 		by := s.successorOf(p)
-		if by == nil || p.Voter && !live.Without(p.ID).Holds() {
+		if by == nil {
 			continue
 		}
 		// Without a live quorum, only the removal can be committed.

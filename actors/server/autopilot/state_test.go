@@ -125,7 +125,12 @@ func (s setup) situation() *situation {
 	for id := range sit.pool.byID {
 		sit.reports[id] = stats{}
 	}
-	sit.silence = func(string) time.Duration { return s.missing }
+	sit.silence = func(id string) time.Duration {
+		if id == sit.self || sit.pool.byID[id].alive() {
+			return 0
+		}
+		return max(s.missing, time.Second)
+	}
 	for _, l := range s.formerVoters {
 		sit.history.voters[string([]rune{l, l})] = begin
 	}
@@ -195,6 +200,7 @@ func TestChanges(t *testing.T) {
 
 		// Servers that leave or fail.
 		{name: "left", setup: setup{peers: "a b c", members: with("ab", server("c", left))}, want: "!c"},
+		{name: "left_beside_a_dead_server", setup: setup{peers: "a b c", members: with("a", server("b", failed), server("c", left))}},
 		{name: "left_without_a_vote", setup: setup{peers: "a b-", members: with("a", server("b", left))}, want: "!b"},
 		{name: "left_of_two", setup: setup{peers: "a b", members: with("a", server("b", left))}, want: "!b"},
 		{name: "left_below_min_quorum", setup: setup{peers: "a b c", members: with("ab", server("c", left)), conf: atLeast(3)}, want: "!c"},
@@ -205,7 +211,7 @@ func TestChanges(t *testing.T) {
 		{name: "failed_of_two", setup: setup{peers: "a b", members: with("a", server("b", failed)), after: time.Hour}},
 		{name: "failed_and_replaced", setup: setup{peers: "a b c d", members: with("abd", server("c", failed))}, want: "!c"},
 		{name: "failed_and_replaced_without_cleanup", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), conf: noCleanup}},
-		{name: "failed_and_replaced_by_one_that_is_not_healthy", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), unhealthy: "bd"}},
+		{name: "failed_while_the_others_lag", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), unhealthy: "bd"}, want: "!c"},
 		{name: "failed_and_replaced_below_min_quorum", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), conf: atLeast(4)}},
 		{name: "replaced_by_one_without_a_vote_yet", setup: setup{peers: "a b c d-", members: with("abd", server("c", failed))}},
 		{name: "two_failed_one_replaced", setup: setup{peers: "a b c d e f", members: with("abcf", server("d", failed), server("e", failed))}, want: "!d"},

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/actor-consul/consul/actors/lib/peerset"
 )
 
 // migrates reports whether servers of a new version replace the others together. The operator says so with
@@ -28,7 +30,7 @@ func (s *situation) newestVersion(all []candidate) (newest string) {
 
 // candidatesByVersion returns the candidates that may vote during an upgrade: the newest servers alone once there are as
 // many of them as voters of other versions, and until then the others and those of the newest that vote already. If
-// fewer than minVoters would vote, the servers of other versions keep their votes or get them back.
+// fewer than peerset.MinVoters would vote, the servers of other versions keep their votes or get them back.
 func (s *situation) candidatesByVersion(all []candidate) []candidate {
 	if !s.migrates() {
 		return all
@@ -52,9 +54,9 @@ func (s *situation) candidatesByVersion(all []candidate) []candidate {
 		}
 	}
 	switch ready := len(s.oneForEachZone(newer)); {
-	case others == 0 && ready < minVoters:
+	case others == 0 && ready < peerset.MinVoters:
 		return all
-	case ready >= max(others, min(minVoters, voters)):
+	case ready >= max(others, min(peerset.MinVoters, voters)):
 		return newer
 	default:
 		return before

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -125,7 +126,7 @@ func (s *situation) demotions() (all []change) {
 		case !p.Voter || wanted[p.ID] || !complete && !replica || replica && !s.reached(p.ID):
 		case p.ID == s.self:
 			leaderStays = false
-		case s.canDoWithout(p, replica):
+		case replica || s.quorum().Voters() > s.leastVoters():
 			p.Voter = false
 			all = append(all, change{peer: p, logLine: fmt.Sprintf("demoting %s to non-voter: %s", s.describe(p), s.demotionReason(p.ID))})
 		}
@@ -147,14 +148,8 @@ func (s *situation) demotionReason(id string) string {
 	}
 }
 
-// canDoWithout reports whether the others still have a quorum when a voter loses its vote. At least minVoters and
-// min_quorum voters must remain, unless the configuration of the server itself says that it does not vote.
-func (s *situation) canDoWithout(p messages.RaftServer, replica bool) bool {
-	rest := s.quorum().Without(p.ID)
-	return rest.Holds() && (replica || rest.Voters() >= s.leastVoters())
-}
-
-func (s *situation) leastVoters() int { return max(minVoters, int(s.conf.MinQuorum)) }
+// leastVoters returns how many voters autopilot keeps. Only a read replica's own configuration overrides that.
+func (s *situation) leastVoters() int { return max(peerset.MinVoters, int(s.conf.MinQuorum)) }
 
 // handOvers gives the leadership to one of the servers that should vote.
 func (s *situation) handOvers(wanted map[string]bool) []change {

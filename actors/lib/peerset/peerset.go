@@ -1,0 +1,32 @@
+// Package peerset has the rules for the voters of a Raft peer set. It is pure.
+package peerset
+
+import (
+	"slices"
+
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// MinVoters is the smallest number of voters that tolerates a failure.
+const MinVoters = 3
+
+// ErrNoQuorum is part of a leader's error for a change that Allows rejects.
+var ErrNoQuorum = wire.NewErrorAfter(`with(out)? server "" .* voters would be healthy, `, "too few to elect a leader")
+
+// Complete returns how many voters a datacenter has at least once it has formed. expect is bootstrap_expect.
+func Complete(expect int) int { return max(MinVoters, expect) }
+
+// Allows reports whether a leader may change one server of the peer set, and returns the voters after the change. changed is the
+// server's new entry. It has no vote if the server is removed.
+//
+// Raft obeys a new peer set as soon as it is appended, and the leader cannot take it back. If the entry cannot be committed, the leader
+// needs voters that are down, and its longer log keeps it from voting for a server that returns. The voters that respond must therefore
+// be a quorum of the new peer set. A change that keeps the voters cannot do that harm.
+func Allows(peers []messages.RaftServer, changed messages.RaftServer, responds func(id string) bool) (next messages.Quorum, ok bool) {
+	isChanged := func(p messages.RaftServer) bool { return p.ID == changed.ID }
+	voted := slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && isChanged(p) })
+	after := append(slices.DeleteFunc(slices.Clone(peers), isChanged), changed)
+	next = messages.QuorumOf(after, func(p messages.RaftServer) bool { return responds(p.ID) })
+	return next, voted == changed.Voter || next.Holds()
+}
