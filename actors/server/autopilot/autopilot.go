@@ -16,10 +16,9 @@
 //     is still forming, it gets its vote as soon as it is healthy.
 //   - Gossip only suggests. A server that responds to Raft is alive, and its own report on
 //     port 8300 gives its name, address and role (state_evidence.go).
-//   - A server that has left is removed at once. A voter that has failed is removed only from
-//     an even number of voters, so that no server of three or five loses its vote by a restart. Promotions
-//     wait for such a removal. If an even min_quorum prevents it, it follows the next promotion.
-//     With cleanup_dead_servers = false failed servers are not removed.
+//   - A server that has left is removed at once. With cleanup_dead_servers, so is a failed one, unless it is one of an odd number of
+//     voters. That one must stay silent for 30 seconds, and bootstrap_expect voters must remain. Three and min_quorum always remain.
+//   - The voters change only if a quorum of the new peer set responds (peerset.Allows).
 //   - A server that comes back without its data, and so with another ID, replaces its old self
 //     at once. A former server that returns at a failed voter's address does not replace it.
 //   - A secure cluster adds only enrolled servers, and removes servers with revoked credentials.
@@ -33,10 +32,9 @@
 //     server of this one, because its log is a different one.
 //
 // The library hashicorp/raft-autopilot is not used, but its states and terms are. It
-// removes a failed voter while a majority remains, without waiting for a replacement, and
-// it makes a server that comes back wait for the stabilization time. So a rolling restart
-// loses the quorum (consul#8118). It also has goroutines and locks of its own, where an
-// actor has a mailbox.
+// removes one of three voters as soon as it has failed, and it makes a server that comes
+// back wait for the stabilization time. So a rolling restart loses the quorum (consul#8118).
+// It also has goroutines and locks of its own, where an actor has a mailbox.
 //
 // The published state can be two seconds old. A CheckServers request waits for a new poll
 // instead, so that a server that has just stopped is never reported as healthy.

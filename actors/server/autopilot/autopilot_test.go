@@ -38,6 +38,8 @@ type harness struct {
 	state     messages.Published[wire.AutopilotState]
 	waiting   atomic.Int64 // polls that wait for a slow server
 
+	poolChanged atomic.Pointer[time.Time]
+
 	mu      sync.Mutex
 	peers   []messages.RaftServer
 	changes []string         // the changes that raft was asked for, in the format of formatChanges
@@ -146,7 +148,7 @@ func (s *harness) silence(id string) time.Duration {
 	if slices.ContainsFunc(s.lan.Load().Members, func(m messages.Member) bool { return m.Tags["id"] == id && m.Status == alive }) {
 		return 0
 	}
-	return time.Second
+	return time.Second + time.Since(*s.poolChanged.Load())
 }
 
 // set changes what raft and the other servers do.
@@ -162,7 +164,10 @@ func (s *harness) timesAsked() int {
 	return s.asked
 }
 
-func (s *harness) members(all ...messages.Member) { s.lan.Publish(&messages.PoolView{Members: all}) }
+func (s *harness) members(all ...messages.Member) {
+	s.poolChanged.Store(new(time.Now()))
+	s.lan.Publish(&messages.PoolView{Members: all})
+}
 
 // membersChanged sends the actor a change of the pool, as gossip does.
 func (s *harness) membersChanged(c messages.MembershipChange, m ...messages.Member) {

@@ -73,7 +73,8 @@ const (
 	// check shows whether the change was made.
 	changeTimeout = 30 * time.Second
 
-	// silenceGrace is how long a server of the peer set may be silent before it counts as failed, if gossip does not say so.
+	// silenceGrace is how long a server of the peer set may be silent before it counts as failed, if gossip does not say so. It is
+	// also how long a failed voter stays in an odd number of voters.
 	silenceGrace = 30 * time.Second
 	// readdDelay is how long a server stays out of the peer set after an operator has
 	// removed it, or after it has removed itself in order to leave.

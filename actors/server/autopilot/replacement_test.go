@@ -45,9 +45,9 @@ func TestReplacementAtMinQuorum(t *testing.T) {
 		"two_replaced":             {"a b c d e f", 6, []poolStep{{with("acefg", b, d), "g- g !b"}, {with("acefgh", b, d), "h- h !d"}}},
 		"odd_min_quorum":           {"a b c d e", 5, []poolStep{{with("abcef", d), "f- f !d"}}},
 		"below_min_quorum":         {"a b d", 4, []poolStep{{with("abc", d), "c- c"}, {with("abce", d), "e- e !d"}}},
-		"one_of_five_restarts":     {"a b c d e", 4, []poolStep{{with("abce", d), ""}, {live("abcde"), ""}}},
-		"two_of_five_one_replaced": {"a b c d e", 4, []poolStep{{with("acef", b, d), "f- f !b"}}},
-		"fails_again_after_growth": {"a b c d", 4, []poolStep{{with("abc", d), ""}, {live("abcde"), "e- e"}, {with("abce", d), ""}}},
+		"one_of_five_restarts":     {"a b c d e", 4, []poolStep{{with("abce", d), "!d"}, {live("abcde"), "d- d"}}},
+		"two_of_five_one_replaced": {"a b c d e", 4, []poolStep{{with("acef", b, d), "f- f !b !d"}}},
+		"fails_again_after_growth": {"a b c d", 4, []poolStep{{with("abc", d), ""}, {live("abcde"), "e- e"}, {with("abce", d), "!d"}}},
 	} {
 		t.Run(name, func(t *testing.T) { playSteps(t, tt.peers, tt.minQuorum, tt.steps) })
 	}

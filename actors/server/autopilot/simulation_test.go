@@ -232,8 +232,8 @@ func (sim *simulation) applyChange(c change) {
 		sim.fail("a leaving server is added again: %s", c.logLine)
 	case nextUp <= nextVoters/2:
 		sim.fail("the quorum is lost: %d of %d voters are up after: %s", nextUp, nextVoters, c.logLine)
-	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(peerset.MinVoters, int(sim.conf.MinQuorum)) || voters%2 != 0 && nextVoters != int(sim.conf.MinQuorum)):
-		sim.fail("one of %d voters is removed without a replacement: %s", voters, c.logLine)
+	case c.remove && nextVoters < voters && target.status != left && !target.wiped && (nextVoters < max(peerset.MinVoters, int(sim.conf.MinQuorum)) || voters%2 != 0 && sim.now.Sub(target.lastUp) < silenceGrace):
+		sim.fail("one of %d voters is removed too early: %s", voters, c.logLine)
 	case c.remove && nextUp-nextVoters/2 < up-voters/2:
 		sim.fail("a removal makes the peer set weaker: %s", c.logLine)
 	}
@@ -416,7 +416,7 @@ func (sim *simulation) checkFinalState() {
 			sim.fail("%s is alive and not in the peer set", srv.name)
 		}
 	}
-	if dead := voters - up; dead > 0 && voters%2 == 0 && voters > max(peerset.MinVoters, int(sim.conf.MinQuorum)) {
+	if dead := voters - up; dead > 0 && voters > max(peerset.MinVoters, int(sim.conf.MinQuorum)) {
 		sim.fail("%d of %d voters are dead and were not removed", dead, voters)
 	}
 	if sim.leader == "" {
@@ -455,12 +455,12 @@ func TestRandomEventsInZones(t *testing.T) {
 	}
 }
 
-// TestRollingRestart plays consul#8118: the servers restart one after the other, with
-// less than server_stabilization_time between. A majority is always up, so there must
+// TestRollingRestart plays consul#8118: the servers restart one after the other, quickly or
+// slowly, with less than server_stabilization_time between. A majority is always up, so there must
 // always be a leader, and each server must get its vote back soon.
 func TestRollingRestart(t *testing.T) {
 	for _, servers := range []int{3, 4, 5} {
-		for _, way := range []string{"killed", "left", "moved"} {
+		for _, way := range []string{"killed", "left", "moved", "slow"} {
 			t.Run(fmt.Sprintf("%d_servers_%s", servers, way), func(t *testing.T) {
 				sim := newSimulation(t, 1, servers)
 				for range 3 {
@@ -471,6 +471,9 @@ func TestRollingRestart(t *testing.T) {
 							sim.crash(srv)
 						}
 						sim.run(4 * time.Second)
+						if way == "slow" {
+							sim.run(2 * silenceGrace)
+						}
 						if way == "moved" {
 							srv.addr = sim.freeAddr()
 						}

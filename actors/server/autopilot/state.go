@@ -181,20 +181,15 @@ func (s *situation) removalsOfFailed() (all []change) {
 	return all
 }
 
-// isSurplus reports whether the peer set can do without a failed voter.
+// isSurplus reports whether the peer set can do without a failed voter. Its removal never lowers the failure tolerance, but it cannot
+// help when it returns until a leader has added it again.
 //
-// If the number of voters is even, as after a replacement has joined, the peer set survives as many failures with one voter less. If
-// one of three voters restarts, there are still three, however long the restart takes, and the server is still a voter when it comes
-// back (consul#8118). At least three and min_quorum voters must remain.
+// If the number of voters is even, as after a replacement has joined, the removal lowers the quorum, so it does not wait. Otherwise the
+// voter must have stayed silent, and a complete datacenter must remain. If one of three voters restarts, it is still a voter when it
+// comes back, however long that takes (consul#8118).
 func (s *situation) isSurplus(p messages.RaftServer) bool {
-	return (s.quorum().Voters()%2 == 0 || s.keptForMinQuorum(p)) && s.quorum().Voters() > s.leastVoters()
-}
-
-// keptForMinQuorum reports whether an even min_quorum has postponed the removal of an absent voter. Its replacement makes the number of
-// voters odd, so it would otherwise stay forever.
-func (s *situation) keptForMinQuorum(p messages.RaftServer) bool {
-	fewest, absent := s.history.fewestVoters[p.ID]
-	return absent && s.leastVoters()%2 == 0 && fewest <= s.leastVoters()
+	voters := s.quorum().Voters()
+	return voters > s.leastVoters() && (voters%2 == 0 || voters > s.expect && s.silence(p.ID) >= silenceGrace)
 }
 
 // quorum counts the healthy voters as working.
@@ -228,9 +223,6 @@ func (s *situation) hasMoved(p messages.RaftServer) bool {
 
 // promotions gives a vote to the servers that may get one now.
 func (s *situation) promotions() (all []change) {
-	if slices.ContainsFunc(s.peers, s.awaitsRemoval) {
-		return nil
-	}
 	wanted := s.wantedVoters()
 	for _, p := range s.peers {
 		m := s.pool.byID[p.ID]
@@ -243,12 +235,6 @@ func (s *situation) promotions() (all []change) {
 		}
 	}
 	return all
-}
-
-// awaitsRemoval reports whether removalsOfFailed will remove a voter that gossip has forgotten, unless it responds within
-// silenceGrace. A promotion would make the number of voters odd, and the voter would stay forever.
-func (s *situation) awaitsRemoval(p messages.RaftServer) bool {
-	return s.conf.CleanupDeadServers && p.Voter && s.pool.byID[p.ID] == nil && s.isSurplus(p)
 }
 
 // promotable reports whether a server of the peer set can become a voter, now or later.

@@ -1,7 +1,6 @@
 package autopilot
 
 import (
-	"cmp"
 	"maps"
 	"time"
 
@@ -18,8 +17,6 @@ type history struct {
 
 	names      map[string]string // the names that the servers of the peer set had in the pool
 	successors map[string]bool   // the live servers that have taken the place of a voter
-
-	fewestVoters map[string]int // for each absent voter, the lowest number of voters since it was last alive
 }
 
 func newHistory() *history {
@@ -73,16 +70,7 @@ func (h *history) observe(peers []messages.RaftServer, pool poolServers, now tim
 	}
 	maps.DeleteFunc(h.successors, func(id string, _ bool) bool { return !pool.byID[id].alive() })
 	h.livePeers, h.names = livePeers, names
-	h.observeAbsences(messages.QuorumOf(peers, func(p messages.RaftServer) bool { return livePeers[p.ID] }))
 	return removed
-}
-
-func (h *history) observeAbsences(live messages.Quorum) {
-	fewest := map[string]int{}
-	for _, p := range live.Down {
-		fewest[p.ID] = min(live.Voters(), cmp.Or(h.fewestVoters[p.ID], live.Voters()))
-	}
-	h.fewestVoters = fewest
 }
 
 // recordChange records a change that autopilot has made since the last check.

@@ -170,6 +170,7 @@ func TestChanges(t *testing.T) {
 	atLeast := func(n uint) func(*wire.AutopilotConfig) {
 		return func(c *wire.AutopilotConfig) { c.MinQuorum = n }
 	}
+	oneOfFiveFailed := with("abcd", server("e", failed))
 	tests := []struct {
 		name string
 		setup
@@ -206,9 +207,14 @@ func TestChanges(t *testing.T) {
 		{name: "left_below_min_quorum", setup: setup{peers: "a b c", members: with("ab", server("c", left)), conf: atLeast(3)}, want: "!c"},
 		{name: "left_without_cleanup", setup: setup{peers: "a b c", members: with("ab", server("c", left)), conf: noCleanup}, want: "!c"},
 		{name: "leaving", setup: setup{peers: "a b c", members: with("ab", server("c", leaving))}},
-		{name: "failed_of_three", setup: setup{peers: "a b c", members: with("ab", server("c", failed)), after: time.Hour}},
-		{name: "failed_of_five", setup: setup{peers: "a b c d e", members: with("abcd", server("e", failed)), after: time.Hour}},
-		{name: "failed_of_two", setup: setup{peers: "a b", members: with("a", server("b", failed)), after: time.Hour}},
+		{name: "failed_of_three", setup: setup{peers: "a b c", members: with("ab", server("c", failed)), missing: time.Hour}},
+		{name: "just_failed_of_five", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: silenceGrace - 1}},
+		{name: "failed_of_five", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: silenceGrace, expect: 3}, want: "!e"},
+		{name: "failed_of_five_expected", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, expect: 5}},
+		{name: "failed_of_five_at_min_quorum", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, conf: atLeast(5)}},
+		{name: "failed_of_five_without_cleanup", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, conf: noCleanup}},
+		{name: "failed_of_two", setup: setup{peers: "a b", members: with("a", server("b", failed)), missing: time.Hour}},
+		{name: "failed_and_replaced_below_bootstrap_expect", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), expect: 5}, want: "!c"},
 		{name: "failed_and_replaced", setup: setup{peers: "a b c d", members: with("abd", server("c", failed))}, want: "!c"},
 		{name: "failed_and_replaced_without_cleanup", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), conf: noCleanup}},
 		{name: "failed_while_the_others_lag", setup: setup{peers: "a b c d", members: with("abd", server("c", failed)), unhealthy: "bd"}, want: "!c"},
@@ -220,12 +226,7 @@ func TestChanges(t *testing.T) {
 		{name: "failed_without_a_vote_nor_cleanup", setup: setup{peers: "a b c d-", members: with("abc", server("d", failed)), conf: noCleanup}},
 		{name: "just_missing", setup: setup{peers: "a b c d", members: live("abd"), missing: silenceGrace - 1}},
 		{name: "missing_for_long", setup: setup{peers: "a b c d", members: live("abd"), missing: silenceGrace}, want: "!c"},
-		{name: "missing_one_goes_before_a_promotion", setup: setup{peers: "a b c d e-", members: live("abde"), after: time.Minute}},
-		{name: "missing_for_long_before_a_promotion", setup: setup{peers: "a b c d e-", members: live("abde"), after: time.Minute, missing: silenceGrace}, want: "!c"},
-		{name: "missing_of_three_delays_no_promotion", setup: setup{peers: "a b c e-", members: live("abe"), after: time.Minute}, want: "e"},
-		{name: "missing_non_voter_delays_no_promotion", setup: setup{peers: "a b c d e- f-", members: live("abcde"), after: time.Minute}, want: "e"},
-		{name: "missing_without_cleanup_delays_no_promotion", setup: setup{peers: "a b c d e-", members: live("abde"), after: time.Minute, conf: noCleanup}, want: "e"},
-		{name: "missing_at_min_quorum_delays_no_promotion", setup: setup{peers: "a b c d e-", members: live("abde"), after: time.Minute, conf: atLeast(4)}, want: "e"},
+		{name: "missing_delays_no_promotion", setup: setup{peers: "a b c d e-", members: live("abde"), after: time.Minute}, want: "e"},
 		{name: "restarting_delays_no_promotion", setup: setup{peers: "a b c d e-", members: with("abde", server("c", leaving)), formerVoters: "e"}, want: "e"},
 		{name: "the_leader_is_never_removed", setup: setup{peers: "a b c d", members: with("bcd", server("a", left))}},
 
@@ -283,6 +284,8 @@ func TestChangesOneByOne(t *testing.T) {
 		{name: "five_form", setup: setup{peers: "a", members: live("abcde"), expect: 5}, steps: "b- c- d- e- b c d e", want: "a b c d e"},
 		{name: "two_replace_two", setup: setup{peers: "a b c d e f- g-", members: with("abcfg", server("d", failed), server("e", failed)), after: time.Minute},
 			steps: "f !d g !e", want: "a b c f g"},
+		{name: "five_shrink_to_three", setup: setup{peers: "a b c d e", members: live("abc"), missing: silenceGrace, expect: 3}, steps: "!d !e", want: "a b c"},
+		{name: "seven_shrink_to_five", setup: setup{peers: "a b c d e f g", members: live("abcd"), missing: silenceGrace, expect: 5}, steps: "!e !f", want: "a b c d g"},
 		{name: "all_change_places", setup: setup{peers: "a@b b@c c@a", members: live("abc")}, steps: "c@? a b c", want: "a b c"},
 		{name: "new_id_at_an_old_address", setup: setup{peers: "a b c", members: with("ab", server("d", alive, atAddressOf("c"))), missing: time.Minute, after: time.Minute},
 			steps: "!c d@c- d@c", want: "a b d@c"},
