@@ -26,19 +26,6 @@ func mayReturn(m messages.Member) bool {
 	return m.Status == messages.MemberFailed || m.Status != messages.MemberAlive && m.Tags[messages.ReturnsTag] != ""
 }
 
-// awaitsReturn reports whether a server was interrupted, and the peer set is too small without it.
-func awaitsReturn(self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
-	own, _ := self.Server()
-	voters := messages.QuorumOf(peers, func(messages.RaftServer) bool { return true }).Voters()
-	return voters < peerset.Complete(own.Expect) && slices.ContainsFunc(members, func(m messages.Member) bool {
-		if m.Status != messages.MemberLeft || !mayReturn(m) {
-			return false
-		}
-		other, _ := m.Server()
-		return !own.Bootstrap || !other.Bootstrap // a single server does not wait for its predecessor
-	})
-}
-
 // lacksServers reports whether the agent self needs more servers than the pool has. peers is the result of Config.RaftPeers.
 func lacksServers(pool messages.Pool, self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
 	served, alive := map[string]bool{}, map[string]bool{} // by datacenter, and by node ID
@@ -53,7 +40,7 @@ func lacksServers(pool messages.Pool, self messages.Member, members []messages.M
 		return len(served) < 2 || slices.Contains(slices.Collect(maps.Values(served)), false)
 	case isServer(self):
 		return len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return !alive[p.ID] }) ||
-			awaitsReturn(self, members, peers)
+			peerset.AwaitsReturn(self, members, peers)
 	default:
 		return !served[self.Tags["dc"]]
 	}

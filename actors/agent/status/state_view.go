@@ -22,8 +22,8 @@ type view struct {
 	now              time.Time
 	self, datacenter string
 	own              []statusrpc.Condition
-	members          []messages.Member // sorted by name
-	failedSince      map[string]time.Time
+	members          []messages.Member  // sorted by name
+	failures         map[string]failure // by member name
 	routes           *messages.Routes
 	backups          backups
 	serversSilent    bool
@@ -37,7 +37,14 @@ type view struct {
 	hasServices func(string) bool     // reports whether a node has any service but consul; nil except on the leader
 	unenrolled  func(string) bool     // nil except on a secure server
 
-	result statusrpc.Snapshot
+	liveIDs map[string]bool // the node IDs of the live members
+	result  statusrpc.Snapshot
+}
+
+// failure is the moment at which gossip marked a member as failed.
+type failure struct {
+	at     time.Time
+	voters int // in the peer set at that time
 }
 
 type raftView struct {
@@ -118,6 +125,12 @@ func (v *view) failedAt(address string) (name string) {
 func (v *view) addMembers() {
 	status, versions := &v.result.Status, map[string]int{}
 	v.add(v.self, v.own...)
+	v.liveIDs = map[string]bool{}
+	for _, m := range v.members {
+		if id := m.Tags["id"]; id != "" && m.Status == messages.MemberAlive {
+			v.liveIDs[id] = true
+		}
+	}
 	for _, m := range v.members {
 		if m.Status == messages.MemberLeft {
 			continue
@@ -144,19 +157,19 @@ func (v *view) addMember(m messages.Member) {
 		if slices.ContainsFunc(v.own, func(c statusrpc.Condition) bool { return c.Cause == condition.GossipBlocked }) {
 			return // every member looks failed from here
 		}
+		if v.isReplaced(m) {
+			return
+		}
 		cause := condition.AgentFailed
 		if s, server := m.Server(); server {
-			if v.isReplaced(s) {
-				return
-			}
 			cause = condition.ServerFailed
-			if v.replicates(s.ID) && v.now.Sub(v.failedSince[m.Name]) >= condition.Lookup(condition.GossipBlocked).After {
+			if v.replicates(s.ID) && v.now.Sub(v.failures[m.Name].at) >= condition.Lookup(condition.GossipBlocked).After {
 				cause = condition.GossipBlocked
 			}
 		} else if m.Tags[enroll.EphemeralTag] != "" {
 			cause = condition.EphemeralFailed
 		}
-		v.add(m.Name, statusrpc.Condition{Cause: cause, Detail: "no gossip from " + m.Addr.String(), Since: v.failedSince[m.Name]})
+		v.add(m.Name, statusrpc.Condition{Cause: cause, Detail: "no gossip from " + m.Addr.String(), Since: v.failures[m.Name].at})
 		return
 	}
 	for _, c := range decodeTag(m.Tags[tagName]) {
@@ -166,16 +179,19 @@ func (v *view) addMember(m messages.Member) {
 	}
 }
 
-// isReplaced reports whether the cluster is complete without a failed server: it runs under a new name, or the leader has removed it and
-// has enough voters. A secure cluster must still revoke its credentials. Servers without a vote are removed even without a replacement.
-func (v *view) isReplaced(s messages.Server) bool {
+// isReplaced reports whether the cluster is complete without a failed member: it runs under a new name, or it was a voter, and the leader
+// has removed it without tolerating fewer failures than before. A secure cluster must still revoke its credentials. Servers without a vote
+// are removed even without a replacement.
+func (v *view) isReplaced(m messages.Member) bool {
+	s, server := m.Server()
 	switch pilot := v.autopilot; {
-	case pilot == nil || v.unenrolled != nil || v.hasServices == nil || v.hasServices(s.Name):
+	case pilot == nil || v.unenrolled != nil || v.hasServices == nil || v.hasServices(m.Name):
 		return false
-	case pilot.Servers[s.ID] != nil:
-		return serversByID(v.members)[s.ID].Status == messages.MemberAlive
+	case !server || pilot.Servers[s.ID] != nil:
+		return v.liveIDs[m.Tags["id"]]
 	default:
-		return !s.NonVoter && len(pilot.RedundancyZones) == 0 && pilot.Upgrade == nil && len(pilot.Voters) >= peerset.Complete(s.Expect)
+		before := (v.failures[m.Name].voters - 1) | 1 // an even number tolerates no more failures than one less
+		return !s.NonVoter && len(pilot.RedundancyZones) == 0 && pilot.Upgrade == nil && len(pilot.Voters) >= max(before, peerset.Complete(s.Expect))
 	}
 }
 
@@ -267,10 +283,17 @@ func (v *view) addTolerance() {
 	}
 	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool { return !disabled[p.ID] })
 	status.FailureTolerance = new(messages.QuorumOf(peers, func(p messages.RaftServer) bool { return working[p.ID] }).Tolerance())
-	if q.Voters() > 1 && q.Tolerance() == 0 {
+	if q.Tolerance() == 0 && (q.Voters() > 1 || v.expectsOtherVoters()) {
 		detail := fmt.Sprintf("%d of %d voters work, and the quorum is %d", len(q.Working), q.Voters(), q.Size())
 		v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: detail})
 	}
+}
+
+// expectsOtherVoters tells the last server of a cluster from a server that is meant to run alone.
+func (v *view) expectsOtherVoters() bool {
+	self, _ := (&messages.PoolView{Members: v.members}).Member(v.self)
+	own, _ := self.Server()
+	return own.Expect > 1 || peerset.AwaitsReturn(self, v.members, v.raft.peers)
 }
 
 // addCoverage keeps a partial view from looking healthy.

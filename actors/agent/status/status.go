@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -73,7 +74,7 @@ func New(cfg Config) actor.Producer {
 	return func() actor.Actor {
 		return &statusActor{
 			cfg: cfg, log: cfg.Logger.Named("agent"),
-			sender: sender{server: cfg.Server, jitter: rand.Float64()}, failedSince: map[string]time.Time{},
+			sender: sender{server: cfg.Server, jitter: rand.Float64()}, failures: map[string]failure{},
 		}
 	}
 }
@@ -83,11 +84,11 @@ type statusActor struct {
 	log   *zap.Logger
 	timer *time.Timer
 
-	sender      sender
-	reports     *reports // nil unless this server leads
-	failedSince map[string]time.Time
-	backups     backups
-	metricAt    time.Time // zero while the metric is withdrawn
+	sender   sender
+	reports  *reports           // nil unless this server leads
+	failures map[string]failure // by member name
+	backups  backups
+	metricAt time.Time // zero while the metric is withdrawn
 }
 
 // An instance ignores the messages that its predecessor has sent to itself.
@@ -154,7 +155,7 @@ func (a *statusActor) own() []statusrpc.Condition {
 
 func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 	a.timer.Reset(tick.Align(tickInterval))
-	if raft := a.cfg.Raft.Load(); len(a.failedSince) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.pool().Members, raft.Peers()) {
+	if raft := a.cfg.Raft.Load(); len(a.failures) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.pool().Members, raft.Peers()) {
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.GossipBlocked}, 2*tickInterval)
 	}
 	if own := a.own(); a.sender.begin(own, len(a.pool().Members), now) {
@@ -232,11 +233,15 @@ func (a *statusActor) membersChanged(msg *messages.MembersChanged, now time.Time
 	if msg.Pool != messages.LAN {
 		return
 	}
+	failed := failure{at: now}
+	if raft := a.cfg.Raft.Load(); raft != nil {
+		failed.voters = peerset.Voters(raft.Peers())
+	}
 	for _, m := range msg.Members {
 		if msg.Change == messages.Failed {
-			a.failedSince[m.Name] = now
+			a.failures[m.Name] = failed
 		} else {
-			delete(a.failedSince, m.Name)
+			delete(a.failures, m.Name)
 		}
 		if (msg.Change == messages.Left || msg.Change == messages.Reaped) && a.reports != nil {
 			a.reports.remove(m.Name)
@@ -248,7 +253,7 @@ func (a *statusActor) membersChanged(msg *messages.MembersChanged, now time.Time
 func (a *statusActor) view(now time.Time) *view {
 	raft := a.trackLeadership(now)
 	v := &view{
-		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.pool().Members, failedSince: a.failedSince,
+		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.pool().Members, failures: a.failures,
 		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, backups: a.backups,
 		result: statusrpc.Snapshot{Secure: a.cfg.Roster != nil},
 	}

@@ -490,6 +490,8 @@ func TestReplacedServer(t *testing.T) {
 		"renamed":        {func(_ *view, tags map[string]string) { tags["id"] = "s3" }, false},
 		"still a peer":   {func(v *view, _ map[string]string) { v.autopilot.Servers["s4"] = new(wire.AutopilotServerState) }, true},
 		"too few voters": {func(_ *view, tags map[string]string) { tags["expect"] = "4" }, true},
+		"one of four":    {func(v *view, _ map[string]string) { v.failures = map[string]failure{"s4": {voters: 4}} }, false},
+		"one of five":    {func(v *view, _ map[string]string) { v.failures = map[string]failure{"s4": {voters: 5}} }, true},
 		"a read replica": {func(_ *view, tags map[string]string) { tags["read_replica"] = "1" }, true},
 		"a standby": {func(v *view, _ map[string]string) {
 			v.autopilot.RedundancyZones = map[string]*wire.AutopilotZone{"a": nil}
@@ -506,6 +508,48 @@ func TestReplacedServer(t *testing.T) {
 		v.members = append(v.members, messages.Member{Name: "s4", Addr: netip.IPv6Loopback(), Status: messages.MemberFailed, Tags: tags})
 		tt.change(v, tags)
 		if got := summary(v.compile()); tt.reported && got != "s4:server-failed" || !tt.reported && got != "" {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
+func TestRenamedClient(t *testing.T) {
+	for name, tt := range map[string]struct {
+		id       string
+		services bool
+		want     string
+	}{
+		"renamed":                      {"c1", false, ""},
+		"the old name still has some":  {"c1", true, "old:agent-failed"},
+		"a different machine":          {"old", false, "old:agent-failed"},
+		"two agents without a node ID": {"", false, "old:agent-failed"},
+	} {
+		v := leaderView(names)
+		v.autopilot, v.hasServices = new(wire.AutopilotState), func(string) bool { return tt.services }
+		v.members[1].Tags["id"] = ""
+		v.members = slices.Insert(v.members, 3, messages.Member{Name: "old", Status: messages.MemberFailed, Tags: map[string]string{"id": tt.id}})
+		if got := summary(v.compile()); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestLastVoter(t *testing.T) {
+	for name, tt := range map[string]struct {
+		own, other map[string]string // tags of the voter, and of a server that has left
+		warns      bool
+	}{
+		"expects three":                {map[string]string{"expect": "3"}, nil, true},
+		"the other was interrupted":    {map[string]string{"bootstrap": "1"}, map[string]string{messages.ReturnsTag: "1"}, true},
+		"the other was retired":        {nil, nil, false},
+		"expects one":                  {map[string]string{"expect": "1"}, nil, false},
+		"has replaced a single server": {map[string]string{"bootstrap": "1"}, map[string]string{"bootstrap": "1", messages.ReturnsTag: "1"}, false},
+	} {
+		v := leaderView([]string{"s1", "s2"})
+		v.raft.peers, v.members[1].Status = peers[:1], messages.MemberLeft
+		maps.Copy(v.members[0].Tags, tt.own)
+		maps.Copy(v.members[1].Tags, tt.other)
+		if got := summary(v.compile()); tt.warns && got != ":no-failure-tolerance" || !tt.warns && got != "" {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}

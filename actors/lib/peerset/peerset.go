@@ -14,8 +14,25 @@ const MinVoters = 3
 // ErrNoQuorum is part of a leader's error for a change that Allows rejects.
 var ErrNoQuorum = wire.NewErrorAfter(`with(out)? server "" .* voters would be healthy, `, "too few to elect a leader")
 
+// Voters returns the number of voters among peers.
+func Voters(peers []messages.RaftServer) int {
+	return messages.QuorumOf(peers, func(messages.RaftServer) bool { return true }).Voters()
+}
+
 // Complete returns how many voters a datacenter has at least once it has formed. expect is bootstrap_expect.
 func Complete(expect int) int { return max(MinVoters, expect) }
+
+// AwaitsReturn reports whether a server was interrupted, and the peer set of the server self is too small without it.
+func AwaitsReturn(self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
+	own, _ := self.Server()
+	return Voters(peers) < Complete(own.Expect) && slices.ContainsFunc(members, func(m messages.Member) bool {
+		if m.Status != messages.MemberLeft || m.Tags[messages.ReturnsTag] == "" {
+			return false
+		}
+		other, _ := m.Server()
+		return !own.Bootstrap || !other.Bootstrap // a single server does not wait for its predecessor
+	})
+}
 
 // Allows reports whether a leader may change one server of the peer set, and returns the voters after the change. changed is the
 // server's new entry. It has no vote if the server is removed.
