@@ -91,6 +91,7 @@ func TestCheck(t *testing.T) {
 	}{
 		{name: "raft_log", outcome: Differs, subject: "raft log"},
 		{name: "raft_log_that_stays", path: "/v1/agent/self", answer: self(`"ServerMode":true,"RaftLogStoreConfig":{"Backend":"wal"}`, ""), outcome: Fine, subject: "raft log"},
+		{name: "interrupt", outcome: Differs, subject: "Ctrl-C (SIGINT) on a server"},
 		{name: "rpc_port", outcome: Differs, subject: "port 8400"},
 		{name: "members_output", outcome: Differs, subject: "output of `consul members`"},
 		{name: "this_program", path: "/v1/agent/self", answer: self("", `"own_version":"0.2.0"`), outcome: Fine, subject: "agent"},
