@@ -173,6 +173,10 @@ func probeServer(_ context.Context, address string) (*wire.RaftStats, error) {
 	stats.LastTerm, stats.LastIndex = messages.LastEntry(own)
 	stats.CatchingUp, stats.PeersFile = p.CatchingUp, p.PeersFile
 	stats.Stopping, stats.KeepsVote = p.Stopping, p.KeepsVote
+	stats.Peers = new(wire.RaftConfigurationResponse)
+	for _, peer := range status.Peers() {
+		stats.Peers.Servers = append(stats.Peers.Servers, &wire.RaftServer{ID: peer.ID, Address: peer.Address, Voter: peer.Voter})
+	}
 	return stats, nil
 }
 

@@ -47,7 +47,7 @@ func (a *raftActor) logNoLeader() {
 	a.scheduleNoLeaderCheck()
 }
 
-// electionObstacle returns why a recovery keeps this server from standing for election, or "".
+// electionObstacle returns why a recovery or a later peer set keeps this server from being elected, or "".
 func (a *raftActor) electionObstacle() string {
 	if a.node.listed.Load() != nil {
 		return "peers.json is not applied yet: " + cmp.Or(a.monitor.file.objection, "the recovery is in progress")
@@ -56,7 +56,10 @@ func (a *raftActor) electionObstacle() string {
 		return "the server at " + address + " was recovered without this one, and adds it again once both are in one gossip pool; " +
 			"run `consul join` with that server's address"
 	}
-	return ""
+	if a.role.leaderID != "" {
+		return ""
+	}
+	return laterPeerSet(a.node.ownLogEnd(), a.monitor.voters, a.cfg.poolView())
 }
 
 // noLeaderReason returns why the servers have no leader. Any goroutine may call it.

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestNoLeaderReason(t *testing.T) {
@@ -76,6 +77,33 @@ func TestNoRecoveryAdviceWhileAQuorumResponds(t *testing.T) {
 			if strings.Contains(got, "recover") != (responding == nil) {
 				t.Errorf("with the error %v and responses from %v: %q", err, responding, got)
 			}
+		}
+	}
+}
+
+func TestLaterPeerSet(t *testing.T) {
+	reports := func(index uint64, voters string) *wire.RaftStats {
+		stats := &wire.RaftStats{LastTerm: 2, LastIndex: index, Peers: new(wire.RaftConfigurationResponse)}
+		for _, id := range strings.Fields(voters) {
+			stats.Peers.Servers = append(stats.Peers.Servers, &wire.RaftServer{ID: id, Address: id + ":8300", Voter: true})
+		}
+		return stats
+	}
+	own := report{stats: reports(9, "a b c")}.logEnd()
+	pool := &messages.PoolView{Members: []messages.Member{server("a"), server("b"), server("d")}}
+	for name, tt := range map[string]struct {
+		b    *wire.RaftStats
+		want string
+	}{
+		"removed this server": {reports(10, "b c"), "node-b has a later peer set, in which 1 of 2 voting servers is up and 2 are needed: " +
+			"c (c:8300) is not in the pool; restart them, or if they are permanently lost run `consul operator raft recover` on node-b"},
+		"has a quorum without it": {reports(12, "b c d"), ""},
+		"has only later writes":   {reports(10, "a b c"), ""},
+		"is the outdated one":     {reports(8, "b c"), ""},
+		"runs Consul":             {&wire.RaftStats{LastTerm: 2, LastIndex: 10}, ""},
+	} {
+		if got := laterPeerSet(own, map[string]*wire.RaftStats{"b": tt.b}, pool); got != tt.want {
+			t.Errorf("b %s: got %q, want %q", name, got, tt.want)
 		}
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Recovery without a restart of the agent, for a peer set that has lost its quorum for
@@ -89,14 +91,19 @@ func (a *raftActor) survey(listed peerList, logEnds map[string]logEnd) survey {
 
 // collectLogEnds blocks.
 func (n *node) collectLogEnds(servers []messages.RaftServer) map[string]logEnd {
-	own := n.lastEntry()
-	own.partial, own.hasFile = n.catchingUp(), n.listed.Load() != nil
-	logEnds := map[string]logEnd{n.cfg.NodeID: own}
+	logEnds := map[string]logEnd{n.cfg.NodeID: n.ownLogEnd()}
 	for id, r := range n.poll(n.stream.ctx, n.withoutSelf(servers)) {
 		logEnds[id] = r.logEnd()
 	}
 	n.markUnreported(logEnds)
 	return logEnds
+}
+
+func (n *node) ownLogEnd() logEnd {
+	own := n.lastEntry()
+	own.partial, own.hasFile = n.catchingUp(), n.listed.Load() != nil
+	own.voters = slices.DeleteFunc(n.peers(), func(p messages.RaftServer) bool { return !p.Voter })
+	return own
 }
 
 // markUnreported finds the peers that claim an empty log but have a peer set. Consul and releases up to 0.6.0 omit their snapshot from
@@ -117,7 +124,13 @@ func (r report) logEnd() logEnd {
 		return logEnd{err: r.err}
 	}
 	s := r.stats
-	return logEnd{term: s.LastTerm, index: s.LastIndex, partial: s.CatchingUp, hasFile: s.PeersFile, leads: s.LastContact == "0"}
+	end := logEnd{term: s.LastTerm, index: s.LastIndex, partial: s.CatchingUp, hasFile: s.PeersFile, leads: s.LastContact == "0"}
+	for _, p := range cmp.Or(s.Peers, new(wire.RaftConfigurationResponse)).Servers {
+		if p != nil && p.Voter {
+			end.voters = append(end.voters, messages.RaftServer{ID: p.ID, Address: p.Address, Voter: true})
+		}
+	}
+	return end
 }
 
 // logEndsCollected makes the plan. It answers with the plan, or starts the recovery if

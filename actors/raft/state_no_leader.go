@@ -3,10 +3,12 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // noLeaderReason returns why no leader can be elected, and what to do about it. It
@@ -21,6 +23,25 @@ func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messa
 	if len(peers) == 0 {
 		return c.waiting(pool)
 	}
+	reason := missingVoters(peers, pool, responding, whyNoVote)
+	if reason == "" {
+		return ""
+	}
+	if messages.QuorumOf(peers, func(p messages.RaftServer) bool { return p.ID == c.self || slices.Contains(responding, p.ID) }).Holds() {
+		return reason
+	}
+	alive := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
+		_, why := voterStatus(p, pool)
+		return why == ""
+	})
+	if alive.Holds() && !slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == c.self }) {
+		return reason + "; this server is not in the peer set, so run `consul status` on one that is"
+	}
+	return reason + "; restart them, or if they are permanently lost see `consul operator raft recover -h`"
+}
+
+// missingVoters describes the voters that a quorum lacks, or returns "" if enough of them are up.
+func missingVoters(peers []messages.RaftServer, pool *messages.PoolView, responding []string, whyNoVote func(id string) error) string {
 	var missing []string
 	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
 		name, why := voterStatus(p, pool)
@@ -42,18 +63,28 @@ func (c bootstrapConfig) noLeaderReason(peers []messages.RaftServer, pool *messa
 	if q.Holds() {
 		return ""
 	}
-	reason := fmt.Sprintf("%s up and %d are needed: %s", countOf(len(q.Working), q.Voters(), "voting server"), q.Size(), strings.Join(missing, ", "))
-	if messages.QuorumOf(peers, func(p messages.RaftServer) bool { return p.ID == c.self || slices.Contains(responding, p.ID) }).Holds() {
-		return reason
+	return fmt.Sprintf("%s up and %d are needed: %s", countOf(len(q.Working), q.Voters(), "voting server"), q.Size(), strings.Join(missing, ", "))
+}
+
+// laterPeerSet explains a missing leader if the voter with the latest log has different voters, too few of which are up. That voter
+// does not vote for this server, so this server's own peer set would mislead. Otherwise it returns "". voters are those that respond.
+func laterPeerSet(own logEnd, voters map[string]*wire.RaftStats, pool *messages.PoolView) string {
+	latest, holder := own, ""
+	for _, id := range slices.Sorted(maps.Keys(voters)) {
+		if end := (report{stats: voters[id]}).logEnd(); end.compare(latest) > 0 {
+			latest, holder = end, id
+		}
 	}
-	alive := messages.QuorumOf(peers, func(p messages.RaftServer) bool {
-		_, why := voterStatus(p, pool)
-		return why == ""
-	})
-	if alive.Holds() && !slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.ID == c.self }) {
-		return reason + "; this server is not in the peer set, so run `consul status` on one that is"
+	if !latest.supersedes(own) || pool == nil {
+		return ""
 	}
-	return reason + "; restart them, or if they are permanently lost see `consul operator raft recover -h`"
+	reason := missingVoters(latest.voters, pool, slices.Collect(maps.Keys(voters)), func(string) error { return nil })
+	if reason == "" {
+		return ""
+	}
+	name, _ := voterStatus(messages.RaftServer{ID: holder}, pool)
+	return fmt.Sprintf("%s has a later peer set, in which %s; restart them, or if they are permanently lost run `consul operator raft recover` on %[1]s",
+		name, reason)
 }
 
 // waiting returns what a server without a peer set is waiting for.

@@ -18,11 +18,19 @@ type logEnd struct {
 	hasFile     bool // it is waiting to apply peers.json
 	leads       bool
 
-	unreportedPeers []string // the addresses in its peer set, if it has one but reports index 0
+	voters          []messages.RaftServer // of its peer set; nil if it does not report them
+	unreportedPeers []string              // the addresses in its peer set, if it has one but reports index 0
 }
 
 func (e logEnd) compare(o logEnd) int {
 	return cmp.Or(cmp.Compare(e.term, o.term), cmp.Compare(e.index, o.index))
+}
+
+// supersedes reports whether this log is newer than another, and has different voters. Its server then neither votes for the other
+// server nor obeys that server's peer set.
+func (e logEnd) supersedes(o logEnd) bool {
+	sameID := func(a, b messages.RaftServer) bool { return a.ID == b.ID }
+	return e.compare(o) > 0 && e.voters != nil && !slices.EqualFunc(e.voters, o.voters, sameID)
 }
 
 // survey is what a server knows when it decides about a recovery, for the command and for peers.json.
@@ -110,7 +118,8 @@ func (s survey) describe(p messages.RaftServer) messages.RecoveryServer {
 
 // isPresent reports whether a server counts towards the old peer set's quorum.
 func (s survey) isPresent(server messages.RecoveryServer) bool {
-	return votes(s.peers, server.ID) && mayVote(server) && !s.logEnds[server.ID].partial && !s.waitsForFile(server.ID)
+	end := s.logEnds[server.ID]
+	return votes(s.peers, server.ID) && mayVote(server) && !end.partial && !end.supersedes(s.logEnds[s.self]) && !s.waitsForFile(server.ID)
 }
 
 // mayVote reports whether a server could take part in an election. One that is silent may, as long as gossip lists it as alive.

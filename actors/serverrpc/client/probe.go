@@ -23,7 +23,9 @@ var errSilent = errors.New("the server sends nothing; check the firewall and the
 func (p *Pool) Probe(ctx context.Context, address string) (*wire.RaftStats, error) {
 	var stats wire.RaftStats
 	err := p.callUnlessSilent(ctx, address, LANSilence, func(ctx context.Context) error {
-		return p.Call(ctx, address, "Status.RaftStats", wire.NewProbeRequest(true), &stats)
+		request := wire.NewProbeRequest(true)
+		request.WithPeers = true
+		return p.Call(ctx, address, "Status.RaftStats", request, &stats)
 	})
 	if err != nil && !errors.As(err, new(RemoteError)) {
 		return nil, err

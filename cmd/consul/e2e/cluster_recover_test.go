@@ -57,6 +57,43 @@ func TestRecover(t *testing.T) {
 	c.verify(c.Servers...)
 }
 
+// TestRecoverFromTwoPeerSets restarts a server that does not know of its removal, beside one whose only other voter is lost.
+func TestRecoverFromTwoPeerSets(t *testing.T) {
+	t.Parallel()
+	c := &cluster{t: t, Cluster: agenttest.StartCluster(t, agenttest.Spec{Servers: 3})}
+	agenttest.AwaitVoters(c.Servers...)
+	last := c.Leader()
+	c.writeSome(last)
+	c.verify(c.Servers...)
+	removed, lost := c.Others(last)[0], c.Others(last)[1]
+	removed.Kill()
+	agenttest.Check(t, last.Client().Operator().RaftRemovePeerByAddress(removed.ServerAddr, nil))
+	c.writeSome(last)
+	lost.Kill()
+	last.AwaitMember(lost.Name, agenttest.Failed)
+	removed.Restart()
+
+	var advice string
+	removed.Await("name the server with the later peer set", func() bool {
+		stdout, _, _ := removed.Consul("status")
+		advice = strings.Join(strings.Fields(stdout), " ")
+		return strings.Contains(advice, "run `consul operator raft recover` on "+last.Name)
+	})
+	if strings.Contains(advice, "raft_multiplier") {
+		t.Errorf("the status blames slow elections: %s", advice)
+	}
+	_, stderr, status := removed.Consul("operator", "raft", "recover", "-confirm")
+	if status != 1 || !strings.Contains(stderr, `server "`+last.Name+`"`) || !strings.Contains(stderr, "run it there") {
+		t.Errorf("recovery on the removed server: status %d, %s", status, stderr)
+	}
+	if stdout, stderr, status := last.Consul("operator", "raft", "recover", "-confirm"); status != 0 {
+		t.Fatalf("recovery: status %d, %s%s", status, stdout, stderr)
+	}
+	agenttest.AwaitVoters(last, removed)
+	c.writeSome(removed)
+	c.verify(last, removed)
+}
+
 // TestBootstrapBeside starts an empty server with -bootstrap that finds an existing cluster, and joins it.
 func TestBootstrapBeside(t *testing.T) {
 	t.Parallel()
