@@ -124,7 +124,7 @@ var table = []Key{
 	{"raft_logstore.verification.interval", Duration, "0s", Supported | Lenient, "interval between verifications; 0s means 1m"},
 	{"raft_logstore.boltdb.no_freelist_sync", Bool, "false", 0, "do not write the list of free pages"},
 	{"raft_logstore.wal.segment_size_mb", Count, "64", Supported, "size of a Raft log segment in MiB, from 1 to 1024"},
-	{"autopilot.cleanup_dead_servers", Bool, "true", Supported, "remove failed servers when a new one joins"},
+	{"autopilot.cleanup_dead_servers", Bool, "true", Supported, "remove failed servers from the peer set, down to three voters"},
 	{"autopilot.last_contact_threshold", Duration, "200ms", Supported | Lenient, "maximum time without leader contact before a server is considered unhealthy, in addition to an idle leader's 400 ms between messages"},
 	{"autopilot.max_trailing_logs", Count, "250", Supported, "maximum number of log entries a server can lag before it is considered unhealthy"},
 	{"autopilot.min_quorum", Count, "0", Supported, "minimum number of servers to keep when removing failed servers"},
