@@ -1,9 +1,11 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -85,20 +87,23 @@ func (e *electorate) awaitReturn(id raft.ServerID, target raft.ServerAddress, te
 // joinRebuilt makes gossip sync with an empty server at a peer's address. One that was rebuilt within seconds responds to its predecessor's
 // probes, so gossip misses no server, and only a random full sync would reach it. It blocks.
 func (n *node) joinRebuilt(id string) {
-	pool := n.addresses.servers()
-	if pool == nil {
-		return
-	}
-	for _, m := range pool.Members {
+	for _, m := range n.membersWithID(id, messages.MemberAlive) {
 		s, _ := m.Server()
-		if s.ID != id || s.Status != messages.MemberAlive {
-			continue
-		}
 		r := n.ask(n.stream.ctx, messages.RaftServer{Address: s.Addr.String()})
 		if r.err == nil && r.stats.LastIndex == 0 && r.stats.Self != nil && r.stats.Self.Name == m.Name {
-			n.cfg.Gossip.Tell(&messages.JoinPool{Addresses: []string{netip.AddrPortFrom(m.Addr, m.Port).String()}, Automatic: true})
+			n.join(m)
 		}
 	}
+}
+
+// membersWithID returns the servers in the LAN pool that have a node ID and a status.
+func (n *node) membersWithID(id string, status messages.MemberStatus) []messages.Member {
+	servers := slices.Clone(cmp.Or(n.addresses.servers(), new(messages.PoolView)).Members)
+	return slices.DeleteFunc(servers, func(m messages.Member) bool { return m.Tags["id"] != id || m.Status != status })
+}
+
+func (n *node) join(m messages.Member) {
+	n.cfg.Gossip.Tell(&messages.JoinPool{Addresses: []string{netip.AddrPortFrom(m.Addr, m.Port).String()}, Automatic: true})
 }
 
 // replicatesTo reports whether this server leads in a term, and has a peer with the ID.

@@ -29,6 +29,8 @@ const (
 	fenceElections = 6
 	// fenceBackoff is the time between the end of a fence and the next one.
 	fenceBackoff = 5 * time.Second
+	// joinBackoff is the time between two attempts of maybeJoinLeader.
+	joinBackoff = 10 * time.Second
 
 	// snapshotWrites covers the syncs before a follower confirms a snapshot. If its disk is as slow as the leader's, a fixed timeout
 	// would make the leader send the snapshot again and again.
@@ -52,7 +54,7 @@ type monitoring struct {
 	comparing  bool   // a reachCompared will arrive
 	outreached uint64 // the term whose leader reached fewer members than this server in the last comparison
 
-	fenceStart, fenceEnd, nextFence time.Duration // on the monitor's clock
+	fenceStart, fenceEnd, nextFence, nextJoin time.Duration // on the monitor's clock
 }
 
 // Messages of the monitor.
@@ -208,6 +210,20 @@ func (a *raftActor) probeDone(msg *probeDone) {
 	default:
 		m.voters[msg.id] = msg.stats
 		a.maybeFence()
+		a.maybeJoinLeader(msg.id, msg.stats)
+	}
+}
+
+// maybeJoinLeader makes gossip sync with a leader that it lists as failed, if that leader does not contact this server. The leader has
+// probably removed this server during a partition, and gossip would take up to 30 s to reconnect.
+func (a *raftActor) maybeJoinLeader(id string, stats *wire.RaftStats) {
+	m := a.monitor
+	if a.role.leaderID != "" || stats.LastContact != "0" || m.now < m.nextJoin {
+		return
+	}
+	for _, leader := range a.node.membersWithID(id, messages.MemberFailed) {
+		m.nextJoin = m.now + joinBackoff
+		a.node.join(leader)
 	}
 }
 
