@@ -271,7 +271,8 @@ type PutPeer struct {
 // Reply: Unit
 type RemovePeer struct {
 	Asked[Unit]
-	ID string
+	ID    string
+	Force bool // the server exits in any case, so also remove it if that lowers the quorum
 }
 
 // PrepareLeave asks whether this server can leave the peer set without harm to the remaining servers. After a reply without an error,

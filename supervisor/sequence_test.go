@@ -415,7 +415,7 @@ func (inst *instance) raftConfig(leader ask.Address) raft.Config {
 			if err != nil {
 				return err
 			}
-			_, err = ask.Do(ctx, leader.node, &messages.RemovePeer{ID: inst.id})
+			_, err = ask.Do(ctx, leader.node, &messages.RemovePeer{ID: inst.id, Force: true})
 			return err
 		},
 	}

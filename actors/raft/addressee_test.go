@@ -212,6 +212,8 @@ func TestEarlierRelease(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = r.Shutdown().Error() })
+			_, err = do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: address}})
+			noError(t, err)
 			_, err = do(leader, &messages.PutPeer{Server: messages.RaftServer{ID: "b", Address: address, Voter: true}})
 			if err == nil {
 				err = leader.put("x")

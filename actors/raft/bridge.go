@@ -70,8 +70,7 @@ type node struct {
 	inFlight atomic.Int64
 	bytes    atomic.Int64
 
-	changing chan struct{} // full during a change of the peer set
-
+	changing    sync.Mutex    // held from the check of a peer change until it is committed, so that each check sees the earlier changes
 	configuring sync.Mutex    // the library can only replace all its settings at once
 	trailing    atomic.Uint64 // raft_trailing_logs, as last reloaded
 
@@ -92,7 +91,6 @@ func newNode(cfg Config, notify func(any)) *node {
 		notify:        notify,
 		requests:      make(chan any, maxInFlight),
 		pending:       make(chan *pending, maxInFlight),
-		changing:      make(chan struct{}, 1),
 		observations:  make(chan raft.Observation, 1),
 		leaderChanges: make(chan bool, 8),
 		done:          make(chan struct{}),

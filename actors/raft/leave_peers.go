@@ -49,13 +49,13 @@ func (n *node) announceLeave(ctx context.Context) error {
 		return nil
 	}
 	staying, healthy := n.pollStaying(ctx)
-	rest, ok := peerset.Allows(staying, messages.RaftServer{ID: n.cfg.NodeID}, healthy)
+	rest, ok := peerset.Allows(staying, messages.RaftServer{ID: n.cfg.NodeID}, false, healthy)
 	if ok || rest.Voters() == 0 { // the last voter keeps its peer set until it returns
 		return nil
 	}
 	n.leaving.Store(false)
 	return fmt.Errorf("leaving would cost the datacenter its quorum: %d of the %d other voters must be alive and healthy, and these are not: %s; "+
-		"bring them back first, or remove those that will not come back with \"consul force-leave NAME\"; or leave with -force",
+		"bring them back first, or remove lost ones with \"consul operator raft remove-peer -address=ADDRESS\"; or leave with -force",
 		rest.Size(), rest.Voters(), n.describePeers(rest.Down...))
 }
 
@@ -91,7 +91,7 @@ func (n *node) leave(msg *messages.LeavePeers) (note string, err error) {
 		return noQuorumNote, nil
 	}
 	for !n.soleVoter() {
-		err := n.removeSelf(ctx)
+		err := n.removeSelf(ctx, msg.Force)
 		switch {
 		case errors.Is(err, peerset.ErrNoQuorum):
 			n.leaving.Store(false)
@@ -114,11 +114,11 @@ func (n *node) leave(msg *messages.LeavePeers) (note string, err error) {
 
 // removeSelf makes one attempt. A leader removes itself only if it cannot transfer leadership: until the election that follows, no
 // other server could leave.
-func (n *node) removeSelf(ctx context.Context) error {
+func (n *node) removeSelf(ctx context.Context, force bool) error {
 	if n.raft.State() == raft.Leader {
 		to, fit := n.successor(ctx)
 		if !fit || n.transferTo(to) != nil {
-			return n.remove(n.cfg.NodeID)
+			return n.remove(n.cfg.NodeID, force)
 		}
 	}
 	if n.cfg.RemoveSelf == nil {

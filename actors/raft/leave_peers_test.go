@@ -17,10 +17,14 @@ import (
 // removeThroughLeader sets RemoveSelf as the agent does, and uses overPipes.
 func removeThroughLeader(c *Config) {
 	overPipes(c)
-	c.RemoveSelf = func(ctx context.Context) error {
+	c.RemoveSelf = removeSelfOf(c)
+}
+
+func removeSelfOf(c *Config) func(context.Context) error {
+	return func(ctx context.Context) error {
 		leader, err := serverAt(c.Status.Load().LeaderAddr)
 		if err == nil {
-			_, err = ask.Do(ctx, leader.address(), &messages.RemovePeer{ID: c.NodeID})
+			_, err = ask.Do(ctx, leader.address(), &messages.RemovePeer{ID: c.NodeID, Force: true})
 		}
 		return err
 	}

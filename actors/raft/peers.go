@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,85 +27,71 @@ const (
 // putPeer adds or changes a server of the peer set. It answers when the change is
 // committed.
 func (n *node) putPeer(msg *messages.PutPeer) {
-	n.applying.Go(func() { msg.Settle(messages.Unit{}, n.put(msg.Server)) })
-}
-
-// put blocks. A new voter first joins without a vote, because only a peer can show that it stores entries.
-func (n *node) put(s messages.RaftServer) error {
-	if !hasPeer(n.peers(), s.ID) {
-		n.transport.contacts.forget(s.ID)
-		if s.Voter {
-			if err := n.put(messages.RaftServer{ID: s.ID, Address: s.Address}); err != nil {
-				return err
+	n.applying.Go(func() {
+		id, addr := raft.ServerID(msg.Server.ID), raft.ServerAddress(msg.Server.Address)
+		if !hasPeer(n.peers(), msg.Server.ID) {
+			n.transport.contacts.forget(msg.Server.ID)
+		}
+		msg.Settle(messages.Unit{}, n.changePeer(msg.Server, false, func() raft.IndexFuture {
+			switch {
+			case msg.Server.Voter:
+				return n.raft.AddVoter(id, addr, 0, changeBudget)
+			case votes(n.peers(), msg.Server.ID):
+				return n.raft.DemoteVoter(id, 0, changeBudget)
+			default:
+				return n.raft.AddNonvoter(id, addr, 0, changeBudget)
 			}
-		}
-	}
-	return n.changePeer(s, func() raft.IndexFuture {
-		id, addr := raft.ServerID(s.ID), raft.ServerAddress(s.Address)
-		switch {
-		case s.Voter:
-			return n.raft.AddVoter(id, addr, 0, changeBudget)
-		case votes(n.peers(), s.ID):
-			return n.raft.DemoteVoter(id, 0, changeBudget)
-		default:
-			return n.raft.AddNonvoter(id, addr, 0, changeBudget)
-		}
+		}))
 	})
 }
 
 // removePeer removes a server from the peer set. It answers when the change is
 // committed.
 func (n *node) removePeer(msg *messages.RemovePeer) {
-	n.applying.Go(func() { msg.Settle(messages.Unit{}, n.remove(msg.ID)) })
+	n.applying.Go(func() { msg.Settle(messages.Unit{}, n.remove(msg.ID, msg.Force)) })
 }
 
 // remove blocks.
-func (n *node) remove(id string) error {
+func (n *node) remove(id string, force bool) error {
 	removed := messages.RaftServer{ID: id, Address: n.addresses.suggest(id)}
-	return n.changePeer(removed, func() raft.IndexFuture { return n.raft.RemoveServer(raft.ServerID(id), 0, changeBudget) })
+	return n.changePeer(removed, force, func() raft.IndexFuture { return n.raft.RemoveServer(raft.ServerID(id), 0, changeBudget) })
 }
 
-// changePeer makes every change of the peer set, one at a time, so that each check sees the changes before it. It blocks.
-func (n *node) changePeer(changed messages.RaftServer, appendEntry func() raft.IndexFuture) error {
-	select {
-	case n.changing <- struct{}{}:
-		defer func() { <-n.changing }()
-	case <-time.After(changeBudget):
-		return messages.ErrOverloaded
-	}
-	if err := n.checkChange(changed); err != nil {
-		return err
-	}
-	return writeError(appendEntry().Error())
-}
-
-// checkChange returns nil as soon as enough voters have responded for peerset.Allows. It blocks.
+// changePeer appends a change of the peer set as soon as peerset.Allows accepts it. It blocks.
 //
 // A voter responds by storing an entry that is appended after the request. The lease and gossip would still count a server that died
 // seconds ago, and heartbeats do not show a hung disk.
-func (n *node) checkChange(changed messages.RaftServer) error {
+func (n *node) changePeer(changed messages.RaftServer, force bool, appendEntry func() raft.IndexFuture) error {
 	ctx, cancel := context.WithTimeout(n.stream.ctx, max(responseTimeout, n.electionTimeout()))
 	defer cancel()
-	term, peers, index := n.raft.CurrentTerm(), n.peers(), n.raft.LastIndex()+1
-	responds := func(id string) bool { return id == n.cfg.NodeID || n.transport.contacts.stored(id, term) >= index }
-	next, ok := peerset.Allows(peers, changed, responds)
-	if ok || next.Voters() == 0 { // the library rejects the removal of the last voter
-		return nil
+	term, index, contacts := n.raft.CurrentTerm(), n.raft.LastIndex()+1, n.transport.contacts
+	responds := func(id string) bool {
+		silence, _ := contacts.silence(id, term)
+		return id == n.cfg.NodeID || silence == 0 && contacts.stored(id, term) >= index
 	}
-	n.raft.Barrier(responseTimeout) // without a quorum, it has no result
-	for !ok && ctx.Err() == nil {
-		wallclock.Pause(ctx, contactInterval)
-		if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != term {
-			return messages.ErrNotLeader
+	askVoters := sync.OnceFunc(func() { n.raft.Barrier(responseTimeout) }) // the entry need not be committed
+	for n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term {
+		n.changing.Lock()
+		next, ok := peerset.Allows(n.peers(), changed, force, responds)
+		if ok || next.Voters() == 0 { // the library rejects the removal of the last voter
+			defer n.changing.Unlock()
+			return writeError(appendEntry().Error())
 		}
-		next, ok = peerset.Allows(peers, changed, responds)
+		n.changing.Unlock()
+		askVoters()
+		waited := wallclock.Pause(ctx, contactInterval)
+		switch {
+		case waited:
+		case n.raft.LastIndex() < index: // its own disk hangs, or it is transferring leadership
+			return messages.ErrNotLeader
+		default:
+			return n.noQuorumError(changed, next)
+		}
 	}
-	switch {
-	case ok:
-		return nil
-	case n.raft.LastIndex() < index: // its own disk hangs, or it is transferring leadership
-		return messages.ErrNotLeader
-	}
+	return messages.ErrNotLeader
+}
+
+func (n *node) noQuorumError(changed messages.RaftServer, next messages.Quorum) error {
 	with := "without"
 	if changed.Voter {
 		with = "with"
@@ -113,7 +100,7 @@ func (n *node) checkChange(changed messages.RaftServer) error {
 		with, n.describePeers(changed), len(next.Working), next.Voters(), peerset.ErrNoQuorum, n.describePeers(next.Down...))
 }
 
-// describePeers includes the node names that the pool knows, because "consul force-leave" needs them.
+// describePeers uses the node ID if the pool does not know a name.
 func (n *node) describePeers(peers ...messages.RaftServer) string {
 	var all []string
 	for _, p := range peers {

@@ -4,9 +4,14 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -132,4 +137,77 @@ func TestLeaveThatTheLeaderRejects(t *testing.T) {
 		next, _ := leaderOf(t, leader, followers[0].start())
 		next.leads().mustPut("x")
 	})
+}
+
+// TestForcedLeaveLowersTheQuorum lets a remaining voter's disk stall for longer than the leave takes.
+func TestForcedLeaveLowersTheQuorum(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 4, 0, func(c *Config) { c.RemoveSelf = removeSelfOf(c) })
+		leader, followers := leaderOf(t, m.servers...)
+		leader.leads()
+		followers[0].stop()
+		m.hung.Store(&followers[1].cfg.NodeID)
+		followers[2].runStep(&messages.LeavePeers{Force: true, Budget: 5 * time.Second})
+		followers[2].stop()
+		time.Sleep(2 * defaultLease)
+		m.hung.Store(nil)
+		next, _ := leaderOf(t, leader, followers[1])
+		next.leads().mustPut("x")
+	})
+}
+
+func TestRejectedChangesDelayNoOther(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		leader, followers := leaderOf(t, newMachines(t, 5, 0).servers...)
+		leader.leads()
+		for _, s := range followers[:2] {
+			s.stop()
+		}
+		var rejected atomic.Int32
+		for range 10 {
+			go func() {
+				if errors.Is(leader.remove(followers[3]), peerset.ErrNoQuorum) {
+					rejected.Add(1)
+				}
+			}()
+		}
+		time.Sleep(responseTimeout + time.Second)
+		synctest.Wait()
+		if got := rejected.Load(); got != 10 {
+			t.Errorf("%d of 10 concurrent requests are rejected after one timeout", got)
+		}
+	})
+}
+
+// TestRemovedServerJoinsItsLeader ends a partition. Only a server that the leader has removed must not wait for gossip.
+func TestRemovedServerJoinsItsLeader(t *testing.T) {
+	for removed, want := range map[bool]int32{true: 1, false: 0} {
+		inVirtualTime(t, func(t *testing.T) {
+			var joins atomic.Int32
+			sys := actortest.System(t)
+			gossip := actortest.NewProbeFunc(t, sys, "gossip", func(ctx actor.Context) bool {
+				if _, ok := ctx.Message().(*messages.JoinPool); ok {
+					joins.Add(1)
+				}
+				return true
+			})
+			m := newMachines(t, 3, 0, func(c *Config) { c.Gossip = gossip.Address(sys) })
+			leader, followers := leaderOf(t, m.servers...)
+			leader.leads()
+			followers[0].stop()
+			if removed {
+				noError(t, leader.remove(followers[0]))
+			}
+			pool := poolOf(m.servers...)
+			pool.Members[slices.Index(m.servers, leader)].Status = messages.MemberFailed
+			followers[0].cfg.Pool = new(messages.Published[messages.PoolView])
+			followers[0].cfg.Pool.Publish(pool)
+			time.Sleep(time.Minute)
+			followers[0].start()
+			time.Sleep(joinBackoff / 2)
+			if got := joins.Load(); got != want {
+				t.Errorf("removed: %t; %d joins, want %d", removed, got, want)
+			}
+		})
+	}
 }

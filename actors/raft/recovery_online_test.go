@@ -155,9 +155,8 @@ func TestRecovery(t *testing.T) {
 
 		lost.start()
 		pool.Publish(poolOf(last, lost))
-		if _, err := do(last, &messages.PutPeer{Server: messages.RaftServer{ID: lost.cfg.NodeID, Address: lost.cfg.Advertise, Voter: true}}); err != nil {
-			t.Fatal(err)
-		}
+		noError(t, last.setVote(lost, false))
+		noError(t, last.setVote(lost, true))
 		await(t, "the returned server has all words", func() bool { return slices.Equal(lost.words.get(), []string{"x", "y", "z"}) })
 		last.stop()
 		lost.stop()

@@ -67,7 +67,8 @@ func missingVoters(peers []messages.RaftServer, pool *messages.PoolView, respond
 }
 
 // laterPeerSet explains a missing leader if the voter with the latest log has different voters, too few of which are up. That voter
-// does not vote for this server, so this server's own peer set would mislead. Otherwise it returns "". voters are those that respond.
+// does not vote for this server, so this server's own peer set would mislead. Otherwise it returns "". voters contains the reports of the
+// other voters.
 func laterPeerSet(own logEnd, voters map[string]*wire.RaftStats, pool *messages.PoolView) string {
 	latest, holder := own, ""
 	for _, id := range slices.Sorted(maps.Keys(voters)) {

@@ -227,12 +227,12 @@ func (l *localMethods) self(s *messages.RaftStatus) *wire.ServerSelf {
 	return &wire.ServerSelf{ID: own.ID, Name: own.Name, Address: own.Addr.String(), Cluster: s.ClusterID(), ReadReplica: own.NonVoter}
 }
 
-// removePeer removes a server from the peer set. Only the leader can do that.
+// removePeer removes a leaving server from the peer set. Only the leader can do that. The server has polled the voters, unless it was forced.
 func (l *localMethods) removePeer(ctx context.Context, args *wire.RemovePeerRequest, _ *struct{}) error {
 	if args.ID == "" {
 		return errors.New("Peer.Remove requires a server ID")
 	}
-	_, err := ask.Do(ctx, l.cfg.Raft, &messages.RemovePeer{ID: args.ID})
+	_, err := ask.Do(ctx, l.cfg.Raft, &messages.RemovePeer{ID: args.ID, Force: true})
 	return err
 }
 

@@ -1,4 +1,4 @@
-// Package peerset has the rules for the voters of a Raft peer set. It is pure.
+// Package peerset contains the rules for the voters of a Raft peer set. It is pure.
 package peerset
 
 import (
@@ -19,7 +19,7 @@ func Voters(peers []messages.RaftServer) int {
 	return messages.QuorumOf(peers, func(messages.RaftServer) bool { return true }).Voters()
 }
 
-// Complete returns how many voters a datacenter has at least once it has formed. expect is bootstrap_expect.
+// Complete returns the number of voters below which a datacenter is incomplete. expect is bootstrap_expect.
 func Complete(expect int) int { return max(MinVoters, expect) }
 
 // AwaitsReturn reports whether a server was interrupted, and the peer set of the server self is too small without it.
@@ -40,10 +40,12 @@ func AwaitsReturn(self messages.Member, members []messages.Member, peers []messa
 // Raft obeys a new peer set as soon as it is appended, and the leader cannot take it back. If the entry cannot be committed, the leader
 // needs voters that are down, and its longer log keeps it from voting for a server that returns. The voters that respond must therefore
 // be a quorum of the new peer set. A change that keeps the voters cannot do that harm.
-func Allows(peers []messages.RaftServer, changed messages.RaftServer, responds func(id string) bool) (next messages.Quorum, ok bool) {
+//
+// force is for a server that exits in any case. It also allows a change that lowers the quorum, which the others could otherwise miss.
+func Allows(peers []messages.RaftServer, changed messages.RaftServer, force bool, responds func(id string) bool) (next messages.Quorum, ok bool) {
 	isChanged := func(p messages.RaftServer) bool { return p.ID == changed.ID }
 	voted := slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && isChanged(p) })
 	after := append(slices.DeleteFunc(slices.Clone(peers), isChanged), changed)
 	next = messages.QuorumOf(after, func(p messages.RaftServer) bool { return responds(p.ID) })
-	return next, voted == changed.Voter || next.Holds()
+	return next, voted == changed.Voter || next.Holds() || force && next.Size() <= Voters(peers)/2
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -17,7 +18,7 @@ const (
 
 // TestAllows tries every change in every peer set of up to seven servers, whichever of them vote and respond.
 func TestAllows(t *testing.T) {
-	for size, combinations := 1, states; size <= 7; size, combinations = size+1, combinations*states {
+	for size, combinations := 1, states; size <= tier.Size(5, 7); size, combinations = size+1, combinations*states {
 		for combination := range combinations {
 			servers := make([]int, size)
 			for i := range servers {
@@ -25,7 +26,8 @@ func TestAllows(t *testing.T) {
 			}
 			for target := range servers {
 				for _, voter := range []bool{false, true} {
-					checkChange(t, servers, target, voter)
+					checkChange(t, servers, target, voter, false)
+					checkChange(t, servers, target, voter, true)
 				}
 			}
 		}
@@ -33,7 +35,7 @@ func TestAllows(t *testing.T) {
 }
 
 // checkChange compares Allows with a count of the votes. If the target has no vote, it is also tried as a server outside the peer set.
-func checkChange(t *testing.T, servers []int, target int, voter bool) {
+func checkChange(t *testing.T, servers []int, target int, voter, force bool) {
 	var peers []messages.RaftServer
 	var up, down int // voters after the change
 	for i, state := range servers {
@@ -46,15 +48,16 @@ func checkChange(t *testing.T, servers []int, target int, voter bool) {
 			down++
 		}
 	}
-	want, sets := peers[target].Voter == voter || up > down, [][]messages.RaftServer{peers}
+	lowersQuorum := peers[target].Voter && !voter && (up+down)%2 == 1
+	want, sets := peers[target].Voter == voter || up > down || force && lowersQuorum, [][]messages.RaftServer{peers}
 	if !peers[target].Voter {
 		sets = append(sets, slices.Delete(slices.Clone(peers), target, target+1))
 	}
 	for _, set := range sets {
 		before := slices.Clone(set)
-		next, ok := Allows(set, messages.RaftServer{ID: strconv.Itoa(target), Voter: voter}, func(id string) bool { return servers[id[0]-'0']&responds != 0 })
+		next, ok := Allows(set, messages.RaftServer{ID: strconv.Itoa(target), Voter: voter}, force, func(id string) bool { return servers[id[0]-'0']&responds != 0 })
 		if ok != want || len(next.Working) != up || len(next.Down) != down || !slices.Equal(set, before) {
-			t.Fatalf("states %v, server %d votes: %t: got %+v, %t; want %d up, %d down, %t", servers, target, voter, next, ok, up, down, want)
+			t.Fatalf("states %v, server %d votes: %t, force: %t: got %+v, %t; want %d up, %d down, %t", servers, target, voter, force, next, ok, up, down, want)
 		}
 	}
 }

@@ -16,8 +16,8 @@
 //     is still forming, it gets its vote as soon as it is healthy.
 //   - Gossip only suggests. A server that responds to Raft is alive, and its own report on
 //     port 8300 gives its name, address and role (state_evidence.go).
-//   - A server that has left is removed at once. With cleanup_dead_servers, so is a failed one, unless it is one of an odd number of
-//     voters. That one must stay silent for 30 seconds, and bootstrap_expect voters must remain. Three and min_quorum always remain.
+//   - A server that has left is removed immediately. So is a failed one, with cleanup_dead_servers, if three and min_quorum voters
+//     remain. If the number of voters is odd, a failed voter must first be silent for 30 seconds, and bootstrap_expect is also a minimum.
 //   - The voters change only if a quorum of the new peer set responds (peerset.Allows).
 //   - A server that comes back without its data, and so with another ID, replaces its old self
 //     at once. A former server that returns at a failed voter's address does not replace it.
@@ -252,6 +252,7 @@ func (a *autopilotActor) peersRead(ctx actor.Context, msg *peersRead) {
 	s := &situation{
 		self: a.cfg.NodeID, meta: a.cfg.NodeMeta, expect: a.cfg.Expect, conf: a.settings(), peers: msg.peers,
 		pool: a.servers(pool, msg.peers), members: pool.Members, history: a.history, silence: status.SilenceOf, now: now,
+		noClusterID: status.ClusterID() == "",
 	}
 	a.pool, a.peers = s.pool, s.peers
 	if a.leadership != nil {

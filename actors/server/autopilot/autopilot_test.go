@@ -177,7 +177,7 @@ func (s *harness) membersChanged(c messages.MembershipChange, m ...messages.Memb
 
 func (s *harness) lead() {
 	const term = 2
-	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term, Ready: true, Silence: s.silence, Stats: func() map[string]string {
+	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: term, Ready: true, Silence: s.silence, Cluster: func() string { return "ours" }, Stats: func() map[string]string {
 		return map[string]string{"last_log_term": "2", "last_log_index": "10"}
 	}})
 	s.autopilot.Tell(&messages.LeadershipChanged{Leading: true, Term: term})

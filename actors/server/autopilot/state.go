@@ -16,6 +16,7 @@ type situation struct {
 	self          string                                // node ID of the leader
 	meta          func(nodeID string) map[string]string // metadata of a node; empty until the catalog has the node
 	expect        int                                   // bootstrap_expect
+	noClusterID   bool
 	conf          wire.AutopilotConfig
 	peers         []messages.RaftServer // sorted by ID
 	pool          poolServers
@@ -49,7 +50,7 @@ func (s *situation) changes() []change {
 // the change, because a server may have failed since.
 func (s *situation) costsQuorum(c change) bool {
 	c.peer.Voter = c.peer.Voter && !c.remove
-	_, ok := peerset.Allows(s.peers, c.peer, func(id string) bool { return s.silence(id) == 0 && !s.reports[id].leaving })
+	_, ok := peerset.Allows(s.peers, c.peer, false, func(id string) bool { return s.silence(id) == 0 && !s.reports[id].leaving })
 	return !ok
 }
 
@@ -184,12 +185,19 @@ func (s *situation) removalsOfFailed() (all []change) {
 // isSurplus reports whether the peer set can do without a failed voter. Its removal never lowers the failure tolerance, but it cannot
 // help when it returns until a leader has added it again.
 //
-// If the number of voters is even, as after a replacement has joined, the removal lowers the quorum, so it does not wait. Otherwise the
-// voter must have stayed silent, and a complete datacenter must remain. If one of three voters restarts, it is still a voter when it
-// comes back, however long that takes (consul#8118).
+// If the number of voters is even, as after a replacement has joined, the removal lowers the quorum, so it does not wait. If one of
+// three voters restarts, it is still a voter when it comes back, however long that takes (consul#8118).
 func (s *situation) isSurplus(p messages.RaftServer) bool {
-	voters := s.quorum().Voters()
-	return voters > s.leastVoters() && (voters%2 == 0 || voters > s.expect && s.silence(p.ID) >= silenceGrace)
+	voters, m := s.quorum().Voters(), s.pool.byID[p.ID]
+	switch {
+	case voters <= s.leastVoters():
+		return false
+	case voters%2 == 0:
+		return true
+	case s.noClusterID || m != nil && m.Consul: // a restarted leader might not recognize the server when it returns
+		return false
+	}
+	return voters-2 >= s.expect && s.silence(p.ID) >= silenceGrace // the next failed voter would follow immediately
 }
 
 // quorum counts the healthy voters as working.

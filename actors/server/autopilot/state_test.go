@@ -98,6 +98,7 @@ type setup struct {
 	missing      time.Duration // for how long the peers that are not alive have been silent
 	after        time.Duration // time since begin
 	expect       int
+	noClusterID  bool
 	conf         func(*wire.AutopilotConfig)
 	zones        string // letter and zone of each server, such as "a1 b1 c2"; empty: there are no zones
 	versions     string // letter and version of each server; empty: there are no upgrades
@@ -105,6 +106,7 @@ type setup struct {
 
 func (s setup) situation() *situation {
 	sit := &situation{self: "aa", expect: s.expect, conf: defaults, peers: peers(s.peers), history: newHistory(), health: map[string]health{}, now: begin.Add(s.after)}
+	sit.noClusterID = s.noClusterID
 	if s.zones != "" {
 		sit.conf.RedundancyZoneTag = "zone"
 	}
@@ -211,6 +213,9 @@ func TestChanges(t *testing.T) {
 		{name: "just_failed_of_five", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: silenceGrace - 1}},
 		{name: "failed_of_five", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: silenceGrace, expect: 3}, want: "!e"},
 		{name: "failed_of_five_expected", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, expect: 5}},
+		{name: "failed_of_five_with_four_expected", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, expect: 4}},
+		{name: "failed_of_five_runs_consul", setup: setup{peers: "a b c d e", members: with("abcd", server("e", failed, withTag("ft_fs", "1"))), missing: time.Hour}},
+		{name: "forgotten_of_five_may_run_consul", setup: setup{peers: "a b c d e", members: live("abcd"), missing: time.Hour, noClusterID: true}},
 		{name: "failed_of_five_at_min_quorum", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, conf: atLeast(5)}},
 		{name: "failed_of_five_without_cleanup", setup: setup{peers: "a b c d e", members: oneOfFiveFailed, missing: time.Hour, conf: noCleanup}},
 		{name: "failed_of_two", setup: setup{peers: "a b", members: with("a", server("b", failed)), missing: time.Hour}},
