@@ -283,17 +283,21 @@ func (v *view) addTolerance() {
 	}
 	q := messages.QuorumOf(peers, func(p messages.RaftServer) bool { return !disabled[p.ID] })
 	status.FailureTolerance = new(messages.QuorumOf(peers, func(p messages.RaftServer) bool { return working[p.ID] }).Tolerance())
-	if q.Tolerance() == 0 && (q.Voters() > 1 || v.expectsOtherVoters()) {
-		detail := fmt.Sprintf("%d of %d voters work, and the quorum is %d", len(q.Working), q.Voters(), q.Size())
-		v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: detail})
-	}
-}
-
-// expectsOtherVoters tells the last server of a cluster from a server that is meant to run alone.
-func (v *view) expectsOtherVoters() bool {
 	self, _ := (&messages.PoolView{Members: v.members}).Member(v.self)
 	own, _ := self.Server()
-	return own.Expect > 1 || peerset.AwaitsReturn(self, v.members, v.raft.peers)
+	detail := fmt.Sprintf("%d of %d voters work, and the quorum is %d", len(q.Working), q.Voters(), q.Size())
+	switch {
+	case q.Tolerance() > 0:
+		return
+	case q.Voters() > 1:
+	case own.Expect > 1:
+		detail = fmt.Sprintf("there is one voter, but bootstrap_expect is %d; remove that setting if one is enough", own.Expect)
+	case peerset.AwaitsReturn(self, v.members, v.raft.peers):
+		detail = "there is one voter, because Ctrl-C has stopped the others; to retire one, run `consul force-leave -prune NAME`"
+	default: // the server is meant to run alone
+		return
+	}
+	v.add("", statusrpc.Condition{Cause: condition.NoFailureTolerance, Detail: detail})
 }
 
 // addCoverage keeps a partial view from looking healthy.

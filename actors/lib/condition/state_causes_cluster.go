@@ -82,10 +82,7 @@ var (
 	})
 	NoFailureTolerance = define(Definition{
 		Cause: "no-failure-tolerance", Severity: statusrpc.Warning, Summary: "No failure tolerance",
-		Remedy: []statusrpc.Step{
-			{Text: "Repair the servers, or add one. Three servers tolerate one failure, and five tolerate two."},
-			{Text: "If a single server is meant to run alone, remove its bootstrap_expect, and run `consul force-leave -prune` for the servers that have left."},
-		},
+		Remedy: []statusrpc.Step{{Text: "Repair the servers, or add one. Three servers tolerate one failure, and five tolerate two."}},
 	})
 	DatacenterUnreachable = define(Definition{
 		Cause: "datacenter-unreachable", Severity: statusrpc.Critical, Summary: "A datacenter cannot be reached",

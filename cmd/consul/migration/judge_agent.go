@@ -33,7 +33,7 @@ func judgeAgent(c *cluster, self selfAnswer) {
 		judgeRPCPort(c)
 		c.add(Differs, "Ctrl-C (SIGINT) on a server", "by default, the server leaves and gives up its vote until its next start, while Consul's only stops; "+
 			"if several stop this way, the cluster has no leader until the last of them is back",
-			"set skip_leave_on_interrupt = true on the servers, especially if a service manager stops them with SIGINT")
+			"make sure that the servers' files set skip_leave_on_interrupt = true, especially if a service manager stops them with SIGINT")
 	}
 	judgeKeys(c, self.DebugConfig)
 	judgeJoin(c, self.DebugConfig)
