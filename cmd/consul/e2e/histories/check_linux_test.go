@@ -80,7 +80,7 @@ func (r *run) checkLeader() *violation {
 	r.journal.note("check: a leader is required: %t; write: %v", must, err)
 	switch {
 	case err == nil:
-		return cmp.Or(r.checkWrites(via), r.checkClients(via), r.observePeers(via))
+		return cmp.Or(r.checkWrites(via), r.checkClients(via), r.checkDeadVoters(via), r.observePeers(via))
 	case must:
 		return cmp.Or(r.checkVotersKept(), violated(accepts, err))
 	}

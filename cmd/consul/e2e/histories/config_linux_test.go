@@ -17,6 +17,7 @@ type config struct {
 	BootstrapExpect int               `json:"bootstrap_expect,omitempty"`
 	Bootstrap       bool              `json:"bootstrap,omitempty"`
 	ReadReplica     bool              `json:"read_replica,omitempty"`
+	LeaveOnTerm     bool              `json:"leave_on_terminate,omitempty"`
 	NodeID          string            `json:"node_id,omitempty"`
 	NodeMeta        map[string]string `json:"node_meta,omitempty"`
 	Secure          bool              `json:"secure,omitempty"`
@@ -53,7 +54,7 @@ func fixedID(name story.Name) string {
 // configure writes a node's configuration file.
 func (r *run) configure(m *machine) {
 	shape := r.story.Shape
-	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m)}
+	c := config{Server: !m.name.IsClient(), RetryJoin: r.retryJoin(m), LeaveOnTerm: shape.LeaveOnTerminate}
 	c.ReadReplica = shape.Replicas > 0 && c.Server && !m.name.MayVote() && m.name != story.Neighbour
 	if m.founder {
 		c.Secure, c.Bootstrap = true, r.founding || shape.Recipe != story.JoinTokens
@@ -65,7 +66,7 @@ func (r *run) configure(m *machine) {
 		c.BootstrapExpect = 1
 	case m.settings.Bootstrap:
 		c.Bootstrap = true
-	case c.Server && !c.ReadReplica && shape.Recipe.Expects() && (!shape.Secure || shape.Init):
+	case c.Server && !c.ReadReplica && shape.BootstrapExpect() > 0:
 		c.BootstrapExpect = m.bootstrapExpect
 	}
 	if shape.Ephemeral && !c.Server { // a replacement must also have the service

@@ -13,13 +13,18 @@
 // The shape's recipe sets the bootstrap settings and retry_join. Agents restart with the same settings, except as
 // model.Cluster.SettingsFor describes.
 //
+// Every third seed has outages: servers are lost up to and above the failure tolerance, an operator may try to remove or replace one,
+// often within the leader's lease, and only a majority returns. Neither a leave nor an operator takes a server's vote unless the servers
+// that respond are a quorum without it, so that majority must accept writes without help.
+//
 // After each step:
 //
 //   - no agent has exited by itself, and no agent uses or has joined the second cluster
 //   - the running agents form one gossip pool; only if the recipe cannot ensure that, the test runs the join that the status prints
 //   - a write succeeds if a connected majority works; without a block, it succeeds through each voter and client agent
 //   - no acknowledged write is missing, unless a restore has rolled it back
-//   - a voter has lost its vote only if the history gave a reason
+//   - a voter has lost its vote only if the history gave a reason, and the other running voters were a quorum without it
+//   - a voter that has been down for 30 s loses its vote, if more than three and more than bootstrap_expect servers vote
 //   - an undisturbed client agent has its service and its lock
 //   - no application has seen an error, or given up its lock
 //   - a voter or undisturbed client agent still resolves its node in DNS, even without a server

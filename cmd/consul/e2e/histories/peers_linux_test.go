@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/model"
 )
 
@@ -26,7 +27,9 @@ func peerSet(p *process) ([]peer, error) {
 
 // checkVotersKept examines the servers that have lost their vote since the last call.
 func (r *run) checkVotersKept() *violation {
-	for _, id := range r.journal.takeDropped() {
+	dropped := r.journal.takeDropped()
+	r.advanceModel()
+	for _, id := range dropped {
 		for _, n := range r.model.Nodes {
 			if r.nodeID(r.machines[n.Name]) == id && r.model.MustKeepVote(n.Name) {
 				return violated(keepsVoters, fmt.Errorf("the leader removed or demoted %s", n.Name))
@@ -34,6 +37,22 @@ func (r *run) checkVotersKept() *violation {
 		}
 	}
 	return nil
+}
+
+// checkDeadVoters waits until autopilot has removed the voters that have been down for long enough.
+func (r *run) checkDeadVoters(via *process) *violation {
+	r.advanceModel()
+	if !r.model.HasDeadServer() {
+		return nil
+	}
+	return violated(dropsDead, eventually(agenttest.Patience, func() error {
+		peers, err := r.committedPeers(via)
+		dead := r.model.MustRemove(peers)
+		if len(dead) > 0 {
+			return errors.Join(err, fmt.Errorf("the voters %v still include %v", peers.Voters, dead))
+		}
+		return nil // without a peer set, a later check decides
+	}))
 }
 
 // observePeers tells the model the committed peer set, if it can be read.

@@ -55,8 +55,9 @@ func stopped(n *model.Node) bool { return !n.Up && !n.Retired() && !n.Destroyed 
 // restoreQuorum recovers the peer set if lost disks have cost the quorum. Only the server with the latest log accepts the request,
 // and none does while a quorum exists.
 func (r *run) restoreQuorum() *violation {
-	if r.model.MustLead() {
-		return nil
+	if !r.model.MayNeedRecovery() {
+		_, err := r.awaitWrite(agenttest.Patience)
+		return cmp.Or(r.checkAlive(), r.checkVotersKept(), violated(accepts, err))
 	}
 	err := eventually(agenttest.Patience, func() error {
 		_, err := r.awaitWrite(operatorPatience)

@@ -30,6 +30,7 @@ const (
 	serves      rule = "every working agent must accept writes"
 	keepsWrites rule = "an acknowledged write must survive"
 	keepsVoters rule = "a voter must keep its vote"
+	dropsDead   rule = "a dead voter that is not needed must lose its vote"
 	keepsLocks  rule = "an undisturbed client agent must keep its service and its lock"
 	keepsReads  rule = "an application must see no error without an outage"
 	servesDNS   rule = "an agent must keep serving DNS"
@@ -176,6 +177,7 @@ func (r *run) happen(events ...story.Event) *violation {
 			r.journal.note("impossible: %v: %v", e, err)
 			continue
 		}
+		r.advanceModel()
 		r.model.Apply(e)
 		r.dropApplications(e.Verb == story.Restore)
 		r.filterPackets()
@@ -195,6 +197,10 @@ func (r *run) happen(events ...story.Event) *violation {
 		}
 		failure = cmp.Or(failure, o.failure)
 	}
+	r.advanceModel()
 	r.model.EndStep(rejected)
 	return cmp.Or(earlier, violated(keepsAlive, failure))
 }
+
+// advanceModel tells the model how much time has passed.
+func (r *run) advanceModel() { r.model.Advance(time.Since(r.journal.began)) }

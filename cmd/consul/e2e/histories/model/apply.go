@@ -10,11 +10,14 @@ import (
 func (c *Cluster) Apply(e story.Event) {
 	if e.Verb == story.Stop {
 		_, must := c.handsOver(c.Node(e.Nodes[0]))
-		if must {
+		if must || c.Shape.LeaveOnTerminate && !e.Nodes[0].IsClient() {
 			e.Verb = story.Interrupt
 		}
 	}
 	c.step, c.leaves = append(c.step, e), false
+	if (e.Verb == story.Add || e.Verb == story.Wipe) && e.Nodes[0].MayVote() {
+		c.expect = 0 // an empty server may start without the setting
+	}
 	switch {
 	case e.Verb.IsBlock():
 		c.Blocks = append(c.Blocks, e)
@@ -39,7 +42,7 @@ func (c *Cluster) Apply(e story.Event) {
 		c.applyTo(c.Node(e.Nodes[0]), e.Verb)
 	}
 	c.doubtContacts(e)
-	c.doubtVoters()
+	c.update()
 	c.markDisturbed()
 }
 
@@ -58,18 +61,16 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		n.exit()
 		mayLeave, _ := c.handsOver(n)
 		n.Left = n.Name.IsClient() || mayLeave
-		if mayLeave {
-			n.Vote = min(n.Vote, MaybeVoter)
-		}
 	case story.Leave, story.Interrupt:
 		n.exit()
-		n.Left, n.Repointed, n.Vote = true, false, min(n.Vote, MaybeVoter)
+		n.Left, n.Repointed = true, false
 	case story.Wipe, story.Destroy:
 		n.exit()
 		n.Destroyed = verb == story.Destroy
 		if n.Vote != NoVoter {
 			c.lost++
 		}
+		n.lostVoter = n.lostVoter || n.Vote == Voter
 		n.Empty, n.Repointed, n.Vote = !n.Name.IsClient(), false, NoVoter
 	case story.Move:
 		n.exit()
@@ -78,7 +79,7 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		n.exit()
 		n.Previous = false
 	case story.ForceLeave, story.RemovePeer:
-		n.Removed, n.Repointed, n.Vote = true, false, min(n.Vote, MaybeVoter)
+		n.Removed, n.Repointed = true, false
 	case story.Repoint:
 		n.Repointed = true
 	case story.Merge:
@@ -87,6 +88,7 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 	if verb.IsFault() {
 		n.Fault = verb
 	}
+	n.dismissed = n.dismissed || n.Name.MayVote() && (n.Left || n.Removed)
 	n.Registered = n.Registered && !n.Left && !n.Removed
 	if !n.Up {
 		c.dropContacts(n, verb)
@@ -113,20 +115,21 @@ func (c *Cluster) EndStep(rejected []story.Name) {
 	c.leaves = !slices.ContainsFunc(step, func(e story.Event) bool { return e.Verb == story.Interrupt })
 }
 
-// removeLeavers takes the vote from the servers that have left, if the remaining voters have a quorum.
+// removeLeavers takes the vote from the servers that have left, if the remaining voters have a quorum. Otherwise, doubtVoters has
+// already decided which of them certainly keep it.
 func (c *Cluster) removeLeavers(leaves []story.Event) {
-	var gone []*Node
+	before := map[*Node]Vote{}
 	for _, e := range leaves {
 		n := c.Node(e.Nodes[0])
-		if !n.Up && n.Vote != NoVoter {
-			n.Vote, gone = NoVoter, append(gone, n)
+		if !n.Up {
+			before[n], n.Vote = n.Vote, NoVoter
 		}
 	}
 	if c.MustLead() {
 		return
 	}
-	for _, n := range gone {
-		n.Vote = MaybeVoter
+	for n, vote := range before {
+		n.Vote = vote
 	}
 }
 
@@ -140,51 +143,30 @@ type Peers struct {
 // Observe records the real peer set.
 func (c *Cluster) Observe(p Peers) {
 	c.lost = p.Lost
+	c.majorities = [][]*Node{c.matching(func(n *Node) bool { return n.Name.MayVote() && c.mayRespond(n) })} // they have committed it
 	for _, n := range c.Nodes {
 		if slices.Contains(p.CaughtUp, n.Name) {
 			n.Empty, n.Moved = false, false
 		}
-		votes, dismissed := slices.Contains(p.Voters, n.Name), !n.Up && (n.Left || n.Removed)
+		if n.Works() && len(c.Blocks) == 0 && !c.stray(n) {
+			n.dismissed, n.suspect = false, period{}
+		}
+		votes := slices.Contains(p.Voters, n.Name)
+		n.lostVoter = n.lostVoter && (votes || p.Lost > 0)
 		switch {
 		case votes && n.Empty: // with a fixed ID, the entry may still be its predecessor's
 			n.Vote = min(n.Vote, MaybeVoter)
 			c.lost++
-		case votes && !dismissed:
-			n.Vote, n.sought = Voter, n.sought || n.Up
 		case votes:
-			n.Vote = MaybeVoter
-		case dismissed:
+			n.Vote, n.sought = Voter, n.sought || n.Up
+		case !n.Up && (n.Left || n.Removed) || n.down.lasted(c.now, staleHealth):
 			n.Vote = NoVoter
 		default:
 			n.Vote = min(n.Vote, MaybeVoter)
 		}
 	}
-	c.doubtVoters()
+	c.update()
 	c.calm = c.Faultless() && c.MustLead() && !c.Shape.Slow() && !c.Scattered()
-}
-
-// doubtVoters marks the voters that autopilot may remove or demote from now on.
-func (c *Cluster) doubtVoters() {
-	if !c.mayHaveSpareVoter() {
-		return // a failed voter stays until it has a replacement
-	}
-	doubted := c.Names(func(n *Node) bool {
-		sharesZone := c.Shape.Zones && c.has(func(o *Node) bool { return o != n && o.Vote == Voter && o.Name.Zone() == n.Name.Zone() })
-		return n.Vote == Voter && (!n.Works() || len(c.Blocks) > 0 || sharesZone || c.stray(n))
-	})
-	for _, name := range doubted {
-		c.Node(name).Vote = MaybeVoter
-	}
-	for _, n := range c.Nodes {
-		n.sought = n.sought && n.Works() && len(c.Blocks) == 0
-	}
-}
-
-// mayHaveSpareVoter reports whether removing a voter might keep the failure tolerance.
-func (c *Cluster) mayHaveSpareVoter() bool {
-	certain := c.Count(func(n *Node) bool { return n.Vote == Voter })
-	possible := c.Count(func(n *Node) bool { return n.Vote != NoVoter }) + c.lost
-	return possible > 3 && (possible != certain || possible%2 == 0 || c.Shape.Zones)
 }
 
 // markDisturbed marks the client agents that the leader may rightly consider failed.
@@ -214,7 +196,8 @@ func (c *Cluster) hasWitness(client *Node) bool {
 
 // Recovering records that an operator replaces the peer set.
 func (c *Cluster) Recovering() {
+	c.majorities = nil
 	for _, n := range c.Nodes {
-		n.Vote = min(n.Vote, MaybeVoter)
+		n.Vote, n.lostVoter = min(n.Vote, MaybeVoter), false
 	}
 }

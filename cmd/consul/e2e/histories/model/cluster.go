@@ -7,6 +7,7 @@ package model
 
 import (
 	"slices"
+	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
 )
@@ -40,6 +41,12 @@ type Node struct {
 	contacts map[story.Name]contact
 	sought   bool // the voters certainly search for it while it is missing
 
+	// Only for servers:
+	dismissed bool   // it has left or was removed, and the leader may not know of its return
+	lostVoter bool   // its lost disk certainly still has a vote
+	down      period // it does not run
+	suspect   period // the leader may consider it failed
+
 	// Only for client agents:
 	Registered bool // it is certainly in the catalog
 	Disturbed  bool // it may have lost its service or its lock
@@ -58,6 +65,10 @@ type Cluster struct {
 	Blocks []story.Event
 	Merged bool // an operator has tried to join the second cluster
 
+	now        time.Duration // see Advance
+	expect     int           // the lowest bootstrap_expect of any server
+	majorities [][]*Node     // groups that are a majority of every possible peer set
+
 	lost     int           // possible voters whose disk is gone
 	rotated  int           // CA rotations that an operator has requested
 	restored bool          // an operator has requested a snapshot restore
@@ -68,7 +79,7 @@ type Cluster struct {
 
 // New returns a healthy cluster. Observe tells it the voters.
 func New(shape story.Shape) *Cluster {
-	c := &Cluster{Shape: shape}
+	c := &Cluster{Shape: shape, expect: shape.BootstrapExpect()}
 	for _, name := range shape.Names() {
 		n := newNode(shape.Recipe, name)
 		n.Previous, n.Disturbed = slices.Contains(shape.Previous, name), name.IsClient()

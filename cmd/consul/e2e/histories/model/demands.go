@@ -14,14 +14,8 @@ func (c *Cluster) MustLead() bool {
 			usable = append(usable, n)
 		}
 	}
-	for set := 1; set < 1<<len(usable); set++ {
-		var group []*Node
-		for i, n := range usable {
-			if set>>i&1 == 1 {
-				group = append(group, n)
-			}
-		}
-		if c.connected(group) && c.isMajority(group) {
+	for _, group := range groupsOf(usable) {
+		if c.connected(group) && (c.isMajority(group) || c.staysMajority(group)) {
 			return true
 		}
 	}
@@ -41,6 +35,9 @@ func (c *Cluster) isMajority(group []*Node) bool {
 	outside := c.Count(func(n *Node) bool { return n.Vote != NoVoter && !slices.Contains(group, n) }) + c.lost
 	return inside > outside || outside == 0
 }
+
+// MayNeedRecovery reports whether lost disks may have cost the quorum. Nothing else justifies a recovery.
+func (c *Cluster) MayNeedRecovery() bool { return c.lost > 0 && !c.MustLead() }
 
 // MustServe returns the agents that must each accept writes. During a block, MustLead demands that only of some agent.
 func (c *Cluster) MustServe() []story.Name {
@@ -64,7 +61,7 @@ func (c *Cluster) MustResolve(name story.Name) bool { return c.Node(name).establ
 
 // established reports whether the agent works, and the leader has no reason to remove its node.
 func (n *Node) established() bool {
-	return n.Works() && (n.Vote == Voter || n.Name.IsClient() && !n.Disturbed)
+	return n.Works() && (n.Vote == Voter && !n.dismissed || n.Name.IsClient() && !n.Disturbed)
 }
 
 // MustKeepVote reports whether it is wrong to remove or demote a server.
@@ -74,6 +71,20 @@ func (c *Cluster) MustKeepVote(name story.Name) bool {
 	}
 	n := c.Node(name)
 	return n.Vote == Voter && !n.Moved && !c.Shape.Zones && !c.HasPreviousServer()
+}
+
+// HasDeadServer reports whether a server that may vote has been down for long enough that autopilot removes it.
+func (c *Cluster) HasDeadServer() bool {
+	return c.has(func(n *Node) bool { return n.Vote != NoVoter && n.down.lasted(c.now, cleanupDelay) })
+}
+
+// MustRemove returns the dead voters of an observed peer set, if autopilot must remove one of them without an operator.
+func (c *Cluster) MustRemove(p Peers) []story.Name {
+	spare := len(p.Voters)+p.Lost > max(minVoters, c.Shape.BootstrapExpect())
+	if !spare || !c.Faultless() || c.Shape.Slow() || c.Shape.Zones || c.HasPreviousServer() || c.Scattered() {
+		return nil
+	}
+	return c.Names(func(n *Node) bool { return slices.Contains(p.Voters, n.Name) && n.down.lasted(c.now, cleanupDelay) })
 }
 
 // MustForget returns the ephemeral nodes that must disappear without an operator.

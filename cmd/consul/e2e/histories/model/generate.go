@@ -33,10 +33,11 @@ type generator struct {
 }
 
 // Generate returns the history for a seed. Each history uses only a few kinds of events (swarm testing), because a history of all
-// kinds rarely repeats any of them, or combines two in the order that matters.
+// kinds rarely repeats any of them, or combines two in the order that matters. Every third history also has outages.
 func Generate(seed uint64) story.Story {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
-	shape := g.shape()
+	outages := seed%3 == 0
+	shape := g.shape(outages)
 	if len(shape.Previous) == 0 && !shape.Zones { // with zones, autopilot may replace a slow voter
 		shape.SlowDisks, shape.Pauses = seed%10 == 8, seed%10 == 9
 	}
@@ -44,8 +45,11 @@ func Generate(seed uint64) story.Story {
 	g.settle()
 	length := 6 + g.IntN(maxEvents-5)
 	for range 100 { // few events may be possible
-		if g.events < length {
-			g.next(length - g.events)
+		switch room := length - g.events; {
+		case outages && room >= outageEvents && g.cluster.MustLead() && (room < outageEvents+2 || g.chance(70)):
+			g.outage()
+		case room > 0:
+			g.next(room)
 		}
 	}
 	return story.Story{Shape: shape, Steps: g.steps}
@@ -56,8 +60,11 @@ func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
 func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
 
 // shape prefers three servers, the smallest cluster in which a majority differs from all.
-func (g *generator) shape() story.Shape {
+func (g *generator) shape(outages bool) story.Shape {
 	s := story.Shape{Servers: pick(g, 1, 2, 3, 3, 3, 3, 3, 5), Clients: pick(g, 1, 1, 2), Secure: g.chance(25), FixedIDs: g.chance(30)}
+	if outages {
+		s.Servers = pick(g, 2, 3, 3, 3, 3, 3, 4, 5, 5)
+	}
 	s.Zones = s.Servers == 5 && g.chance(50)
 	s.Neighbour = !s.Secure && g.chance(20) // a secure cluster's gossip key keeps it apart
 	if g.chance(15) {
@@ -69,6 +76,7 @@ func (g *generator) shape() story.Shape {
 		s.Init, s.Ephemeral = g.chance(75), g.chance(60)
 	}
 	s.Recipe = pick(g, slices.DeleteFunc(slices.Clone(story.Recipes), func(r story.Recipe) bool { return !r.Fits(s) })...)
+	s.LeaveOnTerminate = outages && s.Recipe.ListsAll() && g.chance(30)
 	return s
 }
 

@@ -43,3 +43,38 @@ func TestGenerate(t *testing.T) {
 		}
 	}
 }
+
+// TestOutages checks that many histories lose the quorum, and then demand its return while a server is still down.
+func TestOutages(t *testing.T) {
+	const seeds = 300
+	outages := 0
+	for seed := range uint64(seeds) {
+		if regainsBareQuorum(Generate(seed)) {
+			outages++
+		}
+	}
+	if outages < seeds/4 {
+		t.Errorf("only %d of %d histories", outages, seeds)
+	}
+}
+
+func regainsBareQuorum(s story.Story) bool {
+	g := generator{cluster: New(s.Shape)}
+	g.settle()
+	c, lost := g.cluster, false
+	for _, step := range s.Steps {
+		for _, e := range step.Events {
+			g.apply(e)
+		}
+		c.EndStep(nil)
+		lost = lost || !c.MustLead()
+		if step.Hurried {
+			continue
+		}
+		if lost && c.MustLead() && c.has(func(n *Node) bool { return n.Name.MayVote() && !n.Up }) {
+			return true
+		}
+		g.settle()
+	}
+	return false
+}

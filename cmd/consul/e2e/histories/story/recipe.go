@@ -36,7 +36,7 @@ func (r Recipe) Fits(s Shape) bool {
 	switch {
 	case r == ExpectAll:
 		return true
-	case s.Init || s.Ephemeral || s.Neighbour || len(s.Previous) > 0:
+	case s.Init || s.Ephemeral || s.Neighbour || len(s.Previous) > 0 || s.LeaveOnTerminate && !r.ListsAll():
 		return false
 	}
 	return s.Secure == (r == JoinTokens) && (s.Servers == 1) == (r == Single)

@@ -49,11 +49,21 @@ type Shape struct {
 	SlowDisks bool   // every sync of every server is slow, from the start until the repairs
 	Pauses    bool   // the servers pause briefly in turn, from the first step until the repairs
 	Previous  []Name // the agents that run the previous release
+
+	LeaveOnTerminate bool // SIGTERM also makes servers leave; needs a recipe that lists all servers
 }
 
 // valid reports whether the options fit together. The previous release can use neither kind of token.
 func (s Shape) valid() bool {
 	return s.Recipe.Fits(s) && (!s.Init && !s.Ephemeral || s.Secure && len(s.Previous) == 0)
+}
+
+// BootstrapExpect returns the first servers' bootstrap_expect, or 0 if one of them is in bootstrap mode instead.
+func (s Shape) BootstrapExpect() int {
+	if s.Recipe.Expects() && (!s.Secure || s.Init) {
+		return s.Servers
+	}
+	return 0
 }
 
 // Slow reports whether all servers are slow.

@@ -9,7 +9,7 @@ type Verb string
 const (
 	Start     Verb = "start"
 	Add       Verb = "add"       // start a new server
-	Stop      Verb = "stop"      // SIGTERM, which makes a client agent leave
+	Stop      Verb = "stop"      // SIGTERM, which makes a client agent leave, and a server with Shape.LeaveOnTerminate
 	Kill      Verb = "kill"      // SIGKILL
 	Leave     Verb = "leave"     // PUT /v1/agent/leave, which a server may reject
 	Interrupt Verb = "interrupt" // SIGINT, which makes any agent leave
