@@ -24,7 +24,7 @@
 //   - a write succeeds if a connected majority works; without a block, it succeeds through each voter and client agent
 //   - no acknowledged write is missing, unless a restore has rolled it back
 //   - a voter has lost its vote only if the history gave a reason, and the other running voters were a quorum without it
-//   - a voter that has been down for 30 s loses its vote, if more than three and more than bootstrap_expect servers vote
+//   - a voter that has been down for 30 s loses its vote, down to three voters, or to an odd bootstrap_expect
 //   - an undisturbed client agent has its service and its lock
 //   - no application has seen an error, or given up its lock
 //   - a voter or undisturbed client agent still resolves its node in DNS, even without a server

@@ -80,7 +80,8 @@ func (c *Cluster) HasDeadServer() bool {
 
 // MustRemove returns the dead voters of an observed peer set, if autopilot must remove one of them without an operator.
 func (c *Cluster) MustRemove(p Peers) []story.Name {
-	spare := len(p.Voters)+p.Lost > max(minVoters, c.Shape.BootstrapExpect())
+	voters := len(p.Voters) + p.Lost
+	spare := voters > minVoters && (voters%2 == 0 || voters > c.Shape.BootstrapExpect())
 	if !spare || !c.Faultless() || c.Shape.Slow() || c.Shape.Zones || c.HasPreviousServer() || c.Scattered() {
 		return nil
 	}

@@ -61,20 +61,13 @@ func (c *Cluster) sharesZone(n *Node) bool {
 	return c.Shape.Zones && c.has(func(o *Node) bool { return o != n && o.Vote == Voter && o.Name.Zone() == n.Name.Zone() })
 }
 
-// mayHaveSpareVoter reports whether autopilot might remove a failed voter: immediately from an even number of voters, or else after a delay.
+// mayHaveSpareVoter reports whether autopilot might remove a failed voter. It does so immediately from an even number of voters. From an
+// odd number, it waits, and keeps bootstrap_expect voters.
 func (c *Cluster) mayHaveSpareVoter() bool {
 	certain := c.Count(func(n *Node) bool { return n.Vote == Voter })
 	possible := c.Count(func(n *Node) bool { return n.Vote != NoVoter }) + c.lost
 	overdue := c.has(func(n *Node) bool { return n.Vote == Voter && n.suspect.lasted(c.now, earliestCleanup) })
-	return possible > c.fewestVoters() && (possible != certain || possible%2 == 0 || c.Shape.Zones || overdue)
-}
-
-// fewestVoters returns how many voters autopilot certainly keeps.
-func (c *Cluster) fewestVoters() int {
-	if c.Shape.Zones || c.HasPreviousServer() {
-		return minVoters
-	}
-	return max(minVoters, c.expect)
+	return possible > minVoters && (possible != certain || possible%2 == 0 || c.Shape.Zones || overdue && possible > c.expect)
 }
 
 // mayDoWithout reports whether some leader may get responses from a quorum of the voters other than n. It assumes the best peer set: of

@@ -73,8 +73,8 @@ func TestDeadVoters(t *testing.T) {
 		{shrinks + "; pause s1", time.Minute, false, "[]"},
 		{"servers 5, recipe bootstrap-all; kill s3 s4 s5", 25 * time.Second, true, "[]"},
 		{"servers 5; stop s5", time.Minute, true, "[]"},
-		{"servers 6; stop s5", time.Minute, true, "[]"},
-		{"servers 6, recipe bootstrap-all; stop s5", 0, false, "[]"},
+		{"servers 6; stop s5", 0, false, "[]"},
+		{"servers 6; stop s5", time.Minute, false, "[s5]"},
 	} {
 		c := after(t, test.text)
 		c.Advance(test.after)
