@@ -132,7 +132,7 @@ func (a *raftActor) preVoteReceived(msg *preVoteReceived) {
 
 // preVoteGiven avoids a split vote. If two servers have asked each other, the one with the lower ID continues.
 func (a *raftActor) preVoteGiven(msg *preVoteGiven) {
-	a.monitor.election.yield(msg.candidate, time.Now())
+	a.monitor.election.yield(*msg, time.Now())
 	a.monitor.preVoted = max(a.monitor.preVoted, msg.term)
 	if msg.candidate < a.cfg.NodeID {
 		a.monitor.outranked = time.Now()

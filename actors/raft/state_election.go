@@ -46,10 +46,10 @@ type electionTimer struct {
 	last electionSample
 
 	absence          absence
-	longTimeoutUntil time.Time // after a false alarm
-	yielded          time.Time // when another server began an election; zero once that has timed out
-	candidates       []string  // the servers that it has yielded to
-	terms            int       // begun since there was a leader
+	longTimeoutUntil time.Time      // after a false alarm
+	yielded          time.Time      // when another server began an election; zero once that has timed out
+	candidates       []preVoteGiven // the campaigns that it has yielded to
+	terms            int            // begun since there was a leader
 
 	unplanned []time.Time // when a leader was replaced although it may have been running
 	stall     electionSample
@@ -144,8 +144,9 @@ func (e *electionTimer) electionTimeout() time.Duration {
 	return (e.silence + min(electionWrites*e.last.latency, maxDiskAllowance)) << min(failed, maxDoublings)
 }
 
-// yield gives a candidate the time for one election. It gets no second one before this server's turn, because it may never reach a quorum.
-func (e *electionTimer) yield(candidate string, now time.Time) {
+// yield gives a candidate the time for one election. It gets no second one for the same term before this server's turn, because it may
+// never reach a quorum.
+func (e *electionTimer) yield(candidate preVoteGiven, now time.Time) {
 	e.absence.alarm = e.absence.alarm || e.absence.overdue && e.last.role.follows() // the election may end before the next sample
 	if !slices.Contains(e.candidates, candidate) {
 		e.yielded, e.candidates = now, append(e.candidates, candidate)

@@ -88,6 +88,27 @@ func TestElectionTimeoutGrowsAndShrinks(t *testing.T) {
 	}
 }
 
+func TestCandidateGetsOneElectionPerTerm(t *testing.T) {
+	for name, tt := range map[string]struct {
+		second preVoteGiven
+		waits  bool
+	}{
+		"the same campaign": {preVoteGiven{"a", 2}, false},
+		"another candidate": {preVoteGiven{"b", 2}, true},
+		"a later term":      {preVoteGiven{"a", 3}, true},
+	} {
+		l := newTimeline()
+		l.now.role.leaderID = ""
+		l.yield(preVoteGiven{"a", 2}, l.now.at)
+		l.wait(defaultSilence / 2)
+		l.yield(tt.second, l.now.at)
+		l.wait(defaultSilence / 2)
+		if waits := !l.takeTurn(false); waits != tt.waits {
+			t.Errorf("%s: waits is %v", name, waits)
+		}
+	}
+}
+
 func TestOnlyACandidateThatHasLostIsInterrupted(t *testing.T) {
 	candidate := voteRequested{term: 5, last: logEnd{term: 4, index: 10}}
 	for name, tt := range map[string]struct {
