@@ -137,6 +137,7 @@ func (a *raftActor) preVoteGiven(msg *preVoteGiven) {
 	if msg.candidate < a.cfg.NodeID {
 		a.monitor.outranked = time.Now()
 	}
+	a.publishProgress() // after a split vote, the library asks for pre-votes on its own timer
 }
 
 // standForElection makes the library start an election, unless it turns out to have voted or found a leader in the meantime.

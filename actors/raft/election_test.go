@@ -189,12 +189,16 @@ func TestOutdatedSuccessor(t *testing.T) {
 
 // startElections sends the request with which a leader transfers its leadership.
 func (s *testServer) startElections(t *testing.T, candidates ...*testServer) {
-	transport := raft.NewNetworkTransport(newStream(s.cfg.Advertise, s.cfg.Dial), 1, time.Second, io.Discard)
+	transport := s.newTransport()
 	defer func() { _ = transport.Close() }()
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.cfg.NodeID)}}
 	for _, c := range candidates {
 		noError(t, transport.TimeoutNow("", raft.ServerAddress(c.cfg.NodeID+routeSeparator+c.cfg.Advertise), req, &raft.TimeoutNowResponse{}))
 	}
+}
+
+func (s *testServer) newTransport() *raft.NetworkTransport {
+	return raft.NewNetworkTransport(newStream(s.cfg.Advertise, s.cfg.Dial), 1, time.Second, io.Discard)
 }
 
 func TestSnapshotIsSentOnceToASlowDisk(t *testing.T) {
@@ -350,6 +354,35 @@ func TestTransferAfterASplitVote(t *testing.T) {
 		if got := m.leader(winner, time.Second); got != loser {
 			t.Errorf("%s leads, want %s", got.cfg.NodeID, loser.cfg.NodeID)
 		}
+	})
+}
+
+// TestLosersOfASplitVoteYield asks two candidates for pre-votes just before the library's timers, of one to two timeouts, can expire.
+func TestLosersOfASplitVoteYield(t *testing.T) {
+	const timeout, margin = 5 * time.Second, 10 * time.Millisecond
+	inVirtualTime(t, func(t *testing.T) {
+		m := newMachines(t, 3, time.Microsecond, func(c *Config) { c.RaftMultiplier = int(timeout.Seconds()) })
+		first, losers := leaderOf(t, m.servers...)
+		term := first.leads().status.Load().Term
+		time.Sleep(time.Second)
+		first.stop()
+		first.startElections(t, losers...)
+		time.Sleep(timeout - margin)
+
+		transport := first.newTransport()
+		defer func() { _ = transport.Close() }()
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(first.cfg.NodeID)}
+		req := &raft.RequestPreVoteRequest{RPCHeader: header, Term: term + 2, LastLogTerm: term + 1}
+		for _, s := range losers {
+			noError(t, transport.RequestPreVote("", raft.ServerAddress(s.cfg.NodeID+routeSeparator+s.cfg.Advertise), req, &raft.RequestPreVoteResponse{}))
+		}
+		time.Sleep(timeout - margin)
+		for _, s := range losers {
+			if got := s.status.Load().Term; got != term+1 {
+				t.Errorf("%s is in term %d, want %d while it waits for the other candidate", s.cfg.NodeID, got, term+1)
+			}
+		}
+		m.leader(first, 3*timeout)
 	})
 }
 

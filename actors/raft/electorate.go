@@ -42,7 +42,7 @@ func (e *electorate) Consumer() <-chan raft.RPC { return e.requests }
 // as a granted vote unless the server reports a leader. If it never counted, two servers of
 // three would stay without a leader.
 func (e *electorate) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if own := e.node.assessment.Load(); own.abstains || own.hung(time.Now()) {
+	if own := e.node.assessment.Load(); own.abstains || args.Term <= own.yieldedTerm || own.hung(time.Now()) {
 		resp.Term, resp.Granted = args.Term, false
 		return nil
 	}

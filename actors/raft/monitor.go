@@ -330,6 +330,9 @@ func (a *raftActor) publishProgress() {
 	if e.absence.lost {
 		p.lostAt = e.last.at
 	}
+	if e.yielding() {
+		p.yieldedTerm = a.monitor.preVoted
+	}
 	a.node.assessment.Store(&p)
 	a.node.stream.diskTime.Store(int64(min(snapshotWrites*e.last.latency, maxResponseDelay)))
 	a.node.checkRole()

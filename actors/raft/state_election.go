@@ -153,9 +153,12 @@ func (e *electionTimer) yield(candidate preVoteGiven, now time.Time) {
 	}
 }
 
+// yielding reports whether another server's election still has time.
+func (e *electionTimer) yielding() bool { return e.last.at.Sub(e.yielded) < e.electionTimeout() }
+
 // takeTurn reports whether this server may ask for an election now. It does not wait for another server's election if that has failed.
 func (e *electionTimer) takeTurn(failed bool) bool {
-	if !failed && e.last.at.Sub(e.yielded) < e.electionTimeout() {
+	if !failed && e.yielding() {
 		return false
 	}
 	e.yielded, e.candidates = time.Time{}, nil

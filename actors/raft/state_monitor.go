@@ -200,6 +200,7 @@ type assessment struct {
 
 	lostAt                         time.Time     // the sample at which the election timer had expired; zero if it had not
 	leaderTimeout, electionTimeout time.Duration // see electionTimer
+	yieldedTerm                    uint64        // this server leaves the elections up to this term to another candidate
 	responding                     []string      // the IDs in monitoring.voters
 	obstacle                       string        // see electionObstacle
 }
