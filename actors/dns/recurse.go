@@ -27,8 +27,9 @@ type recursors struct {
 	refusals *limits.Refusals
 	dial     func(ctx context.Context, network, address string) (net.Conn, error)
 
-	mu     sync.Mutex
-	health recursorHealth
+	mu           sync.Mutex
+	health       recursorHealth
+	outageLogged time.Time
 
 	failureLogged atomic.Bool // the log has reported that no recursor has an answer
 }
@@ -62,7 +63,22 @@ func (r *recursors) forward(ctx context.Context, client netip.Addr, req *dns.Msg
 		r.log.Warn("all recursors failed; further failures are logged at DEBUG until one responds",
 			questionField(req), zap.Strings("recursors", set.Recursors))
 	}
+	r.logOutage(set.Recursors)
 	return nil
+}
+
+// logOutage logs an error once a minute while no recursor responds to any query.
+func (r *recursors) logOutage(addrs []string) {
+	r.mu.Lock()
+	now := time.Now()
+	due := now.Sub(r.outageLogged) >= time.Minute && r.health.allDown(addrs, now)
+	if due {
+		r.outageLogged = now
+	}
+	r.mu.Unlock()
+	if due {
+		r.log.Error("no recursor responds, so names outside the cluster's domain do not resolve", zap.Strings("recursors", addrs))
+	}
 }
 
 // recursorQuery returns the query that a recursor gets for the query of a client. The OPT

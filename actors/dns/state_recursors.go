@@ -23,9 +23,10 @@ type recursorHealth map[string]*recursorState
 
 // recursorState is what is known about one recursor.
 type recursorState struct {
-	lastAnswer time.Time
-	silent     bool      // it has not answered since then
-	retryAt    time.Time // if silent: when one query asks it first again
+	lastAnswer  time.Time
+	silent      bool      // it has not answered since then
+	silentSince time.Time // if silent
+	retryAt     time.Time // if silent: when one query asks it first again
 }
 
 // order returns the recursors in the order in which to ask them. Silent ones come last.
@@ -66,8 +67,22 @@ func (s recursorHealth) markSilent(addr string, began, now time.Time) (changed b
 		return false
 	}
 	changed = !r.silent
+	if changed {
+		r.silentSince = now
+	}
 	r.silent, r.retryAt = true, now.Add(recursorBackoff)
 	return changed
+}
+
+// recursorOutage is how long all recursors must stay silent before that is an error. One slow name or a restart takes less.
+const recursorOutage = 10 * time.Second
+
+// allDown reports whether no recursor has answered any query for recursorOutage.
+func (s recursorHealth) allDown(addrs []string, now time.Time) bool {
+	return !slices.ContainsFunc(addrs, func(addr string) bool {
+		r := s[addr]
+		return r == nil || !r.silent || now.Sub(r.silentSince) < recursorOutage
+	})
 }
 
 func (s recursorHealth) state(addr string) *recursorState {

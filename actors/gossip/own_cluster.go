@@ -45,7 +45,7 @@ func (a *gossipActor) setCluster(id string) {
 	path, log := a.cfg.file("cluster"), a.log
 	a.work.Latest("saving the cluster ID", func() {
 		if err := durable.WriteFile(path, []byte(id), 0o644); err != nil {
-			log.Warn("cannot store the cluster ID", zap.Error(err))
+			log.Error("cannot store the cluster ID", zap.Error(err))
 		}
 	})
 }

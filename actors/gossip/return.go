@@ -57,7 +57,7 @@ func (a *gossipActor) saveReturnPeers(peers snapshotPeers) {
 			err = durable.WriteFile(path, peers.encode(), 0o600)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			log.Warn("cannot update the peers for the next start; check `consul members` then", zap.Error(err))
+			log.Error("cannot update the peers for the next start; check `consul members` then", zap.Error(err))
 		}
 	})
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
 	"strings"
 
 	"go.uber.org/zap"
@@ -121,8 +123,10 @@ func (a *api) respondError(w *writer, r *request, err error) {
 	switch {
 	case errors.Is(err, context.Canceled) && r.Context().Err() != nil:
 		a.log.Debug("Request cancelled", a.errorFields(r, err)...)
-	case e.status >= http.StatusInternalServerError:
+	case e.status >= http.StatusInternalServerError && isOwnFault(err):
 		a.log.Error("Request error", a.errorFields(r, err)...)
+	case e.status >= http.StatusInternalServerError:
+		a.log.Warn("Request error", a.errorFields(r, err)...)
 	default:
 		a.log.Debug("Request error", a.errorFields(r, err)...)
 	}
@@ -154,6 +158,11 @@ func shortened(text string) string {
 	}
 	const half = maxErrorText / 2
 	return strings.ToValidUTF8(text[:half], "") + "…" + strings.ToValidUTF8(text[len(text)-half:], "")
+}
+
+// isOwnFault reports whether a request has failed on this agent's files. As in Consul, many invalid requests also get status 500.
+func isOwnFault(err error) bool {
+	return errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))
 }
 
 // errorFields returns the fields of a log line about a failed request.

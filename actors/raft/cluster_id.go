@@ -98,7 +98,7 @@ func (a *raftActor) clusterLearned() {
 	}
 	n.running.Go(func() {
 		if err := durable.WriteFile(filepath.Join(n.dir, clusterFile), []byte(n.clusterID()+"\n"), 0o600); err != nil {
-			n.log.Warn("cannot store the cluster ID; after a restart, this server learns it from the leader again", zap.Error(err))
+			n.log.Error("cannot store the cluster ID; after a restart, this server learns it from the leader again", zap.Error(err))
 		}
 	})
 }

@@ -54,7 +54,7 @@ func noteSeen(cfg Config) {
 		return
 	}
 	if err := writeLastSeen(cfg.DataDir, time.Now()); err != nil {
-		cfg.Logger.Named("raft").Warn("cannot record this server's last-seen time; see server_rejoin_age_max", zap.Error(err))
+		cfg.Logger.Named("raft").Error("cannot record this server's last-seen time; see server_rejoin_age_max", zap.Error(err))
 	}
 }
 

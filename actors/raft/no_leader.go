@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 )
@@ -41,7 +42,7 @@ func (a *raftActor) logNoLeader() {
 		if len(a.node.peers()) > 0 {
 			level = zap.ErrorLevel
 		}
-		a.log.Log(level, "no leader: "+why, logfield.Reason(why))
+		a.log.Log(level, "no leader: "+why, logfield.Reason(why), logfield.Cause(string(condition.NoLeader)))
 	}
 	a.noLeaderReason = why
 	a.scheduleNoLeaderCheck()

@@ -95,7 +95,7 @@ func (n *node) keepReserve() {
 			n.log.Error("the disk is full: this server released its reserved space and is compacting its log; free disk space before writes are rejected",
 				zap.String("path", n.dir))
 			if err := n.shortenLog(uint64(n.cfg.maxAppend()) + 1); err != nil {
-				n.log.Warn("could not compact the log", zap.Error(err))
+				n.log.Error("could not compact the log", zap.Error(err))
 			}
 		case <-n.done:
 			return

@@ -279,7 +279,7 @@ func (a *credentialsActor) taskEnded(msg *taskEnded) {
 		a.cfg.Conditions.Attempted(a.ctx, "install new credentials", msg.err)
 	}
 	if msg.err != nil && t.err == nil && !c.Removed && !errors.Is(msg.err, context.Canceled) {
-		a.log.Error("cannot install new credentials; retrying", zap.Error(msg.err))
+		a.log.Warn("cannot install new credentials; retrying", zap.Error(msg.err))
 	}
 	if t.running, t.err = false, msg.err; msg.err == nil {
 		t.done = msg.of

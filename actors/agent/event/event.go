@@ -137,7 +137,7 @@ func (a *eventActor) receive(msg *messages.UserEventReceived) {
 	}
 	e, err := decode(msg.Payload)
 	if err != nil {
-		a.log.Error("dropped a malformed user event", zap.String("event", name), zap.Error(err))
+		a.log.Warn("dropped a malformed user event", zap.String("event", name), zap.Error(err))
 		return
 	}
 	e.LTime = msg.LTime
@@ -148,7 +148,7 @@ func (a *eventActor) receive(msg *messages.UserEventReceived) {
 	mine, err := matches(&e, a.cfg.NodeName, a.cfg.Local.Load())
 	switch {
 	case err != nil:
-		a.log.Error("dropped a user event", zap.String("event", e.Name), zap.Error(err))
+		a.log.Warn("dropped a user event", zap.String("event", e.Name), zap.Error(err))
 	case !mine:
 	case e.Name == messages.OrderEvent:
 		a.cfg.Orders.Tell(&messages.ReadOrders{})

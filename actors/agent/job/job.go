@@ -69,7 +69,7 @@ func (a *jobActor) run(msg *messages.RunJob) {
 	log := a.log.With(zap.String("event_id", msg.EventID))
 	o, err := decodeOrder(msg.Payload)
 	if err != nil {
-		log.Error("dropped a consul exec job", zap.Error(err))
+		log.Warn("dropped a consul exec job", zap.Error(err))
 		return
 	}
 	j := &job{order: o, cfg: a.cfg, log: log}

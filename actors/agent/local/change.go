@@ -220,7 +220,7 @@ func (a *localActor) saveClaims(ctx actor.Context) *change {
 				time.AfterFunc(time.Duration(n)*claimPause, func() { send(&claimsDue{}) })
 			}
 			if err != nil && !errors.Is(err, messages.ErrUnavailable) {
-				a.log.Warn("cannot save which service owns a contested port; a restart may give it to a different service", zap.Error(err))
+				a.log.Error("cannot save which service owns a contested port; a restart may give it to a different service", zap.Error(err))
 			}
 		},
 	}

@@ -101,7 +101,7 @@ func (a *localActor) takeUnsavedResults() (current []record) {
 func (a *localActor) resultsSaved(batch *resultBatch, err error) {
 	a.cfg.Conditions.Attempted(a.ctx, "save TTL check results", err)
 	if err != nil && !a.results.failing && a.ctx.Err() == nil {
-		a.log.Warn("cannot save the results of TTL checks; they are in effect, but will not survive a restart of the agent", zap.Error(err))
+		a.log.Error("cannot save the results of TTL checks; they are in effect, but will not survive a restart of the agent", zap.Error(err))
 	}
 	a.results.late, a.results.failing = false, err != nil
 	batch.respond()

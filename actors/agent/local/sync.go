@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
@@ -228,9 +229,11 @@ func (a *localActor) logSyncFailure(err error) {
 		a.log.Debug("the servers do not know this agent's token yet", zap.Error(err))
 	case unknownToken:
 		a.log.Error("failed to sync remote state: "+err.Error(), zap.String("remedy", agentTokenAdvice(a.cfg.Node, a.cfg.Secure)), logfield.Error(err))
-	case !errors.Is(err, wire.ErrNoServers) || a.serverFound:
+	case errors.Is(err, wire.ErrNoLeader):
 		// The text is that of the page "Run the Agent".
-		a.log.Error("failed to sync remote state: "+err.Error(), logfield.Error(err))
+		a.log.Error("failed to sync remote state: "+err.Error(), logfield.Error(err), logfield.Cause(string(condition.NoLeader)))
+	case !errors.Is(err, wire.ErrNoServers) || a.serverFound: // a server may be restarting
+		a.log.Warn("failed to sync remote state: "+err.Error(), logfield.Error(err))
 	case a.failures == 0:
 		a.log.Info("no server is known yet; services and checks will sync once one is found")
 	default:

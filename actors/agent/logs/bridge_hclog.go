@@ -143,12 +143,23 @@ func (h *hclogger) write(level zapcore.Level, msg string, args []any) {
 		level = zapcore.InfoLevel
 	case stopped(args):
 		level = zapcore.DebugLevel
+	case level == zapcore.ErrorLevel && aboutPeers[msg]:
+		level = zapcore.WarnLevel
 	}
 	if ce := h.log.Check(level, msg); ce != nil {
 		text, rest := electionLine(msg, args)
 		ce.Message = text
 		ce.Write(append(hclogFields(rest), raftFields(msg, args)...)...)
 	}
+}
+
+// aboutPeers lists raft's errors that any restart of another server or any election can cause. The status reports a lasting failure.
+var aboutPeers = map[string]bool{
+	"failed to heartbeat to": true, "failed to appendEntries to": true, "failed to make requestVote RPC": true,
+	"failed to send snapshot to": true, "failed to install snapshot": true, "failed to receive whole snapshot": true,
+	"failed to start pipeline replication to": true, "failed to pipeline appendEntries": true,
+	"failed to decode incoming command": true, "failed to flush response": true,
+	"peer has newer term, stopping replication": true, "target does not support pre-vote RPC, treating as granted": true,
 }
 
 // notFound reports whether raft did not find a log entry because a snapshot has

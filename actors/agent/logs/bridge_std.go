@@ -29,8 +29,11 @@ type stdWriter struct {
 // Write implements io.Writer. It never fails.
 func (w *stdWriter) Write(p []byte) (int, error) {
 	level, name, text := parseLine(string(bytes.TrimRight(p, "\r\n")), w.log.Name())
-	if w.forced != nil {
+	switch {
+	case w.forced != nil:
 		level = *w.forced
+	case name == "memberlist": // any restarting member or port scan causes its errors
+		level = min(level, zapcore.WarnLevel)
 	}
 	ce := w.log.Check(level, text)
 	if ce != nil {

@@ -229,8 +229,8 @@ func TestStdWriter(t *testing.T) {
 	tests := []struct{ name, in, want string }{
 		{"serf", "[INFO] serf: EventMemberJoin: node-1 10.1.10.38\n", "[INFO] serf: EventMemberJoin: node-1 10.1.10.38"},
 		{"memberlist", "[DEBUG] memberlist: Stream connection from=127.0.0.1:1", "[DEBUG] memberlist: Stream connection from=127.0.0.1:1"},
-		{"err", "[ERR] memberlist: x", "[ERR] memberlist: x"},
-		{"error", "[ERROR] memberlist: x", "[ERR] memberlist: x"},
+		{"err", "[ERR] serf: x", "[ERR] serf: x"},
+		{"error", "[ERROR] serf: x", "[ERR] serf: x"},
 		{"trace", "[TRACE] serf: Rejected coordinate from x: y\n", "[TRACE] serf: Rejected coordinate from x: y"},
 		{"warn_without_prefix", "[WARN] name conflict: a", "[WARN] agent: name conflict: a"},
 		{"err_without_brackets", "Err: Could not set the deadline: x", "[ERR] agent: Could not set the deadline: x"},

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages/ask"
@@ -17,12 +19,16 @@ const inspectEvery = 2 * time.Second
 // inspectionDue is the message of an actor instance's timer.
 type inspectionDue struct{ instance *logsActor }
 
-// inspect reports the destinations that drop lines, and schedules the next inspection.
+// inspect reports the destinations that drop lines or cannot be rotated, and schedules the next inspection.
 func (a *logsActor) inspect(self ask.Address) {
 	if a.cfg.Control.destinations == nil {
 		return
 	}
 	for _, d := range a.cfg.Control.destinations.all {
+		rotation := d.rotation.Swap(nil)
+		if rotation != nil {
+			a.log.Error("cannot rotate the log; make its directory writable", zap.Error(*rotation))
+		}
 		if d.missing.Load() <= 0 {
 			continue
 		}

@@ -75,11 +75,12 @@ func (d *Destinations) add(name string, write func(*messages.LogEntry) error) *d
 
 // destination counts the lines that a spool loses, and reports its write errors.
 type destination struct {
-	name    string
-	stderr  io.Writer // nil for standard error itself
-	spool   spool.Spool
-	failure atomic.Pointer[error] // of the last write; nil if it succeeded
-	missing atomic.Int64          // the dropped lines that the destination has not been told about
+	name     string
+	stderr   io.Writer // nil for standard error itself
+	spool    spool.Spool
+	failure  atomic.Pointer[error] // of the last write; nil if it succeeded
+	rotation atomic.Pointer[error] // of a write that lost no line, until the actor has logged it
+	missing  atomic.Int64          // the dropped lines that the destination has not been told about
 }
 
 // queue queues a write. A write can return an error although it has written the line, for example if a rotation fails.
@@ -94,6 +95,7 @@ func (d *destination) queue(size int, write func() (written bool, err error)) {
 			fmt.Fprintf(d.stderr, "==> Cannot write the log to %s: %v\n", d.name, err)
 		}
 		if written {
+			d.rotation.Store(new(err))
 			return nil
 		}
 		d.countDropped()

@@ -84,7 +84,7 @@ func (a *meshActor) saveKnown() {
 	a.ages.saves.Latest(savingProxies, func() {
 		data, _ := json.Marshal(local) // it contains only strings
 		if err := durable.WriteFile(path, data, 0o600); err != nil {
-			log.Warn("cannot save the list of proxies", zap.Error(err))
+			log.Error("cannot save the list of proxies", zap.Error(err))
 		}
 	})
 }

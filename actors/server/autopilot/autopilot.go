@@ -396,7 +396,7 @@ func (a *autopilotActor) changeDone(ctx actor.Context, msg *changeDone) {
 	if msg.err != nil {
 		msg.leadership.failures[c.peer.ID]++
 		if !errors.Is(msg.err, messages.ErrNotLeader) {
-			a.log.Error("could not change the peer set; retrying", zap.String("change", c.logLine), zap.Error(msg.err),
+			a.log.Warn("could not change the peer set; retrying", zap.String("change", c.logLine), zap.Error(msg.err),
 				logfield.NodeID(c.peer.ID), logfield.Address(c.peer.Address))
 		}
 		a.wakeWithin(ctx, retryInterval)

@@ -85,7 +85,7 @@ func (w *worker) maintain() time.Duration {
 		w.failure = ""
 	case err.Error() != w.failure:
 		w.failure = err.Error()
-		w.log.Error("cannot maintain the cluster's credentials; retrying", zap.Error(err))
+		w.log.Warn("cannot maintain the cluster's credentials; retrying", zap.Error(err))
 	}
 	return interval
 }

@@ -70,7 +70,7 @@ func (a *leaderActor) tokensExpired(msg *tokensExpired) {
 		a.expireTokens(msg.leadership)
 	default:
 		if !errors.Is(msg.err, context.Canceled) {
-			a.log.Error("could not delete expired ACL tokens; retrying", zap.Error(msg.err))
+			a.log.Warn("could not delete expired ACL tokens; retrying", zap.Error(msg.err))
 		}
 		a.armTokens(retryInterval)
 	}

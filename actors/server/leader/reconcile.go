@@ -137,7 +137,7 @@ func (a *leaderActor) written(msg *written) {
 	next := a.recordDisputes(msg.disputed)
 	switch {
 	case msg.err != nil && !errors.Is(msg.err, context.Canceled):
-		a.log.Error("could not reconcile the catalog with the members; retrying", zap.Error(msg.err))
+		a.log.Warn("could not reconcile the catalog with the members; retrying", zap.Error(msg.err))
 		a.arm(retryInterval)
 	case a.pending && len(msg.disputed) == 0:
 		a.reconcile()

@@ -46,7 +46,7 @@ func (a *leaderActor) reaped(msg *reaped) {
 	case msg.err == nil:
 		a.leadership.tombstones.reaped(msg.upTo)
 	case !errors.Is(msg.err, context.Canceled):
-		a.log.Error("could not reap old KV tombstones; retrying", zap.Uint64("up_to", msg.upTo), zap.Error(msg.err))
+		a.log.Warn("could not reap old KV tombstones; retrying", zap.Uint64("up_to", msg.upTo), zap.Error(msg.err))
 	}
 	a.armSweep()
 }

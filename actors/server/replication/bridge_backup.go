@@ -99,7 +99,7 @@ func (b *backups) writeSnapshot(ctx context.Context) (path string, err error) {
 		return "", err
 	}
 	if err := prune(dir, filepath.Base(path)); err != nil {
-		b.log.Warn("could not remove old snapshots from "+dir, zap.Error(err), logfield.Path(dir))
+		b.log.Error("could not remove old snapshots from "+dir, zap.Error(err), logfield.Path(dir))
 	}
 	return path, nil
 }

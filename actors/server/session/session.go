@@ -200,7 +200,7 @@ func (a *sessionActor) destroyed(msg *destroyed) {
 	}
 	a.cfg.Conditions.Attempted(msg.leadership.Context(), "invalidate expired sessions", cmp.Or(failures...))
 	if len(failures) > 0 && !errors.Is(failures[0], messages.ErrNotLeader) {
-		a.log.Error("could not invalidate expired sessions; retrying", zap.Int("sessions", len(failures)), zap.Error(failures[0]))
+		a.log.Warn("could not invalidate expired sessions; retrying", zap.Int("sessions", len(failures)), zap.Error(failures[0]))
 	}
 	a.expire(a.leadership)
 }

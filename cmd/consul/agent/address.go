@@ -91,7 +91,7 @@ func (in *loaded) chooseAddressFor(token *enroll.Token) error {
 func rememberAddress(log *zap.Logger, rt *config.Runtime) {
 	err := saveAddress(rt.DataDir, rt.AdvertiseAddr)
 	if err != nil {
-		log.Warn("cannot save the advertised address for the next start", zap.Error(err))
+		log.Error("cannot save the advertised address for the next start", zap.Error(err))
 	}
 }
 
