@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/raft"
@@ -16,7 +17,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/wire"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // queueReload runs one reload at a time. Otherwise a slow one could overwrite the settings of a later one.
@@ -69,9 +70,11 @@ func (r *root) loadConfiguration(ctx actor.Context, msg *messages.Reload) {
 func (r *root) reconfigure(ctx actor.Context, msg *configurationLoaded) {
 	if msg.err != nil {
 		r.log.Error("cannot reload the configuration; keeping the current one", zap.Error(msg.err))
+		r.setReloadConditions(statusrpc.Condition{Cause: condition.ReloadRejected})
 		msg.request.Settle(msg.report, msg.err)
 		return
 	}
+	r.setReloadConditions()
 	var receivers []ask.Address
 	for i, c := range r.children {
 		if c.reconfigure && r.lifecycle.started[i] {
@@ -90,6 +93,10 @@ func (r *root) reconfigure(ctx actor.Context, msg *configurationLoaded) {
 		}
 		msg.request.Settle(msg.report, err)
 	}()
+}
+
+func (r *root) setReloadConditions(all ...statusrpc.Condition) {
+	r.conditions.set(&statusrpc.SetConditions{Actor: Name, Topic: "reload", Conditions: all}, time.Now())
 }
 
 // reconfigureTimeout limits how long a reload waits for the actors to apply the new settings.
@@ -142,19 +149,8 @@ func (b *builder) override(ctx context.Context, o *messages.Overrides, report *m
 		return
 	}
 	skip := func(err error) { report.LeftOut = append(report.LeftOut, err.Error()) }
-	d := leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: b.bootstrapEntries(), Rejected: skip}
+	d := leader.Defaults{Datacenter: b.cfg.Node.Datacenter, ConfigEntries: b.bootstrapEntries(), Rejected: b.recordRejections(skip)}
 	if err := leader.InitializeEntries(ctx, b.access(leader.Name), b.fsm.View(), d); err != nil {
 		skip(err)
 	}
-}
-
-// bootstrapEntries returns config_entries.bootstrap as last loaded. Other datacenters replicate the primary's entries.
-func (b *builder) bootstrapEntries() []wire.ConfigEntry {
-	if !b.primary() {
-		return nil
-	}
-	if o := b.overrides.Load(); o != nil {
-		return o.ConfigEntries
-	}
-	return b.cfg.ConfigEntries
 }

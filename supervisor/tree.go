@@ -130,6 +130,7 @@ type builder struct {
 
 	credentials messages.Published[enroll.Credentials] // empty unless the agent is secure
 	overrides   messages.Published[messages.Overrides] // empty before the first reload
+	rejected    messages.Published[rejectedEntries]
 	responder   messages.Published[messages.DNSResponder]
 
 	autopilot  messages.Published[wire.AutopilotState]
@@ -528,9 +529,10 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 		}
 	}
 	d.ConfigEntries = b.bootstrapEntries()
-	d.Rejected = func(err error) {
-		b.logger(leader.Name).Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err))
-	}
+	d.Rejected = b.recordRejections(func(err error) {
+		b.logger(leader.Name).Named("agent").Error("cannot create a bootstrap config entry; fix the cause and reload", zap.Error(err),
+			logfield.Cause(string(condition.BootstrapEntryRejected)))
+	})
 	return d
 }
 

@@ -23,6 +23,7 @@ func (b *builder) status() actor.Producer {
 		Logger: b.logger(status.Name), NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
 		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Risks: slices.Concat(b.cfg.Risks, sharedRoutingRisks(&b.cfg)),
+		Errors: b.cfg.LogControl.RecentErrors, Settings: b.sharedSettings,
 		Send: func(ctx context.Context, report *statusrpc.Report) (statusrpc.Receipt, error) {
 			return operations.ReportStatus(ctx, b.access(status.Name), report)
 		},
@@ -58,7 +59,8 @@ func (b *builder) meshConditions() []statusrpc.Condition {
 	view := b.fsm.View()
 	_, httpRoutes := view.ConfigEntries(nil, api.HTTPRoute)
 	_, tcpRoutes := view.ConfigEntries(nil, api.TCPRoute)
-	return append(peering.Conditions(view, b.peerStreams.Load()), status.RouteConditions(slices.Concat(httpRoutes, tcpRoutes))...)
+	routes := status.RouteConditions(slices.Concat(httpRoutes, tcpRoutes))
+	return slices.Concat(peering.Conditions(view, b.peerStreams.Load()), routes, b.missingEntries(view))
 }
 
 // reporter returns the reporter for an actor's conditions.

@@ -13,7 +13,9 @@ type Report struct {
 	Datacenter string
 	Node       string
 	Conditions []Condition
-	Risks      []Risk    // separate, because earlier releases count every condition as a problem
+	Risks      []Risk // separate, because earlier releases count every condition as a problem
+	Errors     []LoggedErrors
+	Settings   []Setting // only from servers
 	LastBackup time.Time // see Status.LastBackup; only from servers
 	LastStored time.Time // when a client last confirmed that it has stored one; only from servers
 	Forwarded  bool      // by a follower; it is not forwarded again
@@ -93,6 +95,7 @@ type Snapshot struct {
 	Status     Status          // without Health, Problems and Advice
 	Conditions []NodeCondition // sorted by severity and cause
 	Risks      []NodeRisk
+	Errors     []NodeErrors
 	Secure     bool // the cluster manages its credentials, which changes some remedies
 }
 
@@ -115,3 +118,20 @@ type NodeRisk struct {
 	Node string
 	Risk
 }
+
+// LoggedErrors summarizes the error lines that one actor has logged recently.
+type LoggedErrors struct {
+	Actor       string
+	Message     string // the last line
+	Count       int
+	Since, Last time.Time
+}
+
+// NodeErrors is a node's LoggedErrors.
+type NodeErrors struct {
+	Node string
+	LoggedErrors
+}
+
+// Setting is a server's value of a configuration key that must be equal on all servers. No field may contain a secret.
+type Setting struct{ Key, Value string }

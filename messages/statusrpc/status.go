@@ -49,7 +49,7 @@ type Status struct {
 	Problems []Problem // the worst first
 	Hidden   int       // entries that the token may not read
 
-	// Advice lists risky settings. It affects neither Health nor Hidden.
+	// Advice lists recent errors and risky settings. It affects neither Health nor Hidden.
 	Advice []Problem `json:",omitempty"`
 
 	// TokenUnchecked means that the token could not be checked during an outage, so only the causes of the outage are shown.
@@ -89,6 +89,8 @@ type Entry struct {
 	Subject    string    `json:",omitempty"`
 	Detail     string    `json:",omitempty"`
 	Since      time.Time `json:",omitzero"`
+	Last       time.Time `json:",omitzero"`  // of the latest occurrence; only for logged errors
+	Count      int       `json:",omitempty"` // of the occurrences; only for logged errors
 	Remedy     []Step
 }
 

@@ -5,12 +5,15 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // Options configures NewLogger.
@@ -35,7 +38,7 @@ type EntryWriter interface {
 // If writing to a sink fails, zap reports that on standard error, once until the sink
 // works again.
 func NewLogger(o Options) (*zap.Logger, *Control) {
-	c := &Control{sink: sink{json: o.JSON}, destinations: o.Destinations}
+	c := &Control{sink: sink{json: o.JSON}, destinations: o.Destinations, errors: recentErrors{}}
 	for _, w := range o.Sinks {
 		c.sink.outs = append(c.sink.outs, &output{w: w})
 	}
@@ -62,6 +65,9 @@ type Control struct {
 
 	destinations *Destinations // may be nil
 
+	counting sync.Mutex // held while errors is used
+	errors   recentErrors
+
 	sink  sink
 	queue queue
 	ids   atomic.Uint64 // the last subscription ID; here because it must survive a restart of the actor
@@ -74,6 +80,19 @@ func (c *Control) Level() zapcore.Level { return zapcore.Level(c.level.Load()) }
 func (c *Control) SetLevel(l zapcore.Level) {
 	c.level.Store(int32(l))
 	c.updateFloor()
+}
+
+// RecentErrors summarizes the error lines of the last minutes, whatever the level of the sinks.
+func (c *Control) RecentErrors() []statusrpc.LoggedErrors {
+	c.counting.Lock()
+	defer c.counting.Unlock()
+	return condition.BoundErrors(c.errors.current(time.Now()))
+}
+
+func (c *Control) countError(e messages.LogEntry) {
+	c.counting.Lock()
+	defer c.counting.Unlock()
+	c.errors.add(e)
 }
 
 // attach sets the address of the actor.
@@ -149,6 +168,9 @@ func (c *core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	}
 	if len(fields) > 0 {
 		entry.Fields, _ = c.join(fields)
+	}
+	if e.Level >= zapcore.ErrorLevel {
+		c.countError(entry)
 	}
 	if l := int32(e.Level); l >= int32(zapcore.DebugLevel) || l >= c.subscribers.Load() {
 		c.queue.put(entry)

@@ -10,7 +10,7 @@ import (
 const (
 	// missedRepeats is the number of repeat intervals after which a report expires.
 	missedRepeats = 3
-	// maxStored is the number of conditions above which the leader keeps only the worst one of each client agent's report.
+	// maxStored is the number of reported items above which the leader keeps only the worst condition of each client agent's report.
 	maxStored = 30_000
 )
 
@@ -25,30 +25,36 @@ type reports struct {
 
 type report struct {
 	conditions []statusrpc.Condition
+	errors     []statusrpc.LoggedErrors
+	settings   []statusrpc.Setting
 	at         time.Time
 }
+
+func (r report) size() int { return len(r.conditions) + len(r.errors) + len(r.settings) }
 
 func newReports(term uint64, now time.Time) *reports {
 	return &reports{term: term, began: now, byNode: map[string]report{}, risks: map[string][]statusrpc.Risk{}}
 }
 
 // put replaces a node's report. A client agent may report only about itself.
-func (r *reports) put(node string, conditions []statusrpc.Condition, server bool, now time.Time) {
+func (r *reports) put(node string, received *statusrpc.Report, server bool, now time.Time) {
 	r.remove(node)
+	kept := report{received.Conditions, received.Errors, received.Settings, now}
 	if !server {
-		conditions = slices.DeleteFunc(slices.Clone(conditions), func(c statusrpc.Condition) bool { return c.Peer != "" })
-		if len(conditions) > 1 && r.stored+len(conditions) > maxStored {
-			conditions = []statusrpc.Condition{conditions[0]}
+		kept.settings = nil
+		kept.conditions = slices.DeleteFunc(slices.Clone(kept.conditions), func(c statusrpc.Condition) bool { return c.Peer != "" })
+		if r.stored+kept.size() > maxStored {
+			kept.conditions, kept.errors = slices.Clone(kept.conditions[:min(1, len(kept.conditions))]), nil
 		}
 	}
-	if len(conditions) > 0 {
-		r.byNode[node] = report{conditions, now}
-		r.stored += len(conditions)
+	if kept.size() > 0 {
+		r.byNode[node] = kept
+		r.stored += kept.size()
 	}
 }
 
 func (r *reports) remove(node string) {
-	r.stored -= len(r.byNode[node].conditions)
+	r.stored -= r.byNode[node].size()
 	delete(r.byNode, node)
 }
 

@@ -39,6 +39,23 @@ func (v *view) risks(own []statusrpc.Risk) []statusrpc.NodeRisk {
 	return slices.Concat(bootstrap, servers, clients)
 }
 
+// errors returns the members' recent error lines, with the latest first. own is this agent's list.
+func (v *view) errors(own []statusrpc.LoggedErrors) (all []statusrpc.NodeErrors) {
+	for _, m := range v.members {
+		var reported []statusrpc.LoggedErrors
+		if m.Name == v.self {
+			reported = own
+		} else if v.reports != nil {
+			reported = v.reports.byNode[m.Name].errors
+		}
+		for _, e := range reported {
+			all = append(all, statusrpc.NodeErrors{Node: m.Name, LoggedErrors: e})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b statusrpc.NodeErrors) int { return b.Last.Compare(a.Last) })
+	return all
+}
+
 // putRisks replaces a node's risky settings. They do not expire, because a healthy client agent rarely reports.
 func (r *reports) putRisks(node string, risks []statusrpc.Risk) {
 	delete(r.risks, node)

@@ -32,18 +32,20 @@ type sender struct {
 	server bool
 	jitter float64 // in [0, 1); spreads the agents over time
 
-	inFlight bool
-	sent     []statusrpc.Condition
-	sentAt   time.Time
-	outcome  statusrpc.Outcome
+	inFlight   bool
+	sent       []statusrpc.Condition
+	sentErrors bool // the last report had error lines
+	sentAt     time.Time
+	outcome    statusrpc.Outcome
 
 	useTag bool
 	tag    string
 	tagDue time.Time // when a pending change may be announced
 }
 
-// begin reports whether a report is due. If so, the caller sends it and calls finish.
-func (s *sender) begin(own []statusrpc.Condition, members int, now time.Time) bool {
+// begin reports whether a report is due. If so, the caller sends it and calls finish. Error lines are repeated like conditions, but
+// do not make a report due sooner, because there can be any number of them.
+func (s *sender) begin(own []statusrpc.Condition, errors bool, members int, now time.Time) bool {
 	wait, elapsed := repeatInterval(members), now.Sub(s.sentAt)
 	clockJumped := (now.Round(0).Sub(s.sentAt.Round(0)) - elapsed).Abs() > time.Second
 	switch {
@@ -51,13 +53,13 @@ func (s *sender) begin(own []statusrpc.Condition, members int, now time.Time) bo
 		wait = unsupportedRepeat
 	case clockJumped || !slices.Equal(own, s.sent):
 		wait = 0
-	case s.outcome == statusrpc.Stored && len(own) == 0 && !s.server:
+	case s.outcome == statusrpc.Stored && len(own) == 0 && !errors && !s.sentErrors && !s.server:
 		wait = idleRepeat - time.Duration(s.jitter*float64(idleRepeat/4))
 	}
 	if s.inFlight || tick.Elapsed(s.sentAt, now) < wait {
 		return false
 	}
-	s.inFlight, s.sent, s.sentAt = true, own, now
+	s.inFlight, s.sent, s.sentErrors, s.sentAt = true, own, errors, now
 	return true
 }
 

@@ -73,6 +73,9 @@ func (v *view) compile() *statusrpc.Snapshot {
 			v.add("", statusrpc.Condition{Cause: condition.AwaitingRestore})
 		}
 	}
+	if v.reports != nil {
+		v.addDisagreements()
+	}
 	v.addCoverage()
 	for dc, failed := range v.routes.Failed {
 		if dc != v.datacenter && len(failed) > 0 && len(v.routes.Servers[dc]) == 0 {

@@ -55,7 +55,7 @@ type Config struct {
 	FailedNodes func() []*wire.Node
 	// HasServices reports whether the catalog has a service other than consul on a node. Optional.
 	HasServices func(node string) bool
-	// MeshConditions returns the conditions of peerings and gateway routes. Required on a server.
+	// MeshConditions returns the conditions of peerings, gateway routes and bootstrap entries. Required on a server.
 	MeshConditions func() []statusrpc.Condition
 	// Roster is nil unless the cluster is secure, which changes some remedies.
 	Roster func() enroll.Roster
@@ -63,6 +63,9 @@ type Config struct {
 	AwaitsRestore func() bool
 	// Risks lists this agent's risky settings. Optional.
 	Risks []statusrpc.Risk
+	// Errors returns this agent's recent error lines, and Settings a server's settings that must be equal on all servers.
+	Errors   func() []statusrpc.LoggedErrors
+	Settings func() []statusrpc.Setting
 
 	Conditions condition.Reporter
 	Gossip     ask.Address
@@ -124,7 +127,7 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	case *statusrpc.TakeSnapshot:
 		v := a.view(now)
 		v.serversSilent, v.excluded = msg.ServersSilent, msg.Excluded
-		v.result.Risks = v.risks(a.cfg.Risks)
+		v.result.Risks, v.result.Errors = v.risks(a.cfg.Risks), v.errors(a.cfg.Errors())
 		msg.Answer(v.compile())
 	case *statusrpc.BackupSaved:
 		a.backups.latest = now.UTC()
@@ -158,11 +161,13 @@ func (a *statusActor) tick(ctx actor.Context, now time.Time) {
 	if raft := a.cfg.Raft.Load(); len(a.failures) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.pool().Members, raft.Peers()) {
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.GossipBlocked}, 2*tickInterval)
 	}
-	if own := a.own(); a.sender.begin(own, len(a.pool().Members), now) {
+	own, logged := a.own(), a.cfg.Errors()
+	due := a.sender.begin(own, len(logged) > 0, len(a.pool().Members), now)
+	if due {
 		self, send := mailbox.Self(ctx), a.cfg.Send
 		report := &statusrpc.Report{
 			Datacenter: a.cfg.Datacenter, Node: a.cfg.NodeName, Conditions: own, LastBackup: a.backups.latest, LastStored: a.backups.stored,
-			Risks: a.cfg.Risks,
+			Risks: a.cfg.Risks, Errors: logged, Settings: a.cfg.Settings(),
 		}
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), sendTimeout)
@@ -222,7 +227,7 @@ func (a *statusActor) store(report *statusrpc.Report, now time.Time) statusrpc.R
 		receipt.LastBackup, receipt.LastStored = a.backups.latest, a.backups.stored
 	}
 	if m.Status != messages.MemberLeft {
-		a.reports.put(m.Name, report.Conditions, server, now)
+		a.reports.put(m.Name, report, server, now)
 		a.reports.putRisks(m.Name, report.Risks)
 	}
 	return receipt

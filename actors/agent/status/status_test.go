@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,6 +61,7 @@ type datacenter struct {
 type agent struct {
 	address ask.Address
 	own     messages.Published[[]statusrpc.Condition]
+	errors  messages.Published[[]statusrpc.LoggedErrors]
 	raft    messages.Published[messages.RaftStatus]
 	cutOff  atomic.Bool
 }
@@ -77,7 +79,9 @@ func newDatacenter(t *testing.T) *datacenter {
 		})
 		a.address, _ = actortest.Parent(t, sys, New(Config{
 			FailedNodes: func() []*wire.Node { return nil }, MeshConditions: func() []statusrpc.Condition { return nil },
-			Logger: zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
+			Errors:   func() []statusrpc.LoggedErrors { return *cmp.Or(a.errors.Load(), new([]statusrpc.LoggedErrors)) },
+			Settings: func() []statusrpc.Setting { return nil },
+			Logger:   zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
 			Own: &a.own, LAN: &d.lan, Raft: &a.raft, Routes: new(messages.Published[messages.Routes]), Autopilot: new(messages.Published[wire.AutopilotState]),
 			Send: func(ctx context.Context, r *statusrpc.Report) (statusrpc.Receipt, error) {
 				if !server {
@@ -310,16 +314,19 @@ func TestCompile(t *testing.T) {
 		"one slow poll":    {func(v *view) { unhealthy(v, time.Second) }, "0 "},
 		"a good poll":      {func(v *view) { unhealthy(v, 0); v.autopilot.Servers["s3"].Health.Healthy = true }, "1 "},
 		"a lagging server": {func(v *view) { unhealthy(v, time.Minute) }, "0 s3:server-unhealthy :no-failure-tolerance"},
-		"a client accuses": {func(v *view) { v.reports.put("c1", accusation, false, v.now) }, "1 "},
-		"servers accuse":   {func(v *view) { v.own = accusation; v.reports.put("s2", accusation, true, v.now) }, "0 s3:server-unhealthy :no-failure-tolerance"},
+		"a client accuses": {func(v *view) { v.reports.put("c1", &statusrpc.Report{Conditions: accusation}, false, v.now) }, "1 "},
+		"servers accuse": {func(v *view) {
+			v.own = accusation
+			v.reports.put("s2", &statusrpc.Report{Conditions: accusation}, true, v.now)
+		}, "0 s3:server-unhealthy :no-failure-tolerance"},
 		"a client notices a broken server": {func(v *view) {
-			v.reports.put("s3", []statusrpc.Condition{{Cause: condition.CAMismatch}}, true, v.now)
-			v.reports.put("c1", []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}, false, v.now)
+			v.reports.put("s3", &statusrpc.Report{Conditions: []statusrpc.Condition{{Cause: condition.CAMismatch}}}, true, v.now)
+			v.reports.put("c1", &statusrpc.Report{Conditions: []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}}, false, v.now)
 		}, "0 s3:ca-mismatch :no-failure-tolerance"},
 		"all agents notice a blocked server": {func(v *view) {
 			unhealthy(v, time.Minute)
 			v.own = []statusrpc.Condition{{Cause: condition.ServerUnreachable, Peer: "s3", Subject: "s3"}}
-			v.reports.put("c1", []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}, false, v.now)
+			v.reports.put("c1", &statusrpc.Report{Conditions: []statusrpc.Condition{{Cause: condition.ServerUnreachable, Subject: "s3"}}}, false, v.now)
 		}, "0 s3:server-unreachable :no-failure-tolerance"},
 		"a full disk":          {func(v *view) { v.own = []statusrpc.Condition{{Cause: condition.DiskFull}} }, "0 s1:disk-full :no-failure-tolerance"},
 		"a lost peering":       {func(v *view) { peeringLost(v, time.Minute) }, "1 :peering-failing"},
@@ -377,7 +384,7 @@ func TestLeaderMemoryIsBounded(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	r := newReports(1, now)
 	for i := range 2000 {
-		r.put(strconv.Itoa(i), make([]statusrpc.Condition, condition.MaxPerAgent), false, now)
+		r.put(strconv.Itoa(i), &statusrpc.Report{Conditions: make([]statusrpc.Condition, condition.MaxPerAgent)}, false, now)
 	}
 	if len(r.byNode) != 2000 || r.stored > maxStored+2000 {
 		t.Errorf("the leader stores %d conditions of %d agents", r.stored, len(r.byNode))
@@ -396,7 +403,7 @@ func BenchmarkCompile(b *testing.B) {
 			}
 			v := leaderView(append(clients, "s1", "s2", "s3"))
 			for _, name := range clients[:size.broken] {
-				v.reports.put(name, []statusrpc.Condition{{Cause: condition.ClockSkew}}, false, v.now)
+				v.reports.put(name, &statusrpc.Report{Conditions: []statusrpc.Condition{{Cause: condition.ClockSkew}}}, false, v.now)
 			}
 			for b.Loop() {
 				fresh := *v
@@ -445,7 +452,7 @@ func TestUnenrolledAgentsGetManualRemedies(t *testing.T) {
 	v.members[0].Status, v.members[1].Status = messages.MemberFailed, messages.MemberFailed
 	for adopted, want := range map[bool]string{true: "consul force-leave c2", false: "consul credentials remove -keep-join-token c2"} {
 		v.result, v.unenrolled = statusrpc.Snapshot{Secure: true}, enroll.Roster{View: store.View(), Adopted: adopted}.Unenrolled
-		entries := condition.Group(v.compile(), func(statusrpc.NodeCondition) bool { return true }).Problems[0].Entries
+		entries := condition.Group(v.compile(), func(statusrpc.NodeCondition) bool { return true }, nil).Problems[0].Entries
 		if !strings.HasPrefix(entries[0].Remedy[1].Command, "consul credentials remove") || entries[1].Remedy[1].Command != want {
 			t.Errorf("adopted: %v, entries: %+v", adopted, entries)
 		}

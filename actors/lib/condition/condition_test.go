@@ -135,7 +135,7 @@ func TestGroup(t *testing.T) {
 	for i := range 150 {
 		snapshot.Conditions = append(snapshot.Conditions, statusrpc.NodeCondition{Node: strconv.Itoa(i), Condition: statusrpc.Condition{Cause: ClockSkew}})
 	}
-	s := Group(snapshot, func(c statusrpc.NodeCondition) bool { return c.Node != "hidden" })
+	s := Group(snapshot, func(c statusrpc.NodeCondition) bool { return c.Node != "hidden" }, nil)
 	if s.Health != statusrpc.Critical || s.Hidden != 1 || len(s.Problems) != 1 || s.Problems[0].Count != 150 || len(s.Problems[0].Entries) != statusrpc.MaxEntries {
 		t.Errorf("got %+v", s)
 	}

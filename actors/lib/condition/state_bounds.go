@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -80,9 +79,7 @@ func Sanitize(c statusrpc.Condition) statusrpc.Condition {
 	if _, known := definitions[c.Cause]; !known {
 		c.Cause, c.Subject = Unrecognized, string(c.Cause)
 	}
-	if year := c.Since.Year(); year < 2 || year > 9998 { // JSON cannot encode every year
-		c.Since = time.Time{}
-	}
+	c.Since = encodable(c.Since)
 	c.Peer, c.Service, c.Subject, c.Detail = shortLine(c.Peer), shortLine(c.Service), shortLine(c.Subject), shortLine(c.Detail)
 	return c
 }

@@ -3,10 +3,11 @@ package condition
 import "github.com/actor-consul/consul/messages/statusrpc"
 
 // Group returns the status with the visible conditions grouped by cause. Hidden conditions still count towards its health.
-func Group(snapshot *statusrpc.Snapshot, visible func(statusrpc.NodeCondition) bool) statusrpc.Status {
+// readsLog reports whether the reader may see a node's log lines.
+func Group(snapshot *statusrpc.Snapshot, visible func(statusrpc.NodeCondition) bool, readsLog func(node string) bool) statusrpc.Status {
 	s := snapshot.Status
 	s.Health = statusrpc.Passing
-	s.Advice = groupRisks(snapshot.Risks, visible)
+	s.Advice = append(groupErrors(snapshot.Errors, visible, readsLog), groupRisks(snapshot.Risks, visible)...)
 	if len(snapshot.Conditions) > 0 {
 		s.Health = Lookup(snapshot.Conditions[0].Cause).Severity
 	}

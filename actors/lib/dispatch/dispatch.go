@@ -220,7 +220,7 @@ func New(cfg Config) *Invoker {
 	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
 	inv.agent = Agent{
 		Datacenter: cfg.Datacenter, Client: cfg.Client, ACL: cfg.ACL, View: cfg.View, Raft: cfg.Status, LAN: cfg.LAN,
-		Quotas: inv.quotas, Meter: inv.meter, Refusals: cfg.Refusals,
+		Quotas: inv.Quotas, Meter: inv.meter, Refusals: cfg.Refusals,
 	}
 	inv.calls.sources = inv.sources
 	inv.Limit(cfg.Limits)

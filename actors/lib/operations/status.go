@@ -199,7 +199,7 @@ func localStatus(ctx context.Context, a dispatch.Access, rights acl.Rights, requ
 		// operator:read already shows the servers' names and health.
 		server := slices.ContainsFunc(snapshot.Status.Servers, func(s statusrpc.Server) bool { return s.Name == c.Node })
 		return (c.Node == "" || server || rights.Allows(acl.NodeRead(c.Node))) && (c.Service == "" || rights.Allows(acl.ServiceRead(c.Service)))
-	}), nil
+	}, func(node string) bool { return rights.Allows(acl.AgentRead(node)) }), nil
 }
 
 // publicStatus shows only why this agent's requests fail, as their errors do.
@@ -208,5 +208,5 @@ func publicStatus(s statusrpc.Snapshot) statusrpc.Status {
 	return condition.Group(&s, func(c statusrpc.NodeCondition) bool {
 		public := c.Node == "" && condition.Lookup(c.Cause).Needs == acl.Right{}
 		return public || c.Cause == condition.ServerFailed || c.Node == s.Status.Source && condition.PreventsReports(c.Cause)
-	})
+	}, func(string) bool { return false })
 }

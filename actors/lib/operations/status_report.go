@@ -35,7 +35,7 @@ var reportStatus = &dispatch.Operation[statusrpc.Report, statusrpc.Receipt]{
 		}
 		report := *args
 		report.Conditions, report.Forwarded = condition.Bound(args.Conditions), true
-		report.Risks = condition.BoundRisks(args.Risks)
+		report.Risks, report.Errors, report.Settings = condition.BoundRisks(args.Risks), condition.BoundErrors(args.Errors), condition.BoundSettings(args.Settings)
 		s := a.Agent().Raft.Load()
 		switch leader := statusServers(a, s); {
 		case s.Leads():

@@ -26,7 +26,13 @@ type Defaults struct {
 	// ConfigEntries are written by each new leader, unless there is an entry of the same kind
 	// and name.
 	ConfigEntries []wire.ConfigEntry
-	Rejected      func(error) // called for each entry that the state rejects
+	Rejected      func([]Rejection) // called after each complete attempt, also if no entry was rejected; optional
+}
+
+// Rejection is a config entry that the state has rejected.
+type Rejection struct {
+	Entry wire.ConfigEntry
+	Err   error
 }
 
 // CA is the configuration of the certificate authority of the service mesh.
@@ -71,7 +77,7 @@ var outages = []error{
 // rejected, because a conflict with stored entries must not block the leader's other work.
 func InitializeEntries(ctx context.Context, a dispatch.Access, view *state.View, d Defaults) error {
 	var rejected []wire.ConfigEntry
-	var causes []error
+	var causes []Rejection
 	for _, e := range d.ConfigEntries {
 		if _, there := view.ConfigEntry(nil, e.GetKind(), e.GetName()); there != nil {
 			continue
@@ -85,14 +91,14 @@ func InitializeEntries(ctx context.Context, a dispatch.Access, view *state.View,
 		if ctx.Err() != nil || slices.ContainsFunc(outages, func(outage error) bool { return errors.Is(err, outage) }) {
 			return err
 		}
-		rejected, causes = append(rejected, e), append(causes, err)
+		rejected, causes = append(rejected, e), append(causes, Rejection{e, err})
 	}
 	if len(rejected) < len(d.ConfigEntries) {
 		d.ConfigEntries = rejected
 		return InitializeEntries(ctx, a, view, d)
 	}
-	for _, err := range causes {
-		d.Rejected(err)
+	if d.Rejected != nil {
+		d.Rejected(causes)
 	}
 	return nil
 }

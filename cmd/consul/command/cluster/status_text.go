@@ -109,7 +109,12 @@ func entryText(e statusrpc.Entry, now time.Time) string {
 	}
 	text += e.Detail
 	var notes []string
-	if !e.Since.IsZero() {
+	switch {
+	case e.Count == 1:
+		notes = append(notes, "once, "+roughDuration(now.Sub(e.Last))+" ago")
+	case e.Count > 1:
+		notes = append(notes, fmt.Sprintf("%d times in %s, last %s ago", e.Count, roughDuration(now.Sub(e.Since)), roughDuration(now.Sub(e.Last))))
+	case !e.Since.IsZero():
 		notes = append(notes, "for "+roughDuration(now.Sub(e.Since)))
 	}
 	if e.ReportedBy != "" {
