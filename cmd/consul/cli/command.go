@@ -82,7 +82,7 @@ func (c *Base) AutocompleteArgs() complete.Predictor { return complete.PredictNo
 // predictor returns the completions for the value of a flag. It is nil for a boolean flag,
 // which has no value: the shell then completes the next argument.
 func predictor(v flag.Value) complete.Predictor {
-	if b, ok := v.(interface{ IsBoolFlag() bool }); ok && b.IsBoolFlag() {
+	if isBoolean(v) {
 		return nil
 	}
 	if c, ok := v.(*Choice); ok {

@@ -19,7 +19,9 @@ type Group struct {
 // NewGroup returns a group of commands.
 func NewGroup(ui UI, u Usage) Command {
 	u.Operands = "COMMAND"
-	return &Group{Base: NewBase(ui, u)}
+	g := &Group{Base: NewBase(ui, u)}
+	g.FlagsFirst = true // -h after a misspelled command must not turn the error into a success
+	return g
 }
 
 // Run implements cli.Command. Package cli calls it when the subcommand is missing or

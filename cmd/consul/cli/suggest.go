@@ -49,15 +49,11 @@ func (t Table) suggest(group, word string) string {
 	return nearest.Word(word, known)
 }
 
-// withHelpFlag turns "help kv" and "kv help" into "kv -h".
+// withHelpFlag turns "help kv" and "kv help" into "-h kv".
 func (t Table) withHelpFlag(args []string) []string {
 	i := slices.Index(args, "help")
 	if i < 0 || i > 0 && len(t.subcommands(strings.Join(args[:i], " "))) == 0 {
 		return args
 	}
-	rest := args[i+1:]
-	if end := slices.Index(rest, "--"); end >= 0 { // after it, -h would be an operand, and the command would run
-		rest = rest[:end]
-	}
-	return slices.Concat(args[:i], rest, []string{"-h"})
+	return slices.Concat([]string{"-h"}, args[:i], args[i+1:]) // at the end, -h could be an operand, and the command would run
 }

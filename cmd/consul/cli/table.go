@@ -68,17 +68,21 @@ func (t Table) Run(args []string, stdout, stderr io.Writer) int {
 	args = t.withHelpFlag(args)
 	output := &checkedWriter{to: stdout}
 	ui := &hcli.BasicUi{Writer: output, ErrorWriter: stderr}
+	// For completion, the shell calls the program with arguments that are no command line.
+	factories, completing := t.factories(ui), os.Getenv("COMP_LINE") != ""
+	if !completing {
+		args = reserveArguments(args, factories)
+	}
 	app := &hcli.CLI{
 		Name:         "consul",
 		Args:         args,
-		Commands:     t.factories(ui),
+		Commands:     factories,
 		Autocomplete: true,
 		HelpFunc:     hcli.BasicHelpFunc("consul"),
 		HelpWriter:   stdout,
 		ErrorWriter:  stderr,
 	}
-	// For completion, the shell calls the program with arguments that are no command line.
-	if completing := os.Getenv("COMP_LINE") != ""; !completing {
+	if !completing {
 		if app.IsVersion() {
 			return t["version"](ui).Run(nil)
 		}

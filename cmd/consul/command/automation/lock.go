@@ -27,6 +27,8 @@ type lockCommand struct {
 	holders, monitorRetry                    int
 	session                                  string
 	timeout                                  time.Duration
+
+	started bool // the child has been started
 }
 
 func newLockCommand(ui cli.UI) cli.Command {
@@ -86,6 +88,12 @@ func (c *lockCommand) Run(args []string) int {
 		return c.UsageError(fmt.Errorf("-timeout cannot be negative, got %s", c.timeout))
 	}
 	prefix, child := cli.KeyOf(operands), operands[1:]
+	if child[0] == "--" {
+		child = child[1:]
+	}
+	if len(child) == 0 || strings.HasPrefix(child[0], "-") {
+		return c.UsageError(errors.New("needs a COMMAND after PREFIX; flags must come before PREFIX"))
+	}
 	if c.session == "" {
 		c.session = fmt.Sprintf("Consul lock for '%s' at '%s'", strings.Join(child, " "), prefix)
 	}
@@ -173,6 +181,9 @@ func (c *lockCommand) runLocked(l *lock, child []string) int {
 	if failed && c.childExitCode {
 		return exitChild
 	}
+	if !c.started {
+		return 1
+	}
 	return 0
 }
 
@@ -195,6 +206,7 @@ func (c *lockCommand) runChild(ctx context.Context, child []string, lost <-chan 
 		c.Failed("Error starting handler: %s", err)
 		return true
 	}
+	c.started = true
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	var notice sync.WaitGroup // printing may stall, and must not delay the kill
