@@ -1,6 +1,7 @@
 package configentry
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/hashicorp/consul/api"
@@ -40,6 +41,9 @@ func (c *configWriteCommand) Run(args []string) int {
 	agent, operands, ok := c.ParseAndConnect(args, 1, 1)
 	if !ok {
 		return 1
+	}
+	if !c.cas && c.modifyIndex != 0 {
+		return c.UsageError(errors.New("-modify-index needs -cas"))
 	}
 	entry, err := readEntry(operands[0])
 	if err != nil {

@@ -31,7 +31,8 @@ DATA, the value is empty.
 
 With -cas, the write succeeds only if the key has not changed since
 -modify-index, which "kv get -detailed" shows; 0 means that the key must not
-exist. -acquire and -release lock and unlock the key for a session.`,
+exist. -acquire and -release lock and unlock the key for a session. These three
+flags cannot be combined.`,
 		Example: `
 $ consul kv put app/port 8080
 Success! Data written to: app/port
@@ -58,12 +59,22 @@ func (c *kvPutCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
+	ambiguous := len(operands) == 2 && !slices.Contains(args, "--")
+	if ambiguous && slices.Contains([]string{"-h", "-help", "--help"}, operands[1]) { // a request for help must not overwrite the key
+		return c.UsageError(fmt.Errorf("%s follows KEY, so nothing was written; put -- before KEY if this is the value", operands[1]))
+	}
+	if err := c.checkFlags(); err != nil {
+		return c.UsageError(err)
+	}
 	pair, err := c.pair(operands)
 	if err != nil {
 		return c.Failed("Error! %s", err)
 	}
-	if len(operands) == 2 && !slices.Contains(args, "--") {
+	if ambiguous {
 		c.warnIfFlag(operands[1])
+	}
+	if c.session != "" && !c.acquire && !c.release {
+		c.UI.Warn("WARNING: -session has no effect without -acquire or -release, so this write neither takes nor checks a lock.")
 	}
 	done, message, err := c.write(agent.KV(), pair)
 	switch {
@@ -76,6 +87,18 @@ func (c *kvPutCommand) Run(args []string) int {
 	}
 	c.UI.Output("Success! " + message)
 	return 0
+}
+
+// checkFlags returns an error if the write would ignore a condition or a lock operation.
+func (c *kvPutCommand) checkFlags() error {
+	switch {
+	case c.cas && (c.acquire || c.release), c.acquire && c.release:
+		return errors.New("takes only one of -cas, -acquire and -release; to combine them, use a transaction (/v1/txn)")
+	case !c.cas && c.modifyIndex != 0:
+		return errors.New("-modify-index needs -cas")
+	default:
+		return nil
+	}
 }
 
 // warnIfFlag warns about data that looks like one of the command's flags. It omits the flag's value, which may be a token.
