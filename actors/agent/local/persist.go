@@ -108,6 +108,9 @@ func (p *persister) readFiles() (problems []error, err error) {
 	persisted, parked := p.park(append(persisted, substitutes...))
 	merged := mergeRecords(persisted, p.config)
 	merged.all = append(merged.all, parked...)
+	for _, l := range merged.lostToFiles() {
+		problems = append(problems, errors.New(l.String()))
+	}
 	for _, r := range merged.overridden {
 		if err := platform.Remove(p.path(r.recordKey)); err != nil {
 			problems = append(problems, fmt.Errorf("%s is now defined in a configuration file, but its old file cannot be removed: %w", r.recordKey, err))

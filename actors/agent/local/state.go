@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -88,6 +89,8 @@ type check struct {
 	// outputDue is when the catalog must have the newest output. Zero: it has that
 	// output, or the next sync writes it.
 	outputDue time.Time
+	// redefined is true from a new or changed definition until the result first changes. That output is not delayed.
+	redefined bool
 	// heldUntil is set for a check that has no result because the agent has just started. Until then, the catalog keeps the
 	// status from before.
 	heldUntil time.Time
@@ -333,9 +336,10 @@ func (s *state) applyCheck(r record) {
 		return
 	}
 	delete(s.deregistered, r.recordKey)
-	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig}
+	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig, redefined: true}
 	if before != nil && before.def.ServiceID == r.check.ServiceID {
 		next.expires, next.heldUntil, next.heartbeats = before.expires, before.heldUntil, before.heartbeats
+		next.redefined = before.redefined || !reflect.DeepEqual(before.run, r.run)
 	}
 	s.setCheck(next)
 	if svc := s.services[r.check.ServiceID]; svc != nil {
@@ -472,8 +476,8 @@ const (
 
 // setResult sets the result of a check at the time at. If only the output has changed,
 // the write to the catalog may wait for up to hold. Further changes do not extend a
-// wait that has begun. A failing check without output in the catalog does not wait:
-// a new check is critical from the start, so its first failure changes only the output.
+// wait that has begun. The first result of a definition does not wait, nor does a failing
+// check without output in the catalog.
 func (s *state) setResult(id, status, output string, at time.Time, hold time.Duration) (syncUrgency, error) {
 	c := s.checks[id]
 	switch {
@@ -485,6 +489,7 @@ func (s *state) setResult(id, status, output string, at time.Time, hold time.Dur
 		return syncNone, nil
 	}
 	next := c.withResult(status, output)
+	next.redefined = false
 	s.setCheck(next)
 	if c.held(at) && status == wire.HealthCritical && c.def.Status == status { // it may follow another check that has no result yet
 		next.outputDue = c.outputDue
@@ -495,7 +500,7 @@ func (s *state) setResult(id, status, output string, at time.Time, hold time.Dur
 	}
 	next.heldUntil = time.Time{}
 	unexplained := status != wire.HealthPassing && c.def.Output == "" && c.outputDue.IsZero()
-	if c.def.Status != status || hold == 0 || unexplained || c.held(at) {
+	if c.def.Status != status || hold == 0 || c.redefined || unexplained || c.held(at) {
 		return syncNow, nil
 	}
 	next.outputDue = c.outputDue
