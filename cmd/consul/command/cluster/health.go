@@ -77,7 +77,8 @@ func (c *healthCommand) Run(args []string) int {
 	}
 	c.query.service = cmp.Or(operands...)
 	c.query.changes = c.stable > 0
-	c.query.local = c.stable > 0 && c.HTTP.Datacenter == "" // node names can repeat in another datacenter
+	c.query.timing = c.stable > 0
+	c.query.local = c.HTTP.Datacenter == "" // node names can repeat in another datacenter
 	report, err := c.await()
 	if err != nil {
 		c.RequestFailed("reading the health", err)

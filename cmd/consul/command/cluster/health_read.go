@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -26,7 +28,7 @@ type healthReport struct {
 	unstable string          // why -stable is not satisfied
 
 	instances, proxies []*wire.CheckServiceNode             // of a service that was requested by name
-	local              map[string]*servicehealth.TimedCheck // the agent's checks by ID, for -stable
+	local              map[string]*servicehealth.TimedCheck // the agent's checks by ID, for -stable and for current outputs
 	changes            []wire.StatusChange                  // for -stable
 }
 
@@ -34,7 +36,8 @@ type healthReport struct {
 type healthQuery struct {
 	service, filter string
 	tags            cli.List
-	local, changes  bool // also read the agent's checks, and the recent status changes
+	local           bool // the agent's checks may belong to the instances
+	timing, changes bool // also read the timing of these checks, and the recent status changes
 }
 
 // healthReader reads one healthReport, through routes that Consul also has.
@@ -106,17 +109,40 @@ func (r *healthReader) readService(q healthQuery) {
 	if len(r.instances) > 0 {
 		r.proxies = readList[[]*wire.CheckServiceNode](r, "/v1/health/connect/"+q.service)
 	}
+	if q.changes && r.err == nil {
+		_, _ = r.agent.Raw().Query("/v1/health/changes", &r.changes, r.options) // Consul lacks it, which leaves the checks' indexes
+	}
+	if q.local && r.err == nil {
+		r.readLocal(q.timing)
+	}
 	servicehealth.AddProxyChecks(r.instances, r.proxies)
 	var checks []wire.HealthChecks
 	for _, n := range r.instances {
 		checks = append(checks, n.Checks)
 	}
 	r.named, r.selected, r.services = true, q.selects(), []servicehealth.Service{servicehealth.NewService(q.service, checks)}
-	if q.changes && r.err == nil {
-		_, _ = r.agent.Raw().Query("/v1/health/changes", &r.changes, r.options) // Consul lacks it, which leaves the checks' indexes
+}
+
+// readLocal reads the agent's checks, and gives their outputs to the catalog's failing checks, whose outputs can be minutes old. Unless
+// the timing is needed, the read is optional.
+func (r *healthReader) readLocal(timing bool) {
+	var failing wire.HealthChecks
+	for _, n := range slices.Concat(r.instances, r.proxies) {
+		failing = append(failing, n.Checks...)
 	}
-	if q.local && r.err == nil {
-		_, r.err = r.agent.Raw().Query("/v1/agent/checks", &r.local, r.options)
+	failing = slices.DeleteFunc(failing, func(c *wire.HealthCheck) bool { return c.Status == wire.HealthPassing })
+	if !timing && len(failing) == 0 {
+		return
+	}
+	_, err := r.agent.Raw().Query("/v1/agent/checks", &r.local, r.options)
+	if timing {
+		r.err = err
+	}
+	for _, c := range failing {
+		own := r.local[c.CheckID]
+		if own != nil && identity.Equal(own.Node, c.Node) && own.ServiceID == c.ServiceID && own.Status == c.Status {
+			c.Output = cmp.Or(own.Output, c.Output) // a restarted agent has no output yet
+		}
 	}
 }
 

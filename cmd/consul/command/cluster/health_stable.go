@@ -25,7 +25,11 @@ const (
 // has had time to fail.
 type stability struct {
 	period   time.Duration
-	required int // 0: all instances
+	required int // 0: as many as in largest
+
+	// A failed instance or sidecar may be deregistered during the wait, which must not count as a recovery.
+	largest  []*wire.CheckServiceNode // the latest read with the most instances
+	hadProxy map[servicehealth.Key]bool
 
 	lastRead  time.Time
 	streaks   map[servicehealth.Key]streak
@@ -43,10 +47,16 @@ type streak struct {
 func (s *stability) observe(h healthReport, now time.Time) (reason string) {
 	previous, credit := s.streaks, min(now.Sub(s.lastRead), maxReadCredit)
 	s.streaks, s.lastRead = map[servicehealth.Key]streak{}, now
+	if len(h.instances) >= len(s.largest) {
+		s.largest = h.instances
+	}
+	if s.hadProxy == nil {
+		s.hadProxy = map[servicehealth.Key]bool{}
+	}
 	proxyChecks := map[servicehealth.Key]wire.HealthChecks{}
 	for _, p := range h.proxies {
 		key := servicehealth.DestinationOf(p)
-		proxyChecks[key] = append(proxyChecks[key], p.Checks...)
+		proxyChecks[key], s.hadProxy[key] = append(proxyChecks[key], p.Checks...), true
 	}
 	stable, timed, slowest := 0, false, time.Duration(0)
 	for _, n := range h.instances {
@@ -55,6 +65,10 @@ func (s *stability) observe(h healthReport, now time.Time) (reason string) {
 		local := h.localChecks(n, checks)
 		timed = timed || slices.ContainsFunc(local, func(c *servicehealth.TimedCheck) bool { return c.ServiceID != "" && c.DetectionTime > 0 })
 		if servicehealth.StateOf(n.Checks) != wire.HealthPassing {
+			continue
+		}
+		if _, hasProxy := proxyChecks[key]; s.hadProxy[key] && !hasProxy {
+			reason = "the sidecar proxy of " + name + " was deregistered during the wait"
 			continue
 		}
 		if problem := unverified(n, local); problem != "" {
@@ -74,13 +88,29 @@ func (s *stability) observe(h healthReport, now time.Time) (reason string) {
 	}
 	s.estimated = len(s.streaks) > 0 && !timed
 	switch {
-	case stable >= cmp.Or(s.required, len(h.instances)):
+	case stable >= cmp.Or(s.required, len(s.largest)):
 		return ""
+	case s.required == 0 && len(h.instances) < len(s.largest):
+		return s.missing(h.instances) + " has disappeared during the wait; if that is intended, set -passing to the number of instances"
 	case reason == "" && slowest > 0:
 		return fmt.Sprintf("its instances must keep passing for %s, plus %s for their checks to detect a failure", s.period, slowest)
 	default:
 		return cmp.Or(reason, "too few instances pass")
 	}
+}
+
+// missing names an instance of the largest read that is not among the current ones.
+func (s *stability) missing(current []*wire.CheckServiceNode) string {
+	present := map[servicehealth.Key]bool{}
+	for _, n := range current {
+		present[servicehealth.KeyOf(n)] = true
+	}
+	for _, n := range s.largest {
+		if !present[servicehealth.KeyOf(n)] {
+			return n.Service.ID + " on " + n.Node.Node
+		}
+	}
+	return "an instance"
 }
 
 // continues reports whether the instance kept passing between two reads. A check that was written again without a new output has either

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -29,6 +30,12 @@ func TestStability(t *testing.T) {
 	const never = 100
 	type check = wire.HealthCheck
 	fail := func(_ *healthReport, c *check) { c.Status = wire.HealthCritical }
+	remove := func(h *healthReport, _ *check) { h.instances = h.instances[1:] }
+	addSidecar := func(h *healthReport, _ *check) {
+		proxy := &wire.NodeService{Kind: wire.ServiceKindConnectProxy}
+		proxy.Proxy.DestinationServiceName, proxy.Proxy.DestinationServiceID = "web", "web"
+		h.proxies = []*wire.CheckServiceNode{{Node: h.instances[0].Node, Service: proxy}}
+	}
 	for _, tt := range []struct {
 		name                     string
 		required, from, to, want int // change applies to the reads from..to, and read want ends the wait
@@ -50,6 +57,12 @@ func TestStability(t *testing.T) {
 		{"long interval", 2, 0, never, 68, func(_ *healthReport, c *check) { c.Interval = "1m" }},
 		{"TTL or threshold", 2, 0, never, 67, func(h *healthReport, _ *check) { h.local["c"].DetectionTime = time.Minute }},
 		{"unsynced failure", 2, 4, never, never, func(h *healthReport, _ *check) { h.local["c"].Status = wire.HealthCritical }},
+		{"removed instance", 0, 4, never, never, remove},
+		{"removed spare instance", 1, 4, never, 10, remove},
+		{"instance returns", 0, 4, 5, 16, remove},
+		{"replaced instance", 0, 4, never, 14, func(h *healthReport, _ *check) { h.instances[1].Service.ID = "web2" }},
+		{"removed sidecar", 2, 0, 3, never, addSidecar},
+		{"steady sidecar", 2, 0, never, 10, addSidecar},
 		{"no check", 2, 0, never, never, func(h *healthReport, _ *check) { h.instances[1].Checks = nil }},
 	} {
 		s, read := &stability{period: 5 * time.Second, required: tt.required}, 0
@@ -75,5 +88,15 @@ func TestStalledReadDoesNotCountAsStable(t *testing.T) {
 	reason := s.observe(steadyReport(), time.Unix(19, 0))
 	if reason == "" {
 		t.Error("the instances are stable after two reads")
+	}
+}
+
+func TestRemovedInstanceIsNamed(t *testing.T) {
+	s, h := &stability{period: time.Second}, steadyReport()
+	s.observe(h, time.Unix(0, 0))
+	h.instances = h.instances[:1]
+	reason := s.observe(h, time.Unix(1, 0))
+	if !strings.HasPrefix(reason, "web on b has disappeared") {
+		t.Errorf("the reason is %q", reason)
 	}
 }

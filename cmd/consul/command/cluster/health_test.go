@@ -140,3 +140,27 @@ func TestHealthListWithOnlyAProxy(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", exit, stdout)
 	}
 }
+
+func TestHealthPrintsCurrentOutput(t *testing.T) {
+	check := func(node, status, output string) string {
+		return fmt.Sprintf(`{"Node":%q,"CheckID":"c","ServiceID":"web","Status":%q,"Output":%q}`, node, status, output)
+	}
+	local := func(node, status, output string) string { return `{"c":` + check(node, status, output) + "}" }
+	for _, tt := range []struct{ flags, local, want string }{
+		{"-stable=1ms -wait=2ms", local("a", "critical", "new"), "new"},
+		{"", local("a", "critical", "new"), "new"},
+		{"", local("b", "critical", "new"), "old"},
+		{"", local("a", "passing", "new"), "old"},
+		{"", local("a", "critical", ""), "old"},
+		{"", "!403 blocked", "old"},
+		{"-datacenter=dc2", local("a", "critical", "new"), "old"},
+	} {
+		exit, stdout, stderr, _ := clitest.Run(t, Commands, "health "+tt.flags+" web", map[string]string{
+			"GET /v1/health/service/web": `[{"Node":{"Node":"a"},"Service":{"ID":"web"},"Checks":[` + check("a", "critical", "old") + "]}]",
+			"GET /v1/health/connect/web": "[]", "GET /v1/agent/checks": tt.local,
+		})
+		if exit != 2 || !strings.Contains(stdout, "a: "+tt.want+"\n") || !strings.HasSuffix(stdout, "  "+tt.want+"\n") {
+			t.Errorf("%q with %s exits with %d, want 2 and the %s output:\n%s%s", tt.flags, tt.local, exit, tt.want, stdout, stderr)
+		}
+	}
+}
