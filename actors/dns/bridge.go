@@ -189,7 +189,7 @@ func (s *server) sendServerFailure(w dns.ResponseWriter, req *dns.Msg) {
 }
 
 // write sends an answer. If the answer cannot be packed, that is a bug, and the client
-// gets SERVFAIL.
+// gets SERVFAIL. If the system rejects the datagram, the client gets TC, and retries over TCP.
 func (s *server) write(w dns.ResponseWriter, req, m *dns.Msg) {
 	raw, err := m.Pack()
 	if err != nil {
@@ -198,8 +198,15 @@ func (s *server) write(w dns.ResponseWriter, req, m *dns.Msg) {
 		return
 	}
 	restoreNameCase(raw, m, req)
-	if _, err := w.Write(raw); err != nil && !errors.Is(err, net.ErrClosed) {
-		s.log.Debug("cannot send a DNS response to the client", zap.Stringer("client", w.RemoteAddr()), zap.Error(err))
+	_, err = w.Write(raw)
+	if err == nil || errors.Is(err, net.ErrClosed) {
+		return
+	}
+	s.log.Debug("cannot send a DNS response to the client", zap.Stringer("client", w.RemoteAddr()), zap.Error(err))
+	if w.RemoteAddr().Network() == "udp" {
+		truncated := withOPT(&dns.Msg{MsgHdr: m.MsgHdr, Question: req.Question}, req)
+		truncated.Truncated = true
+		_ = w.WriteMsg(truncated) // the client may be gone
 	}
 }
 

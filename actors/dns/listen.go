@@ -88,14 +88,23 @@ func open(addr string) (socketSet, error) {
 // processor; more would gain nothing.
 const maxReaders = 8
 
+// sendBuffer holds the largest response. On macOS and FreeBSD, a datagram must fit in the send buffer, which is 9216 bytes by default.
+const sendBuffer = 1 << 17
+
 // openUDP opens the UDP sockets of an address. They share the port (SO_REUSEPORT), and
 // would even share it with another process of the same user. So the first socket is
 // opened without sharing, to make sure that the port is free.
 func openUDP(addr string) ([]net.PacketConn, error) {
 	exclusive, err := net.ListenPacket("udp", addr)
 	n := min(runtime.GOMAXPROCS(0), maxReaders)
-	if err != nil || n == 1 || !canReusePort {
-		return []net.PacketConn{exclusive}, err
+	if err != nil {
+		return nil, err
+	}
+	if runtime.GOOS != "linux" {
+		_ = exclusive.(*net.UDPConn).SetWriteBuffer(sendBuffer) // without it, large responses are truncated
+	}
+	if n == 1 || !canReusePort {
+		return []net.PacketConn{exclusive}, nil
 	}
 	_ = exclusive.Close()
 	var all []net.PacketConn

@@ -106,9 +106,13 @@ func (r *reader) ReadUDP(conn *net.UDPConn, _ time.Duration) ([]byte, *dns.Sessi
 		if answer == nil {
 			return append([]byte(nil), r.in[:n]...), from, nil
 		}
-		if len(answer) > 0 {
-			r.charge(client, len(answer))
-			_, _ = dns.WriteToSessionUDP(conn, answer, from) // the client may be gone
+		if len(answer) == 0 {
+			continue
+		}
+		r.charge(client, len(answer))
+		_, err = dns.WriteToSessionUDP(conn, answer, from)
+		if err != nil { // see server.write
+			_, _ = dns.WriteToSessionUDP(conn, r.slip(r.in[:nameEnd(r.in[:n])+4]), from) // the client may be gone
 		}
 	}
 }

@@ -187,6 +187,8 @@ func (r *recursors) exchange(ctx context.Context, ask *dns.Msg, addr string, tim
 		var answer *dns.Msg
 		answer, _, err = client.ExchangeWithConnContext(ctx, ask, &dns.Conn{Conn: conn})
 		switch {
+		case !tcp && isCut(answer, err) && answer.Id == ask.Id:
+			return &dns.Msg{MsgHdr: answer.MsgHdr, Question: ask.Question}, nil
 		case err == nil && (len(answer.Question) != 1 || !sameQuestion(answer.Question[0], ask.Question[0])):
 			return nil, errOtherQuestion
 		case err == nil:
@@ -196,6 +198,12 @@ func (r *recursors) exchange(ctx context.Context, ask *dns.Msg, addr string, tim
 		}
 	}
 	return nil, err
+}
+
+// isCut reports whether a response has the TC flag, and ends inside a record or before the end of its question (RFC 1035, 4.2.1).
+// answer and err are the results of parsing it.
+func isCut(answer *dns.Msg, err error) bool {
+	return answer != nil && answer.Truncated && (err != nil || len(answer.Question) == 0 || answer.Question[0].Qclass == 0)
 }
 
 // isTimeout reports whether err is a timeout.

@@ -76,6 +76,25 @@ func TestLongDatagrams(t *testing.T) {
 	}
 }
 
+// TestLongResponse exceeds the default UDP send buffer of macOS and FreeBSD, which is 9216 bytes.
+func TestLongResponse(t *testing.T) {
+	t.Parallel()
+	a := startServer(t)
+	const records = 50
+	meta := map[string]string{}
+	for i := range records {
+		meta[fmt.Sprint("key", i)] = strings.Repeat("v", 240)
+	}
+	_, err := a.Client().Catalog().Register(&api.CatalogRegistration{Node: "long", Address: "192.0.2.1", NodeMeta: meta}, nil)
+	agenttest.Check(t, err)
+	client := dns.Client{Timeout: agenttest.Patience}
+	reply, _, err := client.Exchange(new(dns.Msg).SetQuestion("long.node.consul.", dns.TypeTXT).SetEdns0(65535, false), a.DNSAddr)
+	agenttest.Check(t, err)
+	if reply.Truncated || len(reply.Answer) != records {
+		t.Errorf("got %d of %d records, truncated: %t", len(reply.Answer), records, reply.Truncated)
+	}
+}
+
 // TestFileHeldOpen acts as a virus scanner. Windows can neither replace nor remove a file while os.Open holds it.
 func TestFileHeldOpen(t *testing.T) {
 	t.Parallel()
