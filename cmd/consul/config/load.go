@@ -148,10 +148,15 @@ func (m *merger) add(s settings) {
 }
 
 func (m *merger) addSource(name, format string, data []byte) {
+	m.add(m.decodeSource(name, format, data))
+}
+
+// decodeSource returns a source's settings, and records its warnings and problems.
+func (m *merger) decodeSource(name, format string, data []byte) settings {
 	s, warnings, problems := decode(name, format, data)
 	m.warnings = append(m.warnings, warnings...)
 	m.problems = append(m.problems, problems...)
-	m.add(s)
+	return s
 }
 
 func (m *merger) addFiles(flags *FlagValues) error {
@@ -165,7 +170,11 @@ func (m *merger) addFiles(flags *FlagValues) error {
 		if err != nil {
 			return err
 		}
-		m.addSource(f.path, f.format, data)
+		s := m.decodeSource(f.path, f.format, data)
+		if flags.Local.precedesVariable(f) {
+			m.omitCopies(s, flags.Local)
+		}
+		m.add(s)
 	}
 	return nil
 }

@@ -58,6 +58,46 @@ func (l Local) find(paths []string, format string) (files []file, warnings []War
 	return files, warnings, nil
 }
 
+// precedesVariable reports whether f is an existing local.json that is read in addition to the variable.
+func (l Local) precedesVariable(f file) bool {
+	return l.Text != "" && f.text == "" && filepath.Base(f.path) == localName && l.IsDir(filepath.Dir(f.path))
+}
+
+// omitCopies removes the list items from local.json's settings that the variable also has. Consul's image leaves a copy of the variable
+// in that file, and appending one list to the other would run each watch twice.
+func (m *merger) omitCopies(onDisk settings, l Local) {
+	variable, _, _ := decode(LocalVariable, formatHCL, []byte(l.Text)) // its problems are reported when it is added
+	for _, path := range sortedKeys(onDisk) {
+		set := onDisk[path]
+		items, newer := reflect.ValueOf(set.value), reflect.ValueOf(variable[path].value)
+		if set.key.Kind.info().merge == nil || items.Kind() != reflect.Slice || newer.Kind() != reflect.Slice {
+			continue
+		}
+		kept := reflect.Zero(items.Type())
+		for _, item := range items.Seq2() {
+			if !hasItem(newer, item) {
+				kept = reflect.Append(kept, item)
+			}
+		}
+		if kept.Len() == 0 {
+			delete(onDisk, path)
+			continue
+		}
+		set.value = kept.Interface()
+		onDisk[path] = set
+		m.warnings = append(m.warnings, warn(set.origin, "%s is combined with the list in %s; delete this file if it is an old copy of the variable", path, LocalVariable))
+	}
+}
+
+func hasItem(list, item reflect.Value) bool {
+	for _, other := range list.Seq2() {
+		if reflect.DeepEqual(other.Interface(), item.Interface()) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkLocal reports the variable's settings that have no effect. Before 0.8.0, it overrode files and flags.
 func (m *merger) checkLocal(flags *FlagValues) {
 	if flags.Local.Dir != "" && !flags.Dev {

@@ -121,6 +121,43 @@ func TestSourcesRead(t *testing.T) {
 	}
 }
 
+// TestCopyOfVariable starts with the local.json that Consul's image leaves behind.
+func TestCopyOfVariable(t *testing.T) {
+	text := func(keys ...string) string {
+		var watches []string
+		for _, key := range keys {
+			watches = append(watches, `{"type": "key", "key": "`+key+`", "args": ["true"]}`)
+		}
+		return `{"watches": [` + strings.Join(watches, ",") + `], "service": {"name": "web"}, "check": {"name": "c", "ttl": "1m"}}`
+	}
+	for name, test := range map[string]struct {
+		file, variable string
+		watches        int
+		warned         bool
+	}{
+		"same":        {text("a") + "\n", text("a"), 1, false},
+		"reformatted": {strings.ReplaceAll(text("a"), ",", ",\n"), text("a"), 1, false},
+		"added":       {text("a"), text("b", "a"), 2, false},
+		"changed":     {text("a", "b"), text("a", "c"), 3, true},
+		"no variable": {text("a"), "", 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSetup(t, "agent", test.variable)
+			s.write("config/local.json", test.file)
+			rt, warnings, err := s.load()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(rt.Watches) != test.watches || len(rt.Services) != 1 || len(rt.Checks) != 1 {
+				t.Errorf("%d watches, %d services and %d checks", len(rt.Watches), len(rt.Services), len(rt.Checks))
+			}
+			if strings.Contains(fmt.Sprint(warnings), "local.json") != test.warned {
+				t.Errorf("the warnings are %v", warnings)
+			}
+		})
+	}
+}
+
 // TestDataOfEarlierReleases sets data_dir to "local" in the variable, and to "file" in a file that it overrides.
 func TestDataOfEarlierReleases(t *testing.T) {
 	const refused = ""
