@@ -48,9 +48,34 @@ func TestSyslog(t *testing.T) {
 	}
 }
 
-func TestNoSyslog(t *testing.T) {
-	_, err := OpenSyslog(SyslogOptions{Network: "unixgram", Address: filepath.Join(t.TempDir(), "log")})
-	if err == nil || !strings.Contains(err.Error(), "remove enable_syslog") {
-		t.Errorf("without a syslog server: %v", err)
+// TestLateSyslog checks the warning while syslog is down, and the lines that it receives afterwards.
+func TestLateSyslog(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "log")
+	out, err := OpenSyslog(SyslogOptions{Network: "unixgram", Address: socket})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stderr := new(strings.Builder)
+	d := NewDestinations(stderr, false)
+	log, _ := NewLogger(Options{Syslog: d.Syslog(out)})
+	log.Info("one")
+	log.Info("two")
+	d.Flush()
+	if got := stderr.String(); strings.Count(got, "start it, or remove enable_syslog") != 1 {
+		t.Errorf("standard error has %q, want one warning", got)
+	}
+	server, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	log.Info("three")
+	d.Flush()
+	for _, want := range []string{"destination=syslog lines=2\n", "three\n"} {
+		packet := make([]byte, 1<<10)
+		n, err := server.Read(packet)
+		if err != nil || !strings.HasSuffix(string(packet[:n]), want) {
+			t.Fatalf("syslog has received %q, want %q: %v", packet[:n], want, err)
+		}
 	}
 }

@@ -7,7 +7,7 @@ var (
 	LogLinesDropped = define(Definition{
 		Cause: "log-lines-dropped", Severity: statusrpc.Warning, Summary: "An agent is dropping log lines",
 		Remedy: []statusrpc.Step{
-			{Text: "On {node}, repair the log destination ({subject}): free or repair the file's disk, or resume the process that reads the log. " +
+			{Text: "On {node}, repair the log destination ({subject}): free or repair the file's disk, start syslog, or resume the process that reads the log. " +
 				"After a broken pipe, restart the agent."},
 			{Text: "Until then, read the log on {node} with:", Command: "consul monitor"},
 		},

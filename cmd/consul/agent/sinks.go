@@ -2,7 +2,6 @@ package agent
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -12,56 +11,73 @@ import (
 	"github.com/hashicorp/go-metrics/datadog"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/lib/backoff"
 )
 
-// remoteSinks returns the sinks that send metrics to servers. A server that cannot be reached is an
-// error only without telemetry.retry_failed_connection.
+// remoteSinks returns the sinks that send metrics to servers. They connect in the background. As in Consul, only a DogStatsD name
+// that does not resolve is an error, and only if telemetry.retry_failed_connection is false.
 func remoteSinks(t config.Telemetry, log *zap.Logger) (sinks metrics.FanoutSink, err error) {
 	for _, s := range []struct {
-		key, network, address string
-		open                  func(address string) (metrics.MetricSink, error)
+		key, address string
+		open         func(address string, log *sinkLog) (metrics.MetricSink, error)
 	}{
-		{"statsite_address", "tcp", t.StatsiteAddress, func(a string) (metrics.MetricSink, error) { return metrics.NewStatsiteSink(a) }},
-		{"statsd_address", "udp", t.StatsdAddress, func(a string) (metrics.MetricSink, error) { return metrics.NewStatsdSink(a) }},
-		{"dogstatsd_addr", "udp", t.DogstatsdAddr, func(a string) (metrics.MetricSink, error) { return newDogstatsd(a, t.DogstatsdTags) }},
+		{"statsite_address", t.StatsiteAddress, func(a string, l *sinkLog) (metrics.MetricSink, error) { return metrics.NewStatsiteSinkWithLogger(a, l) }},
+		{"statsd_address", t.StatsdAddress, func(a string, l *sinkLog) (metrics.MetricSink, error) { return metrics.NewStatsdSinkWithLogger(a, l) }},
+		{"dogstatsd_addr", t.DogstatsdAddr, func(a string, l *sinkLog) (metrics.MetricSink, error) { return newDogstatsd(a, t.DogstatsdTags, l) }},
 	} {
 		if s.address == "" {
 			continue
 		}
-		if !t.RetryFailedConnection {
-			if err := reach(s.network, s.address); err != nil {
-				return nil, fmt.Errorf("cannot reach telemetry.%s: %w; correct it, or set telemetry.retry_failed_connection to start without it", s.key, err)
-			}
+		failures := &sinkLog{log: log.With(zap.String("key", "telemetry."+s.key)), lines: throttle.Share(throttle.Lines[struct{}]{Every: maxReopen})}
+		sink, err := s.open(s.address, failures)
+		if err != nil && !t.RetryFailedConnection {
+			return nil, fmt.Errorf("cannot reach telemetry.%s: %w; correct it, or set telemetry.retry_failed_connection to start without it", s.key, err)
 		}
-		sink, err := s.open(s.address)
 		if err != nil {
-			log.Warn("metrics are not sent until the server can be reached", zap.String("key", "telemetry."+s.key), zap.Error(err))
-			sink = openLater(func() (metrics.MetricSink, error) { return s.open(s.address) })
+			failures.unreachable(err)
+			sink = openLater(func() (metrics.MetricSink, error) { return s.open(s.address, failures) })
 		}
 		sinks = append(sinks, sink)
 	}
 	return sinks, nil
 }
 
-// reach connects to a server once.
-func reach(network, address string) error {
-	if path, ok := strings.CutPrefix(address, "unix://"); ok {
-		network, address = "unixgram", path
-	}
-	conn, err := net.DialTimeout(network, address, reachTimeout)
-	if err != nil {
-		return err
-	}
-	return conn.Close()
+// sinkLog warns that a metrics server is unreachable, but not at each attempt to connect.
+type sinkLog struct {
+	log   *zap.Logger
+	lines *throttle.Shared[struct{}]
 }
 
-const reachTimeout = 5 * time.Second
+func (l *sinkLog) unreachable(err error) {
+	_, due := l.lines.Allow(struct{}{})
+	if due {
+		l.log.Warn("metrics are not sent until the server can be reached", zap.Error(err))
+	}
+}
+
+// Warn implements metrics.SinkLogger.
+func (l *sinkLog) Warn(text string, keysAndValues ...any) { l.Error(text, keysAndValues...) }
+
+// Error implements metrics.SinkLogger.
+func (l *sinkLog) Error(_ string, keysAndValues ...any) {
+	for _, value := range keysAndValues {
+		if err, ok := value.(error); ok {
+			l.unreachable(err)
+		}
+	}
+}
 
 // newDogstatsd returns a sink for DogStatsD, which receives the name of the host as a tag, not as a
 // part of names.
-func newDogstatsd(address string, tags []string) (metrics.MetricSink, error) {
+func newDogstatsd(address string, tags []string, log *sinkLog) (metrics.MetricSink, error) {
+	if path, ok := strings.CutPrefix(address, "unix://"); ok {
+		_, err := os.Stat(path) // the client connects later, and reports no failure
+		if err != nil {
+			log.unreachable(err)
+		}
+	}
 	host, _ := os.Hostname() // without it, the server sets the tag
 	sink, err := datadog.NewDogStatsdSink(address, host)
 	if err != nil {

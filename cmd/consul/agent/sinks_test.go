@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,9 +12,11 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
 // TestDogstatsd sends a metric to a DogStatsD server of the test.
@@ -38,23 +41,30 @@ func TestDogstatsd(t *testing.T) {
 	}
 }
 
-// TestUnreachableSinks checks whether the agent starts while the server for metrics is not there.
+// TestUnreachableSinks checks that the agent warns and starts while the server for metrics is not there.
 func TestUnreachableSinks(t *testing.T) {
-	closed := fmt.Sprint("127.0.0.1:", agenttest.FreePort(t))
-	tests := map[string]struct {
-		telemetry config.Telemetry
-		want      string
-	}{
-		"statsite_refused":   {config.Telemetry{StatsiteAddress: closed}, "cannot reach telemetry.statsite_address"},
-		"dogstatsd_no_port":  {config.Telemetry{DogstatsdAddr: "127.0.0.1"}, "cannot reach telemetry.dogstatsd_addr"},
-		"dogstatsd_retried":  {config.Telemetry{DogstatsdAddr: "127.0.0.1", RetryFailedConnection: true}, ""},
-		"nothing configured": {config.Telemetry{}, ""},
+	const unresolved = "no..name:8125" // the resolver rejects it without a query
+	for name, telemetry := range map[string]config.Telemetry{
+		"statsite_refused":     {StatsiteAddress: fmt.Sprint("127.0.0.1:", agenttest.FreePort(t))},
+		"statsd_unresolved":    {StatsdAddress: unresolved},
+		"dogstatsd_no_socket":  {DogstatsdAddr: "unix://" + filepath.Join(t.TempDir(), "socket")},
+		"dogstatsd_unresolved": {DogstatsdAddr: unresolved, RetryFailedConnection: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			core, lines := observer.New(zap.WarnLevel)
+			sinks, err := remoteSinks(telemetry, zap.New(core))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer sinks.Shutdown()
+			if !realtime.Poll(time.Millisecond, agenttest.Patience, func() bool { return lines.FilterLevelExact(zap.WarnLevel).Len() > 0 }) {
+				t.Error("no warning")
+			}
+		})
 	}
-	for name, tt := range tests {
-		_, err := remoteSinks(tt.telemetry, zap.NewNop())
-		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: %v, want %q", name, err, tt.want)
-		}
+	_, err := remoteSinks(config.Telemetry{DogstatsdAddr: unresolved}, zap.NewNop())
+	if err == nil || !strings.Contains(err.Error(), "cannot reach telemetry.dogstatsd_addr") {
+		t.Errorf("without retry_failed_connection: %v", err)
 	}
 }
 

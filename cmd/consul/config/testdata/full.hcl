@@ -285,8 +285,8 @@ telemetry {
   prefix_filter = ["+x", "-y"]
   disable_per_tenancy_usage_metrics = false
   retry_failed_connection = true
-  statsite_address = "x"
-  statsd_address = "x"
+  statsite_address = "x:8125"
+  statsd_address = "x:8125"
   dogstatsd_addr = "x"
   dogstatsd_tags = ["x", "y"]
   circonus_api_app = "consul"

@@ -1,0 +1,42 @@
+package config
+
+import (
+	"net"
+	"strings"
+)
+
+// metricSinks rejects the addresses of metrics servers that can never work. The agent retries all other addresses.
+func (r *resolver) metricSinks() {
+	t := r.Telemetry
+	for _, sink := range []struct {
+		key, address, forms string
+		valid               func(string) bool
+	}{
+		{"telemetry.statsite_address", t.StatsiteAddress, "host:port", isHostPort},
+		{"telemetry.statsd_address", t.StatsdAddress, "host:port", isHostPort},
+		{"telemetry.dogstatsd_addr", t.DogstatsdAddr, "host:port or unix:///path", isDogstatsdAddress},
+	} {
+		if sink.address != "" && !sink.valid(sink.address) {
+			r.bad(sink.key, "cannot be %q. Must be %s", sink.address, sink.forms)
+		}
+	}
+}
+
+func isHostPort(address string) bool {
+	host, service, err := net.SplitHostPort(address)
+	if err != nil || strings.ContainsAny(host, "/ ") {
+		return false
+	}
+	port, err := net.LookupPort("ip", service)
+	return err == nil && port != 0
+}
+
+// isDogstatsdAddress also accepts a socket, a Windows pipe, and a host without a port.
+func isDogstatsdAddress(address string) bool {
+	for _, prefix := range []string{"unix://", `\\.\pipe\`} {
+		if path, ok := strings.CutPrefix(address, prefix); ok {
+			return path != ""
+		}
+	}
+	return isHostPort(address) || !strings.ContainsAny(address, ":/ ")
+}
