@@ -19,6 +19,8 @@ import (
 type sealer struct {
 	aead cipher.AEAD
 	id   string // identifies the key in cookie names
+
+	formKey []byte // signs form tokens
 }
 
 // sealedVersion prefixes each value, so that a later release can change the format.
@@ -53,7 +55,7 @@ func newSealer(secret []byte, datacenter string) *sealer {
 	if err != nil {
 		panic(err) // only for a cipher other than AES
 	}
-	return &sealer{aead: aead, id: hex.EncodeToString(derive("name", 4))}
+	return &sealer{aead: aead, id: hex.EncodeToString(derive("name", 4)), formKey: derive("form key", 32)}
 }
 
 // name returns a cookie's name. It includes the agent's port and the key's ID, so that a browser can stay logged in to several clusters on

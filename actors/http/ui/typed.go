@@ -28,6 +28,7 @@ func (f *frame) retype() {
 	sent := maps.Clone(f.http.PostForm)
 	sent.Del("edit") // buttons of the forms for intentions and canaries
 	sent.Del("confirm")
+	sent.Del(formTokenField)
 	if value, err := f.typedValue(); err == nil && f.http.MultipartForm != nil && len(f.http.MultipartForm.File) > 0 {
 		if sent.Del("hex"); editable(value) {
 			sent.Set("value", string(value))

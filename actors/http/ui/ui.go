@@ -111,14 +111,6 @@ func (u *ui) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cache-Control", "no-store") // pages may show secrets
 	own, isOwn := strings.CutPrefix(hr.URL.Path, u.cfg.Path+ownPath+"/")
-	if err := u.origins.Check(hr); err != nil {
-		u.refuse(w, hr, &Problem{
-			Status: http.StatusForbidden, Title: "Cross-site request rejected",
-			Text:   "A change is accepted only from a page of this interface. Nothing was changed.",
-			Remedy: "Open the page here and repeat the change. Behind a proxy, forward the Host, Origin and Sec-Fetch-Site headers.",
-		})
-		return
-	}
 	hr.Body = http.MaxBytesReader(w, hr.Body, u.cfg.MaxForm)
 	switch {
 	case isOwn && own == "login":
@@ -157,7 +149,11 @@ func (u *ui) serve(w http.ResponseWriter, hr *http.Request, p *page) {
 		p = p.choose(hr)
 	}
 	r := u.newRequest(w, hr, p)
+	err := r.checkOrigin()
 	switch {
+	case err != nil:
+		u.refuse(w, hr, explain(err))
+		return
 	case hr.Method == http.MethodGet || hr.Method == http.MethodHead:
 	case hr.Method != http.MethodPost || p.change == nil:
 		w.Header().Set("Allow", "GET, HEAD")

@@ -63,6 +63,8 @@
     const page = new DOMParser().parseFromString(await response.text(), 'text/html');
     const answer = page.querySelector('main');
     if (!answer) throw new Error('status ' + response.status);
+    const token = answer.dataset.formToken; // a login or a restart of the agent may have changed it
+    if (token) document.getElementsByName('form-token').forEach((field) => { field.value = token; });
     const problem = answer.querySelector('.problem');
     if (problem && !answer.querySelector('form[method=post]:not([data-typed])')) {
       show(problem); // the agent cannot show the form, but it is still here
