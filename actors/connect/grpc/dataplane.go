@@ -39,10 +39,12 @@ func (s *services) GetSupportedDataplaneFeatures(ctx context.Context, _ *pbdatap
 	return reply, nil
 }
 
-// Field numbers that only newer clients know.
+// Numbers of the fields that only some versions of proto-public have. A program that embeds the agent selects the version.
 const (
-	proxyIDField  = 6  // in the request; replaces service_id
-	identityField = 10 // in the response; replaces service
+	proxyIDField     = 6  // in the request; replaces service_id
+	serviceKindField = 1  // in the response; for older clients
+	nodeIDField      = 7  // in the response; for older clients
+	identityField    = 10 // in the response; replaces service
 )
 
 // GetEnvoyBootstrapParams returns the parameters for a proxy's bootstrap configuration.
@@ -55,7 +57,7 @@ func (s *services) GetEnvoyBootstrapParams(ctx context.Context, req *pbdataplane
 		QueryOptions: wire.QueryOptions{AllowStale: true},
 	}
 	if args.ServiceID == "" {
-		args.ServiceID = unknownString(req, proxyIDField)
+		args.ServiceID = stringField(req, proxyIDField)
 	}
 	var found wire.ProxyResponse
 	if err := dispatch.Read(ctx, s.access(ctx), endpoint.Proxy, args, &found); err != nil {
@@ -70,14 +72,22 @@ func (s *services) GetEnvoyBootstrapParams(ctx context.Context, req *pbdataplane
 		return nil, status.Error(codes.Unknown, "invalid access log settings: "+err.Error())
 	}
 	reply := &pbdataplane.GetEnvoyBootstrapParamsResponse{
-		ServiceKind: kinds[found.Service.Kind], Service: found.Service.Service, Namespace: identity.Default, Partition: identity.Default, Datacenter: s.cfg.Datacenter,
-		Config: config, NodeId: found.Node.ID, NodeName: found.Node.Node, AccessLogs: logs,
+		Service: found.Service.Service, Namespace: identity.Default, Partition: identity.Default, Datacenter: s.cfg.Datacenter,
+		Config: config, NodeName: found.Node.Node, AccessLogs: logs,
 	}
 	if found.Service.Kind == wire.ServiceKindConnectProxy {
 		reply.Service = found.Service.Proxy.DestinationServiceName
 	}
-	reply.ProtoReflect().SetUnknown(protowire.AppendString(protowire.AppendTag(nil, identityField, protowire.BytesType), reply.GetService()))
+	setNumberedFields(reply, kinds[found.Service.Kind], found.Node.ID)
 	return reply, nil
+}
+
+// setNumberedFields adds the fields that the compiled message type may lack.
+func setNumberedFields(reply *pbdataplane.GetEnvoyBootstrapParamsResponse, kind pbdataplane.ServiceKind, nodeID string) {
+	raw := protowire.AppendVarint(protowire.AppendTag(nil, serviceKindField, protowire.VarintType), uint64(kind))
+	raw = protowire.AppendString(protowire.AppendTag(raw, nodeIDField, protowire.BytesType), nodeID)
+	raw = protowire.AppendString(protowire.AppendTag(raw, identityField, protowire.BytesType), reply.GetService())
+	reply.ProtoReflect().SetUnknown(raw)
 }
 
 var kinds = map[wire.ServiceKind]pbdataplane.ServiceKind{
@@ -106,9 +116,10 @@ func proxyError(err error) error {
 	return err
 }
 
-// unknownString returns a string field that the compiled message type does not know.
-func unknownString(m proto.Message, field protowire.Number) string {
-	for v, err := range wire.ProtoValues(m.ProtoReflect().GetUnknown()) {
+// stringField returns a string field by its number, whether or not the compiled message type knows it.
+func stringField(m proto.Message, field protowire.Number) string {
+	raw, _ := proto.Marshal(m) // it was decoded, so it can be encoded
+	for v, err := range wire.ProtoValues(raw) {
 		if err == nil && v.Number == field && v.Kind == protowire.BytesType {
 			return string(v.Bytes)
 		}

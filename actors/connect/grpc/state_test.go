@@ -65,11 +65,24 @@ func TestNewerClients(t *testing.T) {
 	if err := proto.Unmarshal([]byte("\x12\x01n\x38\x07\x32\x03web"), req); err != nil { // node_name, field 7 with a number, and proxy_id
 		t.Fatal(err)
 	}
-	if got := unknownString(req, proxyIDField); got != "web" || req.GetNodeName() != "n" {
+	if got := stringField(req, proxyIDField); got != "web" || req.GetNodeName() != "n" {
 		t.Errorf("%q, %v", got, req)
 	}
-	if got := unknownString(new(pbdataplane.GetEnvoyBootstrapParamsRequest), proxyIDField); got != "" {
+	if got := stringField(new(pbdataplane.GetEnvoyBootstrapParamsRequest), proxyIDField); got != "" {
 		t.Errorf("%q in an empty request", got)
+	}
+}
+
+// TestNumberedFields checks that clients of any version can decode the fields that only some versions have.
+func TestNumberedFields(t *testing.T) {
+	reply := &pbdataplane.GetEnvoyBootstrapParamsResponse{Service: "web"}
+	setNumberedFields(reply, pbdataplane.ServiceKind_SERVICE_KIND_MESH_GATEWAY, "id")
+	raw, err := proto.Marshal(reply)
+	if want := "\x12\x03web" + "\x08\x03" + "\x3a\x02id" + "\x52\x03web"; err != nil || string(raw) != want { // service, service_kind, node_id, identity
+		t.Errorf("got %q, want %q: %v", raw, want, err)
+	}
+	if got := stringField(reply, 2); got != "web" {
+		t.Errorf("a field that the type knows is %q", got)
 	}
 }
 
