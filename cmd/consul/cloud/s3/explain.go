@@ -16,7 +16,7 @@ import (
 
 // remedies says what to do about errors that storages answer with, by their codes.
 var remedies = map[string]string{
-	"AccessDenied":                   "allow the credentials s3:PutObject, s3:GetObject and s3:DeleteObject for the archives, and s3:ListBucket for the bucket",
+	"AccessDenied":                   "allow the credentials s3:PutObject, s3:GetObject, s3:AbortMultipartUpload and s3:DeleteObject for the archives, s3:ListBucket for the bucket, and kms:GenerateDataKey and kms:Decrypt for a KMS key",
 	"AllAccessDisabled":              "ask the operator of the storage why the account is disabled",
 	"InvalidAccessKeyId":             "the storage does not know the access key ID; check the credentials, and that they are of this storage",
 	"SignatureDoesNotMatch":          "the secret access key does not belong to the access key ID; check both",
