@@ -34,8 +34,9 @@ func (a *adoption) extend(known []messages.Member) []messages.Member {
 
 // joinDelegate answers memberlist's question whether a node may join the pool.
 // Memberlist calls it on its own goroutines and under its lock, so it only reads what
-// the actor has published. Memberlist logs the reason of a refusal and sends it to the
-// node that wants to join.
+// the actor has published. Memberlist does not send a rejection to the other side. Both
+// sides run the same check, and Join returns the joining side's own error. If only the
+// receiver rejects a join, it logs the reason, and Join succeeds.
 //
 // This is memberlist's merge delegate, because Serf's own merge delegate does not learn
 // whether a node is alive or has failed.
