@@ -4,7 +4,7 @@
 
 BIN   := bin/consul
 ARGS  ?=
-DATA  ?= $(CURDIR)/bin/data
+DATA  ?= bin/data
 
 # Go 1.27 reimplements encoding/json with other error texts. The API returns those texts, so it keeps the old implementation.
 GO_VERSION := $(shell go env GOVERSION)
