@@ -1,6 +1,6 @@
 // Package firewall installs the rules that redirect TCP connections to a transparent proxy.
 //
-// Consul's SDK generates the rules as iptables commands. For nftables the same commands are translated, so both backends redirect the
+// The rules are iptables commands, the same as Consul's. For nftables they are translated, so both backends redirect the
 // same connections.
 package firewall
 
@@ -9,10 +9,9 @@ import (
 	"fmt"
 	"net/netip"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
-
-	"github.com/hashicorp/consul/sdk/iptables"
 )
 
 // The backends.
@@ -33,15 +32,17 @@ type family struct {
 	ipv6    bool
 	program string // the iptables binary
 	nft     string // the name in nftables
+
+	loopback netip.Prefix
 }
 
 var (
-	ipv4 = family{program: "iptables", nft: "ip"}
-	ipv6 = family{ipv6: true, program: "ip6tables", nft: "ip6"}
+	ipv4 = family{program: "iptables", nft: "ip", loopback: netip.MustParsePrefix("127.0.0.1/32")}
+	ipv6 = family{ipv6: true, program: "ip6tables", nft: "ip6", loopback: netip.MustParsePrefix("::1/128")}
 )
 
 // Redirect installs the rules. It fails if the network namespace uses IPv6 and the IPv6 rules cannot be installed.
-func Redirect(cfg iptables.Config, opts Options) error {
+func Redirect(cfg Config, opts Options) error {
 	if !slices.Contains([]string{Auto, IPTables, NFTables}, opts.Backend) {
 		return fmt.Errorf("invalid backend %q: use %s, %s or %s", opts.Backend, Auto, IPTables, NFTables)
 	}
@@ -50,6 +51,9 @@ func Redirect(cfg iptables.Config, opts Options) error {
 	}
 	if !opts.IPv6 && isIPv6(cfg.ConsulDNSIP) {
 		return errors.New("an IPv6 DNS address cannot be combined with -ipv6=false")
+	}
+	if runtime.GOOS != "linux" {
+		return errors.New("traffic redirection is supported only on Linux")
 	}
 	// IPv6 comes first, so that the command can be repeated with -ipv6=false after a failure.
 	if opts.IPv6 {
@@ -61,24 +65,22 @@ func Redirect(cfg iptables.Config, opts Options) error {
 }
 
 // redirect installs the rules for one IP version.
-func (f family) redirect(cfg iptables.Config, backend string) error {
-	if _, err := exec.LookPath(f.program); backend == NFTables || backend == Auto && err != nil {
-		cfg.IptablesProvider = &nftScript{family: f.nft, netns: cfg.NetNS}
+func (f family) redirect(cfg Config, backend string) error {
+	_, err := exec.LookPath(f.program)
+	switch {
+	case backend == NFTables || backend == Auto && err != nil:
+		return f.runNFT(cfg)
+	case err != nil:
+		return err
 	}
-	return f.setup(cfg)
-}
-
-// setup generates the rules for one IP version, without the other version's addresses, and applies them.
-func (f family) setup(cfg iptables.Config) error {
-	foreign := func(address string) bool { return isIPv6(address) != f.ipv6 }
-	cfg.ExcludeOutboundCIDRs = slices.DeleteFunc(slices.Clone(cfg.ExcludeOutboundCIDRs), foreign)
-	if cfg.ConsulDNSIP != "" && foreign(cfg.ConsulDNSIP) {
-		cfg.ConsulDNSIP, cfg.ConsulDNSPort = "", 0
+	for _, r := range f.rules(cfg) {
+		cmd := command(cfg.NetNS, f.program, append(rule{"-t", "nat"}, r...)...)
+		output, err := cmd.CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("failed to run command: %s, err: %w, output: %s", cmd, err, output)
+		}
 	}
-	if f.ipv6 {
-		return iptables.SetupWithAdditionalRulesIPv6(cfg, nil, true)
-	}
-	return iptables.SetupWithAdditionalRules(cfg, nil, false)
+	return nil
 }
 
 // isIPv6 reports whether an address or a CIDR block is IPv6.

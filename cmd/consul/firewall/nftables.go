@@ -14,59 +14,50 @@ const table = "consul_tproxy"
 // plainValue matches a port, address or user name. Other text could add statements to the script.
 var plainValue = regexp.MustCompile(`^[A-Za-z0-9_.:/\[\]-]+$`)
 
-// nftScript is an iptables.Provider that translates the SDK's commands into one nft transaction.
-type nftScript struct {
-	family string // ip or ip6
-	netns  string
-	lines  []string
-	err    error
-}
-
-// ClearAllRules starts a script that replaces the table, so that running it twice does not duplicate rules.
-func (s *nftScript) ClearAllRules() {
-	t := s.family + " " + table
-	s.err, s.lines = nil, []string{
+// nftScript translates the rules into one nft transaction. It replaces the table, so that running it twice does not duplicate rules.
+func (f family) nftScript(cfg Config) (string, error) {
+	t := f.nft + " " + table
+	lines := []string{
 		"add table " + t, "delete table " + t, "add table " + t,
 		"add chain " + t + " OUTPUT { type nat hook output priority -100; }",
 		"add chain " + t + " PREROUTING { type nat hook prerouting priority -100; }",
 	}
-}
-
-// AddRule translates one iptables command, which is a list of options that each have a value.
-func (s *nftScript) AddRule(_ string, args ...string) {
-	var words []string
-	protocol := ""
-	for pair := range slices.Chunk(args, 2) {
-		option, value := pair[0], pair[len(pair)-1]
-		if !plainValue.MatchString(value) {
-			s.err = fmt.Errorf("invalid value %q for %s: use a port, a port range, an address or a user", value, option)
+	for _, r := range f.rules(cfg) {
+		var words []string
+		protocol := ""
+		for pair := range slices.Chunk(r, 2) {
+			option, value := pair[0], pair[1]
+			if !plainValue.MatchString(value) {
+				return "", fmt.Errorf("invalid value %q for %s: use a port, a port range, an address or a user", value, option)
+			}
+			if option == "-p" {
+				protocol = value
+			}
+			translated, known := f.translate(option, value, protocol)
+			if !known {
+				return "", errors.New("no nftables translation for the iptables option " + option)
+			}
+			words = append(words, translated...)
 		}
-		if option == "-p" {
-			protocol = value
-		}
-		translated, known := s.translate(option, value, protocol)
-		if !known {
-			s.err = errors.New("no nftables translation for the iptables option " + option)
-		}
-		words = append(words, translated...)
+		lines = append(lines, strings.Join(words, " "))
 	}
-	s.lines = append(s.lines, strings.Join(words, " "))
+	return strings.Join(lines, "\n") + "\n", nil
 }
 
-func (s *nftScript) translate(option, value, protocol string) (words []string, known bool) {
+func (f family) translate(option, value, protocol string) (words []string, known bool) {
 	switch option {
-	case "-t", "-m":
+	case "-m":
 		return nil, true
 	case "-N":
-		return []string{"add chain", s.family, table, value}, true
+		return []string{"add chain", f.nft, table, value}, true
 	case "-A":
-		return []string{"add rule", s.family, table, value}, true
+		return []string{"add rule", f.nft, table, value}, true
 	case "-I":
-		return []string{"insert rule", s.family, table, value}, true
+		return []string{"insert rule", f.nft, table, value}, true
 	case "-p":
 		return []string{"meta l4proto", value}, true
 	case "-d":
-		return []string{s.family, "daddr", value}, true
+		return []string{f.nft, "daddr", value}, true
 	case "--dport":
 		return []string{protocol, "dport", portRange(value)}, true
 	case "--uid-owner":
@@ -107,16 +98,14 @@ func user(value string) string {
 	return `"` + value + `"`
 }
 
-// Rules returns the script's lines.
-func (s *nftScript) Rules() []string { return s.lines }
-
-// ApplyRules runs the script. nft applies all of it or nothing.
-func (s *nftScript) ApplyRules(string) error {
-	if s.err != nil {
-		return s.err
+// runNFT installs the rules with nft, which applies all of them or none.
+func (f family) runNFT(cfg Config) error {
+	script, err := f.nftScript(cfg)
+	if err != nil {
+		return err
 	}
-	nft := command(s.netns, "nft", "-f", "-")
-	nft.Stdin = strings.NewReader(strings.Join(s.lines, "\n") + "\n")
+	nft := command(cfg.NetNS, "nft", "-f", "-")
+	nft.Stdin = strings.NewReader(script)
 	if output, err := nft.CombinedOutput(); err != nil {
 		return fmt.Errorf("nft: %s", strings.TrimSpace(err.Error()+" "+string(output)))
 	}

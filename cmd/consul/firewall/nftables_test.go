@@ -4,24 +4,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/hashicorp/consul/sdk/iptables"
 )
 
-// dryRun collects a script and never runs nft.
-type dryRun struct{ nftScript }
-
-func (d *dryRun) ApplyRules(string) error { return d.err }
-
-func script(f family, cfg iptables.Config) ([]string, error) {
-	provider := &dryRun{nftScript{family: f.nft}}
-	cfg.IptablesProvider = provider
-	err := f.setup(cfg)
-	return provider.Rules(), err
-}
-
 func TestNFTablesScript(t *testing.T) {
-	cfg := iptables.Config{
+	cfg := Config{
 		ProxyUserID: "1234", ProxyInboundPort: 20000, ConsulDNSIP: "10.0.0.53", ConsulDNSPort: 8600, ExcludeUIDs: []string{"daemon"},
 		ExcludeInboundPorts: []string{"9000:"}, ExcludeOutboundPorts: []string{"80:90"}, ExcludeOutboundCIDRs: []string{"10.1.0.0/16", "fd00::/8"},
 	}
@@ -40,11 +26,10 @@ func TestNFTablesScript(t *testing.T) {
 		ipv6: {"ip6 daddr fd00::/8 return", "ip6 daddr ::1/128 return"},
 	}
 	for f, foreign := range map[family]string{ipv4: "::", ipv6: "."} {
-		lines, err := script(f, cfg)
+		text, err := f.nftScript(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		text := strings.Join(lines, "\n") + "\n"
 		for _, rule := range slices.Concat(both, only[f]) {
 			if !strings.Contains(text, " "+rule+"\n") {
 				t.Errorf("no rule %q in\n%s", rule, text)
@@ -59,7 +44,7 @@ func TestNFTablesScript(t *testing.T) {
 // TestValuesStayText matters because excluded ports also come from the proxy's registration, and the command runs as root.
 func TestValuesStayText(t *testing.T) {
 	for _, port := range []string{"80; flush ruleset", "80\nflush ruleset", "80 accept", "", "$x", `"`} {
-		if _, err := script(ipv4, iptables.Config{ProxyUserID: "1", ProxyInboundPort: 1, ExcludeInboundPorts: []string{port}}); err == nil {
+		if _, err := ipv4.nftScript(Config{ProxyUserID: "1", ProxyInboundPort: 1, ExcludeInboundPorts: []string{port}}); err == nil {
 			t.Errorf("the port %q is accepted", port)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	hcli "github.com/hashicorp/cli"
 	"github.com/hashicorp/consul/api"
-	"github.com/hashicorp/consul/sdk/iptables"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/firewall"
@@ -22,7 +21,7 @@ import (
 type connectRedirectCommand struct {
 	cli.HTTPCommand
 	node, proxy string
-	rules       iptables.Config
+	rules       firewall.Config
 	firewall    firewall.Options
 
 	inboundPorts, outboundPorts, cidrs, uids cli.List
@@ -49,7 +48,7 @@ $ consul connect redirect-traffic -proxy-uid=1234 -proxy-inbound-port=20000`,
 	f.StringVar(&c.proxy, "proxy-id", "", "read the ports from the registration of the proxy with this `ID`")
 	f.StringVar(&c.node, "node-name", "", "look up the proxy in the catalog, on the node `NAME`, instead of on the agent")
 	f.IntVar(&c.rules.ProxyInboundPort, "proxy-inbound-port", 0, "the proxy's inbound `PORT`, if -proxy-id is not set")
-	f.IntVar(&c.rules.ProxyOutboundPort, "proxy-outbound-port", iptables.DefaultTProxyOutboundPort, "the proxy's outbound `PORT`, if -proxy-id is not set")
+	f.IntVar(&c.rules.ProxyOutboundPort, "proxy-outbound-port", firewall.DefaultOutboundPort, "the proxy's outbound `PORT`, if -proxy-id is not set")
 	f.StringVar(&c.rules.ConsulDNSIP, "consul-dns-ip", "", "redirect DNS queries to `IP`")
 	f.IntVar(&c.rules.ConsulDNSPort, "consul-dns-port", 0, "redirect DNS queries for -consul-dns-ip (default 127.0.0.1) to `PORT`")
 	f.StringVar(&c.rules.NetNS, "netns", "", "install the rules in the network namespace `PATH`, such as /var/run/netns/web")
@@ -73,7 +72,7 @@ func (c *connectRedirectCommand) Run(args []string) int {
 		return c.Failed("-proxy-uid is required")
 	case c.proxy == "" && c.rules.ProxyInboundPort == 0:
 		return c.Failed("either -proxy-id or -proxy-inbound-port are required")
-	case c.proxy != "" && (c.rules.ProxyInboundPort != 0 || c.rules.ProxyOutboundPort != iptables.DefaultTProxyOutboundPort):
+	case c.proxy != "" && (c.rules.ProxyInboundPort != 0 || c.rules.ProxyOutboundPort != firewall.DefaultOutboundPort):
 		return c.Failed("-proxy-inbound-port or -proxy-outbound-port cannot be provided together with -proxy-id. " +
 			"Proxy's inbound and outbound ports are retrieved from the proxy's configuration instead.")
 	}
@@ -127,7 +126,7 @@ func (c *connectRedirectCommand) readProxy(agent *api.Client) error {
 }
 
 // redirectTo sets the ports of a proxy. Those for metrics, exposed paths and checks are reached directly.
-func redirectTo(rules *iptables.Config, p *api.AgentService, checks map[string]*api.AgentCheck) error {
+func redirectTo(rules *firewall.Config, p *api.AgentService, checks map[string]*api.AgentCheck) error {
 	var config struct {
 		BindPort   int    `mapstructure:"bind_port"`
 		Prometheus string `mapstructure:"envoy_prometheus_bind_addr"`

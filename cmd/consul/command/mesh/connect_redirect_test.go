@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/consul/api"
-	"github.com/hashicorp/consul/sdk/iptables"
+
+	"github.com/actor-consul/consul/cmd/consul/firewall"
 )
 
 func TestRedirectTo(t *testing.T) {
@@ -30,7 +31,7 @@ func TestRedirectTo(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			rules := iptables.Config{ProxyOutboundPort: iptables.DefaultTProxyOutboundPort}
+			rules := firewall.Config{ProxyOutboundPort: firewall.DefaultOutboundPort}
 			err := redirectTo(&rules, tt.proxy, checks)
 			if tt.err != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.err) {
