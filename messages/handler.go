@@ -16,7 +16,7 @@ type Watch struct {
 // WatchRequest is the HTTP request of a handler. Its body is the result as JSON.
 type WatchRequest struct {
 	Method        string
-	URL           string              `secret:"url"`
+	URL           string              `secret:"text"` // a webhook's path is its credential
 	Header        map[string][]string `secret:"text"`
 	Timeout       time.Duration
 	TLSSkipVerify bool // accept any certificate

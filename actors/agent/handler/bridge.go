@@ -10,10 +10,10 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -24,7 +24,6 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
@@ -46,10 +45,9 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	if err != nil {
 		return err
 	}
-	log = log.With(zap.String("watch", plan.Type))
 	token, err := tokenOf(plan)
 	if err != nil {
-		log.Warn("a watch has no token from its file, so ACLs may hide its results; repair the file, and reload", zap.Error(err))
+		r.named(log).Warn("a watch has no token from its file, so ACLs may hide its results; repair the file, and reload", zap.Error(err))
 	}
 	client, err := cfg.Client(plan.Datacenter, token)
 	if err != nil {
@@ -57,7 +55,7 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	}
 	plan.Handle(func(index uint64, result any) {
 		if r.ctx.Err() == nil { // the plan stops a moment later
-			r.handle(index, result, log)
+			r.handle(index, result, r.named(log))
 		}
 	})
 	results := &resultFilter{handler: plan.Handler}
@@ -69,7 +67,7 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 		results.resume()
 		token, err = tokenOf(plan)
 		if err != nil {
-			log.Warn("a watch keeps its previous token, if it had one", zap.Error(err))
+			r.named(log).Warn("a watch keeps its previous token, if it had one", zap.Error(err))
 			continue
 		}
 		client, err = cfg.Client(plan.Datacenter, token)
@@ -110,42 +108,37 @@ func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc) 
 		}
 		plan.Stop()
 	}()
-	return plan.RunWithClientAndHclog(client, cfg.Library)
-}
-
-// program returns the log field that names the handler.
-func (r *run) program() zap.Field {
-	return zap.String("program", strings.Join(r.watch.Args[:min(len(r.watch.Args), 1)], ""))
+	return plan.RunWithClientAndHclog(client, queryLog{cfg.Library, r})
 }
 
 // handle runs the handler for one result.
 func (r *run) handle(index uint64, result any, log *zap.Logger) {
-	ctx, w, program := r.handlers, r.watch, r.program()
-	defer context.AfterFunc(r.ctx, func() { log.Info("letting a stopped watch's handler finish", program) })()
+	ctx, w := r.handlers, r.watch
+	defer context.AfterFunc(r.ctx, func() { log.Info("letting a stopped watch's handler finish") })()
 	r.failedAt.Store(nil) // a reload must not replace a running handler, which may have requested it
 	var input, output bytes.Buffer
 	err := json.NewEncoder(&input).Encode(result)
 	if err == nil {
 		tail := &tailWriter{to: &output}
 		if w.Request != nil {
-			err = send(ctx, w.Request, index, &input, tail)
+			err = r.post(ctx, index, &input, tail)
 		} else {
 			err = execute(ctx, w, index, &input, tail)
 		}
 	}
-	if err != nil && ctx.Err() != nil {
-		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload", program, zap.String("output", output.String()))
-		return
+	printed := zap.String("output", r.redact(output.String()))
+	switch {
+	case err == nil:
+		r.revived.Store(false)
+		log.Debug("watch handler ran", zap.Uint64("index", index), printed)
+	case ctx.Err() != nil:
+		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload", printed)
+	case errors.Is(err, exec.ErrWaitDelay):
+		log.Warn("a watch handler succeeded, but a background process kept its output open; redirect that output", printed)
+	default:
+		r.failedAt.Store(new(time.Now()))
+		log.Error("watch handler failed", zap.Error(err), printed)
 	}
-	if err != nil {
-		if !errors.Is(err, exec.ErrWaitDelay) { // that program succeeded, but its daemon holds the output open
-			r.failedAt.Store(new(time.Now()))
-		}
-		log.Error("watch handler failed", zap.Error(err), program, zap.String("output", output.String()))
-		return
-	}
-	r.revived.Store(false)
-	log.Debug("watch handler ran", zap.Uint64("index", index), zap.String("output", output.String()))
 }
 
 // execute runs the program of a handler. It stays in the process group of the agent, because
@@ -188,13 +181,25 @@ func terminate(program *os.Process) error {
 	return nil
 }
 
+// post runs an HTTP handler. Its error has only the URL's origin.
+func (r *run) post(ctx context.Context, index uint64, body io.Reader, output io.Writer) error {
+	err := send(ctx, r.watch.Request, index, body, output)
+	if err == nil {
+		return nil
+	}
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = failed.Err
+	}
+	return fmt.Errorf("%s %s: %s", r.watch.Request.Method, origin(r.watch.Request.URL), r.redact(err.Error()))
+}
+
 // send sends the HTTP request of a handler.
 func send(ctx context.Context, r *messages.WatchRequest, index uint64, body io.Reader, output io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, body)
-	if err != nil {
-		return secret.URLError(err)
+	if err != nil { // it quotes the URL
+		return errors.New("invalid method or URL in http_handler_config; special characters in the URL must be percent-encoded")
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("X-Consul-Index", strconv.FormatUint(index, 10))
@@ -209,14 +214,14 @@ func send(ctx context.Context, r *messages.WatchRequest, index uint64, body io.R
 	}}
 	resp, err := client.Do(req)
 	if err != nil {
-		return secret.URLError(err)
+		return err
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(output, io.LimitReader(resp.Body, maxOutput)); err != nil {
-		return fmt.Errorf("read the response from %s: %w", secret.URL(r.URL), err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return fmt.Errorf("%s %s: %s", r.Method, secret.URL(r.URL), resp.Status)
+		return errors.New(resp.Status)
 	}
 	return nil
 }

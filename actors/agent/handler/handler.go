@@ -111,6 +111,7 @@ type run struct {
 	terminate context.CancelFunc
 	done      chan struct{} // closed when the latest goroutine has ended
 
+	position atomic.Int64              // in the configuration's list of watches
 	failedAt atomic.Pointer[time.Time] // nil unless the handler's latest run has ended with an error
 	revived  atomic.Bool               // a reload has restarted the watch after a failure, and it has not succeeded since
 }
@@ -189,25 +190,28 @@ func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch)
 	if a.draining {
 		return
 	}
-	var added []*messages.Watch
+	var added []int
 	removed := a.runs
 	a.watches, a.runs = watches, nil
-	for _, w := range watches {
+	for position, w := range watches {
 		i := slices.IndexFunc(removed, func(r *run) bool { return reflect.DeepEqual(r.watch, w) && !r.needsRestart() })
 		if i < 0 {
-			added = append(added, w)
+			added = append(added, position)
 			continue
 		}
+		removed[i].position.Store(int64(position))
 		if removed[i].failedAt.Load() != nil {
-			a.log.Warn("a watch's handler has just failed again, so this reload does not rerun it; reload later",
-				removed[i].program(), zap.Duration("in", reviveDelay))
+			removed[i].named(a.log).Warn("a watch's handler has just failed again, so this reload does not rerun it; reload later",
+				zap.Duration("in", reviveDelay))
 		}
 		a.runs = append(a.runs, removed[i])
 		removed = slices.Delete(removed, i, i+1)
 	}
 	a.retire(removed)
-	for _, w := range added {
+	for _, position := range added {
+		w := watches[position]
 		r := &run{watch: w}
+		r.position.Store(int64(position))
 		r.revived.Store(slices.ContainsFunc(removed, func(old *run) bool { return reflect.DeepEqual(old.watch, w) }))
 		r.ctx, r.stop = context.WithCancel(context.Background())
 		r.handlers, r.terminate = context.WithCancel(context.Background())
@@ -279,7 +283,8 @@ func (a *handlerActor) ended(ctx actor.Context, msg *runEnded) {
 		}
 		return
 	}
-	a.log.Error("a watch stopped unexpectedly; restarting it", zap.Any("type", msg.run.watch.Query["type"]), zap.Duration("in", restartDelay), zap.Error(msg.err))
+	msg.run.named(a.log).Error("a watch stopped unexpectedly; restarting it", zap.String("type", fmt.Sprint(msg.run.watch.Query["type"])),
+		zap.Duration("in", restartDelay), zap.Error(msg.err))
 	self := mailbox.Self(ctx)
 	msg.run.timer = time.AfterFunc(restartDelay, func() { self.Tell(&restartDue{msg.run}) })
 }

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
@@ -111,6 +113,9 @@ func TestReloadDoesNotRestartAHandlersDaemon(t *testing.T) {
 	at, logs := start(t, a, w)
 	if !realtime.Poll(10*time.Millisecond, 30*time.Second, func() bool { return logs.FilterMessageSnippet("watch handler").Len() > 0 }) {
 		t.Fatal("the handler has not ended")
+	}
+	if lines := logs.FilterLevelExact(zap.ErrorLevel).All(); len(lines) > 0 {
+		t.Errorf("a handler that succeeded is logged as an error: %v", lines)
 	}
 	at.Tell(&messages.Reconfigure{Watches: []*messages.Watch{w, other.watch("echo reloaded")}})
 	other.await(t, "reloaded")

@@ -41,7 +41,7 @@ func TestPublic(t *testing.T) {
 	for _, want := range []string{
 		`tag_key=role`, `"BaseURL":"http://hidden@host/path?key=hidden"`, `"address":"https://vault:8200"`, `"root_pki_path":"root"`, `"type":"userpass"`,
 		`"Args":["curl","hidden"]`, `"destination_name":"db"`, `"interval":"7s"`, `"http":"http://hidden@host/path?key=hidden"`,
-		`"service":"api"`, `"handler_type":"http"`, `"path":"http://hidden@host/path?key=hidden"`, `"mode":"local"`, `"protocol":"grpc"`,
+		`"service":"api"`, `"handler_type":"http"`, `"path":"hidden"`, `"mode":"local"`, `"protocol":"grpc"`,
 	} {
 		if !strings.Contains(string(encoded), want) {
 			t.Errorf("the configuration does not show %s", want)
