@@ -29,7 +29,7 @@ func TestStatusOfRejectedReload(t *testing.T) {
 	if _, _, code := client.Consul("reload"); code == 0 {
 		t.Fatal("the reload has succeeded")
 	}
-	awaitStatusText(t, server, 1, "[reload-rejected]", "[errors-logged]", client.Name+", supervisor: cannot reload", "web.hcl", "once")
+	awaitStatusText(t, server, 1, "[reload-rejected]", "[errors-logged]", client.Name+", agent: cannot reload", "web.hcl", "once")
 
 	policy, _, err := server.Manager().ACL().PolicyCreate(&api.ACLPolicy{Name: "status", Rules: `operator = "read", node_prefix "" { policy = "read" }`}, nil)
 	agenttest.Check(t, err)
