@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// metricSinks rejects the addresses of metrics servers that can never work. The agent retries all other addresses.
+// metricSinks warns about the addresses of metrics servers that can never work. As in Consul, they do not prevent a start.
 func (r *resolver) metricSinks() {
 	t := r.Telemetry
 	for _, sink := range []struct {
@@ -17,7 +17,7 @@ func (r *resolver) metricSinks() {
 		{"telemetry.dogstatsd_addr", t.DogstatsdAddr, "host:port or unix:///path", isDogstatsdAddress},
 	} {
 		if sink.address != "" && !sink.valid(sink.address) {
-			r.bad(sink.key, "cannot be %q. Must be %s", sink.address, sink.forms)
+			r.warn(sink.key, "%s is %q, so no metrics can be sent there; it must be %s", sink.key, sink.address, sink.forms)
 		}
 	}
 }

@@ -14,9 +14,10 @@ func TestMetricSinkAddresses(t *testing.T) {
 		"unix://": "", "/run/dsd.socket": "", "udp://localhost:8125": "", "localhost:": "", "localhost:0": "", "localhost:81250": "", "::1": "",
 	} {
 		for key := range strings.FieldsSeq(all) {
-			_, _, err := Load(args(t, "-data-dir", "/d", "-bind", "127.0.0.1", "-hcl", fmt.Sprintf("telemetry { %s = %q }", key, address)))
-			if accepted := strings.Contains(acceptedBy, key); (err == nil) != accepted || err != nil && !strings.Contains(err.Error(), "Must be host:port") {
-				t.Errorf("%s = %q: %v", key, address, err)
+			_, warnings, err := Load(args(t, "-data-dir", "/d", "-bind", "127.0.0.1", "-hcl", fmt.Sprintf("telemetry { %s = %q }", key, address)))
+			warned := strings.Contains(fmt.Sprint(warnings), "must be host:port")
+			if err != nil || warned == strings.Contains(acceptedBy, key) {
+				t.Errorf("%s = %q: %v, %v", key, address, warnings, err)
 			}
 		}
 	}

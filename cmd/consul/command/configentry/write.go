@@ -1,7 +1,6 @@
 package configentry
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/hashicorp/consul/api"
@@ -43,7 +42,7 @@ func (c *configWriteCommand) Run(args []string) int {
 		return 1
 	}
 	if !c.cas && c.modifyIndex != 0 {
-		return c.UsageError(errors.New("-modify-index needs -cas"))
+		c.UI.Warn("WARNING: -modify-index has no effect without -cas, so this write does not check the index.")
 	}
 	entry, err := readEntry(operands[0])
 	if err != nil {

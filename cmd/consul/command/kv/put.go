@@ -63,8 +63,8 @@ func (c *kvPutCommand) Run(args []string) int {
 	if ambiguous && slices.Contains([]string{"-h", "-help", "--help"}, operands[1]) { // a request for help must not overwrite the key
 		return c.UsageError(fmt.Errorf("%s follows KEY, so nothing was written; put -- before KEY if this is the value", operands[1]))
 	}
-	if err := c.checkFlags(); err != nil {
-		return c.UsageError(err)
+	if c.cas && (c.acquire || c.release) || c.acquire && c.release {
+		return c.UsageError(errors.New("takes only one of -cas, -acquire and -release; to combine them, use a transaction (/v1/txn)"))
 	}
 	pair, err := c.pair(operands)
 	if err != nil {
@@ -75,6 +75,9 @@ func (c *kvPutCommand) Run(args []string) int {
 	}
 	if c.session != "" && !c.acquire && !c.release {
 		c.UI.Warn("WARNING: -session has no effect without -acquire or -release, so this write neither takes nor checks a lock.")
+	}
+	if !c.cas && c.modifyIndex != 0 {
+		c.UI.Warn("WARNING: -modify-index has no effect without -cas, so this write does not check the index.")
 	}
 	done, message, err := c.write(agent.KV(), pair)
 	switch {
@@ -87,18 +90,6 @@ func (c *kvPutCommand) Run(args []string) int {
 	}
 	c.UI.Output("Success! " + message)
 	return 0
-}
-
-// checkFlags returns an error if the write would ignore a condition or a lock operation.
-func (c *kvPutCommand) checkFlags() error {
-	switch {
-	case c.cas && (c.acquire || c.release), c.acquire && c.release:
-		return errors.New("takes only one of -cas, -acquire and -release; to combine them, use a transaction (/v1/txn)")
-	case !c.cas && c.modifyIndex != 0:
-		return errors.New("-modify-index needs -cas")
-	default:
-		return nil
-	}
 }
 
 // warnIfFlag warns about data that looks like one of the command's flags. It omits the flag's value, which may be a token.
