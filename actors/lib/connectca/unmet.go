@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -37,6 +38,10 @@ func (s *State) UnmetInVault(secondary bool) (all []Unmet) {
 	}
 	rootRemedy := "Vault keeps an existing root, and limits a new one to its mount's max_lease_ttl; for a new root, set a new RootPKIPath"
 	signerRemedy := "a change applies at its next renewal, up to the max_lease_ttl of RootPKIPath"
+	supplied := !isGenerated(root)
+	if supplied {
+		rootRemedy = "Vault's operators supplied the root, so the setting does not apply; remove it"
+	}
 	if secondary {
 		rootRemedy, signerRemedy = "the primary datacenter's setting applies", "the primary datacenter's setting applies"
 	}
@@ -47,15 +52,23 @@ func (s *State) UnmetInVault(secondary bool) (all []Unmet) {
 			all = append(all, Unmet{name, fmt.Sprintf("the %s lasts %s, not %s: %s", what, lifetime(got), lifetime(want), remedy)})
 		}
 	}
-	compare("RootCertTTL", "root", root.NotAfter.Sub(root.NotBefore), RootTTL, rootRemedy)
+	if !supplied || RootTTLOf(s.Config) != RootTTL {
+		compare("RootCertTTL", "root", root.NotAfter.Sub(root.NotBefore), RootTTL, rootRemedy)
+	}
 	if signer.NotAfter.Before(root.NotAfter) {
 		compare("IntermediateCertTTL", "intermediate", signer.NotAfter.Sub(signer.NotBefore), intermediateTTL, signerRemedy)
 	}
 	namesKind := text(c, "PrivateKeyType") != "" || number(c, "PrivateKeyBits") != 0
-	if got := (keyKind{root.PrivateKeyType, root.PrivateKeyBits}); namesKind && !secondary && got != kindIn(c) {
+	if got := (keyKind{root.PrivateKeyType, root.PrivateKeyBits}); namesKind && !secondary && !supplied && got != kindIn(c) {
 		all = append(all, Unmet{"PrivateKeyType and PrivateKeyBits", fmt.Sprintf("the root keeps its %d-bit %s key; for a new root, set a new RootPKIPath", got.bits, got.name)})
 	}
 	return all
+}
+
+// isGenerated reports whether a leader has generated a root in Vault. Consul's leaders also name it as commonName does.
+func isGenerated(root *wire.CARoot) bool {
+	cert, err := agentca.Parse(root.RootCert)
+	return err == nil && strings.Contains(cert.Subject.CommonName, "."+Vault+".ca.") && strings.HasSuffix(cert.Subject.CommonName, ".consul")
 }
 
 // whyIgnored says why the Vault provider ignores a setting, or returns "".
