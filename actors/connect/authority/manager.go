@@ -45,6 +45,8 @@ type caManager struct {
 	waiting   string            // the last log line about a root that is not yet active
 	unmet     []connectca.Unmet // at the last test of Vault
 	compared  bool              // Initial was compared with the stored configuration
+	history   signerHistory     // only with Vault
+	replacing string            // the key ID of the last signer that was logged as failing
 
 	store  <-chan struct{} // the state's Abandoned channel at the last check
 	active string          // the ID of its active root
@@ -117,7 +119,7 @@ func (m *caManager) needsSigner(ctx context.Context, ca *connectca.State, v *vau
 		if err != nil {
 			return false, err
 		}
-		usable = found
+		usable = found && !m.stillFails(ctx, ca, v)
 	}
 	due, expires := ca.RenewAt()
 	if !usable || !expires {
@@ -153,6 +155,7 @@ func (m *caManager) newSigner(ctx context.Context, config *wire.CAConfiguration,
 	}
 	if err == nil && v != nil {
 		m.installed.Store(new(connectca.State).Activate(config, signed, nil, time.Now()))
+		m.history.installing(time.Now())
 		err = v.Install(ctx, key, cert, endpoint.CAState(m.View()).Signer())
 	}
 	switch {
@@ -207,6 +210,7 @@ func (m *caManager) configure(ctx context.Context, want *wire.CAConfiguration, p
 	}
 	if err == nil {
 		m.vault.Store(v)
+		m.history.resetBackoff()
 		m.logUnusedPath(was.Config, v)
 	}
 	return err

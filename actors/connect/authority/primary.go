@@ -53,8 +53,12 @@ func (m *caManager) reconcilePrimary(ctx context.Context, was *connectca.State) 
 			return nil
 		}
 	case v != nil:
-		if needed, err := m.needsSigner(ctx, was, v); !needed {
+		needed, err := m.needsSigner(ctx, was, v)
+		if err != nil {
 			return err
+		}
+		if !needed {
+			return m.write(ctx, was, was.Announce()) // an announced root is no longer Vault's default
 		}
 		root = active // with its cross-signed certificate
 	case secret == was.Secret:
@@ -88,11 +92,12 @@ func ownRoot(ctx context.Context, ca *connectca.State, v *vaultProvider) (*wire.
 }
 
 // settled reports whether an announced root may become active. It is not cross-signed, so the proxies in all datacenters must
-// trust it first. It stops waiting for other datacenters when the current signing certificate is about to expire.
+// trust it first. It stops waiting for other datacenters when the current signing certificate is about to expire, or keeps failing.
 func (m *caManager) settled(ctx context.Context, ca *connectca.State, root *wire.CARoot) bool {
 	now := time.Now()
 	m.checkBy(now.Add(trustCheckInterval))
-	if signer := ca.Signer(); signer != nil && now.Before(signer.NotAfter.Add(-connectca.LeafTTLOf(ca.Config))) {
+	if signer := ca.Signer(); signer != nil && now.Before(signer.NotAfter.Add(-connectca.LeafTTLOf(ca.Config))) &&
+		!m.history.failing(ca.Active().SigningKeyID) {
 		if lacking := m.lacking(ctx, ca, root); len(lacking) > 0 {
 			m.trusted[root.ID] = now
 			m.logWaiting(root.ID, fmt.Sprintf("the new root %s becomes active when these datacenters trust it: %s. Set primary_datacenter = %q on their servers. "+

@@ -50,11 +50,29 @@ func (m *caManager) checkVault(ctx context.Context, force bool) error {
 	case vault.IsRateLimited(err):
 		return nil
 	case err != nil:
+		m.history.failed(ca.Active().SigningKeyID)
 		return fmt.Errorf("a test certificate could not be signed: %w", err)
 	}
-	v.probed = ca.Active().SigningKeyID
+	v.probed, m.history = ca.Active().SigningKeyID, signerHistory{}
 	m.setUnmet(slices.Concat(unmet, ca.UnmetInVault(m.secondary()), v.UnmetNamespaces(ctx)))
 	return nil
+}
+
+// stillFails gives a signer that is due for replacement a last test, because the cause may have been repaired since the previous check.
+func (m *caManager) stillFails(ctx context.Context, ca *connectca.State, v *vaultProvider) bool {
+	keyID := ca.Active().SigningKeyID
+	if !m.history.mayReplace(keyID, time.Now()) {
+		return false
+	}
+	_, err := m.probe(ctx, ca, v)
+	if err == nil || vault.IsRateLimited(err) {
+		return false
+	}
+	if m.replacing != keyID {
+		m.replacing = keyID
+		m.log.Warn("Vault does not sign with the mesh intermediate certificate; replacing it", zap.Error(err))
+	}
+	return true
 }
 
 // probe requests a test certificate. It reports LeafCertTTL if Vault has shortened the lifetime.

@@ -29,6 +29,7 @@ type mockVault struct {
 	engines    map[string]*mockEngine
 	tokens     map[string]bool
 	refuse     func(path string, in *mockRequest) (status int) // optional; 0 serves the request
+	lose       string                                          // optional: requests to this path take effect, but time out at a proxy
 	enterprise bool
 	logins     int
 	renewed    int
@@ -42,6 +43,8 @@ type mockEngine struct {
 	role    time.Duration // its max_ttl; 0 if it does not exist
 	maxTTL  time.Duration
 	ttl     time.Duration // default_lease_ttl
+	revoked string        // an issuer that does not sign
+	strict  bool          // leaf_not_after_behavior is always_enforce_err
 }
 
 // mockDefaultTTL is Vault's default and maximum lifetime in a mount that was not tuned.
@@ -59,8 +62,9 @@ type mockIssuer struct {
 // mockRequest has the parameters of all paths.
 type mockRequest struct {
 	CSR, Certificate, TTL, Default string
-	RoleTTL                        string `json:"max_ttl"`
-	MaxTTL                         string `json:"max_lease_ttl"`
+	RoleTTL                        string    `json:"max_ttl"`
+	MaxTTL                         string    `json:"max_lease_ttl"`
+	NotAfter                       time.Time `json:"not_after"`
 	Config                         *mockRequest
 	CommonName                     string `json:"common_name"`
 	URI                            string `json:"uri_sans"`
@@ -124,6 +128,8 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasPrefix(path, "sys/internal/ui/mounts/"):
 		e = v.engines[strings.Split(path, "/")[4]]
 		out = object{"data": object{"config": object{"default_lease_ttl": e.ttl.Seconds(), "max_lease_ttl": e.maxTTL.Seconds()}}}
+	case strings.HasSuffix(path, "/tune") && v.engines[strings.Split(path, "/")[2]].ttl > max(mockDefaultTTL, got(time.ParseDuration(in.MaxTTL))):
+		w.WriteHeader(http.StatusBadRequest)
 	case strings.HasSuffix(path, "/tune"):
 		v.engines[strings.Split(path, "/")[2]].maxTTL = got(time.ParseDuration(in.MaxTTL))
 	case strings.HasPrefix(path, "sys/mounts/") && r.Method == http.MethodDelete:
@@ -135,6 +141,14 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasPrefix(rest, "issuer/") && e.issuers[strings.Split(rest, "/")[1]].cert == nil:
 		w.WriteHeader(http.StatusInternalServerError)
 		out = object{"errors": []string{"unable to find PKI issuer for reference"}}
+	case rest == "root/sign-intermediate" && e.strict && in.TTL != "" && got(time.ParseDuration(in.TTL)) > time.Until(e.issuers[e.usual].cert.NotAfter):
+		w.WriteHeader(http.StatusBadRequest)
+		out = object{"errors": []string{"cannot satisfy request, as TTL would result in notAfter that is beyond the expiration of the CA certificate"}}
+	case strings.HasPrefix(rest, "key/") && e.usesKey(strings.TrimPrefix(rest, "key/")):
+		w.WriteHeader(http.StatusBadRequest)
+	case path == v.lose:
+		v.answer(e, r.Method, rest, &in)
+		w.WriteHeader(http.StatusGatewayTimeout)
 	case strings.HasSuffix(rest, "sign/leaf-cert"):
 		out = object{"data": e.signLeaf(w, rest, &in)}
 	case rest == "ca/pem" || rest == "ca_chain":
@@ -172,6 +186,9 @@ func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) 
 		return object{"mapping": object{issuer: e.issuers[issuer].key}}
 	case path == "root/sign-intermediate":
 		named.MaxPathLenZero = true
+		if !in.NotAfter.IsZero() {
+			ttl = time.Until(in.NotAfter)
+		}
 		return e.sign(e.issuers[e.usual], named, got(x509.ParseCertificateRequest(derOf(in.CSR))).PublicKey, ttl)
 	case path == "root/sign-self-issued":
 		root := got(x509.ParseCertificate(derOf(in.Certificate)))
@@ -182,7 +199,7 @@ func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) 
 	case path == "issuers":
 		list := object{}
 		for id, issuer := range e.issuers {
-			list[id] = object{"serial_number": strings.ReplaceAll(fmt.Sprintf("% x", issuer.cert.SerialNumber.Bytes()), " ", ":")}
+			list[id] = object{"key_id": issuer.key, "serial_number": strings.ReplaceAll(fmt.Sprintf("% x", issuer.cert.SerialNumber.Bytes()), " ", ":")}
 		}
 		return object{"key_info": list}
 	case path == "config/issuers" && method != http.MethodGet:
@@ -217,10 +234,23 @@ func (v *mockVault) newIssuer(e *mockEngine, certPEM string) string {
 	return fmt.Sprint(v.made)
 }
 
+func (e *mockEngine) usesKey(id string) bool {
+	for _, issuer := range e.issuers {
+		if issuer.key == id {
+			return true
+		}
+	}
+	return false
+}
+
 func (e *mockEngine) signLeaf(w http.ResponseWriter, path string, in *mockRequest) object {
 	by, ttl := e.issuers[e.usual], min(got(time.ParseDuration(in.TTL)), e.role)
 	if strings.HasPrefix(path, "issuer/") {
 		by = e.issuers[strings.Split(path, "/")[1]]
+	}
+	if by.cert != nil && by == e.issuers[e.revoked] {
+		w.WriteHeader(http.StatusInternalServerError)
+		return nil
 	}
 	if e.role == 0 || by.cert == nil || ttl > time.Until(by.cert.NotAfter) {
 		w.WriteHeader(http.StatusBadRequest)

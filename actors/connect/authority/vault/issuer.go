@@ -49,19 +49,11 @@ func (c *Client) findIssuer(ctx context.Context, signer *x509.Certificate, likel
 	if id != "" || err != nil {
 		return id, err
 	}
-	body, err := c.call(ctx, http.MethodGet, c.intermediate.namespace, c.intermediate.path+"/issuers?list=true", nil)
-	if err != nil && !isMissing(err) {
+	issuers, err := c.listIssuers(ctx, c.intermediate) // without a list, the leader installs a new issuer and remembers its ID
+	if err != nil {
 		return "", err
 	}
-	var list struct {
-		Data struct {
-			Issuers map[string]struct {
-				Serial string `json:"serial_number"` // older versions omit it
-			} `json:"key_info"`
-		}
-	}
-	_ = json.Unmarshal(body, &list) // if the list is missing or exceeds maxResponse, the leader installs a new issuer and remembers its ID
-	for candidate, info := range list.Data.Issuers {
+	for candidate, info := range issuers {
 		if serial, ok := new(big.Int).SetString(strings.ReplaceAll(info.Serial, ":", ""), 16); ok && serial.Cmp(signer.SerialNumber) != 0 {
 			continue
 		}
@@ -71,6 +63,27 @@ func (c *Client) findIssuer(ctx context.Context, signer *x509.Certificate, likel
 		}
 	}
 	return "", nil
+}
+
+// issuerInfo is an entry in an engine's list of issuers. Older versions of Vault omit both fields.
+type issuerInfo struct {
+	Serial string `json:"serial_number"`
+	KeyID  string `json:"key_id"` // empty for a certificate that was imported without its key
+}
+
+// listIssuers returns an engine's issuers by ID.
+func (c *Client) listIssuers(ctx context.Context, e engine) (map[string]issuerInfo, error) {
+	body, err := c.call(ctx, http.MethodGet, e.namespace, e.path+"/issuers?list=true", nil)
+	if err != nil && !isMissing(err) {
+		return nil, err
+	}
+	var list struct {
+		Data struct {
+			Issuers map[string]issuerInfo `json:"key_info"`
+		}
+	}
+	_ = json.Unmarshal(body, &list) // a missing or truncated list counts as empty
+	return list.Data.Issuers, nil
 }
 
 // matchIssuer returns id if that issuer has the certificate, or else "".
@@ -128,6 +141,7 @@ func (c *Client) Install(ctx context.Context, keyID, certPEM string, previous *x
 		if retired, err = c.issuerID(ctx, previous); err != nil {
 			return err
 		}
+		c.abandoned, _ = agentca.Parse(certPEM) // the caller has validated it
 	}
 	var imported struct{ Mapping map[string]string } // from issuers to their keys
 	err := c.do(ctx, http.MethodPut, c.intermediate, "intermediate/set-signed", fields{"certificate": certPEM}, &imported)
@@ -139,16 +153,32 @@ func (c *Client) Install(ctx context.Context, keyID, certPEM string, previous *x
 			continue
 		}
 		if err := c.setDefault(ctx, id); err != nil {
-			installed, _ := agentca.Parse(certPEM)
-			c.discardIssuer(ctx, id, installed)
+			c.discardIssuer(ctx, id, c.abandoned)
 			return err
 		}
+		c.abandoned = nil
 		if retired != "" {
 			c.discardIssuer(ctx, retired, previous)
 		}
 		return nil
 	}
 	return fmt.Errorf("Vault did not match the new certificate in %s with its key %s", c.intermediate.path, keyID)
+}
+
+// discardAbandoned deletes the issuer of a failed Install. Otherwise each retry would add one while Vault is too slow to respond.
+func (c *Client) discardAbandoned(ctx context.Context) error {
+	if c.abandoned == nil {
+		return nil
+	}
+	id, err := c.findIssuer(ctx, c.abandoned, "")
+	if err != nil {
+		return err
+	}
+	if id != "" {
+		c.discardIssuer(ctx, id, c.abandoned)
+	}
+	c.abandoned = nil
+	return nil
 }
 
 // issuerID returns the ID of a certificate's issuer, or "".

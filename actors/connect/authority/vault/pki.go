@@ -3,10 +3,12 @@ package vault
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/messages/lib/identity"
 )
@@ -52,13 +54,10 @@ func (c *Client) mount(ctx context.Context, e engine, description string, config
 	return err
 }
 
-// tune sets an engine's maximum certificate lifetime, unless the policy leaves that to Vault's operators.
-func (c *Client) tune(ctx context.Context, e engine, maxTTL time.Duration) error {
-	_, err := c.call(ctx, http.MethodPost, e.namespace, "sys/mounts/"+e.path+"/tune", fields{"max_lease_ttl": maxTTL.String()})
-	if hasStatus(err, http.StatusForbidden) {
-		return nil
-	}
-	return err
+// tune sets an engine's maximum certificate lifetime. Vault rejects that if the policy leaves it to Vault's operators, or if the mount's
+// default is longer. Failures are ignored, because the leader reports any certificate that Vault has shortened.
+func (c *Client) tune(ctx context.Context, e engine, maxTTL time.Duration) {
+	_, _ = c.call(ctx, http.MethodPost, e.namespace, "sys/mounts/"+e.path+"/tune", fields{"max_lease_ttl": maxTTL.String()})
 }
 
 // Root returns the root certificate, followed by its chain. It mounts the root path and generates the certificate if they do not exist.
@@ -66,6 +65,9 @@ func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Durati
 	root, mounted, err := c.certificate(ctx, c.root)
 	if err == nil && !mounted {
 		err = c.mount(ctx, c.root, "root of Consul's service mesh", fields{"max_lease_ttl": ttl.String(), "default_lease_ttl": ttl.String()})
+	}
+	if err == nil && mounted && root == "" {
+		err = c.checkRootIsEmpty(ctx)
 	}
 	if err == nil && root == "" {
 		if mounted {
@@ -89,6 +91,17 @@ func (c *Client) Root(ctx context.Context, key connectca.KeyFor, ttl time.Durati
 	return root, err
 }
 
+// checkRootIsEmpty returns an error if the root path, which has no default issuer, holds a root. A generated root would displace it.
+func (c *Client) checkRootIsEmpty(ctx context.Context) error {
+	issuers, err := c.listIssuers(ctx, c.root)
+	for _, info := range issuers {
+		if info.KeyID != "" {
+			return fmt.Errorf("Vault's path %s has issuers, but no default; choose the root with `vault write %[1]s/config/issuers default=ID`", c.root.path)
+		}
+	}
+	return err
+}
+
 // fitRootMount raises an existing root mount's limit if ttl exceeds it, and returns the lifetime to request. A longer default of the mount
 // replaces the default RootCertTTL. Failures are ignored, because the leader reports a root that Vault has shortened.
 func (c *Client) fitRootMount(ctx context.Context, ttl time.Duration) time.Duration {
@@ -106,7 +119,7 @@ func (c *Client) fitRootMount(ctx context.Context, ttl time.Duration) time.Durat
 		return ttl
 	}
 	if limit := time.Duration(mount.Data.Config.Max) * time.Second; limit > 0 && limit < ttl {
-		_ = c.tune(ctx, c.root, ttl)
+		c.tune(ctx, c.root, ttl)
 	}
 	if ttl == connectca.RootTTL { // defaults are stored as if the operator had set them
 		return max(ttl, time.Duration(mount.Data.Config.Default)*time.Second)
@@ -138,7 +151,7 @@ func (c *Client) Prepare(ctx context.Context, intermediateTTL, leafTTL time.Dura
 	case !mounted:
 		err = c.mount(ctx, e, "intermediate of Consul's service mesh", config)
 	default:
-		err = c.tune(ctx, e, intermediateTTL)
+		c.tune(ctx, e, intermediateTTL)
 	}
 	if err != nil {
 		return err
@@ -153,6 +166,10 @@ func (c *Client) IntermediatePath() string { return c.intermediate.path }
 
 // Request generates a key in the intermediate path, and returns its ID and a CSR. The caller must Discard it unless Install succeeds.
 func (c *Client) Request(ctx context.Context, key connectca.KeyFor) (keyID, csrPEM string, err error) {
+	err = c.discardAbandoned(ctx)
+	if err != nil {
+		return "", "", err
+	}
 	var generated struct {
 		CSR   string
 		KeyID string `json:"key_id"` // empty before Vault 1.11, which has one key per path
@@ -180,9 +197,22 @@ func (c *Client) sign(ctx context.Context, e engine, path string, body fields) (
 // SignIntermediate makes the root sign an intermediate certificate, which may sign only leaf certificates. It gets the given names,
 // because Consul's CSRs have no subject and OpenSSL cannot find such an issuer.
 func (c *Client) SignIntermediate(ctx context.Context, csrPEM string, names connectca.KeyFor, ttl time.Duration) (string, error) {
-	got, err := c.sign(ctx, c.root, "root/sign-intermediate", fields{
+	request := fields{
 		"csr": csrPEM, "common_name": names.CommonName, "exclude_cn_from_sans": true, "uri_sans": names.URI, "max_path_length": 0, "ttl": ttl.String(),
-	})
+	}
+	got, err := c.sign(ctx, c.root, "root/sign-intermediate", request)
+	if !hasStatus(err, http.StatusBadRequest) || !strings.Contains(err.Error(), "beyond the expiration of the CA") {
+		return got.Certificate, err
+	}
+	// With leaf_not_after_behavior = always_enforce_err, Vault does not shorten the lifetime to the root's.
+	rootPEM, _, readErr := c.certificate(ctx, c.root)
+	root, parseErr := agentca.Parse(rootPEM)
+	if readErr != nil || parseErr != nil || time.Now().After(root.NotAfter) {
+		return "", err
+	}
+	delete(request, "ttl")
+	request["not_after"] = root.NotAfter.UTC().Format(time.RFC3339)
+	got, err = c.sign(ctx, c.root, "root/sign-intermediate", request)
 	return got.Certificate, err
 }
 

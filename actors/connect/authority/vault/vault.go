@@ -9,6 +9,7 @@ package vault
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,6 +36,9 @@ type Client struct {
 	http   *http.Client
 	token  atomic.Pointer[string] // nil before the first login
 	issuer atomic.Pointer[issuer] // never nil
+
+	// abandoned is the certificate of a failed Install, which Vault may have imported. Request and Install must not run concurrently.
+	abandoned *x509.Certificate
 }
 
 // New returns a client for the CA's settings. It sends no request.
