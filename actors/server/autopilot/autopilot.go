@@ -367,12 +367,17 @@ func (a *autopilotActor) logOf(s *situation, p messages.RaftServer) *zap.Logger 
 	return a.log.With(logfield.Node(name), logfield.NodeID(p.ID), logfield.Address(p.Address))
 }
 
-// logProblems logs each problem once, and again if it comes back.
+// logProblems logs each problem once, and again if it comes back. A server that has just reconnected can fail a poll, so only a conflict
+// is an error. The status reports a server that stays excluded.
 func (a *autopilotActor) logProblems(s *situation, problems []string, excluded []statusrpc.Condition) {
 	now := make(map[string]bool, len(problems))
 	for _, p := range problems {
+		level := zap.WarnLevel
+		if slices.Contains(s.pool.problems, p) {
+			level = zap.ErrorLevel
+		}
 		if now[p] = true; !a.loggedProblems[p] {
-			a.log.Error(p, logfield.Node(s.subjectOf(p, excluded)))
+			a.log.Log(level, p, logfield.Node(s.subjectOf(p, excluded)))
 		}
 	}
 	a.loggedProblems = now
