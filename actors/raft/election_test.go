@@ -193,12 +193,16 @@ func (s *testServer) startElections(t *testing.T, candidates ...*testServer) {
 	defer func() { _ = transport.Close() }()
 	req := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.cfg.NodeID)}}
 	for _, c := range candidates {
-		noError(t, transport.TimeoutNow("", raft.ServerAddress(c.cfg.NodeID+routeSeparator+c.cfg.Advertise), req, &raft.TimeoutNowResponse{}))
+		noError(t, transport.TimeoutNow("", c.route(), req, &raft.TimeoutNowResponse{}))
 	}
 }
 
 func (s *testServer) newTransport() *raft.NetworkTransport {
 	return raft.NewNetworkTransport(newStream(s.cfg.Advertise, s.cfg.Dial), 1, time.Second, io.Discard)
+}
+
+func (s *testServer) route() raft.ServerAddress {
+	return raft.ServerAddress(s.cfg.NodeID + routeSeparator + s.cfg.Advertise)
 }
 
 func TestSnapshotIsSentOnceToASlowDisk(t *testing.T) {
@@ -374,7 +378,7 @@ func TestLosersOfASplitVoteYield(t *testing.T) {
 		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(first.cfg.NodeID)}
 		req := &raft.RequestPreVoteRequest{RPCHeader: header, Term: term + 2, LastLogTerm: term + 1}
 		for _, s := range losers {
-			noError(t, transport.RequestPreVote("", raft.ServerAddress(s.cfg.NodeID+routeSeparator+s.cfg.Advertise), req, &raft.RequestPreVoteResponse{}))
+			noError(t, transport.RequestPreVote("", s.route(), req, &raft.RequestPreVoteResponse{}))
 		}
 		time.Sleep(timeout - margin)
 		for _, s := range losers {
