@@ -429,8 +429,10 @@ fuzz: ## Every decoder with hostile input, for TIME (1m) each, on one core
 		echo "$$at"; $(AT_LEAST_GO_127) $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
 	done; test -z "$$failed" || { echo "found something:$$failed"; exit 1; }
 
-flaky: ## The actor tests 20 times over
-	$(GORACETEST) -count=20 ./actors/... ./supervisor/...
+# ARGS=-count=10 is a shorter form. Some of the selected tests are long, and -v would report them as skipped.
+flaky: SUMMARIZE =
+flaky: ## The quick tests in virtual time, 300 times each
+	@tests=$$(.ci/virtual) && echo "$$tests" | xargs -L 1 -P 4 $(QUICKTEST) -count=300 -timeout 110m $(ARGS)
 
 # Every target is a command; none is a file.
 .PHONY: $(shell sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' $(firstword $(MAKEFILE_LIST)))
