@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"crypto/tls"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -62,4 +63,38 @@ func TestEnvoyReloadsCA(t *testing.T) {
 	await("trust the new CA", &trusted)
 	replace(other.PEM)
 	await("reject a removed CA", &rejected)
+}
+
+// TestEnvoyReadsCAAnywhere puts the CA file where some or all versions of Envoy cannot read it.
+func TestEnvoyReadsCAAnywhere(t *testing.T) {
+	if *agenttest.Envoy == "" {
+		t.Skip("needs Envoy: make envoy")
+	}
+	t.Parallel()
+	ca := catest.New(t, "current")
+	server := ca.Server()
+	pair, err := tls.LoadX509KeyPair(server.Cert, server.Key)
+	agenttest.Check(t, err)
+	shm, err := os.MkdirTemp("/dev/shm", "ca")
+	agenttest.Check(t, err)
+	defer os.RemoveAll(shm)
+	agenttest.Check(t, os.WriteFile(shm+"/ca.pem", ca.PEM, 0o600))
+	unlinked, err := os.Open(ca.File)
+	agenttest.Check(t, err)
+	defer unlinked.Close()
+	agenttest.Check(t, os.Remove(ca.File))
+	p := meshtest.Proxies{Agent: agenttest.StartServer(t, agenttest.Options{Name: "s1", GRPC: true})}
+	for service, file := range map[string]string{"shm": shm + "/ca.pem", "proc": fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), unlinked.Fd())} {
+		var streams atomic.Int64
+		port := meshtest.Serve(t, func(ln net.Listener) {
+			for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+				n, _ := tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}}).Read(make([]byte, 1))
+				streams.Add(int64(n)) // the command's probe sends no data
+				conn.Close()
+			}
+		})
+		p.RegisterWithSidecar(t, service, agenttest.FreePort(t))
+		p.Start(t, meshtest.Envoy, "-sidecar-for", service, "-grpc-addr", "https://"+meshtest.At(port), "-grpc-ca-file", file)
+		p.Agent.Await("see Envoy connect with "+file, func() bool { return streams.Load() > 0 })
+	}
 }

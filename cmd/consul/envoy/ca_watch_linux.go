@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -9,20 +10,26 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
 )
 
 // WatchCA makes the Envoy that Start runs reload the agent's CA file whenever it is replaced. Envoy does that only for an SDS secret, which
 // needs a separate file. After an error, the bootstrap still has the current certificates.
-func (a *Agent) WatchCA(file, binary string) error {
-	path, err := filepath.Abs(file)
-	if err != nil {
-		return err
+func (a *Agent) WatchCA(path, binary string, version envoyversion.Version) error {
+	if !filepath.IsAbs(path) {
+		dir, err := os.Getwd()
+		if err != nil {
+			return err
+		}
+		path = dir + "/" + path // filepath.Abs would name a different file if .. follows a link
 	}
-	err = checkWatchable(path)
+	err := checkWatchable(path, version)
 	if err != nil {
 		return err
 	}
@@ -42,13 +49,18 @@ func (a *Agent) WatchCA(file, binary string) error {
 
 // checkWatchable returns an error if Envoy could not read the certificates from a file, or could not watch it. Envoy would not start.
 // During a rotation, the file can already differ from Agent.CAs.
-func checkWatchable(path string) error {
+func checkWatchable(path string, version envoyversion.Version) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
 	if !info.Mode().IsRegular() {
 		return errors.New("it is not a regular file")
+	}
+	parent, _ := filepath.Split(path)
+	err = cmp.Or(checkLocation(parent, version), checkLocation(path, version))
+	if err != nil {
+		return err
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -61,7 +73,7 @@ func checkWatchable(path string) error {
 	if err != nil {
 		return err
 	}
-	for _, dir := range []string{filepath.Dir(path), inheritedDir} { // Envoy needs an inotify instance for each
+	for _, dir := range []string{parent, inheritedDir} { // Envoy needs an inotify instance for each
 		fd, err := unix.InotifyInit1(unix.IN_CLOEXEC)
 		if err != nil {
 			return fmt.Errorf("watch it: %w; raise fs.inotify.max_user_instances", err)
@@ -71,6 +83,25 @@ func checkWatchable(path string) error {
 		if err != nil {
 			return fmt.Errorf("watch %s with inotify: %w", dir, err)
 		}
+	}
+	return nil
+}
+
+// checkLocation returns an error for a path that Envoy rejects. With such a path in an SDS secret, it keeps running and never connects.
+func checkLocation(path string, version envoyversion.Version) error {
+	if !utf8.ValidString(path) {
+		return errors.New("its path is not UTF-8")
+	}
+	resolved, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return fmt.Errorf("resolve its path: %w", err)
+	}
+	within := func(dir string) bool { return strings.HasPrefix(resolved+"/", dir+"/") }
+	switch {
+	case within("/dev/shm") && version != "":
+		return version.Require(envoyversion.SharedMemoryFiles, "files in /dev/shm")
+	case within("/dev"), within("/proc"), within("/sys"):
+		return errors.New("Envoy cannot watch files in /dev, /proc or /sys")
 	}
 	return nil
 }

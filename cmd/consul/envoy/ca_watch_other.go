@@ -2,7 +2,13 @@
 
 package envoy
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+)
 
 // WatchCA fails, so the bootstrap keeps the current certificates.
-func (*Agent) WatchCA(_, _ string) error { return errors.New("that needs Linux") }
+func (*Agent) WatchCA(_, _ string, _ envoyversion.Version) error {
+	return errors.New("that needs Linux")
+}

@@ -222,7 +222,7 @@ func (c *connectEnvoyCommand) watchCA(b *envoy.Bootstrap, binary string) error {
 	}
 	err := b.Version.Require(envoyversion.CAReload, "that")
 	if err == nil {
-		err = b.Agent.WatchCA(c.grpc.caFile, binary)
+		err = b.Agent.WatchCA(c.grpc.caFile, binary, b.Version)
 	}
 	if errors.Is(err, envoy.ErrWriteConfig) {
 		return err
