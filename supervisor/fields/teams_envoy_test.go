@@ -71,7 +71,9 @@ func (m envoyModel) findSecrets(r *envoy.Resource) {
 
 // match selects a filter chain for a connection without SNI as Envoy does: by port and then by address, without backtracking.
 func (m envoyModel) match(l *listenerv3.Listener, to netip.AddrPort) *listenerv3.FilterChain {
-	chains := l.GetFilterChains()
+	chains := slices.DeleteFunc(slices.Clone(l.GetFilterChains()), func(c *listenerv3.FilterChain) bool {
+		return c.GetFilterChainMatch().GetTransportProtocol() == "consul.reasons" // it matches no connection
+	})
 	narrow := func(tests ...func(*listenerv3.FilterChainMatch) bool) (found []*listenerv3.FilterChain) {
 		for i := 0; i < len(tests) && len(found) == 0; i++ {
 			found = slices.DeleteFunc(slices.Clone(chains), func(c *listenerv3.FilterChain) bool { return !tests[i](c.GetFilterChainMatch()) })

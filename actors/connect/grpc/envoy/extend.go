@@ -130,7 +130,8 @@ func (x *extended) addFilter(strict bool, unfit error, insert func(*listenerv3.F
 		}
 		if closed {
 			why := proxy.Refusal("a filter chain of the listener "+name, x.extension.Failure(unfit))
-			l.Metadata, x.refusals = refusalMetadata(why), append(x.refusals, why)
+			recordReason(l, refusalKey, why)
+			x.refusals = append(x.refusals, why)
 		}
 		return changed || closed, nil
 	})

@@ -74,10 +74,10 @@ func (g *gateway) terminatingListeners(chains []*listenerv3.FilterChain, routes 
 		rest := &listenerv3.FilterChain{Filters: []*listenerv3.Filter{g.toCluster("", "terminating_gateway."+at.Name)}}
 		l := g.bySNI(at, corev3.TrafficDirection_INBOUND, append(slices.Clip(chains), rest)...)
 		if len(refusals) > 0 {
-			l.Metadata = refusalMetadata(errors.Join(refusals...))
+			recordReason(l, refusalKey, errors.Join(refusals...))
 		}
 		if len(skipped) > 0 {
-			recordIgnored(l, errors.Join(skipped...))
+			recordReason(l, ignoredKey, errors.Join(skipped...))
 		}
 		g.add(Listener, nameOf(at), l, routes...)
 		g.protective = append(g.protective, resourceID{Listener, nameOf(at)})

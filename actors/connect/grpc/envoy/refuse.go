@@ -19,15 +19,29 @@ import (
 
 const statusForbidden, statusUnavailable = 403, 503
 
-// refusalMetadata records why a listener or route refuses traffic. `consul troubleshoot proxy` reads it from the config dump.
-func refusalMetadata(why error) *corev3.Metadata {
-	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"consul.refusal": {Fields: map[string]*structpb.Value{"reason": structpb.NewStringValue(validText(why))}}}}
+// The metadata keys that say why traffic is refused, and which settings have no effect. `consul troubleshoot proxy` reads them from the
+// config dump.
+const refusalKey, ignoredKey = "consul.refusal", "consul.ignored"
+
+func reasonMetadata(key string, why error) *corev3.Metadata {
+	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{key: {Fields: map[string]*structpb.Value{"reason": structpb.NewStringValue(validText(why))}}}}
 }
 
-// recordIgnored records in a listener which settings have no effect on it. `consul troubleshoot proxy` reads it from the config dump.
-func recordIgnored(l *listenerv3.Listener, why error) {
-	note := &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{"consul.ignored": {Fields: map[string]*structpb.Value{"reason": structpb.NewStringValue(validText(why))}}}}
-	proto.Merge(l, &listenerv3.Listener{Metadata: note})
+// refusalMetadata records why a route or a whole listener refuses traffic.
+func refusalMetadata(why error) *corev3.Metadata { return reasonMetadata(refusalKey, why) }
+
+// reasonsChain names the filter chain that holds a listener's reasons. No connection has this transport protocol.
+const reasonsChain = "consul.reasons"
+
+// recordReason records a reason in a listener that still serves traffic. It uses a separate filter chain, because Envoy drains every
+// chain when the listener's own metadata changes.
+func recordReason(l *listenerv3.Listener, key string, why error) {
+	at := slices.IndexFunc(l.GetFilterChains(), func(chain *listenerv3.FilterChain) bool { return chain.GetName() == reasonsChain })
+	if at < 0 {
+		at = len(l.GetFilterChains())
+		l.FilterChains = append(l.FilterChains, &listenerv3.FilterChain{Name: reasonsChain, FilterChainMatch: &listenerv3.FilterChainMatch{TransportProtocol: reasonsChain}})
+	}
+	proto.Merge(l.GetFilterChains()[at], &listenerv3.FilterChain{Metadata: reasonMetadata(key, why)})
 }
 
 // validText returns the message of an error as valid UTF-8.

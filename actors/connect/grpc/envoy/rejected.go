@@ -207,7 +207,7 @@ func (c *draft) replaceListener(b *Builder, name string, p *rejection) fallback 
 			continue
 		}
 		why := fmt.Errorf("the listener %s runs without optional extensions: %w", name, cause)
-		recordIgnored(l, why)
+		recordReason(l, ignoredKey, why)
 		c.problems = append(c.problems, why)
 		c.add(Listener, name, l, r.Needs...)
 		return f
@@ -248,7 +248,7 @@ func (c *draft) closeChains(l *listenerv3.Listener, routes []string, p *rejectio
 	if f == searching {
 		p.search.markListener(l)
 	} else {
-		proto.Merge(l, &listenerv3.Listener{Metadata: refusalMetadata(errors.Join(c.problems[known:]...))})
+		recordReason(l, refusalKey, errors.Join(c.problems[known:]...))
 	}
 	c.add(Listener, l.GetName(), l, slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return refused[route] })...)
 	return f

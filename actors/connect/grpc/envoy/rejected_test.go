@@ -211,7 +211,7 @@ func TestAddressesThatEnvoyRejects(t *testing.T) {
 	}
 }
 
-// Any change to a listener drains it, even if only the recorded reason differs.
+// A failed retry must not change the listener, even if the reason differs.
 func TestRetryKeepsServingFallback(t *testing.T) {
 	b, snap := new(Builder), httpSidecar()
 	snap.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{inboundLua("typo", false)}

@@ -154,6 +154,7 @@ func TestGeneralFindings(t *testing.T) {
 		{"/config_dump", `{"configs": [{"dynamic_listeners": [{"active_state": {"listener": {` + refusal + `}}}]}]}`, "-it refuses traffic: why"},
 		{"/config_dump", `{"configs": [{"dynamic_route_configs": [{"route_config": {"virtual_hosts": [{"routes": [{` + refusal + `}]}]}}]}]}`, "-it refuses traffic: why"},
 		{"/config_dump", `{"configs": [{"dynamic_listeners": [{"active_state": {"listener": {"metadata": {"filter_metadata": {"consul.ignored": {"reason": "no effect"}}}}}}]}]}`, "-no effect"},
+		{"/config_dump", `{"configs": [{"dynamic_listeners": [{"active_state": {"listener": {"filter_chains": [{}, {` + refusal + `}]}}}]}]}`, "-it refuses traffic: why"},
 		{"/certs", `{}`, "-No certificates found"},
 		{"control_plane", `{"stats": [{"name": "control_plane.connected_state", "value": 0}]}`, "-Envoy has no connection to the Consul agent"},
 		{"update_rejected", `{"stats": [{"name": "a", "value": 2}]}`, "-Envoy has 2 rejected configurations"},

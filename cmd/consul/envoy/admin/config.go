@@ -43,6 +43,7 @@ type filterChain struct {
 	Filters []struct {
 		Config filter `json:"typed_config"`
 	}
+	Metadata metadata
 }
 
 // filter holds the fields of a TCP proxy or an HTTP connection manager.

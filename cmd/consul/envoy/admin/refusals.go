@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// metadata holds the reason that the agent attaches to a listener or route which refuses traffic or ignores a setting.
+// metadata holds the reason that the agent attaches to a listener, filter chain or route which refuses traffic or ignores a setting.
 type metadata struct {
 	Filters struct {
 		Refusal struct{ Reason string } `json:"consul.refusal"`
@@ -19,11 +19,17 @@ var adviceRefusal = []string{"Correct the config entry or registration. The prox
 func (c *config) checkRefusals(f *findings) {
 	reasons, ignored := map[string]bool{}, map[string]bool{"": true}
 	for _, l := range c.listeners {
-		if reason := l.Active.Listener.Metadata.Filters.Ignored.Reason; !ignored[reason] {
-			ignored[reason] = true
-			f.bad(nil, "%s", reason)
+		all := []metadata{l.Active.Listener.Metadata}
+		for _, chain := range l.Active.Listener.Chains {
+			all = append(all, chain.Metadata)
 		}
-		reasons[l.Active.Listener.Metadata.Filters.Refusal.Reason] = true
+		for _, m := range all {
+			if reason := m.Filters.Ignored.Reason; !ignored[reason] {
+				ignored[reason] = true
+				f.bad(nil, "%s", reason)
+			}
+			reasons[m.Filters.Refusal.Reason] = true
+		}
 	}
 	for _, r := range c.routes {
 		for _, host := range r.Hosts {
