@@ -18,6 +18,7 @@ import (
 func (b *builder) certs() actor.Producer {
 	cfg := certs.Config{
 		Logger: b.logger(certs.Name), TLS: b.cfg.Settings.TLS, Keychain: b.keychain, Server: b.cfg.Server, Telemetry: b.cfg.CertTelemetry,
+		Peers: certs.Peers{Expected: b.cfg.Raft.BootstrapExpect > 1, ThroughGateways: b.cfg.Federation.ThroughGateways},
 		IssueLeaf: func(ctx context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 			return certs.IssueLeaf(ctx, b.invoker.As(acl.Token(r.Token.Reveal())), r)
 		},

@@ -2,6 +2,7 @@ package serverrpc
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"strings"
@@ -88,6 +89,7 @@ func TestTLSRefusals(t *testing.T) {
 		{"no_certificate", withTLS(ca.Config(catest.Files{}), frame.RPC), handshakeFailed, "client didn't provide a certificate"},
 		{"other_authority", withTLS(untrusted, frame.Raft), handshakeFailed, "certificate signed by unknown authority"},
 		{"expired", withTLS(ca.Config(ca.Expired()), frame.Raft), handshakeFailed, "certificate has expired"},
+		{"no_client_auth", withTLS(ca.Config(ca.WithUsages(ca.Server(), x509.ExtKeyUsageServerAuth)), frame.Raft), handshakeFailed, "incompatible key usage"},
 		{"raft_for_a_client", withTLS(ca.Config(ca.Client()), frame.Raft), "closed a raft connection: the client is not a server", "not server.dc1.consul"},
 		{"raft_for_another_datacenter", withTLS(ca.Config(ca.Issue(agentca.Template{Role: agentca.Server, Datacenter: "dc2"})), frame.Raft), "closed a raft connection: the client is not a server", "not server.dc1.consul"},
 	}
@@ -234,6 +236,20 @@ func TestTLSOptional(t *testing.T) {
 		t.Errorf("the stats of raft without TLS: %v", err)
 	}
 	nc := s.dialTLS(t, ca.Config(ca.Server()), byte(frame.Raft))
+	_, _ = actortest.Next[*messages.RaftConnAccepted](t, s.raft).Conn.Close(), nc.Close()
+}
+
+// TestServerWithoutClientAuth opens Raft connections without verify_incoming. The peer needs no clientAuth, but must still be a server.
+func TestServerWithoutClientAuth(t *testing.T) {
+	ca, other := catest.New(t, "ours"), catest.New(t, "theirs")
+	s := startTLSServer(t, ca, func(section *messages.TLSSection, _ *Config) { section.VerifyIncoming = false })
+	for _, f := range []catest.Files{
+		ca.WithUsages(ca.Client(), x509.ExtKeyUsageServerAuth), ca.WithUsages(ca.Expired(), x509.ExtKeyUsageServerAuth),
+		other.WithUsages(other.Server(), x509.ExtKeyUsageServerAuth), ca.WithUsages(ca.Server(), x509.ExtKeyUsageCodeSigning),
+	} {
+		wantRefused(t, s.dialTLS(t, ca.Config(f), byte(frame.Raft)))
+	}
+	nc := s.dialTLS(t, ca.Config(ca.WithUsages(ca.Server(), x509.ExtKeyUsageServerAuth)), byte(frame.Raft))
 	_, _ = actortest.Next[*messages.RaftConnAccepted](t, s.raft).Conn.Close(), nc.Close()
 }
 

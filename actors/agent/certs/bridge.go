@@ -81,9 +81,10 @@ func FirstContact(config messages.TLSConfig, datacenter, domain string) (*tls.Co
 
 // Check returns what keeps an agent from starting with the files of a configuration, and warnings about
 // them.
-func Check(config messages.TLSConfig, server bool, datacenter, domain string) (warnings []string, err error) {
+func Check(config messages.TLSConfig, server bool, peers Peers, datacenter, domain string) (warnings []string, err error) {
 	_, warnings, err = readSet(config, rules{
-		server: server, serverName: NewKeychain(datacenter, domain).serverName(), issued: config.AutoEncrypt.Request, managed: config.Managed,
+		server: server, serverName: NewKeychain(datacenter, domain).serverName(), peers: peers,
+		issued: config.AutoEncrypt.Request, managed: config.Managed,
 	})
 	return warnings, err
 }

@@ -64,6 +64,7 @@ type Config struct {
 	TLS      messages.TLSConfig // the settings at the start
 	Keychain *Keychain          // required: receives the certificates
 	Server   bool               // this agent is a server; its certificate must then be that of a server
+	Peers    Peers
 
 	Telemetry  Telemetry          // optional
 	Conditions condition.Reporter // optional
@@ -212,7 +213,7 @@ func (a *certsActor) load(ctx actor.Context, config messages.TLSConfig, asked *m
 	go b.load(loading{
 		number: a.loads.started, config: config, asked: asked,
 		rules: rules{
-			server: a.cfg.Server, serverName: a.cfg.Keychain.serverName(),
+			server: a.cfg.Server, serverName: a.cfg.Keychain.serverName(), peers: a.cfg.Peers,
 			issued: config.AutoEncrypt.Request, auto: a.loads.auto, managed: a.cfg.Managed != nil, revoked: a.cfg.Revoked,
 		},
 	})

@@ -101,10 +101,10 @@ func grpcConfig(s *section) *tls.Config {
 	return conf
 }
 
-func verifyPeer(state *tls.ConnectionState, roots *x509.CertPool, name string, usage x509.ExtKeyUsage) error {
+func verifyPeer(state *tls.ConnectionState, roots *x509.CertPool, name string, usages ...x509.ExtKeyUsage) error {
 	chain := make([][]byte, 0, len(state.PeerCertificates))
 	for _, c := range state.PeerCertificates[1:] {
 		chain = append(chain, c.Raw)
 	}
-	return verify(state.PeerCertificates[0], chain, roots, name, time.Now(), usage)
+	return verify(state.PeerCertificates[0], chain, roots, name, time.Now(), usages...)
 }

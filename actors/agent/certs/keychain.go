@@ -165,7 +165,11 @@ func (k *Keychain) AuthorizeServer(state *tls.ConnectionState) error {
 		return fmt.Errorf("the peer did not present a certificate, and verify_server_hostname requires one for %s", k.serverName())
 	}
 	peer := state.PeerCertificates[0]
-	if err := verifyPeer(state, s.rpc.roots, k.serverName(), x509.ExtKeyUsageClientAuth); err != nil {
+	usages := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	if !s.rpc.VerifyIncoming { // Consul then needs no clientAuth, and this certificate can already act as a server on incoming connections
+		usages = append(usages, x509.ExtKeyUsageServerAuth)
+	}
+	if err := verifyPeer(state, s.rpc.roots, k.serverName(), usages...); err != nil {
 		return fmt.Errorf("the peer's certificate (%s) is not a server certificate: %w", peer.Subject.CommonName, err)
 	}
 	return nil

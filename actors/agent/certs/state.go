@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,6 +19,7 @@ import (
 type rules struct {
 	server     bool   // this agent is a server
 	serverName string // the name that the certificate of a server must have, with verify_server_hostname
+	peers      Peers
 
 	issued bool      // the servers issue the certificate of this client agent (auto_encrypt.tls)
 	auto   *autoCert // that certificate; nil: none yet
@@ -63,7 +65,7 @@ func newSet(rpc, https, grpc *sectionFiles, r rules, now time.Time) (s *set, war
 		if r.managed {
 			s.rpc.VerifyIncoming = true
 		} else {
-			err = checkRPC(&s.rpc, r)
+			err = cmp.Or(checkRPC(&s.rpc, r), checkUsages(&s.rpc, r, now, &warnings))
 		}
 	}
 	if err != nil {
@@ -230,11 +232,11 @@ func checkRPC(s *section, r rules) error {
 	return nil
 }
 
-// verify checks that a certificate is trusted and has the given name. An empty name
+// verify checks that a certificate is trusted and has the given name and one of the usages. An empty name
 // matches any.
-func verify(leaf *x509.Certificate, chain [][]byte, roots *x509.CertPool, name string, now time.Time, usage x509.ExtKeyUsage) error {
+func verify(leaf *x509.Certificate, chain [][]byte, roots *x509.CertPool, name string, now time.Time, usages ...x509.ExtKeyUsage) error {
 	opts := x509.VerifyOptions{
-		DNSName: name, Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage},
+		DNSName: name, Roots: roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: usages,
 	}
 	for _, der := range chain {
 		if c, err := x509.ParseCertificate(der); err == nil {

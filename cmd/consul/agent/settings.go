@@ -208,7 +208,8 @@ func connect(c config.Connect) supervisor.Connect {
 // CheckCertificates returns what keeps an agent from starting with the certificates of a configuration, and
 // warnings about them.
 func CheckCertificates(rt *config.Runtime) (warnings []string, err error) {
-	return certs.Check(rt.TLSInForce(), rt.Server, rt.Datacenter, rt.Domain)
+	peers := certs.Peers{Expected: rt.BootstrapExpect > 1, ThroughGateways: rt.Connect.ThroughGateways}
+	return certs.Check(rt.TLSInForce(), rt.Server, peers, rt.Datacenter, rt.Domain)
 }
 
 // nodeMeta returns the configured metadata, and the keys that every node of Consul has.

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,6 +43,32 @@ func TestClusterTLS(t *testing.T) {
 	c.refusesFalseServers(ours)
 	c.keepsValidCertificate(ours)
 	c.rotates(ours, next)
+}
+
+// TestServersWithoutClientAuth uses certificates that are only for TLS servers. They form a cluster unless verify_incoming is set.
+func TestServersWithoutClientAuth(t *testing.T) {
+	t.Parallel()
+	ca := catest.New(t, "ours")
+	f := ca.WithUsages(ca.Server(), x509.ExtKeyUsageServerAuth)
+	config := func(verifyIncoming bool) string {
+		return fmt.Sprintf(`tls { defaults { ca_file = %q, cert_file = %q, key_file = %q, verify_outgoing = true }
+			internal_rpc { verify_server_hostname = true, verify_incoming = %t } }`, ca.File, f.Cert, f.Key, verifyIncoming)
+	}
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 2, Options: agenttest.Options{Args: []string{"-hcl", config(false)}}, ServerArgs: steadyLeader})
+	agenttest.AwaitVoters(c.Servers...)
+
+	const missing = "lacks the extended key usage clientAuth"
+	alone := agenttest.StartServer(t, agenttest.Options{Name: "alone", Args: []string{"-hcl", config(true)}})
+	alone.AwaitOutput(missing)
+	file := filepath.Join(t.TempDir(), "server.hcl")
+	check(t, os.WriteFile(file, []byte(config(true)+"\nserver = true\nbootstrap_expect = 3\nbind_addr = \"127.0.0.1\"\ndata_dir = \"unused\""), 0o600))
+	if _, errs, _ := alone.Consul("validate", file); !regexp.MustCompile("would not start.*" + missing).MatchString(errs) {
+		t.Errorf("validate prints %s", errs)
+	}
+	expecting := agenttest.Launch(t, agenttest.Options{Name: "expecting", Args: []string{"-config-file", file}})
+	if status := expecting.Wait(); status != 1 || !strings.Contains(expecting.Output(), missing) {
+		t.Errorf("exit status %d: %s", status, expecting.Output())
+	}
 }
 
 func newTLSCluster(t *testing.T, first int, ca *catest.CA) *tlsCluster {

@@ -5,6 +5,7 @@
 package catest
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"os"
@@ -22,6 +23,7 @@ type CA struct {
 
 	t         testing.TB
 	dir       string
+	key       []byte
 	authority *agentca.Authority
 }
 
@@ -32,7 +34,7 @@ func New(t testing.TB, name string) *CA {
 	check(t, err)
 	authority, err := agentca.Read(pair)
 	check(t, err)
-	c := &CA{PEM: pair.Cert, t: t, dir: t.TempDir(), authority: authority}
+	c := &CA{PEM: pair.Cert, t: t, dir: t.TempDir(), key: pair.Key, authority: authority}
 	c.File = filepath.Join(c.dir, "ca.pem")
 	check(t, os.WriteFile(c.File, pair.Cert, 0o600))
 	return c
@@ -66,6 +68,20 @@ func (c *CA) Issue(r agentca.Template) Files {
 	f := Files{filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")}
 	check(c.t, os.WriteFile(f.Cert, pair.Cert, 0o600))
 	check(c.t, os.WriteFile(f.Key, pair.Key, 0o600))
+	return f
+}
+
+// WithUsages replaces the extended key usages of a certificate.
+func (c *CA) WithUsages(f Files, usages ...x509.ExtKeyUsage) Files {
+	c.t.Helper()
+	signer, err := tls.X509KeyPair(c.PEM, c.key)
+	check(c.t, err)
+	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	check(c.t, err)
+	pair.Leaf.ExtKeyUsage = usages
+	der, err := x509.CreateCertificate(rand.Reader, pair.Leaf, signer.Leaf, pair.Leaf.PublicKey, signer.PrivateKey)
+	check(c.t, err)
+	check(c.t, os.WriteFile(f.Cert, []byte(agentca.Encode(der)), 0o600))
 	return f
 }
 
