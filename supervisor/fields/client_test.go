@@ -53,7 +53,7 @@ var (
 		"local_limits": {"max_connections": 7, "max_pending_requests": 7, "max_concurrent_requests": 7},
 		"envoy_statsd_url": "udp://10.9.9.9:7", "envoy_dogstatsd_url": "udp://10.9.9.9:7", "envoy_stats_tags": ["a=b"], "envoy_stats_flush_interval": "7s",
 		"envoy_prometheus_bind_addr": "10.9.9.9:7", "envoy_stats_bind_addr": "10.9.9.9:7", "envoy_telemetry_collector_bind_socket_dir": "/run",
-		"envoy_disable_traffic_reports": true,
+		"envoy_disable_traffic_reports": true, "mesh_gateway_connection_age_ms": 7000,
 		"envoy_hcp_metrics_bind_socket_dir": "/run", "envoy_bootstrap_json_tpl": "{}", "envoy_extra_static_clusters_json": "{}",
 		"envoy_extra_static_listeners_json": "{}", "envoy_extra_stats_sinks_json": "{}", "envoy_stats_config_json": "{}", "envoy_tracing_json": "{}",
 		"envoy_public_listener_json": ` + customListener + `, "envoy_local_cluster_json": ` + customCluster + `,

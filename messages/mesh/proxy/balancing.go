@@ -23,16 +23,31 @@ func (t *Target) Generation(onlyPassing bool) string { return t.fingerprint(true
 // GatewayConnectionAge trades the time that requests can reach a previous instance against TLS handshakes between datacenters.
 const GatewayConnectionAge = 20 * time.Second
 
-// MaxConnectionAge returns how long an HTTP connection to the target accepts new requests, or 0 for no limit. Like a renewal, it covers a
+// ConnectionAgeOf converts mesh_gateway_connection_age_ms. For 0, and with an error, it returns GatewayConnectionAge.
+func ConnectionAgeOf(ms int) (time.Duration, error) {
+	const least, most = 1000, 3600000
+	switch {
+	case ms == 0:
+		return GatewayConnectionAge, nil
+	case ms < least || ms > most:
+		return GatewayConnectionAge, fmt.Errorf("mesh_gateway_connection_age_ms is %d, which is out of range: use %d to %d", ms, least, most)
+	}
+	return time.Duration(ms) * time.Millisecond, nil
+}
+
+// MaxConnectionAge is ConnectionAge for a proxy with the default setting.
+func (t *Target) MaxConnectionAge() time.Duration { return t.ConnectionAge(GatewayConnectionAge) }
+
+// ConnectionAge returns how long an HTTP connection to the target accepts new requests, or 0 for no limit. Like a renewal, it covers a
 // mesh gateway that lags behind the proxy, but it keeps the pool and the ejections. t may be nil.
-func (t *Target) MaxConnectionAge() time.Duration {
+func (t *Target) ConnectionAge(configured time.Duration) time.Duration {
 	if t == nil || t.Gateways == nil {
 		return 0
 	}
-	return GatewayConnectionAge
+	return configured
 }
 
-// WithoutRenewals returns the target for a proxy that applies MaxConnectionAge instead. t may be nil.
+// WithoutRenewals returns the target for a proxy that applies ConnectionAge instead. t may be nil.
 func (t *Target) WithoutRenewals() *Target {
 	if t == nil || t.Gateways == nil {
 		return t

@@ -28,6 +28,8 @@ type Sidecar struct {
 	BalanceInboundConnections string
 	MaxRequestHeadersKB       int // for all HTTP listeners; 0: the default
 
+	MeshGatewayConnectionAgeMs int // see ConnectionAgeOf
+
 	PublicListener  string `mapstructure:"envoy_public_listener_json"`
 	LocalCluster    string `mapstructure:"envoy_local_cluster_json"`
 	ListenerTracing string `mapstructure:"envoy_listener_tracing_json"`
@@ -45,6 +47,8 @@ type Gateway struct {
 
 	ConnectTimeoutMs    int
 	MaxRequestHeadersKB int // for all HTTP listeners; 0: the default
+
+	MeshGatewayConnectionAgeMs int // see ConnectionAgeOf
 
 	ForwardedHeaders string // see Forwarding
 	TrustedProxies   []string
@@ -106,7 +110,8 @@ func SidecarOf(config map[string]any) (Sidecar, error) {
 	s.MaxInboundConnections = max(s.MaxInboundConnections, 0)
 	var outOfRange error
 	s.MaxRequestHeadersKB, outOfRange = headerLimit(s.MaxRequestHeadersKB)
-	return s, errors.Join(err, outOfRange)
+	_, badAge := ConnectionAgeOf(s.MeshGatewayConnectionAgeMs)
+	return s, errors.Join(err, outOfRange, badAge)
 }
 
 // GatewayOf parses a gateway's settings. On an error, it still returns the valid ones.
@@ -118,7 +123,8 @@ func GatewayOf(config map[string]any) (Gateway, error) {
 	}
 	var outOfRange error
 	g.MaxRequestHeadersKB, outOfRange = headerLimit(g.MaxRequestHeadersKB)
-	return g, errors.Join(err, outOfRange)
+	_, badAge := ConnectionAgeOf(g.MeshGatewayConnectionAgeMs)
+	return g, errors.Join(err, outOfRange, badAge)
 }
 
 // maxRequestHeadersKB is the largest header limit that Envoy accepts.

@@ -75,12 +75,13 @@ func New(snap *proxy.Snapshot, last *Plan) *Plan {
 		p.In = newInbound(snap, snap.Inbound[0])
 		p.expose()
 	}
+	maxAge, _ := proxy.ConnectionAgeOf(p.Own.MeshGatewayConnectionAgeMs)
 	for _, u := range snap.Upstreams {
 		var before *Upstream
 		if last != nil {
 			before = last.Upstreams[u.ID]
 		}
-		p.Upstreams[u.ID] = newUpstream(snap, u, before, p.instance)
+		p.Upstreams[u.ID] = newUpstream(snap, u, before, maxAge, p.instance)
 	}
 	p.shareTargets()
 	if p.In == nil {

@@ -44,7 +44,7 @@ type Target struct {
 	// Identities lists the acceptable SPIFFE IDs.
 	Identities     []string
 	ConnectTimeout time.Duration
-	MaxAge         time.Duration // see proxy.Target.MaxConnectionAge
+	MaxAge         time.Duration // see proxy.Target.ConnectionAge
 
 	Breaker  *CircuitBreaker
 	External *ExternalOptions // nil if connections use mesh TLS
@@ -63,7 +63,7 @@ func (t *Target) Turn() uint64 { return t.turn.Add(1) - 1 }
 const DefaultConnectTimeout = 5 * time.Second
 
 // newUpstream compiles an upstream. last is its previous version, or nil. known looks up an instance.
-func newUpstream(snap *proxy.Snapshot, u *proxy.Upstream, last *Upstream, known func(instanceKey) *Instance) *Upstream {
+func newUpstream(snap *proxy.Snapshot, u *proxy.Upstream, last *Upstream, maxAge time.Duration, known func(instanceKey) *Instance) *Upstream {
 	own, _ := proxy.ToUpstreamOf(u.Settings.Config)
 	up := &Upstream{ID: u.ID, Settings: u.Settings, Protocol: cmp.Or(own.Protocol, protocolOf(u), "tcp"), targets: map[string]*Target{}}
 	up.Callee = upstreamCallee(snap, u.Settings)
@@ -78,8 +78,8 @@ func newUpstream(snap *proxy.Snapshot, u *proxy.Upstream, last *Upstream, known 
 		}
 		target.identify(snap, u, id, nodesOf(t.Instances))
 		target.Callee = targetCallee(snap, u, id, target, before.Callee)
-		target.PortALPN = u.PortALPN(id)
-		target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities, target.PortALPN, target.generation)
+		target.PortALPN, target.MaxAge = u.PortALPN(id), t.ConnectionAge(maxAge)
+		target.Key = fmt.Sprint(target.SNI, target.ConnectTimeout, target.Identities, target.PortALPN, target.MaxAge, target.generation)
 		target.turn, target.Breaker, target.HTTP2 = before.turn, newCircuitBreaker(own.Limits, up.Protocol, before.Breaker), proxy.UsesHTTP2(up.Protocol)
 		up.targets[id] = target
 	}
@@ -114,7 +114,7 @@ func newTarget(snap *proxy.Snapshot, u *proxy.Upstream, id string, own proxy.ToU
 		to := u.Chain.Targets[id]
 		target.Service, timeout, onlyPassing = to.Service, to.ConnectTimeout, to.Subset.OnlyPassing
 	}
-	target.generation, target.MaxAge = t.WithoutRenewals().Generation(onlyPassing), t.MaxConnectionAge()
+	target.generation = t.WithoutRenewals().Generation(onlyPassing)
 	target.Native = slices.ContainsFunc(nodes, func(n wire.CheckServiceNode) bool { return n.Service.Connect.Native })
 	if t.Peer != nil {
 		target.Peer = t.Peer.Name

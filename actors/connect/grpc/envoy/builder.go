@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -65,11 +66,13 @@ type variant struct {
 	trustDomain, trusted, tls string
 	fetchTimeoutMs            int // the initial fetch timeout for EDS and RDS; negative: Envoy's default
 	maxRequestHeadersKB       int // 0: Envoy's default
+	connectionAge             time.Duration
 }
 
 // setVariant records the proxy's variant.
-func (c *draft) setVariant(fetchTimeoutMs *int, maxRequestHeadersKB int) {
+func (c *draft) setVariant(fetchTimeoutMs *int, maxRequestHeadersKB, connectionAgeMs int) {
 	c.variant = variant{trustDomain: c.Roots.TrustDomain, trusted: strings.Join(c.Roots.TrustDomains(), " "), fetchTimeoutMs: -1, maxRequestHeadersKB: maxRequestHeadersKB}
+	c.variant.connectionAge, _ = proxy.ConnectionAgeOf(connectionAgeMs) // already reported with the other settings
 	if c.Mesh != nil && c.Mesh.TLS != nil && c.Mesh.TLS.Outgoing != nil {
 		out := c.Mesh.TLS.Outgoing
 		c.variant.tls = strings.Join(slices.Concat([]string{out.TLSMinVersion, out.TLSMaxVersion}, out.CipherSuites, c.Curves.Outgoing), " ")

@@ -119,7 +119,7 @@ func (c *draft) targetCluster(u *proxy.Upstream, s *upstreamSettings, as cluster
 		maxAge   time.Duration
 		variant
 	}
-	maxAge := u.Targets[id].MaxConnectionAge()
+	maxAge := u.Targets[id].ConnectionAge(c.variant.connectionAge)
 	c.addShared(&u.Chain.Derived, Cluster, name, inputs{s.text, maxAge, c.variant}, func() proto.Message {
 		cluster := c.instanceCluster(name, node.Resolver.ConnectTimeout, s.ToUpstream)
 		cluster.AltStatName, cluster.CommonLbConfig = as.stat, noPanicMode()

@@ -63,7 +63,9 @@ func (x *extended) override(e *extension.PropertyOverride) error {
 			return err
 		}
 	}
-	return edit(x, Cluster, func(_ string, m *clusterv3.Cluster) (bool, error) { return keepOverriddenHTTPOptions(m), nil })
+	return edit(x, Cluster, func(_ string, m *clusterv3.Cluster) (bool, error) {
+		return keepOverriddenHTTPOptions(m, x.variant.connectionAge), nil
+	})
 }
 
 // appliesTo reports whether a patch applies to a resource: it names no upstreams, or one that the resource belongs to.

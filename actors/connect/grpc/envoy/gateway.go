@@ -25,7 +25,7 @@ type gateway struct {
 func (c *draft) gateway() {
 	settings, err := proxy.GatewayOf(c.Service.Proxy.Config)
 	c.warn("Proxy.Config", err)
-	c.setVariant(settings.FetchTimeoutMs, settings.MaxRequestHeadersKB)
+	c.setVariant(settings.FetchTimeoutMs, settings.MaxRequestHeadersKB, settings.MeshGatewayConnectionAgeMs)
 	c.trace(settings.ListenerTracing)
 	forwarding, err := settings.Forwarding()
 	c.warn("Proxy.Config", err)

@@ -38,18 +38,18 @@ func setHTTPOptions(c *clusterv3.Cluster, protocol string, maxAge time.Duration)
 // silently ignore those fields beside typed options.
 //
 //nolint:staticcheck // the user has chosen the deprecated fields
-func keepOverriddenHTTPOptions(c *clusterv3.Cluster) (changed bool) {
+func keepOverriddenHTTPOptions(c *clusterv3.Cluster, maxAge time.Duration) (changed bool) {
 	overridden := c.GetCommonHttpProtocolOptions() != nil || c.GetHttpProtocolOptions() != nil || c.GetHttp2ProtocolOptions() != nil ||
 		c.GetUpstreamHttpProtocolOptions() != nil || c.GetProtocolSelection() != clusterv3.Cluster_USE_CONFIGURED_PROTOCOL
 	ours := new(clusterv3.Cluster)
-	setHTTPOptions(ours, "http", proxy.GatewayConnectionAge)
+	setHTTPOptions(ours, "http", maxAge)
 	if !overridden || !proto.Equal(c.GetTypedExtensionProtocolOptions()[httpOptionsKey], ours.GetTypedExtensionProtocolOptions()[httpOptionsKey]) {
 		return false
 	}
 	delete(c.GetTypedExtensionProtocolOptions(), httpOptionsKey)
 	if c.GetHttp2ProtocolOptions() == nil { // see renewedIfHTTP2
 		common := cmp.Or(c.GetCommonHttpProtocolOptions(), new(corev3.HttpProtocolOptions))
-		common.MaxConnectionDuration = cmp.Or(common.GetMaxConnectionDuration(), duration(proxy.GatewayConnectionAge))
+		common.MaxConnectionDuration = cmp.Or(common.GetMaxConnectionDuration(), duration(maxAge))
 		c.CommonHttpProtocolOptions = common
 	}
 	return true

@@ -52,7 +52,7 @@ func (c *draft) peerCluster(name, statName string, t *proxy.Target, s *upstreamS
 	if failsOver {
 		cluster.OutlierDetection.MaxEjectionPercent = number(100)
 	}
-	setHTTPOptions(cluster, protocol, t.MaxConnectionAge())
+	setHTTPOptions(cluster, protocol, t.ConnectionAge(c.variant.connectionAge))
 	c.trustPeer(t.Peer)
 	if t.Gateways == nil && t.Instances != nil {
 		if hosts := c.namedHosts(proxy.Pool{Instances: t.Instances}); hosts != nil {

@@ -18,7 +18,7 @@ import (
 // sidecar builds a sidecar's configuration.
 func (c *draft) sidecar(b *Builder) {
 	own, in := c.ownSettings(), c.Inbound[0]
-	c.setVariant(own.FetchTimeoutMs, own.MaxRequestHeadersKB)
+	c.setVariant(own.FetchTimeoutMs, own.MaxRequestHeadersKB, own.MeshGatewayConnectionAgeMs)
 	c.cacheSection(secretInputs{c.Roots, in.Leaf}, func() { c.secrets(map[string]*wire.IssuedCert{leafSecret: in.Leaf}) })
 	c.cacheSection(appInputs{c.variant, c.Service}, func() {
 		c.trace(own.ListenerTracing)

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -138,6 +140,34 @@ func TestOnlyHTTP1ConnectionsThroughGatewaysExpire(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestConnectionAgeSetting(t *testing.T) {
+	u := upstreamTo("db", 9191) // all proxies share its chain's cache
+	u.Chain.Protocol, u.Targets["db.default.default.dc1"].Gateways = "http", &proxy.Instances{}
+	override := wire.EnvoyExtension{Name: api.BuiltinPropertyOverrideExtension, Required: true, Arguments: map[string]any{"Patches": []any{map[string]any{
+		"ResourceFilter": map[string]any{"ResourceType": "cluster", "TrafficDirection": "outbound"}, "Op": "add", "Path": "/http_protocol_options/enable_trailers", "Value": true,
+	}}}}
+	pools := map[time.Duration]string{}
+	for ms, want := range map[int]time.Duration{0: 20 * time.Second, 1000: time.Second, 300000: 5 * time.Minute, 999: 20 * time.Second, -1: 20 * time.Second, 3600001: 20 * time.Second} {
+		for _, extensions := range [][]wire.EnvoyExtension{nil, {override}} {
+			snap := sidecarOf(u)
+			snap.Service.Proxy.Config, snap.Service.Proxy.EnvoyExtensions = map[string]any{"mesh_gateway_connection_age_ms": ms}, extensions
+			built, err := new(Builder).Build(snap)
+			got := plain(t, built.Of[Cluster]["db.default.dc1.internal.td"])
+			valid := ms == 0 || int64(ms) == want.Milliseconds()
+			if !strings.Contains(got, fmt.Sprintf(`"maxConnectionDuration":"%.0fs"`, want.Seconds())) || strings.Contains(got, httpOptionsKey) != (extensions == nil) || (err == nil) != valid {
+				t.Errorf("%d ms: got %s with error %v", ms, got, err)
+			}
+			target := traffic.New(snap, nil).Upstreams[u.ID].Targets()[0]
+			if pools[want] = target.Key; target.MaxAge != want {
+				t.Errorf("%d ms: the built-in proxy uses %v", ms, target.MaxAge)
+			}
+		}
+	}
+	if pools[time.Second] == pools[5*time.Minute] {
+		t.Error("the built-in proxy keeps its pool, and so the old age, when the setting changes")
 	}
 }
 

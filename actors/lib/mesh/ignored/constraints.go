@@ -32,6 +32,10 @@ var constraints = []constraint{
 		proxies + " api-gateway", "MaxRequestHeadersKB Listeners.MaxRequestHeadersKB **.Config.max_request_headers_kb",
 		invalidSetting("max_request_headers_kb"), "is not a number from 1 to 8192, so proxies use their default, or 8192 if it is larger",
 	},
+	{
+		proxies, "**.Config.mesh_gateway_connection_age_ms", invalidSetting("mesh_gateway_connection_age_ms"),
+		"is not a number from 1000 to 3600000, so proxies use their default",
+	},
 	{"api-gateway", "Listeners.MaxRequestHeadersKB", isTCP, "has no effect: the listener's protocol is tcp"},
 	{
 		proxies, "**.Config.trusted_proxies", invalidSetting("trusted_proxies"),

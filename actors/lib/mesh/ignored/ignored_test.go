@@ -34,6 +34,8 @@ func TestFind(t *testing.T) {
 		{"proxy-defaults", `{"Config": {"trusted_proxies": null}}`, ""},
 		{Service, `{"Proxy": {"Config": {"forwarded_headers": "replce"}}}`, "Proxy.Config.forwarded_headers has the unknown value"},
 		{Service, `{"Proxy": {"Config": {"trusted_proxies": ["10.0.0.0/33"]}}}`, "Proxy.Config.trusted_proxies has an entry that is ignored"},
+		{"proxy-defaults", `{"Config": {"mesh_gateway_connection_age_ms": 120000}}`, ""},
+		{"proxy-defaults", `{"Config": {"mesh_gateway_connection_age_ms": 120}}`, "Config.mesh_gateway_connection_age_ms is not a number from 1000"},
 		{Service, `{"Proxy": {"Config": {"max_request_headers_kb": "abc"}}}`, "Proxy.Config.max_request_headers_kb is not a number"},
 		{Catalog, `{"Check": {"Type": "session"}}`, "Check.Type is session, but"},
 		{Catalog, `{"Check": {"Type": "session", "Definition": {"SessionName": "s"}}}`, ""},
