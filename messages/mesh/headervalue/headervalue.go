@@ -76,8 +76,20 @@ func ForEnvoy(value string) string {
 	if _, err := Parse(value); err != nil {
 		return strings.ReplaceAll(value, "%", "%%")
 	}
-	return value
+	return placeholders.ReplaceAllStringFunc(value, func(text string) string {
+		name, argument, _ := strings.Cut(text, "(")
+		if short, ok := shortNames[name]; ok {
+			return short + "(" + argument
+		}
+		return text
+	})
 }
+
+// placeholders matches each variable and escaped percent sign in a valid value.
+var placeholders = regexp.MustCompile(`%%|` + strings.TrimPrefix(variablePattern.String(), "^"))
+
+// shortNames maps the aliases that Envoy has only since 1.37 to the names that every version knows.
+var shortNames = map[string]string{"%REQUEST_HEADER": "%REQ", "%RESPONSE_HEADER": "%RESP", "%RESPONSE_TRAILER": "%TRAILER"}
 
 // Variables returns the value's variables, in order.
 func (v Value) Variables() []Variable { return v.variables }

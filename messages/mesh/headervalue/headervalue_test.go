@@ -68,3 +68,17 @@ func TestCheckArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestForEnvoyUsesShortNames(t *testing.T) {
+	for value, want := range map[string]string{
+		"a%REQUEST_HEADER(A?B):3%b%RESPONSE_HEADER(C)%%RESPONSE_TRAILER(D)%": "a%REQ(A?B):3%b%RESP(C)%%TRAILER(D)%",
+		"%%REQUEST_HEADER(A)%%":     "%%REQUEST_HEADER(A)%%",
+		"%%%REQUEST_HEADER(A)%":     "%%%REQ(A)%",
+		"%PROTOCOL%REQUEST_HEADER(": "%PROTOCOL%REQUEST_HEADER(",
+		"%REQUEST_HEADERS_BYTES%":   "%REQUEST_HEADERS_BYTES%",
+	} {
+		if got := ForEnvoy(value); got != want {
+			t.Errorf("ForEnvoy(%q) = %q, want %q", value, got, want)
+		}
+	}
+}
