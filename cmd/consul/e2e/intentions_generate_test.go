@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 )
@@ -300,6 +301,10 @@ func (g *intentionGenerator) request(planes []string) *intentionCase {
 	g.spell(c)
 	for range oneOf(g, 0, 1, 1, 2, 2, 3) {
 		c.headers = append(c.headers, meshHeader{oneOf(g, "X-Role", "x-role", "x-role", "x_user"), oneOf(g, "admin", "admin", "Admin", "guest", "root", "guest, admin")})
+	}
+	if !*repeatHeaders {
+		slices.SortStableFunc(c.headers, func(a, b meshHeader) int { return strings.Compare(strings.ToLower(a.name), strings.ToLower(b.name)) })
+		c.headers = slices.CompactFunc(c.headers, func(a, b meshHeader) bool { return strings.EqualFold(a.name, b.name) })
 	}
 	if g.percent(75) {
 		c.token = oneOf(g, append(jwtSamples[:2:2], jwtSamples...)...)

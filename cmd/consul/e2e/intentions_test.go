@@ -23,6 +23,7 @@ var (
 	intentionsSeed   = flag.Uint64("intentions-seed", 1, "the random seed of TestIntentionsAgree; 0: a new one")
 	intentionsRounds = flag.Int("intentions-rounds", 0, "the configurations of TestIntentionsAgree for each default policy; 0: 12 with -envoy, else 4")
 	intentionsCases  = flag.Int("intentions-cases", 250, "the requests of TestIntentionsAgree for each configuration")
+	repeatHeaders    = flag.Bool("intentions-repeat-headers", true, "let TestIntentionsAgree repeat headers; an Envoy with CVE-2026-26308 joins them")
 )
 
 const (
