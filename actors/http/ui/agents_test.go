@@ -176,7 +176,7 @@ func statusOf(cause statusrpc.Cause, detail string, nodes ...string) statusrpc.S
 	for _, node := range nodes {
 		snapshot.Conditions = append(snapshot.Conditions, statusrpc.NodeCondition{Node: node, Condition: statusrpc.Condition{Cause: cause, Detail: detail}})
 	}
-	return conditions.Group(snapshot, func(statusrpc.NodeCondition) bool { return true })
+	return conditions.Group(snapshot, func(statusrpc.NodeCondition) bool { return true }, nil)
 }
 
 func TestFindings(t *testing.T) {

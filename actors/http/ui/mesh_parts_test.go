@@ -187,7 +187,7 @@ func TestPeeringToken(t *testing.T) {
 func TestOverviewAgreesWithStatus(t *testing.T) {
 	keys := regexp.MustCompile(`<li[^>]* data-key="([^"]*)">\s*<p class="line">`)
 	overview := func(fake *fakeAPI, listed ...statusrpc.NodeCondition) (page string, findings []string) {
-		fake.answers["/v1/operator/status"] = conditions.Group(&statusrpc.Snapshot{Conditions: listed}, func(statusrpc.NodeCondition) bool { return true })
+		fake.answers["/v1/operator/status"] = conditions.Group(&statusrpc.Snapshot{Conditions: listed}, func(statusrpc.NodeCondition) bool { return true }, nil)
 		page = get(handler(fake), "/ui/dc1/overview").Body.String()
 		for _, m := range keys.FindAllStringSubmatch(page, -1) {
 			findings = append(findings, m[1])
