@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	// maxFailedChecks is the number of failed checks in a row after which a signer counts as failing.
-	maxFailedChecks = 2
+	// maxFailedChecks is the number of failed checks in a row after which a signer counts as failing. With their backoff, they
+	// take several seconds, so a brief failure replaces nothing.
+	maxFailedChecks = 4
 	// A new signer does not help against causes such as a policy that denies signing. Until one works, the delay between replacements
 	// doubles from minReplaceBackoff to maxReplaceBackoff.
 	minReplaceBackoff, maxReplaceBackoff = time.Minute, 24 * time.Hour
