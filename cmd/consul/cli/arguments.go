@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"slices"
 
 	hcli "github.com/hashicorp/cli"
@@ -51,6 +52,17 @@ func (c *Base) asksForHelp(args []string) bool {
 	})
 	_, err := trial.split(args)
 	return errors.Is(err, flag.ErrHelp)
+}
+
+// IsHelp reports whether an argument is spelled like a request for help.
+func IsHelp(arg string) bool { return slices.Contains([]string{"-h", "-help", "--help"}, arg) }
+
+// checkHelpAsValue rejects parsed flags in which -h became a value. After an empty shell variable, the command would otherwise run.
+func checkHelpAsValue(flags []string) error {
+	if i := slices.IndexFunc(flags, IsHelp); i > 0 {
+		return fmt.Errorf("%[1]s has no value before %[2]s; write %[1]s=%[2]s if that is the value", flags[i-1], flags[i])
+	}
+	return nil
 }
 
 func isBoolean(v flag.Value) bool {

@@ -43,9 +43,10 @@ func TestHelpFlagOnlyCountsAsAFlag(t *testing.T) {
 		{"lock -verbose df -help --help -v -version", `ran "" [df -help --help -v -version]`, 0},
 		{"lock a consul -autocomplete-install", `ran "" [a consul -autocomplete-install]`, 0},
 		{"lock -- df -h", `ran "" [df -h]`, 0},
-		{"kv get a -name -h", `ran "-h" [a]`, 0},
+		{"kv get a -name=-h", `ran "-h" [a]`, 0},
 		{"kv get -- -h", `ran "" [-h]`, 0},
 
+		{"kv get a -name -h", "write -name=-h if that is the value", 1},
 		{"lock -typo a df -h", "unknown flag -typo", 1},
 		{"-name=x lock a df -h", "Invalid flags before the subcommand", 1},
 		{"kv gte -name -h", `unknown command "gte"`, 1},

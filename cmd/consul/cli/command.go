@@ -143,6 +143,9 @@ func (c *Base) split(args []string) (operands []string, err error) {
 			return nil, c.explainFlag(err)
 		}
 		rest := c.Flags.Args()
+		if err := checkHelpAsValue(args[:len(args)-len(rest)]); err != nil {
+			return nil, err
+		}
 		if c.isSpaced(args, rest) {
 			if err := c.Flags.Set(c.Spaced, rest[0]); err != nil {
 				return nil, err

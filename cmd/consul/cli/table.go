@@ -68,7 +68,7 @@ func (t Table) Run(args []string, stdout, stderr io.Writer) int {
 	args = t.withHelpFlag(args)
 	output := &checkedWriter{to: stdout}
 	ui := &hcli.BasicUi{Writer: output, ErrorWriter: stderr}
-	// For completion, the shell calls the program with arguments that are no command line.
+	// For completion, the shell calls the program with arguments that are not a command line.
 	factories, completing := t.factories(ui), os.Getenv("COMP_LINE") != ""
 	if !completing {
 		args = reserveArguments(args, factories)

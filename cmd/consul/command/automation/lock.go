@@ -19,6 +19,9 @@ import (
 // exitChild is the exit status of lock if the child has failed and -child-exit-code is set.
 const exitChild = 2
 
+// The exit statuses of a POSIX shell that could not start a command.
+const shellCannotExecute, shellCannotFind = 126, 127
+
 // lockCommand runs a program while it holds a lock.
 type lockCommand struct {
 	cli.HTTPCommand
@@ -214,6 +217,9 @@ func (c *lockCommand) runChild(ctx context.Context, child []string, lost <-chan 
 	case err := <-ended:
 		if err != nil {
 			c.Failed("Error running handler: %s", err)
+		}
+		if status := cmd.ProcessState.ExitCode(); c.shell && (status == shellCannotExecute || status == shellCannotFind) {
+			c.started = false
 		}
 		c.progress("Child terminated, releasing lock")
 		return err != nil

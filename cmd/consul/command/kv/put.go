@@ -60,7 +60,7 @@ func (c *kvPutCommand) Run(args []string) int {
 		return 1
 	}
 	ambiguous := len(operands) == 2 && !slices.Contains(args, "--")
-	if ambiguous && slices.Contains([]string{"-h", "-help", "--help"}, operands[1]) { // a request for help must not overwrite the key
+	if ambiguous && cli.IsHelp(operands[1]) { // a request for help must not overwrite the key
 		return c.UsageError(fmt.Errorf("%s follows KEY, so nothing was written; put -- before KEY if this is the value", operands[1]))
 	}
 	if c.cas && (c.acquire || c.release) || c.acquire && c.release {
