@@ -28,7 +28,8 @@ type stability struct {
 	required int // 0: as many as in largest
 
 	// A failed instance or sidecar may be deregistered during the wait, which must not count as a recovery.
-	largest  []*wire.CheckServiceNode // the latest read with the most instances
+	largest  []*wire.CheckServiceNode // the latest read with the most instances, without those that were replaced
+	first    []*wire.CheckServiceNode // the first read with any instances
 	hadProxy map[servicehealth.Key]bool
 
 	lastRead  time.Time
@@ -45,11 +46,9 @@ type streak struct {
 
 // observe records a read. It returns why too few instances are stable, or "".
 func (s *stability) observe(h healthReport, now time.Time) (reason string) {
+	s.updateLargest(h.instances)
 	previous, credit := s.streaks, min(now.Sub(s.lastRead), maxReadCredit)
 	s.streaks, s.lastRead = map[servicehealth.Key]streak{}, now
-	if len(h.instances) >= len(s.largest) {
-		s.largest = h.instances
-	}
 	if s.hadProxy == nil {
 		s.hadProxy = map[servicehealth.Key]bool{}
 	}
@@ -99,18 +98,43 @@ func (s *stability) observe(h healthReport, now time.Time) (reason string) {
 	}
 }
 
+// updateLargest forgets an instance that a deployment has replaced: it was in the first read, it passed until it was deregistered, and
+// the service is no smaller than at first.
+func (s *stability) updateLargest(current []*wire.CheckServiceNode) {
+	if len(s.first) == 0 {
+		s.first = current
+	}
+	if len(current) >= len(s.largest) {
+		s.largest = current
+	}
+	if len(current) < len(s.first) {
+		return
+	}
+	original, present := keysOf(s.first), keysOf(current)
+	s.largest = slices.DeleteFunc(slices.Clone(s.largest), func(n *wire.CheckServiceNode) bool {
+		key := servicehealth.KeyOf(n)
+		_, passed := s.streaks[key]
+		return original[key] && passed && !present[key]
+	})
+}
+
 // missing names an instance of the largest read that is not among the current ones.
 func (s *stability) missing(current []*wire.CheckServiceNode) string {
-	present := map[servicehealth.Key]bool{}
-	for _, n := range current {
-		present[servicehealth.KeyOf(n)] = true
-	}
+	present := keysOf(current)
 	for _, n := range s.largest {
 		if !present[servicehealth.KeyOf(n)] {
 			return n.Service.ID + " on " + n.Node.Node
 		}
 	}
 	return "an instance"
+}
+
+func keysOf(instances []*wire.CheckServiceNode) map[servicehealth.Key]bool {
+	keys := map[servicehealth.Key]bool{}
+	for _, n := range instances {
+		keys[servicehealth.KeyOf(n)] = true
+	}
+	return keys
 }
 
 // continues reports whether the instance kept passing between two reads. A check that was written again without a new output has either

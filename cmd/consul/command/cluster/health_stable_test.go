@@ -82,6 +82,36 @@ func TestStability(t *testing.T) {
 	}
 }
 
+// TestDeploymentDuringTheWait starts with one instance, adds a second, and deregisters one of them.
+func TestDeploymentDuringTheWait(t *testing.T) {
+	for name, tt := range map[string]struct {
+		oldStatus string
+		remains   int
+		stable    bool
+	}{
+		"the old one is replaced": {wire.HealthPassing, 1, true},
+		"the old one has failed":  {wire.HealthCritical, 1, false},
+		"the new one exits":       {wire.HealthPassing, 0, false},
+	} {
+		s, reason := &stability{period: time.Second}, ""
+		for read := range 20 {
+			h := steadyReport()
+			switch read {
+			case 0:
+				h.instances = h.instances[:1]
+			case 1:
+				h.instances[0].Checks[0].Status = tt.oldStatus
+			default:
+				h.instances = h.instances[tt.remains : tt.remains+1]
+			}
+			reason = s.observe(h, time.Unix(int64(read), 0))
+		}
+		if (reason == "") != tt.stable {
+			t.Errorf("%s: the reason is %q", name, reason)
+		}
+	}
+}
+
 func TestStalledReadDoesNotCountAsStable(t *testing.T) {
 	s := &stability{period: time.Second}
 	s.observe(steadyReport(), time.Unix(0, 0))
