@@ -52,7 +52,7 @@ func kvReadWithSlash(r *request) (*answer, error) {
 	return kvReadUndecided(r, exact)
 }
 
-// kvReadUndecided answers, without blocking, a read that has found nothing under either name. An empty response gets an index that
+// kvReadUndecided responds, without blocking, to a read that has found nothing under either name. An empty response gets an index that
 // covers both names, so that the client's next request blocks. The names are checked after the read, so the index covers no unseen key.
 func kvReadUndecided(r *request, exact keyLookup) (*answer, error) {
 	defer func(query url.Values) { r.query = query }(r.query)
@@ -96,7 +96,7 @@ type keyLookup struct {
 // slashKeys says which keys the client sees.
 type slashKeys struct {
 	withSlash    bool // any key that begins with a slash
-	trimmed      bool // the requested keys, without their slash
+	trimmed      bool // the requested keys, without their slash; also if it may read only those
 	trimmedIndex uint64
 }
 
@@ -109,11 +109,14 @@ func (l keyLookup) withoutSlash() keyLookup {
 func (l keyLookup) bothNames(r *request) (found slashKeys, err error) {
 	l.opts.MinQueryIndex = 0
 	found.trimmed, found.trimmedIndex, err = l.withoutSlash().run(r.Context(), r)
-	// The client may be denied the list of "/".
-	for _, lookup := range []keyLookup{l, {name: "/", prefix: true, opts: l.opts}} {
-		if ignoreDenial(err) == nil && !found.withSlash {
-			found.withSlash, _, err = lookup.run(r.Context(), r)
-		}
+	if ignoreDenial(err) != nil {
+		return found, err
+	}
+	mayReadTrimmed := err == nil
+	found.withSlash, _, err = l.run(r.Context(), r)
+	found.trimmed = found.trimmed || mayReadTrimmed && err != nil
+	if ignoreDenial(err) == nil && !found.withSlash { // the client may be denied the list of "/"
+		found.withSlash, _, err = keyLookup{name: "/", prefix: true, opts: l.opts}.run(r.Context(), r)
 	}
 	return found, ignoreDenial(err)
 }

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -63,4 +64,15 @@ func TestDeletionBetweenReadsWithSlash(t *testing.T) {
 			t.Errorf("got %d with %v after %v", response.Code, response.Header(), time.Since(began))
 		}
 	})
+}
+
+// TestSlashWithLimitedToken reads a missing key with a token that may read only one of its two names.
+func TestSlashWithLimitedToken(t *testing.T) {
+	c := newStreamCluster(t)
+	for prefix, want := range map[string]int{"app": http.StatusTemporaryRedirect, "/app": http.StatusNotFound, "other": http.StatusForbidden} {
+		c.setRules(`key_prefix "` + prefix + `" { policy = "read" }`)
+		if got := call(c.server, "GET", "/v1/kv//app/x", "", "X-Consul-Token", watcherToken); got.Code != want {
+			t.Errorf("with access to %s: got %d %s, want %d", prefix, got.Code, got.Body, want)
+		}
+	}
 }
