@@ -7,12 +7,15 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/lastgood"
 	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // remoteCache has the last answers of other servers.
 type remoteCache = lastgood.Cache[lookup, remoteResult]
 
-func newRemoteCache() *remoteCache { return &remoteCache{Size: cachedSize, Final: isNotFound} }
+func newRemoteCache() *remoteCache {
+	return &remoteCache{Size: cachedSize, Final: func(err error) bool { return isNotFound(err) || wire.IsDenied(err) }}
+}
 
 // fetchOrRecall returns a new answer or a cached one. fetch sends the request, and blocks.
 func (s *server) fetchOrRecall(key lookup, set *settings, fetch func() (remoteResult, error)) (remoteResult, error) {

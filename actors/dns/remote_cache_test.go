@@ -130,6 +130,23 @@ func TestRemoteCacheNotFound(t *testing.T) {
 	})
 }
 
+// TestDeletedTokenIsNoOutage checks that a cached answer is not served for a query whose token was deleted.
+func TestDeletedTokenIsNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		servers, handler := newFakeServers(t, nil)
+		var codes []int
+		for _, err := range []error{nil, wire.RemoteError("rpc error making call: ACL not found"), errors.New("no known servers")} {
+			servers.respond = func(context.Context) error { return err }
+			w := &replyWriter{}
+			handler.ServeDNS(w, ednsQuery("qw.query.consul.", "A"))
+			codes = append(codes, int(w.raw[3]&0xF))
+		}
+		if !slices.Equal(codes, []int{dns.RcodeSuccess, dns.RcodeServerFailure, dns.RcodeServerFailure}) {
+			t.Errorf("got %v", codes)
+		}
+	})
+}
+
 // TestRemoteCachePanic checks that a panic in a request only makes that query fail.
 func TestRemoteCachePanic(t *testing.T) {
 	servers, handler := newFakeServers(t, nil)

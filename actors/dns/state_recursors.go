@@ -26,11 +26,11 @@ type recursorState struct {
 	lastAnswer  time.Time
 	silent      bool      // it has not answered since then
 	silentSince time.Time // if silent
-	retryAt     time.Time // if silent: when one query asks it first again
+	retryAt     time.Time // if silent: when one query tries it first again
 }
 
 // order returns the recursors in the order in which to ask them. Silent ones come last.
-// If retryAt of one has passed, this query asks it in its normal place.
+// If retryAt of one has passed, this query tries it in its normal place.
 func (s recursorHealth) order(addrs []string, now time.Time) []string {
 	var first, last []string
 	retried := false
