@@ -76,6 +76,11 @@ func (f *File) Write(lines []byte) (written int, failed error) {
 	if f.f == nil {
 		return 0, os.ErrClosed
 	}
+	if platform.IsDeleted(f.f) { // nobody could read the lines
+		if err := f.reopen(); err != nil {
+			return 0, err
+		}
+	}
 	for written < len(lines) {
 		part := f.fitting(lines[written:])
 		if f.due(len(part)) {
@@ -133,6 +138,10 @@ func (f *File) Reopen() error {
 	if f.f == nil {
 		return nil
 	}
+	return f.reopen()
+}
+
+func (f *File) reopen() error {
 	current, err := f.f.Stat()
 	if err != nil {
 		return fmt.Errorf("log file: %w", err)

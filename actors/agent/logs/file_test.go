@@ -280,6 +280,31 @@ func TestReopen(t *testing.T) {
 	}
 }
 
+func TestWriteToDeletedFile(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "audit.json")
+	f, err := OpenFile(FileOptions{Path: path})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	if n, err := f.Write([]byte("lost\n")); n != 0 || err == nil {
+		t.Errorf("without a directory, Write returns %d, %v", n, err)
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Write([]byte("kept\n")); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(path); err != nil || string(got) != "kept\n" {
+		t.Errorf("the new file has %q, %v", got, err)
+	}
+}
+
 // TestRotationWithinAWrite checks that several lines in one write are rotated as single lines are.
 func TestRotationWithinAWrite(t *testing.T) {
 	dir := t.TempDir()

@@ -65,6 +65,16 @@ func OpenLog(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o640)
 }
 
+// IsDeleted reports whether an open file is known to have no name in any directory.
+func IsDeleted(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return ok && stat.Nlink == 0
+}
+
 // Monotonic returns the time of the monotonic clock of the system, as systemd has it.
 func Monotonic() time.Duration {
 	var now unix.Timespec

@@ -81,6 +81,13 @@ func Lock(f *os.File) error {
 	return err
 }
 
+// IsDeleted reports whether an open file is known to have no name in any directory.
+func IsDeleted(f *os.File) bool {
+	var info windows.ByHandleFileInformation
+	err := windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info)
+	return err == nil && info.NumberOfLinks == 0
+}
+
 // OpenLog opens a file for appending, and creates it if it does not exist. The open file can be
 // renamed, unlike one of os.OpenFile.
 func OpenLog(path string) (*os.File, error) {
