@@ -69,7 +69,7 @@ func (r *root) loadConfiguration(ctx actor.Context, msg *messages.Reload) {
 
 func (r *root) reconfigure(ctx actor.Context, msg *configurationLoaded) {
 	if msg.err != nil {
-		r.log.Error("cannot reload the configuration; keeping the current one", zap.Error(msg.err))
+		r.log.Error("cannot reload the configuration; keeping the current one", zap.Error(msg.err), logfield.Cause(string(condition.ReloadRejected)))
 		r.setReloadConditions(statusrpc.Condition{Cause: condition.ReloadRejected})
 		msg.request.Settle(msg.report, msg.err)
 		return

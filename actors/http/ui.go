@@ -4,7 +4,10 @@ import (
 	"errors"
 	"io/fs"
 	"net/http"
+	"os"
 	"strings"
+
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/http/ui"
 )
@@ -17,6 +20,9 @@ func (a *api) uiRoutes() []route {
 	}
 	var h http.Handler
 	if cfg.Dir != "" {
+		if _, err := os.Stat(cfg.Dir); err != nil {
+			a.log.Error("cannot serve the web interface; check ui_config.dir", zap.Error(err))
+		}
 		h = http.StripPrefix(strings.TrimSuffix(cfg.Path, "/"), http.FileServer(ownFiles{http.Dir(cfg.Dir)}))
 	} else {
 		h = ui.New(ui.Config{

@@ -11,6 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -41,6 +44,19 @@ func TestUI(t *testing.T) {
 	// Who may not write may log in nevertheless, and gets a page that says why a change is refused.
 	if got := call(a, "POST", "/consul/ui/~/logout", ""); got.Code != http.StatusSeeOther {
 		t.Errorf("logging out: %d %s", got.Code, got.Body)
+	}
+}
+
+func TestMissingUIDirectoryIsLogged(t *testing.T) {
+	dir := t.TempDir()
+	for dir, want := range map[string]int{dir: 0, filepath.Join(dir, "typo"): 1} {
+		s := newTestAgent(t)
+		core, lines := observer.New(zap.ErrorLevel)
+		s.cfg.Logger, s.cfg.UI = zap.New(core), messages.UIConfig{Path: "/ui/", Dir: dir}
+		s.api(t)
+		if got := lines.FilterMessageSnippet("ui_config.dir").Len(); got != want {
+			t.Errorf("%s: %d error lines, want %d", dir, got, want)
+		}
 	}
 }
 

@@ -86,7 +86,7 @@ func (l queryLog) Error(msg string, args ...any) {
 	write := l.Logger.Error
 	for _, arg := range args {
 		if backoff, ok := arg.(time.Duration); ok && backoff < lastingBackoff {
-			write = l.Logger.Warn
+			write = l.Warn
 		}
 	}
 	args = append(slices.Clip(args), "setting", l.run.setting())

@@ -41,7 +41,7 @@ func groupErrors(all []statusrpc.NodeErrors, visible func(statusrpc.NodeConditio
 			continue
 		}
 		if !readsLog(e.Node) {
-			e.Message = "the message needs agent:read on this node"
+			e.Message = "hidden: the token lacks agent:read on this node"
 		}
 		p.Entries = append(p.Entries, statusrpc.Entry{
 			Node: e.Node, Subject: e.Actor, Detail: e.Message, Since: e.Since.UTC(), Last: e.Last.UTC(), Count: e.Count,

@@ -46,7 +46,7 @@ func (r *Refusals) Delayed(limit string, caller fmt.Stringer) {
 }
 
 func (r *Refusals) report(cause statusrpc.Cause, text, limit string, caller fmt.Stringer) {
-	logged := r.write(string(cause)+limit, limit, text, zap.Stringer("caller", caller))
+	logged := r.write(zap.WarnLevel, string(cause)+limit, limit, text, zap.Stringer("caller", caller))
 	if logged {
 		r.conditions.Observe(statusrpc.Condition{Cause: cause, Subject: limit, Detail: "caller: " + caller.String()}, 2*every)
 	}

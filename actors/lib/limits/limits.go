@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/throttle"
@@ -49,16 +50,21 @@ func (r *Refusals) Refused(limit, text string, fields ...zap.Field) {
 
 // Log is Refused for a refusal that has already been counted.
 func (r *Refusals) Log(limit, text string, fields ...zap.Field) {
-	r.write(limit, limit, text, fields...)
+	r.write(zap.WarnLevel, limit, limit, text, fields...)
 }
 
 // Warn is Log for a rejection that no limit has caused. Clients must not be able to invent keys.
 func (r *Refusals) Warn(key, text string, fields ...zap.Field) {
-	r.write(key, "", text, fields...)
+	r.write(zap.WarnLevel, key, "", text, fields...)
+}
+
+// Error is Warn for a rejection whose cause an operator must repair.
+func (r *Refusals) Error(key, text string, fields ...zap.Field) {
+	r.write(zap.ErrorLevel, key, "", text, fields...)
 }
 
 // write logs a line, unless it has recently logged one with the same key. It reports whether it did.
-func (r *Refusals) write(key, limit, text string, fields ...zap.Field) bool {
+func (r *Refusals) write(level zapcore.Level, key, limit, text string, fields ...zap.Field) bool {
 	if r == nil {
 		return false
 	}
@@ -72,6 +78,6 @@ func (r *Refusals) write(key, limit, text string, fields ...zap.Field) bool {
 	if limit != "" {
 		fields = append(fields, zap.String("limit", limit))
 	}
-	r.log.Warn(text, fields...)
+	r.log.Log(level, text, fields...)
 	return true
 }

@@ -67,7 +67,11 @@ func logFailedLogin(a dispatch.Access, step, method string, err error) {
 	if unbound, ok := errors.AsType[*endpoint.UnboundError](err); ok {
 		reason = unbound.Reason()
 	}
-	a.Agent().Refusals.Warn("login "+step+" "+identity.Fold(method), "login failed",
+	write := a.Agent().Refusals.Warn
+	if errors.Is(err, errIssuerKeys) { // no user can log in, whatever the token
+		write, step = a.Agent().Refusals.Error, "keys"
+	}
+	write("login "+step+" "+identity.Fold(method), "login failed",
 		zap.String("auth_method", cmp.Or(method, "unknown")), zap.String("reason", fmt.Sprintf("%.500s", reason)))
 }
 

@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -96,6 +97,8 @@ func FetchJWKS(ctx context.Context, url, ca string) ([]byte, error) {
 	return text, err
 }
 
+var errIssuerKeys = errors.New("error reading the issuer's keys")
+
 // keysOf returns the keys of an issuer, not older than maxAge.
 func (i *issuers) keysOf(ctx context.Context, from issuerURL, maxAge time.Duration) (issuerKeys, error) {
 	i.mu.Lock()
@@ -117,7 +120,7 @@ func (i *issuers) keysOf(ctx context.Context, from issuerURL, maxAge time.Durati
 		return issuerKeys{}, context.Cause(ctx)
 	}
 	if q.err != nil {
-		return issuerKeys{}, fmt.Errorf("error reading the issuer's keys: %w", q.err)
+		return issuerKeys{}, fmt.Errorf("%w: %w", errIssuerKeys, q.err)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()

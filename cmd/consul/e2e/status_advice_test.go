@@ -35,7 +35,7 @@ func TestStatusOfRejectedReload(t *testing.T) {
 	agenttest.Check(t, err)
 	token, _, err := server.Manager().ACL().TokenCreate(&api.ACLToken{Policies: []*api.ACLLink{{ID: policy.ID}}}, nil)
 	agenttest.Check(t, err)
-	if out, _, _ := server.Consul("status", "-token", token.SecretID); strings.Contains(out, "web.hcl") || !strings.Contains(out, "needs agent:read") {
+	if out, _, _ := server.Consul("status", "-token", token.SecretID); strings.Contains(out, "web.hcl") || !strings.Contains(out, "lacks agent:read") {
 		t.Errorf("without agent:read:\n%s", out)
 	}
 
