@@ -75,7 +75,7 @@ func TestEnvoyReadsCAAnywhere(t *testing.T) {
 	server := ca.Server()
 	pair, err := tls.LoadX509KeyPair(server.Cert, server.Key)
 	agenttest.Check(t, err)
-	shm, err := os.MkdirTemp("/dev/shm", "ca")
+	shm, err := os.MkdirTemp("/dev/shm", "ca") //nolint:usetesting // The file system is what is tested.
 	agenttest.Check(t, err)
 	defer os.RemoveAll(shm)
 	agenttest.Check(t, os.WriteFile(shm+"/ca.pem", ca.PEM, 0o600))

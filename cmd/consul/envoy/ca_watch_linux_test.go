@@ -45,7 +45,7 @@ func TestCAFileLocations(t *testing.T) {
 		}
 	}
 	pem, dir := catest.New(t, "ca").PEM, t.TempDir()
-	shm, err := os.MkdirTemp("/dev/shm", "ca")
+	shm, err := os.MkdirTemp("/dev/shm", "ca") //nolint:usetesting // The file system is what is tested.
 	if err != nil {
 		t.Skipf("needs /dev/shm: %v", err)
 	}
