@@ -42,6 +42,7 @@ func AwaitsReturn(self messages.Member, members []messages.Member, peers []messa
 // be a quorum of the new peer set. A change that keeps the voters cannot do that harm.
 //
 // force is for a server that exits in any case. It also allows a change that lowers the quorum, which the others could otherwise miss.
+// None of them has to respond, because one with a hung disk stores the entry later.
 func Allows(peers []messages.RaftServer, changed messages.RaftServer, force bool, responds func(id string) bool) (next messages.Quorum, ok bool) {
 	isChanged := func(p messages.RaftServer) bool { return p.ID == changed.ID }
 	voted := slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && isChanged(p) })
