@@ -35,6 +35,9 @@ func startQuietPool(t *testing.T, at []*memTransport, servers int) (all []*agent
 		time.Sleep(70 * time.Millisecond) // so that the agents do not probe in step
 	}
 	time.Sleep(3 * time.Second)
+	for _, on := range at { // an agent that happens to receive no probe for five seconds also opens a stream (see absence)
+		on.receive(encodePing(0, ""), at[0].addr())
+	}
 	return all, dials
 }
 
