@@ -41,7 +41,7 @@ func TestHostileInput(t *testing.T) {
 		{name: "server_enormous", addr: a.ServerAddr, send: "\x00" + enormous, log: `\[WARN\] consul\.rpc: closed a connection: cannot read the request`},
 		{name: "server_nested", addr: a.ServerAddr, send: "\x00" + nested},
 		{name: "server_multiplexed", addr: a.ServerAddr, send: "\x04" + enormous + nested, log: `\[WARN\] consul\.rpc: closed a multiplexed connection`},
-		{name: "server_raft", addr: a.ServerAddr, send: "\x01\xdf" + enormous, log: `\[ERR\] raft\.transport: failed to decode incoming command .*unknown rpc type 223`},
+		{name: "server_raft", addr: a.ServerAddr, send: "\x01\xdf" + enormous, log: `\[WARN\] raft\.transport: failed to decode incoming command .*unknown rpc type 223`},
 		{name: "server_tls", addr: a.ServerAddr, send: "\x03\x16\x03\x01", log: `\[WARN\] consul\.rpc: closed a TLS connection`},
 		{name: "http_garbage", addr: a.HTTPAddr, send: "\x00\x01\x02\r\n\r\n", answer: `HTTP/1\.1 400 `},
 		{name: "http_header", addr: a.HTTPAddr, send: "GET /" + strings.Repeat("a", 5<<18) + " HTTP/1.1\r\n\r\n", answer: `HTTP/1\.1 431 `},
@@ -52,10 +52,10 @@ func TestHostileInput(t *testing.T) {
 		{name: "dns_counts", addr: a.DNSAddr, udp: true, send: "\x12\x34\x01\x00" + strings.Repeat("\xff", 8), answer: `\x12\x34[\x80-\xff]\x01`},
 		{name: "dns_loop", addr: a.DNSAddr, udp: true, send: "\x12\x34\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\xc0\x0c\x00\x01\x00\x01", answer: `\x12\x34[\x80-\xff]\x01`},
 		{name: "dns_tcp", addr: a.DNSAddr, send: "\xff\xff" + strings.Repeat("\xa5", 100)},
-		{name: "gossip_garbage", addr: a.LANAddr, send: strings.Repeat("\xa5", 100), log: `\[ERR\] memberlist: Received invalid msgType \(165\)`},
-		{name: "gossip_state", addr: a.LANAddr, send: "\x06" + enormous, log: `\[ERR\] memberlist: .*message is too large: the limit is \d+ bytes from=`},
-		{name: "gossip_packet", addr: a.LANAddr, udp: true, send: strings.Repeat("\xa5", 100), log: `\[ERR\] memberlist: msg type \(165\) not supported`},
-		{name: "gossip_wan", addr: a.WANAddr, send: strings.Repeat("\xa6", 100), log: `\[ERR\] memberlist: Received invalid msgType \(166\)`},
+		{name: "gossip_garbage", addr: a.LANAddr, send: strings.Repeat("\xa5", 100), log: `\[WARN\] memberlist: Received invalid msgType \(165\)`},
+		{name: "gossip_state", addr: a.LANAddr, send: "\x06" + enormous, log: `\[WARN\] memberlist: .*message is too large: the limit is \d+ bytes from=`},
+		{name: "gossip_packet", addr: a.LANAddr, udp: true, send: strings.Repeat("\xa5", 100), log: `\[WARN\] memberlist: msg type \(165\) not supported`},
+		{name: "gossip_wan", addr: a.WANAddr, send: strings.Repeat("\xa6", 100), log: `\[WARN\] memberlist: Received invalid msgType \(166\)`},
 	}
 	for i, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 
-// TestStatusOfRejectedReload also checks who may read the error's text.
+// TestStatusOfRejectedReload repairs the file with a watch that fails, and checks who may read that error's text.
 func TestStatusOfRejectedReload(t *testing.T) {
 	t.Parallel()
 	const management = "6b1f4a52-0c3e-4f7a-9d18-2e5c7a90b3d4"
@@ -29,19 +29,19 @@ func TestStatusOfRejectedReload(t *testing.T) {
 	if _, _, code := client.Consul("reload"); code == 0 {
 		t.Fatal("the reload has succeeded")
 	}
-	awaitStatusText(t, server, 1, "[reload-rejected]", "[errors-logged]", client.Name+", agent: cannot reload", "web.hcl", "once")
+	awaitStatusText(t, server, 1, "[reload-rejected]")
+
+	agenttest.Check(t, os.WriteFile(file, []byte(`watches = [{ type = "key", key = "port", args = ["/no/such/handler"] }]`), 0o600))
+	client.Consul("reload")
+	awaitStatusText(t, server, 0, "[errors-logged]", client.Name+", handler: watch handler failed", "/no/such/handler", "once")
 
 	policy, _, err := server.Manager().ACL().PolicyCreate(&api.ACLPolicy{Name: "status", Rules: `operator = "read", node_prefix "" { policy = "read" }`}, nil)
 	agenttest.Check(t, err)
 	token, _, err := server.Manager().ACL().TokenCreate(&api.ACLToken{Policies: []*api.ACLLink{{ID: policy.ID}}}, nil)
 	agenttest.Check(t, err)
-	if out, _, _ := server.Consul("status", "-token", token.SecretID); strings.Contains(out, "web.hcl") || !strings.Contains(out, "lacks agent:read") {
+	if out, _, _ := server.Consul("status", "-token", token.SecretID); strings.Contains(out, "/no/such/handler") || !strings.Contains(out, "lacks agent:read") {
 		t.Errorf("without agent:read:\n%s", out)
 	}
-
-	agenttest.Check(t, os.WriteFile(file, nil, 0o600))
-	client.Consul("reload")
-	awaitStatusText(t, server, 0, "[errors-logged]")
 }
 
 func TestStatusOfRejectedBootstrapEntry(t *testing.T) {
