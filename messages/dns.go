@@ -29,6 +29,8 @@ type DNSConfig struct {
 	ARecordWeights bool `config:"a_record_weights"`      // order A and AAAA records by the instances' weights
 	LocalityAware  bool `config:"locality_aware_lookup"` // prefer the instances that are closest to this agent
 
+	DisableGossipHealth bool `config:"disable_gossip_health"` // without a leader, return the catalog's instances whatever gossip says
+
 	Recursors []string `config:"/recursors"` // host:port
 }
 

@@ -269,7 +269,7 @@ const (
 // MembersChanged reports a change in a pool. The new PoolView is published first.
 //
 // From:  gossip
-// To:    raft, leader, autopilot, router
+// To:    raft, leader, autopilot, router, status, dns
 // Reply: none
 type MembersChanged struct {
 	Pool    Pool

@@ -1,6 +1,9 @@
 package messages
 
-import "net/netip"
+import (
+	"net/netip"
+	"time"
+)
 
 // Routes lists the servers that can answer requests, by datacenter. A new version is
 // published whenever a server joins, leaves or changes its address.
@@ -44,4 +47,15 @@ type FindServer struct {
 	Asked[int]
 	Among       []Server // all in one datacenter
 	NeedsLeader bool     // the server must also know a leader
+}
+
+// LeaderChecked reports whether this agent reaches a server that has a working leader. It is sent after each check that finds none,
+// and after the first one that finds one.
+//
+// From:  router
+// To:    dns
+// Reply: none
+type LeaderChecked struct {
+	Found bool
+	Began time.Time // of the check
 }

@@ -416,7 +416,7 @@ func (b *builder) catalog() actor.Producer {
 func (b *builder) access(name string) dispatch.Access { return b.invoker.As(acl.Agent(name)) }
 
 func (b *builder) router() actor.Producer {
-	return router.New(router.Config{
+	cfg := router.Config{
 		Secure:       b.cfg.Secure != nil,
 		Logger:       b.logger(router.Name),
 		Datacenter:   b.cfg.Node.Datacenter,
@@ -432,7 +432,13 @@ func (b *builder) router() actor.Producer {
 		InUse:        func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
 		WANPool:      b.address(wanName),
 		LANPool:      b.address(lanName),
-	})
+		DNS:          b.address(dns.Name),
+	}
+	if b.cfg.Server {
+		began := time.Now()
+		cfg.HasLeader = func() bool { return dns.HearsLeader(b.raft.Load(), began, time.Now()) }
+	}
+	return router.New(cfg)
 }
 
 func (b *builder) leader() actor.Producer {

@@ -40,6 +40,8 @@ func (z *zone) preparedQuery(q *query, l lookup) *response {
 	for i := range found.Nodes {
 		instances[i] = &found.Nodes[i]
 	}
+	rule := healthRule{onlyPassing: found.OnlyPassing, ignoresFailure: slices.Contains(found.IgnoreCheckIDs, wire.SerfCheckID)}
+	instances = z.omitFailed(q, instances, rule)
 	r := z.records(q, instances, nil, queryTTL(q, found))
 	r.ranked = true
 	return forOneClient(r)

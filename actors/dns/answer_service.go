@@ -19,6 +19,7 @@ func (z *zone) service(q *query, l lookup) *response {
 	if l.port != "" {
 		instances = atPort(instances, l.port)
 	}
+	instances = z.omitFailed(q, instances, healthRule{onlyPassing: q.set.OnlyPassing})
 	switch {
 	case len(instances) == 0 && z.isServiceSuffix(q, l):
 		return z.noData(q)
@@ -35,6 +36,18 @@ func (z *zone) service(q *query, l lookup) *response {
 		weights = instanceWeights(q, instances)
 	}
 	return z.records(q, instances, weights, q.set.serviceTTL(l.name))
+}
+
+// omitFailed removes this datacenter's instances that gossip reports as failed during an outage, unless the response would then be empty.
+func (z *zone) omitFailed(q *query, instances []*wire.CheckServiceNode, rule healthRule) []*wire.CheckServiceNode {
+	if len(q.set.reports) == 0 || q.datacenter != z.datacenter {
+		return instances
+	}
+	rest := q.set.reports.filter(instances, rule)
+	if !slices.ContainsFunc(rest, func(inst *wire.CheckServiceNode) bool { return canAnswer(q, inst) }) {
+		return instances
+	}
+	return rest
 }
 
 // portIndex returns the index of a named port in the service's Ports, or -1. A port without a number does not count.

@@ -17,7 +17,7 @@ import (
 // Config is what the listener needs from the rest of the agent.
 type Config struct {
 	Logger     *zap.Logger        // required
-	Conditions condition.Reporter // for rejected clients; optional
+	Conditions condition.Reporter // optional
 
 	// Addrs are the addresses to listen at, over UDP and TCP: ip:port. Empty: the
 	// listener does not listen.
@@ -47,7 +47,7 @@ type Config struct {
 	// without it, the age is always 0.
 	Age func() time.Duration
 
-	// LAN has the servers to name in NS records while the catalog has none. Optional.
+	// LAN has the members' health during an outage, and the servers to name in NS records while the catalog has none. Optional.
 	LAN *messages.Published[messages.PoolView]
 
 	// Remote looks up names at servers of other datacenters. nil: there are no other

@@ -6,8 +6,11 @@
 //	                                         ├─▶ zone ──read──▶ the view of the catalog
 //	                                         └─▶ recursors, for names outside of the zone
 //	supervisor ──Reconfigure──▶ dns ◀──Drain── leave
+//	router ──LeaderChecked──▶   ◀──MembersChanged── gossip
 //
-// The actor only opens the sockets, closes them, and drains them when the agent leaves.
+// The actor opens the sockets, closes them, and drains them when the agent leaves. While
+// there is no leader, it also publishes what gossip knows about the nodes' health, and
+// service lookups omit the instances that have failed (outage.go, state_outage.go).
 // Queries never pass through its mailbox. Each query that has no packed answer runs on
 // its own goroutine (bridge.go) and reads the state that the last write has published. An
 // election or a lost leader therefore stops no answer. A server that has not restored its
@@ -42,6 +45,7 @@ package dns
 import (
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -69,6 +73,8 @@ type persistentState struct {
 	settings messages.Published[settings]
 	bound    []netip.AddrPort // where the actor listens, to bind the same ports again after a restart
 	leaving  bool             // a drain has begun; the actor does not listen again after a restart
+	outage   outage
+	omitting bool // the log has announced that instances are omitted
 }
 
 // dnsActor owns the sockets. All fields belong to the mailbox.
@@ -79,6 +85,10 @@ type dnsActor struct {
 
 	server *server // nil while not listening
 	retry  listener.Retry
+
+	outageTimer *time.Timer // nil unless an outageTick will arrive
+	pinging     bool        // a failuresPinged will arrive
+	counted     countedFor
 }
 
 var _ actor.Actor = (*dnsActor)(nil)
@@ -96,11 +106,24 @@ type (
 // Receive implements actor.Actor.
 func (a *dnsActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
-	case *actor.Started, *retryListen:
+	case *actor.Started:
+		a.listen(ctx)
+		a.updateOutage(ctx)
+		a.reportOmitted()
+	case *retryListen:
 		a.listen(ctx)
 	case *messages.Reconfigure:
-		a.persistent.settings.Publish(newSettings(msg.DNS))
+		a.reconfigure(ctx, msg.DNS)
 		a.warnIfOpenResolver()
+	case *messages.LeaderChecked:
+		a.persistent.outage.leaderChecked(msg)
+		a.updateOutage(ctx)
+	case *messages.MembersChanged:
+		a.updateOutage(ctx)
+	case *outageTick:
+		a.outageTick(ctx, msg)
+	case *failuresPinged:
+		a.failuresPinged(ctx, msg)
 	case *messages.Drain:
 		a.drain(ctx, msg)
 	case *serveEnded:
@@ -166,6 +189,9 @@ func (a *dnsActor) serveEnded(msg *serveEnded) {
 // close closes the sockets and all connections.
 func (a *dnsActor) close() {
 	a.retry.Stop()
+	if a.outageTimer != nil {
+		a.outageTimer.Stop()
+	}
 	if a.server != nil {
 		if a.cfg.Responder != nil {
 			a.cfg.Responder.Publish(nil)

@@ -27,6 +27,7 @@ type settings struct {
 	exact       map[string]uint32 // TTL by service name, in lower case
 	globs       []glob            // the longest prefix first
 	neverTooOld bool              // the state is used whatever its age
+	reports     reports           // empty unless there is an outage
 }
 
 // glob is the TTL of all services whose names start with prefix.

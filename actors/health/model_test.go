@@ -17,7 +17,9 @@ var modelSeeds = flag.Int("model-seeds", 20, "the number of histories that TestD
 
 const (
 	modelSteps = 60
-	firstSeed  = 34 // its history restores a service token while the agent token is revoked
+	// outageSteps follow the first modelSteps, and include the events of outageEvent.
+	outageSteps = 60
+	firstSeed   = 34 // its history restores a service token while the agent token is revoked
 )
 
 // level is a health status. Higher is worse.
@@ -37,6 +39,7 @@ func (l level) String() string {
 type modelNode struct {
 	name                   string // also its zone
 	down, blocked, revoked bool   // blocked: no RPC; revoked: the agent token
+	isolated               bool   // it runs, but reaches no other agent
 	instances              []*modelInstance
 }
 
@@ -80,8 +83,8 @@ func (i *modelInstance) probed(r level) {
 func (i *modelInstance) started() { i.status, i.streak = i.last, modelSteps }
 
 // sync applies the writes that the working tokens allow.
-func (i *modelInstance) sync() {
-	online := !i.node.down && !i.node.blocked
+func (i *modelInstance) sync(outage bool) {
+	online := !outage && !i.node.down && !i.node.blocked && !i.node.isolated
 	owner, agent := online && !i.revoked, online && !i.node.revoked
 	switch {
 	case i.skipped && agent:
@@ -99,7 +102,7 @@ func (i *modelInstance) sync() {
 
 // health is what clients must see: never better than what the agent knows, whatever is wrong with the agent.
 func (i *modelInstance) health() level {
-	if i.node.down || i.skipped || i.inCatalog == nil || i.inCatalog.maintenance || i.atAgent.maintenance {
+	if i.node.down || i.node.isolated || i.skipped || i.inCatalog == nil || i.inCatalog.maintenance || i.atAgent.maintenance {
 		return dead
 	}
 	return max(i.status, i.written)
@@ -125,7 +128,8 @@ func wantNearby(near, all []*modelInstance) []string {
 }
 
 // TestDiscoveryModel compares DNS and ?passing with the model after each event of generated histories. In between, every catalog
-// write must keep each instance between its health before and after the event, so even a brief gap or revival fails the test.
+// write must keep each instance between its health before and after the event, so even a brief gap or revival fails the test. A
+// client agent's DNS is sampled every second, also while it has no leader; see dnsObserver.
 func TestDiscoveryModel(t *testing.T) {
 	tier.Long(t)
 	for n := range *modelSeeds {
@@ -135,9 +139,12 @@ func TestDiscoveryModel(t *testing.T) {
 				random := rand.New(rand.NewPCG(uint64(seed), 0))
 				w := newWorld(t, random)
 				i := w.instances[0]
-				for len(w.history) < modelSteps {
+				for len(w.history) < modelSteps+outageSteps {
 					if random.IntN(3) == 0 { // faults combine more often if events stay with one instance
 						i = w.instances[random.IntN(len(w.instances))]
+					}
+					if len(w.history) >= modelSteps && random.IntN(3) == 0 {
+						w.step(func() string { return w.outageEvent(random, i.node) })
 					}
 					w.step(func() string { return w.randomEvent(random, i) })
 					for !i.node.down && !i.skipped && (i.status != i.last || i.status == dead) && random.IntN(3) > 0 { // explore the thresholds
@@ -190,7 +197,7 @@ func (w *world) restartEvent(random *rand.Rand, i *modelInstance) (event string)
 	w.stopAgent(i.node)
 	switch n := random.IntN(5); {
 	case n == 0 && !i.node.down:
-		i.node.down = true
+		w.locked(func() { i.node.down = true })
 		w.gossip(i.node, func(m *messages.Member) { m.Status = messages.MemberFailed })
 		return "crash"
 	case n == 1:

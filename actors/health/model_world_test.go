@@ -50,7 +50,9 @@ type world struct {
 	lan         messages.Published[messages.PoolView]
 	dns, nearby messages.Published[messages.DNSResponder]
 	raft        ask.Address
+	observer    *dnsObserver
 	history     []string
+	stored      map[*modelInstance]level // the health in the catalog, which an outage freezes
 
 	mu     sync.Mutex // also guards the model's faults
 	leader ask.Address
@@ -73,7 +75,7 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 		}
 		return true
 	}).Address(w.sys)
-	w.rights = map[string]acl.Rights{}
+	w.rights, w.stored = map[string]acl.Rights{}, map[*modelInstance]level{}
 	w.lan.Publish(&messages.PoolView{})
 	for _, responder := range []*messages.Published[messages.DNSResponder]{&w.dns, &w.nearby} {
 		actortest.Spawn(t, w.sys, dns.New(dns.Config{
@@ -83,6 +85,7 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 		}), dns.Name)
 	}
 	nodes := []*modelNode{w.addNode("a", random), w.addNode("b", random)}
+	w.startObserver()
 	w.step(func() string {
 		w.startLeader()
 		for _, n := range nodes {
@@ -104,6 +107,7 @@ func (w *world) addNode(name string, random *rand.Rand) *modelNode {
 			node: n, id: name + "-" + kind, port: len(w.instances) + 1, inFile: kind == "file", ttl: kind == "ttl",
 			passAfter: 1 + random.IntN(3), failAfter: 1 + random.IntN(3), atAgent: modelEntry{tag: "primary", weight: 2 + random.IntN(9)},
 		}
+		w.stored[i] = dead
 		i.warnAfter = 1 + random.IntN(i.failAfter)
 		n.instances, w.instances, w.results[i.id] = append(n.instances, i), append(w.instances, i), make(chan level, 1)
 	}
@@ -157,7 +161,7 @@ func (w *world) gossip(n *modelNode, change func(*messages.Member)) {
 	members := slices.Clone(w.lan.Load().Members)
 	at := slices.IndexFunc(members, func(m messages.Member) bool { return m.Name == n.name })
 	if at < 0 {
-		at, members = len(members), append(members, messages.Member{Name: n.name, Addr: netip.MustParseAddr("192.0.2.1"), Tags: map[string]string{"dc": "dc1"}})
+		at, members = len(members), append(members, messages.Member{Name: n.name, Addr: netip.MustParseAddr("192.0.2.1"), Tags: map[string]string{"dc": "dc1", "id": n.id()}})
 	}
 	members[at].Tags = maps.Clone(members[at].Tags)
 	change(&members[at])
@@ -183,7 +187,7 @@ func (w *world) startLeader() {
 
 func (w *world) replaceLeader() {
 	w.locked(func() { w.outage = true })
-	time.Sleep(settleTime)
+	w.pass(settleTime)
 	w.locked(func() { w.outage = false })
 	w.startLeader()
 }
@@ -199,7 +203,7 @@ func (w *world) startAgent(n *modelNode) {
 	a, view := w.agents[n], new(messages.Published[messages.LocalView])
 	cfg := local.Config{
 		Logger: zap.NewNop(), DataDir: a.dir, View: view, LAN: a.lan, Restarted: local.HasRun(a.dir),
-		Node: &wire.Node{Node: n.name, Address: "192.0.2.1", Datacenter: "dc1", Locality: &wire.Locality{Region: "r", Zone: n.name}},
+		Node: &wire.Node{ID: n.id(), Node: n.name, Address: "192.0.2.1", Datacenter: "dc1", Locality: &wire.Locality{Region: "r", Zone: n.name}},
 		Read: w.read(n), Register: w.register(n, &endpoint.Register), Report: w.register(n, &endpoint.ReportCheck), Deregister: w.deregister(n),
 	}
 	if file := n.instances[0]; file.skipped {
@@ -207,7 +211,7 @@ func (w *world) startAgent(n *modelNode) {
 	} else {
 		cfg.Services = append(cfg.Services, file.definition())
 	}
-	n.down = false
+	w.locked(func() { n.down, n.isolated = false, false })
 	w.gossip(n, func(m *messages.Member) {
 		if m.Status = messages.MemberAlive; cfg.Restarted {
 			m.Tags[healthtag.Name] = healthtag.Starting
@@ -289,7 +293,7 @@ func (w *world) damage(n *modelNode, dir string) string {
 func (w *world) env(n *modelNode, token string) (*endpoint.Env, error) {
 	env := &endpoint.Env{View: w.store.View(), Now: time.Now(), Rights: acl.Everything}
 	switch {
-	case w.outage || n != nil && n.blocked:
+	case w.outage || n != nil && (n.blocked || n.isolated):
 		return nil, wire.ErrNoServers
 	case n == nil:
 		return env, nil
@@ -393,27 +397,31 @@ func (w *world) lookup(responder *messages.DNSResponder, name string) (all []str
 func (w *world) step(event func() string) {
 	before := map[*modelInstance]level{}
 	for _, i := range w.instances {
-		before[i] = i.health()
+		before[i] = w.stored[i]
 	}
 	w.locked(func() { w.seen = map[*modelInstance][]level{} })
 	w.history = append(w.history, event())
-	time.Sleep(settleTime)
-	synctest.Wait()
+	w.pass(settleTime)
 	var settled uint64
 	w.locked(func() { settled = w.index })
-	time.Sleep(settleTime / 4)
-	synctest.Wait()
+	w.pass(settleTime / 4)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, i := range w.instances {
 		if len(w.results[i.id]) > 0 {
 			w.must(fmt.Errorf("the check of %s does not run", i.id))
 		}
-		i.sync()
-		from, to := before[i], i.health()
+		if i.sync(w.outage); !w.outage {
+			w.stored[i] = i.health()
+		}
+		from, to := before[i], w.stored[i]
 		if slices.ContainsFunc(w.seen[i], func(l level) bool { return l < min(from, to) || l > max(from, to) }) {
 			w.must(fmt.Errorf("%s was %v on its way from %v to %v", i.id, w.seen[i], from, to))
 		}
+	}
+	w.checkObserver()
+	if w.outage {
+		return
 	}
 	compare := func(what string, got, want []string) {
 		if slices.Sort(got); !slices.Equal(got, want) {

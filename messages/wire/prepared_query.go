@@ -189,6 +189,9 @@ type PreparedQueryExecuteResponse struct {
 	Failovers  int    // number of other datacenters or peers that were asked
 	// Unanswered has the targets of the failover that gave no answer, in their order. Consul does not have it.
 	Unanswered []UnansweredTarget `json:",omitempty"`
+	// The query's health rules, which DNS needs during an outage. Consul does not send them.
+	OnlyPassing    bool     `codec:",omitempty" json:"-"`
+	IgnoreCheckIDs []string `codec:",omitempty" json:"-"`
 	QueryMeta
 }
 

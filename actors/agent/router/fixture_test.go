@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
@@ -43,12 +44,14 @@ func healthy(cfg Config) Config {
 type agent struct {
 	router  ask.Address
 	routes  messages.Published[messages.Routes]
+	lan     *messages.Published[messages.PoolView]
 	servers []messages.Server // of the datacenter that requests are forwarded to, in their first order
 
 	mu     sync.Mutex
 	faults map[string]error // by name
 	inUse  bool
 	probes map[string]int // by datacenter
+	leader []bool         // the results of LeaderChecked
 }
 
 func startAgent(t *testing.T, client bool, members int) *agent {
@@ -66,7 +69,7 @@ func startAgent(t *testing.T, client bool, members int) *agent {
 		wan.Publish(remote)
 		dc = "dc2"
 	}
-	a := &agent{probes: map[string]int{}}
+	a := &agent{probes: map[string]int{}, lan: &lan}
 	cfg := healthy(Config{LAN: &lan, WAN: &wan, Routes: &a.routes, Client: client})
 	cfg.Check = func(_ context.Context, s messages.Server, padded bool) error {
 		a.mu.Lock()
@@ -88,7 +91,16 @@ func startAgent(t *testing.T, client bool, members int) *agent {
 		return a.inUse && s == a.servers[0]
 	}
 	t.Cleanup(func() { time.Sleep(time.Second) }) // for silent probes
-	a.router = actortest.Spawn(t, actortest.System(t), New(cfg), Name)
+	sys := actortest.System(t)
+	cfg.DNS = actortest.NewProbeFunc(t, sys, "dns", func(ctx actor.Context) bool {
+		if msg, ok := ctx.Message().(*messages.LeaderChecked); ok {
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			a.leader = append(a.leader, msg.Found)
+		}
+		return true
+	}).Address(sys)
+	a.router = actortest.Spawn(t, sys, New(cfg), Name)
 	synctest.Wait()
 	a.servers = a.routes.Load().Servers[dc]
 	pass(1500 * time.Millisecond) // the first survey

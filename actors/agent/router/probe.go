@@ -32,6 +32,7 @@ func (a *routerActor) probeDatacenters() {
 	now := time.Now()
 	if a.prober.surveyDue(a.members, now) {
 		a.probe(a.prober.beginSurvey(a.members, now))
+		a.probe(a.prober.lastKnownRound(a.cfg.LAN.Load()))
 	}
 	a.probe(a.prober.interimRound(a.members, now))
 	for dc := range a.state.order {
@@ -39,9 +40,10 @@ func (a *routerActor) probeDatacenters() {
 	}
 }
 
-// probe begins a round. A survey and a request need a result even without servers.
+// probe begins a round. A survey, a request and a search for the leader need a result even without servers.
 func (a *routerActor) probe(r round) {
-	if len(r.rows) > 0 || r.survey || r.request != nil {
+	if len(r.rows) > 0 || r.survey || r.lastKnown || r.request != nil {
+		r.began = time.Now()
 		go r.run(a.ctx, &a.cfg, a.self)
 	}
 }
@@ -101,6 +103,12 @@ func (r *row) diagnose(ctx context.Context, cfg *Config) {
 }
 
 func (a *routerActor) probed(msg *probed) {
+	if found, decided := a.prober.findsLeader(msg.round); decided {
+		a.leaderChecked(found, msg.began)
+	}
+	if msg.lastKnown {
+		return
+	}
 	for _, r := range a.prober.apply(msg.round) {
 		if r.used && (a.cfg.Client || msg.datacenter != a.cfg.Datacenter) {
 			a.log.Warn(fmt.Sprintf("avoiding server %q (%s)", r.server.Name, r.server.Addr), zap.Error(r.err),
@@ -113,6 +121,13 @@ func (a *routerActor) probed(msg *probed) {
 	}
 	if old := a.cfg.Routes.Load(); !maps.Equal(old.Impaired, a.state.impaired) || !maps.EqualFunc(old.Servers, a.state.order, slices.Equal) {
 		a.cfg.Routes.Publish(a.state.routes())
+	}
+}
+
+func (a *routerActor) leaderChecked(found bool, began time.Time) {
+	announce := a.leader.record(found, began)
+	if announce {
+		a.cfg.DNS.Tell(&messages.LeaderChecked{Found: found, Began: began})
 	}
 }
 

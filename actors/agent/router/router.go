@@ -3,7 +3,7 @@
 //
 //	gossip ──MembersChanged──▶ router ──Routes (published)──▶ invoke
 //	invoke ──ServerFailed────▶        ──JoinPool────────────▶ gossip
-//	       ──ServerSlow──────▶
+//	       ──ServerSlow──────▶        ──LeaderChecked───────▶ dns
 //	       ──FindServer──────▶
 //
 // A server that could not be reached, or is stopping, moves to the end of the order. The first server of
@@ -13,7 +13,8 @@
 // Gossip shows only that a server is alive, so the router probes the servers (probe.go):
 // periodically, when a call is slow, before a rotation, and when a request needs a current
 // result. Every result counts for the order (state_probe.go). The periodic survey also
-// reports why running servers cannot be used, as conditions (state_survey.go).
+// reports why running servers cannot be used, as conditions (state_survey.go), and whether the
+// agent has lost the leader (state_leader.go).
 //
 // Nothing survives a restart of the actor: it creates a new order from the pools.
 package router
@@ -70,6 +71,11 @@ type Config struct {
 	// Certificates returns another pointer whenever the agent has loaded its certificates.
 	Certificates func() *tls.Config
 
+	// HasLeader replaces the probes as the source of LeaderChecked. Required on a server.
+	HasLeader func() bool
+	// DNS receives LeaderChecked. Optional.
+	DNS ask.Address
+
 	Conditions condition.Reporter // optional
 	Secure     bool               // selects the remedies for a secure cluster
 
@@ -107,6 +113,7 @@ type routerActor struct {
 	members      int // in the LAN pool
 	certificates *tls.Config
 	reported     []statusrpc.Condition
+	leader       leaderChecks
 }
 
 var _ actor.Actor = (*routerActor)(nil)
@@ -144,6 +151,9 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *probeDue:
 		a.probeTimer.Reset(tick.Align(retryInterval))
 		a.probeDatacenters()
+		if a.cfg.HasLeader != nil {
+			a.leaderChecked(a.cfg.HasLeader(), time.Now())
+		}
 	case *probed:
 		a.probed(msg)
 	case *flood:

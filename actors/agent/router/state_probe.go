@@ -43,8 +43,10 @@ type round struct {
 	earlier    []row // failures of the round that this one completes
 	complete   bool  // it includes every server
 	finished   bool  // until then, a result contains only the rows that have arrived
+	began      time.Time
 
 	survey, extra, rotation bool                 // its purpose
+	lastKnown               bool                 // see lastKnownRound
 	request                 *messages.FindServer // waits for the result; may be nil
 }
 

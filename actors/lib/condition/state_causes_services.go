@@ -42,6 +42,13 @@ var (
 			{Text: "Until then, you can take all its instances out of service. On {node}:", Command: "consul maint -enable"},
 		},
 	})
+	DNSOmitsInstances = define(Definition{
+		Cause: "dns-omits-instances", Severity: statusrpc.Warning, Summary: "The catalog is out of date, so DNS omits the instances that gossip reports as failed",
+		Remedy: []statusrpc.Step{
+			{Text: "Repair the servers, or the network between them and {node}. DNS then returns to the catalog automatically."},
+			{Text: "If the instances work and a firewall blocks only the agents' ports, set dns_config.disable_gossip_health = true on {node}, and reload:", Command: "consul reload"},
+		},
+	})
 	ServiceFileSkipped = define(Definition{
 		Cause: "service-file-skipped", Severity: statusrpc.Warning, Summary: "An invalid or empty file of service definitions is skipped",
 		Remedy: []statusrpc.Step{{Text: "On {node}, correct or remove {subject}, and reload. The command prints any remaining error:", Command: "consul reload"}},

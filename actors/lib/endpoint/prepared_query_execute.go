@@ -62,6 +62,7 @@ func findInstances(env *Env, q *wire.PreparedQuery, connect bool, reply *wire.Pr
 	}
 	s := &q.Service
 	reply.Service, reply.DNS, reply.Datacenter = s.Service, q.DNS, env.Datacenter
+	reply.OnlyPassing, reply.IgnoreCheckIDs = s.OnlyPassing, s.IgnoreCheckIDs
 	if s.Peer != "" {
 		reply.PeerName, reply.Datacenter = s.Peer, ""
 		defer env.usePeer(s.Peer, &reply.QueryMeta)()

@@ -18,6 +18,8 @@ const (
 	Name = "health"
 	// Starting is the tag's value from a restart until the agent has confirmed its results.
 	Starting = "starting"
+	// AllCritical reports the node and all its instances as critical.
+	AllCritical = ",,*"
 
 	// MaxClient is the tag's share of the 512 bytes that Serf allows for all tags.
 	MaxClient = 163

@@ -150,10 +150,21 @@ func (r *reloadTest) staleness() []reloadCase {
 		in := ask(r.client, "server.node.consul.", "A")
 		return in == nil || in.Rcode != dns.RcodeSuccess
 	}
+	both := func() bool { in := ask(r.client, "pair.service.consul.", "A"); return in != nil && len(in.Answer) == 2 }
+	check(r.t, r.client.Client().Agent().UpdateTTL("service:pair", "", api.HealthCritical))
 	return []reloadCase{
+		{on: r.client, change: values{"dns_config.disable_gossip_health": true}, seen: both},
 		{on: r.client, change: values{"dns_config.allow_stale": false}, seen: fails},
 		{on: r.client, change: values{"dns_config.max_stale": "1ns"}, seen: fails},
 	}
+}
+
+// registerPair registers a service with two instances, one of which is on the client agent.
+func (r *reloadTest) registerPair() {
+	r.register(&api.CatalogRegistration{Node: "n1", SkipNodeUpdate: true, Service: &api.AgentService{Service: "pair"}})
+	ttl := &api.AgentServiceCheck{TTL: "1h", Status: api.HealthPassing}
+	check(r.t, r.client.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "pair", Check: ttl}))
+	r.client.Await("return both instances", func() bool { in := ask(r.client, "pair.service.consul.", "A"); return in != nil && len(in.Answer) == 2 })
 }
 
 // public has the cases for clients with public addresses, which need a machine that has one.

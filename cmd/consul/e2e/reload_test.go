@@ -63,6 +63,7 @@ func TestReload(t *testing.T) {
 	r.check(r.limits())
 	r.check(r.dns())
 	r.check(r.tls())
+	r.registerPair()
 	r.server.Kill()
 	r.check(r.staleness())
 	r.public()

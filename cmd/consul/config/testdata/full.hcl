@@ -248,6 +248,7 @@ dns_config {
   a_record_limit = 0
   a_record_weights = true
   locality_aware_lookup = true
+  disable_gossip_health = true
   enable_multiple_tags = true
   udp_response_rate = 2000
   enable_truncate = false

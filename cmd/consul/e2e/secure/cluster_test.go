@@ -270,15 +270,26 @@ func (m *machine) awaitWorking() {
 
 // resolve returns an error unless the agent's DNS server has an address for a name.
 func (m *machine) resolve(name string) error {
+	_, err := m.addresses(name)
+	return err
+}
+
+func (m *machine) addresses(name string) (all []string, err error) {
 	conn, err := m.Dial(m.c.Context(), "udp", m.DNSAddr)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer conn.Close()
 	client := &dns.Client{Timeout: agenttest.Patience / 4}
-	reply, _, err := client.ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA), &dns.Conn{Conn: conn})
-	if err == nil && len(reply.Answer) == 0 {
-		return fmt.Errorf("no address for %s: %s", name, dns.RcodeToString[reply.Rcode])
+	reply, _, err := client.ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA).SetEdns0(1400, false), &dns.Conn{Conn: conn})
+	if err != nil {
+		return nil, err
 	}
-	return err
+	if len(reply.Answer) == 0 {
+		return nil, fmt.Errorf("no address for %s: %s", name, dns.RcodeToString[reply.Rcode])
+	}
+	for _, rr := range reply.Answer {
+		all = append(all, dns.Field(rr, 1))
+	}
+	return all, nil
 }
