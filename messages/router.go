@@ -1,9 +1,6 @@
 package messages
 
-import (
-	"net/netip"
-	"time"
-)
+import "net/netip"
 
 // Routes lists the servers that can answer requests, by datacenter. A new version is
 // published whenever a server joins, leaves or changes its address.
@@ -47,15 +44,4 @@ type FindServer struct {
 	Asked[int]
 	Among       []Server // all in one datacenter
 	NeedsLeader bool     // the server must also know a leader
-}
-
-// LeaderChecked reports whether this agent reaches a server that has a working leader. It is sent after each check that finds none,
-// and after the first one that finds one.
-//
-// From:  router
-// To:    dns
-// Reply: none
-type LeaderChecked struct {
-	Found bool
-	Began time.Time // of the check
 }

@@ -3,6 +3,7 @@ package dns
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -84,7 +85,7 @@ func (a *dnsActor) pingFailures(ctx actor.Context, pool *messages.PoolView, now 
 	if a.pinging {
 		return
 	}
-	if round, due := a.persistent.outage.nextPings(pool, now); due {
+	if round, due := a.persistent.outage.nextPings(pool, now, rand.Shuffle); due {
 		a.pinging = true
 		self := mailbox.Self(ctx)
 		go func() { self.Tell(&failuresPinged{a, round, round.confirmed(pool.Reach)}) }()

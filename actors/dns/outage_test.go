@@ -3,6 +3,7 @@ package dns
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -237,7 +238,7 @@ func TestPingsOfManyFailures(t *testing.T) {
 		}
 		o, pings := outage{leaderless: true}, 0
 		o.update(pool.Members, false, time.Now())
-		round, _ := o.nextPings(pool, time.Now())
+		round, _ := o.nextPings(pool, time.Now(), rand.Shuffle)
 		confirmed := round.confirmed(func(names []string) []string {
 			pings += len(names)
 			return slices.DeleteFunc(names, func(name string) bool { return !tt.responds(numbers[name]) })

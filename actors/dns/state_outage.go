@@ -2,7 +2,6 @@ package dns
 
 import (
 	"maps"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"time"
@@ -215,8 +214,8 @@ type pingRound struct {
 	witnesses []string
 }
 
-// nextPings returns the round that is due, if any.
-func (o *outage) nextPings(pool *messages.PoolView, now time.Time) (r pingRound, due bool) {
+// nextPings returns the round that is due, if any. shuffle is rand.Shuffle.
+func (o *outage) nextPings(pool *messages.PoolView, now time.Time, shuffle func(n int, swap func(i, j int))) (r pingRound, due bool) {
 	if len(o.unconfirmed) == 0 || now.Before(o.pingAfter) {
 		return r, false
 	}
@@ -229,13 +228,12 @@ func (o *outage) nextPings(pool *messages.PoolView, now time.Time) (r pingRound,
 			r.witnesses = append(r.witnesses, m.Name)
 		}
 	}
+	sample := func(names []string, limit int) []string {
+		shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		return names[:min(len(names), limit)]
+	}
 	r.sample, r.witnesses = sample(slices.Collect(maps.Values(r.failed)), pingedFailures), sample(r.witnesses, pingedWitnesses)
 	return r, len(r.witnesses) > 0
-}
-
-func sample(names []string, limit int) []string {
-	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	return names[:min(len(names), limit)]
 }
 
 // confirmed pings twice, and returns the node IDs of the members that have really failed. If the whole sample is silent, it stands for

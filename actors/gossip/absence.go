@@ -66,6 +66,7 @@ func (a *gossipActor) checkAbsence() {
 	lib, b, members := a.lib, a.bridge, a.cfg.View.Load().Members
 	a.startTimer(absenceTimer, tick.Align(lib.config.ProbeInterval))
 	a.diagnose()
+	a.sweepIfSlowed()
 	a.rejoinServer()
 	probed, dialed, udpBlocked := lib.presence.probed.Swap(false), lib.presence.dialed.Swap(false), a.diagnosis.cause == condition.UDPBlocked
 	a.absence.observe(probed || udpBlocked && dialed, silenceLimit(len(members), lib.config.ProbeInterval), time.Now())

@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -26,9 +27,9 @@ func (a *gossipActor) foreignServerFound(msg *messages.ForeignServerFound) {
 	a.checkServersAt(msg.Address, func(_ *library, m messages.Member) bool { return clusterOf(m) != msg.Cluster })
 }
 
-// nameRequested probes a member out of turn, because its successor is waiting. When most members have died, as in a replaced
-// autoscaling group, memberlist takes the failed probes for its own fault, and a round of probes takes eight times as long.
-// At full speed, its own probes are better: they also find a member that this agent reaches only through others.
+// nameRequested probes a member out of turn, because its successor is waiting. Unlike a sweep, it needs no other member to respond,
+// and does not spare a machine that refuses connections: a replaced autoscaling group may leave only this server in the pool.
+// While memberlist probes at full speed, its own probes are better: they also find a member that this agent reaches only through others.
 func (a *gossipActor) nameRequested(msg *messages.NameRequested) {
 	if a.lib == nil || a.lib.serf.Memberlist().GetHealthScore() == 0 {
 		return
@@ -84,7 +85,8 @@ func (b *bridge) checkCrash(lib *library, m messages.Member, isGone func(*librar
 	go func() {
 		result := &crashChecked{bridge: b, member: m}
 		if isGone(lib, m) {
-			result.suspect, result.err = lib.suspect(m)
+			suspects, err := lib.suspect(m)
+			result.suspect, result.err = len(suspects) > 0, err
 		}
 		b.send(result)
 	}()
@@ -120,25 +122,33 @@ func (l *library) responds(m messages.Member) bool {
 
 // refusesStream reports whether a TCP connection to a member is refused.
 func (l *library) refusesStream(m messages.Member) bool {
+	return errors.Is(l.dial(m), platform.ErrConnRefused)
+}
+
+// dial opens a TCP connection to a member, and closes it.
+func (l *library) dial(m messages.Member) error {
 	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
 	if err == nil {
 		conn.Close() //nolint:errcheck // nothing was sent
 	}
-	return errors.Is(err, platform.ErrConnRefused)
+	return err
 }
 
-// suspect makes memberlist suspect a member, as after a failed probe. That starts a
-// suspicion or confirms an existing one. It does nothing and returns false if
-// memberlist has newer information.
-func (l *library) suspect(m messages.Member) (suspected bool, err error) {
-	state, err := l.nodeState(m.Name)
-	if err != nil {
-		return false, err
+// suspect makes memberlist suspect members, as after a failed probe. That starts a
+// suspicion or confirms an existing one. It returns the members, except those about
+// which memberlist has newer information.
+func (l *library) suspect(members ...messages.Member) (suspects []messages.Member, err error) {
+	states, err := l.transport.syncLocal(l.config.Keyring, nil)
+	var updates []nodeState
+	for _, m := range members {
+		i := slices.IndexFunc(states, func(n nodeState) bool { return n.Name == m.Name })
+		if i >= 0 && states[i].isAt(m) && (states[i].State == memberlist.StateAlive || states[i].State == memberlist.StateSuspect) {
+			states[i].State = memberlist.StateSuspect
+			suspects, updates = append(suspects, m), append(updates, states[i])
+		}
 	}
-	if !state.isAt(m) || state.State != memberlist.StateAlive && state.State != memberlist.StateSuspect {
-		return false, nil
+	if len(updates) > 0 {
+		_, err = l.transport.syncLocal(l.config.Keyring, updates)
 	}
-	state.State = memberlist.StateSuspect
-	_, err = l.transport.syncLocal(l.config.Keyring, []nodeState{state})
-	return true, err
+	return suspects, err
 }

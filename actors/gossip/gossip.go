@@ -158,6 +158,7 @@ type gossipActor struct {
 	syncedClients  bool                            // see syncWithClients
 	searchError    string                          // of the search for missing servers; logged once
 	absence        absence
+	sweeps         sweeps
 	serverRejoin   serverRejoin
 	diagnosis      diagnosis
 	reconnecting   bool // a reconnectTried will arrive
@@ -256,6 +257,8 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 		a.serverRejoinTried(msg)
 	case *pathTested:
 		a.pathTested(msg)
+	case *swept:
+		a.swept(msg)
 	case *tagsSent:
 		a.tagsSent(ctx, msg.err)
 	case *refutationRequested:

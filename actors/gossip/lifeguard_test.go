@@ -86,6 +86,7 @@ type experiment struct {
 	members, paused int
 	pause, run      time.Duration // the paused members pause and run in turns
 	cycles, deaths  int
+	phantoms        int // further members that only respond to pings
 	retransmit      int // retransmit_mult; 0 is the default
 }
 
@@ -152,6 +153,7 @@ func (e experiment) perform(t *testing.T) (o outcomes) {
 // pool is a pool of members that can be paused.
 type pool struct {
 	all     []*testMember
+	network *memNetwork
 	journal journal
 	began   time.Time
 }
@@ -180,12 +182,19 @@ type entry struct {
 func (e experiment) pool(t *testing.T) *pool {
 	p := &pool{began: time.Now()}
 	n := &memNetwork{transports: map[string]*memTransport{}, maxDelay: 5 * time.Millisecond, loss: 0.01}
+	p.network = n
+	if e.phantoms > 0 { // they cannot refute a suspicion
+		n.loss = 0
+	}
+	for i := range e.members + e.phantoms { // the map must not change while it is in use
+		n.transport(fmt.Sprintf("m%02d", i))
+	}
 	for i := range e.members {
 		cfg := config(fmt.Sprintf("m%02d", i))
 		cfg.Profile, cfg.Gossip = ProfileLAN, messages.GossipConfig{RetransmitMult: e.retransmit}
 		m := &testMember{name: cfg.NodeName}
 		cfg.network = func(*memberlist.NetTransportConfig) (network, error) {
-			m.network = newPausableNetwork(n.transport(cfg.NodeName))
+			m.network = newPausableNetwork(n.transports[cfg.NodeName])
 			return m.network, nil
 		}
 		m.agent = p.spawn(t, cfg)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,15 +18,30 @@ import (
 // memNetwork is a network in memory. Each of its transports can be cut off.
 type memNetwork struct {
 	transports map[string]*memTransport
+	byPort     []*memTransport
 	maxDelay   time.Duration // packets take a random time up to this
 	loss       float64       // share of packets that get lost
+	cut        atomic.Pointer[cut]
 }
+
+// cut reports whether the network drops all traffic between two ports, without an error for the sender.
+type cut func(from, to int) bool
+
+func (n *memNetwork) drop(c cut) { n.cut.Store(&c) }
+
+func (n *memNetwork) drops(from, to *memTransport) bool {
+	c := n.cut.Load()
+	return c != nil && *c != nil && to != nil && (*c)(from.port, to.port)
+}
+
+// backlog is the number of connections that a machine accepts while its agent is paused.
+const backlog = 1024
 
 // transport adds a transport. Its port is its number, counted from 1.
 func (n *memNetwork) transport(name string) *memTransport {
-	t := &memTransport{net: n, port: len(n.transports) + 1, packets: make(chan *memberlist.Packet, 1000), streams: make(chan net.Conn, 10)}
+	t := &memTransport{net: n, port: len(n.transports) + 1, packets: make(chan *memberlist.Packet, 1000), streams: make(chan net.Conn, backlog)}
 	t.address = t.addr().String()
-	n.transports[name] = t
+	n.transports[name], n.byPort = t, append(n.byPort, t)
 	return t
 }
 
@@ -55,7 +71,11 @@ var _ memberlist.NodeAwareTransport = (*memTransport)(nil)
 
 // peer returns the transport at an address, or nil if it cannot be reached.
 func (t *memTransport) peer(addr string) *memTransport {
-	for _, to := range t.net.transports {
+	candidates := t.net.byPort
+	if at, err := netip.ParseAddrPort(addr); err == nil && at.Port() > 0 && int(at.Port()) <= len(candidates) && !candidates[at.Port()-1].down.Load() {
+		candidates = candidates[at.Port()-1:] // saves the search in a large pool
+	}
+	for _, to := range candidates {
 		if (to.address == addr || to.alias == addr) && !to.down.Load() && !t.down.Load() {
 			return to
 		}
@@ -83,7 +103,7 @@ func (t *memTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	b = bytes.Clone(b)
 	to := t.peer(addr)
 	switch {
-	case to == nil || to.deaf.Load() || rand.Float64() < t.net.loss:
+	case to == nil || to.deaf.Load() || t.net.drops(t, to) || rand.Float64() < t.net.loss:
 	case t.net.maxDelay > 0:
 		time.AfterFunc(rand.N(t.net.maxDelay), func() { to.receive(b, t.addr()) })
 	default:
@@ -105,12 +125,16 @@ func (t *memTransport) WriteToAddress(b []byte, a memberlist.Address) (time.Time
 
 func (t *memTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to := t.peer(addr)
-	if to == nil || to.noTCP.Load() {
-		return nil, syscall.ECONNREFUSED
+	var streams chan net.Conn // nil: the network drops the packets
+	if !t.net.drops(t, to) {
+		if to == nil || to.noTCP.Load() {
+			return nil, syscall.ECONNREFUSED
+		}
+		streams = to.streams
 	}
 	near, far := net.Pipe()
 	select {
-	case to.streams <- far:
+	case streams <- far:
 		return near, nil
 	case <-time.After(timeout):
 		return nil, errors.New("timed out")

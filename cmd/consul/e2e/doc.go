@@ -28,6 +28,8 @@
 //
 // Pauses, failed requests and elections are printed, but not limited. With etcd, only writes, exits and recovery are checked.
 //
+// TestGrayOutages silences up to 20 of 27 machines, and measures how long their instances stay in DNS.
+//
 // # Status
 //
 // TestStatusOfMistakes builds its cluster with the hardening guide's commands, and runs each remedy in a shell, with signals to reload
