@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"regexp"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,6 +30,7 @@ func inSweptPool(t *testing.T, test func(*testing.T, *sweptPool)) {
 		for i, on := range at {
 			p.networks = append(p.networks, newPausableNetwork(on))
 			cfg := configOn(p.networks[i], fmt.Sprint("m", i), "node")
+			cfg.Gossip.SuspicionMult = 30 // no member fails during a test
 			if i == 0 {
 				cfg.Logger = zap.New(core)
 			}
@@ -88,21 +90,22 @@ func TestSweepSpares(t *testing.T) {
 	}
 }
 
-// TestSuspectsLearnOfTheSweep heals a partition after gossip has stopped repeating the suspicions.
+// TestSuspectsLearnOfTheSweep heals a partition after gossip has stopped repeating the suspicions. TestShortPartitions shows the effect.
 func TestSuspectsLearnOfTheSweep(t *testing.T) {
 	inSweptPool(t, func(t *testing.T, p *sweptPool) {
 		p.cutVictims()
-		for p.sweeps() == 0 && p.agents[0].status("m8") == messages.MemberAlive {
-			time.Sleep(100 * time.Millisecond)
-		}
-		time.Sleep(time.Second)
-		p.at[0].net.drop(nil)
-		time.Sleep(10 * time.Second)
-		p.eachVictim(func(i int) {
-			if status := p.agents[0].status(fmt.Sprint("m", i)); status != messages.MemberAlive {
-				t.Errorf("m%d is %s", i, status)
+		for end := time.Now().Add(time.Minute); p.sweeps() == 0; time.Sleep(100 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatal("no sweep")
 			}
-		})
+		}
+		time.Sleep(2 * time.Second)
+		before := len(p.agents[0].log.text())
+		p.at[0].net.drop(nil)
+		time.Sleep(time.Second)
+		if log := p.agents[0].log.text()[before:]; !regexp.MustCompile(`push/pull sync with: m[4-8]`).MatchString(log) {
+			t.Errorf("no sync with a suspect:\n%s", log)
+		}
 	})
 }
 
