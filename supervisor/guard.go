@@ -2,12 +2,12 @@ package supervisor
 
 import (
 	"fmt"
-	"runtime/debug"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -84,8 +84,7 @@ type crash struct{ reason string }
 // supervisor, unless the actor is stopping or restarting anyway.
 func (g *guard) failed(ctx actor.Context, reason any) {
 	msg := ctx.Message()
-	g.log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
-	g.log.Error(fmt.Sprintf("panicked while handling a message: %v", reason), zap.String("message", fmt.Sprintf("%T", msg)),
+	panics.Log(g.log, "panicked while handling a message", reason, zap.String("message", fmt.Sprintf("%T", msg)),
 		logfield.Reason(fmt.Sprint(reason)))
 
 	err := fmt.Errorf("%w (%v)", messages.ErrCrashed, reason)

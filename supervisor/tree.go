@@ -183,6 +183,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 func (b *builder) newInvoker() *dispatch.Invoker {
 	cfg := &b.cfg
 	return dispatch.New(dispatch.Config{
+		Logger:         b.logger(Name).Named("consul"),
 		Datacenter:     cfg.Node.Datacenter,
 		View:           b.fsm.View,
 		Rights:         b.rights(),

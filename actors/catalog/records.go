@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -89,7 +90,7 @@ func (b *batch) decode(to *state.Restorer) {
 func (r *record) decode(to *state.Restorer) {
 	defer func() {
 		if p := recover(); p != nil { // a bug in this program: invalid records return errors
-			r.err = fmt.Errorf("%v", p)
+			r.err = panics.Error(p)
 		}
 	}()
 	decode := func(v any) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -146,7 +147,7 @@ func readState(r io.Reader) (store *state.Store, result *restored, err error) {
 	defer restorer.Abort()
 	defer func() {
 		if p := recover(); p != nil { // a bug in this program: invalid records return errors
-			err = fmt.Errorf("record %d: %v", result.Records, p)
+			err = fmt.Errorf("record %d: %w", result.Records, panics.Error(p))
 		}
 	}()
 	result = &restored{Index: header.LastIndex, Skipped: map[wire.MessageType]int{}, Kept: map[wire.MessageType]int{}}

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -72,7 +72,7 @@ func newServer(cfg Config, log *zap.Logger, set *messages.Published[settings], s
 	s := &server{
 		cfg: cfg, log: log, refusals: refusals, zone: newZone(cfg), settings: set,
 		recursors: newRecursors(log, cfg.Limits.Recursions, refusals), remote: newRemoteClient(cfg, log, refusals),
-		remoteCache: newRemoteCache(), responses: newResponseCache(maxResponseCache), self: self,
+		remoteCache: newRemoteCache(log), responses: newResponseCache(maxResponseCache), self: self,
 		executeSlots:  fair.NewPool(cfg.Limits.PreparedQueries),
 		lateSlots:     make(chan struct{}, cfg.Limits.TCPLateAnswers),
 		localNetworks: localNetworks{interfaceAddrs: net.InterfaceAddrs},
@@ -178,8 +178,7 @@ func (s *server) serveDNS(w dns.ResponseWriter, req *dns.Msg, cache func(*dns.Ms
 func (s *server) recoverPanic(w dns.ResponseWriter, req *dns.Msg) {
 	if p := recover(); p != nil {
 		metric.DNSPanic.Add(1)
-		s.log.Error("the DNS listener panicked on a query", zap.Any("panic", p),
-			zap.String("question", strings.Join(questions(req), ", ")), zap.ByteString("stack", debug.Stack()))
+		panics.Log(s.log, "the DNS listener panicked on a query", p, zap.String("question", strings.Join(questions(req), ", ")))
 		s.sendServerFailure(w, req)
 	}
 }

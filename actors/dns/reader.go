@@ -5,12 +5,12 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"runtime/debug"
 	"time"
 
 	"github.com/miekg/dns"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -170,7 +170,7 @@ func (r *reader) answer(raw []byte, client netip.Addr, now time.Time) (answer []
 	defer func() {
 		if p := recover(); p != nil {
 			metric.DNSPanic.Add(1)
-			r.server.log.Error("the DNS listener panicked on a cached response", zap.Any("panic", p), zap.ByteString("stack", debug.Stack()))
+			panics.Log(r.server.log, "the DNS listener panicked on a cached response", p)
 			r.cache = newPackedCache(rand.IntN)
 			answer = nil
 		}

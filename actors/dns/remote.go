@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/limits"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -153,7 +153,7 @@ func (c *remoteClient) startOrJoin(ctx context.Context, l lookup, set *settings)
 func (c *remoteClient) finish(l lookup, call *remoteCall) {
 	if reason := recover(); reason != nil {
 		call.err = fmt.Errorf("the request failed: %v", reason)
-		c.log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
+		panics.Log(c.log, "the DNS listener panicked on a request to another server", reason)
 	}
 	c.mu.Lock()
 	delete(c.calls, l)

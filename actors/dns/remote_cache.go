@@ -1,8 +1,6 @@
 package dns
 
 import (
-	"runtime/debug"
-
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/lastgood"
@@ -13,22 +11,14 @@ import (
 // remoteCache has the last answers of other servers.
 type remoteCache = lastgood.Cache[lookup, remoteResult]
 
-func newRemoteCache() *remoteCache {
-	return &remoteCache{Size: cachedSize, Final: func(err error) bool { return isNotFound(err) || wire.IsDenied(err) }}
+func newRemoteCache(log *zap.Logger) *remoteCache {
+	return &remoteCache{Logger: log, Size: cachedSize, Final: func(err error) bool { return isNotFound(err) || wire.IsDenied(err) }}
 }
 
 // fetchOrRecall returns a new answer or a cached one. fetch sends the request, and blocks.
 func (s *server) fetchOrRecall(key lookup, set *settings, fetch func() (remoteResult, error)) (remoteResult, error) {
 	policy := lastgood.Policy{UseCache: set.UseCache, MaxAge: set.CacheMaxAge, AllowStale: set.AllowStale, MaxStale: set.MaxStale}
-	got, err := s.remoteCache.Get(key, policy, func(bool) (remoteResult, error) {
-		defer func() {
-			if reason := recover(); reason != nil {
-				s.log.Error("the DNS listener panicked on a request to another server", zap.Any("panic", reason), zap.ByteString("stack", debug.Stack()))
-				panic(reason) // the cache turns it into an error
-			}
-		}()
-		return fetch()
-	})
+	got, err := s.remoteCache.Get(key, policy, func(bool) (remoteResult, error) { return fetch() })
 	if got.Cached {
 		metric.DNSRemote.Add(1)
 	}

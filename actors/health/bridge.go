@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -29,7 +30,7 @@ func (b bridge) runProbe(base context.Context, run probe, instance *probeActor) 
 	ctx, cancel := context.WithTimeout(base, b.timeout)
 	defer cancel()
 	done := make(chan result, 1)
-	go func() { done <- recoverPanic(ctx, run) }()
+	go func() { done <- recoverPanic(ctx, run, instance.log) }()
 	hangTimer := time.NewTimer(b.timeout + hangGrace)
 	defer hangTimer.Stop()
 	select {
@@ -43,10 +44,11 @@ func (b bridge) runProbe(base context.Context, run probe, instance *probeActor) 
 }
 
 // recoverPanic runs a probe and turns a panic into a critical result.
-func recoverPanic(ctx context.Context, run probe) (r result) {
+func recoverPanic(ctx context.Context, run probe, log *zap.Logger) (r result) {
 	listener.GrowStack[listener.Stack8KiB]()
 	defer func() {
 		if reason := recover(); reason != nil {
+			panics.Log(log, "a check panicked", reason)
 			r = result{wire.HealthCritical, fmt.Sprintf("The check failed with an internal error: %v", reason)}
 		}
 	}()

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/netip"
 	"path"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -24,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/healthstream"
 	"github.com/actor-consul/consul/actors/lib/limits"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/throttle"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
@@ -356,8 +356,7 @@ func (a *api) handlePanic(w *writer, r *request, reason any) {
 	if reason == http.ErrAbortHandler { //nolint:errorlint // net/http compares in the same way
 		panic(reason)
 	}
-	a.log.Error(fmt.Sprintf("panic while serving a request: %v", reason), zap.String("method", r.Method), zap.String("url", r.loggable()))
-	a.log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
+	panics.Log(a.log, "panic while serving a request", reason, zap.String("method", r.Method), zap.String("url", r.loggable()))
 	if w.started {
 		panic(http.ErrAbortHandler)
 	}

@@ -214,10 +214,10 @@ func TestPanic(t *testing.T) {
 				t.Errorf("the log has the token: %+v", e)
 			}
 		}
-		switch {
-		case strings.HasPrefix(e.Message, "panic while serving a request: boom"):
+		if strings.HasPrefix(e.Message, "panic while serving a request: boom") {
 			lines++
-		case e.Message == "panic stack trace":
+		}
+		if e.ContextMap()["stack"] != nil {
 			stacks++
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime/debug"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/lib/platform"
 )
@@ -116,8 +116,7 @@ func (c *conn) refuseTooLarge(h agentrpc.RequestHeader, why error) {
 // affects no other one.
 func (c *conn) recoverPanic() {
 	if reason := recover(); reason != nil {
-		c.srv.log.Error(fmt.Sprintf("a connection failed: %v", reason), fromField(c.nc))
-		c.srv.log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
+		panics.Log(c.srv.log, "a connection failed", reason, fromField(c.nc))
 		c.cancel()
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
@@ -281,7 +282,7 @@ func (s *callStream) proceed(call *call, step func(context.Context) (dispatch.Ou
 func (s *callStream) execute(call *call, step func(context.Context) (dispatch.Outcome, error)) (_ dispatch.Outcome, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
-			s.srv.logPanic("a request failed", reason, zap.String("method", call.method.name), fromField(s.nc))
+			panics.Log(s.srv.log, "a request failed", reason, zap.String("method", call.method.name), fromField(s.nc))
 			err = messages.ErrCrashed
 		}
 	}()

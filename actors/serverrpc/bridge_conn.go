@@ -4,18 +4,17 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"os"
-	"runtime/debug"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -207,15 +206,9 @@ func (s *server) logHandshakeError(nc net.Conn, err error) {
 // affects no other one.
 func (s *server) recoverPanic(nc net.Conn) {
 	if reason := recover(); reason != nil {
-		s.logPanic("a connection failed", reason, fromField(nc))
+		panics.Log(s.log, "a connection failed", reason, fromField(nc))
 		_ = nc.Close()
 	}
-}
-
-// logPanic logs a panic as an error, and its stack at DEBUG.
-func (s *server) logPanic(what string, reason any, fields ...zap.Field) {
-	s.log.Error(fmt.Sprintf("%s: %v", what, reason), fields...)
-	s.log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
 }
 
 // isDisconnect reports whether an error only means that the connection has ended.

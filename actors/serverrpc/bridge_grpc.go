@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/actors/serverrpc/subscribe"
 	"github.com/actor-consul/consul/messages"
@@ -151,7 +152,7 @@ func (s *server) executeCall(r *http.Request, resp *callResponse) (err error) {
 	nc := r.Context().Value(connKey{}).(net.Conn)
 	defer func() {
 		if reason := recover(); reason != nil {
-			s.logPanic("a request failed", reason, zap.String("method", r.URL.Path), fromField(nc))
+			panics.Log(s.log, "a request failed", reason, zap.String("method", r.URL.Path), fromField(nc))
 			err = messages.ErrCrashed
 		}
 	}()

@@ -214,7 +214,6 @@ func TestPanicInRequest(t *testing.T) {
 		t.Errorf("answer %+v", got)
 	}
 	s.awaitLog(t, "ERROR consul.rpc: a request failed")
-	s.awaitLog(t, "DEBUG consul.rpc: panic stack trace")
 	write(t, nc, encodeRequest(t, 2, "Status.Ping", struct{}{}))
 	if got := readAnswer(t, r, new(struct{})); got.Error != "" {
 		t.Errorf("afterwards: %+v", got)

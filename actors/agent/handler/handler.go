@@ -19,7 +19,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -30,6 +29,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 )
@@ -264,7 +264,7 @@ func (a *handlerActor) start(ctx actor.Context, r *run) {
 		defer func() {
 			if reason := recover(); reason != nil {
 				ended.err = fmt.Errorf("the handler panicked: %v", reason)
-				log.Debug("panic stack trace", zap.ByteString("stack", debug.Stack()))
+				panics.Log(log, "a watch's handler panicked", reason)
 			}
 			close(r.done)
 			self.Tell(ended)

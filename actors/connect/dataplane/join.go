@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/panics"
 )
 
 // Each direction of a connection reads into a small buffer, and switches to a large one while reads keep filling it.
@@ -51,9 +52,14 @@ func join(a, b net.Conn) (int64, int64) {
 		n, err = pump(to, from, budget)
 		return n
 	}
-	panicked := make(chan any, 1)
+	panicked := make(chan error, 1)
 	go func() {
-		defer func() { panicked <- recover() }()
+		defer close(panicked)
+		defer func() {
+			if reason := recover(); reason != nil {
+				panicked <- panics.Error(reason)
+			}
+		}()
 		fromA = pass(b, a)
 	}()
 	fromB := pass(a, b)

@@ -3,7 +3,6 @@ package dataplane
 import (
 	"context"
 	"net/http"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
@@ -215,6 +215,6 @@ func (p *sidecar) closeConnections() {
 // recoverPanic confines a panic to its connection.
 func (p *sidecar) recoverPanic() {
 	if reason := recover(); reason != nil && reason != http.ErrAbortHandler { //nolint:errorlint // a panic has a value, and no error chain
-		p.log.Error("closed a connection after a panic", zap.Any("panic", reason), zap.ByteString("stack", debug.Stack()))
+		panics.Log(p.log, "closed a connection after a panic", reason)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,6 +31,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -155,7 +155,7 @@ func (s *services) serve(method string, stream grpc.ServerStream, handle func(co
 // recoverPanic confines a panic to its call.
 func (s *services) recoverPanic(method string, err *error) {
 	if p := recover(); p != nil {
-		s.log.Error("a call made the listener panic", zap.String("method", method), zap.Any("panic", p), zap.ByteString("stack", debug.Stack()))
+		panics.Log(s.log, "a call made the listener panic", p, zap.String("method", method))
 		*err = status.Error(codes.Internal, "this server has a fault; its log has the details")
 	}
 }

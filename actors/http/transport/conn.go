@@ -7,12 +7,11 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
+	"github.com/actor-consul/consul/actors/lib/panics"
 )
 
 // Conn is a client's connection. It reads requests and answers them, until one comes that
@@ -114,7 +113,7 @@ func (c *Conn) handle(ctx *requestContext, f func()) (ok bool) {
 	defer func() {
 		reason := recover()
 		if ok = reason == nil; !ok && reason != http.ErrAbortHandler { //nolint:errorlint // net/http compares in the same way
-			c.server.log.Error("panic while serving a request", zap.Any("reason", reason), zap.ByteString("stack", debug.Stack()))
+			panics.Log(c.server.log, "panic while serving a request", reason)
 		}
 	}()
 	f()

@@ -10,6 +10,8 @@ import (
 	"time"
 	"weak"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/lastgood"
@@ -55,9 +57,10 @@ var outages = []error{
 	messages.ErrNoLeader, messages.ErrNotLeader, messages.ErrUnavailable, messages.ErrOverloaded, wire.ErrRetryElsewhere, ErrNoPath, ErrUnavailable,
 }
 
-func newLastReplies() *lastgood.Cache[replyKey, []byte] {
+func newLastReplies(log *zap.Logger) *lastgood.Cache[replyKey, []byte] {
 	return &lastgood.Cache[replyKey, []byte]{
-		Size: func(key replyKey, reply []byte) int { return len(key.request) + cap(reply) },
+		Logger: log,
+		Size:   func(key replyKey, reply []byte) int { return len(key.request) + cap(reply) },
 		Final: func(err error) bool {
 			return errors.As(err, new(wire.RemoteError)) && !slices.ContainsFunc(outages, func(e error) bool { return errors.Is(err, e) })
 		},

@@ -56,6 +56,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/fair"
@@ -73,6 +75,8 @@ import (
 
 // Config is what an Invoker needs.
 type Config struct {
+	Logger *zap.Logger // for panics; optional
+
 	Datacenter string                                   // required
 	View       func() *state.View                       // required: the newest state
 	Status     *messages.Published[messages.RaftStatus] // required
@@ -216,7 +220,7 @@ func New(cfg Config) *Invoker {
 	if cfg.Rights == nil {
 		cfg.Rights = acl.Unrestricted
 	}
-	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), confirmations: newConfirmations(), lastReplies: newLastReplies()}
+	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), confirmations: newConfirmations(), lastReplies: newLastReplies(cfg.Logger)}
 	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
 	inv.agent = Agent{
 		Datacenter: cfg.Datacenter, Client: cfg.Client, ACL: cfg.ACL, View: cfg.View, Raft: cfg.Status, LAN: cfg.LAN,
@@ -229,7 +233,7 @@ func New(cfg Config) *Invoker {
 		inv.features[reflect.TypeOf(f)] = f
 	}
 	inv.rightsOf = func(secret string) acl.Rights { return cfg.Rights(acl.Token(secret)) }
-	inv.answers = querycache.New(querycache.Config{View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})
+	inv.answers = querycache.New(querycache.Config{Logger: cfg.Logger, View: cfg.View, Env: inv.envOfReader, Follow: cfg.Follow, MaxBytes: cfg.MaxAnswerBytes})
 	return inv
 }
 

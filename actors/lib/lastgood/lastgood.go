@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/panics"
 )
 
 // FreshTimeout is how long a request waits for a new response if there is a cached one. It is shorter than any resolver's timeout.
@@ -17,6 +21,8 @@ type Cache[K comparable, V any] struct {
 	Size func(K, V) int
 	// Final reports whether an error is the servers' response. It removes the cached one. Required.
 	Final func(error) bool
+	// Logger receives panics. Optional.
+	Logger *zap.Logger
 
 	mu      sync.Mutex
 	entries entries[K, V]
@@ -70,6 +76,7 @@ type fetched[V any] struct {
 func (c *Cache[K, V]) fetch(key K, request func() (V, error)) (f fetched[V]) {
 	defer func() {
 		if reason := recover(); reason != nil {
+			panics.Log(c.Logger, "a request to a server panicked", reason)
 			f.err = fmt.Errorf("the request failed: %v", reason)
 		}
 		c.mu.Lock()

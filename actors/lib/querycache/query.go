@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-memdb"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -101,6 +102,7 @@ func (q *Query) evaluate(ctx context.Context) (a *Answer) {
 	a = &Answer{table: q.table, Reply: q.read.NewReply()}
 	defer func() {
 		if reason := recover(); reason != nil {
+			panics.Log(q.table.cfg.Logger, q.read.Name()+" panicked", reason)
 			a.Err = fmt.Errorf("%s failed: %v", q.read.Name(), reason)
 		}
 	}()

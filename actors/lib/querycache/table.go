@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -23,6 +25,8 @@ const (
 
 // Config is what a Table needs.
 type Config struct {
+	// Logger receives panics. Optional.
+	Logger *zap.Logger
 	// View returns the newest state. Required.
 	View func() *state.View
 	// Env returns the environment to evaluate a read in for its reader, with the newest state. The

@@ -19,6 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -182,7 +183,7 @@ func (w *worker) run() {
 func (w *worker) withCluster(work func(*enroll.Cluster) error) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
-			w.log.Error("panic while managing credentials; please report this bug", zap.Any("reason", reason), zap.Stack("stack"))
+			panics.Log(w.log, "panic while managing credentials", reason)
 			err = fmt.Errorf("internal error in the actor %s; see the leader's log", Name)
 		}
 	}()
