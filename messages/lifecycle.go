@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"errors"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -69,12 +70,31 @@ type ActorInfo struct {
 	Since         time.Time // of the last start
 	LastFailure   string    `json:",omitempty"` // text of the last panic or hang
 	LastFailureAt time.Time `json:",omitzero"`
+	Purpose       string    `json:",omitempty"` // empty for a child actor
+	Served        int64     `json:",omitempty"` // a listener's requests since the agent started, or the catalog's last applied log index
 
 	// These are set only in a tree, which does not count the messages of the supervisor and of child actors.
 	Parent  string  `json:",omitempty"` // the name of its supervisor
 	Busy    float64 `json:",omitempty"` // the share of the last minute's samples in which it was handling a message, from 0 to 1
 	Message string  `json:",omitempty"` // the type of the message that it is handling
 }
+
+// RestartActor asks the supervisor to restart an actor as if it had failed.
+//
+// From:  http, rpc
+// To:    supervisor
+// Reply: Unit, once the actor is ready; the error can wrap ErrUnknownActor or ErrNotRestarted
+type RestartActor struct {
+	Asked[Unit]
+	Name string
+	By   string // the client, for the log
+}
+
+// The errors of RestartActor.
+var (
+	ErrUnknownActor = errors.New("unknown actor")
+	ErrNotRestarted = errors.New("the actor was not restarted")
+)
 
 // Reload asks the agent to read its configuration again.
 //

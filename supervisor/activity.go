@@ -11,12 +11,15 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 )
 
 // activity records the messages that one actor and its children are handling. Their guards write it, and the root samples it. An idle
 // actor is not in busy, so thousands of checks add nothing to the cost of a sample.
 type activity struct {
+	tracer *msgtrace.Tracer // set before the actor starts
+
 	mu      sync.Mutex // protects the fields below
 	busy    map[*guard]handling
 	members map[string]*member // by the ID of their PID

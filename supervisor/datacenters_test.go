@@ -30,7 +30,7 @@ func ignoresDatacenter(route string) bool {
 }
 
 // withoutEnd are routes that are not tried with rights: they end the agent, or their answers never end.
-var withoutEnd = []string{"PUT /v1/agent/leave", "GET /v1/agent/monitor", "GET /v1/agent/metrics/stream", "GET /debug/pprof/profile", "GET /debug/pprof/trace"}
+var withoutEnd = []string{"PUT /v1/agent/leave", "GET /v1/agent/monitor", "GET /v1/agent/actors/trace", "GET /v1/agent/metrics/stream", "GET /debug/pprof/profile", "GET /debug/pprof/trace"}
 
 // TestOtherDatacenterChecksTheCaller sends a request for another datacenter over each route, through a server and
 // through a client agent. The rights of the client's token there must decide, whether it has any here or not, and

@@ -266,6 +266,8 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"GET /v1/agent/host":                  {},
 		"GET /v1/agent/version":               {},
 		"GET /v1/agent/actors":                {},
+		"GET /v1/agent/actors/trace":          {},
+		"PUT /v1/agent/actors/restart/":       {rest: "host"},
 		"GET /v1/agent/members":               {},
 		"PUT /v1/agent/join/":                 {rest: "127.0.0.1"},
 		"PUT /v1/agent/leave":                 {},

@@ -49,6 +49,7 @@ type parentGuard struct {
 
 // Receive implements actor.Actor.
 func (g *guard) Receive(ctx actor.Context) {
+	defer g.activity.tracer.Begin(ctx).End()
 	g.activity.begin(g, ctx)
 	defer func() {
 		g.activity.end(g)
@@ -59,6 +60,8 @@ func (g *guard) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *crash:
 		panic(msg.reason)
+	case *messages.RestartActor:
+		panic(msg)
 	case *checkResponsive:
 		msg.Answer(messages.Unit{})
 	case *actor.Started:
@@ -84,6 +87,9 @@ type crash struct{ reason string }
 // supervisor, unless the actor is stopping or restarting anyway.
 func (g *guard) failed(ctx actor.Context, reason any) {
 	msg := ctx.Message()
+	if _, requested := reason.(*messages.RestartActor); requested {
+		panic(reason)
+	}
 	panics.Log(g.log, "panicked while handling a message", reason, zap.String("message", fmt.Sprintf("%T", msg)),
 		logfield.Reason(fmt.Sprint(reason)))
 

@@ -1,12 +1,10 @@
 package supervisor
 
 import (
-	"cmp"
 	"maps"
-	"net/url"
 	"slices"
-	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -15,7 +13,7 @@ func (r *root) describe(msg *messages.ListActors) []messages.ActorInfo {
 	if !msg.Tree {
 		return r.list()
 	}
-	tree := []messages.ActorInfo{{Name: Name, State: messages.ActorRunning, Since: r.startedAt}}
+	tree := []messages.ActorInfo{{Name: Name, Purpose: purpose, State: messages.ActorRunning, Since: r.startedAt}}
 	for i, info := range r.list() {
 		var members map[string]*messages.ActorInfo
 		if a := r.states[i].activity; a != nil { // nil until the actor starts
@@ -29,7 +27,7 @@ func (r *root) describe(msg *messages.ListActors) []messages.ActorInfo {
 		tree = append(tree, info)
 		for _, id := range slices.Sorted(maps.Keys(members)) {
 			child := *members[id]
-			child.Parent, child.Name = info.Name, info.Name+"/"+childName(id, msg.ChildNames)
+			child.Parent, child.Name = info.Name, info.Name+"/"+msgtrace.ChildName(id, msg.ChildNames)
 			tree = append(tree, child)
 		}
 	}
@@ -40,19 +38,13 @@ func (r *root) list() []messages.ActorInfo {
 	all := make([]messages.ActorInfo, len(r.children))
 	for i, c := range r.children {
 		all[i] = r.states[i].status.info(c.name, &r.states[i].counter)
+		all[i].Purpose = c.purpose
+		if c.served != nil {
+			all[i].Served = c.served()
+		}
 		if r.states[i].hung != nil && r.lifecycle.phase == running {
 			all[i].State = messages.ActorHung
 		}
 	}
 	return all
-}
-
-// childName returns the check or service ID in a child's PID, such as "web" in "agent/health/web$7". The framework adds the suffix.
-func childName(id string, readable bool) string {
-	if !readable {
-		return "(hidden)"
-	}
-	name := id[strings.LastIndex(id, "/")+1:]
-	subject, _ := url.PathUnescape(name[:max(strings.LastIndex(name, "$"), 0)]) // the parent has escaped it
-	return cmp.Or(subject, "(unnamed)")
 }

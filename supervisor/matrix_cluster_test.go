@@ -264,7 +264,8 @@ func (c *matrixCluster) sendHTTP(ctx context.Context, s *site, request, body, to
 }
 
 func isStreamed(request string) bool {
-	return strings.Contains(request, "/v1/agent/monitor") || strings.Contains(request, "/metrics/stream") || strings.Contains(request, "/agent/log/text")
+	return strings.Contains(request, "/v1/agent/monitor") || strings.Contains(request, "/actors/trace") || strings.Contains(request, "/metrics/stream") ||
+		strings.Contains(request, "/agent/log/text")
 }
 
 // manage sends a request with the management token.

@@ -123,7 +123,7 @@ func (c *matrixCluster) startBlockingQueries(open *openRequests, row matrixRow) 
 func (c *matrixCluster) startStreams(open *openRequests, tokenIsDeleted bool) {
 	streams := []matrixRow{
 		{entry: "GET /v1/agent/monitor"}, {entry: "GET /v1/agent/metrics/stream"}, {entry: "GET /ui/dc1/agent/log/text"},
-		{entry: "COMMAND monitor", body: `{"LogLevel":"info"}`},
+		{entry: "COMMAND monitor", body: `{"LogLevel":"info"}`}, {entry: "GET /v1/agent/actors/trace"},
 		{entry: "GRPC DeltaAggregatedResources", rest: "victim-local-proxy"}, {entry: "GRPC DeltaAggregatedResources", rest: "victim-proxy", body: "victim-node"},
 		{entry: "GRPC " + proxy.WatchMethod, rest: "victim-local-proxy"}, {entry: "GRPC " + proxy.WatchMethod, rest: "victim-proxy", body: "victim-node"},
 		{entry: "CALL Subscribe", rest: "victim"}, {entry: "GET /v1/health/stream"},

@@ -158,7 +158,7 @@ func (c *matrixCluster) openStream(ctx context.Context, t *testing.T, row matrix
 		c.must(t, s, "PUT /v1/agent/token/default", fmt.Sprintf(`{"Token":%q}`, token))
 		next := sendCommand(ctx, t, s, name, row.body)
 		return func() (string, error) {
-			if name != "monitor" || token == matrixManager { // a monitor needs the token for as long as it runs
+			if name != "monitor" && name != "actor-trace" || token == matrixManager { // a monitor needs the token for as long as it runs
 				defer c.must(t, s, "PUT /v1/agent/token/default", `{}`)
 			}
 			return next()

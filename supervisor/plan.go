@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -51,6 +52,19 @@ var leavePlan = []leave.Step{
 	{Name: "drain HTTP requests", Owner: "http", Budget: 3 * time.Second, Stops: true, Make: drain},
 	{Name: "drain server RPC requests", Owner: "serverrpc", Budget: 2 * time.Second, Stops: true, Make: drain},
 	{Name: "drain CLI RPC commands", Owner: "rpc", Budget: 2 * time.Second, Stops: true, Make: drain},
+}
+
+// leaveSteps returns the steps whose owners this agent has.
+func (b *builder) leaveSteps() []leave.Step {
+	return slices.DeleteFunc(slices.Clone(leavePlan), func(s leave.Step) bool { return !b.has(s.Owner) })
+}
+
+// plannedSteps describes them for the web interface.
+func (b *builder) plannedSteps() (steps []messages.LeaveProgress) {
+	for _, s := range b.leaveSteps() {
+		steps = append(steps, messages.LeaveProgress{Step: s.Name, Owner: s.Owner, Budget: s.Budget})
+	}
+	return steps
 }
 
 func leavePool(id messages.StepID, budget time.Duration, _ bool) messages.Step {

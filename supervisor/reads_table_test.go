@@ -20,7 +20,7 @@ var (
 	// needsNoServer must work on every agent during an outage.
 	needsNoServer = anyOf(
 		`/$`, `/robots.txt`, `/debug/`, `/v1/openapi.json`, `/v1/event/list`, `/v1/operator/status`, `/v1/agent/`,
-		`/ui/~/login`, `/ui/dc1/agent($|/members|/log|/leave)`, `consul (actors|info|maint|members|status)`,
+		`/ui/~/login`, `/ui/dc1/agent($|/actors|/members|/log|/leave)`, `consul (actors|info|maint|members|status)`,
 	)
 	// inReplica must work on a client agent without servers, if the read may be stale.
 	inReplica = anyOf(`/v1/catalog/(node|service)`, `/v1/health/(node|checks|service|state)/`, `consul catalog (nodes|services)`)
@@ -40,7 +40,7 @@ var (
 	notListing = anyOf(
 		`.* (create|delete|update|clone|write|put|import|revoke|remove|rotate|set|init|register|deregister)\b`,
 		`(agent|debug|event|exec|force-leave|join|keygen|leave|lock|login|logout|monitor|reload|rtt|validate|version|watch|services export)$`,
-		`acl bootstrap`, `connect (envoy|expose|proxy|redirect-traffic)$`, `operator (migrate|ok-to-stop|raft recover|raft transfer-leader)`,
+		`acl bootstrap`, `actors (restart|trace)`, `connect (envoy|expose|proxy|redirect-traffic)$`, `operator (migrate|ok-to-stop|raft recover|raft transfer-leader)`,
 		`peering (establish|generate-token)`, `snapshot `, `troubleshoot `,
 	)
 )

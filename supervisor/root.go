@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -26,12 +27,14 @@ import (
 // child is one line of the tree.
 type child struct {
 	name       string
+	purpose    string
 	policy     restartPolicy
 	build      func() actor.Producer // returns produce; only called if the agent has the actor
 	produce    actor.Producer
 	stopWithin time.Duration // the time limit for stopping; zero means stopBudget
 	onHang     hangPolicy
-	activity   *activity // only for an actor that shares it with its children
+	served     func() int64 // see messages.ActorInfo; optional
+	activity   *activity    // only for an actor that shares it with its children
 
 	reconfigure bool // gets a Reconfigure when the configuration has changed
 }
@@ -50,6 +53,7 @@ type root struct {
 	children []child
 	reload   func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error)
 	trace    func(Event)
+	tracer   *msgtrace.Tracer
 	server   serverRole // nil unless the agent is a server
 
 	startResult chan<- error  // gets nil when all children run, or the reason why they do not; buffered
@@ -86,6 +90,8 @@ type childState struct {
 	activity  *activity
 	hung      *hungActor  // nil while the actor makes progress
 	rejecting atomic.Bool // read by the actor's rejectingMailbox
+
+	restart restartRequest
 }
 
 // unfinished describes the child's background work, or returns "" if it has none.
@@ -122,6 +128,7 @@ var (
 
 // Receive implements actor.Actor.
 func (r *root) Receive(ctx actor.Context) {
+	defer r.tracer.Begin(ctx).End()
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		r.startedAt = time.Now()
@@ -158,6 +165,8 @@ func (r *root) Receive(ctx actor.Context) {
 		r.conditions.observe(msg, time.Now())
 	case *messages.ListActors:
 		msg.Answer(r.describe(msg))
+	case *messages.RestartActor:
+		r.requestRestart(ctx, msg)
 	case *messages.Reload:
 		r.queueReload(ctx, msg)
 	case *configurationLoaded:
@@ -191,9 +200,12 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.status.state = messages.ActorStarting
 	s.status.startedAt = time.Now()
 	s.activity = cmp.Or(c.activity, new(activity))
+	s.activity.tracer = r.tracer
 	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
 	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
-		actor.WithMailbox(deferMessages(func() actor.Mailbox { return &rejectingMailbox{actor.Unbounded(&s.counter)(), c.name, &s.rejecting} })),
+		actor.WithMailbox(deferMessages(func() actor.Mailbox {
+			return &rejectingMailbox{r.tracer.Mailbox(actor.Unbounded(&s.counter)()), c.name, &s.rejecting}
+		})),
 		actor.WithDispatcher(s.dispatcher))
 	r.indexByPID[ctx.Self().Id+"/"+c.name] = i // the child may send messages before SpawnNamed returns
 	pid, err := ctx.SpawnNamed(props, c.name)
@@ -215,6 +227,7 @@ func (r *root) ready(ctx actor.Context) {
 		return // sent before the failure, and overtaken by it
 	}
 	s.status.state = messages.ActorRunning
+	s.restart.ready()
 	r.report(Event{Kind: Started, Actor: r.children[i].name, Took: time.Since(s.status.startedAt)})
 	if r.leaving != nil && r.children[i].name == leave.Name {
 		ctx.Send(s.pid, r.leaving.Begin.Repeat())
@@ -257,6 +270,9 @@ func (r *root) startOverdue(ctx actor.Context, msg *startTimeout) {
 func (r *root) stopAll(ctx actor.Context, err error) {
 	if r.err == nil {
 		r.err = err
+	}
+	for i := range r.states {
+		r.states[i].restart.cancel()
 	}
 	r.perform(ctx, r.lifecycle.beginStop())
 }
@@ -387,6 +403,12 @@ func (r *root) HandleFailure(sys *actor.ActorSystem, sup actor.Supervisor, pid *
 	}
 	c, s := r.children[i], &r.states[i]
 	s.counter.handled.Add(1) // the mailbox does not count a message whose handler panics
+	if _, requested := reason.(*messages.RestartActor); requested {
+		s.restart.begun = true
+		s.status.restarts++
+		r.restartNow(sup, s, pid)
+		return
+	}
 	now := time.Now()
 	s.status.recordFailure(now, reason)
 	r.recordCrash(c.name, now)

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -22,6 +24,8 @@ import (
 
 // Name is the name of the root actor, and the first part of every PID.
 const Name = "agent"
+
+const purpose = "the supervisor: starts, restarts and stops the actors"
 
 // deadLetterInterval is short, because the framework keeps a goroutine for this long after a message to a stopped actor.
 const deadLetterInterval = 10 * time.Millisecond
@@ -65,8 +69,9 @@ type treeOptions struct {
 	log       *zap.Logger
 	reload    func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error)
 	trace     func(Event)
-	server    serverRole // optional
-	onStopped func()     // called after all actors have stopped; optional
+	tracer    *msgtrace.Tracer // optional
+	server    serverRole       // optional
+	onStopped func()           // called after all actors have stopped; optional
 
 	conditions *messages.Published[[]statusrpc.Condition] // optional
 }
@@ -81,6 +86,7 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 		children:    children,
 		reload:      opts.reload,
 		trace:       opts.trace,
+		tracer:      cmp.Or(opts.tracer, msgtrace.New(Name)),
 		server:      opts.server,
 		conditions:  conditionTable{},
 		published:   opts.conditions,
@@ -90,9 +96,15 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 		states:      make([]childState, len(children)),
 		indexByPID:  make(map[string]int, len(children)),
 	}
+	var names []string
+	for _, c := range children {
+		names = append(names, c.name)
+	}
+	r.tracer.SetActors(names)
 	ask.DeadLetters(sys) // this stays in place until the process ends, so that requests after the stop get an error, too
 	a := &Agent{sys: sys, done: make(chan struct{}), replacement: func(context.Context) string { return "" }}
 	props := actor.PropsFromProducer(func() actor.Actor { return r },
+		actor.WithMailbox(func() actor.Mailbox { return r.tracer.Mailbox(actor.Unbounded()()) }),
 		actor.WithGuardian(actor.NewOneForOneStrategy(0, 0, actor.DefaultDecider)))
 	pid, err := sys.Root.SpawnNamed(props, Name)
 	if err != nil {

@@ -48,8 +48,10 @@ import (
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/leading"
 	"github.com/actor-consul/consul/actors/lib/limits"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -70,10 +72,13 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// The names of the two actors of the package gossip.
+// The names and purposes of the two actors of the package gossip.
 const (
 	lanName = "gossip-lan"
 	wanName = "gossip-wan"
+
+	lanPurpose = "the gossip pool of this datacenter's agents"
+	wanPurpose = "the gossip pool of all datacenters' servers"
 )
 
 // Start starts an agent. It spawns the actors of the tree one after the other, each when
@@ -118,6 +123,9 @@ type builder struct {
 	gossipCalls    sync.WaitGroup
 	restarted      bool // the catalog may have check results from before this start
 
+	tracer *msgtrace.Tracer
+	served struct{ serverRPC, dns, http, grpc, rpc listener.Counter }
+
 	healthActivity, meshActivity activity // shared by these actors and their children
 
 	lan, wan messages.Published[messages.PoolView]
@@ -147,6 +155,7 @@ type builder struct {
 
 func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b := &builder{cfg: cfg, sys: sys, ownConns: make(chan net.Conn), fsm: catalog.NewFSM(), keychain: certs.NewKeychain(cfg.Node.Datacenter, cfg.DNS.Domain)}
+	b.tracer = msgtrace.New(Name)
 	b.fsm.VirtualIPs = cfg.Connect.Enabled
 	b.life, b.end = context.WithCancel(context.Background())
 	b.restarted = local.HasRun(cfg.DataDir)
@@ -277,6 +286,7 @@ func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 		log:       b.logger(Name).Named("agent"),
 		reload:    b.reload(),
 		trace:     b.cfg.Trace,
+		tracer:    b.tracer,
 		server:    b.serverRole(),
 		onStopped: b.close,
 
@@ -343,42 +353,42 @@ func (b *builder) has(name string) bool {
 // reads the current state when it starts.
 func (b *builder) tree() []child {
 	all := []child{
-		{name: logs.Name, policy: oneForOne, build: b.logs, reconfigure: true},
-		{name: catalog.Name, policy: noRestart, build: b.catalog},
-		{name: certs.Name, policy: oneForOne, build: b.certs},
-		{name: tokens.Name, policy: oneForOne, build: b.agentTokens, reconfigure: true},
-		{name: serverrpc.Name, policy: oneForOne, build: b.serverRPC},
-		{name: router.Name, policy: oneForOne, build: b.router},
-		{name: wanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.WAN) }, reconfigure: true},
-		{name: lanName, policy: oneForOne, build: func() actor.Producer { return b.gossip(messages.LAN) }, reconfigure: true, onHang: handOverOnHang},
-		{name: event.Name, policy: oneForOne, build: b.event},
-		{name: raft.Name, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget, reconfigure: true},
-		{name: leader.Name, policy: oneForOne, build: b.leader, onHang: handOverOnHang},
-		{name: session.Name, policy: oneForOne, build: b.sessions, onHang: handOverOnHang},
-		{name: autopilot.Name, policy: oneForOne, build: b.autopilotActor, onHang: handOverOnHang},
-		{name: replication.Name, policy: oneForOne, build: b.replication, onHang: handOverOnHang},
-		{name: authority.Name, policy: oneForOne, build: b.meshAuthority, onHang: handOverOnHang},
-		{name: federation.Name, policy: oneForOne, build: b.federation, onHang: handOverOnHang},
-		{name: peering.Name, policy: oneForOne, build: b.peering, onHang: handOverOnHang},
-		{name: local.Name, policy: oneForOne, build: b.localState, reconfigure: true},
-		{name: health.Name, policy: oneForOne, build: b.health, activity: &b.healthActivity},
-		{name: coordinate.Name, policy: oneForOne, build: b.coordinates},
-		{name: replica.Name, policy: oneForOne, build: b.replica},
-		{name: mesh.Name, policy: oneForOne, build: b.mesh, activity: &b.meshActivity},
-		{name: telemetry.Name, policy: oneForOne, build: b.telemetry},
-		{name: status.Name, policy: oneForOne, build: b.status},
-		{name: audit.Name, policy: oneForOne, build: b.audit, onHang: reportHang},
-		{name: issuer.Name, policy: oneForOne, build: b.issuer, onHang: handOverOnHang},
-		{name: credentials.Name, policy: oneForOne, build: b.credentialsActor},
-		{name: dns.Name, policy: oneForOne, build: b.dns, reconfigure: true},
-		{name: http.Name, policy: oneForOne, build: b.http, reconfigure: true},
-		{name: grpc.Name, policy: oneForOne, build: b.grpc},
-		{name: rpc.Name, policy: oneForOne, build: b.rpc, reconfigure: true},
-		{name: handler.Name, policy: oneForOne, build: b.handler, reconfigure: true},
-		{name: job.Name, policy: oneForOne, build: b.job},
-		{name: files.Name, policy: oneForOne, build: b.files, reconfigure: true},
-		{name: host.Name, policy: oneForOne, build: b.host},
-		{name: leave.Name, policy: oneForOne, build: b.leave},
+		{name: logs.Name, purpose: logs.Purpose, policy: oneForOne, build: b.logs, reconfigure: true},
+		{name: catalog.Name, purpose: catalog.Purpose, policy: noRestart, build: b.catalog, served: b.appliedEntries},
+		{name: certs.Name, purpose: certs.Purpose, policy: oneForOne, build: b.certs},
+		{name: tokens.Name, purpose: tokens.Purpose, policy: oneForOne, build: b.agentTokens, reconfigure: true},
+		{name: serverrpc.Name, purpose: serverrpc.Purpose, policy: oneForOne, build: b.serverRPC, served: b.served.serverRPC.Load},
+		{name: router.Name, purpose: router.Purpose, policy: oneForOne, build: b.router},
+		{name: wanName, purpose: wanPurpose, policy: oneForOne, build: b.gossipWAN, reconfigure: true},
+		{name: lanName, purpose: lanPurpose, policy: oneForOne, build: b.gossipLAN, reconfigure: true, onHang: handOverOnHang},
+		{name: event.Name, purpose: event.Purpose, policy: oneForOne, build: b.event},
+		{name: raft.Name, purpose: raft.Purpose, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget, reconfigure: true},
+		{name: leader.Name, purpose: leader.Purpose, policy: oneForOne, build: b.leader, onHang: handOverOnHang},
+		{name: session.Name, purpose: session.Purpose, policy: oneForOne, build: b.sessions, onHang: handOverOnHang},
+		{name: autopilot.Name, purpose: autopilot.Purpose, policy: oneForOne, build: b.autopilotActor, onHang: handOverOnHang},
+		{name: replication.Name, purpose: replication.Purpose, policy: oneForOne, build: b.replication, onHang: handOverOnHang},
+		{name: authority.Name, purpose: authority.Purpose, policy: oneForOne, build: b.meshAuthority, onHang: handOverOnHang},
+		{name: federation.Name, purpose: federation.Purpose, policy: oneForOne, build: b.federation, onHang: handOverOnHang},
+		{name: peering.Name, purpose: peering.Purpose, policy: oneForOne, build: b.peering, onHang: handOverOnHang},
+		{name: local.Name, purpose: local.Purpose, policy: oneForOne, build: b.localState, reconfigure: true},
+		{name: health.Name, purpose: health.Purpose, policy: oneForOne, build: b.health, activity: &b.healthActivity},
+		{name: coordinate.Name, purpose: coordinate.Purpose, policy: oneForOne, build: b.coordinates},
+		{name: replica.Name, purpose: replica.Purpose, policy: oneForOne, build: b.replica},
+		{name: mesh.Name, purpose: mesh.Purpose, policy: oneForOne, build: b.mesh, activity: &b.meshActivity},
+		{name: telemetry.Name, purpose: telemetry.Purpose, policy: oneForOne, build: b.telemetry},
+		{name: status.Name, purpose: status.Purpose, policy: oneForOne, build: b.status},
+		{name: audit.Name, purpose: audit.Purpose, policy: oneForOne, build: b.audit, onHang: reportHang},
+		{name: issuer.Name, purpose: issuer.Purpose, policy: oneForOne, build: b.issuer, onHang: handOverOnHang},
+		{name: credentials.Name, purpose: credentials.Purpose, policy: oneForOne, build: b.credentialsActor},
+		{name: dns.Name, purpose: dns.Purpose, policy: oneForOne, build: b.dns, reconfigure: true, served: b.served.dns.Load},
+		{name: http.Name, purpose: http.Purpose, policy: oneForOne, build: b.http, reconfigure: true, served: b.served.http.Load},
+		{name: grpc.Name, purpose: grpc.Purpose, policy: oneForOne, build: b.grpc, served: b.served.grpc.Load},
+		{name: rpc.Name, purpose: rpc.Purpose, policy: oneForOne, build: b.rpc, reconfigure: true, served: b.served.rpc.Load},
+		{name: handler.Name, purpose: handler.Purpose, policy: oneForOne, build: b.handler, reconfigure: true},
+		{name: job.Name, purpose: job.Purpose, policy: oneForOne, build: b.job},
+		{name: files.Name, purpose: files.Purpose, policy: oneForOne, build: b.files, reconfigure: true},
+		{name: host.Name, purpose: host.Purpose, policy: oneForOne, build: b.host},
+		{name: leave.Name, purpose: leave.Purpose, policy: oneForOne, build: b.leave},
 	}
 	var present []child
 	for _, c := range all {
@@ -412,6 +422,8 @@ func (b *builder) files() actor.Producer {
 func (b *builder) catalog() actor.Producer {
 	return catalog.New(catalog.Config{Logger: b.logger(catalog.Name), FSM: b.fsm, Conditions: b.reporter(catalog.Name)})
 }
+
+func (b *builder) appliedEntries() int64 { return int64(b.fsm.View().LastIndex()) }
 
 // access returns the access of an actor of this agent to the endpoints of the servers.
 func (b *builder) access(name string) dispatch.Access { return b.invoker.As(acl.Agent(name)) }
@@ -546,11 +558,9 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 func (b *builder) leave() actor.Producer {
 	log := b.logger(leave.Name).With(logfield.Node(b.cfg.Node.Name))
 	cfg := leave.Config{Logger: log, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
-	for _, s := range leavePlan {
-		if b.has(s.Owner) {
-			cfg.Plan = append(cfg.Plan, s)
-			cfg.Owners[s.Owner] = b.address(s.Owner)
-		}
+	cfg.Plan = b.leaveSteps()
+	for _, s := range cfg.Plan {
+		cfg.Owners[s.Owner] = b.address(s.Owner)
 	}
 	return leave.New(cfg)
 }

@@ -179,6 +179,7 @@ func (b *builder) nodeMeta(id string) map[string]string {
 
 func (b *builder) serverRPC() actor.Producer {
 	return serverrpc.New(serverrpc.Config{
+		Served:            &b.served.serverRPC,
 		Logger:            b.logger(serverrpc.Name),
 		Addr:              b.cfg.ServerRPC.Bind,
 		AlsoLoopback:      b.cfg.ServerRPC.AlsoLoopback,
@@ -229,6 +230,9 @@ func (b *builder) replica() actor.Producer {
 		Local:   b.address(local.Name),
 	})
 }
+
+func (b *builder) gossipLAN() actor.Producer { return b.gossip(messages.LAN) }
+func (b *builder) gossipWAN() actor.Producer { return b.gossip(messages.WAN) }
 
 func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg

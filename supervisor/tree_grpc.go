@@ -40,6 +40,7 @@ func (b *builder) grpc() actor.Producer {
 		Peering:    b.address(peering.Name),
 		Telemetry:  b.address(telemetry.Name),
 		Bound:      cfg.GRPC.Bound,
+		Served:     &b.served.grpc,
 		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), ExclusiveTargets: cfg.Connect.GuardSharedRouting},
 
 		Memory:            b.memory,

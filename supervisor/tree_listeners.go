@@ -52,6 +52,7 @@ func (b *builder) wanView() *messages.Published[messages.PoolView] {
 func (b *builder) dns() actor.Producer {
 	began := time.Now()
 	return dns.New(dns.Config{
+		Served:     &b.served.dns,
 		Logger:     b.logger(dns.Name),
 		Conditions: b.reporter(dns.Name),
 		Addrs:      b.cfg.DNS.Addrs,
@@ -163,6 +164,9 @@ func (b *builder) http() actor.Producer {
 		Raft:           b.address(raft.Name),
 		Tokens:         b.address(tokens.Name),
 		Supervisor:     b.self(),
+		Served:         &b.served.http,
+		Tracer:         b.tracer,
+		LeavePlan:      b.plannedSteps(),
 		LANView:        &b.lan,
 		WANView:        b.wanView(),
 		RaftStatus:     b.raftStatus(),
@@ -249,6 +253,8 @@ func (b *builder) rpc() actor.Producer {
 		WAN:        b.address(wanName),
 		Leave:      b.address(leave.Name),
 		Supervisor: b.self(),
+		Served:     &b.served.rpc,
+		Tracer:     b.tracer,
 		Logs:       b.address(logs.Name),
 		LANView:    &b.lan,
 		WANView:    b.wanView(),

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,60 +42,35 @@ func withAllActors(cfg Config) Config {
 	return cfg
 }
 
-// TestDoc compares the list of actors in doc.go with the tree.
-func TestDoc(t *testing.T) {
-	doc, err := os.ReadFile("doc.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var drawn, built []string
-	for line := range strings.Lines(string(doc)) {
-		if s, ok := strings.CutPrefix(line, "//\t"); ok {
-			drawn = append(drawn, strings.Fields(s)[0])
-		}
-	}
-	for _, c := range newFullBuilder(t).tree() {
-		built = append(built, c.name)
-	}
-	if !slices.Equal(drawn, built) {
-		t.Errorf("doc.go draws %v\nthe tree is    %v", drawn, built)
-	}
-}
-
-// overview is the page that has the table of the actors.
-const overview = "../docs/design/overview.md"
-
-// TestDesign compares the table of the actors with the trees of servers and of clients.
-func TestDesign(t *testing.T) {
-	design, err := os.ReadFile(overview)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, _ := strings.Cut(string(design), "| actor | owns | on failure |\n|---|---|---|\n")
-	var described []string
-	for line := range strings.Lines(table) {
-		if !strings.HasPrefix(line, "| `") {
-			break
-		}
-		for name := range strings.SplitSeq(strings.Split(line, "|")[1], ",") {
-			described = append(described, strings.Trim(name, " `"))
-		}
-	}
+// TestActorLists compares the lists of actors in the documentation with the tree.
+func TestActorLists(t *testing.T) {
 	server, client := newFullBuilder(t), newFullBuilder(t)
 	client.cfg.Server = false
-	in := map[string]bool{}
-	for _, p := range []*builder{server, client} {
-		var built []string
-		for _, c := range p.tree() {
-			built, in[c.name] = append(built, c.name), true
+	all := map[string]bool{}
+	for file, row := range map[string]*regexp.Regexp{
+		"doc.go":                     regexp.MustCompile(`(?m)^//\t(\S+) +(.*)$`),
+		"../docs/design/overview.md": regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| (.*) \\| (?:restarts|the agent exits)"),
+	} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
 		}
-		shown := slices.DeleteFunc(slices.Clone(described), func(name string) bool { return !slices.Contains(built, name) })
-		if !slices.Equal(shown, built) {
-			t.Errorf("%s describes %v\nthe tree is %v", overview, shown, built)
+		var listed []string
+		for _, match := range row.FindAllStringSubmatch(string(text), -1) {
+			listed = append(listed, match[1]+": "+match[2])
 		}
-	}
-	if len(in) != len(described) {
-		t.Errorf("%s describes %v, and there are %d actors", overview, described, len(in))
+		for _, b := range []*builder{server, client} {
+			var built []string
+			for _, c := range b.tree() {
+				built, all[c.name] = append(built, c.name+": "+c.purpose), true
+			}
+			if shown := slices.DeleteFunc(slices.Clone(listed), func(l string) bool { return !slices.Contains(built, l) }); !slices.Equal(shown, built) {
+				t.Errorf("%s must list, in this order:\n%s", file, strings.Join(built, "\n"))
+			}
+		}
+		if len(listed) != len(all) {
+			t.Errorf("%s lists %d actors, and there are %d", file, len(listed), len(all))
+		}
 	}
 }
 

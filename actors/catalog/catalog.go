@@ -33,6 +33,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "catalog"
 
+// Purpose describes the actor to operators.
+const Purpose = "the replicated state"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required

@@ -168,6 +168,7 @@ func (s *server) serveDNS(w dns.ResponseWriter, req *dns.Msg, cache func(*dns.Ms
 	s.inFlight.Enter()
 	defer s.inFlight.Leave()
 	defer s.recoverPanic(w, req)
+	s.cfg.Served.Count()
 	m, cached := s.respond(req, w.RemoteAddr().Network() == "tcp", addressOf(w.RemoteAddr()), beforeWait)
 	s.write(w, req, m)
 	if cached != nil && cache != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -77,6 +78,9 @@ type Config struct {
 	// Bound receives the addresses of the listener, in the order of Addrs, before the
 	// actor reports that it is ready. Optional.
 	Bound *messages.Published[[]netip.AddrPort]
+
+	// Served counts the requests. Optional.
+	Served *listener.Counter
 }
 
 // Limits protect the listener from overload. Zero values are replaced by DefaultLimits.

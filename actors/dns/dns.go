@@ -58,6 +58,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "dns"
 
+// Purpose describes the actor to operators.
+const Purpose = "the DNS listener, on port 8600"
+
 // New returns the producer of a DNS listener.
 func New(cfg Config) actor.Producer {
 	cfg.Limits = cfg.Limits.orDefaults()

@@ -188,6 +188,7 @@ func (r *reader) answer(raw []byte, client netip.Addr, now time.Time) (answer []
 	if packed == nil {
 		return nil
 	}
+	r.server.cfg.Served.Count()
 	countStale(age)
 	response.duration.Since(now)
 	r.out = append(r.out[:0], packed...)

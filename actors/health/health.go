@@ -49,6 +49,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "health"
 
+// Purpose describes the actor to operators.
+const Purpose = "health checks, with one child for each"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required

@@ -2,8 +2,11 @@ package http
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
@@ -30,6 +33,23 @@ func agentActors(r *request) (*answer, error) {
 		return nil, err
 	}
 	return jsonAnswer(orEmpty(actors)), nil
+}
+
+// restartTimeout is how long an actor may take to restart, as at the agent's start.
+const restartTimeout = time.Minute
+
+// agentRestartActor responds once the actor is ready. The request outlasts its connection, so that the audit log has the result of
+// a restart of this listener.
+func agentRestartActor(r *request) (*answer, error) {
+	if r.pathSuffix == "" {
+		return nil, missing("actor name")
+	}
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(r.Context()), restartTimeout, errors.New("the actor is not ready yet; see `consul actors`"))
+	defer cancel()
+	if _, err := ask.Do(ctx, r.api.cfg.Supervisor, &messages.RestartActor{Name: r.pathSuffix, By: "HTTP request from " + r.RemoteAddr}); err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	return emptyAnswer, nil
 }
 
 // agentReload reloads the configuration. The answer has a report of the changed keys, which

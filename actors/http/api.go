@@ -188,6 +188,7 @@ func (a *api) findRoute(w *writer, r *request) *route {
 
 // measure reports how long a request took, and whether the agent has failed to answer it.
 func (a *api) measure(r *request) {
+	a.cfg.Served.Count()
 	if v, ok := r.route.verb(r.Method); ok {
 		v.duration.Since(r.start)
 	} else {

@@ -18,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
@@ -109,6 +110,13 @@ type Config struct {
 
 	// Metrics has the metrics for /v1/agent/metrics. Required.
 	Metrics Metrics
+
+	// Served counts the requests. Optional.
+	Served *listener.Counter
+	// Tracer is the source of message traces. Required for them.
+	Tracer *msgtrace.Tracer
+	// LeavePlan is shown in the web interface.
+	LeavePlan []messages.LeaveProgress
 }
 
 // Metrics gives access to the metrics of the agent.

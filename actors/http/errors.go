@@ -99,9 +99,9 @@ func asHTTPError(err error) *httpError {
 		e.status, e.retry = http.StatusServiceUnavailable, true
 	case errors.Is(err, endpoint.ErrOlderServer), credentialrpc.IsRejected(err):
 		e.status = http.StatusBadRequest
-	case errors.Is(err, credentialrpc.ErrNotSecure):
+	case errors.Is(err, credentialrpc.ErrNotSecure), errors.Is(err, messages.ErrNotRestarted):
 		e.status = http.StatusConflict
-	case errors.Is(err, messages.ErrUnknownService), errors.Is(err, messages.ErrUnknownCheck):
+	case errors.Is(err, messages.ErrUnknownService), errors.Is(err, messages.ErrUnknownCheck), errors.Is(err, messages.ErrUnknownActor):
 		e.status = http.StatusNotFound
 	case errors.Is(err, messages.ErrOverloaded):
 		e.status, e.retry = http.StatusTooManyRequests, true

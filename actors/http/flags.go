@@ -11,6 +11,7 @@ import (
 // does: Python's urlencode makes ?recurse=None. A write refuses it with invalidFlag, because it could delete
 // more than was meant.
 var flags = map[string]func(text string, err error) error{
+	"all":                     nil,
 	"cached":                  nil,
 	"consistent":              nil,
 	"explain":                 nil,
@@ -29,6 +30,7 @@ var flags = map[string]func(text string, err error) error{
 	"recurse":                 nil,
 	"replace-existing-checks": nil,
 	"reportstop":              nil,
+	"showactor":               nil,
 	"stale":                   nil,
 	"timing":                  nil,
 	"tree":                    nil,

@@ -38,6 +38,9 @@ import (
 // Name is the name of the actor.
 const Name = "http"
 
+// Purpose describes the actor to operators.
+const Purpose = "the HTTP listener, on port 8500"
+
 // New returns the producer of an HTTP listener.
 func New(cfg Config) actor.Producer {
 	cfg.Limits.setDefaults()

@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/ask"
@@ -32,6 +36,8 @@ func agentMonitor(r *request) (*answer, error) {
 	m := &monitor{api: r.api, level: level, format: r.api.cfg.LogText, reportStop: r.flag("reportstop")}
 	if r.flag("logjson") {
 		m.format = r.api.cfg.LogJSON
+	} else if r.flag("showactor") {
+		m.format = func(to []byte, e messages.LogEntry) []byte { return r.api.cfg.LogText(to, withPrintedActor(e)) }
 	}
 	header := http.Header{"Content-Type": {typeText}}
 	if expression := r.param("filter"); expression != "" {
@@ -48,10 +54,35 @@ func agentMonitor(r *request) (*answer, error) {
 	}, nil
 }
 
-// monitor is one stream of the log.
+// withPrintedActor returns the entry with the field actor in its text.
+func withPrintedActor(e messages.LogEntry) messages.LogEntry {
+	e.Fields = slices.Clone(e.Fields)
+	for i, f := range e.Fields {
+		if printed := logfield.Printed(f); printed.Key == "actor" {
+			e.Fields[i] = printed
+		}
+	}
+	return e
+}
+
+// agentTrace streams a line for each message that an actor handles.
+func agentTrace(r *request) (*answer, error) {
+	filter := &msgtrace.Filter{Actors: r.query["actor"], All: r.flag("all"), ChildNames: acl.ReadsRegistrations(r.rights(), r.api.cfg.Facts.NodeName)}
+	if err := r.api.cfg.Tracer.Check(filter.Actors...); err != nil {
+		return nil, err
+	}
+	m := &monitor{api: r.api, trace: filter, format: msgtrace.Text, reportStop: r.flag("reportstop")}
+	if r.flag("logjson") {
+		m.format = msgtrace.JSON
+	}
+	return &answer{header: http.Header{"Content-Type": {typeText}}, stream: func(w http.ResponseWriter) { m.run(r.Context(), w) }}, nil
+}
+
+// monitor is one stream of the log, or one trace.
 type monitor struct {
 	api        *api
 	level      messages.LogLevel
+	trace      *msgtrace.Filter // nil: it streams the log
 	format     func([]byte, messages.LogEntry) []byte
 	filter     messages.LogFilter
 	reportStop bool
@@ -81,12 +112,11 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 		return
 	}
 	for ctx.Err() == nil {
-		sub, err := ask.Do(ctx, m.api.cfg.Logs, &messages.SubscribeLogs{Level: m.level})
+		sub, unsubscribe, err := m.subscribe(ctx)
 		if err != nil {
 			pause(ctx, resubscribeAfter)
 			continue
 		}
-		unsubscribe := sync.OnceFunc(func() { m.api.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) })
 		stop := context.AfterFunc(m.api.draining, unsubscribe) // the logs actor first delivers the remaining entries
 		err = m.follow(ctx, sub)
 		stop()
@@ -100,6 +130,15 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 			return
 		}
 	}
+}
+
+func (m *monitor) subscribe(ctx context.Context) (sub *messages.LogSubscription, unsubscribe func(), err error) {
+	if m.trace != nil {
+		sub, err = m.api.cfg.Tracer.Subscribe(ctx, *m.trace)
+		return sub, func() { m.api.cfg.Tracer.Unsubscribe(sub.ID) }, err
+	}
+	sub, err = ask.Do(ctx, m.api.cfg.Logs, &messages.SubscribeLogs{Level: m.level})
+	return sub, sync.OnceFunc(func() { m.api.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) }), err
 }
 
 // follow writes the entries of one subscription. It returns nil when the subscription ends, and

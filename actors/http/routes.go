@@ -240,6 +240,8 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/agent/host", get(agentHost).needing(fixedRight(acl.OperatorRead))),
 		at("/v1/agent/version", get(agentVersion).needing(anyone)),
 		at("/v1/agent/actors", get(agentActors).needing(agentRead)),
+		at("/v1/agent/actors/trace", longLived(get(agentTrace)).needing(agentRead)),
+		at("/v1/agent/actors/restart/", put(agentRestartActor).needing(agentWrite)),
 		at("/v1/agent/members", get(agentMembers).needing(anyone)),
 		at("/v1/agent/join/", put(agentJoin).needing(agentWrite)),
 		at("/v1/agent/leave", longLived(put(agentLeave)).needing(agentWrite)),

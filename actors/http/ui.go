@@ -27,7 +27,7 @@ func (a *api) uiRoutes() []route {
 	} else {
 		h = ui.New(ui.Config{
 			API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: a.cfg.Facts.ACLs, ReadOnly: cfg.ReadOnly, Secret: a.uiSecret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
-			MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter,
+			MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter, LeavePlan: a.cfg.LeavePlan,
 		})
 	}
 	page := handleWith(h)

@@ -32,6 +32,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "leave"
 
+// Purpose describes the actor to operators.
+const Purpose = "the ordered steps of a graceful leave"
+
 // deliveryTimeout is how long the actor waits, after the last step, for the watchers to
 // confirm that they have delivered all progress.
 const deliveryTimeout = 500 * time.Millisecond

@@ -19,6 +19,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "raft"
 
+// Purpose describes the actor to operators.
+const Purpose = "the Raft node, its log and snapshots"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger  *zap.Logger  // required

@@ -67,6 +67,10 @@ func (c *conn) execute(h agentrpc.RequestHeader) error {
 		return serveCommand(c, h, localTimeout, commands.actors)
 	case agentrpc.ActorTree:
 		return serveCommand(c, h, localTimeout, commands.actorTree)
+	case agentrpc.ActorTrace:
+		return c.startTrace(h)
+	case agentrpc.ActorRestart:
+		return serveCommand(c, h, remoteTimeout, commands.restartActor("RPC request from "+c.nc.RemoteAddr().String()))
 	case agentrpc.InstallKey:
 		return serveCommand(c, h, remoteTimeout, commands.keyring(messages.InstallKey))
 	case agentrpc.UseKey:
@@ -128,6 +132,7 @@ func serveCommand[Q, A any](c *conn, h agentrpc.RequestHeader, timeout time.Dura
 
 // executeAndReply executes a request and answers it. An answer with an error has a body, too.
 func executeAndReply[Q, A any](c *conn, h agentrpc.RequestHeader, timeout time.Duration, request Q, run func(context.Context, Q) (A, error)) error {
+	c.srv.cfg.Served.Count()
 	c.srv.inFlight.Enter()
 	defer c.srv.inFlight.Leave()
 	response, err := execute(c, timeout, request, run)

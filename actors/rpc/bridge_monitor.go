@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/ask"
@@ -21,11 +22,12 @@ const lostLinesLevel = zapcore.WarnLevel
 // resubscribePause is the pause between two attempts to subscribe to the logs actor.
 const resubscribePause = time.Second
 
-// monitor streams the log to a client.
+// monitor streams the log, or a trace of messages, to a client.
 type monitor struct {
 	conn   *conn
 	seq    uint64
 	level  messages.LogLevel
+	trace  *msgtrace.Filter // nil: it streams the log
 	format func([]byte, messages.LogEntry) []byte
 
 	ctx      context.Context // ends with the monitor
@@ -59,26 +61,46 @@ func (c *conn) startMonitor(h agentrpc.RequestHeader) error {
 	if err != nil {
 		return c.reply(h.Seq, errors.New(agentrpc.UnknownLogLevel+strings.ToUpper(q.LogLevel)))
 	}
-	if c.monitor != nil {
-		return c.reply(h.Seq, errors.New(agentrpc.MonitorExists))
-	}
-	m := &monitor{conn: c, seq: h.Seq, level: level, format: c.srv.cfg.Format, draining: context.Background()}
+	m := &monitor{conn: c, seq: h.Seq, level: level, format: c.srv.cfg.Format}
 	if q.JSON {
 		m.format = c.srv.cfg.FormatJSON
 	}
+	return m.start(q.Filter, q.ReportStop)
+}
+
+// startTrace serves the command actor-trace.
+func (c *conn) startTrace(h agentrpc.RequestHeader) error {
+	var q agentrpc.TraceRequest
+	if err := c.readBody(&q); err != nil {
+		return err
+	}
+	filter := &msgtrace.Filter{Actors: q.Actors, All: q.All, ChildNames: c.srv.commands.readsChildNames()}
+	m := &monitor{conn: c, seq: h.Seq, trace: filter, format: msgtrace.Text}
+	if q.JSON {
+		m.format = msgtrace.JSON
+	}
+	return m.start("", true)
+}
+
+// start responds to the monitor's request, and begins to stream.
+func (m *monitor) start(filter string, reportStop bool) error {
+	c := m.conn
+	if c.monitor != nil {
+		return c.reply(m.seq, errors.New(agentrpc.MonitorExists))
+	}
 	m.ctx, m.stop = context.WithCancel(c.ctx)
-	sub, err := m.open(q.Filter)
+	sub, err := m.open(filter)
 	if err != nil {
 		m.stop()
-		return c.reply(h.Seq, err)
+		return c.reply(m.seq, err)
 	}
-	c.monitor = m
-	if q.ReportStop {
+	c.monitor, m.draining = m, context.Background()
+	if reportStop {
 		m.draining = c.srv.draining
 		c.srv.monitors.Enter()
 		context.AfterFunc(m.ctx, c.srv.monitors.Leave) // the client disconnects after the notice
 	}
-	err = c.reply(h.Seq, nil)
+	err = c.reply(m.seq, nil)
 	go m.run(sub)
 	return err
 }
@@ -110,6 +132,9 @@ func (m *monitor) open(expression string) (*messages.LogSubscription, error) {
 }
 
 func (m *monitor) subscribe() (*messages.LogSubscription, error) {
+	if m.trace != nil {
+		return m.conn.srv.cfg.Tracer.Subscribe(m.ctx, *m.trace)
+	}
 	ctx, cancel := context.WithTimeout(m.ctx, localTimeout)
 	defer cancel()
 	return ask.Do(ctx, m.conn.srv.cfg.Logs, &messages.SubscribeLogs{Level: m.level})
@@ -128,7 +153,15 @@ func (m *monitor) run(sub *messages.LogSubscription) {
 			return
 		}
 	}
-	m.conn.srv.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID})
+	m.unsubscribe(sub)
+}
+
+func (m *monitor) unsubscribe(sub *messages.LogSubscription) {
+	if m.trace != nil {
+		m.conn.srv.cfg.Tracer.Unsubscribe(sub.ID)
+	} else {
+		m.conn.srv.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID})
+	}
 }
 
 func (m *monitor) sendStopNotice() {
@@ -154,7 +187,7 @@ func (m *monitor) resubscribe() *messages.LogSubscription {
 // monitor ends. It returns true in the first case.
 func (m *monitor) forward(sub *messages.LogSubscription) (closed bool) {
 	// The logs actor delivers the remaining entries before it closes a subscription.
-	defer context.AfterFunc(m.draining, func() { m.conn.srv.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) })()
+	defer context.AfterFunc(m.draining, func() { m.unsubscribe(sub) })()
 	for _, e := range unseen(sub.Recent, m.lastSeq) {
 		if !m.wants(e) {
 			continue

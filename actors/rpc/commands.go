@@ -93,9 +93,19 @@ func (c commands) actors(ctx context.Context, _ noBody) (agentrpc.ActorsResponse
 }
 
 func (c commands) actorTree(ctx context.Context, _ noBody) (agentrpc.ActorsResponse, error) {
-	names := acl.ReadsRegistrations(c.cfg.Invoker.As(c.cfg.caller()).Rights(), c.cfg.NodeName)
-	tree, err := ask.Do(ctx, c.cfg.Supervisor, &messages.ListActors{Tree: true, ChildNames: names})
+	tree, err := ask.Do(ctx, c.cfg.Supervisor, &messages.ListActors{Tree: true, ChildNames: c.readsChildNames()})
 	return actorsResponse(tree), err
+}
+
+func (c commands) readsChildNames() bool {
+	return acl.ReadsRegistrations(c.cfg.Invoker.As(c.cfg.caller()).Rights(), c.cfg.NodeName)
+}
+
+func (c commands) restartActor(by string) func(context.Context, agentrpc.RestartRequest) (noBody, error) {
+	return func(ctx context.Context, q agentrpc.RestartRequest) (noBody, error) {
+		_, err := ask.Do(ctx, c.cfg.Supervisor, &messages.RestartActor{Name: q.Name, By: by})
+		return noBody{}, err
+	}
 }
 
 // keyring returns the command that changes or lists the gossip keys in all datacenters. A client

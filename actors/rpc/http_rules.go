@@ -34,6 +34,8 @@ var routes = map[agentrpc.Command]route{
 	agentrpc.Stats:         {"/v1/agent/self", false},
 	agentrpc.ActorTree:     {"/v1/agent/actors", false},
 	agentrpc.Actors:        {"/v1/agent/actors", false},
+	agentrpc.ActorTrace:    {"/v1/agent/actors/trace", false},
+	agentrpc.ActorRestart:  {"/v1/agent/actors/restart/", true},
 	agentrpc.Monitor:       {"/v1/agent/monitor", false},
 	agentrpc.Join:          {"/v1/agent/join/", true},
 	agentrpc.ForceLeave:    {"/v1/agent/force-leave/", true},

@@ -32,9 +32,9 @@ func (c *Config) mayMonitor() bool {
 // commands that read and change nothing, and for unknown ones.
 func needs(command agentrpc.Command, node string) (right acl.Right, ok bool) {
 	switch command {
-	case agentrpc.MembersLAN, agentrpc.MembersWAN, agentrpc.Stats, agentrpc.Actors, agentrpc.ActorTree, agentrpc.Monitor:
+	case agentrpc.MembersLAN, agentrpc.MembersWAN, agentrpc.Stats, agentrpc.Actors, agentrpc.ActorTree, agentrpc.ActorTrace, agentrpc.Monitor:
 		return acl.AgentRead(node), true
-	case agentrpc.Join, agentrpc.Reload, agentrpc.ReloadReport, agentrpc.Leave, agentrpc.LeaveProgress:
+	case agentrpc.Join, agentrpc.Reload, agentrpc.ReloadReport, agentrpc.Leave, agentrpc.LeaveProgress, agentrpc.ActorRestart:
 		return acl.AgentWrite(node), true
 	case agentrpc.ForceLeave:
 		return acl.OperatorWrite, true

@@ -34,12 +34,16 @@ import (
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
 
 // Name is the name the actor is spawned under.
 const Name = "rpc"
+
+// Purpose describes the actor to operators.
+const Purpose = "the RPC listener for the CLI, on port 8400"
 
 // The defaults of Config.
 const (
@@ -107,6 +111,11 @@ type Config struct {
 	// Bound, if not nil, receives the addresses of the sockets, first before the actor reports
 	// that it is ready.
 	Bound *messages.Published[[]net.Addr]
+
+	// Served counts the requests. Optional.
+	Served *listener.Counter
+	// Tracer is the source of message traces. Required for them.
+	Tracer *msgtrace.Tracer
 
 	httpConns *atomic.Int64 // the current HTTPMaxConnsPerClient; it survives a restart
 }

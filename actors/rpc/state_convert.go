@@ -66,6 +66,8 @@ func actorsResponse(tree []messages.ActorInfo) agentrpc.ActorsResponse {
 			Since:         unixNano(a.Since),
 			LastFailure:   a.LastFailure,
 			LastFailureAt: unixNano(a.LastFailureAt),
+			Purpose:       a.Purpose,
+			Served:        a.Served,
 			Parent:        a.Parent,
 			Busy:          a.Busy,
 			Message:       a.Message,

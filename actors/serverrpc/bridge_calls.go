@@ -151,6 +151,7 @@ func (s *callStream) receive(next *call) error {
 		return s.refuseUnread(next, err)
 	}
 	metric.RPCRequest.Add(1)
+	s.srv.cfg.Served.Count()
 	m, ok := s.srv.methods[req.ServiceMethod]
 	if !ok || s.client.unverified && !wire.IsUnverified(m.name) {
 		return s.refuse(req, fmt.Errorf("%w method %s", wire.ErrUnknownMethod, req.ServiceMethod))

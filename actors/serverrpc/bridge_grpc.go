@@ -136,6 +136,7 @@ func (s *server) serveCall(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	metric.RPCRequest.Add(1)
+	s.cfg.Served.Count()
 	resp := &callResponse{w: w, ctl: http.NewResponseController(w), timeout: s.cfg.StallTimeout}
 	err := s.executeCall(r, resp)
 	if r.Context().Err() != nil {

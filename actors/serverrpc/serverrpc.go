@@ -50,6 +50,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "serverrpc"
 
+// Purpose describes the actor to operators.
+const Purpose = "the RPC listener for other agents, on port 8300"
+
 // The defaults of Config.
 const (
 	DefaultMaxConnsPerClient = 100      // as rpc_max_conns_per_client in Consul
@@ -107,6 +110,9 @@ type Config struct {
 	// Bound, if not nil, receives the address of the socket before the actor reports that it is
 	// ready.
 	Bound *messages.Published[net.Addr]
+
+	// Served counts the requests. Optional.
+	Served *listener.Counter
 }
 
 // Security has the rules for TLS on incoming connections. The goroutines of connections call its

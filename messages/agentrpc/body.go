@@ -146,6 +146,8 @@ type Actor struct {
 	Since         int64  // of the last start, in Unix nanoseconds
 	LastFailure   string // text of the last panic or hang; empty: none
 	LastFailureAt int64  // in Unix nanoseconds; 0: never
+	Purpose       string `codec:",omitempty"`
+	Served        int64  `codec:",omitempty"` // see messages.ActorInfo
 
 	// These are only in the response to ActorTree; see messages.ActorInfo.
 	Parent  string  `codec:",omitempty"`
@@ -160,6 +162,18 @@ func (a *Actor) Up(now time.Time) time.Duration {
 		return 0
 	}
 	return now.Sub(time.Unix(0, a.Since))
+}
+
+// TraceRequest asks for a line about each message that an actor handles. It is ours.
+type TraceRequest struct {
+	Actors []string // only the messages from or to these actors; empty: all
+	All    bool     // also the internal and periodic messages
+	JSON   bool
+}
+
+// RestartRequest names an actor to restart. It is ours.
+type RestartRequest struct {
+	Name string
 }
 
 // LeaveRequest asks the agent to leave and to report each step. It is ours.

@@ -39,6 +39,12 @@ const (
 	// ActorTree is Actors with the supervisor and child actors: no body; ActorsResponse.
 	ActorTree Command = "actor-tree"
 
+	// ActorTrace is a Monitor of messages: TraceRequest; no body, then LogRecords, of which the last can be StopNotice.
+	ActorTrace Command = "actor-trace"
+
+	// ActorRestart restarts an actor: RestartRequest; no body, once it is ready.
+	ActorRestart Command = "actor-restart"
+
 	// LeaveProgress is Leave with a report: LeaveRequest; no body, then LeaveRecords
 	// until one with End.
 	LeaveProgress Command = "leave-progress"
@@ -50,7 +56,7 @@ const (
 // Commands lists all of them.
 var Commands = []Command{
 	Handshake, ForceLeave, Join, MembersLAN, MembersWAN, Monitor, Stop, Leave, Stats, Reload,
-	InstallKey, UseKey, RemoveKey, ListKeys, Actors, LeaveProgress, ReloadReport, ActorTree,
+	InstallKey, UseKey, RemoveKey, ListKeys, Actors, LeaveProgress, ReloadReport, ActorTree, ActorTrace, ActorRestart,
 }
 
 // The errors of the protocol itself. Clients match the texts.

@@ -23,6 +23,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "audit"
 
+// Purpose describes the actor to operators.
+const Purpose = "the audit log"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required

@@ -54,6 +54,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "certs"
 
+// Purpose describes the actor to operators.
+const Purpose = "TLS and leaf certificates"
+
 // checkEvery is how often the actor checks how long the certificates are still valid.
 // Each ten-second metrics interval needs at least one check.
 const checkEvery = 5 * time.Second

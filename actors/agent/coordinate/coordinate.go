@@ -36,6 +36,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "coordinate"
 
+// Purpose describes the actor to operators.
+const Purpose = "network coordinates"
+
 // The defaults of Config. They are Consul's, except for the period, which is five seconds
 // there. With one second, an update can be read sooner. Nothing is written in a period
 // without updates.

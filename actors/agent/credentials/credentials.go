@@ -32,6 +32,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "credentials"
 
+// Purpose describes the actor to operators.
+const Purpose = "the renewal of a secure agent's credentials"
+
 const (
 	firstRetry = 250 * time.Millisecond
 	// rotationSpeedup divides the polling interval during a rotation.

@@ -34,6 +34,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "event"
 
+// Purpose describes the actor to operators.
+const Purpose = "recent user events"
+
 // remoteExec is the event that "consul exec" fires to run a program on other agents.
 const remoteExec = "_rexec"
 

@@ -24,6 +24,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "files"
 
+// Purpose describes the actor to operators.
+const Purpose = "reloads when a configuration file changes"
+
 // interval is the time between two looks at the files.
 const interval = time.Second
 

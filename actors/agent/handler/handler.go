@@ -37,6 +37,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "handler"
 
+// Purpose describes the actor to operators.
+const Purpose = "the handlers of configured watches"
+
 const (
 	// restartDelay is the time until a watch that has ended is started again.
 	restartDelay = 5 * time.Second

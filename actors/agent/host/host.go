@@ -26,6 +26,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "host"
 
+// Purpose describes the actor to operators.
+const Purpose = "disk space and host metrics"
+
 // interval is the time between two reports. The in-memory metrics have intervals of ten seconds, and
 // each must have a report.
 const interval = 9 * time.Second

@@ -22,6 +22,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "job"
 
+// Purpose describes the actor to operators.
+const Purpose = "the jobs of consul exec"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger   *zap.Logger // required

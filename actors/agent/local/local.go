@@ -60,6 +60,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "local"
 
+// Purpose describes the actor to operators.
+const Purpose = "this agent's services, and their sync to the catalog"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required

@@ -15,6 +15,9 @@ import (
 // Name is the actor's name in the tree.
 const Name = "logs"
 
+// Purpose describes the actor to operators.
+const Purpose = "recent log lines and their subscribers"
+
 // subscriberBuffer is the number of entries that can wait for a subscriber.
 const subscriberBuffer = 512
 

@@ -52,6 +52,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "replica"
 
+// Purpose describes the actor to operators.
+const Purpose = "a client agent's copy of the catalog"
+
 const (
 	// checkInterval is the default of Config.CheckInterval.
 	checkInterval = time.Second

@@ -41,6 +41,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "router"
 
+// Purpose describes the actor to operators.
+const Purpose = "the servers in use, and whether one has a leader"
+
 // floodInterval is how often the router compares the servers in the LAN and WAN pools.
 // Consul does it every ten seconds.
 const floodInterval = 5 * time.Second

@@ -32,6 +32,9 @@ import (
 // Name is the actor's name.
 const Name = "status"
 
+// Purpose describes the actor to operators.
+const Purpose = "the conditions behind consul status"
+
 const (
 	tickInterval = time.Second
 	sendTimeout  = 2 * time.Second

@@ -30,6 +30,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "tokens"
 
+// Purpose describes the actor to operators.
+const Purpose = "the agent's own ACL tokens"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger     *zap.Logger                               // required

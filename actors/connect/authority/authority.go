@@ -38,6 +38,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "authority"
 
+// Purpose describes the actor to operators.
+const Purpose = "the mesh CA"
+
 const (
 	// The backoff after a failure doubles from minBackoff to maxBackoff.
 	minBackoff, maxBackoff = 500 * time.Millisecond, 15 * time.Second

@@ -37,6 +37,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "federation"
 
+// Purpose describes the actor to operators.
+const Purpose = "WAN federation through mesh gateways"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger     *zap.Logger                              // required

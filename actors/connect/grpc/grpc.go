@@ -47,6 +47,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "grpc"
 
+// Purpose describes the actor to operators.
+const Purpose = "the gRPC and xDS listener, on ports 8502 and 8503"
+
 // retryInterval is the delay between attempts to bind an address that is in use.
 const retryInterval = 10 * time.Second
 
@@ -87,6 +90,9 @@ type Config struct {
 	Bound *messages.Published[[2][]net.Addr]
 
 	Host Host // optional
+
+	// Served counts the requests. Optional.
+	Served *listener.Counter
 }
 
 // Port is one of the two ports.

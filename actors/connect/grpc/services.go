@@ -144,6 +144,7 @@ func (s *services) countCall(ctx context.Context, req any, _ *grpc.UnaryServerIn
 
 // serve wraps every call and converts the result of handle to a status.
 func (s *services) serve(method string, stream grpc.ServerStream, handle func(context.Context) error) (err error) {
+	s.cfg.Served.Count()
 	ctx := stream.Context()
 	if err := cmp.Or(mayCall(ctx, method), noTenancyInMetadata(ctx)); err != nil {
 		return err

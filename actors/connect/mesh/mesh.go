@@ -45,6 +45,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "mesh"
 
+// Purpose describes the actor to operators.
+const Purpose = "proxy configuration, with one child for each proxy"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required

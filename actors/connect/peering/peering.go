@@ -42,6 +42,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "peering"
 
+// Purpose describes the actor to operators.
+const Purpose = "streams to cluster peers"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger     *zap.Logger                              // required

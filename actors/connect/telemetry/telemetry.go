@@ -33,6 +33,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "telemetry"
 
+// Purpose describes the actor to operators.
+const Purpose = "the mesh's traffic figures"
+
 // warnEvery is the shortest time between two identical warnings.
 const warnEvery = 10 * time.Minute
 

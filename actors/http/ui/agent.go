@@ -11,7 +11,9 @@ import (
 )
 
 // agentPages are the pages of the section Agent.
-var agentPages = []struct{ path, name string }{{"agent", "This agent"}, {"agent/members", "Members"}, {"agent/servers", "Servers"}, {"agent/top", "Top usage"}, {"agent/log", "Log"}}
+var agentPages = []struct{ path, name string }{
+	{"agent", "This agent"}, {"agent/members", "Members"}, {"agent/servers", "Servers"}, {"agent/top", "Top usage"}, {"agent/actors", "Actors"}, {"agent/log", "Log"},
+}
 
 // AgentPages returns the choices above these pages.
 func (r *pageRequest) AgentPages() (all []menuEntry) {

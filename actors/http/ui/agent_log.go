@@ -39,7 +39,7 @@ func logText(r *pageRequest) (any, error) {
 	if words := r.search(); len(words) > 0 {
 		r.out = &matchingLines{ResponseWriter: r.out, words: words}
 	}
-	return nil, r.pass("/v1/agent/monitor", "", "loglevel", r.logLevel())
+	return nil, r.pass("/v1/agent/monitor", "", "loglevel", r.logLevel(), "showactor", "true")
 }
 
 // matchingLines is an http.ResponseWriter that leaves out the lines without the words.

@@ -245,7 +245,7 @@ func TestAgent(t *testing.T) {
 	api := agents("web")
 	h := handler(api)
 	inOrder(t, get(h, "/ui/dc1/agent").Body.String(),
-		`<h1>web|server|1.19.2|HTTP|tcp://127.0.0.1:8500, web|ACLs|off|All settings|2 restarts|web|Begin the maintenance`)
+		`<h1>web|server|1.19.2|HTTP|tcp://127.0.0.1:8500, web|ACLs|off|All settings|2 restarts of its actors|Begin the maintenance`)
 	inOrder(t, get(h, "/ui/dc1/agent/members").Body.String(), `aria-current="page">Members|failed|>web<|server|10.0.0.1:8301|1.19.2|alive`)
 	inOrder(t, get(h, "/ui/dc1/agent/members?filter=client").Body.String(), `No member matches`)
 	inOrder(t, get(h, "/ui/dc1/agent/servers").Body.String(), `2 voters|failure tolerance 1 server|>lead<|>web<|Autopilot|200ms`)

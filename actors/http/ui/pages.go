@@ -62,6 +62,7 @@ func pages() []page {
 		{path: "agent/members", section: "Agent", template: "agent_members", view: membersPage},
 		{path: "agent/servers", section: "Agent", template: "agent_servers", view: serversPage},
 		{path: "agent/top", section: "Agent", template: "agent_top", view: topPage},
+		{path: "agent/actors", section: "Agent", template: "agent_actors", view: actorsPage},
 		{path: "agent/log", section: "Agent", template: "agent_log", view: logPage},
 		{path: "agent/log/text", section: "Agent", template: "empty", view: logText},
 		{path: LeavePath, section: "Agent", template: "agent_leave", view: leavePage, change: leave},

@@ -18,6 +18,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/actor-consul/consul/messages"
 )
 
 // Config configures the interface.
@@ -46,6 +48,9 @@ type Config struct {
 	MaxForm int64
 	// MaxValue limits the bytes of the value of a key. Default: 512 KiB.
 	MaxValue int64
+
+	// LeavePlan lists the steps of the agent's graceful leave.
+	LeavePlan []messages.LeaveProgress
 }
 
 // ui is the http.Handler of the interface.

@@ -16,6 +16,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "autopilot"
 
+// Purpose describes the actor to operators.
+const Purpose = "the peer set and server health"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger     *zap.Logger                              // required

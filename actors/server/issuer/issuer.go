@@ -31,6 +31,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "issuer"
 
+// Purpose describes the actor to operators.
+const Purpose = "a secure cluster's join tokens, nodes and rotations"
+
 const (
 	maxQueue = 1024
 	// The worker checks for due work every idleInterval, or every busyInterval during a rotation, after an operator's change, and while

@@ -42,6 +42,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "leader"
 
+// Purpose describes the actor to operators.
+const Purpose = "the leader's duties, such as members' health"
+
 const (
 	// reconcileInterval is the time between two full reconciliations, which find changes
 	// that were missed.

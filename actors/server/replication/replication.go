@@ -41,6 +41,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "replication"
 
+// Purpose describes the actor to operators.
+const Purpose = "replication from the primary datacenter"
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger     *zap.Logger                                    // required

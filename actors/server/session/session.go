@@ -47,6 +47,9 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "session"
 
+// Purpose describes the actor to operators.
+const Purpose = "session deadlines, on the leader"
+
 const (
 	// batchSize is how many expired sessions are ended before the actor looks for more.
 	batchSize = 512

@@ -53,6 +53,11 @@ func (c *Client) ActorTree() ([]agentrpc.Actor, error) {
 	return out.Actors, err
 }
 
+// RestartActor restarts an actor, and returns when it is ready.
+func (c *Client) RestartActor(name string) error {
+	return c.call(agentrpc.ActorRestart, &agentrpc.RestartRequest{Name: name}, nil)
+}
+
 // Reload makes the agent reload its configuration, and returns a report about the changed
 // keys. An agent of Consul sends no report, and answers before the reload has ended: the
 // report is then nil.

@@ -53,6 +53,18 @@ func (c *Client) Monitor(ctx context.Context, level, filter string, json bool, l
 	if filter != "" && errors.Is(err, RemoteError(agentrpc.UnknownLogLevel+strings.ToUpper(level))) {
 		return ErrNoLogFilter
 	}
+	return c.readLines(ctx, err, line)
+}
+
+// Trace calls line for each message that an actor handles, as Monitor does for the log.
+func (c *Client) Trace(ctx context.Context, q agentrpc.TraceRequest, line func(string)) error {
+	stop := context.AfterFunc(ctx, func() { _ = c.conn.Close() })
+	defer stop()
+	return c.readLines(ctx, c.call(agentrpc.ActorTrace, &q, nil), line)
+}
+
+// readLines reads a stream's lines, unless its request has failed with err.
+func (c *Client) readLines(ctx context.Context, err error, line func(string)) error {
 	for err == nil {
 		var r agentrpc.LogRecord
 		if err = c.record(&r); err == nil {

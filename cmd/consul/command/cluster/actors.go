@@ -31,17 +31,18 @@ Lists the agent's internal components (actors) in start order, with each
 actor's state, queued and handled messages, restart count, start time and last
 failure. Use it to find out which part of an agent is misbehaving. An actor in
 the state "hung" is stuck in one message; its last failure says in which, and
-since when.
+since when. Requests bypass the mailboxes, so "Served" counts a listener's
+requests, and the log entries that the catalog has applied.
 
-With -tree, it shows each actor below its supervisor, with the type of the
-message that it is handling. "Busy" is its share of the last minute, estimated
-from one sample per second. Each check and each proxy has a child actor, whose
+With -tree, it shows each actor below its supervisor, with its purpose and the
+type of the message that it is handling. "Busy" is its share of the last
+minute, estimated from one sample per second. Each check and each proxy has a child actor, whose
 name is hidden unless the token can read this node and all services.`,
 			Example: `
 $ consul actors
-Actor   State    Mailbox  Handled  Restarts  Up since              Last failure
-logs    running  0        1382     0         2026-03-04T05:06:07Z  -
-gossip  running  2        90211    1         2026-03-04T07:00:01Z  index out of range [4] with length 4`,
+Actor  State    Mailbox  Handled  Restarts  Up since              Last failure        Served
+logs   running  0        1382     0         2026-03-04T05:06:07Z  -                   -
+dns    running  0        12       1         2026-03-04T07:00:01Z  index out of range  90211`,
 		}),
 		format: cli.Choice{Word: "table", Options: []string{"table", "json"}},
 	}
@@ -78,7 +79,7 @@ func (c *actorsCommand) Run(args []string) int {
 
 // actorsTable is a row for each actor, in the order given.
 func actorsTable(actors []agentrpc.Actor) string {
-	rows := [][]string{{"Actor", "State", "Mailbox", "Handled", "Restarts", "Up since", "Last failure"}}
+	rows := [][]string{{"Actor", "State", "Mailbox", "Handled", "Restarts", "Up since", "Last failure", "Served"}}
 	for _, a := range actors {
 		rows = append(rows, []string{
 			cli.Printable(a.Name),
@@ -88,9 +89,17 @@ func actorsTable(actors []agentrpc.Actor) string {
 			strconv.Itoa(a.Restarts),
 			upSince(a.Since),
 			failureLine(a.LastFailure),
+			served(a),
 		})
 	}
 	return cli.Align(rows)
+}
+
+func served(a agentrpc.Actor) string {
+	if a.Served == 0 {
+		return "-"
+	}
+	return strconv.FormatInt(a.Served, 10)
 }
 
 // upSince formats Unix nanoseconds as a time in UTC, to the second.
@@ -129,6 +138,8 @@ func actorsJSON(actors []agentrpc.Actor) string {
 			Since:         timeOf(a.Since),
 			LastFailure:   a.LastFailure,
 			LastFailureAt: timeOf(a.LastFailureAt),
+			Purpose:       a.Purpose,
+			Served:        a.Served,
 			Parent:        a.Parent,
 			Busy:          a.Busy,
 			Message:       a.Message,

@@ -16,9 +16,9 @@ func TestActorsTable(t *testing.T) {
 		{Name: "gossip", State: "restarting", MailboxDepth: 2, Handled: 90211, Restarts: 1, LastFailure: "boom\ngoroutine 1"},
 	})
 	want := "" +
-		"Actor   State       Mailbox  Handled  Restarts  Up since              Last failure\n" +
-		"logs    running     0        1382     0         2026-03-04T05:06:07Z  -\n" +
-		"gossip  restarting  2        90211    1         -                     boom..."
+		"Actor   State       Mailbox  Handled  Restarts  Up since              Last failure  Served\n" +
+		"logs    running     0        1382     0         2026-03-04T05:06:07Z  -             -\n" +
+		"gossip  restarting  2        90211    1         -                     boom...       -"
 	if got != want {
 		t.Errorf("actorsTable() =\n%s\nwant\n%s", got, want)
 	}

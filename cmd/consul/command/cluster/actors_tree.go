@@ -20,9 +20,9 @@ func actorsTree(actors []agentrpc.Actor) string {
 	for _, a := range actors {
 		byParent[a.Parent] = append(byParent[a.Parent], a)
 	}
-	rows := [][]string{{"Actor", "State", "Restarts", "Busy", "Current message"}}
+	rows := [][]string{{"Actor", "State", "Restarts", "Busy", "Current message", "Served", "Purpose"}}
 	for _, root := range byParent[""] {
-		rows = append(rows, []string{cli.Printable(root.Name), cli.Printable(root.State), "-", "-", "-"}) // the supervisor does not sample itself
+		rows = append(rows, []string{cli.Printable(root.Name), cli.Printable(root.State), "-", "-", "-", "-", purpose(root)}) // it does not sample itself
 		for i, a := range byParent[root.Name] {
 			branch, indent := branches(i, len(byParent[root.Name]))
 			rows = append(rows, treeRow(branch, a))
@@ -39,7 +39,7 @@ func childRows(indent string, children []agentrpc.Actor) (rows [][]string) {
 	})
 	for i, a := range children {
 		if i == maxChildren {
-			return append(rows, []string{fmt.Sprintf("%s└─ %d more in -format=json", indent, len(children)-i), "-", "-", "-", "-"})
+			return append(rows, []string{fmt.Sprintf("%s└─ %d more in -format=json", indent, len(children)-i), "-", "-", "-", "-", "-", "-"})
 		}
 		branch, _ := branches(i, len(children))
 		rows = append(rows, treeRow(indent+branch, a))
@@ -62,5 +62,9 @@ func treeRow(branch string, a agentrpc.Actor) []string {
 		strconv.Itoa(a.Restarts),
 		fmt.Sprintf("%.0f%%", 100*a.Busy),
 		cli.Printable(cmp.Or(a.Message, "-")),
+		served(a),
+		purpose(a),
 	}
 }
+
+func purpose(a agentrpc.Actor) string { return cli.Printable(cmp.Or(a.Purpose, "-")) }

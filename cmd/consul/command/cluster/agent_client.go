@@ -13,6 +13,10 @@ import (
 type agentClient interface {
 	Actors() ([]agentrpc.Actor, error)
 	ActorTree() ([]agentrpc.Actor, error)
+	// RestartActor returns when the actor is ready.
+	RestartActor(name string) error
+	// Trace calls line for each message that an actor handles. It returns nil when ctx ends.
+	Trace(ctx context.Context, q agentrpc.TraceRequest, line func(string)) error
 	ForceLeave(forceLeave) error
 	// Join returns how many of the agents at addrs were reached. If that is more than 0 and
 	// there is an error, the others were not reached.

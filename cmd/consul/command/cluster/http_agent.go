@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -41,7 +42,7 @@ func (a httpAgent) Actors() ([]agentrpc.Actor, error) {
 		list[i] = agentrpc.Actor{
 			Name: info.Name, State: string(info.State), MailboxDepth: info.MailboxDepth, Handled: info.Handled, Restarts: info.Restarts,
 			Since: unixNanos(info.Since), LastFailure: info.LastFailure, LastFailureAt: unixNanos(info.LastFailureAt),
-			Parent: info.Parent, Busy: info.Busy, Message: info.Message,
+			Purpose: info.Purpose, Served: info.Served, Parent: info.Parent, Busy: info.Busy, Message: info.Message,
 		}
 	}
 	return list, nil
@@ -55,6 +56,33 @@ func (a httpAgent) ActorTree() ([]agentrpc.Actor, error) {
 		return nil, rpcclient.ErrUnsupported // the agent has ignored the parameter
 	}
 	return actors, err
+}
+
+// RestartActor implements agentClient.
+func (a httpAgent) RestartActor(name string) error {
+	_, err := a.Raw().Write("/v1/agent/actors/restart/"+name, nil, nil, nil)
+	return err
+}
+
+// Trace implements agentClient. The official client streams only the log, so a transport changes that request.
+func (a httpAgent) Trace(ctx context.Context, q agentrpc.TraceRequest, line func(string)) error {
+	a.http.Transport = traceTransport{a.http.Transport, q}
+	return a.Monitor(ctx, "", "", q.JSON, line)
+}
+
+type traceTransport struct {
+	http.RoundTripper
+	agentrpc.TraceRequest
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t traceTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	q := r.URL.Query()
+	q["actor"] = t.Actors
+	q.Set("all", strconv.FormatBool(t.All))
+	r.URL.Path, r.URL.RawQuery = strings.TrimSuffix(r.URL.Path, "monitor")+"actors/trace", q.Encode()
+	return t.RoundTripper.RoundTrip(r)
 }
 
 // unixNanos returns t as Unix nanoseconds, and 0 for the zero time. timeOf is its inverse.

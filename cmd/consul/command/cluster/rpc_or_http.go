@@ -108,12 +108,16 @@ func (c *rpcOrHTTPCommand) dial() (agent agentClient, ok bool) {
 	if via == viaAvailable {
 		return c.dialDefault()
 	}
-	client, err := rpcclient.Dial(cmp.Or(*c.rpcAddr, os.Getenv(agentrpc.AddrEnv), c.rpcDefault), cli.DialTimeout)
+	client, err := c.dialRPC()
 	if err != nil {
 		c.Failed("Error connecting to Consul agent: %s", err)
 		return nil, false
 	}
 	return rpcAgent{client}, true
+}
+
+func (c *rpcOrHTTPCommand) dialRPC() (*rpcclient.Client, error) {
+	return rpcclient.Dial(cmp.Or(*c.rpcAddr, os.Getenv(agentrpc.AddrEnv), c.rpcDefault), cli.DialTimeout)
 }
 
 // dialDefault connects to the agent at the default HTTP address, which is the agent that all other commands use. It prefers the RPC,

@@ -249,8 +249,8 @@ func TestCommandsOverRPC(t *testing.T) {
 			name: "actors", args: []string{"actors"},
 			command: agentrpc.Actors,
 			answer:  answer{body: &agentrpc.ActorsResponse{Actors: []agentrpc.Actor{{Name: "logs", State: "running", Since: start.UnixNano()}}}},
-			stdout: "Actor  State    Mailbox  Handled  Restarts  Up since              Last failure\n" +
-				"logs   running  0        0        0         2026-03-04T05:06:07Z  -\n",
+			stdout: "Actor  State    Mailbox  Handled  Restarts  Up since              Last failure  Served\n" +
+				"logs   running  0        0        0         2026-03-04T05:06:07Z  -             -\n",
 		},
 		{
 			name: "keyring_list", args: []string{"keyring", "-list", "-relay-factor=2"},

@@ -43,6 +43,11 @@ var (
 // interrupt is the command of a step that presses Ctrl-C.
 const interrupt = "^C"
 
+// interruptAgent presses Ctrl-C at the command before the latest, and waits until both have ended.
+const interruptAgent = "^C in the agent's terminal"
+
+func isInterrupt(command string) bool { return command == interrupt || command == interruptAgent }
+
 func readPage(path string) (*page, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -129,18 +134,18 @@ func (p *page) addCommands(line int, body []string) error {
 	first := len(p.steps)
 	for i := 0; i < len(body); {
 		command, ok := strings.CutPrefix(body[i], "$ ")
-		if !ok && command != interrupt {
+		if !ok && !isInterrupt(command) {
 			return errors.New(`a console block must start with "$ "`)
 		}
 		s := step{at: p.position(line + i), command: command}
 		for i++; i < len(body) && continues(s.command); i++ {
 			s.command += "\n" + body[i]
 		}
-		for ; i < len(body) && !strings.HasPrefix(body[i], "$ ") && body[i] != interrupt; i++ {
+		for ; i < len(body) && !strings.HasPrefix(body[i], "$ ") && !isInterrupt(body[i]); i++ {
 			s.output += body[i] + "\n"
 		}
 		s.command, s.background = strings.CutSuffix(s.command, " &")
-		s.background = s.background || p.otherTerminal && command != interrupt
+		s.background = s.background || p.otherTerminal && !isInterrupt(command)
 		p.steps = append(p.steps, s)
 	}
 	return markWaiting(p.steps[first:], p.waiting)
@@ -180,7 +185,7 @@ func (s step) accepts(output string, succeeded bool) bool {
 		parts[i] = regexp.QuoteMeta(squeeze(part))
 	}
 	pattern := strings.Join(parts, ".*")
-	if s.command == interrupt {
+	if isInterrupt(s.command) {
 		pattern += "$"
 	} else if !s.background {
 		pattern = "^" + pattern + "$"

@@ -89,6 +89,12 @@ func (s *shell) run(t *testing.T, command string, background bool) (output strin
 	if command == interrupt {
 		return s.interrupt(t), true
 	}
+	if command == interruptAgent {
+		latest := s.running[len(s.running)-1]
+		s.running = s.running[:len(s.running)-1]
+		s.interrupt(t)
+		return s.jobs[latest], s.send(fmt.Sprintf("wait $job%d", latest))
+	}
 	name := filepath.Join(s.logs, fmt.Sprint(len(s.jobs)))
 	if background && (strings.HasPrefix(command, "consul monitor") || strings.HasPrefix(command, "consul watch")) {
 		command = "(trap - INT; exec " + command + ")" // bash makes its jobs ignore SIGINT, which only an agent overrides

@@ -1,0 +1,104 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/rpcclient"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/agentrpc"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
+)
+
+// A listener that restarts has closed the command's connection, so the command polls it.
+const listenerPoll, listenerTimeout = 50 * time.Millisecond, 30 * time.Second
+
+// actorsRestartCommand restarts one actor of a running agent.
+type actorsRestartCommand struct{ rpcOrHTTPCommand }
+
+func newActorsRestartCommand(ui cli.UI) cli.Command {
+	return &actorsRestartCommand{newRPCOrHTTPCommand(ui, cli.Usage{
+		Name:     "actors restart",
+		Operands: "NAME",
+		Summary:  "Restart one of the agent's actors",
+		About: `
+Makes the supervisor restart an actor as if it had failed, and returns when the
+actor is ready. The rest of the agent keeps running. Requests that the actor is
+serving can fail, and a listener closes its connections. The restart counts
+under "Restarts" in "consul actors", but not as a failure. It needs agent:write.
+
+The agent rejects the request for raft and catalog, for a hung actor, and while
+it is stopping.`,
+		Example: `
+$ consul actors restart gossip-lan
+Restarted the actor gossip-lan`,
+	})}
+}
+
+// Run implements cli.Command.
+func (c *actorsRestartCommand) Run(args []string) int {
+	operands, ok := c.Parse(args, 1, 1)
+	if !ok {
+		return 1
+	}
+	agent, ok := c.dial()
+	if !ok {
+		return 1
+	}
+	defer agent.Close()
+	name := operands[0]
+	if err := c.restart(agent, name); err != nil {
+		return c.RequestFailed("restarting the actor "+cli.Printable(name), err)
+	}
+	c.UI.Output("Restarted the actor " + name)
+	return 0
+}
+
+func (c *actorsRestartCommand) restart(agent agentClient, name string) error {
+	list, listener := agent.Actors, "http"
+	if _, ok := agent.(rpcAgent); ok {
+		list, listener = c.listOnNewConnection, "rpc"
+	}
+	if name != listener {
+		return agent.RestartActor(name)
+	}
+	before, err := agent.Actors()
+	if err != nil {
+		return err
+	}
+	err = agent.RestartActor(name)
+	if err == nil || errors.As(err, new(rpcclient.RemoteError)) || errors.As(err, new(api.StatusError)) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), listenerTimeout)
+	defer cancel()
+	for wallclock.Pause(ctx, listenerPoll) {
+		after, _ := list() // it fails until the listener is back
+		if now := actorNamed(after, name); now.Restarts > actorNamed(before, name).Restarts && now.State == string(messages.ActorRunning) {
+			return nil
+		}
+	}
+	return fmt.Errorf("the listener has not returned within %v; read the agent's log: %w", listenerTimeout, err)
+}
+
+func (c *actorsRestartCommand) listOnNewConnection() ([]agentrpc.Actor, error) {
+	client, err := c.dialRPC()
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return client.Actors()
+}
+
+func actorNamed(actors []agentrpc.Actor, name string) agentrpc.Actor {
+	if i := slices.IndexFunc(actors, func(a agentrpc.Actor) bool { return a.Name == name }); i >= 0 {
+		return actors[i]
+	}
+	return agentrpc.Actor{}
+}

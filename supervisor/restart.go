@@ -1,0 +1,71 @@
+package supervisor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/messages"
+)
+
+// restartRequest is an operator's request to restart a child. The root sends the child's guard a RestartActor, which the guard panics
+// with. HandleFailure then restarts the child, without recording a failure.
+type restartRequest struct {
+	waiting *messages.RestartActor // nil: none
+	begun   bool                   // until then, a Ready is for an earlier start
+}
+
+func (q *restartRequest) ready() {
+	if q.waiting != nil && q.begun {
+		q.waiting.Answer(messages.Unit{})
+		*q = restartRequest{}
+	}
+}
+
+func (q *restartRequest) cancel() {
+	if q.waiting != nil {
+		q.waiting.Refuse(fmt.Errorf("%w: %w", messages.ErrNotRestarted, errAgentStopping))
+		*q = restartRequest{}
+	}
+}
+
+var errAgentStopping = errors.New("the agent is stopping")
+
+func (r *root) requestRestart(ctx actor.Context, msg *messages.RestartActor) {
+	if err := r.tracer.Check(msg.Name); err != nil {
+		msg.Refuse(err)
+		return
+	}
+	i := slices.IndexFunc(r.children, func(c child) bool { return c.name == msg.Name })
+	if err := r.mayRestart(i); err != nil {
+		msg.Refuse(fmt.Errorf("%w: %w", messages.ErrNotRestarted, err))
+		return
+	}
+	r.log.Info(fmt.Sprintf("restarting the actor %s at an operator's request", msg.Name), logfield.Actor(msg.Name), zap.String("by", msg.By))
+	r.states[i].restart = restartRequest{waiting: msg}
+	ctx.Send(r.states[i].pid, &messages.RestartActor{Name: msg.Name})
+}
+
+// mayRestart returns why the child with an index must not restart now. The index is negative for the root.
+func (r *root) mayRestart(i int) error {
+	switch {
+	case r.lifecycle.phase == starting:
+		return errors.New("the agent is still starting; try again")
+	case r.lifecycle.phase != running || r.leaving != nil:
+		return errAgentStopping
+	case i < 0:
+		return errors.New("it is the supervisor; restart the agent instead")
+	case r.children[i].policy == noRestart:
+		return errors.New("its state can be rebuilt only when the agent starts; restart the agent instead")
+	case r.states[i].hung != nil:
+		return errors.New("it is hung, and an actor can restart only between two messages; see `consul actors`, and restart the agent")
+	case r.states[i].restart.waiting != nil || r.states[i].status.state != messages.ActorRunning:
+		return errors.New("it is already restarting; see `consul actors`")
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,108 @@
+package supervisor
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
+)
+
+func restartActor(t *testing.T, a *Agent, name string) error {
+	_, err := ask.Do(t.Context(), a.root, &messages.RestartActor{Name: name})
+	return err
+}
+
+// TestRequestedRestartIsNoFailure restarts an actor more often than it may fail, and then lets it fail.
+func TestRequestedRestartIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core, logs := observer.New(zap.InfoLevel)
+		sys, conditions := actortest.System(t), new(messages.Published[[]statusrpc.Condition])
+		a, err := startTree(t.Context(), sys, []child{{name: "a", policy: oneForOne, produce: testActor{}.produce}}, treeOptions{log: zap.New(core), conditions: conditions})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { a.Stop(); <-a.Done() }()
+		restarts := 3 * oneForOne.maxFailures
+		for range restarts {
+			if err := restartActor(t, a, "a"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(10 * time.Second)
+		all, err := a.Actors(t.Context())
+		if err != nil || all[0].State != messages.ActorRunning || all[0].Restarts != restarts || all[0].LastFailure != "" {
+			t.Errorf("Actors = %+v, %v", all, err)
+		}
+		if reported := conditions.Load(); reported != nil && len(*reported) > 0 || logs.FilterLevelExact(zap.ErrorLevel).Len() > 0 {
+			t.Errorf("conditions %v, log %v", reported, logs.All())
+		}
+		if n := logs.FilterMessageSnippet("operator's request").Len(); n != restarts {
+			t.Errorf("%d of %d restarts are in the log", n, restarts)
+		}
+
+		sys.Root.Send(sys.NewLocalPID(path("a")), &crash{"boom"})
+		synctest.Wait()
+		if lines := logs.FilterLevelExact(zap.ErrorLevel).All(); len(lines) != 1 || !strings.Contains(lines[0].ContextMap()["stack"].(string), "guard.go") {
+			t.Errorf("after a panic, the log has the errors %v; want one with the stack", lines)
+		}
+	})
+}
+
+func TestRestartWaitsForReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newTestTree(t).startWith(child{name: "b", policy: oneForOne, produce: testActor{advances: 1}.produce})
+		began := time.Now()
+		err := restartActor(t, a, "b")
+		if took := time.Since(began); err != nil || took != startBudget-time.Second {
+			t.Errorf("the restart returned %v after %v, and the actor needs %v", err, took, startBudget-time.Second)
+		}
+	})
+}
+
+func TestRestartIsRejected(t *testing.T) {
+	for name, tt := range map[string]struct {
+		b      child
+		before func(*testTree, *Agent)
+		name   string
+		want   string
+	}{
+		"unknown":    {name: "c", want: `unknown actor "c"; this agent has a, b`},
+		"supervisor": {name: Name, want: "it is the supervisor"},
+		"fatal":      {name: "b", want: "restart the agent instead"},
+		"hung": {name: "b", want: "it is hung", b: child{policy: oneForOne}, before: func(w *testTree, _ *Agent) {
+			w.at("b").Tell(&hang{time.Minute})
+			time.Sleep(15 * time.Second)
+		}},
+		"leaving": {name: "a", want: "the agent is stopping", before: func(_ *testTree, a *Agent) { a.root.Tell(&messages.LeaveStarted{}) }},
+		"stopping": {name: "a", want: "the agent is stopping", b: child{produce: testActor{hangOnStop: time.Second}.produce},
+			before: func(_ *testTree, a *Agent) { a.Stop() }},
+		"stopped_meanwhile": {name: "b", want: "the agent is stopping", b: child{policy: oneForOne, produce: testActor{advances: 1}.produce},
+			before: func(_ *testTree, a *Agent) { time.AfterFunc(time.Second, a.Stop) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, b := newTestTree(t), tt.b
+				if b.name = "b"; b.produce == nil {
+					b.produce = testActor{}.produce
+				}
+				a := w.startWith(b)
+				if tt.before != nil {
+					tt.before(w, a)
+				}
+				err := restartActor(t, a, tt.name)
+				if !errors.Is(err, messages.ErrNotRestarted) && !errors.Is(err, messages.ErrUnknownActor) || !strings.Contains(err.Error(), tt.want) {
+					t.Errorf("the error is %v, want one with %q", err, tt.want)
+				}
+			})
+		})
+	}
+}
