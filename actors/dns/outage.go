@@ -51,15 +51,19 @@ func (a *dnsActor) updateOutage(ctx actor.Context) {
 	if a.cfg.LAN != nil && a.cfg.LAN.Load() != nil {
 		pool = a.cfg.LAN.Load()
 	}
-	if set.DisableGossipHealth || o.isOver(now) {
+	if o.isOver(now) {
 		o.clear()
 	} else {
 		o.update(pool.Members, !a.hasState() || a.cfg.Age == nil || a.cfg.Age() <= maxCurrentAge, now)
+	}
+	var inEffect reports // the others are kept, because gossip may have reaped their members when the setting changes back
+	if !set.DisableGossipHealth {
+		inEffect = o.reports
 		a.pingFailures(ctx, pool, now)
 	}
-	if !maps.EqualFunc(o.reports, set.reports, report.equal) {
+	if !maps.EqualFunc(inEffect, set.reports, report.equal) {
 		next := *set
-		next.reports = o.reports
+		next.reports = inEffect
 		a.persistent.settings.Publish(&next)
 	}
 	if a.outageTimer == nil && (len(o.reports) > 0 || len(o.unconfirmed) > 0) {

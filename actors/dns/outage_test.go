@@ -144,6 +144,7 @@ func TestLookupsDuringOutage(t *testing.T) {
 		cfg.DisableGossipHealth = true
 		s.addr.Tell(&messages.Reconfigure{DNS: cfg})
 		expect("web.service", "12345")
+		s.setMembers(slices.Delete(slices.Clone(s.cfg.LAN.Load().Members), 1, 2)...) // the failed member is reaped
 		s.addr.Tell(&messages.Reconfigure{DNS: defaults()})
 		expect("web.service", "15")
 	})

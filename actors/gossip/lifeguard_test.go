@@ -86,7 +86,7 @@ type experiment struct {
 	members, paused int
 	pause, run      time.Duration // the paused members pause and run in turns
 	cycles, deaths  int
-	phantoms        int // further members that only respond to pings
+	phantoms        int // further members that only exchange pings
 	retransmit      int // retransmit_mult; 0 is the default
 }
 

@@ -98,7 +98,7 @@ func (p *pool) failures(since time.Time, real int) (took []time.Duration, wrong 
 	return took, wrong
 }
 
-// addPhantoms announces the unused transports as members, and waits until the gossip about them has ended. They only respond to pings,
+// addPhantoms announces the unused transports as members, and waits until the gossip about them has ended. They only exchange pings,
 // because a thousand complete agents would need gigabytes.
 func (p *pool) addPhantoms(t *testing.T) {
 	var states []nodeState
@@ -123,8 +123,10 @@ func (p *pool) addPhantoms(t *testing.T) {
 	}
 	var sent atomic.Int64
 	p.network.drop(func(int, int) bool { sent.Add(1); return false })
-	for quiet := false; !quiet; quiet = sent.Swap(0) < int64(5*4*len(p.all)) {
-		time.Sleep(5 * time.Second)
+	for began, quiet := time.Now(), false; !quiet; quiet = sent.Swap(0) < int64(5*6*len(p.all)) { // probes take four packets a second
+		if time.Sleep(5 * time.Second); time.Since(began) > 3*time.Minute {
+			t.Fatal("the gossip does not end")
+		}
 	}
 }
 
@@ -144,6 +146,7 @@ func acknowledgePings(on *memTransport, stop <-chan struct{}) {
 			var ping struct{ SeqNo uint32 }
 			if codec.NewDecoderBytes(msg[1:], &codec.MsgpackHandle{}).Decode(&ping) == nil {
 				_, _ = on.WriteTo(encode(ackMsg, &ping), packet.From.String())
+				_, _ = on.WriteTo(encodePing(0, ""), packet.From.String()) // a member that receives no probes would rejoin
 			}
 		}
 	}

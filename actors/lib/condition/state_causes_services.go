@@ -46,7 +46,7 @@ var (
 		Cause: "dns-omits-instances", Severity: statusrpc.Warning, Summary: "The catalog is out of date, so DNS omits the instances that gossip reports as failed",
 		Remedy: []statusrpc.Step{
 			{Text: "Repair the servers, or the network between them and {node}. DNS then returns to the catalog automatically."},
-			{Text: "If the instances work and a firewall blocks only the agents' ports, set dns_config.disable_gossip_health = true on {node}, and reload:", Command: "consul reload"},
+			thenReload("If the instances work and a firewall blocks only the agents' ports, add `dns_config { disable_gossip_health = true }` on {node}."),
 		},
 	})
 	ServiceFileSkipped = define(Definition{

@@ -65,6 +65,9 @@ func bestStatus(ctx context.Context, a dispatch.Access) (statusrpc.Status, error
 	leaderless := !a.Agent().Client && s != nil && s.LeaderAddr == ""
 	best, silent := serversStatus(ctx, a, statusServers(a, s))
 	switch {
+	case best != nil && best.err == nil && best.status.Leader == "" && a.Agent().Client:
+		own, _ := ownClientStatus(ctx, a, false) // the server's status is useful without it
+		return withOwnOmissions(best.status, own), nil
 	case best != nil && !leaderless:
 		return best.status, best.err
 	case a.Agent().Client:
@@ -74,6 +77,20 @@ func bestStatus(ctx context.Context, a dispatch.Access) (statusrpc.Status, error
 	isSelf := func(s statusrpc.Server) bool { return s.Name == a.Agent().ACL.NodeName }
 	excluded := best != nil && best.err == nil && best.status.Leader == best.status.Source && !slices.ContainsFunc(best.status.Servers, isSelf)
 	return ownServerStatus(ctx, a, &statusrpc.TakeSnapshot{Excluded: excluded})
+}
+
+// withOwnOmissions adds what a client agent's DNS omits to a server's status. Without a leader, the agent cannot report that.
+func withOwnOmissions(status, own statusrpc.Status) statusrpc.Status {
+	isOmission := func(p statusrpc.Problem) bool { return p.Cause == condition.DNSOmitsInstances }
+	mine, theirs := slices.IndexFunc(own.Problems, isOmission), slices.IndexFunc(status.Problems, isOmission)
+	switch {
+	case mine < 0:
+	case theirs < 0:
+		status.Problems = append(status.Problems, own.Problems[mine])
+	default:
+		status.Problems[theirs] = own.Problems[mine] // it includes the servers' entries, from their gossip tags
+	}
+	return status
 }
 
 // ownServerStatus also responds after a restart without a quorum, when this server has not applied its log and lacks tokens.

@@ -35,6 +35,7 @@ func TestDNSWithoutLeader(t *testing.T) {
 	first.Kill()
 	observer.awaitAddresses("web.service", observer, failing, dead)
 	observer.awaitAddresses("any.query", observer, failing, dead) // the remembered result
+	observer.AwaitOutput("no leader is reachable, so DNS omits")
 	c.network.Heal()
 	observer.AwaitOutput("DNS no longer omits instances")
 
@@ -45,7 +46,7 @@ func TestDNSWithoutLeader(t *testing.T) {
 		m.awaitAddresses("web.service", observer)
 		m.awaitAddresses("any.query", observer)
 		m.awaitAddresses("without-agent.query", observer, dead, first)
-		m.awaitStatus("dns-omits-instances", "omitted instances: 3") // with the service "consul" of the second server
+		m.awaitStatus("dns-omits-instances", m.Name+": omitted instances: 3") // with the service "consul" of the second server
 	}
 	observer.Await("report the metric", func() bool {
 		metrics, _ := observer.Manager().Agent().Metrics()
