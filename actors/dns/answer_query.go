@@ -40,8 +40,7 @@ func (z *zone) preparedQuery(q *query, l lookup) *response {
 	for i := range found.Nodes {
 		instances[i] = &found.Nodes[i]
 	}
-	rule := healthRule{onlyPassing: found.OnlyPassing, ignoresFailure: slices.Contains(found.IgnoreCheckIDs, wire.SerfCheckID)}
-	instances = z.omitFailed(q, instances, rule)
+	instances = z.omitFailed(q, instances, queryRule(found))
 	r := z.records(q, instances, nil, queryTTL(q, found))
 	r.ranked = true
 	return forOneClient(r)

@@ -89,6 +89,7 @@ type dnsActor struct {
 	outageTimer *time.Timer // nil unless an outageTick will arrive
 	pinging     bool        // a failuresPinged will arrive
 	counted     countedFor
+	lastPool    *messages.PoolView // of the last update
 }
 
 var _ actor.Actor = (*dnsActor)(nil)
@@ -119,7 +120,7 @@ func (a *dnsActor) Receive(ctx actor.Context) {
 		a.persistent.outage.leaderChecked(msg)
 		a.updateOutage(ctx)
 	case *messages.MembersChanged:
-		a.updateOutage(ctx)
+		a.membersChanged(ctx)
 	case *outageTick:
 		a.outageTick(ctx, msg)
 	case *failuresPinged:

@@ -47,14 +47,12 @@ func (a *dnsActor) reconfigure(ctx actor.Context, cfg messages.DNSConfig) {
 // updateOutage publishes the reports if they have changed. New settings invalidate all cached responses.
 func (a *dnsActor) updateOutage(ctx actor.Context) {
 	o, set, now := &a.persistent.outage, a.persistent.settings.Load(), time.Now()
-	pool := new(messages.PoolView)
-	if a.cfg.LAN != nil && a.cfg.LAN.Load() != nil {
-		pool = a.cfg.LAN.Load()
-	}
+	pool := a.pool()
+	a.lastPool = pool
 	if o.isOver(now) {
 		o.clear()
 	} else {
-		o.update(pool.Members, !a.hasState() || a.cfg.Age == nil || a.cfg.Age() <= maxCurrentAge, now)
+		o.update(pool.Members, a.isCurrent(), now)
 	}
 	var inEffect reports // the others are kept, because gossip may have reaped their members when the setting changes back
 	if !set.DisableGossipHealth {
@@ -72,6 +70,25 @@ func (a *dnsActor) updateOutage(ctx actor.Context) {
 	}
 }
 
+// membersChanged skips the messages whose view an earlier one has covered, because each update reads the whole pool.
+func (a *dnsActor) membersChanged(ctx actor.Context) {
+	if a.pool() != a.lastPool {
+		a.updateOutage(ctx)
+	}
+}
+
+func (a *dnsActor) pool() *messages.PoolView {
+	if a.cfg.LAN == nil || a.cfg.LAN.Load() == nil {
+		return new(messages.PoolView)
+	}
+	return a.cfg.LAN.Load()
+}
+
+// isCurrent reports whether lookups see the servers' latest state. Without a replica, they query the servers.
+func (a *dnsActor) isCurrent() bool {
+	return !a.hasState() || a.cfg.Age == nil || a.cfg.Age() <= maxCurrentAge
+}
+
 func (a *dnsActor) hasState() bool {
 	view := a.cfg.View()
 	return view != nil && view.LastIndex() > 0
@@ -80,6 +97,9 @@ func (a *dnsActor) hasState() bool {
 func (a *dnsActor) outageTick(ctx actor.Context, msg *outageTick) {
 	if msg.owner == a {
 		a.outageTimer = nil
+		if o := &a.persistent.outage; !o.leaderless && a.hasState() && a.isCurrent() && a.countOmitted(a.persistent.settings.Load()) == 0 {
+			o.clear() // the catalog has caught up
+		}
 		a.updateOutage(ctx)
 		a.reportOmitted()
 	}

@@ -63,6 +63,8 @@ func outageFixture(t *testing.T, tweak func(*Config)) *fixture {
 				found.OnlyPassing = true
 			case "without-agent":
 				found.IgnoreCheckIDs = []string{wire.SerfCheckID}
+			case "without-backup":
+				found.IgnoreCheckIDs = []string{"backup"}
 			case "failover":
 				found.Datacenter = "dc2"
 			}
@@ -131,7 +133,8 @@ func TestLookupsDuringOutage(t *testing.T) {
 		s.checkLeader(false)
 		for name, want := range map[string]string{
 			"web.service": "15", "web.service.dc1": "15", "any.query": "15", "passing.query": "1", "without-agent.query": "125",
-			"web.service.dc2": "12345", "web.service.west.peer": "12345", "failover.query": "12345", "n2.node": "2",
+			"without-backup.query": "145",
+			"web.service.dc2":      "12345", "web.service.west.peer": "12345", "failover.query": "12345", "n2.node": "2",
 			"primary.service": "2", // nothing else would remain
 			"dual.service":    "2", // no IPv4 address would remain
 		} {
@@ -159,7 +162,10 @@ func TestAgentsThatReturnDuringOutage(t *testing.T) {
 		"still_starting":     {func(m *messages.Member) { m.Tags[healthtag.Name] = healthtag.Starting }, "1"},
 		"with_a_new_name":    {func(m *messages.Member) { m.Name = "renamed" }, "12"},
 		"with_a_new_node_ID": {func(m *messages.Member) { m.Tags["id"] = nodeID(9) }, "12"},
-		"on_a_new_machine":   {func(m *messages.Member) { m.Tags["id"], m.Addr = nodeID(9), m.Addr.Next() }, "1"},
+		"reimaged_and_failing": {func(m *messages.Member) {
+			m.Tags["id"], m.Tags[healthtag.Name] = nodeID(9), reporting(wire.HealthCritical)
+		}, "1"},
+		"on_a_new_machine": {func(m *messages.Member) { m.Tags["id"], m.Addr = nodeID(9), m.Addr.Next() }, "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inOutage(t, func(*Config) {}, func(_ *testing.T, s *fixture, expect func(name, want string)) {

@@ -29,7 +29,6 @@ const (
 
 // report is what gossip says about a node that may look healthier in the catalog.
 type report struct {
-	machine
 	status  messages.MemberStatus // failed, left or empty
 	tag     string                // the tag health
 	earlier []earlierTag          // they still apply
@@ -76,6 +75,15 @@ func (r report) withTag(tag string, mayAdd bool, now time.Time) report {
 type healthRule struct {
 	onlyPassing    bool
 	ignoresFailure bool // the prepared query ignores the check serfHealth
+	ignoresTags    bool // it ignores other checks, and a tag does not say which check has failed
+}
+
+func queryRule(found *wire.PreparedQueryExecuteResponse) healthRule {
+	return healthRule{
+		onlyPassing:    found.OnlyPassing,
+		ignoresFailure: slices.Contains(found.IgnoreCheckIDs, wire.SerfCheckID),
+		ignoresTags:    slices.ContainsFunc(found.IgnoreCheckIDs, func(id string) bool { return id != wire.SerfCheckID }),
+	}
 }
 
 func (h healthRule) omits(r report, serviceID string) bool {
@@ -84,6 +92,9 @@ func (h healthRule) omits(r report, serviceID string) bool {
 }
 
 func (h healthRule) rejects(tag, serviceID string) bool {
+	if h.ignoresTags {
+		return false
+	}
 	worst := wire.HealthWarning
 	if h.onlyPassing {
 		worst = wire.HealthPassing
@@ -129,7 +140,8 @@ type outage struct {
 	checked    time.Time // when the latest check began that found no leader, or else the first one that found one
 	reports    reports
 
-	unconfirmed map[string]messages.Member // failed members without a report of that, by folded node ID
+	unconfirmed map[string]string  // the names of failed members without a report of that, by folded node ID
+	machines    map[string]machine // where the nodes ran that have failed or left, by folded node ID
 	pingAfter   time.Time
 }
 
@@ -144,29 +156,30 @@ func (o *outage) isOver(now time.Time) bool {
 	return !o.leaderless && (len(o.reports) == 0 || now.Sub(o.checked) >= catchUpTime)
 }
 
-func (o *outage) clear() { o.reports, o.unconfirmed = nil, nil }
+func (o *outage) clear() { o.reports, o.unconfirmed, o.machines = nil, nil, nil }
 
 // update applies the members' states. With a leader, it only removes reports. current means that this agent's catalog is up to date.
 func (o *outage) update(members []messages.Member, current bool, now time.Time) {
 	next := reports{}
 	maps.Copy(next, o.reports) // they outlast a reaped member
 	if o.unconfirmed == nil || !o.leaderless {
-		o.unconfirmed = map[string]messages.Member{}
+		o.unconfirmed = map[string]string{}
 	}
-	running := map[machine]bool{}
-	for id, m := range byNodeID(members) {
+	if o.machines == nil {
+		o.machines = map[string]machine{}
+	}
+	for id, m := range o.byNodeID(members) {
 		r := next[id]
-		r.machine = machine{m.Name, m.Addr}
 		delete(o.unconfirmed, id)
 		switch {
 		case m.Status == messages.MemberAlive:
 			r = r.withTag(m.Tags[healthtag.Name], o.leaderless, now)
-			r.status, running[r.machine] = "", true
+			r.status = ""
 		case !o.leaderless:
 		case m.Status == messages.MemberLeft:
-			r.status = m.Status
+			r.status, o.machines[id] = m.Status, machine{m.Name, m.Addr}
 		case m.Status == messages.MemberFailed && r.status == "":
-			o.unconfirmed[id] = m
+			o.unconfirmed[id], o.machines[id] = m.Name, machine{m.Name, m.Addr}
 		}
 		if !r.isEmpty() || !next[id].isEmpty() {
 			next[id] = r
@@ -176,7 +189,7 @@ func (o *outage) update(members []messages.Member, current bool, now time.Time) 
 	for id, r := range next {
 		r.earlier = slices.DeleteFunc(slices.Clone(r.earlier), func(e earlierTag) bool { return e.until.Add(newsTime).Before(settled) })
 		next[id] = r
-		if r.isEmpty() || r.status != "" && running[r.machine] { // the agent has returned with a new node ID
+		if r.isEmpty() {
 			delete(next, id)
 		}
 	}
@@ -195,12 +208,20 @@ func (o *outage) settled(current bool, now time.Time) time.Time {
 	}
 }
 
-// byNodeID indexes members by their folded node IDs. A renamed agent is also listed under its former name, so a live member wins.
-func byNodeID(members []messages.Member) map[string]messages.Member {
-	byID := make(map[string]messages.Member, len(members))
-	for _, m := range members {
-		if id := identity.Fold(m.Tags["id"]); id != "" && byID[id].Status != messages.MemberAlive {
+// byNodeID indexes members by their folded node IDs. A renamed agent is also listed under its former name, so a live member wins. An
+// agent that has returned with a new node ID also stands for its old one, which the catalog still has.
+func (o *outage) byNodeID(members []messages.Member) map[string]*messages.Member {
+	byID, byMachine := make(map[string]*messages.Member, len(members)), make(map[machine]*messages.Member, len(members))
+	for i := range members {
+		m := &members[i]
+		byMachine[machine{m.Name, m.Addr}] = m
+		if id := identity.Fold(m.Tags["id"]); id != "" && (byID[id] == nil || m.Status == messages.MemberAlive) {
 			byID[id] = m
+		}
+	}
+	for id, at := range o.machines {
+		if byID[id] == nil && byMachine[at] != nil {
+			byID[id] = byMachine[at]
 		}
 	}
 	return byID
@@ -219,10 +240,7 @@ func (o *outage) nextPings(pool *messages.PoolView, now time.Time, shuffle func(
 	if len(o.unconfirmed) == 0 || now.Before(o.pingAfter) {
 		return r, false
 	}
-	r.failed = make(map[string]string, len(o.unconfirmed))
-	for id, m := range o.unconfirmed {
-		r.failed[id] = m.Name
-	}
+	r.failed = maps.Clone(o.unconfirmed)
 	for _, m := range pool.Members {
 		if m.Status == messages.MemberAlive && m.Name != pool.Local {
 			r.witnesses = append(r.witnesses, m.Name)
@@ -263,9 +281,9 @@ func (o *outage) pinged(r pingRound, confirmed []string, now time.Time) {
 	next := reports{}
 	maps.Copy(next, o.reports)
 	for _, id := range confirmed {
-		if m, ok := o.unconfirmed[id]; ok {
+		if o.unconfirmed[id] != "" {
 			failure := next[id]
-			failure.machine, failure.status = machine{m.Name, m.Addr}, messages.MemberFailed
+			failure.status = messages.MemberFailed
 			next[id] = failure
 			delete(o.unconfirmed, id)
 		}

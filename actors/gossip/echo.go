@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	indirectPingMsg   = 1
 	ackMsg            = 2
 	compoundMsg       = 7
 	checksumMsg       = 12
@@ -26,30 +27,78 @@ const (
 // echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
 // whereas the responses to memberlist's own pings go to the advertise address. looped means that the ping arrived at this agent instead.
 func (l *library) echo(members []messages.Member) (responded, looped bool) {
+	seq := randomSeq()
+	l.exchangePackets(func() {
+		for _, m := range members {
+			l.sendPacket(m, encodePing(seq, m.Name))
+		}
+	}, func(msg []byte) bool {
+		if hasSeq(msg, seq) {
+			responded, looped = msg[0] != pingMsg, msg[0] == pingMsg
+		}
+		return responded || looped
+	})
+	return responded, looped
+}
+
+// pingThrough asks each relay to ping one of the targets, as memberlist's probes do. It returns the targets that respond.
+func (l *library) pingThrough(relays, targets []messages.Member) (reached []messages.Member) {
+	first := randomSeq()
+	l.exchangePackets(func() {
+		for i, relay := range relays {
+			m := targets[i%len(targets)]
+			l.sendPacket(relay, encode(indirectPingMsg, &struct {
+				SeqNo            uint32
+				Target           []byte
+				Port             uint16
+				Node, SourceNode string
+			}{first + uint32(i%len(targets)), m.Addr.AsSlice(), m.Port, m.Name, l.self.Name}))
+		}
+	}, func(msg []byte) bool {
+		for i, m := range targets {
+			if hasSeq(msg, first+uint32(i)) {
+				reached = append(reached, m)
+			}
+		}
+		return false
+	})
+	return reached
+}
+
+// exchangePackets calls send, and then receive for each packet that arrives, until that returns true or a probe would time out.
+func (l *library) exchangePackets(send func(), receive func(msg []byte) (done bool)) {
 	l.echoTurn <- struct{}{}
 	defer func() { <-l.echoTurn }()
-	seq := make([]byte, 4)
-	_, _ = rand.Read(seq)
-	seq[0] |= 0x80 // msgpack then encodes all four bytes
 	packets := make(chan []byte, tapBuffer)
 	l.transport.tap.Store(&packets)
 	defer l.transport.tap.Store(nil)
-	for _, m := range members {
-		if packet, err := sealPacket(l.outgoingKeys(), encodePing(binary.BigEndian.Uint32(seq), m.Name)); err == nil {
-			_, _ = l.transport.WriteTo(packet, address(m)) // an error counts as a lost packet
-		}
-	}
+	send()
 	timeout := time.After(l.config.ProbeTimeout)
-	for {
+	for done := false; !done; {
 		select {
 		case packet := <-packets:
-			if msg := openPacket(l.keys, packet); bytes.Contains(msg, seq) {
-				return msg[0] != pingMsg, msg[0] == pingMsg
-			}
+			done = receive(openPacket(l.keys, packet))
 		case <-timeout:
-			return false, false
+			return
 		}
 	}
+}
+
+func (l *library) sendPacket(to messages.Member, msg []byte) {
+	if packet, err := sealPacket(l.outgoingKeys(), msg); err == nil {
+		_, _ = l.transport.WriteTo(packet, address(to)) // an error counts as a lost packet
+	}
+}
+
+// randomSeq returns a sequence number of which msgpack encodes all four bytes, also after a small increment.
+func randomSeq() uint32 {
+	seq := make([]byte, 4)
+	_, _ = rand.Read(seq)
+	return 1<<31 | binary.BigEndian.Uint32(seq)>>2
+}
+
+func hasSeq(msg []byte, seq uint32) bool {
+	return bytes.Contains(msg, binary.BigEndian.AppendUint32(nil, seq))
 }
 
 func encodePing(seq uint32, node string) []byte {

@@ -154,15 +154,16 @@ type gossipActor struct {
 	loggedAlone   bool           // it is in the log that none of snapshotPeers is reachable
 	unreached     []string       // addresses of the last JoinPool, if it reached none
 
-	requestedJoins map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
-	syncedClients  bool                            // see syncWithClients
-	searchError    string                          // of the search for missing servers; logged once
-	absence        absence
-	sweeps         sweeps
-	serverRejoin   serverRejoin
-	diagnosis      diagnosis
-	reconnecting   bool // a reconnectTried will arrive
-	unregistrable  bool // see registrable
+	requestedJoins   map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
+	syncedClients    bool                            // see syncWithClients
+	searchError      string                          // of the search for missing servers; logged once
+	absence          absence
+	sweeps           sweeps
+	nextClientRejoin time.Time
+	serverRejoin     serverRejoin
+	diagnosis        diagnosis
+	reconnecting     bool // a reconnectTried will arrive
+	unregistrable    bool // see registrable
 
 	sendingTags bool // Serf is sending this agent's tags to the pool
 	tagsChanged bool // the tags have changed meanwhile: send them again
@@ -257,6 +258,8 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 		a.serverRejoinTried(msg)
 	case *pathTested:
 		a.pathTested(msg)
+	case *clientRejoinTried:
+		a.clientRejoinTried(msg)
 	case *swept:
 		a.swept(msg)
 	case *tagsSent:

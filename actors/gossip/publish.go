@@ -48,7 +48,6 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	}
 	for _, change := range mergeChanges(append(changes, a.shared.announced.diff(members)...)) {
 		a.forgetRejections(change)
-		a.sweeps.membersChanged(change)
 		a.notifySubscribers(ctx, change)
 	}
 	a.checkRegistrable(members)

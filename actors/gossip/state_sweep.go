@@ -3,8 +3,6 @@ package gossip
 import (
 	"slices"
 	"time"
-
-	"github.com/actor-consul/consul/messages"
 )
 
 const (
@@ -14,13 +12,12 @@ const (
 	sweepPause, maxSweepDoublings = 10, 5
 )
 
-// sweeps paces the sweeps. Members that this agent reaches only through others refute each sweep's suspicions, and their refutations
-// would start further sweeps. The pause therefore grows until a suspect has really failed.
+// sweeps paces the sweeps. Refutations also slow memberlist down, so a sweep that keeps suspecting the same members would cause the next
+// one. The pause therefore grows in that case.
 type sweeps struct {
 	running   bool
 	ended     time.Time
-	suspects  []string // of the last sweep that had any
-	suspected time.Time
+	suspects  []string // of the last sweep
 	doublings int
 }
 
@@ -28,24 +25,10 @@ func (s *sweeps) due(probeInterval time.Duration, now time.Time) bool {
 	return !s.running && now.Sub(s.ended) >= sweepPause*probeInterval<<s.doublings
 }
 
-func (s *sweeps) finish(suspects []string, probeInterval time.Duration, now time.Time) {
-	s.running, s.ended = false, now
-	if now.Sub(s.suspected) > 2*sweepPause*probeInterval<<maxSweepDoublings { // an unrelated event
-		s.suspects, s.doublings = nil, 0
+func (s *sweeps) finish(suspects []string, now time.Time) {
+	doublings := 0
+	if slices.ContainsFunc(suspects, func(name string) bool { return slices.Contains(s.suspects, name) }) {
+		doublings = min(s.doublings+1, maxSweepDoublings)
 	}
-	if len(suspects) == 0 {
-		return
-	}
-	if len(s.suspects) > 0 {
-		s.doublings = min(s.doublings+1, maxSweepDoublings)
-	}
-	s.suspects, s.suspected = suspects, now
-}
-
-// membersChanged resets the pause when a suspect fails.
-func (s *sweeps) membersChanged(change *messages.MembersChanged) {
-	isSuspect := func(m messages.Member) bool { return slices.Contains(s.suspects, m.Name) }
-	if change.Change == messages.Failed && slices.ContainsFunc(change.Members, isSuspect) {
-		s.suspects, s.doublings = nil, 0
-	}
+	*s = sweeps{ended: now, suspects: suspects, doublings: doublings}
 }

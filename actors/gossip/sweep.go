@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,7 +52,7 @@ func (a *gossipActor) swept(msg *swept) {
 	for i, m := range msg.suspects {
 		names[i] = m.Name
 	}
-	a.sweeps.finish(names, a.lib.config.ProbeInterval, time.Now())
+	a.sweeps.finish(names, time.Now())
 	if msg.err != nil {
 		a.log.Warn(a.cfg.logPrefix()+" many members seem to be down, but memberlist could not be updated; the pool will detect the failures by its probes", zap.Error(msg.err))
 	} else if len(names) > 0 {
@@ -59,16 +60,17 @@ func (a *gossipActor) swept(msg *swept) {
 	}
 }
 
-// sweep suspects the members whose machines are silent, and returns them. It suspects none unless this agent's own network works.
+// sweep suspects the members whose machines are silent, and returns them. It suspects none if this agent's own network
+// is in doubt, or if another member reaches one of them.
 func (l *library) sweep(members []messages.Member) (suspects []messages.Member, err error) {
 	responders, silent := partition(members, l.pingMember)
 	if len(responders) == 0 || len(silent) < minSilent {
 		return nil, nil
 	}
 	var (
-		all                sync.WaitGroup
-		starved            bool
-		byUDP, byTCP, gone []messages.Member
+		all                         sync.WaitGroup
+		starved                     bool
+		byUDP, byTCP, gone, relayed []messages.Member
 	)
 	began, witnesses := time.Now(), responders[:min(len(responders), peerSample)]
 	all.Go(func() { starved = l.transport.starved(began, l.config.ProbeTimeout) })
@@ -77,8 +79,12 @@ func (l *library) sweep(members []messages.Member) (suspects []messages.Member, 
 		byTCP, _ = partition(witnesses, func(m messages.Member) bool { return l.pingStream(m, l.isAck) })
 	})
 	all.Go(func() { gone, _ = partition(silent, l.isMachineGone) })
+	all.Go(func() { relayed = l.pingThrough(responders, silent) })
 	all.Wait()
-	if starved || len(byUDP) == 0 || len(byTCP) == 0 || len(gone) < minSilent {
+	onlyIndirect := slices.ContainsFunc(relayed, func(m messages.Member) bool {
+		return slices.ContainsFunc(gone, func(g messages.Member) bool { return g.Name == m.Name })
+	})
+	if starved || onlyIndirect || len(byUDP) == 0 || len(byTCP) == 0 || len(gone) < minSilent {
 		return nil, nil
 	}
 	suspects, err = l.suspect(gone...)

@@ -3,14 +3,13 @@ package gossip
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
-
-	"github.com/actor-consul/consul/messages"
 )
 
 // sweptPool is a pool of which the first members are spared by the test.
@@ -71,6 +70,10 @@ func TestSweepSpares(t *testing.T) {
 		"two_machines": func(p *sweptPool) {
 			p.at[0].net.drop(func(from, to int) bool { return max(from, to) > sweptMembers-2 })
 		},
+		"reached_through_a_relay": func(p *sweptPool) {
+			const relay = sparedMembers
+			p.at[0].net.drop(func(from, to int) bool { return from != relay && to != relay && (from > relay) != (to > relay) })
+		},
 		"no_TCP_at_all": func(p *sweptPool) {
 			for _, on := range p.at {
 				on.noTCP.Store(true)
@@ -109,30 +112,39 @@ func TestSuspectsLearnOfTheSweep(t *testing.T) {
 	})
 }
 
+// TestPartitionHealsWithoutServers cuts a pool of client agents in two, for longer than gossip contacts a failed member.
+func TestPartitionHealsWithoutServers(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		var agents []*agent
+		for i, on := range at {
+			agents = append(agents, start(t, configOn(on, fmt.Sprint("m", i), "node")))
+			if i > 0 {
+				agents[i].join(t, agents[0])
+			}
+		}
+		time.Sleep(5 * time.Second)
+		at[0].net.drop(func(from, to int) bool { return (from > 2) != (to > 2) })
+		time.Sleep(2*time.Minute + 4*time.Second) // Serf's next attempt is 20 s away
+		at[0].net.drop(nil)
+		time.Sleep(12 * time.Second)
+		for i, a := range agents {
+			if alive := len(othersAlive(a.view.Load().Members, "")); alive != len(agents) {
+				t.Errorf("m%d sees %d live members", i, alive)
+			}
+		}
+	})
+}
+
 func TestSweepPause(t *testing.T) {
 	var s sweeps
 	now := time.Now()
-	sweep := func(suspects ...string) (pause time.Duration) {
-		s.finish(suspects, time.Second, now)
-		for ; !s.due(time.Second, now); now = now.Add(time.Second) {
-			pause += time.Second
-		}
-		return pause
-	}
-	expect := func(what string, got time.Duration, seconds time.Duration) {
-		t.Helper()
-		if got != seconds*time.Second {
-			t.Errorf("%s: a pause of %v, want %d s", what, got, seconds)
+	for i, tt := range []struct {
+		suspects string
+		seconds  time.Duration
+	}{{"a b c", 10}, {"a b c", 20}, {"c d e", 40}, {"c", 80}, {"c", 160}, {"c", 320}, {"c", 320}, {"f g h", 10}, {"f", 20}, {"", 10}, {"f", 10}} {
+		s.finish(strings.Fields(tt.suspects), now)
+		if pause := tt.seconds * time.Second; s.due(time.Second, now.Add(pause-1)) || !s.due(time.Second, now.Add(pause)) {
+			t.Errorf("sweep %d: the pause is not %v", i, pause)
 		}
 	}
-	for _, seconds := range []time.Duration{10, 20, 40, 80, 160, 320, 320} {
-		expect("suspects that refute", sweep("a", "b", "c"), seconds)
-	}
-	s.membersChanged(&messages.MembersChanged{Change: messages.Failed, Members: []messages.Member{{Name: "other"}}})
-	expect("another member's failure", sweep("a", "b", "c"), 320)
-	s.membersChanged(&messages.MembersChanged{Change: messages.Failed, Members: []messages.Member{{Name: "b"}}})
-	expect("a suspect's failure", sweep("d", "e", "f"), 10)
-	expect("no suspects", sweep(), 10)
-	now = now.Add(time.Hour)
-	expect("an hour later", sweep("d", "e", "f"), 10)
 }

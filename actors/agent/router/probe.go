@@ -125,7 +125,7 @@ func (a *routerActor) probed(msg *probed) {
 }
 
 func (a *routerActor) leaderChecked(found bool, began time.Time) {
-	announce := a.leader.record(found, began)
+	announce := a.prober.leader.record(found, began)
 	if announce {
 		a.cfg.DNS.Tell(&messages.LeaderChecked{Found: found, Began: began})
 	}

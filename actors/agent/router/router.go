@@ -113,7 +113,6 @@ type routerActor struct {
 	members      int // in the LAN pool
 	certificates *tls.Config
 	reported     []statusrpc.Condition
-	leader       leaderChecks
 }
 
 var _ actor.Actor = (*routerActor)(nil)

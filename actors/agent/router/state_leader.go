@@ -31,6 +31,8 @@ func (p *prober) findsLeader(r round) (found, decided bool) {
 	return found, found || r.finished && r.complete && (len(r.rows) > 0 || r.lastKnown)
 }
 
+func (p *prober) mayLackLeader() bool { return !p.leader.found || len(p.order[p.local]) == 0 }
+
 // leaderChecks orders the results of concurrent checks for a leader.
 type leaderChecks struct {
 	found   bool      // the last announced result

@@ -66,6 +66,7 @@ type prober struct {
 	inUse    func(messages.Server) bool
 	interval time.Duration // usedInterval with jitter
 	paces    map[string]pace
+	leader   leaderChecks
 }
 
 func newProber(s *state, client bool, inUse func(messages.Server) bool, interval time.Duration) *prober {

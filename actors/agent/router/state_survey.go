@@ -14,7 +14,8 @@ import (
 
 const (
 	// An agent surveys its servers every surveyInterval, and every retryInterval while it suspects one. In a large pool the intervals
-	// grow, so that all agents together stay within these rates per second, but only up to usedInterval if there is another server or none.
+	// grow, so that all agents together stay within these rates per second, but only up to usedInterval if there is another server,
+	// or no leader.
 	surveyInterval, surveyRate = 2 * time.Second, 100
 	retryInterval, retryRate   = time.Second, 500
 	// smallPool is the number of members up to which each agent surveys all servers. In a larger pool, some agent uses each server.
@@ -59,7 +60,7 @@ func (p *prober) surveyDue(members int, now time.Time) bool {
 	if len(s.faults) > 0 || len(s.suspects) > 0 || s.reloaded {
 		wait = max(retryInterval, time.Duration(members)*time.Second/retryRate)
 	}
-	if s.client && len(p.order[p.local]) != 1 {
+	if s.client && (len(p.order[p.local]) > 1 || p.mayLackLeader()) {
 		wait = min(wait, p.interval)
 	}
 	return !s.running && tick.Elapsed(s.began, now) >= wait
