@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -16,14 +18,23 @@ import (
 // with. HandleFailure then restarts the child, without recording a failure.
 type restartRequest struct {
 	waiting *messages.RestartActor // nil: none
-	begun   bool                   // until then, a Ready is for an earlier start
+	begun   bool                   // the child has stopped for it, and has not been ready since
 }
 
+// retryInterval is the time between two attempts to start a child whose requested restart has failed.
+const retryInterval = 5 * time.Second
+
+// retryRestart is the root's own message for such an attempt.
+type retryRestart struct{ i int }
+
 func (q *restartRequest) ready() {
-	if q.waiting != nil && q.begun {
-		q.waiting.Answer(messages.Unit{})
-		*q = restartRequest{}
+	if !q.begun { // the Ready is for an earlier start
+		return
 	}
+	if q.waiting != nil {
+		q.waiting.Answer(messages.Unit{})
+	}
+	*q = restartRequest{}
 }
 
 func (q *restartRequest) cancel() {
@@ -48,6 +59,26 @@ func (r *root) requestRestart(ctx actor.Context, msg *messages.RestartActor) {
 	r.log.Info(fmt.Sprintf("restarting the actor %s at an operator's request", msg.Name), logfield.Actor(msg.Name), zap.String("by", msg.By))
 	r.states[i].restart = restartRequest{waiting: msg}
 	ctx.Send(r.states[i].pid, &messages.RestartActor{Name: msg.Name})
+}
+
+// restartFailed keeps the agent running if a child cannot start after a requested restart, as when its port was taken meanwhile.
+func (r *root) restartFailed(ctx actor.Context, i int, err error) {
+	name, s := r.children[i].name, &r.states[i]
+	s.status.state = messages.ActorRestarting
+	r.recordCrash(name, time.Now())
+	if s.restart.waiting != nil {
+		r.log.Error(fmt.Sprintf("the actor %s cannot start again; retrying", name), logfield.Actor(name), zap.Error(err), logfield.RetryIn(retryInterval))
+		s.restart.waiting.Refuse(fmt.Errorf("it has stopped, but cannot start again; the agent retries every %v: %w", retryInterval, err))
+		s.restart.waiting = nil
+	}
+	self := mailbox.Self(ctx)
+	time.AfterFunc(retryInterval, func() { self.Tell(&retryRestart{i}) })
+}
+
+func (r *root) retryRestart(ctx actor.Context, i int) {
+	if s := &r.states[i]; r.lifecycle.phase == running && s.restart.begun && s.status.state == messages.ActorRestarting {
+		ctx.Send(s.pid, &messages.RestartActor{Name: r.children[i].name})
+	}
 }
 
 // mayRestart returns why the child with an index must not restart now. The index is negative for the root.

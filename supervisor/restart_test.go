@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
@@ -64,6 +65,30 @@ func TestRestartWaitsForReady(t *testing.T) {
 		err := restartActor(t, a, "b")
 		if took := time.Since(began); err != nil || took != startBudget-time.Second {
 			t.Errorf("the restart returned %v after %v, and the actor needs %v", err, took, startBudget-time.Second)
+		}
+	})
+}
+
+// TestFailedRestartKeepsTheAgent restarts an actor that cannot start for two minutes.
+func TestFailedRestartKeepsTheAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var brokenUntil time.Time
+		produce := func() actor.Actor {
+			if time.Now().Before(brokenUntil) {
+				return testActor{failStart: errors.New("the port is taken")}.produce()
+			}
+			return testActor{}.produce()
+		}
+		a := newTestTree(t).startWith(child{name: "b", policy: oneForOne, produce: produce})
+		brokenUntil = time.Now().Add(2 * time.Minute)
+		if err := restartActor(t, a, "b"); err == nil || !strings.Contains(err.Error(), "the port is taken") {
+			t.Errorf("the error is %v", err)
+		}
+		for _, want := range []messages.ActorState{messages.ActorRestarting, messages.ActorRunning} {
+			time.Sleep(time.Minute + 3*retryInterval/2)
+			if all, err := a.Actors(t.Context()); err != nil || all[1].State != want {
+				t.Fatalf("Actors = %+v, %v; want b to be %s", all, err, want)
+			}
 		}
 	})
 }

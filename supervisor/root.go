@@ -165,6 +165,8 @@ func (r *root) Receive(ctx actor.Context) {
 		r.conditions.observe(msg, time.Now())
 	case *messages.ListActors:
 		msg.Answer(r.describe(msg))
+	case *retryRestart:
+		r.retryRestart(ctx, msg.i)
 	case *messages.RestartActor:
 		r.requestRestart(ctx, msg)
 	case *messages.Reload:
@@ -246,10 +248,15 @@ func (r *root) startAdvanced(ctx actor.Context, msg *messages.StartAdvanced) {
 	r.report(Event{Kind: Advanced, Actor: r.children[i].name, Took: time.Since(r.states[i].status.startedAt), Doing: msg.Doing})
 }
 
-// startFailed ends the agent. The child has reported that a retry would not help.
+// startFailed ends the agent, unless an operator has restarted the child. The child has reported that
+// a retry would not help.
 func (r *root) startFailed(ctx actor.Context, msg *messages.StartFailed) {
 	if i, ok := r.sender(ctx); ok {
 		r.states[i].status.recordFailure(time.Now(), msg.Err)
+		if r.states[i].restart.begun {
+			r.restartFailed(ctx, i, msg.Err)
+			return
+		}
 	}
 	r.stopAll(ctx, msg.Err)
 }

@@ -81,7 +81,7 @@ func TestSlowReaderOfTrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tracer, a := startTraced(t)
 		sub, _ := tracer.Subscribe(t.Context(), msgtrace.Filter{})
-		const sent = 5000
+		const sent = 20_000
 		for range sent {
 			a.Tell(&messages.SetTags{})
 		}

@@ -254,6 +254,7 @@ func (b *builder) rpc() actor.Producer {
 		Leave:      b.address(leave.Name),
 		Supervisor: b.self(),
 		Served:     &b.served.rpc,
+		Audit:      b.address(audit.Name),
 		Tracer:     b.tracer,
 		Logs:       b.address(logs.Name),
 		LANView:    &b.lan,

@@ -110,10 +110,11 @@ func New(cfg Config) actor.Producer {
 	if cfg.newProbe == nil {
 		cfg.newProbe = newProbe
 	}
-	since := criticalTimes{}
+	since, starts := criticalTimes{}, 0
 	return func() actor.Actor {
+		starts++
 		return &healthActor{
-			cfg: cfg, log: cfg.Logger.Named("agent"),
+			cfg: cfg, log: cfg.Logger.Named("agent"), restarting: starts > 1,
 			criticalSince: since, runners: map[string]*handle{}, localAliases: map[string][]*handle{}, byPID: map[string]*handle{},
 		}
 	}
@@ -130,6 +131,7 @@ type healthActor struct {
 	byPID           map[string]*handle   // by ID of the PID; includes runners that are stopping
 	criticalSince   criticalTimes        // shared with the next instance of this actor
 	deregisterTimer *time.Timer
+	restarting      bool // it is starting the runners that its predecessor had
 	stopping        bool // start no runner any more: nothing would stop it
 }
 
@@ -165,6 +167,7 @@ func (a *healthActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.started(ctx)
+		a.restarting = false
 	case *messages.RegistrationsChanged:
 		a.syncRunners(ctx, msg.Checks, false)
 		a.reevaluateAliases(ctx, msg.Services...)

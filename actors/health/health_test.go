@@ -94,6 +94,25 @@ func TestThresholds(t *testing.T) {
 	})
 }
 
+func TestThresholdsSurviveRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		s.setProbe("a", always("passing", ""))
+		s.register(withInterval("a", time.Second, func(r *wire.CheckType) { r.FailuresBeforeCritical = 8 }))
+		s.advanceTo(5 * time.Second)
+		s.setProbe("a", always("critical", "no"))
+		s.health.Tell((*messages.ReportCheck)(nil)) // makes it panic
+		s.advanceTo(10 * time.Second)
+		if s.status("a") != "passing" {
+			t.Error("the check is not passing after five of eight failures")
+		}
+		s.advanceTo(20 * time.Second)
+		if s.status("a") != "critical" {
+			t.Error("the check is not critical after eight failures")
+		}
+	})
+}
+
 // TestRegisteredAgain registers a check again between two probes. Without a change the
 // check keeps its schedule; a changed check starts a new one.
 func TestRegisteredAgain(t *testing.T) {

@@ -68,6 +68,13 @@ type debouncer struct {
 	passAfter, warnAfter, failAfter int // how many it takes
 }
 
+// resumed returns the debouncer for a check whose earlier results were lost in a restart of the actor. Its status stays until a
+// threshold is reached.
+func (d debouncer) resumed() debouncer {
+	d.passes, d.failures = 0, 0
+	return d
+}
+
 func newDebouncer(run *wire.CheckType) debouncer {
 	d := debouncer{
 		passAfter: run.SuccessBeforePassing, warnAfter: run.FailuresBeforeWarning, failAfter: run.FailuresBeforeCritical,

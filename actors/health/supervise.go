@@ -92,6 +92,10 @@ func (a *healthActor) produce(id string, run *wire.CheckType, together int) acto
 	if probed := probeType(run); probed != run.Type() {
 		log.Warn("check has several targets, but only one is probed; define a check for each", zap.String("probed", probed))
 	}
+	debouncer := newDebouncer(run)
+	if a.restarting {
+		debouncer = debouncer.resumed()
+	}
 	return func() actor.Actor {
 		c := runner{cfg: cfg, log: log, id: id, run: run}
 		switch run.Type() {
@@ -100,7 +104,7 @@ func (a *healthActor) produce(id string, run *wire.CheckType, together int) acto
 		case "alias":
 			return &aliasActor{runner: c}
 		default:
-			return &probeActor{runner: c, probe: cfg.newProbe(cfg, run), debouncer: newDebouncer(run), schedule: newSchedule(run, together)}
+			return &probeActor{runner: c, probe: cfg.newProbe(cfg, run), debouncer: debouncer, schedule: newSchedule(run, together)}
 		}
 	}
 }

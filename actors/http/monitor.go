@@ -57,9 +57,10 @@ func agentMonitor(r *request) (*answer, error) {
 // withPrintedActor returns the entry with the field actor in its text.
 func withPrintedActor(e messages.LogEntry) messages.LogEntry {
 	e.Fields = slices.Clone(e.Fields)
-	for i, f := range e.Fields {
+	for i, f := range slices.Backward(e.Fields) { // the last one counts, as in JSON
 		if printed := logfield.Printed(f); printed.Key == "actor" {
 			e.Fields[i] = printed
+			break
 		}
 	}
 	return e
@@ -98,7 +99,7 @@ type monitor struct {
 func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if m.reportStop {
+	if m.reportStop || m.trace != nil { // the last lines are still in a buffer at the drain
 		m.api.monitors.Enter()
 		defer m.api.monitors.Leave()
 	} else {
@@ -127,6 +128,9 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 		if m.reportStop && m.api.stopping.Load() {
 			fmt.Fprintln(w, agentrpc.StopNotice)
 			_ = m.flush() // the stream ends either way
+			return
+		}
+		if m.trace != nil {
 			return
 		}
 	}

@@ -70,7 +70,7 @@ func (c *conn) execute(h agentrpc.RequestHeader) error {
 	case agentrpc.ActorTrace:
 		return c.startTrace(h)
 	case agentrpc.ActorRestart:
-		return serveCommand(c, h, remoteTimeout, commands.restartActor("RPC request from "+c.nc.RemoteAddr().String()))
+		return serveCommand(c, h, remoteTimeout, commands.restartActor(c.nc.RemoteAddr().String()))
 	case agentrpc.InstallKey:
 		return serveCommand(c, h, remoteTimeout, commands.keyring(messages.InstallKey))
 	case agentrpc.UseKey:

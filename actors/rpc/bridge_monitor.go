@@ -221,6 +221,14 @@ func (m *monitor) forwardEntry(u messages.LogUpdate) {
 		return
 	}
 	m.lastSeq = u.Entry.Seq
+	if m.trace != nil { // it arrives in batches, and has its own buffer
+		select {
+		case m.conn.lines <- m.line(u.Entry):
+			m.lost = 0
+		case <-m.ctx.Done():
+		}
+		return
+	}
 	select {
 	case m.conn.lines <- m.line(u.Entry):
 		m.lost = 0

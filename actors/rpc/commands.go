@@ -3,6 +3,10 @@ package rpc
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -101,9 +105,18 @@ func (c commands) readsChildNames() bool {
 	return acl.ReadsRegistrations(c.cfg.Invoker.As(c.cfg.caller()).Rights(), c.cfg.NodeName)
 }
 
-func (c commands) restartActor(by string) func(context.Context, agentrpc.RestartRequest) (noBody, error) {
+// restartActor outlasts its connection, so that the audit log has the result of a restart of this listener.
+func (c commands) restartActor(from string) func(context.Context, agentrpc.RestartRequest) (noBody, error) {
 	return func(ctx context.Context, q agentrpc.RestartRequest) (noBody, error) {
-		_, err := ask.Do(ctx, c.cfg.Supervisor, &messages.RestartActor{Name: q.Name, By: by})
+		record := &messages.RecordRequest{Received: time.Now(), Method: "RPC", From: from, Status: http.StatusOK}
+		record.URL = fmt.Sprintf("%s%.64s", routes[agentrpc.ActorRestart].path, url.PathEscape(q.Name))
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remoteTimeout)
+		defer cancel()
+		_, err := ask.Do(ctx, c.cfg.Supervisor, &messages.RestartActor{Name: q.Name, By: "RPC request from " + from})
+		if err != nil {
+			record.Status = http.StatusConflict
+		}
+		c.cfg.Audit.Tell(record)
 		return noBody{}, err
 	}
 }

@@ -87,6 +87,7 @@ type Config struct {
 	LAN, WAN          ask.Address       // WAN has no PID where there is no WAN pool
 	Leave, Supervisor ask.Address       // required
 	Logs              ask.Address       // required
+	Audit             ask.Address       // records restarts of actors; optional
 
 	LANView *messages.Published[messages.PoolView] // required
 	WANView *messages.Published[messages.PoolView] // nil where there is no WAN pool
@@ -133,8 +134,12 @@ func New(cfg Config) actor.Producer {
 	}
 	cfg.httpConns = new(atomic.Int64)
 	cfg.httpConns.Store(int64(cfg.HTTPMaxConnsPerClient))
+	started := new(bool)
 	return func() actor.Actor {
-		return &rpcActor{cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), retry: listener.Retry{Every: cfg.RetryInterval}}
+		return &rpcActor{
+			cfg: cfg, log: cfg.Logger.Named("agent").Named(Name), started: started,
+			retry: listener.Retry{Every: cfg.RetryInterval}, rebind: listener.AfterRestart(),
+		}
 	}
 }
 
@@ -147,12 +152,18 @@ type rpcActor struct {
 	unbound []messages.Listener // addresses that could not be bound yet
 	retry   listener.Retry
 	warned  bool // the log has a warning about unbound addresses
+
+	started *bool // shared with the next instance
+	rebind  listener.Retry
 }
 
 var _ actor.Actor = (*rpcActor)(nil)
 
 // retryListen is the actor's own message: try again to bind the unbound addresses.
 type retryListen struct{}
+
+// retryStart does the same before the actor is ready.
+type retryStart struct{}
 
 // Receive implements actor.Actor.
 func (a *rpcActor) Receive(ctx actor.Context) {
@@ -165,6 +176,8 @@ func (a *rpcActor) Receive(ctx actor.Context) {
 		a.cfg.httpConns.Store(int64(msg.HTTP.MaxConnsPerClient))
 	case *messages.Drain:
 		a.drain(ctx, msg)
+	case *retryStart:
+		a.finishStart(ctx)
 	case *retryListen:
 		a.listen(ctx)
 	default:
@@ -175,10 +188,16 @@ func (a *rpcActor) Receive(ctx actor.Context) {
 func (a *rpcActor) start(ctx actor.Context) {
 	a.srv = newServer(a.cfg, a.log)
 	a.unbound = a.cfg.Listeners
+	a.finishStart(ctx)
+}
+
+// finishStart retries after a restart, because a script that is just starting can hold the old socket for a moment.
+func (a *rpcActor) finishStart(ctx actor.Context) {
 	if err := a.listen(ctx); err != nil && a.cfg.Explicit {
-		ctx.Request(ctx.Parent(), &messages.StartFailed{Err: err})
+		a.rebind.Failed(ctx, a.log, *a.started, err, &retryStart{})
 		return
 	}
+	*a.started = true
 	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
 
@@ -235,6 +254,7 @@ func (a *rpcActor) drain(ctx actor.Context, msg *messages.Drain) {
 }
 
 func (a *rpcActor) release() {
+	a.rebind.Stop()
 	a.retry.Stop()
 	if a.srv != nil {
 		a.srv.close()

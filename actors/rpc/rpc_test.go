@@ -147,6 +147,28 @@ func TestRestart(t *testing.T) {
 	s.connectWithHandshake(t)
 }
 
+// TestRestartWaitsForItsPort holds the port between two instances, as a script does that is being started.
+func TestRestartWaitsForItsPort(t *testing.T) {
+	addr := agenttest.FreeAddr(t).String()
+	s := newFixture(t, nil)
+	cfg := s.config()
+	cfg.Listeners, cfg.Explicit = []messages.Listener{{Network: "tcp", Address: addr}}, true
+	produce := New(cfg)
+	first, parent := actortest.Parent(t, s.sys, produce, "first")
+	actortest.AwaitReady(t, parent)
+	agenttest.Check(t, s.sys.Root.StopFuture(first.PID()).Wait())
+	held, err := net.Listen("tcp", addr)
+	agenttest.Check(t, err)
+	_, parent = actortest.Parent(t, s.sys, produce, "second")
+	for line := range s.logLines {
+		if strings.Contains(line, "still in use") {
+			break
+		}
+	}
+	held.Close()
+	actortest.AwaitReady(t, parent)
+}
+
 func TestPortTaken(t *testing.T) {
 	taken, err := net.Listen("tcp", agenttest.FreeAddr(t).String())
 	if err != nil {

@@ -55,10 +55,12 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	}
 	plan.Handle(func(index uint64, result any) {
 		if r.ctx.Err() == nil { // the plan stops a moment later
+			r.lastIndex.Store(index)
 			r.handle(index, result, r.named(log))
 		}
 	})
-	results := &resultFilter{handler: plan.Handler}
+	last := r.lastIndex.Load()
+	results := &resultFilter{handler: plan.Handler, index: last, resumed: last != 0 && plan.Type == "event"}
 	for {
 		err := r.query(client, cfg, results.deliver)
 		if err != nil || r.ctx.Err() != nil {

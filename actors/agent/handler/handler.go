@@ -16,6 +16,7 @@
 package handler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -78,8 +79,9 @@ func New(cfg Config) actor.Producer {
 
 // shared survives a restart of the actor.
 type shared struct {
-	watches []*messages.Watch
-	retired []*run // stopped, but their handlers may still be running
+	watches   []*messages.Watch
+	retired   []*run // stopped, but their handlers may still be running
+	restarted []*run // the previous instance's, in the order of watches
 
 	draining bool   // no watch starts any more
 	drain    *drain // nil unless the leave actor is waiting
@@ -114,6 +116,8 @@ type run struct {
 	terminate context.CancelFunc
 	done      chan struct{} // closed when the latest goroutine has ended
 
+	lastIndex *atomic.Uint64 // of the handler's latest result; a restarted actor must not repeat user events
+
 	position atomic.Int64              // in the configuration's list of watches
 	failedAt atomic.Pointer[time.Time] // nil unless the handler's latest run has ended with an error
 	revived  atomic.Bool               // a reload has restarted the watch after a failure, and it has not succeeded since
@@ -140,6 +144,7 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.reconfigure(ctx, a.watches)
+		a.restarted = nil
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.Reconfigure:
 		a.reconfigure(ctx, msg.Watches)
@@ -154,6 +159,9 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 			a.start(ctx, msg.run)
 		}
 	case *actor.Restarting:
+		if len(a.runs) == len(a.watches) {
+			a.restarted = slices.SortedFunc(slices.Values(a.runs), func(x, y *run) int { return cmp.Compare(x.position.Load(), y.position.Load()) })
+		}
 		a.retire(a.runs)
 	case *actor.Stopping:
 		a.retire(a.runs)
@@ -213,7 +221,10 @@ func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch)
 	a.retire(removed)
 	for _, position := range added {
 		w := watches[position]
-		r := &run{watch: w}
+		r := &run{watch: w, lastIndex: new(atomic.Uint64)}
+		if position < len(a.restarted) {
+			r.lastIndex = a.restarted[position].lastIndex
+		}
 		r.position.Store(int64(position))
 		r.revived.Store(slices.ContainsFunc(removed, func(old *run) bool { return reflect.DeepEqual(old.watch, w) }))
 		r.ctx, r.stop = context.WithCancel(context.Background())

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -21,14 +22,15 @@ import (
 const (
 	// sortWindow is how long an event waits for those that began earlier. A message is often handled before the one that caused it is done.
 	sortWindow = 20 * time.Millisecond
-	// maxPending is how many events a reader can fall behind before it loses some.
-	maxPending = 512
+	// maxPending is how many events a reader can fall behind before it loses some. A restart of health causes three for each check.
+	maxPending = 8192
 )
 
 // periodic lists the messages between actors that an idle agent repeats.
 var periodic = []reflect.Type{
 	reflect.TypeFor[*messages.SetCheckStatus](), reflect.TypeFor[*messages.GetRaftConfiguration](),
 	reflect.TypeFor[*statusrpc.SetConditions](), reflect.TypeFor[*statusrpc.ObserveCondition](), reflect.TypeFor[*statusrpc.StoreReport](),
+	reflect.TypeFor[*credentialrpc.Sync](), reflect.TypeFor[*messages.ConfirmLeader](), reflect.TypeFor[*messages.UpdateCoordinate](),
 }
 
 // Filter selects the messages of a trace.
@@ -141,7 +143,7 @@ type line struct {
 
 func lineOf(e messages.LogEntry) line {
 	if len(e.Fields) == 0 { // it is not about a message
-		return line{Time: e.Time, Notice: e.Text}
+		return line{Time: e.Time, Notice: strings.Replace(e.Text, "log line", "line", 1)}
 	}
 	return line{Time: e.Time, Sender: e.Fields[0].String, Receiver: e.Fields[1].String, Message: e.Text, Took: time.Duration(e.Fields[2].Integer)}
 }

@@ -32,7 +32,7 @@ actor's state, queued and handled messages, restart count, start time and last
 failure. Use it to find out which part of an agent is misbehaving. An actor in
 the state "hung" is stuck in one message; its last failure says in which, and
 since when. Requests bypass the mailboxes, so "Served" counts a listener's
-requests, and the log entries that the catalog has applied.
+requests. For the catalog, it is the index of the last applied log entry.
 
 With -tree, it shows each actor below its supervisor, with its purpose and the
 type of the message that it is handling. "Busy" is its share of the last

@@ -33,8 +33,9 @@ actor is ready. The rest of the agent keeps running. Requests that the actor is
 serving can fail, and a listener closes its connections. The restart counts
 under "Restarts" in "consul actors", but not as a failure. It needs agent:write.
 
-The agent rejects the request for raft and catalog, for a hung actor, and while
-it is stopping.`,
+If the actor cannot start again, the command prints the reason, and the agent
+keeps retrying. It rejects the request for raft and catalog, for a hung actor,
+and while it is stopping.`,
 		Example: `
 $ consul actors restart gossip-lan
 Restarted the actor gossip-lan`,
@@ -73,7 +74,7 @@ func (c *actorsRestartCommand) restart(agent agentClient, name string) error {
 		return err
 	}
 	err = agent.RestartActor(name)
-	if err == nil || errors.As(err, new(rpcclient.RemoteError)) || errors.As(err, new(api.StatusError)) {
+	if err == nil || errors.Is(err, rpcclient.ErrUnsupported) || errors.As(err, new(rpcclient.RemoteError)) || errors.As(err, new(api.StatusError)) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listenerTimeout)

@@ -61,13 +61,22 @@ func (a httpAgent) ActorTree() ([]agentrpc.Actor, error) {
 // RestartActor implements agentClient.
 func (a httpAgent) RestartActor(name string) error {
 	_, err := a.Raw().Write("/v1/agent/actors/restart/"+name, nil, nil, nil)
+	return unsupportedIfUnknown(err)
+}
+
+// unsupportedIfUnknown explains an agent's error for a route that it lacks.
+func unsupportedIfUnknown(err error) error {
+	var status api.StatusError
+	if errors.As(err, &status) && status.Code == http.StatusNotFound && strings.HasPrefix(status.Body, "Invalid URL path") {
+		return rpcclient.ErrUnsupported
+	}
 	return err
 }
 
 // Trace implements agentClient. The official client streams only the log, so a transport changes that request.
 func (a httpAgent) Trace(ctx context.Context, q agentrpc.TraceRequest, line func(string)) error {
 	a.http.Transport = traceTransport{a.http.Transport, q}
-	return a.Monitor(ctx, "", "", q.JSON, line)
+	return unsupportedIfUnknown(a.Monitor(ctx, "", "", q.JSON, line))
 }
 
 type traceTransport struct {
@@ -232,7 +241,7 @@ func (a httpAgent) Monitor(ctx context.Context, level, filter string, json bool,
 				return nil
 			}
 			if text == "" {
-				return errors.New("the agent closed the connection; it has exited, or its HTTP listener was restarted")
+				return errors.New("the agent closed the connection; it has exited, or its HTTP listener was restarted, or the token is no longer valid")
 			}
 			if reason, failed := strings.CutPrefix(text, agentrpc.FailureNotice); failed {
 				return errors.New(reason)

@@ -6,7 +6,7 @@
 //   - A console block is run. "$ " starts a command, and the lines up to the next command are its output, in which "…" stands for any
 //     text. A command without output must succeed. A command that ends in "&" keeps running, and must print the lines shown.
 //   - In a console block, the line "^C" interrupts the latest command that is still running. That command must succeed,
-//     and its output must end with the lines shown. "^C in the agent's terminal" interrupts the command before that one, and the
+//     and its output must end with the lines shown. "^C in the second terminal" interrupts the command before that one, and the
 //     latest must then end by itself with the lines shown.
 //   - A block that follows a sentence ending in a file name and a colon, such as "Save this as `web.hcl`:", is written to that file.
 //   - An sh block is not run. Its section must say why: <!-- not run: needs several machines -->.

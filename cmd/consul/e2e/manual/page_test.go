@@ -44,7 +44,7 @@ var (
 const interrupt = "^C"
 
 // interruptAgent presses Ctrl-C at the command before the latest, and waits until both have ended.
-const interruptAgent = "^C in the agent's terminal"
+const interruptAgent = "^C in the second terminal"
 
 func isInterrupt(command string) bool { return command == interrupt || command == interruptAgent }
 

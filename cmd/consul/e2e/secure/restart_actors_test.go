@@ -106,10 +106,13 @@ func startApplications(c *cluster) *applications {
 	a.machine = c.join("c1", c.joinToken(), "-grpc-tls-port=8503", "-hcl", fmt.Sprintf(`
 		services { name = "db", port = 9000, token = %[1]q, connect { sidecar_service {} } }
 		services { name = "web", port = 8080, token = %[1]q, connect { sidecar_service { proxy { upstreams = [{ destination_name = "db", local_bind_port = 9191 }] } } } }
-		watches = [{ type = "key", key = "watched", token = %[1]q, args = ["sh", "-c", "cat >>%[2]s"] }]`, c.token, a.watched))
+		watches = [{ type = "key", key = "watched", token = %[1]q, args = ["sh", "-c", "cat >>%[2]s"] },
+			{ type = "event", name = "deploy", token = %[1]q, args = ["sh", "-c", "cat >>%[2]s"] }]`, c.token, a.watched))
 	c.clients = append(c.clients, a.machine)
 	c.awaitWorking()
 	c.consul("intention", "create", "web", "db")
+	c.consul("event", "-name=deploy", "one")
+	a.awaitWatched(firstEvent)
 	a.serveEcho()
 	a.background("connect", "proxy", "-all", "-grpc-ca-file", filepath.Join(a.DataDir, "secure", "ca.pem"))
 	a.lockEnded = a.background("lock", "-shell=false", "job", "sleep", "3600")
@@ -188,10 +191,25 @@ func (a *applications) checkNothingLost() {
 		a.c.Errorf("acknowledged writes were lost: %v", lost)
 	}
 	a.c.consul("kv", "put", "watched", "end")
-	a.Await("run the watch's handler", func() bool {
-		text, _ := os.ReadFile(a.watched) // it may not exist yet
-		return strings.Contains(string(text), `"ZW5k"`)
+	a.awaitWatched(`"ZW5k"`)
+	a.c.consul("event", "-name=deploy", "two")
+	if n := strings.Count(a.awaitWatched(`"dHdv"`), firstEvent); n != 1 {
+		a.c.Errorf("the handler has received the first event %d times", n)
+	}
+}
+
+// firstEvent is the payload "one", as a handler receives it.
+const firstEvent = `"b25l"`
+
+// awaitWatched waits until the watches' handlers have received a text, and returns all of their input.
+func (a *applications) awaitWatched(text string) (all string) {
+	a.c.Helper()
+	a.Await("pass "+text+" to a handler", func() bool {
+		input, _ := os.ReadFile(a.watched) // it may not exist yet
+		all = string(input)
+		return strings.Contains(all, text)
 	})
+	return all
 }
 
 func (a *applications) checkLock() error {
