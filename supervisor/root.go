@@ -127,7 +127,7 @@ var (
 )
 
 // Receive implements actor.Actor.
-func (r *root) Receive(ctx actor.Context) {
+func (r *root) Receive(ctx actor.Context) { //nolint:funlen // a table
 	defer r.tracer.Begin(ctx).End()
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:

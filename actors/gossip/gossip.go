@@ -239,7 +239,7 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 }
 
 // handleBridge dispatches the messages of the bridge.
-func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
+func (a *gossipActor) handleBridge(ctx actor.Context, msg any) { //nolint:funlen // a table
 	switch msg := msg.(type) {
 	case *opened:
 		a.opened(ctx, msg.lib)
