@@ -114,6 +114,10 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 	}
 	for ctx.Err() == nil {
 		sub, unsubscribe, err := m.subscribe(ctx)
+		if err != nil && m.trace != nil {
+			_ = errors.Join(m.writeFailure(err), m.flush()) // the stream ends either way
+			return
+		}
 		if err != nil {
 			pause(ctx, resubscribeAfter)
 			continue

@@ -15,6 +15,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/msgtrace"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -173,6 +174,20 @@ func TestMonitorReportsFailedFilter(t *testing.T) {
 		}
 		p := startMonitor(t.Context(), a, "/v1/agent/monitor?filter=x")
 		if first, second := p.next(), p.next(); !strings.Contains(first, "closed the log stream: too slow") || second != "end" {
+			t.Errorf("got %q and %q, want only the error", first, second)
+		}
+	})
+}
+
+func TestTraceReportsItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newTestAgent(t).api(t)
+		a.cfg.Tracer = msgtrace.New("agent")
+		for err := error(nil); err == nil; {
+			_, err = a.cfg.Tracer.Subscribe(t.Context(), msgtrace.Filter{})
+		}
+		p := startMonitor(t.Context(), a, "/v1/agent/actors/trace")
+		if first, second := p.next(), p.next(); !strings.Contains(first, "64 traces are running; stop one") || second != "end" {
 			t.Errorf("got %q and %q, want only the error", first, second)
 		}
 	})
