@@ -60,7 +60,8 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 		}
 	})
 	last := r.lastIndex.Load()
-	results := &resultFilter{handler: plan.Handler, index: last, resumed: last != 0 && plan.Type == "event"}
+	results := &resultFilter{handler: plan.Handler, index: last, delivered: last != 0 && plan.Type == "event"}
+	results.resume()
 	for {
 		err := r.query(client, cfg, results.deliver)
 		if err != nil || r.ctx.Err() != nil {

@@ -190,6 +190,8 @@ func (a *applications) checkNothingLost() {
 	if lost := slices.DeleteFunc(a.written, func(key string) bool { return slices.Contains(keys, key) }); len(lost) > 0 {
 		a.c.Errorf("acknowledged writes were lost: %v", lost)
 	}
+	_, err = a.consul("reload") // it restarts the watches' queries
+	agenttest.Check(a.c, err)
 	a.c.consul("kv", "put", "watched", "end")
 	a.awaitWatched(`"ZW5k"`)
 	a.c.consul("event", "-name=deploy", "two")
