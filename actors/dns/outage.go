@@ -127,12 +127,12 @@ func (a *dnsActor) failuresPinged(ctx actor.Context, msg *failuresPinged) {
 // reportOmitted updates the metric, the status and the log.
 func (a *dnsActor) reportOmitted() {
 	set, omitted := a.persistent.settings.Load(), 0
-	detail := ""
+	detail, count := "", zap.Skip()
 	switch {
 	case len(set.reports) == 0:
 	case a.hasState():
 		if omitted = a.countOmitted(set); omitted > 0 {
-			detail = fmt.Sprintf("omitted instances: %d", omitted)
+			detail, count = fmt.Sprintf("omitted instances: %d", omitted), zap.Int("instances", omitted)
 		}
 	case a.persistent.outage.leaderless && a.cfg.Client: // it may still get responses from a server, or remember some
 		detail = "it has no replica of the catalog, so the number of omitted instances is unknown"
@@ -142,8 +142,7 @@ func (a *dnsActor) reportOmitted() {
 	case detail != "":
 		a.cfg.Conditions.Set("outage", statusrpc.Condition{Cause: condition.DNSOmitsInstances, Detail: detail})
 		if !was {
-			a.log.Warn("no leader is reachable, so DNS omits the instances that gossip reports as failed (dns_config.disable_gossip_health turns this off)",
-				zap.Int("instances", omitted))
+			a.log.Warn("no leader is reachable, so DNS omits the instances that gossip reports as failed (dns_config.disable_gossip_health turns this off)", count)
 		}
 	case was:
 		a.cfg.Conditions.Set("outage")

@@ -189,6 +189,26 @@ func TestAgentsThatReturnDuringOutage(t *testing.T) {
 	}
 }
 
+func TestNewNodeIDWithoutAFailure(t *testing.T) {
+	inOutage(t, func(*Config) {}, func(_ *testing.T, s *fixture, expect func(name, want string)) {
+		witness := member(1, messages.MemberAlive, "")
+		s.setMembers(witness, member(2, messages.MemberAlive, reporting(wire.HealthCritical)))
+		s.checkLeader(false)
+		expect("web.service", "1345")
+		for _, step := range []struct {
+			status messages.MemberStatus
+			want   string
+		}{{messages.MemberAlive, "12345"}, {messages.MemberFailed, "1345"}} {
+			reimaged := member(2, step.status, "")
+			reimaged.Tags["id"] = nodeID(9)
+			s.setMembers(witness, reimaged)
+			time.Sleep(2 * newsTime)
+			s.checkLeader(false)
+			expect("web.service", step.want)
+		}
+	})
+}
+
 // TestOutageEnds also checks that a restart of the actor loses nothing, and that a catalog that never agrees wins in the end.
 func TestOutageEnds(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)

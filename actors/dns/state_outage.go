@@ -141,7 +141,7 @@ type outage struct {
 	reports    reports
 
 	unconfirmed map[string]string  // the names of failed members without a report of that, by folded node ID
-	machines    map[string]machine // where the nodes ran that have failed or left, by folded node ID
+	machines    map[string]machine // where each node has run during the outage, by folded node ID
 	pingAfter   time.Time
 }
 
@@ -171,15 +171,18 @@ func (o *outage) update(members []messages.Member, current bool, now time.Time) 
 	for id, m := range o.byNodeID(members) {
 		r := next[id]
 		delete(o.unconfirmed, id)
+		if o.leaderless {
+			o.machines[id] = machine{m.Name, m.Addr}
+		}
 		switch {
 		case m.Status == messages.MemberAlive:
 			r = r.withTag(m.Tags[healthtag.Name], o.leaderless, now)
 			r.status = ""
 		case !o.leaderless:
 		case m.Status == messages.MemberLeft:
-			r.status, o.machines[id] = m.Status, machine{m.Name, m.Addr}
+			r.status = m.Status
 		case m.Status == messages.MemberFailed && r.status == "":
-			o.unconfirmed[id], o.machines[id] = m.Name, machine{m.Name, m.Addr}
+			o.unconfirmed[id] = m.Name
 		}
 		if !r.isEmpty() || !next[id].isEmpty() {
 			next[id] = r
