@@ -105,8 +105,8 @@ var (
 		Remedy: []statusrpc.Step{{Text: "Check the disks of {node}, and restart its agent. Its log has stack traces for a bug report."}},
 	})
 	ActorFailing = define(Definition{
-		Cause: "actor-failing", Severity: statusrpc.Warning, Summary: "An actor has crashed in the last minute",
-		Remedy: []statusrpc.Step{{Text: "The agent restarts it. Report the bug with the output of this command on {node}:", Command: "consul actors"}},
+		Cause: "actor-failing", Severity: statusrpc.Warning, Summary: "An actor has crashed or failed to start in the last minute",
+		Remedy: []statusrpc.Step{{Text: "The agent restarts it, and its log has the reason. If that is a panic, report the bug with the output of this command on {node}:", Command: "consul actors"}},
 	})
 	ClockSkew = define(Definition{
 		Cause: "clock-skew", Severity: statusrpc.Warning, Summary: "An agent's clock differs from the leader's",

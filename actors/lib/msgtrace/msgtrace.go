@@ -50,11 +50,8 @@ func (t *Tracer) SetActors(names []string) { t.actors = names }
 // Check returns an error that lists the actors, unless all names are among them.
 func (t *Tracer) Check(names ...string) error {
 	for _, name := range names {
-		if parent, _, isChild := strings.Cut(name, "/"); isChild && slices.Contains(t.actors, parent) {
-			return fmt.Errorf("%w %.64q; name its parent %s, which includes its children", messages.ErrUnknownActor, name, parent)
-		}
 		if name != t.root && !slices.Contains(t.actors, name) {
-			return fmt.Errorf("%w %.64q; this agent has %s", messages.ErrUnknownActor, name, strings.Join(t.actors, ", "))
+			return fmt.Errorf("%w %.64q; this agent has %s. For a check or a proxy, name its parent", messages.ErrUnknownActor, name, strings.Join(t.actors, ", "))
 		}
 	}
 	return nil
