@@ -120,17 +120,18 @@ func (l *library) ping(name string, addr netip.Addr, port uint16) bool {
 // pingStream pings a member by TCP, and reports whether it sends a valid response. Another agent at its address closes the stream
 // without a response.
 func (l *library) pingStream(m messages.Member, valid func(response []byte) bool) bool {
-	timeout := l.config.ProbeTimeout
-	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, timeout)
-	if err != nil {
-		return false
-	}
+	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
+	return err == nil && l.pingOn(conn, m, valid)
+}
+
+// pingOn is pingStream for an open connection, which it closes.
+func (l *library) pingOn(conn net.Conn, m messages.Member, valid func(response []byte) bool) bool {
 	defer conn.Close()
 	encrypted, err := encryptStream(l.outgoingKeys(), encodePing(0, m.Name))
 	if err != nil {
 		return true // the member was not asked, so it does not count as gone
 	}
-	conn.SetDeadline(time.Now().Add(timeout)) //nolint:errcheck // a TCP connection has deadlines
+	conn.SetDeadline(time.Now().Add(l.config.ProbeTimeout)) //nolint:errcheck // a TCP connection has deadlines
 	if _, err := conn.Write(encrypted); err != nil {
 		return false
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
@@ -63,7 +64,7 @@ func (a *gossipActor) swept(msg *swept) {
 // sweep suspects the members whose machines are silent, and returns them. It suspects none if this agent's own network
 // is in doubt, or if another member reaches one of them.
 func (l *library) sweep(members []messages.Member) (suspects []messages.Member, err error) {
-	responders, silent := partition(members, l.pingMember)
+	responders, silent := l.survey(members)
 	if len(responders) == 0 || len(silent) < minSilent {
 		return nil, nil
 	}
@@ -92,14 +93,40 @@ func (l *library) sweep(members []messages.Member) (suspects []messages.Member, 
 	return suspects, err
 }
 
-// isMachineGone reports whether nothing responds at a member's address. The kernel of a stalled or restarting agent still accepts or
-// refuses a connection.
+// survey returns the members that respond to a ping over TCP, and those whose machines are silent. Over UDP, each response would use up
+// one transmission of that member's gossip, and fewer members would hear a refutation.
+func (l *library) survey(members []messages.Member) (responders, silent []messages.Member) {
+	responded, dialErrs := make([]bool, len(members)), make([]error, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		all.Go(func() {
+			conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
+			responded[i], dialErrs[i] = err == nil && l.pingOn(conn, m, l.isAck), err
+		})
+	}
+	all.Wait()
+	for i, m := range members {
+		if responded[i] {
+			responders = append(responders, m)
+		} else if isSilence(dialErrs[i]) {
+			silent = append(silent, m)
+		}
+	}
+	return responders, silent
+}
+
+// isSilence reports whether a dial has found no machine. The kernel of a stalled or restarting agent still accepts or refuses a connection.
+func isSilence(err error) bool {
+	inconclusive := errors.Is(err, platform.ErrProcessFiles) || errors.Is(err, platform.ErrSystemFiles) || errors.Is(err, errLeavingPool)
+	return err != nil && !errors.Is(err, platform.ErrConnRefused) && !inconclusive
+}
+
+// isMachineGone reports whether nothing responds at a member's address.
 func (l *library) isMachineGone(m messages.Member) bool {
 	acked := make(chan bool, 1)
 	go func() { acked <- l.pingMember(m) }()
 	err := l.dial(m)
-	inconclusive := errors.Is(err, platform.ErrProcessFiles) || errors.Is(err, platform.ErrSystemFiles) || errors.Is(err, errLeavingPool)
-	return !<-acked && err != nil && !errors.Is(err, platform.ErrConnRefused) && !inconclusive
+	return !<-acked && isSilence(err)
 }
 
 // warnReturned pings a few suspects until they have had time to fail, and syncs with the first that responds. Gossip sends a suspicion

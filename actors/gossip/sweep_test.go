@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 )
@@ -18,6 +20,7 @@ type sweptPool struct {
 	networks []*pausableNetwork
 	agents   []*agent
 	logs     *observer.ObservedLogs // of the first member
+	pings    *pingCounter           // of the first member
 }
 
 const sweptMembers, sparedMembers = 9, 4
@@ -26,8 +29,12 @@ func inSweptPool(t *testing.T, test func(*testing.T, *sweptPool)) {
 	inVirtualTime(t, sweptMembers, func(t *testing.T, at []*memTransport) {
 		core, logs := observer.New(zap.InfoLevel)
 		p := &sweptPool{at: at, logs: logs}
-		for i, on := range at {
+		p.pings = &pingCounter{network: at[0], pinged: map[time.Time]map[string]bool{}}
+		p.networks = append(p.networks, newPausableNetwork(p.pings))
+		for _, on := range at[1:] {
 			p.networks = append(p.networks, newPausableNetwork(on))
+		}
+		for i := range at {
 			cfg := configOn(p.networks[i], fmt.Sprint("m", i), "node")
 			cfg.Gossip.SuspicionMult = 30 // no member fails during a test
 			if i == 0 {
@@ -91,6 +98,41 @@ func TestSweepSpares(t *testing.T) {
 			})
 		})
 	}
+}
+
+// pingCounter records the largest number of members that a network has pinged over UDP at one instant.
+type pingCounter struct {
+	network
+	mu     sync.Mutex
+	pinged map[time.Time]map[string]bool
+	most   int
+}
+
+func (c *pingCounter) WriteToAddress(packet []byte, to memberlist.Address) (time.Time, error) {
+	if firstKind(openPacket(nil, packet)) == pingMsg {
+		c.mu.Lock()
+		now := time.Now()
+		if c.pinged[now] == nil {
+			c.pinged[now] = map[string]bool{}
+		}
+		c.pinged[now][to.Addr] = true
+		c.most = max(c.most, len(c.pinged[now]))
+		c.mu.Unlock()
+	}
+	return c.network.WriteToAddress(packet, to)
+}
+
+// TestSweepOfStalledAgentsUsesNoGossip matters because each response over UDP uses up one of the few transmissions of a refutation.
+func TestSweepOfStalledAgentsUsesNoGossip(t *testing.T) {
+	inSweptPool(t, func(t *testing.T, p *sweptPool) {
+		p.eachVictim(func(i int) { p.networks[i].pause() })
+		time.Sleep(time.Minute)
+		p.pings.mu.Lock()
+		defer p.pings.mu.Unlock()
+		if p.pings.most == 0 || p.pings.most >= sweptMembers-1 {
+			t.Errorf("up to %d members were pinged at once; want some, but not all", p.pings.most)
+		}
+	})
 }
 
 // TestSuspectsLearnOfTheSweep heals a partition after gossip has stopped repeating the suspicions. TestShortPartitions shows the effect.
