@@ -75,11 +75,9 @@ func (l *library) sweep(members []messages.Member) (suspects []messages.Member, 
 	)
 	began, witnesses := time.Now(), responders[:min(len(responders), peerSample)]
 	all.Go(func() { starved = l.transport.starved(began, l.config.ProbeTimeout) })
-	all.Go(func() { byUDP, _ = partition(witnesses, l.pingMember) })
-	all.Go(func() {
-		byTCP, _ = partition(witnesses, func(m messages.Member) bool { return l.pingStream(m, l.isAck) })
-	})
-	all.Go(func() { gone, _ = partition(silent, l.isMachineGone) })
+	all.Go(func() { byUDP = passing(witnesses, l.pingMember) })
+	all.Go(func() { byTCP, _ = l.survey(witnesses) })
+	all.Go(func() { gone = passing(silent, l.isMachineGone) })
 	all.Go(func() { relayed = l.pingThrough(responders, silent) })
 	all.Wait()
 	onlyIndirect := slices.ContainsFunc(relayed, func(m messages.Member) bool {
@@ -89,7 +87,7 @@ func (l *library) sweep(members []messages.Member) (suspects []messages.Member, 
 		return nil, nil
 	}
 	suspects, err = l.suspect(gone...)
-	partition(responders, l.pingMember) // the pings carry the suspicions, which gossip would send mostly to the dead
+	passing(responders, l.pingMember) // the pings carry the suspicions, which gossip would send mostly to the dead
 	return suspects, err
 }
 
@@ -134,7 +132,8 @@ func (l *library) isMachineGone(m messages.Member) bool {
 func (l *library) warnReturned(suspects []messages.Member, within time.Duration, stop <-chan struct{}) {
 	for end := time.Now().Add(within); len(suspects) > 0 && time.Now().Before(end); {
 		next := time.After(l.config.ProbeTimeout)
-		if returned, _ := partition(suspects[:min(len(suspects), peerSample)], l.pingMember); len(returned) > 0 {
+		returned := passing(suspects[:min(len(suspects), peerSample)], l.pingMember)
+		if len(returned) > 0 {
 			_, _ = l.serf.Memberlist().Join([]string{returned[0].Name + "/" + address(returned[0])}) // memberlist logs the error
 			return
 		}
@@ -148,8 +147,8 @@ func (l *library) warnReturned(suspects []messages.Member, within time.Duration,
 
 func (l *library) pingMember(m messages.Member) bool { return l.ping(m.Name, m.Addr, m.Port) }
 
-// partition tests all members concurrently.
-func partition(members []messages.Member, test func(messages.Member) bool) (passed, failed []messages.Member) {
+// passing tests all members concurrently, and returns those that pass.
+func passing(members []messages.Member, test func(messages.Member) bool) (passed []messages.Member) {
 	results := make([]bool, len(members))
 	var all sync.WaitGroup
 	for i, m := range members {
@@ -159,9 +158,7 @@ func partition(members []messages.Member, test func(messages.Member) bool) (pass
 	for i, m := range members {
 		if results[i] {
 			passed = append(passed, m)
-		} else {
-			failed = append(failed, m)
 		}
 	}
-	return passed, failed
+	return passed
 }
