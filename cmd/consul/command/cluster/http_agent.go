@@ -18,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/rpcclient"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // httpAgent is the agentClient for the HTTP API, of our agents and of Consul's.
@@ -64,10 +65,11 @@ func (a httpAgent) RestartActor(name string) error {
 	return unsupportedIfUnknown(err)
 }
 
+var errUnknownRoute = wire.NewError("Invalid URL path")
+
 // unsupportedIfUnknown explains an agent's error for a route that it lacks.
 func unsupportedIfUnknown(err error) error {
-	var status api.StatusError
-	if errors.As(err, &status) && status.Code == http.StatusNotFound && strings.HasPrefix(status.Body, "Invalid URL path") {
+	if wire.Matches(err, errUnknownRoute) {
 		return rpcclient.ErrUnsupported
 	}
 	return err
