@@ -311,11 +311,9 @@ func TestPanic(t *testing.T) {
 		{"tcp", "ext.node.consul A +tcp", "SERVFAIL"},
 		{"after", "ext.node.consul A", "NOERROR aa | ext.node.consul. 0 IN A 10.1.2.3"},
 	})
-	if n := logged.FilterMessage("the DNS listener panicked on a query").Len(); n != 2 {
-		t.Errorf("%d panics of queries are logged, want 2", n)
-	}
-	if n := logged.FilterMessage("the DNS listener panicked on a cached response").Len(); n != 2 {
-		t.Errorf("%d panics of packed answers are logged, want 2", n)
+	lines := logged.All()
+	if len(lines) != 1 || lines[0].Message != "the DNS listener panicked on a cached response: panic of the test" || lines[0].ContextMap()["stack"] == nil {
+		t.Errorf("the log has %v; want the first of the site's panics, with its stack", lines)
 	}
 }
 
