@@ -62,9 +62,9 @@ func outageFixture(t *testing.T, tweak func(*Config)) *fixture {
 			case "passing":
 				found.OnlyPassing = true
 			case "without-agent":
-				found.IgnoreCheckIDs = []string{wire.SerfCheckID}
+				found.IgnoresSerfHealth = true
 			case "without-backup":
-				found.IgnoreCheckIDs = []string{"backup"}
+				found.IgnoresOtherChecks = true
 			case "failover":
 				found.Datacenter = "dc2"
 			}

@@ -79,11 +79,7 @@ type healthRule struct {
 }
 
 func queryRule(found *wire.PreparedQueryExecuteResponse) healthRule {
-	return healthRule{
-		onlyPassing:    found.OnlyPassing,
-		ignoresFailure: slices.Contains(found.IgnoreCheckIDs, wire.SerfCheckID),
-		ignoresTags:    slices.ContainsFunc(found.IgnoreCheckIDs, func(id string) bool { return id != wire.SerfCheckID }),
-	}
+	return healthRule{onlyPassing: found.OnlyPassing, ignoresFailure: found.IgnoresSerfHealth, ignoresTags: found.IgnoresOtherChecks}
 }
 
 func (h healthRule) omits(r report, serviceID string) bool {

@@ -189,9 +189,10 @@ type PreparedQueryExecuteResponse struct {
 	Failovers  int    // number of other datacenters or peers that were asked
 	// Unanswered has the targets of the failover that gave no answer, in their order. Consul does not have it.
 	Unanswered []UnansweredTarget `json:",omitempty"`
-	// The query's health rules, which DNS needs during an outage. Consul does not send them.
-	OnlyPassing    bool     `codec:",omitempty" json:"-"`
-	IgnoreCheckIDs []string `codec:",omitempty" json:"-"`
+	// The query's health rules, which DNS needs during an outage. Consul does not send them. The ignored checks' IDs need a permission.
+	OnlyPassing        bool `codec:",omitempty" json:"-"`
+	IgnoresSerfHealth  bool `codec:",omitempty" json:"-"`
+	IgnoresOtherChecks bool `codec:",omitempty" json:"-"`
 	QueryMeta
 }
 

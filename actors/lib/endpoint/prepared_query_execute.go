@@ -62,7 +62,8 @@ func findInstances(env *Env, q *wire.PreparedQuery, connect bool, reply *wire.Pr
 	}
 	s := &q.Service
 	reply.Service, reply.DNS, reply.Datacenter = s.Service, q.DNS, env.Datacenter
-	reply.OnlyPassing, reply.IgnoreCheckIDs = s.OnlyPassing, s.IgnoreCheckIDs
+	reply.OnlyPassing, reply.IgnoresSerfHealth = s.OnlyPassing, slices.Contains(s.IgnoreCheckIDs, wire.SerfCheckID)
+	reply.IgnoresOtherChecks = slices.ContainsFunc(s.IgnoreCheckIDs, func(id string) bool { return id != wire.SerfCheckID })
 	if s.Peer != "" {
 		reply.PeerName, reply.Datacenter = s.Peer, ""
 		defer env.usePeer(s.Peer, &reply.QueryMeta)()
