@@ -21,7 +21,7 @@ func agentOperations() []openapi.Operation {
 			Permission: "none", Response: openapi.JSON[versionResponse]()},
 		{Request: "GET /v1/agent/actors", ID: "listActors", Summary: "List the agent's actors and their state",
 			Permission: "agent:read", Query: "tree", Response: openapi.JSON[[]messages.ActorInfo]()},
-		{Request: "GET /v1/agent/actors/trace", ID: "traceActors", Summary: "Stream the messages that the actors handle until the client disconnects",
+		{Request: "GET /v1/agent/actors/trace", ID: "streamActorMessages", Summary: "Stream the messages that the actors handle until the client disconnects",
 			Permission: "agent:read", Query: "actor trace.all logjson reportstop", Response: openapi.Text()},
 		{Request: "PUT /v1/agent/actors/restart/{name}", ID: "restartActor", Summary: "Restart an actor, and wait until it is ready",
 			Permission: "agent:write"},
