@@ -147,8 +147,8 @@ var names = strings.Fields(`server client external web web/execute web/explain d
 var entries = strings.Fields(`proxy-defaults/global jwt-provider/local jwt-provider/remote inline-certificate/cert service-router/web
 	service-intentions/web ingress-gateway/ingress http-route/route api-gateway/api`)
 
-// endless are the routes that stream until the client leaves. consul debug reads them.
-var endless = []string{"/v1/agent/monitor", "/v1/agent/metrics/stream", "/debug/pprof/profile", "/debug/pprof/trace"}
+// endless are the routes that stream until the client leaves. consul debug reads them, except for the actors' trace, which has no contents.
+var endless = []string{"/v1/agent/monitor", "/v1/agent/actors/trace", "/v1/agent/metrics/stream", "/debug/pprof/profile", "/debug/pprof/trace"}
 
 // apiPaths returns requests for every GET route of the route table.
 func apiPaths() (paths []string) {
