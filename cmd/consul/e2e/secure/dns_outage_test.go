@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,9 @@ func TestDNSWithoutLeader(t *testing.T) {
 	}
 
 	host := slices.Index(c.network.Hosts, observer.host)
-	c.network.Filter(func(p network.Packet) bool { return p.From == host && p.Port == 8300 })
+	c.network.Filter(func(p network.Packet) bool { // in both directions, or an open stream could still update the replica
+		return p.From == host && p.Port == 8300 || p.To == host && p.Port != 0 && sourcePort(p) == 8300
+	})
 	first.Kill()
 	observer.awaitAddresses("web.service", observer, failing, dead)
 	observer.awaitAddresses("any.query", observer, failing, dead) // the remembered result
@@ -66,6 +69,11 @@ func TestDNSWithoutLeader(t *testing.T) {
 		status, _ := server.consul("status") // two servers are a warning
 		return strings.Contains(status, "Leader:") && !strings.Contains(status, "dns-omits-instances")
 	})
+}
+
+func sourcePort(p network.Packet) uint16 {
+	headerSize := int(p.Data[0]&0x0f) * 4
+	return binary.BigEndian.Uint16(p.Data[headerSize:])
 }
 
 // awaitAddresses waits until the agent's DNS server returns exactly the addresses of some machines.
