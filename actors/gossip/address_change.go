@@ -120,7 +120,7 @@ func (l *library) ping(name string, addr netip.Addr, port uint16) bool {
 // pingStream pings a member by TCP, and reports whether it sends a valid response. Another agent at its address closes the stream
 // without a response.
 func (l *library) pingStream(m messages.Member, valid func(response []byte) bool) bool {
-	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
+	conn, err := l.connect(m)
 	return err == nil && l.pingOn(conn, m, valid)
 }
 

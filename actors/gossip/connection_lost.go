@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -125,9 +126,13 @@ func (l *library) refusesStream(m messages.Member) bool {
 	return errors.Is(l.dial(m), platform.ErrConnRefused)
 }
 
+func (l *library) connect(m messages.Member) (net.Conn, error) {
+	return l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
+}
+
 // dial opens a TCP connection to a member, and closes it.
 func (l *library) dial(m messages.Member) error {
-	conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
+	conn, err := l.connect(m)
 	if err == nil {
 		conn.Close() //nolint:errcheck // nothing was sent
 	}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
@@ -98,7 +97,7 @@ func (l *library) survey(members []messages.Member) (responders, silent []messag
 	var all sync.WaitGroup
 	for i, m := range members {
 		all.Go(func() {
-			conn, err := l.transport.DialAddressTimeout(memberlist.Address{Addr: address(m), Name: m.Name}, l.config.ProbeTimeout)
+			conn, err := l.connect(m)
 			responded[i], dialErrs[i] = err == nil && l.pingOn(conn, m, l.isAck), err
 		})
 	}
