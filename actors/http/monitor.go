@@ -114,7 +114,7 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 	}
 	for ctx.Err() == nil {
 		sub, unsubscribe, err := m.subscribe(ctx)
-		if err != nil && m.trace != nil {
+		if err != nil && (m.trace != nil || errors.Is(err, messages.ErrOverloaded)) {
 			_ = errors.Join(m.writeFailure(err), m.flush()) // the stream ends either way
 			return
 		}

@@ -179,6 +179,23 @@ func TestMonitorReportsFailedFilter(t *testing.T) {
 	})
 }
 
+func TestMonitorReportsItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestAgent(t)
+		s.handlers["logs"] = func(ctx actor.Context) bool {
+			msg, ok := ctx.Message().(*messages.SubscribeLogs)
+			if ok {
+				msg.Refuse(messages.ErrOverloaded)
+			}
+			return ok
+		}
+		p := startMonitor(t.Context(), s.api(t), "/v1/agent/monitor")
+		if first, second := p.next(), p.next(); !strings.Contains(first, messages.ErrOverloaded.Error()) || second != "end" {
+			t.Errorf("got %q and %q, want only the error", first, second)
+		}
+	})
+}
+
 func TestTraceReportsItsLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newTestAgent(t).api(t)

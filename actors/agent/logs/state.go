@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 
@@ -12,8 +13,7 @@ const (
 	// agent keeps as many for `consul monitor`.
 	recentSize = 512
 
-	// maxSubscribers limits the number of subscriptions. The HTTP and RPC listeners allow
-	// fewer.
+	// maxSubscribers limits the number of subscriptions.
 	maxSubscribers = 64
 
 	// maxLost is the number of entries in a row that a subscriber may lose before its
@@ -42,7 +42,7 @@ func newState() *state { return &state{recent: ring{size: recentSize}} }
 // returns an error if there are too many subscribers.
 func (s *state) subscribe(id uint64, level messages.LogLevel) ([]messages.LogEntry, error) {
 	if len(s.subscribers) >= maxSubscribers {
-		return nil, messages.ErrOverloaded
+		return nil, fmt.Errorf("%w: %d log streams are running; stop one", messages.ErrOverloaded, maxSubscribers)
 	}
 	s.subscribers = append(s.subscribers, &subscriber{id: id, level: level})
 	var recent []messages.LogEntry
