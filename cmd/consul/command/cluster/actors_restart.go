@@ -19,6 +19,9 @@ import (
 // A listener that restarts has closed the command's connection, so the command polls it.
 const listenerPoll, listenerTimeout = 50 * time.Millisecond, 30 * time.Second
 
+// errRestarting is for a listener that another client restarts. It closes its connections before it can say so itself.
+var errRestarting = errors.New("it was already restarting; see `consul actors`")
+
 // actorsRestartCommand restarts one actor of a running agent.
 type actorsRestartCommand struct{ rpcOrHTTPCommand }
 
@@ -71,7 +74,14 @@ func (c *actorsRestartCommand) restart(agent agentClient, name string) error {
 	}
 	before, err := agent.Actors()
 	if err != nil {
+		wallclock.Pause(context.Background(), listenerPoll)
+		if _, still := list(); still == nil {
+			return errRestarting
+		}
 		return err
+	}
+	if actorNamed(before, name).State == string(messages.ActorRestarting) {
+		return errRestarting
 	}
 	err = agent.RestartActor(name)
 	if err == nil || errors.Is(err, rpcclient.ErrUnsupported) || errors.As(err, new(rpcclient.RemoteError)) || errors.As(err, new(api.StatusError)) {
