@@ -33,7 +33,7 @@ const (
 	networkWait = 30 * time.Second
 )
 
-const adoptRemedy = "set secure = true, agent_ca.cert_file and agent_ca.key_file, and keep the gossip key; see docs/guides/hardening.md"
+const adoptRemedy = "set secure = true, agent_ca.cert_file and agent_ca.key_file, and keep the gossip key; see docs/guides/adoption.md"
 
 // found gives a server without a join token the keys of a new cluster, or of the cluster that it already belongs to.
 func (in *loaded) found(c *enroll.Credentials, w waiter) (err error) {

@@ -96,8 +96,8 @@ func TestSecureStartErrors(t *testing.T) {
 		{firstServer + " -join-token-file=t", "interrupted", []string{"t", westToken}}, // only a new cluster's token lets it bootstrap
 		{firstServer + withCA, "cannot use agent_ca", nil},
 		{firstServer, "not a UUID", []string{managementTokenFile, "hush"}},
-		{firstServer + " -encrypt=" + keyA, "hardening.md", raft},
-		{firstServer + withCA, "hardening.md", raft},
+		{firstServer + " -encrypt=" + keyA, "adoption.md", raft},
+		{firstServer + withCA, "adoption.md", raft},
 		{firstServer + withCA, "invalid key", []string{"raft/raft.db", "", keyringFile, `["hush"]`}},
 		{"-server -join-token-file=t", "Raft state cannot use a join token", raft},
 		{"-join-token-file=t", "interrupted", nil},
