@@ -382,7 +382,7 @@ const (
 // ChangeKeyring asks all members of a pool to list or to change their encryption
 // keys.
 //
-// From:  invoke (for http, rpc, serverrpc)
+// From:  dispatch (for http, rpc, serverrpc)
 // To:    gossip
 // Reply: KeyringChanged
 type ChangeKeyring struct {
@@ -425,7 +425,7 @@ type SetTags struct {
 
 // FireUserEvent asks the pool to spread a user event.
 //
-// From:  invoke, event
+// From:  dispatch, event
 // To:    gossip
 // Reply: Unit
 type FireUserEvent struct {

@@ -194,7 +194,7 @@ func (s *RaftStatus) IsReplaying() bool { return s != nil && s.Replaying != nil 
 
 // ApplyEntry asks to commit an entry to the log and to apply it.
 //
-// From:  invoke (for http, rpc, serverrpc, leader, local), leader, session
+// From:  dispatch (for http, rpc, serverrpc, leader, local), leader, session
 // To:    raft
 // Reply: Applied. An error means that the entry was not applied. Only after
 // ErrLeadershipLost, ErrLogUnwritable, ErrCrashed or the requester's own deadline is
@@ -215,7 +215,7 @@ type Applied struct {
 // ConfirmLeader asks whether this server still leads, which a quorum must confirm.
 // Requests that arrive at the same time share one round of messages.
 //
-// From:  invoke
+// From:  dispatch
 // To:    raft
 // Reply: ReadIndex
 type ConfirmLeader struct {
@@ -245,7 +245,7 @@ type RaftConfiguration struct {
 
 // GetRaftConfiguration asks for the newest peer set that this server knows.
 //
-// From:  autopilot, invoke, http, serverrpc
+// From:  autopilot, dispatch, http, serverrpc
 // To:    raft
 // Reply: RaftConfiguration
 type GetRaftConfiguration struct {
@@ -266,7 +266,7 @@ type PutPeer struct {
 // RemovePeer removes a server from the peer set. Only the leader can do this. It removes
 // a voter only if a quorum of the others responds.
 //
-// From:  autopilot, invoke, serverrpc
+// From:  autopilot, dispatch, serverrpc
 // To:    raft
 // Reply: Unit
 type RemovePeer struct {
@@ -287,7 +287,7 @@ type PrepareLeave struct {
 
 // TransferLeadership asks the leader to transfer leadership to another server.
 //
-// From:  autopilot, invoke
+// From:  autopilot, dispatch
 // To:    raft
 // Reply: Unit, once another server leads
 type TransferLeadership struct {
@@ -343,7 +343,7 @@ type TakeSnapshot struct {
 // SaveSnapshot asks for an archive of the current state. It contains at least
 // everything that is acknowledged when the request arrives. Any server can do this.
 //
-// From:  invoke
+// From:  dispatch
 // To:    raft
 // Reply: *SnapshotSaved
 type SaveSnapshot struct {
@@ -369,7 +369,7 @@ type SnapshotSaved struct {
 // request body after the handler has returned. With ErrNotLeader, nothing has been
 // read.
 //
-// From:  invoke
+// From:  dispatch
 // To:    raft
 // Reply: SnapshotRestored, once a quorum has the state. An error means that nothing
 // has changed. Only after ErrLeadershipLost, ErrLogUnwritable, ErrCrashed or the
@@ -455,7 +455,7 @@ type Barrier struct {
 // AwaitEntries waits until the entries that the actor has accepted before are applied or
 // have failed. Unlike Barrier, it writes nothing.
 //
-// From:  invoke, peering
+// From:  dispatch, peering
 // To:    raft
 // Reply: Unit
 type AwaitEntries struct {

@@ -2,7 +2,7 @@
 // servers, the WAN pool of all datacenters. The actor is spawned once for each pool.
 //
 //	http, rpc ──JoinPool, ForceLeave──▶ gossip ◀──Serf──▶ other agents
-//	invoke ──ChangeKeyring────────────▶
+//	dispatch ──ChangeKeyring──────────▶
 //	leave ──LeavePool──▶ gossip ──StepDone──▶ leave
 //	connections to servers ──ConnectionLost, ForeignServerFound──▶ gossip
 //	issuer ──NameRequested──▶ gossip

@@ -1,7 +1,7 @@
 // Package rpc is the listener of port 8400, through which the commands of this program, and those
 // of Consul 0.1 to 0.7, send requests to the agent.
 //
-//	consul members, join, ... ──▶ rpc ──JoinPool, ForceLeave──▶ gossip, ──KeyringOperation──▶ invoke
+//	consul members, join, ... ──▶ rpc ──JoinPool, ForceLeave──▶ gossip, ──KeyringOperation──▶ dispatch
 //	                                  ──BeginLeave──▶ leave
 //	                                  ──SubscribeLogs──▶ logs
 //	                                  ──Reload, ListActors──▶ supervisor

@@ -3,7 +3,7 @@
 //
 //	servers, client agents ──▶ serverrpc ──RaftConnAccepted──▶ raft
 //	                                     ──RemovePeer, GetRaftConfiguration──▶ raft
-//	                                     ──invoke──▶ endpoints, operations
+//	                                     ──dispatch──▶ endpoints, operations
 //	leave ──Drain──▶ serverrpc
 //
 // The first byte of a connection selects the protocol (package frame):
@@ -13,7 +13,7 @@
 //   - a snapshot: one request and an archive (bridge_snapshot.go)
 //   - gRPC: client agents of Consul subscribe to changes (bridge_subscribe.go)
 //   - RPC, with or without multiplexing: each request runs on a goroutine of its own, in
-//     package invoke, or in this package if it is about the server itself (methods.go). A blocking
+//     package dispatch, or in this package if it is about the server itself (methods.go). A blocking
 //     query has no goroutine while it waits
 //
 // Nothing of a connection passes through the mailbox.

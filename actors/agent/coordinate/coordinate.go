@@ -3,7 +3,7 @@
 // coordinates estimate the round-trip times between the members of the LAN pool.
 //
 //	the LAN view ──coordinate of this agent──▶ coordinate ──Coordinate.Update──▶ the leader
-//	invoke ──UpdateCoordinate────────────────▶            ──a batch──▶ the log
+//	dispatch ──UpdateCoordinate──────────────▶            ──a batch──▶ the log
 //
 // Every agent sends its coordinate at an interval that grows with the number of agents,
 // so that the leader receives a limited number of updates a second. The leader collects

@@ -1,10 +1,10 @@
 // Package router publishes the servers that requests can be sent to, in this datacenter
 // and in others, and the order in which to try them.
 //
-//	gossip ──MembersChanged──▶ router ──Routes (published)──▶ invoke
-//	invoke ──ServerFailed────▶        ──JoinPool────────────▶ gossip
-//	       ──ServerSlow──────▶        ──LeaderChecked───────▶ dns
-//	       ──FindServer──────▶
+//	gossip   ──MembersChanged──▶ router ──Routes (published)──▶ dispatch
+//	dispatch ──ServerFailed────▶        ──JoinPool────────────▶ gossip
+//	         ──ServerSlow──────▶        ──LeaderChecked───────▶ dns
+//	         ──FindServer──────▶
 //
 // A server that could not be reached, or is stopping, moves to the end of the order. The first server of
 // each datacenter moves to the end at regular intervals, so that the agents spread over

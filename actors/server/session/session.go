@@ -3,7 +3,7 @@
 // replicated state.
 //
 //	raft   ──LeadershipChanged, NewLeader──▶ session ──ApplyEntry (destroy)──▶ raft
-//	invoke ──RenewSession──────────────────▶         ◀──sessions come and go── the published state
+//	dispatch ──RenewSession────────────────▶         ◀──sessions come and go── the published state
 //
 // The deadline of a session is twice its TTL, as in Consul: the TTL is the guaranteed
 // minimum. A renewal moves the deadline in memory and writes no log entry. A new leader
