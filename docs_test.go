@@ -83,6 +83,42 @@ func checkIndexed(t *testing.T, page string) {
 	}
 }
 
+// TestMainPathIsShort limits what an operator must read before production.
+func TestMainPathIsShort(t *testing.T) {
+	const limit = 70_000
+	size := len(read(t, "README.md")) + len(read(t, "CHANGELOG.md")) + len(read(t, "docs/getting-started.md"))
+	for _, guide := range []string{"install", "hardening", "status", "operations", "backup", "upgrade"} {
+		size += len(read(t, "docs/guides/"+guide+".md"))
+	}
+	if size > limit {
+		t.Errorf("the first pages of docs/README.md have %d bytes, and the limit is %d: move rare cases to the reference", size, limit)
+	}
+}
+
+// TestManualHasNoHistory checks that only the pages on upgrades name an old release. The releases come from the changelog's table.
+func TestManualHasNoHistory(t *testing.T) {
+	var old []string
+	for _, row := range regexp.MustCompile("(?m)^\\| ([0-9.]+) \\| `").FindAllStringSubmatch(read(t, "CHANGELOG.md"), -1) {
+		old = append(old, regexp.QuoteMeta(row[1]))
+	}
+	if len(old) == 0 {
+		t.Fatal("the changelog has no table of releases")
+	}
+	// A "v" or further numbers make it another project's version, or an address.
+	release := regexp.MustCompile(`(?:^|[^\w.])(` + strings.Join(old, "|") + `)(?:$|[^\d.]|\.(?:$|\D))`)
+	exempt := []string{"docs/reference/advisories.md", "docs/reference/earlier-builds.md"}
+	for _, page := range slices.Concat(glob("README.md"), glob("docs/*.md"), glob("docs/guides/*.md"), glob("docs/guides/*/*.md"), glob("docs/reference/*.md")) {
+		if slices.Contains(exempt, filepath.ToSlash(page)) {
+			continue
+		}
+		for i, line := range strings.Split(read(t, page), "\n") {
+			if match := release.FindStringSubmatch(line); match != nil {
+				t.Errorf("%s:%d names release %s: describe today's product, and move the rest to %s", page, i+1, match[1], exempt[1])
+			}
+		}
+	}
+}
+
 // TestTables checks that the tables of the pages are whole: after a blank line a row would be shown as text, and a row with
 // too many cells would lose one.
 func TestTables(t *testing.T) {

@@ -1,5 +1,5 @@
 # Three servers on one machine, for trying out a cluster. They have no TLS and no ACLs, so only
-# this machine's loopback interface reaches them. Load the image first; see docs/guides/install.md.
+# this machine's loopback interface reaches them. Load the image first; see docs/guides/containers.md.
 #   VERSION=0.9.0 docker compose -f packaging/compose.yaml up
 name: consul
 

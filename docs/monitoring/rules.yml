@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: "{{ $labels.dc }}: no Raft leader"
           description: "Writes and consistent reads are failing. Start the missing servers, which are named in the log. If they are permanently lost, run `consul operator raft recover`."
-          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/operations.md#recover-from-quorum-loss
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/recovery.md
 
       - alert: ConsulNoServerMayFail
         # Single-server clusters are excluded because they can never tolerate a failure.

@@ -12,7 +12,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-// TestBackupInS3 goes the way of docs/guides/backup.md: it saves an archive to a bucket, downloads it, and restores it. An agent that
+// TestBackupInS3 follows docs/reference/backups.md: it saves an archive to a bucket, downloads it, and restores it. An agent that
 // has the configuration of the snapshot agent, too, shows no secret of it.
 func TestBackupInS3(t *testing.T) {
 	bucket := s3test.Start(t)

@@ -8,14 +8,14 @@ import (
 )
 
 var (
-	adoptServer     = cite("hardening", "1. Adopt the servers", "agent_ca")
-	revertServer    = cite("hardening", "1. Adopt the servers", "credentials.json")
-	inviteClients   = cite("hardening", "2. Adopt the client agents", "join-token create")
-	adoptClient     = cite("hardening", "2. Adopt the client agents", "join_token_file")
-	copyDNSRules    = cite("hardening", "2. Adopt the client agents", "agent-dns")
-	listEnrolled    = cite("hardening", "3. Retire the old credentials", "credentials list")
-	dropOldSettings = cite("hardening", "3. Retire the old credentials", "sed")
-	deleteOldToken  = cite("hardening", "3. Retire the old credentials", "token delete")
+	adoptServer     = cite("adoption", "1. Adopt the servers", "agent_ca")
+	revertServer    = cite("adoption", "1. Adopt the servers", "credentials.json")
+	inviteClients   = cite("adoption", "2. Adopt the client agents", "join-token create")
+	adoptClient     = cite("adoption", "2. Adopt the client agents", "join_token_file")
+	copyDNSRules    = cite("adoption", "2. Adopt the client agents", "agent-dns")
+	listEnrolled    = cite("adoption", "3. Retire the old credentials", "credentials list")
+	dropOldSettings = cite("adoption", "3. Retire the old credentials", "sed")
+	deleteOldToken  = cite("adoption", "3. Retire the old credentials", "token delete")
 )
 
 const (

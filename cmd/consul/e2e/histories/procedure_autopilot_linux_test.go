@@ -11,18 +11,18 @@ import (
 )
 
 var (
-	startReplica = cite("operations", "Add a read replica", "read_replica")
-	setZone      = cite("operations", "Redundancy zones", "node_meta")
-	enableZones  = cite("operations", "Redundancy zones", "tag=zone")
-	disableZones = cite("operations", "Redundancy zones", `tag=""`)
+	startReplica = cite("servers", "Add a read replica", "read_replica")
+	setZone      = cite("servers", "Redundancy zones", "node_meta")
+	enableZones  = cite("servers", "Redundancy zones", "tag=zone")
+	disableZones = cite("servers", "Redundancy zones", `tag=""`)
 
 	prepareUpgrade  = cite("upgrade", "Before you upgrade", "migrate check")
-	labelOld        = cite("upgrade", "Upgrade with new servers", "reload")
-	setVersionTag   = cite("upgrade", "Upgrade with new servers", "tag=release")
-	startLabelled   = cite("upgrade", "Upgrade with new servers", "systemctl start")
-	awaitDemotion   = cite("upgrade", "Upgrade with new servers", "await-server-removal")
-	retireLabelled  = cite("upgrade", "Upgrade with new servers", "disable")
-	clearVersionTag = cite("upgrade", "Upgrade with new servers", `tag=""`)
+	labelOld        = cite("servers", "Upgrade with new servers", "reload")
+	setVersionTag   = cite("servers", "Upgrade with new servers", "tag=release")
+	startLabelled   = cite("servers", "Upgrade with new servers", "systemctl start")
+	awaitDemotion   = cite("servers", "Upgrade with new servers", "await-server-removal")
+	retireLabelled  = cite("servers", "Upgrade with new servers", "disable")
+	clearVersionTag = cite("servers", "Upgrade with new servers", `tag=""`)
 )
 
 func (o *operator) addReadReplica() {

@@ -11,11 +11,11 @@ import (
 )
 
 var (
-	rotateCA       = citeCommand("hardening", "Rotate credentials", "rotate-ca")
-	rejoinRemoved  = cite("hardening", "Remove a node", "systemctl")
-	raiseRejoinAge = cite("hardening", "After a long outage", "server_rejoin_age_max")
-	resetRejoinAge = cite("hardening", "After a long outage", "list-peers")
-	renewJoinToken = cite("hardening", "After a long outage", "join-token create")
+	rotateCA       = citeCommand("credentials", "Rotate credentials", "rotate-ca")
+	rejoinRemoved  = cite("credentials", "Remove a node", "systemctl")
+	raiseRejoinAge = cite("credentials", "After a long outage", "server_rejoin_age_max")
+	resetRejoinAge = cite("credentials", "After a long outage", "list-peers")
+	renewJoinToken = cite("credentials", "After a long outage", "join-token create")
 )
 
 // rotateAndRemove rotates both keys, removes the client agent, and lets its machine join again with the same join token.

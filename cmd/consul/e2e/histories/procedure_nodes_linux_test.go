@@ -15,10 +15,10 @@ var (
 	endMaintenance   = citeCommand("operations", "Maintenance mode", "-disable")
 	beginRemote      = citeCommand("operations", "Remote and timed maintenance", "enable=true")
 	endRemote        = citeCommand("operations", "Remote and timed maintenance", "enable=false")
-	setName          = cite("operations", "Rename a node", "node_name")
-	pruneName        = cite("operations", "Rename a node", "force-leave")
-	stopForMove      = cite("operations", "Change IP addresses", "stop")
-	startMoved       = cite("operations", "Change IP addresses", "bind_addr")
+	setName          = cite("servers", "Rename a node", "node_name")
+	pruneName        = cite("servers", "Rename a node", "force-leave")
+	stopForMove      = cite("servers", "Change IP addresses", "stop")
+	startMoved       = cite("servers", "Change IP addresses", "bind_addr")
 
 	withoutCheck = []string{"consul operator ok-to-stop -wait=5m NAME && ", ""}
 )

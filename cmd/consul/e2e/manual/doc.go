@@ -18,7 +18,8 @@
 //   - <!-- interrupt --> is a "^C" whose output the page does not show.
 //   - <!-- other terminal --> keeps the commands of the next block running, as if they ended in "&".
 //   - <!-- waits: dig, kv get --> repeats the next block's commands that contain one of these parts until their result is right. It is
-//     for results that take a moment, such as an agent's start or a proxy's new configuration. All other commands run once.
+//     for results that take a moment, such as an agent's start or a proxy's new configuration. All other commands run once, and so
+//     do all commands of the README and of getting started.
 //
 // The guide to other programs needs those programs, so TestIntegrations runs it instead, between two pages in testdata.
 // TestFirstAgent and its neighbours use the same shell to start agents without address flags on different kinds of hosts.

@@ -19,7 +19,7 @@ import (
 // stepTimeout is how long a command that waits or keeps running may take to give the result that the page shows.
 const stepTimeout = 45 * time.Second
 
-// quickPages are part of `make test`.
+// quickPages are part of `make test`. Readers paste them whole, so no command of theirs is repeated.
 var quickPages = []string{"README.md", "docs/getting-started.md"}
 
 // otherPrograms matches the programs that examples use besides consul and the basic Unix tools.
@@ -55,6 +55,8 @@ func TestExamples(t *testing.T) {
 		t.Run(strings.ReplaceAll(name, "/", "_"), func(t *testing.T) {
 			if !slices.Contains(quickPages, name) {
 				tier.Long(t)
+			} else if slices.ContainsFunc(p.steps, func(s step) bool { return s.waits }) {
+				t.Error("the page has a comment that makes the test wait; use a command that also makes the reader wait")
 			}
 			t.Parallel()
 			play(t, slices.Concat(p.before, p.steps), sharedProcesses)
@@ -105,7 +107,10 @@ func newClone(t *testing.T) string {
 	check(t, err)
 	check(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
 	check(t, os.Symlink(binary, filepath.Join(dir, "bin", "consul")))
-	check(t, os.WriteFile(filepath.Join(dir, "Makefile"), []byte(readFile(t, root+"/Makefile")), 0o644))
+	check(t, os.Mkdir(filepath.Join(dir, ".ci"), 0o755))
+	for _, file := range []string{"Makefile", ".ci/suites.mk"} {
+		check(t, os.WriteFile(filepath.Join(dir, file), []byte(readFile(t, root+"/"+file)), 0o644))
+	}
 	// On a terminal, curl shows no progress meter.
 	check(t, os.WriteFile(filepath.Join(dir, ".curlrc"), []byte("no-progress-meter\n"), 0o644))
 	return dir

@@ -15,8 +15,8 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
-// TestReadme runs the README's commands on five machines, and captures all packets between them.
-func TestReadme(t *testing.T) {
+// TestStartAndJoin runs the hardening guide's commands on five machines, and captures all packets between them.
+func TestStartAndJoin(t *testing.T) {
 	t.Parallel()
 	r := &reader{cluster: newCluster(t), carried: map[string]string{}}
 	for _, program := range []string{"unshare", "hostname", "openssl", "dig", "ss"} {
@@ -24,7 +24,7 @@ func TestReadme(t *testing.T) {
 		agenttest.Require(t, err)
 	}
 	packets := startCapture(r.network)
-	commands := strings.Split(strings.TrimSpace(firstCodeBlock(document(t, "README.md", "\n## A secure cluster\n"))), "\n")
+	commands := strings.Split(strings.TrimSpace(firstCodeBlock(document(t, "docs/guides/hardening.md", "\n## Start and join\n"))), "\n")
 	for _, line := range commands {
 		r.enter(line)
 	}
@@ -61,20 +61,20 @@ func TestReadme(t *testing.T) {
 	expectVisibleWithoutEncryption(t, secrets)
 }
 
-// reader follows the README.
+// reader follows the guide.
 type reader struct {
 	*cluster
 	export  string            // the line that the first machine's shell has run
 	carried map[string]string // the content of the files that were copied between machines
 }
 
-// readmeLine matches one command that edits no file.
-var readmeLine = regexp.MustCompile(`^(\w+)\$ +(consul agent [-\w=. ]+|export \w+=\S+|\(umask 077 && consul join-token create [-\w= ]*>\w+\.token\))$`)
+// guideLine matches one command that edits no file.
+var guideLine = regexp.MustCompile(`^(\w+)\$ +(consul agent [-\w=. ]+|export \w+=\S+|\(umask 077 && consul join-token create [-\w= ]*>\w+\.token\))$`)
 
 func (r *reader) enter(line string) {
-	switch match := readmeLine.FindStringSubmatch(line); {
+	switch match := guideLine.FindStringSubmatch(line); {
 	case match == nil:
-		r.Fatalf("unexpected command in the README: %s", line)
+		r.Fatalf("unexpected command in the guide: %s", line)
 	case strings.HasPrefix(match[2], "consul agent"):
 		r.startAgent(match[1]+"-machine", match[2]) // a short name could occur in ciphertext by chance
 	case match[1] != "first":
@@ -108,7 +108,7 @@ func (r *reader) startAgent(hostname, command string) {
 func (r *reader) checkExport() {
 	first := r.servers[0]
 	if printed := first.AwaitOutput(`export .*`); first.shell(printed, "env") != first.shell(r.export, "env") {
-		r.Errorf("the agent prints %q, but the README has %q", printed, r.export)
+		r.Errorf("the agent prints %q, but the guide has %q", printed, r.export)
 	}
 	if mode := first.shell(r.export, `stat -c %a "$CONSUL_HTTP_TOKEN_FILE"`); mode != "600\n" {
 		r.Errorf("the management token's file has mode %s", mode)
