@@ -13,10 +13,12 @@ import (
 func (d *deployment) check(stage string) {
 	d.Helper()
 	d.checks++
-	for _, dc := range d.datacenters {
-		d.await(stage+": a new certificate in "+dc.name, func() error { return d.issueCertificate(dc) })
+	if d.hasMesh() {
+		for _, dc := range d.datacenters {
+			d.await(stage+": a new certificate in "+dc.name, func() error { return d.issueCertificate(dc) })
+		}
+		d.checkIntentions(stage)
 	}
-	d.checkIntentions(stage)
 	for _, dc := range d.datacenters {
 		acknowledged := d.load.acknowledgedWrites(dc)
 		for _, a := range dc.Agents() {

@@ -48,13 +48,15 @@ type datacenter struct {
 	proxies map[string]*exec.Cmd // by service
 }
 
-func deploy(t *testing.T, binary string) *deployment {
-	d := &deployment{T: t, upstreams: map[string]string{}}
-	dc1 := d.startDatacenter("dc1", binary)
-	dc2 := d.startDatacenter("dc2", binary, "-retry-join-wan", dc1.Servers[0].WANAddr)
-	d.startMesh(dc1, dc2, binary)
-	return d
+// federate starts two datacenters without proxies.
+func federate(t *testing.T, binary string) (d *deployment, dc1, dc2 *datacenter) {
+	d = &deployment{T: t, upstreams: map[string]string{}}
+	dc1 = d.startDatacenter("dc1", binary)
+	dc2 = d.startDatacenter("dc2", binary, "-retry-join-wan", dc1.Servers[0].WANAddr)
+	return d, dc1, dc2
 }
+
+func (d *deployment) hasMesh() bool { return len(d.upstreams) > 0 }
 
 // startMesh starts db in one datacenter, and its callers in the same or a different one.
 func (d *deployment) startMesh(from, to *datacenter, binary string) {

@@ -50,10 +50,16 @@ func startLoad(d *deployment) *load {
 		l.repeat(func(n int) error { return l.write(dc, clients, fmt.Sprint(loadPrefix, n)) })
 		l.repeat(func(int) error { return l.resolve(dc) })
 	}
-	d.checkIntentions("first start")
+	if d.hasMesh() {
+		l.startCalls()
+	}
+	return l
+}
+
+func (l *load) startCalls() {
+	l.d.checkIntentions("first start")
 	l.repeat(func(int) error { return l.callAsAllowed() })
 	l.repeat(func(int) error { return l.callAsDenied() })
-	return l
 }
 
 // repeat runs a step until the load stops or the step fails, which fails the test.

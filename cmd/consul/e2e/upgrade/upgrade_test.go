@@ -22,7 +22,8 @@ func TestUpgradeAndRollback(t *testing.T) {
 	if *previous == "" {
 		t.Skip("needs the previous release: run `make upgrade`, or pass -previous PATH")
 	}
-	d := deploy(t, *previous)
+	d, dc1, dc2 := federate(t, *previous)
+	d.startMesh(dc1, dc2, *previous)
 	d.load = startLoad(d)
 	d.check("previous release")
 
