@@ -12,8 +12,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -53,6 +56,7 @@ type matrixCluster struct {
 	callers []matrixCaller
 	values  map[string]string // of the placeholders
 	stored  []string          // the state of each of victimObjects
+	logins  sync.Map          // the cookies of each matrixLogin
 }
 
 // matrixCaller is an untrusted caller.
@@ -222,7 +226,38 @@ func responseOf(text string, err error) matrixResponse {
 	return matrixResponse{text: text, failed: err != nil, denied: denied}
 }
 
-// openHTTP sends a request such as "GET /v1/kv/a". The web interface gets the token in a cookie.
+// matrixLogin identifies a browser that has logged in to an agent's web interface.
+type matrixLogin struct {
+	at    *site
+	token string
+}
+
+// logIn returns the cookies that the login form sets for a token, or none if it rejects the token. Like a browser, it keeps them when
+// the token is deleted.
+func (c *matrixCluster) logIn(ctx context.Context, s *site, token string) ([]*http.Cookie, error) {
+	if cookies, ok := c.logins.Load(matrixLogin{s, token}); ok {
+		return cookies.([]*http.Cookie), nil
+	}
+	if token == "" {
+		return nil, nil
+	}
+	resp, err := c.openHTTP(ctx, s, "POST /ui/~/login", url.Values{"token": {token}}.Encode(), "")
+	if err != nil {
+		return nil, err
+	}
+	resp.Body.Close()
+	if resp.StatusCode == http.StatusForbidden {
+		return nil, nil
+	}
+	cookies := slices.DeleteFunc(resp.Cookies(), func(c *http.Cookie) bool { return !strings.HasPrefix(c.Name, "consul-login") })
+	if len(cookies) == 0 {
+		return nil, fmt.Errorf("the login has status %d, and sets no cookie", resp.StatusCode)
+	}
+	c.logins.Store(matrixLogin{s, token}, cookies)
+	return cookies, nil
+}
+
+// openHTTP sends a request such as "GET /v1/kv/a". For the web interface, it first logs in with the token.
 func (c *matrixCluster) openHTTP(ctx context.Context, s *site, request, body, token string) (*http.Response, error) {
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+s.at("http")+path, strings.NewReader(body))
@@ -231,7 +266,13 @@ func (c *matrixCluster) openHTTP(ctx context.Context, s *site, request, body, to
 	}
 	if strings.HasPrefix(path, "/ui/") {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		r.AddCookie(&http.Cookie{Name: "consul-token", Value: token})
+		cookies, err := c.logIn(ctx, s, token)
+		if err != nil {
+			return nil, err
+		}
+		for _, cookie := range cookies {
+			r.AddCookie(cookie)
+		}
 	} else {
 		r.Header.Set("X-Consul-Token", token)
 	}

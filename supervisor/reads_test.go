@@ -31,6 +31,8 @@ func CheckReads(t *testing.T, commands cli.Table) {
 	c := &readsCluster{matrixCluster: startReadsCluster(t), commands: commands, rows: readRows(t), tokens: map[string]string{}}
 	t.Run("least_privilege", c.chooseTokens)
 	unseen := c.newTokenWith(t, readGrants)
+	// A login would make the agent see the token. Only the cookie of earlier releases works without one.
+	c.logins.Store(matrixLogin{c.client, unseen}, []*http.Cookie{{Name: "consul-token", Value: unseen}})
 	t.Run("healthy", func(t *testing.T) {
 		c.eachRow(func(row *readRow) { c.checkHealthy(t, row) })
 		checkNames(t, readNames, c.server, c.follower, c.client)

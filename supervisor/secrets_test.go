@@ -173,18 +173,22 @@ func sendTokens(t *testing.T, s *site, all secrets) {
 // logInToUI sends the form of the login of the web interface, and opens a page with its cookie.
 func logInToUI(t *testing.T, s *site, secret string, want int) {
 	t.Helper()
+	var cookies []*http.Cookie
 	send := func(method, path, body string) int {
 		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.at("http")+path, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		r.AddCookie(&http.Cookie{Name: "consul-token", Value: secret})
+		for _, cookie := range cookies {
+			r.AddCookie(cookie)
+		}
 		resp, err := http.DefaultTransport.RoundTrip(r)
 		if err != nil {
 			t.Fatal(err)
 		}
 		resp.Body.Close()
+		cookies = resp.Cookies()
 		return resp.StatusCode
 	}
 	if status := send(http.MethodPost, "/ui/~/login", "token="+secret); status != want {
