@@ -20,7 +20,7 @@ type Routes struct {
 // ServerFailed reports that a server could not be reached, or is stopping. The router then
 // prefers other servers.
 //
-// From:  invoke, the connection pool
+// From:  dispatch, the connection pool
 // To:    router
 // Reply: none
 type ServerFailed struct {

@@ -108,13 +108,17 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 
 	m.out, m.control = w, http.NewResponseController(w)
 	defer func() { _ = m.control.SetWriteDeadline(time.Time{}) }() // an error means that the connection is closed
-	w.WriteHeader(http.StatusOK)
-	if m.flush() != nil { // send the headers now, because the first line may come much later
-		return
-	}
-	for ctx.Err() == nil {
+	for first := true; ctx.Err() == nil; first = false {
 		sub, unsubscribe, err := m.subscribe(ctx)
-		if err != nil && (m.trace != nil || errors.Is(err, messages.ErrOverloaded)) {
+		if first && errors.Is(err, messages.ErrOverloaded) {
+			http.Error(w, err.Error(), http.StatusTooManyRequests)
+			return
+		}
+		if first { // send the headers now, because the first line may come much later
+			w.WriteHeader(http.StatusOK)
+			_ = m.flush() // a broken connection also fails the next write, and ends ctx
+		}
+		if err != nil && m.trace != nil {
 			_ = errors.Join(m.writeFailure(err), m.flush()) // the stream ends either way
 			return
 		}

@@ -190,8 +190,8 @@ func TestMonitorReportsItsLimit(t *testing.T) {
 			return ok
 		}
 		p := startMonitor(t.Context(), s.api(t), "/v1/agent/monitor")
-		if first, second := p.next(), p.next(); !strings.Contains(first, messages.ErrOverloaded.Error()) || second != "end" {
-			t.Errorf("got %q and %q, want only the error", first, second)
+		if first, second := p.next(), p.next(); p.status != http.StatusTooManyRequests || first != messages.ErrOverloaded.Error() || second != "end" {
+			t.Errorf("got status %d with %q and %q, want 429 and only the error", p.status, first, second)
 		}
 	})
 }

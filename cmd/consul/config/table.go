@@ -287,7 +287,7 @@ var table = []Key{
 	{"acl.enabled", Bool, "false", Supported, "enable ACLs"},
 	{"acl.default_policy", Text, "allow", Supported, "decision when no rule matches: `allow` or `deny`"},
 	{"acl.trial", Bool, "false", Supported, "log, but still allow, requests that a default deny policy would reject"},
-	{"acl.down_policy", Text, "extend-cache", Supported, "behavior when the servers are unreachable: `allow`, `deny`, `extend-cache` or `async-cache`"},
+	{"acl.down_policy", Text, "extend-cache", Supported, "behaviour when the servers are unreachable: `allow`, `deny`, `extend-cache` or `async-cache`"},
 	{"acl.token_ttl", Duration, "30s", Supported | Lenient, "how long to cache a token"},
 	{"acl.policy_ttl", Duration, "30s", Supported | Lenient, "how long to cache a policy"},
 	{"acl.role_ttl", Duration, "30s", Supported | Lenient, "how long to cache a role"},

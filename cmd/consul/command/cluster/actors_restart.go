@@ -73,18 +73,20 @@ func (c *actorsRestartCommand) restart(agent agentClient, name string) error {
 		return agent.RestartActor(name)
 	}
 	before, err := agent.Actors()
-	if err != nil {
+	if connectionFailed(err) {
 		wallclock.Pause(context.Background(), listenerPoll)
 		if _, still := list(); still == nil {
 			return errRestarting
 		}
+	}
+	if err != nil {
 		return err
 	}
 	if actorNamed(before, name).State == string(messages.ActorRestarting) {
 		return errRestarting
 	}
 	err = agent.RestartActor(name)
-	if err == nil || errors.Is(err, rpcclient.ErrUnsupported) || errors.As(err, new(rpcclient.RemoteError)) || errors.As(err, new(api.StatusError)) {
+	if !connectionFailed(err) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listenerTimeout)
@@ -96,6 +98,11 @@ func (c *actorsRestartCommand) restart(agent agentClient, name string) error {
 		}
 	}
 	return fmt.Errorf("the listener has not returned within %v; read the agent's log: %w", listenerTimeout, err)
+}
+
+// connectionFailed reports whether a request has failed without a response from the agent.
+func connectionFailed(err error) bool {
+	return err != nil && !errors.Is(err, rpcclient.ErrUnsupported) && !errors.As(err, new(rpcclient.RemoteError)) && !errors.As(err, new(api.StatusError))
 }
 
 func (c *actorsRestartCommand) listOnNewConnection() ([]agentrpc.Actor, error) {

@@ -256,7 +256,7 @@ func (r *recording) log(ctx context.Context) error {
 		for {
 			select {
 			case line, more := <-lines:
-				if !more {
+				if !more || line == "" { // the client sends empty lines without end once the stream has closed
 					return
 				}
 				if _, err := io.WriteString(writer, line+"\n"); err != nil {
