@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: "{{ $labels.dc }}: no backup in the last 24 hours"
           description: "Make sure `consul snapshot agent` is running, and check its log."
-          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/backup.md#scheduled-backups
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/backup.md#monitor-backups
 
   - name: consul-agent
     rules:

@@ -49,7 +49,7 @@ var (
 	awaitWaiting    = cite("recovery", "Wait for a restore", "status")
 	restoreInitial  = cite("recovery", "Recover with the initial secrets", "restore")
 	activateInitial = cite("recovery", "Recover with the initial secrets", "activate")
-	finishRecovery  = cite("recovery", "Finish a recovery", "remove")
+	finishRecovery  = cite("recovery", "Finish a secure cluster's restore", "remove")
 	restoreNew      = cite("recovery", "Recover with new secrets", "restore")
 
 	createBackupKey  = cite("backup", "Encrypt backups", "age-keygen")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/consul/api"
@@ -79,8 +80,9 @@ func (s storedObjects) check(d *deployment, datacenters ...*datacenter) {
 		if err != nil || lock == nil || lock.Session != s.session {
 			d.Errorf("through %s, the lock is %+v (%v), want the session %s", dc.name, lock, err, s.session)
 		}
-		if pair, _, err := c.KV().Get(loadPrefix+"0", asApp); pair != nil {
-			d.Errorf("through %s, the token reads a key outside of its policy (%v)", dc.name, err)
+		_, err = c.KV().Put(&api.KVPair{Key: lockKey}, &api.WriteOptions{Datacenter: "dc1", Token: s.token})
+		if err == nil || !strings.Contains(err.Error(), "lacks permission 'key:write'") {
+			d.Errorf("through %s, a write with the read-only token returns %v, want a denial", dc.name, err)
 		}
 		d.await("the stored service and root, through "+dc.name, func() error {
 			instances, _, err := c.Catalog().Service("local", "", &api.QueryOptions{Datacenter: "dc1"})
