@@ -13,7 +13,8 @@ var (
 	NoLeader = define(Definition{
 		Cause: "no-leader", Severity: statusrpc.Critical, Summary: "There is no leader",
 		Remedy: []statusrpc.Step{
-			{Text: "Start or repair any missing servers, or else wait. Writes fail until a majority of the voters has elected a leader."},
+			{Text: "Start or repair any missing servers, or else wait. Writes fail until a majority of the voters has elected a leader. " +
+				"If the missing servers are permanently lost, follow docs/guides/recovery.md."},
 			joinServer,
 		},
 	})

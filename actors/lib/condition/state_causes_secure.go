@@ -81,10 +81,11 @@ var (
 )
 
 var (
-	checkClocks  = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
-	enrollAgain  = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
-	removeNode   = statusrpc.Step{Text: "If the machine is permanently gone, and no new one has joined under its name, remove it:", Command: removeCommand + "{node}"}
-	afterLoss    = statusrpc.Step{Text: "If all servers were rebuilt with new secrets, put a new join token in each client agent's -join-token-file."}
+	checkClocks = statusrpc.Step{Text: "Certificates renew themselves. Check the time on {node} and the servers:", Command: "date -u"}
+	enrollAgain = statusrpc.Step{Text: "If {node} has never enrolled, start it with a join token. If it was removed, also empty its data directory."}
+	removeNode  = statusrpc.Step{Text: "If the machine is permanently gone, and no new one has joined under its name, remove it while there is a leader:", Command: removeCommand + "{node}"}
+	afterLoss   = statusrpc.Step{Text: "If all servers were rebuilt with new secrets, put a new join token in each client agent's -join-token-file. " +
+		"Do the same if they have restored a snapshot from before a CA rotation."}
 	revokeServer = statusrpc.Step{Text: "After a removal, revoke its credentials with `consul credentials remove -keep-join-token` and its node name."}
 	rotateCA     = statusrpc.Step{Text: "Start or resume the rotation of the CA:", Command: "consul credentials rotate-ca"}
 )
