@@ -112,7 +112,7 @@ func credentialNotes(beforeView, savedView, afterView *state.View) (notes []stri
 	list("Join tokens in the snapshot that would not work", saved.joinTokens, after.joinTokens)
 	list("Current join tokens that would stop working", before.joinTokens, after.joinTokens)
 	list("Join tokens that are not in the snapshot, and would stay valid", after.joinTokens, saved.joinTokens)
-	list("Former servers whose credentials would not work (a new server with the same name keeps its own)", saved.servers, after.servers)
+	list("Former servers, as opposed to new ones with the same names, whose credentials would not work", saved.servers, after.servers)
 	list("Client agents in the snapshot whose credentials would not work", saved.clients, after.clients)
 	list("Current client agents that would be removed", before.clients, after.clients)
 	list("Client agents that are not in the snapshot, and would stay enrolled", after.clients, saved.clients)
