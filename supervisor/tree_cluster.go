@@ -310,13 +310,24 @@ func (b *builder) expectsRestore() bool {
 }
 
 // deregisterNode deregisters a node that the LAN pool has removed. A client agent's own token usually covers no other node, so the
-// requester's token is the fallback.
+// requester's token is the fallback. It first removes the node from the peer set, unless the leader does that.
 func (b *builder) deregisterNode(ctx context.Context, node string, token secret.Text) (health string, err error) {
-	health, err = leader.Forget(ctx, b.access(lanName), b.cfg.Node.Datacenter, node)
+	datacenter, requester := b.cfg.Node.Datacenter, b.invoker.As(acl.Token(token.Reveal()))
+	removePeer := func() error {
+		err := leader.RemoveForgottenPeer(ctx, b.access(lanName), datacenter, node)
+		if wire.IsDenied(err) {
+			err = leader.RemoveForgottenPeer(ctx, requester, datacenter, node)
+		}
+		if wire.IsDenied(err) { // the node may be a client agent; the status reports a remaining peer
+			return nil
+		}
+		return err
+	}
+	health, err = leader.Forget(ctx, b.access(lanName), datacenter, node, removePeer)
 	if token == "" || health != "" && err == nil {
 		return health, err
 	}
-	return leader.Forget(ctx, b.invoker.As(acl.Token(token.Reveal())), b.cfg.Node.Datacenter, node)
+	return leader.Forget(ctx, requester, datacenter, node, removePeer)
 }
 
 func (b *builder) subscribers() []ask.Address {

@@ -72,6 +72,15 @@ func TestDeregistrationQueue(t *testing.T) {
 	}
 }
 
+func TestRepeatedForceLeaveDoesNotPostponeItsAttempt(t *testing.T) {
+	q, start := deregistrations{}, time.Time{}
+	q.force("a", "", start)
+	q.force("a", "", start.Add(leaderGrace/2))
+	if len(q.queue) != 1 || !q.queue[0].due.Equal(start.Add(leaderGrace)) {
+		t.Errorf("%d entries, starting with %+v; want one that is due after %v", len(q.queue), q.queue[0], leaderGrace)
+	}
+}
+
 // reusableNetwork survives a restart of the actor.
 type reusableNetwork struct{ *memTransport }
 

@@ -45,9 +45,14 @@ func (q *deregistrations) schedule(d *deregistration, now time.Time) {
 	q.queue = slices.Insert(q.queue, i, d)
 }
 
-// force queues a node after a force-leave. It replaces an earlier entry with the same token.
+// force queues a node after a force-leave. It replaces an earlier entry with the same token, but does not postpone its attempt.
 func (q *deregistrations) force(node string, token secret.Text, now time.Time) {
-	q.queue = slices.DeleteFunc(q.queue, func(d *deregistration) bool { return d.node == node && d.token == token })
+	if i := slices.IndexFunc(q.queue, func(d *deregistration) bool { return d.node == node && d.token == token }); i >= 0 {
+		if queued := q.queue[i].due.Add(-leaderGrace); queued.Before(now) {
+			now = queued
+		}
+		q.queue = slices.Delete(q.queue, i, i+1)
+	}
 	q.schedule(&deregistration{node: node, forced: true, token: token}, now)
 }
 

@@ -50,3 +50,6 @@ func Allows(peers []messages.RaftServer, changed messages.RaftServer, force bool
 	next = messages.QuorumOf(after, func(p messages.RaftServer) bool { return responds(p.ID) })
 	return next, voted == changed.Voter || next.Holds() || force && next.Size() <= Voters(peers)/2
 }
+
+// Silent is the reason that autopilot's state gives for a peer that the leader does not reach.
+const Silent = "it does not respond to the leader's Raft messages"

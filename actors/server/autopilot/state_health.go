@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -62,7 +63,7 @@ func assessHealth(before map[string]health, peers []messages.RaftServer, pool po
 		h := health{stats: report, since: now}
 		switch {
 		case !s.alive():
-			h.why = "it does not respond to the leader's Raft messages"
+			h.why = peerset.Silent
 			h.stats = before[p.ID].stats
 		case !asked:
 			h.why = notAsked

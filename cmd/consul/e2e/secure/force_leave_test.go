@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -31,4 +32,28 @@ func TestForceLeaveThroughClient(t *testing.T) {
 	if err != nil || listed() {
 		t.Errorf("with the management token: %v; still listed: %t", err, listed())
 	}
+}
+
+// The leader's gossip ignores the leave of a server that failed before the leader's start. The client agent's own token cannot remove a peer.
+func TestForceLeaveOfAForgottenServer(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, 1)
+	c.awaitClean()
+	lost := c.follower()
+	lost.Kill()
+	c.clients[0].awaitStatus("server-failed", lost.Name)
+	for _, s := range running(c.servers) {
+		s.Kill()
+		s.Restart()
+	}
+	agenttest.Retry(t, "force-leave removes the peer", func() error {
+		if _, err := c.clients[0].consul("force-leave", lost.Name); err != nil {
+			return err
+		}
+		peers, err := c.clients[0].Manager().Status().Peers()
+		if err == nil && len(peers) != 2 {
+			err = fmt.Errorf("the peers are %v", peers)
+		}
+		return err
+	})
 }
