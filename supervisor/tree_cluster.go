@@ -238,9 +238,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
 	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
 	var gateways messages.GatewayDial
-	actorName, registrations := lanName, b.address(local.Name)
+	actorName, registrations, removePeer := lanName, b.address(local.Name), b.removeForgottenPeer
 	if pool == messages.WAN {
-		actorName, gateways, registrations = wanName, b.gatewayDial(), ask.Address{}
+		actorName, gateways, registrations, removePeer = wanName, b.gatewayDial(), ask.Address{}, nil
 		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
 	}
 	tags := b.tags()
@@ -278,6 +278,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		Local:            registrations,
 		View:             view,
 		Deregister:       forget,
+		RemovePeer:       removePeer,
 		Gateways:         gateways,
 		Conditions:       b.reporter(actorName),
 		InQuorum:         b.inQuorum,
@@ -310,24 +311,37 @@ func (b *builder) expectsRestore() bool {
 }
 
 // deregisterNode deregisters a node that the LAN pool has removed. A client agent's own token usually covers no other node, so the
-// requester's token is the fallback. It first removes the node from the peer set, unless the leader does that.
+// requester's token is the fallback.
 func (b *builder) deregisterNode(ctx context.Context, node string, token secret.Text) (health string, err error) {
-	datacenter, requester := b.cfg.Node.Datacenter, b.invoker.As(acl.Token(token.Reveal()))
-	removePeer := func() error {
-		err := leader.RemoveForgottenPeer(ctx, b.access(lanName), datacenter, node)
-		if wire.IsDenied(err) {
-			err = leader.RemoveForgottenPeer(ctx, requester, datacenter, node)
-		}
-		if wire.IsDenied(err) { // the node may be a client agent; the status reports a remaining peer
-			return nil
-		}
-		return err
-	}
-	health, err = leader.Forget(ctx, b.access(lanName), datacenter, node, removePeer)
+	health, err = leader.Forget(ctx, b.access(lanName), b.cfg.Node.Datacenter, node)
 	if token == "" || health != "" && err == nil {
 		return health, err
 	}
-	return leader.Forget(ctx, requester, datacenter, node, removePeer)
+	return leader.Forget(ctx, b.invoker.As(acl.Token(token.Reveal())), b.cfg.Node.Datacenter, node)
+}
+
+// removeForgottenPeer completes a force-leave that the leader ignores. The agent's token may be the only one that can read the node, and
+// the requester's the only one that can remove a peer.
+func (b *builder) removeForgottenPeer(ctx context.Context, node, id string, token secret.Text) (removed bool, err error) {
+	callers := []dispatch.Access{b.access(lanName), b.invoker.As(acl.Token(token.Reveal()))}
+	for _, a := range callers {
+		if id == "" && (err == nil || wire.IsDenied(err)) {
+			id, err = leader.FailedNodeID(ctx, a, b.cfg.Node.Datacenter, node)
+		}
+	}
+	for _, a := range callers {
+		if id == "" {
+			break
+		}
+		removed, err = leader.RemoveForgottenPeer(ctx, a, b.cfg.Node.Datacenter, id)
+		if !wire.IsDenied(err) {
+			break
+		}
+	}
+	if wire.IsDenied(err) { // the node can still be deregistered, and the status reports a remaining peer
+		return false, nil
+	}
+	return removed, err
 }
 
 func (b *builder) subscribers() []ask.Address {

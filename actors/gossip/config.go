@@ -91,6 +91,9 @@ type Config struct {
 	// The actor calls it from a goroutine for a node that has left, or is forced to leave. It may block. Optional.
 	// For token, which may be empty, see messages.ForceLeave.
 	Deregister func(ctx context.Context, node string, token secret.Text) (health string, err error)
+	// RemovePeer removes a node from the peer set if it is a silent server that the leader's pool has forgotten. The actor calls it
+	// before Deregister, only after a force-leave. id is empty unless this pool knew the node as a server. It may block. Optional.
+	RemovePeer func(ctx context.Context, node, id string, token secret.Text) (removed bool, err error)
 
 	// Gateways is set if the members of other datacenters are reached through mesh gateways. WAN pool only.
 	Gateways messages.GatewayDial

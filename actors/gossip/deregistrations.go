@@ -9,7 +9,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,7 +18,8 @@ const deregisterTimeout = 10 * time.Second
 // memberRemoved reports that Serf has broadcast a force-leave.
 type memberRemoved struct {
 	*bridge
-	req *messages.ForceLeave
+	req      *messages.ForceLeave
+	serverID string // empty unless the member was a server
 }
 
 // deregisterTried reports a result of Config.Deregister.
@@ -31,9 +31,9 @@ type deregisterTried struct {
 }
 
 // deregisterLater deregisters the node of a member that was forced to leave, unless the leader has done so by then.
-func (a *gossipActor) deregisterLater(req *messages.ForceLeave) {
+func (a *gossipActor) deregisterLater(req *messages.ForceLeave, serverID string) {
 	if a.cfg.Deregister != nil {
-		a.shared.deregistrations.force(req.Node, req.Token, time.Now())
+		a.shared.deregistrations.force(req.Node, serverID, req.Token, time.Now())
 		a.deregisterNext()
 	}
 }
@@ -51,9 +51,9 @@ func (a *gossipActor) deregisterNext() {
 		a.startTimer(deregisterTimer, d.due.Sub(now))
 	default:
 		a.deregistering = true
-		cfg, b, node, token := a.cfg, a.bridge, d.node, d.token
+		cfg, b, attempt := a.cfg, a.bridge, *d
 		go func() {
-			health, err := cfg.deregisterNode(b, node, token)
+			health, err := cfg.deregisterNode(b, attempt)
 			b.send(&deregisterTried{b, d, health, err})
 		}()
 	}
@@ -78,10 +78,19 @@ func (a *gossipActor) deregisterTried(msg *deregisterTried) {
 }
 
 // deregisterNode blocks. A stop of the actor cancels it.
-func (c Config) deregisterNode(b *bridge, node string, token secret.Text) (health string, err error) {
+func (c Config) deregisterNode(b *bridge, d deregistration) (health string, err error) {
 	running, release := b.untilStop()
 	defer release()
 	ctx, cancel := context.WithTimeout(running, deregisterTimeout)
 	defer cancel()
-	return c.Deregister(ctx, node, token)
+	if d.forced && c.RemovePeer != nil {
+		removed, err := c.RemovePeer(ctx, d.node, d.serverID, d.token)
+		if err != nil {
+			return "", err
+		}
+		if removed {
+			c.Logger.Info(fmt.Sprintf("%s server %q was still in the peer set, removed it", c.logPrefix(), d.node), logfield.Node(d.node))
+		}
+	}
+	return c.Deregister(ctx, d.node, d.token)
 }

@@ -32,7 +32,7 @@ func TestDeregistrationAttempts(t *testing.T) {
 		for forced, want := range map[bool]int{true: tt.forced, false: tt.reported} {
 			q, pool, now, got := deregistrations{}, &messages.PoolView{}, time.Time{}, 0
 			if forced {
-				q.force("a", "", now)
+				q.force("a", "", "", now)
 			}
 			for range 600 {
 				if !forced {
@@ -56,9 +56,9 @@ func TestDeregistrationQueue(t *testing.T) {
 	q, pool, now := deregistrations{}, &messages.PoolView{Members: parseServers("known:")}, time.Time{}
 	q.report([]string{"known", "a"}, pool, now)
 	q.tried(q.next(pool, now), wire.HealthPassing, nil, now)
-	q.force("b", "", now)
+	q.force("b", "", "", now)
 	running := q.next(pool, now)
-	q.force("b", "", now)
+	q.force("b", "", "", now)
 	q.tried(running, wire.HealthPassing, nil, now)
 	if len(q.queue) != 2 || q.queue[0].node != "b" || q.queue[0].tries != 0 {
 		t.Errorf("%d entries, starting with %+v; want b's first attempt, and then a", len(q.queue), q.queue[0])
@@ -66,7 +66,7 @@ func TestDeregistrationQueue(t *testing.T) {
 	for i := range maxMissedLeaves {
 		q.report([]string{fmt.Sprint(i)}, pool, now)
 	}
-	q.force("c", "", now)
+	q.force("c", "", "", now)
 	if len(q.queue) != maxMissedLeaves+2 {
 		t.Errorf("%d entries, want %d reported and 2 forced ones", len(q.queue), maxMissedLeaves)
 	}
@@ -74,10 +74,38 @@ func TestDeregistrationQueue(t *testing.T) {
 
 func TestRepeatedForceLeaveDoesNotPostponeItsAttempt(t *testing.T) {
 	q, start := deregistrations{}, time.Time{}
-	q.force("a", "", start)
-	q.force("a", "", start.Add(leaderGrace/2))
+	q.force("a", "", "", start)
+	q.force("a", "", "", start.Add(leaderGrace/2))
 	if len(q.queue) != 1 || !q.queue[0].due.Equal(start.Add(leaderGrace)) {
 		t.Errorf("%d entries, starting with %+v; want one that is due after %v", len(q.queue), q.queue[0], leaderGrace)
+	}
+}
+
+// A server that stops without a leader keeps its vote, and a report of its leave must not take that away.
+func TestOnlyAForceLeaveRemovesThePeer(t *testing.T) {
+	failure := errors.New("no leader")
+	for name, tt := range map[string]struct {
+		forced bool
+		err    error
+		want   string
+	}{
+		"reported":      {false, nil, "deregister"},
+		"forced":        {true, nil, "remove id, deregister"},
+		"removal fails": {true, failure, "remove id, "}, // the catalog keeps the ID for the next attempt
+	} {
+		cfg, got := config("a"), ""
+		cfg.RemovePeer = func(_ context.Context, _, id string, _ secret.Text) (bool, error) {
+			got += "remove " + id + ", "
+			return false, tt.err
+		}
+		cfg.Deregister = func(context.Context, string, secret.Text) (string, error) {
+			got += "deregister"
+			return wire.HealthCritical, nil
+		}
+		_, err := cfg.deregisterNode(&bridge{}, deregistration{node: "b", serverID: "id", forced: tt.forced})
+		if got != tt.want || !errors.Is(err, tt.err) {
+			t.Errorf("%s: got %q and %v, want %q and %v", name, got, err, tt.want, tt.err)
+		}
 	}
 }
 

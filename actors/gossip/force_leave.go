@@ -46,10 +46,11 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 		a.forceLeaveAlive(msg, member)
 		return
 	}
+	server, _ := member.Server()
 	runAsync(b, msg, func() (messages.Unit, error) {
 		err := remove(msg.Node)
 		if err == nil {
-			b.send(&memberRemoved{b, msg})
+			b.send(&memberRemoved{b, msg, server.ID})
 		}
 		return messages.Unit{}, err
 	})
@@ -94,7 +95,7 @@ func listed(s *serf.Serf, node string) bool {
 func (c Config) forceLeaveUnknown(b *bridge, req *messages.ForceLeave, remove func(string) error) error {
 	health, err := "", error(nil)
 	if c.Deregister != nil {
-		health, err = c.deregisterNode(b, req.Node, req.Token)
+		health, err = c.deregisterNode(b, deregistration{node: req.Node, forced: true, token: req.Token})
 	}
 	switch {
 	case err != nil:
@@ -103,7 +104,7 @@ func (c Config) forceLeaveUnknown(b *bridge, req *messages.ForceLeave, remove fu
 	case health == "" || req.Prune:
 		return fmt.Errorf("agent: No node found with name '%s'", req.Node) // clients match the text
 	default:
-		b.send(&memberRemoved{b, req})
+		b.send(&memberRemoved{b, req, ""})
 	}
 	return remove(req.Node)
 }

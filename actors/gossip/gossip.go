@@ -273,7 +273,7 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) { //nolint:funlen
 		a.leavesReported(msg.names)
 		a.bridge.ack()
 	case *memberRemoved:
-		a.deregisterLater(msg.req)
+		a.deregisterLater(msg.req, msg.serverID)
 	case *deregisterTried:
 		a.deregisterTried(msg)
 	case *addressChecked:

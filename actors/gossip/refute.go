@@ -110,7 +110,8 @@ func (a *gossipActor) refutationRequested(ctx actor.Context, msg *refutationRequ
 	case forced:
 		a.logOf(msg.member).Info(fmt.Sprintf("%s %s is unreachable, marking it as left", a.cfg.logPrefix(), member), zap.Bool("prune", msg.forceLeave.Prune))
 		a.forcedLeaves[msg.member.Name] = msg.forceLeave.Prune
-		a.deregisterLater(msg.forceLeave)
+		server, _ := msg.member.Server()
+		a.deregisterLater(msg.forceLeave, server.ID)
 	}
 	a.refresh(ctx, nil)
 	if tracked := a.leavingMembers[msg.member.Name]; forced && tracked != nil {

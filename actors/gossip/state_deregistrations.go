@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,11 +23,12 @@ const (
 
 // deregistration is a node that has left, and may still be in the catalog.
 type deregistration struct {
-	node   string
-	forced bool        // by an operator; otherwise another member has reported the leave
-	token  secret.Text // see messages.ForceLeave
-	tries  int
-	due    time.Time
+	node     string
+	forced   bool        // by an operator; otherwise another member has reported the leave
+	token    secret.Text // see messages.ForceLeave
+	serverID string      // if it was forced, and the pool knew it as a server
+	tries    int
+	due      time.Time
 }
 
 // deregistrations queues the nodes that the leader may not deregister. It does not know a member that failed or left while all
@@ -46,14 +48,15 @@ func (q *deregistrations) schedule(d *deregistration, now time.Time) {
 }
 
 // force queues a node after a force-leave. It replaces an earlier entry with the same token, but does not postpone its attempt.
-func (q *deregistrations) force(node string, token secret.Text, now time.Time) {
+func (q *deregistrations) force(node, serverID string, token secret.Text, now time.Time) {
 	if i := slices.IndexFunc(q.queue, func(d *deregistration) bool { return d.node == node && d.token == token }); i >= 0 {
 		if queued := q.queue[i].due.Add(-leaderGrace); queued.Before(now) {
 			now = queued
 		}
+		serverID = cmp.Or(serverID, q.queue[i].serverID)
 		q.queue = slices.Delete(q.queue, i, i+1)
 	}
-	q.schedule(&deregistration{node: node, forced: true, token: token}, now)
+	q.schedule(&deregistration{node: node, serverID: serverID, forced: true, token: token}, now)
 }
 
 // report queues the nodes that have left according to another member, and that this agent does not know.

@@ -1,9 +1,12 @@
 package leader
 
 import (
+	"context"
 	"maps"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -75,4 +78,26 @@ func (c catalog) ReportedChecks() map[string]wire.HealthChecks {
 func (c catalog) NewestTombstone() uint64 {
 	_, newest := c.view.Tombstones()
 	return newest
+}
+
+// Forget deregisters a node that has left the pool for good. It returns the status of the node's Serf check, or "" if it finds none.
+// It leaves the node alone unless that is critical: such a node is a member, or was registered by a program.
+func Forget(ctx context.Context, a dispatch.Access, datacenter, node string) (health string, err error) {
+	health, err = readSerfCheck(ctx, a, datacenter, node)
+	if health != wire.HealthCritical {
+		return health, err
+	}
+	gone := &wire.DeregisterRequest{Datacenter: datacenter, Node: node}
+	return health, dispatch.Write(ctx, a, endpoint.Deregister, gone, new(struct{}))
+}
+
+func readSerfCheck(ctx context.Context, a dispatch.Access, datacenter, node string) (health string, err error) {
+	var checks wire.IndexedHealthChecks
+	if err := dispatch.Read(ctx, a, endpoint.NodeChecks, &wire.NodeSpecificRequest{Datacenter: datacenter, Node: node}, &checks); err != nil {
+		return "", err
+	}
+	if i := slices.IndexFunc(checks.HealthChecks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID }); i >= 0 {
+		health = checks.HealthChecks[i].Status
+	}
+	return health, nil
 }
