@@ -23,6 +23,9 @@ import (
 // restarts.
 const resubscribeAfter = 100 * time.Millisecond
 
+// headersWithin limits how long a stream's headers wait for the logs actor. Clients block until they arrive.
+const headersWithin = time.Second
+
 // agentMonitor streams the log, the recent lines first, until the client closes the connection
 // or the agent leaves.
 func agentMonitor(r *request) (*answer, error) {
@@ -109,14 +112,14 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 	m.out, m.control = w, http.NewResponseController(w)
 	defer func() { _ = m.control.SetWriteDeadline(time.Time{}) }() // an error means that the connection is closed
 	for first := true; ctx.Err() == nil; first = false {
-		sub, unsubscribe, err := m.subscribe(ctx)
-		if first && errors.Is(err, messages.ErrOverloaded) {
-			http.Error(w, err.Error(), http.StatusTooManyRequests)
-			return
+		subscribe := m.subscribe
+		if first {
+			subscribe = m.subscribeAndSendHeaders
 		}
-		if first { // send the headers now, because the first line may come much later
-			w.WriteHeader(http.StatusOK)
-			_ = m.flush() // a broken connection also fails the next write, and ends ctx
+		sub, unsubscribe, err := subscribe(ctx)
+		if first && errors.Is(err, messages.ErrOverloaded) {
+			fmt.Fprintln(w, err)
+			return
 		}
 		if err != nil && m.trace != nil {
 			_ = errors.Join(m.writeFailure(err), m.flush()) // the stream ends either way
@@ -142,6 +145,27 @@ func (m *monitor) run(ctx context.Context, w http.ResponseWriter) {
 			return
 		}
 	}
+}
+
+// subscribeAndSendHeaders does not wait for the first line, which may come much later. The status is 429 if there are too many streams.
+func (m *monitor) subscribeAndSendHeaders(ctx context.Context) (sub *messages.LogSubscription, unsubscribe func(), err error) {
+	var once sync.Once
+	send := func(status int) {
+		once.Do(func() {
+			m.out.WriteHeader(status)
+			_ = m.flush() // a broken connection also fails the next write, and ends ctx
+		})
+	}
+	late := time.AfterFunc(headersWithin, func() { send(http.StatusOK) })
+	defer late.Stop()
+
+	sub, unsubscribe, err = m.subscribe(ctx)
+	if errors.Is(err, messages.ErrOverloaded) {
+		send(http.StatusTooManyRequests)
+	} else {
+		send(http.StatusOK)
+	}
+	return sub, unsubscribe, err
 }
 
 func (m *monitor) subscribe(ctx context.Context) (sub *messages.LogSubscription, unsubscribe func(), err error) {

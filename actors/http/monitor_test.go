@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -192,6 +193,30 @@ func TestMonitorReportsItsLimit(t *testing.T) {
 		p := startMonitor(t.Context(), s.api(t), "/v1/agent/monitor")
 		if first, second := p.next(), p.next(); p.status != http.StatusTooManyRequests || first != messages.ErrOverloaded.Error() || second != "end" {
 			t.Errorf("got status %d with %q and %q, want 429 and only the error", p.status, first, second)
+		}
+	})
+}
+
+// TestMonitorOfHungLogsActor checks that the client gets its headers, and the lines once the actor responds.
+func TestMonitorOfHungLogsActor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestAgent(t)
+		requests := make(chan *messages.SubscribeLogs, 1)
+		s.handlers["logs"] = func(ctx actor.Context) bool {
+			if msg, ok := ctx.Message().(*messages.SubscribeLogs); ok {
+				requests <- msg
+			}
+			return true
+		}
+		p := startMonitor(t.Context(), s.api(t), "/v1/agent/monitor?logjson")
+		time.Sleep(headersWithin)
+		synctest.Wait()
+		if p.status != http.StatusOK || p.flushs.Load() != 1 {
+			t.Errorf("got status %d and %d flushes, want the headers", p.status, p.flushs.Load())
+		}
+		(<-requests).Answer(&messages.LogSubscription{ID: 1, Recent: []messages.LogEntry{entry(1)}})
+		if got := p.next(); got != `{"@message":"line 1"}` {
+			t.Errorf("got %q, want the first line", got)
 		}
 	})
 }
