@@ -28,15 +28,17 @@ func FailedNodeID(ctx context.Context, a dispatch.Access, datacenter, node strin
 // RemoveForgottenPeer removes a server from the peer set if it is silent, and not in the leader's gossip pool. A leader that has
 // restarted since a server failed ignores that server's leave.
 func RemoveForgottenPeer(ctx context.Context, a dispatch.Access, datacenter, id string) (removed bool, err error) {
-	latest := &wire.DCSpecificRequest{Datacenter: datacenter}
-	latest.UseCache = true // the ID may be a client agent's, which is not worth a poll of the servers
-	var state wire.AutopilotState
-	if err := dispatch.Do(ctx, a, dispatch.AutopilotState, latest, &state); err != nil {
-		return false, err
-	}
-	remove, err := forgotten(state.Servers[id])
-	if !remove {
-		return false, err
+	// The cached state spares a poll of the servers if the ID is a client agent's. The poll notices a server that has just returned.
+	for _, cached := range []bool{true, false} {
+		request := &wire.DCSpecificRequest{Datacenter: datacenter}
+		request.UseCache = cached
+		var state wire.AutopilotState
+		if err := dispatch.Do(ctx, a, dispatch.AutopilotState, request, &state); err != nil {
+			return false, err
+		}
+		if remove, err := forgotten(state.Servers[id]); !remove {
+			return false, err
+		}
 	}
 	err = dispatch.Do(ctx, a, dispatch.RaftRemovePeerByID, &wire.RaftRemovePeerRequest{Datacenter: datacenter, ID: id}, new(struct{}))
 	return err == nil, err
