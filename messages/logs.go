@@ -52,6 +52,15 @@ type SubscribeLogs struct {
 	Level LogLevel
 }
 
+// CancelSubscribeLogs ends a subscription whose requester has stopped waiting, and so does not know its ID.
+//
+// From:  http, rpc
+// To:    logs
+// Reply: none
+type CancelSubscribeLogs struct {
+	Request *SubscribeLogs
+}
+
 // UnsubscribeLogs ends a subscription.
 //
 // From:  http, rpc

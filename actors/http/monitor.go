@@ -152,6 +152,9 @@ func (m *monitor) subscribeAndSendHeaders(ctx context.Context) (sub *messages.Lo
 	var once sync.Once
 	send := func(status int) {
 		once.Do(func() {
+			if status == http.StatusTooManyRequests {
+				m.out.Header().Set("Retry-After", "1")
+			}
 			m.out.WriteHeader(status)
 			_ = m.flush() // a broken connection also fails the next write, and ends ctx
 		})
@@ -173,7 +176,11 @@ func (m *monitor) subscribe(ctx context.Context) (sub *messages.LogSubscription,
 		sub, err = m.api.cfg.Tracer.Subscribe(ctx, *m.trace)
 		return sub, func() { m.api.cfg.Tracer.Unsubscribe(sub.ID) }, err
 	}
-	sub, err = ask.Do(ctx, m.api.cfg.Logs, &messages.SubscribeLogs{Level: m.level})
+	request := &messages.SubscribeLogs{Level: m.level}
+	sub, err = ask.Do(ctx, m.api.cfg.Logs, request)
+	if err != nil && ctx.Err() != nil {
+		m.api.cfg.Logs.Tell(&messages.CancelSubscribeLogs{Request: request})
+	}
 	return sub, sync.OnceFunc(func() { m.api.cfg.Logs.Tell(&messages.UnsubscribeLogs{ID: sub.ID}) }), err
 }
 

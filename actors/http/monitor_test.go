@@ -194,6 +194,9 @@ func TestMonitorReportsItsLimit(t *testing.T) {
 		if first, second := p.next(), p.next(); p.status != http.StatusTooManyRequests || first != messages.ErrOverloaded.Error() || second != "end" {
 			t.Errorf("got status %d with %q and %q, want 429 and only the error", p.status, first, second)
 		}
+		if got := p.header.Get("Retry-After"); got != "1" {
+			t.Errorf("Retry-After is %q, want 1", got)
+		}
 	})
 }
 
@@ -217,6 +220,30 @@ func TestMonitorOfHungLogsActor(t *testing.T) {
 		(<-requests).Answer(&messages.LogSubscription{ID: 1, Recent: []messages.LogEntry{entry(1)}})
 		if got := p.next(); got != `{"@message":"line 1"}` {
 			t.Errorf("got %q, want the first line", got)
+		}
+	})
+}
+
+func TestMonitorCancelsItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestAgent(t)
+		var request, cancelled *messages.SubscribeLogs
+		s.handlers["logs"] = func(ctx actor.Context) bool {
+			switch msg := ctx.Message().(type) {
+			case *messages.SubscribeLogs:
+				request = msg
+			case *messages.CancelSubscribeLogs:
+				cancelled = msg.Request
+			}
+			return true
+		}
+		ctx, disconnect := context.WithCancel(t.Context())
+		startMonitor(ctx, s.api(t), "/v1/agent/monitor")
+		synctest.Wait()
+		disconnect()
+		synctest.Wait()
+		if request == nil || cancelled != request {
+			t.Errorf("cancelled %p, want the request %p", cancelled, request)
 		}
 	})
 }

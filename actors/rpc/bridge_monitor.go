@@ -137,7 +137,12 @@ func (m *monitor) subscribe() (*messages.LogSubscription, error) {
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, localTimeout)
 	defer cancel()
-	return ask.Do(ctx, m.conn.srv.cfg.Logs, &messages.SubscribeLogs{Level: m.level})
+	logs, request := m.conn.srv.cfg.Logs, &messages.SubscribeLogs{Level: m.level}
+	sub, err := ask.Do(ctx, logs, request)
+	if err != nil && ctx.Err() != nil {
+		logs.Tell(&messages.CancelSubscribeLogs{Request: request})
+	}
+	return sub, err
 }
 
 // run is the goroutine of a monitor. When the logs actor restarts, the monitor subscribes again and

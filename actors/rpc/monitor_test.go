@@ -99,6 +99,21 @@ func TestMonitorWhileLogsAreDown(t *testing.T) {
 	c.wantHeader("")
 }
 
+func TestMonitorCancelsItsRequest(t *testing.T) {
+	sys := actortest.System(t)
+	logs := actortest.NewProbe(t, sys, "logs")
+	ctx, disconnect := context.WithCancel(t.Context())
+	disconnect()
+	m := &monitor{conn: &conn{srv: &server{cfg: Config{Logs: logs.Address(sys)}}}, ctx: ctx}
+	if _, err := m.subscribe(); err == nil {
+		t.Fatal("subscribed without a response")
+	}
+	request := actortest.Next[*messages.SubscribeLogs](t, logs)
+	if got := actortest.Next[*messages.CancelSubscribeLogs](t, logs); got.Request != request {
+		t.Errorf("cancelled %p, want the request %p", got.Request, request)
+	}
+}
+
 // TestMonitorContinuesAfterLogsRestart restarts the logs actor during a monitor. No line is lost or
 // repeated.
 func TestMonitorContinuesAfterLogsRestart(t *testing.T) {

@@ -36,7 +36,7 @@ func New(cfg Config) actor.Producer {
 			cfg:         cfg,
 			log:         cfg.Logger.Named("agent"),
 			state:       newState(),
-			subscribers: map[uint64]chan messages.LogUpdate{},
+			subscribers: map[uint64]subscription{},
 		}
 	}
 }
@@ -47,9 +47,15 @@ type logsActor struct {
 	cfg         Config
 	log         *zap.Logger
 	state       *state
-	subscribers map[uint64]chan messages.LogUpdate // by subscription ID; the same IDs as in state
-	batch       []messages.LogEntry                // reused between calls
-	inspection  *time.Timer                        // nil without destinations
+	subscribers map[uint64]subscription // by subscription ID; the same IDs as in state
+	batch       []messages.LogEntry     // reused between calls
+	inspection  *time.Timer             // nil without destinations
+}
+
+// subscription is a subscriber's channel, and the request that created it.
+type subscription struct {
+	request *messages.SubscribeLogs
+	entries chan messages.LogUpdate
 }
 
 var _ actor.Actor = (*logsActor)(nil)
@@ -79,7 +85,9 @@ func (a *logsActor) handle(msg any) {
 	case *entriesWaiting:
 		a.takeEntries()
 	case *messages.SubscribeLogs:
-		msg.Settle(a.subscribe(msg.Level))
+		msg.Settle(a.subscribe(msg))
+	case *messages.CancelSubscribeLogs:
+		a.cancel(msg.Request)
 	case *messages.UnsubscribeLogs:
 		a.takeEntries() // the subscriber still receives what was logged before this message
 		a.end(msg.ID)
@@ -93,17 +101,27 @@ func (a *logsActor) handle(msg any) {
 
 // subscribe first reads the queue, so that the recent entries include everything
 // logged so far.
-func (a *logsActor) subscribe(level messages.LogLevel) (*messages.LogSubscription, error) {
+func (a *logsActor) subscribe(request *messages.SubscribeLogs) (*messages.LogSubscription, error) {
 	a.takeEntries()
 	id := a.cfg.Control.ids.Add(1)
-	recent, err := a.state.subscribe(id, level)
+	recent, err := a.state.subscribe(id, request.Level)
 	if err != nil {
 		return nil, err
 	}
 	entries := make(chan messages.LogUpdate, subscriberBuffer)
-	a.subscribers[id] = entries
+	a.subscribers[id] = subscription{request, entries}
 	a.updateLevel()
 	return &messages.LogSubscription{ID: id, Recent: recent, Entries: entries}, nil
+}
+
+// cancel ends the subscription that a request has created, if there is one.
+func (a *logsActor) cancel(request *messages.SubscribeLogs) {
+	for id, s := range a.subscribers {
+		if s.request == request {
+			a.end(id)
+		}
+	}
+	a.updateLevel()
 }
 
 // takeEntries reads the queue and sends the entries to the subscribers.
@@ -128,7 +146,7 @@ func (a *logsActor) takeEntries() {
 // did.
 func (a *logsActor) offer(id uint64, u messages.LogUpdate) bool {
 	select {
-	case a.subscribers[id] <- u:
+	case a.subscribers[id].entries <- u:
 		return true
 	default:
 		return false
@@ -137,9 +155,9 @@ func (a *logsActor) offer(id uint64, u messages.LogUpdate) bool {
 
 // end ends a subscription and closes its channel. It does nothing for an unknown ID.
 func (a *logsActor) end(id uint64) {
-	if entries, ok := a.subscribers[id]; ok {
+	if s, ok := a.subscribers[id]; ok {
 		delete(a.subscribers, id)
-		close(entries)
+		close(s.entries)
 	}
 	a.state.unsubscribe(id)
 }

@@ -285,3 +285,22 @@ func TestQueueOverflow(t *testing.T) {
 		}
 	})
 }
+
+func TestCancelledRequestsFreeTheirSubscriptions(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bench) {
+		other := b.subscribe(t, zapcore.InfoLevel)
+		for range maxSubscribers {
+			request := &messages.SubscribeLogs{Level: messages.TraceLevel}
+			b.tell(request)
+			b.tell(&messages.CancelSubscribeLogs{Request: request})
+		}
+		if b.log.Core().Enabled(messages.TraceLevel) {
+			t.Error("TRACE is enabled without a subscriber")
+		}
+		b.log.Info("later")
+		b.subscribe(t, zapcore.InfoLevel)
+		if got := texts(other.Entries); got != "later" {
+			t.Errorf("another subscriber received %q, want the entry", got)
+		}
+	})
+}

@@ -17,8 +17,7 @@ const (
 	maxSubscribers = 64
 
 	// maxLost is the number of entries in a row that a subscriber may lose before its
-	// subscription ends. A requester whose deadline passed while the actor answered
-	// has a subscription that it does not know of, and never unsubscribes.
+	// subscription ends.
 	maxLost = 8192
 )
 
