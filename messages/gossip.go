@@ -334,7 +334,7 @@ type JoinPool struct {
 
 // ForceLeave asks a pool to change the status of a failed member to left.
 //
-// From:  http, rpc
+// From:  http, rpc, issuer
 // To:    gossip
 // Reply: Unit
 type ForceLeave struct {
@@ -343,11 +343,29 @@ type ForceLeave struct {
 	Prune bool // and remove the member from the pool at once
 
 	Token secret.Text // the requester's; deregisters the node if the agent's own token cannot
+
+	NodeID string // set if the sender knows a node that the pool does not list
+}
+
+// ForceLeaves returns the requests for the LAN pool and for the WAN pool. Node is empty if a pool needs none. The views may be nil.
+//
+// The WAN pool detects failures more slowly, so after a restart it can list a dead server that the LAN pool never learns of.
+func ForceLeaves(node, datacenter string, lan, wan *PoolView) (inLAN, inWAN *ForceLeave) {
+	inLAN, inWAN = new(ForceLeave), new(ForceLeave)
+	inLAN.Node, inWAN.Node = ForceLeaveNames(node, datacenter, lan, wan)
+	if inLAN.Node != "" || inWAN.Node == "" {
+		return inLAN, inWAN
+	}
+	member, _ := wan.Member(inWAN.Node)
+	if server, _ := member.Server(); server.Datacenter == datacenter && server.ID != "" {
+		inLAN.Node, inLAN.NodeID = server.Name, server.ID
+	}
+	return inLAN, inWAN
 }
 
 // ForceLeaveNames returns the names to use in a ForceLeave for the LAN pool and for
 // the WAN pool, where a server is called node.datacenter. An empty name means that
-// the pool needs no ForceLeave. The views may be nil.
+// the pool does not list the node. The views may be nil.
 func ForceLeaveNames(node, datacenter string, lan, wan *PoolView) (inLAN, inWAN string) {
 	if wan != nil {
 		for _, name := range []string{node, node + "." + datacenter} {

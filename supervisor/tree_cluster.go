@@ -324,6 +324,9 @@ func (b *builder) deregisterNode(ctx context.Context, node string, token secret.
 // the requester's the only one that can remove a peer.
 func (b *builder) removeForgottenPeer(ctx context.Context, node, id string, token secret.Text) (removed bool, err error) {
 	callers := []dispatch.Access{b.access(lanName), b.invoker.As(acl.Token(token.Reveal()))}
+	if leader.Renamed(b.lan.Load(), node, id) { // the catalog then decides which name is the current one
+		id = ""
+	}
 	for _, a := range callers {
 		if id == "" && (err == nil || wire.IsDenied(err)) {
 			id, err = leader.FailedNodeID(ctx, a, b.cfg.Node.Datacenter, node)
@@ -333,7 +336,7 @@ func (b *builder) removeForgottenPeer(ctx context.Context, node, id string, toke
 		if id == "" {
 			break
 		}
-		removed, err = leader.RemoveForgottenPeer(ctx, a, b.cfg.Node.Datacenter, id)
+		removed, err = leader.RemoveForgottenPeer(ctx, a, b.cfg.Node.Datacenter, node, id)
 		if !wire.IsDenied(err) {
 			break
 		}

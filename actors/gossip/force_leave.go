@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -21,15 +22,16 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	s, b := a.lib.serf, a.bridge
 	member, known := a.cfg.View.Load().Member(msg.Node)
 	remove := s.RemoveFailedNode
-	if msg.Prune {
+	prune := msg.Prune && msg.NodeID == "" // a node that this pool does not list may be running
+	if prune {
 		remove = s.RemoveFailedNodePrune
 	}
-	if msg.Prune && msg.Expected() { // otherwise, the name may already be in use again
+	if prune && msg.Expected() { // otherwise, the name may already be in use again
 		remove = func(node string) error { return pruneRepeatedly(s, node) }
 	}
 	if a.beforeRestart.forceLeave(msg.Node, msg.Prune) {
 		a.refresh(ctx, nil)
-	} else if !known {
+	} else if !known && msg.NodeID == "" {
 		runAsync(b, msg, func() (messages.Unit, error) {
 			return messages.Unit{}, a.cfg.forceLeaveUnknown(b, msg, remove)
 		})
@@ -50,7 +52,7 @@ func (a *gossipActor) forceLeave(ctx actor.Context, msg *messages.ForceLeave) {
 	runAsync(b, msg, func() (messages.Unit, error) {
 		err := remove(msg.Node)
 		if err == nil {
-			b.send(&memberRemoved{b, msg, server.ID})
+			b.send(&memberRemoved{b, msg, cmp.Or(server.ID, msg.NodeID)})
 		}
 		return messages.Unit{}, err
 	})

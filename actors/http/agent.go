@@ -91,9 +91,9 @@ func agentForceLeave(r *request) (*answer, error) {
 		return nil, missing("node name")
 	}
 	cfg := &r.api.cfg
-	lan, wan := messages.ForceLeaveNames(r.pathSuffix, cfg.Facts.Datacenter, load(cfg.LANView), load(cfg.WANView))
+	lan, wan := messages.ForceLeaves(r.pathSuffix, cfg.Facts.Datacenter, load(cfg.LANView), load(cfg.WANView))
 	if r.flag("wan") {
-		lan, wan = "", cmp.Or(wan, r.pathSuffix)
+		lan.Node, wan.Node = "", cmp.Or(wan.Node, r.pathSuffix)
 	}
 	if err := r.forceLeave(false, lan); err != nil {
 		return nil, err
@@ -104,17 +104,17 @@ func agentForceLeave(r *request) (*answer, error) {
 	return emptyAnswer, nil
 }
 
-// forceLeave changes the status of a member to left in one pool. node is empty if the pool does not
-// know the member.
-func (r *request) forceLeave(wan bool, node string) error {
-	if node == "" {
+// forceLeave changes the status of a member to left in one pool, unless the request names no node.
+func (r *request) forceLeave(wan bool, msg *messages.ForceLeave) error {
+	if msg.Node == "" {
 		return nil
 	}
 	pool, err := r.pool(wan)
 	if err != nil {
 		return err
 	}
-	_, err = ask.Do(r.Context(), pool, &messages.ForceLeave{Node: node, Prune: r.flag("prune"), Token: secret.Text(r.secret())})
+	msg.Prune, msg.Token = r.flag("prune"), secret.Text(r.secret())
+	_, err = ask.Do(r.Context(), pool, msg)
 	return err
 }
 

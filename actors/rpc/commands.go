@@ -63,14 +63,15 @@ func (c commands) join(ctx context.Context, q agentrpc.JoinRequest) (agentrpc.Jo
 
 // forceLeave sends the command to each pool that has the member.
 func (c commands) forceLeave(ctx context.Context, q agentrpc.ForceLeaveRequest) (noBody, error) {
-	lan, wan := messages.ForceLeaveNames(q.Node, c.cfg.Datacenter, c.cfg.LANView.Load(), c.wanView())
-	if lan != "" {
-		if _, err := ask.Do(ctx, c.cfg.LAN, &messages.ForceLeave{Node: lan, Prune: q.Prune}); err != nil {
+	lan, wan := messages.ForceLeaves(q.Node, c.cfg.Datacenter, c.cfg.LANView.Load(), c.wanView())
+	lan.Prune, wan.Prune = q.Prune, q.Prune
+	if lan.Node != "" {
+		if _, err := ask.Do(ctx, c.cfg.LAN, lan); err != nil {
 			return noBody{}, err
 		}
 	}
-	if wan != "" {
-		if _, err := ask.Do(ctx, c.cfg.WAN, &messages.ForceLeave{Node: wan, Prune: q.Prune}); err != nil {
+	if wan.Node != "" {
+		if _, err := ask.Do(ctx, c.cfg.WAN, wan); err != nil {
 			return noBody{}, err
 		}
 	}

@@ -99,12 +99,12 @@ func TestCommandsOnTheWire(t *testing.T) {
 		},
 		{
 			name: "force_leave", send: handshake + header("force-leave", 2) + "\x81\xa4Node\xa1x", want: handshakeOK + ok2,
-			lan: []string{"ForceLeave{Asked:{box:B} Node:x Prune:false Token:}"},
+			lan: []string{"ForceLeave{Asked:{box:B} Node:x Prune:false Token: NodeID:}"},
 		},
 		{
 			name: "force_leave_of_a_server", send: handshake + header("force-leave", 2) + "\x82\xa4Node\xa1n\xa5Prune\xc3", want: handshakeOK + ok2,
-			lan: []string{"ForceLeave{Asked:{box:B} Node:n Prune:true Token:}"},
-			wan: []string{"ForceLeave{Asked:{box:B} Node:n.dc1 Prune:true Token:}"},
+			lan: []string{"ForceLeave{Asked:{box:B} Node:n Prune:true Token: NodeID:}"},
+			wan: []string{"ForceLeave{Asked:{box:B} Node:n.dc1 Prune:true Token: NodeID:}"},
 		},
 		{name: "stats", send: handshake + header("stats", 2), want: handshakeOK + ok2 + "\x81\xa5agent\x81\xa6checks\xa10"},
 		{name: "reload", send: handshake + header("reload", 2), want: handshakeOK + ok2},

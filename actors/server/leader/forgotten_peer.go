@@ -3,6 +3,8 @@ package leader
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
@@ -17,17 +19,38 @@ func FailedNodeID(ctx context.Context, a dispatch.Access, datacenter, node strin
 	if health != wire.HealthCritical {
 		return "", err
 	}
-	var found wire.IndexedNodeServices
-	err = dispatch.Read(ctx, a, endpoint.NodeServices, &wire.NodeSpecificRequest{Datacenter: datacenter, Node: node}, &found)
-	if err != nil || found.NodeServices == nil {
+	found, err := readNode(ctx, a, datacenter, node)
+	if found == nil {
 		return "", err
 	}
-	return string(found.NodeServices.Node.ID), nil
+	return string(found.ID), nil
+}
+
+// readNode returns nil if the catalog has no such node, or if the token cannot read it.
+func readNode(ctx context.Context, a dispatch.Access, datacenter, nameOrID string) (*wire.Node, error) {
+	var found wire.IndexedNodeServices
+	err := dispatch.Read(ctx, a, endpoint.NodeServices, &wire.NodeSpecificRequest{Datacenter: datacenter, Node: nameOrID}, &found)
+	if err != nil || found.NodeServices == nil {
+		return nil, err
+	}
+	return found.NodeServices.Node, nil
+}
+
+// Renamed reports whether a server that has not left has the node's ID under another name. The pool may be nil.
+func Renamed(pool *messages.PoolView, node, id string) bool {
+	return pool != nil && slices.ContainsFunc(pool.Members, func(m messages.Member) bool {
+		s, isServer := m.Server()
+		return isServer && s.ID == id && m.Name != node && m.Status != messages.MemberLeft
+	})
 }
 
 // RemoveForgottenPeer removes a server from the peer set if it is silent, and not in the leader's gossip pool. A leader that has
-// restarted since a server failed ignores that server's leave.
-func RemoveForgottenPeer(ctx context.Context, a dispatch.Access, datacenter, id string) (removed bool, err error) {
+// restarted since a server failed ignores that server's leave. The peer stays if the catalog has its ID under another name.
+func RemoveForgottenPeer(ctx context.Context, a dispatch.Access, datacenter, node, id string) (removed bool, err error) {
+	owner, err := readNode(ctx, a, datacenter, id)
+	if err != nil || owner != nil && !strings.EqualFold(owner.Node, node) {
+		return false, err
+	}
 	// The cached state spares a poll of the servers if the ID is a client agent's. The poll notices a server that has just returned.
 	for _, cached := range []bool{true, false} {
 		request := &wire.DCSpecificRequest{Datacenter: datacenter}

@@ -2,7 +2,9 @@ package leader
 
 import (
 	"errors"
+	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -39,21 +41,38 @@ func TestForgotten(t *testing.T) {
 	}
 }
 
-// TestRemoveForgottenPeerPollsFirst has a cached state in which the peer is silent.
-func TestRemoveForgottenPeerPollsFirst(t *testing.T) {
+// TestRemoveForgottenPeer has a cached state in which the peer is silent.
+func TestRemoveForgottenPeer(t *testing.T) {
+	const id = "6b1f0c52-8d3e-4a77-9e10-2c5d7f4a9b63"
 	stateWith := func(reason string) *wire.AutopilotState {
-		return &wire.AutopilotState{Servers: map[string]*wire.AutopilotServerState{"b": {
+		return &wire.AutopilotState{Servers: map[string]*wire.AutopilotServerState{id: {
 			Server: wire.AutopilotServer{NodeStatus: string(messages.MemberNone)}, Health: wire.AutopilotServerHealth{Healthy: reason == "", Reason: reason},
 		}}}
 	}
-	for polled, want := range map[string]bool{peerset.Silent: true, "": false} {
+	for name, tt := range map[string]struct {
+		polled, inCatalog string
+		want              bool
+	}{
+		"still silent":      {peerset.Silent, "b", true},
+		"has just returned": {"", "b", false},
+		"renamed":           {peerset.Silent, "c", false},
+	} {
+		store := state.NewStore()
+		err := store.Update(1, time.Time{}, func(tx *state.Tx) error {
+			return tx.EnsureRegistration(&wire.RegisterRequest{ID: id, Node: tt.inCatalog, Address: "192.0.2.1"})
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 		sys := actortest.System(t)
 		actors := actortest.NewProbeFunc(t, sys, "actors", func(ctx actor.Context) bool {
 			switch msg := ctx.Message().(type) {
 			case *messages.CheckServers:
-				msg.Answer(stateWith(polled))
+				msg.Answer(stateWith(tt.polled))
 			case *messages.GetRaftConfiguration:
-				msg.Answer(messages.RaftConfiguration{Servers: []messages.RaftServer{{ID: "a", Voter: true}, {ID: "b", Voter: true}}})
+				msg.Answer(messages.RaftConfiguration{Servers: []messages.RaftServer{{ID: "a", Voter: true}, {ID: id, Voter: true}}})
+			case *messages.ConfirmLeader:
+				msg.Answer(messages.ReadIndex{})
 			case *messages.RemovePeer:
 				msg.Answer(messages.Unit{})
 			}
@@ -64,10 +83,29 @@ func TestRemoveForgottenPeerPollsFirst(t *testing.T) {
 		status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderID: "a"})
 		cached.Publish(stateWith(peerset.Silent))
 		invoker := dispatch.New(dispatch.Config{
-			Datacenter: "dc1", View: state.NewStore().View, Status: &status, Raft: actors, Autopilot: &cached, AutopilotActor: actors,
+			Datacenter: "dc1", View: store.View, Status: &status, Raft: actors, Autopilot: &cached, AutopilotActor: actors,
 		})
-		if removed, err := RemoveForgottenPeer(t.Context(), invoker.As(acl.Token("")), "dc1", "b"); removed != want || err != nil {
-			t.Errorf("after a poll with the reason %q: got %t and %v, want %t", polled, removed, err, want)
+		if removed, err := RemoveForgottenPeer(t.Context(), invoker.As(acl.Token("")), "dc1", "b", id); removed != tt.want || err != nil {
+			t.Errorf("%s: got %t and %v, want %t", name, removed, err, tt.want)
+		}
+	}
+}
+
+func TestRenamed(t *testing.T) {
+	server := func(name, id string, status messages.MemberStatus) messages.Member {
+		return messages.Member{Name: name, Addr: netip.IPv6Loopback(), Status: status, Tags: map[string]string{"role": "consul", "port": "8300", "id": id}}
+	}
+	for name, tt := range map[string]struct {
+		other messages.Member
+		want  bool
+	}{
+		"failed under another name": {server("b", "id", messages.MemberFailed), true},
+		"its other name has left":   {server("b", "id", messages.MemberLeft), false},
+		"another server":            {server("b", "other", messages.MemberFailed), false},
+	} {
+		pool := &messages.PoolView{Members: []messages.Member{server("a", "id", messages.MemberFailed), tt.other}}
+		if got := Renamed(pool, "a", "id"); got != tt.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }
