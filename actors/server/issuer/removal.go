@@ -132,7 +132,11 @@ func (w *worker) freeName(cluster *enroll.Cluster, removed *enroll.Node) error {
 
 // deregister takes a removed node out of gossip and the catalog, where it can reappear until the gossip key is rotated.
 func (w *worker) deregister(removed *enroll.Node) error {
+	_, n := w.View().Node(nil, removed.Name)
+	registered := n != nil && n.ID == removed.NodeID
 	switch m, ok := w.LAN.Load().Member(removed.Name); {
+	case !ok && registered && !removed.MayReturn(): // it failed before this server started, so others may still list it
+		w.Gossip.Tell(&messages.ForceLeave{Node: n.Node, NodeID: removed.NodeID})
 	case !ok || m.Tags["id"] != removed.NodeID:
 	case removed.MayReturn(): // each member reaps it; a prune could be lost, or arrive late and hit the name's next holder
 	case m.Status != messages.MemberAlive:
@@ -140,7 +144,7 @@ func (w *worker) deregister(removed *enroll.Node) error {
 	default: // it would refute a force-leave, and be registered again
 		return nil
 	}
-	if _, n := w.View().Node(nil, removed.Name); n != nil && n.ID == removed.NodeID {
+	if registered {
 		return w.propose(wire.DeregisterRequestType, &wire.DeregisterRequest{Node: n.Node})
 	}
 	return nil

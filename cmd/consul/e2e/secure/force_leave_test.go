@@ -57,3 +57,21 @@ func TestForceLeaveOfAForgottenServer(t *testing.T) {
 		return err
 	})
 }
+
+// Client agents must stop dialling a removed server, although the leader's gossip does not list it.
+func TestRemovalOfAForgottenServer(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, 1)
+	c.awaitClean()
+	lost := c.follower()
+	lost.Kill()
+	for _, m := range running(c.all()) {
+		m.AwaitMember(lost.Name, agenttest.Failed)
+	}
+	for _, s := range running(c.servers) {
+		s.Restart()
+	}
+	c.leader()
+	c.consul("credentials", "remove", "-keep-join-token", "-detach", lost.Name)
+	c.clients[0].AwaitMember(lost.Name, agenttest.Left)
+}
