@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"strings"
+
 	"github.com/actor-consul/consul/cmd/consul/cli"
 )
 
@@ -39,8 +41,13 @@ func (c *forceLeaveCommand) Run(args []string) int {
 		return 1
 	}
 	defer agent.Close()
-	if err := agent.ForceLeave(forceLeave{nodes[0], c.prune, c.wan}); err != nil {
-		return c.RequestFailed("force leaving", err)
+	err := agent.ForceLeave(forceLeave{nodes[0], c.prune, c.wan})
+	if err == nil {
+		return 0
 	}
-	return 0
+	status := c.RequestFailed("force leaving", err)
+	if strings.Contains(err.Error(), "No node found") {
+		c.UI.Error("Check the name with `consul members`. If this agent has restarted since the failure, run the command on one that has not.")
+	}
+	return status
 }
