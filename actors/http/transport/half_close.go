@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,12 +18,18 @@ const opening = "HTTP/1."
 // pauses are the times before each of these bytes. If one is refused, the write of the next one fails.
 var pauses = [len(opening)]time.Duration{100 * time.Millisecond, 100 * time.Millisecond, time.Second, 10 * time.Second, time.Minute, 2 * time.Minute, 5 * time.Minute}
 
+// maxSilence is how long a response to such a client may pause. Only a write would show that the client is gone, and a stream may
+// have nothing to write for hours.
+const maxSilence = 5 * time.Second
+
 // opened is how much of a response was sent early.
 type opened struct {
 	writing sync.Mutex // for the fields below; it is held while a byte is sent early
 	begun   bool       // the Handler writes the response, or no request is handled, so no byte may be sent early
 	early   int        // how many bytes of opening were sent early
 	next    time.Time  // when to send another one; zero: there was no need yet
+
+	writes atomic.Uint64 // counts the start and the end of each write of net/http, so it is odd during one
 }
 
 // begin is called before a response is written. It returns how many of its bytes were sent already.
@@ -55,7 +62,7 @@ func (c *Conn) openMore() (next time.Time, there bool) {
 	defer o.writing.Unlock()
 	switch {
 	case o.begun || o.early == len(opening):
-		return now.Add(time.Hour), true
+		return now.Add(maxSilence), true
 	case o.next.IsZero():
 		o.next = now.Add(pauses[0])
 	case !now.Before(o.next):
@@ -72,14 +79,18 @@ func (c *Conn) openMore() (next time.Time, there bool) {
 
 // outlive is called when a read has returned io.EOF while a request is handled. It waits until the read deadline, like a read from
 // a client that sends nothing. It returns io.EOF if the client has closed the whole connection, and if the response has begun: a
-// stream ends with the writing side of the client.
+// stream ends with the writing side of the client. A response that begins later ends if it pauses for maxSilence.
 func (c *Conn) outlive() error {
 	if c.opened.hasBegun() {
 		return io.EOF
 	}
+	var begun bool
+	var writes uint64
 	for next := time.Now(); c.readDeadline.sleep(next); {
+		silent := begun && writes%2 == 0 && writes == c.opened.writes.Load()
+		begun, writes = c.opened.hasBegun(), c.opened.writes.Load()
 		var there bool
-		if next, there = c.openMore(); !there {
+		if next, there = c.openMore(); !there || silent {
 			return io.EOF
 		}
 	}
@@ -147,6 +158,8 @@ func (c *Conn) Close() error {
 
 // Write implements net.Conn, for net/http.
 func (c *Conn) Write(b []byte) (int, error) {
+	c.opened.writes.Add(1)
+	defer c.opened.writes.Add(1)
 	early := min(c.opened.begin(), len(b))
 	n, err := c.Conn.Write(b[early:])
 	return early + n, err

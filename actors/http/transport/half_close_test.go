@@ -1,12 +1,17 @@
 package transport
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 
 // TestHalfClose: a client closes its writing side while its request waits, and gets the whole answer. One that closes the connection
@@ -76,6 +81,70 @@ func TestHalfClose(t *testing.T) {
 			if !<-ended {
 				t.Error("the request of a client that has gone has not ended")
 			}
+		})
+	}
+}
+
+// TestSilentStreamEnds has a client that disconnects just before its response begins. No later write reveals that.
+func TestSilentStreamEnds(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	proceed, ended := make(chan bool), make(chan bool)
+	s, _ := startServer(t, 0, func(w http.ResponseWriter, r *http.Request) {
+		if HandToNetHTTP(w) {
+			return
+		}
+		<-proceed
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+		close(ended)
+	})
+	c, in := dial(t, s)
+	send(t, c, "/")
+	if err := closeWrite(c); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := in.Peek(1); err != nil { // the server has seen the end of the input
+		t.Fatal(err)
+	}
+	close(proceed)
+	if _, err := io.ReadAll(in); err != nil {
+		t.Fatalf("the stream has not ended: %v", err)
+	}
+	<-ended
+}
+
+// A client that has only closed its writing side gets a long response, even if it reads slowly.
+func TestHalfCloseOutlivesALongResponse(t *testing.T) {
+	for name, pause := range map[string]struct{ writer, reader time.Duration }{
+		"slow writer": {writer: maxSilence - time.Second},
+		"slow reader": {reader: 10 * maxSilence},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			client, server := net.Pipe()
+			c, outlived := &Conn{Conn: server}, make(chan error, 1)
+			go func() { outlived <- c.outlive() }()
+			go func() {
+				for err := error(nil); err == nil; {
+					time.Sleep(pause.reader)
+					_, err = client.Read(make([]byte, 1))
+				}
+			}()
+			synctest.Wait()
+			for range 10 {
+				if _, err := c.Write([]byte("x")); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(pause.writer)
+			}
+			if len(outlived) > 0 {
+				t.Errorf("%s: the request has ended during the response", name)
+			}
+			client.Close()
+			if err := <-outlived; !errors.Is(err, io.EOF) {
+				t.Errorf("%s: after the response: %v", name, err)
+			}
+			time.Sleep(pause.reader)
 		})
 	}
 }
