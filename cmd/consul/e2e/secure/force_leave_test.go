@@ -64,14 +64,20 @@ func TestRemovalOfAForgottenServer(t *testing.T) {
 	c := startCluster(t, 3, 1)
 	c.awaitClean()
 	lost := c.follower()
+	awaitListed := func(m *machine, status string) {
+		agenttest.Retry(t, m.Name+" lists the server as "+status, func() error {
+			_, err := m.consul("members", "-status="+status)
+			return err
+		})
+	}
 	lost.Kill()
 	for _, m := range running(c.all()) {
-		m.AwaitMember(lost.Name, agenttest.Failed)
+		awaitListed(m, "failed")
 	}
 	for _, s := range running(c.servers) {
 		s.Restart()
 	}
 	c.leader()
 	c.consul("credentials", "remove", "-keep-join-token", "-detach", lost.Name)
-	c.clients[0].AwaitMember(lost.Name, agenttest.Left)
+	awaitListed(c.clients[0], "left")
 }
