@@ -63,6 +63,8 @@ func (a *raftActor) peersAnswered(msg *peersAnswered) {
 		a.log.Info("server "+msg.hasPeers+" already has a peer set, waiting to be added to it", logfield.Address(msg.hasPeers))
 		a.bootstrapExpect = 0
 		a.publish()
+	case duplicate(msg.servers) != "": // the reason for the missing leader reports it
+		a.timers.set(bootstrapTimer, a.sendAfter(bootstrapRetryInterval, &retryBootstrap{}))
 	default:
 		a.bootstrapExpect = 0
 		a.log.Info("found the expected number of servers, creating the peer set", zap.String("servers", formatServers(msg.servers)))

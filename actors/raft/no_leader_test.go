@@ -46,7 +46,7 @@ func TestNoLeaderReason(t *testing.T) {
 			want: "bootstrap_expect is waiting: 2 of 3 servers are here (node-a, node-b); start the others and join them"},
 		{name: "different_bootstrap_expect", expect: 3, members: []messages.Member{server("a"), server("b", "expect=5")},
 			want: "bootstrap_expect is waiting: member node-b expects 5 servers and this one 3; give bootstrap_expect the same value on all of them"},
-		{name: "about_to_bootstrap", expect: 3, members: []messages.Member{server("a"), server("b"), server("c")}},
+		{name: "about_to_bootstrap", expect: 3, members: []messages.Member{server("a"), server("b", "port=8310"), server("c", "port=8320")}},
 		{name: "waits_to_be_added", members: []messages.Member{server("a")},
 			want: "this server has no peer set and is waiting to be added to one; join it to the servers of its datacenter, or start the first of them with -bootstrap-expect"},
 	} {

@@ -84,6 +84,23 @@ func (c bootstrapConfig) conflict(m messages.Member) string {
 	return ""
 }
 
+// duplicate returns why Raft would reject a peer set, or "". Gossip lists a server as alive for a few seconds after another one has
+// taken its address or its data directory.
+func duplicate(peers []messages.RaftServer) string {
+	const reason = "bootstrap_expect is waiting: two servers have the %s %s; unless one has just replaced the other, give each its own"
+	for i, p := range peers {
+		for _, earlier := range peers[:i] {
+			switch {
+			case p.Address == earlier.Address:
+				return fmt.Sprintf(reason, "address", p.Address)
+			case p.ID == earlier.ID:
+				return fmt.Sprintf(reason, "node ID", p.ID)
+			}
+		}
+	}
+	return ""
+}
+
 func isServer(m messages.Member) bool { return m.Tags["role"] == "consul" }
 
 // serverOf returns the raft server that the tags of a member describe.

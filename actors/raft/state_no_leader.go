@@ -99,7 +99,7 @@ func (c bootstrapConfig) waiting(pool *messages.PoolView) string {
 		return "bootstrap_expect is waiting: " + v.problem
 	}
 	if len(v.peers) > 0 {
-		return ""
+		return duplicate(v.peers)
 	}
 	var here []string
 	for _, m := range pool.Members {
