@@ -30,6 +30,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	self.Tags = a.shared.tags
 	known := newHolders(self, members)
 	a.lib.joinDelegate.holders.Store(known)
+	formerCluster := a.shared.cluster
 	a.chooseCluster(self, a.lib.joinDelegate.adopted.Load().extend(known.servers))
 	a.cfg.View.Publish(a.view(members))
 
@@ -46,7 +47,12 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 			}
 		}
 	}
-	for _, change := range mergeChanges(append(changes, a.shared.announced.diff(members)...)) {
+	changes = mergeChanges(append(changes, a.shared.announced.diff(members)...))
+	switched := !isServer(self) && a.shared.cluster != formerCluster
+	if switched && len(changes) == 0 && len(known.servers) > 0 { // an adoption has expired, so other servers are usable
+		changes = append(changes, &messages.MembersChanged{Change: messages.Updated, Members: known.servers})
+	}
+	for _, change := range changes {
 		a.forgetRejections(change)
 		a.notifySubscribers(ctx, change)
 	}
