@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/serverid"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -91,6 +92,9 @@ func (n *node) askPeers(servers []messages.RaftServer) {
 			}
 			ctx, cancel := context.WithTimeout(n.stream.ctx, askPeersTimeout)
 			peers, err := n.cfg.AskPeers(ctx, s.Address)
+			if err == nil && len(peers) == 0 {
+				err = n.checkSuccessor(ctx, s)
+			}
 			cancel()
 			if err != nil {
 				msg.err = fmt.Errorf("server %s: %w", s.Address, err)
@@ -103,6 +107,16 @@ func (n *node) askPeers(servers []messages.RaftServer) {
 		}
 		n.notify(msg)
 	})
+}
+
+// checkSuccessor returns an error if a different server responds at the address of s. Gossip lists a dead server as alive for a few
+// seconds, and its successor cannot vote in its place. A server that does not identify itself passes. It blocks.
+func (n *node) checkSuccessor(ctx context.Context, s messages.RaftServer) error {
+	stats, _ := n.cfg.Probe(ctx, s.Address)
+	if stats == nil || stats.Self == nil {
+		return nil
+	}
+	return serverid.Server{ID: s.ID}.Check(serverid.Server{ID: stats.Self.ID})
 }
 
 // bootstrap creates the peer set. All its servers do the same.
