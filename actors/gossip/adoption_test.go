@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -17,13 +18,16 @@ func TestClientFollowsAQuickReplacement(t *testing.T) {
 		setCluster(next, "B")
 		time.Sleep(time.Second)
 		wantPool(t, c, "A", "c new old")
+		expired := time.Now().Add(adoptionTime)
 
 		old.leave(t)
 		old.kill(t)
 		c.awaitChange(t, messages.Left, "old")
 		wantPool(t, c, "A", "c new")
 
-		c.awaitChange(t, messages.Updated, "new") // without it, the router would keep ignoring that server
+		time.Sleep(time.Until(expired))
+		synctest.Wait()
 		wantPool(t, c, "B", "c new")
+		c.awaitChange(t, messages.Updated, "new") // without it, the router would keep ignoring that server
 	})
 }

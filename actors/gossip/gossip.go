@@ -91,6 +91,7 @@ const (
 	leavingTimer                       // check the members that are leaving
 	deregisterTimer                    // deregister the next node that has left
 	absenceTimer                       // check whether the pool has dropped this agent
+	adoptionTimer                      // choose the cluster again without the servers that were only admitted
 )
 
 // sharedState is what an instance of the actor takes over from the one before it, after a
@@ -394,6 +395,8 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		a.refresh(ctx, nil)
 	case leavingTimer:
 		a.leavingTimerSet = false
+		a.refresh(ctx, nil)
+	case adoptionTimer:
 		a.refresh(ctx, nil)
 	}
 }

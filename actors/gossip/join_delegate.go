@@ -24,7 +24,7 @@ type adoption struct {
 
 // extend returns the known servers, and the recently admitted ones that memberlist or the actor has not added yet. a may be nil.
 func (a *adoption) extend(known []messages.Member) []messages.Member {
-	if a == nil || time.Now().After(a.expires) {
+	if a == nil || !time.Now().Before(a.expires) {
 		return known
 	}
 	return slices.Concat(known, slices.DeleteFunc(slices.Clone(a.servers), func(s messages.Member) bool {

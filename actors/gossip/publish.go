@@ -3,6 +3,7 @@ package gossip
 import (
 	"encoding/base64"
 	"strconv"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/coordinate"
@@ -31,7 +32,12 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	known := newHolders(self, members)
 	a.lib.joinDelegate.holders.Store(known)
 	formerCluster := a.shared.cluster
-	a.chooseCluster(self, a.lib.joinDelegate.adopted.Load().extend(known.servers))
+	adopted := a.lib.joinDelegate.adopted.Load()
+	servers := adopted.extend(known.servers)
+	if len(servers) > len(known.servers) {
+		a.startTimer(adoptionTimer, time.Until(adopted.expires))
+	}
+	a.chooseCluster(self, servers)
 	a.cfg.View.Publish(a.view(members))
 
 	var changes []*messages.MembersChanged
