@@ -103,7 +103,7 @@ func (r joinRules) check(newcomer messages.Member, known *holders, joining bool)
 	}
 	if holder, taken := known.ids[id]; taken && holder.Name != newcomer.Name && !sameAddress(holder, newcomer) {
 		held, claimed := known.describeConflict(holder, newcomer, joining)
-		return fmt.Errorf("node ID %s is held by %s and claimed by %s; remove the file node-id from the data directory of the latter and start it again, or wait until the former is seen as failed",
+		return fmt.Errorf("node ID %s is held by %s and claimed by %s; on the latter, unset node_id, remove the file node-id from the data directory and start it again, or wait until the former is seen as failed",
 			printable(id), held, claimed)
 	}
 	return nil

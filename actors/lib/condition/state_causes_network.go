@@ -45,7 +45,8 @@ var (
 		Cause: "join-rejected", Severity: statusrpc.Critical, Summary: "An agent cannot join because of its name, node ID or datacenter",
 		BlocksRequests: true, Explains: cutOff,
 		Remedy: []statusrpc.Step{
-			restartAfter("On {node}, set a unique node_name and the servers' datacenter. If its data directory is a copy, delete node-id there."),
+			restartAfter("On {node}, set a unique node_name and the servers' datacenter. If its node ID is taken, unset node_id and " +
+				"delete the file node-id in its data directory."),
 		},
 	})
 	DuplicateNode = define(Definition{

@@ -107,7 +107,7 @@ func (p *poolServers) resolveID(id string, claims []messages.Server, known strin
 	if holder >= 0 {
 		outcome = fmt.Sprintf("the peer set keeps %q", alive[holder].Name)
 	}
-	p.problems = append(p.problems, fmt.Sprintf("node ID %q is claimed by the servers %s; %s; remove the file node-id from the data directory of all but one of them and start them again",
+	p.problems = append(p.problems, fmt.Sprintf("node ID %q is claimed by the servers %s; %s; on all but one of them, unset node_id, remove the file node-id from the data directory and start them again",
 		id, strings.Join(sides, " and "), outcome))
 	if holder < 0 {
 		return &poolServer{Server: alive[0], conflicting: true}

@@ -355,12 +355,12 @@ func TestProblems(t *testing.T) {
 		{name: "none", setup: setup{peers: "a b", members: with("ab", server("c", failed, withTag("id", "bb")))}},
 		{name: "same_id", setup: setup{peers: "a b", members: with("ab", server("c", alive, withTag("id", "bb")))}, want: []string{
 			`node ID "bb" is claimed by the servers "b" (10.0.0.98:8300) and "c" (10.0.0.99:8300); the peer set keeps "b"; ` +
-				`remove the file node-id from the data directory of all but one of them and start them again`,
+				`on all but one of them, unset node_id, remove the file node-id from the data directory and start them again`,
 		}},
 		{name: "another_name_since_the_last_start", setup: setup{peers: "a b", members: with("ab", server("c", alive, withTag("id", "bb"), atAddressOf("b")))}},
 		{name: "same_id_unknown", setup: setup{peers: "a", members: with("ab", server("c", alive, withTag("id", "bb")))}, want: []string{
 			`node ID "bb" is claimed by the servers "b" (10.0.0.98:8300) and "c" (10.0.0.99:8300); the peer set is unchanged; ` +
-				`remove the file node-id from the data directory of all but one of them and start them again`,
+				`on all but one of them, unset node_id, remove the file node-id from the data directory and start them again`,
 		}},
 		{name: "same_address", setup: setup{peers: "a b", members: with("ab", server("c", alive, atAddressOf("b")))}, want: []string{
 			`address 10.0.0.98:8300 is claimed by the servers "b" (ID "bb") and "c" (ID "cc"); the peer set keeps "b" there; ` +
