@@ -25,6 +25,9 @@ var (
 	// leader can carry out. The sender forwards the request to the leader.
 	ErrNotLeader = wire.NewError("node is not the leader")
 
+	// ErrUnknownMember is the error of a ForceLeave for a name that is not in the pool. Consul's clients match the text.
+	ErrUnknownMember = wire.NewError("agent: No node found with name")
+
 	// ErrLeadershipLost is returned when the server loses leadership while it commits
 	// a write. Whether the write took effect is unknown.
 	ErrLeadershipLost = errors.New("leadership lost while committing log")

@@ -104,7 +104,7 @@ func (c Config) forceLeaveUnknown(b *bridge, req *messages.ForceLeave, remove fu
 		return err
 	case health == wire.HealthCritical:
 	case health == "" || req.Prune:
-		return fmt.Errorf("agent: No node found with name '%s'", req.Node) // clients match the text
+		return fmt.Errorf("%w '%s'", messages.ErrUnknownMember, req.Node)
 	default:
 		b.send(&memberRemoved{b, req, ""})
 	}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/peerset"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -48,7 +48,7 @@ func Renamed(pool *messages.PoolView, node, id string) bool {
 // restarted since a server failed ignores that server's leave. The peer stays if the catalog has its ID under another name.
 func RemoveForgottenPeer(ctx context.Context, a dispatch.Access, datacenter, node, id string) (removed bool, err error) {
 	owner, err := readNode(ctx, a, datacenter, id)
-	if err != nil || owner != nil && !strings.EqualFold(owner.Node, node) {
+	if err != nil || owner != nil && !identity.Equal(owner.Node, node) {
 		return false, err
 	}
 	// The cached state spares a poll of the servers if the ID is a client agent's. The poll notices a server that has just returned.

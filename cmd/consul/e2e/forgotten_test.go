@@ -32,7 +32,7 @@ func TestForgotten(t *testing.T) {
 	}
 	for _, name := range []string{"ghost", "elsewhere"} {
 		_, stderr, status := a.Consul("force-leave", name)
-		if status == 0 || !strings.Contains(stderr, "No node found with name '"+name+"'") {
+		if status == 0 || !strings.Contains(stderr, "No node found with name '"+name+"'") || !strings.Contains(stderr, "Check the name") {
 			t.Errorf("force-leave %s: status %d, %q", name, status, stderr)
 		}
 	}

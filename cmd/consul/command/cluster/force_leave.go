@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"strings"
-
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // forceLeaveCommand moves a failed member to the state "left".
@@ -46,7 +46,8 @@ func (c *forceLeaveCommand) Run(args []string) int {
 		return 0
 	}
 	status := c.RequestFailed("force leaving", err)
-	if strings.Contains(err.Error(), "No node found") {
+	overHTTP, overRPC := wire.Matches(err, messages.ErrUnknownMember), wire.RemoteError(err.Error()).Is(messages.ErrUnknownMember)
+	if overHTTP || overRPC {
 		c.UI.Error("Check the name with `consul members`. If this agent has restarted since the failure, run the command on one that has not.")
 	}
 	return status
