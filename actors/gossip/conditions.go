@@ -168,7 +168,7 @@ func (a *gossipActor) forgetRejections(change *messages.MembersChanged) {
 // recordJoin remembers why a join was rejected. A server ignores its former peers, which may be misconfigured client agents.
 func (a *gossipActor) recordJoin(j *joinAttempt) {
 	switch {
-	case j.reached > 0, isServer(a.lib.self) && (j.reason == snapshotJoin || j.reason == restartJoin):
+	case j.reached > 0 && !j.refused, isServer(a.lib.self) && (j.reason == snapshotJoin || j.reason == restartJoin):
 	case errors.As(j.err, new(*keyMismatch)):
 		a.diagnosis.rejected = rejection{cause: condition.GossipKeyMismatch, expires: a.rejectionExpiry()}
 	case j.refused && a.lib.joinDelegate.isCopy():

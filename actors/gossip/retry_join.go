@@ -133,7 +133,9 @@ func (a *gossipActor) startJoinFinished(ctx actor.Context, msg *joinAttempt) {
 // retryReason returns why an attempt is repeated, with what to do about it.
 func retryReason(msg *joinAttempt) error {
 	switch {
-	case msg.err == nil: // the library drops the errors of the others
+	case msg.err == nil && msg.refused: // the library drops the errors of the others
+		return fmt.Errorf("an agent at %v conflicts with this one in its name, node ID or datacenter; that agent's log has the remedy", msg.addrs)
+	case msg.err == nil:
 		return fmt.Errorf("no agent other than this one responded at %v; start the other agents, and open their gossip port for TCP and UDP", msg.addrs)
 	case len(msg.addrs) == 0: // there is no agent yet that could be joined
 		return msg.err

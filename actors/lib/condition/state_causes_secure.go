@@ -110,6 +110,7 @@ var secureRemedies = map[statusrpc.Cause][]statusrpc.Step{
 		{Text: "If the agent at {node} has been replaced, stop it."},
 		{Text: "If its data directory is a copy, empty it, and join with a join token and a unique -node. If the other machine is the copy, " +
 			"stop that one, and restart this agent."},
+		{Text: "If another agent has the same node_id, unset it, and join again with an empty data directory."},
 	},
 	CAMismatch: {
 		{Text: "Agents fetch the current CA from the leader. If {node} was off for many rotations, put a new join token in its -join-token-file."},
