@@ -84,6 +84,7 @@ func (o *operator) moveDataAside(m *machine, placeholders ...string) {
 	if err == nil || !strings.Contains(m.process.Output(), "not a directory") {
 		o.must(works, fmt.Errorf("%s did not refuse to start without its data: %s", m.name, m.process.lastLines()))
 	}
+	o.writeFile(m.dataDir()+"/server_metadata.json", "") // Consul sometimes exits between truncating and writing it
 }
 
 func (o *operator) onEach(machines []*machine, p passage, placeholders ...string) {
