@@ -1,5 +1,5 @@
 # A secure cluster of three servers on one machine. Load the image first; see docs/guides/containers.md.
-#   VERSION=0.9.0 docker compose -f packaging/compose.secure.yaml up
+#   VERSION=0.10.0 docker compose -f packaging/compose.secure.yaml up
 name: consul-secure
 
 x-server: &server

@@ -1,6 +1,6 @@
 # Three servers on one machine, for trying out a cluster. They have no TLS and no ACLs, so only
 # this machine's loopback interface reaches them. Load the image first; see docs/guides/containers.md.
-#   VERSION=0.9.0 docker compose -f packaging/compose.yaml up
+#   VERSION=0.10.0 docker compose -f packaging/compose.yaml up
 name: consul
 
 x-server: &server

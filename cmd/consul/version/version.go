@@ -24,7 +24,7 @@ const (
 
 	// next is the version of this project that the source will become. It counts for a program
 	// that was built from a commit without a version.
-	next = "0.9.0"
+	next = "0.10.0"
 )
 
 // The versions of the protocol between agents: the default, and the supported range.
