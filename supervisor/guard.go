@@ -60,8 +60,9 @@ func (g *guard) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *crash:
 		panic(msg.reason)
-	case *messages.RestartActor:
-		panic(msg)
+	case *actor.Restarting:
+		suspendMailbox(ctx)
+		g.inner.Receive(ctx)
 	case *checkResponsive:
 		msg.Answer(messages.Unit{})
 	case *actor.Started:
@@ -73,6 +74,13 @@ func (g *guard) Receive(ctx actor.Context) {
 	default:
 		g.inner.Receive(ctx)
 	}
+}
+
+// suspendMailbox holds an actor's messages until its next instance starts. The framework does that only after a panic. An instance that
+// is waiting for its children to stop would otherwise keep handling messages, and a new child would block the restart forever.
+func suspendMailbox(ctx actor.Context) {
+	process, _ := ctx.ActorSystem().ProcessRegistry.Get(ctx.Self()) // the dead letter process if the actor has stopped
+	process.SendSystemMessage(ctx.Self(), &actor.SuspendMailbox{})
 }
 
 // checkResponsive is answered by the guard of each actor, which shows that the actor handles
@@ -87,9 +95,6 @@ type crash struct{ reason string }
 // supervisor, unless the actor is stopping or restarting anyway.
 func (g *guard) failed(ctx actor.Context, reason any) {
 	msg := ctx.Message()
-	if _, requested := reason.(*messages.RestartActor); requested {
-		panic(reason)
-	}
 	panics.Log(g.log, "panicked while handling a message", reason, zap.String("message", fmt.Sprintf("%T", msg)),
 		logfield.Reason(fmt.Sprint(reason)))
 

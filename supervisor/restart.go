@@ -10,27 +10,19 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
-// restartRequest is an operator's request to restart a child. The root sends the child's guard a RestartActor, which the guard panics
-// with. HandleFailure then restarts the child, without recording a failure.
+// restartRequest is an operator's request to restart a child. The child restarts as after a crash, but no failure is recorded.
 type restartRequest struct {
 	waiting *messages.RestartActor // nil: none
-	begun   bool                   // the child has stopped for it, and has not been ready since
+	begun   bool                   // the child has not been ready since the request
 }
 
 // retryInterval is the time between two attempts to start a child whose requested restart has failed.
 const retryInterval = 5 * time.Second
 
-// retryRestart is the root's own message for such an attempt.
-type retryRestart struct{ i int }
-
 func (q *restartRequest) ready() {
-	if !q.begun { // the Ready is for an earlier start
-		return
-	}
 	if q.waiting != nil {
 		q.waiting.Answer(messages.Unit{})
 	}
@@ -57,28 +49,20 @@ func (r *root) requestRestart(ctx actor.Context, msg *messages.RestartActor) {
 		return
 	}
 	r.log.Info(fmt.Sprintf("restarting the actor %s at an operator's request", msg.Name), logfield.Actor(msg.Name), zap.String("by", msg.By))
-	r.states[i].restart = restartRequest{waiting: msg}
-	ctx.Send(r.states[i].pid, &messages.RestartActor{Name: msg.Name})
+	r.states[i].restart = restartRequest{waiting: msg, begun: true}
+	r.scheduleRestart(ctx.ActorSystem(), i, 0)
 }
 
 // restartFailed keeps the agent running if a child cannot start after a requested restart, as when its port was taken meanwhile.
 func (r *root) restartFailed(ctx actor.Context, i int, err error) {
 	name, s := r.children[i].name, &r.states[i]
-	s.status.state = messages.ActorRestarting
 	r.recordCrash(name, time.Now())
 	if s.restart.waiting != nil {
 		r.log.Error(fmt.Sprintf("the actor %s cannot start again; retrying", name), logfield.Actor(name), zap.Error(err), logfield.RetryIn(retryInterval))
 		s.restart.waiting.Refuse(fmt.Errorf("it has stopped, but cannot start again; the agent retries every %v: %w", retryInterval, err))
 		s.restart.waiting = nil
 	}
-	self := mailbox.Self(ctx)
-	time.AfterFunc(retryInterval, func() { self.Tell(&retryRestart{i}) })
-}
-
-func (r *root) retryRestart(ctx actor.Context, i int) {
-	if s := &r.states[i]; r.lifecycle.phase == running && s.restart.begun && s.status.state == messages.ActorRestarting {
-		ctx.Send(s.pid, &messages.RestartActor{Name: r.children[i].name})
-	}
+	r.scheduleRestart(ctx.ActorSystem(), i, retryInterval)
 }
 
 // mayRestart returns why the child with an index must not restart now. The index is negative for the root.
@@ -90,11 +74,13 @@ func (r *root) mayRestart(i int) error {
 		return errAgentStopping
 	case i < 0:
 		return errors.New("it is the supervisor; restart the agent instead")
+	case r.states[i].status.state == messages.ActorStopping: // it was given up
+		return errAgentStopping
 	case r.children[i].policy == noRestart:
 		return errors.New("its state can be rebuilt only when the agent starts; restart the agent instead")
 	case r.states[i].hung != nil:
 		return errors.New("it is hung, and an actor can restart only between two messages; see `consul actors`, and restart the agent")
-	case r.states[i].restart.waiting != nil || r.states[i].status.state != messages.ActorRunning:
+	case r.states[i].status.state != messages.ActorRunning:
 		return errors.New("it is already restarting; see `consul actors`")
 	default:
 		return nil

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -130,4 +131,79 @@ func TestRestartIsRejected(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestRestartHoldsMessages sends a request while the old instance waits for its child to stop.
+func TestRestartHoldsMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, instances := newTestTree(t), 0
+		a := w.startWith(child{name: "b", policy: oneForOne, produce: func() actor.Actor {
+			instances++
+			name := strconv.Itoa(instances)
+			return actor.ReceiveFunc(func(ctx actor.Context) {
+				switch msg := ctx.Message().(type) {
+				case *actor.Started:
+					ctx.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+						if _, stopping := ctx.Message().(*actor.Stopping); stopping {
+							time.Sleep(2 * time.Second)
+						}
+					}))
+					ctx.Request(ctx.Parent(), &messages.Ready{})
+				case *echo:
+					msg.Answer(name)
+				}
+			})
+		}})
+		a.root.Tell(&messages.RestartActor{Name: "b"})
+		time.Sleep(time.Second)
+		if got, err := ask.Do(t.Context(), w.at("b"), &echo{}); err != nil || got != "2" {
+			t.Errorf("instance %q responded (%v), want instance 2", got, err)
+		}
+	})
+}
+
+// TestRestartRevivesNoActor requests a restart while an actor that was given up is stopping.
+func TestRestartRevivesNoActor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, instances := newTestTree(t), 0
+		a := w.startWith(child{name: "b", policy: restartPolicy{resetAfter: time.Second}, produce: func() actor.Actor {
+			instances++
+			return testActor{hangOnStop: time.Second}.produce()
+		}})
+		w.at("b").Tell(&crash{"boom"})
+		synctest.Wait()
+		err := restartActor(t, a, "b")
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if !errors.Is(err, errAgentStopping) || instances != 1 {
+			t.Errorf("the error is %v, and the actor had %d instances", err, instances)
+		}
+	})
+}
+
+// TestRestartMeetsCrash requests a restart of an actor whose current message then panics.
+func TestRestartMeetsCrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestTree(t)
+		a := w.startWith(child{name: "b", policy: oneForOne, produce: func() actor.Actor {
+			return actor.ReceiveFunc(func(ctx actor.Context) {
+				testActor{}.produce().Receive(ctx)
+				if _, hung := ctx.Message().(*hang); hung {
+					panic("boom")
+				}
+			})
+		}})
+		w.at("b").Tell(&hang{time.Second})
+		synctest.Wait()
+		if err := restartActor(t, a, "b"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if all, err := a.Actors(t.Context()); err != nil || all[1].State != messages.ActorRunning || all[1].LastFailure != "boom" {
+			t.Errorf("Actors = %+v, %v", all, err)
+		}
+		if _, err := ask.Do(t.Context(), w.at("b"), &echo{}); err != nil {
+			t.Error(err)
+		}
+	})
 }

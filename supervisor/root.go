@@ -165,8 +165,6 @@ func (r *root) Receive(ctx actor.Context) { //nolint:funlen // a table
 		r.conditions.observe(msg, time.Now())
 	case *messages.ListActors:
 		msg.Answer(r.describe(msg))
-	case *retryRestart:
-		r.retryRestart(ctx, msg.i)
 	case *messages.RestartActor:
 		r.requestRestart(ctx, msg)
 	case *messages.Reload:
@@ -225,7 +223,7 @@ func (r *root) ready(ctx actor.Context) {
 		return
 	}
 	s := &r.states[i]
-	if s.status.state == messages.ActorRestarting {
+	if s.status.state == messages.ActorRestarting || s.status.state == messages.ActorStopping {
 		return // sent before the failure, and overtaken by it
 	}
 	s.status.state = messages.ActorRunning
@@ -410,30 +408,26 @@ func (r *root) HandleFailure(sys *actor.ActorSystem, sup actor.Supervisor, pid *
 	}
 	c, s := r.children[i], &r.states[i]
 	s.counter.handled.Add(1) // the mailbox does not count a message whose handler panics
-	if _, requested := reason.(*messages.RestartActor); requested {
-		s.restart.begun = true
-		s.status.restarts++
-		r.restartNow(sup, s, pid)
-		return
-	}
 	now := time.Now()
 	s.status.recordFailure(now, reason)
 	r.recordCrash(c.name, now)
 	wait, restart := c.policy.afterFailure(&s.status.failures, now.Sub(s.status.startedAt), rand.Float64())
 	if !restart {
+		s.status.state = messages.ActorStopping // rejects restart requests, which would revive the stopped child
 		sup.StopChildren(pid)
 		return
 	}
-	s.status.state = messages.ActorRestarting
-	s.status.restarts++
 	metric.ActorRestarted.With(c.name).Add(1)
 	r.report(Event{Kind: Restarting, Actor: c.name, Took: wait})
-	due := &restartDue{i, s.status.restarts}
-	if wait == 0 {
-		r.restartNow(sup, s, pid)
-		return
-	}
-	self := ask.At(sys, r.self(sys))
+	r.scheduleRestart(sys, i, wait)
+}
+
+// scheduleRestart restarts a child after a crash, a request or a failed start. It replaces a restart that is not yet due.
+func (r *root) scheduleRestart(sys *actor.ActorSystem, i int, wait time.Duration) {
+	s := &r.states[i]
+	s.status.state = messages.ActorRestarting
+	s.status.restarts++
+	self, due := ask.At(sys, r.self(sys)), &restartDue{i, s.status.restarts}
 	time.AfterFunc(wait, func() { self.Tell(due) })
 }
 
@@ -443,15 +437,10 @@ func (r *root) restart(ctx actor.Context, due *restartDue) {
 		return
 	}
 	if sup, ok := ctx.(actor.Supervisor); ok {
-		r.restartNow(sup, s, s.pid)
+		s.status.state = messages.ActorStarting
+		s.status.startedAt = time.Now()
+		sup.RestartChildren(s.pid)
 	}
-}
-
-// restartNow restarts a child that has failed.
-func (r *root) restartNow(sup actor.Supervisor, s *childState, pid *actor.PID) {
-	s.status.state = messages.ActorStarting
-	s.status.startedAt = time.Now()
-	sup.RestartChildren(pid)
 }
 
 func (r *root) sender(ctx actor.Context) (i int, ok bool) {

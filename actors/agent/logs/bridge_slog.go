@@ -53,8 +53,6 @@ func (h *frameworkHandler) Handle(ctx context.Context, r slog.Record) error {
 	switch {
 	case strings.HasPrefix(text, "[DeadLetter]"):
 		to, text = h.trace, "dead letter"
-	case strings.Contains(text, "Recovering") && isRequestedRestart(r):
-		return nil // the supervisor has logged it
 	case strings.Contains(text, "Recovering"):
 		level, text = slog.LevelWarn, strings.TrimPrefix(text, "[ACTOR] ")
 	case level == slog.LevelInfo:
@@ -141,12 +139,4 @@ func (c traceCore) With(fields []zapcore.Field) zapcore.Core { return traceCore{
 func (c traceCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	e.Level = messages.TraceLevel
 	return c.Core.Check(e, ce)
-}
-
-func isRequestedRestart(r slog.Record) (requested bool) {
-	r.Attrs(func(a slog.Attr) bool {
-		_, requested = a.Value.Any().(*messages.RestartActor)
-		return !requested
-	})
-	return requested
 }
