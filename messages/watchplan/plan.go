@@ -47,6 +47,7 @@ func Parse(params map[string]any) (*Plan, error) {
 	if notCritical {
 		plan.Watcher = withoutCritical(plan.Watcher)
 	}
+	plan.Watcher = withoutReplay(plan.Watcher)
 	return &Plan{Plan: plan, onCritical: onCritical}, nil
 }
 
@@ -107,6 +108,33 @@ func turnedCritical(result any, known map[string]bool) (any, map[string]bool) {
 		}
 	}
 	return nil, now
+}
+
+// withoutReplay keeps a failed query from repeating the handler's input. By default, the client forgets its index after an error, and
+// treats the next result as the first.
+func withoutReplay(next watch.WatcherFunc) watch.WatcherFunc {
+	return func(p *watch.Plan) (watch.BlockingParamVal, any, error) {
+		index, result, err := next(p)
+		if err != nil {
+			index = failedQuery{events: p.Type == "event"}
+		}
+		return index, result, err
+	}
+}
+
+// failedQuery is the blocking parameter of a query that has failed. The plan calls only Next.
+type failedQuery struct {
+	watch.WaitIndexVal
+	events bool
+}
+
+// Next implements watch.BlockingParamVal. An event watch keeps its index, which identifies the latest event. Other watches retry without
+// blocking, because a restore may have lowered the index, and the plan compares the result with the previous one.
+func (f failedQuery) Next(previous watch.BlockingParamVal) watch.BlockingParamVal {
+	if previous == nil || f.events {
+		return previous
+	}
+	return watch.WaitIndexVal(0)
 }
 
 // withoutCritical leaves instances with a critical check out of the results. The plan compares the results after that, so
