@@ -89,6 +89,7 @@ func InForce(started, newest *Runtime) *Runtime {
 		}
 	}
 	r.Handlers, r.MetricsProxy, r.BootstrapEntries = newest.Handlers, newest.MetricsProxy, newest.BootstrapEntries
+	r.SkippedFiles = newest.SkippedFiles
 	return &r
 }
 

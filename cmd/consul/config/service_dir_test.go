@@ -135,3 +135,27 @@ func TestTruncatedServiceFileCountsAsSkipped(t *testing.T) {
 		t.Errorf("the skipped files are %v", rt.SkippedFiles)
 	}
 }
+
+func TestReloadReplacesSkippedFiles(t *testing.T) {
+	const valid, invalid = `service { name = "a" }`, "service {"
+	for name, tt := range map[string]struct {
+		before, after string
+		skipped       int
+	}{"broken": {valid, invalid, 1}, "repaired": {invalid, valid, 0}, "still_invalid": {invalid, invalid, 1}} {
+		dir := write(t, map[string]string{"a.hcl": tt.before})
+		started, _, err := Load(args(t, "-dev", "-service-dir", dir))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, "a.hcl"), []byte(tt.after), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		reloaded, _, err := Load(args(t, "-dev", "-service-dir", dir, "-datacenter", "other"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if rt := InForce(started, reloaded); len(rt.SkippedFiles) != tt.skipped || rt.Datacenter != started.Datacenter {
+			t.Errorf("%s: the skipped files are %v, and the datacenter is %s", name, rt.SkippedFiles, rt.Datacenter)
+		}
+	}
+}
