@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -206,4 +208,49 @@ func TestRestartMeetsCrash(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// TestRestartForgetsConditions restarts one of two actors. Each instance reports a condition when it starts, and another when it ends.
+func TestRestartForgetsConditions(t *testing.T) {
+	for name, restart := range map[string]func(*testTree, *Agent){
+		"request": func(_ *testTree, a *Agent) { a.root.Tell(&messages.RestartActor{Name: "b"}) },
+		"crash":   func(w *testTree, _ *Agent) { w.at("b").Tell(&crash{"boom"}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, published := newTestTree(t), new(messages.Published[[]statusrpc.Condition])
+				reporting := func(name string) child {
+					instances := 0
+					return child{name: name, policy: oneForOne, produce: func() actor.Actor {
+						instances++
+						id := name + strconv.Itoa(instances)
+						return actor.ReceiveFunc(func(ctx actor.Context) {
+							reporter := condition.Reporter{Supervisor: ask.At(w.sys, ctx.Parent()), Actor: name}
+							switch ctx.Message().(type) {
+							case *actor.Started:
+								reporter.Set(id, statusrpc.Condition{Cause: condition.ServiceFileSkipped, Subject: id})
+								ctx.Request(ctx.Parent(), &messages.Ready{})
+							case *actor.Restarting:
+								reporter.Set("late", statusrpc.Condition{Cause: condition.ServiceFileSkipped, Subject: "late"})
+							}
+						})
+					}}
+				}
+				a, err := startTree(t.Context(), w.sys, []child{reporting("a"), reporting("b")}, treeOptions{log: zap.NewNop(), conditions: published})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer func() { a.Stop(); <-a.Done() }()
+				restart(w, a)
+				time.Sleep(2 * crashRemembered)
+				var got []string
+				for _, c := range *published.Load() {
+					got = append(got, c.Subject)
+				}
+				if slices.Sort(got); !slices.Equal(got, []string{"a1", "b2"}) {
+					t.Errorf("the conditions are %v, want a1 and b2", got)
+				}
+			})
+		})
+	}
 }

@@ -163,6 +163,8 @@ func (r *root) Receive(ctx actor.Context) { //nolint:funlen // a table
 		r.conditions.set(msg, time.Now())
 	case *statusrpc.ObserveCondition:
 		r.conditions.observe(msg, time.Now())
+	case *instanceReplaced:
+		r.conditions.forget(msg.name)
 	case *messages.ListActors:
 		msg.Answer(r.describe(msg))
 	case *messages.RestartActor:
@@ -202,7 +204,7 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.activity = cmp.Or(c.activity, new(activity))
 	s.activity.tracer = r.tracer
 	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
-	props := actor.PropsFromProducer(guarded(c.produce, r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
+	props := actor.PropsFromProducer(guarded(forgetOnRestart(mailbox.Self(ctx), c), r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
 		actor.WithMailbox(deferMessages(func() actor.Mailbox {
 			return &rejectingMailbox{r.tracer.Mailbox(actor.Unbounded(&s.counter)()), c.name, &s.rejecting}
 		})),
