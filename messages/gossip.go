@@ -104,8 +104,8 @@ const OwnTag = "actors"
 // instead, followed by the revision. Agents of Consul and of releases before 0.4.0 lack the tag.
 const VersionTag = "actor_consul"
 
-// ClusterTag holds a server's cluster ID in the LAN pool. Consul, releases before 0.6.0 and servers that have not been added to a
-// peer set lack the tag.
+// ClusterTag holds an agent's cluster ID in the LAN pool. Consul's agents, servers that have not been added to a peer set and client
+// agents that have met no server lack the tag.
 const ClusterTag = "cluster"
 
 // ReturnsTag marks a server that is leaving the LAN pool, or has left it, only until its next start.
@@ -185,6 +185,11 @@ type PoolView struct {
 	// Ping reports whether a member responds to a UDP probe, whatever its status. It blocks for up to probe_timeout. The field
 	// is nil in a view that was not published by a gossip actor.
 	Ping func(Member) bool
+
+	// PingAll reports at which addresses any agent with this pool's key responds to one of several UDP pings. ReadPool returns the members
+	// that the agent at an address lists, without announcing this one. Both block, and are nil like Ping.
+	PingAll  func([]netip.AddrPort) []bool
+	ReadPool func(netip.AddrPort) ([]Member, error)
 }
 
 // Member returns the member of that name.
@@ -269,7 +274,7 @@ const (
 // MembersChanged reports a change in a pool. The new PoolView is published first.
 //
 // From:  gossip
-// To:    raft, leader, autopilot, router, status, dns
+// To:    raft, leader, autopilot, router, status
 // Reply: none
 type MembersChanged struct {
 	Pool    Pool
@@ -329,7 +334,7 @@ type JoinPool struct {
 	Asked[int]
 	Addresses []string // host, host:port, or name/host:port
 	Replay    bool     // also receive user events from before the join
-	Automatic bool     // no operator asked for the join, so it must not merge two clusters
+	Automatic bool     // no operator asked for the join, so it never moves a client agent to another cluster
 }
 
 // ForceLeave asks a pool to change the status of a failed member to left.

@@ -65,10 +65,12 @@ func (a *gossipActor) checkAbsence() {
 	}
 	lib, b, members := a.lib, a.bridge, a.cfg.View.Load().Members
 	a.startTimer(absenceTimer, tick.Align(lib.config.ProbeInterval))
+	a.searchIfRebuilt()
 	a.diagnose()
 	a.sweepIfSlowed()
 	a.rejoinServer()
-	a.rejoinClient(members)
+	a.dropMovedMember()
+	a.followInvitation()
 	probed, dialed, udpBlocked := lib.presence.probed.Swap(false), lib.presence.dialed.Swap(false), a.diagnosis.cause == condition.UDPBlocked
 	a.absence.observe(probed || udpBlocked && dialed, silenceLimit(len(members), lib.config.ProbeInterval), time.Now())
 	if lib.presence.forceLeft.Swap(false) {
@@ -88,38 +90,6 @@ func (a *gossipActor) checkAbsence() {
 		reachable := tcpOnly || lib.ping(ping.Name, ping.Addr, ping.Port)
 		b.send(&reconnectTried{b, reachable && lib.exchangeStates(join, tcpOnly)})
 	})
-}
-
-// clientRejoinTried reports whether a failed client agent has responded.
-type clientRejoinTried struct {
-	*bridge
-	responded bool
-}
-
-// rejoinClient pings one failed client agent while no server is alive. The servers usually reunite the sides of a partition that has
-// healed. Without them, Serf could take minutes, and DNS would omit the other side meanwhile.
-func (a *gossipActor) rejoinClient(members []messages.Member) {
-	failed := strandedClients(members)
-	if len(failed) == 0 || time.Now().Before(a.nextClientRejoin) {
-		return
-	}
-	lib, b, m := a.lib, a.bridge, failed[rand.N(len(failed))]
-	a.nextClientRejoin = time.Now().Add(rejoinInterval) // unless the result arrives earlier
-	lib.joins.Go(func() {
-		responded := lib.pingMember(m)
-		if responded {
-			lib.exchangeStates(m, false)
-		}
-		b.send(&clientRejoinTried{b, responded})
-	})
-}
-
-// clientRejoinTried pauses after a join, which the member may have rejected.
-func (a *gossipActor) clientRejoinTried(msg *clientRejoinTried) {
-	a.nextClientRejoin = time.Now()
-	if msg.responded {
-		a.nextClientRejoin = time.Now().Add(clientRejoinPause * a.lib.config.ProbeInterval)
-	}
 }
 
 // exchangeStates joins a member, which also revokes a force-leave. A failure is refuted after a push/pull sync, so a second one must
@@ -146,7 +116,7 @@ func (a *gossipActor) reconnectTried(msg *reconnectTried) {
 // checkRegistrable notifies the local actor when the servers are back, or when this agent's former name has failed.
 func (a *gossipActor) checkRegistrable(members []messages.Member) {
 	was := a.unregistrable
-	if a.unregistrable = !registrable(a.lib.self, members); was && !a.unregistrable {
+	if a.unregistrable = !registrable(a.self(), members); was && !a.unregistrable {
 		a.cfg.Local.Tell(&messages.PoolRejoined{})
 	}
 }

@@ -1,33 +1,216 @@
 package gossip
 
 import (
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"github.com/actor-consul/consul/messages"
 )
 
-// A client agent has only just admitted a server when a new cluster replaces it. No event follows the old server's departure.
-func TestClientFollowsAQuickReplacement(t *testing.T) {
+// restartOn starts an agent on a transport whose previous agent was killed.
+func restartOn(t *testing.T, on *memTransport, cfg Config) *agent {
+	t.Helper()
+	for len(on.packets) > 0 { // a new process would not get them
+		<-on.packets
+	}
+	on.down.Store(false)
+	return start(t, cfg)
+}
+
+// A dead machine of the cluster A is rebuilt for B with its name and address, and then A's server is away.
+func TestReusedAddressMovesNoClient(t *testing.T) {
+	for _, how := range []string{"reconnect", "rejoin", "saved_peer", "inbound", "no_server_at_all", "before_the_failure", "as_a_server"} {
+		t.Run(how, func(t *testing.T) {
+			inVirtualTime(t, 5, func(t *testing.T, at []*memTransport) {
+				a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+				cfg := configOn(at[3], "c", "node", at[0])
+				cfg.DataDir = t.TempDir()
+				x, c, d := start(t, configOn(at[2], "x", "node", at[0])), start(t, cfg), start(t, configOn(at[4], "d", "node", at[0]))
+				time.Sleep(10 * time.Second)
+				if how == "saved_peer" {
+					c.kill(t)
+				}
+				if x.kill(t); how != "before_the_failure" {
+					time.Sleep(time.Minute)
+				}
+				rebuilt := configOn(at[2], "x", "node", at[1])
+				if how == "as_a_server" {
+					rebuilt = serverOn(at[2], "x", "B", at[1])
+				}
+				rebuilt.NodeID = "id-rebuilt"
+				at[2].down.Store(false)
+				at[2].net.drop(func(from, to int) bool { return (from == 3 || to == 3) && from != 2 && to != 2 }) // it reaches B first
+				x = start(t, rebuilt)
+				time.Sleep(time.Second)
+				at[2].net.drop(nil)
+				if a.kill(t); how == "no_server_at_all" {
+					b.kill(t)
+				}
+				time.Sleep(time.Minute)
+				switch how {
+				case "saved_peer":
+					c = restartOn(t, at[3], cfg)
+				case "rejoin":
+					c.actor.Tell(&messages.JoinPool{Addresses: []string{x.address()}, Automatic: true})
+				case "inbound":
+					x.actor.Tell(&messages.JoinPool{Addresses: []string{c.address()}, Automatic: true})
+				}
+				time.Sleep(2 * time.Minute)
+				wantPool(t, c, "A", "c d")
+				a = restartOn(t, at[0], serverOn(at[0], "a", "A"))
+				if how == "no_server_at_all" {
+					b = restartOn(t, at[1], serverOn(at[1], "b", "B"))
+				}
+				time.Sleep(time.Minute)
+				wantPool(t, a, "A", "a c d")
+				wantPool(t, d, "A", "a c d")
+				wantPool(t, b, "B", "b x")
+			})
+		})
+	}
+}
+
+// The server is rebuilt at its address. The client agent d is never told to move, unless the server invites its whole pool.
+func TestOnlyToldClientsMove(t *testing.T) {
+	for how, want := range map[string]string{
+		"untold": "b", "retry_join": "b c", "join": "b c", "command": "b c", "command_at_server": "b c d",
+	} {
+		for _, variant := range []string{"failed", "left", "ID_comes_later"} {
+			t.Run(how+"_"+variant, func(t *testing.T) {
+				inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+					a, cfg := start(t, serverOn(at[0], "a", "A")), configOn(at[1], "c", "node")
+					switch how {
+					case "retry_join":
+						cfg.RetryJoin.Addresses = []string{a.address()}
+					case "join":
+						cfg.Join = []string{a.address()}
+					}
+					c, d := start(t, cfg), start(t, configOn(at[2], "d", "node"))
+					c.join(t, a)
+					d.join(t, a)
+					if time.Sleep(5 * time.Second); variant == "left" {
+						a.leave(t)
+					}
+					a.kill(t)
+					time.Sleep(2 * time.Minute)
+					b := restartOn(t, at[0], serverOn(at[0], "b", map[bool]string{false: "B"}[variant == "ID_comes_later"]))
+					switch how {
+					case "command":
+						c.join(t, b)
+					case "command_at_server":
+						b.join(t, c)
+					}
+					if variant == "ID_comes_later" {
+						time.Sleep(3 * failureWait)
+						setCluster(b, "B")
+					}
+					time.Sleep(3 * time.Minute)
+					wantPool(t, b, "B", want)
+					for name, client := range map[string]*agent{"c": c, "d": d} {
+						if got := client.view.Load().Cluster; (got == "B") != (b.status(name) == messages.MemberAlive) {
+							t.Errorf("%s is in the cluster %s, and the new server lists it as %q", name, got, b.status(name))
+						}
+					}
+					if want == "b c" && (c.status("d") == messages.MemberAlive || d.status("c") == messages.MemberAlive) {
+						t.Errorf("the client agents of two clusters list each other as %s and %s", c.status("d"), d.status("c"))
+					}
+				})
+			})
+		}
+	}
+}
+
+// A join between two running clusters fails, and must not take effect in the next outage either.
+func TestRejectedJoinInvitesNoClient(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
-		old, next := start(t, serverOn(at[0], "old", "A")), start(t, serverOn(at[1], "new", ""))
-		c := start(t, configOn(at[2], "c", "node"))
-		c.join(t, old)
-		c.join(t, next)
-		setCluster(next, "B")
+		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+		c := start(t, configOn(at[2], "c", "node", at[0]))
+		time.Sleep(5 * time.Second)
+		for from, to := range map[*agent]*agent{b: c, c: b} {
+			if _, err := do(t, from, &messages.JoinPool{Addresses: []string{to.address()}}); !isForeign(err) {
+				t.Errorf("err = %v", err)
+			}
+		}
+		a.kill(t)
+		time.Sleep(2 * time.Minute)
+		wantPool(t, c, "A", "c")
+	})
+}
+
+func TestJoinListOfOtherDatacenterMovesNoClient(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		other := serverOn(at[0], "b", "B")
+		other.Datacenter, other.Tags["dc"] = "dc2", "dc2"
+		start(t, other)
+		c := start(t, clientOfA(t, at[1], at[0]))
+		time.Sleep(time.Minute)
+		wantPool(t, c, "A", "c")
+	})
+}
+
+func TestDamagedClusterFileIsIgnored(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		cfg := clientOfA(t, at[1])
+		if err := os.WriteFile(cfg.file("cluster"), make([]byte, 4096), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		c := start(t, cfg)
+		start(t, serverOn(at[0], "b", "B", at[1]))
 		time.Sleep(time.Second)
-		wantPool(t, c, "A", "c new old")
-		expired := time.Now().Add(adoptionTime)
+		wantPool(t, c, "B", "b c")
+	})
+}
 
-		old.leave(t)
-		old.kill(t)
-		c.awaitChange(t, messages.Left, "old")
-		wantPool(t, c, "A", "c new")
+func TestLeaveDuringRestartOfTheActor(t *testing.T) {
+	for range 10 {
+		synctest.Test(t, func(t *testing.T) {
+			t.Cleanup(func() { time.Sleep(5 * time.Minute) })
+			at := memTransports(2)
+			a, cfg := start(t, serverOn(at[0], "a", "A")), configOn(at[1], "c", "node", at[0])
+			cfg.network = func(*memberlist.NetTransportConfig) (network, error) {
+				at[1].down.Store(false)
+				return at[1], nil
+			}
+			c := start(t, cfg)
+			time.Sleep(5 * time.Second)
+			c.actor.Tell(&result[int]{}) // it panics
+			if note := c.leave(t); note != "told 1 peer" {
+				t.Errorf("the note is %q", note)
+			}
+			c.kill(t)
+			if time.Sleep(time.Minute); a.status("c") != messages.MemberLeft {
+				t.Errorf("the server lists the agent as %s", a.status("c"))
+			}
+		})
+	}
+}
 
-		time.Sleep(time.Until(expired))
-		synctest.Wait()
-		wantPool(t, c, "B", "c new")
-		c.awaitChange(t, messages.Updated, "new") // without it, the router would keep ignoring that server
+func TestPingAll(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		var agents []*agent
+		var addrs []netip.AddrPort
+		for i, key := range []string{sharedKey, sharedKey, ""} {
+			cfg := configOn(at[i], fmt.Sprint("m", i), "node")
+			cfg.EncryptKey = key
+			agents, addrs = append(agents, start(t, cfg)), append(addrs, netip.MustParseAddrPort(at[i+1].address))
+		}
+		at[3].down.Store(true)
+		view := agents[0].view.Load()
+		if got := view.PingAll(addrs); !slices.Equal(got, []bool{true, false, false}) {
+			t.Errorf("the agent with the key, the one without it and the dead one respond: %v", got)
+		}
+		if members, err := view.ReadPool(addrs[0]); err != nil || len(members) != 1 || address(members[0]) != agents[1].address() {
+			t.Errorf("the pool is %v, %v", members, err)
+		}
+		time.Sleep(time.Minute)
+		wantPool(t, agents[0], "", "m0")
+		wantPool(t, agents[1], "", "m1")
 	})
 }

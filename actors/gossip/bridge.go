@@ -3,7 +3,6 @@ package gossip
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,9 +20,6 @@ const (
 	// peerSample is how many members to contact when each of them passes the information
 	// on to the rest of the pool.
 	peerSample = 3
-
-	// previousTimeout is how long the first join of a restarted client agent waits for its previous peers.
-	previousTimeout = 2 * time.Second
 
 	// recordTimeout is how long a stop waits until the snapshot has received all events.
 	recordTimeout = 250 * time.Millisecond
@@ -80,14 +76,18 @@ type (
 		reason      joinReason
 		req         *messages.JoinPool // only with requestedJoin
 		addrs       []string
-		prefer      string // see joinStep
-		reached     int    // how many addresses
-		refused     bool   // an agent has answered, and the two cannot be in one pool
+		self        messages.Member // with its tags at the start of the attempt
+		peers       []string        // if mayMove: more addresses that may lead to the agent's cluster
+		other       string          // if mayMove: the cluster at addrs, if no address leads to the agent's own
+		reached     int             // how many addresses
+		refused     bool            // an agent has answered, and the two cannot be in one pool
 		err         error
-		lookupErr   error     // only with searchJoin: why addrs is incomplete
-		switchedKey bool      // the join succeeded only with another key of the keyring
-		repeatUntil time.Time // only for an operator's join
-		premature   bool      // it was rejected, but all servers of one cluster are silent
+		lookupErr   error             // only with searchJoin: why addrs is incomplete
+		switchedKey bool              // the join succeeded only with another key of the keyring
+		repeatUntil time.Time         // only for an operator's join
+		premature   bool              // it was rejected, but all servers of one cluster are silent
+		orphans     []messages.Member // if premature: the other pool's members, if its servers are the silent ones
+		invited     bool              // an earlier attempt has invited them
 	}
 
 	// tagsSent reports that Serf has sent the tags to the pool.
@@ -343,19 +343,16 @@ func runAsync[R any](b *bridge, req askedMessage[R], work func() (R, error)) {
 	})
 }
 
-// join joins the pool through addrs. It ignores older user events unless replay is set.
-func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
+// join joins the pool through the attempt's addresses.
+func (b *bridge) join(lib *library, j joinAttempt) {
 	lib.joins.Add(1)
 	go func() {
 		defer lib.joins.Done()
 		lib.joinDelegate.joining.Add(1)
-		if j.reason == startJoin || j.reason == retryJoin {
-			lib.rejoin.Do(lib.rejoinPrevious)
-		}
 		refusals := lib.joinDelegate.refusals.Load()
-		n, err := b.joinPreferring(lib, j.prefer, j.addrs, replay)
+		n, err := b.joinPreferring(lib, &j)
 		if n == 0 && lib.isKeyOutdated(err) {
-			n, err = lib.joinWithOtherKeys(err, func() (int, error) { return b.joinPreferring(lib, j.prefer, j.addrs, replay) })
+			n, err = lib.joinWithOtherKeys(err, func() (int, error) { return b.joinPreferring(lib, &j) })
 			j.switchedKey = n > 0
 		}
 		lib.joinDelegate.joining.Add(-1)
@@ -365,10 +362,26 @@ func (b *bridge) join(lib *library, j joinAttempt, replay bool) {
 		j.bridge, j.reached, j.err = b, n, flatten(err)
 		j.refused = lib.joinDelegate.refusals.Load() > refusals
 		if pools := lib.joinDelegate.disputed.Load(); pools != nil && isForeign(err) {
-			j.premature = time.Now().Before(j.repeatUntil) && slices.ContainsFunc(pools[:], lib.allSilent)
+			j.premature, j.orphans = false, nil
+			if time.Now().Before(j.repeatUntil) {
+				j.premature, j.orphans = lib.isPremature(pools)
+			}
 		}
 		b.send(&j)
 	}()
+}
+
+// isPremature reports whether one of two clusters has a server that responds, and the other has none. It blocks.
+func (l *library) isPremature(d *dispute) (premature bool, orphans []messages.Member) {
+	pause := time.After(l.config.ProbeTimeout) // the join repeats without a delay of its own
+	ours, theirs := !isServer(l.self) && l.allSilent(d.ours), l.allSilent(liveServers(d.theirs))
+	if ours == theirs {
+		return false, nil
+	}
+	if <-pause; theirs {
+		return true, d.theirs
+	}
+	return true, nil
 }
 
 // allSilent reports whether none of the servers responds. It blocks.
@@ -392,31 +405,9 @@ func (l *library) isSilentOverTCP(m messages.Member) bool {
 		if l.pingStream(m, l.isAck) {
 			return false
 		}
-		<-roundEnd // a refusal is immediate, and the join repeats without a delay of its own
+		<-roundEnd // a refusal is immediate
 	}
 	return true
-}
-
-// rejoinPrevious gives a restarted client agent's previous cluster a head start over -join and -retry-join, which may lead to
-// another cluster by now. Serf also rejoins, but it tries one peer at a time and reports no result.
-func (l *library) rejoinPrevious() {
-	done, timeout := make(chan struct{}, len(l.previous)), time.After(previousTimeout)
-	for _, addr := range l.previous {
-		go func() {
-			_, _ = l.serf.Memberlist().Join([]string{addr}) // joinSnapshotPeers retries
-			done <- struct{}{}
-		}()
-	}
-	for range l.previous {
-		select {
-		case <-done:
-			if slices.ContainsFunc(membersOf(l.serf.Members()), isServer) {
-				return
-			}
-		case <-timeout:
-			return
-		}
-	}
 }
 
 // prune makes Serf forget members that have left.

@@ -49,12 +49,13 @@ func setCluster(a *agent, id string) {
 	a.actor.Tell(&messages.SetTags{Set: map[string]string{messages.ClusterTag: id}})
 }
 
-// parseServers reads "NAME:CLUSTER ...". A name's first letter determines its address.
+// parseServers reads "NAME:CLUSTER ...". A name's first letter determines its address, and the prefix "-" marks a client agent.
 func parseServers(text string) (all []messages.Member) {
 	for field := range strings.FieldsSeq(text) {
 		name, id, _ := strings.Cut(field, ":")
+		name, isClient := strings.CutPrefix(name, "-")
 		all = append(all, messages.Member{Name: name, Addr: netip.AddrFrom4([4]byte{10, 0, 0, name[0]}), Port: 8301,
-			Status: messages.MemberAlive, Tags: map[string]string{"role": "consul", messages.ClusterTag: id}})
+			Status: messages.MemberAlive, Tags: map[string]string{"role": map[bool]string{false: "consul", true: "node"}[isClient], messages.ClusterTag: id}})
 	}
 	return all
 }
@@ -72,6 +73,11 @@ func TestCheckCluster(t *testing.T) {
 		"Consul or earlier releases":  {"a: b:", "c: d:", false},
 		"no live server":              {"", "a:A", false},
 		"a wiped server, still known": {"a:A", "a:B", false},
+		"a client without servers":    {"-a:A", "b:B -c:B", true},
+		"only clients":                {"-a:A", "-b:B", true},
+		"a client and its servers":    {"-a:A", "b:A", false},
+		"a client that has moved":     {"-a:A", "-a:B", true},
+		"a client and new servers":    {"-a:A", "b: -c:", false},
 		"a merged pool":               {"a:A b:B", "c:B", false},
 	} {
 		one, other := parseServers(tt.one), parseServers(tt.other)
@@ -87,17 +93,10 @@ func TestCheckCluster(t *testing.T) {
 	}
 }
 
-func TestOwnCluster(t *testing.T) {
-	for _, tt := range []struct{ current, live, want string }{
-		{"", "a: b:", ""},
-		{"", "a:A b:B c:B d:", "B"},
-		{"", "a: b: c:A stray:B", ""},
-		{"A", "a:A b:B c:B", "A"},
-		{"A", "b:B", "B"},
-		{"A", "", "A"},
-	} {
-		if got := ownCluster(tt.current, parseServers(tt.live)); got != tt.want {
-			t.Errorf("%+v: got %q", tt, got)
+func TestLargestCluster(t *testing.T) {
+	for live, want := range map[string]string{"": "", "a: b:": "", "a:A b:B c:B d:": "B", "a: b: c:A stray:B": ""} {
+		if got := largestCluster(parseServers(live)); got != want {
+			t.Errorf("%s: got %q, want %q", live, got, want)
 		}
 	}
 }
@@ -285,8 +284,8 @@ func TestServersLearnAndChangeTheirID(t *testing.T) {
 			time.Sleep(time.Minute)
 			setCluster(b, id)
 			time.Sleep(time.Minute)
-			wantPool(t, c, "A", "a b c")
-			wantPool(t, b, id, "a b c")
+			wantPool(t, c, "A", map[string]string{"A": "a b c", "B": "a c"}[id])
+			wantPool(t, a, "A", "a b c")
 		}
 		setCluster(a, "B")
 		time.Sleep(time.Minute)
@@ -364,7 +363,7 @@ func TestRejectedJoinSpreadsNoMembers(t *testing.T) {
 // Memberlist adds a pool's members one by one, so the actor may see the smaller cluster first.
 func TestClientChoosesAmongAllServersOfAJoin(t *testing.T) {
 	joined := &adoption{parseServers("a:A b:B c:B"), time.Now().Add(time.Hour)}
-	if got := ownCluster("", joined.extend(parseServers("a:A"))); got != "B" {
+	if got := largestCluster(joined.extend(parseServers("a:A"))); got != "B" {
 		t.Errorf("the client has adopted %q", got)
 	}
 }
@@ -387,14 +386,17 @@ func TestRestartedClientKeepsTheSmallerClusterOfAMergedPool(t *testing.T) {
 		at[3].down.Store(false)
 		c = start(t, cfg)
 		time.Sleep(time.Minute)
-		wantPool(t, c, "A", "a b1 b2 c")
+		wantPool(t, c, "A", "a c")
 	})
 }
 
 // The new cluster gets its ID while gossip still lists the old server as alive.
 func TestClientAdoptsRebuiltServers(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
-		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[2], "c", "node", at[0]))
+		at[1].down.Store(true)
+		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[2], "c", "node", at[0], at[1]))
+		time.Sleep(time.Second)
+		at[1].down.Store(false)
 		b := start(t, serverOn(at[1], "b", "", at[2]))
 		time.Sleep(time.Minute)
 		a.kill(t)

@@ -154,6 +154,11 @@ func (a *gossipActor) collectRejections() {
 	}
 }
 
+func (a *gossipActor) clearRejections() {
+	a.collectRejections()
+	clear(a.diagnosis.rejections)
+}
+
 // forgetRejections clears the addresses of members that have joined or restarted.
 func (a *gossipActor) forgetRejections(change *messages.MembersChanged) {
 	if change.Change != messages.Joined && change.Change != messages.Updated {
@@ -181,7 +186,7 @@ func (a *gossipActor) recordJoin(j *joinAttempt) {
 // isOutside reports whether this agent needs other servers and has joined none. Otherwise a rejected join is the other side's problem.
 func (a *gossipActor) isOutside() bool {
 	members := a.cfg.View.Load().Members
-	return lacksServers(a.cfg.Pool, a.lib.self, members, a.cfg.RaftPeers()) && !hasOtherServer(members, a.cfg.NodeName)
+	return lacksServers(a.cfg.Pool, a.self(), members, a.cfg.RaftPeers()) && !hasOwnServer(members, a.self())
 }
 
 func (a *gossipActor) reportConditions() {

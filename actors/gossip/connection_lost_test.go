@@ -183,7 +183,7 @@ func TestForeignServerFound(t *testing.T) {
 			startOf("B")
 			for range 2 { // the second report finds the entry correct
 				c.actor.Tell(&messages.ForeignServerFound{Address: "127.0.0.1:8300", Cluster: "B"})
-				time.Sleep(3 * time.Second) // the refutation comes with the response to a probe
+				time.Sleep(5 * time.Second) // the refutation comes with the response to a probe, and then the agent searches
 				wantPool(t, c, "B", "c s")
 				time.Sleep(time.Minute)
 			}

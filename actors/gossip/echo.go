@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"io"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -20,15 +22,17 @@ const (
 	checksumMsg       = 12
 	checksumHeaderLen = 5
 	maxPacket         = 64 << 10
+	// pingTries is how often pingAll pings a silent address.
+	pingTries = 3
 	// tapBuffer is how many received packets can wait for echo.
-	tapBuffer = 64
+	tapBuffer = 512
 )
 
 // echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
 // whereas the responses to memberlist's own pings go to the advertise address. looped means that the ping arrived at this agent instead.
 func (l *library) echo(members []messages.Member) (responded, looped bool) {
 	seq := randomSeq()
-	l.exchangePackets(func() {
+	l.exchangePackets(l.config.ProbeTimeout, func() {
 		for _, m := range members {
 			l.sendPacket(m, encodePing(seq, m.Name))
 		}
@@ -41,10 +45,49 @@ func (l *library) echo(members []messages.Member) (responded, looped bool) {
 	return responded, looped
 }
 
+// pingAll implements messages.PoolView.PingAll. Unlike memberlist's pings, these carry no gossip, which would be lost at dead addresses.
+// The gossip in a non-member's response is dropped: memberlist would list that agent as alive, although it does not know the pool.
+func (l *library) pingAll(addrs []netip.AddrPort) []bool {
+	first, responded := randomSeq(), make([]bool, len(addrs))
+	live := map[netip.AddrPort]bool{}
+	for _, m := range l.joinDelegate.holders.Load().names {
+		live[netip.AddrPortFrom(m.Addr, m.Port)] = true
+	}
+	// responder returns the index of the address that has sent an opened packet in response, or -1.
+	responder := func(msg []byte) int {
+		for i := 0; i < len(addrs) && firstKind(msg) == ackMsg; i++ {
+			if hasSeq(msg, first+uint32(i)) {
+				return i
+			}
+		}
+		return -1
+	}
+	l.transport.withheld.Store(new(func(packet []byte) bool {
+		i := responder(openPacket(l.keys, packet))
+		return i >= 0 && !live[addrs[i]]
+	}))
+	defer l.transport.withheld.Store(nil)
+	for try := 0; try < pingTries && slices.Contains(responded, false); try++ {
+		l.exchangePackets(l.config.ProbeTimeout/pingTries, func() {
+			for i, at := range addrs {
+				if !responded[i] {
+					l.sendPacket(messages.Member{Addr: at.Addr(), Port: at.Port()}, encodePing(first+uint32(i), ""))
+				}
+			}
+		}, func(msg []byte) bool {
+			if i := responder(msg); i >= 0 {
+				responded[i] = true
+			}
+			return !slices.Contains(responded, false)
+		})
+	}
+	return responded
+}
+
 // pingThrough asks each relay to ping one of the targets, as memberlist's probes do. It returns the targets that respond.
 func (l *library) pingThrough(relays, targets []messages.Member) (reached []messages.Member) {
 	first := randomSeq()
-	l.exchangePackets(func() {
+	l.exchangePackets(l.config.ProbeTimeout, func() {
 		for i, relay := range relays {
 			m := targets[i%len(targets)]
 			l.sendPacket(relay, encode(indirectPingMsg, &struct {
@@ -65,15 +108,15 @@ func (l *library) pingThrough(relays, targets []messages.Member) (reached []mess
 	return reached
 }
 
-// exchangePackets calls send, and then receive for each packet that arrives, until that returns true or a probe would time out.
-func (l *library) exchangePackets(send func(), receive func(msg []byte) (done bool)) {
+// exchangePackets calls send, and then receive for each packet that arrives, until that returns true or the wait is over.
+func (l *library) exchangePackets(wait time.Duration, send func(), receive func(msg []byte) (done bool)) {
 	l.echoTurn <- struct{}{}
 	defer func() { <-l.echoTurn }()
 	packets := make(chan []byte, tapBuffer)
 	l.transport.tap.Store(&packets)
 	defer l.transport.tap.Store(nil)
 	send()
-	timeout := time.After(l.config.ProbeTimeout)
+	timeout := time.After(wait)
 	for done := false; !done; {
 		select {
 		case packet := <-packets:

@@ -31,7 +31,6 @@
 package gossip
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"time"
@@ -91,21 +90,20 @@ const (
 	leavingTimer                       // check the members that are leaving
 	deregisterTimer                    // deregister the next node that has left
 	absenceTimer                       // check whether the pool has dropped this agent
-	adoptionTimer                      // choose the cluster again without the servers that were only admitted
 )
 
 // sharedState is what an instance of the actor takes over from the one before it, after a
 // restart. Only the running instance uses it, so it needs no lock.
 type sharedState struct {
-	starts    int
-	join      joinRetry
-	retryJoin messages.RetryJoin
-	tags      map[string]string
-	keys      *memberlist.Keyring
-	port      uint16
-	leaving   bool // the agent is leaving the pool or has left it; no instance joins it again
-	announced announcedMembers
-	cluster   string // see messages.PoolView
+	starts     int
+	join       joinRetry
+	retryJoin  messages.RetryJoin
+	tags       map[string]string
+	keys       *memberlist.Keyring
+	port       uint16
+	leaving    bool // the agent is leaving the pool or has left it; no instance joins it again
+	announced  announcedMembers
+	invitation invitation
 
 	deregistrations deregistrations
 }
@@ -113,7 +111,7 @@ type sharedState struct {
 // New returns the producer of a gossip actor.
 func New(cfg Config) actor.Producer {
 	cfg = cfg.withDefaults()
-	s := &sharedState{tags: cfg.Tags, announced: announcedMembers{}, retryJoin: cfg.RetryJoin}
+	s := &sharedState{tags: cfg.withStoredCluster(cfg.Tags), announced: announcedMembers{}, retryJoin: cfg.RetryJoin}
 	s.join.configured = newRetryPlan(cfg.RetryInterval, cfg.RetryMax)
 	return func() actor.Actor {
 		return &gossipActor{
@@ -155,19 +153,20 @@ type gossipActor struct {
 	loggedAlone   bool           // it is in the log that none of snapshotPeers is reachable
 	unreached     []string       // addresses of the last JoinPool, if it reached none
 
-	requestedJoins   map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
-	syncedClients    bool                            // see syncWithClients
-	searchError      string                          // of the search for missing servers; logged once
-	absence          absence
-	sweeps           sweeps
-	nextClientRejoin time.Time
-	serverRejoin     serverRejoin
-	diagnosis        diagnosis
-	reconnecting     bool // a reconnectTried will arrive
-	unregistrable    bool // see registrable
+	requestedJoins map[string][]*messages.JoinPool // by joinKey: the requests that share the result of a running one
+	syncedClients  bool                            // see syncWithClients
+	searchError    string                          // of the search for missing servers; logged once
+	absence        absence
+	sweeps         sweeps
+	rival          string // see searchIfRebuilt
+	serverRejoin   serverRejoin
+	diagnosis      diagnosis
+	reconnecting   bool // a reconnectTried will arrive
+	unregistrable  bool // see registrable
 
-	sendingTags bool // Serf is sending this agent's tags to the pool
-	tagsChanged bool // the tags have changed meanwhile: send them again
+	sendingTags  bool          // Serf is sending this agent's tags to the pool
+	tagsChanged  bool          // the tags have changed meanwhile: send them again
+	awaitingTags []joinAttempt // see resumeJoins
 
 	leavingMembers  leavingMembers
 	leavingTimerSet bool
@@ -177,6 +176,7 @@ type gossipActor struct {
 	crashChecks     recentChecks           // of members that may be down
 	duplicates      throttle.Lines[string] // warnings about members that answer at two addresses
 
+	returning     bool           // the actor has restarted, and has not yet contacted the pool again
 	leaveRequests []leaveRequest // waiting until the agent has left the pool
 	left          bool
 	leaveResult   leaveFinished // valid when left is set
@@ -259,8 +259,6 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) { //nolint:funlen
 		a.serverRejoinTried(msg)
 	case *pathTested:
 		a.pathTested(msg)
-	case *clientRejoinTried:
-		a.clientRejoinTried(msg)
 	case *swept:
 		a.swept(msg)
 	case *tagsSent:
@@ -302,6 +300,7 @@ func (a *gossipActor) start(ctx actor.Context) {
 		a.notifyParent(ctx, &messages.StartFailed{Err: err})
 		return
 	}
+	a.returning = a.cfg.View.Load() != nil
 	a.open(ctx)
 }
 
@@ -326,6 +325,7 @@ func (a *gossipActor) openFailed(ctx actor.Context, err error) {
 		return
 	}
 	a.notifyParent(ctx, &messages.StartFailed{Err: err})
+	a.resumeLeave(ctx)
 }
 
 func (a *gossipActor) opened(ctx actor.Context, lib *library) {
@@ -345,7 +345,7 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	if a.shared.join.phase == joinReopening {
 		a.beforeRestart = membersBeforeRestart(a.cfg.View.Load(), a.cfg.NodeName)
 	}
-	a.snapshotPeers, a.shared.cluster = lib.snapshotPeers, cmp.Or(a.shared.cluster, lib.storedCluster)
+	a.snapshotPeers = lib.snapshotPeers
 	if lib.ranBefore {
 		a.rejoining = time.Now().Add(rejoinTime)
 	}
@@ -360,6 +360,9 @@ func (a *gossipActor) opened(ctx actor.Context, lib *library) {
 	}
 	a.advanceJoin(ctx, poolOpened)
 	a.rejoinAfterRestart()
+	if len(a.beforeRestart.toContact()) == 0 {
+		a.resumeLeave(ctx)
+	}
 }
 
 func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
@@ -396,8 +399,6 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 	case leavingTimer:
 		a.leavingTimerSet = false
 		a.refresh(ctx, nil)
-	case adoptionTimer:
-		a.refresh(ctx, nil)
 	}
 }
 
@@ -421,6 +422,9 @@ func (a *gossipActor) release() {
 	}
 	for key := range a.requestedJoins {
 		a.settleSharedJoins(key, 0, messages.ErrCrashed)
+	}
+	for _, j := range a.awaitingTags {
+		j.Refuse(messages.ErrCrashed)
 	}
 	if a.bridge != nil {
 		close(a.bridge.stop)

@@ -32,6 +32,9 @@ func (a *adoption) extend(known []messages.Member) []messages.Member {
 	}))
 }
 
+// dispute holds this pool's live servers, and the live members of a rejected pool.
+type dispute struct{ ours, theirs []messages.Member }
+
 // joinDelegate answers memberlist's question whether a node may join the pool.
 // Memberlist calls it on its own goroutines and under its lock, so it only reads what
 // the actor has published. Memberlist does not send a rejection to the other side. Both
@@ -48,8 +51,10 @@ type joinDelegate struct {
 	refusals atomic.Int64 // pools that this agent cannot be in, and members that cannot be in its pool
 
 	adopted  atomic.Pointer[adoption]
-	disputed atomic.Pointer[[2][]messages.Member] // the servers of both pools in the last rejection
-	reject   func(rejection)                      // reports a server of another cluster
+	disputed atomic.Pointer[dispute]         // the last rejection of another cluster
+	moved    atomic.Pointer[messages.Member] // a live member that was announced with another cluster's ID
+	rival    atomic.Pointer[string]          // the last other cluster whose servers were met
+	reject   func(rejection)                 // reports a member of another cluster
 
 	allSilent func([]messages.Member) bool // blocks
 
@@ -151,14 +156,28 @@ func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
 	if !d.original.Load() && (d.suspected.Load() || d.joining.Load() > 0) && n.Name != d.holders.Load().self.Name {
 		return errUnchecked
 	}
-	return d.admit(nil, n)
+	m, err := nodeMember(n)
+	if err != nil {
+		return err
+	}
+	known := d.holders.Load()
+	if !known.excludes(m, d.adopted.Load().extend(known.own())) {
+		return d.admit(nil, n)
+	}
+	if holder, live := known.names[m.Name]; live && sameAddress(holder, m) {
+		d.moved.Store(&holder)
+	}
+	return errStranger
 }
+
+// errStranger is not reported, because such announcements are normal while client agents move to rebuilt servers.
+var errStranger = errors.New("it " + foreignText)
 
 // admit checks the live nodes; memberlist will not make the others members. It records a new cluster before it returns, so that
 // of two concurrent joins only one can bring in its servers. conflict is one that the caller has found, or nil.
 func (d *joinDelegate) admit(conflict error, nodes ...*memberlist.Node) error {
 	var theirs []messages.Member
-	now := time.Now()
+	now, known := time.Now(), d.holders.Load()
 	for _, n := range nodes {
 		m, err := nodeMember(n)
 		if err != nil {
@@ -168,24 +187,28 @@ func (d *joinDelegate) admit(conflict error, nodes ...*memberlist.Node) error {
 			continue
 		}
 		if conflict == nil {
-			conflict = d.check(m, d.holders.Load(), d.joining.Load() > 0)
+			conflict = d.check(m, known, d.joining.Load() > 0)
 		}
-		if isServer(m) && m.Tags["dc"] == d.datacenter {
+		if m.Tags["dc"] == d.datacenter && (isServer(m) || m.Name != known.self.Name) { // this agent may have moved since
 			theirs = append(theirs, m)
 		}
 	}
+	servers := liveServers(theirs)
+	if i := slices.IndexFunc(servers, func(m messages.Member) bool { return inOtherCluster(m, clusterOf(known.self)) }); i >= 0 {
+		d.rival.Store(new(clusterOf(servers[i])))
+	}
 	for len(theirs) > 0 {
 		last := d.adopted.Load()
-		ours := last.extend(d.holders.Load().servers)
+		ours := last.extend(d.holders.Load().own())
 		if foreign, err := checkCluster(ours, theirs); err != nil {
-			d.disputed.Store(&[2][]messages.Member{ours, theirs})
+			d.disputed.Store(&dispute{liveServers(ours), theirs})
 			d.reject(rejection{from: foreign.Addr, cause: condition.ForeignCluster, detail: err.Error()})
 			return err // rather than a conflict, because two clusters may use the same node names
 		}
-		if conflict != nil || len(clustersOf(slices.Concat(ours, theirs))) == len(clustersOf(ours)) {
+		if conflict != nil || len(clustersOf(slices.Concat(ours, servers))) == len(clustersOf(ours)) {
 			break
 		}
-		swapped := d.adopted.CompareAndSwap(last, &adoption{last.extend(theirs), now.Add(adoptionTime)})
+		swapped := d.adopted.CompareAndSwap(last, &adoption{last.extend(servers), now.Add(adoptionTime)})
 		if swapped {
 			break
 		}

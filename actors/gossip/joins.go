@@ -22,8 +22,19 @@ const (
 	retryJoin                       // for -retry-join
 	restartJoin                     // of members from before a restart of the actor
 	snapshotJoin                    // of peers of the previous process
-	searchJoin                      // for -retry-join, while servers are missing
+	searchJoin                      // for the join lists, while servers are missing
+	invitedJoin                     // for an invitation
 )
+
+// byOperator reports whether the attempt is for `consul join`.
+func (j *joinAttempt) byOperator() bool { return j.req != nil && !j.req.Automatic }
+
+// mayMove reports whether the attempt may take a client agent to another cluster: its addresses are from a join list or from
+// `consul join`. No reconnect, ping or saved peer does that.
+func (j *joinAttempt) mayMove() bool {
+	told := j.byOperator() || slices.Contains([]joinReason{startJoin, retryJoin, searchJoin, invitedJoin}, j.reason)
+	return told && !isServer(j.self) && clusterOf(j.self) != ""
+}
 
 // failureWait is how long an operator's join waits for gossip to notice that a cluster's servers have stopped.
 const failureWait = time.Minute
@@ -52,9 +63,21 @@ func (a *gossipActor) join(msg *messages.JoinPool) {
 	a.log.Log(level, fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), msg.Addresses), logfield.Addresses(msg.Addresses))
 	attempt := joinAttempt{reason: requestedJoin, req: msg, addrs: msg.Addresses}
 	if !msg.Automatic {
-		attempt.repeatUntil, attempt.prefer = time.Now().Add(failureWait), a.preferredCluster()
+		attempt.repeatUntil = time.Now().Add(failureWait)
 	}
-	a.bridge.join(a.lib, attempt, msg.Replay)
+	a.beginJoin(attempt)
+}
+
+func (a *gossipActor) beginJoin(j joinAttempt) {
+	if j.self, j.other = a.self(), ""; j.mayMove() {
+		j.peers = a.snapshotPeers.sample()
+		for _, m := range a.cfg.View.Load().Members {
+			if isServer(m) && clusterOf(m) == clusterOf(j.self) && m.Status != messages.MemberLeft {
+				j.peers = append(j.peers, address(m))
+			}
+		}
+	}
+	a.bridge.join(a.lib, j)
 }
 
 // joinKey is the same for requests that can share one attempt.
@@ -70,12 +93,12 @@ func (a *gossipActor) settleSharedJoins(key string, reached int, err error) {
 }
 
 // contact joins addrs for a reason other than a JoinPool.
-func (a *gossipActor) contact(reason joinReason, addrs []string, prefer string) {
+func (a *gossipActor) contact(reason joinReason, addrs []string) {
 	if a.shared.leaving || a.lib == nil {
 		return
 	}
 	a.log.Info(fmt.Sprintf("%s joining: %v", a.cfg.logPrefix(), addrs), logfield.Addresses(addrs))
-	a.bridge.join(a.lib, joinAttempt{reason: reason, addrs: addrs, prefer: prefer}, false)
+	a.beginJoin(joinAttempt{reason: reason, addrs: addrs})
 }
 
 // rejoinAfterRestart joins members from before a restart that Serf does not know yet.
@@ -88,7 +111,7 @@ func (a *gossipActor) rejoinAfterRestart() {
 		addrs = append(addrs, a.cfg.joinAddress(m.Name, address(m)))
 	}
 	if len(addrs) > 0 {
-		a.contact(restartJoin, addrs, "")
+		a.contact(restartJoin, addrs)
 	}
 }
 
@@ -103,6 +126,7 @@ func (a *gossipActor) rejoined(ctx actor.Context, msg *joinAttempt) {
 		wait, _ := a.restartRetry.next()
 		a.startTimer(rejoinTimer, wait)
 	}
+	a.resumeLeave(ctx)
 }
 
 // scheduleSnapshotJoin starts the timer for joinSnapshotPeers, if Serf does not know
@@ -127,23 +151,52 @@ func (a *gossipActor) joinSnapshotPeers() {
 			logfield.Count(len(a.snapshotPeers)))
 	}
 	for _, addr := range a.snapshotPeers.sample() {
-		a.bridge.join(a.lib, joinAttempt{reason: snapshotJoin, addrs: []string{addr}}, false)
+		a.beginJoin(joinAttempt{reason: snapshotJoin, addrs: []string{addr}})
 	}
 	a.scheduleSnapshotJoin()
 }
 
-// joinFinished handles the result of an attempt to join.
-func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
+// repeatJoin publishes the members, and handles an attempt that has met another cluster. It reports whether the attempt runs again.
+func (a *gossipActor) repeatJoin(ctx actor.Context, msg *joinAttempt) bool {
+	moves := msg.other != "" && !a.shared.leaving
+	if moves {
+		a.moveTo(msg.other)
+	}
 	a.refresh(ctx, nil)
 	switch foreign := isForeign(msg.err); {
+	case moves:
+		if a.awaitingTags = append(a.awaitingTags, *msg); !a.sendingTags {
+			a.resumeJoins()
+		}
+		return true
 	case msg.premature && foreign && !a.shared.leaving:
-		a.bridge.join(a.lib, *msg, msg.req.Replay)
-		return
+		if !msg.invited && len(msg.orphans) > 0 {
+			msg.invited = true
+			a.invite(msg.orphans)
+		}
+		a.beginJoin(*msg)
+		return true
 	case msg.premature: // the earlier attempts need no warning
-		a.collectRejections()
-		clear(a.diagnosis.rejections)
+		a.clearRejections()
 	case foreign:
 		a.advanceJoin(ctx, foreignMet)
+	}
+	return false
+}
+
+// resumeJoins repeats the attempts that have waited until memberlist advertises the agent's new cluster.
+func (a *gossipActor) resumeJoins() {
+	for _, j := range a.awaitingTags {
+		a.beginJoin(j)
+	}
+	a.awaitingTags = nil
+}
+
+// joinFinished handles the result of an attempt to join.
+func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
+	repeated := a.repeatJoin(ctx, msg)
+	if repeated {
+		return
 	}
 	msg.err = a.cfg.explainJoinError(msg.err, a.shared.keys != nil)
 	a.recordJoin(msg)
@@ -161,6 +214,9 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 		a.unreached = msg.addrs
 		if msg.reached > 0 {
 			a.unreached, msg.err = nil, nil // some were reached, so the answer is their number without an error
+		}
+		if msg.reached > 0 && msg.byOperator() && a.cfg.Pool == messages.LAN {
+			a.expectClusterID(msg.addrs)
 		}
 		msg.req.Settle(msg.reached, msg.err)
 		a.settleSharedJoins(joinKey(msg.req), msg.reached, msg.err)

@@ -14,27 +14,37 @@ import (
 type leaveRequest struct {
 	requester *actor.PID
 	step      messages.StepID
+	budget    time.Duration
 }
 
+// leave waits until a restarted actor is back in the pool, because the members would ignore its leave before that.
 func (a *gossipActor) leave(ctx actor.Context, msg *messages.LeavePool) {
-	req := leaveRequest{requester: ctx.Sender(), step: msg.Step}
+	a.leaveRequests = append(a.leaveRequests, leaveRequest{ctx.Sender(), msg.Step, msg.Budget})
+	if !a.returning {
+		a.resumeLeave(ctx)
+	}
+}
+
+func (a *gossipActor) resumeLeave(ctx actor.Context) {
+	a.returning = false
 	switch {
+	case len(a.leaveRequests) == 0:
+		return
 	case a.left:
-		req.reply(ctx, a.leaveResult.note, a.leaveResult.err)
+		a.leaveFinished(ctx, &a.leaveResult)
 		return
 	case a.lib == nil:
-		req.reply(ctx, "was not in the pool", nil)
+		a.shared.leaving = true
+		a.leaveFinished(ctx, &leaveFinished{note: "was not in the pool"})
 		return
-	}
-	a.leaveRequests = append(a.leaveRequests, req)
-	if a.shared.leaving {
+	case a.shared.leaving:
 		return
 	}
 	delay := a.prepareReturn()
 	a.shared.leaving = true
 	others := othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName)
 	stay := propagationTime(len(others), a.lib.config.GossipInterval, a.lib.config.RetransmitMult)
-	a.bridge.leavePool(a.lib, others, delay, stay, msg.Budget)
+	a.bridge.leavePool(a.lib, others, delay, stay, a.leaveRequests[0].budget)
 }
 
 func (a *gossipActor) leaveFinished(ctx actor.Context, msg *leaveFinished) {

@@ -43,6 +43,7 @@ type library struct {
 	joinDelegate *joinDelegate
 	presence     presenceDelegate
 	prunes       pruneDelegate
+	invitations  invitationDelegate
 	transport    *transport
 	self         messages.Member
 	keys         *memberlist.Keyring
@@ -51,12 +52,9 @@ type library struct {
 	port         uint16
 	warnings     []string // for the operator
 
-	snapshotPeers snapshotPeers // peers of the previous process
-	returning     bool          // Config.ReturnFile exists
-	storedCluster string
-	ranBefore     bool     // its former peers may return to it, even if it left them
-	previous      []string // a client agent's sample of them; see rejoinPrevious
-	rejoin        sync.Once
+	snapshotPeers snapshotPeers    // peers of the previous process
+	returning     bool             // Config.ReturnFile exists
+	ranBefore     bool             // its former peers may return to it, even if it left them
 	flusher       *snapshotFlusher // nil without a snapshot
 
 	echoTurn   chan struct{}  // held while echo runs
@@ -80,7 +78,7 @@ var errAwaitsRestore = errors.New("this server waits for a snapshot restore, and
 func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib := &library{keys: p.keys, addressClaims: make(chan addressClaim, maxWaitingClaims), reportedLeaves: make(chan []string, 1)}
 	lib.rejections, lib.echoTurn = make(chan rejection, maxStreams), make(chan struct{}, 1)
-	lib.managedKeys = p.cfg.ManagedKeys != nil
+	lib.managedKeys, lib.invitations.received = p.cfg.ManagedKeys != nil, make(chan string, 1)
 	stored, err := openFiles(p, lib)
 	if err != nil {
 		return nil, err
@@ -139,9 +137,6 @@ func (l *library) startSerf(p openOptions, logger *log.Logger, events chan<- ser
 	l.prunes.lib.Store(l)
 	l.transport.deliver()
 	l.flusher = newSnapshotFlusher(conf, l.serf)
-	if !isServer(l.self) {
-		l.previous = l.snapshotPeers.sample()
-	}
 	return nil
 }
 
@@ -150,6 +145,7 @@ func (l *library) wrapDelegates(cfg Config) {
 	watchConflicts(l.config, l.addressClaims)
 	l.prunes.watch(l.config)
 	l.presence.watch(l.config)
+	l.invitations.watch(l.config)
 	if len(l.snapshotPeers) > 0 || cfg.deregisters() {
 		watchLeaves(l.config, l.reportedLeaves)
 	}
@@ -171,7 +167,7 @@ func openFiles(p openOptions, lib *library) (stored keyring, err error) {
 		if data, err := os.ReadFile(snapshot); err == nil { // an error is fine here: there may be no snapshot yet
 			data = append(data, lib.loadReturnPeers(p.cfg)...)
 			lib.snapshotPeers = parseSnapshotPeers(data, p.cfg.NodeName, p.cfg.RejoinAfterLeave)
-			lib.ranBefore, lib.storedCluster = true, p.cfg.storedCluster()
+			lib.ranBefore = true
 			for name, address := range lib.snapshotPeers {
 				lib.snapshotPeers[name] = p.cfg.joinAddress(name, address)
 			}

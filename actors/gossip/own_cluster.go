@@ -2,43 +2,68 @@ package gossip
 
 import (
 	"os"
+	"regexp"
+	"slices"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
-// A client agent stores its cluster's ID, so that it chooses the same cluster after a restart if it can reach two.
+// Every agent advertises its cluster's ID, and a pool rejects the members of other clusters. A server has the ID from Raft. A client
+// agent takes it from the first servers that it meets, stores it, and changes it only in moveTo.
 
-// storedCluster returns "" if there is no file. An ID without a live server has no effect, so the content needs no check.
-func (c Config) storedCluster() string {
-	id, _ := os.ReadFile(c.file("cluster"))
-	return string(id)
+var clusterPattern = regexp.MustCompile(`^[[:alnum:]]{1,12}$`)
+
+// withStoredCluster adds a client agent's stored ID to its tags. An agent with a damaged file starts like a new one.
+func (c Config) withStoredCluster(tags map[string]string) map[string]string {
+	if c.DataDir == "" || isServer(messages.Member{Tags: tags}) {
+		return tags
+	}
+	if id, _ := os.ReadFile(c.file("cluster")); clusterPattern.Match(id) {
+		tags, _ = changeTags(tags, &messages.SetTags{Set: map[string]string{messages.ClusterTag: string(id)}})
+	}
+	return tags
 }
 
-// preferredCluster returns "" for a server, which rejects other clusters even while it is alone.
-func (a *gossipActor) preferredCluster() string {
+// self returns this agent with its latest tags.
+func (a *gossipActor) self() messages.Member {
+	self := a.lib.self
+	self.Tags = a.shared.tags
+	return self
+}
+
+// clientCluster returns "" for a server, which never moves.
+func (a *gossipActor) clientCluster() string {
 	if isServer(a.lib.self) {
 		return ""
 	}
-	return a.shared.cluster
+	return clusterOf(a.self())
 }
 
-// chooseCluster updates this agent's cluster. A server has it in its own tag, and a client agent chooses among the live servers.
-func (a *gossipActor) chooseCluster(self messages.Member, live []messages.Member) {
-	if isServer(self) {
-		a.shared.cluster = clusterOf(self)
-		return
+// chooseFirstCluster gives a cluster to a client agent that has none.
+func (a *gossipActor) chooseFirstCluster(members []messages.Member) {
+	if !isServer(a.lib.self) && a.clientCluster() == "" {
+		a.setCluster(largestCluster(a.lib.joinDelegate.adopted.Load().extend(newHolders(a.lib.self, members).servers)))
 	}
-	a.setCluster(ownCluster(a.shared.cluster, live))
+}
+
+// moveTo adopts the cluster that a join list or `consul join` has led to, unless one of this agent's servers has returned meanwhile.
+func (a *gossipActor) moveTo(cluster string) {
+	if self := a.self(); cluster != clusterOf(self) && !hasOwnServer(membersOf(a.lib.serf.Members()), self) {
+		a.log.Warn(a.cfg.logPrefix()+" no server of the cluster "+clusterOf(self)+" is alive, so this agent moves to the cluster "+cluster+
+			", to which its join address leads", logfield.ClusterID(cluster))
+		a.setCluster(cluster)
+	}
 }
 
 func (a *gossipActor) setCluster(id string) {
-	if id == a.shared.cluster {
+	if !clusterPattern.MatchString(id) {
 		return
 	}
-	a.shared.cluster = id
+	a.setTags(&messages.SetTags{Set: map[string]string{messages.ClusterTag: id}})
 	if a.cfg.DataDir == "" {
 		return
 	}
@@ -48,4 +73,16 @@ func (a *gossipActor) setCluster(id string) {
 			log.Error("cannot store the cluster ID", zap.Error(err))
 		}
 	})
+}
+
+// dropMovedMember suspects a member whose agent now belongs to another cluster. It would still respond to probes, and keep the two pools
+// in contact. The rejected announcement may be an old one, so the agent is queried first.
+func (a *gossipActor) dropMovedMember() {
+	own := clusterOf(a.self())
+	if m := a.lib.joinDelegate.moved.Swap(nil); m != nil {
+		a.checkMember(*m, func(l *library, m messages.Member) bool {
+			members, _ := l.readPool(address(m))
+			return slices.ContainsFunc(members, func(n messages.Member) bool { return n.Name == m.Name && inOtherCluster(n, own) })
+		})
+	}
 }

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/actor-consul/consul/messages"
 )
 
-// A client agent without servers is admitted by the first cluster that it joins. Rejecting the response would be too late: that pool
-// would already gossip with the agent, and the two clusters' members would mix. The agent therefore reads the pools before it joins.
+// A client agent without servers may move to the cluster at a join address, but only if no address leads to its own. It therefore reads
+// the pools before it joins.
 
 const (
 	// poolReadTimeout limits how long a silent address delays a join that does not lead to the preferred cluster.
@@ -21,77 +23,93 @@ const (
 	maxPoolReads = 16
 )
 
-// joinPreferring joins addrs, starting with one that leads to the cluster, which may be empty. It blocks.
-func (b *bridge) joinPreferring(lib *library, cluster string, addrs []string, replay bool) (reached int, err error) {
-	first := ""
-	if cluster != "" && !hasOtherServer(membersOf(lib.serf.Members()), lib.self.Name) {
-		first, err = b.findCluster(lib, cluster, addrs)
+// errOtherCluster ends an attempt so that the actor can adopt joinAttempt.other, and repeat it.
+var errOtherCluster = errors.New("the addresses lead only to another cluster")
+
+// joinPreferring joins the attempt's addresses, starting with one that leads to its cluster. It blocks.
+func (b *bridge) joinPreferring(lib *library, j *joinAttempt) (reached int, err error) {
+	ignoreOld, first := j.req == nil || !j.req.Replay, ""
+	if j.mayMove() && j.other == "" && !hasOwnServer(membersOf(lib.serf.Members()), j.self) {
+		first, j.other, err = b.findCluster(lib, j)
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return 0, err
-	}
-	if first != "" {
-		reached, err = lib.serf.Join([]string{first}, !replay)
-		if reached == 0 {
-			return 0, err // the cluster is alive, so the agent must not move
+	case j.other != "":
+		return 0, errOtherCluster
+	case first != "":
+		if reached, err = lib.serf.Join([]string{first}, ignoreOld); reached == 0 {
+			return 0, err
 		}
 	}
-	return lib.serf.Join(addrs, !replay)
+	return lib.serf.Join(j.addrs, ignoreOld)
 }
 
-// findCluster returns the first address that reports a live server of the cluster. It returns "" if none does, or if there is no
-// choice. It fails only if the actor stops; the join reports the addresses' errors.
-func (b *bridge) findCluster(lib *library, cluster string, addrs []string) (string, error) {
+// poolAt is the result of reading the pool at an address.
+type poolAt struct {
+	index   int // in the attempt's addresses, which its known peers follow
+	addr    string
+	servers []messages.Member // the live ones
+}
+
+// findCluster returns the first address that reports a live server of the agent's cluster. If none does, it returns the cluster at the
+// earliest join address that has one. It fails only if the actor stops; the join reports the addresses' errors.
+func (b *bridge) findCluster(lib *library, j *joinAttempt) (first, other string, err error) {
 	ctx, cancel := b.untilStop()
 	defer cancel()
-	found, slots := make(chan string), make(chan struct{}, maxPoolReads)
-	check := func(addr string) {
+	earliest := len(j.addrs)
+	for pool := range lib.readPools(ctx, slices.Concat(j.addrs, j.peers)) {
+		if slices.Contains(clustersOf(pool.servers), clusterOf(j.self)) {
+			return pool.addr, "", ctx.Err()
+		}
+		if id := largestCluster(pool.servers); clusterPattern.MatchString(id) && pool.index < earliest && lib.sharesDatacenter(pool.servers) {
+			earliest, other = pool.index, id
+		}
+	}
+	return "", other, ctx.Err()
+}
+
+func (l *library) sharesDatacenter(servers []messages.Member) bool {
+	return !slices.ContainsFunc(servers, func(m messages.Member) bool { return l.joinDelegate.checkRole(m) != nil })
+}
+
+// readPools resolves the addresses, and reads the pools there concurrently.
+func (l *library) readPools(ctx context.Context, addrs []string) <-chan poolAt {
+	pools, slots := make(chan poolAt), make(chan struct{}, maxPoolReads)
+	read := func(index int, addr string) {
 		slots <- struct{}{}
 		defer func() { <-slots }()
 		if ctx.Err() != nil {
 			return
 		}
-		nodes, _ := lib.readPool(addr)
-		if hasLiveServer(nodes, cluster) {
-			select {
-			case found <- addr:
-			case <-ctx.Done():
-			}
+		members, _ := l.readPool(addr)
+		select {
+		case pools <- poolAt{index, addr, liveServers(members)}:
+		case <-ctx.Done():
 		}
 	}
 	var all sync.WaitGroup
-	for _, addr := range addrs {
+	for i, addr := range addrs {
 		all.Go(func() {
 			lookup, release := context.WithTimeout(ctx, findTimeout)
 			defer release()
-			resolved, _ := resolve(lookup, addr, lib.port)
-			if len(addrs) == 1 && len(resolved) == 1 {
-				return
-			}
+			resolved, _ := resolve(lookup, addr, l.port)
 			for _, at := range resolved {
-				all.Go(func() { check(at) })
+				all.Go(func() { read(i, at) })
 			}
 		})
 	}
 	go func() {
 		all.Wait()
-		close(found)
+		close(pools)
 	}()
-	first := <-found
-	return first, ctx.Err()
-}
-
-func hasLiveServer(nodes []nodeState, cluster string) bool {
-	return slices.ContainsFunc(nodes, func(n nodeState) bool {
-		m, err := nodeMember(&memberlist.Node{Name: n.Name, Addr: n.Addr, Meta: n.Meta})
-		return err == nil && n.State == memberlist.StateAlive && isServer(m) && clusterOf(m) == cluster
-	})
+	return pools
 }
 
 var errUnencrypted = errors.New("the response is not encrypted")
 
 // readPool returns the members that the agent at a resolved address knows. Its push/pull sync is empty, so that agent learns nothing.
-func (l *library) readPool(addr string) ([]nodeState, error) {
+func (l *library) readPool(addr string) (members []messages.Member, err error) {
 	request, err := encryptStream(l.outgoingKeys(), encode(pushPullMsg, &syncHeader{}))
 	if err != nil {
 		return nil, err
@@ -113,5 +131,11 @@ func (l *library) readPool(addr string) ([]nodeState, error) {
 	if len(response) > 0 && response[0] != encryptMsg && !l.transport.limiter.plaintext {
 		return nil, errUnencrypted
 	}
-	return parseSync(l.keys, response)
+	nodes, err := parseSync(l.keys, response)
+	for _, n := range nodes {
+		if m, err := nodeMember(&memberlist.Node{Name: n.Name, Addr: n.Addr, Port: n.Port, Meta: n.Meta, State: n.State}); err == nil {
+			members = append(members, m)
+		}
+	}
+	return members, err
 }

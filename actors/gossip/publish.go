@@ -2,8 +2,8 @@ package gossip
 
 import (
 	"encoding/base64"
+	"net/netip"
 	"strconv"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/coordinate"
@@ -27,17 +27,11 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 		a.bridge.prune(a.lib.serf, prune)
 	}
 	sortByName(members)
-	self := a.lib.self
-	self.Tags = a.shared.tags
-	known := newHolders(self, members)
+	a.chooseFirstCluster(members)
+	known := newHolders(a.self(), members)
 	a.lib.joinDelegate.holders.Store(known)
-	formerCluster := a.shared.cluster
-	adopted := a.lib.joinDelegate.adopted.Load()
-	servers := adopted.extend(known.servers)
-	if len(servers) > len(known.servers) {
-		a.startTimer(adoptionTimer, time.Until(adopted.expires))
-	}
-	a.chooseCluster(self, servers)
+	former := a.cfg.View.Load()
+	switched := former != nil && former.Cluster != clusterOf(known.self) && !isServer(known.self)
 	a.cfg.View.Publish(a.view(members))
 
 	var changes []*messages.MembersChanged
@@ -54,8 +48,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 		}
 	}
 	changes = mergeChanges(append(changes, a.shared.announced.diff(members)...))
-	switched := !isServer(self) && a.shared.cluster != formerCluster
-	if switched && len(changes) == 0 && len(known.servers) > 0 { // an adoption has expired, so other servers are usable
+	if switched && len(changes) == 0 && len(known.servers) > 0 { // other servers are usable now
 		changes = append(changes, &messages.MembersChanged{Change: messages.Updated, Members: known.servers})
 	}
 	for _, change := range changes {
@@ -73,13 +66,15 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 	return &messages.PoolView{
 		Pool:       a.cfg.Pool,
 		Local:      a.cfg.NodeName,
-		Cluster:    a.shared.cluster,
+		Cluster:    clusterOf(a.self()),
 		Members:    members,
 		Rejoining:  a.rejoining,
 		Encrypted:  keys != nil,
 		Stats:      stats,
 		Coordinate: func(name string) *coordinate.Coordinate { return coordinateOf(s, a.cfg.NodeName, name) },
 		Ping:       func(m messages.Member) bool { return lib.ping(m.Name, m.Addr, m.Port) },
+		PingAll:    lib.pingAll,
+		ReadPool:   func(at netip.AddrPort) ([]messages.Member, error) { return lib.readPool(at.String()) },
 		EncryptKey: func() string {
 			if keys == nil {
 				return ""

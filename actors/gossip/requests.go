@@ -138,5 +138,7 @@ func (a *gossipActor) tagsSent(ctx actor.Context, err error) {
 	if a.tagsChanged {
 		a.tagsChanged = false
 		a.sendTags()
+	} else {
+		a.resumeJoins()
 	}
 }

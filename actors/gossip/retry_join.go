@@ -29,18 +29,18 @@ func (a *gossipActor) advanceJoinAfter(ctx actor.Context, event joinEvent, last 
 	switch step.action {
 	case joinStartList:
 		a.startTimer(startJoinTimer, startJoinWait)
-		a.contact(startJoin, a.cfg.Join, step.prefer)
+		a.contact(startJoin, a.cfg.Join)
 	case joinFirst:
 		a.startTimer(joinFirstTimer, joinFirstWait)
-		a.startAttempt(step.prefer)
+		a.startAttempt()
 	case joinNow:
-		a.startAttempt(step.prefer)
+		a.startAttempt()
 	case joinLater:
 		a.log.Warn(fmt.Sprintf("%s join failed, retrying in %s", a.cfg.logPrefix(), step.wait), zap.Error(retryReason(last)),
 			logfield.Addresses(last.addrs), logfield.RetryIn(step.wait))
 		a.startTimer(retryJoinTimer, step.wait)
 	case searchNow:
-		a.search(step.prefer)
+		a.search()
 	case searchLater:
 		a.scheduleSearch(step.wait, last.err)
 	case stayInPool:
@@ -86,18 +86,18 @@ func (a *gossipActor) joinInput(last *joinAttempt) joinInput {
 	in.known, in.alive = len(members)-1, len(othersAlive(members, a.cfg.NodeName))
 	if !a.shared.leaving {
 		in.startList, in.retryList = len(a.cfg.Join) > 0, !a.shared.retryJoin.Equal(messages.RetryJoin{})
-		in.lacksServers, in.cluster = a.lacksServers(), a.preferredCluster()
+		in.lacksServers, in.mayMove = a.lacksServers(), a.clientCluster() != ""
 	}
 	return in
 }
 
 // startAttempt joins the addresses of retry_join. If it has sources, they are queried first, and joinFound continues.
-func (a *gossipActor) startAttempt(prefer string) {
+func (a *gossipActor) startAttempt() {
 	if sources := a.shared.retryJoin.Sources; len(sources) > 0 {
-		a.bridge.findAgents(retryJoin, sources, prefer)
+		a.bridge.findAgents(retryJoin, sources)
 		return
 	}
-	a.contact(retryJoin, a.retryAddresses(), prefer)
+	a.contact(retryJoin, a.retryAddresses())
 }
 
 // retryAddresses returns the retry_join addresses, and also the -join addresses if that attempt has reached no agent.

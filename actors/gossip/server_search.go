@@ -20,32 +20,59 @@ import (
 
 // lacksServers reports whether the agent needs more servers than the pool has.
 func (a *gossipActor) lacksServers() bool {
-	return !a.shared.leaving && lacksServers(a.cfg.Pool, a.lib.self, a.cfg.View.Load().Members, a.cfg.RaftPeers())
+	return !a.shared.leaving && lacksServers(a.cfg.Pool, a.self(), a.cfg.View.Load().Members, a.cfg.RaftPeers())
 }
 
 // scheduleSearch logs why the last attempt failed, and schedules the next one.
 func (a *gossipActor) scheduleSearch(wait time.Duration, err error) {
 	if err != nil && err.Error() != a.searchError {
 		a.searchError = err.Error()
-		a.log.Warn(fmt.Sprintf("%s servers are missing; trying %s until they are found", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join")), zap.Error(err))
+		a.log.Warn(fmt.Sprintf("%s servers are missing; trying %s until they are found", a.cfg.logPrefix(), a.searchFlag()), zap.Error(err))
 	}
-	spread := min(time.Duration(len(a.cfg.View.Load().Members))*searchSpread, a.cfg.RetryInterval)
-	a.startTimer(retryJoinTimer, wait+rand.N(spread+1))
+	a.startTimer(retryJoinTimer, wait+rand.N(a.searchSpread()+1))
+}
+
+func (a *gossipActor) searchSpread() time.Duration {
+	return min(time.Duration(len(a.cfg.View.Load().Members))*searchSpread, a.cfg.RetryInterval)
+}
+
+// searchIfRebuilt brings the next attempt forward when a client agent meets a new cluster, which may have replaced its own.
+func (a *gossipActor) searchIfRebuilt() {
+	rival := a.lib.joinDelegate.rival.Load()
+	if rival == nil || *rival == a.rival {
+		return
+	}
+	a.rival = *rival
+	if a.clientCluster() != "" && a.lacksServers() && a.stopTimer(retryJoinTimer) {
+		a.startTimer(retryJoinTimer, rand.N(a.searchSpread()+1))
+		a.clearRejections() // the next one is reported if the agent stays
+	}
+}
+
+// searchFlag names the join list in log lines.
+func (a *gossipActor) searchFlag() string {
+	if a.shared.retryJoin.Equal(messages.RetryJoin{}) {
+		return a.cfg.joinFlag("-join")
+	}
+	return a.cfg.joinFlag("-retry-join")
 }
 
 // search starts an attempt by looking up the addresses of retry_join. Serf only retries the addresses that it knows, so it never
 // finds servers that were rebuilt elsewhere.
-func (a *gossipActor) search(prefer string) {
-	configured := messages.AgentSource{Name: a.cfg.joinFlag("-retry-join")}
+func (a *gossipActor) search() {
+	configured, addrs := messages.AgentSource{Name: a.searchFlag()}, a.shared.retryJoin.Addresses
+	if a.clientCluster() != "" {
+		addrs = slices.Concat(addrs, a.cfg.Join)
+	}
 	var sources []messages.AgentSource
-	for _, addr := range a.shared.retryJoin.Addresses {
+	for _, addr := range addrs {
 		configured.Find = func(context.Context) ([]string, error) { return []string{addr}, nil }
 		sources = append(sources, resolving(configured, a.lib.port))
 	}
 	for _, source := range a.shared.retryJoin.Sources {
 		sources = append(sources, resolving(source, a.lib.port))
 	}
-	a.bridge.findAgents(searchJoin, sources, prefer)
+	a.bridge.findAgents(searchJoin, sources)
 }
 
 // searchFound joins the addresses that search has looked up.
@@ -54,20 +81,20 @@ func (a *gossipActor) searchFound(ctx actor.Context, msg *agentsFound) {
 	if len(msg.problems) > 0 {
 		err = errors.New(strings.Join(msg.problems, "; "))
 	}
-	addrs := worthJoining(msg.addrs, a.cfg.View.Load().Members)
+	addrs := worthJoining(msg.addrs, a.cfg.View.Load().Members, a.clientCluster() != "")
 	if len(addrs) == 0 || a.shared.join.phase != joinSearching || !a.lacksServers() {
 		a.advanceJoinAfter(ctx, searchEnded, &joinAttempt{err: err})
 		return
 	}
 	slices.Sort(addrs) // the same failure then has the same error
-	a.bridge.join(a.lib, joinAttempt{reason: searchJoin, addrs: slices.Compact(addrs), prefer: msg.prefer, lookupErr: err}, false)
+	a.beginJoin(joinAttempt{reason: searchJoin, addrs: slices.Compact(addrs), lookupErr: err})
 }
 
 // searchJoined ends an attempt.
 func (a *gossipActor) searchJoined(ctx actor.Context, msg *joinAttempt) {
 	switch {
 	case msg.reached > 0 && !a.lacksServers():
-		a.log.Info(fmt.Sprintf("%s found the missing servers through %s %v", a.cfg.logPrefix(), a.cfg.joinFlag("-retry-join"), msg.addrs),
+		a.log.Info(fmt.Sprintf("%s found the missing servers through %s %v", a.cfg.logPrefix(), a.searchFlag(), msg.addrs),
 			logfield.Addresses(msg.addrs))
 	case msg.err == nil:
 		msg.err = msg.lookupErr

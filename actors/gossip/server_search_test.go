@@ -150,7 +150,7 @@ func TestLacksServers(t *testing.T) {
 		for i, server := range strings.Fields("dc1:alive " + tt.servers) {
 			dc, status, _ := strings.Cut(server, ":")
 			tags := map[string]string{"role": "consul", "dc": dc, "port": "8300", "id": fmt.Sprint(i)}
-			members = append(members, messages.Member{Addr: netip.IPv6Loopback(), Status: messages.MemberStatus(status), Tags: tags})
+			members = append(members, messages.Member{Name: fmt.Sprint(i), Addr: netip.IPv6Loopback(), Status: messages.MemberStatus(status), Tags: tags})
 		}
 		var peers []messages.RaftServer
 		for i := range tt.peers {

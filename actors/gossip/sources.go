@@ -21,17 +21,16 @@ const findTimeout = 20 * time.Second
 type agentsFound struct {
 	*bridge
 	reason   joinReason
-	prefer   string // see joinStep
 	addrs    []string
 	problems []string
 }
 
 // findAgents asks the sources, on a goroutine of its own that ends with the bridge.
-func (b *bridge) findAgents(reason joinReason, sources []messages.AgentSource, prefer string) {
+func (b *bridge) findAgents(reason joinReason, sources []messages.AgentSource) {
 	ctx, cancel := b.untilStop()
 	go func() {
 		defer cancel()
-		found := &agentsFound{bridge: b, reason: reason, prefer: prefer}
+		found := &agentsFound{bridge: b, reason: reason}
 		for _, source := range sources {
 			addrs, err := find(ctx, source)
 			found.addrs = append(found.addrs, addrs...)
@@ -72,5 +71,5 @@ func (a *gossipActor) joinFound(ctx actor.Context, msg *agentsFound) {
 	if problems != "" {
 		a.log.Warn(a.cfg.logPrefix()+" cannot find all agents to join: "+problems, logfield.Reason(problems))
 	}
-	a.contact(retryJoin, addrs, msg.prefer)
+	a.contact(retryJoin, addrs)
 }

@@ -65,22 +65,6 @@ func reconnectTargets(members []messages.Member, self string, randomIndex func(n
 	return ping, ping, true
 }
 
-// clientRejoinPause is the number of probe intervals between two joins of failed client agents.
-const clientRejoinPause = 3
-
-// strandedClients returns the failed client agents, unless a server is alive.
-func strandedClients(members []messages.Member) (failed []messages.Member) {
-	if slices.ContainsFunc(members, func(m messages.Member) bool { return m.Status == messages.MemberAlive && isServer(m) }) {
-		return nil
-	}
-	for _, m := range members {
-		if m.Status == messages.MemberFailed && !isServer(m) {
-			failed = append(failed, m)
-		}
-	}
-	return failed
-}
-
 // registrable reports whether the catalog can keep the registrations of the agent self: a server is alive, and no former name of
 // the agent is.
 func registrable(self messages.Member, members []messages.Member) (ok bool) {
@@ -92,7 +76,7 @@ func registrable(self messages.Member, members []messages.Member) (ok bool) {
 		if id != "" && m.Tags["id"] == id && m.Name != self.Name {
 			return false
 		}
-		ok = ok || isServer(m)
+		ok = ok || isServer(m) && !inOtherCluster(m, clusterOf(self))
 	}
 	return ok
 }

@@ -48,9 +48,9 @@ type joinInput struct {
 	startList, retryList bool // -join and retry_join are set
 	joinFirst            bool // see Config.JoinFirst
 	lacksServers         bool
-	cluster              string // a client agent's stored cluster ID
-	known, alive         int    // other members
-	asked, reached       int    // addresses of the attempt that has ended
+	mayMove              bool // it is a client agent with a cluster, so only a join list leads it to rebuilt servers
+	known, alive         int  // other members
+	asked, reached       int  // addresses of the attempt that has ended
 }
 
 // joinAction is what the actor must do after an event.
@@ -73,7 +73,6 @@ type joinStep struct {
 	ready  bool // first report Ready to the parent
 	action joinAction
 	wait   time.Duration // for joinLater and searchLater
-	prefer string        // the attempt starts with an address that leads to this cluster, if there is one
 }
 
 // joinRetry holds the phase. It survives a restart of the actor.
@@ -87,15 +86,6 @@ type joinRetry struct {
 
 // on applies an event. It ignores one that does not belong to the phase, such as a late timer.
 func (r *joinRetry) on(event joinEvent, in joinInput) joinStep {
-	step := r.transition(event, in)
-	attempt := step.action == joinStartList || step.action == joinNow || step.action == searchNow
-	if attempt && (in.lacksServers || event == poolOpened) { // after an actor restart, the view lists servers that Serf does not know
-		step.prefer = in.cluster
-	}
-	return step
-}
-
-func (r *joinRetry) transition(event joinEvent, in joinInput) joinStep {
 	r.established = r.established || in.known > 0 || event == foreignMet || event == listReloaded
 	r.unjoined = r.unjoined || event == startJoinEnded && in.reached == 0
 	if event == actorStarted || event == listReloaded || event == keysChanged && r.phase != joinSearching {
@@ -166,7 +156,7 @@ func (r *joinRetry) whileTrying(event joinEvent, in joinInput) joinStep {
 }
 
 func (r *joinRetry) betweenAttempts(event joinEvent, in joinInput) joinStep {
-	missing := in.lacksServers && in.retryList
+	missing := in.lacksServers && (in.retryList || in.startList && in.mayMove)
 	switch {
 	case event == listReloaded, event == attemptDue && r.phase == joinWaiting:
 		return r.try(in)

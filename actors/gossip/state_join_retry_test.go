@@ -7,14 +7,13 @@ import (
 
 func TestJoinPhases(t *testing.T) {
 	var (
-		noList  = joinInput{}
-		onlyOne = joinInput{startList: true, asked: 1}
-		alone   = joinInput{retryList: true, lacksServers: true, asked: 2}
-		first   = joinInput{retryList: true, joinFirst: true, asked: 2}
-		itself  = joinInput{retryList: true, asked: 2, reached: 1}
-		joined  = joinInput{startList: true, retryList: true, asked: 2, reached: 1, known: 1, alive: 1}
-		stored  = joinInput{startList: true, retryList: true, lacksServers: true, cluster: "A"}
-		served  = joinInput{retryList: true, cluster: "A"}
+		noList   = joinInput{}
+		onlyOne  = joinInput{startList: true, asked: 1}
+		alone    = joinInput{retryList: true, lacksServers: true, asked: 2}
+		first    = joinInput{retryList: true, joinFirst: true, asked: 2}
+		itself   = joinInput{retryList: true, asked: 2, reached: 1}
+		joined   = joinInput{startList: true, retryList: true, asked: 2, reached: 1, known: 1, alive: 1}
+		joinOnly = joinInput{startList: true, lacksServers: true, mayMove: true}
 
 		nothing, now = joinStep{}, joinStep{action: joinNow}
 		later        = joinStep{action: joinLater, wait: time.Second}
@@ -74,11 +73,7 @@ func TestJoinPhases(t *testing.T) {
 		"search ends after reload": {joinWaiting, searchEnded, alone, joinWaiting, nothing},
 		"reload removes the list":  {joinWaiting, listReloaded, noList, joinSettled, nothing},
 
-		"-join prefers":         {joinOpening, poolOpened, stored, joinStarting, joinStep{action: joinStartList, prefer: "A"}},
-		"retry prefers":         {joinWaiting, attemptDue, stored, joinTrying, joinStep{action: joinNow, prefer: "A"}},
-		"search prefers":        {joinSearching, attemptDue, stored, joinSearching, joinStep{action: searchNow, prefer: "A"}},
-		"restart prefers":       {joinReopening, poolOpened, served, joinTrying, joinStep{ready: true, action: joinNow, prefer: "A"}},
-		"a live server decides": {joinSettled, listReloaded, served, joinTrying, now},
+		"a client searches -join": {joinSettled, viewPublished, joinOnly, joinSearching, search},
 
 		"restart during -join":  {joinStarting, actorStarted, noList, joinOpening, nothing},
 		"restart":               {joinSearching, actorStarted, noList, joinReopening, nothing},

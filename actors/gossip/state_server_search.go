@@ -42,16 +42,16 @@ func lacksServers(pool messages.Pool, self messages.Member, members []messages.M
 		return len(peers) == 0 || slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return !alive[p.ID] }) ||
 			peerset.AwaitsReturn(self, members, peers)
 	default:
-		return !served[self.Tags["dc"]]
+		return !hasOwnServer(members, self)
 	}
 }
 
 // worthJoining filters resolved addresses. A live member has nothing new to report, and a retired member must not be pulled
-// back into the pool.
-func worthJoining(addrs []string, members []messages.Member) []string {
+// back into the pool. If the agent may move, neither applies to servers, which may have been rebuilt.
+func worthJoining(addrs []string, members []messages.Member, mayMove bool) []string {
 	skip := make(map[string]bool, len(members))
 	for _, m := range members {
-		if !mayReturn(m) {
+		if !mayReturn(m) && (!mayMove || !isServer(m)) {
 			skip[address(m)] = true
 		}
 	}

@@ -154,29 +154,6 @@ func TestSuspectsLearnOfTheSweep(t *testing.T) {
 	})
 }
 
-// TestPartitionHealsWithoutServers cuts a pool of client agents in two, for longer than gossip contacts a failed member.
-func TestPartitionHealsWithoutServers(t *testing.T) {
-	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
-		var agents []*agent
-		for i, on := range at {
-			agents = append(agents, start(t, configOn(on, fmt.Sprint("m", i), "node")))
-			if i > 0 {
-				agents[i].join(t, agents[0])
-			}
-		}
-		time.Sleep(5 * time.Second)
-		at[0].net.drop(func(from, to int) bool { return (from > 2) != (to > 2) })
-		time.Sleep(2*time.Minute + 4*time.Second) // Serf's next attempt is 20 s away
-		at[0].net.drop(nil)
-		time.Sleep(12 * time.Second)
-		for i, a := range agents {
-			if alive := len(othersAlive(a.view.Load().Members, "")); alive != len(agents) {
-				t.Errorf("m%d sees %d live members", i, alive)
-			}
-		}
-	})
-}
-
 func TestSweepPause(t *testing.T) {
 	var s sweeps
 	now := time.Now()

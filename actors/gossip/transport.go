@@ -27,8 +27,9 @@ type transport struct {
 	limiter   *streamLimiter
 	streams   chan net.Conn
 	packets   chan *memberlist.Packet
-	tap       atomic.Pointer[chan []byte] // receives copies of packets while echo runs
-	waiting   atomic.Bool                 // a packet waits until memberlist has processed the previous one
+	tap       atomic.Pointer[chan []byte]              // receives copies of packets while echo runs
+	withheld  atomic.Pointer[func(packet []byte) bool] // selects the packets that memberlist must not get; see pingAll
+	waiting   atomic.Bool                              // a packet waits until memberlist has processed the previous one
 	done      chan struct{}
 	noStreams atomic.Bool // refuse all streams
 
@@ -100,6 +101,9 @@ func (t *transport) forwardPackets() {
 			}
 			if t.received != nil {
 				t.received(p.Buf)
+			}
+			if withheld := t.withheld.Load(); withheld != nil && (*withheld)(p.Buf) {
+				continue
 			}
 			t.waiting.Store(true)
 			select {

@@ -110,7 +110,9 @@ func (n *node) forgetUnsharedCluster() {
 	if id == "" || n.dir == "" || pool == nil {
 		return
 	}
-	shares := func(m messages.Member) bool { return m.Tags[messages.ClusterTag] == id && m.Tags["id"] != n.cfg.NodeID }
+	shares := func(m messages.Member) bool {
+		return isServer(m) && m.Tags[messages.ClusterTag] == id && m.Tags["id"] != n.cfg.NodeID
+	}
 	if slices.ContainsFunc(pool.Members, shares) {
 		return
 	}
