@@ -120,7 +120,7 @@ type ReloadReport struct {
 // uses those that it needs. The agent starts with such settings, too.
 //
 // From:  supervisor
-// To:    logs, gossip, raft, dns, http, local, tokens, handler, files
+// To:    logs, router, gossip, raft, dns, http, local, tokens, handler, files
 // Reply: none
 type Reconfigure struct {
 	LogLevel  string

@@ -52,6 +52,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/memory"
 	"github.com/actor-consul/consul/actors/lib/msgtrace"
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -130,6 +131,7 @@ type builder struct {
 
 	lan, wan messages.Published[messages.PoolView]
 	routes   messages.Published[messages.Routes]
+	omitted  messages.Published[omitted.Set]
 	raft     messages.Published[messages.RaftStatus]
 	local    messages.Published[messages.LocalView]
 	tokens   messages.Published[messages.AgentTokens]
@@ -358,7 +360,7 @@ func (b *builder) tree() []child {
 		{name: certs.Name, purpose: certs.Purpose, policy: oneForOne, build: b.certs},
 		{name: tokens.Name, purpose: tokens.Purpose, policy: oneForOne, build: b.agentTokens, reconfigure: true},
 		{name: serverrpc.Name, purpose: serverrpc.Purpose, policy: oneForOne, build: b.serverRPC, served: b.served.serverRPC.Load},
-		{name: router.Name, purpose: router.Purpose, policy: oneForOne, build: b.router},
+		{name: router.Name, purpose: router.Purpose, policy: oneForOne, build: b.router, reconfigure: true},
 		{name: wanName, purpose: wanPurpose, policy: oneForOne, build: b.gossipWAN, reconfigure: true},
 		{name: lanName, purpose: lanPurpose, policy: oneForOne, build: b.gossipLAN, reconfigure: true, onHang: handOverOnHang},
 		{name: event.Name, purpose: event.Purpose, policy: oneForOne, build: b.event},
@@ -429,7 +431,7 @@ func (b *builder) appliedEntries() int64 { return int64(b.fsm.View().LastIndex()
 func (b *builder) access(name string) dispatch.Access { return b.invoker.As(acl.Agent(name)) }
 
 func (b *builder) router() actor.Producer {
-	cfg := router.Config{
+	return router.New(router.Config{
 		Secure:       b.cfg.Secure != nil,
 		Logger:       b.logger(router.Name),
 		Datacenter:   b.cfg.Node.Datacenter,
@@ -445,13 +447,12 @@ func (b *builder) router() actor.Producer {
 		InUse:        func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
 		WANPool:      b.address(wanName),
 		LANPool:      b.address(lanName),
-		DNS:          b.address(dns.Name),
-	}
-	if b.cfg.Server {
-		began := time.Now()
-		cfg.HasLeader = func() bool { return dns.HearsLeader(b.raft.Load(), began, time.Now()) }
-	}
-	return router.New(cfg)
+		Omitted:      &b.omitted,
+		Raft:         &b.raft,
+		Catalog:      dns.SettledView(b.fsm.View, &b.raft),
+		Age:          b.stateAge(),
+		DNS:          b.cfg.Settings.DNS,
+	})
 }
 
 func (b *builder) leader() actor.Producer {

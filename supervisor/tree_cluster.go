@@ -22,7 +22,6 @@ import (
 	"github.com/actor-consul/consul/actors/connect/grpc"
 	"github.com/actor-consul/consul/actors/connect/peering"
 	"github.com/actor-consul/consul/actors/connect/telemetry"
-	"github.com/actor-consul/consul/actors/dns"
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -348,7 +347,7 @@ func (b *builder) removeForgottenPeer(ctx context.Context, node, id string, toke
 }
 
 func (b *builder) subscribers() []ask.Address {
-	all := []ask.Address{b.address(router.Name), b.address(status.Name), b.address(dns.Name)}
+	all := []ask.Address{b.address(router.Name), b.address(status.Name)}
 	if b.cfg.Server {
 		all = append(all, b.address(raft.Name), b.address(leader.Name), b.address(autopilot.Name))
 	}

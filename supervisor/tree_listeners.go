@@ -49,8 +49,13 @@ func (b *builder) wanView() *messages.Published[messages.PoolView] {
 	return &b.wan
 }
 
-func (b *builder) dns() actor.Producer {
+// stateAge returns a function for the possible age of this agent's catalog.
+func (b *builder) stateAge() func() time.Duration {
 	began := time.Now()
+	return func() time.Duration { return dns.StateAge(b.raft.Load(), b.replicaContact.Age(), began, time.Now()) }
+}
+
+func (b *builder) dns() actor.Producer {
 	return dns.New(dns.Config{
 		Served:     &b.served.dns,
 		Logger:     b.logger(dns.Name),
@@ -62,7 +67,8 @@ func (b *builder) dns() actor.Producer {
 		NodeName:   b.cfg.Node.Name,
 		Locality:   b.cfg.Node.Locality,
 		View:       dns.SettledView(b.fsm.View, &b.raft),
-		Age:        func() time.Duration { return dns.StateAge(b.raft.Load(), b.replicaContact.Age(), began, time.Now()) },
+		Age:        b.stateAge(),
+		Omitted:    &b.omitted,
 		Client:     !b.cfg.Server,
 		Rights:     b.dnsRights,
 		DNS:        b.cfg.Settings.DNS,

@@ -9,6 +9,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -40,7 +41,8 @@ func (z *zone) preparedQuery(q *query, l lookup) *response {
 	for i := range found.Nodes {
 		instances[i] = &found.Nodes[i]
 	}
-	instances = z.omitFailed(q, instances, queryRule(found))
+	rule := omitted.Rule{OnlyPassing: found.OnlyPassing, IgnoresFailure: found.IgnoresSerfHealth, IgnoresTags: found.IgnoresOtherChecks}
+	instances = z.omitFailed(q, instances, rule)
 	r := z.records(q, instances, nil, queryTTL(q, found))
 	r.ranked = true
 	return forOneClient(r)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,7 +20,7 @@ func (z *zone) service(q *query, l lookup) *response {
 	if l.port != "" {
 		instances = atPort(instances, l.port)
 	}
-	instances = z.omitFailed(q, instances, healthRule{onlyPassing: q.set.OnlyPassing})
+	instances = z.omitFailed(q, instances, omitted.Rule{OnlyPassing: q.set.OnlyPassing})
 	switch {
 	case len(instances) == 0 && z.isServiceSuffix(q, l):
 		return z.noData(q)
@@ -38,12 +39,12 @@ func (z *zone) service(q *query, l lookup) *response {
 	return z.records(q, instances, weights, q.set.serviceTTL(l.name))
 }
 
-// omitFailed removes this datacenter's instances that gossip reports as failed during an outage, unless the response would then be empty.
-func (z *zone) omitFailed(q *query, instances []*wire.CheckServiceNode, rule healthRule) []*wire.CheckServiceNode {
-	if len(q.set.reports) == 0 || q.datacenter != z.datacenter {
+// omitFailed removes this datacenter's instances that the router has found to be down during an outage, unless the response would then be empty.
+func (z *zone) omitFailed(q *query, instances []*wire.CheckServiceNode, rule omitted.Rule) []*wire.CheckServiceNode {
+	if q.set.omitted == nil || len(*q.set.omitted) == 0 || q.datacenter != z.datacenter {
 		return instances
 	}
-	rest := q.set.reports.filter(instances, rule)
+	rest := slices.DeleteFunc(slices.Clone(instances), func(inst *wire.CheckServiceNode) bool { return q.set.omitted.Omits(inst, rule) })
 	if !slices.ContainsFunc(rest, func(inst *wire.CheckServiceNode) bool { return canAnswer(q, inst) }) {
 		return instances
 	}

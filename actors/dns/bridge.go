@@ -22,7 +22,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/panics"
 	"github.com/actor-consul/consul/actors/lib/throttle"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
@@ -38,7 +37,7 @@ type server struct {
 	cfg         Config
 	log         *zap.Logger
 	zone        *zone
-	settings    *messages.Published[settings]
+	settings    *atomic.Pointer[settings]
 	recursors   *recursors
 	remote      *remoteClient
 	remoteCache *remoteCache
@@ -67,7 +66,7 @@ type server struct {
 	servers []*dns.Server
 }
 
-func newServer(cfg Config, log *zap.Logger, set *messages.Published[settings], self ask.Address) *server {
+func newServer(cfg Config, log *zap.Logger, set *atomic.Pointer[settings], self ask.Address) *server {
 	refusals := limits.New(log).ReportTo(cfg.Conditions)
 	s := &server{
 		cfg: cfg, log: log, refusals: refusals, zone: newZone(cfg), settings: set,
@@ -219,7 +218,7 @@ func (s *server) respond(req *dns.Msg, tcp bool, client netip.Addr, beforeWait f
 		}
 		return m, nil
 	}
-	set := s.settings.Load()
+	set := s.currentSettings()
 	to := routeTCP
 	if !tcp {
 		to = s.udpRoute(client, time.Now())
@@ -242,6 +241,18 @@ func (s *server) respond(req *dns.Msg, tcp bool, client netip.Addr, beforeWait f
 		setSubnetScope(m)
 	}
 	return m, cached
+}
+
+// currentSettings replaces the settings when the omitted set has changed, which invalidates all cached responses.
+func (s *server) currentSettings() *settings {
+	set := s.settings.Load()
+	if s.cfg.Omitted == nil || s.cfg.Omitted.Load() == set.omitted {
+		return set
+	}
+	next := *set
+	next.omitted = s.cfg.Omitted.Load()
+	s.settings.CompareAndSwap(set, &next) // if another goroutine was faster, only this query uses the copy
+	return &next
 }
 
 // lookUp returns the response to a query, from the cache if possible. It returns nil if

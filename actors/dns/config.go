@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -48,7 +49,10 @@ type Config struct {
 	// without it, the age is always 0.
 	Age func() time.Duration
 
-	// LAN has the members' health during an outage, and the servers to name in NS records while the catalog has none. Optional.
+	// Omitted has the instances to omit while there is no leader. Optional.
+	Omitted *messages.Published[omitted.Set]
+
+	// LAN has the servers to name in NS records while the catalog has none. Optional.
 	LAN *messages.Published[messages.PoolView]
 
 	// Remote looks up names at servers of other datacenters. nil: there are no other

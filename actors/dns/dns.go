@@ -6,11 +6,9 @@
 //	                                         ├─▶ zone ──read──▶ the view of the catalog
 //	                                         └─▶ recursors, for names outside of the zone
 //	supervisor ──Reconfigure──▶ dns ◀──Drain── leave
-//	router ──LeaderChecked──▶   ◀──MembersChanged── gossip
 //
 // The actor opens the sockets, closes them, and drains them when the agent leaves. While
-// there is no leader, it also publishes what gossip knows about the nodes' health, and
-// service lookups omit the instances that have failed (outage.go, state_outage.go).
+// there is no leader, service lookups omit the instances that the router publishes.
 // Queries never pass through its mailbox. Each query that has no packed answer runs on
 // its own goroutine (bridge.go) and reads the state that the last write has published. An
 // election or a lost leader therefore stops no answer. A server that has not restored its
@@ -45,7 +43,7 @@ package dns
 import (
 	"fmt"
 	"net/netip"
-	"time"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
@@ -65,7 +63,7 @@ const Purpose = "the DNS listener, on port 8600"
 func New(cfg Config) actor.Producer {
 	cfg.Limits = cfg.Limits.orDefaults()
 	persistent := &persistentState{}
-	persistent.settings.Publish(newSettings(cfg.DNS))
+	persistent.settings.Store(newSettings(cfg.DNS))
 	return func() actor.Actor {
 		return &dnsActor{cfg: cfg, log: cfg.Logger.Named(Name), persistent: persistent, retry: listener.AfterRestart()}
 	}
@@ -73,11 +71,9 @@ func New(cfg Config) actor.Producer {
 
 // persistentState survives a restart of the actor.
 type persistentState struct {
-	settings messages.Published[settings]
-	bound    []netip.AddrPort // where the actor listens, to bind the same ports again after a restart
-	leaving  bool             // a drain has begun; the actor does not listen again after a restart
-	outage   outage
-	omitting bool // the log has announced that instances are omitted
+	settings atomic.Pointer[settings] // see server.currentSettings
+	bound    []netip.AddrPort         // where the actor listens, to bind the same ports again after a restart
+	leaving  bool                     // a drain has begun; the actor does not listen again after a restart
 }
 
 // dnsActor owns the sockets. All fields belong to the mailbox.
@@ -88,11 +84,6 @@ type dnsActor struct {
 
 	server *server // nil while not listening
 	retry  listener.Retry
-
-	outageTimer *time.Timer // nil unless an outageTick will arrive
-	pinging     bool        // a failuresPinged will arrive
-	counted     countedFor
-	lastPool    *messages.PoolView // of the last update
 }
 
 var _ actor.Actor = (*dnsActor)(nil)
@@ -112,22 +103,11 @@ func (a *dnsActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.listen(ctx)
-		a.updateOutage(ctx)
-		a.reportOmitted()
 	case *retryListen:
 		a.listen(ctx)
 	case *messages.Reconfigure:
-		a.reconfigure(ctx, msg.DNS)
+		a.persistent.settings.Store(newSettings(msg.DNS))
 		a.warnIfOpenResolver()
-	case *messages.LeaderChecked:
-		a.persistent.outage.leaderChecked(msg)
-		a.updateOutage(ctx)
-	case *messages.MembersChanged:
-		a.membersChanged(ctx)
-	case *outageTick:
-		a.outageTick(ctx, msg)
-	case *failuresPinged:
-		a.failuresPinged(ctx, msg)
 	case *messages.Drain:
 		a.drain(ctx, msg)
 	case *serveEnded:
@@ -193,9 +173,6 @@ func (a *dnsActor) serveEnded(msg *serveEnded) {
 // close closes the sockets and all connections.
 func (a *dnsActor) close() {
 	a.retry.Stop()
-	if a.outageTimer != nil {
-		a.outageTimer.Stop()
-	}
 	if a.server != nil {
 		if a.cfg.Responder != nil {
 			a.cfg.Responder.Publish(nil)

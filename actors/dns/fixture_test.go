@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,8 +86,8 @@ func (s *fixture) start(t testing.TB, produce actor.Producer) {
 
 // handler returns a server that answers queries without an actor and without sockets.
 func (s *fixture) handler(t testing.TB) *server {
-	set := new(messages.Published[settings])
-	set.Publish(newSettings(s.cfg.DNS))
+	set := new(atomic.Pointer[settings])
+	set.Store(newSettings(s.cfg.DNS))
 	h := newServer(s.cfg, s.cfg.Logger, set, ask.Address{})
 	t.Cleanup(h.end)
 	return h

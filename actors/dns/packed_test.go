@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,7 +24,7 @@ import (
 type readerFixture struct {
 	*fixture
 	reader *reader
-	set    *messages.Published[settings]
+	set    *atomic.Pointer[settings]
 }
 
 func newReaderFixture(t testing.TB, tweak func(*Config)) *readerFixture {
@@ -91,7 +91,7 @@ func TestPackedUntilItChanges(t *testing.T) {
 		{"first_instance", "new.service.consul.", "A", func(d *readerFixture) { d.put(t, service("b", "new", 81)) }, false},
 		{"its_node", "a.node.consul.", "A", func(d *readerFixture) { d.put(t, node("a", "10.0.0.7")) }, false},
 		{"new_node", "c.node.consul.", "A", func(d *readerFixture) { d.put(t, node("c", "10.0.0.7")) }, false},
-		{"settings", "a.node.consul.", "A", func(d *readerFixture) { d.set.Publish(newSettings(defaults())) }, false},
+		{"settings", "a.node.consul.", "A", func(d *readerFixture) { d.set.Store(newSettings(defaults())) }, false},
 		{"restored_state", "a.node.consul.", "A", func(d *readerFixture) { d.store.Abandon() }, true}, // it still has the same view
 		{"restored_state_and_write", "a.node.consul.", "A", func(d *readerFixture) { d.store.Abandon(); d.put(t, node("b", "10.0.0.9")) }, false},
 		{"other_node_for_ptr", "1.0.0.10.in-addr.arpa.", "PTR", func(d *readerFixture) { d.put(t, node("c", "10.0.0.9")) }, true},

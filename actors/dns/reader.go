@@ -179,7 +179,7 @@ func (r *reader) answer(raw []byte, client netip.Addr, now time.Time) (answer []
 	if key == nil {
 		return nil
 	}
-	set := r.server.settings.Load()
+	set := r.server.currentSettings()
 	age := r.server.age(set, now)
 	if set.tooOld(age) {
 		return nil

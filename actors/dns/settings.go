@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
 )
@@ -27,7 +28,7 @@ type settings struct {
 	exact       map[string]uint32 // TTL by service name, in lower case
 	globs       []glob            // the longest prefix first
 	neverTooOld bool              // the state is used whatever its age
-	reports     reports           // empty unless there is an outage
+	omitted     *omitted.Set      // nil or empty unless there is an outage
 }
 
 // glob is the TTL of all services whose names start with prefix.

@@ -46,12 +46,3 @@ func StateAge(s *messages.RaftStatus, replicaAge time.Duration, began, now time.
 	}
 	return max(0, now.Sub(last))
 }
-
-// maxCurrentAge is the age up to which a state counts as current. It is longer than an ordinary election.
-const maxCurrentAge = 3 * time.Second
-
-// HearsLeader reports whether a server is in contact with a leader. The arguments are those of StateAge.
-func HearsLeader(s *messages.RaftStatus, began, now time.Time) bool {
-	age := StateAge(s, 0, began, now)
-	return age <= maxCurrentAge || age == laggingAge
-}

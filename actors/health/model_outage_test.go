@@ -1,9 +1,12 @@
 package health
 
 import (
+	"context"
+	"crypto/tls"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,26 +15,33 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/agent/router"
 	"github.com/actor-consul/consul/actors/dns"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
-	// When the servers return, the observer's router finds them after findTime, and its replica catches up after replicaTime.
-	findTime, replicaTime = 4 * time.Second, 20 * time.Second
+	// When the servers return, the observer's replica catches up after replicaTime.
+	replicaTime = 20 * time.Second
 	// Gossip forgets a failed member of the node "b" after reapTime, as it does with an ephemeral node.
 	reapTime = 30 * time.Second
 )
 
 func (n *modelNode) id() string { return "00000000-0000-0000-0000-00000000000" + n.name }
 
-// dnsObserver is the DNS actor of a client agent, which has its own view of the pool, and a replica that can fall behind.
+func (n *modelNode) port() uint16 { return uint16(n.name[0]) }
+
+// dnsObserver is the router and the DNS actor of a client agent, which has its own view of the pool, and a replica that can fall behind.
+// The model plays gossip, so it cannot show whether agents find each other again. The histories do that.
 type dnsObserver struct {
-	actor     ask.Address
+	router    ask.Address
 	responder messages.Published[messages.DNSResponder]
 	lan       messages.Published[messages.PoolView]
 	frozen    messages.Published[state.View] // the replica; nil while it is up to date
@@ -51,22 +61,38 @@ type dnsObserver struct {
 func (w *world) startObserver() {
 	o := &dnsObserver{failedSince: map[string]time.Time{}}
 	o.lan.Publish(&messages.PoolView{})
-	w.observer, o.actor = o, actortest.Spawn(w.t, w.sys, dns.New(dns.Config{
-		Logger: zap.NewNop(), Domain: "consul.", Datacenter: "dc1", NodeName: "observer", Client: true, LAN: &o.lan, Responder: &o.responder,
-		Rights: func() acl.Rights { return acl.Everything }, DNS: messages.DNSConfig{AllowStale: true},
-		View: func() *state.View {
-			if view := o.frozen.Load(); view != nil {
-				return view
-			}
-			return w.store.View()
-		},
-		Age: func() time.Duration {
-			if o.frozen.Load() != nil {
-				return time.Hour
-			}
-			return 0
-		},
+	w.observer = o
+	set := new(messages.Published[omitted.Set])
+	view := func() *state.View {
+		if view := o.frozen.Load(); view != nil {
+			return view
+		}
+		return w.store.View()
+	}
+	age := func() time.Duration {
+		if o.frozen.Load() != nil {
+			return time.Hour
+		}
+		return 0
+	}
+	actortest.Spawn(w.t, w.sys, dns.New(dns.Config{
+		Logger: zap.NewNop(), Domain: "consul.", Datacenter: "dc1", NodeName: "observer", Client: true, Omitted: set, Responder: &o.responder,
+		Rights: func() acl.Rights { return acl.Everything }, DNS: messages.DNSConfig{AllowStale: true}, View: view, Age: age,
 	}), dns.Name)
+	o.router = actortest.Spawn(w.t, w.sys, router.New(router.Config{
+		Logger: zap.NewNop(), Datacenter: "dc1", Client: true, LAN: &o.lan, Omitted: set, Catalog: view, Age: age,
+		Routes: new(messages.Published[messages.Routes]), Raft: new(messages.Published[messages.RaftStatus]),
+		InUse: func(messages.Server) bool { return false }, Certificates: func() *tls.Config { return nil },
+		Diagnose: func(context.Context, string, error, bool) (none statusrpc.Condition) { return none },
+		Check: func(context.Context, messages.Server, bool) (err error) {
+			w.locked(func() {
+				if w.outage || o.cutOff || o.noRPC {
+					err = wire.ErrNoServers
+				}
+			})
+			return err
+		},
+	}), router.Name)
 }
 
 // outageEvent changes what the servers, the observer or a node can reach.
@@ -100,7 +126,7 @@ func (w *world) outageEvent(random *rand.Rand, n *modelNode) string {
 	}
 }
 
-// pass lets time pass. Every second, it plays the observer's router, replica and gossip, and then samples its DNS.
+// pass lets time pass. Every second, it plays the observer's replica and gossip, and then samples its DNS.
 func (w *world) pass(d time.Duration) {
 	o := w.observer
 	for range d / time.Second {
@@ -113,7 +139,6 @@ func (w *world) pass(d time.Duration) {
 		if now.Sub(o.lostAt) > replicaTime {
 			o.frozen.Publish(nil)
 		}
-		o.actor.Tell(&messages.LeaderChecked{Found: now.Sub(o.lostAt) > findTime, Began: now.Add(-findTime)})
 		w.gossipToObserver(now)
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -123,7 +148,10 @@ func (w *world) pass(d time.Duration) {
 
 func (w *world) gossipToObserver(now time.Time) {
 	o := w.observer
-	members := append(slices.Clone(w.lan.Load().Members), messages.Member{Name: "witness", Status: messages.MemberAlive})
+	members := append(slices.Clone(w.lan.Load().Members), messages.Member{
+		Name: "witness", Addr: netip.MustParseAddr("192.0.2.2"), Status: messages.MemberAlive,
+		Tags: map[string]string{"id": "witness", "role": "consul", "dc": "dc1", "port": "8300"},
+	})
 	if o.cutOff {
 		members = slices.Clone(o.lan.Load().Members)
 	}
@@ -137,15 +165,23 @@ func (w *world) gossipToObserver(now time.Time) {
 	}
 	members = slices.DeleteFunc(members, func(m messages.Member) bool { return m.Name == "b" && now.Sub(o.failedSince[m.Name]) > reapTime })
 	if !reflect.DeepEqual(members, o.lan.Load().Members) {
-		o.lan.Publish(&messages.PoolView{Members: members, Ping: w.pingFromObserver})
-		o.actor.Tell(&messages.MembersChanged{Pool: messages.LAN})
+		o.lan.Publish(&messages.PoolView{Members: members, PingAll: w.pingFromObserver, ReadPool: w.readFromObserver})
+		o.router.Tell(&messages.MembersChanged{Pool: messages.LAN})
 	}
 }
 
-func (w *world) pingFromObserver(m messages.Member) (responds bool) {
-	silent := func(i *modelInstance) bool { return i.node.name == m.Name && (i.node.down || i.node.isolated) }
-	w.locked(func() { responds = !w.observer.cutOff && !slices.ContainsFunc(w.instances, silent) })
-	return responds
+func (w *world) pingFromObserver(addrs []netip.AddrPort) (responded []bool) {
+	w.locked(func() {
+		for _, at := range addrs {
+			silent := func(i *modelInstance) bool { return i.node.port() == at.Port() && (i.node.down || i.node.isolated) }
+			responded = append(responded, !w.observer.cutOff && !slices.ContainsFunc(w.instances, silent))
+		}
+	})
+	return responded
+}
+
+func (w *world) readFromObserver(netip.AddrPort) ([]messages.Member, error) {
+	return w.lan.Load().Members, nil
 }
 
 // checkObserver checks the observer's responses during a step.

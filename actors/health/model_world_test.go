@@ -161,7 +161,7 @@ func (w *world) gossip(n *modelNode, change func(*messages.Member)) {
 	members := slices.Clone(w.lan.Load().Members)
 	at := slices.IndexFunc(members, func(m messages.Member) bool { return m.Name == n.name })
 	if at < 0 {
-		at, members = len(members), append(members, messages.Member{Name: n.name, Addr: netip.MustParseAddr("192.0.2.1"), Tags: map[string]string{"dc": "dc1", "id": n.id()}})
+		at, members = len(members), append(members, messages.Member{Name: n.name, Addr: netip.MustParseAddr("192.0.2.1"), Port: n.port(), Tags: map[string]string{"dc": "dc1", "id": n.id()}})
 	}
 	members[at].Tags = maps.Clone(members[at].Tags)
 	change(&members[at])

@@ -16,6 +16,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/omitted"
+	store "github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -33,6 +35,8 @@ var (
 // healthy completes a configuration with servers that pass every probe.
 func healthy(cfg Config) Config {
 	cfg.Logger, cfg.Datacenter = zap.NewNop(), "dc1"
+	cfg.Omitted, cfg.Raft = new(messages.Published[omitted.Set]), new(messages.Published[messages.RaftStatus])
+	cfg.Catalog, cfg.Age = func() *store.View { return nil }, func() time.Duration { return 0 }
 	cfg.Check = func(context.Context, messages.Server, bool) error { return nil }
 	cfg.Diagnose = func(context.Context, string, error, bool) (none statusrpc.Condition) { return none }
 	cfg.InUse = func(messages.Server) bool { return false }
@@ -51,7 +55,7 @@ type agent struct {
 	faults map[string]error // by name
 	inUse  bool
 	probes map[string]int // by datacenter
-	leader []bool         // the results of LeaderChecked
+	actor  *routerActor   // read it only while all goroutines are blocked
 }
 
 func startAgent(t *testing.T, client bool, members int) *agent {
@@ -60,6 +64,7 @@ func startAgent(t *testing.T, client bool, members int) *agent {
 	for i := 3; i < members; i++ {
 		view.Members = append(view.Members, messages.Member{Name: fmt.Sprint("node", i)})
 	}
+	view.PingAll = func(addrs []netip.AddrPort) []bool { return make([]bool, len(addrs)) }
 	lan.Publish(view)
 	if !client {
 		remote := pool("x.dc2", "y.dc2", "z.dc2")
@@ -91,16 +96,8 @@ func startAgent(t *testing.T, client bool, members int) *agent {
 		return a.inUse && s == a.servers[0]
 	}
 	t.Cleanup(func() { time.Sleep(time.Second) }) // for silent probes
-	sys := actortest.System(t)
-	cfg.DNS = actortest.NewProbeFunc(t, sys, "dns", func(ctx actor.Context) bool {
-		if msg, ok := ctx.Message().(*messages.LeaderChecked); ok {
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			a.leader = append(a.leader, msg.Found)
-		}
-		return true
-	}).Address(sys)
-	a.router = actortest.Spawn(t, sys, New(cfg), Name)
+	a.actor = New(cfg)().(*routerActor)
+	a.router = actortest.Spawn(t, actortest.System(t), func() actor.Actor { return a.actor }, Name)
 	synctest.Wait()
 	a.servers = a.routes.Load().Servers[dc]
 	pass(1500 * time.Millisecond) // the first survey

@@ -30,11 +30,13 @@ func TestLeaderChecked(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := startAgent(t, true, tt.members)
-				results := func() []bool {
-					pass(usedInterval + 3*time.Second)
-					a.mu.Lock()
-					defer a.mu.Unlock()
-					return slices.Clone(a.leader)
+				// results returns whether the agent had a leader, without repetitions.
+				results := func() (found []bool) {
+					for range 4 * (usedInterval + 3*time.Second) / time.Second {
+						found = append(found, !a.actor.persistent.outage.leaderless)
+						pass(time.Second / 4)
+					}
+					return slices.Compact(found)
 				}
 				a.set(false, tt.faults...)
 				if view := *a.lan.Load(); tt.status != "" {
@@ -49,7 +51,7 @@ func TestLeaderChecked(t *testing.T) {
 				if tt.lost {
 					want = []bool{true, false}
 				}
-				if got := results(); !slices.Equal(slices.Compact(got), want) {
+				if got := results(); !slices.Equal(got, want) {
 					t.Fatalf("results %v, want %v", got, want)
 				}
 				a.set(false)

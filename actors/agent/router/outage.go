@@ -1,148 +1,144 @@
-package dns
+package router
 
 import (
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
-// outageInterval is how often the actor retries pings and counts the omitted instances during an outage.
-const outageInterval = time.Second
+// maxCurrentAge is the age up to which the catalog counts as current. It is longer than an ordinary election.
+const maxCurrentAge = 3 * time.Second
 
-// The messages that the actor sends to itself during an outage. An instance ignores its predecessor's.
+// The results of the actor's pings and reads. An instance ignores its predecessor's.
 type (
-	outageTick     struct{ owner *dnsActor }
-	failuresPinged struct {
-		owner     *dnsActor
+	machinesPinged struct {
+		owner     *routerActor
 		round     pingRound
-		confirmed []string
+		responded []bool
+	}
+	poolRead struct {
+		owner   *routerActor
+		machine *machine
+		members []messages.Member
 	}
 )
 
-// countedFor holds the number of omitted instances, and what it was computed from.
+// persistentState survives a restart of the actor.
+type persistentState struct {
+	dns      messages.DNSConfig
+	outage   outage
+	omitting bool // the log has announced that instances are omitted
+}
+
+// countedFor identifies the inputs of a count of omitted instances.
 type countedFor struct {
-	set     *settings
-	view    viewID
-	omitted int
+	set         *omitted.Set
+	index       uint64
+	onlyPassing bool
 }
 
-func (a *dnsActor) reconfigure(ctx actor.Context, cfg messages.DNSConfig) {
-	set := newSettings(cfg)
-	set.reports = a.persistent.settings.Load().reports
-	a.persistent.settings.Publish(set)
-	a.updateOutage(ctx)
-}
-
-// updateOutage publishes the reports if they have changed. New settings invalidate all cached responses.
-func (a *dnsActor) updateOutage(ctx actor.Context) {
-	o, set, now := &a.persistent.outage, a.persistent.settings.Load(), time.Now()
-	pool := a.pool()
-	a.lastPool = pool
-	if o.isOver(now) {
-		o.clear()
-	} else {
-		o.update(pool.Members, a.isCurrent(), now)
+// updateOutage publishes the omitted set if it has changed, and begins the pings that are due.
+func (a *routerActor) updateOutage() {
+	o, pool, now := &a.persistent.outage, a.cfg.LAN.Load(), time.Now()
+	if a.lastPool = pool; pool == nil {
+		return
 	}
-	var inEffect reports // the others are kept, because gossip may have reaped their members when the setting changes back
-	if !set.DisableGossipHealth {
-		inEffect = o.reports
-		a.pingFailures(ctx, pool, now)
+	o.update(pool, a.isCurrent(), now)
+	var set omitted.Set // the machines are tracked anyway, because gossip may have reaped them when the setting changes back
+	if !a.persistent.dns.DisableGossipHealth && len(o.machines) > 0 {
+		set = o.reports()
+		a.pingMachines(pool, now)
 	}
-	if !maps.EqualFunc(inEffect, set.reports, report.equal) {
-		next := *set
-		next.reports = inEffect
-		a.persistent.settings.Publish(&next)
-	}
-	if a.outageTimer == nil && (len(o.reports) > 0 || len(o.unconfirmed) > 0) {
-		self := mailbox.Self(ctx)
-		a.outageTimer = time.AfterFunc(tick.Align(outageInterval), func() { self.Tell(&outageTick{a}) })
+	if old := a.cfg.Omitted.Load(); old == nil || !set.Equal(*old) {
+		a.cfg.Omitted.Publish(&set)
 	}
 }
 
-// membersChanged skips the messages whose view an earlier one has covered, because each update reads the whole pool.
-func (a *dnsActor) membersChanged(ctx actor.Context) {
-	if a.pool() != a.lastPool {
-		a.updateOutage(ctx)
-	}
-}
-
-func (a *dnsActor) pool() *messages.PoolView {
-	if a.cfg.LAN == nil || a.cfg.LAN.Load() == nil {
-		return new(messages.PoolView)
-	}
-	return a.cfg.LAN.Load()
-}
-
-// isCurrent reports whether lookups see the servers' latest state. Without a replica, they query the servers.
-func (a *dnsActor) isCurrent() bool {
-	return !a.hasState() || a.cfg.Age == nil || a.cfg.Age() <= maxCurrentAge
-}
-
-func (a *dnsActor) hasState() bool {
-	view := a.cfg.View()
-	return view != nil && view.LastIndex() > 0
-}
-
-func (a *dnsActor) outageTick(ctx actor.Context, msg *outageTick) {
-	if msg.owner == a {
-		a.outageTimer = nil
-		if o := &a.persistent.outage; !o.leaderless && a.hasState() && a.isCurrent() && a.countOmitted(a.persistent.settings.Load()) == 0 {
-			o.clear() // the catalog has caught up
-		}
-		a.updateOutage(ctx)
-		a.reportOmitted()
-	}
-}
-
-func (a *dnsActor) pingFailures(ctx actor.Context, pool *messages.PoolView, now time.Time) {
+func (a *routerActor) pingMachines(pool *messages.PoolView, now time.Time) {
 	if a.pinging {
 		return
 	}
-	if round, due := a.persistent.outage.nextPings(pool, now, rand.Shuffle); due {
+	if r := a.persistent.outage.nextPings(pool, now); len(r.addrs) > 0 {
 		a.pinging = true
-		self := mailbox.Self(ctx)
-		go func() { self.Tell(&failuresPinged{a, round, round.confirmed(pool.Reach)}) }()
+		go func() { a.self.Tell(&machinesPinged{a, r, pool.PingAll(r.addrs)}) }()
 	}
 }
 
-func (a *dnsActor) failuresPinged(ctx actor.Context, msg *failuresPinged) {
-	if msg.owner == a {
-		a.pinging = false
-		a.persistent.outage.pinged(msg.round, msg.confirmed, time.Now())
-		a.updateOutage(ctx)
+func (a *routerActor) machinesPinged(msg *machinesPinged) {
+	if msg.owner != a {
+		return
 	}
+	a.pinging = false
+	if m := a.persistent.outage.pinged(msg.round, msg.responded, time.Now()); m != nil && !a.reading {
+		a.reading = true
+		at, pool := m.gossipAddr(), a.lastPool
+		go func() {
+			members, _ := pool.ReadPool(at) // the next turn tries again
+			a.self.Tell(&poolRead{a, m, members})
+		}()
+	}
+	a.updateOutage()
+}
+
+func (a *routerActor) poolRead(msg *poolRead) {
+	if msg.owner != a {
+		return
+	}
+	a.reading = false
+	rejoin := a.persistent.outage.identified(msg.machine, msg.members, a.lastPool.Cluster, time.Now())
+	if rejoin {
+		a.cfg.LANPool.Tell(&messages.JoinPool{Addresses: []string{msg.machine.gossipAddr().String()}, Automatic: true})
+	}
+	a.updateOutage()
+}
+
+// hasCatalog is false on a client agent without a replica, which queries the servers.
+func (a *routerActor) hasCatalog() bool {
+	view := a.cfg.Catalog()
+	return view != nil && view.LastIndex() > 0
+}
+
+// isCurrent reports whether DNS lookups see the servers' latest state.
+func (a *routerActor) isCurrent() bool { return !a.hasCatalog() || a.cfg.Age() <= maxCurrentAge }
+
+// checkOutage runs once a second. A client agent's probes check the leader, and a server checks its contact with it.
+func (a *routerActor) checkOutage() {
+	if status := a.cfg.Raft.Load(); !a.cfg.Client {
+		a.leaderChecked(status == nil || status.IsLagging() || a.cfg.Age() <= maxCurrentAge, time.Now())
+	}
+	if o := &a.persistent.outage; !o.leaderless && len(o.machines) > 0 && a.hasCatalog() && a.isCurrent() && a.countOmitted() == 0 {
+		o.machines = nil // the catalog has caught up
+	}
+	a.updateOutage()
+	a.reportOmitted()
 }
 
 // reportOmitted updates the metric, the status and the log.
-func (a *dnsActor) reportOmitted() {
-	set, omitted := a.persistent.settings.Load(), 0
-	detail, count := "", zap.Skip()
-	switch {
-	case len(set.reports) == 0:
-	case a.hasState():
-		if omitted = a.countOmitted(set); omitted > 0 {
-			detail, count = fmt.Sprintf("omitted instances: %d", omitted), zap.Int("instances", omitted)
+func (a *routerActor) reportOmitted() {
+	n, detail, count := 0, "", zap.Skip()
+	switch set := a.cfg.Omitted.Load(); {
+	case set == nil || len(*set) == 0:
+	case a.hasCatalog():
+		if n = a.countOmitted(); n > 0 {
+			detail, count = fmt.Sprintf("omitted instances: %d", n), zap.Int("instances", n)
 		}
 	case a.persistent.outage.leaderless && a.cfg.Client: // it may still get responses from a server, or remember some
 		detail = "it has no replica of the catalog, so the number of omitted instances is unknown"
 	}
-	metric.DNSOmitted.Set(float64(omitted))
+	metric.DNSOmitted.Set(float64(n))
 	switch was := a.persistent.omitting; {
 	case detail != "":
 		a.cfg.Conditions.Set("outage", statusrpc.Condition{Cause: condition.DNSOmitsInstances, Detail: detail})
 		if !was {
-			a.log.Warn("no leader is reachable, so DNS omits the instances that gossip reports as failed (dns_config.disable_gossip_health turns this off)", count)
+			a.log.Warn("no leader is reachable, so DNS omits the instances whose agents do not respond or report a failing check "+
+				"(dns_config.disable_gossip_health turns this off)", count)
 		}
 	case was:
 		a.cfg.Conditions.Set("outage")
@@ -151,10 +147,10 @@ func (a *dnsActor) reportOmitted() {
 	a.persistent.omitting = detail != ""
 }
 
-func (a *dnsActor) countOmitted(set *settings) int {
-	view := a.cfg.View()
-	if id := viewIDOf(view); a.counted.set != set || a.counted.view != id {
-		a.counted = countedFor{set, id, set.reports.count(view, set.OnlyPassing)}
+func (a *routerActor) countOmitted() int {
+	view := a.cfg.Catalog()
+	if key := (countedFor{a.cfg.Omitted.Load(), view.LastIndex(), a.persistent.dns.OnlyPassing}); key != a.countedFor {
+		a.countedFor, a.counted = key, key.set.Count(view, key.onlyPassing)
 	}
-	return a.counted.omitted
+	return a.counted
 }

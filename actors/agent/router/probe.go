@@ -127,7 +127,8 @@ func (a *routerActor) probed(msg *probed) {
 func (a *routerActor) leaderChecked(found bool, began time.Time) {
 	announce := a.prober.leader.record(found, began)
 	if announce {
-		a.cfg.DNS.Tell(&messages.LeaderChecked{Found: found, Began: began})
+		a.persistent.outage.leaderChecked(found, began)
+		a.updateOutage()
 	}
 }
 

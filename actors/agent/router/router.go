@@ -3,7 +3,7 @@
 //
 //	gossip   ──MembersChanged──▶ router ──Routes (published)──▶ dispatch
 //	dispatch ──ServerFailed────▶        ──JoinPool────────────▶ gossip
-//	         ──ServerSlow──────▶        ──LeaderChecked───────▶ dns
+//	         ──ServerSlow──────▶        ──Omitted (published)─▶ dns
 //	         ──FindServer──────▶
 //
 // A server that could not be reached, or is stopping, moves to the end of the order. The first server of
@@ -16,7 +16,8 @@
 // reports why running servers cannot be used, as conditions (state_survey.go), and whether the
 // agent has lost the leader (state_leader.go).
 //
-// Nothing survives a restart of the actor: it creates a new order from the pools.
+// Without a leader, the catalog cannot change. The router then pings the machines that gossip does not list as alive, and publishes the
+// instances that DNS should omit (outage.go). Only that state survives a restart of the actor, which creates a new order from the pools.
 package router
 
 import (
@@ -32,6 +33,8 @@ import (
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/logfield"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/omitted"
+	store "github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
@@ -42,7 +45,7 @@ import (
 const Name = "router"
 
 // Purpose describes the actor to operators.
-const Purpose = "the servers in use, and whether one has a leader"
+const Purpose = "the servers in use, and the machines that respond without a leader"
 
 // floodInterval is how often the router compares the servers in the LAN and WAN pools.
 // Consul does it every ten seconds.
@@ -74,10 +77,15 @@ type Config struct {
 	// Certificates returns another pointer whenever the agent has loaded its certificates.
 	Certificates func() *tls.Config
 
-	// HasLeader replaces the probes as the source of LeaderChecked. Required on a server.
-	HasLeader func() bool
-	// DNS receives LeaderChecked. Optional.
-	DNS ask.Address
+	// Omitted receives the instances that DNS should omit. Required, like the next three.
+	Omitted *messages.Published[omitted.Set]
+	// Raft is empty on a client agent.
+	Raft *messages.Published[messages.RaftStatus]
+	// Catalog returns the state that DNS uses, or nil. Age returns its possible age.
+	Catalog func() *store.View
+	Age     func() time.Duration
+	// DNS has the settings until the first Reconfigure.
+	DNS messages.DNSConfig
 
 	Conditions condition.Reporter // optional
 	Secure     bool               // selects the remedies for a secure cluster
@@ -87,15 +95,16 @@ type Config struct {
 	WANPool ask.Address
 	// LANPool receives requests to join the last known servers when no server is alive.
 	// Serf itself tries to reconnect to failed members, but not to those that left.
-	// Optional.
+	// It also receives the rejoins of an outage. Optional.
 	LANPool ask.Address
 }
 
 // New returns the producer of a router actor.
 func New(cfg Config) actor.Producer {
+	persistent := &persistentState{dns: cfg.DNS}
 	return func() actor.Actor {
 		p := newProber(newState(cfg.Datacenter), cfg.Client, cfg.InUse, usedInterval-rand.N(usedInterval/4))
-		return &routerActor{cfg: cfg, log: cfg.Logger.Named("agent.router"), state: p.state, prober: p}
+		return &routerActor{cfg: cfg, log: cfg.Logger.Named("agent.router"), state: p.state, prober: p, persistent: persistent}
 	}
 }
 
@@ -116,6 +125,12 @@ type routerActor struct {
 	members      int // in the LAN pool
 	certificates *tls.Config
 	reported     []statusrpc.Condition
+
+	persistent       *persistentState
+	lastPool         *messages.PoolView // of the last update of the outage
+	pinging, reading bool               // a machinesPinged or poolRead will arrive
+	counted          int                // omitted instances
+	countedFor       countedFor
 }
 
 var _ actor.Actor = (*routerActor)(nil)
@@ -135,11 +150,22 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.probeTimer = time.AfterFunc(retryInterval, func() { a.self.Tell(&probeDue{}) })
 		a.updateRoutes()
 		a.cfg.Routes.Publish(a.state.routes())
+		a.updateOutage()
 		a.arm(ctx)
 		a.flood(ctx)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.MembersChanged:
 		a.updateRoutes()
+		if a.cfg.LAN.Load() != a.lastPool { // each update reads the whole pool
+			a.updateOutage()
+		}
+	case *messages.Reconfigure:
+		a.persistent.dns = msg.DNS
+		a.updateOutage()
+	case *machinesPinged:
+		a.machinesPinged(msg)
+	case *poolRead:
+		a.poolRead(msg)
 	case *messages.ServerFailed:
 		a.prober.callFailed(msg.Datacenter, msg.Address)
 		if a.state.demote(msg.Datacenter, msg.Address) {
@@ -153,9 +179,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *probeDue:
 		a.probeTimer.Reset(tick.Align(retryInterval))
 		a.probeDatacenters()
-		if a.cfg.HasLeader != nil {
-			a.leaderChecked(a.cfg.HasLeader(), time.Now())
-		}
+		a.checkOutage()
 	case *probed:
 		a.probed(msg)
 	case *flood:
