@@ -54,3 +54,10 @@ type ChecksChanged struct {
 type CheckStatusChanged struct {
 	ID string
 }
+
+// ExtendTTL restarts the TTL of a check that has not expired, because an update from its service is waiting for a token lookup.
+//
+// From:  local
+// To:    health
+// Reply: none
+type ExtendTTL struct{ ID string }

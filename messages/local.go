@@ -167,8 +167,8 @@ type ReplaceDefinitions struct {
 	SkippedFiles []string
 }
 
-// CheckUpdateDenied reports a TTL update whose token was not accepted. It does not change the check, but may show that the service
-// is still running.
+// CheckUpdateDenied reports a TTL update whose token was rejected, or is still being resolved. It does not change the check, but may show
+// that the service is still running.
 //
 // From:  http
 // To:    local
@@ -176,6 +176,7 @@ type ReplaceDefinitions struct {
 type CheckUpdateDenied struct {
 	ID, Status string
 	Token      secret.Text
+	Pending    bool // the token is still being resolved
 }
 
 // SetCheckStatus stores the result of a check. With an empty Status it changes only

@@ -184,6 +184,10 @@ func (a *healthActor) Receive(ctx actor.Context) {
 		}
 	case *messages.ReportCheck:
 		a.reportCheck(ctx, msg)
+	case *messages.ExtendTTL:
+		if h := a.runners[msg.ID]; h != nil && !h.failed && h.run.TTL > 0 {
+			ctx.Send(h.pid, msg)
+		}
 	case *deregisterDue:
 		a.deregisterOverdue(ctx, msg)
 	case *restartDue:

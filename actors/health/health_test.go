@@ -368,6 +368,21 @@ func TestTTLRegisteredAgain(t *testing.T) {
 	})
 }
 
+func TestTTLExtended(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		s.register(withTTL("a", 10*time.Second, "passing"))
+		s.advanceTo(9 * time.Second)
+		s.health.Tell(&messages.ExtendTTL{ID: "a"})
+		s.health.Tell(&messages.ExtendTTL{ID: "unknown"})
+		s.advanceTo(19 * time.Second)
+		s.want(t, "after the extended TTL", "19s a=critical TTL expired")
+		s.health.Tell(&messages.ExtendTTL{ID: "a"})
+		s.advanceTo(time.Minute)
+		s.want(t, "after an expired check was extended")
+	})
+}
+
 func TestReportsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t)

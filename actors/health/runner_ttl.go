@@ -27,6 +27,10 @@ func (a *ttlActor) Receive(ctx actor.Context) {
 		a.resume(ctx)
 	case *registered:
 		a.restartDeadline(ctx)
+	case *messages.ExtendTTL:
+		if a.timer != nil {
+			a.restartDeadline(ctx)
+		}
 	case *resendDeadline:
 		a.resendDeadline()
 	case *messages.ReportCheck:

@@ -128,7 +128,6 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 			release()
 		}
 	}()
-	a.auditor.identify(r) // it can wait for the leader, so a drain must already count the request
 	ans, err := a.handle(r, v)
 	switch {
 	case err != nil:
@@ -307,13 +306,8 @@ func (a *api) handle(r *request, v *verb) (*answer, error) {
 		return nil, err
 	}
 	r.share.Received(len(r.body))
-	if v.right != nil {
-		if err := r.may(v.right(r)); err != nil {
-			if v.denied != nil {
-				v.denied(r)
-			}
-			return nil, err
-		}
+	if err := a.authorize(r, v); err != nil {
+		return nil, err
 	}
 	if v.writes() && !v.longLived {
 		if !r.takeWriteSlot() {
@@ -326,6 +320,20 @@ func (a *api) handle(r *request, v *verb) (*answer, error) {
 		ans.stream = r.whileAuthorized(v.right(r), ans.stream)
 	}
 	return ans, err
+}
+
+// authorize resolves the client's token, and returns an error if it lacks the verb's permission. It can wait for the leader, so a
+// drain must already count the request.
+func (a *api) authorize(r *request, v *verb) (err error) {
+	if v.ttlStatus != nil {
+		done := r.reportUnauthorized(v.ttlStatus(r))
+		defer func() { done(err) }()
+	}
+	a.auditor.identify(r)
+	if v.right == nil {
+		return nil
+	}
+	return r.may(v.right(r))
 }
 
 // checkAccess returns an error if http_config.block_endpoints or allow_write_http_from forbids

@@ -1,9 +1,11 @@
 package http
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -13,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -95,24 +98,46 @@ func agentCheckDeregister(r *request) (*answer, error) {
 // checkResultVerb sets a TTL check to a fixed status.
 func checkResultVerb(status string) verb {
 	v := put(func(r *request) (*answer, error) { return r.report(status, r.param("note")) }).needing(checkRight)
-	v.denied = func(r *request) { r.reportDenied(status) }
+	v.ttlStatus = func(*request) string { return status }
 	return v
 }
 
 func checkUpdateVerb() verb {
 	v := put(agentCheckUpdate).needing(checkRight)
-	v.denied = func(r *request) {
+	v.ttlStatus = func(r *request) string {
 		var update checkUpdate
-		if r.local().Checks[r.pathSuffix] != nil && r.decode(&update) == nil && wire.ValidStatus(update.Status) {
-			r.reportDenied(update.Status)
+		if r.local().Checks[r.pathSuffix] == nil || r.decode(&update) != nil {
+			return ""
 		}
+		return update.Status
 	}
 	return v
 }
 
-func (r *request) reportDenied(status string) {
-	if r.local().Checks[r.pathSuffix] != nil {
-		r.api.cfg.Local.Tell(&messages.CheckUpdateDenied{ID: r.pathSuffix, Status: status, Token: secret.Text(r.token())})
+// slowAuthorization is how long a TTL update waits for its token before it is reported. Each report costs a disk write.
+const slowAuthorization = 100 * time.Millisecond
+
+// reportUnauthorized passes a TTL update to the local actor as a sign of life, until done is called, and then again if the token was
+// rejected. It repeats the report, because a token lookup can outlast the TTL, and the application sends nothing while it waits.
+func (r *request) reportUnauthorized(status string) (done func(error)) {
+	run, local := r.local().Runs[r.pathSuffix], r.api.cfg.Local
+	if run == nil || run.TTL <= 0 || !wire.ValidStatus(status) {
+		return func(error) {}
+	}
+	id, token := r.pathSuffix, secret.Text(r.token())
+	report := func(pending bool) {
+		local.Tell(&messages.CheckUpdateDenied{ID: id, Status: status, Token: token, Pending: pending})
+	}
+	waiting, stop := context.WithCancel(r.Request.Context())
+	go func() {
+		for delay := slowAuthorization; wallclock.Pause(waiting, delay); delay = max(run.TTL/2, slowAuthorization) {
+			report(true)
+		}
+	}()
+	return func(err error) {
+		if stop(); err != nil {
+			report(false)
+		}
 	}
 }
 
@@ -138,7 +163,9 @@ func (r *request) report(status, output string) (*answer, error) {
 		return nil, err
 	}
 	before := r.local().Checks[r.pathSuffix]
+	done := r.reportUnauthorized(status) // localAuthorizer can wait for the token again
 	msg := &messages.ReportCheck{ID: r.pathSuffix, Status: status, Output: output, Sender: secret.Digest(r.token()), Authorizer: r.localAuthorizer()}
+	done(nil)
 	if _, err := ask.Do(r.Context(), r.api.cfg.Health, msg); err != nil {
 		return nil, err
 	}

@@ -2,7 +2,10 @@ package http
 
 import (
 	"net/http"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/actortest"
@@ -19,15 +22,68 @@ func TestDeniedTTLUpdateNotifiesLocal(t *testing.T) {
 		Datacenter: "dc1", View: s.fsm.View, Status: &s.status,
 		Rights: func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: wire.ErrACLNotFound} },
 	})
-	s.local.view.Publish(&messages.LocalView{Checks: map[string]*wire.HealthCheck{"c": {CheckID: "c"}}})
+	s.local.view.Publish(&messages.LocalView{
+		Checks: map[string]*wire.HealthCheck{"c": {CheckID: "c"}}, Runs: map[string]*wire.CheckType{"c": {TTL: time.Minute}},
+	})
 	a := s.api(t)
 	for path, body := range map[string]string{"warn": "", "update": `{"Status":"warning"}`} {
 		if got := call(a, http.MethodPut, "/v1/agent/check/"+path+"/c?token=deleted", body); got.Code != http.StatusForbidden {
 			t.Fatalf("%s: %s", path, statusAndBody(got))
 		}
 		want := messages.CheckUpdateDenied{ID: "c", Status: wire.HealthWarning, Token: "deleted"}
-		if got := actortest.Next[*messages.CheckUpdateDenied](t, local); *got != want {
+		got := actortest.Next[*messages.CheckUpdateDenied](t, local)
+		for got.Pending { // on a busy machine
+			got = actortest.Next[*messages.CheckUpdateDenied](t, local)
+		}
+		if *got != want {
 			t.Errorf("%s: got %+v", path, got)
 		}
+	}
+}
+
+func TestTTLUpdateIsReportedWhileItWaits(t *testing.T) {
+	const ttl = 4 * time.Second
+	for name, tt := range map[string]struct {
+		path, body, status string
+		headers            []string
+		lookup             time.Duration
+		rights             acl.Rights
+		pending, denied    int
+	}{
+		"outage, parameter": {"pass/c?token=app", "", wire.HealthPassing, nil, 10 * time.Second, &acl.Unresolved{Err: wire.ErrNoServers}, 5, 1},
+		"outage, header":    {"warn/c", "", wire.HealthWarning, []string{"X-Consul-Token", "app"}, 10 * time.Second, acl.Nothing, 5, 1},
+		"outage, bearer":    {"fail/c", "", wire.HealthCritical, []string{"Authorization", "Bearer app"}, 10 * time.Second, acl.Nothing, 5, 1},
+		"slow but accepted": {"update/c?token=app", `{"Status":"passing"}`, wire.HealthPassing, nil, 5 * time.Second, acl.Everything, 3, 0},
+		"quickly accepted":  {"pass/c?token=app", "", "", nil, 0, acl.Everything, 0, 0},
+		"an invalid status": {"update/c?token=app", `{"Status":"fine"}`, "", nil, 10 * time.Second, acl.Nothing, 0, 0},
+		"a different check": {"pass/other?token=app", "", "", nil, 10 * time.Second, acl.Nothing, 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newTestAgent(t)
+				local := actortest.NewProbe(t, s.sys, "waiting")
+				s.cfg.Local = local.Address(s.sys)
+				lookUp := sync.OnceValue(func() acl.Rights { time.Sleep(tt.lookup); return tt.rights })
+				s.cfg.Invoker = dispatch.New(dispatch.Config{
+					Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Rights: func(acl.Caller) acl.Rights { return lookUp() },
+				})
+				s.local.view.Publish(&messages.LocalView{
+					Checks: map[string]*wire.HealthCheck{"c": {CheckID: "c", Status: wire.HealthPassing}}, Runs: map[string]*wire.CheckType{"c": {TTL: ttl}},
+				})
+				call(s.api(t), http.MethodPut, "/v1/agent/check/"+tt.path, tt.body, tt.headers...)
+				time.Sleep(time.Minute)
+				pending := map[bool]int{}
+				for _, msg := range local.Messages() {
+					if got, ok := msg.(*messages.CheckUpdateDenied); ok {
+						if pending[got.Pending]++; got.ID != "c" || got.Status != tt.status || got.Token != "app" {
+							t.Errorf("got %+v", got)
+						}
+					}
+				}
+				if pending[true] != tt.pending || pending[false] != tt.denied {
+					t.Errorf("%d reports while waiting and %d after it, want %d and %d", pending[true], pending[false], tt.pending, tt.denied)
+				}
+			})
+		})
 	}
 }

@@ -33,7 +33,7 @@ type verb struct {
 	name      string       // the method and the path; set by newRouteTable
 	streams   bool         // the request or its answer is a stream, or is too large to be kept in memory
 
-	denied func(*request) // called if the client lacks the right; optional
+	ttlStatus func(*request) string // returns the status that a TTL update reports; nil for other verbs
 }
 
 // A handler answers a request after all checks. The client gets the text of an error, with the

@@ -57,6 +57,9 @@ func (a *localActor) checkUpdateDenied(ctx actor.Context, msg *messages.CheckUpd
 	if own := a.shared.writer.tokenOf(c.token, c.fromConfig); sender != c.heartbeats.Sender && (own == "" || sender != secret.Digest(own)) {
 		return
 	}
+	if msg.Pending && !healthtag.Worse(msg.Status, c.def.Status) {
+		a.cfg.Health.Tell(&messages.ExtendTTL{ID: msg.ID})
+	}
 	h := heartbeats{c.heartbeats.Sender, msg.Status, time.Now().Add(c.run.TTL)}
 	a.state.setHeartbeats(msg.ID, h)
 	a.nextResultBatch(ctx).records[msg.ID] = record{

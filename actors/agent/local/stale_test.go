@@ -240,3 +240,28 @@ func TestParkedStateEndsWithTheSkippedFile(t *testing.T) {
 		}
 	})
 }
+
+func TestPendingUpdateExtendsTTL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		r := web("app", messages.CheckDefinition{
+			Check: &wire.HealthCheck{CheckID: "c", Name: "c", Status: wire.HealthPassing}, Run: &wire.CheckType{TTL: time.Minute},
+		})
+		r.Token = "own"
+		must(t, s, r)
+		for update, want := range map[messages.CheckUpdateDenied]bool{
+			{ID: "c", Status: wire.HealthPassing, Token: "own", Pending: true}:   true,
+			{ID: "c", Status: wire.HealthPassing, Token: "own"}:                  false,
+			{ID: "c", Status: wire.HealthPassing, Token: "other", Pending: true}: false,
+			{ID: "c", Status: wire.HealthPassing, Pending: true}:                 false,
+			{ID: "c", Status: wire.HealthCritical, Token: "own", Pending: true}:  false,
+		} {
+			s.local.Tell(&update)
+			synctest.Wait()
+			got := slices.ContainsFunc(s.health.Messages(), func(m any) bool { _, ok := m.(*messages.ExtendTTL); return ok })
+			if got != want {
+				t.Errorf("%s with the token %q, pending %v: extended is %v", update.Status, update.Token.Reveal(), update.Pending, got)
+			}
+		}
+	})
+}
